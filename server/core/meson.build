@@ -32,6 +32,8 @@ core_lib = static_library('core', [
   'request/own.c', 'request/write_back.c',
   'request/scan_aim.c', 'request/scan_patch.c', 'replica/replica_promise.c',
   'report/gauge.c', 'report/report.c', 'report/sample.c', 'report/weighing.c',
+  'steward/steward.c', 'steward/steward_cuts.c', 'steward/steward_moves.c',
+  'steward/steward_periods.c', 'rebalancer/rebalancer_steward.c', 'membership/trouble_steward.c',
   'seam/emit.c', 'seam/settle.c',
   'strong/answer.c', 'strong/batch.c', 'strong/keys.c', 'strong/leader.c', 'strong/question.c',
   'strong/round.c', 'strong/route.c', 'strong/rule.c', 'strong/strong.c', 'strong/term.c',

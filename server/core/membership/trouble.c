@@ -610,7 +610,11 @@ static int list_of_cluster(const struct wire_status_result *status, const struct
     if (r == 0 && idle && lacks_replicas(status, ring, &n_replicas, &n_wanted))
         r = tell_few_replicas(n_replicas, n_wanted, arena, &out[n++]);
     if (r == 0 && ring)
-        r = trouble_list_pins(status, ring, idle, arena, &out[n]);
+        r = trouble_list_pins(status, ring, idle && ring->n_steps == 0, arena, &out[n]);
+    if (r >= 0) {
+        n += r;
+        r = trouble_of_steward(PROBLEM_NO_PERIOD, ring, status->now_ms, arena, &out[n]);
+    }
     return r < 0 ? r : n + r;
 }
 
@@ -730,6 +734,11 @@ int trouble_list(const struct wire_status_result *status, const struct wire_ring
         r = tell_plain_text(&plain, arena, &out[n_told++]);
     if (r >= 0 && of_user && n_told < LIMIT_PROBLEMS_MAX)
         r = tell_user_expiry(of_user, arena, &out[n_told++]);
+    for (enum wire_problem_kind kind = PROBLEM_NEXT_PERIOD;
+         kind <= PROBLEM_UNSPLIT && r >= 0 && n_told < LIMIT_PROBLEMS_MAX; kind++) {
+        r = trouble_of_steward(kind, ring, status->now_ms, arena, &out[n_told]);
+        n_told += r > 0;
+    }
     return r < 0 ? r : (int)n_told;
 }
 
@@ -739,7 +748,8 @@ size_t trouble_count_faults(const struct wire_problem *list, size_t n)
 
     /* Notes come last, so behind the first of them PROBLEM_MORE stands for notes too. */
     while (n_faults < n && list[n_faults].kind != PROBLEM_EXPIRES &&
-           list[n_faults].kind != PROBLEM_PLAIN_TEXT && list[n_faults].kind != PROBLEM_USER_EXPIRES)
+           list[n_faults].kind != PROBLEM_PLAIN_TEXT &&
+           list[n_faults].kind != PROBLEM_USER_EXPIRES && list[n_faults].kind < PROBLEM_NEXT_PERIOD)
         n_faults++;
     return n_faults;
 }

@@ -20,6 +20,10 @@ int trouble_list(const struct wire_status_result *status, const struct wire_ring
 /* trouble_pins.c: its part of that list, at most three entries. */
 int trouble_list_pins(const struct wire_status_result *status, const struct wire_ring *ring,
                       bool idle, struct arena *arena, struct wire_problem *out);
+/* trouble_steward.c: the problem of one kind from PROBLEM_NO_PERIOD on. ring: may be NULL. now_ms:
+ * since 1970; 0: not known. Returns 1 with *ret, 0 if there is none, or -ERR_NO_MEMORY. */
+int trouble_of_steward(enum wire_problem_kind kind, const struct wire_ring *ring, uint64_t now_ms,
+                       struct arena *arena, struct wire_problem *ret);
 /* The slots that the partitions of buckets have, and those that a plan would add. */
 uint64_t trouble_own_replicas(const struct wire_ring *ring);
 

@@ -422,7 +422,7 @@ void job_give_up(struct job_edit *e, size_t step)
 {
     const struct wire_step *s = &e->steps[step];
 
-    assert(s->kind != STEP_NONE && s->incarnation != 0);
+    assert(s->kind == STEP_MOVE || (s->kind != STEP_NONE && s->incarnation != 0));
     if (s->kind == STEP_GROW) {
         e->slot_state[place_of(e, s)] = SLOT_NONE;
         e->slot_incarnation[place_of(e, s)] = 0;

@@ -539,14 +539,8 @@ int partitions_end_wait(struct partitions_edit *e, const struct wire_reached *al
 void partitions_warn(const struct wire_ring *ring, struct cut cut, char ret[CUTS_WHY_BYTES])
 {
     size_t first, end = cuts_find(ring, cut, &first);
-    const struct wire_policy *p = cuts_policy(ring, cut.bucket);
 
     ret[0] = '\0';
-    if (!periods_can_cool(ring, p))
-        cuts_refuse(ret,
-                    "too few nodes have the tag %s, so old periods will stay where they are: "
-                    "`quoit admin tag NODE %s` gives it to a node",
-                    cuts_show(p->cold).s, cuts_show(p->cold).s);
     for (size_t i = first; i < end && !ret[0]; i++) {
         const struct wire_row *row = wire_ring_row(ring, ring->bounds[i].partition);
         uint32_t n_fit;

@@ -49,6 +49,8 @@ int partitions_tag(struct partitions_edit *e, struct wire_member *member,
  * step for it. NULL: no memory. */
 const bool *partitions_busy(const struct wire_ring *ring, struct arena *arena);
 
+/* True if n splits in this band would find a row each. */
+bool partitions_has_row(const struct wire_ring *ring, uint32_t band, size_t n);
 /* Splits at each of the bounds, which ascend; of them bucket, low and is_auto count. A closed
  * interval is not cut, and a bound that exists only ceases to be the steward's. Steps of the steward
  * for the partitions that are cut are given up. */

@@ -82,6 +82,15 @@ struct splitting {
     size_t n_passed[ORDER_BANDS]; /* rows among which the band has no free one */
 };
 
+bool partitions_has_row(const struct wire_ring *ring, uint32_t band, size_t n)
+{
+    size_t n_left = LIMIT_PARTITIONS_MAX - ring->n_partitions;
+
+    for (size_t i = 0; i < ring->n_rows && n_left < n; i++)
+        n_left += ring->rows[i].area == 0 && ring->rows[i].band == band;
+    return n_left >= n;
+}
+
 /* A free row of the band, or a new one. 0: the table is full. */
 static uint32_t take_row(struct splitting *s, uint32_t band)
 {

@@ -148,3 +148,24 @@ bool periods_can_cool(const struct wire_ring *ring, const struct wire_policy *p)
                                spread_n_needed(ring->members, ring->n_members,
                                                p->replicas ? p->replicas : ring->n_replicas);
 }
+
+void periods_warn(const struct wire_ring *ring, uint32_t bucket, uint64_t now_ms,
+                  char ret[CUTS_WHY_BYTES])
+{
+    const struct wire_policy *p = cuts_policy(ring, bucket);
+    struct periods_due due = {0};
+
+    if (p->every && !p->is_manual)
+        due = periods_due(ring, bucket, now_ms);
+    ret[0] = '\0';
+    if (due.n > 0)
+        cuts_refuse(ret, "the periods from %s to %s are older than --keep: %s",
+                    period_name(p->every, due.first).s, period_name(p->every, due.last).s,
+                    due.n > PERIODS_DROPS_MAX ? "`quoit admin status` says how to drop them"
+                                              : "the steward drops them with its next round");
+    else if (!periods_can_cool(ring, p))
+        cuts_refuse(ret,
+                    "too few nodes have the tag %s, so old periods will stay where they are: "
+                    "`quoit admin tag NODE %s` gives it to a node",
+                    cuts_show(p->cold).s, cuts_show(p->cold).s);
+}

@@ -258,6 +258,70 @@ void spread_balance(struct spread *s)
     }
 }
 
+bool spread_may_take(const struct spread *s, const struct wire_bound *bound, uint32_t slot,
+                     uint32_t member)
+{
+    const uint32_t *row = row_of(s, bound);
+
+    return is_up(s, member) && s->members[member].weight > 0 &&
+           spread_fits(&s->members[member], tag_of(s, bound)) &&
+           !array_has_u32(row, s->n_slots, member) &&
+           (s->loads[member].zone == s->loads[row[slot]].zone ||
+            n_in_zone(s, row, member) < n_in_zone(s, row, row[slot]));
+}
+
+static bool has_fewer(const struct spread *s, uint32_t a, uint32_t n_more, uint32_t b)
+{
+    return by_weight(s, a, s->loads[a].n_in_bucket + 1, b, s->loads[b].n_in_bucket + n_more) < 0;
+}
+
+/* The member to which one more slot of the bucket matters least; SPREAD_NONE: none is usable. */
+static uint32_t emptiest(const struct spread *s)
+{
+    uint32_t best = SPREAD_NONE;
+
+    for (uint32_t i = 0; i < s->n_members; i++)
+        if (s->members[i].weight > 0 && is_up(s, i) &&
+            (best == SPREAD_NONE || has_fewer(s, i, 1, best)))
+            best = i;
+    return best;
+}
+
+/* The holder may be unable to take slots, and yet give one. `least` spares most searches. */
+static bool even_slot(struct spread *s, const struct wire_bound *bound, uint32_t slot,
+                      uint32_t least)
+{
+    uint32_t from = row_of(s, bound)[slot], best = SPREAD_NONE;
+    uint64_t bytes = s->bytes[bound->partition];
+
+    if (from == SPREAD_NONE || !s->members[from].weight || !has_fewer(s, least, 0, from) ||
+        !spread_fits(&s->members[from], tag_of(s, bound)))
+        return false;
+    for (uint32_t i = 0; i < s->n_members; i++)
+        if (has_fewer(s, i, 0, from) &&
+            by_weight(s, i, s->loads[i].bytes + bytes, from, s->loads[from].bytes) <= 0 &&
+            (best == SPREAD_NONE || has_fewer(s, i, 1, best)) && spread_may_take(s, bound, slot, i))
+            best = i;
+    if (best != SPREAD_NONE)
+        spread_set(s, bound, slot, best);
+    return best != SPREAD_NONE;
+}
+
+uint32_t spread_even(struct spread *s, uint32_t bucket, const bool *stays, uint32_t n_max)
+{
+    const struct wire_bound *end, *b = bounds_of(s, bucket, &end);
+    uint32_t n = 0, least;
+
+    count_bucket(s, bucket);
+    for (least = emptiest(s); b < end && n < n_max && least != SPREAD_NONE; b++)
+        for (uint32_t slot = 0; b->partition && !stays[b->partition] && slot < s->n_slots; slot++)
+            if (even_slot(s, b, slot, least)) {
+                least = emptiest(s);
+                n++;
+            }
+    return n;
+}
+
 void spread_primaries(const struct spread *s, uint32_t bucket, uint32_t first_area,
                       uint32_t *primary)
 {

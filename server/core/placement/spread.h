@@ -53,6 +53,13 @@ uint32_t spread_pick(struct spread *s, const struct wire_bound *bound);
 /* Moves slots until no single move improves zones or shares. Partitions with a holder that is down
  * or does not fit are left as they are. */
 void spread_balance(struct spread *s);
+/* True if the member could have the slot in place of its holder: it is up, fits, has no slot of the
+ * partition, and shares its zone with no more of them. */
+bool spread_may_take(const struct spread *s, const struct wire_bound *bound, uint32_t slot,
+                     uint32_t member);
+/* Makes those moves of spread_balance that even out one bucket's slots, and do not leave the taker
+ * with more bytes by weight than the giver had. stays: per partition. Returns their number. */
+uint32_t spread_even(struct spread *s, uint32_t bucket, const bool *stays, uint32_t n_max);
 /* Evens out a bucket's primaries, by changing those of the partitions whose area is first_area or
  * higher. primary: per partition a slot that has a member. It needs no spread_begin. */
 void spread_primaries(const struct spread *s, uint32_t bucket, uint32_t first_area,

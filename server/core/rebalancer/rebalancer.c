@@ -158,7 +158,6 @@ void rebalancer_step(struct rebalancer *r, const struct rebalancer_event *in,
         r->started_ms = in->now_ms;
     switch (in->type) {
     case REBALANCER_TICK:
-    case REBALANCER_SIZES:
         break;
     case REBALANCER_RING:
         recv_ring(r, in->u.ring);
@@ -181,6 +180,9 @@ void rebalancer_step(struct rebalancer *r, const struct rebalancer_event *in,
     case REBALANCER_WORKERS:
         open_workers(r, &in->u.workers);
         break;
+    case REBALANCER_SIZES:
+        rounds_recv(r, &in->u.sizes);
+        break;
     case REBALANCER_ORDER:
         orders_recv(r, in);
         break;
@@ -192,6 +194,7 @@ void rebalancer_step(struct rebalancer *r, const struct rebalancer_event *in,
     drive_go_on(r);
     level_go_on(r);
     open_go_on(r);
+    rounds_go_on(r);
 }
 
 uint64_t rebalancer_deadline_ms(const struct rebalancer *r)
@@ -199,6 +202,7 @@ uint64_t rebalancer_deadline_ms(const struct rebalancer *r)
     uint64_t changes_ms = min_u64(orders_deadline_ms(r), address_deadline_ms(r));
     uint64_t job_ms = min_u64(report_deadline_ms(r), drive_deadline_ms(r));
 
+    job_ms = min_u64(job_ms, rounds_deadline_ms(r));
     return min_u64(min_u64(changes_ms, job_ms), min_u64(level_deadline_ms(r), open_deadline_ms(r)));
 }
 
@@ -218,11 +222,6 @@ struct rebalancer *rebalancer_new(const struct wire_id *self, uint64_t seed)
     buf_init(&r->order.ring);
     buf_init(&r->order.text);
     return r;
-}
-
-void rebalancer_set_steward(struct rebalancer *r, uint32_t every_ms)
-{
-    r->rounds.every_ms = every_ms;
 }
 
 void rebalancer_free(struct rebalancer *r)

@@ -5,7 +5,7 @@
  *
  * A job is stored in the ring: its steps, and which of them have begun. Every change to a job is a
  * new ring, proposed to the register (register.h). A job therefore survives the restart of every
- * node and depends on no particular node. The rebalancer has six duties:
+ * node and depends on no particular node. The rebalancer has seven duties:
  *
  *   orders     An operator commits a plan, or pauses, resumes, cancels or bounds a job, or changes
  *              a bucket or a user. The node that gets the order proposes the ring for it.
@@ -19,6 +19,7 @@
  *              directories with the new level; then a ring records it.
  *   opening    Partitions that were opened take writes once all workers of all members have their
  *              ring. The driver asks the members, and then proposes a ring that says so.
+ *   steward    The driver runs its rounds (../steward/steward.h), and drives its steps like a job's.
  *
  * Which nodes are up determines the driver, and which steps begin or restart. It never determines
  * which node owns a slot.

@@ -7,6 +7,8 @@
  *   end      The job ends when no step is left, the voters are the wanted ones, and the members
  *            that were to leave have left.
  *
+ * Steps without a job are the steward's. They wait for no node: what cannot go on is given up.
+ *
  * All these changes go into one ring. It is computed after every event that may matter, and once a
  * second for time-outs. If nothing changes, nothing is proposed.
  *
@@ -14,6 +16,8 @@
  * reports within a second.
  */
 #include "server/core/rebalancer/rebalancer_impl.h"
+
+#include "server/core/placement/cuts.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -145,7 +149,7 @@ static void settle(struct drive *d, bool is_cancelled)
 
 uint32_t drive_begun_max(const struct wire_job *job)
 {
-    uint32_t slots = job->bounds.slots;
+    uint32_t slots = job ? job->bounds.slots : 0;
 
     return slots && slots < REBALANCER_BEGUN_MAX ? slots : REBALANCER_BEGUN_MAX;
 }
@@ -260,9 +264,34 @@ static bool restores_voters(struct drive *d)
     return job_of(&d->edit)->weights.len > 0 && d->r->n_silent == 0;
 }
 
+static void drive_steward(struct drive *d)
+{
+    struct job_edit *e = &d->edit;
+    struct rebalancer *r = d->r;
+    uint32_t member;
+
+    settle(d, true);
+    for (size_t i = 0; i < e->next.n_steps; i++) {
+        const struct wire_step *step = &e->steps[i];
+        uint32_t bucket = ring_bound(r->ring, step->partition)->bucket;
+
+        if (step->kind == STEP_NONE) {
+            if (e->slot_member[(size_t)step->partition * e->next.n_slots + step->slot] !=
+                step->member)
+                r->rounds.steward.n_resting = STEWARD_REST_ROUNDS;
+        } else if (cuts_policy(&e->next, bucket)->is_manual ||
+                   (!step->incarnation &&
+                    (r->cut[step->member] ||
+                     job_waits(&e->next, step, d->is_there, &member) != JOB_WAIT_NOT))) {
+            job_give_up(e, i);
+        }
+    }
+    begin_steps(d);
+}
+
 static int compose(struct drive *d)
 {
-    enum wire_job_state state = job_of(&d->edit)->state;
+    enum wire_job_state state = job_of(&d->edit) ? job_of(&d->edit)->state : JOB_NONE;
     bool is_cancelled = state == JOB_CANCELLING;
     struct job_edit *e = &d->edit;
     uint32_t n_staying;
@@ -274,6 +303,10 @@ static int compose(struct drive *d)
     if (!d->taken)
         return -ERR_NO_MEMORY;
     memset(d->taken, 0, e->next.n_partitions);
+    if (state == JOB_NONE) {
+        drive_steward(d);
+        return 0;
+    }
     settle(d, is_cancelled);
     if (state == JOB_RUNNING)
         begin_steps(d);
@@ -308,7 +341,8 @@ static bool put_next(struct rebalancer *r)
 
 static bool has_work(const struct rebalancer *r)
 {
-    return r->ring && ring_job(r->ring) && rebalancer_drives(r);
+    return r->ring && (ring_job(r->ring) || ring_wire(r->ring)->n_steps > 0) &&
+           rebalancer_drives(r);
 }
 
 void drive_go_on(struct rebalancer *r)

@@ -9,6 +9,7 @@
  *   rebalancer_address.c  the next ring when this node's addresses have changed
  *   rebalancer_level.c    raising the level of the cluster
  *   rebalancer_open.c     the next ring when all members have heard of an open
+ *   rebalancer_steward.c  the rounds of the steward
  *   rebalancer_why.c      why a step is held up
  */
 #ifndef QUOIT_CORE_REBALANCER_IMPL_H
@@ -161,9 +162,7 @@ struct rebalancer_reach {
 /* The steward's rounds. */
 struct rebalancer_rounds {
     uint32_t every_ms; /* 0: there are none */
-    uint64_t next_ms;
-    struct buf ring; /* what the last round has made, packed; empty: nothing is to be proposed */
-    uint64_t epoch;  /* of that ring */
+    uint64_t next_ms;  /* 0: this node has none now */
     struct steward steward;
 };
 
@@ -286,6 +285,11 @@ void open_workers(struct rebalancer *r, const struct wire_reached *workers);
 void open_propose(struct rebalancer *r);
 void open_go_on(struct rebalancer *r);
 uint64_t open_deadline_ms(const struct rebalancer *r);
+
+/* ---- rebalancer_steward.c */
+void rounds_recv(struct rebalancer *r, const struct steward_report *report);
+void rounds_go_on(struct rebalancer *r);
+uint64_t rounds_deadline_ms(const struct rebalancer *r);
 
 /* ---- rebalancer_address.c */
 void address_go_on(struct rebalancer *r);

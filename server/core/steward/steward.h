@@ -24,11 +24,12 @@
 #define STEWARD_HOT_ROUNDS 6u
 /* Rounds in a row for which neighbours are small and idle before they are merged: ten minutes. */
 #define STEWARD_SMALL_ROUNDS 60u
-/* Most periods of one bucket that are dropped at once. More fall due only after a long outage, with
- * a wrong clock or a mistyped --keep, and then an operator should look first. */
-#define STEWARD_DROPS_MAX 2u
-/* Most deeds in one ring, so that the history outlasts a few rounds. */
+/* Rounds without moves after some were given up, because the next would probably fail too. */
+#define STEWARD_REST_ROUNDS 6u
+/* Most deeds in one ring, moves aside, so that the history outlasts a few rounds. */
 #define STEWARD_DEEDS_MAX 32u
+/* Bytes that a round may allocate: each deed may copy the largest table. */
+#define STEWARD_ARENA_BUDGET (160u << 20)
 
 /* What the members have told in one round. */
 struct steward_report {
@@ -43,16 +44,19 @@ struct steward_report {
 /* Zeroed: it remembers nothing. */
 struct steward {
     struct steward_row {
-        uint32_t fence;  /* of the row, when it was last told of */
-        uint8_t n_hot;   /* rounds in a row above its rate */
-        uint8_t n_small; /* rounds in a row in which it was small together with the one before it */
-        uint8_t n_differ; /* rounds in a row with another obstacle than the ring has */
-    } rows[LIMIT_PARTITIONS_MAX];
+        uint32_t fence;           /* of the row, when it was last told of */
+        uint8_t n_hot;            /* rounds in a row above its rate */
+        uint8_t n_small;          /* rounds in a row below a quarter of both limits */
+        uint8_t n_differ;         /* rounds in a row with another obstacle than the ring has */
+    } rows[LIMIT_PARTITIONS_MAX]; /* by partition */
+    uint32_t n_resting;           /* rounds in which no move is to begin */
 };
 
-/* up: per member. Returns 1 with the next ring, which lies in the arena and borrows from `ring` and
+/* False if there is no bucket for rounds to look after. */
+bool steward_has_work(const struct ring *ring);
+/* up: per member. wall_ms: dates the deeds if the report has no time. Returns 1 with the next ring, which lies in the arena and borrows from `ring` and
  * the report; 0 if nothing is due; or -ERR_NO_MEMORY. */
 int steward_round(struct steward *s, const struct ring *ring, const struct steward_report *report,
-                  const bool *up, struct arena *arena, struct wire_ring *ret);
+                  const bool *up, uint64_t wall_ms, struct arena *arena, struct wire_ring *ret);
 
 #endif

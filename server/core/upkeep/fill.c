@@ -69,12 +69,13 @@ void fill_enter(struct worker *w, struct fill *f, enum fill_stage stage)
         heal_note_unseen_replies(w);
 }
 
-/* When the job is being cancelled, a fill that cannot finish gives up instead of waiting. */
+/* When the job is being cancelled, or the step is the steward's, a fill that cannot finish gives up
+ * instead of waiting. */
 static bool is_cancelled(const struct worker *w)
 {
     const struct wire_job *job = ring_job(w->ring);
 
-    return job && job->state == JOB_CANCELLING;
+    return !job || job->state == JOB_CANCELLING;
 }
 
 static void later(struct worker *w, struct fill *f, uint64_t ms)

@@ -20,3 +20,23 @@ struct amount amount_of_bytes(uint64_t n)
     snprintf(a.s, sizeof(a.s), "%.1f %s", value, units[i]);
     return a;
 }
+
+struct amount amount_of_time(uint64_t ms)
+{
+    static const struct {
+        const char *name;
+        uint64_t ms;
+    } units[] = {{"day", 86400000},
+                 {"hour", 3600000},
+                 {"minute", 60000},
+                 {"second", 1000},
+                 {"millisecond", 1}};
+    struct amount a;
+    size_t i = 0;
+
+    while (ms % units[i].ms != 0)
+        i++;
+    snprintf(a.s, sizeof(a.s), "%" PRIu64 " %s%s", ms / units[i].ms, units[i].name,
+             ms == units[i].ms ? "" : "s");
+    return a;
+}

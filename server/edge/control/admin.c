@@ -30,6 +30,7 @@
 #include "proto/err.h"
 #include "proto/level.h"
 #include "server/core/placement/partitions.h"
+#include "server/core/placement/periods.h"
 #include "server/core/seam/worker.h"
 #include "server/core/value/buckets.h"
 #include "server/core/value/ring.h"
@@ -106,6 +107,17 @@ static const struct wire_interval *interval_of(const struct ring *ring, uint32_t
     return interval;
 }
 
+/* The largest number of remaining steps that lead to one member. */
+static uint32_t most_steps(const struct wire_ring *ring)
+{
+    uint32_t n[LIMIT_MEMBERS_MAX] = {0}, most = 0;
+
+    for (size_t i = 0; i < ring->n_steps; i++)
+        if (++n[ring->steps[i].member] > most)
+            most = n[ring->steps[i].member];
+    return most;
+}
+
 /* Lists the steps that have begun, and those that have a reason to wait. */
 static int tell_steps(struct control *c, struct arena *arena, struct wire_job_result *ret)
 {
@@ -116,6 +128,8 @@ static int tell_steps(struct control *c, struct arena *arena, struct wire_job_re
     if (!steps)
         return -ERR_NO_MEMORY;
     ret->steps = steps;
+    ret->n_left = (uint32_t)ring->n_steps;
+    ret->n_left_most = most_steps(ring);
     for (size_t i = 0; i < ring->n_steps; i++) {
         const struct wire_step *step = &ring->steps[i];
         const char *why;
@@ -143,17 +157,6 @@ static int tell_steps(struct control *c, struct arena *arena, struct wire_job_re
     return 0;
 }
 
-/* The largest number of remaining steps that lead to one member. */
-static uint32_t most_steps(const struct wire_ring *ring)
-{
-    uint32_t n[LIMIT_MEMBERS_MAX] = {0}, most = 0;
-
-    for (size_t i = 0; i < ring->n_steps; i++)
-        if (++n[ring->steps[i].member] > most)
-            most = n[ring->steps[i].member];
-    return most;
-}
-
 static uint64_t longest_pause_us(struct control *c)
 {
     struct membership_view view;
@@ -172,9 +175,9 @@ static void answer_job(struct control *c, struct letter *letter)
     struct wire_job_result job = {.epoch = ring->epoch,
                                   .jobs = ring->jobs,
                                   .n_jobs = ring->n_jobs,
-                                  .n_left = (uint32_t)ring->n_steps,
-                                  .pause_us = longest_pause_us(c),
-                                  .n_left_most = most_steps(ring)};
+                                  .steward = ring->deeds,
+                                  .n_steward = ring->n_deeds,
+                                  .pause_us = longest_pause_us(c)};
     char text[LIMIT_ERROR_TEXT_BYTES];
     const char *why = rebalancer_driver_why(&c->rebalancer, NULL, text, sizeof(text));
     struct wire_response res = {.type = RESULT_JOB, .u.job = &job};
@@ -183,7 +186,7 @@ static void answer_job(struct control *c, struct letter *letter)
 
     job.why = slice_str(why ? why : "");
     arena_init(&arena, ADMIN_ARENA_BYTES);
-    rc = tell_steps(c, &arena, &job);
+    rc = ring_job(c->decided) ? tell_steps(c, &arena, &job) : 0; /* not the steward's */
     if (rc < 0)
         question_refuse(c, letter, rc, (struct slice){0});
     else
@@ -200,9 +203,9 @@ static void answer_plan(struct control *c, struct letter *letter, const struct p
     question_answer(c, letter, &res);
 }
 
-/* Writes the warning for the bucket that the letter's order has created, if there is one. */
+/* Writes the warning for the bucket that the letter's order has created, or given a policy. */
 static void warn_of_bucket(const struct wire_ring *ring, const struct letter *letter,
-                           char ret[CUTS_WHY_BYTES])
+                           uint64_t wall_ms, char ret[CUTS_WHY_BYTES])
 {
     struct slice body = blob_slice(letter->u.question.request);
     struct wire_request req;
@@ -210,9 +213,12 @@ static void warn_of_bucket(const struct wire_ring *ring, const struct letter *le
     int at = -1;
 
     arena_init(&arena, WIRE_ARENA_BUDGET(body.len));
-    if (wire_request_unpack(body, &arena, &req) == 0 && req.u.bucket.order == BUCKET_CREATE_OWN)
+    if (wire_request_unpack(body, &arena, &req) == 0 && req.u.bucket.order >= BUCKET_CREATE_OWN)
         at = wire_ring_find_bucket(ring, req.u.bucket.bucket.name);
     if (at >= 0 && bucket_is_own(ring->buckets[at]))
+        periods_warn(ring, ring->buckets[at], wall_ms, ret);
+    if (at >= 0 && bucket_is_own(ring->buckets[at]) && !ret[0] &&
+        req.u.bucket.order == BUCKET_CREATE_OWN)
         partitions_warn(ring, (struct cut){.bucket = ring->buckets[at]}, ret);
     arena_deinit(&arena);
 }
@@ -224,7 +230,7 @@ static void answer_buckets(struct control *c, struct letter *letter)
     struct bucket only = wire_ring_bucket(ring, 0);
     struct wire_response res = {.type = RESULT_BUCKET};
 
-    warn_of_bucket(ring, letter, warning);
+    warn_of_bucket(ring, letter, loop_wall_ms(&c->loop), warning);
     res.u.bucket.warning = slice_str(warning);
     res.u.bucket.epoch = ring->epoch;
     res.u.bucket.buckets = ring->definitions ? ring->definitions : &only;
@@ -339,26 +345,25 @@ static void refuse_stale(struct control *c, struct letter *letter, uint64_t made
     question_refuse(c, letter, ERR_STALE_PLAN, slice_str(text));
 }
 
-void admin_ring(struct admin *a, const struct ring *held, const struct ring *next)
+/* An open, split or merge makes no job. But a drop might now destroy records that its plan has not
+ * shown, and the number of a partition might mean other keys. */
+static bool touches_unseen(const struct planned *planned, const struct wire_plan_request *request)
 {
-    const struct wire_ring *w = ring_wire(next);
+    const struct wire_ring *ring = ring_wire(planned->ring), *shown = &planned->plan.shown;
+    uint64_t made = request->commit_epoch;
 
-    for (const struct wire_bound *b = w->bounds; b < w->bounds + w->n_bounds; b++)
-        if (b->partition &&
-            (!held || (ring_row(next, b->partition)->area >= ring_wire(held)->next_area &&
-                       ring_has_bucket(held, b->bucket))))
-            a->opened_epoch = w->epoch;
-}
+    for (size_t i = 0; made && i < request->n_changes; i++) {
+        const struct wire_change *change = &request->changes[i];
+        uint32_t named = change->keys.partition;
 
-/* An open makes no job. But a drop might now destroy records that its plan has not shown, and the
- * number of a partition might mean other keys. */
-static bool touches_unseen(const struct admin *a, const struct wire_plan_request *plan)
-{
-    if (!plan->commit_epoch || plan->commit_epoch >= a->opened_epoch)
-        return false;
-    for (size_t i = 0; i < plan->n_changes; i++)
-        if (plan->changes[i].kind == CHANGE_DROP || plan->changes[i].keys.partition)
+        if (named < ring->n_partitions && wire_ring_row(ring, named) &&
+            wire_ring_row(ring, named)->cut_epoch > made)
             return true;
+        for (uint32_t p = 0;
+             change->kind == CHANGE_DROP && planned->plan.is_named && p < shown->n_partitions; p++)
+            if (planned->plan.is_named[p] && wire_ring_row(shown, p)->open_epoch > made)
+                return true;
+    }
     return false;
 }
 
@@ -418,11 +423,12 @@ static void make_plan(struct control *c, const struct asked *asked)
         question_refuse(c, letter, ERR_NOT_YET, (struct slice){0});
     } else if (rival) {
         refuse_stale(c, letter, commit, rival);
-    } else if (touches_unseen(&c->admin, plan)) {
+    } else if (touches_unseen(planned, plan)) {
         question_refuse(
             c, letter, ERR_STALE_PLAN,
-            slice_str("partitions may have been opened after this plan was made. Nothing "
-                      "was changed. Ask for a new plan"));
+            slice_str(
+                "these partitions were opened, split or merged after this plan was made. Nothing "
+                "was changed. Ask for a new plan"));
     } else if (planned->n_missing > 0 && planned->n_missing == planned->told.n_refusals &&
                loop_now_ms(&c->loop) < asked->newcomer_ms && await_newcomer(&c->admin, asked)) {
         /* admin_look retries it */

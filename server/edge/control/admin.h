@@ -18,7 +18,6 @@ struct admin {
     struct admin_order *orders; /* awaiting their outcome; at most QUESTIONS_MAX a worker */
     struct admin_wait *waits;   /* plans that wait for a new node; the same limit */
     uint64_t last_id;           /* of orders to the rebalancer, also those of access_orders.c */
-    uint64_t opened_epoch;      /* of the last ring that may have opened partitions */
 };
 
 /* Takes a question with a packed request, and answers now or when the register has decided. */
@@ -27,8 +26,6 @@ void admin_take(struct control *c, struct letter *letter);
 void admin_sized(struct control *c, const struct sizes *sizes);
 /* Reports the outcome of an order: REBALANCER_DONE. */
 void admin_ordered(struct admin *a, struct control *c, const struct rebalancer_effect *done);
-/* `next` is about to be served in place of `held`, which is NULL after a start. */
-void admin_ring(struct admin *a, const struct ring *held, const struct ring *next);
 /* No ring is being written any more: answers or retries the orders that waited for one. Must not be
  * called during a step of the rebalancer. */
 void admin_ring_kept(struct admin *a, struct control *c);

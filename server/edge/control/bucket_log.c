@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "server/core/placement/cuts.h"
+#include "server/core/value/policies.h"
 
 static bool find(const struct wire_ring *ring, uint32_t id, struct bucket *ret)
 {
@@ -23,33 +24,53 @@ static void tell(struct logger *log, const char *what, const struct bucket *b, u
              b->kind == BUCKET_STRONG ? "strong" : "lww");
 }
 
-/* True if the bound has a partition in `ring` that `other` lacks, though it has the bucket. */
-static bool is_only_in(const struct wire_ring *ring, const struct wire_bound *b,
-                       const struct wire_ring *other)
+/* The area of the keys at `low` in the ring; 0: they are closed. */
+static uint32_t area_at(const struct wire_ring *ring, uint32_t bucket, struct slice low,
+                        struct slice *ret_high)
 {
-    const struct wire_row *row =
-        b->partition < other->n_partitions ? wire_ring_row(other, b->partition) : NULL;
-    struct bucket unused;
+    size_t at = wire_bounds_find(ring->bounds, ring->n_bounds, bucket, low);
+    const struct wire_row *row = wire_ring_row(ring, ring->bounds[at].partition);
 
-    return b->partition && (!row || row->area != wire_ring_row(ring, b->partition)->area) &&
-           find(other, b->bucket, &unused);
+    *ret_high = cuts_at(ring, at).high;
+    return row ? row->area : 0;
 }
 
-/* One line for each run of neighbouring partitions that `other` lacks. */
+/* One line for each run of a bucket's keys that have an area in `ring`, and not that in `other`. */
 static void tell_only_in(struct logger *log, const char *what, const struct wire_ring *ring,
-                         const struct wire_ring *other, uint64_t epoch)
+                         const struct wire_ring *other, uint32_t bucket, uint64_t epoch)
 {
-    for (size_t first = 0, end = 0; first < ring->n_bounds; first = ++end) {
-        struct cut cut = cuts_at(ring, first);
+    struct cut run = {.bucket = bucket};
+    struct slice low = {0}, high, other_high;
+    bool is_in_run = false;
 
-        while (end < ring->n_bounds && ring->bounds[end].bucket == cut.bucket &&
-               is_only_in(ring, &ring->bounds[end], other))
-            end++;
-        if (end == first)
-            continue;
-        cut.high = cuts_at(ring, --end).high;
-        log_info(log, what, "keys=%s partitions=%zu epoch=%" PRIu64,
-                 LOG_STR(cuts_show_cut(ring, cut).s), end - first + 1, epoch);
+    do {
+        uint32_t area = area_at(ring, bucket, low, &high);
+        bool is_only = area_at(other, bucket, low, &other_high) != area && area;
+
+        if (other_high.len && (!high.len || slice_compare(other_high, high) < 0))
+            high = other_high;
+        if (is_only)
+            run = (struct cut){bucket, is_in_run ? run.low : low, high};
+        if (is_only ? !high.len : is_in_run)
+            log_info(log, what, "keys=%s epoch=%" PRIu64, LOG_STR(cuts_show_cut(ring, run).s),
+                     epoch);
+        is_in_run = is_only;
+        low = high;
+    } while (low.len);
+}
+
+static void tell_deeds(struct logger *log, const struct wire_ring *before,
+                       const struct wire_ring *after)
+{
+    uint64_t known = before->n_deeds ? before->deeds[before->n_deeds - 1].number : 0;
+
+    for (size_t i = 0; i < after->n_deeds; i++) {
+        const struct wire_deed *d = &after->deeds[i];
+
+        if (d->number > known)
+            log_info(log, "the steward has acted", "did=%s bucket=%s what=%s why=%s",
+                     LOG_SLICE(d->verb), LOG_SLICE(d->bucket), LOG_SLICE(d->what),
+                     LOG_SLICE(d->why));
     }
 }
 
@@ -65,12 +86,19 @@ void bucket_log_changes(struct logger *log, const struct wire_ring *before,
     }
     for (size_t i = 0; i < after->n_buckets; i++) {
         now = wire_ring_bucket(after, i);
-        if (!find(before, now.id, &old))
+        if (!find(before, now.id, &old)) {
             tell(log, "a bucket was created", &now, after->epoch);
-        else if (old.ttl_ms != now.ttl_ms)
+            continue;
+        }
+        if (old.ttl_ms != now.ttl_ms)
             tell(log, "a bucket has a new time to live", &now, after->epoch);
+        if (!bucket_is_own(now.id))
+            continue;
+        if (!policies_equal(policy_of(&old), policy_of(&now)))
+            tell(log, "a bucket has new settings for its partitions", &now, after->epoch);
+        tell_only_in(log, "partitions were dropped; their records are removed", before, after,
+                     now.id, after->epoch);
+        tell_only_in(log, "partitions were opened", after, before, now.id, after->epoch);
     }
-    tell_only_in(log, "partitions were dropped; their records are removed", before, after,
-                 after->epoch);
-    tell_only_in(log, "partitions were opened", after, before, after->epoch);
+    tell_deeds(log, before, after);
 }

@@ -198,7 +198,6 @@ void control_set_ring(struct control *c, const struct wire_ring *wire)
                  "advice=%s", LOG_STR("start it with --tls DIR"));
     if (!first)
         bucket_log_changes(&n->log, ring_wire(c->decided), wire);
-    admin_ring(&c->admin, first ? NULL : c->decided, decided);
     ring_unref(c->ring);
     ring_unref(c->decided);
     c->ring = ring;

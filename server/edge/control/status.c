@@ -196,6 +196,10 @@ int status_look(struct control *c, struct arena *arena, struct wire_status_resul
                                        .level = wire->level,
                                        .level_possible = levels_possible(c)};
     n = judge(c, arena, members, ret);
+    for (size_t i = 0; n == 0 && i < wire->n_members; i++)
+        if (wire_id_equal(&wire->members[i].id, &ret->node_id) &&
+            !(members[i].load.flags & LOAD_CLOCK))
+            ret->now_ms = loop_wall_ms(&c->loop);
     if (n == 0)
         n = trouble_list(ret, wire, !ring_job(c->ring), arena, problems);
     if (n < 0)

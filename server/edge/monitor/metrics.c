@@ -316,7 +316,7 @@ static void write_ring(struct prometheus *p, const struct control *c)
     prom_gauge(p, "quoit_job_running", "1 while the cluster is being changed.",
                c->decided && ring_job(c->decided));
     prom_gauge(p, "quoit_job_steps_left", "Slots that are still to change hands.",
-               c->decided ? ring_wire(c->decided)->n_steps : 0);
+               c->decided && ring_job(c->decided) ? ring_wire(c->decided)->n_steps : 0);
     prom_gauge(p, "quoit_slots_filling", "Slots that this node is taking over.",
                load_slots_filling(c));
     prom_real(p, METRIC_GAUGE, "quoit_slot_pause_seconds",

@@ -1,0 +1,162 @@
+/* trouble_steward: what the steward cannot do by itself, and what an operator can. See trouble.h.
+ *
+ * Each kind is told once, for the first bucket or partition that has it.
+ */
+#include "server/core/membership/trouble.h"
+
+#include "proto/chars.h"
+#include "proto/number.h"
+#include "server/core/placement/periods.h"
+#include "server/core/value/amount.h"
+
+#include <stdio.h>
+
+/* Time that the steward is given to open a period, from when that is due. */
+#define OPEN_MS 60000u
+
+struct words {
+    char text[LIMIT_ERROR_TEXT_BYTES], advice[LIMIT_ERROR_TEXT_BYTES];
+};
+
+/* One bucket with partitions of its own. */
+struct seen {
+    const struct wire_ring *ring;
+    uint32_t id;
+    struct cuts_text name;
+    const struct wire_policy *p;
+    uint64_t now_ms; /* 0: not known, or no time bucket */
+};
+
+static bool tell_closed(const struct seen *b, uint32_t number, const char *when, struct words *w)
+{
+    struct period_name period = period_name(b->p->every, number);
+
+    if (!periods_is_closed(b->ring, b->id, number))
+        return false;
+    snprintf(w->text, sizeof(w->text), "%s takes no write for %s, the %s %s: it is not open%s",
+             b->name.s, period.s, when, period_word(b->p->every),
+             b->p->is_manual ? ", and the bucket's steward is off" : "");
+    snprintf(w->advice, sizeof(w->advice),
+             "quoit admin partitions open %s %s, which opens it or says what is lacking", b->name.s,
+             period.s);
+    return true;
+}
+
+static bool tell_no_period(const struct seen *b, struct words *w)
+{
+    return b->now_ms && tell_closed(b, period_at(b->p->every, b->now_ms), "present", w);
+}
+
+static bool tell_next_period(const struct seen *b, struct words *w)
+{
+    uint32_t next = b->now_ms ? period_at(b->p->every, b->now_ms) + 1 : 0;
+
+    return b->now_ms &&
+           periods_ended(b->p->every, b->now_ms, OPEN_MS) + policy_ahead(b->p) >= next &&
+           tell_closed(b, next, "next", w);
+}
+
+static bool tell_overdue(const struct seen *b, struct words *w)
+{
+    struct periods_due due = {0};
+
+    if (b->now_ms && !b->p->is_manual)
+        due = periods_due(b->ring, b->id, b->now_ms);
+    if (due.n <= PERIODS_DROPS_MAX)
+        return false;
+    snprintf(w->text, sizeof(w->text),
+             "%u periods of %s, from %s to %s, are older than the %s for which they are kept. None "
+             "is dropped, since more than %u at once may be a mistake",
+             due.n, b->name.s, period_name(b->p->every, due.first).s,
+             period_name(b->p->every, due.last).s, amount_of_time(b->p->keep_ms).s,
+             PERIODS_DROPS_MAX);
+    snprintf(w->advice, sizeof(w->advice),
+             "if today is %s and --keep is right: quoit admin partitions drop %s --end %s",
+             period_name(PERIOD_DAY, period_at(PERIOD_DAY, b->now_ms)).s, b->name.s,
+             period_name(b->p->every, due.last + 1).s);
+    return true;
+}
+
+static bool tell_no_cold(const struct seen *b, struct words *w)
+{
+    struct cuts_text tag = cuts_show(b->p->cold);
+
+    if (b->p->is_manual || periods_can_cool(b->ring, b->p))
+        return false;
+    snprintf(w->text, sizeof(w->text),
+             "old periods of %s stay where they are: fewer nodes have the tag %s than they have "
+             "replicas",
+             b->name.s, tag.s);
+    snprintf(w->advice, sizeof(w->advice),
+             "quoit admin tag NODE %s; or do without: quoit admin bucket set %s --cold any", tag.s,
+             b->name.s);
+    return true;
+}
+
+static bool tell_unsplit(const struct seen *b, struct words *w)
+{
+    static const struct {
+        const char *text, *advice;
+    } obstacles[] = {
+        [OBSTACLE_LARGE_KEY] = {"too large, and cannot be split: its records belong to one key",
+                                "share them out among several keys, by moving the start of the "
+                                "sort key, such as the month, into the key"},
+        [OBSTACLE_HOT_KEY] = {"too busy, and no split would help: most requests are for one key",
+                              "keep that key's value in the clients for a moment, or share its "
+                              "writes out among several keys"},
+        [OBSTACLE_GROWING_END] = {"too busy, and no split would help: most requests are for the "
+                                  "newest keys, at its growing end",
+                                  "put such keys into a bucket made with --by time --parts N, or "
+                                  "begin them with something that varies, such as the device"},
+        [OBSTACLE_NO_ROOM] = {"due for a split, but the cluster has nearly all the partitions that "
+                              "it may have",
+                              "raise --split-size with quoit admin bucket set, so that small "
+                              "partitions are merged; or merge or drop some"}};
+    size_t at, end = cuts_find(b->ring, (struct cut){.bucket = b->id}, &at);
+
+    for (; at < end && !b->p->is_manual; at++) {
+        const struct wire_row *row = wire_ring_row(b->ring, b->ring->bounds[at].partition);
+
+        if (!row || row->obstacle == OBSTACLE_NONE)
+            continue;
+        snprintf(w->text, sizeof(w->text), "the partition %s is %s",
+                 cuts_show_cut(b->ring, cuts_at(b->ring, at)).s, obstacles[row->obstacle].text);
+        snprintf(w->advice, sizeof(w->advice), "%s", obstacles[row->obstacle].advice);
+        return true;
+    }
+    return false;
+}
+
+static bool (*const tellers[PROBLEM_LAST + 1])(const struct seen *b, struct words *w) = {
+    [PROBLEM_NO_PERIOD] = tell_no_period, [PROBLEM_NEXT_PERIOD] = tell_next_period,
+    [PROBLEM_OVERDUE] = tell_overdue,     [PROBLEM_NO_COLD] = tell_no_cold,
+    [PROBLEM_UNSPLIT] = tell_unsplit,
+};
+
+int trouble_of_steward(enum wire_problem_kind kind, const struct wire_ring *ring, uint64_t now_ms,
+                       struct arena *arena, struct wire_problem *ret)
+{
+    struct words w, other;
+    const char *text, *advice;
+    uint32_t n = 0;
+
+    for (size_t i = 0; ring && ring->definitions && i < ring->n_buckets; i++) {
+        const struct bucket *d = &ring->definitions[i];
+        struct seen b = {ring, d->id, cuts_show(d->name), policy_of(d),
+                         policy_of(d)->every ? now_ms : 0};
+
+        n += bucket_is_own(d->id) && tellers[kind](&b, n ? &other : &w);
+    }
+    if (n == 0)
+        return 0;
+    if (n > 1)
+        chars_append(w.text, sizeof(w.text), " (the same in %u more %s)", n - 1,
+                     n == 2 ? "bucket" : "buckets");
+    text = chars_keep(arena, slice_str(w.text));
+    advice = chars_keep(arena, slice_str(w.advice));
+    if (!text || !advice)
+        return -ERR_NO_MEMORY;
+    *ret =
+        (struct wire_problem){.kind = kind, .text = slice_str(text), .advice = slice_str(advice)};
+    return 1;
+}

@@ -1,0 +1,95 @@
+/* steward: one round. See steward.h. */
+#include "server/core/steward/steward_impl.h"
+
+#include "proto/chars.h"
+#include "server/core/value/buckets.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+const struct wire_size *round_size(const struct round *r, uint32_t partition)
+{
+    const struct wire_row *row = wire_ring_row(&r->next, partition);
+    size_t i = partition - wire_ring_n_shared(&r->next);
+
+    return row && row->area && i < r->report->n_rows &&
+                   r->report->rows[i].fence == r->next.fence[partition]
+               ? &r->report->rows[i]
+               : NULL;
+}
+
+int round_tell(struct round *r, const char *verb, uint32_t bucket, const char *what,
+               const char *why, ...)
+{
+    struct wire_ring *w = &r->next;
+    size_t n_gone = w->n_deeds == LIMIT_DEEDS_MAX, n = w->n_deeds - n_gone;
+    struct wire_deed *list = arena_alloc(r->e.arena, (n + 1) * sizeof(*list));
+    char(*texts)[LIMIT_DEED_TEXT_BYTES + 1] = arena_alloc(r->e.arena, 2 * sizeof(*texts));
+    va_list args;
+
+    if (!list || !texts)
+        return -ERR_NO_MEMORY;
+    va_start(args, why);
+    vsnprintf(texts[1], sizeof(*texts), why, args);
+    va_end(args);
+    for (size_t i = 0; i < n; i++)
+        list[i] = w->deeds[i + n_gone];
+    list[n] =
+        (struct wire_deed){.number = n ? list[n - 1].number + 1 : 1,
+                           .at_ms = r->e.wall_ms,
+                           .verb = slice_str(verb),
+                           .bucket = w->definitions[buckets_find(w, bucket)].name,
+                           .what = slice_str(chars_copy(texts[0], sizeof(*texts), slice_str(what))),
+                           .why = slice_str(texts[1])};
+    w->deeds = list;
+    w->n_deeds = n + 1;
+    r->n_deeds++;
+    r->is_edited = true;
+    return 0;
+}
+
+bool steward_has_work(const struct ring *ring)
+{
+    const struct wire_ring *w = ring_wire(ring);
+
+    for (size_t i = 0; i < w->n_buckets; i++)
+        if (bucket_is_own(w->buckets[i]) && !policy_of(&w->definitions[i])->is_manual)
+            return true;
+    return false;
+}
+
+int steward_round(struct steward *s, const struct ring *ring, const struct steward_report *report,
+                  const bool *up, uint64_t wall_ms, struct arena *arena, struct wire_ring *ret)
+{
+    const struct wire_ring *w = ring_wire(ring);
+    struct round r = {.s = s,
+                      .report = report,
+                      .next = *w,
+                      .is_idle = !ring_job(ring) && w->n_steps == 0 && s->n_resting == 0,
+                      .are_all_up = true,
+                      .joins = arena_alloc(arena, LIMIT_PARTITIONS_MAX * sizeof(*r.joins))};
+    int rc = 0;
+
+    if (!r.joins)
+        return -ERR_NO_MEMORY;
+    memset(r.joins, 0, LIMIT_PARTITIONS_MAX * sizeof(*r.joins));
+    s->n_resting -= s->n_resting > 0;
+    r.next.epoch++;
+    r.e = (struct partitions_edit){.ring = &r.next,
+                                   .arena = arena,
+                                   .up = up,
+                                   .wall_ms = report->time_ms ? report->time_ms : wall_ms};
+    for (size_t i = 0; i < w->n_members; i++)
+        r.are_all_up &= up[i];
+    for (size_t i = 0; i < w->n_buckets && rc == 0; i++)
+        if (bucket_is_own(w->buckets[i]))
+            rc = round_periods(&r, w->buckets[i]);
+    if (rc == 0)
+        rc = round_cuts(&r);
+    if (rc == 0 && r.is_idle)
+        rc = round_moves(&r);
+    if (rc < 0 || !r.is_edited)
+        return rc;
+    *ret = r.next;
+    return 1;
+}

@@ -1,0 +1,286 @@
+/* steward_moves: the slots that move in a round. For each bucket, in this order:
+ *
+ *     cold    a period that is pinned to the cold tag leaves members without it
+ *     hot     of two busy halves on the same members, the right one goes to members with less load
+ *     align   small neighbours go to the same members, so that a later round can merge them
+ *     even    a member with two slots of the bucket more than another, by weight, hands one over
+ *
+ * The last needs the bytes to agree: of two members with equal bytes, the one with more partitions
+ * has merely been split first. And it leaves busy partitions alone, so it never undoes the second.
+ * Since it makes only moves that `balance` would make too, the two do not work against each other.
+ *
+ * Only partitions whose members are all up move, and never to a worse zone.
+ */
+#include "server/core/steward/steward_impl.h"
+
+#include "proto/array.h"
+#include "proto/chars.h"
+#include "proto/number.h"
+#include "server/core/placement/spread.h"
+
+/* Slots per member that one round moves for even shares: splits and busy halves wait meanwhile. */
+#define EVEN_MOVES_PER_MEMBER 4u
+
+struct moves {
+    struct spread spread; /* its bytes are those of one bucket */
+    bool can_take[LIMIT_MEMBERS_MAX];
+    uint64_t requests[LIMIT_MEMBERS_MAX]; /* per second, of all partitions that it holds */
+    uint64_t bytes[LIMIT_PARTITIONS_MAX];
+    bool stays[LIMIT_PARTITIONS_MAX];
+};
+
+static uint32_t *holders_of(const struct moves *m, uint32_t partition)
+{
+    return &m->spread.table[(size_t)partition * m->spread.n_slots];
+}
+
+static uint64_t requests_of(const struct round *r, uint32_t partition)
+{
+    const struct wire_size *size = round_size(r, partition);
+
+    return size ? size->requests : 0;
+}
+
+/* The table of r->next as it is now. NULL: no memory. */
+static struct moves *moves_new(const struct round *r)
+{
+    const struct wire_ring *w = &r->next;
+    size_t n_flat = (size_t)w->n_partitions * w->n_slots;
+    struct moves *m = arena_alloc(r->e.arena, sizeof(*m));
+    uint32_t *table = arena_alloc(r->e.arena, n_flat * sizeof(*table));
+
+    if (!m || !table)
+        return NULL;
+    memset(m, 0, sizeof(*m));
+    m->spread = (struct spread){.ring = w,
+                                .members = w->members,
+                                .n_members = w->n_members,
+                                .up = m->can_take,
+                                .table = table,
+                                .n_slots = w->n_slots,
+                                .bytes = m->bytes};
+    for (size_t i = 0; i < w->n_members; i++)
+        m->can_take[i] = r->e.up[i] && !(r->report->is_unfit && r->report->is_unfit[i]);
+    for (size_t k = 0; k < n_flat; k++) {
+        uint32_t p = (uint32_t)(k / w->n_slots);
+
+        table[k] = w->slot_state[k] == SLOT_NONE ? SPREAD_NONE : w->slot_member[k];
+        if (table[k] == SPREAD_NONE)
+            continue;
+        m->stays[p] |= w->slot_state[k] != SLOT_READY || !r->e.up[table[k]];
+        m->requests[table[k]] += requests_of(r, p);
+    }
+    spread_begin(&m->spread);
+    return m;
+}
+
+/* ---- hot ----------------------------------------------------------------------------------- */
+
+/* The member with the least load that may take the slot, and would then have less load than its
+ * holder has now; or SPREAD_NONE. */
+static uint32_t find_relief(const struct moves *m, const struct wire_bound *b, uint32_t slot,
+                            uint64_t requests)
+{
+    uint32_t from = holders_of(m, b->partition)[slot], best = SPREAD_NONE;
+
+    for (uint32_t i = 0; from != SPREAD_NONE && i < m->spread.n_members; i++)
+        if (m->requests[i] + requests < m->requests[from] &&
+            (best == SPREAD_NONE || m->requests[i] < m->requests[best]) &&
+            spread_may_take(&m->spread, b, slot, i))
+            best = i;
+    return best;
+}
+
+int round_can_relieve(struct round *r, const struct wire_bound *b, uint64_t requests)
+{
+    r->loads = r->loads ? r->loads : moves_new(r);
+    if (!r->loads)
+        return -ERR_NO_MEMORY;
+    for (uint32_t slot = 0; slot < r->next.n_slots; slot++)
+        if (find_relief(r->loads, b, slot, requests) != SPREAD_NONE)
+            return 1;
+    return 0;
+}
+
+/* The primary's slot goes first. Returns the number of slots that move. */
+static uint32_t part_hot(const struct round *r, struct moves *m, const struct wire_bound *b,
+                         uint32_t rate)
+{
+    const struct wire_ring *w = &r->next;
+    uint64_t right = requests_of(r, b->partition), left = requests_of(r, b[-1].partition);
+    uint32_t n = 0;
+
+    if (min_u64(left, right) * 8 < rate || (left + right) * 4 < rate * 3ull ||
+        m->stays[b[-1].partition] || !partitions_are_aligned(w, b[-1].partition, b->partition))
+        return 0;
+    for (uint32_t k = 0; k < w->n_slots; k++) {
+        uint32_t slot = (w->primary[b->partition] + k) % w->n_slots;
+        uint32_t to = find_relief(m, b, slot, right);
+
+        if (to == SPREAD_NONE)
+            continue;
+        m->requests[holders_of(m, b->partition)[slot]] -= right;
+        m->requests[to] += right;
+        spread_set(&m->spread, b, slot, to);
+        n++;
+    }
+    return n;
+}
+
+/* ---- cold, align, even --------------------------------------------------------------------- */
+
+static uint32_t leave_warm(struct moves *m, const struct wire_bound *b, struct slice cold)
+{
+    const uint32_t *row = holders_of(m, b->partition);
+    uint32_t n = 0;
+
+    if (!cold.len || !slice_equal(wire_ring_row(m->spread.ring, b->partition)->tag, cold))
+        return 0;
+    for (uint32_t slot = 0; slot < m->spread.n_slots; slot++) {
+        uint32_t from = row[slot], to;
+
+        if (from == SPREAD_NONE || spread_fits(&m->spread.members[from], cold))
+            continue;
+        spread_set(&m->spread, b, slot, SPREAD_NONE);
+        to = spread_pick(&m->spread, b);
+        to = to != SPREAD_NONE && m->can_take[to] ? to : from;
+        spread_set(&m->spread, b, slot, to);
+        n += to != from;
+    }
+    return n;
+}
+
+static uint32_t align(struct moves *m, const struct wire_bound *b, uint32_t leader)
+{
+    const uint32_t *row = holders_of(m, b->partition), *wanted = holders_of(m, leader);
+    struct slice tag = wire_ring_row(m->spread.ring, leader)->tag;
+    uint32_t n = 0, n_slots = m->spread.n_slots, slot = 0;
+
+    for (uint32_t k = 0; k < n_slots; k++) {
+        uint32_t to = wanted[k];
+
+        if (to == SPREAD_NONE || array_has_u32(row, n_slots, to) || !m->can_take[to] ||
+            !m->spread.members[to].weight || !spread_fits(&m->spread.members[to], tag))
+            continue;
+        while (slot < n_slots &&
+               (row[slot] == SPREAD_NONE || array_has_u32(wanted, n_slots, row[slot])))
+            slot++;
+        if (slot == n_slots)
+            break;
+        spread_set(&m->spread, b, slot, to);
+        n++;
+    }
+    return n;
+}
+
+/* ---- the whole ----------------------------------------------------------------------------- */
+
+enum reason {
+    REASON_COLD,
+    REASON_HOT,
+    REASON_ALIGN,
+    REASON_EVEN,
+    N_REASONS
+};
+
+static int tell_moves(struct round *r, uint32_t bucket, const uint32_t n[N_REASONS])
+{
+    static const char *const reasons[N_REASONS] = {
+        "old periods go to their cold nodes", "busy neighbours had the same nodes",
+        "small neighbours are to be merged", "some nodes had more than their share"};
+    char what[32] = "", why[LIMIT_DEED_TEXT_BYTES + 1] = "";
+    uint32_t n_all = 0;
+
+    for (enum reason k = 0; k < N_REASONS; k++) {
+        if (n[k] > 0)
+            chars_append(why, sizeof(why), "%s%s", n_all ? "; " : "", reasons[k]);
+        n_all += n[k];
+    }
+    chars_append(what, sizeof(what), "%u %s", n_all, n_all == 1 ? "replica" : "replicas");
+    return n_all ? round_tell(r, "move", bucket, what, "%s", why) : 0;
+}
+
+static int move_bucket(struct round *r, struct moves *m, uint32_t bucket)
+{
+    const struct wire_ring *w = &r->next;
+    const struct wire_policy *p = cuts_policy(w, bucket);
+    size_t first, end = cuts_find(w, (struct cut){.bucket = bucket}, &first);
+    const struct wire_bound *b;
+    uint32_t n[N_REASONS] = {0};
+    bool is_all_told = true;
+
+    memset(m->bytes, 0, sizeof(m->bytes));
+    for (b = &w->bounds[first]; b < &w->bounds[end]; b++) {
+        const struct wire_size *size = round_size(r, b->partition);
+
+        m->bytes[b->partition] = size ? size->n_bytes : 0;
+        is_all_told &= size || !b->partition || m->stays[b->partition];
+    }
+    spread_begin(&m->spread);
+    for (b = &w->bounds[first]; b < &w->bounds[end]; b++) {
+        uint32_t n_cold, n_hot;
+
+        if (!b->partition || m->stays[b->partition])
+            continue;
+        n[REASON_COLD] += n_cold = leave_warm(m, b, p->cold);
+        n[REASON_HOT] += n_hot =
+            b->is_auto && !n_cold ? part_hot(r, m, b, policy_split_rate(p)) : 0;
+        if (r->joins[b->partition] && !n_cold)
+            n[REASON_ALIGN] += align(m, b, r->joins[b->partition]);
+        m->stays[b->partition] = n_cold + n_hot > 0;
+    }
+    for (b = &w->bounds[first]; b < &w->bounds[end]; b++)
+        m->stays[b->partition] |=
+            r->joins[b->partition] || requests_of(r, b->partition) * 4 >= policy_split_rate(p);
+    if (is_all_told)
+        n[REASON_EVEN] = spread_even(&m->spread, bucket, m->stays,
+                                     EVEN_MOVES_PER_MEMBER * (uint32_t)w->n_members);
+    return tell_moves(r, bucket, n);
+}
+
+/* One step for each member that a partition loses. The others keep their slots. */
+static size_t list_steps(const struct wire_ring *w, const struct moves *m, struct wire_step *steps)
+{
+    size_t n = 0;
+
+    for (uint32_t p = wire_ring_n_shared(w); p < w->n_partitions; p++) {
+        const uint32_t *after = holders_of(m, p), *to = after;
+        uint32_t before[LIMIT_SLOTS_MAX];
+
+        for (size_t slot = 0, at = (size_t)p * w->n_slots; slot < w->n_slots; slot++, at++)
+            before[slot] = w->slot_state[at] == SLOT_NONE ? SPREAD_NONE : w->slot_member[at];
+        for (uint32_t slot = 0; slot < w->n_slots; slot++) {
+            if (array_has_u32(after, w->n_slots, before[slot]))
+                continue;
+            while (array_has_u32(before, w->n_slots, *to))
+                to++;
+            if (steps)
+                steps[n] = (struct wire_step){
+                    .kind = STEP_MOVE, .partition = p, .slot = slot, .member = *to};
+            to++;
+            n++;
+        }
+    }
+    return n;
+}
+
+int round_moves(struct round *r)
+{
+    struct wire_ring *w = &r->next;
+    struct moves *m = moves_new(r);
+    struct wire_step *steps;
+    int rc = m ? 0 : -ERR_NO_MEMORY;
+
+    for (size_t i = 0; i < w->n_buckets && rc == 0; i++)
+        if (bucket_is_own(w->buckets[i]) && !cuts_policy(w, w->buckets[i])->is_manual &&
+            r->n_deeds < 2 * STEWARD_DEEDS_MAX)
+            rc = move_bucket(r, m, w->buckets[i]);
+    if (rc < 0)
+        return rc;
+    steps = arena_alloc(r->e.arena, (list_steps(w, m, NULL) + 1) * sizeof(*steps));
+    if (!steps)
+        return -ERR_NO_MEMORY;
+    w->n_steps = list_steps(w, m, steps);
+    w->steps = steps;
+    return 0;
+}
