@@ -165,7 +165,7 @@ def version_and_help():
                    "peer-advertise",
                    "cluster", "join", "replicas", "zone", "weight", "workers", "log-dir",
                    "map-size", "scrub-rate", "log-level", "log-format", "insecure", "config",
-                   "check-config", "version", "purge-age", "clock-trust"):
+                   "check-config", "version", "purge-age", "clock-trust", "steward-every"):
         has(out, f"--{option}")
 
 

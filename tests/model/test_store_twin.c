@@ -474,6 +474,31 @@ static void compare_sum(struct twins *t, struct store_range range,
     assert_int_equal(a.digest, b.digest);
 }
 
+static struct store_weight weight_of(struct store *s, struct store_range range, int64_t bytes_max,
+                                     size_t turn)
+{
+    struct store_weight weight = {.bytes_max = bytes_max};
+
+    do {
+        size_t budget = turn;
+
+        assert_int_equal(s->ops->weigh(s, 0, range, &budget, &weight), 0);
+        range.low = store_bound_slice(&weight.rest);
+    } while (range.low.len > 0 && !weight.is_full);
+    return weight;
+}
+
+static void compare_weight(struct twins *t, struct store_range range)
+{
+    int64_t bytes_max = below(t, 2) ? (int64_t)below(t, 5000) : INT64_MAX;
+    struct store_weight a = weight_of(t->mem.s, range, bytes_max, SIZE_MAX),
+                        b = weight_of(t->disk.s, range, bytes_max, below(t, 40));
+
+    assert_int_equal(a.n_records, b.n_records);
+    assert_int_equal(a.n_bytes, b.n_bytes);
+    assert_true(slice_equal(store_bound_slice(&a.rest), store_bound_slice(&b.rest)));
+}
+
 /* As a comparison of replicas does it: the whole, then the parts of a cut. */
 static void compare_interval(struct twins *t)
 {
@@ -484,6 +509,7 @@ static void compare_interval(struct twins *t)
     compare_counts(t, range);
     compare_sum(t, range, NULL);
     compare_sum(t, range, &filter);
+    compare_weight(t, range);
     assert_int_equal(t->disk.s->ops->cut(t->disk.s, 0, range, &cut), 0);
     for (uint32_t i = 0; cut.n > 0 && i <= cut.n; i++, part.low = part.high) {
         part.high = i < cut.n ? store_bound_slice(&cut.bounds[i]) : range.high;

@@ -113,6 +113,8 @@ unit_tests = {
     'own_requests': rigs['cluster'],
     'split_requests': rigs['cluster'],
     'own_rings': rigs['cluster'],
+    'report': rigs['cluster'],
+    'sample': core_dep,
     'membership': core_dep,
     'membership_clock': core_dep,
     'membership_ring': core_dep,

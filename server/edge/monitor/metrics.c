@@ -13,6 +13,7 @@
 #include "server/edge/monitor/metrics.h"
 #include "proto/os/clocks.h"
 #include "server/core/membership/verdict.h"
+#include "server/core/value/buckets.h"
 #include "server/core/value/ring.h"
 #include "server/edge/control/control.h"
 #include "server/edge/control/status.h"
@@ -324,6 +325,33 @@ static void write_ring(struct prometheus *p, const struct control *c)
               (double)c->load.now.pause_us / 1e6);
 }
 
+static void write_partitions(struct prometheus *p, const struct wire_ring *ring)
+{
+    uint64_t n = 0, n_unsplit = 0;
+
+    prom_head(p, METRIC_GAUGE, "quoit_bucket_partitions",
+              "Partitions of each bucket that has its own.");
+    for (size_t i = 0; ring && i < ring->n_bounds; i++) {
+        const struct wire_bound *b = &ring->bounds[i];
+
+        n += b->partition != 0;
+        n_unsplit += b->partition && wire_ring_row(ring, b->partition)->obstacle;
+        if (i + 1 < ring->n_bounds && b[1].bucket == b->bucket)
+            continue;
+        prom_series(
+            p, "{bucket=\"%s\"} %" PRIu64,
+            prom_escape(wire_ring_bucket(ring, (size_t)buckets_find(ring, b->bucket)).name).s, n);
+        n = 0;
+    }
+    prom_gauge(p, "quoit_partitions_unsplittable",
+               "Partitions of buckets that are too large or too busy, and cannot be split.",
+               n_unsplit);
+    prom_counter(
+        p, "quoit_steward_deeds_total",
+        "Splits, merges, moves, opens, pins and drops that the cluster has made by itself.",
+        ring && ring->n_deeds ? ring->deeds[ring->n_deeds - 1].number : 0);
+}
+
 /* status: NULL while there is no ring. */
 static void write_status(struct prometheus *p, const struct wire_status_result *status)
 {
@@ -387,6 +415,7 @@ int metrics_write(const struct http *h, struct buf *out)
     write_store(&p, c->node, &c->load);
     write_scrub(&p, &c->scrub);
     write_ring(&p, c);
+    write_partitions(&p, c->decided ? ring_wire(c->decided) : NULL);
     arena_init(&arena, STATUS_ARENA_BYTES);
     write_status(&p, status_look(c, &arena, &status) == 0 ? &status : NULL);
     arena_deinit(&arena);

@@ -3,6 +3,7 @@
 
 #include "proto/err.h"
 #include "server/core/seam/worker.h"
+#include "server/core/steward/steward.h"
 #include "server/edge/process/config.h"
 #include "storage/lmdb/store_lmdb.h"
 #include <fcntl.h>
@@ -67,6 +68,7 @@ static void data_alone_gives_the_documented_defaults(void **state)
     assert_int_equal(c.workers, 0);
     assert_true(c.map_bytes == 64ull << 30 && c.map_bytes == STORE_LMDB_MAP_DEFAULT);
     assert_int_equal(c.clock_trust_ms, WORKER_CLOCK_TRUST_MS);
+    assert_int_equal(c.steward_every_ms, STEWARD_EVERY_MS);
     assert_true(c.given.data && !c.given.listen && !c.given.replicas);
     assert_int_equal(c.log_level, LOG_INFO);
     assert_int_equal(c.log_format, LOG_LOGFMT);
