@@ -225,8 +225,15 @@ void pb_read_bucket_request(const Quoit__BucketRequest *pb, struct pb_reader *r,
         pb_fail(r, -ERR_UNSUPPORTED);
     if (r->error || ret->order == BUCKET_LIST)
         return;
-    if (b)
-        pb_read_bucket(b, &lenient, &ret->bucket);
+    if (b) {
+        Quoit__Bucket with_id = *b; /* a reader that has failed leaves the policy out */
+
+        with_id.id = 1;
+        pb_read_bucket(&with_id, &lenient, &ret->bucket);
+        ret->bucket.id = b->id;
+    }
+    if (lenient.error == -ERR_NO_MEMORY)
+        pb_fail(r, lenient.error);
     pb_need(r, bucket_name_is_valid(ret->bucket.name),
             WIRE_MALFORMED "a bucket's name has 1 to 64 letters, digits, '-', '_' and '.', and "
                            "begins with a letter or a digit");
