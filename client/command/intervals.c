@@ -81,7 +81,7 @@ static void print_notes(const struct quoit_interval *const *list, size_t n)
                          list[i]->partition, obstacles[list[i]->obstacle].sentence);
 }
 
-void intervals_print(const struct quoit_interval *const *list, size_t n)
+void intervals_print(const struct quoit_interval *const *list, size_t n, const char *scheme)
 {
     struct table t = {.columns = {{"PARTITION", COLUMN_RIGHT},
                                   {"KEYS", COLUMN_GROWS},
@@ -94,6 +94,8 @@ void intervals_print(const struct quoit_interval *const *list, size_t n)
     for (size_t i = 0; i < n; i++) {
         const struct quoit_interval *v = list[i];
 
+        if (v->is_closed && !strcmp(scheme, "time"))
+            continue;
         table_row(&t, "%s\t%s\t%s\t%s",
                   v->is_closed ? "-" : text_format("%s%u", v->is_auto ? "*" : "", v->partition).s,
                   interval_cells(v).s, v->is_counted ? text_count(v->requests_per_s).s : "-",

@@ -6,8 +6,9 @@
 
 /* The cells KEYS, RECORDS, SIZE and TAG of a table's row. */
 struct text interval_cells(const struct quoit_interval *v);
-/* A row for each: its number, those cells, its requests and its nodes. Notes stand below. */
-void intervals_print(const struct quoit_interval *const *list, size_t n);
+/* A row for each: its number, those cells, its requests and its nodes. Notes stand below. The
+ * closed keys of a time bucket get none, since some lie between any two periods. */
+void intervals_print(const struct quoit_interval *const *list, size_t n, const char *scheme);
 json_t *intervals_json(const struct quoit_interval *const *list, size_t n); /* an array */
 
 /* The scheme of a bucket as --by has it, or "shared". May ask a node for the buckets. */

@@ -48,7 +48,7 @@ struct quoit_policy {
     uint64_t keep_ms;        /* a period is dropped this long after its end; 0: never */
     const char *cold;        /* it is pinned to this tag cold_after_ms after its end; NULL: never */
     uint64_t cold_after_ms;
-    /* Of a new period, as in struct quoit_layout, from which a new bucket takes them. */
+    /* Of a new period, as in struct quoit_layout, which goes first if it has them. */
     uint32_t n_parts, n_replicas;
     const char *tag;
 };

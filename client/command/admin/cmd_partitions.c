@@ -63,16 +63,17 @@ static int find_bucket(struct task *t)
 static void print_bucket(struct quoit *q, const struct quoit_interval *const *list, size_t n)
 {
     struct bucket_view sum = bucket_view_sum(list, n, 0);
+    const char *scheme = intervals_scheme(q, list[0]->bucket);
     size_t n_open = 0;
 
     for (size_t i = 0; i < n; i++)
         n_open += !list[i]->is_closed;
-    printf("Bucket %s, by %s: %s", list[0]->bucket_name, intervals_scheme(q, list[0]->bucket),
+    printf("Bucket %s, by %s: %s", list[0]->bucket_name, scheme,
            text_counted(n_open, "partition").s);
     if (sum.is_counted)
         printf(", %s, %s", text_counted(sum.n_records, "record").s, text_bytes(sum.n_bytes).s);
     printf("\n\n");
-    intervals_print(list, n);
+    intervals_print(list, n, scheme);
     putchar('\n');
 }
 
@@ -301,8 +302,9 @@ const struct verb verb_admin_partitions = {
              "partitions, and ends when they take writes; it needs all nodes up.\n"
              "All five show a plan, and ask. Clients go on reading and writing.\n"
              "KEYS is a prefix in a range bucket, a first part in a list bucket, and a period\n"
-             "in a time bucket. In its place give --start and the excluded --end, or\n"
-             "--partition, or --all. Without any, `split`, `pin` and `open` mean all keys.",
+             "in a time bucket, where 2026-11 means all days of that month. In its place give\n"
+             "--start and the excluded --end, or --partition, or --all. Without any of these,\n"
+             "`split`, `pin` and `open` mean all keys.",
     .examples = "  quoit admin partitions users\n"
                 "  quoit admin partitions split orders --at g,n\n"
                 "  quoit admin partitions split users acme --parts 8\n"

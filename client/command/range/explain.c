@@ -38,7 +38,7 @@ int explain(const struct cli *cli, const struct selection *selection)
 {
     struct quoit_reach reach = {.size = sizeof(reach)};
     struct ending e = ending_of(cli, selection);
-    const char *scheme = cli_is_json(cli) ? intervals_scheme(cli->q, cli->bucket) : NULL;
+    const char *scheme = intervals_scheme(cli->q, cli->bucket);
     struct quoit_result r;
 
     e.code = quoit_explain(cli->q, &selection->asked, &reach, &selection->options, &r);
@@ -52,7 +52,7 @@ int explain(const struct cli *cli, const struct selection *selection)
            text_plural(reach.n_partitions));
     if (reach.n_intervals > 0) {
         putchar('\n');
-        intervals_print(reach.intervals, reach.n_intervals);
+        intervals_print(reach.intervals, reach.n_intervals, scheme);
     }
     if (!cli->quiet) {
         putchar('\n');

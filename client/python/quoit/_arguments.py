@@ -256,15 +256,12 @@ def layout(by: By | None, at: Iterable[Data], listed: Iterable[Data], only_liste
 
     if by not in (None, "time", *SCHEMES):
         raise invalid(f"by is 'range', 'list', 'hash' or 'time', not {by!r}")
-    p = Policy() if policy is None else _checked(policy)
-    if (by == "time") != bool(p.every):
+    if (by == "time") != bool(policy is not None and _checked(policy).every):
         raise invalid("by='time' and a policy like quoit.Policy(every='day') go together")
     bounds = items(at, "at")
     return (SCHEMES["list" if by == "time" else by] if by else _native.SCHEME_SHARED,
             (*bounds, *items(listed, "listed")), len(bounds), bool(only_listed),
-            _count(p.parts if parts is None else parts, "parts"),
-            _count(p.replicas if replicas is None else replicas, "replicas"),
-            _tag(p.on if on is None else on, "on"))
+            _count(parts, "parts"), _count(replicas, "replicas"), _tag(on, "on"))
 
 
 def bucket_order(order: int, timeout: Seconds | None, name: str = "", kind: Kind = "lww",
