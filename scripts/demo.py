@@ -1,5 +1,5 @@
 """The story of scripts/demo: one node, a real data set, two more nodes, one kill -9, a fourth node
-in the place of the first, and a comparison after each.
+in the place of the first, a range bucket that splits and spreads, and a comparison after each.
 
 Every figure that it prints is measured in this run. What counts as lost is decided here, outside
 the system under test: the driver keeps the source file and the list of writes that the command
@@ -16,6 +16,7 @@ import ctypes
 import fcntl
 import json
 import os
+import random
 import re
 import shutil
 import signal
@@ -35,15 +36,18 @@ FAILED_LOGS = ROOT / "build/demo-logs"
 LOCK = ROOT / "build/demo.lock"
 SOURCE = Path("/usr/share/unicode/UnicodeData.txt")
 
-NODES = 3             # replicas of each key, and nodes at a time
+NODES = 3             # replicas of each key, and nodes at a time until the last one joins
 FIRST_PORT = 7400
-PORTS = 3 * (NODES + 1)   # of each for clients, other nodes and monitors
+PORTS = 3 * (NODES + 2)   # of each for clients, other nodes and monitors
 START_S = 30          # a node that does not answer after this long has failed
 STOP_S = 15           # a SIGTERM not obeyed after this long is a bug, and ends in SIGKILL
 BATCH = 4000          # records per import of the load: long enough that kill -9 falls into one
 REPEATS_MAX = 10      # a load whose writes are still refused after so many batches has failed
 LOAD_AFTER_KILL_S = 3
 WITHOUT_S = 5
+ROUND_S = 0.2         # of the steward, whose default of 10 s suits larger buckets
+SPLIT_KIB = 384       # the data set then needs about eight partitions
+SPLIT_BATCH = 2000    # records per round of the steward, so that it works during the import
 
 EXIT_NOT_FOUND = 3
 EXIT_PARTIAL = 10
@@ -129,7 +133,8 @@ class Node:
 
     def start(self, keep, join=None):
         command = [QUOITD, "--data", self.data, "--name", self.name, "--listen", self.client,
-                   "--peer-listen", self.peer, "--http-listen", self.http]
+                   "--peer-listen", self.peer, "--http-listen", self.http,
+                   "--steward-every", f"{ROUND_S * 1000:.0f}ms"]
         command += ["--join", join.peer] if join else []
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(
@@ -219,9 +224,9 @@ def stores(node):
     return quoit([node], "put", "probe", node.name, direct=True, ok=None).returncode == 0
 
 
-def import_lines(nodes, lines):
+def import_lines(nodes, lines, bucket="default"):
     """(summary, numbers of the lines that were not acknowledged)."""
-    run = quoit(nodes, "-o", "json", "--max-errors", "10000", "import", "-",
+    run = quoit(nodes, "-o", "json", "--max-errors", "10000", "import", "-b", bucket, "-",
                 stdin=b"".join(lines), ok=(0, EXIT_PARTIAL))
     summary = json.loads(run.stdout)
     refused = {int(n.replace(b",", b"")) - 1
@@ -237,8 +242,13 @@ def candidates(node):
     return {c["node"] for c in status["candidates"] if c["state"] == "up"}
 
 
-def export(node):
-    return quoit([node], "export", direct=True).stdout.splitlines(keepends=True)
+def partitions(nodes, bucket):
+    told = json.loads(quoit(nodes, "admin", "partitions", bucket, "-o", "json").stdout)
+    return told["partitions"]
+
+
+def export(node, bucket="default"):
+    return quoit([node], "export", "-b", bucket, direct=True).stdout.splitlines(keepends=True)
 
 
 # ---- what must be true ----------------------------------------------------------------------
@@ -338,10 +348,10 @@ class Writer(threading.Thread):
 class Demo:
     def __init__(self, keep):
         self.keep = keep
-        self.screen = Screen(9)
+        self.screen = Screen(10)
         self.source = load_source()
         first = free_ports()
-        self.all = [Node(i, first + 3 * i) for i in range(NODES + 1)]
+        self.all = [Node(i, first + 3 * i) for i in range(NODES + 2)]
         self.nodes = self.all[:1]
         self.writer = None
 
@@ -453,28 +463,60 @@ class Demo:
         self.screen.start("exchange", f"{new.name} joins ...")
         self.join([new])
         self.exchanged = self.under_load("add", new.name, "drain", old.name)
-        self.nodes = self.all[1:]
+        self.nodes = self.all[1:NODES + 1]
         if old.process.wait(STOP_S) != 0:
             raise Failed(f"{old.name} was drained and did not end with 0")
         compare(self.screen, self.nodes, self.source, self.writer)
         self.screen.done(f"`admin add {new.name} drain {old.name}`, while writing: {old.name} has "
                          "ended by itself")
 
+    def show(self, *args):
+        self.screen.show(f"$ quoit {' '.join(args)}\n" + quoit(self.nodes, *args).stdout.decode())
+
+    def split(self):
+        new = self.all[NODES + 1]
+        self.screen.start("split", f"{new.name} joins ...")
+        self.join([new])
+        quoit(self.nodes, "admin", "add", new.name, "--yes")
+        self.nodes = self.all[1:]
+        self.show("admin", "bucket", "create", "chars", "--by", "range", "--split-size",
+                  f"{SPLIT_KIB}KiB")
+        lines = random.Random(1).sample(self.source, len(self.source))
+        for first in range(0, len(lines), SPLIT_BATCH):
+            if import_lines(self.nodes, lines[first:first + SPLIT_BATCH], "chars")[1]:
+                raise Failed("records were refused while their bucket was split")
+            self.screen.progress(f"{number(first)} records in random order; partitions: "
+                                 f"{len(partitions(self.nodes, 'chars'))}")
+            time.sleep(ROUND_S)
+        wait_until(self.nodes, "the bucket is split and spread", self.is_spread)
+        self.show("admin", "partitions", "chars")
+        for node in self.nodes:
+            if export(node, "chars") != sorted(self.source):
+                raise Failed(f"read through {node.name}, the range bucket is not the data set in "
+                             "the order of its keys")
+        self.screen.done(f"a range bucket has split into {len(self.parts)} during its import, and "
+                         f"spread over {len(self.nodes)} nodes")
+
+    def is_spread(self):
+        self.parts = partitions(self.nodes, "chars")
+        return len({node for p in self.parts for node in p["nodes"]}) == len(self.nodes) and all(
+            p["bytes"] and p["bytes"] <= SPLIT_KIB << 10 and not p["targets"] for p in self.parts)
+
     def stop(self):
         self.screen.start("stop", "")
         obeyed = [node.stop() for node in self.nodes]
         if not all(obeyed):
             raise Failed("a node did not end with 0 after SIGTERM")
-        self.screen.done("the three nodes")
+        self.screen.done("the four nodes")
 
     def tell_how_to_talk(self):
         PIDS.write_text("".join(f"{n.process.pid} {n.data}\n" for n in self.nodes))
         self.screen.start("keep", "")
-        self.screen.done("the three nodes go on running")
+        self.screen.done("the four nodes go on running")
 
     def run(self):
         for step in (self.start, self.load, self.grow, self.kill, self.go_on, self.restart,
-                     self.compare, self.exchange,
+                     self.compare, self.exchange, self.split,
                      self.tell_how_to_talk if self.keep else self.stop):
             step()
 
@@ -503,7 +545,8 @@ PASSED in {seconds:.0f} s. 0 of {number(total)} acknowledged records lost.
               f"""
   restart  {victim} was serving again after {self.back_s:.1f} s; everything compared: equal
   exchange n4 for n1 in {took(exchanged)} s, {number(exchanged['slots'])} replicas moved; """
-              "0 failed")
+              f"""0 failed
+  split    from 1 partition to {len(self.parts)}, by itself; 0 failed, and read in order""")
 
     def save_logs(self):
         shutil.rmtree(FAILED_LOGS, ignore_errors=True)
@@ -566,6 +609,7 @@ The cluster goes on running; logs and data are in build/demo. Talk to it:
   quoit put hello world
   quoit where hello
   quoit admin status
+  quoit admin history
   quoit bench --reads 90 --duration 5s
 Stop it and remove its data: scripts/demo --stop            Next: README, "Tour\"""")
 
