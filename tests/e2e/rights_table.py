@@ -236,6 +236,25 @@ def of_a_list_bucket(kind, commits, keys, **more):
     return make
 
 
+def of_a_policy(sets, **policy):
+    """The user bucket_admin has that right for a new time bucket."""
+    def make(root):
+        made = create_timed("YEAR")
+        name = made["bucket"]["bucket"]["name"]
+        number, = (b.id for b in root.call(**made).buckets if b.name == name)
+        root.access("ROLE_GRANT", role={"name": b"bucket_admin", "grants": [grant(ADMIN, number)]})
+        asked = bucket("SET_POLICY", name=name, id=number, policy=policy)
+        asked["bucket"]["sets"] = sum(root.pb.PolicyField.Value("POLICY_" + s) for s in sets)
+        return asked
+    return make
+
+
+def create_timed(every):
+    made = create_own(scheme=2)
+    made["bucket"]["bucket"]["policy"] = {"every": "PERIOD_" + every, "ahead": 1, "is_manual": True}
+    return made
+
+
 def of_tags(kind, commits):
     def make(root):
         change = {"kind": "CHANGE_" + kind, "node": b"n0", "tags": [b"eu"], "only": False}
@@ -262,6 +281,17 @@ PARTITIONS_OF_BUCKETS = [
     Row("plan, commit DROP", ADMINS, of_a_list_bucket("DROP", True, {"prefix": b"eu"})),
     Row("plan, commit OPEN", ADMINS,
         of_a_list_bucket("OPEN", True, {"prefix": b"us"}, parts=2, replicas=1)),
+    Row("plan, SPLIT", MONITORS, of_a_list_bucket("SPLIT", False, {}, at=[b"eu"])),
+    Row("plan, commit SPLIT", ADMINS, of_a_list_bucket("SPLIT", True, {"prefix": b"eu"}, parts=2)),
+    Row("plan, commit MERGE", ADMINS, of_a_list_bucket("MERGE", True, {"prefix": b"eu"})),
+    *(Row(f"bucket, create by {every}", ADMINS, lambda _, every=every: create_timed(every))
+      for every in ("HOUR", "DAY", "MONTH")),
+    Row("bucket, set a policy", ADMINS | {"bucket_admin"},
+        of_a_policy(["SPLIT_BYTES", "SPLIT_RATE", "PARTS", "KEEP", "COLD_AFTER"],
+                    split_bytes=1 << 30, split_rate=9, parts=2, keep_ms=9000, cold_after_ms=0)),
+    Row("bucket, set cold nodes", ADMINS, of_a_policy(["COLD"], cold=b"any")),
+    Row("bucket, set the tag of periods", ADMINS, of_a_policy(["TAG"], tag=b"any")),
+    Row("bucket, set the replicas of periods", ADMINS, of_a_policy(["REPLICAS"], replicas=1)),
     Row("map", LOGGED_IN, map_of_all),
 ]
 

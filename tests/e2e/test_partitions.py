@@ -19,79 +19,13 @@ from pathlib import Path
 from client import load_schemas
 from fake_node import FakeNode
 from harness import check, chosen, equal, has, run_all, wait_until
-from nodes import Nodes
+from partition_nodes import ERROR, NOT_FOUND, REFUSED, USAGE, Cluster, row
 from terminal import Terminal
 
 QUOITD, QUOIT, ROOT = (Path(a).resolve() for a in sys.argv[1:4])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-partitions-")
-OK, ERROR, USAGE, NOT_FOUND, REFUSED = 0, 1, 2, 3, 9
 KEPT_S = 30  # a node keeps the records of a partition that has moved for longer than this
 SHARED, FAR = ["n0", "n1", "n2"], ["n3", "n4", "n5"]
-
-
-class Cluster(Nodes):
-    def run(self, line, *more, ok=OK, stdin=None):
-        """line: words without blanks. Returns stdout, or after a failure stderr."""
-        p = self.quoit(0, "--timeout", "60s", *line.split(), *more, stdin=stdin)
-        equal(p.returncode, ok, f"`{line}` {more} said {p.stdout + p.stderr!r}; exit code")
-        return p.stderr if ok else p.stdout
-
-    def told(self, line, *more):
-        return json.loads(self.run(line, *more, "-o", "json"))
-
-    def partitions(self, bucket):
-        return {p["keys"]: p for p in self.told(f"admin partitions {bucket}")["partitions"]}
-
-    def holders(self, bucket, keys):
-        return sorted(self.partitions(bucket)[keys]["nodes"])
-
-    def fill(self, bucket, prefix, n):
-        """On all replicas, so that each counts the same."""
-        self.run(f"put -c all -b {bucket} -", stdin="".join(f"{prefix}{i}\tv\n" for i in range(n)))
-
-    def count(self, bucket, prefix):
-        return int(self.run(f"count -c all -b {bucket} {prefix}"))
-
-    def settle(self):
-        """Until the members have one ring, and n0 calls the cluster healthy."""
-        def is_settled():
-            told = self.status(0)
-            return told.get("verdict") == "HEALTHY" and all(
-                self.epoch(int(n["node"][1:])) == told["epoch"] for n in told["nodes"])
-        wait_until("the cluster has settled", is_settled)
-
-    def create(self, line, *more):
-        self.run("admin bucket create " + line, *more)
-        self.settle()
-
-    def candidates(self, n):
-        new = [self.add() for _ in range(n)]
-        for i in new:
-            self.join(i, 0)
-        self.wait_candidates([f"n{i}" for i in new], range(3))
-
-    def tags(self):
-        return {n["node"]: (n["tags"], n["only"]) for n in self.status(0)["nodes"] if n["tags"]}
-
-    def problem(self, kind):
-        found = []
-        wait_until(f"status tells of {kind}", lambda: found.extend(
-            p for p in self.status(0).get("problems", []) if p["kind"] == kind) or found)
-        return found[0]
-
-    def asks(self, line, question, answer):
-        """Returns what a terminal shows up to the question."""
-        with Terminal([QUOIT, "-e", f"{self.host}:{self.clients[0]}", "-t", "60s",
-                       *line.split()]) as terminal:
-            shown = terminal.until(re.escape(question + " [y/N] ").encode())
-            terminal.type(answer + "\r")
-            terminal.ends(OK if answer == "y" else ERROR)
-        return shown
-
-
-def row(screen, *cells):
-    """Cells are patterns."""
-    check(re.search("^ *" + " +".join(cells) + "$", screen, re.M), f"no row {cells} in\n{screen}")
 
 
 def the_list_of_buckets_keeps_its_columns_while_none_has_a_scheme(c):
@@ -109,11 +43,11 @@ def a_bucket_is_cut_as_its_options_say(c):
          [".. b", "b 1/2", "b 2/2", "after b .."]),
     ]:
         c.create(f"{name} {options}")
-        equal("It has only one" in c.run(f"admin bucket create {name} {options}"), len(keys) == 1)
+        has(c.run(f"admin bucket create {name} {options}"), "splits a partition above 512 MiB")
         equal(list(c.partitions(name)), keys, options)
         equal(c.told(f"admin bucket show {name}")["scheme"], options.split()[1])
     equal([p["closed"] for p in c.partitions("shop").values()], [True, False, False, True])
-    row(c.run("admin partitions shop"), "-", r"after b \.\.", "-", "-", "-", "closed")
+    row(c.run("admin partitions shop"), "-", r"after b \.\.", "-", "-", "-", "-", "closed")
     equal(re.findall(r"^Bucket (\w+), by", c.run("admin partitions"), re.M),
           ["orders", "whole", "halves", "shop", "thirds"])
 
@@ -177,7 +111,7 @@ def a_pin_shows_its_plan_asks_and_moves_the_records(c):
     check(set(untidy) >= set(SHARED) or time.monotonic() - began > KEPT_S, f"untidy: {untidy}")
     equal((c.holders("users", "eu"), c.holders("users", "us")), (FAR, SHARED))
     equal(c.count("users", "eu:"), 30)
-    row(c.run("admin partitions users"), r"\d+", "eu", "30", r"\d+ bytes", "eu", "n3 n4 n5")
+    row(c.run("admin partitions users"), r"\d+", "eu", "30", r"\d+ bytes", "eu", r"\d+", "n3 n4 n5")
 
 
 def counts_are_those_of_the_whole_bucket_whichever_node_answers(c):
@@ -255,13 +189,13 @@ def the_json_is_what_the_page_says(c):
                 check(rows[name].endswith("?") if value is None
                       else rows[name].rstrip("?") == kinds[type(value)], f"{name} is {value!r}")
     planned, = c.told("admin partitions drop users eu --dry-run")["partitions"]
-    equal(planned, {**c.partitions("users")["eu"], "nodes": []})
+    equal(planned, {**c.partitions("users")["eu"], "nodes": [], "requests_per_s": None})
 
 
 NEW = "admin bucket create new "
 CHANGE = "admin partitions "
 WRONG = [
-    (NEW + "--by time", USAGE, "it is range, list or hash"),
+    (NEW + "--by date", USAGE, "it is range, list, hash or time"),
     (NEW + "--at g", USAGE, "add --by range"),
     (NEW + "--listed eu", USAGE, "add --by list"),
     (NEW + "--on eu", USAGE, "add --by hash"),
@@ -303,7 +237,7 @@ WRONG = [
     ("admin drain n3 --yes", REFUSED, "quoit admin tag NODE eu"),
     ("admin balance --only --yes", USAGE, "goes with a tag"),
     (CHANGE + "user", NOT_FOUND, "did you mean users?"),
-    (CHANGE + "split users", USAGE, "show, pin, open or drop"),
+    (CHANGE + "cut users", USAGE, "show, split, merge, pin, open or drop"),
     (CHANGE + "users --on eu", USAGE, "does not take --on"),
     (CHANGE + "drop", USAGE, "the name of the BUCKET"),
     (CHANGE + "drop users eu", USAGE, "--yes commits the plan"),
@@ -313,8 +247,6 @@ WRONG = [
     (CHANGE + "drop users eu --on eu --yes", USAGE, "does not take --on"),
     (CHANGE + "drop -b users eu --yes", USAGE, "BUCKET is an argument"),
     (CHANGE + "drop users eu: --yes", REFUSED, "type `eu`"),
-    (CHANGE + "drop users asia --yes", REFUSED, "only whole partitions"),
-    (CHANGE + "drop orders h --yes", REFUSED, "orders --start g --end n"),
     (CHANGE + "drop orders --start n --end g --yes", REFUSED, "must lie behind --start"),
     (CHANGE + "drop orders --partition 7 --yes", REFUSED, "`quoit admin partitions orders`"),
     (CHANGE + "drop thirds k --yes", REFUSED, "--partition N"),
@@ -327,21 +259,13 @@ WRONG = [
     (CHANGE + "open shop --start x --parts 2 --yes", REFUSED, "name one first part"),
     (CHANGE + "open users us --on eu --yes", REFUSED, "`quoit admin partitions pin users "),
     (CHANGE + "open users asia --replicas 5 --yes", REFUSED, "not placed as asked"),
-    (CHANGE + "open users eu --parts 2 --yes", REFUSED, "leave --parts out"),
+    (CHANGE + "open users eu --parts 2 --yes", REFUSED, "split` takes --parts"),
     (CHANGE + "open shop x --on mars --yes", REFUSED, "quoit admin tag NODE mars"),
 ]
 
 
 def a_wrong_input_is_told_what_to_type_and_changes_nothing(c):
-    c.settle()
-    epoch, wrong = c.epoch(0), []
-    for line, code, sentence in WRONG:
-        p = c.quoit(0, "--timeout", "60s", *line.split())
-        if (p.returncode, p.stdout) != (code, "") or "\x1b" in p.stderr or \
-                sentence not in " ".join(p.stderr.split()):
-            wrong.append(f"{line!r} ends with {p.returncode}:\n{p.stdout}{p.stderr}")
-    check(not wrong, "\n".join(wrong))
-    equal(c.told("admin partitions")["epoch"], epoch, "epoch")
+    c.refuses(WRONG)
 
 
 def an_older_node_is_told_to_be_upgraded(c):
@@ -407,6 +331,12 @@ def a_lost_node_is_replaced_only_by_one_with_its_tag(c):
     equal((c.holders("users", "eu"), c.count("users", "eu:")), ([*others, "n7"], 30))
 
 
+class Manual(Cluster):
+    def options(self, _):
+        """Nothing moves but what the cases move."""
+        return ["--steward-every", "1h"]
+
+
 def main():
     tests = [the_list_of_buckets_keeps_its_columns_while_none_has_a_scheme,
              a_bucket_is_cut_as_its_options_say, bounds_of_any_bytes_are_typed_and_shown_as_text,
@@ -423,7 +353,7 @@ def main():
              a_drained_node_hands_its_pins_to_another_with_the_tag,
              a_job_names_its_partitions_and_status_a_pin_that_was_cancelled,
              a_lost_node_is_replaced_only_by_one_with_its_tag]
-    with Cluster((QUOITD, QUOIT), SCRATCH.name) as c:
+    with Manual((QUOITD, QUOIT), SCRATCH.name) as c:
         return run_all(chosen(tests, sys.argv[4:]), c)
 
 

@@ -1,0 +1,128 @@
+#!/usr/bin/python3
+"""The steward splits, spreads and merges by itself, says what it did, and warns of what it cannot
+split. The cases share a cluster of four, whose steward has ten rounds a second.
+
+    test_steward.py QUOITD QUOIT [NAME...]       prints TAP
+"""
+
+import collections
+import sys
+import tempfile
+from pathlib import Path
+
+from harness import check, chosen, equal, has, run_all, wait_until
+from partition_nodes import NOT_FOUND, Cluster, Repeating, row
+
+QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
+SPLIT_BYTES = 64 << 10
+
+
+class Quick(Cluster):
+    def options(self, _):
+        return ["--steward-every", "100ms", "--purge-age", "1s"]
+
+
+def bench(c, bucket, n_keys):
+    return Repeating(lambda _: c.run(
+        f"bench -b {bucket} --keys {n_keys} --rate 1000 --clients 1 --duration 1s --warmup 0s"))
+
+
+def nothing_is_split_while_the_steward_is_off(c):
+    c.create("orders --by range --split-size 64KiB --steward off")
+    c.fill("orders", "k", 2000, 200)
+    c.let_the_steward_work()
+    equal((list(c.partitions("orders")), c.deeds("orders")), (["all keys"], []))
+
+
+def a_large_partition_is_split_and_spread_over_all_nodes(c):
+    def is_split_and_spread():
+        told = c.partitions("orders").values()
+        slots = collections.Counter(node for p in told for node in p["nodes"])
+        return all(p["bytes"] and p["bytes"] <= SPLIT_BYTES and not p["targets"] for p in told) \
+            and len(slots) == 4 and max(slots.values()) - min(slots.values()) <= 3
+    c.run("admin bucket set orders --steward on")
+    wait_until("the bucket is split and spread", is_split_and_spread)
+    equal({p["bound_by"] for p in c.partitions("orders").values()}, {None, "steward"})
+    row(c.run("admin partitions orders"), r"\*\d+", r"k\d* \.\.", ".*")
+    equal(c.count("orders", "k"), 2000)
+
+
+def the_history_has_its_deeds_with_reasons_and_they_are_no_jobs(c):
+    equal({d["did"] for d in c.deeds("orders")}, {"split", "move"})
+    first = c.deeds("orders", "split")[0]
+    has(first["why"], "64 KiB")
+    has(c.run("admin history"), f"split orders {first['what']}: {first['why']}")
+    equal(c.told("admin history")["jobs"], [])
+    c.run("admin job", ok=NOT_FOUND)
+
+
+def small_neighbours_are_merged_but_not_over_an_operators_bound(c):
+    c.run("admin partitions split orders --at k5x --yes")
+    c.run("admin bucket set orders --split-size 1GiB")
+    wait_until("two partitions are left", lambda: len(c.partitions("orders")) == 2)
+    equal(list(c.partitions("orders")), [".. k5x", "k5x .."])
+    check(c.deeds("orders", "merge"), "no merge in the history")
+    equal(c.count("orders", "k"), 2000)
+
+
+def a_busy_partition_is_split_and_one_half_moves(c):
+    def has_halves_apart():
+        told = list(c.partitions("busy").values())
+        return len({p["nodes"][0] for p in told}) > 1 and \
+            len({frozenset(p["nodes"]) for p in told}) > 1
+    c.create("busy --by range --split-rate 50")
+    with bench(c, "busy", 500):
+        wait_until("its requests are shown",
+                   lambda: any(p["requests_per_s"] for p in c.partitions("busy").values()))
+        wait_until("the halves have other primaries and nodes", has_halves_apart)
+    has(c.deeds("busy", "split")[0]["why"], "requests")
+    c.run("admin bucket drop busy --yes")
+
+
+def obstacle(c, bucket, word):
+    """Returns what status advises."""
+    wait_until(f"{bucket} has a {word}",
+               lambda: word in [p["obstacle"] for p in c.partitions(bucket).values()])
+    has(c.run(f"admin partitions {bucket}"), "cannot be split")
+    return c.problem("unsplit", bucket)["advice"]
+
+
+def status_tells_of_one_large_key_until_the_limit_is_raised(c):
+    c.create("large --by range --split-size 64KiB")
+    for sort in "abc":
+        c.run(f"put -b large key --sort {sort}", "v" * 40000)
+    has(obstacle(c, "large", "large_key"), "--split-size")
+    c.settle()
+    has(c.run("admin status"), "NOTE")
+    c.run("admin bucket set large --split-size 1GiB")
+    wait_until("the note is gone", lambda: not c.problems("unsplit", "large"))
+
+
+def status_tells_of_one_busy_key(c):
+    c.create("single --by range --split-rate 50")
+    with bench(c, "single", 1):
+        has(obstacle(c, "single", "hot_key"), "key")
+    equal(list(c.partitions("single")), ["all keys"])
+
+
+def status_tells_of_a_growing_end_and_names_time_buckets(c):
+    c.create("log --by range --split-rate 50")
+    with Repeating(lambda n: c.fill("log", f"{n:06}.", 10)):
+        has(obstacle(c, "log", "growing_end"), "--by time")
+
+
+def main():
+    tests = [nothing_is_split_while_the_steward_is_off,
+             a_large_partition_is_split_and_spread_over_all_nodes,
+             the_history_has_its_deeds_with_reasons_and_they_are_no_jobs,
+             small_neighbours_are_merged_but_not_over_an_operators_bound,
+             a_busy_partition_is_split_and_one_half_moves,
+             status_tells_of_one_large_key_until_the_limit_is_raised, status_tells_of_one_busy_key,
+             status_tells_of_a_growing_end_and_names_time_buckets]
+    with tempfile.TemporaryDirectory(prefix="quoit-steward-") as scratch, \
+            Quick((QUOITD, QUOIT), scratch, 4) as c:
+        return run_all(chosen(tests, sys.argv[3:]), c)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
