@@ -92,14 +92,6 @@ uint64_t ambush_delays(struct world *w, uint32_t to, const struct wire_peer *msg
     return delay;
 }
 
-/* Before anybody else. */
-static void tell_ring(struct world *w, struct node *n)
-{
-    n->ring = w->n_rings - 1;
-    for (uint32_t k = 0; n->alive && k < n->n_workers; k++)
-        node_tell(w, n, k, 0, (struct item){.type = ITEM_RING, .a = n->ring});
-}
-
 static void strike_source(struct world *w, uint32_t partition, enum fill_stage stage)
 {
     const struct ring_move *move = ring_move(rings_newest(w), partition);
@@ -125,8 +117,8 @@ static void move_away(struct world *w, struct node *n, uint32_t partition, uint6
 
     if (to < 0)
         return;
-    tell_ring(w, n);
-    tell_ring(w, &w->nodes[to]);
+    node_publish_first(w, n);
+    node_publish_first(w, &w->nodes[to]);
     for (uint32_t k = 0; k < w->nodes[to].n_workers; k++)
         sim_push(
             w, at_us,
@@ -149,11 +141,11 @@ void ambush_item(struct world *w, const struct item *item)
     switch (strike) {
     case STRIKE_GIVE_UP:
         rings_give_up(w, partition);
-        tell_ring(w, n);
+        node_publish_first(w, n);
         break;
     case STRIKE_CANCEL:
         rings_cancel(w);
-        tell_ring(w, n);
+        node_publish_first(w, n);
         n->disk.refuses_us = w->now_us + 2 * SECOND;
         break;
     case STRIKE_TARGET:

@@ -68,6 +68,22 @@ uint32_t check_partition(const struct world *w, uint32_t key)
     return ring_partition(w->rings[0], ring_token(w->rings[0], &k));
 }
 
+uint32_t check_partition_in(const struct world *w, const struct ring *ring, uint32_t key)
+{
+    return w->parts ? parts_partition_in(w, ring, key) : check_partition(w, key);
+}
+
+void check_lookup(const struct world *w, const struct ring *ring, uint32_t key,
+                  struct ring_entry *ret)
+{
+    uint32_t partition = check_partition_in(w, ring, key);
+
+    if (partition == RING_CLOSED)
+        *ret = (struct ring_entry){0};
+    else
+        ring_lookup(ring, partition, ret);
+}
+
 uint64_t check_token(const struct world *w, uint32_t key)
 {
     char text[16];
@@ -148,7 +164,7 @@ void check_forget(struct world *w, uint32_t key)
     w->rotten[key] = false;
     w->linear.first[key] = 0;
     for (uint32_t s = 0; s < LIMIT_SLOTS_MAX; s++)
-        w->tenures[check_partition(w, key)][s].known[key] = (struct version){0};
+        w->formers[key][s] = (struct former){0};
 }
 
 static void note_written(struct world *w, uint32_t key, const struct state *state, uint64_t value)
@@ -230,13 +246,13 @@ static bool is_held(const struct disk *d, const struct call *c, struct version v
 }
 
 /* By a node that had the slot before it was replaced, and may not know of that yet. */
-static bool was_held(const struct world *w, const struct tenure *t, const struct call *c,
+static bool was_held(const struct world *w, const struct former *f, const struct call *c,
                      struct version v)
 {
     for (uint32_t i = 0; i < w->n_nodes; i++)
-        if ((t->replaced >> i & 1) && is_held(&w->nodes[i].disk, c, v))
+        if ((f->nodes >> i & 1) && is_held(&w->nodes[i].disk, c, v))
             return true;
-    return !older(t->known[c->key], v);
+    return !older(f->known, v);
 }
 
 uint32_t check_holders(const struct world *w, const struct call *c, struct version v)
@@ -247,7 +263,7 @@ uint32_t check_holders(const struct world *w, const struct call *c, struct versi
     ring_lookup(rings_newest(w), partition, &e);
     for (uint32_t s = 0; s < e.n_slots; s++)
         n += (e.slots[s].state == SLOT_READY && is_held(&w->nodes[e.slots[s].node].disk, c, v)) ||
-             was_held(w, &w->tenures[partition][s], c, v);
+             was_held(w, &w->formers[c->key][s], c, v);
     return n;
 }
 
@@ -310,7 +326,7 @@ static uint32_t needed(const struct world *w, const struct worker *worker, const
 
     if (c->scanner && c->op == OP_SCAN && bucket_is_own(expiry_bucket(w, c->key)))
         return 1; /* at least: the page may be of any row */
-    ring_lookup(worker_ring(worker), check_partition(w, c->key), &e);
+    check_lookup(w, worker_ring(worker), c->key, &e);
     n = e.n_counted;
     return level == LEVEL_ONE ? 1 : level == LEVEL_ALL ? n : n / 2 + 1;
 }
@@ -389,6 +405,8 @@ static struct purge_floor closed_at(const struct world *w, uint32_t node, uint32
         has_floors = worker_ring(n->workers[k]) != NULL;
     if (!has_floors && fact.incarnation && floor_fact_read(n->disk.store, 0, &fact) > 0)
         most = fact.closed;
+    if (partition >= SIM_PARTITIONS)
+        return purge_floor_max(most, parts_closed(w, node, key));
     for (uint32_t k = 0; n->alive && k < n->n_workers; k++) {
         worker_floors(n->workers[k], partition, &opened, &closed);
         most = purge_floor_max(most, closed);
@@ -469,7 +487,8 @@ static void check_scan(struct world *w, uint64_t id, const struct call *c,
         int key = client_key_index(w, &r->key);
 
         if (key < 0 || seen[key] || r->key.bucket != expiry_bucket(w, c->key) ||
-            check_partition(w, (uint32_t)key) != c->partition) {
+            (bucket_is_own(r->key.bucket) ? (uint32_t)key != c->key
+                                          : check_partition(w, (uint32_t)key) != c->partition)) {
             sim_fail(w, "call %llu scanned a key that is not there", (unsigned long long)id);
             return;
         }
@@ -546,19 +565,17 @@ void check_tenure(struct world *w, const struct node *n, uint32_t worker,
 
 void check_replaced(struct world *w, uint32_t partition, uint32_t slot, uint32_t node)
 {
-    w->tenures[partition][slot].replaced |= 1u << node;
+    for (uint32_t key = 0; key < w->n_keys; key++)
+        if (check_partition(w, key) == partition)
+            w->formers[key][slot].nodes |= 1u << node;
 }
 
-void check_forgotten(struct world *w, const struct node *n, uint32_t partition)
+void check_forgotten(struct world *w, const struct node *n, uint32_t key)
 {
-    for (uint32_t s = 0; s < LIMIT_SLOTS_MAX; s++) {
-        struct tenure *t = &w->tenures[partition][s];
-
-        for (uint32_t key = 0; (t->replaced >> n->index & 1) && key < w->n_keys; key++)
-            if (check_partition(w, key) == partition &&
-                older(t->known[key], n->disk.shadow.durable[key]))
-                t->known[key] = n->disk.shadow.durable[key];
-        t->replaced &= ~(1u << n->index);
+    for (struct former *f = w->formers[key]; f < w->formers[key] + LIMIT_SLOTS_MAX; f++) {
+        if ((f->nodes >> n->index & 1) && older(f->known, n->disk.shadow.durable[key]))
+            f->known = n->disk.shadow.durable[key];
+        f->nodes &= ~(1u << n->index);
     }
 }
 

@@ -212,11 +212,18 @@ static bool has_bad_stamp(const struct world *w, const struct call *call)
            (version_wall_ms(call->stamp) > verdict_true_ms(w) + SLACK_US / MS || w->purge_age_ms);
 }
 
+/* Splits and merges alone fail no request. */
+static bool is_undisturbed(const struct world *w, const struct call *call)
+{
+    return w->parts && w->is_calm && w->now_us >= SIM_STARTED_US &&
+           expiry_bucket(w, call->key) != parts_bucket(w, SIM_BUCKET_DOOMED);
+}
+
 void client_draw_deadline(struct world *w, struct call *call)
 {
     call->deadline_us =
         (sim_chance(w, 200) ? 5 + sim_below(w, 100) : 500 + sim_below(w, 2000)) * MS;
-    if (!w->demanding)
+    if (!w->demanding && (call->task || !is_undisturbed(w, call)))
         return;
     call->deadline_us = 3 * SECOND;
     call->must_succeed = !in_the_way(w, call) && !has_bad_stamp(w, call) &&

@@ -338,6 +338,11 @@ static void set_back(struct world *w, struct node *n, struct cast cast)
     start_all(w, 1u << n->index | cast.absent | cast.present);
 }
 
+bool copies_is_old(const struct world *w, const struct node *n)
+{
+    return w->copies && w->copies->copy == n;
+}
+
 void copies_tell(struct world *w)
 {
     struct cast cast = {0};

@@ -105,7 +105,8 @@ void disk_forget(struct node *n, uint32_t key)
         d->shadow.ops[i].keys &= ~(1ull << key);
     d->rotten[key] = false;
     d->lost[key] = (struct lost){0};
-    d->purged[key] = 0;
+    d->purged[key] = d->fetched_lsn[key] = 0;
+    d->owed[key] = (struct legacy){0};
 }
 
 /* ---- writing ----------------------------------------------------------------------------- */
@@ -193,6 +194,7 @@ static bool shadow_merge(struct world *w, struct node *n, const struct store_op 
     }
     if (!parts_check_stored(w, n, (uint32_t)key, op))
         return true;
+    parts_note_merge(w, n, (uint32_t)key, op, lsn);
     if (op->heal && room)
         heal(w, n, (uint32_t)key);
     room = room && !d->rotten[key];
@@ -474,7 +476,7 @@ static void shadow_wipe(struct world *w, struct node *n, uint64_t keys)
 
     for (uint32_t key = 0; key < w->n_keys; key++)
         if ((keys >> key & 1) && !parts_is_closed(w, key))
-            check_forgotten(w, n, check_partition(w, key));
+            check_forgotten(w, n, key);
     forget(w, s->current, keys);
     shadow_add(s, (struct shadow_op){.lsn = store_mem_last_lsn(n->disk.store), .keys = keys});
     for (uint32_t key = 0; key < w->n_keys; key++)
@@ -496,6 +498,7 @@ void disk_wipe(struct world *w, struct node *n, uint32_t worker, const struct ef
     }
     sim_trace(w, "%s.%u wipes keys %llx", n->name, worker, (unsigned long long)keys);
     parts_check_wipe(w, n, worker, keys);
+    parts_check_landed(w, n, e->u.wipe.cookie, keys);
     if (parts_hash_others(w, n, keys) != others)
         sim_fail(w, "a wipe of %s has changed a record outside its range", n->name);
     shadow_wipe(w, n, keys);
@@ -676,6 +679,7 @@ void disk_crash(struct world *w, struct node *n, uint32_t n_workers)
     store_mem_crash(d->store, keep, n_workers);
     shadow_crash(w, &d->shadow, keep);
     d->syncing = false;
+    memset(d->fetched_lsn, 0, sizeof(d->fetched_lsn));
     for (uint32_t i = 0; i < w->n_keys; i++) /* what was healed and not synced is damaged again */
         d->rotten[i] = is_rotten(w, n, i);
 }
@@ -687,8 +691,8 @@ void disk_lose(struct world *w, struct node *n)
     if (n->alive)
         node_crash(w, n);
     sim_trace(w, "%s has lost its disk", n->name);
-    for (uint32_t p = 0; p < SIM_ROWS_MAX; p++)
-        check_forgotten(w, n, p);
+    for (uint32_t key = 0; key < w->n_keys; key++)
+        check_forgotten(w, n, key);
     free(ops);
     n->disk.store->ops->close(n->disk.store);
     n->disk = (struct disk){0};

@@ -117,12 +117,41 @@ static struct wire_keys draw_keys(struct prng *prng, const struct wire_ring *rin
         return some;
     if (bucket_scheme(b->bucket) == SCHEME_LIST && chance(prng, 30)) {
         some.prefix = first_parts[prng_below(prng, COUNT(first_parts))];
-    } else if (bucket_scheme(b->bucket) == SCHEME_RANGE && (!b->partition || chance(prng, 30))) {
-        some.start = chance(prng, 80) ? b->low : keys[prng_below(prng, COUNT(keys))];
-        some.end = wire_bounds_high(ring->bounds, ring->n_bounds, bound);
+    } else if (bucket_scheme(b->bucket) == SCHEME_RANGE && (!b->partition || chance(prng, 50))) {
+        some.start = chance(prng, 60) ? b->low : keys[prng_below(prng, COUNT(keys))];
+        some.end = chance(prng, 60) ? wire_bounds_high(ring->bounds, ring->n_bounds, bound)
+                                    : keys[prng_below(prng, COUNT(keys))];
     } else {
         some.partition = b->partition;
     }
+    return some;
+}
+
+static void draw_split(struct prng *prng, const struct wire_ring *ring, struct wire_change *change)
+{
+    enum scheme scheme = bucket_scheme(change->keys.bucket);
+
+    if (chance(prng, 30))
+        return;
+    if (scheme != SCHEME_HASH && chance(prng, 60)) {
+        change->n_at = 1 + prng_below(prng, 2);
+        change->at = (scheme == SCHEME_RANGE ? keys : first_bounds) + prng_below(prng, 2);
+    } else if (ring->n_rows < EDITS_ROWS_MANY / 2 || change->keys.partition) {
+        change->parts = ring->n_rows < EDITS_ROWS_CUT ? 2 + (uint32_t)prng_below(prng, 2) : 0;
+    }
+}
+
+static struct wire_keys draw_neighbours(struct prng *prng, const struct wire_ring *ring,
+                                        size_t bound)
+{
+    const struct wire_bound *b = &ring->bounds[bound];
+    struct wire_keys some = {.bucket = b->bucket};
+
+    if (bucket_scheme(b->bucket) != SCHEME_RANGE || chance(prng, 30))
+        return some;
+    some.start = b->low.len ? b[-1].low : b->low;
+    if (wire_bounds_high(ring->bounds, ring->n_bounds, bound).len)
+        some.end = wire_bounds_high(ring->bounds, ring->n_bounds, bound + 1);
     return some;
 }
 
@@ -132,7 +161,11 @@ struct wire_change edits_of_bound(struct prng *prng, const struct wire_ring *rin
     struct wire_change change = {.kind = kind, .keys = draw_keys(prng, ring, bound)};
     bool has_parts = change.keys.prefix.len > 0 || bucket_scheme(change.keys.bucket) == SCHEME_HASH;
 
-    if (kind == CHANGE_DROP)
+    if (kind == CHANGE_SPLIT)
+        draw_split(prng, ring, &change);
+    if (kind == CHANGE_MERGE)
+        change.keys = draw_neighbours(prng, ring, bound);
+    if (kind != CHANGE_PIN && kind != CHANGE_OPEN)
         return change;
     if (kind == CHANGE_PIN || chance(prng, 30))
         change.tag = chance(prng, 85) ? *some_tag(prng) : slice_str("any");
@@ -163,10 +196,11 @@ bool edits_have_room(const struct wire_ring *ring, uint32_t partition)
     return n_fit >= n_slots;
 }
 
-const char *edits_pin_fault(const struct wire_ring *before, const struct wire_ring *next)
+static const char *pin_fault(const struct wire_ring *before, const struct wire_ring *next)
 {
     for (size_t at = 0; at < (size_t)next->n_partitions * next->n_slots; at++)
         if (next->slot_incarnation[at] >= before->next_incarnation &&
+            !edits_is_cut(next, (uint32_t)(at / next->n_slots)) &&
             !edits_allow(next, (uint32_t)(at / next->n_slots),
                          &next->members[next->slot_member[at]]))
             return "a slot is born against the tags";
@@ -175,4 +209,97 @@ const char *edits_pin_fault(const struct wire_ring *before, const struct wire_ri
             !edits_allow(next, next->steps[i].partition, &next->members[next->steps[i].member]))
             return "a slot begins to move against the tags";
     return NULL;
+}
+
+/* ---- splits and merges --------------------------------------------------------------------- */
+
+bool edits_is_cut(const struct wire_ring *ring, uint32_t partition)
+{
+    const struct wire_row *row = wire_ring_row(ring, partition);
+
+    return row && row->area && row->cut_epoch == ring->epoch && row->open_epoch < ring->epoch;
+}
+
+/* A job may end a step, and merge, with one ring. */
+static bool has_had(const struct wire_ring *before, const struct wire_ring *next,
+                    uint32_t partition, const struct wire_id *id)
+{
+    bool has_ended = next->n_jobs && wire_job_has_ended(&next->jobs[next->n_jobs - 1]) &&
+                     before->n_jobs && !wire_job_has_ended(&before->jobs[before->n_jobs - 1]);
+    size_t first = (size_t)partition * before->n_slots;
+
+    for (size_t at = first; at < first + before->n_slots; at++)
+        if (before->slot_state[at] == SLOT_READY &&
+            wire_id_equal(&before->members[before->slot_member[at]].id, id))
+            return true;
+    for (size_t i = 0; has_ended && i < before->n_steps; i++)
+        if (before->steps[i].partition == partition && before->steps[i].incarnation &&
+            wire_id_equal(&before->members[before->steps[i].member].id, id))
+            return true;
+    return false;
+}
+
+/* Partition `to` of `next` has keys of partition `from` of `before`, and other bounds. */
+static const char *birth_fault(const struct wire_ring *before, const struct wire_ring *next,
+                               uint32_t from, uint32_t to)
+{
+    uint32_t n_had = 0, n_has = 0;
+
+    if (!edits_is_cut(next, to) || next->fence[to] <= before->fence[from] ||
+        (to < before->n_partitions && next->fence[to] <= before->fence[to]))
+        return "a partition gets other bounds under an old fence version";
+    for (size_t at = (size_t)to * next->n_slots; at < (to + 1ull) * next->n_slots; at++) {
+        if (next->slot_state[at] == SLOT_NONE)
+            continue;
+        if (next->slot_incarnation[at] < before->next_incarnation)
+            return "a slot keeps its incarnation over a split or merge";
+        if (next->slot_state[at] != SLOT_READY ||
+            !has_had(before, next, from, &next->members[next->slot_member[at]].id))
+            return "a slot is born on a member that lacks its records";
+        n_has++;
+    }
+    for (size_t at = (size_t)from * before->n_slots; at < (from + 1ull) * before->n_slots; at++)
+        n_had += before->slot_state[at] == SLOT_READY || before->slot_state[at] == SLOT_REPLACING;
+    for (size_t i = 0; i < next->n_steps; i++)
+        if (next->steps[i].partition == to && next->steps[i].incarnation &&
+            next->steps[i].incarnation < before->next_incarnation)
+            return "a step goes on over a split or merge";
+    return n_has < n_had ? "a split or merge loses a replica" : NULL;
+}
+
+static bool is_below(struct slice low, struct slice high)
+{
+    return high.len == 0 || slice_compare(low, high) < 0;
+}
+
+static const char *cut_fault(const struct wire_ring *before, const struct wire_ring *next, size_t i)
+{
+    const struct wire_bound *b = &next->bounds[i];
+    struct slice high = wire_bounds_high(next->bounds, next->n_bounds, i);
+    const char *fault = NULL;
+
+    for (size_t k = 0; b->partition && !fault && k < before->n_bounds; k++) {
+        const struct wire_bound *old = &before->bounds[k];
+        struct slice old_high = wire_bounds_high(before->bounds, before->n_bounds, k);
+
+        if (old->bucket != b->bucket || !is_below(old->low, high) || !is_below(b->low, old_high) ||
+            (old->partition == b->partition && slice_equal(old->low, b->low) &&
+             slice_equal(old_high, high)))
+            continue;
+        if (old->partition &&
+            wire_ring_row(before, old->partition)->area == wire_ring_row(next, b->partition)->area)
+            fault = birth_fault(before, next, old->partition, b->partition);
+        else if (wire_ring_row(next, b->partition)->area < before->next_area)
+            fault = "keys get an area that was given out before";
+    }
+    return fault;
+}
+
+const char *edits_fault(const struct wire_ring *before, const struct wire_ring *next)
+{
+    const char *fault = pin_fault(before, next);
+
+    for (size_t i = 0; !fault && i < next->n_bounds; i++)
+        fault = cut_fault(before, next, i);
+    return fault;
 }

@@ -12,6 +12,8 @@
 
 /* Partitions of buckets, beyond which an open asks for no more parts. */
 #define EDITS_ROWS_MANY 32u
+/* The same for splits. */
+#define EDITS_ROWS_CUT 64u
 
 /* Draws the tags of a member. The text is static. */
 struct slice edits_tags(struct prng *prng);
@@ -34,8 +36,8 @@ uint32_t edits_create(struct prng *prng, struct wire_ring *ring, struct arena *a
 
 /* A CHANGE_TAG or CHANGE_UNTAG. It borrows from the ring. */
 struct wire_change edits_of_member(struct prng *prng, const struct wire_ring *ring);
-/* A CHANGE_PIN, CHANGE_DROP or CHANGE_OPEN that mostly concerns the interval of this bound alone.
- * It borrows from the ring. */
+/* A change of partitions that mostly concerns the interval of this bound, or a part of it. A merge
+ * also names its neighbours. It borrows from the ring. */
 struct wire_change edits_of_bound(struct prng *prng, const struct wire_ring *ring,
                                   enum wire_change_kind kind, size_t bound);
 
@@ -46,8 +48,14 @@ bool edits_allow(const struct wire_ring *ring, uint32_t partition,
 
 /* True if the tags allow a member that stays for each slot of the partition. */
 bool edits_have_room(const struct wire_ring *ring, uint32_t partition);
-/* NULL, or why `next` must not follow `before`: a slot is born on, or begins to move to, a member
- * that the tags do not allow. */
-const char *edits_pin_fault(const struct wire_ring *before, const struct wire_ring *next);
+/* True if a split or merge has given the partition its interval with this very ring. */
+bool edits_is_cut(const struct wire_ring *ring, uint32_t partition);
+/* NULL, or why `next` must not follow `before`:
+ *
+ *   - a slot is born empty on, or begins to move to, a member that the tags do not allow;
+ *   - keys get another row or other bounds within their area, and keep an incarnation, or a step,
+ *     or their fence version does not rise;
+ *   - or their slots are then not all READY, on the members that had them. */
+const char *edits_fault(const struct wire_ring *before, const struct wire_ring *next);
 
 #endif

@@ -206,7 +206,7 @@ void check_decided(struct world *w, struct slice packed)
         failed("a ring must not follow: %s", fault);
     if (filled_at(ring_wire(next)->next_incarnation) >= INCARNATIONS_MAX)
         failed("too many steps are begun");
-    fault = edits_pin_fault(ring_wire(w->ring), ring_wire(next));
+    fault = edits_fault(ring_wire(w->ring), ring_wire(next));
     if (fault || ring_wire(next)->n_partitions > ROWS_MAX)
         failed("%s", fault ? fault : "there are too many rows");
     for (uint32_t p = 0; p < ring_wire(next)->n_partitions; p++)

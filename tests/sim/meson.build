@@ -1,7 +1,7 @@
 # A few hundred fixed seeds and all that ever failed; fresh ones: sim --minutes. See README.md.
 sim_sources = files('ambush.c', 'check.c', 'client.c', 'copies.c', 'disk.c', 'expiry.c',
   'fault.c', 'heap.c', 'linear.c', 'main.c', 'members.c', 'net.c', 'node.c', 'orders.c', 'rings.c',
-  'edits.c', 'parts.c', 'parts_check.c', 'parts_orders.c',
+  'edits.c', 'parts.c', 'parts_check.c', 'parts_cuts.c', 'parts_orders.c', 'parts_slots.c',
   'scans.c', 'scans_check.c', 'scans_delete.c', 'scans_keys.c', 'search.c', 'stages.c',
   'strong.c', 'strong_ambush.c', 'strong_batches.c', 'strong_check.c', 'strong_client.c',
   'strong_terms.c', 'verdict.c', 'world.c')

@@ -210,6 +210,7 @@ void net_send(struct world *w, struct node *n, uint32_t worker, const struct add
     linear_sent(w, n, worker, msg);
     scans_check_sent(w, n, msg);
     strong_check_sent(w, n, worker, to, msg);
+    parts_check_sent(w, n, worker, msg);
     if (to->kind != ADDR_WORKER) /* which may be relaying what another node said */
         check_message(w, n, msg);
     if (w->options.trace)
@@ -224,6 +225,7 @@ void net_send(struct world *w, struct node *n, uint32_t worker, const struct add
     case ADDR_NODE:
         if (to->node < w->n_nodes && to->node != n->index) {
             w->late_us = ambush_delays(w, to->node, msg) + strong_delays(w, msg);
+            w->late_us += parts_delays(w, to->node, msg);
             w->is_single = strong_is_single(msg);
             send_request(w, n, worker, to, bytes);
             w->late_us = 0;
@@ -233,6 +235,7 @@ void net_send(struct world *w, struct node *n, uint32_t worker, const struct add
         break;
     case ADDR_LINK:
         w->late_us = strong_delays(w, msg);
+        w->late_us += parts_delays(w, ID_FROM(to->link), msg);
         send_answer(w, n, worker, to->link, bytes);
         w->late_us = 0;
         return;

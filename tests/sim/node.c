@@ -200,6 +200,7 @@ void node_step(struct world *w, struct node *n, uint32_t worker, struct event *i
         r = worker_step(n->workers[worker], in, &w->effects);
         w->stats.covers[COVER_SHARED] += counters->n_shared - n_shared;
         strong_check_step(w, n, worker, in);
+        parts_check_step(w, n, worker, in);
         carry_out(w, n, worker);
         if (w->moves)
             stages_look(w, n, worker);
@@ -249,6 +250,13 @@ void node_publish(struct world *w, struct node *n, uint32_t ring)
     if (n->boot == 0)
         sim_push(w, w->now_us, (struct item){.type = ITEM_START, .node = (uint16_t)n->index});
     tell_ring(w, n);
+}
+
+void node_publish_first(struct world *w, struct node *n)
+{
+    n->ring = w->n_rings - 1;
+    for (uint32_t k = 0; n->alive && k < n->n_workers; k++)
+        node_tell(w, n, k, 0, (struct item){.type = ITEM_RING, .a = n->ring});
 }
 
 static void recv_mail(struct world *w, struct node *n, struct item *item)
@@ -303,7 +311,10 @@ static void recv_ring(struct world *w, struct node *n, const struct item *item)
     in.u.ring.ring = w->rings[item->a];
     in.u.ring.facts = facts.list;
     in.u.ring.n_facts = facts.n;
+    parts_note_closed(w, n, item->worker);
+    parts_count_skipped(w, worker_ring(n->workers[item->worker]), in.u.ring.ring);
     node_step(w, n, item->worker, &in);
+    parts_check_taken(w, n, item->worker);
     floor_facts_free(&facts);
 }
 
@@ -476,6 +487,8 @@ void node_crash(struct world *w, struct node *n)
     uint32_t n_workers = 1 + (uint32_t)sim_below(w, SIM_WORKERS_MAX);
 
     sim_trace(w, "%s is down", n->name);
+    for (uint32_t i = 0; i < n->n_workers && n->workers[i]; i++)
+        parts_note_closed(w, n, i);
     n->alive = false;
     n->generation++;
     n->disturbed_us = w->now_us;

@@ -65,7 +65,8 @@ void parts_init(struct world *w)
         all->homes[key] = (struct home){.era = is_closed,
                                         .partition = is_closed ? 0 : place.partition,
                                         .n_tokens = 1,
-                                        .tokens = {place.token}};
+                                        .tokens = {place.token},
+                                        .partitions = {place.partition}};
         if (!is_closed)
             note_row(w, key);
     }
@@ -75,6 +76,7 @@ void parts_init(struct world *w)
     all->leaves_closed = sim_chance(w, 400);
     sim_push(w, SECOND + sim_below(w, SECOND), (struct item){.type = ITEM_OPERATOR});
     sim_push(w, SECOND, (struct item){.type = ITEM_REACH});
+    parts_cuts_init(w);
 }
 
 /* ---- keys -------------------------------------------------------------------------------- */
@@ -87,6 +89,41 @@ bool parts_has(const struct world *w, uint32_t key)
 uint32_t parts_partition(const struct world *w, uint32_t key)
 {
     return w->parts->homes[key].partition;
+}
+
+uint32_t parts_some_key(struct world *w)
+{
+    uint32_t n = w->strong && sim_chance(w, 700) ? w->n_strong_keys : w->n_keys;
+
+    return w->n_keys - 1 - (uint32_t)sim_below(w, n);
+}
+
+int parts_bound_of(const struct world *w, uint32_t key)
+{
+    const struct wire_ring *ring = ring_wire(rings_newest(w));
+    uint8_t bytes[ORDER_KEY_BYTES];
+    char text[16];
+    struct key k = client_key(w, key, text);
+
+    if (!parts_has(w, key) || expiry_is_dropped(w, key))
+        return -1;
+    return (int)wire_bounds_find(ring->bounds, ring->n_bounds, k.bucket,
+                                 order_key(k.bucket, k.partition, parts_token(w, key), bytes));
+}
+
+uint32_t parts_partition_in(const struct world *w, const struct ring *ring, uint32_t key)
+{
+    return w->parts->homes[key].partitions[ring_epoch(ring) - ring_epoch(w->rings[0])];
+}
+
+const struct ring *parts_ring_of(const struct world *w, const struct wire_replica *slot)
+{
+    uint32_t i = w->n_rings - 1;
+
+    while (i > 0 && slot->partition < ring_wire(w->rings[i - 1])->n_partitions &&
+           ring_wire(w->rings[i])->fence[slot->partition] > slot->fence)
+        i--;
+    return w->rings[i];
 }
 
 uint64_t parts_token(const struct world *w, uint32_t key)
@@ -136,7 +173,39 @@ static void begin_anew(struct world *w, uint32_t key, uint64_t token)
     for (uint32_t i = 0; i < w->n_nodes; i++)
         disk_forget(&w->nodes[i], key);
     home->tokens[home->n_tokens++] = token;
+    home->closed = (struct purge_floor){0};
     home->era++;
+}
+
+static bool has_area(const struct world *w, uint32_t area)
+{
+    const struct wire_ring *ring = ring_wire(rings_newest(w));
+
+    for (size_t i = 0; i < ring->n_rows; i++)
+        if (ring->rows[i].area == area)
+            return true;
+    return false;
+}
+
+/* A merge may give the key's nodes other slot numbers. */
+static void renumber(struct world *w, uint32_t key, uint32_t from, uint32_t to)
+{
+    const struct ring *before = w->rings[w->n_rings - 2];
+    struct former was[LIMIT_SLOTS_MAX];
+    struct ring_entry e;
+
+    if (ring_row(before, from)->cut_epoch == ring_row(rings_newest(w), to)->cut_epoch)
+        return;
+    memcpy(was, w->formers[key], sizeof(was));
+    ring_lookup(before, from, &e);
+    for (uint32_t s = 0; s < e.n_slots; s++) {
+        struct ring_home home = ring_home(rings_newest(w), to, e.slots[s].node);
+
+        if (home.stay == STAY_NONE && ring_move(before, from)) /* which ends with this ring */
+            home = ring_home(rings_newest(w), to, ring_move(before, from)->node);
+        if (e.slots[s].state != SLOT_NONE && home.stay != STAY_NONE)
+            w->formers[key][home.slot] = was[s];
+    }
 }
 
 static void follow(struct world *w, uint32_t key)
@@ -144,15 +213,21 @@ static void follow(struct world *w, uint32_t key)
     struct home *home = &w->parts->homes[key];
     struct ring_place place = place_of(w, key);
 
+    home->partitions[w->n_rings - 1] = place.partition;
     if (place.partition == RING_CLOSED) {
         if (!parts_is_closed(w, key)) {
             sim_trace(w, "key %u is dropped", key);
             w->stats.covers[COVER_KEY_DROPPED]++;
+            w->stats.covers[COVER_HALF_DROPPED] += has_area(w, order_area(parts_token(w, key)));
             home->era++;
         }
         home->partition = 0;
         return;
     }
+    if (parts_has(w, key) && !parts_is_closed(w, key))
+        renumber(w, key, home->partition, place.partition);
+    if (home->partition != place.partition)
+        sim_trace(w, "key %u lies in partition %u", key, place.partition);
     home->partition = place.partition;
     if (parts_is_closed(w, key) && !ring_row(rings_newest(w), place.partition)->waits_for) {
         begin_anew(w, key, place.token);
@@ -167,6 +242,7 @@ void parts_decided(struct world *w)
     if (!w->parts || w->parts->n_homes == 0)
         return;
     parts_check_ring(w);
+    parts_count_cuts(w);
     for (uint32_t key = 0; key < w->n_keys; key++)
         follow(w, key);
 }

@@ -1,8 +1,9 @@
 /* parts: `sim --partitions`, which goes with every other mode. Most keys lie in buckets with
- * partitions of their own, which an operator pins, drops and opens during the faults.
+ * partitions of their own, which are split, merged, pinned, dropped and opened during the faults.
  *
  *   parts         where each key lies              parts_check  what must hold
- *   parts_orders  tags, pins, drops and opens      edits        draws buckets and orders
+ *   parts_orders  an operator's orders             parts_slots  the same of born slots
+ *   parts_cuts    a steward's splits and merges    edits        draws buckets and orders
  *
  * A key's *era* counts its drops and opens. It is odd from the ring that drops the key until the
  * ring that ends the wait of its new row. With that ring the key begins anew: all that the
@@ -28,6 +29,15 @@ struct home {
     uint32_t n_tokens;
     uint64_t tokens[PARTS_AREAS_MAX]; /* one for each even era; the last is its token */
     uint32_t holders;                 /* a bit for each node that may store it */
+    struct purge_floor closed; /* the highest that a worker has had before a ring, or a crash */
+    uint32_t partitions[SIM_RINGS_MAX]; /* by ring; RING_CLOSED: none */
+};
+
+/* The floor at which a key's last put on a node has pointed. */
+struct bar {
+    const uint64_t *floor;
+    uint64_t was;
+    uint32_t generation; /* of the node */
 };
 
 struct parts {
@@ -37,6 +47,11 @@ struct parts {
     uint64_t pause_us;  /* between two orders, at most */
     uint32_t dropping;  /* per mille of the orders */
     bool leaves_closed; /* after healing, what is closed of lww buckets stays so */
+    uint64_t cut_us;    /* between two splits or merges, at most; 0: there are none */
+    uint32_t lurking;   /* per mille of some messages: their row is cut while they are under way */
+    uint64_t lurk_us;   /* not before this time */
+    uint64_t last_cut_us;
+    struct bar bars[SIM_NODES_MAX][SIM_KEYS_MAX];
     uint32_t least_strong, n_strikes;
     struct wire_reached reached[SIM_NODES_MAX]; /* what each has told last */
 };
@@ -45,6 +60,19 @@ struct parts {
 
 /* False for a key of the shared ring. */
 bool parts_has(const struct world *w, uint32_t key);
+
+/* Mostly a strong key, if there is one. */
+uint32_t parts_some_key(struct world *w);
+/* The index of the bound in front of the key, or -1 if its bucket has none. */
+int parts_bound_of(const struct world *w, uint32_t key);
+
+/* ---- parts_cuts.c ---- */
+
+void parts_cuts_init(struct world *w);
+/* Splits or merges the key's partition, if it can. */
+bool parts_cut_at(struct world *w, uint32_t key);
+/* Counts what the newest ring has split and merged. */
+void parts_count_cuts(struct world *w);
 
 /* ---- parts_check.c ---- */
 

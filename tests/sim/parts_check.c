@@ -7,14 +7,16 @@
  *   dropped    a put is stored in one area at most. No call that begins after an open is shown a
  *              value from before the drop. Once all is healed, a closed interval reads as empty
  *              and refuses puts
- *   pinned     no slot is born on, or begins to move to, a node without the row's tag. A disk is
- *              given a record only if a ring has given its node the row
+ *   pinned     no slot is born empty on, or begins to move to, a node without the row's tag. A disk
+ *              is given a record only if a ring has given its node the row
+ *   born       a split or merge gives birth to slots only where all their records are (edits.h)
  *   bounded    a wipe takes nothing that the worker's ring has it serve, and a purge stays within
  *              one partition. The store changes no record outside their ranges
  *   tidy       a minute after the last ring, a record lies only on the nodes that hold its row, and
  *              these have the row's tag. No record of a dropped area is left
  *
- * strong_check.c adds that a strong write is not done on both sides of a drop.
+ * strong_check.c adds that a strong write is not done on both sides of a drop, and parts_slots.c
+ * what must hold of born slots.
  */
 #include "tests/sim/parts.h"
 
@@ -65,7 +67,7 @@ static void check_area(struct world *w, uint32_t key)
 void parts_check_ring(struct world *w)
 {
     const char *fault =
-        edits_pin_fault(ring_wire(w->rings[w->n_rings - 2]), ring_wire(rings_newest(w)));
+        edits_fault(ring_wire(w->rings[w->n_rings - 2]), ring_wire(rings_newest(w)));
 
     if (fault)
         sim_fail(w, "%s", fault);

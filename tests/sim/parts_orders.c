@@ -137,23 +137,9 @@ static void order(struct world *w, struct wire_change change)
     rings_close_edit(w, &e, &arena);
 }
 
-/* The index of the bound in front of the key, or -1 if its bucket has none. */
-static int bound_of(const struct world *w, uint32_t key)
-{
-    const struct wire_ring *ring = ring_wire(rings_newest(w));
-    uint8_t bytes[ORDER_KEY_BYTES];
-    char text[16];
-    struct key k = client_key(w, key, text);
-
-    if (!parts_has(w, key) || expiry_is_dropped(w, key))
-        return -1;
-    return (int)wire_bounds_find(ring->bounds, ring->n_bounds, k.bucket,
-                                 order_key(k.bucket, k.partition, parts_token(w, key), bytes));
-}
-
 static bool has_no_row(const struct world *w, uint32_t key)
 {
-    return bound_of(w, key) >= 0 && parts_partition(w, key) == 0;
+    return parts_bound_of(w, key) >= 0 && parts_partition(w, key) == 0;
 }
 
 static bool is_to_be_opened(const struct world *w, uint32_t key)
@@ -185,26 +171,29 @@ static void make_room(struct world *w, uint32_t partition)
                                           .only = !is_pinned});
 }
 
-/* Mostly a strong key, if there is one. */
-static uint32_t some_key(struct world *w)
-{
-    uint32_t n = w->strong && sim_chance(w, 700) ? w->n_strong_keys : w->n_keys;
-
-    return w->n_keys - 1 - (uint32_t)sim_below(w, n);
-}
-
 static void order_at(struct world *w, enum wire_change_kind kind, uint32_t key)
 {
-    order(w, edits_of_bound(&w->prng, ring_wire(rings_newest(w)), kind, (size_t)bound_of(w, key)));
+    order(w, edits_of_bound(&w->prng, ring_wire(rings_newest(w)), kind,
+                            (size_t)parts_bound_of(w, key)));
+}
+
+static enum wire_change_kind draw_kind(struct world *w)
+{
+    static const enum wire_change_kind kinds[] = {CHANGE_PIN, CHANGE_PIN, CHANGE_SPLIT,
+                                                  CHANGE_MERGE, CHANGE_MERGE};
+
+    if (sim_chance(w, w->parts->dropping))
+        return CHANGE_DROP;
+    return kinds[sim_below(w, sizeof(kinds) / sizeof(kinds[0]))];
 }
 
 static void give_order(struct world *w)
 {
     const struct wire_ring *ring = ring_wire(rings_newest(w));
-    uint32_t key = some_key(w);
-    enum wire_change_kind kind = sim_chance(w, w->parts->dropping) ? CHANGE_DROP : CHANGE_PIN;
+    uint32_t key = parts_some_key(w);
+    enum wire_change_kind kind = draw_kind(w);
 
-    if (bound_of(w, key) < 0 || sim_chance(w, 200)) {
+    if (parts_bound_of(w, key) < 0 || sim_chance(w, 200)) {
         order(w, edits_of_member(&w->prng, ring));
         return;
     }
@@ -217,7 +206,7 @@ static void give_order(struct world *w)
 bool parts_strike(struct world *w, uint32_t key)
 {
     if (!w->parts || w->parts->n_strikes == STRIKES_MAX || w->parts->dropping == 0 || w->healed ||
-        w->lurks || !rings_have_room(w) || bound_of(w, key) < 0 || parts_is_closed(w, key) ||
+        w->lurks || !rings_have_room(w) || parts_bound_of(w, key) < 0 || parts_is_closed(w, key) ||
         !sim_chance(w, 30))
         return false;
     w->parts->n_strikes++;

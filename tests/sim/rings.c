@@ -392,10 +392,15 @@ void rings_heard(struct world *w, uint64_t incarnation, uint32_t phase)
 
 /* ---- deciding ------------------------------------------------------------------------------ */
 
+static bool spreads_fast(const struct world *w)
+{
+    return w->healed || (w->parts && w->is_calm);
+}
+
 void rings_publish(struct world *w, uint64_t delay_us)
 {
     for (uint32_t i = 0; i < w->n_nodes; i++) {
-        bool late = !w->healed && sim_chance(w, 50); /* it goes by old rings for long */
+        bool late = !spreads_fast(w) && sim_chance(w, 50); /* it goes by old rings for long */
 
         sim_push(w, w->now_us + sim_delay(w, late ? 8 * delay_us : delay_us),
                  (struct item){.type = ITEM_PUBLISH, .node = (uint16_t)i, .a = w->n_rings - 1});
@@ -414,7 +419,7 @@ void rings_close_edit(struct world *w, struct job_edit *e, struct arena *arena)
     if (e->is_edited && !w->failed) {
         add_ring(w, job_close(e));
         check_owners(w);
-        rings_publish(w, w->healed ? 100 * MS : SECOND);
+        rings_publish(w, spreads_fast(w) ? SIM_SPREAD_US : SECOND);
     }
     arena_deinit(arena);
 }

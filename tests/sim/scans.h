@@ -82,7 +82,7 @@ struct scans {
     bool wants_values; /* false: no scan of this run does, so no page of a slot may have one */
     uint32_t deleting; /* per mille of the queries that are range deletes */
     bool is_settled;   /* all slots hold the same, and nothing is written any more */
-    uint64_t refusing[SIM_ROWS_MAX]; /* highest purge floor that has refused a write */
+    uint64_t refusing[SIM_KEYS_MAX]; /* highest floor that has refused a write in its partition */
 };
 
 /* ---- scans_keys.c ---- */

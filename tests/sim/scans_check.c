@@ -55,14 +55,13 @@ void scans_note_written(struct world *w, const struct written *x)
 void scans_note_stored(struct world *w, uint32_t node, uint32_t key, const struct store_op *op,
                        bool kept)
 {
-    uint64_t *refusing = w->scans ? &w->scans->refusing[scans_partition(w, key)] : NULL;
-
-    if (!refusing)
+    if (!w->scans)
         return;
     if (kept)
         w->scans->pasts[key].stored_us[node] = w->now_us;
-    if (op->floor && op->state.version.hlc <= *op->floor && *op->floor > *refusing)
-        *refusing = *op->floor;
+    for (uint32_t k = 0; op->floor && op->state.version.hlc <= *op->floor && k < w->n_keys; k++)
+        if (scans_partition(w, k) == scans_partition(w, key) && *op->floor > w->scans->refusing[k])
+            w->scans->refusing[k] = *op->floor;
 }
 
 /* ---- the slots --------------------------------------------------------------------------- */
@@ -111,7 +110,7 @@ static void look_at_slots(struct world *w, struct scanner *s, const struct worke
         s->is_everywhere[key] = scans_is_near(w, s, key) && !scans_is_void(w, s, key);
         if (!s->is_everywhere[key])
             continue;
-        ring_lookup(worker_ring(worker), scans_partition(w, key), &e);
+        check_lookup(w, worker_ring(worker), key, &e);
         for (uint32_t i = 0; i < e.n_slots; i++) {
             const struct node *n;
             struct version v;

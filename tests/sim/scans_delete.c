@@ -163,7 +163,7 @@ static bool is_outranked(const struct world *w, const struct worker *worker, uin
     struct ring_entry e;
     uint32_t n = 0;
 
-    ring_lookup(worker_ring(worker), scans_partition(w, key), &e);
+    check_lookup(w, worker_ring(worker), key, &e);
     for (uint32_t i = 0; i < e.n_slots; i++)
         n += e.slots[i].state == SLOT_READY &&
              !older(tombstone, w->nodes[e.slots[i].node].disk.shadow.current[key]);
@@ -196,7 +196,7 @@ void scans_delete_check_reply(struct world *w, const struct worker *worker, uint
         return;
     w->stats.covers[COVER_RAISED]++;
     if (v.actor != VERSION_ACTOR_STAMPED || v.hlc < c->stamp ||
-        v.hlc > w->scans->refusing[scans_partition(w, c->key)] + 1)
+        v.hlc > w->scans->refusing[c->key] + 1)
         sim_fail(w, "call %llu deletes with a version that neither its stamp nor a floor explains",
                  (unsigned long long)id);
     else if (x && x->version.hlc > c->stamp && older(x->version, v) && !may_be_gone(w, x, v) &&

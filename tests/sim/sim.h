@@ -43,7 +43,7 @@
 #define SIM_BUCKET_STRONG 4u
 #define SIM_BUCKET_PLAIN 5u /* only with --partitions */
 #define SIM_PARTITIONS 64u  /* of the shared ring */
-#define SIM_ROWS_MAX 128u   /* those, and the partitions of buckets */
+#define SIM_ROWS_MAX 192u   /* those, and the partitions of buckets */
 #define SIM_VALUE_MAX 600u
 #define SIM_NEVER UINT64_MAX
 /* The cluster's clocks start here; the year does not matter. */
@@ -51,6 +51,10 @@
 /* --clock-trust in runs with expiry. */
 #define SIM_TRUST_MS 2000u
 #define SIM_SESSION_TTL_MS 900u
+/* Time in which a ring reaches all nodes when nothing goes wrong. */
+#define SIM_SPREAD_US (100 * MS)
+/* By then all nodes of a run without faults serve. */
+#define SIM_STARTED_US (4 * SECOND)
 #define FILL_TURNS_MAX 48u
 #define SIM_RINGS_MAX 512u
 
@@ -180,6 +184,15 @@ enum cover {
     COVER_PIN_KEPT,
     COVER_VOID,
     COVER_CLOSED,
+    COVER_SPLIT,
+    COVER_MERGED,
+    COVER_BORN_AWAY,
+    COVER_CUT_GIVEN_UP,
+    COVER_CUT_SKIPPED,
+    COVER_ROW_REUSED,
+    COVER_HALF_DROPPED,
+    COVER_INHERITED,
+    COVER_LATE_PULL,
     COVER_BOUND, /* these two only with scans */
     COVER_BOUND_REVERSE,
     COVER_TRACE, /* + enum trace_type */
@@ -239,6 +252,7 @@ enum item_type {
     ITEM_ATTEMPT,  /* a = task */
     ITEM_STRIKE,   /* node: see strong_ambush.c */
     ITEM_OPERATOR, /* gives an order for partitions */
+    ITEM_CUT,      /* partitions are split or merged: see parts_cuts.c */
     ITEM_REACH     /* members are asked whether they have the ring that rows wait for */
 };
 
@@ -256,6 +270,12 @@ struct shadow {
     size_t n_ops, cap_ops;
 };
 
+/* The highest fact under which a node has answered: see parts_slots.c. */
+struct legacy {
+    struct purge_floor opened;
+    struct promise promise;
+};
+
 struct disk {
     struct store *store;
     struct shadow shadow;
@@ -268,6 +288,8 @@ struct disk {
     uint64_t purged[SIM_KEYS_MAX]; /* floor up to which tombstones may be gone */
     uint64_t sync_us, read_us;     /* extra delay at most */
     uint64_t refuses_us;           /* it takes nothing until then */
+    struct legacy owed[SIM_KEYS_MAX], owed_of_row[SIM_ROWS_MAX];
+    uint64_t fetched_lsn[SIM_KEYS_MAX]; /* of the last record that repair or a fill has brought */
 };
 
 struct node {
@@ -407,12 +429,16 @@ struct heard {
     uint8_t phase;
 };
 
-/* Of a slot: who has answered for it, and what was known to those that are replaced. */
+/* Who has answered for a slot. */
 struct tenure {
     uint32_t fence;
-    uint64_t incarnation;               /* the newest that has answered under this fence */
-    uint32_t replaced;                  /* a bit per node that had it, and was replaced */
-    struct version known[SIM_KEYS_MAX]; /* to those of them that have forgotten */
+    uint64_t incarnation; /* the newest that has answered under this fence */
+};
+
+/* Those who had a key in a slot, and were replaced. */
+struct former {
+    uint32_t nodes;       /* a bit for each */
+    struct version known; /* to those of them that have forgotten */
 };
 
 struct sim_options {
@@ -450,6 +476,7 @@ struct world {
     bool was_silent; /* a node, for longer than a sealed slot is waited for */
     struct heard heard[SIM_ROWS_MAX];
     struct tenure tenures[SIM_ROWS_MAX][LIMIT_SLOTS_MAX];
+    struct former formers[SIM_KEYS_MAX][LIMIT_SLOTS_MAX];
     struct client clients[SIM_CLIENT_STRONG + 1];
     struct scans *scans;       /* NULL in other runs */
     struct strong_run *strong; /* the same */
@@ -507,6 +534,8 @@ void node_tell(struct world *w, struct node *n, uint32_t worker, uint64_t delay_
 bool node_is_owner(const struct world *w, const struct node *n, uint32_t worker,
                    uint32_t partition);
 void node_publish(struct world *w, struct node *n, uint32_t ring);
+/* Its workers get the newest ring before anybody else. */
+void node_publish_first(struct world *w, struct node *n);
 
 void disk_init(struct world *w, struct node *n);
 void disk_deinit(struct node *n);
@@ -565,6 +594,11 @@ int client_key_index(const struct world *w, const struct key *key);
 
 /* The keys' partitions. */
 uint32_t check_partition(const struct world *w, uint32_t key);
+/* The same by an earlier ring. RING_CLOSED: the key has none there. */
+uint32_t check_partition_in(const struct world *w, const struct ring *ring, uint32_t key);
+/* The slots of the key by that ring; none if it has no partition there. */
+void check_lookup(const struct world *w, const struct ring *ring, uint32_t key,
+                  struct ring_entry *ret);
 uint64_t check_token(const struct world *w, uint32_t key);
 /* True if the key's bucket or its partition is dropped. */
 bool check_is_dropped(const struct world *w, uint32_t key);
@@ -581,8 +615,8 @@ void check_tenure(struct world *w, const struct node *n, uint32_t worker,
 void check_switched(struct world *w, uint32_t partition, uint32_t from, uint32_t to);
 void check_replaced(struct world *w, uint32_t partition, uint32_t slot, uint32_t node);
 void check_owners(struct world *w);
-/* The node forgets what it has of a partition. */
-void check_forgotten(struct world *w, const struct node *n, uint32_t partition);
+/* The node forgets what it has of a key. */
+void check_forgotten(struct world *w, const struct node *n, uint32_t key);
 /* Checks a message that has waited in a mailbox against the number of requests dropped for it. */
 void check_waited(struct world *w, const struct node *n, const struct wire_peer *msg,
                   uint64_t waited_ms, uint64_t n_dropped);
@@ -727,10 +761,18 @@ void copies_link_up(struct world *w, const struct node *from, const struct node 
 /* A node that has lost its disk keeps its id here, where a real one gets a new id. */
 void copies_accept_loss(struct world *w, const struct node *n);
 void copies_tell(struct world *w);
+/* True while the node runs on an image of its disk. */
+bool copies_is_old(const struct world *w, const struct node *n);
 
 /* Only for runs with --partitions. */
 uint32_t parts_partition(const struct world *w, uint32_t key);
+uint32_t parts_partition_in(const struct world *w, const struct ring *ring, uint32_t key);
+/* The newest ring in which the slot's partition has that fence version. */
+const struct ring *parts_ring_of(const struct world *w, const struct wire_replica *slot);
+/* The highest closed floor of the key: in any slot that has ended, and on that node now. */
+struct purge_floor parts_closed(const struct world *w, uint32_t node, uint32_t key);
 uint64_t parts_token(const struct world *w, uint32_t key);
+void parts_cut(struct world *w, const struct item *item);
 void parts_act(struct world *w);
 void parts_reach(struct world *w);
 /* A call that began in this era of the key is shown a value of it. */
@@ -756,6 +798,8 @@ bool parts_have_room(const struct world *w, const struct wire_member *members, s
 /* Rows that wait, keys that are yet to be opened, and slots that lie against the tags. */
 uint32_t parts_unfinished(const struct world *w);
 void parts_decided(struct world *w);
+/* True if some worker may have taken a split or merge after that time, in a run without faults. */
+bool parts_was_cut(const struct world *w, uint64_t since_us);
 /* Now and then drops the key's partition and opens it again, and returns true. */
 bool parts_strike(struct world *w, uint32_t key);
 /* False: the record is of an area that the key has had before. */
@@ -769,6 +813,22 @@ void parts_check_purge(struct world *w, const struct node *n, uint32_t worker, u
 /* A hash of what the node's store holds of all other keys. */
 uint64_t parts_hash_others(const struct world *w, const struct node *n, uint64_t keys);
 void parts_check_tidy(struct world *w);
+/* A worker sends a message; has taken a step, whose effects are in world.effects. */
+void parts_check_sent(struct world *w, struct node *n, uint32_t worker,
+                      const struct wire_peer *msg);
+void parts_check_step(struct world *w, const struct node *n, uint32_t worker,
+                      const struct event *in);
+/* A worker is about to take a ring, or to end; it has taken a ring. */
+void parts_note_closed(struct world *w, const struct node *n, uint32_t worker);
+void parts_check_taken(struct world *w, const struct node *n, uint32_t worker);
+/* A store has taken a record; is about to wipe these keys. */
+void parts_note_merge(struct world *w, struct node *n, uint32_t key, const struct store_op *op,
+                      uint64_t lsn);
+void parts_check_landed(struct world *w, const struct node *n, uint64_t cookie, uint64_t keys);
+/* How much later than others the message comes to node `to`. Its row is cut meanwhile. */
+uint64_t parts_delays(struct world *w, uint32_t to, const struct wire_peer *msg);
+/* A worker is about to go from one ring to another. held: may be NULL. */
+void parts_count_skipped(struct world *w, const struct ring *held, const struct ring *next);
 
 /* The true time, which no node knows. */
 uint64_t verdict_true_ms(const struct world *w);

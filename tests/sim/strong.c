@@ -172,7 +172,7 @@ void strong_draw_keys(struct world *w)
     s->reading = sim_chance(w, 450) ? 800 : 0;
     s->timed = w->options.expiry || sim_chance(w, 300) ? 300 + s->reading / 2 : 0;
     s->hasty = !w->is_calm && sim_chance(w, 600) ? 100 : 0;
-    sim_push(w, (w->is_calm ? 4 : 1) * SECOND, (struct item){.type = ITEM_TASK});
+    sim_push(w, w->is_calm ? SIM_STARTED_US : SECOND, (struct item){.type = ITEM_TASK});
     s->is_crowded = w->options.seed % CROWDED_SEEDS == 2;
     strong_ambush_init(w);
     strong_batches_init(w);

@@ -49,6 +49,8 @@ struct task {
 struct reign {
     uint32_t partition, node, generation, fence;
     uint32_t area; /* of the partition; 0 on the shared ring */
+    uint64_t cut;  /* its cut_epoch; the same */
+    uint64_t keys; /* a bit for each strong key in it */
     uint32_t slot; /* the leader's own; LIMIT_SLOTS_MAX: not known */
     uint32_t ring; /* the newest when it began: an index in world.rings */
     uint64_t term;

@@ -339,8 +339,11 @@ void strong_answer(struct world *w, uint64_t id, const struct wire_response *res
         end_task(w, t, "answered");
         return;
     }
-    if (code == ERR_INTERNAL || code == ERR_BAD_REQUEST || code == ERR_NOT_STRONG ||
-        (t->must_succeed && (code != ERR_TERM || !t->attempt.id)))
+    if (res && code == ERR_UNKNOWN_OUTCOME && !w->demanding &&
+        parts_was_cut(w, t->what.call_us - WALL_BASE_MS * MS))
+        t->must_succeed &= res->error.retryable && t->attempt.id; /* then its repeat must */
+    else if (code == ERR_INTERNAL || code == ERR_BAD_REQUEST || code == ERR_NOT_STRONG ||
+             (t->must_succeed && (code != ERR_TERM || !t->attempt.id)))
         sim_fail(w, "call %" PRIu64 " of task %" PRIu64 " fails although nothing is wrong: %s", id,
                  t->what.name, err_name(code));
     if (code == ERR_UNKNOWN_OUTCOME)

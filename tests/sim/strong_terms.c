@@ -3,7 +3,8 @@
  * Breaking one of these rules shows in a history only if several more things go wrong. Here it
  * shows at once.
  *
- *   one        all messages of a term come from one process, under one fence version
+ *   one        all messages of a term come from one process, under one fence version; also
+ *              where a split or a merge has given its keys another row
  *   elected    a majority has promised a term before it is used (checked where no slot moves)
  *   promised   a promise is durable before it is answered, and is given once. From then on the slot
  *              stores no write of a lower term that a leader sends
@@ -52,34 +53,59 @@ static uint64_t term_of(const struct wire_peer *msg)
     return msg->type == PEER_GET ? msg->term : 0;
 }
 
-static uint32_t area_of(const struct ring *ring, uint32_t partition)
+/* A reign without a leader: what the partition is in that ring. */
+static struct reign realm_of(const struct world *w, const struct ring *ring, uint32_t partition)
 {
-    return partition < SIM_PARTITIONS ? 0 : ring_row(ring, partition)->area;
+    const struct wire_row *row = ring_row(ring, partition);
+    struct reign r = {
+        .partition = partition, .area = row ? row->area : 0, .cut = row ? row->cut_epoch : 0};
+
+    for (uint32_t key = strong_first_key(w); row && key < w->n_keys; key++)
+        r.keys |= (uint64_t)(check_partition_in(w, ring, key) == partition) << key;
+    return r;
 }
 
-static void check_reign(struct world *w, const struct node *n, uint32_t worker,
-                        const struct wire_peer *msg)
+static bool is_same_realm(const struct reign *a, const struct reign *b)
+{
+    return a->partition == b->partition && a->area == b->area && a->cut == b->cut;
+}
+
+/* True also if a split or merge has brought a key from the one to the other. */
+static bool share_keys(const struct reign *a, const struct reign *b)
+{
+    return is_same_realm(a, b) || (a->area == b->area && (a->keys & b->keys));
+}
+
+static struct reign reign_of(const struct world *w, const struct node *n,
+                             const struct wire_peer *msg)
+{
+    const struct ring *ring = w->parts ? parts_ring_of(w, &msg->replica) : w->rings[0];
+    struct reign r = realm_of(w, ring, msg->replica.partition);
+
+    r.node = n->index;
+    r.generation = n->generation;
+    r.fence = msg->replica.fence;
+    r.slot = LIMIT_SLOTS_MAX;
+    r.ring = w->n_rings - 1;
+    r.term = term_of(msg);
+    return r;
+}
+
+static void check_reign(struct world *w, const struct node *n, const struct wire_peer *msg)
 {
     struct strong_run *s = w->strong;
-    struct reign r = {.partition = msg->replica.partition,
-                      .node = n->index,
-                      .generation = n->generation,
-                      .fence = msg->replica.fence,
-                      .area = area_of(worker_ring(n->workers[worker]), msg->replica.partition),
-                      .slot = LIMIT_SLOTS_MAX,
-                      .ring = w->n_rings - 1,
-                      .term = term_of(msg)};
+    struct reign r = reign_of(w, n, msg), newest;
     struct ring_entry e;
 
     for (size_t i = s->n_reigns; i-- > 0;) {
         const struct reign *known = &s->reigns[i];
 
-        if (known->term != r.term || known->partition != r.partition || known->area != r.area)
+        if (known->term != r.term || !share_keys(known, &r))
             continue;
         if (known->node != r.node || known->generation != r.generation)
             sim_fail(w, "%s leads term %" PRIx64 ", as a process of n%u has", n->name, r.term,
                      known->node);
-        else if (known->fence != r.fence)
+        else if (known->fence != r.fence || known->partition != r.partition)
             sim_fail(w, "%s leads term %" PRIx64 " under two fence versions", n->name, r.term);
         return;
     }
@@ -88,7 +114,8 @@ static void check_reign(struct world *w, const struct node *n, uint32_t worker,
         if (e.slots[i].node == n->index && e.slots[i].state == SLOT_READY && e.fence == r.fence &&
             n->ring == r.ring)
             r.slot = i;
-    if (!w->moves && r.area == area_of(rings_newest(w), r.partition) &&
+    newest = realm_of(w, rings_newest(w), r.partition);
+    if (!w->moves && is_same_realm(&r, &newest) &&
         count_promises(w, r.partition, r.term) < strong_least_majority(w))
         sim_fail(w, "%s leads term %" PRIx64 " without a majority", n->name, r.term);
     s->reigns = strong_grow(s->reigns, s->n_reigns, &s->cap_reigns, sizeof(*s->reigns));
@@ -129,7 +156,7 @@ void strong_check_sent(struct world *w, const struct node *n, uint32_t worker,
     if (!w->strong)
         return;
     if (to->kind == ADDR_NODE && term_of(msg))
-        check_reign(w, n, worker, msg);
+        check_reign(w, n, msg);
     if (msg->type == PEER_PROMISE_REPLY && !msg->error &&
         node_is_owner(w, n, worker, msg->replica.partition))
         check_promise(w, n, msg);
@@ -171,8 +198,9 @@ static void check_copy(struct world *w, const struct node *n, uint32_t worker,
                        const struct store_op *op)
 {
     enum id_owner owner = id_owner(op->cookie);
+    const struct ring *ring = worker_ring(n->workers[worker]);
     const struct written *x;
-    uint32_t key;
+    uint32_t key, partition;
 
     if (op->type != STORE_OP_MERGE || op->state.kind != STATE_STRONG ||
         (owner != OWNER_COMPARISON && owner != OWNER_HEAL))
@@ -181,8 +209,8 @@ static void check_copy(struct world *w, const struct node *n, uint32_t worker,
     if (op->token != check_token(w, key) || parts_is_closed(w, key))
         return;
     x = check_written(w, op->state.version, key);
-    if (ring_home(worker_ring(n->workers[worker]), check_partition(w, key), n->index).stay !=
-            STAY_READY ||
+    partition = check_partition_in(w, ring, key);
+    if (partition == RING_CLOSED || ring_home(ring, partition, n->index).stay != STAY_READY ||
         op->state.version.hlc == op->state.version.actor) /* a heal's tombstone for an absent key */
         return;
     w->stats.covers[COVER_STRONG_REPAIRED]++;
@@ -209,16 +237,17 @@ void strong_check_step(struct world *w, const struct node *n, uint32_t worker,
 void strong_check_filled(struct world *w, uint32_t node, const struct wire_step *step)
 {
     struct wire_replica slot = {.partition = step->partition, .incarnation = step->incarnation};
+    struct reign realm = realm_of(w, rings_newest(w), step->partition);
 
     for (size_t i = w->strong ? w->strong->n_reigns : 0; i-- > 0;) {
         const struct reign *r = &w->strong->reigns[i];
+        const struct ring *then = w->rings[r->ring];
         uint64_t term = r->term;
 
-        if (r->partition != step->partition || r->area != area_of(rings_newest(w), r->partition) ||
-            ring_home(w->rings[r->ring], r->partition, node).incarnation == step->incarnation)
+        if (!share_keys(r, &realm) || ring_wire(then)->next_incarnation > step->incarnation)
             continue;
         if (step->kind == STEP_MOVE) /* of all slots, only the leader's own has surely promised */
-            term = r->slot == step->slot ? term : 0;
+            term = is_same_realm(r, &realm) && r->slot == step->slot ? term : 0;
         if (durable_promise(&w->nodes[node], &slot).term < term)
             sim_fail(w, "n%u takes a slot over without the promise of term %" PRIx64, node, term);
         return;

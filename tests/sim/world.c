@@ -173,6 +173,9 @@ static void dispatch_world(struct world *w, struct item *item)
     case ITEM_OPERATOR:
         parts_act(w);
         return;
+    case ITEM_CUT:
+        parts_cut(w, item);
+        return;
     case ITEM_REACH:
         parts_reach(w);
         return;
