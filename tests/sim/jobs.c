@@ -15,7 +15,7 @@
  *
  * The nodes are of two versions, which they change when they start again, and operators ask to
  * raise the level of the cluster: jobs_levels.c. In some runs one node is made the only voter:
- * jobs_recover.c.
+ * jobs_recover.c. With --partitions the steward works beside the operators: jobs_steward.c.
  */
 #include "tests/sim/jobs.h"
 
@@ -27,7 +27,9 @@
  * after another. */
 #define HEALED_MS 120000u
 #define ORDER_MS 3000u
-/* Seeds with --partitions of which some must pin, and open. */
+/* Waits for the steward's rest, of which each has room for a split, its moves, or a merge. */
+#define RESTLESS_MAX 30u
+/* Seeds with --partitions that do each kind of thing to partitions. */
 #define COVERS_PARTS 20u
 
 /* ---- small things ------------------------------------------------------------------------ */
@@ -112,13 +114,13 @@ static void note_kept(struct sim_plan *noted, const struct wire_ring *ring, cons
 /* The table that the plan leads to. */
 static uint32_t note_plan(struct world *w, const struct sim_node *n, const struct plan *plan)
 {
-    const struct wire_ring *ring = ring_wire(n->ring);
+    const struct wire_ring *ring = plan->is_named ? &plan->edited : ring_wire(n->ring);
     struct sim_plan *noted = &w->plans[++w->n_plans];
 
     if (w->n_plans == PLANS_MAX - 1)
         failed("there are too many plans");
     for (uint32_t p = Q; p < ring->n_partitions; p++)
-        noted->area[p] = wire_ring_row(ring, p)->area;
+        noted->cut[p] = wire_ring_row(ring, p)->cut_epoch;
     for (uint32_t p = 0; p < ring->n_partitions; p++)
         for (uint32_t s = 0; s < ring->n_slots; s++)
             if (ring->slot_state[p * ring->n_slots + s] != SLOT_NONE)
@@ -173,7 +175,8 @@ static bool wish_and_commit(struct world *w, struct sim_node *n, uint32_t n_chan
                             .edits = edit,
                             .n_edits = edit != NULL,
                             .states = states,
-                            .n_states = w->n};
+                            .n_states = w->n,
+                            .wall_ms = stewards_wall_ms(w, n)};
     struct arena arena;
     struct plan plan;
     bool is_good;
@@ -316,6 +319,10 @@ static void handle(struct world *w, const struct item *item)
         operate(w);
     else if (type == ITEM_RECOVER && !w->healed)
         recover(w);
+    else if (type == ITEM_DRIFT)
+        stewards_drift(w);
+    else if (type == ITEM_JUMP)
+        stewards_jump(w);
     else if (type == ITEM_LOOK)
         look(w, n);
     else if (type == ITEM_START && !n->r && n->life == item->generation)
@@ -413,6 +420,7 @@ static void world_init(struct world *w, uint64_t seed, bool trace, struct totals
     if (!w->plans || !w->filled || !w->decided)
         abort();
     draw_faults(w);
+    stewards_init(w);
     buf_init(&ring);
     form(w, &ring);
     for (uint32_t i = 0; i < w->n; i++) {
@@ -577,9 +585,25 @@ static void check_raise(struct world *w)
             failed("node %u does not come to know the new level", i);
 }
 
+/* Until no ring was made for longer than the steward waits with a merge. */
+static void await_rest(struct world *w)
+{
+    uint64_t epoch = 0, ms = (uint64_t)w->round_ms * 2 * STEWARD_SMALL_ROUNDS + ORDER_MS;
+
+    if (!w->round_ms)
+        return;
+    for (uint32_t k = 0; epoch != ring_epoch(w->ring); k++) {
+        if (k == RESTLESS_MAX)
+            failed("the steward does not come to rest");
+        epoch = ring_epoch(w->ring);
+        run(w, ms, false);
+    }
+}
+
 static void check_liveness(struct world *w)
 {
     w->healed = true;
+    w->healed_us = w->now_us;
     w->side = 0;
     start_all(w, find_given_up(w));
     run(w, 2 * ORDER_MS, false);
@@ -587,8 +611,12 @@ static void check_liveness(struct world *w)
     expect_end(w, "the job");
     start_all(w, w->n);
     run(w, 2 * ORDER_MS, false);
+    await_rest(w);
     check_last_job(w);
+    await_rest(w);
     check_addresses(w);
+    if (w->round_ms)
+        stewards_check_rest(w);
     if (w->has_parts)
         parts_check_end(w);
     else
@@ -635,9 +663,21 @@ static void print_totals(const struct totals *t)
         if (t->n_raises[i])
             printf(" %llu %s", (unsigned long long)t->n_raises[i], err_name(i));
     if (t->has_parts)
-        printf("; %llu pins, %llu rows dropped, %llu opened", (unsigned long long)t->n_pinned,
-               (unsigned long long)t->n_dropped, (unsigned long long)t->n_opened);
+        printf("; %llu pins, %llu rows dropped, %llu opened, %llu born of splits and merges; the "
+               "steward's splits, merges, moves, opens, pins and drops:",
+               (unsigned long long)t->n_pinned, (unsigned long long)t->n_dropped,
+               (unsigned long long)t->n_opened, (unsigned long long)t->n_cut);
+    for (size_t i = 0; t->has_parts && i < STEWARDS_VERBS; i++)
+        printf(" %llu", (unsigned long long)t->n_deeds[i]);
     printf("\n");
+}
+
+static bool has_seen_all(const struct totals *t)
+{
+    for (size_t i = 0; i < STEWARDS_VERBS; i++)
+        if (t->n_deeds[i] == 0)
+            return false;
+    return t->n_pinned && t->n_opened;
 }
 
 int main(int argc, char **argv)
@@ -647,6 +687,5 @@ int main(int argc, char **argv)
     if (!seeds_run(argc - totals.has_parts, argv + totals.has_parts, "jobs", run_seed, &totals))
         return 2;
     print_totals(&totals);
-    return totals.has_parts && totals.n_seeds >= COVERS_PARTS &&
-           !(totals.n_pinned && totals.n_opened);
+    return totals.has_parts && totals.n_seeds >= COVERS_PARTS && !has_seen_all(&totals);
 }

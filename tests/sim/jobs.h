@@ -7,13 +7,14 @@
 #include "server/core/rebalancer/rebalancer.h"
 #include "server/core/register/register.h"
 #include "server/core/register/register_recover.h"
+#include "server/core/value/clock.h"
 #include "tests/sim/heap.h"
 #include "tests/sim/seeds.h"
 
 #define NODES_MAX 8u
 #define Q 64u
 /* Those, and the partitions of buckets. */
-#define ROWS_MAX 128u
+#define ROWS_MAX 384u
 #define ANY_LIFE UINT32_MAX
 /* Plans of a run. */
 #define PLANS_MAX 1024u
@@ -22,6 +23,11 @@
 /* Levels of a cluster that the old version knows up to, and the new one. */
 #define LEVEL_OLD 1u
 #define LEVEL_NEW 2u
+/* Made-up keys: so many sets, of so many each. */
+#define STEWARDS_BUCKETS 4u
+#define STEWARDS_KEYS 16u
+/* Kinds of deeds. */
+#define STEWARDS_VERBS 6u
 
 /* node: whose. generation: its life, or ANY_LIFE. */
 enum item_type {
@@ -36,11 +42,14 @@ enum item_type {
     ITEM_MARKED,  /* its directory is marked; a: for which level; b: 1: the disk has refused */
     ITEM_TAKEN,   /* all its workers have a ring; a: epoch */
     ITEM_ASKED,   /* they answer the rebalancer */
+    ITEM_SIZES,   /* the members answer the steward */
     ITEM_START,   /* if it is down */
     ITEM_LOOK,    /* who is up? */
     ITEM_GOSSIP,
     ITEM_OPERATE,
     ITEM_RECOVER,
+    ITEM_DRIFT, /* sizes and rates change */
+    ITEM_JUMP,  /* clocks jump, or are set right */
     ITEM_FAULT
 };
 
@@ -76,6 +85,7 @@ struct sim_node {
     uint64_t seal_until_ms;
     /* Its workers (jobs_parts.c). After a start they get no older ring. */
     uint64_t workers_epoch, ahead;
+    struct clock clock;
     /* Its version, and its directory. */
     uint32_t knows;   /* levels up to this one */
     uint32_t marked;  /* for this level, on disk; 0: for none */
@@ -95,7 +105,11 @@ struct sim_plan {
     bool lost;         /* its operator was told that nothing has come of it */
     uint16_t holder[ROWS_MAX][LIMIT_SLOTS_MAX]; /* 1 + node; 0: none */
     bool changes[ROWS_MAX][LIMIT_SLOTS_MAX];
-    uint32_t area[ROWS_MAX]; /* of a bucket's partition */
+    uint64_t cut[ROWS_MAX]; /* cut_epoch of a bucket's partition */
+};
+
+struct sim_key {
+    uint64_t n_bytes, rate;
 };
 
 /* A decided ring. */
@@ -114,7 +128,8 @@ struct totals {
      * that they do not know; starts of the old version on a marked directory. */
     uint64_t n_raises[64], n_raised, n_outdated, n_kept_out;
     uint64_t n_recovered;
-    uint64_t n_pinned, n_dropped, n_opened; /* plans; rows; rows whose wait has ended */
+    uint64_t n_pinned, n_dropped, n_opened;  /* plans; rows; rows whose wait has ended */
+    uint64_t n_cut, n_deeds[STEWARDS_VERBS]; /* rows that were born with records; by verb */
 };
 
 struct world {
@@ -131,6 +146,11 @@ struct world {
         stuck_percent, fill_ms, cancel_percent, replace_percent, gone_percent, version_percent,
         new_percent, raise_percent, refused_percent;
     uint64_t hash;
+    /* The steward (jobs_steward.c). */
+    uint32_t round_ms; /* 0: there is none */
+    uint32_t jumped;   /* bits: whose clock is ahead by jump_ms; UINT32_MAX: all */
+    uint64_t jump_ms, healed_us;
+    struct sim_key keys[STEWARDS_BUCKETS][STEWARDS_KEYS];
     /* By whoever sees everything. */
     struct ring *ring; /* the newest that is decided */
     /* By node, as of the last ring with no job under way; 0: it was no member, or was to leave. */
@@ -196,12 +216,31 @@ void parts_form(struct world *w, struct wire_ring *ring, struct arena *arena);
 /* An edit for a plan. It borrows from the node's ring. */
 struct wire_change parts_wish(struct world *w, const struct sim_node *n);
 void parts_order_bucket(struct world *w, struct sim_node *n);
-/* ITEM_TAKEN or ITEM_ASKED comes later. Does nothing, and draws nothing, in other runs. */
+/* ITEM_TAKEN, ITEM_ASKED or ITEM_SIZES comes later. Does nothing, and draws nothing, in other runs. */
 void parts_tell_workers(struct world *w, const struct sim_node *n, enum item_type type);
 struct wire_reached parts_reached(const struct sim_node *n);
 /* True if the partition is free, or was born or dropped: the rules of slots do not apply. */
 bool parts_check_row(struct world *w, const struct ring *next, uint32_t p);
+/* A ring that is recovered from the one before `next` must not follow it, if it takes keys back. */
+void parts_check_undo(const struct world *w, const struct ring *next);
 void parts_check_end(const struct world *w);
+
+/* ---- jobs_steward.c: the steward, and what it is told */
+void stewards_init(struct world *w);
+/* Of a new bucket; NULL in runs without a steward. */
+const struct wire_policy *stewards_policy(struct world *w);
+/* Adds the time bucket. */
+void stewards_form(struct world *w, struct wire_ring *ring, struct arena *arena);
+void stewards_start(struct world *w, struct sim_node *n);
+/* n NULL: the true time. */
+uint64_t stewards_wall_ms(const struct world *w, const struct sim_node *n);
+void stewards_judge_clock(struct world *w, struct sim_node *n);
+void stewards_jump(struct world *w);
+void stewards_drift(struct world *w);
+/* Lives until the next call. */
+struct steward_report stewards_report(struct world *w, struct sim_node *n);
+void stewards_check_ring(struct world *w, const struct wire_ring *next);
+void stewards_check_rest(const struct world *w);
 
 /* ---- jobs_recover.c */
 void recover(struct world *w);

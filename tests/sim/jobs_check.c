@@ -12,7 +12,8 @@
  *   - a job that is done has brought about what its plan said, and those vote who should;
  *   - an operator who was told that nothing has come of an order finds nothing of it, ever.
  *
- * jobs_parts.c adds the rules of buckets with partitions of their own.
+ * jobs_parts.c adds the rules of buckets with partitions of their own, jobs_steward.c those of the
+ * steward.
  */
 #include "tests/sim/jobs.h"
 
@@ -100,7 +101,8 @@ static void check_result(const struct world *w, const struct wire_ring *ring, ui
         failed("the job is done, and others are to vote");
     for (uint32_t p = 0; plan && !wanted->is_curtailed && p < ring->n_partitions; p++)
         for (uint32_t s = 0;
-             s < ring->n_slots && (p < Q || wire_ring_row(ring, p)->area == wanted->area[p]); s++) {
+             s < ring->n_slots && (p < Q || wire_ring_row(ring, p)->cut_epoch == wanted->cut[p]);
+             s++) {
             size_t at = (size_t)p * ring->n_slots + s;
             uint32_t holder = ring->slot_state[at] == SLOT_NONE
                                   ? 0
@@ -212,6 +214,8 @@ void check_decided(struct world *w, struct slice packed)
     for (uint32_t p = 0; p < ring_wire(next)->n_partitions; p++)
         if (!parts_check_row(w, next, p))
             check_entry(w, next, p);
+    parts_check_undo(w, next);
+    stewards_check_ring(w, ring_wire(next));
     check_targets(ring_wire(next));
     check_job(w, ring_wire(w->ring), ring_wire(next));
     note_weights(w, next);

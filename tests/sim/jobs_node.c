@@ -193,7 +193,7 @@ static void feed(struct world *w, struct sim_node *n, struct rebalancer_event ev
     struct rebalancer_effects fx;
 
     event.now_ms = w->now_us / 1000;
-    event.wall_ms = 1700000000000u + event.now_ms;
+    event.wall_ms = stewards_wall_ms(w, n);
     run_as(n);
     rebalancer_step(n->b, &event, &fx);
     run_as(NULL);
@@ -219,6 +219,9 @@ static void feed(struct world *w, struct sim_node *n, struct rebalancer_event ev
         case REBALANCER_ASK_WORKERS:
             parts_tell_workers(w, n, ITEM_ASKED);
             break;
+        case REBALANCER_ASK_SIZES:
+            parts_tell_workers(w, n, ITEM_SIZES);
+            break;
         case REBALANCER_DONE:
             check_ordered(w, n, e);
             levels_ordered(w, n, e);
@@ -240,6 +243,7 @@ void node_order(struct world *w, struct sim_node *n, struct rebalancer_event eve
 
 void node_look(struct world *w, struct sim_node *n)
 {
+    stewards_judge_clock(w, n);
     for (uint32_t i = 0; i < w->n; i++) {
         struct rebalancer_event event = {.type = REBALANCER_SEEN};
         bool up = w->nodes[i].r && !is_cut(w, n->index, i), cut;
@@ -397,6 +401,8 @@ void node_serve(struct world *w, struct sim_node *n, struct slice packed)
         buf_deinit(&bytes);
         return;
     }
+    if (n->ring && ring_next_fault(n->ring, ring))
+        failed("node %u refuses a decided ring: %s", n->index, ring_next_fault(n->ring, ring));
     levels_check_form(w, n, ring_epoch(ring), buf_slice(&bytes));
     levels_store_ring(n, ring_wire(ring));
     keep(&n->kept, buf_slice(&bytes));
@@ -495,6 +501,10 @@ void node_handle(struct world *w, struct sim_node *n, const struct item *item)
     case ITEM_TAKEN:
         n->workers_epoch = item->a > n->workers_epoch ? item->a : n->workers_epoch;
         break;
+    case ITEM_SIZES:
+        feed(w, n,
+             (struct rebalancer_event){.type = REBALANCER_SIZES, .u.sizes = stewards_report(w, n)});
+        break;
     case ITEM_ASKED:
         feed(w, n,
              (struct rebalancer_event){.type = REBALANCER_WORKERS, .u.workers = parts_reached(n)});
@@ -557,6 +567,7 @@ void node_start(struct world *w, struct sim_node *n)
         failed("node %u does not start", n->index);
     run_as(NULL);
     rebalancer_set_addresses(n->b, slice_str("c:1"), node_address(n));
+    stewards_start(w, n);
     node_serve(w, n, buf_slice(&n->kept));
     hear_recovered(w, n);
     if (n->life == life) /* else it did not know the level of that ring, and has ended */

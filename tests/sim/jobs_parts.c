@@ -1,12 +1,15 @@
 /* jobs_parts: `jobs --partitions`. The cluster has buckets with partitions of their own, and the
- * operators also tag nodes, make and drop such buckets, and pin, drop and open their partitions.
- * All nodes run one version. A node's workers are a number: the epoch that they all have, which
- * follows the node's ring late.
+ * operators also tag nodes, make and drop such buckets, and split, merge, pin, drop and open their
+ * partitions. All nodes run one version. A node's workers are a number: the epoch that they all have,
+ * which follows the node's ring late.
  *
  * What must hold, beside the rules of jobs_check.c:
  *
- *   - no slot is born on, or begins to move to, a node that the tags do not allow;
- *   - a row is born in an area that no ring has had, with a higher fence version, in its old band;
+ *   - tags are kept, and slots are born only where their records are: edits_fault (edits.h);
+ *   - no partition is split or merged while a job that goes on has a step for it;
+ *   - no ring is taken that was recovered from the one before a split, merge or drop;
+ *   - an empty row is born in an area that no ring has had, with a higher fence version, in its
+ *     old band;
  *   - a row that is opened waits. Its wait ends only when all workers of all members have it, and
  *     it is then born above their times;
  *   - when all is well no row waits, and a last job leaves no slot against the tags.
@@ -16,6 +19,7 @@
 #include <stdlib.h>
 
 #include "proto/level.h"
+#include "server/core/placement/cuts.h"
 #include "server/core/value/buckets.h"
 #include "tests/sim/edits.h"
 
@@ -24,9 +28,10 @@
 
 static const char *const names[] = {"lww", "strong", "third"};
 
-static struct bucket bucket_of(size_t index)
+static struct bucket bucket_of(struct world *w, size_t index)
 {
     return (struct bucket){.name = slice_str(names[index]),
+                           .policy = stewards_policy(w),
                            .kind = index == 1 ? BUCKET_STRONG : BUCKET_LWW};
 }
 
@@ -43,7 +48,8 @@ void parts_form(struct world *w, struct wire_ring *ring, struct arena *arena)
     ring->members = members;
     ring->level = LEVEL_PARTITIONS;
     for (size_t i = 0; i < 2; i++)
-        (void)edits_create(&w->prng, ring, arena, bucket_of(i), true);
+        (void)edits_create(&w->prng, ring, arena, bucket_of(w, i), true);
+    stewards_form(w, ring, arena);
     for (uint32_t i = 0; i < w->n; i++)
         w->nodes[i].ahead = draw(w, 0, 9) * AHEAD;
 }
@@ -52,6 +58,8 @@ void parts_form(struct world *w, struct wire_ring *ring, struct arena *arena)
 
 struct wire_change parts_wish(struct world *w, const struct sim_node *n)
 {
+    static const enum wire_change_kind kinds[] = {CHANGE_DROP,  CHANGE_PIN,   CHANGE_PIN,
+                                                  CHANGE_SPLIT, CHANGE_MERGE, CHANGE_MERGE};
     const struct wire_ring *ring = ring_wire(n->ring);
     size_t bound = ring->n_bounds ? draw(w, 0, ring->n_bounds - 1) : 0;
 
@@ -59,7 +67,7 @@ struct wire_change parts_wish(struct world *w, const struct sim_node *n)
         return edits_of_member(&w->prng, ring);
     if (ring->bounds[bound].partition == 0)
         return edits_of_bound(&w->prng, ring, CHANGE_OPEN, bound);
-    return edits_of_bound(&w->prng, ring, chance(w, 50) ? CHANGE_DROP : CHANGE_PIN, bound);
+    return edits_of_bound(&w->prng, ring, kinds[draw(w, 0, 5)], bound);
 }
 
 void parts_order_bucket(struct world *w, struct sim_node *n)
@@ -71,7 +79,7 @@ void parts_order_bucket(struct world *w, struct sim_node *n)
     n->plan = 0;
     event.u.order.until_ms = w->now_us / 1000 + draw(w, 20, 3000);
     event.u.order.bucket =
-        (struct wire_bucket_request){.order = BUCKET_DROP, .bucket = bucket_of(draw(w, 0, 2))};
+        (struct wire_bucket_request){.order = BUCKET_DROP, .bucket = bucket_of(w, draw(w, 0, 2))};
     if (chance(w, 70) && ring_wire(n->ring)->n_rows < EDITS_ROWS_MANY) {
         event.u.order.bucket.order = BUCKET_CREATE_OWN;
         event.u.order.bucket.layout = &layout.layout;
@@ -139,6 +147,66 @@ static void check_born(struct world *w, const struct ring *next, uint32_t p)
         failed("partition %u is born with a slot that is not READY", p);
 }
 
+/* Beside the rules of edits_fault. A job may end its last step and merge with one ring. */
+static void check_cut(struct world *w, const struct ring *next, uint32_t p)
+{
+    const struct wire_ring *before = ring_wire(w->ring);
+    const struct wire_bound *b = ring_bound(next, p);
+    size_t first,
+        end = cuts_find(before, cuts_at(ring_wire(next), (size_t)(b - ring_wire(next)->bounds)),
+                        &first);
+
+    w->totals->n_cut++;
+    for (b = &before->bounds[first]; b < &before->bounds[end]; b++) {
+        const struct wire_row *old = ring_row(w->ring, b->partition);
+
+        if (ring_row(next, p)->waits_for < old->waits_for ||
+            ring_row(next, p)->born_hlc < old->born_hlc)
+            failed("partition %u does not inherit the wait of an open, or its time", p);
+        for (size_t i = 0; ring_job(w->ring) && ring_job(next) && i < before->n_steps; i++)
+            if (before->steps[i].partition == b->partition)
+                failed("partition %u is split or merged while a job has a step for it",
+                       b->partition);
+    }
+}
+
+static bool takes_keys_away(const struct world *w, const struct ring *next)
+{
+    for (uint32_t p = Q; p < ring_wire(w->ring)->n_partitions; p++)
+        if (ring_row(w->ring, p)->area &&
+            ring_row(w->ring, p)->cut_epoch != ring_row(next, p)->cut_epoch)
+            return true;
+    return false;
+}
+
+void parts_check_undo(const struct world *w, const struct ring *next)
+{
+    const struct wire_ring *before = ring_wire(w->ring);
+    struct register_recovery r;
+    struct wire_ring wire;
+    struct ring *recovered;
+    struct arena arena;
+    struct buf packed;
+
+    if (!takes_keys_away(w, next))
+        return;
+    buf_init(&packed);
+    arena_init(&arena, 3 * WIRE_ARENA_BUDGET_RING);
+    if (wire_ring_pack(before, &packed) < 0 ||
+        register_recover(&before->members[before->voters[0]].id, 1, 0, buf_slice(&packed),
+                         (struct slice){0}, 0, &arena, &r) < 0 ||
+        wire_ring_unpack(blob_slice(r.ring), &arena, &wire) < 0 ||
+        ring_new(&wire, NULL, NULL, &recovered) < 0)
+        abort();
+    if (!ring_next_fault(next, recovered))
+        failed("a ring that is recovered from the one before undoes a split, merge or drop");
+    ring_unref(recovered);
+    blob_unref(r.ring);
+    blob_unref(r.accepted);
+    arena_deinit(&arena);
+    buf_deinit(&packed);
+}
+
 bool parts_check_row(struct world *w, const struct ring *next, uint32_t p)
 {
     const struct wire_ring *before = ring_wire(w->ring);
@@ -149,6 +217,10 @@ bool parts_check_row(struct world *w, const struct ring *next, uint32_t p)
         return false;
     if (old && old->band != row->band)
         failed("partition %u has another band", p);
+    if (edits_is_cut(ring_wire(next), p)) {
+        check_cut(w, next, p);
+        return true;
+    }
     if (old && old->area == row->area) {
         if (old->waits_for && !row->waits_for)
             check_admitted(w, next, p, old->waits_for);

@@ -115,7 +115,7 @@ void recover(struct world *w)
         return;
     id = id_of(n->index);
     arena_init(&arena, 2 * WIRE_ARENA_BUDGET_RING);
-    rc = register_recover(&id, n->boot, 1700000000000u + w->now_us / 1000, buf_slice(&n->kept),
+    rc = register_recover(&id, n->boot, stewards_wall_ms(w, n), buf_slice(&n->kept),
                           buf_slice(&n->accepted), 0, &arena, &r);
     if (rc < 0 && rc != -ERR_REFUSED) /* it is no member */
         failed("node %u cannot be recovered: %d", n->index, rc);

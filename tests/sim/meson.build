@@ -78,7 +78,7 @@ test('sim registers repeats itself', env_exe, suite: 'sim', env: sim_env,
 
 # What changes the cluster: registers and rebalancers. See jobs.c.
 exe = executable('jobs', ['edits.c', 'heap.c', 'jobs.c', 'jobs_check.c', 'jobs_levels.c',
-  'jobs_node.c', 'jobs_parts.c', 'jobs_recover.c', 'seeds.c'],
+  'jobs_node.c', 'jobs_parts.c', 'jobs_recover.c', 'jobs_steward.c', 'seeds.c'],
   dependencies: core_dep, kwargs: for_tests)
 jobs_link = custom_target(input: exe, kwargs: as_link)
 test('sim jobs', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,

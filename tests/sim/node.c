@@ -312,7 +312,7 @@ static void recv_ring(struct world *w, struct node *n, const struct item *item)
     in.u.ring.facts = facts.list;
     in.u.ring.n_facts = facts.n;
     parts_note_closed(w, n, item->worker);
-    parts_count_skipped(w, worker_ring(n->workers[item->worker]), in.u.ring.ring);
+    parts_check_skip(w, worker_ring(n->workers[item->worker]), in.u.ring.ring);
     node_step(w, n, item->worker, &in);
     parts_check_taken(w, n, item->worker);
     floor_facts_free(&facts);

@@ -242,11 +242,15 @@ bool parts_was_cut(const struct world *w, uint64_t since_us)
            w->parts->last_cut_us + 2 * SIM_SPREAD_US >= since_us;
 }
 
-void parts_count_skipped(struct world *w, const struct ring *held, const struct ring *next)
+void parts_check_skip(struct world *w, const struct ring *held, const struct ring *next)
 {
     const struct wire_ring *ring = ring_wire(next);
 
-    for (size_t i = 0; w->parts && held && i < ring->n_rows; i++)
+    if (!w->parts || !held || ring->epoch <= ring_epoch(held) + 1)
+        return;
+    if (ring_next_fault(held, next))
+        sim_fail(w, "a node that skips rings refuses the next: %s", ring_next_fault(held, next));
+    for (size_t i = 0; i < ring->n_rows; i++)
         w->stats.covers[COVER_CUT_SKIPPED] += ring->rows[i].cut_epoch > ring->rows[i].open_epoch &&
                                               ring->rows[i].cut_epoch > ring_epoch(held) &&
                                               ring->rows[i].cut_epoch < ring->epoch;

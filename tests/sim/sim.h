@@ -828,7 +828,7 @@ void parts_check_landed(struct world *w, const struct node *n, uint64_t cookie, 
 /* How much later than others the message comes to node `to`. Its row is cut meanwhile. */
 uint64_t parts_delays(struct world *w, uint32_t to, const struct wire_peer *msg);
 /* A worker is about to go from one ring to another. held: may be NULL. */
-void parts_count_skipped(struct world *w, const struct ring *held, const struct ring *next);
+void parts_check_skip(struct world *w, const struct ring *held, const struct ring *next);
 
 /* The true time, which no node knows. */
 uint64_t verdict_true_ms(const struct world *w);
