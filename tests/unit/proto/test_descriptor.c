@@ -337,9 +337,12 @@ static void field_numbers_of_partitions_never_change(void **state)
                    {"unheard", 4}, {"untidy", 5});
     ASSERT_NUMBERS(quoit__peer__reach__descriptor, {"epoch", 1});
     ASSERT_NUMBERS(quoit__peer__reached__descriptor, {"epoch", 1}, {"hlc", 2}, {"high", 3});
-    ASSERT_NUMBERS(quoit__peer__sizes__descriptor, {"bucket", 1});
-    ASSERT_NUMBERS(quoit__peer__size__descriptor, {"partition", 1}, {"area", 2}, {"n_records", 3},
-                   {"n_bytes", 4});
+    ASSERT_NUMBERS(quoit__peer__sizes__descriptor, {"bucket", 1}, {"parts", 2}, {"is_round", 3},
+                   {"named_bucket", 4}, {"low", 5}, {"high", 6});
+    ASSERT_NUMBERS(quoit__peer__size__descriptor, {"partition", 1}, {"fence", 2}, {"n_records", 3},
+                   {"n_bytes", 4}, {"requests", 5}, {"bounds", 6}, {"hot_bound", 7},
+                   {"obstacle", 8}, {"has_named", 9}, {"n_named_records", 10},
+                   {"n_named_bytes", 11});
     ASSERT_NUMBERS(quoit__peer__sizes_reply__descriptor, {"sizes", 1}, {"tidy_epoch", 2});
 }
 

@@ -129,12 +129,16 @@ static void the_largest_map_can_be_read(void **state)
 
 static void sizes_and_times_pass_between_nodes(void **state)
 {
-    const struct wire_size size = {.partition = 64, .area = 2, .n_records = 3, .n_bytes = 4};
+    const struct slice bounds[] = {slice_str("g"), slice_str("n")};
+    const struct wire_size size = {
+        .partition = 64, .fence = 2, .n_bytes = 4, .bounds = bounds, .n_bounds = 2};
     struct wire_peer got, msg = {.type = PEER_SIZES_REPLY, .u.sizes_reply = {&size, 1, 9}};
 
     assert_int_equal(wire_peer_pack(&msg, &frame), 0);
     assert_int_equal(wire_peer_unpack(body(), &arena, &got), 0);
-    assert_memory_equal(got.u.sizes_reply.sizes, &size, sizeof(size));
+    assert_true(got.u.sizes_reply.sizes->fence == 2 && got.u.sizes_reply.sizes->n_bytes == 4);
+    assert_int_equal(got.u.sizes_reply.sizes->n_bounds, 2);
+    assert_true(slice_equal(got.u.sizes_reply.sizes->bounds[1], bounds[1]));
     assert_int_equal(got.u.sizes_reply.tidy_epoch, 9);
     msg = (struct wire_peer){.type = PEER_REACH_REPLY, .u.reached = {1, 2, 3}};
     assert_int_equal(wire_peer_pack(&msg, &frame), 0);
