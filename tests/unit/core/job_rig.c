@@ -35,8 +35,9 @@ static void check_fit(const struct ring *before, const struct wire_ring *w, uint
                       uint32_t member, uint64_t incarnation)
 {
     const struct wire_row *row = wire_ring_row(w, partition);
+    bool was_cut = row && row->cut_epoch == w->epoch && row->open_epoch != w->epoch;
 
-    if (incarnation == 0 || incarnation >= ring_wire(before)->next_incarnation)
+    if (incarnation == 0 || (incarnation >= ring_wire(before)->next_incarnation && !was_cut))
         assert_true(spread_fits(&w->members[member], row ? row->tag : (struct slice){0}));
 }
 
@@ -155,6 +156,9 @@ static void run_effect(struct rig *rig, uint32_t n, const struct rebalancer_effe
     case REBALANCER_ASK_WORKERS:
         node->asks_workers = true;
         break;
+    case REBALANCER_ASK_SIZES:
+        node->asks_sizes = true;
+        break;
     case REBALANCER_DONE:
         node->done = true;
         node->error = e->error;
@@ -164,12 +168,17 @@ static void run_effect(struct rig *rig, uint32_t n, const struct rebalancer_effe
     }
 }
 
+uint64_t rig_wall_ms(const struct rig *rig)
+{
+    return 1700000000000u + rig->now_ms + rig->ahead_ms;
+}
+
 void feed(struct rig *rig, uint32_t n, struct rebalancer_event event)
 {
     static struct rebalancer_effects fx;
 
     event.now_ms = rig->now_ms;
-    event.wall_ms = 1700000000000u + rig->now_ms;
+    event.wall_ms = rig_wall_ms(rig);
     known_level = rig->nodes[n].knows;
     rebalancer_step(rig->nodes[n].r, &event, &fx);
     known_level = LEVEL_PARTITIONS;
@@ -231,6 +240,14 @@ static bool settle_one(struct rig *rig, uint32_t n)
 
         node->asks_workers = false;
         feed(rig, n, (struct rebalancer_event){.type = REBALANCER_WORKERS, .u.workers = workers});
+        return true;
+    }
+    if (node->asks_sizes) {
+        struct rebalancer_event event = {.type = REBALANCER_SIZES};
+
+        node->asks_sizes = false;
+        rig->report(&event.u.sizes);
+        feed(rig, n, event);
         return true;
     }
     if (!node->deaf && node->ring != rig->ring) {
@@ -375,7 +392,8 @@ void make_plan_with(struct rig *rig, const struct plan_change *changes, size_t n
                             .edits = edits,
                             .n_edits = n_edits,
                             .states = states,
-                            .n_states = N};
+                            .n_states = N,
+                            .wall_ms = rig_wall_ms(rig)};
 
     for (uint32_t i = 0; i < N; i++)
         states[i] = (struct plan_state){.id = id_of(i + 1), .up = !rig->nodes[i + 1].down};
@@ -428,6 +446,19 @@ void allow_partitions(struct rig *rig)
     order_level(rig, 1, LEVEL_PARTITIONS);
     settle(rig);
     assert_int_equal(ring_wire(rig->ring)->level, LEVEL_PARTITIONS);
+}
+
+int order_bucket_at_1(struct rig *rig, struct wire_bucket_request order)
+{
+    struct rebalancer_event event = {
+        .type = REBALANCER_ORDER,
+        .u.order = {.order = ORDER_BUCKET, .until_ms = rig->now_ms + UNTIL_MS, .bucket = order}};
+
+    rig->nodes[1].done = false;
+    feed(rig, 1, event);
+    settle(rig);
+    assert_true(rig->nodes[1].done);
+    return rig->nodes[1].error;
 }
 
 uint32_t create_own(struct rig *rig, const char *name, uint32_t kind, struct wire_layout layout)

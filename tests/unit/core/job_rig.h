@@ -1,6 +1,6 @@
 /* job_rig: some nodes with a rebalancer each, and a register that decides at once, or as the test
  * says. Slots are filled when the test says so. Each ring that is decided is checked: it is whole,
- * it may follow the one before, no partition has fewer copies than it had, and no slot is born or
+ * it may follow the one before, no partition has fewer copies than it had, and no slot is born empty or
  * begins to move where it does not fit. */
 #ifndef QUOIT_TESTS_UNIT_JOB_RIG_H
 #define QUOIT_TESTS_UNIT_JOB_RIG_H
@@ -29,6 +29,7 @@ struct node {
     uint32_t n_marks;   /* times that the mark was written */
     int refuses;        /* the disk: with this error; 0: it does not */
     bool asks_workers;  /* a REBALANCER_ASK_WORKERS has not been answered */
+    bool asks_sizes;    /* the same for REBALANCER_ASK_SIZES */
     bool lags;          /* a worker has not got the ring that the node serves */
     uint64_t hlc, high; /* of its workers */
     /* Of the last order. */
@@ -56,12 +57,16 @@ struct rig {
     bool slow;       /* the register answers when the test says so */
     bool slow_marks; /* marks are written when the test says so */
     uint64_t n_reads, n_changes;
+    uint64_t ahead_ms; /* of all wall clocks */
+    /* What the members tell the steward, once a test has given it rounds. */
+    void (*report)(struct steward_report *ret);
 };
 
 /* Nodes 1 .. n are members, and each key has `replicas`; the others are candidates. All are up. */
 void rig_init(struct rig *rig, uint32_t n, uint32_t replicas);
 void rig_deinit(struct rig *rig);
 void feed(struct rig *rig, uint32_t n, struct rebalancer_event event);
+uint64_t rig_wall_ms(const struct rig *rig);
 /* Messages, ticks that are due, and answers of the register, until nothing happens. */
 void settle(struct rig *rig);
 /* So much time goes by. */
@@ -91,6 +96,8 @@ void order_level(struct rig *rig, uint32_t at, uint32_t level);
 void allow_partitions(struct rig *rig);
 /* Orders a bucket with partitions of its own at node 1. Returns its id; 0: the order has failed. */
 uint32_t create_own(struct rig *rig, const char *name, uint32_t kind, struct wire_layout layout);
+/* Gives any order about a bucket to node 1. Returns its outcome. */
+int order_bucket_at_1(struct rig *rig, struct wire_bucket_request order);
 /* The mark that node n is writing is on disk, or is refused. */
 void finish_mark(struct rig *rig, uint32_t n);
 

@@ -119,43 +119,34 @@ static void a_wrong_layout_is_refused_with_what_to_type(void **state)
         assert_refused(lay_out(cases[i].layout), cases[i].part);
 }
 
-static int name_whole(struct wire_keys keys)
+static int name_keys(struct wire_keys keys)
 {
     struct cut cut;
-    int r;
 
     keys.bucket = definition.id;
-    r = cuts_of_keys(&ring, &keys, &arena, &cut, why);
-    return r < 0 ? r : cuts_check_whole(&ring, cut, "dropped", why);
+    return cuts_of_keys(&ring, &keys, &arena, &cut, why);
 }
 
-static void a_part_of_a_partition_is_refused_with_the_words_for_all_of_it(void **state)
+static void a_partition_is_shown_in_words_that_can_be_typed(void **state)
 {
     lay_out((struct wire_layout){SCHEME_RANGE, LIST(at, S("g"), S("h"), S("n;"))});
-    assert_int_equal(name_whole((struct wire_keys){0}), 0);
-    assert_int_equal(name_whole((struct wire_keys){.prefix = S("g")}), 0);
-    assert_int_equal(name_whole((struct wire_keys){.end = S("n;")}), 0);
-    assert_refused(name_whole((struct wire_keys){.prefix = S("go")}), "type: b --start g --end h");
-    assert_refused(name_whole((struct wire_keys){.end = S("b")}), "type: b --end g");
-    assert_refused(name_whole((struct wire_keys){.start = S("g"), .end = S("z")}),
-                   "type: b --partition 67");
-    lay_out((struct wire_layout){SCHEME_LIST, LIST(listed, S("eu")), .parts = 2});
-    assert_int_equal(name_whole((struct wire_keys){.prefix = S("eu")}), 0);
-    assert_int_equal(name_whole((struct wire_keys){.start = S("eu")}), 0);
-    assert_int_equal(name_whole((struct wire_keys){.partition = 66}), 0);
-    assert_refused(name_whole((struct wire_keys){.prefix = S("us")}), "type: b --partition 67");
+    assert_string_equal(cuts_show_keys(&ring, 0).s, "b --end g");
+    assert_string_equal(cuts_show_keys(&ring, 1).s, "b --start g --end h");
+    assert_string_equal(cuts_show_keys(&ring, 3).s, "b --partition 67");
+    lay_out((struct wire_layout){SCHEME_LIST, LIST(listed, S("eu"))});
+    assert_string_equal(cuts_show_keys(&ring, 1).s, "b eu");
 }
 
 static void keys_that_name_nothing_are_refused(void **state)
 {
     lay_out((struct wire_layout){SCHEME_RANGE});
-    assert_refused(name_whole((struct wire_keys){.start = S("g"), .end = S("g")}), "behind");
-    assert_refused(name_whole((struct wire_keys){.prefix = S("g"), .end = S("h")}), "one way");
-    assert_refused(name_whole((struct wire_keys){.partition = 65}), "no partition 65");
+    assert_refused(name_keys((struct wire_keys){.start = S("g"), .end = S("g")}), "behind");
+    assert_refused(name_keys((struct wire_keys){.prefix = S("g"), .end = S("h")}), "one way");
+    assert_refused(name_keys((struct wire_keys){.partition = 65}), "no partition 65");
     lay_out((struct wire_layout){SCHEME_HASH});
-    assert_refused(name_whole((struct wire_keys){.prefix = S("g")}), "--partition N");
+    assert_refused(name_keys((struct wire_keys){.prefix = S("g")}), "--partition N");
     definition.id = 2;
-    assert_refused(name_whole((struct wire_keys){0}), "shared ring");
+    assert_refused(name_keys((struct wire_keys){0}), "shared ring");
 }
 
 static const char *readable(enum scheme scheme, const char *const *prefixes)
@@ -192,8 +183,7 @@ int main(void)
         cmocka_unit_test_teardown(a_layout_gives_ascending_bounds, end),
         cmocka_unit_test_teardown(a_listed_first_part_holds_its_keys_and_no_others, end),
         cmocka_unit_test_teardown(a_wrong_layout_is_refused_with_what_to_type, end),
-        cmocka_unit_test_teardown(a_part_of_a_partition_is_refused_with_the_words_for_all_of_it,
-                                  end),
+        cmocka_unit_test_teardown(a_partition_is_shown_in_words_that_can_be_typed, end),
         cmocka_unit_test_teardown(keys_that_name_nothing_are_refused, end),
         cmocka_unit_test_teardown(prefixes_give_intervals_that_are_apart, end),
     };

@@ -139,7 +139,7 @@ static void a_row_in_a_new_area_has_a_higher_fence_version(void **state)
 
     wire.fence = ring_wire(s->held)->fence;
     cluster_set_ring(s->c, &wire);
-    assert_refused(s, "misses the drop");
+    assert_refused(s, "misses the split, merge, drop");
 }
 
 static void an_area_is_not_used_again(void **state)
@@ -189,7 +189,7 @@ static void a_recovered_ring_does_not_undo_a_drop(void **state)
     own_ring_drop(&s->c->ring, FIRST);
     hold(s);
     recover(s, s->older);
-    assert_refused(s, "misses the drop");
+    assert_refused(s, "misses the split, merge, drop");
 }
 
 static void a_recovered_ring_does_not_drop_what_was_opened_without_it(void **state)
@@ -201,10 +201,10 @@ static void a_recovered_ring_does_not_drop_what_was_opened_without_it(void **sta
     own_ring_open(&s->c->ring, s->bucket, "");
     hold(s);
     recover(s, s->older);
-    assert_refused(s, "misses the drop");
+    assert_refused(s, "misses the split, merge, drop");
     own_ring_open(&s->c->ring, s->bucket, "");
     assert_true(ring_row(s->c->ring, FIRST)->area > ring_row(s->held, FIRST)->area);
-    assert_refused(s, "misses the drop");
+    assert_refused(s, "misses the split, merge, drop");
 }
 
 static void a_recovered_ring_does_not_lose_rows(void **state)

@@ -1,0 +1,163 @@
+/* The steward and the periods of a time bucket. The rig's clocks begin on 2023-11-14. */
+#include "rounds.h"
+
+#include "server/core/placement/periods.h"
+
+#define DAY_MS 86400000ull
+
+static void begin_days(uint32_t n, struct wire_policy policy)
+{
+    begin_rounds(n);
+    policy.every = PERIOD_DAY;
+    assert_int_equal(create_with((struct wire_layout){SCHEME_LIST, .parts = 2}, policy), 0);
+}
+
+static void pass_days(uint32_t n)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        rig.ahead_ms += DAY_MS;
+        rounds(2);
+    }
+}
+
+/* The partition of a key of the day that lies n days from today. */
+static uint32_t day(int n)
+{
+    return partition_of(
+        the_bucket(),
+        period_name(PERIOD_DAY, (uint32_t)((int)period_at(PERIOD_DAY, rig_wall_ms(&rig)) + n)).s);
+}
+
+static struct wire_change about_days(enum wire_change_kind kind, const char *prefix)
+{
+    return (struct wire_change){.kind = kind,
+                                .keys = {.bucket = the_bucket(), .prefix = slice_str(prefix)}};
+}
+
+static void a_new_bucket_takes_writes_of_today_and_two_days_more(void **state)
+{
+    begin_days(3, (struct wire_policy){0});
+    assert_int_equal(n_open(), 6);
+    assert_false(ring_row_waits(rig.ring, partition_of(the_bucket(), "2023-11-14:x")));
+    assert_int_not_equal(partition_of(the_bucket(), "2023-11-16:x"), RING_CLOSED);
+    assert_int_equal(partition_of(the_bucket(), "2023-11-13:x"), RING_CLOSED);
+    assert_int_equal(partition_of(the_bucket(), "2023-11-14x:x"), RING_CLOSED);
+    assert_null(strchr(status(), '|'));
+}
+
+static void a_bucket_lives_through_120_days_with_retention_and_tiers(void **state)
+{
+    begin_days(
+        6, (struct wire_policy){.keep_ms = 90 * DAY_MS, .cold = eu, .cold_after_ms = 7 * DAY_MS});
+    assert_has(status(), "fewer nodes have the tag eu");
+    tag_all("456");
+    for (int age = 1; age <= 120; age++) {
+        pass_days(1);
+        assert_false(ring_row_waits(rig.ring, day(2)));
+        assert_int_equal(day(3), RING_CLOSED);
+        assert_int_equal(n_open(), 2 * (3 + (age < 90 ? age : 90)));
+        assert_int_equal(ring_row(rig.ring, day(age < 7 ? -age : -7))->tag.len, 0);
+        if (age > 7)
+            assert_string_equal(holders(day(-8)), "456");
+        assert_null(strchr(status(), '|'));
+    }
+    assert_string_equal(deed("drop"), "2023-12-13: periods are kept for 90 days after their end");
+    assert_string_equal(deed("pin"), "2024-03-05 to eu: periods are cold 7 days after their end");
+    assert_true(ring_wire(rig.ring)->n_rows <= 2 * 94);
+}
+
+static void only_a_steady_clock_drops(void **state)
+{
+    begin_days(3, (struct wire_policy){.keep_ms = DAY_MS});
+    told.is_unsteady = true;
+    pass_days(3);
+    assert_int_not_equal(day(-3), RING_CLOSED);
+    assert_int_not_equal(day(2), RING_CLOSED);
+    told.is_unsteady = false;
+    rounds(2);
+    assert_int_equal(day(-2), RING_CLOSED);
+    assert_int_not_equal(day(-1), RING_CLOSED);
+}
+
+static void three_periods_at_once_are_left_to_the_drop_that_status_names(void **state)
+{
+    begin_days(3, (struct wire_policy){.keep_ms = DAY_MS});
+    rig.ahead_ms += 365 * DAY_MS;
+    rounds(5);
+    assert_int_equal(n_open(), 12);
+    assert_has(status(), "if today is 2024-11-13 and --keep is right: quoit admin partitions drop "
+                         "b --end 2023-11-17");
+    commit_sound(plan_of(edit(CHANGE_DROP, the_bucket(), NULL, "2023-11-17")));
+    assert_int_equal(n_open(), 6);
+    assert_null(strchr(status(), '|'));
+}
+
+static void status_warns_before_a_period_is_missing(void **state)
+{
+    begin_days(3, (struct wire_policy){0});
+    told.has_no_time = true;
+    pass_days(1);
+    assert_null(strchr(status(), '|'));
+    pass_days(1);
+    assert_has(status(), "2023-11-17, the next day");
+    pass_days(1);
+    assert_has(status(),
+               "the present day: it is not open: quoit admin partitions open b 2023-11-17");
+}
+
+static void a_period_opened_while_a_member_is_down_waits_for_it(void **state)
+{
+    begin_days(3, (struct wire_policy){0});
+    set_up(&rig, 3, false);
+    pass_days(1);
+    assert_has(status(), "b 2023-11-17 1/2 was opened, and takes no write until n3");
+    set_up(&rig, 3, true);
+    rounds(1);
+    assert_false(ring_row_waits(rig.ring, day(2)));
+}
+
+static void past_periods_are_opened_one_by_one_as_the_policy_says(void **state)
+{
+    begin_days(3, (struct wire_policy){.keep_ms = 60 * DAY_MS});
+    commit_sound(plan_of(about_days(CHANGE_OPEN, "2023-11")));
+    assert_int_equal(n_open(), 2 * 30);
+    assert_int_equal(partition_of(the_bucket(), "2023-11-0:x"), RING_CLOSED);
+    assert_has(refusal_of(plan_of(about_days(CHANGE_OPEN, "2023-09"))), "begin with 2023-09-15");
+    assert_has(refusal_of(plan_of(about_days(CHANGE_OPEN, ""))), "name the periods");
+    assert_has(refusal_of(plan_of(about_days(CHANGE_DROP, "2023-11-1"))), "names no day");
+}
+
+static void a_period_that_an_operator_has_pinned_stays_warm(void **state)
+{
+    const struct slice hdd = slice_str("hdd");
+    struct wire_change pin;
+
+    begin_days(3, (struct wire_policy){.cold = hdd});
+    for (uint32_t n = 1; n <= 3; n++)
+        commit_sound(plan_of((struct wire_change){
+            .kind = CHANGE_TAG, .node = rig.members[n].name, .tags = &hdd, .n_tags = 1}));
+    tag_all("123");
+    pin = about_days(CHANGE_PIN, "2023-11-14");
+    pin.tag = eu;
+    commit_sound(plan_of(pin));
+    pass_days(2);
+    assert_true(slice_equal(ring_row(rig.ring, day(-2))->tag, eu));
+    assert_true(slice_equal(ring_row(rig.ring, day(-1))->tag, hdd));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(a_new_bucket_takes_writes_of_today_and_two_days_more, end),
+        cmocka_unit_test_teardown(a_bucket_lives_through_120_days_with_retention_and_tiers, end),
+        cmocka_unit_test_teardown(only_a_steady_clock_drops, end),
+        cmocka_unit_test_teardown(three_periods_at_once_are_left_to_the_drop_that_status_names,
+                                  end),
+        cmocka_unit_test_teardown(status_warns_before_a_period_is_missing, end),
+        cmocka_unit_test_teardown(a_period_opened_while_a_member_is_down_waits_for_it, end),
+        cmocka_unit_test_teardown(past_periods_are_opened_one_by_one_as_the_policy_says, end),
+        cmocka_unit_test_teardown(a_period_that_an_operator_has_pinned_stays_warm, end),
+    };
+
+    return cmocka_run_group_tests_name("steward_periods", tests, NULL, NULL);
+}
