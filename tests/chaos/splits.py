@@ -27,7 +27,7 @@ from trial import HEALED_S, Violated
 OPTIONS = ["--steward-every", "100ms"]
 POLICY = {"split_bytes": 64 << 10, "split_rate": 40}
 POLICY_FIELDS = ("POLICY_SPLIT_BYTES", "POLICY_SPLIT_RATE")
-STEADY_KEYS, STEADY_VALUE = 200, b"s" * 1000  # of each bucket: three times its split size
+STEADY_KEYS, STEADY_VALUE = 200, b"s" * 4000  # of each bucket: twelve times its split size
 PASSING_KEYS = 12  # of one range delete
 # Name of a bucket -> how its keys begin, up to a number.
 STEMS = {"ranges": [f"r{i}:" for i in range(10)], "lists": [f"l{i}:" for i in range(10)],
@@ -138,6 +138,7 @@ class Lister(Beside):
     def __init__(self, t):
         super().__init__(t)
         self.numbers, self.gone = itertools.count(), collections.defaultdict(set)
+        self.purged = set()
 
     def _delete_range(self, bucket):
         """A put with an unknown outcome may come at any later time, so its key is not watched."""
@@ -174,10 +175,21 @@ class Lister(Beside):
                            f"tokens, {fault}")
         self.done["listing"] += 1
 
+    def _count_purged(self, bucket):
+        """A key that has neither a value nor a version shows that purge rounds do end."""
+        try:
+            with self.client() as c:
+                for key in sorted(self.gone[bucket] - self.purged)[:PASSING_KEYS]:
+                    if not c.get(key.encode(), bucket=self.t.ids[bucket.encode()]).version.hlc:
+                        self.purged.add(key)
+        except (OSError, QuoitError):
+            pass
+
     def turn(self):
         bucket = list(STEMS)[self.done["listing"] % len(STEMS)]
         self._delete_range(bucket)
         self._list(bucket)
+        self._count_purged(bucket)
 
 
 class SplitStorm(schemes.OwnStorm):
@@ -232,9 +244,10 @@ class SplitStorm(schemes.OwnStorm):
         """Until the threads have shown something. They rest while the replicas are compared."""
         def has_worked():
             self.run_for(0.02)
-            return self.lister.done["listing"] >= len(STEMS) and self.cutter.done["merge"] > 0
-        wait_until("each bucket is listed, and partitions are split and merged", has_worked,
-                   4 * HEALED_S)
+            return (self.lister.done["listing"] >= len(STEMS) and self.cutter.done["merge"] > 0
+                    and self.n_deeds() > 0 and (self.lister.purged or not self.load.purges))
+        wait_until("all buckets are listed, partitions are merged, the steward acts, and deleted "
+                   "keys are purged", has_worked, 4 * HEALED_S)
         with self.cutter.lock, self.lister.lock:
             return super().end_stage(converge)
 
@@ -242,7 +255,7 @@ class SplitStorm(schemes.OwnStorm):
         n = self.cutter.done + self.lister.done
         return (f"{n['split']} splits and {n['merge']} merges at least, {self.n_deeds()} deeds of "
                 f"the steward; {n['listing']} listings in {n['page']} pages, {n['range']} ranges "
-                "deleted")
+                f"deleted, {len(self.lister.purged)} of their keys seen purged")
 
     def end(self, converge=None):
         for thread in self.cutter, self.lister:
