@@ -53,7 +53,7 @@ static void no_message_is_recursive(void **state)
     assert_true(n_request >= 7);
     assert_true(n_response >= 7);
     assert_true(n_peer >= 10);
-    assert_int_equal(n_ring, 5);
+    assert_int_equal(n_ring, 6);
 }
 
 /* The walk finds a cycle where there is one: a message of our own making that holds itself. */
@@ -82,19 +82,20 @@ static size_t count_repeated(const ProtobufCMessageDescriptor *type)
 
 static void repeated_fields_are_the_known_ones(void **state)
 {
-    assert_int_equal(count_repeated(&quoit__ring__descriptor), 18);
+    assert_int_equal(count_repeated(&quoit__ring__descriptor), 19);
     assert_int_equal(count_repeated(&quoit__access__descriptor), 5);
     assert_int_equal(count_repeated(&quoit__user__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__role__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__login_result__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__plan_request__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__plan_result__descriptor), 10);
-    assert_int_equal(count_repeated(&quoit__change__descriptor), 1);
+    assert_int_equal(count_repeated(&quoit__change__descriptor), 2);
     assert_int_equal(count_repeated(&quoit__layout__descriptor), 2);
     assert_int_equal(count_repeated(&quoit__interval__descriptor), 2);
     assert_int_equal(count_repeated(&quoit__map_result__descriptor), 4);
     assert_int_equal(count_repeated(&quoit__peer__sizes_reply__descriptor), 1);
-    assert_int_equal(count_repeated(&quoit__job_result__descriptor), 2);
+    assert_int_equal(count_repeated(&quoit__job_result__descriptor), 3);
+    assert_int_equal(count_repeated(&quoit__peer__size__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__job__descriptor), 0);
     assert_int_equal(count_repeated(&quoit__upgrade_result__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__peer__report__descriptor), 1);
@@ -180,17 +181,19 @@ static void field_numbers_never_change(void **state)
                    {"next_incarnation", 16}, {"step_kind", 17}, {"step_partition", 18},
                    {"step_slot", 19}, {"step_member", 20}, {"step_incarnation", 21}, {"jobs", 22},
                    {"level", 23}, {"definitions", 24}, {"next_bucket", 25}, {"dropped", 26},
-                   {"access", 27}, {"rows", 28}, {"bounds", 29}, {"next_area", 30});
+                   {"access", 27}, {"rows", 28}, {"bounds", 29}, {"next_area", 30}, {"deeds", 31});
     ASSERT_NUMBERS(quoit__row__descriptor, {"band", 1}, {"area", 2}, {"n_replicas", 3}, {"tag", 4},
-                   {"waits_for", 5}, {"born_hlc", 6});
-    ASSERT_NUMBERS(quoit__bound__descriptor, {"bucket", 1}, {"low", 2}, {"partition", 3});
+                   {"waits_for", 5}, {"born_hlc", 6}, {"open_epoch", 7}, {"cut_epoch", 8},
+                   {"obstacle", 9});
+    ASSERT_NUMBERS(quoit__bound__descriptor, {"bucket", 1}, {"low", 2}, {"partition", 3},
+                   {"is_auto", 4}, {"is_leaving", 5});
     ASSERT_NUMBERS(quoit__job__descriptor, {"number", 1}, {"state", 2}, {"text", 3},
                    {"begun_ms", 4}, {"ended_ms", 5}, {"n_steps", 6}, {"n_bytes", 7}, {"limit", 8},
                    {"epoch", 9}, {"replaced_by", 10}, {"by", 11}, {"least", 12}, {"slots", 13},
                    {"weights", 14});
     ASSERT_NUMBERS(quoit__change__descriptor, {"kind", 1}, {"node", 2}, {"by", 3}, {"weight", 4},
                    {"tags", 5}, {"only", 6}, {"keys", 7}, {"tag", 8}, {"replicas", 9},
-                   {"parts", 10});
+                   {"parts", 10}, {"at", 11});
     ASSERT_NUMBERS(quoit__plan_request__descriptor, {"changes", 1}, {"commit_epoch", 2}, {"by", 3});
     ASSERT_NUMBERS(quoit__plan_result__descriptor, {"epoch", 1}, {"shares", 2}, {"refusals", 3},
                    {"n_bytes", 4}, {"lower_bound", 5}, {"n_replicas_before", 6},
@@ -204,7 +207,8 @@ static void field_numbers_never_change(void **state)
                    {"disk_peak_bytes", 12}, {"leaving", 13});
     ASSERT_NUMBERS(quoit__job_request__descriptor, {"order", 1}, {"number", 2}, {"value", 3});
     ASSERT_NUMBERS(quoit__job_result__descriptor, {"epoch", 1}, {"jobs", 2}, {"n_left", 3},
-                   {"n_begun", 4}, {"steps", 5}, {"pause_us", 6}, {"why", 7}, {"n_left_most", 8});
+                   {"n_begun", 4}, {"steps", 5}, {"pause_us", 6}, {"why", 7}, {"n_left_most", 8},
+                   {"steward", 9});
     ASSERT_NUMBERS(quoit__job_step__descriptor, {"kind", 1}, {"partition", 2}, {"slot", 3},
                    {"from", 4}, {"to", 5}, {"begun", 6}, {"why", 7}, {"interval", 8});
     ASSERT_NUMBERS(quoit__peer__fill__descriptor, {"step", 1}, {"incarnation", 2});
@@ -290,8 +294,10 @@ static void field_numbers_of_buckets_and_moments_never_change(void **state)
     ASSERT_NUMBERS(quoit__bucket_scan_request__descriptor, {"bucket", 1}, {"scan", 2});
     ASSERT_NUMBERS(quoit__record__descriptor, {"key", 1}, {"version", 2}, {"value", 3},
                    {"expires_ms", 4});
-    ASSERT_NUMBERS(quoit__bucket__descriptor, {"id", 1}, {"name", 2}, {"kind", 3}, {"ttl_ms", 4});
-    ASSERT_NUMBERS(quoit__bucket_request__descriptor, {"order", 1}, {"bucket", 2}, {"layout", 3});
+    ASSERT_NUMBERS(quoit__bucket__descriptor, {"id", 1}, {"name", 2}, {"kind", 3}, {"ttl_ms", 4},
+                   {"policy", 5});
+    ASSERT_NUMBERS(quoit__bucket_request__descriptor, {"order", 1}, {"bucket", 2}, {"layout", 3},
+                   {"sets", 4});
     ASSERT_NUMBERS(quoit__bucket_result__descriptor, {"epoch", 1}, {"buckets", 2}, {"warning", 3});
     ASSERT_NUMBERS(quoit__bucket_status__descriptor, {"bucket", 1}, {"n_records", 2},
                    {"n_bytes", 3});
@@ -331,7 +337,13 @@ static void field_numbers_of_partitions_never_change(void **state)
     ASSERT_NUMBERS(quoit__interval__descriptor, {"bucket", 1}, {"low", 2}, {"high", 3},
                    {"partition", 4}, {"band", 5}, {"area", 6}, {"holders", 7}, {"waits", 8},
                    {"name", 9}, {"tag", 10}, {"n_replicas", 11}, {"counted", 12}, {"n_records", 13},
-                   {"n_bytes", 14}, {"targets", 15});
+                   {"n_bytes", 14}, {"targets", 15}, {"requests", 16}, {"is_auto", 17},
+                   {"obstacle", 18}, {"is_part", 19});
+    ASSERT_NUMBERS(quoit__policy__descriptor, {"is_manual", 1}, {"split_bytes", 2},
+                   {"split_rate", 3}, {"every", 4}, {"parts", 5}, {"ahead", 6}, {"keep_ms", 7},
+                   {"cold", 8}, {"cold_after_ms", 9}, {"tag", 10}, {"replicas", 11});
+    ASSERT_NUMBERS(quoit__deed__descriptor, {"number", 1}, {"at_ms", 2}, {"verb", 3}, {"bucket", 4},
+                   {"what", 5}, {"why", 6});
     ASSERT_NUMBERS(quoit__map_request__descriptor, {"bucket", 1}, {"details", 2});
     ASSERT_NUMBERS(quoit__map_result__descriptor, {"epoch", 1}, {"members", 2}, {"intervals", 3},
                    {"unheard", 4}, {"untidy", 5});
