@@ -7,7 +7,7 @@
 /* A partition of this size moves to another node within a minute. */
 #define POLICY_BYTES_DEFAULT (512ull << 20)
 /* Fewer bytes would use up the cluster's partitions with less than a gigabyte. */
-#define POLICY_BYTES_MIN (64u << 10)
+#define POLICY_BYTES_MIN 64000u
 /* Requests per second; well below what the one worker that owns a partition can do. */
 #define POLICY_RATE_DEFAULT 5000u
 /* A period is opened only while all members are up. These leave a day or more to mend one. */

@@ -159,7 +159,7 @@ WRONG = [
     (NEW + "--every day", USAGE, "add --by time"),
     (NEW + "--split-size 1G", USAGE, "add --by range"),
     (NEW + "--by range --keep 9d", USAGE, "goes with --by time"),
-    (NEW + "--by range --split-size 512", USAGE, "at least 64 KiB"),
+    (NEW + "--by range --split-size 512", USAGE, "at least 64K"),
     (NEW + "--by range --split-rate 0", USAGE, "a number from 1"),
     (NEW + "--by range --steward no", USAGE, "it is on or off"),
     (NEW + "--by time --every week", USAGE, "hour, day, month or year"),

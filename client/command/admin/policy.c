@@ -33,9 +33,9 @@ static int read_size(const struct cli *cli, uint64_t *ret)
     const char *text = cli->opt.of[OPT_SPLIT_SIZE];
 
     if (text && (text_size(text, ret) < 0 || *ret < POLICY_BYTES_MIN || *ret > INT64_MAX))
-        return report_usage(cli, "--split-size %s: write a size of at least %s, like 512MiB or 2G",
+        return report_usage(cli, "--split-size %s: write a size of at least %uK, like 512MiB or 2G",
                             text_shown(slice_str(text), CLI_REASON_BYTES).s,
-                            text_bytes(POLICY_BYTES_MIN).s);
+                            POLICY_BYTES_MIN / 1000);
     return CLI_OK;
 }
 

@@ -3,7 +3,7 @@
 
 #include "proto/number.h"
 
-_Static_assert(POLICY_BYTES_MIN == 65536 && POLICY_AHEAD_MAX == 100 && POLICY_PARTS_MAX == 256 &&
+_Static_assert(POLICY_BYTES_MIN == 64000 && POLICY_AHEAD_MAX == 100 && POLICY_PARTS_MAX == 256 &&
                    LIMIT_TAG_BYTES == 32 && LIMIT_REPLICAS_MAX == 7,
                "the sentences below name the limits");
 
