@@ -286,9 +286,17 @@ static void count_deeds(struct world *w, const struct wire_ring *next)
         if (policy_of(&next->definitions[wire_ring_find_bucket(next, d->bucket)])->is_manual)
             failed("the steward changes a manual bucket");
         if (w->trace)
-            printf("          the steward: %.*s %.*s %.*s\n", (int)d->verb.len, d->verb.data,
-                   (int)d->bucket.len, d->bucket.data, (int)d->what.len, d->what.data);
+            printf("          the steward: %.*s %.*s %.*s, for %.*s\n", (int)d->verb.len,
+                   d->verb.data, (int)d->bucket.len, d->bucket.data, (int)d->what.len, d->what.data,
+                   (int)d->why.len, d->why.data);
     }
+}
+
+static void trace_moves(const struct wire_ring *ring)
+{
+    for (const struct wire_step *s = ring->steps; s < ring->steps + ring->n_steps; s++)
+        printf("          partition %u: from member %u to %u\n", s->partition,
+               ring->slot_member[(size_t)s->partition * ring->n_slots + s->slot], s->member);
 }
 
 static void check_jobs_stay(const struct wire_ring *before, const struct wire_ring *next)
@@ -331,6 +339,8 @@ void stewards_check_ring(struct world *w, const struct wire_ring *next)
     if (last_deed(next) == last_deed(before))
         return;
     count_deeds(w, next);
+    if (w->trace && before->n_steps == 0 && next->n_steps > 0)
+        trace_moves(next);
     check_jobs_stay(before, next);
     for (const struct wire_bound *b = before->bounds; b < before->bounds + before->n_bounds; b++) {
         const struct wire_bound *now =

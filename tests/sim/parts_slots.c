@@ -93,6 +93,8 @@ void parts_check_sent(struct world *w, struct node *n, uint32_t worker, const st
         sim_fail(w, "%s answers for a slot of partition %u that it does not have", n->name, p);
         return;
     }
+    if (ring_home(ring, p, n->index).stay != STAY_READY)
+        return; /* its answers do not count */
     if (floor_fact_read(n->disk.store, 0, &fact) > 0)
         check_legacy(w, n, &fact, 0, &n->disk.owed_of_row[p]);
     else if (ring_row(ring, p)->cut_epoch != ring_row(ring, p)->open_epoch)
