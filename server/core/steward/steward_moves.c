@@ -41,6 +41,13 @@ static uint64_t requests_of(const struct round *r, uint32_t partition)
     return size ? size->requests : 0;
 }
 
+/* A partition moves either for its load, or for even shares. If one could do both, it would go back
+ * and forth. */
+static bool is_busy(uint64_t requests, uint32_t rate)
+{
+    return requests * 8 >= rate;
+}
+
 /* The table of r->next as it is now. NULL: no memory. */
 static struct moves *moves_new(const struct round *r)
 {
@@ -110,7 +117,7 @@ static uint32_t part_hot(const struct round *r, struct moves *m, const struct wi
     uint64_t right = requests_of(r, b->partition), left = requests_of(r, b[-1].partition);
     uint32_t n = 0;
 
-    if (min_u64(left, right) * 8 < rate || (left + right) * 4 < rate * 3ull ||
+    if (!is_busy(min_u64(left, right), rate) || (left + right) * 4 < rate * 3ull ||
         m->stays[b[-1].partition] || !partitions_are_aligned(w, b[-1].partition, b->partition))
         return 0;
     for (uint32_t k = 0; k < w->n_slots; k++) {
@@ -231,7 +238,7 @@ static int move_bucket(struct round *r, struct moves *m, uint32_t bucket)
     }
     for (b = &w->bounds[first]; b < &w->bounds[end]; b++)
         m->stays[b->partition] |=
-            r->joins[b->partition] || requests_of(r, b->partition) * 4 >= policy_split_rate(p);
+            r->joins[b->partition] || is_busy(requests_of(r, b->partition), policy_split_rate(p));
     if (is_all_told)
         n[REASON_EVEN] = spread_even(&m->spread, bucket, m->stays,
                                      EVEN_MOVES_PER_MEMBER * (uint32_t)w->n_members);
