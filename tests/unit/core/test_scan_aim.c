@@ -206,12 +206,14 @@ static void a_page_under_way_is_read_again_from_the_born_slots(void **state)
     assert_string_equal(scene_page(s), "waits");
     split(s, "c");
     scene_release(s);
+    cluster_await_answer(s->c);
     assert_string_equal(s->text, "a/ b/ ...");
     s->scan->cursor.len = 0;
     s->late = N2;
     assert_string_equal(scene_page(s), "waits");
     merge(s, "c");
     scene_release(s);
+    cluster_await_answer(s->c);
     assert_string_equal(s->text, "a/ b/ c/ d/");
 }
 
