@@ -7,6 +7,8 @@
  */
 #include "server/core/placement/plan_impl.h"
 
+#include "proto/chars.h"
+
 #include <stdlib.h>
 
 static int compare_bounds(const void *a, const void *b)
@@ -51,9 +53,16 @@ static int add_proposed(struct partitions_edit *e, struct cuts *at, const struct
                            "no node has told what the partition %s holds: ask again, or name the "
                            "bounds with --at",
                            cuts_show_cut(w, cut).s);
-    for (size_t i = 0; i < size->n_bounds && i + 1 < n_parts; i++)
-        if (cuts_is_within(cut, size->bounds[i]))
-            at->bounds[at->n++] = (struct wire_bound){.bucket = b->bucket, .low = size->bounds[i]};
+    for (size_t i = 0; i < size->n_bounds && i + 1 < n_parts; i++) {
+        struct slice low = size->bounds[i];
+
+        if (!cuts_is_within(cut, low))
+            continue;
+        low = slice_of(chars_keep(e->arena, low), low.len); /* the plan outlives the sizes */
+        if (!low.data)
+            return -ERR_NO_MEMORY;
+        at->bounds[at->n++] = (struct wire_bound){.bucket = b->bucket, .low = low};
+    }
     return 0;
 }
 

@@ -170,6 +170,29 @@ static void a_hash_bucket_doubles(void **state)
     assert_has(refusal_of(plan_of(split_at(change.keys.bucket, "m"))), "use --parts");
 }
 
+/* A commit is answered long after the sizes have been freed. */
+static void a_plan_keeps_the_bounds_that_holders_have_proposed(void **state)
+{
+    struct wire_change change = {.kind = CHANGE_SPLIT, .keys.bucket = begin_whole(3), .parts = 2};
+    char proposed[] = "m";
+    struct slice bound = slice_str(proposed);
+    struct wire_size size = {
+        .fence = ring_wire(rig.ring)->fence[Q], .bounds = &bound, .n_bounds = 1, .has_named = true};
+    struct plan_state states[] = {{rig.members[1].id, .up = true}, {rig.members[2].id, .up = true}};
+    struct plan_input in = {.ring = rig.ring,
+                            .edits = &change,
+                            .n_edits = 1,
+                            .states = states,
+                            .n_states = 2,
+                            .sizes = &size};
+    struct plan plan;
+
+    assert_int_equal(plan_make(&in, &rig.arena, &plan), 0);
+    proposed[0] = 'x';
+    commit_sound(plan);
+    assert_string_equal(map(), "[.. m][m ..]");
+}
+
 static void a_split_without_a_place_is_refused(void **state)
 {
     uint32_t b = begin_whole(3);
@@ -211,6 +234,7 @@ int main(void)
         cmocka_unit_test_teardown(what_was_made_apart_is_not_merged, end),
         cmocka_unit_test_teardown(a_drop_of_some_keys_leaves_the_others_in_their_area, end),
         cmocka_unit_test_teardown(a_hash_bucket_doubles, end),
+        cmocka_unit_test_teardown(a_plan_keeps_the_bounds_that_holders_have_proposed, end),
         cmocka_unit_test_teardown(a_split_without_a_place_is_refused, end),
         cmocka_unit_test_teardown(no_ring_gives_a_split_partition_back_its_old_slots, end),
     };
