@@ -74,6 +74,18 @@ static struct need of_bucket(const struct wire_bucket_request *req)
     return of_no_right(NEED_ALL_RIGHTS, "an unknown action");
 }
 
+/* A plan for keys counts the records between any two bounds, and proposes bounds there. By asking
+ * again and again one could spell out every key. */
+static struct need of_plan(const struct wire_plan_request *plan)
+{
+    if (plan->commit_epoch)
+        return of_cluster(RIGHT_ADMIN, "committing a plan");
+    for (size_t i = 0; i < plan->n_changes; i++)
+        if (plan->changes[i].kind >= CHANGE_PIN)
+            return of_cluster(RIGHT_ADMIN, "a plan for the keys of a bucket");
+    return of_cluster(RIGHT_MONITOR, "making a plan");
+}
+
 struct need rights_needed(const struct wire_request *req)
 {
     switch (req->op) {
@@ -100,8 +112,7 @@ struct need rights_needed(const struct wire_request *req)
     case OP_STATUS:
         return of_cluster(RIGHT_MONITOR, "status");
     case OP_PLAN:
-        return req->u.plan.commit_epoch ? of_cluster(RIGHT_ADMIN, "committing a plan")
-                                        : of_cluster(RIGHT_MONITOR, "making a plan");
+        return of_plan(&req->u.plan);
     case OP_JOB:
         return req->u.job.order != JOB_LOOK ? of_cluster(RIGHT_ADMIN, "changing a job")
                                             : of_cluster(RIGHT_MONITOR, "looking at jobs");

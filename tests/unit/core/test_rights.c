@@ -185,6 +185,18 @@ static void a_cluster_without_users_has_root(void **state)
     assert_false(access_is_revoked(made, &(struct fingerprint){0}));
 }
 
+/* Its counts and proposed bounds would spell out every key of the bucket. */
+static void a_monitor_gets_no_plan_for_keys(void **state)
+{
+    const struct access_user *u = ANN({RIGHT_MONITOR});
+    struct wire_change changes[] = {{.kind = CHANGE_TAG}, {.kind = CHANGE_UNTAG}};
+    struct wire_request req = {.op = OP_PLAN, .u.plan = {.changes = changes, .n_changes = 2}};
+
+    assert_int_equal(lacking(u, req), 0);
+    for (changes[1].kind = CHANGE_PIN; changes[1].kind <= CHANGE_MERGE; changes[1].kind++)
+        assert_int_equal(lacking(u, req), RIGHT_ADMIN);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -197,6 +209,7 @@ int main(void)
         cmocka_unit_test_teardown(admin_of_a_bucket_is_nothing_more, forget),
         cmocka_unit_test_teardown(admin_of_the_cluster_may_watch_but_not_read, forget),
         cmocka_unit_test_teardown(a_cluster_without_users_has_root, forget),
+        cmocka_unit_test_teardown(a_monitor_gets_no_plan_for_keys, forget),
     };
 
     return cmocka_run_group_tests_name("rights", tests, NULL, NULL);
