@@ -25,7 +25,7 @@ const struct wire_size *round_size(const struct round *r, uint32_t partition);
 
 static inline bool round_has_room(const struct round *r)
 {
-    return r->n_deeds < STEWARD_DEEDS_MAX;
+    return r->n_deeds < STEWARD_DEEDS_MAX && r->e.arena->used < r->e.arena->budget / 2;
 }
 
 /* Adds a deed to the ring's list; `what` and the reason are cut to fit. 0 or -ERR_NO_MEMORY. */

@@ -145,6 +145,33 @@ static void a_period_that_an_operator_has_pinned_stays_warm(void **state)
     assert_true(slice_equal(ring_row(rig.ring, day(-1))->tag, hdd));
 }
 
+/* Each deed copies the table. A round that ran out of memory would do so for ever. */
+static void a_round_that_lacks_memory_for_all_deeds_does_some(void **state)
+{
+    const struct wire_policy policy = {.every = PERIOD_HOUR, .parts = 8};
+    const struct wire_layout layout = {SCHEME_LIST};
+    const bool up[] = {true, true, true};
+    static struct steward steward;
+    struct wire_ring next;
+    struct arena arena;
+
+    begin(3);
+    for (char name[] = "a"; name[0] <= 'h'; name[0]++)
+        assert_int_equal(
+            order_bucket_at_1(&rig, (struct wire_bucket_request){.order = BUCKET_CREATE_OWN,
+                                                                 .bucket = {.name = slice_str(name),
+                                                                            .policy = &policy},
+                                                                 .layout = &layout}),
+            0);
+    arena_init(&arena, 2u << 20);
+    assert_int_equal(steward_round(&steward, rig.ring,
+                                   &(struct steward_report){.time_ms = rig_wall_ms(&rig) + 3600000},
+                                   up, 0, &arena, &next),
+                     1);
+    assert_in_range(next.n_deeds, 1, 7);
+    arena_deinit(&arena);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -157,6 +184,7 @@ int main(void)
         cmocka_unit_test_teardown(a_period_opened_while_a_member_is_down_waits_for_it, end),
         cmocka_unit_test_teardown(past_periods_are_opened_one_by_one_as_the_policy_says, end),
         cmocka_unit_test_teardown(a_period_that_an_operator_has_pinned_stays_warm, end),
+        cmocka_unit_test_teardown(a_round_that_lacks_memory_for_all_deeds_does_some, end),
     };
 
     return cmocka_run_group_tests_name("steward_periods", tests, NULL, NULL);
