@@ -19,13 +19,17 @@ void rebalancer_set_steward(struct rebalancer *r, uint32_t every_ms)
 
 void rounds_recv(struct rebalancer *r, const struct steward_report *report)
 {
+    bool is_reached[LIMIT_MEMBERS_MAX];
     struct wire_ring next;
     struct arena arena;
 
     if (!has_rounds(r))
         return;
+    for (size_t i = 0; i < LIMIT_MEMBERS_MAX; i++) /* a move to any other would be given up */
+        is_reached[i] = r->up[i] && !r->cut[i];
     arena_init(&arena, STEWARD_ARENA_BUDGET);
-    if (steward_round(&r->rounds.steward, r->ring, report, r->up, r->wall_ms, &arena, &next) > 0 &&
+    if (steward_round(&r->rounds.steward, r->ring, report, is_reached, r->wall_ms, &arena, &next) >
+            0 &&
         put_is_free(r))
         (void)put_ring(r, PUT_CHANGE, &next, r->now_ms + REBALANCER_CHANGE_MS);
     arena_deinit(&arena);

@@ -25,7 +25,7 @@
  * the wanted voters vote (rebalancer_drive.c). A job that was already under way serves the same
  * purpose. It is paused if it has steps left, and its moves that had begun go back to waiting:
  * after a recovery on the wrong node it would move slots that are already elsewhere, and then
- * neither side could follow the other.
+ * neither side could follow the other. For the same reason the steward's moves are given up.
  */
 #include "server/core/register/register_recover.h"
 
@@ -240,6 +240,8 @@ int register_recover(const struct wire_id *self, uint64_t boot, uint64_t wall_ms
         r = find(&found.before, self, &voter);
     if (r < 0)
         return r;
+    if (found.before.n_jobs == 0 || wire_job_has_ended(&found.before.jobs[found.before.n_jobs - 1]))
+        found.before.n_steps = 0; /* the steward's */
     past = jumps_past(found.before.epoch, refused);
     if (past > jumps && past <= REGISTER_RECOVER_JUMPS_MAX)
         jumps = (uint32_t)past;

@@ -3,6 +3,7 @@
 
 #include "proto/chars.h"
 #include "server/core/value/buckets.h"
+#include "server/core/value/voters.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -52,6 +53,8 @@ bool steward_has_work(const struct ring *ring)
 {
     const struct wire_ring *w = ring_wire(ring);
 
+    if (ring_job(ring) && w->n_voters == 1 && voters_next(w, NULL).move == VOTERS_ADD)
+        return false;
     for (size_t i = 0; i < w->n_buckets; i++)
         if (bucket_is_own(w->buckets[i]) && !policy_of(&w->definitions[i])->is_manual)
             return true;

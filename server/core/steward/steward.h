@@ -28,7 +28,8 @@
 #define STEWARD_REST_ROUNDS 6u
 /* Most deeds in one ring, moves aside, so that the history outlasts a few rounds. */
 #define STEWARD_DEEDS_MAX 32u
-/* Bytes that a round may allocate: each deed may copy the largest table. */
+/* Bytes that a round may allocate: each deed may copy the largest table. The deeds that find half
+ * of them used wait for the next round. */
 #define STEWARD_ARENA_BUDGET (160u << 20)
 
 /* What the members have told in one round. */
@@ -52,7 +53,9 @@ struct steward {
     uint32_t n_resting;           /* rounds in which no move is to begin */
 };
 
-/* False if there is no bucket for rounds to look after. */
+/* False if there is no bucket for rounds to look after, or while a lone voter waits for a second.
+ * That is so after a recovery, which may have started from an old ring: a split, open or drop would
+ * then keep this node from ever following the newer one (../register/register_recover.c). */
 bool steward_has_work(const struct ring *ring);
 /* up: per member. wall_ms: dates the deeds if the report has no time. Returns 1 with the next ring, which lies in the arena and borrows from `ring` and
  * the report; 0 if nothing is due; or -ERR_NO_MEMORY. */

@@ -1,6 +1,8 @@
 /* The steward splits, spreads and merges a range bucket whose keys are "0000" to "9999". */
 #include "rounds.h"
 
+#include "server/core/register/register_recover.h"
+
 #include <stdlib.h>
 
 #define KEYS 10000u
@@ -218,6 +220,53 @@ static void its_moves_wait_for_no_member_and_go_to_none_that_lacks_room(void **s
     assert_int_equal(n_own_slots(target + 1), 0);
 }
 
+/* Each such move would be given up at once, and be made again in the next round. */
+static void its_moves_go_to_no_member_that_the_driver_does_not_reach(void **state)
+{
+    begin_bucket(6, 0);
+    for (uint32_t n = 4; n <= 6; n++)
+        feed(&rig, 1,
+             (struct rebalancer_event){.type = REBALANCER_SEEN,
+                                       .u.seen = {rig.members[n].id, .up = true, .cut = true}});
+    data.bytes = 800;
+    rounds(20);
+    assert_quiet();
+}
+
+static struct ring *recovered(void)
+{
+    struct register_recovery recovery;
+    struct buf packed = {0};
+    struct wire_ring next;
+    struct ring *ring;
+
+    assert_int_equal(wire_ring_pack(ring_wire(rig.ring), &packed), 0);
+    assert_int_equal(register_recover(&rig.members[2].id, 1, 99, buf_slice(&packed),
+                                      (struct slice){0}, 0, &rig.arena, &recovery),
+                     0);
+    assert_int_equal(wire_ring_unpack(blob_slice(recovery.ring), &rig.arena, &next), 0);
+    assert_int_equal(ring_new(&next, NULL, NULL, &ring), 0);
+    blob_unref(recovery.ring);
+    blob_unref(recovery.accepted);
+    buf_deinit(&packed);
+    return ring;
+}
+
+/* If the recovery was done on the wrong node, neither side could follow the other afterwards. */
+static void a_recovery_ends_its_moves_and_it_rests_until_another_member_follows(void **state)
+{
+    struct ring *ring;
+
+    begin_bucket(6, 200);
+    pass(&rig, 3ull * ROUND_MS);
+    assert_true(n_begun(&rig) > 0);
+    ring = recovered();
+    assert_null(ring_next_fault(rig.ring, ring));
+    assert_int_equal(ring_wire(ring)->n_steps, 0);
+    assert_false(steward_has_work(ring));
+    ring_unref(ring);
+}
+
 static void the_history_is_bounded_and_numbered(void **state)
 {
     const struct wire_ring *w;
@@ -255,6 +304,9 @@ int main(void)
         cmocka_unit_test_teardown(the_steward_can_be_switched_off_and_then_gives_up_its_moves, end),
         cmocka_unit_test_teardown(its_moves_yield_to_a_plan_and_to_a_split, end),
         cmocka_unit_test_teardown(its_moves_wait_for_no_member_and_go_to_none_that_lacks_room, end),
+        cmocka_unit_test_teardown(its_moves_go_to_no_member_that_the_driver_does_not_reach, end),
+        cmocka_unit_test_teardown(
+            a_recovery_ends_its_moves_and_it_rests_until_another_member_follows, end),
         cmocka_unit_test_teardown(the_history_is_bounded_and_numbered, end),
         cmocka_unit_test_teardown(a_create_may_be_repeated_after_the_steward_has_split, end),
     };
