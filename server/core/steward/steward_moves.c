@@ -27,6 +27,8 @@ struct moves {
     uint64_t requests[LIMIT_MEMBERS_MAX]; /* per second, of all partitions that it holds */
     uint64_t bytes[LIMIT_PARTITIONS_MAX];
     bool stays[LIMIT_PARTITIONS_MAX];
+    struct wire_step *steps;
+    size_t n_steps;
 };
 
 static uint32_t *holders_of(const struct moves *m, uint32_t partition)
@@ -190,21 +192,36 @@ enum reason {
     N_REASONS
 };
 
-static int tell_moves(struct round *r, uint32_t bucket, const uint32_t n[N_REASONS])
+/* One step for each member that the partition loses. The others keep their slots. */
+static void add_steps(const struct wire_ring *w, struct moves *m, uint32_t partition)
+{
+    const uint32_t *after = holders_of(m, partition), *to = after;
+    uint32_t before[LIMIT_SLOTS_MAX];
+
+    for (size_t slot = 0, at = (size_t)partition * w->n_slots; slot < w->n_slots; slot++, at++)
+        before[slot] = w->slot_state[at] == SLOT_NONE ? SPREAD_NONE : w->slot_member[at];
+    for (uint32_t slot = 0; slot < w->n_slots; slot++) {
+        if (array_has_u32(after, w->n_slots, before[slot]))
+            continue;
+        while (array_has_u32(before, w->n_slots, *to))
+            to++;
+        m->steps[m->n_steps++] = (struct wire_step){
+            .kind = STEP_MOVE, .partition = partition, .slot = slot, .member = *to++};
+    }
+}
+
+static int tell_moves(struct round *r, uint32_t bucket, const uint32_t n[N_REASONS], size_t n_steps)
 {
     static const char *const reasons[N_REASONS] = {
         "old periods go to their cold nodes", "busy neighbours had the same nodes",
         "small neighbours are to be merged", "some nodes had more than their share"};
     char what[32] = "", why[LIMIT_DEED_TEXT_BYTES + 1] = "";
-    uint32_t n_all = 0;
 
-    for (enum reason k = 0; k < N_REASONS; k++) {
+    for (enum reason k = 0; k < N_REASONS; k++)
         if (n[k] > 0)
-            chars_append(why, sizeof(why), "%s%s", n_all ? "; " : "", reasons[k]);
-        n_all += n[k];
-    }
-    chars_append(what, sizeof(what), "%u %s", n_all, n_all == 1 ? "replica" : "replicas");
-    return n_all ? round_tell(r, "move", bucket, what, "%s", why) : 0;
+            chars_append(why, sizeof(why), "%s%s", why[0] ? "; " : "", reasons[k]);
+    chars_append(what, sizeof(what), "%zu %s", n_steps, n_steps == 1 ? "replica" : "replicas");
+    return n_steps ? round_tell(r, "move", bucket, what, "%s", why) : 0;
 }
 
 static int move_bucket(struct round *r, struct moves *m, uint32_t bucket)
@@ -212,6 +229,7 @@ static int move_bucket(struct round *r, struct moves *m, uint32_t bucket)
     const struct wire_ring *w = &r->next;
     const struct wire_policy *p = cuts_policy(w, bucket);
     size_t first, end = cuts_find(w, (struct cut){.bucket = bucket}, &first);
+    size_t n_before = m->n_steps;
     const struct wire_bound *b;
     uint32_t n[N_REASONS] = {0};
     bool is_all_told = true;
@@ -242,52 +260,25 @@ static int move_bucket(struct round *r, struct moves *m, uint32_t bucket)
     if (is_all_told)
         n[REASON_EVEN] = spread_even(&m->spread, bucket, m->stays,
                                      EVEN_MOVES_PER_MEMBER * (uint32_t)w->n_members);
-    return tell_moves(r, bucket, n);
-}
-
-/* One step for each member that a partition loses. The others keep their slots. */
-static size_t list_steps(const struct wire_ring *w, const struct moves *m, struct wire_step *steps)
-{
-    size_t n = 0;
-
-    for (uint32_t p = wire_ring_n_shared(w); p < w->n_partitions; p++) {
-        const uint32_t *after = holders_of(m, p), *to = after;
-        uint32_t before[LIMIT_SLOTS_MAX];
-
-        for (size_t slot = 0, at = (size_t)p * w->n_slots; slot < w->n_slots; slot++, at++)
-            before[slot] = w->slot_state[at] == SLOT_NONE ? SPREAD_NONE : w->slot_member[at];
-        for (uint32_t slot = 0; slot < w->n_slots; slot++) {
-            if (array_has_u32(after, w->n_slots, before[slot]))
-                continue;
-            while (array_has_u32(before, w->n_slots, *to))
-                to++;
-            if (steps)
-                steps[n] = (struct wire_step){
-                    .kind = STEP_MOVE, .partition = p, .slot = slot, .member = *to};
-            to++;
-            n++;
-        }
-    }
-    return n;
+    for (b = &w->bounds[first]; b < &w->bounds[end]; b++)
+        add_steps(w, m, b->partition);
+    return tell_moves(r, bucket, n, m->n_steps - n_before);
 }
 
 int round_moves(struct round *r)
 {
     struct wire_ring *w = &r->next;
     struct moves *m = moves_new(r);
-    struct wire_step *steps;
-    int rc = m ? 0 : -ERR_NO_MEMORY;
+    int rc = 0;
 
+    if (!m ||
+        !(m->steps = arena_alloc(r->e.arena, (w->n_rows * w->n_slots + 1) * sizeof(*m->steps))))
+        return -ERR_NO_MEMORY;
     for (size_t i = 0; i < w->n_buckets && rc == 0; i++)
         if (bucket_is_own(w->buckets[i]) && !cuts_policy(w, w->buckets[i])->is_manual &&
             r->n_deeds < 2 * STEWARD_DEEDS_MAX)
             rc = move_bucket(r, m, w->buckets[i]);
-    if (rc < 0)
-        return rc;
-    steps = arena_alloc(r->e.arena, (list_steps(w, m, NULL) + 1) * sizeof(*steps));
-    if (!steps)
-        return -ERR_NO_MEMORY;
-    w->n_steps = list_steps(w, m, steps);
-    w->steps = steps;
-    return 0;
+    w->steps = m->steps;
+    w->n_steps = m->n_steps;
+    return rc;
 }
