@@ -11,12 +11,16 @@ static inline uint32_t wire_ring_n_shared(const struct wire_ring *ring)
     return ring->n_partitions - (uint32_t)ring->n_rows;
 }
 
+/* The row of a partition that is not of the shared ring. */
+static inline const struct wire_row *wire_own_row(const struct wire_ring *ring, uint32_t partition)
+{
+    return &ring->rows[partition - wire_ring_n_shared(ring)];
+}
+
 /* The row of a partition, or NULL for one of the shared ring. */
 static inline const struct wire_row *wire_ring_row(const struct wire_ring *ring, uint32_t partition)
 {
-    uint32_t n_shared = wire_ring_n_shared(ring);
-
-    return partition < n_shared ? NULL : &ring->rows[partition - n_shared];
+    return partition < wire_ring_n_shared(ring) ? NULL : wire_own_row(ring, partition);
 }
 
 /* Replicas that the partition should have; 0 for a free row. */

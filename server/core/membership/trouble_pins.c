@@ -73,7 +73,7 @@ static bool is_unmet(const struct wire_ring *ring, uint32_t partition)
 
 static bool waits(const struct wire_ring *ring, uint32_t partition)
 {
-    return wire_ring_row(ring, partition) && wire_ring_row(ring, partition)->waits_for;
+    return wire_ring_row(ring, partition) && wire_own_row(ring, partition)->waits_for;
 }
 
 /* While all members are well, a wait lasts a few milliseconds, and is no problem. */

@@ -165,7 +165,7 @@ static int seat_rows(struct partitions_edit *e, struct table *t, uint32_t first_
         s.table[k] = t->state[k] == SLOT_READY ? t->member[k] : SPREAD_NONE;
     spread_begin(&s);
     for (const struct wire_bound *b = w->bounds; b < w->bounds + w->n_bounds; b++) {
-        if (!b->partition || wire_ring_row(w, b->partition)->area < first_area)
+        if (!b->partition || wire_own_row(w, b->partition)->area < first_area)
             continue;
         bucket = b->bucket;
         for (uint32_t slot = 0; slot < n_seats; slot++) {

@@ -61,7 +61,7 @@ static void bear(struct wire_ring *w, struct table *t, uint32_t from, uint32_t t
 {
     struct wire_row *row = &t->rows[to - wire_ring_n_shared(w)];
 
-    *row = *wire_ring_row(w, from);
+    *row = *wire_own_row(w, from);
     row->cut_epoch = w->epoch;
     row->obstacle = OBSTACLE_NONE;
     t->fence[to] = fence;
@@ -134,7 +134,7 @@ static int divide(struct splitting *s, struct wire_bound *parts, size_t n)
     uint32_t whole = parts[0].partition, fence = w->fence[whole];
 
     for (size_t i = 1; i < n; i++) {
-        parts[i].partition = take_row(s, wire_ring_row(w, whole)->band);
+        parts[i].partition = take_row(s, wire_own_row(w, whole)->band);
         if (parts[i].partition == 0)
             return cuts_refuse(s->e->why,
                                "a cluster has at most %u partitions: ask for fewer, or merge some "
@@ -267,8 +267,8 @@ static void join(struct wire_ring *w, struct table *t, uint32_t left, uint32_t r
 {
     struct wire_row *row = &t->rows[left - wire_ring_n_shared(w)];
 
-    row->waits_for = max_u64(row->waits_for, wire_ring_row(w, right)->waits_for);
-    row->born_hlc = max_u64(row->born_hlc, wire_ring_row(w, right)->born_hlc);
+    row->waits_for = max_u64(row->waits_for, wire_own_row(w, right)->waits_for);
+    row->born_hlc = max_u64(row->born_hlc, wire_own_row(w, right)->born_hlc);
     bear(w, t, left, left, higher_fence(w->fence[left], w->fence[right]) + 1);
     table_free_row(w, t, right);
 }

@@ -60,7 +60,7 @@ static void name(struct edits *x, struct cut cut, uint32_t first_area)
     size_t first, end = cuts_find(ring, cut, &first);
 
     for (const struct wire_bound *b = &ring->bounds[first]; b < &ring->bounds[end]; b++)
-        if (b->partition && wire_ring_row(ring, b->partition)->area >= first_area)
+        if (b->partition && wire_own_row(ring, b->partition)->area >= first_area)
             x->is_named[b->partition] = true;
 }
 
@@ -82,7 +82,7 @@ static int check_placed(struct edits *x, struct cut cut, const struct wire_chang
     for (size_t i = first; i < end; i++) {
         uint32_t partition = ring->bounds[i].partition;
 
-        if ((wants_pin && !slice_equal(wire_ring_row(ring, partition)->tag, change->tag)) ||
+        if ((wants_pin && !slice_equal(wire_own_row(ring, partition)->tag, change->tag)) ||
             wire_ring_replicas(ring, partition) < change->replicas)
             return cuts_refuse(x->e.why,
                                "the partition %s is open already, and is not "
@@ -153,7 +153,7 @@ static int split_cut(struct edits *x, struct cut cut, const struct wire_change *
     int r = plan_split(&x->e, cut, change, x->w->in);
 
     for (uint32_t p = wire_ring_n_shared(ring); r == 0 && p < ring->n_partitions; p++)
-        x->is_named[p] = wire_ring_row(ring, p)->cut_epoch == ring->epoch;
+        x->is_named[p] = wire_own_row(ring, p)->cut_epoch == ring->epoch;
     if (r < 0 || ring->n_bounds > n_before)
         return r;
     return warn(x, "nothing is split: partitions begin there already, or these keys are closed");

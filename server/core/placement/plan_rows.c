@@ -56,7 +56,7 @@ static bool has_fitted(const struct plan_work *w, uint32_t partition, uint32_t m
 {
     int old = ring_member_of(w->in->ring, &w->plan.members[member].id);
 
-    return old < 0 || spread_fits(&w->ring->members[old], wire_ring_row(w->ring, partition)->tag);
+    return old < 0 || spread_fits(&w->ring->members[old], wire_own_row(w->ring, partition)->tag);
 }
 
 static enum urge urge_of(const struct rows *r, uint32_t partition, uint32_t slot)

@@ -164,7 +164,7 @@ static int tell_row(const struct plan *plan, struct slice name, const struct pla
                     char *ret, size_t size)
 {
     const struct wire_ring *ring = &plan->edited;
-    struct cuts_text tag = cuts_show(wire_ring_row(ring, r->partition)->tag), cut, keys;
+    struct cuts_text tag = cuts_show(wire_own_row(ring, r->partition)->tag), cut, keys;
     size_t at = 0;
 
     while (ring->bounds[at].partition != r->partition)

@@ -45,7 +45,7 @@ static uint32_t *row_of(const struct spread *s, const struct wire_bound *bound)
 
 static struct slice tag_of(const struct spread *s, const struct wire_bound *bound)
 {
-    return wire_ring_row(s->ring, bound->partition)->tag;
+    return wire_own_row(s->ring, bound->partition)->tag;
 }
 
 static bool is_up(const struct spread *s, uint32_t member)
@@ -335,7 +335,7 @@ void spread_primaries(const struct spread *s, uint32_t bucket, uint32_t first_ar
         const uint32_t *row = row_of(s, b);
         uint32_t *best = &primary[b->partition];
 
-        if (b->partition == 0 || wire_ring_row(s->ring, b->partition)->area < first_area)
+        if (b->partition == 0 || wire_own_row(s->ring, b->partition)->area < first_area)
             continue;
         n_led[row[*best]]--;
         for (uint32_t slot = 0; slot < s->n_slots; slot++)

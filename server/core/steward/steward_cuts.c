@@ -106,7 +106,7 @@ static int consider(struct round *r, struct splits *s, size_t index)
     struct slice bound;
 
     remember(r, b, p);
-    s->obstacles[b->partition] = (uint8_t)wire_ring_row(&r->next, b->partition)->obstacle;
+    s->obstacles[b->partition] = (uint8_t)wire_own_row(&r->next, b->partition)->obstacle;
     if (p->is_manual || !size)
         return 0;
     s->obstacles[b->partition] = (uint8_t)size->obstacle;
@@ -117,7 +117,7 @@ static int consider(struct round *r, struct splits *s, size_t index)
         return 0;
     if (s->n_rows + ROWS_SPARED >= LIMIT_PARTITIONS_MAX ||
         s->n_bytes + BOUNDS_BYTES_SPARED >= LIMIT_BOUNDS_BYTES ||
-        !partitions_has_row(&r->next, wire_ring_row(&r->next, b->partition)->band, s->n + 1)) {
+        !partitions_has_row(&r->next, wire_own_row(&r->next, b->partition)->band, s->n + 1)) {
         s->obstacles[b->partition] = OBSTACLE_NO_ROOM;
         return 0;
     }

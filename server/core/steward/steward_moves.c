@@ -143,7 +143,7 @@ static uint32_t leave_warm(struct moves *m, const struct wire_bound *b, struct s
     const uint32_t *row = holders_of(m, b->partition);
     uint32_t n = 0;
 
-    if (!cold.len || !slice_equal(wire_ring_row(m->spread.ring, b->partition)->tag, cold))
+    if (!cold.len || !slice_equal(wire_own_row(m->spread.ring, b->partition)->tag, cold))
         return 0;
     for (uint32_t slot = 0; slot < m->spread.n_slots; slot++) {
         uint32_t from = row[slot], to;
@@ -162,7 +162,7 @@ static uint32_t leave_warm(struct moves *m, const struct wire_bound *b, struct s
 static uint32_t align(struct moves *m, const struct wire_bound *b, uint32_t leader)
 {
     const uint32_t *row = holders_of(m, b->partition), *wanted = holders_of(m, leader);
-    struct slice tag = wire_ring_row(m->spread.ring, leader)->tag;
+    struct slice tag = wire_own_row(m->spread.ring, leader)->tag;
     uint32_t n = 0, n_slots = m->spread.n_slots, slot = 0;
 
     for (uint32_t k = 0; k < n_slots; k++) {

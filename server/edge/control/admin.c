@@ -357,11 +357,11 @@ static bool touches_unseen(const struct planned *planned, const struct wire_plan
         uint32_t named = change->keys.partition;
 
         if (named < ring->n_partitions && wire_ring_row(ring, named) &&
-            wire_ring_row(ring, named)->cut_epoch > made)
+            wire_own_row(ring, named)->cut_epoch > made)
             return true;
         for (uint32_t p = 0;
              change->kind == CHANGE_DROP && planned->plan.is_named && p < shown->n_partitions; p++)
-            if (planned->plan.is_named[p] && wire_ring_row(shown, p)->open_epoch > made)
+            if (planned->plan.is_named[p] && wire_own_row(shown, p)->open_epoch > made)
                 return true;
     }
     return false;

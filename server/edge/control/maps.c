@@ -89,8 +89,8 @@ struct wire_interval maps_interval(const struct wire_ring *ring, size_t index,
     v.name = wire_ring_bucket(ring, (size_t)buckets_find(ring, v.bucket)).name;
     v.is_auto = ring->bounds[index].is_auto;
     if (v.partition) {
-        v.obstacle = wire_ring_row(ring, v.partition)->obstacle;
-        v.tag = wire_ring_row(ring, v.partition)->tag;
+        v.obstacle = wire_own_row(ring, v.partition)->obstacle;
+        v.tag = wire_own_row(ring, v.partition)->tag;
         v.n_replicas = wire_ring_replicas(ring, v.partition);
     }
     if (size) {

@@ -335,7 +335,7 @@ static void write_partitions(struct prometheus *p, const struct wire_ring *ring)
         const struct wire_bound *b = &ring->bounds[i];
 
         n += b->partition != 0;
-        n_unsplit += b->partition && wire_ring_row(ring, b->partition)->obstacle;
+        n_unsplit += b->partition && wire_own_row(ring, b->partition)->obstacle;
         if (i + 1 < ring->n_bounds && b[1].bucket == b->bucket)
             continue;
         prom_series(
