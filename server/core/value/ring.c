@@ -651,12 +651,12 @@ const struct wire_row *ring_row(const struct ring *ring, uint32_t partition)
 
 bool ring_row_waits(const struct ring *ring, uint32_t partition)
 {
-    return partition >= ring->n_shared && ring_row(ring, partition)->waits_for;
+    return partition >= ring->n_shared && wire_own_row(&ring->wire, partition)->waits_for;
 }
 
 uint64_t ring_born_hlc(const struct ring *ring, uint32_t partition)
 {
-    return partition < ring->n_shared ? 0 : ring_row(ring, partition)->born_hlc;
+    return partition < ring->n_shared ? 0 : wire_own_row(&ring->wire, partition)->born_hlc;
 }
 
 const struct wire_bound *ring_bound(const struct ring *ring, uint32_t partition)

@@ -12,6 +12,7 @@ struct letter *tour_new(uint32_t from, const struct wire_sizes *question, uint32
 {
     struct blob *blob = blob_new(sizeof(struct tour) + (question ? report_bytes(n_rows) : 0));
     struct letter *letter = blob ? letter_new(LETTER_QUESTION, from) : NULL;
+    struct tour *tour;
 
     if (!letter) {
         blob_unref(blob);
@@ -19,10 +20,11 @@ struct letter *tour_new(uint32_t from, const struct wire_sizes *question, uint32
     }
     letter->u.question.is_tour = true;
     letter->u.question.counts = blob;
-    *tour_of(letter) = (struct tour){.workers.epoch = UINT64_MAX};
+    tour = (struct tour *)(void *)blob->data;
+    *tour = (struct tour){.workers.epoch = UINT64_MAX};
     if (question) {
-        tour_of(letter)->report = (struct report *)(void *)(blob->data + sizeof(struct tour));
-        report_init(tour_of(letter)->report, n_rows, question);
+        tour->report = (struct report *)(void *)(tour + 1);
+        report_init(tour->report, n_rows, question);
     }
     return letter;
 }
