@@ -4,6 +4,7 @@
  *   gossip --nodes 100 [--seed N]                the table's line for that size
  *   gossip --nodes 100 --minutes 60 [--seed N]   false deaths only, for so long
  *   gossip --nodes 100 --rings 15 [--seed N]     that many new rings only
+ *   gossip --nodes 100 --partitions 10000        what so many cost when nothing changes (quiet.h)
  *   gossip --check [--seed N]                    small clusters, against the goals; exit 1
  *
  * One heap of events, one generator: the seed is the run. Messages cross packed by proto/wire. They
@@ -25,9 +26,12 @@
 
 #include "server/base/prng.h"
 #include "server/core/membership/membership.h"
+#include "server/core/steward/steward.h"
 #include "tests/sim/heap.h"
+#include "tests/sim/quiet.h"
 
 #define NODES_MAX 1024u
+#define PARTITIONS_MAX 15000u /* beside those of the shared ring */
 #define ROUNDS 15u
 #define ROUNDS_LARGE 5u
 #define LARGE 300u
@@ -647,6 +651,33 @@ static void measure(uint32_t n, uint64_t seed, uint64_t minutes, struct line *re
     world_free(w);
 }
 
+/* Gossip must cost the same as without partitions, but for the longer epoch. */
+static int measure_quiet(uint32_t n, uint32_t n_partitions, uint64_t seed)
+{
+    struct world *w = world_new(n, seed);
+    double messages, bytes_before, bytes;
+    struct quiet q;
+    bool is_quiet = quiet_run(&w->wire, n_partitions, &w->prng, &q);
+
+    measure_cost(w, &messages, &bytes_before);
+    ring_unref(w->newest);
+    w->newest = q.ring;
+    serve(w, &w->nodes[0], ring_ref(w->newest));
+    is_quiet = run(w, GIVE_UP_MS, all_serve_the_newest, 0) < GIVE_UP_MS && is_quiet;
+    run(w, SETTLE_MS, NULL, 0);
+    w->n_rings = 0;
+    measure_cost(w, &messages, &bytes);
+    is_quiet = is_quiet && w->n_rings == 0 && bytes < bytes_before * 1.25;
+    printf("%u nodes, %u partitions: the steward made %u rings, then none in %u rounds; a ring has "
+           "%zu bytes; gossip sends %.0f bytes per node and second (%.0f without partitions); the "
+           "steward's reports are %.0f bytes per second in all\n%s",
+           n, n_partitions, q.n_rings, q.n_rounds, q.ring_bytes, bytes, bytes_before,
+           (double)q.round_bytes * 1000 / STEWARD_EVERY_MS,
+           is_quiet ? "" : "FAILED: the cluster is not quiet\n");
+    world_free(w);
+    return !is_quiet;
+}
+
 /* The goals, where they can be had in seconds. */
 static int check(uint64_t seed)
 {
@@ -674,7 +705,7 @@ static int check(uint64_t seed)
 int main(int argc, char **argv)
 {
     uint64_t seed = 1, minutes = 0;
-    uint32_t nodes = 0, rings = 0;
+    uint32_t nodes = 0, rings = 0, partitions = 0;
     struct line line = {0};
 
     setvbuf(stdout, NULL, _IOLBF, 0);
@@ -683,6 +714,8 @@ int main(int argc, char **argv)
             nodes = (uint32_t)strtoul(argv[i + 1], NULL, 10);
         else if (strcmp(argv[i], "--rings") == 0)
             rings = (uint32_t)strtoul(argv[i + 1], NULL, 10);
+        else if (strcmp(argv[i], "--partitions") == 0)
+            partitions = (uint32_t)strtoul(argv[i + 1], NULL, 10);
         else if (strcmp(argv[i], "--seed") == 0)
             seed = strtoull(argv[i + 1], NULL, 10);
         else if (strcmp(argv[i], "--minutes") == 0)
@@ -690,12 +723,15 @@ int main(int argc, char **argv)
     }
     if (argc > 1 && strcmp(argv[1], "--check") == 0)
         return check(seed);
-    if (nodes < 2 || nodes > NODES_MAX - 1 || rings > ROUNDS) {
+    if (nodes < 2 || nodes > NODES_MAX - 1 || rings > ROUNDS || partitions > PARTITIONS_MAX) {
         fprintf(stderr,
-                "usage: gossip --nodes 2..%u [--minutes M | --rings 1..%u] [--seed N] | --check\n",
-                NODES_MAX - 1, ROUNDS);
+                "usage: gossip --nodes 2..%u [--minutes M | --rings 1..%u | --partitions 1..%u] "
+                "[--seed N] | --check\n",
+                NODES_MAX - 1, ROUNDS, PARTITIONS_MAX);
         return 2;
     }
+    if (partitions)
+        return measure_quiet(nodes, partitions, seed);
     if (rings) {
         struct world *w = world_new(nodes, seed);
 

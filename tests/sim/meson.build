@@ -56,11 +56,14 @@ search_link = custom_target(input: exe, kwargs: as_link)
 test('sim search', env_exe, args: search_link[0], suite: 'unit', protocol: 'tap', env: unit_env)
 
 # Who is there: clusters of membership alone. See gossip.c.
-exe = executable('gossip', ['gossip.c', 'heap.c'], dependencies: core_dep,
+exe = executable('gossip', ['gossip.c', 'heap.c', 'quiet.c'], dependencies: core_dep,
   kwargs: for_tests)
 gossip_link = custom_target(input: exe, kwargs: as_link)
 test('sim gossip', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
   args: [gossip_link[0], '--check'])
+test('sim many partitions stay quiet', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
+  args: [gossip_link[0], '--nodes', sim_plain ? '100' : '30',
+    '--partitions', sim_plain ? '10000' : '1000'])
 
 # What decides about rings: registers alone. See registers.c.
 exe = executable('registers', ['heap.c', 'registers.c', 'registers_check.c',
