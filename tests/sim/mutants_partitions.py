@@ -24,7 +24,7 @@ PARTITION_MUTANTS = {
     "sim --partitions": [
         # An opened row waits.
         ("an opened row does not wait", CORE,
-         "like = {.waits_for = w->epoch};", "like = {0};", 9),
+         ".tag = p->tag, .waits_for = waits_for}", ".tag = p->tag}", 1),
         # A closed interval takes no write.
         ("a put into a closed interval is acknowledged", CORE,
          "own_error(w, op, op->kind == OP_PUT)", "own_error(w, op, false)", 61),
@@ -90,7 +90,7 @@ PARTITION_MUTANTS = {
 PARTITION_STORY_MUTANTS = {
     "unit/test_own_rings": [
         ("a ring is taken that uses an area again", CORE,
-         "if (row->area != 0 && row->area < a->next_area)", "if (false)"),
+         "if (row->area != 0 && row->area < a->next_area &&", "if (false &&"),
         ("a ring is taken that has missed a drop or an open", CORE,
          "if (is_known && !has_risen(a->fence[partition], b->fence[partition]))", "if (false)"),
         ("a ring is taken in which a row has another band", CORE,

@@ -69,8 +69,6 @@ int parts_bound_of(const struct world *w, uint32_t key);
 /* ---- parts_cuts.c ---- */
 
 void parts_cuts_init(struct world *w);
-/* Splits or merges the key's partition, if it can. */
-bool parts_cut_at(struct world *w, uint32_t key);
 /* Counts what the newest ring has split and merged. */
 void parts_count_cuts(struct world *w);
 

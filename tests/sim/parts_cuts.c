@@ -124,8 +124,7 @@ bool parts_cut_at(struct world *w, uint32_t key)
 {
     bool splits = sim_chance(w, 400);
 
-    if (w->healed || !rings_have_room(w) || parts_bound_of(w, key) < 0 ||
-        parts_partition(w, key) == 0)
+    if (!rings_have_room(w) || parts_bound_of(w, key) < 0 || parts_partition(w, key) == 0)
         return false;
     return try_cut(w, key, splits) || try_cut(w, key, !splits);
 }

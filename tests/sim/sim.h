@@ -773,6 +773,8 @@ const struct ring *parts_ring_of(const struct world *w, const struct wire_replic
 struct purge_floor parts_closed(const struct world *w, uint32_t node, uint32_t key);
 uint64_t parts_token(const struct world *w, uint32_t key);
 void parts_cut(struct world *w, const struct item *item);
+/* Splits or merges the key's partition, if it can. */
+bool parts_cut_at(struct world *w, uint32_t key);
 void parts_act(struct world *w);
 void parts_reach(struct world *w);
 /* A call that began in this era of the key is shown a value of it. */

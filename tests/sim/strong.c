@@ -2,6 +2,7 @@
  *
  *   each key is read through each node
  *   each key is deleted                  with purges: soon no disk has a record of it
+ *   with --partitions, one is cut        a put from before the delete is repeated, and not done again
  *   each key is written and read again   under versions above the purged ones
  */
 #include "tests/sim/strong.h"
@@ -246,14 +247,32 @@ static void await_purge(struct world *w)
     w->stats.covers[COVER_STRONG_PURGED]++;
 }
 
+/* No slot has a record or a closed floor that tells of the put. */
+static void repeat_over_cut(struct world *w, uint32_t key)
+{
+    uint64_t name = strong_put_unanswered(w, key, ring_member_node(rings_newest(w), 0));
+
+    await_tasks(w);
+    demand_of_all(w, OP_DELETE);
+    await_purge(w);
+    (void)parts_cut_at(w, key);
+    sim_run_for(w, 2 * SIM_SPREAD_US);
+    strong_repeat(w, name);
+    await_tasks(w);
+}
+
 void strong_finish(struct world *w)
 {
     if (!w->strong || w->failed)
         return;
     demand_of_all(w, OP_GET);
-    demand_of_all(w, OP_DELETE);
-    if (w->purge_age_ms)
-        await_purge(w);
+    if (w->parts && w->purge_age_ms) {
+        repeat_over_cut(w, strong_first_key(w));
+    } else {
+        demand_of_all(w, OP_DELETE);
+        if (w->purge_age_ms)
+            await_purge(w);
+    }
     demand_of_all(w, OP_PUT);
     demand_of_all(w, OP_GET);
 }

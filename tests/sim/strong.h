@@ -40,6 +40,7 @@ struct task {
     uint32_t node, n_attempts;
     bool is_in_doubt; /* an attempt may have taken effect */
     bool must_succeed, has_ended;
+    bool loses_answer;              /* the next one; it then waits for strong_repeat */
     bool selects;                   /* a scan of the keys from its own on, or of all in reverse */
     uint32_t eras[STRONG_KEYS_MAX]; /* of the keys, when it began */
     uint32_t shown_area;            /* in which a node has shown its write; 0: in none */
@@ -95,6 +96,10 @@ void *strong_grow(void *list, size_t n, size_t *cap, size_t size);
 void strong_offer(struct world *w, enum wire_op op, uint32_t key, uint32_t node);
 /* The same, and it must succeed. */
 void strong_demand(struct world *w, enum wire_op op, uint32_t key, uint32_t node);
+/* Begins a put whose answer is lost, and returns its name. It does not count as open until it is
+ * repeated. */
+uint64_t strong_put_unanswered(struct world *w, uint32_t key, uint32_t node);
+void strong_repeat(struct world *w, uint64_t name);
 /* False: no client writes such a value, and no sum is one. */
 bool strong_read_value(struct slice text, struct search_value *ret);
 

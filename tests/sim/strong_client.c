@@ -327,6 +327,11 @@ void strong_answer(struct world *w, uint64_t id, const struct wire_response *res
     struct task *t = &w->strong->tasks[w->history.calls[id].task - 1];
     int code = res ? res->error.code : ERR_UNKNOWN_OUTCOME;
 
+    if (t->loses_answer) {
+        doubt(t, 0);
+        w->strong->n_open--;
+        return;
+    }
     if (code == 0 && t->attempt.id && !t->must_succeed && parts_strike(w, t->key)) {
         doubt(t, 0); /* the answer is lost, and the repeat comes after the open */
         sim_push(w, w->now_us + 300 * MS + sim_below(w, 3 * SECOND),
@@ -376,6 +381,28 @@ void strong_demand(struct world *w, enum wire_op op, uint32_t key, uint32_t node
     t->node = node;
     t->must_succeed = true;
     strong_attempt(w, t->what.name);
+}
+
+uint64_t strong_put_unanswered(struct world *w, uint32_t key, uint32_t node)
+{
+    struct task *t = task_new(w, OP_PUT, key);
+
+    t->node = node;
+    t->loses_answer = true;
+    t->what.request_id = t->attempt.id = t->what.name + 1;
+    t->next_mark = version_hlc_from_ms(verdict_true_ms(w));
+    strong_attempt(w, t->what.name);
+    return t->what.name;
+}
+
+void strong_repeat(struct world *w, uint64_t name)
+{
+    struct task *t = &w->strong->tasks[name];
+
+    t->loses_answer = false;
+    t->next_mark = version_hlc_from_ms(verdict_true_ms(w));
+    w->strong->n_open++;
+    strong_attempt(w, name);
 }
 
 /* A scan meets the damaged records of other keys, too. */
