@@ -23,9 +23,14 @@
 #define STRETCH_WORK_MAX 1024u
 /* Work after which counts are estimated: what the sums of a large shared partition may take. */
 #define INFO_WORK_MAX 32768u
-/* An estimated weight looks up one in this many small entries. Reading them all is a unit of work.
- * If 100,000 replace other records, their weight is then off by about 1 %. */
-#define WEIGHT_STRIDE 16u
+/* An estimated weight looks up one in a *stride* of small entries: the records that it has counted,
+ * divided by WEIGHT_LOOKUPS, within these limits. If all entries replace other records, it is then
+ * off by 1 to 2 %; by more only if they are few, and not at all if they are new. */
+#define WEIGHT_STRIDE_MIN 16u
+#define WEIGHT_STRIDE_MAX 1024u
+#define WEIGHT_LOOKUPS 2048u
+/* Entries that are read for one unit of work. */
+#define WORK_ENTRIES 8u
 
 struct summing {
     struct store_log *s;
@@ -435,11 +440,19 @@ static void add_state(struct load_at *l, const struct key *key, const struct sta
     l->n_bytes += times * (int64_t)info.n_bytes;
 }
 
+static uint64_t stride_after(int64_t n_counted)
+{
+    uint64_t stride = n_counted > 0 ? (uint64_t)n_counted / WEIGHT_LOOKUPS : 0;
+
+    return min_u64(max_u64(stride, WEIGHT_STRIDE_MIN), WEIGHT_STRIDE_MAX);
+}
+
 /* Adds an entry, less what it replaces on disk. The entries that are looked up are chosen by their
  * LSN, so that the choice does not depend on where a turn begins. */
-static void add_entry(struct summing *m, const struct memtable_entry *e, struct load_at *l)
+static void add_entry(struct summing *m, const struct memtable_entry *e, int64_t n_counted,
+                      struct load_at *l)
 {
-    bool is_large = e->value_len >= WORK_VALUE_BYTES;
+    uint64_t stride = e->value_len >= WORK_VALUE_BYTES ? 1 : stride_after(n_counted);
     struct state state = memtable_state(e);
     struct key key;
     uint64_t token;
@@ -447,13 +460,13 @@ static void add_entry(struct summing *m, const struct memtable_entry *e, struct 
     if (store_key_decode(memtable_key(e), &token, &key) < 0)
         return;
     add_state(l, &key, &state, 1);
-    if (!is_large && mix_u64(e->lsn) % WEIGHT_STRIDE != 0)
+    if (mix_u64(e->lsn) % stride != 0)
         return;
-    m->work += 1 + WORK_LOOKUP;
+    m->work += WORK_LOOKUP;
     if (lmdb_env_get(&m->s->env, m->queue, memtable_key(e), &state) != 0)
         return;
     m->work += state.value.len / WORK_VALUE_BYTES;
-    add_state(l, &key, &state, is_large ? -1 : -(int64_t)WEIGHT_STRIDE);
+    add_state(l, &key, &state, -(int64_t)stride);
 }
 
 /* Finds the first cell that begins at or above `from`. If there is none, it begins at `end`. */
@@ -483,7 +496,7 @@ static int weigh_roughly(struct summing *m, struct slice end, struct store_weigh
     table_seek(p->active, store_bound_slice(&m->at), &its[0]);
     if (p->frozen)
         table_seek(p->frozen, store_bound_slice(&m->at), &its[1]);
-    for (bool has_begun = false; r == 0; has_begun = true) {
+    for (size_t n = 0; r == 0; m->work += ++n % WORK_ENTRIES == 0) {
         struct slice at = lower(store_bound_slice(&piece.low), end);
         const struct memtable_entry *newest = NULL;
         const struct store_info *cell = &piece.cell.info;
@@ -496,14 +509,14 @@ static int weigh_roughly(struct summing *m, struct slice end, struct store_weigh
                 at = memtable_key(newest);
             }
         store_bound_set(&m->at, at);
-        if (!is_before(m, end) || (has_begun && m->work >= m->work_max))
+        if (!is_before(m, end) || (n > 0 && m->work >= m->work_max))
             break;
         has_cell = slice_equal(at, store_bound_slice(&piece.low));
         if (has_cell)
             l = (struct load_at){(int64_t)(cell->n_records - cell->n_tombstones),
                                  (int64_t)cell->n_bytes};
         if (newest)
-            add_entry(m, newest, &l);
+            add_entry(m, newest, weight->n_records, &l);
         m->is_full = weight->n_bytes + l.n_bytes > weight->bytes_max;
         if (m->is_full)
             break;

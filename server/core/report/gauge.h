@@ -43,6 +43,7 @@ struct gauges {
     uint32_t n_rows, n_samples;
     uint32_t window_ms;
     uint32_t next;             /* the row that is weighed next, so that each gets its turn */
+    uint32_t n_left;           /* rows that the last report has yet to look at */
     struct gauge *weighed;     /* its weighing is under way; NULL: none is */
     struct weighing *weighing; /* NULL: none has been needed yet */
 };

@@ -31,7 +31,7 @@ void report_begin(struct report *r, struct worker *w)
 {
     r->named_row = r->question.named_bucket ? 0 : r->n_rows;
     r->weighs_named = false;
-    r->n_left = w->gauges->n_rows;
+    w->gauges->n_left = w->gauges->n_rows;
 }
 
 static uint32_t partition_of(const struct worker *w, uint32_t row)
@@ -39,14 +39,14 @@ static uint32_t partition_of(const struct worker *w, uint32_t row)
     return wire_ring_n_shared(ring_wire(w->ring)) + row;
 }
 
-/* The row's bucket if the report asks this worker about the row, else 0. */
-static uint32_t bucket_asked(const struct report *r, const struct worker *w, uint32_t row)
+/* The row's bucket if the question asks this worker about the row, else 0. */
+static uint32_t bucket_asked(const struct wire_sizes *q, const struct worker *w, uint32_t row)
 {
-    const struct wire_bound *bound = w->ring && row < r->n_rows && row < ring_wire(w->ring)->n_rows
+    const struct wire_bound *bound = w->ring && row < ring_wire(w->ring)->n_rows
                                          ? ring_bound(w->ring, partition_of(w, row))
                                          : NULL;
 
-    return bound && (!r->question.bucket || r->question.bucket == bound->bucket) &&
+    return bound && (!q->bucket || q->bucket == bound->bucket) &&
                    ring_owner(w->ring, bound->partition, w->n_workers) == w->index &&
                    ring_home(w->ring, bound->partition, w->node).stay == STAY_READY
                ? bound->bucket
@@ -97,7 +97,7 @@ static bool find_named(const struct report *r, const struct worker *w, uint32_t 
     const struct wire_row *own;
     struct slice low, high;
 
-    if (!q->named_bucket || bucket_asked(r, w, row) != q->named_bucket)
+    if (!q->named_bucket || bucket_asked(q, w, row) != q->named_bucket)
         return false;
     own = ring_row(w->ring, partition_of(w, row));
     low = store_bound_encode(own->band, q->named_bucket, own->area, q->low, ret->low);
@@ -151,39 +151,39 @@ static void weigh_named(struct report *r, const struct worker *w, struct store *
 /* ---- whole rows ---------------------------------------------------------------------------- */
 
 /* The size above which a round looks for the middle of the row. */
-static uint64_t limit_of(const struct report *r, const struct worker *w, uint32_t partition)
+static uint64_t limit_of(const struct wire_sizes *q, const struct worker *w, uint32_t partition)
 {
     const struct wire_policy *policy = gauge_policy(w, partition);
 
-    return r->question.is_round && !policy->is_manual ? policy_split_bytes(policy) : UINT64_MAX;
+    return q->is_round && !policy->is_manual ? policy_split_bytes(policy) : UINT64_MAX;
 }
 
 /* A question for bounds has little time left for other rows, and less use for them. */
-static bool is_due(const struct report *r, const struct gauge *g, uint64_t limit)
+static bool is_due(const struct wire_sizes *q, const struct gauge *g, uint64_t limit)
 {
-    return (!r->question.is_round && !r->question.parts) || !g->is_weighed ||
-           g->n_rounds >= REPORT_FRESH_ROUNDS || g->n_puts * REPORT_CHANGE_PARTS > g->n_records ||
+    return (!q->is_round && !q->parts) || !g->is_weighed || g->n_rounds >= REPORT_FRESH_ROUNDS ||
+           g->n_puts * REPORT_CHANGE_PARTS > g->n_records ||
            g->put_bytes * REPORT_CHANGE_PARTS > g->n_bytes ||
            (!g->is_marked && g->n_bytes + g->put_bytes > limit);
 }
 
-static bool begin_row(struct report *r, struct worker *w, uint64_t now_ms)
+static bool begin_row(const struct wire_sizes *q, struct worker *w, uint64_t now_ms)
 {
     struct gauges *all = w->gauges;
 
-    while (r->n_left > 0) {
+    while (all->n_left > 0) {
         uint32_t row = all->next, partition = partition_of(w, row);
-        struct gauge *g = bucket_asked(r, w, row) ? gauge_of(w, partition, now_ms) : NULL;
+        struct gauge *g = bucket_asked(q, w, row) ? gauge_of(w, partition, now_ms) : NULL;
 
-        r->n_left--;
+        all->n_left--;
         all->next = (row + 1) % all->n_rows;
-        if (!g || !is_due(r, g, limit_of(r, w, partition)))
+        if (!g || !is_due(q, g, limit_of(q, w, partition)))
             continue;
         if (!all->weighing && !(all->weighing = malloc(sizeof(*all->weighing))))
             return false;
         weighing_begin(all->weighing, ring_range(w->ring, partition),
-                       r->question.is_round ? WEIGHING_ROUGH_WORK : WEIGHING_EXACT_WORK,
-                       limit_of(r, w, partition));
+                       q->is_round ? WEIGHING_ROUGH_WORK : WEIGHING_EXACT_WORK,
+                       limit_of(q, w, partition));
         g->n_puts = g->put_bytes = 0;
         all->weighed = g;
         return true;
@@ -217,15 +217,26 @@ static void weigh_row(struct worker *w, struct store *store)
     }
 }
 
+static bool weigh_rows(const struct wire_sizes *q, struct worker *w, struct store *store,
+                       uint64_t now_ms)
+{
+    if (!w->gauges->weighed && !begin_row(q, w, now_ms))
+        return false;
+    weigh_row(w, store);
+    return true;
+}
+
 bool report_weigh(struct report *r, struct worker *w, struct store *store, uint64_t now_ms)
 {
-    if (r->weighs_named || begin_named(r, w))
-        weigh_named(r, w, store);
-    else if (w->gauges->weighed || begin_row(r, w, now_ms))
-        weigh_row(w, store);
-    else
-        return false;
+    if (!r->weighs_named && !begin_named(r, w))
+        return weigh_rows(&r->question, w, store, now_ms);
+    weigh_named(r, w, store);
     return true;
+}
+
+bool report_catch_up(struct worker *w, struct store *store, uint64_t now_ms)
+{
+    return weigh_rows(&(struct wire_sizes){.is_round = true}, w, store, now_ms);
 }
 
 /* ---- telling ------------------------------------------------------------------------------- */
@@ -280,7 +291,7 @@ static void tell_row(struct report *r, struct worker *w, uint32_t row, uint32_t 
 void report_tell(struct report *r, struct worker *w, uint64_t now_ms)
 {
     for (uint32_t row = 0; row < r->n_rows; row++) {
-        uint32_t bucket = bucket_asked(r, w, row);
+        uint32_t bucket = bucket_asked(&r->question, w, row);
 
         if (bucket)
             tell_row(r, w, row, bucket, now_ms);

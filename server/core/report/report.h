@@ -4,9 +4,9 @@
  *     report_init --> for each worker: report_begin, report_weigh ..., report_tell --> report_end
  *
  * A report goes from worker to worker. The caller gives each as many turns of report_weigh as it
- * has time for, and other work in between. A worker goes on where its last report has stopped, and
- * tells the last known size of the rows that it has not reached. So each row gets its turn, however
- * many there are, and however large.
+ * has time for, and other work in between. A worker tells the last known size of the rows that it
+ * has not reached, and goes on with them later. So each row gets its turn, however many there are,
+ * and however large.
  *
  * A round of the steward weighs a row only if its size may have changed much. Other questions weigh
  * all that they ask about, and first what each row has of the keys that they name.
@@ -31,7 +31,6 @@ struct report {
     /* Of the worker that has the report. */
     uint32_t named_row; /* the next row whose named keys are to be weighed */
     bool weighs_named;  /* `named` is under way, for that row */
-    uint32_t n_left;    /* rows that it has yet to look at for their whole size */
     struct weighing named;
 
     size_t bounds_bytes;
@@ -52,6 +51,9 @@ void report_begin(struct report *r, struct worker *w);
 /* Reads the store for some hundred microseconds, on the worker's thread and queue. The caller calls
  * read_end later. False: nothing is left to weigh. now_ms: as in the worker's events. */
 bool report_weigh(struct report *r, struct worker *w, struct store *store, uint64_t now_ms);
+/* Like report_weigh, after report_tell: goes on with the rows that the worker's last report has not
+ * reached, so that the next round can tell of them. */
+bool report_catch_up(struct worker *w, struct store *store, uint64_t now_ms);
 /* Adds the rows of which the worker has a READY slot, and a size. */
 void report_tell(struct report *r, struct worker *w, uint64_t now_ms);
 /* Moves the sizes that were told to the front of r->sizes, and returns their number. */

@@ -128,14 +128,18 @@ static void count_one(struct worker_loop *wl, uint32_t partition, uint64_t *leav
     t->vnodes[2 * n + partition] = tree_digest(leaves, ring_n_leaves(wl->ring));
 }
 
+/* True if nothing is left. report NULL: the rows that the last one has not reached. */
 static bool weigh_rows(struct worker_loop *wl, struct report *report, uint64_t until_ns)
 {
+    uint64_t now_ms = loop_now_ms(&wl->loop);
+
     wl->read = true;
     do {
-        if (!report_weigh(report, wl->core, wl->node->store, loop_now_ms(&wl->loop)))
+        if (report ? !report_weigh(report, wl->core, wl->node->store, now_ms)
+                   : !report_catch_up(wl->core, wl->node->store, now_ms))
             return true;
     } while (uv_hrtime() < until_ns);
-    return loop_now_ms(&wl->loop) >= wl->counts.until_ms;
+    return false;
 }
 
 /* Counts for one slice. Returns true when this worker is finished with the first question. */
@@ -146,7 +150,8 @@ static bool count_slice(struct worker_loop *wl)
     uint64_t until_ns = uv_hrtime() + COUNTS_SLICE_US * 1000ull, *leaves;
 
     if (tour_of(letter))
-        return weigh_rows(wl, tour_of(letter)->report, until_ns);
+        return weigh_rows(wl, tour_of(letter)->report, until_ns) ||
+               loop_now_ms(&wl->loop) >= c->until_ms;
     if (!wl->ring || ring_epoch(wl->ring) != letter->u.question.epoch)
         return true;
     leaves = malloc(ring_n_leaves(wl->ring) * sizeof(*leaves));
@@ -175,6 +180,16 @@ static void pass_on(struct worker_loop *wl, struct letter *letter)
 
 static void begin(struct worker_loop *wl);
 
+/* The next question takes the timer, and its end gives it back. */
+static void on_catch_up_timer(uv_timer_t *timer)
+{
+    struct worker_loop *wl = timer->data;
+
+    wl->counts.is_behind = !weigh_rows(wl, NULL, uv_hrtime() + COUNTS_SLICE_US * 1000ull);
+    if (wl->counts.is_behind && !wl->closing)
+        uv_timer_start(timer, on_catch_up_timer, COUNTS_CATCH_UP_PAUSE_MS, 0);
+}
+
 static void on_count_timer(uv_timer_t *timer)
 {
     struct worker_loop *wl = timer->data;
@@ -188,6 +203,8 @@ static void on_count_timer(uv_timer_t *timer)
     pass_on(wl, letters_pop(&c->letters));
     if (c->n_letters > 0)
         begin(wl);
+    else if (c->is_behind)
+        uv_timer_start(&c->timer, on_catch_up_timer, COUNTS_CATCH_UP_PAUSE_MS, 0);
 }
 
 /* The rows of one area have one owner, so a tour may spend most of its time at one worker. It leaves
@@ -203,6 +220,7 @@ static void begin(struct worker_loop *wl)
     c->until_ms = loop_now_ms(&wl->loop) + share_ms;
     if (tour) {
         c->until_ms = max_u64(c->until_ms - share_ms / 2, minus_u64(tour->until_ms, later_ms));
+        c->is_behind = true;
         report_begin(tour->report, wl->core);
     }
     uv_timer_start(&c->timer, on_count_timer, 0, 0);

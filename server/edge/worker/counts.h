@@ -12,6 +12,8 @@ struct worker_loop;
  * delays other requests. */
 #define COUNTS_SLICE_US 500u
 #define COUNTS_PAUSE_MS 1u
+/* The pause while no question waits, and rows that a tour has not reached are weighed. */
+#define COUNTS_CATCH_UP_PAUSE_MS 4u
 /* Time limit of one question, for all workers together. Partitions not reached get no count. */
 #define COUNTS_MS_MAX 1000u
 /* Questions that may wait at one worker; further ones pass on without its counts. */
@@ -22,6 +24,7 @@ struct counts {
     uint32_t n_letters;
     uint32_t at;       /* next partition to count */
     uint64_t until_ms; /* deadline of the first letter */
+    bool is_behind;    /* the last tour may have left rows unweighed */
     uv_timer_t timer;
 };
 

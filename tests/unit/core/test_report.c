@@ -252,6 +252,19 @@ static void with_little_time_each_row_gets_its_turn(void **state)
     assert_int_equal(report_end(report), ring_wire(s->c->ring)->n_rows);
 }
 
+static void rows_that_a_round_has_not_reached_are_ready_for_the_next(void **state)
+{
+    struct scene *s = *state;
+    uint32_t bucket = create(s, (struct own_bucket){.at = "k0700"});
+
+    write_keys(s, bucket, 0, 1400);
+    look_for(s, a_round, 1);
+    while (report_catch_up(s->c->workers[0], s->c->stores[0], s->c->now_ms))
+        n_turns++;
+    look_for(s, a_round, 0);
+    assert_int_equal(size_at(s, bucket, "a")->n_bounds + size_at(s, bucket, "z")->n_bounds, 2);
+}
+
 static void a_weighing_ends_with_its_interval(void **state)
 {
     struct scene *s = *state;
@@ -418,6 +431,7 @@ int main(void)
         CASE(an_idle_row_is_weighed_seldom),
         CASE(a_row_is_weighed_again_after_many_deletes),
         CASE(with_little_time_each_row_gets_its_turn),
+        CASE(rows_that_a_round_has_not_reached_are_ready_for_the_next),
         CASE(a_weighing_ends_with_its_interval),
         CASE(gets_count),
         CASE_ALONE(gets_count),
