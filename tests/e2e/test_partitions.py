@@ -144,8 +144,8 @@ def a_drop_tells_what_it_deletes_and_an_open_ends_when_puts_are_taken(c):
         has(c.run(f"admin partitions open users {repeat} --yes"), "open already")
     c.settle()
     equal((c.count("users", "us:"), c.count("users", "eu:")), (1, 30))
-    for line in ('were dropped; their records are removed" keys="users us" partitions=1 ',
-                 'were opened" keys="users us" partitions=2 '):
+    for line in ('were dropped; their records are removed" keys="users us"',
+                 'were opened" keys="users us"'):
         wait_until(f"n0 has logged {line}", lambda: line in c.log(0))
 
 

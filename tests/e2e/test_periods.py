@@ -114,9 +114,7 @@ def one_clock_that_is_a_year_ahead_drops_nothing(c):
         c.asked = voters[1][1]
         c.set_clock(wrong, c.today + 365)
         c.problem("clock")
-        trusted = time.monotonic() + c.trust_s
-        while time.monotonic() < trusted:  # the time itself is what must not suffice
-            time.sleep(0.1)
+        time.sleep(c.trust_s)  # that time alone must not make the clock trusted
         c.let_the_steward_work()
         equal(list(c.periods("two")), [day(c.today), day(c.today + 1)], f"with n{wrong} ahead")
         c.set_clock(wrong, c.today)
@@ -158,7 +156,7 @@ def status_warns_before_a_period_is_missing_and_when_it_is(c):
     problem = c.problem("no_period", "late")
     has(c.run("admin status"), "DEGRADED")
     equal(list(c.periods("late")), [day(first), day(first + 1)])
-    c.run("", *typed(problem["advice"]))
+    c.run("--yes", *typed(problem["advice"]))
     c.put("late", first + 2)
     c.settle()
 

@@ -50,7 +50,7 @@ def a_large_partition_is_split_and_spread_over_all_nodes(c):
 def the_history_has_its_deeds_with_reasons_and_they_are_no_jobs(c):
     equal({d["did"] for d in c.deeds("orders")}, {"split", "move"})
     first = c.deeds("orders", "split")[0]
-    has(first["why"], "64 KiB")
+    has(first["why"], "the limit is 64")
     has(c.run("admin history"), f"split orders {first['what']}: {first['why']}")
     equal(c.told("admin history")["jobs"], [])
     c.run("admin job", ok=NOT_FOUND)
@@ -91,7 +91,7 @@ def status_tells_of_one_large_key_until_the_limit_is_raised(c):
     c.create("large --by range --split-size 64KiB")
     for sort in "abc":
         c.run(f"put -b large key --sort {sort}", "v" * 40000)
-    has(obstacle(c, "large", "large_key"), "--split-size")
+    has(obstacle(c, "large", "large_key"), "several keys")
     c.settle()
     has(c.run("admin status"), "NOTE")
     c.run("admin bucket set large --split-size 1GiB")
@@ -101,8 +101,9 @@ def status_tells_of_one_large_key_until_the_limit_is_raised(c):
 def status_tells_of_one_busy_key(c):
     c.create("single --by range --split-rate 50")
     with bench(c, "single", 1):
-        has(obstacle(c, "single", "hot_key"), "key")
+        has(obstacle(c, "single", "hot_key"), "in the clients")
     equal(list(c.partitions("single")), ["all keys"])
+    wait_until("the note is gone with the load", lambda: not c.problems("unsplit"))
 
 
 def status_tells_of_a_growing_end_and_names_time_buckets(c):
