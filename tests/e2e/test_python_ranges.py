@@ -5,6 +5,8 @@ and the asyncio client.
     test_python_ranges.py QUOITD QUOIT FOLDER_OF_THE_PACKAGE        prints TAP
 """
 
+import dataclasses
+import datetime
 import functools
 import itertools
 import os
@@ -145,6 +147,10 @@ def wrong_arguments_are_refused_in_a_sentence(c, db):
                              ("on must be", {"by": "hash", "on": ""}),
                              ("on must be", {"by": "hash", "on": "a\0"}),
                              ("nowhere", {"by": "hash", "on": "nowhere"}),
+                             ("go together", {"by": "time"}),
+                             ("need a scheme", {"policy": quoit.Policy(steward=False)}),
+                             ("not 'week'", {"by": "time", "policy": quoit.Policy(every="week")}),
+                             ("time", {"by": "range", "policy": quoit.Policy(keep=9)}),
                              ("zero byte", {"by": "range", "at": ["a\0"]})]:
         raises(quoit.Invalid, part, db.create_bucket, "wrong", **definition)
     raises(TypeError, "at must be a list", db.create_bucket, "wrong", by="range", at="g,n")
@@ -153,6 +159,22 @@ def wrong_arguments_are_refused_in_a_sentence(c, db):
     raises(quoit.Invalid, "sort_from", db.scan, "room", start="09:00")
     raises(quoit.Invalid, "end is empty", db.count, end="")
     raises(quoit.Invalid, "range bucket", keys, db.scan(reverse=True))
+
+
+@both
+def a_policy_is_told_as_it_was_given_and_set_without_the_time_to_live(c, db):
+    def info():
+        c.all_have(max(map(c.epoch, range(3))))
+        return next(b for b in db.buckets() if b.name == name)
+    day = datetime.timedelta(days=1)
+    policy = quoit.Policy(steward=False, split_size=1 << 20, split_rate=7, every="year", ahead=1,
+                          keep=9 * day, cold="hdd", cold_after=2 * day, parts=4, replicas=3)
+    name = made(c, db, by="time", ttl=day, policy=policy).name
+    equal((info().by, info().policy), ("time", policy))
+    policy = dataclasses.replace(policy, keep=None, cold=None, cold_after=None, split_rate=8)
+    db.set_policy(name, policy)
+    raises(TypeError, "quoit.Policy", db.set_policy, name, None)
+    equal((info().policy, info().ttl), (policy, day))
 
 
 @both

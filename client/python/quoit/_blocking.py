@@ -336,8 +336,9 @@ class Client(Bucket[bytes, Data]):
         self._call(bucket_order(_native.BUCKET_SET, timeout, name, ttl=ttl))
 
     def set_policy(self, name: str, policy: Policy, *, timeout: Seconds | None = None) -> None:
-        """Replaces the whole policy of a bucket. To change one field, pass
-        dataclasses.replace(info.policy, keep=...) with the info that `buckets` gives."""
+        """Replaces the policy of a bucket; one without any field of periods leaves these alone.
+        To change one field, pass dataclasses.replace(info.policy, keep=...), with the info that
+        `buckets` gives."""
         self._call(_arguments.policy_order(timeout, name, policy))
 
     def drop_bucket(self, name: str, *, timeout: Seconds | None = None) -> None:

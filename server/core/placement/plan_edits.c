@@ -123,7 +123,7 @@ static int open_cut(struct edits *x, struct cut cut, const struct wire_change *c
                                "takes writes: start that node, or remove it first",
                                cuts_show(plan->members[i].name).s);
     name(x, cut, first_area);
-    if (change->tag.len || !has_tags(plan))
+    if (change->tag.len || !has_tags(plan) || cuts_policy(x->e.ring, cut.bucket)->every)
         return 0;
     return warn(x, "the new partitions may lie on any node, also if dropped ones were pinned: add "
                    "--on TAG to pin them, or --on any");
