@@ -177,12 +177,20 @@ def bucket(order, **definition):
     return {"bucket": {"order": "BUCKET_" + order, "bucket": definition}}
 
 
+def give_to_bucket_admin(root, number):
+    """In place of the last such grant, since a role has only so many."""
+    role, = (r for r in root.access("LIST").list.roles if r.name == b"bucket_admin")
+    for old in {g.bucket for g in role.grants} - {STRONG}:
+        root.access("ROLE_REVOKE", role={"name": role.name, "grants": [grant(ADMIN, old)]})
+    root.access("ROLE_GRANT", role={"name": role.name, "grants": [grant(ADMIN, number)]})
+
+
 def of_a_new_bucket(order, with_id, **more):
     """The user bucket_admin has that right for it."""
     def make(root):
         name = new_name()
         number = root.bucket("CREATE", name)[name]
-        root.access("ROLE_GRANT", role={"name": b"bucket_admin", "grants": [grant(ADMIN, number)]})
+        give_to_bucket_admin(root, number)
         return bucket(order, name=name, id=number if with_id else 0, **more)
     return make
 
@@ -226,30 +234,38 @@ def create_own(**layout):
 def of_a_list_bucket(kind, commits, keys, **more):
     """It has the first part `eu`, and all others are closed. Being its admin is not enough."""
     def make(root):
+        wait_open(root)
         made = create_own(scheme=2, listed=[b"eu"], only_listed=True)
         number, = (b.id for b in root.call(**made).buckets
                    if b.name == made["bucket"]["bucket"]["name"])
-        root.access("ROLE_GRANT", role={"name": b"bucket_admin", "grants": [grant(ADMIN, number)]})
+        give_to_bucket_admin(root, number)
         change = {"kind": "CHANGE_" + kind, "keys": {"bucket": number, **keys}, **more}
         return {"plan": {"changes": [change],
                          "commit_epoch": root.plan(change).epoch if commits else 0}}
     return make
 
 
+def wait_open(root):
+    """An open makes a second ring by itself, which must not be taken for the next row's work."""
+    wait_until("all is open", lambda: not any(i.waits for i in root.call(map={}).intervals))
+
+
 def of_a_policy(sets, **policy):
     """The user bucket_admin has that right for a new time bucket."""
     def make(root):
-        made = create_timed("YEAR")
+        made = create_timed(root, "YEAR")
         name = made["bucket"]["bucket"]["name"]
         number, = (b.id for b in root.call(**made).buckets if b.name == name)
-        root.access("ROLE_GRANT", role={"name": b"bucket_admin", "grants": [grant(ADMIN, number)]})
+        give_to_bucket_admin(root, number)
+        wait_open(root)
         asked = bucket("SET_POLICY", name=name, id=number, policy=policy)
         asked["bucket"]["sets"] = sum(root.pb.PolicyField.Value("POLICY_" + s) for s in sets)
         return asked
     return make
 
 
-def create_timed(every):
+def create_timed(root, every):
+    wait_open(root)
     made = create_own(scheme=2)
     made["bucket"]["bucket"]["policy"] = {"every": "PERIOD_" + every, "ahead": 1, "is_manual": True}
     return made
@@ -264,8 +280,7 @@ def of_tags(kind, commits):
 
 
 def map_of_all(root):
-    """An open makes a second ring by itself, which must not be taken for this row's work."""
-    wait_until("all is open", lambda: not any(i.waits for i in root.call(map={}).intervals))
+    wait_open(root)
     return {"map": {"bucket": 0, "details": True}}
 
 
@@ -284,7 +299,7 @@ PARTITIONS_OF_BUCKETS = [
     Row("plan, SPLIT", ADMINS, of_a_list_bucket("SPLIT", False, {}, at=[b"eu"])),
     Row("plan, commit SPLIT", ADMINS, of_a_list_bucket("SPLIT", True, {"prefix": b"eu"}, parts=2)),
     Row("plan, commit MERGE", ADMINS, of_a_list_bucket("MERGE", True, {"prefix": b"eu"})),
-    *(Row(f"bucket, create by {every}", ADMINS, lambda _, every=every: create_timed(every))
+    *(Row(f"bucket, create by {every}", ADMINS, lambda root, e=every: create_timed(root, e))
       for every in ("HOUR", "DAY", "MONTH")),
     Row("bucket, set a policy", ADMINS | {"bucket_admin"},
         of_a_policy(["SPLIT_BYTES", "SPLIT_RATE", "PARTS", "KEEP", "COLD_AFTER"],

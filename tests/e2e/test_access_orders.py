@@ -157,6 +157,26 @@ def each_change_is_audited_with_its_outcome_and_without_secrets():
         has(c.changes(0)[2]["why"], "user ann has role shop")
 
 
+def policies_splits_and_merges_are_audited_as_they_were_typed():
+    with Cluster(1) as c, c.client(0) as root:
+        def commit(kind, **fields):
+            change = {"kind": "CHANGE_" + kind, "keys": {"bucket": number}, **fields}
+            root.plan(change, commit_epoch=root.plan(change).epoch)
+        number = root.call(bucket={"order": "BUCKET_CREATE_OWN", "bucket": {"name": b"r"},
+                                   "layout": {"scheme": 1}}).buckets[-1].id
+        commit("SPLIT", at=[b"g", b"n"])
+        commit("MERGE")
+        root.call(bucket={"order": "BUCKET_CREATE_OWN", "layout": {"scheme": 2}, "bucket": {
+            "name": b"t", "policy": {"every": "PERIOD_DAY", "keep_ms": 5}}})
+        root.call(bucket={"order": "BUCKET_SET_POLICY", "bucket": {"name": b"t"},
+                          "sets": root.pb.POLICY_IS_MANUAL | root.pb.POLICY_KEEP})
+        c.stop()
+        equal([e["what"] for e in c.changes(0)],
+              ["bucket create r by range", "commit partitions split r --at g,n",
+               "commit partitions merge r", "bucket create t by time every day keep 5ms",
+               "bucket set t steward on keep 0ms"])
+
+
 def a_used_token_cannot_fill_the_audit_log():
     with Cluster(1) as c, c.client(0) as root, c.client(0, None) as machine:
         proof = add_token(root, b"n1")
@@ -226,6 +246,7 @@ TESTS = [administrators_and_machines_at_once_are_all_served,
          changes_are_made_during_a_job_and_reach_a_new_member,
          no_list_is_older_than_what_its_client_knows,
          each_change_is_audited_with_its_outcome_and_without_secrets,
+         policies_splits_and_merges_are_audited_as_they_were_typed,
          a_used_token_cannot_fill_the_audit_log,
          a_node_knows_the_users_only_as_a_member,
          a_recovery_from_an_older_ring_brings_no_dropped_user_back]
