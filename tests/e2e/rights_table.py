@@ -300,7 +300,7 @@ PARTITIONS_OF_BUCKETS = [
     Row("plan, commit SPLIT", ADMINS, of_a_list_bucket("SPLIT", True, {"prefix": b"eu"}, parts=2)),
     Row("plan, commit MERGE", ADMINS, of_a_list_bucket("MERGE", True, {"prefix": b"eu"})),
     *(Row(f"bucket, create by {every}", ADMINS, lambda root, e=every: create_timed(root, e))
-      for every in ("HOUR", "DAY", "MONTH")),
+      for every in ("HOUR", "DAY", "MONTH", "YEAR")),
     Row("bucket, set a policy", ADMINS | {"bucket_admin"},
         of_a_policy(["SPLIT_BYTES", "SPLIT_RATE", "PARTS", "KEEP", "COLD_AFTER"],
                     split_bytes=1 << 30, split_rate=9, parts=2, keep_ms=9000, cold_after_ms=0)),
@@ -391,6 +391,7 @@ LEFT_OUT = {
     "Request.id": "every request has it",
     "LEVEL_DEFAULT": "rows without a level have it",
     "CHANGE_NONE": "no request may have it",
+    "PERIOD_NONE": "policies without `every` have it",
     "BUCKET_KIND_LWW": "rows without a kind have it",
     "ScanRequest.cursor": "the cases on scans follow and forge cursors",
     "JoinToken.expires_ms": "no request may have it",
