@@ -72,10 +72,11 @@ def run(options: argparse.Namespace, kind: str, n_keys: int) -> None:
             for name, commands in (("alone", []), ("dry runs", [[*split, "--dry-run"]]),
                                    ("splits and merges", [[*split, "--yes"], [*merge, "--yes"]])):
                 result, n = nodes.measure(commands)
+                why = "".join(f" {code}" for code in result["error_codes"])
                 print(f"    {f'{n} {name}' if n else name:<24} p50 {result['p50_us'] / 1000:.1f} "
                       f"ms, p99 {result['p99_us'] / 1000:.1f} ms, longest "
                       f"{result['max_us'] / 1000:.1f} ms; {result['errors']} of "
-                      f"{result['ops'] + result['errors']:,} failed; load average "
+                      f"{result['ops'] + result['errors']:,} failed{why}; load average "
                       f"{os.getloadavg()[0]:.1f}", flush=True)
         finally:
             servers.stop_all()
