@@ -5,7 +5,8 @@ Each mutant is one small change of the text of one source file, most of them mis
 made or that the literature reports; those that the simulator itself found are marked. The changed
 file is compiled with the flags of the build and linked in front of the libraries, so that
 everything else stays as it is. A mutant whose text is not found (because the code has moved on) is
-a failure: the list has to follow the code.
+a failure: the list has to follow the code. Where two files guard against the same mistake, text and
+replacement are pairs.
 
     mutants.py SOURCE_ROOT BUILD_ROOT [NAME ...]      prints TAP
     mutants.py --texts SOURCE_ROOT                    only that: builds and runs nothing
@@ -509,17 +510,25 @@ def own_links_of(build, program):
             *re.findall(r"-Wl,--wrap=\w+", command)]
 
 
+def as_tuple(texts):
+    return texts if isinstance(texts, tuple) else (texts,)
+
+
 def build_mutant(source, build, work, program, folder, old, new):
     """Compiles and links one mutant; returns the executable, or a reason in a one-element list."""
-    found = places_of(source, folder, old)
-    if len(found) != 1:
-        return [f"its text occurs {len(found)} times in {folder}"]
-    path, text = found[0]
-    mutant = os.path.join(work, os.path.basename(path))
-    with open(mutant, "w", encoding="utf-8") as f:
-        f.write(text.replace(old, new))
-    compiler = command_of(build, path)
-    if not os.path.exists(mutant + ".o"):  # one object serves all unit tests
+    mutants = []
+    for one_old, one_new in zip(as_tuple(old), as_tuple(new)):
+        found = places_of(source, folder, one_old)
+        if len(found) != 1:
+            return [f"its text occurs {len(found)} times in {folder}"]
+        path, text = found[0]
+        mutant = os.path.join(work, os.path.basename(path))
+        with open(mutant, "w", encoding="utf-8") as f:
+            f.write(text.replace(one_old, one_new))
+        compiler = command_of(build, path)
+        mutants.append(mutant + ".o")
+        if os.path.exists(mutant + ".o"):  # one object serves all unit tests
+            continue
         done = subprocess.run(compiler + ["-w", "-Wno-error", "-c", mutant, "-o", mutant + ".o"],
                               cwd=build, stderr=subprocess.PIPE, text=True, check=False)
         if done.returncode:
@@ -530,7 +539,7 @@ def build_mutant(source, build, work, program, folder, old, new):
                if name.endswith(".o")]
     exe = os.path.join(work, os.path.basename(program))
     sanitize = [word for word in compiler if word.startswith("-fsanitize")]
-    done = subprocess.run([compiler[0]] + sanitize + ["-o", exe] + objects + [mutant + ".o"] +
+    done = subprocess.run([compiler[0]] + sanitize + ["-o", exe] + objects + mutants +
                           own_links_of(build, program) +
                           ["-Wl,--start-group"] + archives + ["-Wl,--end-group"] + flags,
                           cwd=build, stderr=subprocess.PIPE, text=True, check=False)
@@ -610,7 +619,8 @@ def check_texts(source):
     print(f"1..{len(every)}")
     failed = 0
     for number, (name, folder, old, new, *_) in enumerate(every, 1):
-        n = len(places_of(source, folder, old))
+        counts = [len(places_of(source, folder, text)) for text in as_tuple(old)]
+        n = next((count for count in counts if count != 1), 1)
         good = n == 1 and new != old and names.count(name) == 1
         failed += not good
         print(f"{'ok' if good else 'not ok'} {number} - {name}")

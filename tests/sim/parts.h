@@ -69,6 +69,8 @@ int parts_bound_of(const struct world *w, uint32_t key);
 /* ---- parts_cuts.c ---- */
 
 void parts_cuts_init(struct world *w);
+/* A store has taken a fetched record. */
+void parts_lurk_for_fill(struct world *w, const struct node *n, uint32_t key);
 /* Counts what the newest ring has split and merged. */
 void parts_count_cuts(struct world *w);
 

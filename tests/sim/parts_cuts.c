@@ -7,7 +7,8 @@
  *
  * Cuts at random times seldom meet a purge round, a pull or an election. So in some runs it *lurks*:
  * it holds such a message back, cuts its row, and tells the receiver first. That node may then crash
- * before its born slots have a fact.
+ * before its born slots have a fact. Or it splits a row while the target of its MOVE stores a record,
+ * and moves the half at once, so that a new fill meets the records of the old one.
  */
 #include "tests/sim/parts.h"
 
@@ -26,6 +27,7 @@
 enum occasion {
     CUT_AT_RANDOM,
     CUT_LURKING, /* item.a: the key; item.node: who is told first */
+    CUT_REFILL,  /* the same, and that node is the target of a MOVE */
     CUT_CRASH    /* that node crashes */
 };
 
@@ -94,7 +96,7 @@ static bool merge(struct world *w, struct partitions_edit *e, size_t index)
 }
 
 /* False: the key's partition stays as it is. */
-static bool try_cut(struct world *w, uint32_t key, bool splits)
+static bool try_cut(struct world *w, uint32_t key, bool splits, bool gives_up)
 {
     size_t index = (size_t)parts_bound_of(w, key);
     uint8_t bytes[ORDER_KEY_BYTES];
@@ -104,7 +106,7 @@ static bool try_cut(struct world *w, uint32_t key, bool splits)
     bool is_cut, has_given_up;
 
     rings_open_edit(w, &e, &arena);
-    has_given_up = sim_chance(w, 300) && give_up_move(&e, parts_partition(w, key));
+    has_given_up = gives_up && give_up_move(&e, parts_partition(w, key));
     next = *job_close(&e);
     struct partitions_edit edit = {.ring = &next, .arena = &arena};
 
@@ -120,13 +122,17 @@ static bool try_cut(struct world *w, uint32_t key, bool splits)
     return is_cut;
 }
 
+static bool may_cut(const struct world *w, uint32_t key)
+{
+    return rings_have_room(w) && parts_bound_of(w, key) >= 0 && parts_partition(w, key) != 0;
+}
+
 bool parts_cut_at(struct world *w, uint32_t key)
 {
-    bool splits = sim_chance(w, 400);
+    bool splits = sim_chance(w, 400), gives_up = sim_chance(w, 300);
 
-    if (!rings_have_room(w) || parts_bound_of(w, key) < 0 || parts_partition(w, key) == 0)
-        return false;
-    return try_cut(w, key, splits) || try_cut(w, key, !splits);
+    return may_cut(w, key) &&
+           (try_cut(w, key, splits, gives_up) || try_cut(w, key, !splits, gives_up));
 }
 
 /* ---- occasions --------------------------------------------------------------------------- */
@@ -150,12 +156,35 @@ static void lurk(struct world *w, struct node *n, uint32_t key)
                  (struct item){.type = ITEM_CUT, .node = (uint16_t)n->index, .b = CUT_CRASH});
 }
 
+static void refill(struct world *w, struct node *n, uint32_t key)
+{
+    struct ring_entry e;
+
+    if (!may_cut(w, key) || !(try_cut(w, key, true, true) || try_cut(w, key, false, true)))
+        return;
+    ring_lookup(rings_newest(w), parts_partition(w, key), &e);
+    if (rings_move_away(w, parts_partition(w, key), e.slots[e.primary].node) == (int)n->index)
+        node_publish_first(w, n);
+}
+
+void parts_lurk_for_fill(struct world *w, const struct node *n, uint32_t key)
+{
+    const struct ring_move *move = ring_move(rings_newest(w), parts_partition(w, key));
+
+    if (!w->healed && move && move->node == n->index && sim_chance(w, w->parts->lurking / 2))
+        sim_push(
+            w, w->now_us,
+            (struct item){.type = ITEM_CUT, .node = (uint16_t)n->index, .a = key, .b = CUT_REFILL});
+}
+
 void parts_cut(struct world *w, const struct item *item)
 {
     if (w->healed)
         return;
     if (item->b == CUT_CRASH) {
         fault_crash(w, &w->nodes[item->node]);
+    } else if (item->b == CUT_REFILL) {
+        refill(w, &w->nodes[item->node], (uint32_t)item->a);
     } else if (item->b == CUT_LURKING) {
         lurk(w, &w->nodes[item->node], (uint32_t)item->a);
     } else {

@@ -11,12 +11,14 @@
  *              answers without a fact of its own only where disks are full
  *   in force   the opened floor that a key's puts are judged by never falls while a worker lives
  *   unclosed   a born slot has no closed floor
- *   landed     a fill wipes no key of which a fetched record is still on its way to the disk
+ *   landed     a fill wipes no key of which a fetched record is still on its way to the disk.
+ *              It writes no fact before that wipe
  */
 #include "tests/sim/parts.h"
 
 #include "proto/number.h"
 #include "server/core/seam/id.h"
+#include "server/core/upkeep/fill.h"
 
 #include <stdlib.h>
 
@@ -113,8 +115,10 @@ void parts_note_merge(struct world *w, struct node *n, uint32_t key, const struc
         return;
     if (op->floor)
         w->parts->bars[n->index][key] = (struct bar){op->floor, *op->floor, n->generation};
-    if (!op->cookie || id_owner(op->cookie) == OWNER_COMPARISON)
-        n->disk.fetched_lsn[key] = lsn;
+    if (op->cookie && id_owner(op->cookie) != OWNER_COMPARISON) /* a load's items have none */
+        return;
+    n->disk.fetched_lsn[key] = lsn;
+    parts_lurk_for_fill(w, n, key);
 }
 
 void parts_check_landed(struct world *w, const struct node *n, uint64_t cookie, uint64_t keys)
@@ -142,6 +146,18 @@ static void check_pulled(struct world *w, const struct node *n, const struct rin
                      slot->partition);
 }
 
+static void check_first_fact(struct world *w, const struct node *n, const struct fills *fs,
+                             struct slice name)
+{
+    char text[STORE_META_NAME_MAX + 1];
+
+    for (uint32_t i = 0; i < fs->n; i++)
+        if (fs->list[i].stage == FILL_STAGE_WIPE &&
+            slice_equal(name, floor_fact_name(fs->list[i].partition, text)))
+            sim_fail(w, "%s writes the fact of a fill of partition %u before its wipe", n->name,
+                     fs->list[i].partition);
+}
+
 void parts_check_step(struct world *w, const struct node *n, uint32_t worker,
                       const struct event *in)
 {
@@ -152,6 +168,10 @@ void parts_check_step(struct world *w, const struct node *n, uint32_t worker,
         msg->replica.partition >= SIM_PARTITIONS &&
         msg->replica.partition < ring_wire(ring)->n_partitions)
         check_pulled(w, n, ring, &msg->replica);
+    for (uint32_t i = 0; w->parts && i < w->effects.n; i++)
+        if (w->effects.list[i].type == EFFECT_STORE &&
+            w->effects.list[i].u.store.type == STORE_OP_META)
+            check_first_fact(w, n, n->workers[worker]->fills, w->effects.list[i].u.store.name);
 }
 
 /* ---- rings ------------------------------------------------------------------------------- */
