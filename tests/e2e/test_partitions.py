@@ -8,7 +8,6 @@ hold only what is pinned to them, so that a job moves a few slots and not a thou
     test_partitions.py QUOITD QUOIT ROOT [NAME...]       prints TAP
 """
 
-import json
 import re
 import signal
 import sys

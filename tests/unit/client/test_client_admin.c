@@ -147,6 +147,19 @@ static void a_layout_without_a_scheme_is_a_plain_create_or_refused(void **state)
     assert_int_equal(partitions_read_layout(&layout, &arena, &asked, &why), -ERR_BAD_REQUEST);
 }
 
+static void a_policy_that_is_missing_or_has_no_size_is_refused(void **state)
+{
+    struct quoit_policy policy = {.keep_ms = 5};
+    struct wire_policy asked = {0};
+    const char *why = NULL;
+
+    assert_int_equal(partitions_read_policy(NULL, &asked, &why), -ERR_BAD_REQUEST);
+    assert_int_equal(partitions_read_policy(&policy, &asked, &why), -ERR_BAD_REQUEST);
+    policy.size = sizeof(policy);
+    assert_int_equal(partitions_read_policy(&policy, &asked, &why), 0);
+    assert_int_equal(asked.keep_ms, 5);
+}
+
 /* ---- structs that begin with their size -------------------------------------------------- */
 
 /* What programs of three versions have, and a byte behind it that is somebody else's. */
@@ -247,6 +260,7 @@ int main(void)
         cmocka_unit_test(what_makes_no_sense_is_refused_before_it_is_sent),
         cmocka_unit_test(edits_of_a_newer_program_are_read_unless_they_set_new_fields),
         cmocka_unit_test(a_layout_without_a_scheme_is_a_plain_create_or_refused),
+        cmocka_unit_test(a_policy_that_is_missing_or_has_no_size_is_refused),
         cmocka_unit_test(a_program_with_an_older_struct_gets_what_fits),
         cmocka_unit_test(a_program_with_a_newer_struct_gets_zeros_for_the_rest),
         cmocka_unit_test(a_struct_without_its_size_is_refused),
