@@ -285,7 +285,7 @@ int admin_fill_buckets(const struct wire_bucket_result *from, struct arena *aren
     ours.warning = status_text(arena, from->warning, &ok);
     for (size_t i = 0; ok && i < from->n_buckets; i++) {
         buckets[i] = status_bucket(arena, &from->buckets[i], &ok);
-        policies[i] = partitions_policy(arena, &from->buckets[i], &ok);
+        policies[i] = status_policy(arena, &from->buckets[i], &ok);
     }
     if (!ok)
         return -ERR_NO_MEMORY;

@@ -6,7 +6,6 @@
 #include "client/library/sized.h"
 #include "client/library/status.h"
 #include "proto/order.h"
-#include "proto/policy.h"
 
 static_assert((int)QUOIT_SCHEME_HASH == SCHEME_HASH && (int)QUOIT_CHANGE_MERGE == CHANGE_MERGE &&
                   (int)QUOIT_PERIOD_YEAR == PERIOD_YEAR &&
@@ -227,33 +226,6 @@ const struct quoit_interval *const *partitions_list(struct arena *arena,
     for (size_t i = 0; list && i < n; i++)
         list[i] = partitions_interval(arena, &from[i], names, ok);
     return list;
-}
-
-const struct quoit_policy *partitions_policy(struct arena *arena, const struct bucket *from,
-                                             bool *ok)
-{
-    const struct wire_policy *p = policy_of(from);
-    struct quoit_policy *to;
-
-    if (!bucket_is_own(from->id))
-        return NULL;
-    to = arena_alloc(arena, sizeof(*to));
-    *ok &= to != NULL;
-    if (!to)
-        return NULL;
-    *to = (struct quoit_policy){.size = sizeof(*to),
-                                .is_manual = p->is_manual,
-                                .split_bytes = policy_split_bytes(p),
-                                .split_rate = policy_split_rate(p),
-                                .every = (enum quoit_period)p->every,
-                                .n_ahead = p->every ? policy_ahead(p) : 0,
-                                .keep_ms = p->keep_ms,
-                                .cold = status_text(arena, p->cold, ok),
-                                .cold_after_ms = p->cold_after_ms,
-                                .n_parts = p->every && !p->parts ? 1 : p->parts,
-                                .n_replicas = p->replicas,
-                                .tag = status_text(arena, p->tag, ok)};
-    return to;
 }
 
 int partitions_fill_map(const struct wire_map_result *from, struct arena *arena,

@@ -25,9 +25,6 @@ const struct quoit_interval *partitions_interval(struct arena *arena,
 const struct quoit_interval *const *partitions_list(struct arena *arena,
                                                     const struct wire_interval *from, size_t n,
                                                     const char *const *names, bool *ok);
-/* NULL for a bucket on the shared ring. */
-const struct quoit_policy *partitions_policy(struct arena *arena, const struct bucket *from,
-                                             bool *ok);
 /* Fills the program's struct up to its `size` field. 0, or -ERR_NO_MEMORY with nothing written. */
 int partitions_fill_map(const struct wire_map_result *from, struct arena *arena,
                         struct quoit_map *theirs);

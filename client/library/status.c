@@ -1,7 +1,8 @@
 /* status: see status.h. A result is a deep copy, because it must outlive its frame. */
 #include "client/library/status.h"
 
-#include "client/library/partitions.h"
+#include "proto/order.h"
+#include "proto/policy.h"
 
 #include "proto/chars.h"
 
@@ -29,6 +30,32 @@ struct quoit_bucket status_bucket(struct arena *arena, const struct bucket *from
                                  .kind = from->kind,
                                  .name = status_text(arena, from->name, ok),
                                  .ttl_ms = from->ttl_ms};
+}
+
+const struct quoit_policy *status_policy(struct arena *arena, const struct bucket *from, bool *ok)
+{
+    const struct wire_policy *p = policy_of(from);
+    struct quoit_policy *to;
+
+    if (!bucket_is_own(from->id))
+        return NULL;
+    to = arena_alloc(arena, sizeof(*to));
+    *ok &= to != NULL;
+    if (!to)
+        return NULL;
+    *to = (struct quoit_policy){.size = sizeof(*to),
+                                .is_manual = p->is_manual,
+                                .split_bytes = policy_split_bytes(p),
+                                .split_rate = policy_split_rate(p),
+                                .every = (enum quoit_period)p->every,
+                                .n_ahead = p->every ? policy_ahead(p) : 0,
+                                .keep_ms = p->keep_ms,
+                                .cold = status_text(arena, p->cold, ok),
+                                .cold_after_ms = p->cold_after_ms,
+                                .n_parts = p->every && !p->parts ? 1 : p->parts,
+                                .n_replicas = p->replicas,
+                                .tag = status_text(arena, p->tag, ok)};
+    return to;
 }
 
 static void fill_load(const struct wire_load *from, struct quoit_member *to)
@@ -137,7 +164,7 @@ static int fill_buckets(const struct wire_status_result *from, struct arena *are
     bool ok = list && policies;
 
     for (size_t i = 0; ok && i < from->n_buckets; i++) {
-        policies[i] = partitions_policy(arena, &from->buckets[i].bucket, &ok);
+        policies[i] = status_policy(arena, &from->buckets[i].bucket, &ok);
         list[i] = (struct quoit_bucket_status){
             .bucket = status_bucket(arena, &from->buckets[i].bucket, &ok),
             .n_records = from->buckets[i].n_records,

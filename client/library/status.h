@@ -14,5 +14,7 @@ const char *status_text(struct arena *arena, struct slice from, bool *ok);
 /* Copies a bucket's definition in the same way. */
 const char *const *status_texts(struct arena *arena, const struct slice *from, size_t n, bool *ok);
 struct quoit_bucket status_bucket(struct arena *arena, const struct bucket *from, bool *ok);
+/* NULL for a bucket on the shared ring. */
+const struct quoit_policy *status_policy(struct arena *arena, const struct bucket *from, bool *ok);
 
 #endif
