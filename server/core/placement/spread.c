@@ -289,10 +289,10 @@ static uint32_t emptiest(const struct spread *s)
 
 /* The holder may be unable to take slots, and yet give one. `least` spares most searches. */
 static bool even_slot(struct spread *s, const struct wire_bound *bound, uint32_t slot,
-                      uint32_t least)
+                      uint32_t least, struct spread_holds holds)
 {
     uint32_t from = row_of(s, bound)[slot], best = SPREAD_NONE;
-    uint64_t bytes = s->bytes[bound->partition];
+    uint64_t bytes = s->bytes[bound->partition], busy = holds.busy[bound->partition];
 
     if (from == SPREAD_NONE || !s->members[from].weight || !has_fewer(s, least, 0, from) ||
         !spread_fits(&s->members[from], tag_of(s, bound)))
@@ -300,22 +300,27 @@ static bool even_slot(struct spread *s, const struct wire_bound *bound, uint32_t
     for (uint32_t i = 0; i < s->n_members; i++)
         if (has_fewer(s, i, 0, from) &&
             by_weight(s, i, s->loads[i].bytes + bytes, from, s->loads[from].bytes) <= 0 &&
+            (!busy || holds.requests[i] + busy + busy / 2 < holds.requests[from]) &&
             (best == SPREAD_NONE || has_fewer(s, i, 1, best)) && spread_may_take(s, bound, slot, i))
             best = i;
-    if (best != SPREAD_NONE)
-        spread_set(s, bound, slot, best);
-    return best != SPREAD_NONE;
+    if (best == SPREAD_NONE)
+        return false;
+    holds.requests[from] -= busy;
+    holds.requests[best] += busy;
+    spread_set(s, bound, slot, best);
+    return true;
 }
 
-uint32_t spread_even(struct spread *s, uint32_t bucket, const bool *stays, uint32_t n_max)
+uint32_t spread_even(struct spread *s, uint32_t bucket, struct spread_holds holds, uint32_t n_max)
 {
     const struct wire_bound *end, *b = bounds_of(s, bucket, &end);
     uint32_t n = 0, least;
 
     count_bucket(s, bucket);
     for (least = emptiest(s); b < end && n < n_max && least != SPREAD_NONE; b++)
-        for (uint32_t slot = 0; b->partition && !stays[b->partition] && slot < s->n_slots; slot++)
-            if (even_slot(s, b, slot, least)) {
+        for (uint32_t slot = 0; b->partition && !holds.stays[b->partition] && slot < s->n_slots;
+             slot++)
+            if (even_slot(s, b, slot, least, holds)) {
                 least = emptiest(s);
                 n++;
             }

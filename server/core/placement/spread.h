@@ -57,9 +57,18 @@ void spread_balance(struct spread *s);
  * partition, and shares its zone with no more of them. */
 bool spread_may_take(const struct spread *s, const struct wire_bound *bound, uint32_t slot,
                      uint32_t member);
+
+/* What keeps spread_even from moving a partition. */
+struct spread_holds {
+    const bool *stays;    /* per partition */
+    const uint64_t *busy; /* per partition: its requests per second if they matter, else 0 */
+    uint64_t *requests;   /* per member; follows the moves */
+};
+
 /* Makes those moves of spread_balance that even out one bucket's slots, and do not leave the taker
- * with more bytes by weight than the giver had. stays: per partition. Returns their number. */
-uint32_t spread_even(struct spread *s, uint32_t bucket, const bool *stays, uint32_t n_max);
+ * with more bytes by weight than the giver had. A busy partition must leave it with clearly fewer
+ * requests too, so that no move for load undoes this one. Returns their number. */
+uint32_t spread_even(struct spread *s, uint32_t bucket, struct spread_holds holds, uint32_t n_max);
 /* Evens out a bucket's primaries, by changing those of the partitions whose area is first_area or
  * higher. primary: per partition a slot that has a member. It needs no spread_begin. */
 void spread_primaries(const struct spread *s, uint32_t bucket, uint32_t first_area,

@@ -6,8 +6,9 @@
  *     even    a member with two slots of the bucket more than another, by weight, hands one over
  *
  * The last needs the bytes to agree: of two members with equal bytes, the one with more partitions
- * has merely been split first. And it leaves busy partitions alone, so it never undoes the second.
- * Since it makes only moves that `balance` would make too, the two do not work against each other.
+ * has merely been split first. And it moves a busy partition only if that evens out the requests
+ * too, so it never undoes the second. Since it makes only moves that `balance` would make too, the
+ * two do not work against each other.
  *
  * Only partitions whose members are all up move, and never to a worse zone.
  */
@@ -25,7 +26,7 @@ struct moves {
     struct spread spread; /* its bytes are those of one bucket */
     bool can_take[LIMIT_MEMBERS_MAX];
     uint64_t requests[LIMIT_MEMBERS_MAX]; /* per second, of all partitions that it holds */
-    uint64_t bytes[LIMIT_PARTITIONS_MAX];
+    uint64_t bytes[LIMIT_PARTITIONS_MAX], busy[LIMIT_PARTITIONS_MAX];
     bool stays[LIMIT_PARTITIONS_MAX];
     struct wire_step *steps;
     size_t n_steps;
@@ -36,15 +37,31 @@ static uint32_t *holders_of(const struct moves *m, uint32_t partition)
     return &m->spread.table[(size_t)partition * m->spread.n_slots];
 }
 
+static bool is_just_cut(const struct round *r, uint32_t partition)
+{
+    const struct wire_row *row = wire_ring_row(&r->next, partition);
+
+    return row && row->cut_epoch == r->next.epoch;
+}
+
+/* What this round has split counts wholly in its left half, which has the same members as the right
+ * one. A bucket that grows fast is split in every round, and must be spread all the same. */
+static const struct wire_size *size_of(const struct round *r, uint32_t partition)
+{
+    size_t i = partition - wire_ring_n_shared(&r->next);
+
+    return is_just_cut(r, partition) && i < r->report->n_rows ? &r->report->rows[i]
+                                                              : round_size(r, partition);
+}
+
 static uint64_t requests_of(const struct round *r, uint32_t partition)
 {
-    const struct wire_size *size = round_size(r, partition);
+    const struct wire_size *size = size_of(r, partition);
 
     return size ? size->requests : 0;
 }
 
-/* A partition moves either for its load, or for even shares. If one could do both, it would go back
- * and forth. */
+/* Only a busy partition moves for its load. */
 static bool is_busy(uint64_t requests, uint32_t rate)
 {
     return requests * 8 >= rate;
@@ -76,7 +93,7 @@ static struct moves *moves_new(const struct round *r)
         table[k] = w->slot_state[k] == SLOT_NONE ? SPREAD_NONE : w->slot_member[k];
         if (table[k] == SPREAD_NONE)
             continue;
-        m->stays[p] |= w->slot_state[k] != SLOT_READY || !r->e.up[table[k]];
+        m->stays[p] |= w->slot_state[k] != SLOT_READY || !r->e.up[table[k]] || is_just_cut(r, p);
         m->requests[table[k]] += requests_of(r, p);
     }
     spread_begin(&m->spread);
@@ -236,9 +253,11 @@ static int move_bucket(struct round *r, struct moves *m, uint32_t bucket)
 
     memset(m->bytes, 0, sizeof(m->bytes));
     for (b = &w->bounds[first]; b < &w->bounds[end]; b++) {
-        const struct wire_size *size = round_size(r, b->partition);
+        const struct wire_size *size = size_of(r, b->partition);
 
         m->bytes[b->partition] = size ? size->n_bytes : 0;
+        m->busy[b->partition] =
+            size && is_busy(size->requests, policy_split_rate(p)) ? size->requests : 0;
         is_all_told &= size || !b->partition || m->stays[b->partition];
     }
     spread_begin(&m->spread);
@@ -255,11 +274,11 @@ static int move_bucket(struct round *r, struct moves *m, uint32_t bucket)
         m->stays[b->partition] = n_cold + n_hot > 0;
     }
     for (b = &w->bounds[first]; b < &w->bounds[end]; b++)
-        m->stays[b->partition] |=
-            r->joins[b->partition] || is_busy(requests_of(r, b->partition), policy_split_rate(p));
+        m->stays[b->partition] |= r->joins[b->partition] != 0;
     if (is_all_told)
-        n[REASON_EVEN] = spread_even(&m->spread, bucket, m->stays,
-                                     EVEN_MOVES_PER_MEMBER * (uint32_t)w->n_members);
+        n[REASON_EVEN] =
+            spread_even(&m->spread, bucket, (struct spread_holds){m->stays, m->busy, m->requests},
+                        EVEN_MOVES_PER_MEMBER * (uint32_t)w->n_members);
     for (b = &w->bounds[first]; b < &w->bounds[end]; b++)
         add_steps(w, m, b->partition);
     return tell_moves(r, bucket, n, m->n_steps - n_before);

@@ -85,6 +85,26 @@ static void a_growing_bucket_is_split_and_spread_and_then_left_alone(void **stat
     assert_quiet();
 }
 
+static void a_bucket_that_is_split_in_every_round_is_spread_meanwhile(void **state)
+{
+    begin_bucket(6, 20000);
+    rounds(7);
+    assert_in_range(n_open(), 16, 255);
+    assert_has(deed("move"), "more than their share");
+}
+
+static void partitions_that_are_busy_but_not_hot_are_spread(void **state)
+{
+    begin_bucket(6, 1600);
+    data.hot_end = KEYS;
+    data.requests = 2;
+    rounds(12);
+    assert_int_equal(n_open(), 16);
+    for (uint32_t n = 1; n <= 6; n++)
+        assert_in_range(n_own_slots(n), 7, 9);
+    assert_quiet();
+}
+
 static void what_has_become_small_is_aligned_and_merged_after_a_while(void **state)
 {
     begin_bucket(6, 800);
@@ -295,6 +315,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_growing_bucket_is_split_and_spread_and_then_left_alone, end),
+        cmocka_unit_test_teardown(a_bucket_that_is_split_in_every_round_is_spread_meanwhile, end),
+        cmocka_unit_test_teardown(partitions_that_are_busy_but_not_hot_are_spread, end),
         cmocka_unit_test_teardown(what_has_become_small_is_aligned_and_merged_after_a_while, end),
         cmocka_unit_test_teardown(nothing_is_merged_while_a_member_is_down, end),
         cmocka_unit_test_teardown(a_bound_that_an_operator_has_named_stays, end),
