@@ -216,7 +216,8 @@ void parts_form(struct world *w, struct wire_ring *ring, struct arena *arena);
 /* An edit for a plan. It borrows from the node's ring. */
 struct wire_change parts_wish(struct world *w, const struct sim_node *n);
 void parts_order_bucket(struct world *w, struct sim_node *n);
-/* ITEM_TAKEN, ITEM_ASKED or ITEM_SIZES comes later. Does nothing, and draws nothing, in other runs. */
+/* ITEM_TAKEN, ITEM_ASKED or ITEM_SIZES comes later. Does nothing, and draws nothing, in other
+ * runs. */
 void parts_tell_workers(struct world *w, const struct sim_node *n, enum item_type type);
 struct wire_reached parts_reached(const struct sim_node *n);
 /* True if the partition is free, or was born or dropped: the rules of slots do not apply. */

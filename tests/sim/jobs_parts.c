@@ -1,7 +1,7 @@
 /* jobs_parts: `jobs --partitions`. The cluster has buckets with partitions of their own, and the
  * operators also tag nodes, make and drop such buckets, and split, merge, pin, drop and open their
- * partitions. All nodes run one version. A node's workers are a number: the epoch that they all have,
- * which follows the node's ring late.
+ * partitions. All nodes run one version. A node's workers are a number: the epoch that they all
+ * have, which follows the node's ring late.
  *
  * What must hold, beside the rules of jobs_check.c:
  *

@@ -12,8 +12,8 @@
  *     same holds of the pins to cold nodes;
  *   - it changes no manual bucket, and removes no bound that an operator has set.
  *
- * When all is well the steward comes to rest. Then no partition is too large that could be split, no
- * two small ones could be merged, and the present period is open.
+ * When all is well the steward comes to rest. Then no partition is too large that could be split,
+ * no two empty ones could be merged, and the present period is open.
  */
 #include "tests/sim/jobs.h"
 

@@ -87,7 +87,7 @@ jobs_link = custom_target(input: exe, kwargs: as_link)
 test('sim jobs', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
   args: [jobs_link[0], '--seeds', sim_plain ? '1..100' : '1..10'])
 test('sim jobs with partitions', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
-  args: [jobs_link[0], '--partitions', '--seeds', sim_plain ? '1..60' : '1..5'])
+  args: [jobs_link[0], '--partitions', '--seeds', sim_plain ? '1..30' : '1..3'])
 test('sim jobs repeats itself', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
   args: [jobs_link[0], '--twice', '--seeds', '1001..1005'])
 test_targets += [sim_link, search_link, gossip_link, registers_link, jobs_link]

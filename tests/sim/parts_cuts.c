@@ -5,10 +5,10 @@
  * rings. It may give up a MOVE in the same ring. Halves that lie on different nodes are left to the
  * operator, whose merge moves them together.
  *
- * Cuts at random times seldom meet a purge round, a pull or an election. So in some runs it *lurks*:
- * it holds such a message back, cuts its row, and tells the receiver first. That node may then crash
- * before its born slots have a fact. Or it splits a row while the target of its MOVE stores a record,
- * and moves the half at once, so that a new fill meets the records of the old one.
+ * Cuts at random times seldom meet a purge round, a pull or an election. So in some runs it
+ * *lurks*: it holds such a message back, cuts its row, and tells the receiver first. That node may
+ * then crash before its born slots have a fact. Or it splits a row while the target of its MOVE
+ * stores a record, and moves the half at once, so that a new fill meets the records of the old one.
  */
 #include "tests/sim/parts.h"
 

@@ -1,8 +1,9 @@
 /* quiet: the steward of a large cluster in which nothing changes. For `gossip --partitions`.
  *
- * One range bucket has grown to many partitions, each between a quarter of the split size and all of
- * it, and none busy. The steward first has rounds until it rests; its moves end at once. Then it must
- * make no ring for longer than it waits with a merge. Each member's report is packed by proto/wire.
+ * One range bucket has grown to many partitions, each between a quarter of the split size and all
+ * of it, and none busy. The steward first has rounds until it rests; its moves end at once. Then it
+ * must make no ring for longer than it waits with a merge. Each member's report is packed by
+ * proto/wire.
  */
 #ifndef QUOIT_SIM_QUIET_H
 #define QUOIT_SIM_QUIET_H

@@ -2,7 +2,7 @@
  *
  *   each key is read through each node
  *   each key is deleted                  with purges: soon no disk has a record of it
- *   with --partitions, one is cut        a put from before the delete is repeated, and not done again
+ *   with --partitions, one is cut        a put from before the delete is not done by its repeat
  *   each key is written and read again   under versions above the purged ones
  */
 #include "tests/sim/strong.h"
