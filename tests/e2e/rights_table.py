@@ -302,8 +302,9 @@ PARTITIONS_OF_BUCKETS = [
     *(Row(f"bucket, create by {every}", ADMINS, lambda root, e=every: create_timed(root, e))
       for every in ("HOUR", "DAY", "MONTH", "YEAR")),
     Row("bucket, set a policy", ADMINS | {"bucket_admin"},
-        of_a_policy(["SPLIT_BYTES", "SPLIT_RATE", "PARTS", "KEEP", "COLD_AFTER"],
-                    split_bytes=1 << 30, split_rate=9, parts=2, keep_ms=9000, cold_after_ms=0)),
+        of_a_policy(["SPLIT_BYTES", "SPLIT_RATE", "KEEP", "COLD_AFTER"],
+                    split_bytes=1 << 30, split_rate=9, keep_ms=9000, cold_after_ms=0)),
+    Row("bucket, set the parts of periods", ADMINS, of_a_policy(["PARTS"], parts=2)),
     Row("bucket, set cold nodes", ADMINS, of_a_policy(["COLD"], cold=b"any")),
     Row("bucket, set the tag of periods", ADMINS, of_a_policy(["TAG"], tag=b"any")),
     Row("bucket, set the replicas of periods", ADMINS, of_a_policy(["REPLICAS"], replicas=1)),

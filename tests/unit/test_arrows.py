@@ -161,7 +161,8 @@ IMPURE = re.compile(
     r"|netinet/.*|arpa/.*|netdb|sys/random)\.h")
 # Both ends ask the system's resolver, which blocks; nothing else of proto may use it. address.c
 # needs inet_pton, a function of its arguments.
-IMPURE_ALLOWED = re.compile(r"proto/(resolve\.[ch]|address\.c)")
+# period.c takes the calendar from time.h, and reads no clock.
+IMPURE_ALLOWED = re.compile(r"proto/(resolve\.[ch]|address\.c|period\.c)")
 
 
 def allows(room, target):

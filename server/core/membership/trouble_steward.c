@@ -150,7 +150,7 @@ int trouble_of_steward(enum wire_problem_kind kind, const struct wire_ring *ring
     if (n == 0)
         return 0;
     if (n > 1)
-        chars_append(w.text, sizeof(w.text), " (the same in %u more %s)", n - 1,
+        chars_append(w.text, sizeof(w.text), " (and %u more %s like it)", n - 1,
                      n == 2 ? "bucket" : "buckets");
     text = chars_keep(arena, slice_str(w.text));
     advice = chars_keep(arena, slice_str(w.advice));

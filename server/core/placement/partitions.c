@@ -32,6 +32,7 @@ static int take_wishes(struct partitions_edit *e, struct slice tag, uint32_t n_r
         return cuts_refuse(e->why, "--replicas is at most %u", LIMIT_REPLICAS_MAX);
     if (n_replicas)
         row->n_replicas = n_replicas;
+    row->is_warm &= tag.len == 0;
     if (slice_equal(tag, slice_str("any")))
         row->tag = (struct slice){0};
     else if (tag.len)
@@ -278,7 +279,10 @@ static int open_keys(struct partitions_edit *e, struct cut cut, const struct wir
     struct opening o = {.cuts = &cut,
                         .n_cuts = 1,
                         .n_parts = change->parts ? change->parts : p->parts,
-                        .like = {.n_replicas = p->replicas, .tag = p->tag, .waits_for = waits_for}};
+                        .like = {.n_replicas = p->replicas,
+                                 .tag = p->tag,
+                                 .waits_for = waits_for,
+                                 .is_warm = p->every != PERIOD_NONE}};
     int r = take_wishes(e, change->tag, change->replicas, &o.like);
 
     if (r == 0 && p->every)

@@ -267,6 +267,7 @@ static void join(struct wire_ring *w, struct table *t, uint32_t left, uint32_t r
 {
     struct wire_row *row = &t->rows[left - wire_ring_n_shared(w)];
 
+    row->is_warm &= wire_own_row(w, right)->is_warm;
     row->waits_for = max_u64(row->waits_for, wire_own_row(w, right)->waits_for);
     row->born_hlc = max_u64(row->born_hlc, wire_own_row(w, right)->born_hlc);
     bear(w, t, left, left, higher_fence(w->fence[left], w->fence[right]) + 1);

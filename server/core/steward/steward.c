@@ -68,9 +68,11 @@ int steward_round(struct steward *s, const struct ring *ring, const struct stewa
     struct round r = {.s = s,
                       .report = report,
                       .next = *w,
+                      .up = up,
                       .is_idle = !ring_job(ring) && w->n_steps == 0 && s->n_resting == 0,
                       .are_all_up = true,
                       .joins = arena_alloc(arena, LIMIT_PARTITIONS_MAX * sizeof(*r.joins))};
+    bool can_take[LIMIT_MEMBERS_MAX];
     int rc = 0;
 
     if (!r.joins)
@@ -80,10 +82,12 @@ int steward_round(struct steward *s, const struct ring *ring, const struct stewa
     r.next.epoch++;
     r.e = (struct partitions_edit){.ring = &r.next,
                                    .arena = arena,
-                                   .up = up,
+                                   .up = can_take,
                                    .wall_ms = report->time_ms ? report->time_ms : wall_ms};
-    for (size_t i = 0; i < w->n_members; i++)
+    for (size_t i = 0; i < w->n_members; i++) {
         r.are_all_up &= up[i];
+        can_take[i] = up[i] && !(report->is_unfit && report->is_unfit[i]);
+    }
     for (size_t i = 0; i < w->n_buckets && rc == 0; i++)
         if (bucket_is_own(w->buckets[i]))
             rc = round_periods(&r, w->buckets[i]);

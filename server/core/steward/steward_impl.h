@@ -12,6 +12,7 @@ struct round {
     struct wire_ring next;    /* the ring, with what has been done so far */
     struct partitions_edit e; /* of `next` */
     bool is_idle;             /* the ring has no job and no step: moves may begin */
+    const bool *up;           /* per member. Those of `e` also have room, and are well */
     bool are_all_up;
     bool is_edited;
     uint32_t n_deeds; /* of this round */

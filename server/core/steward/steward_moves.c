@@ -23,8 +23,7 @@
 #define EVEN_MOVES_PER_MEMBER 4u
 
 struct moves {
-    struct spread spread; /* its bytes are those of one bucket */
-    bool can_take[LIMIT_MEMBERS_MAX];
+    struct spread spread;                 /* its bytes are those of one bucket */
     uint64_t requests[LIMIT_MEMBERS_MAX]; /* per second, of all partitions that it holds */
     uint64_t bytes[LIMIT_PARTITIONS_MAX], busy[LIMIT_PARTITIONS_MAX];
     bool stays[LIMIT_PARTITIONS_MAX];
@@ -81,19 +80,17 @@ static struct moves *moves_new(const struct round *r)
     m->spread = (struct spread){.ring = w,
                                 .members = w->members,
                                 .n_members = w->n_members,
-                                .up = m->can_take,
+                                .up = r->e.up,
                                 .table = table,
                                 .n_slots = w->n_slots,
                                 .bytes = m->bytes};
-    for (size_t i = 0; i < w->n_members; i++)
-        m->can_take[i] = r->e.up[i] && !(r->report->is_unfit && r->report->is_unfit[i]);
     for (size_t k = 0; k < n_flat; k++) {
         uint32_t p = (uint32_t)(k / w->n_slots);
 
         table[k] = w->slot_state[k] == SLOT_NONE ? SPREAD_NONE : w->slot_member[k];
         if (table[k] == SPREAD_NONE)
             continue;
-        m->stays[p] |= w->slot_state[k] != SLOT_READY || !r->e.up[table[k]] || is_just_cut(r, p);
+        m->stays[p] |= w->slot_state[k] != SLOT_READY || !r->up[table[k]] || is_just_cut(r, p);
         m->requests[table[k]] += requests_of(r, p);
     }
     spread_begin(&m->spread);
@@ -169,7 +166,7 @@ static uint32_t leave_warm(struct moves *m, const struct wire_bound *b, struct s
             continue;
         spread_set(&m->spread, b, slot, SPREAD_NONE);
         to = spread_pick(&m->spread, b);
-        to = to != SPREAD_NONE && m->can_take[to] ? to : from;
+        to = to != SPREAD_NONE && m->spread.up[to] ? to : from;
         spread_set(&m->spread, b, slot, to);
         n += to != from;
     }
@@ -185,7 +182,7 @@ static uint32_t align(struct moves *m, const struct wire_bound *b, uint32_t lead
     for (uint32_t k = 0; k < n_slots; k++) {
         uint32_t to = wanted[k];
 
-        if (to == SPREAD_NONE || array_has_u32(row, n_slots, to) || !m->can_take[to] ||
+        if (to == SPREAD_NONE || array_has_u32(row, n_slots, to) || !m->spread.up[to] ||
             !m->spread.members[to].weight || !spread_fits(&m->spread.members[to], tag))
             continue;
         while (slot < n_slots &&

@@ -77,8 +77,7 @@ static int open_ahead(struct round *r, uint32_t bucket, const struct wire_policy
                                 period_word(p->every), policy_ahead(p));
 }
 
-/* The oldest period below `end` whose partitions all have the tag of new periods; else `end`. An
- * operator's own pin is left alone. */
+/* The oldest period below `end` of which nobody has pinned a partition; else `end`. */
 static uint32_t find_warm(const struct wire_ring *ring, uint32_t bucket,
                           const struct wire_policy *p, uint32_t end)
 {
@@ -94,7 +93,7 @@ static uint32_t find_warm(const struct wire_ring *ring, uint32_t bucket,
         if (!row || number == passed)
             continue;
         found = number;
-        if (row->tag.len && !slice_equal(row->tag, p->tag)) {
+        if (!row->is_warm) {
             passed = number;
             found = end;
         }
@@ -109,8 +108,7 @@ static int cool(struct round *r, uint32_t bucket, const struct wire_policy *p)
     struct cuts_text what;
     int rc;
 
-    if (!p->cold.len || slice_equal(p->cold, p->tag) || !r->is_idle || !r->are_all_up ||
-        !periods_can_cool(&r->next, p))
+    if (!p->cold.len || !r->is_idle || !r->are_all_up || !periods_can_cool(&r->next, p))
         return 0;
     number = find_warm(&r->next, bucket, p, end);
     if (number == end)

@@ -172,6 +172,32 @@ static void a_round_that_lacks_memory_for_all_deeds_does_some(void **state)
     arena_deinit(&arena);
 }
 
+static void a_period_goes_cold_also_if_new_ones_have_another_tag_by_then(void **state)
+{
+    const struct slice hdd = slice_str("hdd");
+
+    begin_days(3, (struct wire_policy){0});
+    for (uint32_t n = 1; n <= 3; n++)
+        commit_sound(plan_of((struct wire_change){
+            .kind = CHANGE_TAG, .node = rig.members[n].name, .tags = &hdd, .n_tags = 1}));
+    tag_all("123");
+    assert_int_equal(set_policy(POLICY_TAG, (struct wire_policy){.tag = eu}), 0);
+    pass_days(4);
+    assert_true(slice_equal(ring_row(rig.ring, day(-1))->tag, eu));
+    assert_int_equal(set_policy(POLICY_TAG | POLICY_COLD, (struct wire_policy){.cold = hdd}), 0);
+    rounds(6);
+    assert_true(slice_equal(ring_row(rig.ring, day(-1))->tag, hdd));
+}
+
+static void a_new_period_avoids_a_member_without_room(void **state)
+{
+    begin_days(4, (struct wire_policy){0});
+    told.is_unfit[3] = true;
+    pass_days(2);
+    assert_string_equal(holders(day(1)), "123");
+    assert_string_equal(holders(day(2)), "123");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -185,6 +211,9 @@ int main(void)
         cmocka_unit_test_teardown(past_periods_are_opened_one_by_one_as_the_policy_says, end),
         cmocka_unit_test_teardown(a_period_that_an_operator_has_pinned_stays_warm, end),
         cmocka_unit_test_teardown(a_round_that_lacks_memory_for_all_deeds_does_some, end),
+        cmocka_unit_test_teardown(a_period_goes_cold_also_if_new_ones_have_another_tag_by_then,
+                                  end),
+        cmocka_unit_test_teardown(a_new_period_avoids_a_member_without_room, end),
     };
 
     return cmocka_run_group_tests_name("steward_periods", tests, NULL, NULL);

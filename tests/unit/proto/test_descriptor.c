@@ -184,7 +184,7 @@ static void field_numbers_never_change(void **state)
                    {"access", 27}, {"rows", 28}, {"bounds", 29}, {"next_area", 30}, {"deeds", 31});
     ASSERT_NUMBERS(quoit__row__descriptor, {"band", 1}, {"area", 2}, {"n_replicas", 3}, {"tag", 4},
                    {"waits_for", 5}, {"born_hlc", 6}, {"open_epoch", 7}, {"cut_epoch", 8},
-                   {"obstacle", 9});
+                   {"obstacle", 9}, {"is_warm", 10});
     ASSERT_NUMBERS(quoit__bound__descriptor, {"bucket", 1}, {"low", 2}, {"partition", 3},
                    {"is_auto", 4}, {"is_leaving", 5});
     ASSERT_NUMBERS(quoit__job__descriptor, {"number", 1}, {"state", 2}, {"text", 3},
