@@ -62,6 +62,9 @@ def parts_are_of_about_equal_size_or_by_hash(c):
     c.create("even --by range")
     c.fill("even", "k", 4000)
     c.run("admin partitions split even --parts 4 --yes")
+    plan = c.told("admin partitions split even k20 --parts 3 --dry-run")
+    inner = [p["start"] for p in plan["partitions"] if (p["start"] or "").startswith("k20")]
+    check(len(inner) >= 3, plan)
     c.create("users --by list")
     c.fill("users", "acme:", 40)
     c.run("admin partitions split users acme --parts 2 --yes")
@@ -108,7 +111,7 @@ def one_tenant_moves_while_in_use_and_merges_back_by_a_job(c):
 def a_drop_of_some_keys_counts_them_and_leaves_the_others(c):
     c.settle()
     plan = c.run("admin partitions drop orders h --dry-run")
-    check(re.search("Deletes +(10|at most 20) records", plan), plan)
+    check(re.search("Deletes +10 records", plan), plan)
     c.run("admin partitions drop orders h --yes")
     c.settle()
     c.run("get -b orders h1", ok=NOT_FOUND)

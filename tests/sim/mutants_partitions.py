@@ -181,8 +181,7 @@ PARTITION_MUTANTS = {
         ("the steward removes an operator's bound", CORE,
          "(!b->is_auto || partitions_apart(w, run.end))", "partitions_apart(w, run.end)", 23),
         ("a half that was moved for its load is moved back (found by jobs)", CORE,
-         "is_busy(requests_of(r, b->partition), policy_split_rate(p));",
-         "is_busy(requests_of(r, b->partition) / 2, policy_split_rate(p));", 326),
+         "(!busy || holds.requests[i] + busy + busy / 2 < holds.requests[from]) &&", "", 326),
         # An area is used once, an open waits for all workers, and pins hold.
         ("an area is given out twice", CORE,
          "    *row = (struct wire_row){.band = row->band};\n",
