@@ -116,7 +116,7 @@ static void roll(struct worker *w, uint32_t partition, struct gauge *g, uint64_t
     if (now_ms < g->since_ms + all->window_ms)
         return;
     policy = gauge_policy(w, partition);
-    rate = g->n_since * 1000 / (now_ms - g->since_ms);
+    rate = g->n_since * 1000 / max_u64(now_ms - g->since_ms, 1);
     g->before_ms = g->since_ms;
     g->n_before = g->n_since;
     g->since_ms = now_ms;
