@@ -180,6 +180,8 @@ PARTITION_MUTANTS = {
          ".is_idle = !ring_job(ring) && w->n_steps == 0 &&", ".is_idle =", 1),
         ("the steward removes an operator's bound", CORE,
          "(!b->is_auto || partitions_apart(w, run.end))", "partitions_apart(w, run.end)", 23),
+        ("a half that was moved for its load is moved back (found by jobs)", CORE,
+         "(!busy || holds.requests[i] + busy + busy / 2 < holds.requests[from]) &&", "", 133),
         # An area is used once, an open waits for all workers, and pins hold.
         ("an area is given out twice", CORE,
          "    *row = (struct wire_row){.band = row->band};\n",
