@@ -1,5 +1,5 @@
-/* partitions: converts layouts, policies, edits and maps between the structs of quoit.h and the wire's. What
- * a bound, a tag or a number may be is judged by the node. */
+/* partitions: converts layouts, policies, edits and maps between the structs of quoit.h and the
+ * wire's. What a bound, a tag or a number may be is judged by the node. */
 #ifndef QUOIT_CLIENT_PARTITIONS_H
 #define QUOIT_CLIENT_PARTITIONS_H
 
@@ -11,7 +11,8 @@
 
 int partitions_read_policy(const struct quoit_policy *theirs, struct wire_policy *ret,
                            const char **ret_why);
-/* Sets the order, the layout and the policy of *ret, unless the layout is NULL or of the shared ring. */
+/* Sets the order, the layout and the policy of *ret, unless the layout is NULL or of the shared
+ * ring. */
 int partitions_read_layout(const struct quoit_layout *theirs, struct arena *arena,
                            struct wire_bucket_request *ret, const char **ret_why);
 int partitions_read_edits(const struct quoit_edit *theirs, size_t n, struct arena *arena,

@@ -167,9 +167,9 @@ struct quoit_edit {
     uint32_t weight;
     struct quoit_names tags; /* TAG, UNTAG; an UNTAG without them or is_only removes all */
     bool is_only; /* TAG: the node holds only what is pinned to its tags. UNTAG: no longer */
-    /* PIN and those after it name keys of a bucket: by a prefix, by `start` and the excluded `end`, or by
-     * the number of a partition. With none of these they mean all its keys. In a LIST bucket the
-     * three are whole first parts. */
+    /* PIN and those after it name keys of a bucket: by a prefix, by `start` and the excluded `end`,
+     * or by the number of a partition. With none of these they mean all its keys. In a LIST bucket
+     * the three are whole first parts. */
     uint32_t bucket;
     struct quoit_bytes prefix, start, end;
     uint32_t partition;
