@@ -4,6 +4,8 @@
 #include <stdio.h>
 
 #define HASHES (1u << ORDER_HASH_BITS)
+/* Of a long bound, this much of each end is shown: two such bounds fit a line. */
+#define ENDS_BYTES 16u
 
 struct words {
     uint8_t *out;
@@ -28,13 +30,36 @@ static void add_text(struct words *w, const char *text)
     add(w, slice_str(text));
 }
 
+/* The first place from `at` on that is not inside a UTF-8 character. */
+static size_t whole_from(struct slice bytes, size_t at)
+{
+    for (int n = 0; n < 3 && (bytes.data[at] & 0xc0) == 0x80; n++)
+        at++;
+    return at;
+}
+
+/* Long bounds mostly differ at their end, so the middle is left out. */
+static void add_shortened(struct words *w, struct slice bound)
+{
+    size_t tail;
+
+    if (bound.len <= LIMIT_FIRST_PART_BYTES) {
+        add(w, bound);
+        return;
+    }
+    tail = whole_from(bound, bound.len - ENDS_BYTES);
+    add(w, slice_of(bound.data, whole_from(bound, ENDS_BYTES)));
+    add_text(w, "<...>");
+    add(w, slice_of(bound.data + tail, bound.len - tail));
+}
+
 static void add_bound(struct words *w, struct slice bound)
 {
     bool is_plain = bound.len > 0 && !memchr(bound.data, ' ', bound.len) && bound.data[0] != '"' &&
                     bound.data[0] != '.';
 
     add_text(w, is_plain ? "" : "\"");
-    add(w, bound);
+    add_shortened(w, bound);
     add_text(w, is_plain ? "" : "\"");
 }
 

@@ -12,7 +12,7 @@
 static const struct {
     const char *word, *sentence;
 } obstacles[] = {
-    [QUOIT_OBSTACLE_LARGE_KEY] = {"large_key", "its records belong to one key"},
+    [QUOIT_OBSTACLE_LARGE_KEY] = {"large_key", "most of its bytes belong to one key"},
     [QUOIT_OBSTACLE_HOT_KEY] = {"hot_key", "most requests are for one key"},
     [QUOIT_OBSTACLE_GROWING_END] = {"growing_end", "most requests are for its newest keys"},
     [QUOIT_OBSTACLE_NO_ROOM] = {"no_room", "the cluster may have no more partitions"},

@@ -11,7 +11,10 @@
 #include "client/command/text/text.h"
 #include "client/json/status_json.h"
 #include "proto/bucket.h"
+#include "proto/number.h"
 #include "proto/order.h"
+#include "proto/os/clocks.h"
+#include "proto/period.h"
 
 struct task {
     struct cli *cli;
@@ -231,6 +234,46 @@ static int create(struct task *t)
     return end_definition(t, &bucket);
 }
 
+/* Asks if the new policy lets the steward drop records that are there now. */
+static int ask_about_old(struct task *t, const struct quoit_bucket *bucket)
+{
+    const struct quoit_policy *asked = &t->layout.policy;
+    uint64_t keep_ms = (t->layout.fields & QUOIT_POLICY_KEEP ? asked : t->policy)->keep_ms;
+    bool is_manual = (t->layout.fields & QUOIT_POLICY_IS_MANUAL ? asked : t->policy)->is_manual;
+    enum period every = (enum period)t->policy->every;
+    struct period_name oldest;
+    uint64_t n_records = 0;
+    bool is_counted = true;
+    struct quoit_result r;
+
+    if (!every || !keep_ms || is_manual ||
+        (!t->policy->is_manual && t->policy->keep_ms && keep_ms >= t->policy->keep_ms))
+        return CLI_OK;
+    if (quoit_map(t->cli->q, bucket->id, true, &t->map, &cli_at_once, &r) < 0)
+        return report_request(t->cli, t->what, &r);
+    oldest = period_name(every, period_at(every, minus_u64(clock_wall_ms(), keep_ms)));
+    for (size_t i = 0; i < t->map.n_intervals; i++) {
+        const struct quoit_interval *v = t->map.intervals[i];
+
+        if (v->is_closed ||
+            slice_compare(slice_of(v->low.data, v->low.len), slice_str(oldest.s)) > 0)
+            continue;
+        n_records += v->n_records;
+        is_counted &= v->is_counted;
+    }
+    if (is_counted && n_records == 0)
+        return CLI_OK;
+    report("warning: with --keep %s the periods before %s are to be dropped for good, with %s%s "
+           "record%s.",
+           life_show(keep_ms).s, oldest.s, is_counted ? "" : "at least ", text_count(n_records).s,
+           text_plural(n_records));
+    if (t->cli->opt.of[OPT_DRY_RUN])
+        return CLI_OK;
+    if (ask_possible(t->cli, "sets it", "changes nothing") != CLI_OK)
+        return CLI_USAGE;
+    return ask(t->cli, "Set it?");
+}
+
 /* The policy goes first, since only it can be refused for what was typed. */
 static int set(struct task *t)
 {
@@ -238,6 +281,10 @@ static int set(struct task *t)
     struct quoit_bucket bucket = {0};
     int code = give_and_find(t, QUOIT_BUCKET_FIND, 0, &bucket);
 
+    if (code == CLI_OK && t->policy)
+        code = ask_about_old(t, &bucket);
+    if (t->cli->opt.of[OPT_DRY_RUN])
+        return code;
     if (code == CLI_OK && t->layout.fields)
         code = give_and_find(t, QUOIT_BUCKET_SET, bucket.id, &bucket);
     t->layout.fields = 0;
@@ -313,7 +360,7 @@ static const struct action {
     {"create", create, OPTIONS(OPT_TTL, OPT_KIND, OPTS_OF_LAYOUT)},
     {"list", list, NULL},
     {"show", show, NULL},
-    {"set", set, OPTIONS(OPT_TTL, OPTS_OF_POLICY)},
+    {"set", set, OPTIONS(OPT_TTL, OPTS_OF_POLICY, OPT_YES, OPT_DRY_RUN)},
     {"drop", drop, OPTIONS(OPT_YES, OPT_DRY_RUN)},
 };
 
@@ -393,9 +440,9 @@ const struct verb verb_admin_bucket = {
              "digits, '-', '_' and '.', and begins with a letter or a digit. A bucket's --ttl\n"
              "is the time to live of values that are put without one; `set` changes it for\n"
              "later puts only. Creating a bucket that exists, with the same options, succeeds.\n"
-             "`drop` tells how many records it deletes, and asks; only `drop` takes --yes and\n"
-             "--dry-run. Until a purge, counts include expired records, and sizes also\n"
-             "deleted keys.\n"
+             "`drop` tells how many records it deletes, and asks; so does a `set` whose --keep\n"
+             "ends records that are there. Until a purge, counts include expired records, and\n"
+             "sizes also deleted keys.\n"
              "In a bucket of the kind lww, the later of two writes to a key wins. One of the\n"
              "kind strong takes the requests for a key in turn, and has conditions, counters\n"
              "and locks. A kind cannot be changed.\n"

@@ -98,9 +98,10 @@ static bool tell_unsplit(const struct seen *b, struct words *w)
     static const struct {
         const char *text, *advice;
     } obstacles[] = {
-        [OBSTACLE_LARGE_KEY] = {"too large, and cannot be split: its records belong to one key",
-                                "share them out among several keys, by moving the start of the "
-                                "sort key, such as the month, into the key"},
+        [OBSTACLE_LARGE_KEY] =
+            {"too large, and cannot be split: most of its bytes belong to one key",
+             "share that key's records out among several keys, by moving the start of the sort "
+             "key, such as the month, into the key; or raise --split-size"},
         [OBSTACLE_HOT_KEY] = {"too busy, and no split would help: most requests are for one key",
                               "keep that key's value in the clients for a moment, or share its "
                               "writes out among several keys"},

@@ -7,6 +7,7 @@
 #include "proto/chars.h"
 #include "proto/level.h"
 #include "proto/number.h"
+#include "server/core/placement/periods.h"
 #include "server/core/placement/plan_impl.h"
 
 struct edits {
@@ -143,6 +144,9 @@ static int drop_cut(struct edits *x, struct cut cut)
         return r;
     name(x, cut, 0);
     show(x);
+    if (periods_would_reopen(cuts_policy(x->e.ring, cut.bucket), cut, x->e.wall_ms) &&
+        warn(x, "the steward will open the present period and those ahead again, empty") < 0)
+        return -ERR_NO_MEMORY;
     return partitions_drop(&x->e, cut);
 }
 
@@ -157,6 +161,22 @@ static int split_cut(struct edits *x, struct cut cut, const struct wire_change *
     if (r < 0 || ring->n_bounds > n_before)
         return r;
     return warn(x, "nothing is split: partitions begin there already, or these keys are closed");
+}
+
+/* True if the leaving bounds among these would make a partition that the steward splits. */
+static bool would_be_large(const struct edits *x, size_t first, size_t end)
+{
+    const struct wire_bound *bounds = x->e.ring->bounds;
+    const struct wire_policy *p = cuts_policy(x->e.ring, bounds[first].bucket);
+    const uint64_t *bytes = x->w->in->partition_bytes;
+    uint64_t sum = 0;
+
+    for (size_t i = first; i < end && bytes && !p->is_manual; i++) {
+        sum = (bounds[i].is_leaving ? sum : 0) + bytes[bounds[i].partition];
+        if (bounds[i].is_leaving && sum > policy_split_bytes(p))
+            return true;
+    }
+    return false;
 }
 
 /* If all sides are aligned, they are merged at once; else all when the job ends. */
@@ -184,6 +204,10 @@ static int merge_cut(struct edits *x, struct cut cut)
     if (n <= 0)
         return n ? n : warn(x, "nothing is merged: no two partitions touch within these keys");
     show(x);
+    if (would_be_large(x, first, end))
+        cuts_refuse(text,
+                    "the result is larger than the bucket's --split-size, so the steward will "
+                    "split it again: raise that first, with `quoit admin bucket set`");
     return warn(x, text) < 0 ? -ERR_NO_MEMORY : x->moves ? 0 : partitions_merge(&x->e);
 }
 

@@ -33,15 +33,16 @@ int round_tell(struct round *r, const char *verb, uint32_t bucket, const char *w
     va_start(args, why);
     vsnprintf(texts[1], sizeof(*texts), why, args);
     va_end(args);
+    chars_copy(texts[0], sizeof(*texts) - strlen("..."), slice_str(what));
+    chars_append(texts[0], sizeof(*texts), "%s", strlen(texts[0]) < strlen(what) ? "..." : "");
     for (size_t i = 0; i < n; i++)
         list[i] = w->deeds[i + n_gone];
-    list[n] =
-        (struct wire_deed){.number = n ? list[n - 1].number + 1 : 1,
-                           .at_ms = r->e.wall_ms,
-                           .verb = slice_str(verb),
-                           .bucket = w->definitions[buckets_find(w, bucket)].name,
-                           .what = slice_str(chars_copy(texts[0], sizeof(*texts), slice_str(what))),
-                           .why = slice_str(texts[1])};
+    list[n] = (struct wire_deed){.number = n ? list[n - 1].number + 1 : 1,
+                                 .at_ms = r->e.wall_ms,
+                                 .verb = slice_str(verb),
+                                 .bucket = w->definitions[buckets_find(w, bucket)].name,
+                                 .what = slice_str(texts[0]),
+                                 .why = slice_str(texts[1])};
     w->deeds = list;
     w->n_deeds = n + 1;
     r->n_deeds++;

@@ -26,6 +26,9 @@
 #define STEWARD_SMALL_ROUNDS 60u
 /* Rounds without moves after some were given up, because the next would probably fail too. */
 #define STEWARD_REST_ROUNDS 6u
+/* Highest fill of a disk that its moves may cause, in thousandths of the space open to writes. Lower
+ * than a plan's, because nobody watches. */
+#define STEWARD_DISK_PERMILLE 800u
 /* Most deeds in one ring, moves aside, so that the history outlasts a few rounds. */
 #define STEWARD_DEEDS_MAX 32u
 /* Bytes that a round may allocate: each deed may copy the largest table. The deeds that find half
@@ -37,9 +40,10 @@ struct steward_report {
     const struct wire_size
         *rows; /* by row, of all its holders the highest; fence 0: none has told */
     size_t n_rows;
-    const bool *is_unfit; /* per member: it lacks room, or is unwell; NULL: none is */
-    uint64_t time_ms;     /* this node's clock_expiry_ms (../value/clock.h); 0: it has none */
-    bool is_steady;       /* clock_is_steady held at that time, for the time of --clock-trust */
+    const bool *is_unfit;       /* per member: it lacks room, or is unwell; NULL: none is */
+    const uint64_t *room_bytes; /* per member, up to STEWARD_DISK_PERMILLE; NULL: no limit */
+    uint64_t time_ms;           /* this node's clock_expiry_ms (../value/clock.h); 0: it has none */
+    bool is_steady; /* clock_is_steady held at that time, for the time of --clock-trust */
 };
 
 /* Zeroed: it remembers nothing. */

@@ -27,6 +27,7 @@ struct moves {
     uint64_t requests[LIMIT_MEMBERS_MAX]; /* per second, of all partitions that it holds */
     uint64_t bytes[LIMIT_PARTITIONS_MAX], busy[LIMIT_PARTITIONS_MAX];
     bool stays[LIMIT_PARTITIONS_MAX];
+    uint64_t bytes_in[LIMIT_MEMBERS_MAX]; /* by the steps so far */
     struct wire_step *steps;
     size_t n_steps;
 };
@@ -206,19 +207,28 @@ enum reason {
     N_REASONS
 };
 
-/* One step for each member that the partition loses. The others keep their slots. */
-static void add_steps(const struct wire_ring *w, struct moves *m, uint32_t partition)
+/* One step for each member that the partition loses. The others keep their slots. If a taker lacks
+ * room, there is no step. Records take up to twice their bytes on a disk. */
+static void add_steps(const struct round *r, struct moves *m, uint32_t partition)
 {
+    const struct wire_ring *w = &r->next;
+    const uint64_t *room = r->report->room_bytes;
+    uint64_t n_bytes = 2 * m->bytes[partition];
     const uint32_t *after = holders_of(m, partition), *to = after;
     uint32_t before[LIMIT_SLOTS_MAX];
 
     for (size_t slot = 0, at = (size_t)partition * w->n_slots; slot < w->n_slots; slot++, at++)
         before[slot] = w->slot_state[at] == SLOT_NONE ? SPREAD_NONE : w->slot_member[at];
+    for (uint32_t slot = 0; room && slot < w->n_slots; slot++)
+        if (!array_has_u32(before, w->n_slots, after[slot]) &&
+            m->bytes_in[after[slot]] + n_bytes > room[after[slot]])
+            return;
     for (uint32_t slot = 0; slot < w->n_slots; slot++) {
         if (array_has_u32(after, w->n_slots, before[slot]))
             continue;
         while (array_has_u32(before, w->n_slots, *to))
             to++;
+        m->bytes_in[*to] += n_bytes;
         m->steps[m->n_steps++] = (struct wire_step){
             .kind = STEP_MOVE, .partition = partition, .slot = slot, .member = *to++};
     }
@@ -277,7 +287,7 @@ static int move_bucket(struct round *r, struct moves *m, uint32_t bucket)
             spread_even(&m->spread, bucket, (struct spread_holds){m->stays, m->busy, m->requests},
                         EVEN_MOVES_PER_MEMBER * (uint32_t)w->n_members);
     for (b = &w->bounds[first]; b < &w->bounds[end]; b++)
-        add_steps(w, m, b->partition);
+        add_steps(r, m, b->partition);
     return tell_moves(r, bucket, n, m->n_steps - n_before);
 }
 

@@ -16,6 +16,7 @@
 #include "server/edge/control/rebalancer_driver.h"
 
 #include "proto/err.h"
+#include "proto/number.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/register/register_recover.h"
 #include "server/core/value/ring.h"
@@ -197,18 +198,23 @@ void rebalancer_driver_sizes(struct rebalancer_driver *j, const struct sizes *si
         LOAD_NO_SPACE | LOAD_LOW_SPACE | LOAD_HANGS | LOAD_UPROOTED | LOAD_WAS_SUSPECT;
     const struct ring *ring = j->control->decided;
     bool is_unfit[LIMIT_MEMBERS_MAX] = {false};
+    uint64_t room_bytes[LIMIT_MEMBERS_MAX] = {0};
     struct rebalancer_event event = {.type = REBALANCER_SIZES,
                                      .u.sizes = {.rows = sizes->rows,
                                                  .n_rows = sizes->n_rows,
                                                  .is_unfit = is_unfit,
+                                                 .room_bytes = room_bytes,
                                                  .time_ms = sizes->agreed_ms,
                                                  .is_steady = sizes->is_steady}};
     struct membership_view view;
 
-    for (uint32_t i = 0; i < ring_wire(ring)->n_members; i++)
-        is_unfit[i] =
-            membership_driver_view(&j->control->membership, ring_member_node(ring, i), &view) &&
-            (view.load.flags & unfit);
+    for (uint32_t i = 0; i < ring_wire(ring)->n_members; i++) {
+        if (!membership_driver_view(&j->control->membership, ring_member_node(ring, i), &view))
+            continue;
+        is_unfit[i] = view.load.flags & unfit;
+        room_bytes[i] = minus_u64(view.load.disk_bytes / 1000 * STEWARD_DISK_PERMILLE,
+                                  view.load.disk_used_bytes);
+    }
     feed(j, &event);
 }
 

@@ -12,6 +12,7 @@ static struct {
     void (*weigh)(struct cut cut, struct wire_size *ret); /* NULL: all are empty */
     bool is_unsteady, has_no_time;
     bool is_unfit[N];
+    const uint64_t *room_bytes;
 } told;
 
 static inline void report(struct steward_report *ret)
@@ -32,6 +33,7 @@ static inline void report(struct steward_report *ret)
     *ret = (struct steward_report){.rows = rows,
                                    .n_rows = w->n_rows,
                                    .is_unfit = told.is_unfit,
+                                   .room_bytes = told.room_bytes,
                                    .time_ms = told.has_no_time ? 0 : rig_wall_ms(&rig),
                                    .is_steady = !told.is_unsteady};
 }

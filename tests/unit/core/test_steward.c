@@ -311,6 +311,22 @@ static void a_create_may_be_repeated_after_the_steward_has_split(void **state)
     assert_has(rig.nodes[1].why, "--by time");
 }
 
+static void no_move_fills_a_disk(void **state)
+{
+    static const uint64_t room_bytes[N] = {0};
+
+    begin_bucket(6, 800);
+    rounds(10);
+    told.room_bytes = room_bytes;
+    assert_int_equal(set_policy(POLICY_SPLIT_BYTES, (struct wire_policy){0}), 0);
+    rounds(2 * STEWARD_SMALL_ROUNDS);
+    assert_true(n_open() > 1);
+    assert_quiet();
+    told.room_bytes = NULL;
+    rounds(5);
+    assert_int_equal(n_open(), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -331,6 +347,7 @@ int main(void)
             a_recovery_ends_its_moves_and_it_rests_until_another_member_follows, end),
         cmocka_unit_test_teardown(the_history_is_bounded_and_numbered, end),
         cmocka_unit_test_teardown(a_create_may_be_repeated_after_the_steward_has_split, end),
+        cmocka_unit_test_teardown(no_move_fills_a_disk, end),
     };
 
     return cmocka_run_group_tests_name("steward", tests, NULL, NULL);

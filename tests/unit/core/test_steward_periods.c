@@ -198,6 +198,18 @@ static void a_new_period_avoids_a_member_without_room(void **state)
     assert_string_equal(holders(day(2)), "123");
 }
 
+static void what_the_steward_will_undo_or_cannot_keep_gets_a_warning(void **state)
+{
+    char warning[CUTS_WHY_BYTES];
+
+    begin_days(3, (struct wire_policy){.keep_ms = 9000 * DAY_MS});
+    periods_warn(ring_wire(rig.ring), the_bucket(), rig_wall_ms(&rig), warning);
+    assert_has(warning, "about 18006 partitions");
+    pass_days(1);
+    assert_null(plan_of(about_days(CHANGE_DROP, "2023-11-14")).warning);
+    assert_has(plan_of(about_days(CHANGE_DROP, "2023-11-15")).warning, "again, empty");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -214,6 +226,7 @@ int main(void)
         cmocka_unit_test_teardown(a_period_goes_cold_also_if_new_ones_have_another_tag_by_then,
                                   end),
         cmocka_unit_test_teardown(a_new_period_avoids_a_member_without_room, end),
+        cmocka_unit_test_teardown(what_the_steward_will_undo_or_cannot_keep_gets_a_warning, end),
     };
 
     return cmocka_run_group_tests_name("steward_periods", tests, NULL, NULL);
