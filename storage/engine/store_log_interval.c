@@ -1,4 +1,5 @@
-/* store_log_interval: counts, sums, weights and cuts of an interval of own records (owner's thread).
+/* store_log_interval: counts, sums, weights and cuts of an interval of own records (owner's
+ * thread).
  *
  * A sum goes through the interval piece by piece. A cell that lies wholly in it is taken as it is,
  * and corrected by one lookup for each entry that the tables hold over it. All else is walked

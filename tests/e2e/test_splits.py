@@ -5,6 +5,7 @@ down; and sets what the steward may do. The cases share a cluster of four, whose
     test_splits.py QUOITD QUOIT ROOT [NAME...]       prints TAP
 """
 
+import datetime
 import re
 import signal
 import sys
@@ -199,6 +200,20 @@ WRONG = [
 ]
 
 
+def a_keep_that_ends_records_asks_first(c):
+    old = f"{datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(days=9):%F}"
+    c.create("aging --by time --every day")
+    c.run(f"admin partitions open aging {old} --yes")
+    c.fill("aging", f"{old}:", 3)
+    c.run("admin bucket set aging --keep 30d")
+    has(" ".join(c.run("admin bucket set aging --keep 6m", ok=USAGE).split()),
+        "dropped for good, with 3 records")
+    c.run("admin bucket set aging --keep 6m --dry-run")
+    equal(c.told("admin bucket show aging")["policy"]["keep_ms"], 30 * DAY_MS, "--keep")
+    c.run("admin bucket set aging --keep 2d --yes")
+    equal(c.told("admin bucket show aging")["policy"]["keep_ms"], 2 * DAY_MS, "--keep")
+
+
 def a_wrong_input_is_told_what_to_type_and_changes_nothing(c):
     c.refuses(WRONG)
 
@@ -226,6 +241,7 @@ def main():
              a_drop_of_some_keys_counts_them_and_leaves_the_others,
              a_policy_is_set_field_by_field_and_leaves_the_time_to_live,
              a_time_bucket_is_called_so_wherever_a_scheme_is_shown,
+             a_keep_that_ends_records_asks_first,
              a_wrong_input_is_told_what_to_type_and_changes_nothing,
              a_node_that_was_down_in_splits_and_merges_has_all_afterwards]
     with tempfile.TemporaryDirectory(prefix="quoit-splits-") as scratch, \

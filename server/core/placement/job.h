@@ -66,8 +66,8 @@ void job_finish(struct job_edit *e, size_t step);
 /* Restarts a begun step; the data copied for it is discarded. A MOVE goes back to waiting, and its
  * source serves. */
 void job_begin_anew(struct job_edit *e, size_t step);
-/* Drops a begun step, or any MOVE, unfinished. A GROW's slot is removed. A REPLACE's slot stays REPLACING, for
- * the next plan to replace. */
+/* Drops a begun step, or any MOVE, unfinished. A GROW's slot is removed. A REPLACE's slot stays
+ * REPLACING, for the next plan to replace. */
 void job_give_up(struct job_edit *e, size_t step);
 
 /* Sets a member's addresses. The strings are borrowed until the ring is packed. */

@@ -306,7 +306,8 @@ static int read_layout(struct partitions_edit *e, const struct wire_layout *layo
     return r < 0 ? r : take_wishes(e, layout->tag, layout->replicas, ret_like);
 }
 
-/* A time bucket begins as one closed interval. Nobody knows it yet, so its periods need not wait. */
+/* A time bucket begins as one closed interval. Nobody knows it yet, so its periods need not
+ * wait. */
 static int create_timed(struct partitions_edit *e, uint32_t bucket)
 {
     const struct wire_policy *p = cuts_policy(e->ring, bucket);

@@ -37,7 +37,8 @@ int partitions_drop(struct partitions_edit *e, struct cut cut);
  * tag, replicas and parts count. In a time bucket each period is opened by itself, and what
  * `change` leaves out is the policy's. */
 int partitions_open(struct partitions_edit *e, struct cut cut, const struct wire_change *change);
-/* Cuts the interval out, and sets tag and replicas of its rows. It moves no slot: that needs a plan (plan.h). */
+/* Cuts the interval out, and sets tag and replicas of its rows. It moves no slot: that needs a plan
+ * (plan.h). */
 int partitions_pin(struct partitions_edit *e, struct cut cut, const struct wire_change *change);
 /* Carries out a CHANGE_TAG or CHANGE_UNTAG on one member. It moves no slot either. */
 int partitions_tag(struct partitions_edit *e, struct wire_member *member,
@@ -52,8 +53,8 @@ const bool *partitions_busy(const struct wire_ring *ring, struct arena *arena);
 /* True if n splits in this band would find a row each. */
 bool partitions_has_row(const struct wire_ring *ring, uint32_t band, size_t n);
 /* Splits at each of the bounds, which ascend; of them bucket, low and is_auto count. A closed
- * interval is not cut, and a bound that exists only ceases to be the steward's. Steps of the steward
- * for the partitions that are cut are given up. */
+ * interval is not cut, and a bound that exists only ceases to be the steward's. Steps of the
+ * steward for the partitions that are cut are given up. */
 int partitions_split(struct partitions_edit *e, const struct wire_bound *at, size_t n_at);
 /* Splits at both ends of the interval. */
 int partitions_cut_out(struct partitions_edit *e, struct cut cut);

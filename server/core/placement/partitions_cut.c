@@ -5,8 +5,8 @@
  * and for which no job has a step. Their members may be down.
  *
  * The old slots end, and new ones are born READY, under a fence version above those of all rows
- * concerned. So no message, fact or seal of an old slot fits a new one. The left part keeps the row;
- * the others get rows of its band, because the same worker must own them.
+ * concerned. So no message, fact or seal of an old slot fits a new one. The left part keeps the
+ * row; the others get rows of its band, because the same worker must own them.
  */
 #include "server/core/placement/partitions_impl.h"
 

@@ -19,11 +19,12 @@
  * when the job's begun steps have ended, so its figures are accurate. Steps that have not begun are
  * dropped, unless the new plan needs them for its own reasons.
  *
- * A request may also have *edits*: it tags members, or splits, merges, pins, opens or drops partitions that belong
- * to buckets (partitions.h). Tags and pins change where slots may lie, and the plan moves those
- * that no longer fit. No step ever leads to a member that does not fit. A merge first moves
- * its partitions to the same members. Edits that move nothing take effect *at once*: they make no
- * job, and leave the one under way alone. Any other plan ends the steward's steps.
+ * A request may also have *edits*: it tags members, or splits, merges, pins, opens or drops
+ * partitions that belong to buckets (partitions.h). Tags and pins change where slots may lie, and
+ * the plan moves those that no longer fit. No step ever leads to a member that does not fit. A
+ * merge first moves its partitions to the same members. Edits that move nothing take effect *at
+ * once*: they make no job, and leave the one under way alone. Any other plan ends the steward's
+ * steps.
  *
  * Each refusal is a reason, with the member and the figure concerned. A plan with refusals is still
  * complete, so that it can be shown. The exception is an invalid request (the first group of enum

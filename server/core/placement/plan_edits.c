@@ -1,5 +1,5 @@
-/* plan_edits: carries out a request's tags, pins, open, drop, split or merge on the plan's members and on its
- * copy of the ring.
+/* plan_edits: carries out a request's tags, pins, open, drop, split or merge on the plan's members
+ * and on its copy of the ring.
  *
  * Each of the last four stands alone in its request. The rest of the plan starts from the edited
  * ring, because a pin may have split partitions.

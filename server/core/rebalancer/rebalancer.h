@@ -19,7 +19,8 @@
  *              directories with the new level; then a ring records it.
  *   opening    Partitions that were opened take writes once all workers of all members have their
  *              ring. The driver asks the members, and then proposes a ring that says so.
- *   steward    The driver runs its rounds (../steward/steward.h), and drives its steps like a job's.
+ *   steward    The driver runs its rounds (../steward/steward.h), and drives its steps like a
+ *              job's.
  *
  * Which nodes are up determines the driver, and which steps begin or restart. It never determines
  * which node owns a slot.

@@ -6,9 +6,9 @@
  *            writes are refused.
  *   waiting  The row serves reads. It takes no write until all members know of it, because one
  *            that does not would still answer "absent".
- *   cut      The row was split or merged: other slots on the same nodes have the same records, under
- *            the same token. A read begins anew. A write is sent to them with the version that it
- *            has. No reply of an ended slot counts with theirs.
+ *   cut      The row was split or merged: other slots on the same nodes have the same records,
+ *            under the same token. A read begins anew. A write is sent to them with the version
+ *            that it has. No reply of an ended slot counts with theirs.
  *   moved    The row was dropped, and the key may have another one by now. A read begins anew. A
  *            write that was sent never follows: it may have been read and dropped, and would come
  *            back.

@@ -26,8 +26,8 @@
 #define STEWARD_SMALL_ROUNDS 60u
 /* Rounds without moves after some were given up, because the next would probably fail too. */
 #define STEWARD_REST_ROUNDS 6u
-/* Highest fill of a disk that its moves may cause, in thousandths of the space open to writes. Lower
- * than a plan's, because nobody watches. */
+/* Highest fill of a disk that its moves may cause, in thousandths of the space open to writes.
+ * Lower than a plan's, because nobody watches. */
 #define STEWARD_DISK_PERMILLE 800u
 /* Most deeds in one ring, moves aside, so that the history outlasts a few rounds. */
 #define STEWARD_DEEDS_MAX 32u
@@ -61,8 +61,9 @@ struct steward {
  * That is so after a recovery, which may have started from an old ring: a split, open or drop would
  * then keep this node from ever following the newer one (../register/register_recover.c). */
 bool steward_has_work(const struct ring *ring);
-/* up: per member. wall_ms: dates the deeds if the report has no time. Returns 1 with the next ring, which lies in the arena and borrows from `ring` and
- * the report; 0 if nothing is due; or -ERR_NO_MEMORY. */
+/* up: per member. wall_ms: dates the deeds if the report has no time. Returns 1 with the next ring,
+ * which lies in the arena and borrows from `ring` and the report; 0 if nothing is due; or
+ * -ERR_NO_MEMORY. */
 int steward_round(struct steward *s, const struct ring *ring, const struct steward_report *report,
                   const bool *up, uint64_t wall_ms, struct arena *arena, struct wire_ring *ret);
 

@@ -1,8 +1,8 @@
 /* steward_cuts: splits partitions that are too large or too busy, and merges small ones.
  *
  * A split by size happens at once. One by load waits STEWARD_HOT_ROUNDS, and needs a member that
- * could take a half: the split itself relieves nobody. Neighbours are merged only below a quarter of
- * both limits, so no merge calls for a split. Only the steward's own bounds go, and none while a
+ * could take a half: the split itself relieves nobody. Neighbours are merged only below a quarter
+ * of both limits, so no merge calls for a split. Only the steward's own bounds go, and none while a
  * member is down: a cluster in trouble looks idle.
  */
 #include "server/core/steward/steward_impl.h"

@@ -34,8 +34,8 @@ __attribute__((format(printf, 5, 6))) int round_tell(struct round *r, const char
                                                      uint32_t bucket, const char *what,
                                                      const char *why, ...);
 
-/* 1 if a member with less load could take a slot of the bound's partition, with that many requests a
- * second. Else 0, or -ERR_NO_MEMORY. */
+/* 1 if a member with less load could take a slot of the bound's partition, with that many requests
+ * a second. Else 0, or -ERR_NO_MEMORY. */
 int round_can_relieve(struct round *r, const struct wire_bound *b, uint64_t requests);
 
 /* Each returns 0 or -ERR_NO_MEMORY. What the ring refuses is left undone: status tells of it. */

@@ -4,8 +4,8 @@
  *     on_sized, on_round         <-- SIZES_REPLY from all, or SIZES_WAIT_MS have passed
  *
  * These partitions are unequal, and a node may hold none of a bucket's. So their sizes cannot be
- * estimated like those of the shared ring. They are too many for gossip, and only one node needs them.
- * What a node tells, and how the answers are merged, is in core/report.
+ * estimated like those of the shared ring. They are too many for gossip, and only one node needs
+ * them. What a node tells, and how the answers are merged, is in core/report.
  *
  * The same tour, without the counting, tells the rebalancer which ring all workers have.
  */

@@ -1,5 +1,5 @@
-/* sizes: how large and how busy the partitions of buckets are, as their holders tell. Control thread. See
- * sizes.c. */
+/* sizes: how large and how busy the partitions of buckets are, as their holders tell. Control
+ * thread. See sizes.c. */
 #ifndef QUOIT_EDGE_SIZES_H
 #define QUOIT_EDGE_SIZES_H
 
@@ -15,7 +15,8 @@ struct rebalancer_driver;
 #define SIZES_WAIT_MS (COUNTS_MS_MAX + 500u)
 /* Tours that count at one time; further requests get no answer. */
 #define SIZES_TOURS_MAX 16u
-/* Room for the bounds in all answers to one question: those of three holders, of the fullest ring. */
+/* Room for the bounds in all answers to one question: those of three holders, of the fullest
+ * ring. */
 #define SIZES_BOUNDS_BYTES (4u * LIMIT_BOUNDS_BYTES)
 
 enum sizes_node {

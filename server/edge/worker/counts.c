@@ -207,8 +207,8 @@ static void on_count_timer(uv_timer_t *timer)
         uv_timer_start(&c->timer, on_catch_up_timer, COUNTS_CATCH_UP_PAUSE_MS, 0);
 }
 
-/* The rows of one area have one owner, so a tour may spend most of its time at one worker. It leaves
- * each later one half of an equal share. */
+/* The rows of one area have one owner, so a tour may spend most of its time at one worker. It
+ * leaves each later one half of an equal share. */
 static void begin(struct worker_loop *wl)
 {
     struct counts *c = &wl->counts;

@@ -1,7 +1,7 @@
 /* job_rig: some nodes with a rebalancer each, and a register that decides at once, or as the test
  * says. Slots are filled when the test says so. Each ring that is decided is checked: it is whole,
- * it may follow the one before, no partition has fewer copies than it had, and no slot is born empty or
- * begins to move where it does not fit. */
+ * it may follow the one before, no partition has fewer copies than it had, and no slot is born
+ * empty or begins to move where it does not fit. */
 #ifndef QUOIT_TESTS_UNIT_JOB_RIG_H
 #define QUOIT_TESTS_UNIT_JOB_RIG_H
 

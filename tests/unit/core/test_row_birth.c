@@ -597,7 +597,8 @@ static void give_away(struct row_scene *s, uint32_t partition)
     draft_decide(s->c, &d);
 }
 
-/* The drop makes the node sweep the band at once, and the second split cuts what is in its grace. */
+/* The drop makes the node sweep the band at once, and the second split cuts what is in its
+ * grace. */
 static void a_half_that_has_moved_away_keeps_its_grace(void **state)
 {
     struct row_scene s;
