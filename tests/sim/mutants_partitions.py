@@ -37,7 +37,7 @@ PARTITION_MUTANTS = {
     "sim --partitions": [
         # An opened row waits.
         ("an opened row does not wait", CORE,
-         ".tag = p->tag, .waits_for = waits_for}", ".tag = p->tag}", 2),
+         ".waits_for = waits_for,", "", 2),
         # A closed interval takes no write.
         ("a put into a closed interval is acknowledged", CORE,
          "own_error(w, op, op->kind == OP_PUT)", "own_error(w, op, false)", 61),
