@@ -45,7 +45,7 @@ core_lib = static_library('core', [
   'value/admission.c', 'value/amount.c', 'value/buckets.c', 'value/clock.c',
   'value/disk_watch.c', 'value/floor_facts.c', 'value/latency.c', 'value/quorum.c',
   'value/records.c', 'value/ring.c', 'value/ring_next.c', 'value/rows.c', 'value/tree.c',
-  'value/policies.c', 'value/voters.c',
+  'value/policies.c', 'value/ring_check.c', 'value/voters.c',
   ],
   dependencies: [base_dep, proto_dep, storage_pure_dep], include_directories: root_inc)
 core_dep = declare_dependency(link_with: core_lib,

@@ -4,7 +4,7 @@
  *   gossip --nodes 100 [--seed N]                the table's line for that size
  *   gossip --nodes 100 --minutes 60 [--seed N]   false deaths only, for so long
  *   gossip --nodes 100 --rings 15 [--seed N]     that many new rings only
- *   gossip --nodes 100 --partitions 10000        what so many cost when nothing changes (quiet.h)
+ *   gossip --nodes 100 --partitions 10000        their cost when nothing changes (quiet.h)
  *   gossip --check [--seed N]                    small clusters, against the goals; exit 1
  *
  * One heap of events, one generator: the seed is the run. Messages cross packed by proto/wire. They

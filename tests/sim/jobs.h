@@ -23,7 +23,7 @@
 /* Levels of a cluster that the old version knows up to, and the new one. */
 #define LEVEL_OLD 1u
 #define LEVEL_NEW 2u
-/* Made-up keys: so many sets, of so many each. */
+/* Made-up keys: the number of their sets, and the keys in one. */
 #define STEWARDS_BUCKETS 4u
 #define STEWARDS_KEYS 16u
 /* Kinds of deeds. */

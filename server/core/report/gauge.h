@@ -18,7 +18,7 @@
  * recent enough for a person who watches it. */
 #define GAUGE_WINDOW_MIN_MS 500u
 #define GAUGE_WINDOW_MAX_MS 5000u
-/* Samples of one worker, 50 KiB each. At the default rate no worker has so many busy rows. */
+/* Samples of one worker, 50 KiB each. At the default rate no worker has more busy rows. */
 #define GAUGE_SAMPLES_MAX 128u
 
 struct gauge {

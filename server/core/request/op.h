@@ -23,8 +23,8 @@
 /* Pause before a retry after NOT_YET, OVERLOADED and the like. Doubles up to the maximum. */
 #define COORDINATOR_RETRY_MS 1u
 #define COORDINATOR_RETRY_MAX_MS 64u
-/* In a row the pause after NOT_YET doubles only with every so many tries. After a split or a merge
- * the slots serve within a few syncs, and a doubled pause would double that wait. */
+/* Tries after which the pause for NOT_YET doubles, in a bucket's own partitions. After a split or a
+ * merge the slots serve within a few syncs, and a doubled pause would double that wait. */
 #define COORDINATOR_ROW_TRIES 3u
 /* Minimum time between two TRACE_OVERLOADED. */
 #define COORDINATOR_TELL_MS 1000u

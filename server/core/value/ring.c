@@ -1,21 +1,6 @@
 /* ring: an immutable placement, copied once and looked up millions of times.
  *
- * ring_new takes a ring from a peer, a disk or ring_form, and trusts none of it. Every count is
- * compared with its limit before it is multiplied, so no size can overflow. Every rule that the
- * rest of the core relies on is checked here, once:
- *
- *   - The epoch, the ids and the numbers of partitions, slots, replicas, voters and buckets are in
- *     range. The shared ring has a power of two of partitions. Rows, bounds and tags: rows.h.
- *   - Members have distinct ids and names, and voters are distinct members. Buckets: buckets.h.
- *   - An entry has a fence version of at least 1, between one and n_replicas READY slots, each node
- *     at most once, distinct incarnations below next_incarnation, and a READY primary. A free row
- *     has its fence version and nothing else.
- *   - At most one step per partition has begun, and the entry agrees with it. For REPLACE and GROW,
- *     the slot is being filled with the step's incarnation. For MOVE, the slot is READY on its
- *     source, and the target holds no slot of the partition.
- *   - Job numbers ascend, and all jobs but the last have ended. Without a job, steps are MOVEs of
- *     rows.
- *   - An access value can be unpacked, and the ring has the level for it.
+ * ring_new takes a ring from a peer, a disk or ring_form, and trusts none of it (ring_check.h).
  *
  * One allocation holds everything:
  *
@@ -32,7 +17,7 @@
 #include "proto/level.h"
 #include "proto/policy.h"
 #include "server/core/value/buckets.h"
-#include "server/core/value/rows.h"
+#include "server/core/value/ring_check.h"
 #include "server/core/value/tree.h"
 
 #include <assert.h>
@@ -64,157 +49,7 @@ struct ring_head {
     uint32_t move; /* 1 + index into moves; 0: none */
 };
 
-/* ---- checks ------------------------------------------------------------------------------ */
-
-static bool text_ok(struct slice s, size_t len_min, size_t len_max)
-{
-    if (s.len < len_min || s.len > len_max || (s.len > 0 && !s.data))
-        return false;
-    for (size_t i = 0; i < s.len; i++)
-        if (s.data[i] < 0x20 || s.data[i] == 0x7f)
-            return false;
-    return true;
-}
-
-static int compare_ids(const void *a, const void *b)
-{
-    const struct wire_member *const *x = a, *const *y = b;
-
-    return memcmp((*x)->id.b, (*y)->id.b, WIRE_ID_BYTES);
-}
-
-static int compare_names(const void *a, const void *b)
-{
-    const struct wire_member *const *x = a, *const *y = b;
-
-    return slice_compare((*x)->name, (*y)->name);
-}
-
-static bool counts_ok(const struct wire_ring *w)
-{
-    return w->epoch > 0 && !wire_id_is_zero(&w->cluster_id) &&
-           w->n_partitions <= LIMIT_PARTITIONS_MAX && w->n_rows <= LIMIT_PARTITIONS_MAX &&
-           w->n_rows + LIMIT_PARTITIONS_MIN <= w->n_partitions &&
-           __builtin_popcount(wire_ring_n_shared(w)) == 1 && w->n_replicas >= 1 &&
-           w->n_replicas <= LIMIT_REPLICAS_MAX && w->n_slots >= 1 &&
-           w->n_slots <= LIMIT_SLOTS_MAX && w->n_members >= 1 &&
-           w->n_members <= LIMIT_MEMBERS_MAX && w->n_voters >= 1 &&
-           w->n_voters <= LIMIT_VOTERS_MAX && w->n_voters <= w->n_members && w->n_buckets >= 1 &&
-           w->n_buckets <= LIMIT_BUCKETS_MAX && w->n_steps <= LIMIT_STEPS_MAX &&
-           w->n_jobs <= LIMIT_JOBS_MAX && w->n_deeds <= LIMIT_DEEDS_MAX && w->members &&
-           w->voters && w->buckets && w->fence && w->primary && w->slot_member &&
-           w->slot_incarnation && w->slot_state;
-}
-
-static bool members_ok(const struct wire_ring *w)
-{
-    for (size_t i = 0; i < w->n_members; i++) {
-        const struct wire_member *m = &w->members[i];
-
-        if (wire_id_is_zero(&m->id) || !text_ok(m->name, 1, LIMIT_NAME_BYTES) ||
-            !text_ok(m->zone, 0, LIMIT_NAME_BYTES) ||
-            !text_ok(m->client_address, 0, LIMIT_ADDRESS_BYTES) ||
-            !text_ok(m->peer_address, 0, LIMIT_ADDRESS_BYTES))
-            return false;
-    }
-    return true;
-}
-
-static bool voters_ok(const struct wire_ring *w)
-{
-    for (size_t i = 0; i < w->n_voters; i++) {
-        if (w->voters[i] >= w->n_members)
-            return false;
-        for (size_t j = 0; j < i; j++)
-            if (w->voters[j] == w->voters[i])
-                return false;
-    }
-    return true;
-}
-
-/* Checks one slot of an entry, by itself and against the slots before it. */
-static bool slot_ok(const struct wire_ring *w, size_t first, uint32_t slot)
-{
-    size_t at = first + slot;
-    bool exists = w->slot_state[at] != SLOT_NONE;
-
-    if (w->slot_state[at] > SLOT_REPLACING || exists != (w->slot_incarnation[at] != 0))
-        return false;
-    if (!exists)
-        return true;
-    if (w->slot_member[at] >= w->n_members || w->slot_incarnation[at] >= w->next_incarnation)
-        return false;
-    for (size_t i = first; i < at; i++)
-        if (w->slot_state[i] != SLOT_NONE && (w->slot_member[i] == w->slot_member[at] ||
-                                              w->slot_incarnation[i] == w->slot_incarnation[at]))
-            return false;
-    return true;
-}
-
-static bool jobs_ok(const struct wire_ring *w)
-{
-    for (size_t i = 0; i < w->n_jobs; i++)
-        if (w->jobs[i].number <= (i ? w->jobs[i - 1].number : 0) ||
-            !text_ok(w->jobs[i].text, 0, LIMIT_JOB_TEXT_BYTES) ||
-            !text_ok(w->jobs[i].by, 0, LIMIT_JOB_BY_BYTES) ||
-            (i + 1 < w->n_jobs && !wire_job_has_ended(&w->jobs[i])))
-            return false;
-    if (w->n_jobs > 0 && !wire_job_has_ended(&w->jobs[w->n_jobs - 1]))
-        return true;
-    for (size_t i = 0; i < w->n_steps; i++) /* the steward's */
-        if (w->steps[i].kind != STEP_MOVE || w->steps[i].partition < wire_ring_n_shared(w))
-            return false;
-    return true;
-}
-
-/* Checks that the entry agrees with a step that has begun. */
-static bool step_ok(const struct wire_ring *w, const struct wire_step *step)
-{
-    size_t first = (size_t)step->partition * w->n_slots, at = first + step->slot;
-
-    if (step->kind != STEP_MOVE)
-        return w->slot_state[at] == (step->kind == STEP_GROW ? SLOT_JOINING : SLOT_REPLACING) &&
-               w->slot_member[at] == step->member && w->slot_incarnation[at] == step->incarnation;
-    if (w->slot_state[at] != SLOT_READY || step->incarnation >= w->next_incarnation)
-        return false;
-    for (size_t i = first; i < first + w->n_slots; i++)
-        if (w->slot_state[i] != SLOT_NONE &&
-            (w->slot_member[i] == step->member || w->slot_incarnation[i] == step->incarnation))
-            return false;
-    return true;
-}
-
-static bool step_in_range(const struct wire_ring *w, const struct wire_step *step)
-{
-    return step->kind >= STEP_MOVE && step->kind <= STEP_GROW &&
-           step->partition < w->n_partitions && step->slot < w->n_slots &&
-           step->member < w->n_members && wire_ring_replicas(w, step->partition) > 0;
-}
-
-static uint32_t count_slots(const struct wire_ring *w, uint32_t partition, uint32_t state)
-{
-    uint32_t n = 0;
-
-    for (uint32_t s = 0; s < w->n_slots; s++)
-        n += w->slot_state[(size_t)partition * w->n_slots + s] == state;
-    return n;
-}
-
-static bool entry_ok(const struct wire_ring *w, uint32_t partition)
-{
-    size_t first = (size_t)partition * w->n_slots;
-    uint32_t n_wanted = wire_ring_replicas(w, partition);
-
-    for (uint32_t s = 0; s < w->n_slots; s++)
-        if (!slot_ok(w, first, s))
-            return false;
-    if (w->fence[partition] == 0 || w->primary[partition] >= w->n_slots)
-        return false;
-    if (n_wanted == 0)
-        return count_slots(w, partition, SLOT_NONE) == w->n_slots;
-    return count_slots(w, partition, SLOT_READY) <= n_wanted &&
-           w->slot_state[first + w->primary[partition]] == SLOT_READY;
-}
+/* ---- building ---------------------------------------------------------------------------- */
 
 /* 0, -ERR_BAD_REQUEST or -ERR_NO_MEMORY. */
 static int check_access(const struct wire_ring *w, uint64_t *ret_changes)
@@ -231,8 +66,6 @@ static int check_access(const struct wire_ring *w, uint64_t *ret_changes)
     arena_deinit(&arena);
     return r;
 }
-
-/* ---- building ---------------------------------------------------------------------------- */
 
 struct layout {
     size_t at;
@@ -458,6 +291,20 @@ static struct ring *ring_copy(const struct wire_ring *w)
     return ring;
 }
 
+static int compare_ids(const void *a, const void *b)
+{
+    const struct wire_member *const *x = a, *const *y = b;
+
+    return memcmp((*x)->id.b, (*y)->id.b, WIRE_ID_BYTES);
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    const struct wire_member *const *x = a, *const *y = b;
+
+    return slice_compare((*x)->name, (*y)->name);
+}
+
 /* Checks that names and ids are distinct, by sorting by_id by each. Leaves by_id sorted by id. */
 static bool index_members(struct ring *ring)
 {
@@ -486,12 +333,12 @@ static bool pack_steps(struct ring *ring)
         const struct wire_step *step = &w->steps[i];
         struct ring_head *head;
 
-        if (!step_in_range(w, step))
+        if (!ring_check_step(w, step))
             return false;
         head = &ring->heads[step->partition];
         if (step->incarnation == 0)
             continue;
-        if (head->begun || !step_ok(w, step))
+        if (head->begun || !ring_check_begun(w, step))
             return false;
         head->begun = true;
         if (step->kind != STEP_MOVE)
@@ -510,15 +357,15 @@ static bool pack_entries(struct ring *ring)
     const struct wire_ring *w = &ring->wire;
 
     for (uint32_t p = 0; p < w->n_partitions; p++) {
-        uint32_t n_ready = count_slots(w, p, SLOT_READY);
+        uint32_t n_ready = ring_count_slots(w, p, SLOT_READY);
 
-        if (!entry_ok(w, p))
+        if (!ring_check_entry(w, p))
             return false;
-        ring->heads[p] =
-            (struct ring_head){.fence = w->fence[p],
-                               .primary = (uint8_t)w->primary[p],
-                               .n_ready = (uint8_t)n_ready,
-                               .n_counted = (uint8_t)(n_ready + count_slots(w, p, SLOT_REPLACING))};
+        ring->heads[p] = (struct ring_head){
+            .fence = w->fence[p],
+            .primary = (uint8_t)w->primary[p],
+            .n_ready = (uint8_t)n_ready,
+            .n_counted = (uint8_t)(n_ready + ring_count_slots(w, p, SLOT_REPLACING))};
         for (uint32_t s = 0; s < w->n_slots; s++) {
             size_t at = (size_t)p * w->n_slots + s;
             struct ring_slot *slot = &ring->slots[at];
@@ -544,8 +391,7 @@ int ring_new(const struct wire_ring *wire, uint32_t (*intern)(void *, const stru
 
     if (wire->level > level_max())
         return -ERR_LEVEL;
-    if (!counts_ok(wire) || !members_ok(wire) || !voters_ok(wire) || !buckets_are_sound(wire) ||
-        !jobs_ok(wire) || !rows_are_sound(wire))
+    if (!ring_check_whole(wire))
         return -ERR_BAD_REQUEST;
     r = check_access(wire, &access_changes);
     if (r < 0)

@@ -15,7 +15,7 @@
 
 struct ring;
 
-/* Copies and validates a ring (ring.c lists the checks). Returns 0, -ERR_BAD_REQUEST,
+/* Copies and validates a ring (ring_check.h). Returns 0, -ERR_BAD_REQUEST,
  * -ERR_NO_MEMORY, or -ERR_LEVEL: the ring has a level that this version does not know, so parts of
  * it may not be understood and it must not be used. intern(ctx, id) returns a node handle; if
  * intern is NULL, the handles are the member indices. */
