@@ -128,7 +128,7 @@ unit_tests = {
     'rebalancer_open': rigs['job'],
     'plan_rows': rigs['job'],
     'plan_split': rigs['job'],
-    'steward': rigs['job'],
+    'steward_cuts': rigs['job'],
     'steward_periods': rigs['job'],
     'cuts': core_dep,
     'refusal': core_dep,

@@ -350,5 +350,5 @@ int main(void)
         cmocka_unit_test_teardown(no_move_fills_a_disk, end),
     };
 
-    return cmocka_run_group_tests_name("steward", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("steward_cuts", tests, NULL, NULL);
 }
