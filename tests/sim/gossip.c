@@ -476,7 +476,7 @@ static struct world *world_new(uint32_t n, uint64_t seed)
 {
     struct world *w = calloc(1, sizeof(*w));
     struct wire_member *members = calloc(n, sizeof(*members));
-    static char names[NODES_MAX][8];
+    static char names[NODES_MAX][12];
 
     if (!w || !members)
         abort();
