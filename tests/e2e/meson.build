@@ -35,7 +35,6 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'status': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     'splits': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     'steward': [1, [quoitd, quoit_exe]],
-    'periods': [2, [quoitd, quoit_exe]],
     'residency': [1, [quoitd, quoit_exe]],
     'install': [1, [quoitd, quoit_exe]],
     'monitors': [1, [quoitd, quoit_exe, proto_dir]],
@@ -58,6 +57,10 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'partitions': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     'admin': [1, [quoit_exe, meson.project_source_root()]],
   }
+  # TSan and libfaketime do not go together.
+  if get_option('b_sanitize') != 'thread'
+    e2e_tests += {'periods': [2, [quoitd, quoit_exe]]}
+  endif
   # A daemon that knows one level more than ours, as the next version will: one file is compiled
   # anew. All of such a version: meson setup build-next -Dc_args=-DLEVEL_MAX=6
   exe = executable('quoitd-next', '../../server/main.c', '../../proto/level.c',
