@@ -58,7 +58,9 @@ bool policies_equal(const struct wire_policy *a, const struct wire_policy *b)
 
 static struct slice tag_of(struct slice typed)
 {
-    return slice_equal(typed, slice_str("any")) ? (struct slice){0} : typed;
+    if (slice_equal(typed, slice_str("any")))
+        typed.len = 0;
+    return typed;
 }
 
 static void take_fields(struct wire_policy *p, const struct wire_policy *from, uint32_t sets)
