@@ -211,7 +211,7 @@ static void copy_rows(struct ring *ring, struct wire_row *rows, struct wire_boun
         b->extra = slice_keep(text, b->extra);
         if (b->partition == 0)
             continue;
-        row = wire_ring_row(w, b->partition);
+        row = wire_own_row(w, b->partition);
         own = &ring->own[b->partition - ring->n_shared];
         own->bound = b;
         own->range.low = keep_store_key(text, row->band, b->bucket, row->area, b->low);
