@@ -69,7 +69,7 @@ static void request(struct scene *s, enum wire_op op, uint32_t bucket, unsigned 
                      0);
 }
 
-/* The report of node 0, after at most so many turns. It is not ended, so sizes stand by row. */
+/* The report of node 0, after a limited number of turns. It is not ended: sizes stand by row. */
 static void look_for(struct scene *s, struct wire_sizes question, unsigned n_turns_max)
 {
     struct cluster *c = s->c;
