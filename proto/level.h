@@ -17,6 +17,8 @@
 #define LEVEL_ACCESS 4u
 /* Adds buckets with partitions of their own (order.h): their rows, store keys and cells; tags. */
 #define LEVEL_PARTITIONS 5u
+/* The same level adds transactions: intents, decisions, their steps, and IF_AT_LEAST. */
+#define LEVEL_TXN LEVEL_PARTITIONS
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

@@ -10,6 +10,15 @@
 /* One value. Split larger objects: a value is held in memory whole while in transit. */
 #define LIMIT_VALUE_BYTES (8u << 20)
 
+/* Items of one transaction. After a conflict its keys are taken one after the other, each with a
+ * sync, and that must fit a time-out. */
+#define LIMIT_TXN_ITEMS 100u
+/* Bytes of values that a transaction sends, and again of those that it reads. A key that it holds
+ * keeps its old and its new value in one record. */
+#define LIMIT_TXN_BYTES (4u << 20)
+/* Time for which the outcome of a transaction can be asked for. Each one leaves a record as long. */
+#define LIMIT_TXN_OUTCOME_MS (10u * 60 * 1000)
+
 /* One frame of either protocol: enough for the largest value with its key and envelope. */
 #define LIMIT_FRAME_BYTES (9u << 20)
 

@@ -24,8 +24,9 @@ enum op_access {
     OP_NO_RECORD,
     OP_DEFINITIONS, /* no record, but buckets or users, which a newer ring may have added */
     OP_READS_KEY,
+    OP_READS_PARTITION,
     OP_WRITES_KEY,
-    OP_READS_PARTITION
+    OP_WRITES_KEYS /* a transaction, also one that only reads */
 };
 
 /* X(name, label, result, handler, access, since, changes)
@@ -52,7 +53,8 @@ enum op_access {
     X(ACCESS, "access", ACCESS, ADMIN, DEFINITIONS, ACCESS, req->u.access->order != ACCESS_LIST)   \
     X(JOIN, "join", JOIN, ADMIN, NO_RECORD, ACCESS, true)                                          \
     X(MAP, "map", MAP, ADMIN, DEFINITIONS, PARTITIONS, false)                                      \
-    X(ACTIVITY, "activity", ACTIVITY, ADMIN, DEFINITIONS, PARTITIONS, false)
+    X(ACTIVITY, "activity", ACTIVITY, ADMIN, DEFINITIONS, PARTITIONS, false)                       \
+    X(TXN, "txn", TXN, WORKER, WRITES_KEYS, TXN, false)
 
 enum wire_op {
 #define OP_ENUM(name, ...) OP_##name,
@@ -83,7 +85,7 @@ bool op_changes_cluster(const struct wire_request *req);
 
 static inline bool op_writes(enum wire_op op)
 {
-    return op_table[op].access == OP_WRITES_KEY;
+    return op_table[op].access >= OP_WRITES_KEY;
 }
 
 static inline bool op_has_key(enum wire_op op)

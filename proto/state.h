@@ -12,6 +12,9 @@
 #include "proto/version.h"
 
 #define BUCKET_DEFAULT 1u
+/* Holds the decisions of transactions. It is strong, lies on the shared ring, and is in no ring's
+ * list of buckets, so no client can name it. */
+#define BUCKET_DECISIONS 0x7fffffffu
 
 struct key {
     uint32_t bucket;
@@ -28,6 +31,8 @@ enum state_kind {
 
 /* Length of the hash that stands for the value in a hollow record. */
 #define STATE_HASH_BYTES 8u
+/* Length of the head of an intent's value. */
+#define STATE_INTENT_BYTES 78u
 
 struct state {
     uint8_t kind; /* enum state_kind; STATE_NONE: the other fields mean nothing */
@@ -35,6 +40,9 @@ struct state {
     /* The record has expired and its value was dropped. `value` is that value's hash
      * (storage/merge.h). It is still the same write, with the same digest. */
     bool hollow;
+    /* STATE_STRONG only: a transaction holds the key. The value is a head of STATE_INTENT_BYTES and
+     * the key's old and new value (server/core/value/intent.h). It has no moment. */
+    bool intent;
     struct version version;
     uint64_t expires_ms; /* its moment: from then on it is absent. Since 1970; 0: never */
     struct slice value;  /* borrowed */

@@ -44,6 +44,25 @@ static inline size_t wire_request_value_bytes(const struct wire_request *req)
     return req->value.len + (req->op == OP_UPDATE ? req->u.update.if_value.len : 0);
 }
 
+/* Bytes of the transaction that count towards LIMIT_TXN_BYTES. */
+static inline size_t wire_txn_bytes(const struct wire_txn_request *txn)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < txn->n_items; i++)
+        n += txn->items[i].value.len + txn->items[i].update.if_value.len;
+    return n;
+}
+
+/* False if it only reads and checks: it has no outcome that could be in doubt. */
+static inline bool wire_txn_writes(const struct wire_txn_request *txn)
+{
+    for (size_t i = 0; i < txn->n_items; i++)
+        if (txn->items[i].update.kind < UPDATE_GET)
+            return true;
+    return false;
+}
+
 /* Cuts a long name, and replaces what is not printable ASCII by '?'. */
 void wire_load_set_user(struct wire_load *load, struct slice name);
 

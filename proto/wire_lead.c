@@ -5,7 +5,7 @@
  *
  * LEAD                                         LEAD_REPLY
  *     2  u8   1 gives_old, 2 keeps_life,           2  u8   1 done, 2 existed, 4 failed,
- *             4 forever                                    8 retryable
+ *             4 forever, 8 waits                           8 retryable, 16 of a step
  *     3  u8   level                               56  u32  replicas
  *    56  u8   kind, condition                     60  u64  hlc, actor, expires_ms, ttl_ms
  *    58  u32  length of if_value                  92       value
@@ -13,6 +13,9 @@
  *             actor, ttl_ms, expires_ms, until    56  u32  code
  *   110  u64  id, mark, doubt_first, doubt_last   60  u64  limit, actual
  *   142       key; if_value; value                76       text
+ *
+ * With IF_AT_LEAST, that number stands in the place of if_version's hlc. The reply of a step has
+ * three more numbers in front of its value: the intent's hlc and actor, and time_ms.
  *
  * Whether the fields go with the kind is not checked again: the node that took the client's request
  * has done that.
@@ -23,16 +26,19 @@
 
 #define LEAD_BYTES 86u
 #define RESULT_BYTES 36u
+#define STEP_BYTES 24u
 #define FAILURE_BYTES 20u
 
 #define LEAD_GIVES_OLD 1u
 #define LEAD_KEEPS_LIFE 2u
 #define LEAD_FOREVER 4u
+#define LEAD_WAITS 8u
 
 #define REPLY_DONE 1u
 #define REPLY_EXISTED 2u
 #define REPLY_FAILED 4u
 #define REPLY_RETRYABLE 8u
+#define REPLY_OF_STEP 16u
 
 /* ---- packing ------------------------------------------------------------------------------- */
 
@@ -41,7 +47,7 @@ int wire_lead_pack(const struct wire_peer *msg, struct buf *out)
     const struct wire_lead *lead = &msg->u.lead;
     const struct wire_update *u = &lead->update;
     unsigned flags = (u->gives_old ? LEAD_GIVES_OLD : 0) | (u->keeps_life ? LEAD_KEEPS_LIFE : 0) |
-                     (u->life.forever ? LEAD_FOREVER : 0);
+                     (u->life.forever ? LEAD_FOREVER : 0) | (u->waits ? LEAD_WAITS : 0);
     size_t len =
         HEAD_BYTES + LEAD_BYTES + key_bytes(&lead->key) + u->if_value.len + lead->value.len;
     uint8_t *to;
@@ -53,7 +59,9 @@ int wire_lead_pack(const struct wire_peer *msg, struct buf *out)
     *to++ = u->kind;
     *to++ = u->condition;
     to = put_u32(to, (uint32_t)u->if_value.len);
-    to = put_version(put_u64(to, (uint64_t)u->amount), u->if_version);
+    to = put_u64(to, (uint64_t)u->amount);
+    to = put_u64(to, u->condition == IF_AT_LEAST ? (uint64_t)u->at_least : u->if_version.hlc);
+    to = put_u64(to, u->if_version.actor);
     to = put_u64(put_u64(put_u64(to, u->life.ttl_ms), u->life.expires_ms), lead->until);
     to = put_u64(put_u64(to, lead->attempt.id), lead->attempt.mark);
     to = put_u64(put_u64(to, lead->attempt.doubt_first), lead->attempt.doubt_last);
@@ -79,18 +87,25 @@ static int pack_failure(const struct wire_peer *msg, struct buf *out)
 int wire_lead_pack_reply(const struct wire_peer *msg, struct buf *out)
 {
     const struct wire_update_result *result = &msg->u.lead_reply.result;
+    bool is_of_step = result->intent.hlc || result->time_ms;
     uint8_t *to;
     int r;
 
     if (msg->u.lead_reply.error.code)
         return pack_failure(msg, out);
-    r = put_frame(out, HEAD_BYTES + RESULT_BYTES + result->value.len, &to);
+    r = put_frame(
+        out, HEAD_BYTES + RESULT_BYTES + (is_of_step ? STEP_BYTES : 0) + result->value.len, &to);
     if (r < 0)
         return r;
     to = put_head(to, msg, FORM_LEAD_REPLY,
-                  (result->done ? REPLY_DONE : 0) | (result->existed ? REPLY_EXISTED : 0), 0);
+                  (result->done ? REPLY_DONE : 0) | (result->existed ? REPLY_EXISTED : 0) |
+                      (is_of_step ? REPLY_OF_STEP : 0),
+                  0);
     to = put_version(put_u32(to, result->replicas), result->version);
-    put_bytes(put_u64(put_u64(to, result->expires_ms), result->ttl_ms), result->value);
+    to = put_u64(put_u64(to, result->expires_ms), result->ttl_ms);
+    if (is_of_step)
+        to = put_u64(put_version(to, result->intent), result->time_ms);
+    put_bytes(to, result->value);
     return 0;
 }
 
@@ -105,7 +120,7 @@ static bool lead_is_sound(const struct wire_lead *lead)
 {
     const struct wire_update *u = &lead->update;
 
-    return u->kind <= UPDATE_SETTLE && u->condition <= IF_NOT_AFTER &&
+    return u->kind <= UPDATE_CLOSE && u->kind != UPDATE_CHECK && u->condition <= IF_AT_LEAST &&
            u->life.ttl_ms <= LIMIT_TTL_MS && u->life.expires_ms <= LIMIT_EXPIRES_MS &&
            u->if_value.len + lead->value.len <= LIMIT_VALUE_BYTES &&
            lead->attempt.doubt_first <= lead->attempt.doubt_last;
@@ -125,11 +140,16 @@ int wire_lead_take(const uint8_t *from, const uint8_t *end, unsigned flags, unsi
     u->gives_old = flags & LEAD_GIVES_OLD;
     u->keeps_life = flags & LEAD_KEEPS_LIFE;
     u->life.forever = flags & LEAD_FOREVER;
+    u->waits = flags & LEAD_WAITS;
     u->kind = *from++;
     u->condition = *from++;
     if_len = take_u32(&from);
     u->amount = (int64_t)take_u64(&from);
     u->if_version = take_version(&from);
+    if (u->condition == IF_AT_LEAST) {
+        u->at_least = (int64_t)u->if_version.hlc;
+        u->if_version.hlc = 0;
+    }
     u->life.ttl_ms = take_u64(&from);
     u->life.expires_ms = take_u64(&from);
     lead->until = take_u64(&from);
@@ -171,7 +191,7 @@ int wire_lead_take_reply(const uint8_t *from, const uint8_t *end, unsigned flags
     ret->type = PEER_LEAD_REPLY;
     if (flags & REPLY_FAILED)
         return take_failure(from, end, flags, &ret->u.lead_reply.error);
-    if ((size_t)(end - from) < RESULT_BYTES)
+    if ((size_t)(end - from) < RESULT_BYTES + (flags & REPLY_OF_STEP ? STEP_BYTES : 0))
         return -ERR_BAD_REQUEST;
     result->done = flags & REPLY_DONE;
     result->existed = flags & REPLY_EXISTED;
@@ -179,6 +199,10 @@ int wire_lead_take_reply(const uint8_t *from, const uint8_t *end, unsigned flags
     result->version = take_version(&from);
     result->expires_ms = take_u64(&from);
     result->ttl_ms = take_u64(&from);
+    if (flags & REPLY_OF_STEP) {
+        result->intent = take_version(&from);
+        result->time_ms = take_u64(&from);
+    }
     result->value = bytes_between(from, end);
     return result->value.len <= LIMIT_VALUE_BYTES ? 0 : -ERR_BAD_REQUEST;
 }

@@ -86,7 +86,9 @@ struct wire_update {
     uint8_t condition; /* enum wire_condition */
     bool gives_old;    /* PUT, DELETE: answer with the value that was replaced */
     bool keeps_life;   /* PUT, ADD: a key that exists keeps its moment; `life` is for a new one */
+    bool waits;        /* LOOK, TAKE: for the end of another transaction that holds the key */
     int64_t amount;    /* ADD */
+    int64_t at_least;
     struct version if_version;
     struct slice if_value;
     struct wire_life life; /* PUT, ADD, EXPIRE */

@@ -1,4 +1,4 @@
-/* wire_update: the checks of puts with a time, and of updates of keys in strong buckets.
+/* wire_update: the checks of puts with a time, of updates of strong keys, and of transactions.
  *
  * A field that does not go with the update's kind or condition is refused, not ignored: a client
  * that sets if_version and forgets the condition would otherwise overwrite what it wanted to
@@ -42,6 +42,11 @@ static const char *update_wrong(const struct wire_update *u, struct slice value)
         return WIRE_MALFORMED "if_version needs the condition IF_VERSION";
     if (u->if_value.len && u->condition != IF_VALUE)
         return WIRE_MALFORMED "if_value needs the condition IF_VALUE";
+    if (u->at_least && u->condition != IF_AT_LEAST)
+        return WIRE_MALFORMED "at_least needs the condition IF_AT_LEAST";
+    if (n_lives > 0 && u->kind >= UPDATE_GET)
+        return WIRE_MALFORMED
+            "UPDATE_GET and UPDATE_CHECK take none of ttl_ms, expires_ms and forever";
     if (n_lives > 1)
         return WIRE_MALFORMED "set at most one of ttl_ms, expires_ms and forever";
     if (n_lives == 1 && u->kind == UPDATE_DELETE)
@@ -51,15 +56,36 @@ static const char *update_wrong(const struct wire_update *u, struct slice value)
     return NULL;
 }
 
+static void check_update(const struct wire_update *u, struct slice value, struct pb_reader *r)
+{
+    const char *wrong = update_wrong(u, value);
+
+    if (u->condition > IF_VALUE && u->condition != IF_AT_LEAST)
+        pb_fail(r, -ERR_UNSUPPORTED);
+    pb_fail(r, value.len + u->if_value.len > LIMIT_VALUE_BYTES ? -ERR_VALUE_TOO_LARGE : 0);
+    pb_need(r, !wrong, wrong);
+    check_life(&u->life, r);
+}
+
 void pb_rules_update(struct pb_reader *r, struct wire_request *ret)
 {
-    const char *wrong;
-
     pb_rules_key(r, ret);
-    if (ret->u.update.kind > UPDATE_EXPIRE || ret->u.update.condition > IF_VALUE)
-        pb_fail(r, -ERR_UNSUPPORTED);
-    pb_fail(r, wire_request_value_bytes(ret) > LIMIT_VALUE_BYTES ? -ERR_VALUE_TOO_LARGE : 0);
-    wrong = update_wrong(&ret->u.update, ret->value);
-    pb_need(r, !wrong, wrong);
-    check_life(&ret->u.update.life, r);
+    pb_fail(r, ret->u.update.kind > UPDATE_EXPIRE ? -ERR_UNSUPPORTED : 0);
+    check_update(&ret->u.update, ret->value, r);
+}
+
+void pb_rules_txn_item(struct pb_reader *r, struct wire_txn_item *ret)
+{
+    const struct wire_update *u = &ret->update;
+
+    pb_fail(r, key_check(&ret->key));
+    pb_fail(r, u->kind > UPDATE_GET && u->kind != UPDATE_CHECK ? -ERR_UNSUPPORTED : 0);
+    check_update(u, ret->value, r);
+    pb_need(r, u->kind != UPDATE_CHECK || u->condition != IF_ANY,
+            WIRE_MALFORMED "UPDATE_CHECK needs a condition");
+}
+
+void pb_rules_txn(struct pb_reader *r, struct wire_txn_request *ret)
+{
+    pb_need(r, !wire_id_is_zero(&ret->id), WIRE_MALFORMED "the transaction's id is 0");
 }

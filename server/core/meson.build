@@ -39,7 +39,7 @@ core_lib = static_library('core', [
   'steward/steward_periods.c', 'rebalancer/rebalancer_steward.c', 'membership/trouble_steward.c',
   'seam/emit.c', 'seam/settle.c',
   'strong/answer.c', 'strong/batch.c', 'strong/keys.c', 'strong/leader.c', 'strong/question.c',
-  'strong/round.c', 'strong/route.c', 'strong/rule.c', 'strong/strong.c', 'strong/term.c',
+  'strong/round.c', 'strong/route.c', 'strong/strong.c', 'strong/term.c',
   'strong/verdict.c',
   'upkeep/antientropy.c', 'upkeep/antientropy_missed.c', 'upkeep/antientropy_pairs.c',
   'upkeep/antientropy_row.c', 'upkeep/fill_pass.c', 'upkeep/interval.c', 'upkeep/tidy_rows.c',
@@ -49,6 +49,7 @@ core_lib = static_library('core', [
   'value/disk_watch.c', 'value/floor_facts.c', 'value/latency.c', 'value/quorum.c',
   'value/records.c', 'value/ring.c', 'value/ring_next.c', 'value/rows.c', 'value/tree.c',
   'value/policies.c', 'value/ring_check.c', 'value/voters.c',
+  'value/decision.c', 'value/intent.c', 'value/rule.c',
   ],
   dependencies: [base_dep, proto_dep, storage_pure_dep], include_directories: root_inc)
 core_dep = declare_dependency(link_with: core_lib,

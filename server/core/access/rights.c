@@ -120,6 +120,7 @@ struct need rights_needed(const struct wire_request *req)
     case OP_JOB:
         return req->u.job.order != JOB_LOOK ? of_cluster(RIGHT_ADMIN, "changing a job")
                                             : of_cluster(RIGHT_MONITOR, "looking at jobs");
+    case OP_TXN:
     case OP_UPGRADE:
         return req->u.upgrade_level ? of_cluster(RIGHT_ADMIN, "raising the level")
                                     : of_cluster(RIGHT_MONITOR, "looking at levels");

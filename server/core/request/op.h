@@ -125,8 +125,15 @@ struct op_scan {
 /* Who gets the reply of an operation on a strong key. */
 enum op_asker {
     ASKER_CLIENT,
-    ASKER_PEER,  /* the worker that has handed it here */
-    ASKER_INSIDE /* a scan or upkeep of this worker; op.id is its cookie */
+    ASKER_PEER,   /* the worker that has handed it here */
+    ASKER_INSIDE, /* a scan or upkeep of this worker; op.id is its cookie */
+    ASKER_TXN     /* a part of ../txn/ in this worker: op_strong.inside */
+};
+
+/* Who waits for the answers to steps of transactions. The reply's bytes last only for the call. */
+struct op_inside {
+    void (*recv)(struct worker *w, struct op_inside *asker, const struct op *op,
+                 const struct wire_lead_reply *reply, struct effects *out);
 };
 
 struct strong_key;
@@ -141,6 +148,7 @@ struct op_strong {
     struct slice value; /* of the request */
     struct wire_attempt attempt;
     uint8_t asker;               /* enum op_asker */
+    struct op_inside *inside;    /* ASKER_TXN; NULL: nobody. STAGE_TXN: the transaction */
     struct addr from;            /* PEER */
     struct wire_replica replica; /* PEER: as it was addressed */
     uint8_t passed;              /* a bit for each slot whose node cannot lead */

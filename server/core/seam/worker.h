@@ -56,6 +56,7 @@ struct worker_config {
     uint32_t round_ms;         /* time between two rounds of the steward; 0: the default */
     uint32_t load_bytes;       /* 0 = ANTIENTROPY_LOAD_BYTES */
     uint32_t slow_ms;          /* a request that takes this long makes an EFFECT_SLOW; 0: none */
+    uint32_t outcome_ms;       /* 0 = LIMIT_TXN_OUTCOME_MS */
     size_t known_bytes;        /* 0 = WORKER_KNOWN_BYTES */
 };
 

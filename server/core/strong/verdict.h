@@ -8,7 +8,7 @@
 #define QUOIT_CORE_VERDICT_H
 
 #include "server/core/request/op.h"
-#include "server/core/strong/rule.h"
+#include "server/core/value/rule.h"
 
 struct verdict {
     struct ruling ruling;

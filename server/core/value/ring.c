@@ -558,7 +558,7 @@ bool ring_bucket_is_strong(const struct ring *ring, uint32_t bucket)
 {
     int at = ring->wire.definitions ? buckets_find(&ring->wire, bucket) : -1;
 
-    return at >= 0 && ring->wire.definitions[at].kind == BUCKET_STRONG;
+    return at >= 0 ? ring->wire.definitions[at].kind == BUCKET_STRONG : bucket == BUCKET_DECISIONS;
 }
 
 bool ring_has_strong_bucket(const struct ring *ring)

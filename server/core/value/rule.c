@@ -1,6 +1,6 @@
 /* rule: see rule.h. A counter is decimal text, so that any client can read it with a get: an
  * optional minus sign and digits, nothing before or after. */
-#include "server/core/strong/rule.h"
+#include "server/core/value/rule.h"
 
 #include "proto/err.h"
 
@@ -15,7 +15,8 @@ bool rule_looks(const struct wire_update *update)
 
 bool rule_adds_data(const struct wire_update *update)
 {
-    return update->kind != UPDATE_DELETE && update->kind != UPDATE_EXPIRE;
+    return update->kind != UPDATE_DELETE && update->kind != UPDATE_EXPIRE &&
+           update->kind < UPDATE_APPLY;
 }
 
 bool rule_needs_time(const struct wire_update *update, uint64_t bucket_ttl_ms)
@@ -23,30 +24,6 @@ bool rule_needs_time(const struct wire_update *update, uint64_t bucket_ttl_ms)
     if (update->kind == UPDATE_DELETE || update->kind >= UPDATE_GET)
         return false;
     return wire_life_is_set(&update->life) ? !update->life.forever : bucket_ttl_ms != 0;
-}
-
-static bool holds(const struct wire_update *update, const struct state *present)
-{
-    struct version shown = {0};
-
-    if (present)
-        shown = state_shown_version(present);
-    switch ((enum wire_condition)update->condition) {
-    case IF_ANY:
-        return true;
-    case IF_ABSENT:
-        return !present;
-    case IF_PRESENT:
-        return present != NULL;
-    case IF_VERSION:
-        return present && shown.hlc == update->if_version.hlc &&
-               (!update->if_version.actor || shown.actor == update->if_version.actor);
-    case IF_VALUE:
-        return present && slice_equal(present->value, update->if_value);
-    case IF_NOT_AFTER:
-        return shown.hlc <= update->if_version.hlc;
-    }
-    return false;
 }
 
 static bool read_number(struct slice text, int64_t *ret)
@@ -67,11 +44,45 @@ static bool read_number(struct slice text, int64_t *ret)
     return true;
 }
 
+/* An absent key counts as 0. False: the value is no number. */
+static bool number_of(const struct state *present, int64_t *ret)
+{
+    *ret = 0;
+    return !present || read_number(present->value, ret);
+}
+
+static bool holds(const struct wire_update *update, const struct state *present)
+{
+    struct version shown = {0};
+    int64_t n;
+
+    if (present)
+        shown = state_shown_version(present);
+    switch ((enum wire_condition)update->condition) {
+    case IF_ANY:
+        return true;
+    case IF_ABSENT:
+        return !present;
+    case IF_PRESENT:
+        return present != NULL;
+    case IF_VERSION:
+        return present && shown.hlc == update->if_version.hlc &&
+               (!update->if_version.actor || shown.actor == update->if_version.actor);
+    case IF_VALUE:
+        return present && slice_equal(present->value, update->if_value);
+    case IF_AT_LEAST:
+        return number_of(present, &n) && n >= update->at_least;
+    case IF_NOT_AFTER:
+        return shown.hlc <= update->if_version.hlc;
+    }
+    return false;
+}
+
 static int add(const struct rule_input *in, struct ruling *ret)
 {
-    int64_t n = 0;
+    int64_t n;
 
-    if (in->present && !read_number(in->present->value, &n))
+    if (!number_of(in->present, &n))
         return -ERR_NOT_NUMBER;
     if (__builtin_add_overflow(n, in->update->amount, &n))
         return -ERR_OVERFLOW;
@@ -116,13 +127,15 @@ static void leave(const struct rule_input *in, bool done, struct wire_update_res
 int rule_apply(const struct rule_input *in, struct ruling *ret)
 {
     const struct wire_update *u = in->update;
-    bool is_met = u->kind < UPDATE_GET && holds(u, in->present);
+    bool is_met = holds(u, in->present);
+    int64_t n;
 
     ret->result = (struct wire_update_result){.done = true, .existed = in->present != NULL};
-    ret->writes = is_met && (in->present || u->kind == UPDATE_PUT || u->kind == UPDATE_ADD);
+    ret->writes = is_met && (in->present ? u->kind < UPDATE_GET
+                                         : u->kind == UPDATE_PUT || u->kind == UPDATE_ADD);
     if (!ret->writes) {
-        leave(in, is_met && u->kind == UPDATE_DELETE, &ret->result);
-        return 0;
+        leave(in, is_met && u->kind != UPDATE_EXPIRE, &ret->result);
+        return u->condition == IF_AT_LEAST && !number_of(in->present, &n) ? -ERR_NOT_NUMBER : 0;
     }
     ret->next = (struct state){.kind = STATE_STRONG, .deleted = u->kind == UPDATE_DELETE};
     if (in->present && u->gives_old)
@@ -143,11 +156,12 @@ bool rule_shows_old(const struct wire_update *update)
 bool rule_recall(const struct wire_update *update, const struct state *written, uint64_t time_ms,
                  struct wire_update_result *ret)
 {
-    *ret = (struct wire_update_result){.done = true,
-                                       .existed = update->kind == UPDATE_DELETE ||
-                                                  update->kind == UPDATE_EXPIRE ||
-                                                  update->condition > IF_ABSENT,
-                                       .version = state_shown_version(written)};
+    *ret = (struct wire_update_result){
+        .done = true,
+        .existed = update->kind == UPDATE_DELETE || update->kind == UPDATE_EXPIRE ||
+                   (update->condition == IF_AT_LEAST ? update->at_least > 0
+                                                     : update->condition > IF_ABSENT),
+        .version = state_shown_version(written)};
     /* The tombstone of an expired value has lost the moment, but 0 would say "never". */
     tell_moment(written->deleted && update->kind != UPDATE_DELETE ? time_ms : written->expires_ms,
                 time_ms, ret);

@@ -1,0 +1,40 @@
+/* step: one request of a transaction to the leader of one key. Private to server/core.
+ *
+ * Each step is linearizable, and harmless if it comes late or twice. So an error never says that it
+ * had no effect. A step is a struct wire_lead, and these are the fields that it uses:
+ *
+ *   kind    asks                                       answers
+ *   LOOK    gives_old: with the value. waits           the key's state. Or only `intent`: it is held.
+ *           attempt.id: of a pass that still runs      With that pass's intent, others wait longer
+ *   TAKE    value: the items (../value/items.h)        `intent` and done: taken, and the state before.
+ *           waits; attempt: the pass's id, the mark    Else as LOOK: held, or the items are refused
+ *   APPLY   if_version: the intent's origin            the intent is gone, and was committed if it
+ *   UNDO    the same, or attempt.id: of its pass       was there / was not
+ *   COMMIT  value: the decision; attempt.mark          done: that is the record. Else its value
+ *   BAR     attempt.mark                               the record's value, BARRED or committed
+ *   CLOSE                                              the record is no longer COMMITTED
+ *
+ * A key's state is: existed, version, value, expires_ms, time_ms. ../strong/steps.c is the leader's
+ * side.
+ */
+#ifndef QUOIT_CORE_STEP_H
+#define QUOIT_CORE_STEP_H
+
+#include "server/core/request/op.h"
+
+/* Time-out of a step for which no client waits. */
+#define STEP_MS LIMIT_DEADLINE_DEFAULT_MS
+
+/* Begins the step in a later unit of work. `bytes` holds its key and value, and gets another
+ * reference. The asker, which may be NULL, gets one answer with `number` in op.id, and must last
+ * until then. False: the table of operations is full, and no answer comes. */
+bool step_begin(struct worker *w, const struct wire_lead *step, struct blob *bytes,
+                uint64_t deadline_ms, struct op_inside *asker, uint32_t number);
+/* True if the answer to an APPLY or UNDO shows that the intent is gone, also with its bucket or its
+ * partition. Our ring must be no older than the one under which the key was taken. */
+static inline bool step_has_finished(const struct wire_lead_reply *reply)
+{
+    return reply->error.code == 0 || reply->error.code == ERR_UNKNOWN_BUCKET;
+}
+
+#endif

@@ -1,0 +1,39 @@
+/* intent: the record of a key that a transaction holds (../txn/README.md). Pure.
+ *
+ * It keeps the key's state before the transaction, and the state after it. Its origin names it, and
+ * becomes the version of the new value. Its request id is that of the coordinator's pass. Its value:
+ *
+ *      0  16   the transaction's id          56  u64  moment before
+ *     16  u64  the attempt's mark            64  u64  moment after
+ *     24  u64  time_ms                       72  u32  length of the value before
+ *     32  u64  origin before: hlc, actor     76  u8   place
+ *     48  u64  request id before             77  u8   1 had a value, 2 changes, 4 deletes,
+ *     78       value before; value after              8 keeps the value, which then stands once
+ *
+ * Numbers are little-endian.
+ */
+#ifndef QUOIT_CORE_INTENT_H
+#define QUOIT_CORE_INTENT_H
+
+#include "proto/wire.h"
+
+struct intent {
+    struct wire_id id;
+    uint64_t mark;
+    uint64_t time_ms; /* by which the items were judged */
+    uint32_t place;   /* of the key among the transaction's keys */
+    bool changes;     /* false: the key is only held, and `after` means nothing */
+    /* An absent key is a tombstone. Neither has a version, and `after` has no origin. */
+    struct state before, after;
+};
+
+size_t intent_bytes(const struct intent *intent);
+/* Writes the value of the record, which has intent_bytes. */
+void intent_write(const struct intent *intent, uint8_t *to);
+/* The record has at least STATE_INTENT_BYTES of its value. The result borrows from it. A value that
+ * was cut to its head gives empty values. */
+struct intent intent_read(const struct state *record);
+/* The state that the record gives way to, under the record's version. */
+struct state intent_outcome(const struct state *record, bool is_committed);
+
+#endif
