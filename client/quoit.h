@@ -93,6 +93,7 @@ extern "C" {
 #include "quoit_api/handle.h"
 #include "quoit_api/requests.h"
 #include "quoit_api/buckets.h"
+#include "quoit_api/transactions.h"
 #include "quoit_api/leases.h"
 #include "quoit_api/many.h"
 #include "quoit_api/scans.h"

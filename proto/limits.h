@@ -16,7 +16,8 @@
 /* Bytes of values that a transaction sends, and again of those that it reads. A key that it holds
  * keeps its old and its new value in one record. */
 #define LIMIT_TXN_BYTES (4u << 20)
-/* Time for which the outcome of a transaction can be asked for. Each one leaves a record as long. */
+/* Time for which the outcome of a transaction can be asked for. Each one leaves a record as
+ * long. */
 #define LIMIT_TXN_OUTCOME_MS (10u * 60 * 1000)
 
 /* One frame of either protocol: enough for the largest value with its key and envelope. */

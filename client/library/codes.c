@@ -17,6 +17,12 @@ const char *quoit_error_name(int code)
         return "UNHEARD_REPLICAS";
     case QUOIT_CONFLICT:
         return "CONFLICT";
+    case QUOIT_DONE_BEFORE:
+        return "DONE_BEFORE";
+    case QUOIT_NOT_DONE:
+        return "NOT_DONE";
+    case QUOIT_ABORTED:
+        return "ABORTED";
     default:
         return err_name(code);
     }
@@ -33,6 +39,12 @@ const char *quoit_error_text(int code)
         return "a replica was away, and records that it alone holds will come back with it";
     case QUOIT_CONFLICT:
         return "the condition does not hold; nothing was written";
+    case QUOIT_DONE_BEFORE:
+        return "the transaction was done, but its results were lost";
+    case QUOIT_NOT_DONE:
+        return "the transaction was not done, and never will be";
+    case QUOIT_ABORTED:
+        return "the program has aborted the transaction; nothing was written";
     default:
         return err_text(code);
     }

@@ -84,8 +84,10 @@ QUOIT_API int quoit_buckets(struct quoit *q, enum quoit_bucket_order order,
 enum quoit_update_kind {
     QUOIT_UPDATE_PUT = 0,
     QUOIT_UPDATE_DEL = 1,
-    QUOIT_UPDATE_ADD = 2,   /* the value is decimal text of 64 bits; a missing key counts as 0 */
-    QUOIT_UPDATE_EXPIRE = 3 /* gives the value that is there a new life */
+    QUOIT_UPDATE_ADD = 2,    /* the value is decimal text of 64 bits; a missing key counts as 0 */
+    QUOIT_UPDATE_EXPIRE = 3, /* gives the value that is there a new life */
+    QUOIT_UPDATE_GET = 4,    /* only in a transaction */
+    QUOIT_UPDATE_CHECK = 6   /* only in a transaction: a condition alone */
 };
 
 enum quoit_condition {
@@ -93,7 +95,8 @@ enum quoit_condition {
     QUOIT_IF_ABSENT = 1,
     QUOIT_IF_PRESENT = 2,
     QUOIT_IF_VERSION = 3, /* the key has a value, and that has if_version */
-    QUOIT_IF_VALUE = 4    /* the key has the value if_value */
+    QUOIT_IF_VALUE = 4,   /* the key has the value if_value */
+    QUOIT_IF_AT_LEAST = 6 /* its number is at_least or more; a missing key counts as 0. Level 5 */
 };
 
 struct quoit_update {
@@ -108,8 +111,9 @@ struct quoit_update {
     size_t if_value_len;
     /* Not for DEL; needed for EXPIRE. NULL: as the bucket says, but ADD keeps a key's expiry. */
     const struct quoit_life *life;
-    bool keeps_life; /* PUT, ADD: a key that exists keeps its expiry; `life` is for a new one */
-    bool gives_old;  /* PUT, DEL: the result has the value that was replaced (get-and-set) */
+    bool keeps_life;  /* PUT, ADD: a key that exists keeps its expiry; `life` is for a new one */
+    bool gives_old;   /* PUT, DEL: the result has the value that was replaced (get-and-set) */
+    int64_t at_least; /* since 0.3.0 */
 };
 
 /* Looks at the key and writes it, in one step. quoit_expiry tells when the key expires after that.
@@ -121,8 +125,8 @@ struct quoit_update {
  * -QUOIT_ERR_NOT_STRONG, -QUOIT_ERR_NOT_NUMBER, -QUOIT_ERR_OVERFLOW: nothing was written.
  * -QUOIT_ERR_UNKNOWN_OUTCOME: as above; also if it was done, but the old value was lost on its way.
  * -QUOIT_ERR_UNSUPPORTED: the node is too old.
- * -QUOIT_ERR_BAD_REQUEST: the size was not set, a field does not go with the kind, or if_version or
- * if_value is set with QUOIT_IF_ANY. Other conditions ignore what they do not need. */
+ * -QUOIT_ERR_BAD_REQUEST: the size was not set, a field does not go with the kind, or if_version,
+ * if_value or at_least is set with QUOIT_IF_ANY. Other conditions ignore what they do not need. */
 QUOIT_API int quoit_update_async(struct quoit *q, const void *key, size_t key_len,
                                  const struct quoit_update *update,
                                  const struct quoit_options *options, quoit_callback callback,

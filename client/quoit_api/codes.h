@@ -9,7 +9,10 @@
 /* Later outcomes lie above all numbers of errors. */
 #define QUOIT_END 1000              /* quoit_iter_next: all records of the query have been given */
 #define QUOIT_UNHEARD_REPLICAS 1001 /* quoit_del_range: done, but a replica was away */
-#define QUOIT_CONFLICT 1002 /* quoit_update: the condition does not hold; nothing was written */
+#define QUOIT_CONFLICT 1002    /* quoit_update: the condition does not hold; nothing was written */
+#define QUOIT_DONE_BEFORE 1003 /* quoit_txn: done, but its results were lost */
+#define QUOIT_NOT_DONE 1004    /* quoit_txn_outcome: nothing was written, and nothing will be */
+#define QUOIT_ABORTED 1005     /* quoit_transact: its body has given up; nothing was written */
 
 /* The same numbers as on the wire; calls return them negated. */
 enum quoit_error {

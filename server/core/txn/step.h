@@ -4,10 +4,12 @@
  * had no effect. A step is a struct wire_lead, and these are the fields that it uses:
  *
  *   kind    asks                                       answers
- *   LOOK    gives_old: with the value. waits           the key's state. Or only `intent`: it is held.
- *           attempt.id: of a pass that still runs      With that pass's intent, others wait longer
- *   TAKE    value: the items (../value/items.h)        `intent` and done: taken, and the state before.
- *           waits; attempt: the pass's id, the mark    Else as LOOK: held, or the items are refused
+ *   LOOK    gives_old: with the value. waits           the key's state. Or only `intent`: it is
+ *           held. attempt.id: of a pass that still runs      With that pass's intent, others wait
+ *           longer
+ *   TAKE    value: the items (../value/items.h)        `intent` and done: taken, and the state
+ *           before. waits; attempt: the pass's id, the mark    Else as LOOK: held, or the items are
+ *           refused
  *   APPLY   if_version: the intent's origin            the intent is gone, and was committed if it
  *   UNDO    the same, or attempt.id: of its pass       was there / was not
  *   COMMIT  value: the decision; attempt.mark          done: that is the record. Else its value
