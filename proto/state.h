@@ -74,6 +74,12 @@ static inline bool state_is_gone(const struct state *state)
     return state->deleted || state->hollow;
 }
 
+/* What a reply without values keeps of the value: an intent's head. */
+static inline struct slice state_brief_value(const struct state *state)
+{
+    return state->intent ? slice_of(state->value.data, STATE_INTENT_BYTES) : (struct slice){0};
+}
+
 /* A purge floor: two points in time that say which records may be forgotten. Both only grow.
  * server/core/upkeep/floor.h says how. */
 struct purge_floor {
@@ -134,6 +140,9 @@ static inline bool promise_covers(struct promise promise, struct promise other)
  * Does not look at the kind or at the limit of values. */
 static inline bool state_is_sound(const struct state *state)
 {
+    if (state->intent)
+        return state->kind == STATE_STRONG && !state_is_gone(state) && !state->expires_ms &&
+               state->value.len >= STATE_INTENT_BYTES;
     if (state->deleted)
         return !state->hollow && !state->expires_ms && state->value.len == 0;
     if (state->hollow && (!state->expires_ms || state->value.len != STATE_HASH_BYTES))

@@ -6,7 +6,8 @@
  *
  *     0  u8   0: no protobuf message begins so
  *     1  u8   which of them: enum form
- *     2  u8   GET: brief; else: deleted, first_hand, needed, hollow; from bit 4 the kind of state
+ *     2  u8   GET: brief; else: deleted, first_hand, needed, hollow; bits 4 to 6 the kind of
+ *             state; 128 intent
  *     3  u8   GET_REPLY: found; PUT: source; PUT_REPLY: outcome
  *     4  u32  partition, slot, fence
  *    16  u64  incarnation, id, hlc, ring_epoch
@@ -24,7 +25,8 @@
  *
  * The timed forms belong to level 2, and are sent only if there is a moment: the record's, or for
  * an absent key that of the floor. The strong forms belong to level 3, and are sent only for a term
- * or a strong state.
+ * or a strong state. An intent belongs to level 5; to an older node its flag is an unknown kind. A
+ * brief reply has no value, except an intent's head.
  *
  * A value takes the rest of the frame, so no field can be appended. A later version must define
  * another form, and send it only at a cluster level that includes it. An unknown form reads as
@@ -47,6 +49,7 @@
 #define PUT_FIRST_HAND 2u
 #define PUT_NEEDED 4u
 #define STATE_HOLLOW 8u
+#define STATE_INTENT 128u
 
 /* ---- packing ------------------------------------------------------------------------------- */
 
@@ -80,6 +83,13 @@ static size_t prefix_bytes(const struct wire_peer *msg, bool strong, uint64_t mo
     return msg->type == PEER_GET || msg->type == PEER_PUT_REPLY ? TERM_BYTES : STRONG_BYTES;
 }
 
+static struct slice reply_value(const struct wire_peer *msg)
+{
+    if (msg->u.get_reply.found == FOUND_BRIEF)
+        return state_brief_value(&msg->u.get_reply.state);
+    return msg->u.get_reply.found == FOUND_STATE ? msg->u.get_reply.state.value : (struct slice){0};
+}
+
 /* Without the prefix. */
 static size_t body_bytes(const struct wire_peer *msg)
 {
@@ -87,8 +97,7 @@ static size_t body_bytes(const struct wire_peer *msg)
     case PEER_GET:
         return key_bytes(&msg->u.get.key);
     case PEER_GET_REPLY:
-        return GET_REPLY_BYTES +
-               (msg->u.get_reply.found == FOUND_STATE ? msg->u.get_reply.state.value.len : 0);
+        return GET_REPLY_BYTES + reply_value(msg).len;
     case PEER_PUT:
         return PUT_BYTES + key_bytes(&msg->u.put.key) + msg->u.put.state.value.len;
     default:
@@ -99,7 +108,7 @@ static size_t body_bytes(const struct wire_peer *msg)
 static unsigned state_flags(const struct state *state)
 {
     return (state->deleted ? STATE_DELETED : 0) | (state->hollow ? STATE_HOLLOW : 0) |
-           (unsigned)state->kind << KIND_BITS;
+           (state->intent ? STATE_INTENT : 0) | (unsigned)state->kind << KIND_BITS;
 }
 
 static uint8_t *put_prefix(uint8_t *to, const struct wire_peer *msg, const struct state *state,
@@ -128,8 +137,7 @@ static void put_get_reply(uint8_t *to, const struct wire_peer *msg, bool strong,
     to = put_head(to, msg, strong ? FORM_STRONG_GET_REPLY : form, state_flags(state), found);
     to = put_version(put_prefix(to, msg, state, strong, moment), state->version);
     to = put_u64(to, msg->u.get_reply.floor.hlc);
-    if (found == FOUND_STATE)
-        put_bytes(to, state->value);
+    put_bytes(to, reply_value(msg));
 }
 
 static void put_put(uint8_t *to, const struct wire_peer *msg, bool strong, uint64_t moment)
@@ -188,9 +196,10 @@ struct prefix {
 static int take_header(struct version version, unsigned flags, const struct prefix *prefix,
                        struct state *ret)
 {
-    *ret = (struct state){.kind = (uint8_t)(flags >> KIND_BITS),
+    *ret = (struct state){.kind = (uint8_t)((flags & ~STATE_INTENT) >> KIND_BITS),
                           .deleted = flags & STATE_DELETED,
                           .hollow = flags & STATE_HOLLOW,
+                          .intent = flags & STATE_INTENT,
                           .version = version,
                           .expires_ms = prefix->moment,
                           .origin = prefix->origin,
@@ -223,6 +232,7 @@ static int take_get(const uint8_t *from, const uint8_t *end, unsigned flags, str
 static int take_get_reply(const uint8_t *from, const uint8_t *end, unsigned flags, unsigned found,
                           const struct prefix *prefix, struct wire_peer *ret)
 {
+    size_t head_bytes = found == FOUND_BRIEF && flags & STATE_INTENT ? STATE_INTENT_BYTES : 0;
     struct version version;
 
     if ((size_t)(end - from) < GET_REPLY_BYTES || found > FOUND_BRIEF)
@@ -231,7 +241,7 @@ static int take_get_reply(const uint8_t *from, const uint8_t *end, unsigned flag
     ret->type = PEER_GET_REPLY;
     ret->u.get_reply.found = (enum wire_found)found;
     ret->u.get_reply.floor.hlc = take_u64(&from);
-    if (found != FOUND_STATE && from != end)
+    if (found != FOUND_STATE && (size_t)(end - from) != head_bytes)
         return -ERR_BAD_REQUEST;
     if (found == FOUND_ABSENT) {
         ret->u.get_reply.floor.expiry_ms = prefix->moment;
@@ -239,7 +249,7 @@ static int take_get_reply(const uint8_t *from, const uint8_t *end, unsigned flag
     }
     if (take_header(version, flags, prefix, &ret->u.get_reply.state) < 0)
         return -ERR_BAD_REQUEST;
-    return found == FOUND_STATE ? take_value(from, end, &ret->u.get_reply.state) : 0;
+    return found == FOUND_STATE || head_bytes ? take_value(from, end, &ret->u.get_reply.state) : 0;
 }
 
 static int take_put(const uint8_t *from, const uint8_t *end, unsigned flags, unsigned source,

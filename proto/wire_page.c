@@ -4,7 +4,7 @@
  * For clients the bytes are those that protobuf-c would write for ScanResult.records. Between nodes
  * a page of a range has a fixed layout, like wire_data.c. Each record, little-endian:
  *
- *     0  u8   1 deleted, 2 hollow, 4 has a moment; from bit 4 the kind of state
+ *     0  u8   1 deleted, 2 hollow, 4 has a moment; bits 4 to 6 the kind of state; 128 intent
  *     1  u8   0
  *     2  u16  length of the partition key; 0: bucket and partition key of the record before
  *     4  u16  length of the sort key
@@ -25,6 +25,7 @@
 #define FLAG_DELETED 1u
 #define FLAG_HOLLOW 2u
 #define FLAG_MOMENT 4u
+#define FLAG_INTENT 128u
 #define KIND_BITS 4u
 
 static uint8_t *room_for(const struct wire_record *records, size_t n, struct pb_writer *w)
@@ -142,7 +143,8 @@ static uint8_t *put_peer_record(uint8_t *to, const struct wire_record *r, const 
     bool same = before && before->bucket == r->key.bucket &&
                 slice_equal(before->partition, r->key.partition);
     unsigned flags = (state->deleted ? FLAG_DELETED : 0) | (state->hollow ? FLAG_HOLLOW : 0) |
-                     (state->expires_ms ? FLAG_MOMENT : 0) | (unsigned)state->kind << KIND_BITS;
+                     (state->expires_ms ? FLAG_MOMENT : 0) | (state->intent ? FLAG_INTENT : 0) |
+                     (unsigned)state->kind << KIND_BITS;
 
     to = put_number(to, flags, 2);
     to = put_number(to, same ? 0 : r->key.partition.len, 2);
@@ -191,7 +193,7 @@ static struct slice take_bytes(const uint8_t **from, size_t len)
 /* Reads one record into *r, whose key is that of the record before. False: it is not valid. */
 static bool take_peer_record(const uint8_t **from, const uint8_t *end, struct wire_record *r)
 {
-    uint64_t flags, key_len, sort_len, value_len;
+    uint64_t flags, kind, key_len, sort_len, value_len;
     bool strong;
 
     if ((size_t)(end - *from) < HEAD_BYTES)
@@ -200,10 +202,12 @@ static bool take_peer_record(const uint8_t **from, const uint8_t *end, struct wi
     key_len = take_number(from, 2);
     sort_len = take_number(from, 2);
     value_len = take_number(from, 4);
-    strong = flags >> KIND_BITS == STATE_STRONG;
+    kind = (flags & ~(uint64_t)FLAG_INTENT) >> KIND_BITS;
+    strong = kind == STATE_STRONG;
     r->state = (struct state){.kind = strong ? STATE_STRONG : STATE_LWW,
                               .deleted = flags & FLAG_DELETED,
-                              .hollow = flags & FLAG_HOLLOW};
+                              .hollow = flags & FLAG_HOLLOW,
+                              .intent = flags & FLAG_INTENT};
     r->state.version.hlc = take_number(from, 8);
     r->state.version.actor = take_number(from, 8);
     if ((uint64_t)(end - *from) < (flags & FLAG_MOMENT ? 8 : 0) + (strong ? STRONG_BYTES : 0) +
@@ -222,9 +226,8 @@ static bool take_peer_record(const uint8_t **from, const uint8_t *end, struct wi
     }
     r->key.sort = take_bytes(from, (size_t)sort_len);
     r->state.value = take_bytes(from, (size_t)value_len);
-    return flags >> KIND_BITS == r->state.kind && state_kind_is_sound(&r->state) &&
-           r->key.bucket != 0 && key_check(&r->key) == 0 && value_len <= LIMIT_VALUE_BYTES &&
-           state_is_sound(&r->state);
+    return kind == r->state.kind && state_kind_is_sound(&r->state) && r->key.bucket != 0 &&
+           key_check(&r->key) == 0 && value_len <= LIMIT_VALUE_BYTES && state_is_sound(&r->state);
 }
 
 const struct wire_record *pb_read_peer_page(struct slice bytes, size_t n, struct pb_reader *r)

@@ -27,7 +27,7 @@ struct wire_peer_get {
 
 struct wire_peer_get_reply {
     enum wire_found found;
-    struct state state;       /* FOUND_BRIEF: value empty */
+    struct state state;       /* FOUND_BRIEF: with state_brief_value */
     struct purge_floor floor; /* its moment is sent with FOUND_ABSENT only */
 };
 

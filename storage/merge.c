@@ -11,6 +11,8 @@
  * In a record with a moment, 2 stands for `deleted`, and 16 bytes for the value: the moment, then
  * XXH3 of the value. So the digest stays the same when the value is dropped.
  *
+ * An intent's flag is left out, like origin and request id: the version names the write.
+ *
  * The lengths precede the keys and the value, so different records never have the same encoding. A
  * small record is hashed from one buffer on the stack. A larger one is hashed in pieces, which
  * gives the same digest without copying the value. The hash state for that is on the heap, because

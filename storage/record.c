@@ -22,6 +22,7 @@
 #define RECORD_FLAG_HOLLOW 0x04u
 #define RECORD_FLAG_ORIGIN 0x08u
 #define RECORD_FLAG_REQUEST_ID 0x10u
+#define RECORD_FLAG_INTENT 0x20u
 #define RECORD_FLAGS_STRONG (RECORD_FLAG_ORIGIN | RECORD_FLAG_REQUEST_ID)
 #define RECORD_FLAGS_FIELDS (RECORD_FLAG_MOMENT | RECORD_FLAGS_STRONG)
 /* The longest header of any format, also of a newer one. */
@@ -170,11 +171,14 @@ static uint8_t flags_of(const struct state *state)
                      (state->expires_ms ? RECORD_FLAG_MOMENT : 0) |
                      (state->hollow ? RECORD_FLAG_HOLLOW : 0) |
                      (record_has_origin(state) ? RECORD_FLAG_ORIGIN : 0) |
-                     (state->request_id ? RECORD_FLAG_REQUEST_ID : 0));
+                     (state->request_id ? RECORD_FLAG_REQUEST_ID : 0) |
+                     (state->intent ? RECORD_FLAG_INTENT : 0));
 }
 
 static uint8_t format_of(uint8_t flags)
 {
+    if (flags & RECORD_FLAG_INTENT)
+        return RECORD_FORMAT_INTENT;
     return flags & RECORD_FLAGS_FIELDS ? RECORD_FORMAT_FIELDS : RECORD_FORMAT_PLAIN;
 }
 
@@ -224,6 +228,7 @@ bool record_peek(struct slice record, struct state *ret)
         .kind = h[1],
         .deleted = h[2] & RECORD_FLAG_DELETED,
         .hollow = h[2] & RECORD_FLAG_HOLLOW,
+        .intent = h[2] & RECORD_FLAG_INTENT,
         .version = get_version(h + CRC_END),
     };
     at = h + RECORD_HEADER_BYTES;
@@ -244,8 +249,8 @@ bool record_peek(struct slice record, struct state *ret)
 
 static bool is_newer(const uint8_t *h)
 {
-    if (h[0] > RECORD_FORMAT_FIELDS)
-        return true;
+    if (h[0] >= RECORD_FORMAT_INTENT)
+        return h[0] > RECORD_FORMAT_INTENT || h[1] != STATE_STRONG;
     return h[1] != STATE_STRONG &&
            (h[1] > STATE_LWW || (h[0] == RECORD_FORMAT_FIELDS && (h[2] & RECORD_FLAGS_STRONG)));
 }

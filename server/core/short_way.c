@@ -5,7 +5,8 @@
  * and not suspect, in a partition of which no slot is joining.
  *
  * A read keeps nothing at all. It is a client's get that needs one slot, or another coordinator's
- * get that is not a leader's question. Its record must be durable, undamaged and not expired:
+ * get that is not a leader's question. Its record must be durable, undamaged, not expired and no
+ * intent:
  *
  *   event --> worker_wants_glance --> the caller reads the record --> worker_step_short --> reply
  *                    | no                                                  | no
@@ -177,7 +178,7 @@ bool worker_step_short(struct worker *w, const struct event *in, const struct gl
     uint64_t ttl_ms;
 
     worker_begin_step(w, in, out);
-    if (g->error || g->lsn > w->durable_lsn || !lives(w, &g->state, &ttl_ms))
+    if (g->error || g->lsn > w->durable_lsn || g->state.intent || !lives(w, &g->state, &ttl_ms))
         return false;
     replica_note_shown(w, &g->replica, g->token, &g->state, w->now_ms + g->left_ms);
     if (bucket_is_own(g->key->bucket))

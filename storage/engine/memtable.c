@@ -551,6 +551,7 @@ static struct memtable_entry *entry_new(struct memtable *m, struct slice key,
     e->kind = state->kind;
     e->deleted = state->deleted;
     e->hollow = state->hollow;
+    e->intent = state->intent;
     memcpy(e->key, key.data, key.len);
     entry_set_fields(e, state);
     if (by_reference) {

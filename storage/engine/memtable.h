@@ -26,7 +26,7 @@ struct memtable_entry {
     uint32_t value_len;
     uint16_t key_len;
     uint8_t kind; /* enum state_kind */
-    bool deleted : 1, hollow : 1, has_moment : 1, has_origin : 1, has_request_id : 1;
+    bool deleted : 1, hollow : 1, intent : 1, has_moment : 1, has_origin : 1, has_request_id : 1;
     /* The store key. Behind it moment, origin and request id, each if the entry has it, and then a
      * copied value. */
     uint8_t key[];
@@ -82,6 +82,7 @@ static inline struct state memtable_state(const struct memtable_entry *e)
     struct state state = {.kind = e->kind,
                           .deleted = e->deleted,
                           .hollow = e->hollow,
+                          .intent = e->intent,
                           .version = e->version,
                           .value = slice_of(e->value, e->value_len)};
     const uint8_t *at = e->key + e->key_len;

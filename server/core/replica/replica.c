@@ -618,7 +618,7 @@ void replica_show(const struct worker *w, const struct state *state, bool brief,
         return;
     }
     reply->u.get_reply.found = FOUND_BRIEF;
-    reply->u.get_reply.state.value = (struct slice){0};
+    reply->u.get_reply.state.value = state_brief_value(state);
 }
 
 void replica_note_shown(struct worker *w, const struct wire_replica *r, uint64_t token,

@@ -155,7 +155,7 @@ static size_t sift(const struct pending *p, struct wire_record *records, size_t 
             continue;
         records[n_kept] = records[i];
         if (wish->brief && !records[i].state.hollow)
-            records[n_kept].state.value = (struct slice){0};
+            records[n_kept].state.value = state_brief_value(&records[i].state);
         n_kept++;
     }
     return n_kept;

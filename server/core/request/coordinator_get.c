@@ -16,7 +16,8 @@
  * client does not wait for them (write_back.c).
  *
  * A strong key is never written back. If W slots have the same version, that is the answer. If they
- * differ, or the value looks expired, the get passes to the leader (../strong/).
+ * differ, the value looks expired, or it is an intent, the get passes to the leader (../strong/).
+ * A get at `one` shows an intent's old state.
  *
  * Late replies to an earlier stage are ignored. The rare cases are explained where they are
  * handled: slots without space (get_goes_without), a value older than deletions that a slot has
@@ -26,6 +27,7 @@
 #include "server/core/request/expiry.h"
 #include "server/core/request/hedge.h"
 #include "server/core/request/write_back.h"
+#include "server/core/value/intent.h"
 
 static void get_decide(struct worker *w, struct op *op, struct effects *out);
 
@@ -76,7 +78,16 @@ static void get_reply(struct worker *w, struct op *op, const struct state *state
 {
     struct wire_response res = {.type = RESULT_GET};
     struct wire_get_result *get = &res.u.get;
+    struct state old;
 
+    if (state->intent && op_is_linearizable(op)) {
+        op_to_leader(w, op);
+        return;
+    }
+    if (state->intent) {
+        old = intent_outcome(state, false);
+        state = &old;
+    }
     get->replicas = replicas;
     get->version = state_shown_version(state);
     get->found = state->kind != STATE_NONE && !state->deleted;

@@ -178,7 +178,7 @@ static const struct wire_record *choose_chosen(struct merger *m, const struct sc
     if (first->key.bucket != m->op->key.bucket)
         return NULL;
     for (uint32_t i = 0; i < copies->n; i++)
-        is_chosen = is_chosen && !copies->records[i]->state.hollow &&
+        is_chosen = is_chosen && !copies->records[i]->state.hollow && !first->state.intent &&
                     version_compare(copies->records[i]->state.version, first->state.version) == 0;
     if (is_chosen && first->state.expires_ms)
         is_chosen = expiry_left_ms(m->w, m->op, first->state.expires_ms, &left_ms) && left_ms > 0;

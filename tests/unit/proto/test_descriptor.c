@@ -304,7 +304,7 @@ static void field_numbers_of_buckets_and_moments_never_change(void **state)
                    {"n_bytes", 3});
     ASSERT_NUMBERS(quoit__peer__state__descriptor, {"kind", 1}, {"deleted", 2}, {"hlc", 3},
                    {"actor", 4}, {"value", 5}, {"expires_ms", 6}, {"hollow", 7}, {"origin_hlc", 8},
-                   {"origin_actor", 9}, {"request_id", 10});
+                   {"origin_actor", 9}, {"request_id", 10}, {"intent", 11});
     ASSERT_NUMBERS(quoit__peer__scan__descriptor, {"cursor", 1}, {"page_bytes", 2}, {"bucket", 3},
                    {"partition_key", 4}, {"key_prefix", 5}, {"sort_from", 6}, {"sort_to", 7},
                    {"reverse", 8}, {"limit", 9}, {"brief", 10}, {"low", 11}, {"high", 12});

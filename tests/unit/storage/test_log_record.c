@@ -328,7 +328,7 @@ static void what_a_later_version_wrote_is_told_from_damage(void **state)
     payload = joined(&p, out);
     set_format(out, payload.len, 2, 2 + key.len, RECORD_FORMAT_PLAIN);
     assert_int_equal(decode_state_copy(out, payload.len), 0);
-    set_format(out, payload.len, 2, 2 + key.len, RECORD_FORMAT_FIELDS + 1);
+    set_format(out, payload.len, 2, 2 + key.len, RECORD_FORMAT_INTENT + 1);
     assert_int_equal(decode_state_copy(out, payload.len), -ERR_FORMAT);
     log_record_fact(slice_str("ring"), slice_str("value"), &p);
     payload = joined(&p, out);
