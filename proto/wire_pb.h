@@ -43,6 +43,7 @@ struct pb_reader {
     struct arena *arena;
     int error;           /* the first */
     const char *wrong;   /* with -ERR_BAD_REQUEST in a request: the sentence for its client */
+    uint32_t item;       /* 1 + the index of a transaction's item that is being read; 0: none */
     bool secrets;        /* a node reads: fields with @secret count */
     bool table_optional; /* a ring may come without its table */
 };

@@ -13,6 +13,8 @@
  *   an update's kind or condition  -> UNSUPPORTED, if it is unknown
  *   its other fields, the attempt  -> BAD_REQUEST
  *
+ * A wrong transaction keeps its items up to the wrong one, and none if the fault lies elsewhere.
+ *
  * Whether a bucket exists, whether a partition count is the ring's and how long a deadline may be
  * is judged where the ring and the clock are.
  */
@@ -262,13 +264,27 @@ void pb_rules_attempt(struct pb_reader *r, struct wire_request *ret)
     pb_need(r, a->doubt_first <= a->doubt_last, WIRE_MALFORMED "doubt_first is above doubt_last");
 }
 
+_Static_assert(LIMIT_TXN_ITEMS == 100, "read_txn's sentence names the limit");
+
+static void read_txn(const Quoit__Request *pb, struct pb_reader *r, struct wire_request *ret)
+{
+    pb_need(r, pb->txn->n_items <= LIMIT_TXN_ITEMS,
+            "a transaction has at most 100 items: split it into several");
+    pb_read_request(pb, r, ret);
+    pb_need(r, pb->attempt != NULL, WIRE_MALFORMED "a transaction needs an attempt");
+    if (r->error)
+        ret->u.txn.n_items = r->item;
+}
+
 int wire_general_unpack_request(struct slice body, struct arena *arena, struct wire_request *ret)
 {
     struct pb_reader r = {.arena = arena, .secrets = true};
     const Quoit__Request *pb = pb_unpack(&quoit__request__descriptor, body, &r);
 
     memset(ret, 0, sizeof(*ret));
-    if (pb)
+    if (pb && pb->op_case == QUOIT__REQUEST__OP_TXN)
+        read_txn(pb, &r, ret);
+    else if (pb)
         pb_read_request(pb, &r, ret);
     if (pb && ret->op == OP_NONE) {
         pb_fail(&r, pb->base.n_unknown_fields ? -ERR_UNSUPPORTED : 0);

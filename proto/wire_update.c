@@ -78,6 +78,7 @@ void pb_rules_txn_item(struct pb_reader *r, struct wire_txn_item *ret)
 {
     const struct wire_update *u = &ret->update;
 
+    r->item++;
     pb_fail(r, key_check(&ret->key));
     pb_fail(r, u->kind > UPDATE_GET && u->kind != UPDATE_CHECK ? -ERR_UNSUPPORTED : 0);
     check_update(u, ret->value, r);
@@ -87,5 +88,7 @@ void pb_rules_txn_item(struct pb_reader *r, struct wire_txn_item *ret)
 
 void pb_rules_txn(struct pb_reader *r, struct wire_txn_request *ret)
 {
+    if (!r->error)
+        r->item = 0;
     pb_need(r, !wire_id_is_zero(&ret->id), WIRE_MALFORMED "the transaction's id is 0");
 }

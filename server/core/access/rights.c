@@ -6,6 +6,7 @@
 #include "server/core/access/rights.h"
 
 #include "proto/order.h"
+#include "server/core/value/rule.h"
 
 #define READ_AND_WRITE (RIGHT_READ | RIGHT_WRITE)
 
@@ -28,9 +29,7 @@ static struct need of_no_right(enum need_scope scope, const char *what)
 
 static struct need of_update(const struct wire_request *req)
 {
-    const struct wire_update *u = &req->u.update;
-
-    if (u->kind == UPDATE_PUT && u->condition == IF_ANY && !u->gives_old && !u->keeps_life)
+    if (!rule_looks(&req->u.update))
         return of_key(RIGHT_WRITE, req, "put");
     return of_key(READ_AND_WRITE, req, "a write that looks at the value");
 }
@@ -120,7 +119,8 @@ struct need rights_needed(const struct wire_request *req)
     case OP_JOB:
         return req->u.job.order != JOB_LOOK ? of_cluster(RIGHT_ADMIN, "changing a job")
                                             : of_cluster(RIGHT_MONITOR, "looking at jobs");
-    case OP_TXN:
+    case OP_TXN: /* and each item has its own need */
+        return of_no_right(NEED_USER, "a transaction");
     case OP_UPGRADE:
         return req->u.upgrade_level ? of_cluster(RIGHT_ADMIN, "raising the level")
                                     : of_cluster(RIGHT_MONITOR, "looking at levels");
@@ -134,6 +134,25 @@ struct need rights_needed(const struct wire_request *req)
         break;
     }
     return of_no_right(NEED_ALL_RIGHTS, "an unknown request");
+}
+
+struct need rights_of_item(const struct wire_txn_item *item)
+{
+    const struct wire_update *u = &item->update;
+    struct need need = {NEED_KEY, RIGHT_WRITE, item->key.bucket, item->key.partition, NULL};
+
+    if (u->kind >= UPDATE_GET) {
+        need.rights = RIGHT_READ;
+        need.what = u->kind == UPDATE_GET ? "a transaction's get" : "a transaction's check";
+    } else if (!rule_looks(u)) {
+        need.what = "a transaction's put";
+    } else if (u->kind == UPDATE_DELETE && u->condition == IF_ANY && !u->gives_old) {
+        need.what = "a transaction's del";
+    } else {
+        need.rights = READ_AND_WRITE;
+        need.what = "a transaction's write that looks at the value";
+    }
+    return need;
 }
 
 /* ---- comparing a user with it -------------------------------------------------------------- */

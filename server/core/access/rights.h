@@ -27,6 +27,8 @@ struct need {
 };
 
 struct need rights_needed(const struct wire_request *req);
+/* A transaction needs this for each item, too: what the same request needs alone. */
+struct need rights_of_item(const struct wire_txn_item *item);
 /* The first right of the need that the user lacks; 0: none. */
 uint32_t rights_lacking(const struct access_user *u, const struct need *need);
 /* "read", "write", "admin" or "monitor". */

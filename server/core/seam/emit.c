@@ -140,8 +140,12 @@ void worker_reply_error(struct worker *w, uint64_t conn, uint64_t id, int err, s
 
 bool worker_lacks_level(const struct ring *ring, const struct wire_request *req)
 {
-    return req->op == OP_PUT && (req->u.life.ttl_ms || req->u.life.expires_ms) &&
-           ring_wire(ring)->level < LEVEL_BUCKETS;
+    if (req->op == OP_PUT)
+        return (req->u.life.ttl_ms || req->u.life.expires_ms) &&
+               ring_wire(ring)->level < LEVEL_BUCKETS;
+    return (req->op == OP_TXN ||
+            (req->op == OP_UPDATE && req->u.update.condition == IF_AT_LEAST)) &&
+           ring_wire(ring)->level < LEVEL_TXN;
 }
 
 uint64_t worker_patience_ms(const struct wire_request *req)

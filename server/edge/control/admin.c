@@ -540,21 +540,22 @@ static void take_access(struct control *c, const struct asked *asked)
     access_orders_take(&c->access_orders, c, asked->letter, asked->until_ms);
 }
 
-/* A put that the level of a worker's ring does not allow. Our ring or the client's may be newer. */
-static void refuse_put(struct control *c, const struct asked *asked)
+/* A write that the level of a worker's ring forbids. Our ring or the client's may be newer. */
+static void refuse_write(struct control *c, const struct asked *asked)
 {
     if (asked->req.ring_epoch > ring_epoch(c->decided) ||
         !worker_lacks_level(c->decided, &asked->req))
         question_refuse(c, asked->letter, ERR_NOT_YET, (struct slice){0});
     else
-        levels_refuse_low(c, asked->letter, LEVEL_BUCKETS);
+        levels_refuse_low(c, asked->letter, asked->req.op == OP_PUT ? LEVEL_BUCKETS : LEVEL_TXN);
 }
 
 /* Each operation with OP_BY_ADMIN has one. */
 static void (*const handlers[OP_TABLE_LINES])(struct control *c, const struct asked *asked) = {
-    [OP_PUT] = refuse_put,       [OP_PLAN] = take_plan,     [OP_JOB] = take_job,
-    [OP_UPGRADE] = take_upgrade, [OP_BUCKET] = take_bucket, [OP_ACCESS] = take_access,
-    [OP_JOIN] = take_access,     [OP_MAP] = take_map,       [OP_ACTIVITY] = take_activity,
+    [OP_PUT] = refuse_write,   [OP_UPDATE] = refuse_write,    [OP_TXN] = refuse_write,
+    [OP_PLAN] = take_plan,     [OP_JOB] = take_job,           [OP_UPGRADE] = take_upgrade,
+    [OP_BUCKET] = take_bucket, [OP_ACCESS] = take_access,     [OP_JOIN] = take_access,
+    [OP_MAP] = take_map,       [OP_ACTIVITY] = take_activity,
 };
 
 /* Waits at most half of the request's time-out, because the plan needs time too. */

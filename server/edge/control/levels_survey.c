@@ -123,7 +123,8 @@ void levels_refuse_low(struct control *c, struct letter *letter, uint32_t level)
     static const char *const brings[] = {[LEVEL_BUCKETS] = "buckets and expiry",
                                          [LEVEL_STRONG] = "strong buckets",
                                          [LEVEL_ACCESS] =
-                                             "users, roles, revoked keys and join tokens"};
+                                             "users, roles, revoked keys and join tokens",
+                                         [LEVEL_TXN] = "transactions and the condition `at least`"};
     char old[LIMIT_ERROR_TEXT_BYTES], text[LIMIT_ERROR_TEXT_BYTES];
     bool allowed = levels_allow(c, level, old);
 

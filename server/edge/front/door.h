@@ -32,9 +32,10 @@ struct doorway {
     struct access *access; /* NULL: the node has not read its ring yet */
     uint64_t access_generation, tls_generation;
     uint64_t look; /* grows when either generation does; from 1 */
-    /* These three hold until the next call of any door. */
+    /* These four hold until the next call of any door. */
     char why[LIMIT_ERROR_TEXT_BYTES]; /* the sentence of a refusal */
-    struct buf prefixes;              /* of a scan that has passed */
+    uint32_t item;       /* 1 + the index of the refused item of a transaction; else 0 */
+    struct buf prefixes; /* of a scan that has passed */
     uint8_t cursor[LIMIT_CURSOR_BYTES];
 };
 
@@ -86,10 +87,11 @@ void door_asker(const struct door *d, struct asker *ret);
 
 /* ---- door_admit.c ---------------------------------------------------------------------------- */
 
-#define DOOR_BLIND 1 /* the user may write the key but not read it */
+#define DOOR_BLIND 1 /* the user may write a key of the request but not read it */
 
-/* 0 or DOOR_BLIND: the request passes. It may have been narrowed to what the user may see. A
- * negative error: it is refused, with the sentence in way->why. ring: the worker's, or NULL. */
+/* 0 or DOOR_BLIND: the request passes. It may have been narrowed to what the user may see, and
+ * a transaction's id is now the user's own. A negative error: it is refused, with the sentence in
+ * way->why, and way->item. ring: the worker's, or NULL. */
 int door_admit(struct door *d, struct wire_request *req, const struct ring *ring);
 /* For a large frame that is still arriving: 0 if somebody is logged in, else as door_admit. */
 int door_admit_large(struct door *d);

@@ -7,6 +7,7 @@
 #include "server/edge/front/door_impl.h"
 
 #include "proto/cursor.h"
+#include "proto/tls/secret.h"
 #include "server/core/value/buckets.h"
 #include "server/edge/front/cursor_seal.h"
 #include <stdio.h>
@@ -117,6 +118,45 @@ static int narrow_scan(struct door *d, struct wire_request *req, const struct ne
     return 0;
 }
 
+/* ---- transactions -------------------------------------------------------------------------- */
+
+/* The id names the record of the outcome. With the user's name hashed into it, nobody can ask for
+ * another user's transaction, or bar it. */
+static int make_id_own(struct door *d, struct wire_id *id)
+{
+    uint8_t both[sizeof(id->b) + LIMIT_NAME_BYTES], hash[ACCESS_SECRET_BYTES];
+    struct slice name = slice_str(d->name);
+
+    memcpy(both, id->b, sizeof(id->b));
+    slice_put(both + sizeof(id->b), name);
+    if (secret_sha256(slice_of(both, sizeof(id->b) + name.len), hash) < 0)
+        return door_refuse(d, ERR_NO_MEMORY, "%s", err_text(ERR_NO_MEMORY));
+    memcpy(id->b, hash, sizeof(id->b));
+    return 0;
+}
+
+/* If an item is refused, *need becomes that item's. */
+static int check_txn(struct door *d, struct wire_txn_request *txn, struct need *need,
+                     const struct ring *ring)
+{
+    int passes = 0, rc;
+
+    for (uint32_t i = 0; i < txn->n_items; i++) {
+        struct need of_item = rights_of_item(&txn->items[i]);
+        uint32_t lacking = rights_lacking(d->user, &of_item);
+
+        if (lacking) {
+            *need = of_item;
+            d->way->item = i + 1;
+            return refuse_right(d, need, lacking, ring);
+        }
+        if (!(of_item.rights & RIGHT_READ) && !may_read(d, &txn->items[i].key))
+            passes = DOOR_BLIND;
+    }
+    rc = make_id_own(d, &txn->id);
+    return rc < 0 ? rc : passes;
+}
+
 /* ---- requests ------------------------------------------------------------------------------ */
 
 /* With TLS, plain text is taken only while a cluster is switched over. A user that was added then
@@ -130,7 +170,7 @@ static int check_free(struct door *d, const struct wire_request *req)
     return 0;
 }
 
-static int check_user(struct door *d, struct wire_request *req, const struct need *need,
+static int check_user(struct door *d, struct wire_request *req, struct need *need,
                       const struct ring *ring)
 {
     int rc = door_enter(d);
@@ -145,10 +185,12 @@ static int check_user(struct door *d, struct wire_request *req, const struct nee
         return refuse_cut_off(d);
     if (req->op == OP_SCAN)
         return narrow_scan(d, req, need);
+    if (req->op == OP_TXN)
+        return check_txn(d, &req->u.txn, need, ring);
     return op_writes(req->op) && !may_read(d, &req->key) ? DOOR_BLIND : 0;
 }
 
-static int check(struct door *d, struct wire_request *req, const struct need *need,
+static int check(struct door *d, struct wire_request *req, struct need *need,
                  const struct ring *ring)
 {
     int rc = check_password_is_private(d, req);
@@ -184,6 +226,7 @@ int door_admit(struct door *d, struct wire_request *req, const struct ring *ring
     if (d->state == DOOR_FREE && op_has_key(req->op))
         return 0;
     door_look(d);
+    d->way->item = 0;
     need = rights_needed(req);
     rc = check(d, req, &need, ring);
     if (rc == 0 && req->op == OP_SCAN && cursor_is_sealed(req->u.scan.cursor))

@@ -39,19 +39,24 @@ struct client {
 };
 _Static_assert(offsetof(struct client, tab) == sizeof(struct conn), "client_tab finds it there");
 
+/* Sets the error's `retryable`. Its code may have either sign. */
+static void send_error(struct conn *c, uint64_t id, struct wire_error error)
+{
+    struct wire_response res = {.id = id, .error = error};
+
+    res.error.code = abs(error.code);
+    res.error.retryable = err_retryable(error.code);
+    int rc = conn_respond(c, &res, 0);
+    if (rc < 0 && rc != -ERR_CLOSED) /* closing tells the client, too */
+        conn_close(c, -ERR_NO_MEMORY);
+}
+
 static void send_refusal(struct conn *c, uint64_t id, int error, const char *text, uint64_t limit,
                          uint64_t actual)
 {
-    struct wire_response res = {.id = id,
-                                .error = {.code = error < 0 ? -error : error,
-                                          .text = slice_str(text),
-                                          .retryable = err_retryable(error),
-                                          .limit = limit,
-                                          .actual = actual}};
-    int rc = conn_respond(c, &res, 0);
-
-    if (rc < 0 && rc != -ERR_CLOSED) /* closing tells the client, too */
-        conn_close(c, -ERR_NO_MEMORY);
+    send_error(c, id,
+               (struct wire_error){
+                   .code = error, .text = slice_str(text), .limit = limit, .actual = actual});
 }
 
 void client_send_error(struct conn *c, uint64_t id, int error, uint64_t limit, uint64_t actual)
@@ -69,17 +74,27 @@ void client_goodbye(struct conn *c)
 /* The content of a request was refused by its checks. */
 static void refuse(struct conn *c, const struct wire_request *req, int rc)
 {
-    uint64_t limit = 0, actual = 0;
+    struct wire_error error = {.code = rc,
+                               .text = slice_str(req->wrong ? req->wrong : err_text(rc))};
+    const struct key *key = &req->key;
+    size_t value_bytes = wire_request_value_bytes(req);
 
+    if (req->op == OP_TXN && req->u.txn.n_items > 0) {
+        const struct wire_txn_item *wrong = &req->u.txn.items[req->u.txn.n_items - 1];
+
+        error.item = (uint32_t)req->u.txn.n_items;
+        key = &wrong->key;
+        value_bytes = wrong->value.len + wrong->update.if_value.len;
+    }
     if (rc == -ERR_KEY_TOO_LARGE) {
-        limit = LIMIT_KEY_BYTES;
-        actual = req->key.partition.len + req->key.sort.len;
+        error.limit = LIMIT_KEY_BYTES;
+        error.actual = key->partition.len + key->sort.len;
     } else if (rc == -ERR_VALUE_TOO_LARGE) {
-        limit = LIMIT_VALUE_BYTES;
-        actual = wire_request_value_bytes(req);
+        error.limit = req->op == OP_TXN ? LIMIT_TXN_BYTES : LIMIT_VALUE_BYTES;
+        error.actual = value_bytes;
     }
     meter_refused(&((struct client *)c)->wl->meters, req->op, meter_outcome_of(rc));
-    send_refusal(c, req->id, rc, req->wrong ? req->wrong : err_text(rc), limit, actual);
+    send_error(c, req->id, error);
     if (req->id == 0 && (rc == -ERR_BAD_REQUEST || rc == -ERR_NO_MEMORY)) {
         log_warn(c->loop->log, "closed a client whose request could not be parsed", "error=%s",
                  err_name(rc));
@@ -204,7 +219,10 @@ static enum conn_verdict on_frame(struct conn *c, struct slice body)
     rc = door_admit(&cl->door, &req, cl->wl->ring);
     if (rc < 0) {
         meter_refused(&cl->wl->meters, req.op, meter_outcome_of(rc));
-        send_refusal(c, req.id, rc, cl->wl->doorway.why, 0, 0);
+        send_error(c, req.id,
+                   (struct wire_error){.code = rc,
+                                       .text = slice_str(cl->wl->doorway.why),
+                                       .item = cl->wl->doorway.item});
     } else {
         hand_on(cl, &req, body, rc == DOOR_BLIND);
     }

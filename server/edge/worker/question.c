@@ -7,8 +7,8 @@
  * On a node that no ring names yet, the workers have no ring. Control has one and sends it to
  * clients, which find the members that way and continue with them.
  *
- * Admin requests travel packed as they came, and control unpacks them again. So does a put that the
- * cluster's level does not allow: only control knows which nodes are too old.
+ * Admin requests travel packed as they came, and control unpacks them again. So does a write that
+ * the cluster's level does not allow: only control knows which nodes are too old.
  */
 #include "server/edge/worker/question.h"
 
@@ -18,7 +18,7 @@
 
 static bool has_body(enum wire_op op)
 {
-    return op_table[op].handler == OP_BY_ADMIN || op == OP_PUT;
+    return op_table[op].handler == OP_BY_ADMIN || op_writes(op);
 }
 
 bool question_is(const struct worker_loop *wl, const struct wire_request *req)

@@ -44,6 +44,8 @@ static size_t payload_size(const struct wire_response *res)
         return res->u.get.value.len;
     if (res->type == RESULT_UPDATE)
         return res->u.update.value.len;
+    for (size_t i = 0; res->type == RESULT_TXN && i < res->u.txn.n_results; i++)
+        size += res->u.txn.results[i].value.len;
     for (size_t i = 0; res->type == RESULT_SCAN && i < res->u.scan.n_records; i++) {
         const struct wire_record *r = &res->u.scan.records[i];
         size += r->key.partition.len + r->key.sort.len + r->state.value.len;
@@ -54,7 +56,8 @@ static size_t payload_size(const struct wire_response *res)
 static bool tells_of_write(const struct wire_response *res)
 {
     return !res->error.code &&
-           (res->type == RESULT_WRITE || (res->type == RESULT_UPDATE && res->u.update.done));
+           (res->type == RESULT_WRITE || (res->type == RESULT_UPDATE && res->u.update.done) ||
+            (res->type == RESULT_TXN && res->u.txn.outcome == TXN_DONE));
 }
 
 /* Packs the response, or an error in its place. Returns the code that the client gets. */
@@ -100,6 +103,8 @@ static void run_reply(struct worker_loop *wl, const struct effect *e)
     if (outcome == METER_OK && res->type == RESULT_GET && !res->u.get.found)
         outcome = METER_NOT_FOUND;
     if (outcome == METER_OK && res->type == RESULT_UPDATE && !res->u.update.done)
+        outcome = METER_CONFLICT;
+    if (outcome == METER_OK && res->type == RESULT_TXN && res->u.txn.outcome == TXN_REFUSED)
         outcome = METER_CONFLICT;
     meter_answered(&wl->meters, e->u.reply.tag & ~CLIENT_TAG_BLIND, outcome);
 }
