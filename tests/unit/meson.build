@@ -19,6 +19,7 @@ foreach name, r : {
   'row': ['core/row_scene.c', 'fill', core_dep],
   'scan': ['core/scan_scene.c', 'cluster', core_dep],
   'strong': ['core/strong_scene.c', 'cluster', core_dep],
+  'txn': ['core/txn_scene.c', 'strong', core_dep],
 }
   rigs += {name: declare_dependency(dependencies: [rigs.get(r[1], []), r[2]],
     link_whole: static_library('rig_' + name, r[0], dependencies: [r[2], cmocka_dep],
@@ -109,6 +110,7 @@ unit_tests = {
     'strong_upkeep': rigs['strong'],
     'strong_fill': [rigs['strong'], rigs['fill']],
     'strong_scan': rigs['strong'],
+    'txn_records': core_dep,
     'form': core_dep,
     'latency': core_dep,
     'lineage': rigs['own_ring'],

@@ -641,6 +641,8 @@ static void start_worker(struct cluster *c, uint32_t node)
                                    .long_way_only = c->options.long_way_only,
                                    .purge_age_ms = c->options.purge_age_ms,
                                    .clock_trust_ms = c->options.clock_trust_ms,
+                                   .outcome_ms = c->options.outcome_ms,
+                                   .ops_max = c->options.ops_max,
                                    .name = slice_str("n"),
                                    .software = slice_str("quoitd test")};
 

@@ -61,7 +61,8 @@ struct cluster_answer {
 struct cluster_options {
     uint32_t n_partitions; /* 0: 64 */
     uint32_t replicas;     /* 0: 3 */
-    uint32_t purge_age_ms, clock_trust_ms;
+    uint32_t purge_age_ms, clock_trust_ms, outcome_ms;
+    uint32_t ops_max;
     uint32_t load_bytes; /* these two as in worker_config */
     bool long_way_only;
     bool glances; /* reads try the short way */

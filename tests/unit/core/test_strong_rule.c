@@ -54,6 +54,11 @@ static const struct condition conditions[] = {
     {{.condition = IF_VALUE}, false, false},
     {{.condition = IF_NOT_AFTER, .if_version.hlc = STAMP}, true, true},
     {{.condition = IF_NOT_AFTER, .if_version.hlc = STAMP - 1}, false, true},
+    {{.condition = IF_AT_LEAST, .at_least = INT64_MIN}, true, true},
+    {{.condition = IF_AT_LEAST, .at_least = 0}, true, true},
+    {{.condition = IF_AT_LEAST, .at_least = 1}, true, false},
+    {{.condition = IF_AT_LEAST, .at_least = 7}, true, false},
+    {{.condition = IF_AT_LEAST, .at_least = 8}, false, false},
 };
 
 /* As "writes 9, done". */
@@ -85,8 +90,8 @@ static void each_kind_is_done_exactly_if_its_condition_holds(void **state)
         {UPDATE_DELETE, "deletes, done", "done"},
         {UPDATE_ADD, "writes 9, done", "writes 2, done"},
         {UPDATE_EXPIRE, "writes 7, done", "not done"},
-        {UPDATE_GET, "not done", "not done"},
-        {UPDATE_SETTLE, "not done", "not done"},
+        {UPDATE_GET, "done", "done"},
+        {UPDATE_CHECK, "done", "done"},
     };
     const struct state seven = record("7", 9000);
 
@@ -157,9 +162,9 @@ static void only_a_plain_put_does_not_look(void **state)
     assert_false(rule_looks(&(struct wire_update){.life.ttl_ms = 5}));
     assert_true(rule_looks(&(struct wire_update){.gives_old = true}));
     assert_true(rule_looks(&(struct wire_update){.keeps_life = true}));
-    for (unsigned kind = UPDATE_DELETE; kind <= UPDATE_SETTLE; kind++)
+    for (unsigned kind = UPDATE_DELETE; kind <= UPDATE_CLOSE; kind++)
         assert_true(rule_looks(&(struct wire_update){.kind = (uint8_t)kind}));
-    for (unsigned condition = IF_ABSENT; condition <= IF_NOT_AFTER; condition++)
+    for (unsigned condition = IF_ABSENT; condition <= IF_AT_LEAST; condition++)
         assert_true(rule_looks(&(struct wire_update){.condition = (uint8_t)condition}));
 }
 
@@ -226,6 +231,30 @@ static void an_add_whose_condition_fails_reads_no_number(void **state)
     const struct state text = record("text", 0);
 
     assert_string_equal(outcome_of(add, &text), "not done");
+}
+
+static void at_least_fails_with_an_error_on_a_value_that_is_no_number(void **state)
+{
+    static const uint8_t kinds[] = {UPDATE_PUT,    UPDATE_DELETE, UPDATE_ADD,
+                                    UPDATE_EXPIRE, UPDATE_GET,    UPDATE_CHECK};
+    const struct state text = record("text", 0);
+
+    for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
+        struct wire_update u = {.kind = kinds[i], .condition = IF_AT_LEAST, .at_least = INT64_MIN};
+        struct ruling r;
+
+        assert_int_equal(apply(u, &text, 0, &r), -ERR_NOT_NUMBER);
+        assert_false(r.writes);
+    }
+}
+
+static void at_least_compares_negative_numbers_with_their_sign(void **state)
+{
+    struct wire_update u = {.kind = UPDATE_CHECK, .condition = IF_AT_LEAST, .at_least = -5};
+    const struct state enough = record("-5", 0), too_low = record("-6", 0);
+
+    assert_string_equal(outcome_of(u, &enough), "done");
+    assert_string_equal(outcome_of(u, &too_low), "not done");
 }
 
 /* ---- lives --------------------------------------------------------------------------------- */
@@ -295,6 +324,7 @@ static void only_a_write_that_sets_a_moment_needs_the_time(void **state)
 static void assert_recalled(struct wire_update u, const struct state *present)
 {
     bool needs_old = u.gives_old && u.condition != IF_VALUE && u.condition != IF_ABSENT;
+    bool holds_anyway = u.condition == IF_ANY || (u.condition == IF_AT_LEAST && u.at_least <= 0);
     struct wire_update_result again;
     struct ruling r;
 
@@ -308,8 +338,9 @@ static void assert_recalled(struct wire_update u, const struct state *present)
     assert_true(again.done && again.version.hlc == STAMP + 1 && again.version.actor == TERM);
     assert_true(slice_equal(again.value, r.result.value));
     assert_true(again.expires_ms == r.result.expires_ms && again.ttl_ms == r.result.ttl_ms);
-    /* The record does not tell whether a put or an add without a condition found a value. */
-    if (u.condition != IF_ANY || u.kind == UPDATE_DELETE || u.kind == UPDATE_EXPIRE)
+    /* The record does not tell whether a put or an add found a value, if its condition holds both
+     * with and without one. */
+    if (!holds_anyway || u.kind == UPDATE_DELETE || u.kind == UPDATE_EXPIRE)
         assert_int_equal(again.existed, r.result.existed);
 }
 
@@ -355,6 +386,8 @@ int main(void)
         cmocka_unit_test(sums_reach_both_ends_of_64_bits),
         cmocka_unit_test(only_a_minus_sign_and_digits_are_a_number),
         cmocka_unit_test(an_add_whose_condition_fails_reads_no_number),
+        cmocka_unit_test(at_least_fails_with_an_error_on_a_value_that_is_no_number),
+        cmocka_unit_test(at_least_compares_negative_numbers_with_their_sign),
         cmocka_unit_test(a_value_gets_its_own_life_or_the_old_one_or_its_buckets),
         cmocka_unit_test(a_moment_in_the_past_is_not_told_as_for_ever),
         cmocka_unit_test(only_a_write_that_sets_a_moment_needs_the_time),
