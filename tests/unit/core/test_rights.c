@@ -86,9 +86,10 @@ static void read_and_write_may_come_from_two_grants(void **state)
 
 static void a_write_that_looks_needs_read(void **state)
 {
-    const struct wire_update looking[] = {{.condition = IF_ABSENT}, {.gives_old = true},
-                                          {.keeps_life = true},     {.kind = UPDATE_DELETE},
-                                          {.kind = UPDATE_ADD},     {.kind = UPDATE_EXPIRE}};
+    const struct wire_update looking[] = {{.condition = IF_ABSENT},  {.gives_old = true},
+                                          {.keeps_life = true},      {.kind = UPDATE_DELETE},
+                                          {.kind = UPDATE_ADD},      {.kind = UPDATE_EXPIRE},
+                                          {.condition = IF_AT_LEAST}};
     const struct access_user *u = ANN({.rights = RIGHT_WRITE});
     struct wire_request req = on_key(OP_UPDATE, ORDERS, "k");
 
@@ -101,6 +102,34 @@ static void a_write_that_looks_needs_read(void **state)
     assert_int_equal(lacking(u, req), 0);
     req.u.stamp = 1;
     assert_int_equal(lacking(u, req), RIGHT_READ);
+}
+
+static void an_item_needs_what_the_same_request_needs_alone(void **state)
+{
+    static const struct {
+        uint32_t rights;
+        struct wire_update update;
+    } rows[] = {{RIGHT_READ, {UPDATE_GET}},
+                {RIGHT_READ, {UPDATE_GET, IF_VALUE}},
+                {RIGHT_READ, {UPDATE_CHECK, IF_AT_LEAST}},
+                {RIGHT_WRITE, {UPDATE_PUT, .life.ttl_ms = 1}},
+                {RIGHT_WRITE, {UPDATE_DELETE}},
+                {RIGHT_READ | RIGHT_WRITE, {UPDATE_PUT, IF_AT_LEAST}},
+                {RIGHT_READ | RIGHT_WRITE, {UPDATE_PUT, .gives_old = true}},
+                {RIGHT_READ | RIGHT_WRITE, {UPDATE_PUT, .keeps_life = true}},
+                {RIGHT_READ | RIGHT_WRITE, {UPDATE_DELETE, IF_PRESENT}},
+                {RIGHT_READ | RIGHT_WRITE, {UPDATE_DELETE, .gives_old = true}},
+                {RIGHT_READ | RIGHT_WRITE, {UPDATE_ADD}},
+                {RIGHT_READ | RIGHT_WRITE, {UPDATE_EXPIRE}}};
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct wire_txn_item item = {{ORDERS, slice_str("k")}, .update = rows[i].update};
+        struct need need = rights_of_item(&item);
+
+        assert_int_equal(need.rights, rows[i].rights);
+        assert_true(need.scope == NEED_KEY && need.bucket == ORDERS);
+        assert_true(slice_equal(need.key, slice_str("k")));
+    }
 }
 
 static void a_scan_is_narrowed_to_the_readable_prefixes(void **state)
@@ -203,6 +232,7 @@ int main(void)
         cmocka_unit_test_teardown(a_prefix_covers_its_keys_in_its_bucket_alone, forget),
         cmocka_unit_test_teardown(read_and_write_may_come_from_two_grants, forget),
         cmocka_unit_test_teardown(a_write_that_looks_needs_read, forget),
+        cmocka_unit_test(an_item_needs_what_the_same_request_needs_alone),
         cmocka_unit_test_teardown(a_scan_is_narrowed_to_the_readable_prefixes, forget),
         cmocka_unit_test_teardown(a_prefix_within_a_grant_still_hides_the_rest_of_a_list_bucket,
                                   forget),

@@ -97,6 +97,9 @@ static void repeated_fields_are_the_known_ones(void **state)
     assert_int_equal(count_repeated(&quoit__job_result__descriptor), 3);
     assert_int_equal(count_repeated(&quoit__peer__size__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__job__descriptor), 0);
+    assert_int_equal(count_repeated(&quoit__txn_request__descriptor), 1);
+    assert_int_equal(count_repeated(&quoit__txn_item__descriptor), 0);
+    assert_int_equal(count_repeated(&quoit__txn_result__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__upgrade_result__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__peer__report__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__scan_result__descriptor), 1);
@@ -158,14 +161,14 @@ static void field_numbers_never_change(void **state)
                    {"plan", 16}, {"job", 17}, {"upgrade", 18}, {"timed_put", 19},
                    {"bucket_scan", 20}, {"bucket", 21}, {"range", 22}, {"stamped_delete", 23},
                    {"update", 24}, {"login", 25}, {"access", 26}, {"join", 27}, {"map", 28},
-                   {"select", 30}, {"trace_id", 7}, {"activity", 31});
+                   {"select", 30}, {"trace_id", 7}, {"activity", 31}, {"txn", 32});
     ASSERT_NUMBERS(quoit__response__descriptor, {"id", 1}, {"ring_epoch", 2}, {"hlc", 3},
                    {"error", 4}, {"now", 5}, {"hello", 8}, {"ping", 9}, {"get", 10}, {"write", 11},
                    {"scan", 12}, {"ring", 13}, {"status", 14}, {"plan", 15}, {"job", 16},
                    {"upgrade", 17}, {"bucket", 18}, {"update", 19}, {"login", 20}, {"access", 21},
-                   {"join", 22}, {"map", 23}, {"activity", 24});
+                   {"join", 22}, {"map", 23}, {"activity", 24}, {"txn", 25});
     ASSERT_NUMBERS(quoit__error__descriptor, {"code", 1}, {"text", 2}, {"retryable", 3},
-                   {"limit", 4}, {"actual", 5});
+                   {"limit", 4}, {"actual", 5}, {"item", 6});
     ASSERT_NUMBERS(quoit__key__descriptor, {"bucket", 1}, {"partition_key", 2}, {"sort_key", 3});
     ASSERT_NUMBERS(quoit__put_request__descriptor, {"key", 1}, {"level", 2}, {"value", 3});
     ASSERT_NUMBERS(quoit__get_result__descriptor, {"found", 1}, {"value", 2}, {"version", 3},
@@ -364,7 +367,7 @@ static void field_numbers_of_strong_buckets_never_change(void **state)
     ASSERT_NUMBERS(quoit__update_request__descriptor, {"key", 1}, {"level", 2}, {"kind", 3},
                    {"value", 4}, {"amount", 5}, {"condition", 6}, {"if_version", 7},
                    {"if_value", 8}, {"gives_old", 9}, {"ttl_ms", 10}, {"expires_ms", 11},
-                   {"forever", 12}, {"keeps_life", 13});
+                   {"forever", 12}, {"keeps_life", 13}, {"at_least", 14});
     ASSERT_NUMBERS(quoit__update_result__descriptor, {"done", 1}, {"existed", 2}, {"version", 3},
                    {"value", 4}, {"expires_ms", 5}, {"ttl_ms", 6}, {"replicas", 7});
     ASSERT_NUMBERS(quoit__attempt__descriptor, {"id", 1}, {"mark", 2}, {"doubt_first", 3},
@@ -387,6 +390,24 @@ static void field_numbers_of_strong_buckets_never_change(void **state)
     assert_int_equal(QUOIT__STRONG_WAIT__WAIT_TERM, 2);
     assert_int_equal(QUOIT__STRONG_WAIT__WAIT_KEY, 3);
     assert_int_equal(QUOIT__STRONG_WAIT__WAIT_REPLICAS, 4);
+}
+
+static void field_numbers_of_transactions_never_change(void **state)
+{
+    ASSERT_NUMBERS(quoit__txn_item__descriptor, {"key", 1}, {"kind", 3}, {"value", 4},
+                   {"amount", 5}, {"condition", 6}, {"if_version", 7}, {"if_value", 8},
+                   {"gives_old", 9}, {"ttl_ms", 10}, {"expires_ms", 11}, {"forever", 12},
+                   {"keeps_life", 13}, {"at_least", 14});
+    ASSERT_NUMBERS(quoit__txn_request__descriptor, {"id", 1}, {"items", 2});
+    ASSERT_NUMBERS(quoit__txn_result__descriptor, {"outcome", 1}, {"results", 2}, {"refused", 3});
+    assert_int_equal(QUOIT__UPDATE_KIND__UPDATE_GET, 4);
+    assert_int_equal(QUOIT__UPDATE_KIND__UPDATE_CHECK, 6);
+    assert_int_equal(QUOIT__CONDITION__IF_AT_LEAST, 6);
+    assert_int_equal(QUOIT__TXN_OUTCOME__TXN_DONE, 1);
+    assert_int_equal(QUOIT__TXN_OUTCOME__TXN_REFUSED, 2);
+    assert_int_equal(QUOIT__TXN_OUTCOME__TXN_DONE_BEFORE, 3);
+    assert_int_equal(QUOIT__TXN_OUTCOME__TXN_NOT_DONE, 4);
+    assert_int_equal(QUOIT__STRONG_WAIT__WAIT_TRANSACTION, 5);
 }
 
 static void field_numbers_of_users_never_change(void **state)
@@ -422,6 +443,7 @@ int main(void)
         cmocka_unit_test(field_numbers_of_ranges_never_change),
         cmocka_unit_test(field_numbers_of_partitions_never_change),
         cmocka_unit_test(field_numbers_of_strong_buckets_never_change),
+        cmocka_unit_test(field_numbers_of_transactions_never_change),
         cmocka_unit_test(field_numbers_of_users_never_change),
     };
     return cmocka_run_group_tests_name("descriptor", tests, NULL, NULL);

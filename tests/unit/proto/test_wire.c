@@ -54,6 +54,7 @@ static void assert_update(const struct wire_update *a, const struct wire_update 
 {
     assert_true(a->kind == b->kind && a->condition == b->condition && a->amount == b->amount);
     assert_true(a->gives_old == b->gives_old && a->keeps_life == b->keeps_life);
+    assert_true(a->at_least == b->at_least && a->waits == b->waits);
     assert_version(a->if_version, b->if_version);
     assert_slice(a->if_value, b->if_value);
     assert_true(a->life.ttl_ms == b->life.ttl_ms && a->life.expires_ms == b->life.expires_ms);
@@ -67,6 +68,27 @@ static void assert_update_result(const struct wire_update_result *a,
     assert_version(a->version, b->version);
     assert_slice(a->value, b->value);
     assert_true(a->expires_ms == b->expires_ms && a->ttl_ms == b->ttl_ms);
+    assert_version(a->intent, b->intent);
+    assert_true(a->time_ms == b->time_ms);
+}
+
+static void assert_txn_request(const struct wire_txn_request *a, const struct wire_txn_request *b)
+{
+    assert_memory_equal(&a->id, &b->id, sizeof(a->id));
+    assert_int_equal(a->n_items, b->n_items);
+    for (size_t i = 0; i < a->n_items; i++) {
+        assert_key(&a->items[i].key, &b->items[i].key);
+        assert_slice(a->items[i].value, b->items[i].value);
+        assert_update(&a->items[i].update, &b->items[i].update);
+    }
+}
+
+static void assert_txn_result(const struct wire_txn_result *a, const struct wire_txn_result *b)
+{
+    assert_true(a->outcome == b->outcome && a->refused == b->refused);
+    assert_int_equal(a->n_results, b->n_results);
+    for (size_t i = 0; i < a->n_results; i++)
+        assert_update_result(&a->results[i], &b->results[i]);
 }
 
 static void assert_lead(const struct wire_lead *a, const struct wire_lead *b)
@@ -241,6 +263,8 @@ static void assert_request(const struct wire_request *a, const struct wire_reque
         assert_key(&a->key, &b->key);
     if (a->op == OP_UPDATE)
         assert_update(&a->u.update, &b->u.update);
+    if (a->op == OP_TXN)
+        assert_txn_request(&a->u.txn, &b->u.txn);
     if (a->op == OP_HELLO) {
         assert_int_equal(a->u.hello.protocol, b->u.hello.protocol);
         assert_slice(a->u.hello.client, b->u.hello.client);
@@ -464,6 +488,9 @@ static void assert_result(const struct wire_response *a, const struct wire_respo
         assert_int_equal(a->u.write.expires_ms, b->u.write.expires_ms);
         assert_int_equal(a->u.write.existed, b->u.write.existed);
         break;
+    case RESULT_TXN:
+        assert_txn_result(&a->u.txn, &b->u.txn);
+        break;
     case RESULT_UPDATE:
         assert_update_result(&a->u.update, &b->u.update);
         break;
@@ -516,6 +543,7 @@ static void assert_response(const struct wire_response *a, const struct wire_res
     assert_int_equal(a->error.retryable, b->error.retryable);
     assert_true(a->error.limit == b->error.limit);
     assert_true(a->error.actual == b->error.actual);
+    assert_int_equal(a->error.item, b->error.item);
     assert_int_equal(a->type, b->type);
     assert_result(a, b);
 }

@@ -3,7 +3,7 @@
  *
  * What the helpers return lives until the next call of one.
  */
-#include "proto/wire.h"
+#include "proto/wire_copy.h"
 #include "tests/unit/readme.h"
 
 #define BYTES(text) slice_of(text, sizeof(text) - 1)
@@ -134,7 +134,10 @@ static void what_is_compared_needs_its_condition(void **state)
     assert_wrong(send_update(.condition = IF_VALUE, .if_version.actor = 1), "if_version");
     assert_wrong(send_update(.if_value = BYTES("v")), "if_value");
     assert_wrong(send_update(.condition = IF_VERSION, .if_value = BYTES("v")), "if_value");
-    assert_int_equal(send_update(.condition = IF_VALUE), 0); /* the empty value */
+    assert_wrong(send_update(.at_least = 1), "at_least");
+    assert_wrong(send_update(.condition = IF_PRESENT, .at_least = -1), "at_least");
+    assert_int_equal(send_update(.condition = IF_AT_LEAST), 0); /* at least 0 */
+    assert_int_equal(send_update(.condition = IF_VALUE), 0);    /* the empty value */
 }
 
 static void an_update_has_one_life_at_most(void **state)
@@ -151,7 +154,8 @@ static void an_update_has_one_life_at_most(void **state)
 static void kinds_and_conditions_of_nodes_are_unsupported_from_clients(void **state)
 {
     assert_int_equal(send_update(.kind = UPDATE_GET), -ERR_UNSUPPORTED);
-    assert_int_equal(send_update(.kind = UPDATE_SETTLE), -ERR_UNSUPPORTED);
+    for (unsigned kind = UPDATE_SETTLE; kind <= UPDATE_CLOSE; kind++)
+        assert_int_equal(send_update(.kind = (uint8_t)kind), -ERR_UNSUPPORTED);
     assert_int_equal(send_update(.condition = IF_NOT_AFTER), -ERR_UNSUPPORTED);
     assert_int_equal(request.id, 9);
 }
@@ -203,6 +207,126 @@ static void the_attempt_of_a_read_is_ignored(void **state)
 {
     assert_int_equal(send_attempt(OP_GET, (struct wire_attempt){1, 0, 6, 5}), 0);
     assert_int_equal(request.attempt.id, 0);
+}
+
+/* ---- transactions -------------------------------------------------------------------------- */
+
+static struct wire_request txn_of(const struct wire_txn_item *items, size_t n)
+{
+    return (struct wire_request){
+        .id = 9, .op = OP_TXN, .attempt = {.id = 1, .mark = 1}, .u.txn = {{{1}}, items, n}};
+}
+
+/* Sends it as the second of three items. */
+static int send_second(struct wire_txn_item item)
+{
+    const struct wire_txn_item items[] = {{KEY}, item, {KEY}};
+    int r = send_request(txn_of(items, ARRAY_LEN(items)));
+
+    assert_int_equal(request.u.txn.n_items, r == 0 ? 3 : 2);
+    return r;
+}
+
+#define send_item(...) send_second((struct wire_txn_item){KEY, .update = {__VA_ARGS__}})
+
+static void an_item_has_the_rules_of_an_update_and_ends_the_list_if_it_is_wrong(void **state)
+{
+    assert_wrong(send_item(.amount = 1), "amount");
+    assert_wrong(send_item(.at_least = 1), "at_least");
+    assert_wrong(send_item(.life.ttl_ms = LIMIT_TTL_MS + 1), "100 years");
+    assert_int_equal(send_second((struct wire_txn_item){0}), -ERR_KEY_EMPTY);
+    assert_int_equal(send_second((struct wire_txn_item){{2, slice_of(zeros, LIMIT_KEY_BYTES + 1)}}),
+                     -ERR_KEY_TOO_LARGE);
+    assert_int_equal(send_second((struct wire_txn_item){KEY, slice_of(zeros, sizeof(zeros))}),
+                     -ERR_VALUE_TOO_LARGE);
+}
+
+static void a_get_or_check_has_only_a_key_and_a_condition(void **state)
+{
+    static const uint8_t kinds[] = {UPDATE_GET, UPDATE_CHECK};
+
+    for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
+        struct wire_update plain = {.kind = kinds[i], .condition = IF_PRESENT};
+
+        assert_int_equal(send_second((struct wire_txn_item){KEY, {0}, plain}), 0);
+        assert_wrong(send_second((struct wire_txn_item){KEY, BYTES("v"), plain}), "value");
+        assert_wrong(send_item(kinds[i], IF_PRESENT, .gives_old = true), "gives_old");
+        assert_wrong(send_item(kinds[i], IF_PRESENT, .life.forever = true), "forever");
+    }
+    assert_int_equal(send_item(.kind = UPDATE_GET), 0);
+    assert_wrong(send_item(.kind = UPDATE_CHECK), "needs a condition");
+}
+
+static void no_item_is_a_step_or_has_a_condition_of_nodes(void **state)
+{
+    for (unsigned kind = UPDATE_LOOK; kind <= UPDATE_CLOSE + 1; kind++)
+        assert_int_equal(send_item(.kind = (uint8_t)kind), -ERR_UNSUPPORTED);
+    assert_int_equal(send_item(.kind = UPDATE_SETTLE), -ERR_UNSUPPORTED);
+    assert_int_equal(send_item(.condition = IF_NOT_AFTER), -ERR_UNSUPPORTED);
+    assert_int_equal(send_item(.condition = IF_AT_LEAST + 1), -ERR_UNSUPPORTED);
+}
+
+static void assert_wrong_without_item(struct wire_request req, const char *words)
+{
+    assert_wrong(send_request(req), words);
+    assert_int_equal(request.u.txn.n_items, 0);
+}
+
+static void a_transaction_has_an_id_an_attempt_and_100_items_at_most(void **state)
+{
+    static struct wire_txn_item items[LIMIT_TXN_ITEMS + 1];
+    struct wire_request req = txn_of(items, LIMIT_TXN_ITEMS);
+
+    for (size_t i = 0; i < ARRAY_LEN(items); i++)
+        items[i].key = KEY;
+    assert_int_equal(send_request(req), 0);
+    assert_wrong_without_item(txn_of(items, ARRAY_LEN(items)), "at most 100 items: split it");
+    req.attempt.mark = 0;
+    assert_wrong_without_item(req, "mark is 0");
+    req.attempt.id = 0;
+    assert_wrong_without_item(req, "needs an attempt");
+    req.u.txn.id = (struct wire_id){0};
+    assert_wrong_without_item(req, "the transaction's id is 0");
+}
+
+static void a_copy_of_a_transaction_has_its_own_items_and_bytes(void **state)
+{
+    char text[] = "kvos";
+    struct wire_txn_item item = {{2, slice_of(text, 1), slice_of(text + 3, 1)},
+                                 slice_of(text + 1, 1),
+                                 {.if_value = slice_of(text + 2, 1)}};
+    struct wire_request req = txn_of(&item, 1);
+    uint64_t block[sizeof(item) / sizeof(uint64_t) + 1];
+    struct copier measure = {0};
+
+    wire_request_copy(&measure, &req);
+    assert_int_equal(measure.len, sizeof(item) + 4);
+    wire_request_copy(&(struct copier){.at = (uint8_t *)block}, &req);
+    memset(text, 0, sizeof(text));
+    memset(&item, 0, sizeof(item));
+    item = req.u.txn.items[0];
+    assert_true(slice_equal(item.key.partition, BYTES("k")) &&
+                slice_equal(item.key.sort, BYTES("s")));
+    assert_true(slice_equal(item.value, BYTES("v")) &&
+                slice_equal(item.update.if_value, BYTES("o")));
+}
+
+static int send_result(struct wire_txn_result result)
+{
+    return send_response((struct wire_response){.type = RESULT_TXN, .u.txn = result});
+}
+
+static void the_result_of_a_transaction_has_a_known_outcome_and_bounds(void **state)
+{
+    static const struct wire_update_result results[LIMIT_TXN_ITEMS + 1];
+    static const struct wire_txn_result wrong[] = {{TXN_NONE},
+                                                   {(enum wire_txn_outcome)(TXN_NOT_DONE + 1)},
+                                                   {TXN_DONE, results, LIMIT_TXN_ITEMS + 1},
+                                                   {TXN_REFUSED, results, 1, LIMIT_TXN_ITEMS}};
+
+    assert_int_equal(send_result((struct wire_txn_result){TXN_DONE, results, LIMIT_TXN_ITEMS}), 0);
+    for (size_t i = 0; i < ARRAY_LEN(wrong); i++)
+        assert_int_equal(send_result(wrong[i]), -ERR_BAD_REQUEST);
 }
 
 /* ---- answers ------------------------------------------------------------------------------- */
@@ -324,8 +448,9 @@ static void a_leader_names_its_term(void **state)
 
 static void a_request_for_a_leader_is_checked(void **state)
 {
-    assert_int_equal(send_lead(.update.kind = UPDATE_SETTLE + 1), -ERR_BAD_REQUEST);
-    assert_int_equal(send_lead(.update.condition = IF_NOT_AFTER + 1), -ERR_BAD_REQUEST);
+    assert_int_equal(send_lead(.update.kind = UPDATE_CHECK), -ERR_BAD_REQUEST);
+    assert_int_equal(send_lead(.update.kind = UPDATE_CLOSE + 1), -ERR_BAD_REQUEST);
+    assert_int_equal(send_lead(.update.condition = IF_AT_LEAST + 1), -ERR_BAD_REQUEST);
     assert_int_equal(send_lead(.level = (enum wire_level)(LEVEL_ALL + 1)), -ERR_BAD_REQUEST);
     assert_int_equal(send_lead(.update.life.ttl_ms = LIMIT_TTL_MS + 1), -ERR_BAD_REQUEST);
     assert_int_equal(send_lead(.update.life.expires_ms = LIMIT_EXPIRES_MS + 1), -ERR_BAD_REQUEST);
@@ -333,6 +458,20 @@ static void a_request_for_a_leader_is_checked(void **state)
     assert_int_equal(send_peer((struct wire_peer){.type = PEER_LEAD}), -ERR_BAD_REQUEST);
     assert_int_equal(send_lead(.update.if_value = BYTES("old")), 0);
     out.len--; /* if_value now ends behind the frame */
+    assert_int_equal(read_peer(), -ERR_BAD_REQUEST);
+}
+
+/* A node of level 4 would take the three numbers for the start of the value. */
+static void only_the_reply_of_a_step_is_longer_and_it_must_be_whole(void **state)
+{
+    struct wire_peer reply = {.type = PEER_LEAD_REPLY, .u.lead_reply.result.done = true};
+
+    assert_int_equal(send_peer(reply), 0);
+    assert_int_equal(body().len, AT_BODY + 36);
+    reply.u.lead_reply.result.time_ms = 1;
+    assert_int_equal(send_peer(reply), 0);
+    assert_int_equal(body().len, AT_BODY + 36 + 24);
+    out.len--;
     assert_int_equal(read_peer(), -ERR_BAD_REQUEST);
 }
 
@@ -413,7 +552,7 @@ static void so_is_all_that_a_load_has_gained_since_0_2_0(void **state)
 static void a_later_reason_to_wait_reads_as_none(void **state)
 {
     send_load((struct wire_strong_load){.longest_ms = 5,
-                                        .longest_for = (enum wire_wait)(WAIT_REPLICAS + 1)});
+                                        .longest_for = (enum wire_wait)(WAIT_TRANSACTION + 1)});
     assert_int_equal(peer.u.gossip->load.strong.longest_ms, 5);
     assert_int_equal(peer.u.gossip->load.strong.longest_for, WAIT_NONE);
 }
@@ -457,6 +596,12 @@ int main(void)
         cmocka_unit_test(both_values_together_have_the_limit_of_one),
         cmocka_unit_test(an_attempt_has_an_id_a_mark_and_doubts_in_order),
         cmocka_unit_test(the_attempt_of_a_read_is_ignored),
+        cmocka_unit_test(an_item_has_the_rules_of_an_update_and_ends_the_list_if_it_is_wrong),
+        cmocka_unit_test(a_get_or_check_has_only_a_key_and_a_condition),
+        cmocka_unit_test(no_item_is_a_step_or_has_a_condition_of_nodes),
+        cmocka_unit_test(a_transaction_has_an_id_an_attempt_and_100_items_at_most),
+        cmocka_unit_test(a_copy_of_a_transaction_has_its_own_items_and_bytes),
+        cmocka_unit_test(the_result_of_a_transaction_has_a_known_outcome_and_bounds),
         cmocka_unit_test(a_page_shows_the_version_that_the_write_got_first),
         cmocka_unit_test(a_later_word_for_existed_reads_as_not_known),
         cmocka_unit_test(a_result_holds_one_value_at_most),
@@ -465,6 +610,7 @@ int main(void)
         cmocka_unit_test(only_a_term_or_a_strong_state_changes_the_form),
         cmocka_unit_test(a_leader_names_its_term),
         cmocka_unit_test(a_request_for_a_leader_is_checked),
+        cmocka_unit_test(only_the_reply_of_a_step_is_longer_and_it_must_be_whole),
         cmocka_unit_test(a_failure_of_a_leader_has_a_code_and_a_bounded_text),
         cmocka_unit_test(the_fullest_pages_of_strong_records_fit_the_budgets_of_their_frames),
         cmocka_unit_test(the_strong_part_of_a_load_is_small_enough_for_older_nodes),

@@ -3,8 +3,38 @@
 
 #define SLICE(text) ((struct slice){(const uint8_t *)(text), sizeof(text) - 1})
 #define KEY ((struct key){7, SLICE("k\0ey"), SLICE("sort")})
+#define N_ITEMS 6u
+#define N_RESULTS 3u
 
 static const struct wire_attempt attempt = {0x0102030405060708u, 900, 700, 800};
+
+/* A transaction, the question for its outcome, and the condition that came with them. */
+static void sample_txn_requests(struct wire_request *out)
+{
+    static struct wire_txn_item items[N_ITEMS];
+
+    for (uint32_t i = 0; i < N_ITEMS; i++)
+        items[i].key = (struct key){7 + i, SLICE("k\0ey"), SLICE("sort")};
+    items[0].value = SLICE("new\0value");
+    items[0].update = (struct wire_update){
+        .condition = IF_VALUE, .if_value = SLICE("old"), .gives_old = true, .life.ttl_ms = 5};
+    items[1].update = (struct wire_update){.kind = UPDATE_DELETE};
+    items[2].update = (struct wire_update){.kind = UPDATE_ADD,
+                                           .condition = IF_AT_LEAST,
+                                           .amount = -30,
+                                           .at_least = 31,
+                                           .keeps_life = true,
+                                           .life.expires_ms = LIMIT_EXPIRES_MS};
+    items[3].update = (struct wire_update){.kind = UPDATE_EXPIRE, .life.forever = true};
+    items[4].update = (struct wire_update){.kind = UPDATE_GET};
+    items[5].update = (struct wire_update){
+        .kind = UPDATE_CHECK, .condition = IF_VERSION, .if_version = {UINT64_MAX, 5}};
+    out[0].op = out[1].op = OP_TXN;
+    out[0].key = out[1].key = (struct key){0};
+    out[0].u.txn = (struct wire_txn_request){{{1, [15] = 2}}, items, N_ITEMS};
+    out[1].u.txn = (struct wire_txn_request){.id = {{3}}};
+    out[2].u.update = (struct wire_update){.condition = IF_AT_LEAST, .at_least = INT64_MIN};
+}
 
 void sample_strong_requests(struct wire_request out[SAMPLE_STRONG_REQUESTS])
 {
@@ -33,6 +63,7 @@ void sample_strong_requests(struct wire_request out[SAMPLE_STRONG_REQUESTS])
     out[4].value = SLICE("plain");
     out[5].op = OP_DELETE;
     out[5].attempt = (struct wire_attempt){.id = 1, .mark = UINT64_MAX};
+    sample_txn_requests(&out[6]);
 }
 
 static struct wire_update_result result_of(bool done)
@@ -46,6 +77,23 @@ static struct wire_update_result result_of(bool done)
                                        .ttl_ms = 600000};
 }
 
+/* Each outcome, and an error about one item. */
+static void sample_txn_responses(struct wire_response *out)
+{
+    static struct wire_update_result results[N_RESULTS];
+
+    results[0] = result_of(true);
+    results[2] = (struct wire_update_result){.existed = true, .version = {33, 34}};
+    for (size_t i = 0; i < 4; i++)
+        out[i].type = RESULT_TXN;
+    out[0].u.txn = (struct wire_txn_result){TXN_DONE, results, N_RESULTS, 0};
+    out[1].u.txn = (struct wire_txn_result){TXN_REFUSED, &results[2], 1, LIMIT_TXN_ITEMS - 1};
+    out[2].u.txn = (struct wire_txn_result){.outcome = TXN_DONE_BEFORE};
+    out[3].u.txn = (struct wire_txn_result){.outcome = TXN_NOT_DONE};
+    out[4].error =
+        (struct wire_error){.code = ERR_NOT_NUMBER, .text = SLICE("no number"), .item = 100};
+}
+
 void sample_strong_responses(struct wire_response out[SAMPLE_STRONG_RESPONSES])
 {
     out[0].type = out[1].type = out[2].type = RESULT_UPDATE;
@@ -55,6 +103,7 @@ void sample_strong_responses(struct wire_response out[SAMPLE_STRONG_RESPONSES])
         (struct wire_update_result){0}; /* the condition wanted a key; there is none */
     out[3].type = RESULT_WRITE;
     out[3].u.write = (struct wire_write_result){.version = {13, 14}, .existed = EXISTED_YES};
+    sample_txn_responses(&out[4]);
 }
 
 /* A value with a moment, a tombstone, and a record of another kind of bucket. */
@@ -146,9 +195,25 @@ static void sample_leads(struct wire_peer *out)
     out[7].error = ERR_NOT_OWNER;
 }
 
+static void sample_steps(struct wire_peer *out)
+{
+    out[0].type = out[1].type = PEER_LEAD;
+    out[0].u.lead = (struct wire_lead){.key = KEY,
+                                       .value = SLICE("items"),
+                                       .update = {.kind = UPDATE_TAKE, .waits = true},
+                                       .attempt = attempt};
+    out[1].u.lead = (struct wire_lead){
+        .key = KEY, .update = {.kind = UPDATE_ADD, .condition = IF_AT_LEAST, .at_least = -3}};
+    out[2].type = out[3].type = PEER_LEAD_REPLY;
+    out[2].u.lead_reply.result = out[3].u.lead_reply.result = result_of(true);
+    out[2].u.lead_reply.result.intent = (struct version){41, 42};
+    out[3].u.lead_reply.result.time_ms = 43;
+}
+
 void sample_strong_peers(struct wire_peer out[SAMPLE_STRONG_PEERS])
 {
     sample_states(&out[0]);
     sample_terms(&out[7]);
     sample_leads(&out[15]);
+    sample_steps(&out[23]);
 }
