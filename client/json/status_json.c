@@ -42,6 +42,11 @@ const struct quoit_strong_status *status_strong_of(const struct quoit_status *s,
     return m->candidate ? &nothing : &s->strong[m - s->members];
 }
 
+enum quoit_wait status_wait_of(const struct quoit_status *s, const struct quoit_member *m)
+{
+    return m->candidate ? QUOIT_WAIT_NONE : s->waits[m - s->members];
+}
+
 const struct quoit_member_tags *status_tags_of(const struct quoit_status *s,
                                                const struct quoit_member *m)
 {
@@ -153,9 +158,10 @@ json_t *bucket_view_json(const struct bucket_view *v)
     });
 }
 
-static json_t *strong_json(const struct quoit_strong_status *strong)
+static json_t *strong_json(const struct quoit_status *s, const struct quoit_member *m)
 {
-    static const char *const waits[] = {NULL, "leader", "term", "key", "replicas"};
+    static const char *const waits[] = {NULL, "leader", "term", "key", "replicas", "transaction"};
+    const struct quoit_strong_status *strong = status_strong_of(s, m);
 
     return FIELDS({
         field_int("leads", strong->n_led),
@@ -164,7 +170,7 @@ static json_t *strong_json(const struct quoit_strong_status *strong)
         field_int("conflicts", strong->n_conflicts),
         field_int("waiting", strong->n_waiting),
         field_int("longest_wait_ms", strong->longest_ms),
-        field_text("longest_wait_for", waits[strong->longest_for]),
+        field_text("longest_wait_for", waits[status_wait_of(s, m)]),
         field_text("longest_wait_node", strong->longest_on ? strong->longest_on->name : NULL),
     });
 }
@@ -181,7 +187,7 @@ static json_t *load_json(const struct quoit_status *s, const struct quoit_member
         field_bool("clock_off", m->clock_off),
         field_bool("hangs", m->hangs),
         field_bool("behind", m->behind),
-        field_json("strong", strong_json(status_strong_of(s, m))),
+        field_json("strong", strong_json(s, m)),
     });
 }
 

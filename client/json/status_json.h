@@ -36,6 +36,8 @@ bool status_is_note(const struct quoit_problem *p);
 /* The figures of a member's strong buckets; all zero for a candidate. */
 const struct quoit_strong_status *status_strong_of(const struct quoit_status *s,
                                                    const struct quoit_member *m);
+/* What its request that has waited longest waits for. */
+enum quoit_wait status_wait_of(const struct quoit_status *s, const struct quoit_member *m);
 
 /* The tags of a member; none for a candidate. */
 const struct quoit_member_tags *status_tags_of(const struct quoit_status *s,

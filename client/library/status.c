@@ -201,23 +201,26 @@ static int fill_strong(const struct wire_status_result *from, struct arena *aren
                        struct quoit_status *to)
 {
     struct quoit_strong_status *list = arena_alloc(arena, (from->n_members + 1) * sizeof(*list));
+    enum quoit_wait *waits = arena_alloc(arena, (from->n_members + 1) * sizeof(*waits));
 
-    if (!list)
+    if (!list || !waits)
         return -ERR_NO_MEMORY;
     for (size_t i = 0; i < from->n_members; i++) {
         const struct wire_strong_load *s = &from->members[i].load.strong;
 
-        list[i] = (struct quoit_strong_status){.n_terms = s->n_terms,
-                                               .n_settled = s->n_settled,
-                                               .n_conflicts = s->n_conflicts,
-                                               .n_led = s->n_led,
-                                               .n_waiting = s->n_waiting,
-                                               .longest_ms = s->longest_ms,
-                                               .longest_for = (enum quoit_wait)s->longest_for,
-                                               .longest_on =
-                                                   member_of(from, s->longest_node, to->members)};
+        waits[i] = (enum quoit_wait)s->longest_for;
+        list[i] = (struct quoit_strong_status){
+            .n_terms = s->n_terms,
+            .n_settled = s->n_settled,
+            .n_conflicts = s->n_conflicts,
+            .n_led = s->n_led,
+            .n_waiting = s->n_waiting,
+            .longest_ms = s->longest_ms,
+            .longest_for = waits[i] == QUOIT_WAIT_TRANSACTION ? QUOIT_WAIT_KEY : waits[i],
+            .longest_on = member_of(from, s->longest_node, to->members)};
     }
     to->strong = list;
+    to->waits = waits;
     return 0;
 }
 

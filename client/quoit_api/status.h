@@ -76,11 +76,13 @@ struct quoit_bucket_status {
 
 /* What a request to a strong bucket waits for. */
 enum quoit_wait {
-    QUOIT_WAIT_NONE = 0,    /* nothing waits, or the reason is of a newer version */
-    QUOIT_WAIT_LEADER = 1,  /* the answer of the partition's leader */
-    QUOIT_WAIT_TERM = 2,    /* its node's election as leader */
-    QUOIT_WAIT_KEY = 3,     /* earlier requests for the same key */
-    QUOIT_WAIT_REPLICAS = 4 /* the answers of a majority of the replicas */
+    QUOIT_WAIT_NONE = 0,     /* nothing waits, or the reason is of a newer version */
+    QUOIT_WAIT_LEADER = 1,   /* the answer of the partition's leader */
+    QUOIT_WAIT_TERM = 2,     /* its node's election as leader */
+    QUOIT_WAIT_KEY = 3,      /* earlier requests for the same key */
+    QUOIT_WAIT_REPLICAS = 4, /* the answers of a majority of the replicas */
+    /* The end of a transaction that holds its key. Only in quoit_status.waits */
+    QUOIT_WAIT_TRANSACTION = 5
 };
 
 /* What a member does for strong buckets, from its last report. The counts are since its start. */
@@ -128,6 +130,9 @@ struct quoit_status {
      * n_partitions and `partitions` are of the shared ring alone. */
     uint32_t n_own_partitions;
     const struct quoit_policy *const *policies; /* [n_buckets]; NULL: of the shared ring */
+    /* [n_members]: strong[i].longest_for, or a more exact reason. That field stays within
+     * QUOIT_WAIT_REPLICAS, since programs index tables by it. This list may get further values. */
+    const enum quoit_wait *waits;
 };
 
 /* Asks any endpoint. With `partitions`, the reply lists each partition's replicas too (some hundred

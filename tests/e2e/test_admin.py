@@ -515,6 +515,10 @@ def the_status_tells_who_leads_and_what_waits():
         screen, alone = quoit(node, "status").stdout, quoit(node, "status", "n1").stdout
         check("strong" not in quoit(node, "status", "n5").stdout, "a candidate leads nothing")
         told = json.loads(quoit(node, "status", "-o", "json").stdout)
+        status.members[0].load.strong.longest_for = PB.WAIT_TRANSACTION
+        has(quoit(node, "status").stdout, "a request at n1 has waited 2 s for a transaction that "
+                                          "holds its key: n2 has not answered")
+        has(quoit(node, "status", "-o", "json").stdout, '"transaction"')
     check(not re.search("strong|wait", before, re.I), before)
     has(screen, "STRONG LEADS TERMS SETTLED CONFLICTS WAITING n2 - - - - - n1 21 22 23 2.4k 4 "
                 "n3 0 0 0 0 1 n4 0 0 0 0 2 "

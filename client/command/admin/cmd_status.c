@@ -158,18 +158,22 @@ static bool has_strong_bucket(const struct quoit_status *s)
 
 /* Prints "a request at n1 has waited 2 s for the leader: n2 has not answered".
  * False: none has waited long. */
-static bool print_wait(const char *label, int indent, const struct quoit_member *m,
-                       const struct quoit_strong_status *strong)
+static bool print_wait(const char *label, int indent, const struct quoit_status *s,
+                       const struct quoit_member *m)
 {
-    static const char *const reasons[] = {"an answer", "the leader", "the start of a term",
+    static const char *const reasons[] = {"an answer",
+                                          "the leader",
+                                          "the start of a term",
                                           "earlier requests for its key",
-                                          "a majority of the replicas"};
+                                          "a majority of the replicas",
+                                          "a transaction that holds its key"};
+    const struct quoit_strong_status *strong = status_strong_of(s, m);
     const struct quoit_member *on = strong->longest_on;
 
     if (!member_has_load(m) || strong->longest_ms < WAIT_SHOWN_MS)
         return false;
     screen_words(label, indent, "a request at %s has waited %s for %s%s", m->name,
-                 member_show_duration(strong->longest_ms).s, reasons[strong->longest_for],
+                 member_show_duration(strong->longest_ms).s, reasons[status_wait_of(s, m)],
                  on ? text_format(": %s has not answered", on->name).s : "");
     return true;
 }
@@ -199,14 +203,14 @@ static void print_strong(const struct quoit_status *s, const struct quoit_member
     putchar('\n');
     table_print(&t);
     for (size_t i = 0; i < s->n_members; i++)
-        has_wait |= print_wait(has_wait ? "" : "\nWAITS   ", LABEL_COLUMNS, sorted[i],
-                               status_strong_of(s, sorted[i]));
+        has_wait |= print_wait(has_wait ? "" : "\nWAITS   ", LABEL_COLUMNS, s, sorted[i]);
 }
 
 /* The same for one member. */
-static void print_strong_member(const struct quoit_member *m,
-                                const struct quoit_strong_status *strong)
+static void print_strong_member(const struct quoit_status *s, const struct quoit_member *m)
 {
+    const struct quoit_strong_status *strong = status_strong_of(s, m);
+
     if (m->candidate || !member_has_load(m))
         return;
     screen_words("strong", 10,
@@ -214,7 +218,7 @@ static void print_strong_member(const struct quoit_member *m,
                  ", conflicts %" PRIu64 ", waiting %u",
                  strong->n_led, strong->n_terms, strong->n_settled, strong->n_conflicts,
                  strong->n_waiting);
-    print_wait("waits", 10, m, strong);
+    print_wait("waits", 10, s, m);
 }
 
 /* Candidates last. */
@@ -361,7 +365,7 @@ static int print_screen(const struct cli *cli, const struct quoit_status *s,
         if (*member_show_tags(status_tags_of(s, only)).s)
             screen_words("tags", 10, "%s", member_show_tags(status_tags_of(s, only)).s);
         if (has_strong_bucket(s))
-            print_strong_member(only, status_strong_of(s, only));
+            print_strong_member(s, only);
     } else {
         print_verdict(cli, s, job);
         print_cluster(s);

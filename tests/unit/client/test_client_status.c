@@ -107,6 +107,9 @@ static void each_member_has_figures_of_strong_buckets(void **state)
     assert_ptr_equal(s->strong[1].longest_on, &s->members[3]);
     assert_int_equal(s->strong[4].n_terms, 0);
     assert_null(s->strong[4].longest_on);
+    assert_int_equal(s->waits[1], QUOIT_WAIT_TERM);
+    assert_int_equal(s->waits[2], QUOIT_WAIT_TRANSACTION);
+    assert_int_equal(s->strong[2].longest_for, QUOIT_WAIT_KEY); /* as 0.2.0 knows it */
     arena_deinit(&arena);
 }
 

@@ -249,6 +249,8 @@ static const struct wire_status_result *sample_status(bool with_ring)
     members[1].load.n_plain = 12;
     members[1].load.user_left_s = 7200;
     wire_load_set_user(&members[1].load, slice_str("a-name-that-is-longer-than-a-load-takes"));
+    members[2].load.number = 1;
+    members[2].load.strong.longest_for = WAIT_TRANSACTION;
     members[1].load.strong =
         (struct wire_strong_load){.n_terms = 1ull << 40,
                                   .n_settled = 2,
