@@ -86,7 +86,7 @@ void handle_on_waited(struct quoit *q, const struct quoit_result *r, void *ctx)
 
     *out = *r;
     handle_forget(q);
-    if (q->filled != RESULT_NONE && r->code == 0)
+    if (q->filled != RESULT_NONE && r->code >= 0)
         keep_arena(q);
     if (keep_bytes(q, r, out) < 0) {
         *out = (struct quoit_result){.code = -ERR_NO_MEMORY, .node = r->node};
@@ -105,8 +105,7 @@ void handle_on_waited(struct quoit *q, const struct quoit_result *r, void *ctx)
     q->is_waiting = false;
 }
 
-/* `queued`: what the asynchronous call with handle_on_waited has returned. */
-static int wait_for(struct quoit *q, int queued, struct quoit_result *ret)
+int handle_wait_for(struct quoit *q, int queued, struct quoit_result *ret)
 {
     if (q->in_turn || queued < 0)
         return handle_refuse(q, q->in_turn ? -ERR_BAD_REQUEST : queued, ret);
@@ -122,7 +121,8 @@ static int wait_for(struct quoit *q, int queued, struct quoit_result *ret)
 int quoit_get(struct quoit *q, const void *key, size_t key_len, const struct quoit_options *options,
               struct quoit_result *ret)
 {
-    return wait_for(q, quoit_get_async(q, key, key_len, options, handle_on_waited, NULL), ret);
+    return handle_wait_for(q, quoit_get_async(q, key, key_len, options, handle_on_waited, NULL),
+                           ret);
 }
 
 int quoit_put(struct quoit *q, const void *key, size_t key_len, const void *value, size_t value_len,
@@ -138,13 +138,14 @@ int quoit_put_timed(struct quoit *q, const void *key, size_t key_len, const void
     int r = quoit_put_timed_async(q, key, key_len, value, value_len, life, options,
                                   handle_on_waited, NULL);
 
-    return wait_for(q, r, ret);
+    return handle_wait_for(q, r, ret);
 }
 
 int quoit_del(struct quoit *q, const void *key, size_t key_len, const struct quoit_options *options,
               struct quoit_result *ret)
 {
-    return wait_for(q, quoit_del_async(q, key, key_len, options, handle_on_waited, NULL), ret);
+    return handle_wait_for(q, quoit_del_async(q, key, key_len, options, handle_on_waited, NULL),
+                           ret);
 }
 
 int quoit_update(struct quoit *q, const void *key, size_t key_len,
@@ -153,7 +154,7 @@ int quoit_update(struct quoit *q, const void *key, size_t key_len,
 {
     int r = quoit_update_async(q, key, key_len, update, options, handle_on_waited, NULL);
 
-    return wait_for(q, r, ret);
+    return handle_wait_for(q, r, ret);
 }
 
 int quoit_add(struct quoit *q, const void *key, size_t key_len, int64_t amount, int64_t *ret_sum,
@@ -172,7 +173,7 @@ int quoit_add(struct quoit *q, const void *key, size_t key_len, int64_t amount, 
 
 int quoit_ping(struct quoit *q, const struct quoit_options *options, struct quoit_result *ret)
 {
-    return wait_for(q, quoit_ping_async(q, options, handle_on_waited, NULL), ret);
+    return handle_wait_for(q, quoit_ping_async(q, options, handle_on_waited, NULL), ret);
 }
 
 int quoit_scan(struct quoit *q, uint32_t partition, const void *cursor, size_t cursor_len,
@@ -181,18 +182,19 @@ int quoit_scan(struct quoit *q, uint32_t partition, const void *cursor, size_t c
     int r = quoit_scan_async(q, partition, cursor, cursor_len, page_bytes, options,
                              handle_on_waited, NULL);
 
-    return wait_for(q, r, ret);
+    return handle_wait_for(q, r, ret);
 }
 
 int quoit_ring(struct quoit *q, const struct quoit_options *options, struct quoit_result *ret)
 {
-    return wait_for(q, quoit_ring_async(q, options, handle_on_waited, NULL), ret);
+    return handle_wait_for(q, quoit_ring_async(q, options, handle_on_waited, NULL), ret);
 }
 
 int quoit_status(struct quoit *q, bool partitions, const struct quoit_options *options,
                  struct quoit_result *ret)
 {
-    return wait_for(q, quoit_status_async(q, partitions, options, handle_on_waited, NULL), ret);
+    return handle_wait_for(q, quoit_status_async(q, partitions, options, handle_on_waited, NULL),
+                           ret);
 }
 
 int quoit_plan(struct quoit *q, const struct quoit_change *changes, size_t n_changes,
@@ -200,28 +202,29 @@ int quoit_plan(struct quoit *q, const struct quoit_change *changes, size_t n_cha
 {
     int r = quoit_plan_async(q, changes, n_changes, commit_epoch, options, handle_on_waited, NULL);
 
-    return wait_for(q, r, ret);
+    return handle_wait_for(q, r, ret);
 }
 
 int quoit_job(struct quoit *q, enum quoit_job_order order, uint32_t number, uint32_t value,
               const struct quoit_options *options, struct quoit_result *ret)
 {
-    return wait_for(q, quoit_job_async(q, order, number, value, options, handle_on_waited, NULL),
-                    ret);
+    return handle_wait_for(
+        q, quoit_job_async(q, order, number, value, options, handle_on_waited, NULL), ret);
 }
 
 int quoit_upgrade(struct quoit *q, uint32_t level, struct quoit_upgrade *told,
                   const struct quoit_options *options, struct quoit_result *ret)
 {
-    return wait_for(q, quoit_upgrade_async(q, level, told, options, handle_on_waited, NULL), ret);
+    return handle_wait_for(q, quoit_upgrade_async(q, level, told, options, handle_on_waited, NULL),
+                           ret);
 }
 
 int quoit_buckets(struct quoit *q, enum quoit_bucket_order order, const struct quoit_bucket *bucket,
                   struct quoit_buckets *told, const struct quoit_options *options,
                   struct quoit_result *ret)
 {
-    return wait_for(q, quoit_buckets_async(q, order, bucket, told, options, handle_on_waited, NULL),
-                    ret);
+    return handle_wait_for(
+        q, quoit_buckets_async(q, order, bucket, told, options, handle_on_waited, NULL), ret);
 }
 
 int quoit_bucket_create(struct quoit *q, const struct quoit_bucket *bucket,
@@ -230,7 +233,7 @@ int quoit_bucket_create(struct quoit *q, const struct quoit_bucket *bucket,
 {
     int r = quoit_bucket_create_async(q, bucket, layout, told, options, handle_on_waited, NULL);
 
-    return wait_for(q, r, ret);
+    return handle_wait_for(q, r, ret);
 }
 
 int quoit_bucket_set_policy(struct quoit *q, const struct quoit_bucket *bucket,
@@ -241,21 +244,22 @@ int quoit_bucket_set_policy(struct quoit *q, const struct quoit_bucket *bucket,
     int r = quoit_bucket_set_policy_async(q, bucket, policy, fields, told, options,
                                           handle_on_waited, NULL);
 
-    return wait_for(q, r, ret);
+    return handle_wait_for(q, r, ret);
 }
 
 int quoit_map(struct quoit *q, uint32_t bucket, bool details, struct quoit_map *told,
               const struct quoit_options *options, struct quoit_result *ret)
 {
-    return wait_for(q, quoit_map_async(q, bucket, details, told, options, handle_on_waited, NULL),
-                    ret);
+    return handle_wait_for(
+        q, quoit_map_async(q, bucket, details, told, options, handle_on_waited, NULL), ret);
 }
 
 int quoit_activity(struct quoit *q, const struct quoit_activity_query *query,
                    struct quoit_activity *told, const struct quoit_options *options,
                    struct quoit_result *ret)
 {
-    return wait_for(q, quoit_activity_async(q, query, told, options, handle_on_waited, NULL), ret);
+    return handle_wait_for(q, quoit_activity_async(q, query, told, options, handle_on_waited, NULL),
+                           ret);
 }
 
 int quoit_plan_edits(struct quoit *q, const struct quoit_edit *edits, size_t n_edits,
@@ -265,13 +269,13 @@ int quoit_plan_edits(struct quoit *q, const struct quoit_edit *edits, size_t n_e
     int r =
         quoit_plan_edits_async(q, edits, n_edits, commit_epoch, options, handle_on_waited, NULL);
 
-    return wait_for(q, r, ret);
+    return handle_wait_for(q, r, ret);
 }
 
 int quoit_whoami(struct quoit *q, struct quoit_whoami *told, const struct quoit_options *options,
                  struct quoit_result *ret)
 {
-    return wait_for(q, quoit_whoami_async(q, told, options, handle_on_waited, NULL), ret);
+    return handle_wait_for(q, quoit_whoami_async(q, told, options, handle_on_waited, NULL), ret);
 }
 
 int quoit_access(struct quoit *q, enum quoit_access_order order,
@@ -280,8 +284,8 @@ int quoit_access(struct quoit *q, enum quoit_access_order order,
 {
     if (q->in_turn) /* before a password is hashed, or the handle's own is changed */
         return handle_refuse(q, -ERR_BAD_REQUEST, ret);
-    return wait_for(q, quoit_access_async(q, order, change, told, options, handle_on_waited, NULL),
-                    ret);
+    return handle_wait_for(
+        q, quoit_access_async(q, order, change, told, options, handle_on_waited, NULL), ret);
 }
 
 /* The id of a bucket if no node need be asked, else 0. A ring that is known to be old does not

@@ -14,6 +14,7 @@
 #include "client/library/partitions.h"
 #include "client/library/sized.h"
 #include "client/library/status.h"
+#include "client/library/txn.h"
 #include "client/library/update.h"
 #include "client/library/users.h"
 #include "proto/chars.h"
@@ -95,8 +96,7 @@ static int fill_records(struct quoit *q, const struct wire_scan_result *scan,
     return 0;
 }
 
-/* Empties the arena of this kind of result, which ends the life of the last such result. */
-static struct arena *arena_for(struct quoit *q, const struct wire_response *res)
+struct arena *handle_arena_for(struct quoit *q, const struct wire_response *res)
 {
     q->filled = res->type;
     arena_reset(&q->results[res->type], HANDLE_RESULT_BYTES);
@@ -143,25 +143,26 @@ static int fill_success(struct quoit *q, const struct session_done *done, struct
         out->n_partitions = res->u.ring->n_partitions;
         return 0;
     case RESULT_STATUS:
-        return status_fill(res->u.status, arena_for(q, res), &out->status);
+        return status_fill(res->u.status, handle_arena_for(q, res), &out->status);
     case RESULT_PLAN:
-        return admin_fill_plan(res->u.plan, arena_for(q, res), &out->plan);
+        return admin_fill_plan(res->u.plan, handle_arena_for(q, res), &out->plan);
     case RESULT_JOB:
-        return jobs_fill(res->u.job, arena_for(q, res), &out->jobs);
+        return jobs_fill(res->u.job, handle_arena_for(q, res), &out->jobs);
     case RESULT_UPGRADE:
-        return told ? admin_fill_upgrade(res->u.upgrade, arena_for(q, res), told) : 0;
+        return told ? admin_fill_upgrade(res->u.upgrade, handle_arena_for(q, res), told) : 0;
     case RESULT_BUCKET:
-        return told ? admin_fill_buckets(&res->u.bucket, arena_for(q, res), told) : 0;
+        return told ? admin_fill_buckets(&res->u.bucket, handle_arena_for(q, res), told) : 0;
     case RESULT_MAP:
-        return told ? partitions_fill_map(res->u.map, arena_for(q, res), told) : 0;
+        return told ? partitions_fill_map(res->u.map, handle_arena_for(q, res), told) : 0;
     case RESULT_ACTIVITY:
-        return told ? activity_fill(res->u.activity, arena_for(q, res), told) : 0;
+        return told ? activity_fill(res->u.activity, handle_arena_for(q, res), told) : 0;
     case RESULT_LOGIN:
-        return told ? users_fill_whoami(&res->u.login, arena_for(q, res), told) : 0;
+        return told ? users_fill_whoami(&res->u.login, handle_arena_for(q, res), told) : 0;
     case RESULT_ACCESS: /* a change has no lists, and leaves those of the last LIST alone */
         if (!told)
             return 0;
-        return users_fill_access(&res->u.access, done->change ? NULL : arena_for(q, res), told);
+        return users_fill_access(&res->u.access, done->change ? NULL : handle_arena_for(q, res),
+                                 told);
     default: /* no function of the library asks for it */
         return -ERR_INTERNAL;
     }
@@ -187,11 +188,13 @@ void handle_on_done(void *ctx, const struct session_done *done)
     q->filled = RESULT_NONE;
     q->expiry = (struct quoit_expiry){0};
     q->existed = out.code == 0 ? update_existed(done) : QUOIT_EXISTED_NOT_KNOWN;
-    if (out.code == 0)
+    if (done->op == OP_TXN)
+        txn_tell(q, done, &out);
+    else if (out.code == 0)
         out.code = fill_success(q, done, &out);
     if (out.code < 0 && done->response && done->change) /* changed, but no memory for the result */
         out.code = -ERR_UNKNOWN_OUTCOME;
-    if (out.code < 0)
+    if (out.code < 0 && !*out.text)
         out.text =
             done->text.len ? chars_copy(q->text, sizeof(q->text), done->text) : err_text(out.code);
     done->callback(q, &out, done->ctx);
@@ -277,7 +280,7 @@ const char *handle_read_life(const struct quoit_life *theirs, struct wire_life *
     return NULL;
 }
 
-static int submit(struct quoit *q, struct session_request *req, const struct quoit_options *o,
+int handle_submit(struct quoit *q, struct session_request *req, const struct quoit_options *o,
                   quoit_callback callback, void *ctx)
 {
     static const struct quoit_options none;
@@ -316,7 +319,7 @@ int quoit_get_async(struct quoit *q, const void *key, size_t key_len,
 {
     struct session_request req = {.wire = {.op = OP_GET, .key.partition = slice_of(key, key_len)}};
 
-    return submit(q, &req, options, callback, ctx);
+    return handle_submit(q, &req, options, callback, ctx);
 }
 
 int quoit_put_async(struct quoit *q, const void *key, size_t key_len, const void *value,
@@ -335,7 +338,7 @@ int quoit_put_timed_async(struct quoit *q, const void *key, size_t key_len, cons
                                            .value = slice_of(value, value_len)}};
     const char *why = handle_read_life(life, &req.wire.u.life);
 
-    return why ? wrong(q, why) : submit(q, &req, options, callback, ctx);
+    return why ? wrong(q, why) : handle_submit(q, &req, options, callback, ctx);
 }
 
 int quoit_del_async(struct quoit *q, const void *key, size_t key_len,
@@ -344,7 +347,7 @@ int quoit_del_async(struct quoit *q, const void *key, size_t key_len,
     struct session_request req = {
         .wire = {.op = OP_DELETE, .key.partition = slice_of(key, key_len)}};
 
-    return submit(q, &req, options, callback, ctx);
+    return handle_submit(q, &req, options, callback, ctx);
 }
 
 int quoit_update_async(struct quoit *q, const void *key, size_t key_len,
@@ -354,7 +357,7 @@ int quoit_update_async(struct quoit *q, const void *key, size_t key_len,
     struct session_request req = {.wire.key.partition = slice_of(key, key_len)};
     const char *why = update_read(update, &req.wire);
 
-    return why ? wrong(q, why) : submit(q, &req, options, callback, ctx);
+    return why ? wrong(q, why) : handle_submit(q, &req, options, callback, ctx);
 }
 
 int quoit_ping_async(struct quoit *q, const struct quoit_options *options, quoit_callback callback,
@@ -362,7 +365,7 @@ int quoit_ping_async(struct quoit *q, const struct quoit_options *options, quoit
 {
     struct session_request req = {.wire.op = OP_PING};
 
-    return submit(q, &req, options, callback, ctx);
+    return handle_submit(q, &req, options, callback, ctx);
 }
 
 int quoit_scan_async(struct quoit *q, uint32_t partition, const void *cursor, size_t cursor_len,
@@ -380,7 +383,7 @@ int quoit_scan_async(struct quoit *q, uint32_t partition, const void *cursor, si
                                    .page_bytes = page_bytes};
     if (partition >= req.wire.u.scan.n_partitions)
         return wrong(q, WIRE_MALFORMED "the ring has no such partition");
-    return submit(q, &req, options, callback, ctx);
+    return handle_submit(q, &req, options, callback, ctx);
 }
 
 int quoit_ring_async(struct quoit *q, const struct quoit_options *options, quoit_callback callback,
@@ -388,7 +391,7 @@ int quoit_ring_async(struct quoit *q, const struct quoit_options *options, quoit
 {
     struct session_request req = {.wire.op = OP_RING};
 
-    return submit(q, &req, options, callback, ctx);
+    return handle_submit(q, &req, options, callback, ctx);
 }
 
 int quoit_status_async(struct quoit *q, bool partitions, const struct quoit_options *options,
@@ -396,7 +399,7 @@ int quoit_status_async(struct quoit *q, bool partitions, const struct quoit_opti
 {
     struct session_request req = {.wire = {.op = OP_STATUS, .u.status.ring = partitions}};
 
-    return submit(q, &req, options, callback, ctx);
+    return handle_submit(q, &req, options, callback, ctx);
 }
 
 /* `told`: the program's result struct, or NULL. `flags`: enum session_flag. */
@@ -410,7 +413,7 @@ static int submit_admin(struct quoit *q, const struct wire_request *asked, void 
 
     q->wrong = req.wire.wrong;
     if (r == 0)
-        r = submit(q, &req, options, callback, ctx);
+        r = handle_submit(q, &req, options, callback, ctx);
     arena_deinit(&arena);
     return r;
 }
@@ -573,7 +576,7 @@ int quoit_whoami_async(struct quoit *q, struct quoit_whoami *told,
 
     if (told && !sized_valid(told))
         return wrong(q, WIRE_MALFORMED "the size of struct quoit_whoami was not set");
-    return submit(q, &req, options, callback, ctx);
+    return handle_submit(q, &req, options, callback, ctx);
 }
 
 static int submit_access(struct quoit *q, const struct users_order *order,

@@ -76,6 +76,7 @@ static int handle_open(struct quoit *q, const struct quoit_config *config)
         .bytes_max = config->max_bytes,
         .direct = config->direct,
         .seed = client_uv_seed(),
+        .txn_seed = client_uv_seed(),
     };
     int r;
 

@@ -26,6 +26,12 @@ struct handle_stop {
     bool has_said;   /* it has stopped the present call, or the last one */
 };
 
+/* Why the library itself has refused a transaction. */
+struct handle_refusal {
+    char text[SESSION_TEXT_BYTES];
+    uint64_t limit, actual;
+};
+
 struct quoit {
     struct session session;
     struct client_uv *edge;
@@ -39,9 +45,10 @@ struct quoit {
     bool is_lent; /* to the thread of a lease, which alone may use it */
     pthread_t borrower;
     struct handle_stop stop;
-    struct wire_id trace_id;      /* of the next requests; zero: none */
-    const char *wrong;            /* why the library itself refused the last request; static */
-    size_t actual;                /* bytes of that request's key or value, if it was too large */
+    struct wire_id trace_id; /* of the next requests; zero: none */
+    const char *wrong;       /* why the library itself refused the last request; static */
+    size_t actual;           /* bytes of that request's key or value, if it was too large */
+    struct handle_refusal refusal;
     struct quoit_record *records; /* of the page handed to a callback */
     uint64_t *moments;            /* of these records */
     size_t records_cap;
@@ -71,10 +78,17 @@ struct quoit {
 bool handle_is_forked(const struct quoit *q);
 /* True if another thread than the calling one has borrowed the handle. */
 bool handle_is_away(const struct quoit *q);
+/* Completes the request from the options, which may be NULL, and queues it. */
+int handle_submit(struct quoit *q, struct session_request *req, const struct quoit_options *o,
+                  quoit_callback callback, void *ctx);
+/* Empties the arena of this kind of result, which ends the life of the last such result. */
+struct arena *handle_arena_for(struct quoit *q, const struct wire_response *res);
 /* The edge's client_uv_done: runs the request's callback. `ctx` is the handle. */
 void handle_on_done(void *ctx, const struct session_done *done);
 /* The callback of blocking calls. A request with it is refused inside a turn. */
 void handle_on_waited(struct quoit *q, const struct quoit_result *r, void *ctx);
+/* Ends a blocking call. `queued`: what the asynchronous one with handle_on_waited has returned. */
+int handle_wait_for(struct quoit *q, int queued, struct quoit_result *ret);
 /* Sends, waits for at most timeout_ms, and runs callbacks. Returns the number of callbacks run. */
 int handle_turn(struct quoit *q, uint64_t timeout_ms);
 /* A blocking call begins with handle_begin_wait. Before each turn it calls handle_is_to_stop, which

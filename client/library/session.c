@@ -198,7 +198,8 @@ void slot_finish(struct session *s, struct session_slot *r, struct session_done 
                                  .is_strong = r->is_strong,
                                  .was_in_doubt = r->lost,
                                  .may_be_second = r->is_strong ? r->is_anew : r->lost,
-                                 .update = &r->wire.u.update,
+                                 .is_write = slot_is_write(r),
+                                 .asked = &r->wire,
                                  .callback = r->callback,
                                  .take = r->take,
                                  .ctx = r->ctx,
@@ -217,6 +218,8 @@ void slot_fail(struct session *s, struct session_slot *r, int code, const char *
         if (slot_may_repeat(r)) /* the `until` of its lost attempts has passed */
             s->hlc = slot_hlc_after(s, r);
     }
+    if (code != r->code || code == ERR_UNKNOWN_OUTCOME)
+        r->item = 0;
     r->code = code;
     if (text != r->text)
         snprintf(r->text, sizeof(r->text), "%s", text ? text : "");
@@ -358,6 +361,15 @@ static int request_check(const struct wire_request *req)
     return r;
 }
 
+static void copy_request(struct copier *c, struct wire_request *req)
+{
+    wire_request_copy(c, req);
+    if (req->op != OP_TXN)
+        return;
+    copier_slice(c, &req->key.partition); /* it is not sent, but chooses the node */
+    copier_slice(c, &req->key.sort);
+}
+
 static int slot_fill(struct session *s, struct session_slot *r, const struct session_request *req)
 {
     size_t lent = req->flags & SESSION_LENT ? req->wire.value.len : 0;
@@ -365,11 +377,11 @@ static int slot_fill(struct session *s, struct session_slot *r, const struct ses
 
     r->wire = req->wire;
     r->wire.value.len -= lent; /* the copier leaves an empty slice where it is */
-    wire_request_copy(&c, &r->wire);
+    copy_request(&c, &r->wire);
     if (spares_reserve(&s->spares, &r->bytes, c.len) < 0)
         return -ERR_NO_MEMORY;
     c = (struct copier){.at = r->bytes.data};
-    wire_request_copy(&c, &r->wire);
+    copy_request(&c, &r->wire);
     r->wire.value.len += lent;
     r->bytes.len = c.len;
     r->size = c.len + lent;
@@ -391,6 +403,7 @@ static void slot_reset(struct session_slot *r, uint64_t now_ms, uint32_t timeout
     r->named.hlc = 0;
     r->conn = r->avoid = POOL_NONE;
     r->code = 0;
+    r->item = 0;
     r->until = r->above = r->needs = 0;
     r->limit = r->actual = 0;
     r->text[0] = '\0';
@@ -480,13 +493,15 @@ bool session_has_room(const struct session *s, size_t bytes)
 int session_submit(struct session *s, uint64_t now_ms, const struct session_request *req)
 {
     const struct wire_request *wire = &req->wire;
+    size_t bytes =
+        wire->op == OP_TXN ? wire_txn_bytes(&wire->u.txn) : wire_request_value_bytes(wire);
     int e = request_check(wire);
 
     if (e < 0)
         return e;
     if (s->closed)
         return -ERR_CLOSED;
-    if (!session_has_room(s, wire->key.partition.len + wire_request_value_bytes(wire)))
+    if (!session_has_room(s, wire->key.partition.len + bytes))
         return -ERR_FULL;
     if (!s->route && (wire->op == OP_PUT || wire->op == OP_DELETE) &&
         kinds_find(&s->kinds, wire->key.bucket) == KINDS_NOT_KNOWN)
@@ -539,6 +554,7 @@ static bool next_done(struct session *s, struct session_action *ret)
         slice_str(r->text); /* the slot is free, its text stays until it is used again */
     ret->done.limit = r->limit;
     ret->done.actual = r->actual;
+    ret->done.item = r->item;
     return true;
 }
 
@@ -762,6 +778,16 @@ void session_tick(struct session *s, uint64_t now_ms)
         slot_wake_at(s, s->ring_next_ms);
 }
 
+/* The request in flight ends without its answer. */
+static void abandon(struct session_slot *r)
+{
+    if (!slot_is_write(r))
+        return;
+    r->lost = true;
+    if (r->is_strong) /* a transaction's ticket must cover this attempt */
+        strong_doubt(r, 0);
+}
+
 void session_stop(struct session *s, uint64_t now_ms, quoit_callback callback, const void *ctx)
 {
     for (struct session_slot *r = s->slots; r < s->slots + s->n_used; r++) {
@@ -771,7 +797,7 @@ void session_stop(struct session *s, uint64_t now_ms, quoit_callback callback, c
         if (r->state == SLOT_FLIGHT) {
             struct pool_conn *c = pool_conn(&s->pool, r->conn);
 
-            r->lost |= slot_is_write(r);
+            abandon(r);
             if (c->rx_ms <= r->sent_ms && now_ms >= r->sent_ms + SESSION_STOPPED_SILENT_MS)
                 suspect(c, now_ms);
         }
@@ -790,8 +816,8 @@ void session_close(struct session *s)
         r = &s->slots[i];
         if (r->state == SLOT_FREE || r->state == SLOT_DONE)
             continue;
-        if (r->state == SLOT_FLIGHT && slot_is_write(r))
-            r->lost = true;
+        if (r->state == SLOT_FLIGHT)
+            abandon(r);
         slot_fail(s, r, ERR_CLOSED, "the handle was closed");
     }
 }

@@ -109,6 +109,9 @@
 #define SESSION_NO_UPDATES                                                                         \
     "the node runs an older quoitd, which has no strong buckets: upgrade every node, then run "    \
     "`quoit admin upgrade 3`"
+#define SESSION_NO_TXNS                                                                            \
+    "transactions and the condition 'at least' need cluster level 5: upgrade every node, then "    \
+    "run `quoit admin upgrade 5`"
 #define SESSION_NO_LEADER "the partition has had no steady leader in time; nothing was written"
 #define SESSION_STOPPED "the call was stopped"
 #define SESSION_WAIT_FOREVER UINT64_MAX
@@ -121,6 +124,7 @@ struct session_config {
     size_t bytes_max;
     bool direct;
     uint64_t seed;      /* random: the ids of strong writes come from it */
+    uint64_t txn_seed;  /* random too: the id of a transaction has 128 bits */
     const char *client; /* name sent in Hello; must outlive the session */
 };
 
@@ -142,7 +146,7 @@ typedef void (*session_take)(const struct session_done *done);
 
 struct session_request {
     /* Any operation but HELLO. The session sets what differs from attempt to attempt: the id, the
-     * deadline, the epoch, the clock's readings and `attempt`. */
+     * deadline, the epoch, the clock's readings and `attempt`. A transaction goes to the leader of `key`. One without items brings its own id and doubts. */
     struct wire_request wire;
     uint32_t timeout_ms, lane, flags;
     quoit_callback callback;
@@ -161,11 +165,13 @@ struct session_done {
     uint64_t limit, actual;
     const char *address; /* of the last node tried; "" if there was none */
     uint32_t attempts;
-    bool change;                          /* it may have changed the cluster */
-    bool is_strong;                       /* it was known to go to a strong bucket */
-    bool was_in_doubt;                    /* write: an attempt's outcome was unknown */
-    bool may_be_second;                   /* write: REPEAT may have stored it twice */
-    const struct wire_update *update;     /* UPDATE: what was asked, without if_value */
+    bool change;        /* it may have changed the cluster */
+    bool is_strong;     /* it was known to go to a strong bucket */
+    bool was_in_doubt;  /* write: an attempt's outcome was unknown */
+    bool may_be_second; /* write: REPEAT may have stored it twice */
+    bool is_write;
+    uint32_t item; /* TXN: 1 + the index of the item that a failure is about; or 0 */
+    const struct wire_request *asked;     /* as sent last; what it points to is gone */
     const struct wire_response *response; /* on success */
     quoit_callback callback;
     session_take take;

@@ -164,9 +164,27 @@ static int ring_set(struct session *s, const struct wire_ring *ring)
     return 0;
 }
 
+/* Programs index the results by their own items. */
+static bool txn_answer_fits(const struct session_slot *r, const struct wire_txn_result *answer)
+{
+    size_t n_items = r->wire.u.txn.n_items;
+
+    switch (answer->outcome) {
+    case TXN_DONE:
+        return n_items > 0 && answer->n_results == n_items;
+    case TXN_REFUSED:
+        return answer->refused < n_items && answer->n_results == 1;
+    case TXN_DONE_BEFORE:
+        return n_items == 0 || slot_is_write(r);
+    default:
+        return answer->outcome == TXN_NOT_DONE && n_items == 0;
+    }
+}
+
 static bool answer_fits(const struct session_slot *r, const struct wire_response *res)
 {
-    return res->type == op_table[r->wire.op].result;
+    return res->type == op_table[r->wire.op].result &&
+           (r->wire.op != OP_TXN || txn_answer_fits(r, &res->u.txn));
 }
 
 static uint32_t no_quorum_attempts(const struct session_slot *r)
@@ -197,7 +215,7 @@ static int refusal_repeats(struct session_slot *r, const struct wire_error *e)
     case ERR_NO_QUORUM:
         return ++r->no_quorum < no_quorum_attempts(r) ? 1 : -1;
     case ERR_UNKNOWN_OUTCOME:
-        return slot_may_move(r) ? 1 : -1;
+        return (slot_asks_outcome(r) ? e->retryable : slot_may_move(r)) ? 1 : -1;
     default: /* a code of a newer node: its reply says whether to retry */
         return !err_known(e->code) && e->retryable ? 1 : -1;
     }
@@ -258,11 +276,23 @@ static const char *why_unsupported(const struct session_slot *r)
     return r->text;
 }
 
+/* The text with which a request fails after this refusal. */
+static const char *why_refused(const struct session_slot *r, int code)
+{
+    bool needs_txns = r->wire.op == OP_TXN ||
+                      (r->wire.op == OP_UPDATE && r->wire.u.update.condition == IF_AT_LEAST);
+
+    if (needs_txns && (code == ERR_UNSUPPORTED || code == ERR_LEVEL_LOW))
+        return SESSION_NO_TXNS;
+    return code == ERR_UNSUPPORTED ? why_unsupported(r) : r->text;
+}
+
 void slot_note_refusal(struct session_slot *r, const struct wire_error *e)
 {
     r->code = e->code;
     r->limit = e->limit;
     r->actual = e->actual;
+    r->item = e->item;
     chars_copy(r->text, sizeof(r->text), e->text);
 }
 
@@ -306,7 +336,7 @@ static void answer_refused(struct session *s, uint64_t now_ms, struct session_sl
     if (e->code == ERR_NOT_READY)
         pool_unready(&s->pool, r->conn, now_ms);
     if (repeats < 0) {
-        slot_fail(s, r, e->code, e->code == ERR_UNSUPPORTED ? why_unsupported(r) : r->text);
+        slot_fail(s, r, e->code, why_refused(r, e->code));
         return;
     }
     bool other = session_has_other(s, r, now_ms);

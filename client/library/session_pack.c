@@ -57,7 +57,7 @@ uint32_t slot_told_ms(const struct session_slot *r, uint64_t now_ms)
  * The id may come from any reply, so such a request carries the newest epoch of all replies. */
 static uint64_t epoch_to_send(const struct session *s, const struct session_slot *r)
 {
-    if (r->wire.key.bucket > BUCKET_DEFAULT || r->wire.op == OP_PLAN ||
+    if (r->wire.key.bucket > BUCKET_DEFAULT || r->wire.op == OP_PLAN || r->wire.op == OP_TXN ||
         op_table[r->wire.op].access == OP_DEFINITIONS)
         return s->epoch_seen;
     return s->route ? route_ring(s->route)->epoch : 0;
@@ -73,7 +73,7 @@ int session_pack(struct session *s, uint64_t now_ms, uint32_t slot, struct buf *
     req->deadline_ms = slot_told_ms(r, now_ms);
     req->ring_epoch = epoch_to_send(s, r);
     req->hlc = slot_hlc_after(s, r);
-    if (req->key.bucket > BUCKET_DEFAULT || req->op == OP_UPDATE)
+    if (req->key.bucket > BUCKET_DEFAULT || req->op == OP_UPDATE || req->op == OP_TXN)
         strong_prepare(s, r, now_ms);
     if (slot_is_write(r)) {
         if (!r->is_strong)

@@ -46,6 +46,7 @@ struct session_slot {
     struct pool_reading named; /* the mark that a leader has named for the next attempt */
     int code; /* positive error number: the last refusal, or the outcome when DONE */
     uint64_t limit, actual;
+    uint32_t item; /* of that refusal, as in struct wire_error */
     char text[SESSION_TEXT_BYTES];
     quoit_callback callback;
     session_take take;
@@ -57,10 +58,18 @@ static inline bool slot_has_stamp(const struct session_slot *r)
     return r->wire.op == OP_DELETE && r->wire.u.stamp;
 }
 
+static inline bool slot_asks_outcome(const struct session_slot *r)
+{
+    return r->wire.op == OP_TXN && r->wire.u.txn.n_items == 0;
+}
+
 /* A delete with a stamp has the same effect whenever and however often it arrives, so it is retried
- * like a read, but in a strong bucket like any write. */
+ * like a read, but in a strong bucket like any write. So is the question for a transaction's
+ * outcome. */
 static inline bool slot_is_write(const struct session_slot *r)
 {
+    if (r->wire.op == OP_TXN)
+        return wire_txn_writes(&r->wire.u.txn);
     return (op_writes(r->wire.op) && (!slot_has_stamp(r) || r->is_strong)) || r->change;
 }
 

@@ -13,6 +13,11 @@
  * SESSION_SILENT_MS, the connection is *probed* with a ping. The node is silent if nothing arrives
  * in the other half either.
  *
+ * A transaction follows the same rules, with an id of 128 bits. That id chooses the partition of
+ * its decision, which may be down, so each attempt takes a new one until one is in doubt. A
+ * transaction that only reads is never in doubt, nor is the question for an outcome, but both carry
+ * a mark.
+ *
  * A handle that routes may write to a bucket before its ring has told the bucket's kind. Such a
  * write carries an attempt too, which other buckets ignore, and follows these rules as soon as the
  * bucket turns out to be strong.
@@ -20,6 +25,7 @@
 #include <stdio.h>
 
 #include "client/library/session_slot.h"
+#include "proto/bytes.h"
 #include "proto/number.h"
 
 static uint32_t target_of(const struct session *s, const struct session_slot *r)
@@ -81,8 +87,9 @@ void strong_tick(struct session *s, struct session_slot *r, uint64_t now_ms)
 {
     struct pool_conn *c = pool_conn(&s->pool, r->conn);
     bool is_due = now_ms >= watch_ms(s, r), is_silent = is_due && c->is_probed;
-    /* A read costs nothing to repeat, so it leaves a slow node too. */
-    bool is_slow = !slot_is_write(r) && now_ms >= r->sent_ms + slot_share_ms(r);
+    /* A read costs nothing to repeat, so it leaves a slow node too. A transaction would lose its place behind the others that wait for its keys. */
+    bool is_free = r->wire.op == OP_TXN ? slot_asks_outcome(r) : !slot_is_write(r);
+    bool is_slow = is_free && now_ms >= r->sent_ms + slot_share_ms(r);
 
     if (is_silent)
         suspect_node(s, r, now_ms);
@@ -115,12 +122,26 @@ static uint64_t next_id(struct session *s)
     return id;
 }
 
+static struct wire_id next_txn_id(struct session *s)
+{
+    uint64_t half = next_id(s);
+    struct wire_id id;
+
+    bytes_put_le(id.b, half, 8);
+    bytes_put_le(id.b + 8, mix_u64(half ^ s->config.txn_seed), 8);
+    return id;
+}
+
 /* Sets is_strong if the bucket is. Returns whether the next attempt gets an id and a mark. */
 static bool classify(const struct session *s, struct session_slot *r)
 {
     enum kinds_answer kind =
         r->wire.op == OP_UPDATE ? KINDS_STRONG : kinds_find(&s->kinds, r->wire.key.bucket);
 
+    if (r->wire.op == OP_TXN) {
+        r->is_strong = true;
+        return true;
+    }
     if (r->is_strong)
         return slot_is_write(r);
     /* An attempt that was given up under the rules of other buckets cannot be asked about. */
@@ -140,6 +161,8 @@ void strong_prepare(struct session *s, struct session_slot *r, uint64_t now_ms)
     }
     if (!r->wire.attempt.id)
         r->wire.attempt.id = next_id(s);
+    if (r->wire.op == OP_TXN && !r->wire.attempt.doubt_last)
+        r->wire.u.txn.id = next_txn_id(s);
     mark = r->named.hlc ? mark_named(&s->mark, &s->pool, target_of(s, r), now_ms, r->named)
                         : mark_guess(&s->mark, &s->pool, target_of(s, r), now_ms);
     r->named.hlc = 0;
@@ -183,6 +206,12 @@ void strong_doubt(struct session_slot *r, uint64_t first)
 
 /* ---- answers ------------------------------------------------------------------------------- */
 
+/* True if what it writes may depend on what the keys hold. */
+static bool is_update(const struct session_slot *r)
+{
+    return r->wire.op == OP_UPDATE || r->wire.op == OP_TXN;
+}
+
 static uint32_t pause_ms(struct session *s, const struct session_slot *r, uint32_t n, uint32_t free)
 {
     return n > free ? slot_pause_ms(s, r) : 0;
@@ -206,9 +235,9 @@ static void recv_unknown(struct session *s, uint64_t now_ms, struct session_slot
                          const struct wire_error *e)
 {
     slot_note_refusal(r, &(struct wire_error){.code = e->code, .text = e->text});
-    strong_doubt(r, e->retryable ? e->limit : 0);
+    strong_doubt(r, e->retryable && r->wire.op != OP_TXN ? e->limit : 0);
     if (!e->retryable) {
-        if (r->wire.op == OP_UPDATE || !(r->flags & SESSION_REPEAT)) {
+        if (is_update(r) || !(r->flags & SESSION_REPEAT)) {
             slot_fail(s, r, e->code, r->text);
             return;
         }
@@ -233,20 +262,29 @@ bool strong_refused(struct session *s, uint64_t now_ms, struct session_slot *r,
     }
     /* The first two come from a leader that has ruled out the earlier attempts. The third holds for
      * those as well. */
-    if (r->wire.op == OP_UPDATE &&
+    if (is_update(r) &&
         (e->code == ERR_NOT_NUMBER || e->code == ERR_OVERFLOW || e->code == ERR_NOT_STRONG))
         r->lost = false;
     return false;
 }
 
+static uint64_t latest_hlc(const struct wire_response *res)
+{
+    uint64_t hlc = 0;
+
+    if (res->type != RESULT_TXN)
+        return res->type == RESULT_GET     ? res->u.get.version.hlc
+               : res->type == RESULT_WRITE ? res->u.write.version.hlc
+                                           : res->u.update.version.hlc;
+    for (size_t i = 0; i < res->u.txn.n_results; i++)
+        hlc = max_u64(hlc, res->u.txn.results[i].version.hlc);
+    return hlc;
+}
+
 void strong_answered(struct session *s, uint64_t now_ms, const struct session_slot *r,
                      const struct wire_response *res)
 {
-    const struct version *version = res->type == RESULT_GET     ? &res->u.get.version
-                                    : res->type == RESULT_WRITE ? &res->u.write.version
-                                                                : &res->u.update.version;
-
-    mark_note_version(&s->mark, &s->pool, target_of(s, r), now_ms, version->hlc);
+    mark_note_version(&s->mark, &s->pool, target_of(s, r), now_ms, latest_hlc(res));
 }
 
 void strong_tell_doubt(struct session_slot *r, int code)

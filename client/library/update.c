@@ -12,22 +12,30 @@
 static_assert((int)QUOIT_UPDATE_DEL == UPDATE_DELETE && (int)QUOIT_UPDATE_ADD == UPDATE_ADD &&
                   (int)QUOIT_UPDATE_EXPIRE == UPDATE_EXPIRE && (int)QUOIT_IF_ABSENT == IF_ABSENT &&
                   (int)QUOIT_IF_PRESENT == IF_PRESENT && (int)QUOIT_IF_VERSION == IF_VERSION &&
-                  (int)QUOIT_IF_VALUE == IF_VALUE && (int)QUOIT_BUCKET_STRONG == BUCKET_STRONG,
+                  (int)QUOIT_IF_VALUE == IF_VALUE && (int)QUOIT_IF_AT_LEAST == IF_AT_LEAST &&
+                  (int)QUOIT_UPDATE_GET == UPDATE_GET && (int)QUOIT_UPDATE_CHECK == UPDATE_CHECK &&
+                  (int)QUOIT_BUCKET_STRONG == BUCKET_STRONG,
               "kinds and conditions");
 
 static const char *why_wrong(const struct quoit_update *u, const struct wire_life *life)
 {
     bool is_put = u->kind == QUOIT_UPDATE_PUT;
 
-    if ((unsigned int)u->kind > QUOIT_UPDATE_EXPIRE)
+    if ((unsigned int)u->kind > QUOIT_UPDATE_GET && u->kind != QUOIT_UPDATE_CHECK)
         return WIRE_MALFORMED "update: no such kind";
-    if ((unsigned int)u->condition > QUOIT_IF_VALUE)
+    if ((unsigned int)u->condition > QUOIT_IF_VALUE && u->condition != QUOIT_IF_AT_LEAST)
         return WIRE_MALFORMED "update: no such condition";
     if ((u->value_len > 0 && !u->value) || (u->if_value_len > 0 && !u->if_value))
         return WIRE_MALFORMED "update: a value has a length, but is NULL";
     /* Most likely the condition was forgotten, and the write would replace anything. */
     if (u->condition == QUOIT_IF_ANY && (u->if_version.hlc || u->if_value_len > 0))
         return WIRE_MALFORMED "update: if_version or if_value is set, but no condition";
+    if (u->condition == QUOIT_IF_ANY && u->at_least != 0)
+        return WIRE_MALFORMED "update: at_least is set, but no condition";
+    if (u->condition == QUOIT_IF_ANY && u->kind == QUOIT_UPDATE_CHECK)
+        return WIRE_MALFORMED "update: CHECK needs a condition";
+    if (u->kind >= QUOIT_UPDATE_GET && wire_life_is_set(life))
+        return WIRE_MALFORMED "update: GET and CHECK take no life";
     if (u->value_len > 0 && !is_put)
         return WIRE_MALFORMED "update: only PUT takes a value";
     if (u->amount != 0 && u->kind != QUOIT_UPDATE_ADD)
@@ -43,7 +51,7 @@ static const char *why_wrong(const struct quoit_update *u, const struct wire_lif
     return NULL;
 }
 
-const char *update_read(const struct quoit_update *theirs, struct wire_request *ret)
+const char *update_read_item(const struct quoit_update *theirs, struct wire_txn_item *ret)
 {
     struct quoit_update u;
     struct wire_life life;
@@ -58,24 +66,40 @@ const char *update_read(const struct quoit_update *theirs, struct wire_request *
         why = why_wrong(&u, &life);
     if (why)
         return why;
-    ret->op = OP_UPDATE;
     ret->value = slice_of(u.value, u.value_len);
-    ret->u.update = (struct wire_update){.kind = (uint8_t)u.kind,
-                                         .condition = (uint8_t)u.condition,
-                                         .gives_old = u.gives_old,
-                                         .keeps_life = u.keeps_life,
-                                         .amount = u.amount,
-                                         .life = life};
+    ret->update = (struct wire_update){.kind = (uint8_t)u.kind,
+                                       .condition = (uint8_t)u.condition,
+                                       .gives_old = u.gives_old,
+                                       .keeps_life = u.keeps_life,
+                                       .amount = u.amount,
+                                       .life = life};
     if (u.condition == QUOIT_IF_VERSION)
-        ret->u.update.if_version = (struct version){u.if_version.hlc, u.if_version.actor};
+        ret->update.if_version = (struct version){u.if_version.hlc, u.if_version.actor};
     if (u.condition == QUOIT_IF_VALUE)
-        ret->u.update.if_value = slice_of(u.if_value, u.if_value_len);
+        ret->update.if_value = slice_of(u.if_value, u.if_value_len);
+    if (u.condition == QUOIT_IF_AT_LEAST)
+        ret->update.at_least = u.at_least;
+    return NULL;
+}
+
+const char *update_read(const struct quoit_update *theirs, struct wire_request *ret)
+{
+    struct wire_txn_item item = {0};
+    const char *why = update_read_item(theirs, &item);
+
+    if (why)
+        return why;
+    if (item.update.kind >= UPDATE_GET)
+        return WIRE_MALFORMED "update: GET and CHECK are only for quoit_txn";
+    ret->op = OP_UPDATE;
+    ret->value = item.value;
+    ret->u.update = item.update;
     return NULL;
 }
 
 int update_outcome(const struct session_done *done)
 {
-    const struct wire_update *asked = done->update;
+    const struct wire_update *asked = &done->asked->u.update;
 
     if (done->response->u.update.done)
         return 0;
@@ -87,13 +111,17 @@ int update_outcome(const struct session_done *done)
 static enum quoit_existed existed_before_update(const struct session_done *done)
 {
     const struct wire_update_result *result = &done->response->u.update;
-    const struct wire_update *asked = done->update;
+    const struct wire_update *asked = &done->asked->u.update;
 
     if (result->existed)
         return QUOIT_EXISTED_YES;
     if (!result->done || asked->condition == IF_ABSENT)
         return QUOIT_EXISTED_NO;
-    if (asked->condition != IF_ANY || asked->kind == UPDATE_EXPIRE)
+    /* A missing key counts as 0, so it may have passed. */
+    bool needs_key =
+        asked->condition == IF_AT_LEAST ? asked->at_least > 0 : asked->condition != IF_ANY;
+
+    if (needs_key || asked->kind == UPDATE_EXPIRE)
         return QUOIT_EXISTED_YES;
     if (asked->kind == UPDATE_DELETE || asked->gives_old)
         return QUOIT_EXISTED_NO;

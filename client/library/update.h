@@ -7,6 +7,8 @@
 /* Fills op, value and update of *ret, which borrow the program's bytes. Returns why the update is
  * not valid, or NULL. Static. */
 const char *update_read(const struct quoit_update *theirs, struct wire_request *ret);
+/* The same for an item of a transaction, which may also be a GET or CHECK. Leaves its key. */
+const char *update_read_item(const struct quoit_update *theirs, struct wire_txn_item *ret);
 /* The code of an update that was answered: 0, QUOIT_CONFLICT or QUOIT_NOT_FOUND. */
 int update_outcome(const struct session_done *done);
 /* Of any request that was answered. */

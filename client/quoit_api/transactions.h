@@ -45,8 +45,9 @@ struct quoit_txn {
     const struct quoit_item_result *results;
     size_t n_results;
     size_t item; /* index of the item that was refused, or that a failure is about; QUOIT_NO_ITEM */
-    /* After -QUOIT_ERR_UNKNOWN_OUTCOME: letters and digits for quoit_txn_outcome. Otherwise "". */
+    /* Letters and digits for quoit_txn_outcome; "" if it only reads, or was never sent. */
     char ticket[QUOIT_TICKET_BYTES];
+    const char *text; /* why the call was refused before it was queued; else "". Borrowed */
 };
 
 /* Runs a transaction. *told is written before the callback runs, so it must stay valid until then;
@@ -72,8 +73,9 @@ QUOIT_API int quoit_txn(struct quoit *q, const struct quoit_item *items, size_t 
                         struct quoit_txn *told, const struct quoit_options *options,
                         struct quoit_result *ret);
 
-/* Finds out what has become of the transaction of a ticket. If it has not taken effect yet, it never
- * will after this. Any handle of the same user may ask, any number of times, for QUOIT_TICKET_MS.
+/* Finds out what has become of the transaction of a ticket. If it has not taken effect yet, it
+ * never will after this. Any handle of the same user may ask, any number of times, for
+ * QUOIT_TICKET_MS.
  *
  * 0: it was done.
  * QUOIT_NOT_DONE: nothing was written; it is safe to run it again.
@@ -96,11 +98,11 @@ struct quoit_tx;
  * times, so it should have no other effects. Its reads may not fit together; such a run is void. */
 typedef int (*quoit_tx_body)(struct quoit_tx *tx, void *ctx);
 
-/* Runs `body`, and commits its updates on the condition that each key that it has read is unchanged.
- * If one has changed, it pauses and runs `body` again. The reads of a body that writes nothing, or
- * that aborts, are checked in the same way. The timeout is for all runs together. Keys read and
- * updates together are at most QUOIT_TXN_ITEMS_MAX. Blocks. `told` gets no results; its `item`
- * counts the updates of the last run.
+/* Runs `body`, and commits its updates on the condition that each key that it has read is
+ * unchanged. If one has changed, it pauses and runs `body` again. The reads of a body that writes
+ * nothing, or that aborts, are checked in the same way. The timeout is for all runs together. Keys
+ * read and updates together are at most QUOIT_TXN_ITEMS_MAX. Blocks. `told` gets no results; its
+ * `item` counts the updates of the last run.
  *
  * 0: the last run has taken effect, at one instant.
  * What the body has returned: it has aborted, on reads that fit together. Nothing was written.

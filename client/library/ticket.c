@@ -1,0 +1,71 @@
+/* ticket: see ticket.h. */
+#include "client/library/ticket.h"
+
+#include <assert.h>
+
+#include "client/library/page_token.h"
+#include "proto/bytes.h"
+
+#define FIRST_AT WIRE_ID_BYTES
+#define LAST_AT (FIRST_AT + 8u)
+#define HASH_AT (LAST_AT + 8u)
+#define HASH_BYTES 3u
+#define TICKET_BYTES (HASH_AT + HASH_BYTES)
+#define CHAR_BITS 5u
+
+static_assert(TICKET_BYTES * 8 == TICKET_CHARS * CHAR_BITS, "no bit is left over");
+
+static const char digits[] = "0123456789abcdefghjkmnpqrstvwxyz";
+
+static uint32_t hash_of(const uint8_t bytes[TICKET_BYTES])
+{
+    return page_token_hash(PAGE_TOKEN_HASH_FIRST, slice_of(bytes, HASH_AT)) &
+           ((1u << 8 * HASH_BYTES) - 1);
+}
+
+void ticket_write(const struct ticket *ticket, char ret[TICKET_CHARS + 1])
+{
+    uint8_t bytes[TICKET_BYTES];
+    uint32_t bits = 0, n_bits = 0;
+
+    memcpy(bytes, ticket->id.b, WIRE_ID_BYTES);
+    bytes_put_be(bytes + FIRST_AT, ticket->doubt_first, 8);
+    bytes_put_be(bytes + LAST_AT, ticket->doubt_last, 8);
+    bytes_put_be(bytes + HASH_AT, hash_of(bytes), HASH_BYTES);
+    for (size_t i = 0; i < TICKET_BYTES; i++) {
+        bits = (bits & 0xffu) << 8 | bytes[i];
+        for (n_bits += 8; n_bits >= CHAR_BITS; n_bits -= CHAR_BITS)
+            *ret++ = digits[bits >> (n_bits - CHAR_BITS) & ((1u << CHAR_BITS) - 1)];
+    }
+    *ret = '\0';
+}
+
+bool ticket_read(const char *text, struct ticket *ret)
+{
+    uint8_t bytes[TICKET_BYTES] = {0}, *to = bytes;
+    uint32_t bits = 0, n_bits = 0;
+    struct ticket t;
+
+    if (!text || strnlen(text, TICKET_CHARS + 1) != TICKET_CHARS)
+        return false;
+    for (; *text; text++) {
+        const char *at = strchr(digits, *text >= 'A' && *text <= 'Z' ? *text - 'A' + 'a' : *text);
+
+        if (!at)
+            return false;
+        bits = (bits & 0xffu) << CHAR_BITS | (uint32_t)(at - digits);
+        n_bits += CHAR_BITS;
+        if (n_bits >= 8) {
+            n_bits -= 8;
+            *to++ = (uint8_t)(bits >> n_bits);
+        }
+    }
+    memcpy(t.id.b, bytes, WIRE_ID_BYTES);
+    t.doubt_first = bytes_get_be(bytes + FIRST_AT, 8);
+    t.doubt_last = bytes_get_be(bytes + LAST_AT, 8);
+    if (bytes_get_be(bytes + HASH_AT, HASH_BYTES) != hash_of(bytes) || wire_id_is_zero(&t.id) ||
+        t.doubt_first == 0 || t.doubt_first > t.doubt_last)
+        return false;
+    *ret = t;
+    return true;
+}
