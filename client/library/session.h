@@ -110,8 +110,8 @@
     "the node runs an older quoitd, which has no strong buckets: upgrade every node, then run "    \
     "`quoit admin upgrade 3`"
 #define SESSION_NO_TXNS                                                                            \
-    "transactions and the condition 'at least' need cluster level 5: upgrade every node, then "    \
-    "run `quoit admin upgrade 5`"
+    "the node runs an older quoitd, which has no transactions and no condition `at least`: "       \
+    "upgrade every node, then run `quoit admin upgrade 5`"
 #define SESSION_NO_LEADER "the partition has had no steady leader in time; nothing was written"
 #define SESSION_STOPPED "the call was stopped"
 #define SESSION_WAIT_FOREVER UINT64_MAX
@@ -146,7 +146,8 @@ typedef void (*session_take)(const struct session_done *done);
 
 struct session_request {
     /* Any operation but HELLO. The session sets what differs from attempt to attempt: the id, the
-     * deadline, the epoch, the clock's readings and `attempt`. A transaction goes to the leader of `key`. One without items brings its own id and doubts. */
+     * deadline, the epoch, the clock's readings and `attempt`. A transaction goes to the leader of
+     * `key`. One without items brings its own id and doubts. */
     struct wire_request wire;
     uint32_t timeout_ms, lane, flags;
     quoit_callback callback;

@@ -262,6 +262,8 @@ static const char *why_unsupported(const struct session_slot *r)
     const struct wire_request *req = &r->wire;
     unsigned int since = op_table[req->op].since;
 
+    if (req->op == OP_TXN || (req->op == OP_UPDATE && req->u.update.condition == IF_AT_LEAST))
+        return SESSION_NO_TXNS;
     if (since == LEVEL_STRONG)
         return SESSION_NO_UPDATES;
     if (since == LEVEL_ACCESS)
@@ -274,17 +276,6 @@ static const char *why_unsupported(const struct session_slot *r)
         (req->op == OP_SCAN && req->key.bucket > BUCKET_DEFAULT))
         return SESSION_TOO_OLD;
     return r->text;
-}
-
-/* The text with which a request fails after this refusal. */
-static const char *why_refused(const struct session_slot *r, int code)
-{
-    bool needs_txns = r->wire.op == OP_TXN ||
-                      (r->wire.op == OP_UPDATE && r->wire.u.update.condition == IF_AT_LEAST);
-
-    if (needs_txns && (code == ERR_UNSUPPORTED || code == ERR_LEVEL_LOW))
-        return SESSION_NO_TXNS;
-    return code == ERR_UNSUPPORTED ? why_unsupported(r) : r->text;
 }
 
 void slot_note_refusal(struct session_slot *r, const struct wire_error *e)
@@ -336,7 +327,7 @@ static void answer_refused(struct session *s, uint64_t now_ms, struct session_sl
     if (e->code == ERR_NOT_READY)
         pool_unready(&s->pool, r->conn, now_ms);
     if (repeats < 0) {
-        slot_fail(s, r, e->code, why_refused(r, e->code));
+        slot_fail(s, r, e->code, e->code == ERR_UNSUPPORTED ? why_unsupported(r) : r->text);
         return;
     }
     bool other = session_has_other(s, r, now_ms);

@@ -87,7 +87,8 @@ void strong_tick(struct session *s, struct session_slot *r, uint64_t now_ms)
 {
     struct pool_conn *c = pool_conn(&s->pool, r->conn);
     bool is_due = now_ms >= watch_ms(s, r), is_silent = is_due && c->is_probed;
-    /* A read costs nothing to repeat, so it leaves a slow node too. A transaction would lose its place behind the others that wait for its keys. */
+    /* A read costs nothing to repeat, so it leaves a slow node too. A transaction would lose its
+     * place behind the others that wait for its keys. */
     bool is_free = r->wire.op == OP_TXN ? slot_asks_outcome(r) : !slot_is_write(r);
     bool is_slow = is_free && now_ms >= r->sent_ms + slot_share_ms(r);
 

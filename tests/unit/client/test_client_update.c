@@ -91,6 +91,8 @@ static void existed_is_told_only_where_it_is_certain(void **state)
         {{.kind = UPDATE_ADD}, true, true, 0, QUOIT_EXISTED_NOT_KNOWN},
         {{.condition = IF_ABSENT}, true, true, 0, QUOIT_EXISTED_NO},
         {{.condition = IF_VERSION}, true, true, 0, QUOIT_EXISTED_YES},
+        {{.kind = UPDATE_ADD, .condition = IF_AT_LEAST}, true, false, 0, QUOIT_EXISTED_NO},
+        {{.condition = IF_AT_LEAST, .at_least = 1}, true, true, 0, QUOIT_EXISTED_YES},
         {{.condition = IF_VERSION}, false, true, QUOIT_CONFLICT, QUOIT_EXISTED_NO},
         {{.kind = UPDATE_EXPIRE}, true, true, 0, QUOIT_EXISTED_YES},
         {{.kind = UPDATE_EXPIRE}, false, false, QUOIT_NOT_FOUND, QUOIT_EXISTED_NO},
@@ -103,8 +105,9 @@ static void existed_is_told_only_where_it_is_certain(void **state)
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct wire_response res = {.type = RESULT_UPDATE, .u.update.done = cases[i].done};
+        struct wire_request asked = {.u.update = cases[i].asked};
         struct session_done done = {
-            .was_in_doubt = cases[i].was_in_doubt, .update = &cases[i].asked, .response = &res};
+            .was_in_doubt = cases[i].was_in_doubt, .asked = &asked, .response = &res};
 
         assert_int_equal(update_outcome(&done), cases[i].code);
         assert_int_equal(update_existed(&done), cases[i].existed);
