@@ -1,11 +1,14 @@
 /* etcd_bench: load for etcd, as `quoit bench` makes it for quoit: clients that each send the next
  * request when the last is answered.
  *
- *   etcd_bench PORT,... get|put|load CLIENTS SECONDS KEYS VALUE_BYTES
+ *   etcd_bench PORT,... get|put|get2|put2|load CLIENTS SECONDS KEYS VALUE_BYTES
  *
- * Prints operations, and those per second. load: every key once, whatever SECONDS says. etcd speaks
- * gRPC: HTTP/2, here with a request at a time on each connection, and messages so small that their
- * protobuf is written by hand.
+ * Prints operations, and those per second. load: every key once, whatever SECONDS says. get2: one
+ * linearizable Txn that reads two keys. put2: one Txn with two comparisons that always hold, and two
+ * puts. A real transfer would also need a read before it, and a repeat after each conflict.
+ *
+ * etcd speaks gRPC: HTTP/2, here with a request at a time on each connection, and messages so small
+ * that their protobuf is written by hand.
  */
 #include <fcntl.h>
 #include <netinet/in.h>
@@ -22,22 +25,30 @@
 #include <unistd.h>
 
 #define CLIENTS_MAX 256u
-#define VALUE_BYTES_MAX 120u /* for the length to be one byte */
+#define VALUE_BYTES_MAX 120u
 #define PORTS_MAX 8u
+#define GRPC_HEAD_BYTES 5u /* one for compression, four for the length */
+
+struct message {
+    uint8_t bytes[2 * (VALUE_BYTES_MAX + 96)]; /* two values, each with its key twice, and heads */
+    size_t len;
+};
 
 struct client {
     struct bench *b;
     nghttp2_session *session;
     int fd;
     char authority[32];
-    uint8_t body[5 + 2 + 32 + 2 + VALUE_BYTES_MAX];
-    size_t body_len, body_at;
+    struct message body;
+    size_t body_at;
+    bool has_data; /* the answer's first piece has come */
 };
 
 struct bench {
     struct client clients[CLIENTS_MAX];
     size_t n_clients, n_keys, value_len;
-    bool puts, loads;
+    uint8_t value[VALUE_BYTES_MAX];
+    bool puts, loads, is_txn;
     size_t n_begun, n_done;
     double until_s;
     uint64_t random;
@@ -65,25 +76,62 @@ static size_t next_key(struct bench *b)
 
 /* ---- a request ----------------------------------------------------------------------------- */
 
-/* gRPC: a byte for compression, a length; then the key as field 1, and a put's value as field 2. */
+/* Appends a field of protobuf that has a length: bytes, or a message. */
+static void add_field(struct message *m, unsigned number, const void *data, size_t len)
+{
+    m->bytes[m->len++] = (uint8_t)(number << 3 | 2);
+    if (len >= 0x80)
+        m->bytes[m->len++] = (uint8_t)(len | 0x80);
+    m->bytes[m->len++] = (uint8_t)(len >= 0x80 ? len >> 7 : len);
+    memcpy(m->bytes + m->len, data, len);
+    m->len += len;
+}
+
+static void add_key(struct message *m, unsigned number, size_t key)
+{
+    char text[32];
+
+    add_field(m, number, text, (size_t)snprintf(text, sizeof(text), "bench:%zu", key));
+}
+
+/* The fields of a RangeRequest or a PutRequest. */
+static void add_request(struct message *m, const struct bench *b, size_t key)
+{
+    add_key(m, 1, key);
+    if (b->puts)
+        add_field(m, 2, b->value, b->value_len);
+}
+
+/* One key's part of a TxnRequest. A put comes with the comparison "its version is above 0". */
+static void add_txn_part(struct message *m, const struct bench *b, size_t key)
+{
+    struct message compare = {.bytes = {0x08, 1 /* GREATER */, 0x20, 0 /* version */}, .len = 4};
+    struct message request = {0}, op = {0};
+
+    if (b->puts) {
+        add_key(&compare, 3, key);
+        add_field(m, 1, compare.bytes, compare.len);
+    }
+    add_request(&request, b, key);
+    add_field(&op, b->puts ? 2 : 1, request.bytes, request.len);
+    add_field(m, 2, op.bytes, op.len);
+}
+
 static void make_body(struct client *c)
 {
     struct bench *b = c->b;
-    uint8_t *at = c->body + 5;
-    int n = snprintf((char *)at + 2, 32, "bench:%zu", next_key(b));
+    size_t key = next_key(b), other;
 
-    at[0] = 0x0a;
-    at[1] = (uint8_t)n;
-    at += 2 + n;
-    if (b->puts) {
-        at[0] = 0x12;
-        at[1] = (uint8_t)b->value_len;
-        memset(at + 2, 'v', b->value_len);
-        at += 2 + b->value_len;
+    c->body = (struct message){.len = GRPC_HEAD_BYTES};
+    if (b->is_txn) {
+        other = next_key(b);
+        add_txn_part(&c->body, b, key);
+        add_txn_part(&c->body, b, other != key ? other : (key + 1) % b->n_keys);
+    } else {
+        add_request(&c->body, b, key);
     }
-    c->body_len = (size_t)(at - c->body);
-    memset(c->body, 0, 4);
-    c->body[4] = (uint8_t)(c->body_len - 5);
+    c->body.bytes[3] = (uint8_t)((c->body.len - GRPC_HEAD_BYTES) >> 8);
+    c->body.bytes[4] = (uint8_t)(c->body.len - GRPC_HEAD_BYTES);
     c->body_at = 0;
 }
 
@@ -91,12 +139,12 @@ static ssize_t on_send_body(nghttp2_session *session, int32_t stream, uint8_t *b
                             uint32_t *flags, nghttp2_data_source *source, void *ctx)
 {
     struct client *c = ctx;
-    size_t n = c->body_len - c->body_at;
+    size_t n = c->body.len - c->body_at;
 
     n = n < len ? n : len;
-    memcpy(buf, c->body + c->body_at, n);
+    memcpy(buf, c->body.bytes + c->body_at, n);
     c->body_at += n;
-    if (c->body_at == c->body_len)
+    if (c->body_at == c->body.len)
         *flags |= NGHTTP2_DATA_FLAG_EOF;
     return (ssize_t)n;
 }
@@ -109,7 +157,9 @@ static nghttp2_nv header(const char *name, const char *value)
 
 static void begin(struct client *c)
 {
-    const char *path = c->b->puts ? "/etcdserverpb.KV/Put" : "/etcdserverpb.KV/Range";
+    const char *path = c->b->is_txn ? "/etcdserverpb.KV/Txn"
+                       : c->b->puts ? "/etcdserverpb.KV/Put"
+                                    : "/etcdserverpb.KV/Range";
     nghttp2_data_provider body = {.read_callback = on_send_body};
     nghttp2_nv headers[] = {header(":method", "POST"),
                             header(":scheme", "http"),
@@ -119,6 +169,7 @@ static void begin(struct client *c)
                             header("te", "trailers")};
 
     make_body(c);
+    c->has_data = false;
     c->b->n_begun++;
     if (nghttp2_submit_request(c->session, NULL, headers, sizeof(headers) / sizeof(*headers), &body,
                                NULL) < 0)
@@ -139,6 +190,23 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
     if (name_len == 11 && memcmp(name, "grpc-status", 11) == 0 &&
         (value_len != 1 || value[0] != '0'))
         die("a request was refused");
+    return 0;
+}
+
+/* A Txn whose comparisons fail writes nothing, and would flatter etcd. A TxnResponse begins with
+ * its header, of less than 128 bytes, and then has `succeeded`. */
+static int on_data(nghttp2_session *session, uint8_t flags, int32_t stream, const uint8_t *data,
+                   size_t len, void *ctx)
+{
+    struct client *c = ctx;
+    size_t at = GRPC_HEAD_BYTES + 2;
+
+    if (!c->b->is_txn || c->has_data)
+        return 0;
+    c->has_data = true;
+    at += len > at ? data[at - 1] : 0;
+    if (len < at + 2 || data[at] != 0x10 || data[at + 1] != 1)
+        die("a Txn has not succeeded: load the keys first");
     return 0;
 }
 
@@ -171,6 +239,7 @@ static void client_connect(struct client *c, uint16_t port)
     fcntl(c->fd, F_SETFL, O_NONBLOCK);
     nghttp2_session_callbacks_new(&callbacks);
     nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
+    nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data);
     nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_stream_close);
     if (nghttp2_session_client_new(&c->session, callbacks, c) != 0)
         die("no memory");
@@ -225,7 +294,7 @@ int main(int argc, char **argv)
     double began_s;
 
     if (argc != 7)
-        die("usage: etcd_bench PORT,... get|put|load CLIENTS SECONDS KEYS VALUE_BYTES");
+        die("usage: etcd_bench PORT,... get|put|get2|put2|load CLIENTS SECONDS KEYS VALUE_BYTES");
     for (char *at = argv[1]; *at && n_ports < PORTS_MAX; at += strspn(at, ",")) {
         ports[n_ports] = (uint16_t)strtoul(at, &at, 10);
         if (ports[n_ports++] == 0)
@@ -234,13 +303,15 @@ int main(int argc, char **argv)
     if (n_ports == 0)
         die("no port is given");
     b = (struct bench){.loads = strcmp(argv[2], "load") == 0,
-                       .puts = strcmp(argv[2], "get") != 0,
+                       .puts = strncmp(argv[2], "get", 3) != 0,
+                       .is_txn = strchr(argv[2], '2') != NULL,
                        .n_clients = strtoul(argv[3], NULL, 10),
                        .n_keys = strtoul(argv[5], NULL, 10),
                        .value_len = strtoul(argv[6], NULL, 10)};
     if (b.n_clients == 0 || b.n_clients > CLIENTS_MAX || b.value_len > VALUE_BYTES_MAX ||
-        b.n_keys < b.n_clients)
+        b.n_keys < (b.loads ? b.n_clients : 2))
         die("too many clients, too large values, or too few keys");
+    memset(b.value, 'v', b.value_len);
     for (size_t i = 0; i < b.n_clients; i++) {
         b.clients[i].b = &b;
         client_connect(&b.clients[i], ports[i % n_ports]);
