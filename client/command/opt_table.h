@@ -87,7 +87,7 @@
     X(OPT_REJECTS, 0, "rejects", "FILE", NULL, "write lines that were not stored to FILE")         \
     X(OPT_MIX, 0, "mix", "a|b|c|d|f", NULL, "YCSB workload")                                       \
     X(OPT_READS, 0, "reads", "PERCENT", NULL, "share of reads; the rest are writes [50]")          \
-    X(OPT_WRITE, 0, "write", "put|add|cas", NULL, "what a write is [put]")                         \
+    X(OPT_WRITE, 0, "write", "put|add|cas|transfer", NULL, "what a write is [put]")                \
     X(OPT_KEYS, 0, "keys", "N", NULL, "number of keys, loaded first [100000]")                     \
     X(OPT_VALUE_SIZE, 0, "value-size", "BYTES", NULL, "size of each value [100]")                  \
     X(OPT_CLIENTS, 0, "clients", "N", NULL, "connections to each node [50]")                       \

@@ -14,7 +14,11 @@ ping to the next. Rounds are short and the median counts: what nodes do now and 
 
 Then the same requests go to a range bucket, where they may take RANGE_FACTOR_MAX times as many.
 
+--beside OTHER counts gets, puts and adds in a strong bucket instead, of this build and of another,
+and fails if this one takes over BESIDE_GROWTH_MAX more.
+
     tests/bench/instructions.py [--build build] [--record]     --record: writes instructions.json
+    tests/bench/instructions.py [--build build] --beside ../old/build
 """
 import argparse
 import json
@@ -38,6 +42,8 @@ RECORDED = HERE / "instructions.json"
 GROWTH_MAX = 0.10
 RANGE_FACTOR_MAX = 1.25  # puts take about 1.15, and may grow as far as other requests may
 RANGE = "range "  # what the name of a case in the range bucket begins with
+STRONG = "strong "  # likewise, in the strong bucket
+BESIDE_GROWTH_MAX = 0.01
 RANGE_BOUNDS = [b"key-2", b"key-3", b"key-4"]
 REPEATS = 2
 KEYS = 480
@@ -131,11 +137,21 @@ def create_range_bucket(c):
     return next(bucket.id for bucket in made.buckets if bucket.name == b"range")
 
 
+def create_strong_bucket(c):
+    """Returns its id."""
+    made = c.call(bucket={"order": "BUCKET_CREATE", "bucket": {"name": b"strong", "kind": 1}},
+                  deadline_ms=DEADLINE_MS)
+    return next(bucket.id for bucket in made.buckets if bucket.name == b"strong")
+
+
 def request(c, bucket, operation, number):
-    key = c.key(b"key-%d" % (number % KEYS), bucket=bucket)
-    body = (c.pb.GetRequest(key=key) if operation == "get"
-            else c.pb.PutRequest(key=key, value=VALUE))
-    made = c.request(**{operation: body})
+    key = c.key(b"%s-%d" % (b"sum" if operation == "add" else b"key", number % KEYS), bucket=bucket)
+    if operation == "add":
+        made = c.request(update=c.pb.UpdateRequest(key=key, kind="UPDATE_ADD", amount=1))
+    elif operation == "get":
+        made = c.request(get=c.pb.GetRequest(key=key))
+    else:
+        made = c.request(put=c.pb.PutRequest(key=key, value=VALUE))
     made.deadline_ms = DEADLINE_MS
     return client.frame(made.SerializeToString())
 
@@ -161,22 +177,23 @@ def per_request(nodes, c, bucket, operation, depth):
     return round(statistics.median(counts) / REQUESTS)
 
 
-def cases_of(n):
+def cases_of(n, kinds=("", RANGE), operations=("get", "put")):
     return {f"{kind}{operation}, {n} node{'s' * (n > 1)}, depth {depth}": (kind, operation, depth)
-            for kind in ("", RANGE) for operation in ("get", "put") for depth in DEPTHS}
+            for kind in kinds for operation in operations for depth in DEPTHS}
 
 
 def fill(c, kind):
     """Returns the id of a bucket of that kind, which has all keys."""
-    bucket = create_range_bucket(c) if kind else 0
-    wait_until("all keys are stored", lambda: load(c, bucket, "put", 16, range(KEYS)) == 0, START_S)
+    bucket = {RANGE: create_range_bucket, STRONG: create_strong_bucket}[kind](c) if kind else 0
+    for operation in ("put", "add") if kind == STRONG else ("put",):
+        wait_until("all keys are stored", lambda: load(c, bucket, operation, 16, range(KEYS)) == 0,
+                   START_S)
     time.sleep(SETTLE_S)
     return bucket
 
 
-def measure(build, pb, n, wanted):
+def measure(build, pb, n, cases):
     """{case: instructions per request} of n nodes."""
-    cases = {case: what for case, what in cases_of(n).items() if case in wanted}
     if not cases:
         return {}
     directory = tempfile.mkdtemp(prefix="quoit-instructions-")
@@ -215,18 +232,39 @@ def compare(found):
     return grown
 
 
+def compare_builds(build, other, pb):
+    is_grown = False
+    for n in 1, 3:
+        cases = cases_of(n, [STRONG], ("get", "put", "add"))
+        ours, theirs = measure(build, pb, n, cases), measure(other, pb, n, cases)
+        for case in cases:
+            growth = ours[case] / theirs[case] - 1
+            print(f"{case:30} {ours[case]:>8,}   beside {theirs[case]:>8,}   {growth:+.2%}",
+                  flush=True)
+            is_grown |= growth > BESIDE_GROWTH_MAX
+    if is_grown:
+        sys.exit(f"instructions: over {BESIDE_GROWTH_MAX:.0%} more than in {other}")
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--build", default="build", type=pathlib.Path)
     parser.add_argument("--record", action="store_true", help="write down what is found")
+    parser.add_argument("--beside", type=pathlib.Path, metavar="OTHER",
+                        help="compare strong requests with those of this other build")
     args = parser.parse_args()
     if not shutil.which("valgrind"):
         sys.exit("instructions: valgrind is missing: scripts/setup check installs it")
     with tempfile.TemporaryDirectory() as scratch:
         pb = client.load_schemas(HERE.parents[1] / "proto", scratch)
+    if args.beside:
+        return compare_builds(args.build, args.beside, pb)
     wanted = [*cases_of(1), *cases_of(3)]
     for _ in range(1 + REPEATS):  # on a busy machine nodes ask each other more than once
-        found = {**measure(args.build, pb, 1, wanted), **measure(args.build, pb, 3, wanted)}
+        found = {}
+        for n in 1, 3:
+            found |= measure(args.build, pb, n,
+                             {case: what for case, what in cases_of(n).items() if case in wanted})
         if args.record:
             kept = {case: n for case, n in found.items() if not case.startswith(RANGE)}
             RECORDED.write_text(json.dumps(kept, indent=1) + "\n", encoding="utf-8")

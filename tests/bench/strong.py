@@ -7,8 +7,10 @@ Three nodes and three members of etcd, if that is installed, run side by side on
              rounds, and the median of the ratios within a round, beside the goal
     syncs    one client, one write at a time: syncs and messages between nodes, per write
     pause    a node that leads a third of the partitions is killed or stopped: the slowest write
+    txn      transactions of two keys, as in rates; for ten hot accounts, whether a client starves
+    held     the coordinator of many transfers is killed: the time until all accounts are free
 
-    tests/bench/strong.py [--build build] [--only rates|syncs|pause] [--rounds 15]
+    tests/bench/strong.py [--build build] [--only rates|syncs|pause|txn|held] [--rounds 15]
 """
 import argparse
 import json
@@ -23,7 +25,7 @@ import time
 import urllib.request
 from functools import partial
 from pathlib import Path
-from typing import Any, Callable
+from typing import Any, Callable, Iterable
 
 import servers
 
@@ -38,10 +40,25 @@ LOADS = {
     "strong get": ("strong", "--reads 100"),
     "strong add, one key": ("strong", "--reads 0 --write add"),
 }
+TXN_LOADS = {
+    "two written keys": ("strong", "--reads 0 --write transfer"),
+    "two read keys": ("strong", "--reads 100 --write transfer"),
+    "ten hot accounts": ("strong", "--reads 0 --write transfer"),
+}
+ALL_LOADS = LOADS | TXN_LOADS
+# Name -> what etcd_bench does, and the bytes of a value. A balance has four digits.
+ETCD_LOADS = {"etcd put": ("put", servers.VALUE), "etcd get": ("get", servers.VALUE)}
+ETCD_TXN_LOADS = {"etcd, two written keys": ("put2", 4), "etcd, two read keys": ("get2", 4),
+                  "etcd, ten hot accounts": ("put2", 4)}
+FEW_KEYS = {"strong add, one key": 1, "ten hot accounts": 10, "etcd, ten hot accounts": 10}
 GOALS = [("strong put", "lww put", 0.85), ("strong cas", "lww put", 0.85),
          ("strong add", "lww put", 0.85), ("strong get", "lww get", 0.9),
          ("strong add, one key", "strong add", 1.0),
-         ("strong put", "etcd put", 3.0), ("strong get", "etcd get", 4.0)]
+         ("strong put", "etcd put", 3.0), ("strong get", "etcd get", 4.0),
+         ("two written keys", "etcd, two written keys", 1.5),
+         ("two read keys", "etcd, two read keys", 3.0)]
+HELD_GOAL_S = 2
+HELD_ACCOUNTS = 1000  # enough that most of 64 transfers hold keys, and few enough to read at once
 PAUSE_GOAL_S = 1.5
 FAULT_S = 4  # of load after a fault
 
@@ -49,6 +66,7 @@ FAULT_S = 4  # of load after a fault
 class Nodes:
     def __init__(self, options: argparse.Namespace, directory: str) -> None:
         self.options = options
+        self.results: dict[str, list[Any]] = {name: [] for name in ALL_LOADS}  # of `rate`
         self.server, self.endpoints = servers.start_quoit(directory, str(options.build), NODES,
                                                           with_http=True)
         for kind in "lww", "strong":
@@ -59,10 +77,10 @@ class Nodes:
                 self.endpoints]
 
     def bench(self, name: str, seconds: float, clients: int, loads: bool) -> list[str]:
-        bucket, how = LOADS[name]
+        bucket, how = ALL_LOADS[name]
         return self.command(
-            "bench", "--bucket", bucket, *how.split(), "--prefix", f"{list(LOADS).index(name)}:",
-            "--keys", 1 if name.endswith("one key") else self.options.keys, "--distribution",
+            "bench", "-b", bucket, *how.split(), "--prefix", f"{list(ALL_LOADS).index(name)}:",
+            "--keys", FEW_KEYS.get(name, self.options.keys), "--distribution",
             "uniform", "--value-size", servers.VALUE, "--clients", clients, "--depth", 1,
             "--warmup", "0s", "--duration", f"{seconds}s", "-o", "json",
             *([] if loads else ["--no-load"]))
@@ -79,8 +97,22 @@ class Nodes:
 
     def rate(self, name: str) -> float:
         # A compare-and-set needs the versions, which the command learns by writing the keys.
-        return float(self.load(name, self.options.seconds, self.options.clients,
-                               loads=name == "strong cas")["ops_per_s"])
+        self.results[name].append(self.load(name, self.options.seconds, self.options.clients,
+                                            loads=name == "strong cas"))
+        return float(self.results[name][-1]["ops_per_s"])
+
+    def recover(self, i: int) -> None:
+        """Lets node i go on after SIGSTOP, or starts it again after SIGKILL."""
+        victim = self.server.processes[i]
+        if victim.poll() is None:
+            victim.send_signal(signal.SIGCONT)
+        else:
+            self.server.start(victim.args)
+            self.server.processes[i] = self.server.processes.pop()
+        for endpoint in self.endpoints.split(","):
+            argv = [*self.command("put", "ready", 1, "-c", "all", "--direct")[:-1], endpoint]
+            servers.wait_until("the node", lambda: subprocess.run(argv, capture_output=True
+                                                                  ).returncode == 0, 60)
 
     def metric(self, name: str) -> float:
         """The sum of all nodes."""
@@ -95,40 +127,55 @@ class Nodes:
         return total
 
 
-def etcd_loads(options: argparse.Namespace, directory: str) -> dict[str, Callable[[], float]]:
+def etcd_loads(options: argparse.Namespace, directory: str,
+               wanted: dict[str, tuple[str, int]]) -> dict[str, Callable[[], float]]:
     if not servers.find_etcd(options.build):
         print("without etcd: run scripts/setup bench, and build anew")
         return {}
     _, ports = servers.start_etcd(directory, options.build)
 
-    def command(what: str, n_keys: int) -> list[str]:
+    def command(what: str, value_bytes: int, n_keys: int) -> list[str]:
         return list(map(str, [options.build / "tests/bench/etcd_bench", ports, what,
-                              options.clients, options.seconds, n_keys, servers.VALUE]))
+                              options.clients, options.seconds, n_keys, value_bytes]))
 
-    def rate(what: str) -> float:
-        return float(json.loads(servers.run(command(what, options.keys)))["ops_per_s"])
-    servers.wait_until("etcd", lambda: subprocess.run(command("load", options.clients),
+    def rate(name: str) -> float:
+        argv = command(*wanted[name], FEW_KEYS.get(name, options.keys))
+        return float(json.loads(servers.run(argv))["ops_per_s"])
+    load = partial(command, "load", max(value_bytes for _, value_bytes in wanted.values()))
+    servers.wait_until("etcd", lambda: subprocess.run(load(options.clients),
                                                       capture_output=True).returncode == 0)
-    rate("load")
-    return {f"etcd {what}": partial(rate, what) for what in ("put", "get")}
+    servers.run(load(options.keys))
+    return {name: partial(rate, name) for name in wanted}
 
 
-def run_rates(options: argparse.Namespace, nodes: Nodes) -> None:
-    loads: dict[str, Callable[[], float]] = {name: partial(nodes.rate, name) for name in LOADS}
-    loads |= etcd_loads(options, nodes.server.directory)
-    for name in LOADS:
+def run_rates(options: argparse.Namespace, nodes: Nodes, ours: Iterable[str] = LOADS,
+              theirs: dict[str, tuple[str, int]] = ETCD_LOADS) -> None:
+    loads: dict[str, Callable[[], float]] = {name: partial(nodes.rate, name) for name in ours}
+    loads |= etcd_loads(options, nodes.server.directory, theirs)
+    for name in ours:
         nodes.fill(name)
     time.sleep(servers.SETTLE_S)
     rounds = [{name: loads[name]() for name in random.sample(list(loads), len(loads))}
               for _ in range(options.rounds)]
     for name in loads:
-        print(f"{name:32} {statistics.median(r[name] for r in rounds):10,.0f} ops/s")
+        print(f"{name:42} {statistics.median(r[name] for r in rounds):10,.0f} ops/s")
     for name, beside, goal in GOALS:
         if beside in loads:
             ratios = [r[name] / r[beside] for r in rounds]
             ratio = statistics.median(ratios)
-            print(f"{name + ' / ' + beside:32} {ratio:5.2f} x ({min(ratios):.2f} to "
+            print(f"{name + ' / ' + beside:42} {ratio:5.2f} x ({min(ratios):.2f} to "
                   f"{max(ratios):.2f}), goal {goal:g}: {'met' if ratio >= goal else 'NOT met'}")
+
+
+def run_txn(options: argparse.Namespace, nodes: Nodes) -> None:
+    """A round with an error, or in which the sum has changed, ends the run."""
+    run_rates(options, nodes, TXN_LOADS, ETCD_TXN_LOADS)
+    for name in TXN_LOADS:
+        results = nodes.results[name]
+        worst = min(results, key=lambda r: r["client_ops_min"] / r["client_ops_max"])
+        print(f"{name:24} longest wait {max(r['wait_max_us'] for r in results) / 1e3:,.0f} ms, "
+              f"{sum(r['refused'] for r in results):,} refused; in the least even round each "
+              f"client finished {worst['client_ops_min']:,} to {worst['client_ops_max']:,}")
 
 
 def run_syncs(options: argparse.Namespace, nodes: Nodes) -> None:
@@ -155,16 +202,9 @@ def pause_after(options: argparse.Namespace, nodes: Nodes, fault: signal.Signals
         time.sleep(1)
         victim.send_signal(fault)
         result = json.loads(bench.communicate()[0])
-    if fault == signal.SIGSTOP:
-        victim.send_signal(signal.SIGCONT)
-    else:
+    if fault == signal.SIGKILL:
         victim.wait()
-        nodes.server.start(victim.args)
-        nodes.server.processes[i] = nodes.server.processes.pop()
-    for endpoint in nodes.endpoints.split(","):
-        argv = [*nodes.command("put", "ready", 1, "-c", "all", "--direct")[:-1], endpoint]
-        servers.wait_until("the node", lambda: subprocess.run(argv, capture_output=True
-                                                              ).returncode == 0, 60)
+    nodes.recover(i)
     return result
 
 
@@ -180,15 +220,50 @@ def run_pause(options: argparse.Namespace, nodes: Nodes) -> None:
               f"{'met' if met else 'NOT met'}")
 
 
+def held_after_kill(options: argparse.Namespace, nodes: Nodes) -> float:
+    """Seconds until each account has been read. One node coordinates all transfers, and their
+    client dies with it, since its repeats would free the keys sooner."""
+    i = random.randrange(NODES)
+    victim = nodes.server.processes[i]
+    bench = nodes.command("bench", "-b", "strong", "--write", "transfer", "--reads", 0, "--prefix",
+                          "held:", "--keys", HELD_ACCOUNTS, "--clients", options.clients,
+                          "--warmup", "0s", "-o", "json")
+    before = json.loads(servers.run([*bench, "--duration", "100ms"]))["sum_after"]
+    with subprocess.Popen([*bench[:-1], nodes.endpoints.split(",")[i], "--direct", "--no-load",
+                           "--duration", "1m"]) as client:
+        time.sleep(1)
+        killed_s = time.monotonic()
+        victim.kill()
+        client.kill()
+    victim.wait()
+    lines = servers.run(nodes.command("get", "-b", "strong", "--timeout", "30s", "-o", "jsonl",
+                                      *(f"held:{n:012}" for n in range(HELD_ACCOUNTS))))
+    held_s = time.monotonic() - killed_s
+    after = sum(int(json.loads(line)["value"]) for line in lines.splitlines())
+    if after != before:
+        sys.exit(f"strong: the sum of the accounts was {before}, and is {after}")
+    nodes.recover(i)
+    return held_s
+
+
+def run_held(options: argparse.Namespace, nodes: Nodes) -> None:
+    times_s = [held_after_kill(options, nodes) for _ in range(options.faults)]
+    print(f"keys are free {statistics.median(times_s):.2f} s after SIGKILL of their coordinator, "
+          f"at most {max(times_s):.2f} s; goal {HELD_GOAL_S} s: "
+          f"{'met' if max(times_s) <= HELD_GOAL_S else 'NOT met'}")
+
+
 def main() -> None:
-    parts = {"rates": run_rates, "syncs": run_syncs, "pause": run_pause}
+    parts: dict[str, Callable[[argparse.Namespace, Nodes], None]] = {
+        "rates": run_rates, "syncs": run_syncs, "pause": run_pause, "txn": run_txn,
+        "held": run_held}
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--build", type=lambda text: Path(text).resolve(), default="build")
     parser.add_argument("--only", choices=list(parts))
-    parser.add_argument("--rounds", type=int, default=15, help="rates [15]")
+    parser.add_argument("--rounds", type=int, default=15, help="rates, txn [15]")
     parser.add_argument("--seconds", type=int, default=1, help="of each load in a round [1]")
-    parser.add_argument("--faults", type=int, default=5, help="pause: of each kind [5]")
+    parser.add_argument("--faults", type=int, default=5, help="pause, held: of each kind [5]")
     parser.add_argument("--clients", type=int, default=64, help="[64]")
     parser.add_argument("--keys", type=int, default=10_000, help="of each load [10000]")
     options = parser.parse_args()

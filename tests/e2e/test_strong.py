@@ -250,7 +250,10 @@ def mistakes_are_told_before_anything_is_sent(_):
             ("lock k --wait 1s --no-wait -- true", "not both"),
             ("admin bucket create b --kind weak", "lww or strong"),
             ("admin bucket set b --kind strong", "cannot be changed"),
-            ("bench --write get", "put, add or cas"), ("bench --mix d --write cas", "inserts")]:
+            ("bench --write get", "put, add, cas or transfer"),
+            ("bench --write transfer --keys 1", "--keys 2"),
+            ("bench --write transfer --ttl 1h", "leave out --ttl"),
+            ("bench --mix d --write cas", "inserts")]:
         has(quoit(nobody, *line.split(), ok=USAGE).stderr, sentence)
     quoit(nobody, "lock", "k", "--", "true", ok=UNREACHABLE)
 
@@ -306,6 +309,27 @@ def bench_adds_and_compares(c):
     check(n_added <= int(quoit(c, "get", "add:" + "0" * 12).stdout) <= n_added + 4, "the sum")
     equal(bench("cas", "--clients", "1")["conflicts"], 0)
     check(bench("cas", "--clients", "4")["conflicts"] > 0, "clients of one key meet")
+
+
+@on(3)
+def bench_transfers_and_keeps_the_sum(c):
+    def bench(*args):
+        return ("bench", "--write", "transfer", "--prefix", "acct:", "--keys", "3", "--clients",
+                "4", "--threads", "2", "--warmup", "0", "--duration", "200ms", *args)
+    accounts = [f"acct:{i:012}" for i in range(3)]
+    quoit(c, "put", accounts[0], "no number")
+    has(quoit(c, *bench("--no-load"), ok=ERROR).stderr, "holds no balance")
+    quoit(c, "del", accounts[0])
+    empty = json.loads(quoit(c, *bench("--no-load", "--reads", "0", "-o", "json"), ok=ERROR).stdout)
+    check(empty["refused"] >= 4, "an empty account pays nothing")
+    equal((empty["ops"], empty["errors"], empty["sum_after"]), (0, 0, 0))
+    got = told(c, *bench("--reads", "0", "--assert", "errors=0,sum_before=3000,sum_after=3000"))
+    check(4 * got["client_ops_min"] <= got["ops"] + got["refused"] <= 4 * got["client_ops_max"]
+          and got["client_ops_min"] > 0 and got["wait_max_us"] >= got["max_us"], str(got))
+    balances = [quoit(c, "get", key).stdout for key in accounts]
+    check(balances != ["1000\n"] * 3 and sum(map(int, balances)) == 3000, str(balances))
+    has(quoit(c, *bench("--no-load", "--reads", "100")).stdout, "was 3000, and is 3000")
+    equal([quoit(c, "get", key).stdout for key in accounts], balances)
 
 
 # ---- locks -----------------------------------------------------------------------------------
@@ -668,7 +692,8 @@ def main():
              an_lww_bucket_refuses_and_names_the_cure, mistakes_are_told_before_anything_is_sent,
              concurrent_adds_each_get_a_sum_of_their_own, the_other_verbs_work_as_in_any_bucket,
              an_import_skips_what_has_expired_and_warns_of_the_rest,
-             bench_adds_and_compares, holders_of_a_lock_take_turns_with_growing_tokens,
+             bench_adds_and_compares, bench_transfers_and_keeps_the_sum,
+             holders_of_a_lock_take_turns_with_growing_tokens,
              a_lock_ends_as_its_command_does, a_waiter_names_the_holder_and_follows_it,
              the_command_has_the_terminal, a_command_runs_only_while_its_lease_lasts,
              a_lock_is_held_until_the_steps_of_a_signalled_script_have_gone,

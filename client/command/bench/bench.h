@@ -13,6 +13,9 @@
  * the number of successes divided by the window's length. In open loop the window extends to the
  * last success, since a schedule that was not kept took longer. Failures never extend it: waiting
  * for a time-out is not work.
+ *
+ * With transfers the keys are accounts, and each operation is a transaction on two of them: a write
+ * moves an amount if the first account has it, and a read gets both.
  */
 #ifndef QUOIT_CLIENT_BENCH_H
 #define QUOIT_CLIENT_BENCH_H
@@ -25,12 +28,16 @@
 
 #define BENCH_VALUE_SPREAD 4096u /* bytes: a value starts at a random offset below this */
 #define BENCH_ERROR_CODES 64
+/* A new account has 1000, and a transfer moves up to 10: about 1 % are refused in the long run. */
+#define BENCH_BALANCE "1000"
+#define BENCH_AMOUNT_MAX 10
 
 /* In the order of the values of --write. */
 enum bench_write {
     BENCH_PUT,
     BENCH_ADD,
-    BENCH_CAS /* a put on the condition that the key has the version which was seen last */
+    BENCH_CAS, /* a put on the condition that the key has the version which was seen last */
+    BENCH_TRANSFER
 };
 
 struct bench_config {
@@ -47,6 +54,9 @@ struct bench_config {
 
 struct bench_stats {
     uint64_t errors, not_found, conflicts;
+    uint64_t refused;                        /* transfers from an account that lacked the amount */
+    uint64_t wait_max_ns;                    /* of any operation, also one that has failed */
+    uint64_t client_ops_min, client_ops_max; /* operations that one client ended without an error */
     uint64_t error_codes[BENCH_ERROR_CODES];
     struct histogram reads, writes; /* nanoseconds */
     uint64_t last_ns;               /* of the last success that counts */

@@ -58,9 +58,10 @@ static bool parse(const char **cursor, struct assertion *ret)
 static bool name_known(const char *name)
 {
     static const char *const plain[] = {
-        "seconds",       "errors", "not_found",  "conflicts", "client_cpu_seconds",
-        "reads_percent", "keys",   "value_size", "clients",   "depth",
-        "rate"};
+        "seconds",       "errors",   "not_found",   "conflicts",      "client_cpu_seconds",
+        "reads_percent", "keys",     "value_size",  "clients",        "depth",
+        "rate",          "refused",  "wait_max_us", "client_ops_min", "client_ops_max",
+        "sum_before",    "sum_after"};
     static const char *const sides[] = {"ops",    "ops_per_s", "p50_us",
                                         "p99_us", "p999_us",   "max_us"};
     int code;

@@ -32,7 +32,8 @@ struct bench_thread {
     struct bench *bench;
     struct quoit *q;
     struct hand *hands, *idle;
-    uint64_t n_hands, n_busy;
+    uint64_t n_hands, n_busy, n_clients;
+    uint64_t *client_ops; /* by lane - 1 */
     struct bench_random random;
     uint64_t next_ns, gap_ns; /* open loop: when the next operation is due */
     uint64_t now_ns;          /* of this wake-up */
@@ -103,6 +104,31 @@ static int send_update(struct hand *h, const struct quoit_options *o)
     return quoit_update_async(t->q, t->key, t->prefix_len + BENCH_KEY_DIGITS, &u, o, finish, h);
 }
 
+/* A transaction on the hand's account and another one. */
+static int send_pair(struct hand *h, bool is_read, const struct quoit_options *o)
+{
+    struct bench_thread *t = h->thread;
+    const struct bench *b = t->bench;
+    uint64_t other = bench_key_next(&t->random, b->config->distribution, &b->zipf, b->config->keys);
+    int64_t amount = 1 + (int64_t)(bench_random_next(&t->random) % BENCH_AMOUNT_MAX);
+    struct quoit_update take = {.size = sizeof(take),
+                                .kind = QUOIT_UPDATE_ADD,
+                                .amount = -amount,
+                                .condition = QUOIT_IF_AT_LEAST,
+                                .at_least = amount};
+    struct quoit_update give = {.size = sizeof(give), .kind = QUOIT_UPDATE_ADD, .amount = amount};
+    size_t key_len = t->prefix_len + BENCH_KEY_DIGITS;
+    char other_key[sizeof(t->key)];
+    struct quoit_item items[] = {
+        {.key = t->key, .key_len = key_len, .update = is_read ? NULL : &take},
+        {.key = other_key, .key_len = key_len, .update = is_read ? NULL : &give}};
+
+    memcpy(other_key, t->key, t->prefix_len);
+    bench_key_write(other_key + t->prefix_len,
+                    other != h->key ? other : (other + 1) % b->config->keys);
+    return quoit_txn_async(t->q, items, 2, NULL, o, finish, h);
+}
+
 /* Notes the version of a key, for its next compare-and-set. */
 static void see(const struct hand *h, const struct quoit_result *r)
 {
@@ -123,9 +149,12 @@ static int send(struct hand *h)
     struct quoit_options o = {
         .lane = h->lane, .flags = c->repeat ? QUOIT_REPEAT : 0, .bucket = t->bench->cli->bucket};
     size_t key_len = t->prefix_len + BENCH_KEY_DIGITS;
+    bool is_read = h->kind == OP_READ || h->kind == OP_RMW_READ;
 
     bench_key_write(t->key + t->prefix_len, h->key);
-    if (h->kind == OP_READ || h->kind == OP_RMW_READ)
+    if (c->write == BENCH_TRANSFER)
+        return send_pair(h, is_read, &o);
+    if (is_read)
         return quoit_get_async(t->q, t->key, key_len, &o, finish, h);
     if (c->write != BENCH_PUT)
         return send_update(h, &o);
@@ -144,13 +173,19 @@ static void count(struct bench_thread *t, const struct hand *h, int code)
         atomic_fetch_add_explicit(&t->bench->n_done, PROGRESS_BATCH, memory_order_relaxed);
     if (h->start_ns < t->bench->start_ns || h->start_ns >= t->bench->stop_ns)
         return; /* warming up */
+    if (took > s->wait_max_ns)
+        s->wait_max_ns = took;
     if (code < 0) {
         s->errors++;
         s->error_codes[-code < BENCH_ERROR_CODES ? -code : 0]++;
         return;
     }
+    t->client_ops[h->lane - 1]++;
     if (code == QUOIT_CONFLICT) {
-        s->conflicts++;
+        if (t->bench->config->write == BENCH_TRANSFER)
+            s->refused++;
+        else
+            s->conflicts++;
         return;
     }
     s->last_ns = t->now_ns;
@@ -295,6 +330,19 @@ static void run_closed(struct bench_thread *t)
         quoit_poll(t->q, POLL_MS);
 }
 
+static void compare_clients(struct bench_thread *t)
+{
+    struct bench_stats *s = &t->stats;
+
+    s->client_ops_min = UINT64_MAX;
+    for (uint64_t i = 0; i < t->n_clients; i++) {
+        if (t->client_ops[i] < s->client_ops_min)
+            s->client_ops_min = t->client_ops[i];
+        if (t->client_ops[i] > s->client_ops_max)
+            s->client_ops_max = t->client_ops[i];
+    }
+}
+
 void bench_thread_run(struct bench_thread *t)
 {
     if (t->bench->config->rate)
@@ -304,6 +352,7 @@ void bench_thread_run(struct bench_thread *t)
     t->stopping = true;
     while (quoit_pending(t->q) > 0)
         quoit_poll(t->q, -1);
+    compare_clients(t);
 }
 
 /* ---- loading ----------------------------------------------------------------------------- */
@@ -337,16 +386,18 @@ static void load_one(struct bench_thread *t, uint64_t key)
 {
     struct quoit_options o = {.flags = QUOIT_REPEAT, .bucket = t->bench->cli->bucket};
     struct quoit_result refused = {.node = "", .limit = QUOIT_KEY_BYTES_MAX};
-    bool is_counter = t->bench->config->write == BENCH_ADD;
+    enum bench_write write = t->bench->config->write;
+    const char *number = write == BENCH_TRANSFER ? BENCH_BALANCE : write == BENCH_ADD ? "0" : NULL;
     struct hand *h = t->idle;
     int r;
 
     o.lane = h->lane;
     h->key = key;
     bench_key_write(t->key + t->prefix_len, key);
-    r = quoit_put_timed_async(
-        t->q, t->key, t->prefix_len + BENCH_KEY_DIGITS, is_counter ? "0" : choose_value(t),
-        is_counter ? 1 : t->bench->config->value_size, life_of(t->bench), &o, on_loaded, h);
+    r = quoit_put_timed_async(t->q, t->key, t->prefix_len + BENCH_KEY_DIGITS,
+                              number ? number : choose_value(t),
+                              number ? strlen(number) : t->bench->config->value_size,
+                              life_of(t->bench), &o, on_loaded, h);
     if (r < 0) {
         refused.code = r;
         refused.text = quoit_error_text(r);
@@ -417,11 +468,14 @@ int bench_thread_new(struct bench *bench, uint64_t index, struct bench_thread **
     struct bench_thread *t = calloc(1, sizeof(*t));
 
     *ret = t;
-    if (t)
+    if (t) {
         t->hands = calloc(clients * c->depth, sizeof(*t->hands));
-    if (!t || !t->hands)
+        t->client_ops = calloc(clients, sizeof(*t->client_ops));
+    }
+    if (!t || !t->hands || !t->client_ops)
         return report_exit(CLI_ERROR, "bench: out of memory");
     t->bench = bench;
+    t->n_clients = clients;
     t->n_hands = clients * c->depth;
     for (i = 0; i < t->n_hands; i++) {
         t->hands[i].thread = t;
@@ -441,6 +495,7 @@ void bench_thread_free(struct bench_thread *t)
         return;
     quoit_free(t->q);
     free(t->hands);
+    free(t->client_ops);
     free(t);
 }
 

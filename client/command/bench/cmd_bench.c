@@ -7,6 +7,7 @@
 
 #include "client/command/bench/bench.h"
 #include "client/command/bench/bench_assert.h"
+#include "client/command/bench/bench_sum.h"
 #include "client/command/progress.h"
 #include "client/command/text/text.h"
 #include "proto/os/clocks.h"
@@ -28,6 +29,8 @@ struct team {
     struct bench_thread *threads[BENCH_THREADS_MAX];
     struct bench_stats *stats; /* merged */
     double seconds, client_cpu;
+    int64_t sum_before, sum_after; /* of the accounts */
+    bool has_sums;
 };
 
 /* ---- options ----------------------------------------------------------------------------- */
@@ -62,7 +65,8 @@ static int parse_mix(const struct cli *cli, struct bench_config *c)
                         !strcmp(name, "e") ? " (e needs range scans)" : "");
 }
 
-static const char *const writes[] = {[BENCH_PUT] = "put", [BENCH_ADD] = "add", [BENCH_CAS] = "cas"};
+static const char *const writes[] = {
+    [BENCH_PUT] = "put", [BENCH_ADD] = "add", [BENCH_CAS] = "cas", [BENCH_TRANSFER] = "transfer"};
 
 static int parse_numbers(const struct cli *cli, struct bench_config *c)
 {
@@ -116,6 +120,10 @@ static int parse_config(const struct cli *cli, struct bench_config *c)
         return report_usage(cli, "--duration: a time up to 24h");
     if (c->clients * c->depth > BENCH_HANDS_MAX)
         return report_usage(cli, "--clients x --depth: at most %u together", BENCH_HANDS_MAX);
+    if (c->write == BENCH_TRANSFER && c->keys < 2)
+        return report_usage(cli, "a transfer needs two accounts; give --keys 2 or more");
+    if (c->write == BENCH_TRANSFER && cli->opt.of[OPT_TTL])
+        return report_usage(cli, "accounts that expire would change the sum; leave out --ttl");
     if (c->threads > c->clients)
         c->threads = c->clients;
     if (cli->opt.of[OPT_ASSERT] &&
@@ -217,6 +225,13 @@ static void merge(struct team *team)
         all->errors += s->errors;
         all->not_found += s->not_found;
         all->conflicts += s->conflicts;
+        all->refused += s->refused;
+        if (s->wait_max_ns > all->wait_max_ns)
+            all->wait_max_ns = s->wait_max_ns;
+        if (i == 0 || s->client_ops_min < all->client_ops_min)
+            all->client_ops_min = s->client_ops_min;
+        if (s->client_ops_max > all->client_ops_max)
+            all->client_ops_max = s->client_ops_max;
         for (j = 0; j < BENCH_ERROR_CODES; j++)
             all->error_codes[j] += s->error_codes[j];
         histogram_merge(&all->reads, &s->reads);
@@ -255,6 +270,20 @@ static json_t *codes_json(const struct bench_stats *s)
     return o;
 }
 
+static json_t *transfers_json(const struct team *team)
+{
+    const struct bench_stats *s = team->stats;
+
+    return FIELDS({
+        field_int("refused", s->refused),
+        field_real("wait_max_us", (double)s->wait_max_ns / 1e3),
+        field_int("client_ops_min", s->client_ops_min),
+        field_int("client_ops_max", s->client_ops_max),
+        FIELD_IF(team->has_sums, field_json("sum_before", json_integer(team->sum_before))),
+        FIELD_IF(team->has_sums, field_json("sum_after", json_integer(team->sum_after))),
+    });
+}
+
 static json_t *result_json(const struct team *team)
 {
     static const char *const distributions[] = {"uniform", "zipf", "latest"};
@@ -278,6 +307,7 @@ static json_t *result_json(const struct team *team)
         latency_field(all),
         field_json("reads", side_json(team, &s->reads)),
         field_json("writes", side_json(team, &s->writes)),
+        FIELD_IF(c->write == BENCH_TRANSFER, field_json(NULL, transfers_json(team))),
         field_json("error_codes", codes_json(s)),
         field_real("client_cpu_seconds", team->client_cpu),
         FIELD_IF(c->mix, field_text("mix", text_format("%c", c->mix).s)),
@@ -309,6 +339,20 @@ static void print_side(const char *name, const json_t *o)
     putchar('\n');
 }
 
+static void print_transfers(const struct team *team)
+{
+    const struct bench_stats *s = team->stats;
+
+    printf("; %s more were refused, since the account lacked the amount\n",
+           text_count(s->refused).s);
+    printf("the longest wait was %s; each client finished %s to %s",
+           text_us(s->wait_max_ns / 1000).s, text_count(s->client_ops_min).s,
+           text_counted(s->client_ops_max, "transaction").s);
+    if (team->has_sums)
+        printf("\nthe sum of all accounts was %" PRId64 ", and is %" PRId64, team->sum_before,
+               team->sum_after);
+}
+
 static void print_table(const struct team *team, const json_t *o)
 {
     const struct bench_config *c = team->config;
@@ -323,14 +367,19 @@ static void print_table(const struct team *team, const json_t *o)
     print_side("all", o);
     print_side("reads", json_object_get(o, "reads"));
     print_side("writes", json_object_get(o, "writes"));
-    printf("\n%" PRIu64 " key%s of %" PRIu64 " byte%s, %" PRIu64 " client%s x %" PRIu64 ", %" PRIu64
-           " %% reads",
-           c->keys, text_plural(c->keys), c->value_size, text_plural(c->value_size), c->clients,
+    if (c->write == BENCH_TRANSFER)
+        printf("\n%" PRIu64 " accounts", c->keys);
+    else
+        printf("\n%" PRIu64 " key%s of %" PRIu64 " byte%s", c->keys, text_plural(c->keys),
+               c->value_size, text_plural(c->value_size));
+    printf(", %" PRIu64 " client%s x %" PRIu64 ", %" PRIu64 " %% reads", c->clients,
            text_plural(c->clients), c->depth, c->reads);
     if (c->rate)
         printf(", open loop at %" PRIu64 "/s", c->rate);
     if (c->write != BENCH_PUT)
-        printf("\nwrites are %s", writes[c->write]);
+        printf("\nwrites are %s%s", writes[c->write], c->write == BENCH_TRANSFER ? "s" : "");
+    if (c->write == BENCH_TRANSFER)
+        print_transfers(team);
     if (c->write == BENCH_CAS)
         printf("; %" PRIu64 " more met a conflict", s->conflicts);
     printf("\nthis client used %.1f s of CPU\n", team->client_cpu);
@@ -373,6 +422,10 @@ static int print_result(struct team *team)
         report("bench: not one operation succeeded");
         code = CLI_ERROR;
     }
+    if (team->has_sums && team->sum_after != team->sum_before)
+        code =
+            report_exit(CLI_ERROR, "bench: the sum of all accounts has changed. Unless another "
+                                   "program has written these keys, a transfer was done in part");
     if (cli->opt.of[OPT_ASSERT]) {
         r = bench_assert(cli->opt.of[OPT_ASSERT], o, message, sizeof(message));
         if (r != 1)
@@ -412,11 +465,23 @@ static int prepare(struct team *team)
     return code;
 }
 
+static int sum_again(struct team *team)
+{
+    int code = bench_sum(&team->bench, &team->sum_after);
+
+    /* A transfer whose outcome was unknown may have taken effect between two of the reads. */
+    if (code == CLI_OK && team->sum_after != team->sum_before)
+        code = bench_sum(&team->bench, &team->sum_after);
+    team->has_sums = code == CLI_OK;
+    return code;
+}
+
 static int measure(struct team *team)
 {
     const struct bench_config *c = team->config;
     uint64_t now = clock_ns();
     double cpu = clock_cpu_seconds();
+    int sum_code, code;
 
     team->bench.start_ns = now + c->warmup_us * 1000;
     team->bench.stop_ns = team->bench.start_ns + c->duration_us * 1000;
@@ -432,7 +497,9 @@ static int measure(struct team *team)
     team->seconds = (double)(team->stats->last_ns - team->bench.start_ns) / 1e9;
     if (team->stats->last_ns <= team->bench.start_ns)
         return CLI_INTERRUPTED; /* before anything was measured */
-    return print_result(team);
+    sum_code = c->write == BENCH_TRANSFER ? sum_again(team) : CLI_OK;
+    code = print_result(team);
+    return code == CLI_OK ? sum_code : code;
 }
 
 static int cmd_bench(struct cli *cli)
@@ -458,6 +525,8 @@ static int cmd_bench(struct cli *cli)
         if (!config.no_load)
             code = run_phase(&team, PHASE_LOAD);
     }
+    if (code == CLI_OK && config.write == BENCH_TRANSFER)
+        code = bench_sum(&team.bench, &team.sum_before);
     if (code == CLI_OK)
         code = measure(&team);
     for (i = 0; i < BENCH_THREADS_MAX; i++)
@@ -473,28 +542,34 @@ const struct verb verb_bench = {
     .name = "bench",
     .usage = "",
     .summary = "Put load on the cluster and measure it.",
-    .about = "Loads its own keys, warms up, then measures. The mixes follow YCSB:\n"
-             "a: 50 % reads, 50 % puts; b: 95 % reads, 5 % puts; c: only reads; d: 95 % reads\n"
-             "of the newest keys, 5 % inserts; f: 50 % reads, 50 % read-then-put. Mix d uses\n"
-             "the distribution latest, the others zipf.\n"
-             "Without --rate, a client sends its next request when a reply arrives. With\n"
-             "--rate, requests start on a schedule and latency counts from the scheduled\n"
-             "time, so a stall is not hidden. Rates are successes per second of --duration;\n"
-             "with --rate, that time extends to the last success, but never to a failure.\n"
-             "The keys begin with `bench:`, unless --prefix gives another start.\n"
-             "In a strong bucket, --write add adds 1 to keys that are loaded as 0. --write cas\n"
-             "puts if the key has the version that bench saw last; where another client came\n"
-             "first, that counts among the conflicts and not among the operations.",
+    .about =
+        "Loads its own keys, warms up, then measures. The mixes follow YCSB:\n"
+        "a: 50 % reads, 50 % puts; b: 95 % reads, 5 % puts; c: only reads; d: 95 % reads\n"
+        "of the newest keys, 5 % inserts; f: 50 % reads, 50 % read-then-put. Mix d uses\n"
+        "the distribution latest, the others zipf.\n"
+        "Without --rate, a client sends its next request when a reply arrives. With\n"
+        "--rate, requests start on a schedule and latency counts from the scheduled\n"
+        "time, so a stall is not hidden. Rates are successes per second of --duration;\n"
+        "with --rate, that time extends to the last success, but never to a failure.\n"
+        "The keys begin with `bench:`, unless --prefix gives another start.\n"
+        "In a strong bucket, --write add adds 1 to keys that are loaded as 0. --write cas\n"
+        "puts if the key has the version that bench saw last; where another client came\n"
+        "first, that counts among the conflicts and not among the operations.\n"
+        "With --write transfer the keys are accounts, loaded as " BENCH_BALANCE ". A write is a\n"
+        "transaction that moves an amount between two of them, if the first has it, and\n"
+        "a read is one that gets two. In the end their sum must be what it was.",
     .examples = "  quoit bench\n"
                 "  quoit bench --mix b --clients 16 --duration 30s\n"
-                "  quoit bench -b accounts --reads 0 --write cas     only compare-and-set\n"
+                "  quoit bench -b accounts --reads 0 --write cas         only compare-and-set\n"
+                "  quoit bench -b accounts --write transfer --keys 10    ten hot accounts\n"
                 "  quoit bench --rate 5000 --assert 'p99_us<5000,errors=0' -o json\n",
     .outputs = "table|json|jsonl",
     .options = OPTIONS(OPT_MIX, OPT_READS, OPT_WRITE, OPT_KEYS, OPT_VALUE_SIZE, OPT_CLIENTS,
                        OPT_DEPTH, OPT_DISTRIBUTION, OPT_RATE, OPT_DURATION, OPT_WARMUP, OPT_THREADS,
                        OPT_SEED, OPT_PREFIX, OPT_NO_LOAD, OPT_TTL, OPT_REPEAT, OPT_ASSERT),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
-    .exits = "0 measured, 11 an assertion failed, 5 no node reachable, 1 nothing worked",
+    .exits = "0 measured, 11 an assertion failed, 5 no node reachable, 1 nothing worked or the sum "
+             "has changed",
     .see_also = "quoit ping",
     .run = cmd_bench,
 };

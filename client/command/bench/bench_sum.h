@@ -1,0 +1,11 @@
+/* bench_sum: the sum of all accounts, which transfers must leave as it was. */
+#ifndef QUOIT_CLIENT_BENCH_SUM_H
+#define QUOIT_CLIENT_BENCH_SUM_H
+
+#include "client/command/bench/bench.h"
+
+/* Reads every key at quorum; a missing one counts as 0. This is no snapshot, so call it while no
+ * transfer runs. CLI_OK, or an exit code after a message. */
+int bench_sum(const struct bench *b, int64_t *ret);
+
+#endif
