@@ -18,6 +18,7 @@
 #include "server/core/seam/settle.h"
 #include "server/core/short_way.h"
 #include "server/core/strong/strong.h"
+#include "server/core/txn/txn.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/birth.h"
 #include "server/core/upkeep/fill.h"
@@ -159,6 +160,8 @@ static bool drain_timers(struct worker *w, struct effects *out)
         delay_note(w, op, DELAY_NO_SLOT);
         if (op_is_led(op))
             strong_timer(w, op, out);
+        else if (op->stage == STAGE_TXN)
+            txn_timer(w, op, out);
         else
             coordinator_timer(w, op, out);
         drain_self(w, out);
@@ -494,7 +497,10 @@ static void recv_event(struct worker *w, const struct event *in, struct effects 
         worker_adopt_time(w, in->u.request.request->hlc, out);
         w->tag = in->u.request.tag;
         w->queued_ms = in->u.request.queued_ms;
-        if (!short_way_write(w, in, out))
+        if (in->u.request.request->op == OP_TXN)
+            txn_recv_request(w, in->u.request.conn, in->u.request.request, in->u.request.waited_ms,
+                             out);
+        else if (!short_way_write(w, in, out))
             coordinator_recv_request(w, in->u.request.conn, in->u.request.request,
                                      in->u.request.waited_ms, out);
         break;
@@ -642,6 +648,7 @@ struct worker *worker_new(const struct worker_config *config)
     w->ops_max = config->ops_max ? config->ops_max : WORKER_OPS_MAX;
     w->inflight_bytes_max = config->inflight_bytes_max ? config->inflight_bytes_max
                                                        : WORKER_INFLIGHT_BYTES(config->n_workers);
+    w->outcome_ms = config->outcome_ms ? config->outcome_ms : LIMIT_TXN_OUTCOME_MS;
     prng_init(&w->prng, config->seed);
     hedge_init(w);
     delay_init(w, config->slow_ms);

@@ -66,7 +66,8 @@ static int ring_refusal(const struct worker *w, const struct wire_request *req)
 {
     bool is_behind = req->ring_epoch > ring_epoch(w->ring);
 
-    if (!ring_has_bucket(w->ring, req->key.bucket))
+    if (!ring_has_bucket(w->ring, req->key.bucket) &&
+        !(req->is_handed && req->key.bucket == BUCKET_DECISIONS))
         return is_behind && !ring_has_dropped(w->ring, req->key.bucket) ? ERR_NOT_YET
                                                                         : ERR_UNKNOWN_BUCKET;
     if (worker_lacks_level(w->ring, req))
@@ -84,6 +85,11 @@ static int request_refusal(const struct worker *w, const struct wire_request *re
     if (!w->ring)
         return ERR_NOT_READY;
     return req->op == OP_SCAN && scan_wrong(w, req) ? ERR_BAD_REQUEST : ring_refusal(w, req);
+}
+
+int coordinator_refusal(const struct worker *w, const struct wire_request *req)
+{
+    return request_refusal(w, req);
 }
 
 static bool overloaded(struct worker *w, const struct wire_request *req)
@@ -170,7 +176,7 @@ static void take_update(struct op *op, const struct wire_request *req)
     struct wire_update *update = &op->strong.update;
 
     op_make_strong(op);
-    if (!op_writes(req->op))
+    if (req->op == OP_TXN || !op_writes(req->op))
         return;
     op->strong.attempt = req->attempt;
     op->level = req->level == LEVEL_ALL ? LEVEL_ALL : LEVEL_QUORUM;
@@ -200,7 +206,7 @@ int coordinator_admit(struct worker *w, const struct wire_request *req, uint64_t
 {
     uint64_t ms = worker_patience_ms(req);
     int err = waited_ms >= ms ? ERR_DEADLINE : request_refusal(w, req);
-    struct op *op = err || overloaded(w, req) ? NULL : op_new(w);
+    struct op *op = err || (overloaded(w, req) && !req->is_needed) ? NULL : op_new(w);
 
     if (!op) {
         if (!err)
@@ -218,7 +224,7 @@ int coordinator_admit(struct worker *w, const struct wire_request *req, uint64_t
     op->key.bucket = req->key.bucket;
     op->ttl_ms = 0;
     op->stamp = req->op == OP_DELETE ? req->u.stamp : 0;
-    if (w->has_strong && ring_bucket_is_strong(w->ring, req->key.bucket))
+    if ((w->has_strong || req->is_handed) && ring_bucket_is_strong(w->ring, req->key.bucket))
         take_update(op, req);
     else if (req->op == OP_PUT)
         take_life(w, op, &req->u.life);
@@ -345,6 +351,8 @@ static bool is_answer_to(const struct op *op, enum wire_peer_type type)
     case STAGE_ROUTE:
     case STAGE_QUEUED:
     case STAGE_TERM:
+    case STAGE_HELD:
+    case STAGE_TXN:
         return false;
     case STAGE_HANDED:
         return type == PEER_LEAD_REPLY;
@@ -452,7 +460,7 @@ void coordinator_review(struct worker *w, struct op *op, struct effects *out)
         coordinator_begin(w, op, out);
         return;
     }
-    if (op->stage == STAGE_NEW) /* it shares a question, and has no slots of its own */
+    if (op->stage == STAGE_NEW || op->stage == STAGE_TXN) /* it has no slots of its own */
         return;
     if (op->stage == STAGE_PATCH) /* its pages are merged, and its timer is its deadline */
         return;

@@ -26,6 +26,7 @@
  */
 #include "server/core/request/expiry.h"
 #include "server/core/request/hedge.h"
+#include "server/core/request/look.h"
 #include "server/core/request/write_back.h"
 #include "server/core/value/intent.h"
 
@@ -50,7 +51,7 @@ static void get_ask(struct worker *w, struct op *op, uint32_t slot, struct effec
 {
     struct wire_peer msg;
 
-    op->slots[slot].full = op->stage == STAGE_FETCH || !get_has_full(w, op);
+    op->slots[slot].full = op->stage == STAGE_FETCH || (!look_is_brief(op) && !get_has_full(w, op));
     msg.type = PEER_GET;
     msg.u.get.key = op->key;
     msg.u.get.brief = !op->slots[slot].full;
@@ -80,6 +81,10 @@ static void get_reply(struct worker *w, struct op *op, const struct state *state
     struct wire_get_result *get = &res.u.get;
     struct state old;
 
+    if (op_is_look(op)) {
+        look_reply(w, op, state, state->expires_ms && get_is_gone(op, state), out);
+        return;
+    }
     if (state->intent && op_is_linearizable(op)) {
         op_to_leader(w, op);
         return;
@@ -406,7 +411,7 @@ static void get_recv_read(struct worker *w, struct op *op, uint32_t slot,
     const struct state *state = &msg->u.get_reply.state;
     uint32_t generation = op->generation, round = op->round;
     bool whole = msg->u.get_reply.found == FOUND_STATE ||
-                 (msg->u.get_reply.found == FOUND_BRIEF && state->deleted);
+                 (msg->u.get_reply.found == FOUND_BRIEF && (state->deleted || look_is_brief(op)));
 
     if (op->stage == STAGE_READ)
         hedge_answered(w, op, slot);

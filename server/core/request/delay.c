@@ -57,6 +57,7 @@ static struct op_wait wait_of(const struct worker *w, const struct op *op, uint3
     case STAGE_STAMP: /* the clock's lease is being stored; after a start it is the time itself */
         return (struct op_wait){w->now_ms < w->meet_until_ms ? SLOW_QUEUE : SLOW_DISK, NO_NODE};
     case STAGE_PATCH:
+    case STAGE_TXN:
         return (struct op_wait){SLOW_LEADER, NO_NODE};
     case STAGE_ROUTE: /* a pause after a refusal */
         return (struct op_wait){SLOW_LEADER,
@@ -65,6 +66,7 @@ static struct op_wait wait_of(const struct worker *w, const struct op *op, uint3
         return (struct op_wait){SLOW_LEADER, op->entry.slots[op->holder].node};
     case STAGE_QUEUED:
     case STAGE_TERM:
+    case STAGE_HELD:
         return (struct op_wait){SLOW_LEADER, w->node};
     default:
         break;

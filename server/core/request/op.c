@@ -17,6 +17,7 @@
 /* An operation may end, with its reply, in any stage. Stages in brackets may be skipped.
  *
  *   NEW --> [MEET] --+-- put, delete --> [STAMP] --> WRITE
+ *                    +-- txn ----------> TXN
  *                    +-- scan ---------> SCAN --> [PATCH]
  *                    '-- get ----------> READ <--> [FETCH] --> BACK
  *                                         ^---------------------'
@@ -27,14 +28,14 @@
  *   ROUTE <--> HANDED
  *     ^
  *     v
- *   QUEUED <--> TERM, ELECT, QUESTION or ACCEPT
+ *   QUEUED <--> TERM, HELD, ELECT, QUESTION or ACCEPT
  */
 #define FIRST_STAGES                                                                               \
     (1u << STAGE_MEET | 1u << STAGE_STAMP | 1u << STAGE_WRITE | 1u << STAGE_READ |                 \
      1u << STAGE_SCAN | 1u << STAGE_ROUTE)
 
-static const uint16_t moves[] = {
-    [STAGE_NEW] = FIRST_STAGES,
+static const uint32_t moves[] = {
+    [STAGE_NEW] = FIRST_STAGES | 1u << STAGE_TXN,
     [STAGE_MEET] = FIRST_STAGES,
     [STAGE_STAMP] = 1u << STAGE_WRITE,
     [STAGE_WRITE] = 0,
@@ -43,11 +44,13 @@ static const uint16_t moves[] = {
     [STAGE_BACK] = 1u << STAGE_READ,
     [STAGE_SCAN] = 1u << STAGE_PATCH,
     [STAGE_PATCH] = 0,
+    [STAGE_TXN] = 0,
     [STAGE_ROUTE] = 1u << STAGE_HANDED | 1u << STAGE_QUEUED,
     [STAGE_HANDED] = 1u << STAGE_ROUTE,
-    [STAGE_QUEUED] = 1u << STAGE_ROUTE | 1u << STAGE_TERM | 1u << STAGE_ELECT |
+    [STAGE_QUEUED] = 1u << STAGE_ROUTE | 1u << STAGE_TERM | 1u << STAGE_HELD | 1u << STAGE_ELECT |
                      1u << STAGE_QUESTION | 1u << STAGE_ACCEPT,
     [STAGE_TERM] = 1u << STAGE_QUEUED,
+    [STAGE_HELD] = 1u << STAGE_QUEUED,
     [STAGE_ELECT] = 1u << STAGE_QUEUED,
     [STAGE_QUESTION] = 1u << STAGE_QUEUED,
     [STAGE_ACCEPT] = 1u << STAGE_QUEUED,
@@ -135,28 +138,39 @@ void op_to_leader(struct worker *w, struct op *op)
     }
 }
 
-/* Its key does not lie in `small`: this step's effects may still point there, for an operation that
- * has just ended. */
-struct op *op_new_inside(struct worker *w, struct blob *store_key, uint64_t cookie,
-                         uint64_t deadline_ms)
+struct op *op_new_get(struct worker *w, uint64_t id, uint64_t deadline_ms)
 {
     struct op *op = op_new(w);
 
     if (!op)
         return NULL;
     op_make_strong(op);
-    op->strong.asker = ASKER_INSIDE;
     op->kind = OP_GET;
     op->level = LEVEL_QUORUM;
-    op->id = cookie;
+    op->need = 0;
+    op->id = id;
     op->begun_ms = w->now_ms;
     op->deadline_ms = deadline_ms;
+    op->seen = 0;
     op->until = UINT64_MAX;
+    op->placed_epoch = ring_epoch(w->ring);
+    op->entry.n_slots = 0;
+    return op;
+}
+
+/* Its key does not lie in `small`: this step's effects may still point there, for an operation that
+ * has just ended. */
+struct op *op_new_inside(struct worker *w, struct blob *store_key, uint64_t cookie,
+                         uint64_t deadline_ms)
+{
+    struct op *op = op_new_get(w, cookie, deadline_ms);
+
+    if (!op)
+        return NULL;
+    op->strong.asker = ASKER_INSIDE;
     op->bytes = store_key;
     store_cursor_decode(blob_slice(store_key), &op->token, &op->key);
     op->partition = ring_partition_of(w->ring, op->token, &op->key);
-    op->placed_epoch = ring_epoch(w->ring);
-    op->entry.n_slots = 0;
     op_to_leader(w, op);
     return op;
 }
@@ -465,12 +479,23 @@ static void answer(struct worker *w, const struct op *op, const struct op *asker
 
 void op_reply(struct worker *w, struct op *op, struct wire_response *res, struct effects *out)
 {
+    if (op->is_strong && op->strong.asker == ASKER_TXN) { /* look.h */
+        op_to_leader(w, op);
+        return;
+    }
     answer(w, op, op, res, out);
     for (struct op *sharer = take_sharer(op); sharer; sharer = take_sharer(op)) {
         answer(w, sharer, op, res, out);
         op_free(w, sharer);
     }
     op_free(w, op);
+}
+
+void op_tell_inside(struct worker *w, const struct op *op, const struct wire_lead_reply *reply,
+                    struct effects *out)
+{
+    if (op->strong.inside)
+        op->strong.inside->recv(w, op->strong.inside, op, reply, out);
 }
 
 void op_end(struct worker *w, struct op *op)

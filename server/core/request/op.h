@@ -88,11 +88,13 @@ enum op_stage {
     STAGE_SCAN,  /* collecting pages */
     STAGE_MEET,  /* not begun: this node has no links to others yet */
     STAGE_PATCH, /* scan: waits for the leader to read the keys on which the pages differ */
+    STAGE_TXN,   /* a transaction, whose steps are operations of their own (../txn/) */
     /* The stages of ../strong/: */
     STAGE_ROUTE,    /* a leader is to be chosen */
     STAGE_HANDED,   /* handed to the leader, on another node or worker */
     STAGE_QUEUED,   /* in the queue of its key, at the leader */
     STAGE_TERM,     /* first in that queue; waits for the leader's term */
+    STAGE_HELD,     /* first in that queue; waits for the transaction that holds the key */
     STAGE_ELECT,    /* has asked all slots to promise a term */
     STAGE_QUESTION, /* has asked all slots what they hold */
     STAGE_ACCEPT    /* has sent a record to all slots */
@@ -258,6 +260,9 @@ void op_move(struct op *op, enum op_stage to);
 void op_make_strong(struct op *op);
 /* Passes an operation on a strong key to ../strong/, which takes it to the leader. */
 void op_to_leader(struct worker *w, struct op *op);
+/* Makes a get of a strong key for this worker itself. The caller sets asker, key and place. NULL:
+ * the table is full. */
+struct op *op_new_get(struct worker *w, uint64_t id, uint64_t deadline_ms);
 /* Begins such an operation for this worker itself, a get of the store key in `store_key`, and takes
  * over that blob. NULL: the table is full, and the blob stays the caller's. */
 struct op *op_new_inside(struct worker *w, struct blob *store_key, uint64_t cookie,
@@ -307,6 +312,9 @@ struct wire_error op_error(struct worker *w, const struct op *op, int err);
 void op_reply_error(struct worker *w, struct op *op, int err, struct effects *out);
 /* Replies to the client, and to those of the gets that share this one. Ends all of them. */
 void op_reply(struct worker *w, struct op *op, struct wire_response *res, struct effects *out);
+/* Gives the answer of an operation with ASKER_TXN to whoever waits for it. Does not end it. */
+void op_tell_inside(struct worker *w, const struct op *op, const struct wire_lead_reply *reply,
+                    struct effects *out);
 /* Ends an operation whose reply goes to no client of this worker. */
 void op_end(struct worker *w, struct op *op);
 /* "out of space: ... Missing: 12.3 MiB on n2", or NULL. (op_space.c) */

@@ -181,6 +181,7 @@ struct worker {
     struct strong *strong;
     struct list runnable; /* operations for strong/, which takes each one step further */
     bool has_strong;      /* the ring has a strong bucket */
+    uint32_t outcome_ms;  /* for which a transaction's outcome is kept */
     struct worker_stats stats;
 };
 

@@ -67,6 +67,20 @@
 #define WORKER_STRONG_FIGURES(X)                                                                   \
     X(n_led, gauge, "quoit_strong_led_partitions",                                                 \
       "Partitions whose strong keys this node leads.")                                             \
+    X(n_txn_committed, counter, "quoit_txn_committed_total",                                       \
+      "Transactions with writes that this node has committed.")                                    \
+    X(n_txn_read, counter, "quoit_txn_read_only_total",                                            \
+      "Read-only transactions that this node has answered.")                                       \
+    X(n_txn_refused, counter, "quoit_txn_refused_total",                                           \
+      "Transactions that one of their items has refused.")                                         \
+    X(n_txn_careful, counter, "quoit_txn_careful_passes_total",                                    \
+      "Transactions that met others, and then took their keys one after the other.")               \
+    X(n_txn_conflicts, counter, "quoit_txn_conflicts_total",                                       \
+      "Attempts of transactions that failed although they took their keys in order.")              \
+    X(n_txn_barred, counter, "quoit_txn_barred_total",                                             \
+      "Attempts of transactions that came too late to commit: others had barred them.")            \
+    X(n_txn_resolved, counter, "quoit_txn_resolved_keys_total",                                    \
+      "Keys that this node has freed as their leader, because their coordinator was silent.")      \
     X(n_terms, counter, "quoit_strong_terms_total",                                                \
       "Terms that this node has taken as leader of a partition.")                                  \
     X(n_settled, counter, "quoit_strong_settled_reads_total",                                      \

@@ -62,10 +62,11 @@ struct worker_config {
 
 /* What a request to a strong bucket waits for. */
 enum strong_wait {
-    STRONG_WAIT_LEADER,   /* the answer of the leader, to which it was handed */
-    STRONG_WAIT_TERM,     /* this node's election as leader */
-    STRONG_WAIT_KEY,      /* earlier requests for the same key */
-    STRONG_WAIT_REPLICAS, /* the answers of a majority */
+    STRONG_WAIT_LEADER,      /* the answer of the leader, to which it was handed */
+    STRONG_WAIT_TERM,        /* this node's election as leader */
+    STRONG_WAIT_KEY,         /* earlier requests for the same key */
+    STRONG_WAIT_REPLICAS,    /* the answers of a majority */
+    STRONG_WAIT_TRANSACTION, /* the end of a transaction that holds the key */
     STRONG_WAITS
 };
 

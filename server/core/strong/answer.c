@@ -87,6 +87,8 @@ void answer_with(struct worker *w, struct op *op, const struct wire_lead_reply *
     }
     if (op->strong.asker == ASKER_PEER)
         tell_peer(w, op->strong.from, op->id, &op->strong.replica, 0, reply, out);
+    else if (op->strong.asker == ASKER_TXN)
+        op_tell_inside(w, op, reply, out);
     else
         answer_inside(w, op->id, reply, out);
     op_end(w, op);

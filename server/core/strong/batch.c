@@ -22,11 +22,12 @@ static struct op *carried_behind(const struct op *op, struct version version)
 }
 
 /* A repeat in doubt needs a term and a look of its own, a write at `all` another quorum, and upkeep
- * a record that slots hold. */
+ * a record that slots hold. An intent that is undone would hide the fate of the writes before
+ * it. */
 static bool goes_alone(const struct op *op)
 {
     return op->strong.attempt.doubt_last || strong_is_carried(op) || strong_writes_to_all(op) ||
-           op->strong.update.kind == UPDATE_SETTLE;
+           op->strong.update.kind >= UPDATE_SETTLE;
 }
 
 /* False also for a request that is to be refused for its mark or its time. */

@@ -22,7 +22,9 @@ struct strong_key {
     /* Requests whose op_strong.arrival is at most this may be answered from `known`: a round that
      * began after they came has shown that we still lead. */
     uint64_t confirmed;
-    bool stays; /* a write has looked at the key, so the entry outlives its queue */
+    uint64_t held;       /* the stamp of the intent for which resolve_ms was set */
+    uint64_t resolve_ms; /* a request that still waits then has its transaction barred */
+    bool stays;          /* a write has looked at the key, so the entry outlives its queue */
     uint32_t n_queued;
     uint32_t bucket;
     uint16_t partition_len, sort_len;

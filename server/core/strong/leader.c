@@ -4,6 +4,7 @@
  *
  *   a term               term.c. For a repeat, one above the marks of the attempts in doubt
  *   the chosen record    question.c, unless it is known in this term or the request does not look
+ *   a free key           hold.c, while that record is an intent
  *   a doubt resolved     the record is the write in doubt, or is older, or nobody can tell
  *   a deletion           if the value has expired: no answer says "absent" before that is chosen
  *   its write            one round, shared with the requests behind it (batch.h); or, without one,
@@ -33,7 +34,7 @@ void leader_enqueue(struct worker *w, struct op *op, struct effects *out)
         term_prepare(w, op->partition) ? keys_open(&all->keys, op->token, &op->key) : NULL;
 
     /* One key gets half of the worker's admission at most: its queue must not shut others out. */
-    if (!key || key->n_queued >= (w->writes.limit + 1) / 2) {
+    if (!key || (key->n_queued >= (w->writes.limit + 1) / 2 && !strong_frees(&op->strong.update))) {
         answer_error(w, op, key ? ERR_OVERLOADED : ERR_NO_MEMORY, out);
         return;
     }
@@ -45,6 +46,8 @@ void leader_enqueue(struct worker *w, struct op *op, struct effects *out)
     list_append(&key->queue, &op->strong.in_key);
     if (key->queue.next == &op->strong.in_key)
         leader_step(w, op, out);
+    else
+        hold_enqueued(w, op);
 }
 
 void leader_give_up(struct worker *w, struct op *op, int err, struct effects *out)
@@ -78,10 +81,7 @@ static void restamp(struct worker *w, struct op *op, uint64_t term, struct blob 
     assert(term == term_of(w, op->partition)->number);
     op->state = *old;
     if (expires || old->hollow)
-        op->state = (struct state){.kind = STATE_STRONG,
-                                   .deleted = true,
-                                   .origin = old->origin,
-                                   .request_id = old->request_id};
+        op->state = strong_tombstone(old);
     op->state.version = term_stamp(w, op->partition, old->version.actor);
     op->strong.restamps = true;
     w->stats.n_rewritten++;
@@ -138,6 +138,17 @@ static void write_verdict(struct worker *w, struct op *op, const struct verdict 
     worker_bury(w, record);
 }
 
+void leader_write(struct worker *w, struct op *op, struct blob *holder, struct effects *out)
+{
+    int err = check_slots(w, op);
+
+    op->strong.restamps = false;
+    if (err)
+        answer_error(w, op, err, out);
+    else
+        write_state(w, op, holder, op->need, out);
+}
+
 void leader_abandon(struct worker *w, struct op *op)
 {
     if (!op_tally(op).maybe) {
@@ -145,7 +156,7 @@ void leader_abandon(struct worker *w, struct op *op)
         return;
     }
     term_end(w, op->partition, op->strong.term);
-    if (!op->strong.restamps)
+    if (!op->strong.restamps && !strong_is_step(op))
         op->strong.open = op->state.version;
 }
 
@@ -381,11 +392,15 @@ void leader_step(struct worker *w, struct op *op, struct effects *out)
         return;
     }
     term = get_term(w, op, out);
-    if (!term || (!strong_is_carried(op) && !fits_mark(w, op, term, out)))
+    if (!term || (!strong_is_carried(op) && !strong_is_step(op) && !fits_mark(w, op, term, out)))
         return;
     known = s->key->term == term ? s->key->known : NULL;
     if (!known && (is_doubted || rule_looks(&s->update)))
         question_start(w, op, term, false, out);
+    else if (known && copy_state(known)->intent && hold_stops(op, copy_state(known)))
+        hold_wait(w, op);
+    else if (known && strong_is_step(op))
+        steps_carry_out(w, op, term, known, out);
     else if (known && s->update.kind == UPDATE_SETTLE)
         settle(w, op, term, known, out);
     else if (known && is_doubted && answer_doubt(w, op, copy_state(known), out))

@@ -6,7 +6,8 @@
  * differently their leaders take turns, which is slow and safe.
  *
  * A write is handed on once. It goes to another node only after a refusal that says "not begun";
- * without an answer its outcome is unknown. A read may be sent any number of times.
+ * without an answer its outcome is unknown. A read, or a step of a transaction, may be sent any
+ * number of times.
  *
  * No slot holds the write of an operation that is being routed. So it may follow its key into
  * another row (../request/own.h).
@@ -58,6 +59,14 @@ static int choose_slot(const struct worker *w, const struct op *op)
     return unwell;
 }
 
+/* A second copy of a TAKE that waits would take the key again when its transaction is over. */
+static bool is_resent(const struct op *op)
+{
+    const struct wire_update *update = &op->strong.update;
+
+    return !strong_writes(op) && !(update->kind == UPDATE_TAKE && update->waits);
+}
+
 static void hand_on(struct worker *w, struct op *op, uint32_t slot, struct effects *out)
 {
     struct wire_peer msg;
@@ -70,7 +79,7 @@ static void hand_on(struct worker *w, struct op *op, uint32_t slot, struct effec
                                     .until = op->until == UINT64_MAX ? 0 : op->until,
                                     .level = (enum wire_level)op->level};
     op_ask(w, op, slot, &msg, out);
-    if (!strong_writes(op))
+    if (is_resent(op))
         op_arm(w, op, w->now_ms + op_resend_ms(w, op, slot));
 }
 
@@ -78,8 +87,8 @@ static void hand_on(struct worker *w, struct op *op, uint32_t slot, struct effec
 static void answer_without_slots(struct worker *w, struct op *op, struct effects *out)
 {
     const struct op_strong *s = &op->strong;
-    struct wire_error error =
-        own_error(w, op, strong_writes(op) && s->update.kind != UPDATE_DELETE);
+    struct wire_error error = own_error(
+        w, op, strong_is_step(op) || (strong_writes(op) && s->update.kind != UPDATE_DELETE));
     struct ruling ruling;
 
     if (error.code) {
@@ -112,11 +121,13 @@ static bool finds_row(struct worker *w, struct op *op, struct effects *out)
         answer_error(w, op, ERR_NOT_YET, out);
         return false;
     }
-    if (is_closed || ring_row_waits(w->ring, op->partition)) {
+    if (!is_closed && !ring_row_waits(w->ring, op->partition))
+        return true;
+    if (strong_frees(&op->strong.update)) /* the intent was dropped with its row */
+        answer_result(w, op, &(struct wire_update_result){0}, out);
+    else
         answer_without_slots(w, op, out);
-        return false;
-    }
-    return true;
+    return false;
 }
 
 void route_choose(struct worker *w, struct op *op, struct effects *out)
@@ -201,9 +212,9 @@ void route_review(struct worker *w, struct op *op, struct effects *out)
             answer_unknown(w, op, NULL, out);
         else
             choose_again(w, op, ERR_UNREACHABLE, out);
-    } else if (!strong_writes(op) && silent_ms <= w->now_ms) {
+    } else if (is_resent(op) && silent_ms <= w->now_ms) {
         hand_on(w, op, slot, out);
-    } else if (!strong_writes(op)) {
+    } else if (is_resent(op)) {
         op_arm(w, op, silent_ms);
     }
 }
@@ -279,7 +290,9 @@ static struct wire_request request_of(const struct worker *w, const struct wire_
         .level = lead->level,
         .key = lead->key,
         .value = lead->value,
-        .u.update = lead->update};
+        .u.update = lead->update,
+        .is_handed = true,
+        .is_needed = strong_frees(&lead->update)};
 }
 
 void strong_recv_lead(struct worker *w, struct addr from, const struct wire_peer *msg,
@@ -298,9 +311,13 @@ void strong_recv_lead(struct worker *w, struct addr from, const struct wire_peer
         answer_not_begun(w, from, msg->id, &msg->replica, err, out);
         return;
     }
-    if (req.op == OP_GET)
-        op->strong.update =
-            (struct wire_update){.kind = req.u.update.kind, .if_version = req.u.update.if_version};
+    if (req.op == OP_GET) {
+        op->strong.update = (struct wire_update){.kind = req.u.update.kind,
+                                                 .gives_old = req.u.update.gives_old,
+                                                 .waits = req.u.update.waits,
+                                                 .if_version = req.u.update.if_version};
+        op->strong.attempt = (struct wire_attempt){.id = req.attempt.id, .mark = req.attempt.mark};
+    }
     op->strong.asker = ASKER_PEER;
     op->strong.from = from;
     op->strong.replica = msg->replica;

@@ -6,6 +6,7 @@
  */
 #include "server/core/strong/strong_impl.h"
 
+#include "server/core/request/coordinator.h"
 #include "server/core/request/delay.h"
 #include "server/core/request/own.h"
 #include "server/core/strong/verdict.h"
@@ -40,11 +41,15 @@ void strong_leave_key(struct worker *w, struct op *op)
 static void step(struct worker *w, struct op *op, struct effects *out)
 {
     list_remove(&op->strong.link);
+    if (op->stage == STAGE_NEW) { /* a LOOK */
+        coordinator_begin(w, op, out);
+        return;
+    }
     if (op->stage == STAGE_ROUTE) {
         route_choose(w, op, out);
         return;
     }
-    if (op->stage == STAGE_TERM)
+    if (op->stage == STAGE_TERM || op->stage == STAGE_HELD)
         op_move(op, STAGE_QUEUED);
     if (op->strong.is_chosen)
         verdict_answer(w, op, out);
@@ -96,6 +101,8 @@ void strong_review(struct worker *w, struct op *op, struct effects *out)
         leader_review(w, op, out);
     else if (op->stage == STAGE_ROUTE && op_is_own(op) && own_change_of(w, op) != OWN_SAME)
         strong_wake(w, op); /* it may be pausing after a refusal by an ended slot */
+    else if (op->stage == STAGE_HELD)
+        strong_wake(w, op);
 }
 
 void strong_timer(struct worker *w, struct op *op, struct effects *out)
@@ -105,7 +112,7 @@ void strong_timer(struct worker *w, struct op *op, struct effects *out)
         return;
     }
     op_arm(w, op, op->deadline_ms);
-    if (op->stage == STAGE_ROUTE || op->stage == STAGE_TERM)
+    if (op->stage == STAGE_ROUTE || op->stage == STAGE_TERM || op->stage == STAGE_HELD)
         strong_wake(w, op);
     else
         strong_review(w, op, out);
@@ -139,7 +146,11 @@ static enum strong_wait wait_of(const struct op *op)
         return STRONG_WAIT_LEADER;
     if (op->stage == STAGE_TERM || op->stage == STAGE_ELECT)
         return STRONG_WAIT_TERM;
-    return op->stage == STAGE_QUEUED ? STRONG_WAIT_KEY : STRONG_WAIT_REPLICAS;
+    if (op->stage != STAGE_QUEUED && op->stage != STAGE_HELD)
+        return STRONG_WAIT_REPLICAS;
+    return op->strong.key->known && copy_state(op->strong.key->known)->intent
+               ? STRONG_WAIT_TRANSACTION
+               : STRONG_WAIT_KEY;
 }
 
 /* A node whose answer the operation lacks, another node rather than this one; or UINT32_MAX. */

@@ -37,6 +37,19 @@ static inline uint32_t strong_majority(const struct op *op)
     return quorum_need(LEVEL_QUORUM, op->entry.n_counted);
 }
 
+static inline bool strong_is_step(const struct op *op)
+{
+    return op->strong.update.kind >= UPDATE_LOOK;
+}
+
+/* True for a step that decides a transaction or frees its keys. Neither overload nor full disks
+ * refuse it, because other requests wait for it. */
+static inline bool strong_frees(const struct wire_update *update)
+{
+    return update->kind >= UPDATE_APPLY;
+}
+
+/* False for a step: it may be sent again and judged anew, like a read. */
 static inline bool strong_writes(const struct op *op)
 {
     return op->strong.update.kind < UPDATE_GET;
@@ -58,6 +71,15 @@ static inline bool strong_is_carried(const struct op *op)
 static inline bool strong_is_open(const struct op *op)
 {
     return strong_is_carried(op) && op->strong.changes;
+}
+
+/* The deletion of a value that has expired. It has no version. */
+static inline struct state strong_tombstone(const struct state *expired)
+{
+    return (struct state){.kind = STATE_STRONG,
+                          .deleted = true,
+                          .origin = expired->origin,
+                          .request_id = expired->request_id};
 }
 
 /* ---- strong.c ---- */
@@ -153,6 +175,24 @@ void question_start(struct worker *w, struct op *op, uint64_t term, bool is_know
 bool question_keep(struct worker *w, struct op *op, uint32_t slot, const struct wire_peer *msg);
 void question_review(struct worker *w, struct op *op, struct effects *out);
 
+/* ---- hold.c ---- */
+
+/* True if the record is an intent of the step's own pass. */
+bool hold_is_own(const struct op *op, const struct state *record);
+/* True if the request has to wait until this intent is finished. */
+bool hold_stops(const struct op *op, const struct state *record);
+/* Lets the first request of a queue wait at the key's known intent. */
+void hold_wait(struct worker *w, struct op *op);
+/* For a request that was queued behind others: lets it pass them, if only they have to wait. */
+void hold_enqueued(struct worker *w, struct op *op);
+/* Gives the key's known intent its whole time again. */
+void hold_renew(const struct worker *w, struct strong_key *key);
+
+/* ---- steps.c ---- */
+
+void steps_carry_out(struct worker *w, struct op *op, uint64_t term, struct blob *known,
+                     struct effects *out);
+
 /* ---- leader.c ---- */
 
 void leader_enqueue(struct worker *w, struct op *op, struct effects *out);
@@ -161,6 +201,8 @@ void leader_step(struct worker *w, struct op *op, struct effects *out);
 /* Writes the record of the copy anew in `term`; with `expires`, as a tombstone. */
 void leader_restamp(struct worker *w, struct op *op, uint64_t term, struct blob *copy, bool expires,
                     struct effects *out);
+/* Sends op.state, whose value lies in `holder`, to a majority in a round of its own. */
+void leader_write(struct worker *w, struct op *op, struct blob *holder, struct effects *out);
 void leader_review(struct worker *w, struct op *op, struct effects *out);
 /* Ends the operation's ACCEPT without a result. */
 void leader_abandon(struct worker *w, struct op *op);

@@ -56,7 +56,7 @@ uint64_t term_now(const struct worker *w)
 
 uint64_t term_latest(const struct worker *w)
 {
-    return term_now(w) + version_hlc_from_ms(w->clock.behind_ms + LIMIT_CLOCK_AHEAD_MS);
+    return clock_latest(&w->clock, w->wall_ms);
 }
 
 bool term_fits_mark(const struct worker *w, uint64_t term, uint64_t mark)

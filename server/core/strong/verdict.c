@@ -5,10 +5,8 @@
 #include "server/core/strong/strong_impl.h"
 #include "server/core/upkeep/floor.h"
 
-/* True if the value has expired by the clock, or by our slot's opened purge floor. No slot removes
- * a value before all slots have opened such a floor. */
-static bool has_expired(const struct worker *w, const struct op *op, const struct state *state,
-                        uint64_t time_ms)
+bool verdict_has_expired(const struct worker *w, const struct op *op, const struct state *state,
+                         uint64_t time_ms)
 {
     return state->expires_ms && (state->hollow || state->expires_ms <= time_ms ||
                                  state->expires_ms <= floor_of(w, op->partition)->opened.expiry_ms);
@@ -26,7 +24,7 @@ bool verdict_find(struct worker *w, const struct op *op, const struct blob *befo
     if (((old && old->expires_ms) || rule_needs_time(&s->update, in.bucket_ttl_ms)) &&
         !clock_expiry_ms(&w->clock, w->now_ms, strong_majority(op) == 1, &in.time_ms))
         return false;
-    ret->has_expired = old && has_expired(w, op, old, in.time_ms);
+    ret->has_expired = old && verdict_has_expired(w, op, old, in.time_ms);
     in.present = old && !old->deleted && !ret->has_expired ? old : NULL;
     ret->error = -rule_apply(&in, &ret->ruling);
     ret->ruling.writes = ret->ruling.writes && !ret->error;
@@ -70,7 +68,7 @@ void verdict_answer(struct worker *w, struct op *op, struct effects *out)
         answer_error(w, op, s->error, out);
         return;
     }
-    w->stats.n_settled += !strong_writes(op);
+    w->stats.n_settled += s->update.kind == UPDATE_GET;
     w->stats.n_conflicts +=
         !s->result.done && s->update.condition != IF_ANY && s->update.condition != IF_NOT_AFTER;
     answer_result(w, op, &s->result, out);

@@ -16,6 +16,10 @@ struct verdict {
     bool has_expired; /* the record has a value, and the ruling takes it for absent */
 };
 
+/* True if the value has expired by the clock, or by our slot's opened purge floor. No slot removes
+ * a value before all slots have opened such a floor. */
+bool verdict_has_expired(const struct worker *w, const struct op *op, const struct state *state,
+                         uint64_t time_ms);
 /* before: a copy of the record; NULL only for a request that does not look at it. The verdict
  * borrows from it. False: the request needs the time, and our clock is not to be trusted. */
 bool verdict_find(struct worker *w, const struct op *op, const struct blob *before,

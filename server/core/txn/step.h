@@ -13,7 +13,8 @@
  *   APPLY   if_version: the intent's origin            the intent is gone, and was committed if it
  *   UNDO    the same, or attempt.id: of its pass       was there / was not
  *   COMMIT  value: the decision; attempt.mark          done: that is the record. Else its value
- *   BAR     attempt.mark                               the record's value, BARRED or committed
+ *   BAR     attempt.mark                               the record's value, BARRED or committed.
+ *                                                      With mark 0 it only reads, and may get none
  *   CLOSE                                              the record is no longer COMMITTED
  *
  * A key's state is: existed, version, value, expires_ms, time_ms. ../strong/steps.c is the leader's
@@ -29,7 +30,8 @@
 
 /* Begins the step in a later unit of work. `bytes` holds its key and value, and gets another
  * reference. The asker, which may be NULL, gets one answer with `number` in op.id, and must last
- * until then. False: the table of operations is full, and no answer comes. */
+ * until then: it may lie in `bytes`. False: the table of operations is full, and no answer
+ * comes. */
 bool step_begin(struct worker *w, const struct wire_lead *step, struct blob *bytes,
                 uint64_t deadline_ms, struct op_inside *asker, uint32_t number);
 /* True if the answer to an APPLY or UNDO shows that the intent is gone, also with its bucket or its

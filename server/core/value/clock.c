@@ -156,6 +156,11 @@ uint64_t clock_told(const struct clock *c, uint64_t wall_ms)
     return clock_next(c, wall_ms);
 }
 
+uint64_t clock_latest(const struct clock *c, uint64_t wall_ms)
+{
+    return clock_told(c, wall_ms) + version_hlc_from_ms(c->behind_ms + LIMIT_CLOCK_AHEAD_MS);
+}
+
 bool clock_is_off(const struct clock *c, uint64_t wall_ms)
 {
     return c->trust == CLOCK_OFF || has_to_go_back(c, wall_ms); /* no era was free */

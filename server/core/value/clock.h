@@ -139,6 +139,8 @@ uint64_t clock_next(const struct clock *c, uint64_t wall_ms);
  * last time at which the clock was right. If it never was right, the result lies far in the past:
  * once the clock is right, a write based on that result is refused and sent again. */
 uint64_t clock_told(const struct clock *c, uint64_t wall_ms);
+/* The highest mark that a client may send now. */
+uint64_t clock_latest(const struct clock *c, uint64_t wall_ms);
 /* Makes a stamp. Returns 0 and sets *ret, a positive clock_verdict, or -ERR_CLOCK
  * (clock_is_off). */
 int clock_stamp(struct clock *c, uint64_t wall_ms, struct version *ret);

@@ -1,0 +1,95 @@
+/* hold: the queue of a key that a transaction holds.
+ *
+ * The first request waits at the intent, and the others behind it, in the order of arrival. A
+ * request that needs no end of the intent goes in front of them, one at a time. So the intent's
+ * APPLY or UNDO gets through, and the request that has waited longest comes next.
+ *
+ * If the intent stays, the first request has its transaction barred. The clock only says when.
+ */
+#include "server/core/strong/strong_impl.h"
+
+#include "proto/number.h"
+#include "server/core/txn/txn.h"
+
+/* A request that waits looks this often whether we still lead: the intent may have been finished
+ * through another leader. */
+#define HOLD_LOOK_MS 100u
+
+bool hold_is_own(const struct op *op, const struct state *record)
+{
+    return strong_is_step(op) && record->intent && record->request_id == op->strong.attempt.id;
+}
+
+bool hold_stops(const struct op *op, const struct state *record)
+{
+    const struct wire_update *update = &op->strong.update;
+
+    return update->kind <= UPDATE_GET || (update->waits && !hold_is_own(op, record));
+}
+
+static struct op *first_of(const struct strong_key *key)
+{
+    return list_entry(key->queue.next, struct op, strong.in_key);
+}
+
+/* Puts the request in front of the first one, which is woken when it is first again. */
+static void overtake(struct worker *w, struct op *op)
+{
+    struct op *first = first_of(op->strong.key);
+
+    if (first->stage == STAGE_HELD)
+        op_move(first, STAGE_QUEUED);
+    list_remove(&first->strong.link);
+    op_arm(w, first, first->deadline_ms);
+    list_remove(&op->strong.in_key);
+    list_append(&first->strong.in_key, &op->strong.in_key);
+    strong_wake(w, op);
+}
+
+void hold_enqueued(struct worker *w, struct op *op)
+{
+    const struct strong_key *key = op->strong.key;
+
+    if (first_of(key)->stage == STAGE_HELD && !hold_stops(op, copy_state(key->known)))
+        overtake(w, op);
+}
+
+void hold_renew(const struct worker *w, struct strong_key *key)
+{
+    key->held = copy_state(key->known)->origin.actor;
+    key->resolve_ms = w->now_ms + TXN_PATIENCE_MS;
+}
+
+/* A new leader goes by the intent's stamp, so that the time of the old one counts. */
+static void note_intent(const struct worker *w, struct strong_key *key)
+{
+    uint64_t stamp = copy_state(key->known)->origin.actor;
+
+    if (key->held == stamp)
+        return;
+    hold_renew(w, key);
+    key->resolve_ms -= min_u64(version_wall_ms(minus_u64(term_now(w), stamp)), TXN_PATIENCE_MS);
+    key->stays = true;
+}
+
+void hold_wait(struct worker *w, struct op *op)
+{
+    struct strong_key *key = op->strong.key;
+    const struct state *record = copy_state(key->known);
+
+    for (struct list *at = op->strong.in_key.next; at != &key->queue; at = at->next) {
+        struct op *behind = list_entry(at, struct op, strong.in_key);
+
+        if (!hold_stops(behind, record)) {
+            overtake(w, behind);
+            return;
+        }
+    }
+    note_intent(w, key);
+    if (key->resolve_ms <= w->now_ms) {
+        txn_resolve(w, &op->key, record);
+        hold_renew(w, key);
+    }
+    op_move(op, STAGE_HELD);
+    op_arm(w, op, min_u64(key->resolve_ms, w->now_ms + HOLD_LOOK_MS));
+}

@@ -1,0 +1,224 @@
+/* admit: refuses a transaction that cannot work before anything begins, and lays out the others. */
+#include "server/core/txn/txn_impl.h"
+
+#include "proto/order.h"
+#include "server/core/request/coordinator.h"
+
+#define TEXT_NO_ATTEMPT WIRE_MALFORMED "a transaction needs an attempt"
+#define TEXT_NO_ITEMS WIRE_MALFORMED "a transaction needs items, or attempts in doubt"
+#define TEXT_TOO_LARGE                                                                             \
+    "the values of a transaction have more than 4 MiB together: store large ones under keys of "   \
+    "their own first, and let the transaction write their names"
+#define TEXT_NOT_STRONG                                                                            \
+    "a transaction needs strong buckets, and this one is lww; nothing was written. `quoit admin "  \
+    "bucket create NAME --kind strong` makes one"
+#define TEXT_NO_DECISION                                                                           \
+    "too few replicas are up for the record of the transaction's outcome; nothing was written"
+
+_Static_assert(offsetof(struct blob, data) % _Alignof(struct txn) == 0,
+               "the bytes of a blob are aligned for a transaction");
+
+/* ---- refusals ------------------------------------------------------------------------------ */
+
+static struct wire_error error_of(int err, const char *text)
+{
+    return (struct wire_error){.code = err,
+                               .text = slice_str(text ? text : err_text(err)),
+                               .retryable = err_retryable(err)};
+}
+
+static struct wire_error check_items(const struct worker *w, const struct wire_request *req)
+{
+    struct wire_request lone = {.op = OP_UPDATE, .ring_epoch = req->ring_epoch};
+
+    for (uint32_t i = 0; i < req->u.txn.n_items; i++) {
+        const char *text = NULL;
+        struct wire_error error;
+        int err;
+
+        lone.key = req->u.txn.items[i].key;
+        err = coordinator_refusal(w, &lone);
+        if (!err && bucket_is_own(lone.key.bucket) && (text = order_key_fault(&lone.key)))
+            err = ERR_BAD_REQUEST;
+        if (!err)
+            continue;
+        error = error_of(err, err == ERR_NOT_STRONG ? TEXT_NOT_STRONG : text);
+        error.item = err == ERR_SHUTTING_DOWN || err == ERR_NOT_READY ? 0 : i + 1;
+        return error;
+    }
+    return (struct wire_error){0};
+}
+
+/* Without a decision nobody could free the keys. */
+static bool reaches_decision(const struct worker *w, const struct key *key)
+{
+    struct ring_entry entry;
+    uint32_t n_up = 0;
+
+    ring_lookup(w->ring, ring_locate(w->ring, key).partition, &entry);
+    for (uint32_t i = 0; i < entry.n_slots; i++)
+        n_up += entry.slots[i].state == SLOT_READY && worker_node_up(w, entry.slots[i].node);
+    return n_up >= quorum_need(LEVEL_QUORUM, entry.n_counted);
+}
+
+static struct wire_error check(const struct worker *w, const struct wire_request *req,
+                               const struct key *decision)
+{
+    const struct wire_txn_request *asked = &req->u.txn;
+    struct wire_error error;
+
+    if (!req->attempt.mark)
+        return error_of(ERR_BAD_REQUEST, TEXT_NO_ATTEMPT);
+    if (asked->n_items == 0 && !req->attempt.doubt_last)
+        return error_of(ERR_BAD_REQUEST, TEXT_NO_ITEMS);
+    if (wire_txn_bytes(asked) > LIMIT_TXN_BYTES) {
+        error = error_of(ERR_VALUE_TOO_LARGE, TEXT_TOO_LARGE);
+        error.limit = LIMIT_TXN_BYTES;
+        error.actual = wire_txn_bytes(asked);
+        return error;
+    }
+    error = check_items(w, req);
+    if (error.code || asked->n_items == 0)
+        return error;
+    if (wire_txn_writes(asked) && !reaches_decision(w, decision))
+        return error_of(ERR_NO_QUORUM, TEXT_NO_DECISION);
+    if (w->ops_used + asked->n_items > admission_share(w->ops_max) && w->ops_used > 0)
+        return error_of(ERR_OVERLOADED, NULL); /* each of its steps needs an operation */
+    return error;
+}
+
+/* ---- laying out ---------------------------------------------------------------------------- */
+
+static int key_order(const struct key *a, const struct key *b)
+{
+    int order;
+
+    if (a->bucket != b->bucket)
+        return a->bucket < b->bucket ? -1 : 1;
+    order = slice_compare(a->partition, b->partition);
+    return order ? order : slice_compare(a->sort, b->sort);
+}
+
+/* The items' indices in the order of their keys; those of one key in their own order. */
+static void sort_items(const struct wire_txn_request *asked, uint8_t order[LIMIT_TXN_ITEMS])
+{
+    for (uint32_t i = 0; i < asked->n_items; i++) {
+        uint32_t at = i;
+
+        for (; at > 0 && key_order(&asked->items[order[at - 1]].key, &asked->items[i].key) > 0;
+             at--)
+            order[at] = order[at - 1];
+        order[at] = (uint8_t)i;
+    }
+}
+
+/* Bytes of the blob if each item has a key of its own. */
+static size_t bytes_of(const struct wire_txn_request *asked)
+{
+    size_t n = sizeof(struct txn) + DECISION_HEAD_BYTES;
+
+    for (uint32_t i = 0; i < asked->n_items; i++) {
+        const struct key *key = &asked->items[i].key;
+        struct decision_intent listed = {.first = key->partition, .second = key->sort};
+
+        if (bucket_is_own(key->bucket))
+            listed.first.len = listed.second.len = LIMIT_KEY_BYTES;
+        n += sizeof(struct txn_key) + sizeof(struct wire_update_result) + key->partition.len +
+             key->sort.len + ITEMS_HEAD_BYTES + items_bytes(&asked->items[i]) +
+             decision_intent_bytes(&listed);
+    }
+    return n;
+}
+
+/* Appends a key without items. Returns the end of its bytes. */
+static uint8_t *add_key(const struct worker *w, struct txn *txn,
+                        const struct wire_txn_request *asked, uint32_t item, uint8_t *to)
+{
+    const struct key *from = &asked->items[item].key;
+    struct items_head head = {asked->id, ring_bucket_ttl_ms(w->ring, from->bucket), txn->n_keys};
+    struct txn_key *key = &txn->keys[txn->n_keys++];
+
+    *key = (struct txn_key){.key.bucket = from->bucket, .first_item = item};
+    key->key.partition = slice_keep(&to, from->partition);
+    key->key.sort = slice_keep(&to, from->sort);
+    key->items = slice_of(to, ITEMS_HEAD_BYTES);
+    return items_write_head(&head, to);
+}
+
+static void lay_out(const struct worker *w, struct txn *txn, const struct wire_txn_request *asked)
+{
+    uint8_t order[LIMIT_TXN_ITEMS], *to;
+
+    txn->results = (struct wire_update_result *)(void *)&txn->keys[asked->n_items];
+    to = (uint8_t *)&txn->results[asked->n_items];
+    sort_items(asked, order);
+    for (uint32_t i = 0; i < asked->n_items; i++) {
+        const struct wire_txn_item *item = &asked->items[order[i]];
+
+        if (i == 0 || key_order(&txn->keys[txn->n_keys - 1].key, &item->key) != 0)
+            to = add_key(w, txn, asked, order[i], to);
+        to = items_write(item, order[i], to);
+        txn->keys[txn->n_keys - 1].items.len += items_bytes(item);
+    }
+    for (uint32_t i = 0; i < txn->n_keys; i++)
+        (void)items_survey(txn->keys[i].items, &txn->keys[i].needs);
+    txn->decision = to;
+}
+
+/* 0, or why there is no room for the transaction. */
+static int make_txn(struct worker *w, struct op *op, const struct wire_request *req)
+{
+    const struct wire_txn_request *asked = &req->u.txn;
+    size_t n_bytes = bytes_of(asked);
+    struct txn *txn;
+
+    if (!op_charge(w, op, n_bytes))
+        return ERR_OVERLOADED;
+    op->value = blob_new(n_bytes);
+    if (!op->value)
+        return ERR_NO_MEMORY;
+    txn = (struct txn *)(void *)op->value->data;
+    *txn = (struct txn){.blob = op->value,
+                        .op = op,
+                        .attempt = req->attempt,
+                        .deadline_ms = op->deadline_ms,
+                        .writes = wire_txn_writes(asked),
+                        .n_items = (uint32_t)asked->n_items};
+    txn->decision_key = decision_key(&asked->id, txn->decision_key_bytes);
+    lay_out(w, txn, asked);
+    op->strong.inside = &txn->asker;
+    return 0;
+}
+
+/* The operation is admitted as a write of the first key, or of the decision. */
+void txn_recv_request(struct worker *w, uint64_t conn, const struct wire_request *req,
+                      uint64_t waited_ms, struct effects *out)
+{
+    struct wire_request head = *req;
+    struct wire_response res = {.id = req->id};
+    uint8_t bytes[DECISION_KEY_BYTES];
+    struct op *op;
+    int err;
+
+    head.key = decision_key(&req->u.txn.id, bytes);
+    head.is_handed = true;
+    err = coordinator_refusal(w, &head);
+    res.error = err ? error_of(err, NULL) : check(w, req, &head.key);
+    if (res.error.code) {
+        worker_reply(w, conn, &res, out);
+        return;
+    }
+    if (req->u.txn.n_items > 0)
+        head.key = req->u.txn.items[0].key;
+    op = coordinator_take(w, conn, &head, waited_ms, out);
+    if (!op)
+        return;
+    if (req->u.txn.n_items == 0)
+        op->key = (struct key){0}; /* it is about no key that anybody may see */
+    op_move(op, STAGE_TXN);
+    err = make_txn(w, op, req);
+    if (err)
+        op_reply_error(w, op, err, out);
+    else
+        txn_begin(w, txn_of(op->strong.inside), out);
+}

@@ -1,0 +1,335 @@
+/* coordinator: takes a transaction through its steps. It keeps nothing on disk.
+ *
+ * Each stage begins some steps, and the last answer begins the next stage. A **pass** is rounds 1
+ * and 2. The first is parallel, and takes only the keys that it writes. After a conflict comes a
+ * careful one, which takes all keys one after the other and waits for each.
+ *
+ * The client's deadline ends only its operation. The steps that are under way still answer, and the
+ * keys are freed then.
+ */
+#include "server/core/txn/txn_impl.h"
+
+#include "proto/number.h"
+#include "proto/order.h"
+#include "server/core/request/delay.h"
+
+/* Passes of a read-only transaction before the careful one, which has to write. */
+#define TXN_READ_PASSES 3u
+/* Time between two signs of life to the leaders of the keys that are held. One may be lost. */
+#define TXN_RENEW_MS (TXN_PATIENCE_MS * 2u / 5u)
+
+/* ---- asking -------------------------------------------------------------------------------- */
+
+static void ask(struct worker *w, struct txn *txn, const struct wire_lead *step, uint32_t place,
+                uint64_t deadline_ms)
+{
+    if (step_begin(w, step, txn->blob, deadline_ms, &txn->asker, place))
+        txn->n_asked++;
+    else
+        reply_keep_error(txn, &(struct wire_error){.code = ERR_OVERLOADED, .retryable = true}, 0);
+}
+
+/* Sends a step whose answer changes nothing. What it fails to do is left to those who meet the
+ * intent, and to the sweeper. */
+static void tell(struct worker *w, const struct txn *txn, const struct key *key, uint8_t kind)
+{
+    struct wire_lead step = {.key = *key, .update.kind = kind, .attempt.id = txn->pass_id};
+
+    (void)step_begin(w, &step, txn->blob, w->now_ms + STEP_MS, NULL, 0);
+}
+
+static void tell_taken(struct worker *w, const struct txn *txn, uint8_t kind)
+{
+    for (uint32_t i = 0; i < txn->n_begun; i++)
+        if (txn->keys[i].sight.was_taken)
+            tell(w, txn, &txn->keys[i].key, kind);
+}
+
+static void take_next(struct worker *w, struct txn *txn)
+{
+    struct txn_key *key = &txn->keys[txn->n_begun];
+    struct wire_lead step = {.key = key->key,
+                             .update = {.kind = UPDATE_LOOK,
+                                        .gives_old = key->needs.value,
+                                        .waits = txn->is_careful || !txn->writes}};
+
+    key->sight = (struct txn_sight){.was_taken = key->needs.write || txn->is_careful};
+    if (key->sight.was_taken) {
+        step.update.kind = UPDATE_TAKE;
+        step.value = key->items;
+        step.attempt = (struct wire_attempt){.id = txn->pass_id, .mark = txn->attempt.mark};
+    }
+    ask(w, txn, &step, txn->n_begun++, txn->deadline_ms);
+}
+
+static void begin_pass(struct worker *w, struct txn *txn)
+{
+    txn->stage = TXN_STAGE_TAKE;
+    txn->is_careful = txn->n_passes++ == (txn->writes ? 1 : TXN_READ_PASSES);
+    txn->pass_id = prng_next(&w->prng) | 1;
+    txn->trouble = TROUBLE_NONE;
+    txn->n_begun = 0;
+    txn->n_value_bytes = 0;
+    w->stats.n_txn_careful += txn->is_careful;
+    do
+        take_next(w, txn);
+    while (!txn->is_careful && txn->n_begun < txn->n_keys);
+}
+
+static void begin_check(struct worker *w, struct txn *txn)
+{
+    txn->stage = TXN_STAGE_CHECK;
+    for (uint32_t i = 0; i < txn->n_keys; i++)
+        ask(w, txn, &(struct wire_lead){.key = txn->keys[i].key, .update.kind = UPDATE_LOOK}, i,
+            txn->deadline_ms);
+}
+
+/* False if the key's partition has been dropped, and its intent with it. */
+static bool list_key(const struct worker *w, const struct key *key, struct decision_intent *ret)
+{
+    const struct wire_ring *ring = ring_wire(w->ring);
+    const struct wire_bound *bound;
+    uint32_t partition;
+
+    ret->bucket = key->bucket;
+    ret->first = key->partition;
+    ret->second = key->sort;
+    if (!bucket_is_own(key->bucket))
+        return true;
+    partition = ring_locate(w->ring, key).partition;
+    bound = partition == RING_CLOSED ? NULL : ring_bound(w->ring, partition);
+    if (!bound)
+        return false;
+    ret->first = bound->low;
+    ret->second = wire_bounds_high(ring->bounds, ring->n_bounds, (size_t)(bound - ring->bounds));
+    return true;
+}
+
+/* The step may outlast the client's deadline: only its answer lets us free the keys. */
+static void begin_commit(struct worker *w, struct txn *txn)
+{
+    struct decision decision = {.kind = DECISION_COMMITTED, .epoch = ring_epoch(w->ring)};
+    struct wire_lead step = {
+        .key = txn->decision_key, .update.kind = UPDATE_COMMIT, .attempt.mark = txn->attempt.mark};
+    uint8_t *end = decision_write(&decision, txn->decision);
+
+    for (uint32_t i = 0; i < txn->n_keys; i++) {
+        struct decision_intent listed = {.place = i, .origin = txn->keys[i].sight.intent};
+
+        if (txn->keys[i].sight.was_taken && list_key(w, &txn->keys[i].key, &listed))
+            end = decision_write_intent(&listed, end);
+    }
+    step.value = slice_of(txn->decision, (size_t)(end - txn->decision));
+    ask(w, txn, &step, 0, max_u64(txn->deadline_ms, w->now_ms + STEP_MS));
+    if (txn->n_asked > 0)
+        txn->stage = TXN_STAGE_COMMIT;
+}
+
+static void begin_apply(struct worker *w, struct txn *txn)
+{
+    txn->stage = TXN_STAGE_APPLY;
+    for (uint32_t i = 0; i < txn->n_keys; i++) {
+        const struct txn_key *key = &txn->keys[i];
+        struct wire_lead step = {.key = key->key,
+                                 .update = {.kind = UPDATE_APPLY, .if_version = key->sight.intent}};
+
+        if (key->sight.was_taken)
+            ask(w, txn, &step, i, w->now_ms + STEP_MS);
+    }
+}
+
+/* ---- stages -------------------------------------------------------------------------------- */
+
+/* No commit has been sent for this pass, so its intents are ours to undo (X4). The next pass need
+ * not wait for that: its intents have another name. */
+static void end_pass(struct worker *w, struct txn *txn, struct effects *out)
+{
+    tell_taken(w, txn, UPDATE_UNDO);
+    if (txn->op && txn->trouble == TROUBLE_CONFLICT && !txn->is_careful) {
+        begin_pass(w, txn);
+        return;
+    }
+    txn->stage = TXN_STAGE_OVER;
+    if (txn->trouble)
+        reply_trouble(w, txn, out);
+    else
+        reply_outcome(w, txn, TXN_DONE, out);
+}
+
+/* Begins stages until one has to wait for answers. */
+static void go_on(struct worker *w, struct txn *txn, struct effects *out)
+{
+    while (txn->n_asked == 0 && txn->stage != TXN_STAGE_OVER) {
+        if (txn->stage == TXN_STAGE_APPLY) {
+            if (!txn->trouble)
+                tell(w, txn, &txn->decision_key, UPDATE_CLOSE);
+            txn->stage = TXN_STAGE_OVER;
+        } else if (txn->trouble || !txn->op || (txn->stage == TXN_STAGE_CHECK && !txn->writes)) {
+            end_pass(w, txn, out);
+        } else if (txn->stage == TXN_STAGE_BAR) {
+            begin_pass(w, txn);
+        } else if (txn->n_begun < txn->n_keys) {
+            take_next(w, txn);
+        } else if (txn->stage == TXN_STAGE_TAKE) {
+            begin_check(w, txn);
+        } else {
+            begin_commit(w, txn);
+        }
+    }
+}
+
+/* ---- answers ------------------------------------------------------------------------------- */
+
+static void note_conflict(struct txn *txn)
+{
+    if (!txn->trouble)
+        txn->trouble = TROUBLE_CONFLICT;
+}
+
+static void recv_taken(struct worker *w, struct txn *txn, struct txn_key *key, uint64_t token,
+                       const struct wire_update_result *shown)
+{
+    if (!shown->done && !version_is_none(shown->intent)) {
+        key->sight.was_taken = false;
+        note_conflict(txn);
+        return;
+    }
+    key->sight.intent = shown->intent;
+    key->sight.existed = shown->existed;
+    key->sight.version = shown->version;
+    key->sight.token = token;
+    reply_keep_results(w, txn, key, shown);
+}
+
+/* X1. */
+static bool is_unchanged(const struct txn_sight *sight, uint64_t token,
+                         const struct wire_update_result *shown)
+{
+    if (token != sight->token || version_compare(shown->intent, sight->intent) != 0)
+        return false;
+    if (sight->was_taken)
+        return !version_is_none(shown->intent);
+    return shown->existed == sight->existed && version_compare(shown->version, sight->version) == 0;
+}
+
+/* Answers the client by a decision that does not commit the present attempt. first_mark: of the
+ * earliest attempt that may have sent a commit. False: none has committed, and none ever will. */
+static bool tell_decided(struct worker *w, struct txn *txn, const struct decision *decision,
+                         uint64_t first_mark, struct effects *out)
+{
+    if (decision->kind >= DECISION_COMMITTED)
+        reply_outcome(w, txn, TXN_DONE_BEFORE, out);
+    else if (decision->kind == DECISION_NONE || decision_may_have_expired(decision, first_mark))
+        reply_unknown(w, txn, false, out);
+    else
+        return false;
+    return true;
+}
+
+static void recv_bar(struct worker *w, struct txn *txn, struct slice value, struct effects *out)
+{
+    struct decision decision = decision_read(value);
+
+    txn->stage = TXN_STAGE_OVER;
+    if (tell_decided(w, txn, &decision, txn->attempt.doubt_first, out))
+        return;
+    if (txn->n_keys == 0)
+        reply_outcome(w, txn, TXN_NOT_DONE, out);
+    else if (txn->attempt.mark < decision.bar)
+        reply_mark(w, txn, decision.bar, out);
+    else
+        txn->stage = TXN_STAGE_BAR;
+}
+
+static void recv_commit(struct worker *w, struct txn *txn, const struct wire_lead_reply *reply,
+                        struct effects *out)
+{
+    struct decision decision = decision_read(reply->result.value);
+
+    txn->stage = TXN_STAGE_OVER;
+    if (reply->error.code) {
+        reply_unknown(w, txn, true, out);
+    } else if (reply->result.done) {
+        w->stats.n_txn_committed++;
+        reply_outcome(w, txn, TXN_DONE, out);
+        begin_apply(w, txn);
+    } else {
+        w->stats.n_txn_barred += decision.kind == DECISION_BARRED;
+        tell_taken(w, txn, UPDATE_UNDO);
+        if (!tell_decided(w, txn, &decision, txn->attempt.mark, out))
+            reply_mark(w, txn, decision.bar, out);
+    }
+}
+
+static void recv_answer(struct worker *w, struct op_inside *asker, const struct op *step,
+                        const struct wire_lead_reply *reply, struct effects *out)
+{
+    struct txn *txn = txn_of(asker);
+    struct txn_key *key = &txn->keys[step->id];
+
+    txn->n_asked--;
+    if (txn->op)
+        delay_note(w, txn->op, DELAY_NO_SLOT);
+    if (txn->stage == TXN_STAGE_COMMIT)
+        recv_commit(w, txn, reply, out);
+    else if (txn->stage == TXN_STAGE_APPLY)
+        txn->trouble = step_has_finished(reply) ? txn->trouble : TROUBLE_ERROR;
+    else if (reply->error.code)
+        reply_keep_error(txn, &reply->error, txn->stage == TXN_STAGE_BAR ? 0 : key->first_item + 1);
+    else if (txn->stage == TXN_STAGE_BAR)
+        recv_bar(w, txn, reply->result.value, out);
+    else if (txn->stage == TXN_STAGE_TAKE)
+        recv_taken(w, txn, key, step->token, &reply->result);
+    else if (!is_unchanged(&key->sight, step->token, &reply->result))
+        note_conflict(txn);
+    go_on(w, txn, out);
+}
+
+/* ---- the client's operation ---------------------------------------------------------------- */
+
+/* A mark that lies far ahead would take the stamps of the decision's partition along. One that is
+ * far behind may lie below a purge floor, which would leave the outcome unknown. */
+static bool has_sound_mark(const struct worker *w, uint64_t mark)
+{
+    return mark <= clock_latest(&w->clock, w->wall_ms) &&
+           mark + version_hlc_from_ms(LIMIT_DEADLINE_MAX_MS) >= clock_told(&w->clock, w->wall_ms);
+}
+
+void txn_begin(struct worker *w, struct txn *txn, struct effects *out)
+{
+    const struct wire_attempt *attempt = &txn->attempt;
+    bool bars = attempt->doubt_last && (txn->writes || txn->n_keys == 0);
+
+    txn->asker.recv = recv_answer;
+    if (bars && (attempt->doubt_last > clock_latest(&w->clock, w->wall_ms) || !w->has_strong)) {
+        reply_unknown(w, txn, w->has_strong, out);
+        return;
+    }
+    if (txn->n_keys > 0 && !has_sound_mark(w, attempt->mark)) {
+        reply_mark(w, txn, 0, out);
+        return;
+    }
+    op_arm(w, txn->op, w->now_ms + TXN_RENEW_MS);
+    if (bars)
+        ask(w, txn,
+            &(struct wire_lead){.key = txn->decision_key,
+                                .update.kind = UPDATE_BAR,
+                                .attempt.mark = attempt->doubt_last},
+            0, txn->deadline_ms);
+    go_on(w, txn, out);
+}
+
+void txn_timer(struct worker *w, struct op *op, struct effects *out)
+{
+    struct txn *txn = txn_of(op->strong.inside);
+
+    if (w->now_ms < op->deadline_ms) {
+        tell_taken(w, txn, UPDATE_LOOK);
+        op_arm(w, op, w->now_ms + TXN_RENEW_MS);
+    } else if (txn->stage == TXN_STAGE_COMMIT) {
+        reply_unknown(w, txn, true, out);
+    } else {
+        reply_keep_error(txn, &(struct wire_error){.code = ERR_DEADLINE, .retryable = true}, 0);
+        reply_trouble(w, txn, out);
+    }
+}

@@ -1,0 +1,103 @@
+/* txn_impl: a transaction at its coordinator.
+ *
+ * It lies in one blob with its keys, items, results and decision. The client's operation and each
+ * of its steps hold a reference, so it outlives the answer for as long as steps are under way.
+ */
+#ifndef QUOIT_CORE_TXN_IMPL_H
+#define QUOIT_CORE_TXN_IMPL_H
+
+#include "server/core/txn/step.h"
+#include "server/core/txn/txn.h"
+#include "server/core/value/decision.h"
+#include "server/core/value/items.h"
+
+/*   [BAR] --> TAKE --> CHECK --> COMMIT --> APPLY --> OVER
+ *              ^---------'   after a conflict            any stage may lead here */
+enum txn_stage {
+    TXN_STAGE_BAR,   /* rules out the earlier attempts */
+    TXN_STAGE_TAKE,  /* round 1 */
+    TXN_STAGE_CHECK, /* round 2 */
+    TXN_STAGE_COMMIT,
+    TXN_STAGE_APPLY,
+    TXN_STAGE_OVER
+};
+
+/* What stops a pass. Of several, the highest counts. */
+enum txn_trouble {
+    TROUBLE_NONE,
+    TROUBLE_CONFLICT, /* a key is held, or has changed */
+    TROUBLE_ERROR,
+    TROUBLE_REFUSED /* by an item, at an instant within the request */
+};
+
+/* What the present pass has found at a key. */
+struct txn_sight {
+    bool was_taken;        /* a TAKE was sent, whatever has come of it */
+    struct version intent; /* none: the key was only looked at */
+    bool existed;
+    struct version version;
+    uint64_t token; /* tells the area */
+};
+
+struct txn_key {
+    struct key key;
+    struct slice items;
+    struct items_needs needs;
+    uint32_t first_item;
+    struct txn_sight sight;
+};
+
+struct txn {
+    struct op_inside asker;
+    struct blob *blob; /* that it lies in */
+    struct op *op;     /* the client's; NULL once that is answered */
+    struct wire_attempt attempt;
+    uint64_t deadline_ms;
+    enum txn_stage stage;
+    bool writes;
+    uint32_t n_asked; /* steps whose answers the stage waits for */
+
+    uint32_t n_passes;
+    uint64_t pass_id; /* random: names the intents of the present pass, and of no other */
+    bool is_careful;
+    uint32_t n_begun; /* keys that round 1 has asked for */
+    enum txn_trouble trouble;
+    struct wire_error error; /* its text is static, or lies in op.strong.found[0] */
+    uint32_t refused;        /* the index of that item */
+
+    struct wire_update_result *results; /* [n_items]; their values lie in op.strong.shown */
+    uint32_t n_items;
+    size_t n_value_bytes;
+    struct key decision_key;
+    uint8_t decision_key_bytes[DECISION_KEY_BYTES];
+    uint8_t *decision; /* room for the value of COMMITTED; written once */
+    uint32_t n_keys;
+    struct txn_key keys[]; /* ascending; the index is the key's place */
+};
+
+static inline struct txn *txn_of(struct op_inside *asker)
+{
+    return list_entry(asker, struct txn, asker);
+}
+
+/* ---- coordinator.c ---- */
+
+void txn_begin(struct worker *w, struct txn *txn, struct effects *out);
+
+/* ---- reply.c ---- */
+
+/* Notes an error of the pass. item: 1 + the index of the item that it is about, or 0. */
+void reply_keep_error(struct txn *txn, const struct wire_error *error, uint32_t item);
+/* Judges the key's items on the state that its leader has shown, and keeps their results. */
+void reply_keep_results(struct worker *w, struct txn *txn, const struct txn_key *key,
+                        const struct wire_update_result *shown);
+/* The rest answer the client, unless that has been done. */
+void reply_outcome(struct worker *w, struct txn *txn, enum wire_txn_outcome outcome,
+                   struct effects *out);
+void reply_trouble(struct worker *w, struct txn *txn, struct effects *out);
+/* may_repeat: the client can still find out. */
+void reply_unknown(struct worker *w, struct txn *txn, bool may_repeat, struct effects *out);
+/* Refuses the attempt, and names a mark of at least `least` with which it can be sent again. */
+void reply_mark(struct worker *w, struct txn *txn, uint64_t least, struct effects *out);
+
+#endif
