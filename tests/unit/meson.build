@@ -209,6 +209,8 @@ unit_tests = {
     'client_pieces': client_dep,
     'client_token': client_dep,
     'cert_hosts': cert_dep,
+    'client_transact': [client_dep, wrap_malloc_dep],
+    'client_txn': client_dep,
     'client_update': client_dep,
     'client_uv': client_dep,
     'client_walk': [client_dep, wrap_malloc_dep],

@@ -49,7 +49,8 @@ struct story {
     struct wire_request request; /* sent last */
     /* Of the request that ended last: */
     char text[SESSION_TEXT_BYTES];
-    uint32_t attempts;
+    uint32_t attempts, item;
+    struct wire_attempt attempt;
     enum quoit_existed existed;
 };
 
@@ -120,6 +121,8 @@ static inline void note_send(struct story *t, const struct session_action *a)
              req.key.partition.len ? (const char *)req.key.partition.data : "");
     if (req.op == OP_RING)
         snprintf(sent->key, sizeof(sent->key), "ring");
+    if (req.op == OP_TXN)
+        snprintf(sent->key, sizeof(sent->key), "txn");
     sent->id = req.id;
     sent->conn = a->conn;
     sent->op = req.op;
@@ -156,6 +159,8 @@ static inline void note_done(struct story *t, const struct session_done *d)
     snprintf(t->text, sizeof(t->text), "%.*s", (int)d->text.len,
              d->text.len ? (const char *)d->text.data : "");
     t->attempts = d->attempts;
+    t->item = d->item;
+    t->attempt = d->asked->attempt;
     t->existed = d->code ? QUOIT_EXISTED_NOT_KNOWN : update_existed(d);
 }
 
