@@ -1,4 +1,4 @@
-/* verdict: see verdict.h. rule.c decides; this file brings it the time, and adds the version. */
+/* verdict: see verdict.h. rule.h decides; this file brings it the time, and adds the version. */
 #include "server/core/strong/verdict.h"
 
 #include "proto/number.h"
