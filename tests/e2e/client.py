@@ -11,14 +11,17 @@ it is what the tests need and what a reader can take apart.
 """
 
 import importlib
+import secrets
 import socket
 import struct
 import subprocess
 import sys
+import time
 
 import murmur3
 
 FRAME_BYTES_MAX = 9 << 20
+TERM = 41  # the error that asks for a higher mark
 
 
 class QuoitError(Exception):
@@ -32,6 +35,7 @@ class QuoitError(Exception):
         self.retryable = error.retryable
         self.limit = error.limit
         self.actual = error.actual
+        self.item = error.item
 
 
 def load_schemas(schemas, scratch):
@@ -56,6 +60,7 @@ class Client:
             self.socket = tls.wrap_socket(self.socket, server_hostname=address[0])
         self.next_id = 1
         self.hlc = 0
+        self.last_mark = 0
         self.ring_epoch = 0
 
     def __enter__(self):
@@ -155,6 +160,25 @@ class Client:
         """fields: of an UpdateRequest. attempt: a dictionary of an Attempt, or None."""
         return self.call(update=self.pb.UpdateRequest(
             key=self.key(partition_key, bucket=bucket), **fields), attempt=attempt)
+
+    def mark(self):
+        """For an attempt: not below the time, and above all that the nodes have told."""
+        return max(time.time_ns() // 1_000_000 << 16, self.hlc + 1)
+
+    def txn(self, *items, txn_id=None, doubts=(0, 0), **options):
+        """items: dictionaries of a TxnItem. doubts: the marks of the first and the last attempt
+        whose outcome is not known. Leaves the mark of its own last attempt in last_mark."""
+        txn = {"id": txn_id or secrets.token_bytes(16), "items": items}
+        self.last_mark = self.mark()
+        while True:
+            try:
+                return self.call(txn=txn, **options, attempt={
+                    "id": 1, "mark": self.last_mark, "doubt_first": doubts[0],
+                    "doubt_last": doubts[1]})
+            except QuoitError as error:
+                if error.code != TERM:
+                    raise
+                self.last_mark = error.limit
 
     def bucket(self, order, name=b"", **definition):
         """Returns {name: id} of all buckets after the order. Later requests name that epoch."""

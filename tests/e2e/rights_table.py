@@ -144,6 +144,7 @@ RECORDS = [
     Row("update, if version", BOTH, update(value=b"2", condition="IF_VERSION",
                                            if_version={"hlc": 1, "actor": 1})),
     Row("update, if value", BOTH, update(value=b"2", condition="IF_VALUE", if_value=b"1")),
+    Row("update, if at least", BOTH, update(value=b"2", condition="IF_AT_LEAST", at_least=1)),
     Row("update, delete", BOTH, update(kind="UPDATE_DELETE")),
     Row("update, add", BOTH, update(kind="UPDATE_ADD", amount=1)),
     Row("update, expire", BOTH, update(kind="UPDATE_EXPIRE", ttl_ms=600_000)),
@@ -165,6 +166,45 @@ RECORDS = [
         "key_start": b"a", "key_end": b"z", "low": b"", "high": b"", "probes": False}}}),
     Row("select, prefix", READERS | {"longer_prefix"},
         {"select": of_a_partition(key_prefix=INSIDE)}),
+]
+
+
+def txn(*items):
+    def make(root):
+        request = {"txn": {"id": b"%016d" % next(NUMBERS),
+                           "items": [{"key": KEY, **item} for item in items]}}
+        return {**of_a_number(**request)(root), "attempt": {"id": 1, "mark": root.mark()}}
+    return make
+
+
+def outcome(root):
+    request = txn()(root)
+    mark = request["attempt"]["mark"]
+    request["attempt"].update(doubt_first=mark, doubt_last=mark)
+    return request
+
+
+GET, PUT, DELETE = {"kind": "UPDATE_GET"}, {"value": b"2"}, {"kind": "UPDATE_DELETE"}
+KEY_ELSEWHERE = {"bucket": STRONG, "partition_key": ELSEWHERE + b"key"}
+TRANSACTIONS = [
+    Row("txn, get", READERS, txn(GET, {**GET, "condition": "IF_PRESENT"})),
+    Row("txn, check", READERS, txn(
+        {"kind": "UPDATE_CHECK", "condition": "IF_AT_LEAST", "at_least": 1},
+        {"kind": "UPDATE_CHECK", "condition": "IF_VALUE", "if_value": b"1"},
+        {"kind": "UPDATE_CHECK", "condition": "IF_VERSION", "if_version": {"hlc": 1}})),
+    Row("txn, put and del", WRITERS, txn(
+        {**PUT, "ttl_ms": 600_000}, DELETE, {**PUT, "expires_ms": FAR_MS},
+        {**PUT, "forever": True})),
+    *(Row(f"txn, put and {name}", BOTH, txn(PUT, item)) for name, item in (
+        ("get", GET), ("put, gives_old", {**PUT, "gives_old": True}),
+        ("put, keeps_life", {**PUT, "keeps_life": True}),
+        ("del, if at least", {**DELETE, "condition": "IF_AT_LEAST"}),
+        ("add", {"kind": "UPDATE_ADD", "amount": 1}),
+        ("expire", {"kind": "UPDATE_EXPIRE", "forever": True}))),
+    Row("txn, put, and get elsewhere", EVERYWHERE | {"in_two_grants", "reads_elsewhere"},
+        txn(PUT, {**GET, "key": KEY_ELSEWHERE})),
+    Row("txn, put, and put elsewhere", EVERYWHERE, txn(PUT, {**PUT, "key": KEY_ELSEWHERE})),
+    Row("txn, its outcome", LOGGED_IN, outcome),
 ]
 
 
@@ -388,7 +428,7 @@ ACCESS = [
         {"join": {"proof": b"x" * 32, "by": b"m" * 16}}, LOGIN),
 ]
 
-TABLE = RECORDS + CLUSTER + PARTITIONS_OF_BUCKETS + ACCESS
+TABLE = RECORDS + TRANSACTIONS + CLUSTER + PARTITIONS_OF_BUCKETS + ACCESS
 # Rows that are sent by those in `who` alone: wrong guesses block the address.
 ONLY_BY_THEM = {"join, with a wrong proof"}
 # What no row has, and why that is no gap.
@@ -396,6 +436,8 @@ LEFT_OUT = {
     "Request.id": "every request has it",
     "LEVEL_DEFAULT": "rows without a level have it",
     "CHANGE_NONE": "no request may have it",
+    "UPDATE_SETTLE": "no request may have it",
+    "IF_NOT_AFTER": "no request may have it",
     "PERIOD_NONE": "policies without `every` have it",
     "BUCKET_KIND_LWW": "rows without a kind have it",
     "ScanRequest.cursor": "the cases on scans follow and forge cursors",

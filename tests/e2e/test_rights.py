@@ -6,6 +6,7 @@ rights that reach open connections.
 """
 
 import itertools
+import json
 import os
 import signal
 import struct
@@ -15,7 +16,7 @@ import time
 from pathlib import Path
 
 import rights_table as table
-from client import frame, load_schemas, partition_of, token_of
+from client import QuoitError, frame, load_schemas, partition_of, token_of
 from doors import (ADMIN, DENIED, LOGIN, READ, WRITE, TlsNodes, add_user, code_of, fingerprint,
                    grant, hashed, refused)
 from harness import check, equal, has, main, wait_until
@@ -190,6 +191,58 @@ def who_may_only_write_learns_nothing_of_what_was_there():
             for there, absent in puts, deletes:
                 equal(*([f.name for f, _ in told.ListFields()] for told in (there, absent)),
                       "fields of the answers with and without a value before")
+
+
+def item(key, kind="PUT", **fields):
+    return {"key": {"bucket": STRONG, "partition_key": key}, "kind": "UPDATE_" + kind, **fields}
+
+
+def check_results_are_screened(root, ann):
+    """She may write all keys, and read those INSIDE."""
+    seen = INSIDE + b"seen"
+    root.txn(*(item(key, value=b"there") for key in (b"put", b"del", seen)))
+    told = ann.txn(item(b"put", value=b"new"), item(b"none", value=b"new"), item(b"del", "DELETE"),
+                   item(b"never", "DELETE"), item(seen, "GET"), item(seen, "DELETE")).results
+    for there, absent in told[0:2], told[2:4]:
+        equal(*([f.name for f, _ in result.ListFields()] for result in (there, absent)),
+              "fields of the results with and without a value before")
+    check(told[0].version.hlc, "a put tells its version")
+    equal((told[4].value, told[5].existed), (b"there", True), "what she may read")
+
+
+def check_refusal_names_its_item(audit, root, ann):
+    try:
+        ann.txn(item(b"first", value=b"x"), item(b"second", "CHECK", condition="IF_ABSENT"))
+        check(False, "it was not refused")
+    except QuoitError as error:
+        equal((error.code, error.item), (DENIED, 2), "code and item")
+        has(error.text, "check needs the right `read` for this key in bucket strong")
+    check(not root.get(b"first", bucket=STRONG).found, "the first item was written")
+    wanted = {"who": "ann", "what": "a transaction's check", "key": "second", "outcome": "DENIED"}
+    wait_until("the audit log has it", lambda: any(
+        wanted.items() <= json.loads(line).items() for line in audit.read_text().split("\n")[:-1]))
+
+
+def check_ids_are_of_their_user(root, ann):
+    done, late = b"d" * 16, b"l" * 16
+    ann.txn(item(b"k", value=b"1"), txn_id=done)
+    doubts = ann.last_mark, ann.last_mark
+    equal([who.txn(txn_id=done, doubts=doubts).outcome for who in (root, ann)],
+          [PB.TXN_NOT_DONE, PB.TXN_DONE_BEFORE], "what root and ann are told")
+    ann.txn(item(b"k", value=b"2"), txn_id=late)
+    equal(root.txn(item(b"k", value=b"3"), txn_id=late, doubts=[ann.last_mark] * 2).outcome,
+          PB.TXN_DONE, "root's transaction with her id")
+
+
+def a_transaction_tells_a_user_no_more_than_its_items_would():
+    audit = Path(SCRATCH.name) / "audit-of-transactions"
+    with cluster(1, "--audit-log", str(audit)) as c:
+        make_buckets(c)
+        c.add_user("ann", grant(WRITE), grant(READ, STRONG, INSIDE))
+        with c.client(0) as root, c.client(0, "ann") as ann:
+            check_results_are_screened(root, ann)
+            check_refusal_names_its_item(audit, root, ann)
+            check_ids_are_of_their_user(root, ann)
 
 
 def a_bucket_that_is_made_again_inherits_no_right():
@@ -536,6 +589,7 @@ def requests_behind_a_hello_that_moves_and_behind_a_login_are_all_answered():
 
 TESTS = [each_request_is_done_for_those_with_the_right_and_refused_for_all_others,
          who_may_only_write_learns_nothing_of_what_was_there,
+         a_transaction_tells_a_user_no_more_than_its_items_would,
          a_bucket_that_is_made_again_inherits_no_right,
          scans_give_all_permitted_keys_and_tell_of_no_other,
          the_end_of_a_full_page_does_not_tell_of_a_hidden_sort_key,
