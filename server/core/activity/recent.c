@@ -111,7 +111,7 @@ static int find_hottest(const struct window *w, enum sheet_list list, uint64_t *
         if (n > most && all > 0) {
             most = n;
             *ret_id = sums.rows[i].id;
-            *ret_permille = (uint32_t)(n * 1000 / all);
+            *ret_permille = (uint32_t)(min_u64(n, all) * 1000 / all); /* rates are rounded */
         }
     }
     usage_table_deinit(&sums);

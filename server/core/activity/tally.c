@@ -95,13 +95,22 @@ void tally_tab_open(struct tally *t, struct tally_tab *tab, const struct subject
     tab->mark = t->mark + s->bucket;
 }
 
+/* Chooses the next request that is timed. Returns the number of requests that this one stands for.
+ */
+static uint32_t draw_timed(struct tally *t)
+{
+    uint32_t every = min_u32(++t->n_sampled, TALLY_TIMED_EVERY);
+
+    t->until_timed = 1 + (uint32_t)(mix_u64(t->mark + t->n_sampled) % (2 * every - 1));
+    return every;
+}
+
 void tally_time(struct tally *t, const struct tally_tab *tab, const struct subject *s,
                 uint64_t began_us)
 {
-    uint32_t every = min_u32(++t->n_sampled, TALLY_TIMED_EVERY);
+    uint32_t every = draw_timed(t);
     struct usage_row *key = usage_table_find(&t->sketch.keys, s->token);
 
-    t->until_timed = 1 + (uint32_t)(mix_u64(t->mark + t->n_sampled) % (2 * every - 1));
     if (t->n_timed == TALLY_TIMED_MAX)
         return;
     t->timed[t->n_timed++] =
@@ -122,6 +131,92 @@ void tally_end_times(struct tally *t, uint64_t now_us)
             timed->of[list]->n_timed += timed->weight;
             timed->of[list]->took_us += timed->weight * minus_u64(now_us, timed->began_us);
         }
+    }
+}
+
+/* ---- transactions -------------------------------------------------------------------------- */
+
+/* Its n_written has the bytes that were read, too. */
+static struct subject subject_of_item(const struct ring *ring, const struct wire_txn_item *item,
+                                      size_t read_bytes)
+{
+    struct ring_place place = ring_locate(ring, &item->key);
+
+    return (struct subject){.bucket = item->key.bucket,
+                            .partition = place.partition,
+                            .key = item->key.partition,
+                            .token = place.token,
+                            .n_written = (uint32_t)(item->value.len + read_bytes),
+                            .is_write = item->update.kind < UPDATE_GET};
+}
+
+static bool share_row(enum sheet_list list, const struct subject *a, const struct subject *b)
+{
+    return list == SHEET_KEYS         ? a->token == b->token
+           : list == SHEET_PARTITIONS ? a->partition == b->partition
+                                      : list == SHEET_USERS || a->bucket == b->bucket;
+}
+
+static struct usage *usage_in(struct tally *t, enum sheet_list list, const struct subject *s,
+                              struct slice user)
+{
+    struct usage_row *key;
+
+    if (list == SHEET_PARTITIONS)
+        return tally_partition(t, s->partition);
+    if (list == SHEET_BUCKETS)
+        return usage_of(t, usage_table_take(&t->buckets, s->bucket));
+    if (list == SHEET_USERS)
+        return usage_of(t, user_row(t, user));
+    key = sketch_find(&t->sketch, s, s->n_written);
+    return key ? &key->usage : &t->nowhere;
+}
+
+/* Counts the item `at` together with all later ones of the same row, and returns that row's usage.
+ * Returns t->nowhere if an earlier item has done so. */
+static struct usage *count_row(struct tally *t, enum sheet_list list, const struct subject *items,
+                               size_t n, size_t at, struct slice user)
+{
+    struct subject sum = items[at];
+    struct usage *usage;
+
+    for (size_t i = 0; i < n; i++) {
+        if (i == at || !share_row(list, &items[i], &items[at]))
+            continue;
+        if (i < at)
+            return &t->nowhere;
+        sum.n_written += items[i].n_written;
+        sum.is_write |= items[i].is_write;
+    }
+    usage = usage_in(t, list, &sum, user);
+    usage_count(usage, sum.is_write ? USAGE_WRITES : USAGE_READS, sum.n_written);
+    return usage;
+}
+
+void tally_count_txn(struct tally *t, const struct ring *ring, const struct wire_txn_request *txn,
+                     const struct wire_response *res, struct slice user, uint64_t began_us)
+{
+    bool has_values = !res->error.code && res->u.txn.outcome == TXN_DONE;
+    struct subject items[LIMIT_TXN_ITEMS];
+    struct tally_timed *timed = &t->timed[t->n_timed];
+    size_t n_timed = min_u64(txn->n_items, TALLY_TIMED_MAX - t->n_timed);
+
+    assert(txn->n_items > 0 && txn->n_items <= LIMIT_TXN_ITEMS);
+    for (size_t i = 0; i < txn->n_items; i++)
+        items[i] =
+            subject_of_item(ring, &txn->items[i], has_values ? res->u.txn.results[i].value.len : 0);
+    for (size_t i = 0; i < txn->n_items; i++)
+        for (enum sheet_list list = 0; list < SHEET_LISTS; list++) {
+            struct usage *usage = count_row(t, list, items, txn->n_items, i, user);
+
+            if (i < n_timed)
+                timed[i].of[list] = usage;
+        }
+    if (--t->until_timed > 0)
+        return;
+    for (uint32_t i = 0, every = draw_timed(t); i < n_timed; i++, t->n_timed++) {
+        timed[i].began_us = began_us;
+        timed[i].weight = every;
     }
 }
 
@@ -184,8 +279,8 @@ struct blob *tally_turn(struct tally *t, const struct ring *ring, uint64_t now_m
     struct blob *b;
 
     assert(t->n_timed == 0);
-    for (uint32_t i = 0; i < t->buckets.n; i++)
-        usage_add(&sheet.total, &t->buckets.rows[i].usage);
+    for (uint32_t i = 0; i < t->users.n; i++)
+        usage_add(&sheet.total, &t->users.rows[i].usage);
     for (uint32_t p = 0; p < n_partitions; p++)
         sheet.n_rows[SHEET_PARTITIONS] += is_used(tally_partition(t, p));
     sketch_sift(&t->sketch, &sheet.total);

@@ -3,6 +3,10 @@
  * A request is counted when it is answered: for its partition, its bucket and its user exactly, and
  * for its key by the sketch. A sample of the requests is timed. At the end of a second the counts
  * become a *sheet*, which never changes and so can be read by another thread.
+ *
+ * A transaction is one request of its user, and one of each key, partition and bucket that it
+ * names: a write where one of its items writes, else a read. So no row exceeds the total, which is
+ * the sum of the users.
  */
 #ifndef QUOIT_CORE_TALLY_H
 #define QUOIT_CORE_TALLY_H
@@ -99,6 +103,9 @@ static inline bool tally_count(struct tally *t, const struct tally_tab *tab,
 /* The request that was just counted began at this time, and lasts until tally_end_times. */
 void tally_time(struct tally *t, const struct tally_tab *tab, const struct subject *s,
                 uint64_t began_us);
+/* Counts a transaction that has items, with its answer, and may time it as tally_time does. */
+void tally_count_txn(struct tally *t, const struct ring *ring, const struct wire_txn_request *txn,
+                     const struct wire_response *res, struct slice user, uint64_t began_us);
 void tally_end_times(struct tally *t, uint64_t now_us);
 
 /* Ends the second, after tally_end_times, and begins the next. ring: the worker's, or NULL. Returns

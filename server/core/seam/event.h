@@ -213,6 +213,9 @@ enum trace_type {
     TRACE_NO_ROOM          /* a get ignores a state that too few slots can store; a = partition */
 };
 
+/* In place of a subject's bucket: the reply's `txn` tells what it was about. */
+#define SUBJECT_TXN UINT32_MAX
+
 /* What the request of a reply was about, so that the edge can count it. */
 struct subject {
     uint32_t bucket;    /* 0: it touched no record or was not admitted, and the rest is not set */
@@ -229,6 +232,8 @@ struct effect {
         struct {
             uint64_t conn, tag;
             struct subject subject;
+            /* With SUBJECT_TXN: the items with their keys, kinds and values; at least one. */
+            const struct wire_txn_request *txn;
             struct wire_response response;
         } reply;
         struct {

@@ -10,6 +10,8 @@
 #include "server/core/request/delay.h"
 #include "server/core/request/own.h"
 #include "server/core/strong/verdict.h"
+#include "server/core/value/decision.h"
+#include "server/core/value/intent.h"
 
 #include <stdlib.h>
 
@@ -153,11 +155,29 @@ static enum strong_wait wait_of(const struct op *op)
                : STRONG_WAIT_KEY;
 }
 
+/* A node that is down, and holds the decision for the intent on this key; or UINT32_MAX. Only a
+ * majority of those replicas can free the key of a silent coordinator. */
+static uint32_t missing_decider(const struct worker *w, const struct strong_key *held)
+{
+    struct intent intent = intent_read(copy_state(held->known));
+    uint8_t bytes[DECISION_KEY_BYTES];
+    struct key key = decision_key(&intent.id, bytes);
+    struct ring_entry entry;
+
+    ring_lookup(w->ring, ring_locate(w->ring, &key).partition, &entry);
+    for (uint32_t i = 0; i < entry.n_slots; i++)
+        if (entry.slots[i].state == SLOT_READY && !worker_node_up(w, entry.slots[i].node))
+            return entry.slots[i].node;
+    return UINT32_MAX;
+}
+
 /* A node whose answer the operation lacks, another node rather than this one; or UINT32_MAX. */
 static uint32_t awaited_node(const struct worker *w, const struct op *op)
 {
     uint32_t node = UINT32_MAX;
 
+    if (wait_of(op) == STRONG_WAIT_TRANSACTION)
+        return missing_decider(w, op->strong.key);
     if (op->stage != STAGE_HANDED && op->stage < STAGE_ELECT)
         return node;
     for (uint32_t i = 0; i < op->entry.n_slots; i++)

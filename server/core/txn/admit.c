@@ -123,9 +123,9 @@ static size_t bytes_of(const struct wire_txn_request *asked)
 
         if (bucket_is_own(key->bucket))
             listed.first.len = listed.second.len = LIMIT_KEY_BYTES;
-        n += sizeof(struct txn_key) + sizeof(struct wire_update_result) + key->partition.len +
-             key->sort.len + ITEMS_HEAD_BYTES + items_bytes(&asked->items[i]) +
-             decision_intent_bytes(&listed);
+        n += sizeof(struct txn_key) + sizeof(struct wire_update_result) +
+             sizeof(struct wire_txn_item) + key->partition.len + key->sort.len + ITEMS_HEAD_BYTES +
+             items_bytes(&asked->items[i]) + decision_intent_bytes(&listed);
     }
     return n;
 }
@@ -148,9 +148,12 @@ static uint8_t *add_key(const struct worker *w, struct txn *txn,
 static void lay_out(const struct worker *w, struct txn *txn, const struct wire_txn_request *asked)
 {
     uint8_t order[LIMIT_TXN_ITEMS], *to;
+    struct wire_txn_item *shown;
 
     txn->results = (struct wire_update_result *)(void *)&txn->keys[asked->n_items];
-    to = (uint8_t *)&txn->results[asked->n_items];
+    shown = (struct wire_txn_item *)(void *)&txn->results[asked->n_items];
+    txn->shown = (struct wire_txn_request){.items = shown, .n_items = asked->n_items};
+    to = (uint8_t *)&shown[asked->n_items];
     sort_items(asked, order);
     for (uint32_t i = 0; i < asked->n_items; i++) {
         const struct wire_txn_item *item = &asked->items[order[i]];
@@ -159,6 +162,10 @@ static void lay_out(const struct worker *w, struct txn *txn, const struct wire_t
             to = add_key(w, txn, asked, order[i], to);
         to = items_write(item, order[i], to);
         txn->keys[txn->n_keys - 1].items.len += items_bytes(item);
+        shown[order[i]] =
+            (struct wire_txn_item){.key = txn->keys[txn->n_keys - 1].key,
+                                   .value = slice_of(to - item->value.len, item->value.len),
+                                   .update.kind = item->update.kind};
     }
     for (uint32_t i = 0; i < txn->n_keys; i++)
         (void)items_survey(txn->keys[i].items, &txn->keys[i].needs);

@@ -3,6 +3,8 @@
 
 #include "proto/number.h"
 
+#include <assert.h>
+
 /* The first room for the values of results: enough for the sums of all items. */
 #define REPLY_VALUE_BYTES 512u
 
@@ -123,13 +125,28 @@ void reply_keep_results(struct worker *w, struct txn *txn, const struct txn_key 
 
 /* ---- answering ----------------------------------------------------------------------------- */
 
+/* The operation stands for the first key alone. The blob outlives it until the step ends. */
+static void show_items(const struct txn *txn, struct effect *reply, const struct effect *end)
+{
+    struct effect *slow = reply + 1;
+
+    assert(reply->type == EFFECT_REPLY);
+    reply->u.reply.subject.bucket = txn->n_items > 0 ? SUBJECT_TXN : 0;
+    reply->u.reply.txn = &txn->shown;
+    if (slow < end && slow->type == EFFECT_SLOW)
+        slow->u.slow.n_bytes = wire_txn_bytes(&txn->shown) + txn->n_value_bytes;
+}
+
 static void reply(struct worker *w, struct txn *txn, struct wire_response *res, struct effects *out)
 {
+    struct effect *first = &out->list[out->n];
     struct op *op = txn->op;
 
+    if (!op)
+        return;
     txn->op = NULL;
-    if (op)
-        op_reply(w, op, res, out);
+    op_reply(w, op, res, out);
+    show_items(txn, first, &out->list[out->n]);
 }
 
 static void place_values(struct txn *txn)

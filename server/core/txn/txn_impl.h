@@ -65,6 +65,7 @@ struct txn {
     struct wire_error error; /* its text is static, or lies in op.strong.found[0] */
     uint32_t refused;        /* the index of that item */
 
+    struct wire_txn_request shown;      /* to the edge, which counts and screens by item */
     struct wire_update_result *results; /* [n_items]; their values lie in op.strong.shown */
     uint32_t n_items;
     size_t n_value_bytes;

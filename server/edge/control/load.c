@@ -223,7 +223,9 @@ static void look_at_strong(struct load *l, const struct node *n)
     static const enum wire_wait waits[STRONG_WAITS] = {[STRONG_WAIT_LEADER] = WAIT_LEADER,
                                                        [STRONG_WAIT_TERM] = WAIT_TERM,
                                                        [STRONG_WAIT_KEY] = WAIT_KEY,
-                                                       [STRONG_WAIT_REPLICAS] = WAIT_REPLICAS};
+                                                       [STRONG_WAIT_REPLICAS] = WAIT_REPLICAS,
+                                                       [STRONG_WAIT_TRANSACTION] =
+                                                           WAIT_TRANSACTION};
     struct strong_waits *s = &l->waits;
 
     *s = (struct strong_waits){.longest_node = UINT32_MAX};

@@ -32,11 +32,12 @@ struct doorway {
     struct access *access; /* NULL: the node has not read its ring yet */
     uint64_t access_generation, tls_generation;
     uint64_t look; /* grows when either generation does; from 1 */
-    /* These four hold until the next call of any door. */
+    /* These five hold until the next call of any door. */
     char why[LIMIT_ERROR_TEXT_BYTES]; /* the sentence of a refusal */
     uint32_t item;       /* 1 + the index of the refused item of a transaction; else 0 */
     struct buf prefixes; /* of a scan that has passed */
     uint8_t cursor[LIMIT_CURSOR_BYTES];
+    struct wire_update_result results[LIMIT_TXN_ITEMS]; /* of a screened transaction */
 };
 
 enum door_state {
@@ -99,6 +100,10 @@ int door_admit_large(struct door *d);
  * is_blind: its request has passed as DOOR_BLIND. */
 const struct wire_response *door_screen(struct door *d, const struct wire_response *res,
                                         bool is_blind, struct wire_response *room);
+/* The same for the result of a transaction that has passed as DOOR_BLIND. */
+const struct wire_response *door_screen_txn(struct door *d, const struct wire_response *res,
+                                            const struct wire_txn_request *txn,
+                                            struct wire_response *room);
 
 /* ---- door_login.c ---------------------------------------------------------------------------- */
 

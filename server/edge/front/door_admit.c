@@ -258,6 +258,26 @@ static void hide_existence(struct wire_response *res)
         res->u.write = (struct wire_write_result){.replicas = res->u.write.replicas};
 }
 
+/* Only a del tells of a key without the right to read it: a plain put does not look at its key. */
+const struct wire_response *door_screen_txn(struct door *d, const struct wire_response *res,
+                                            const struct wire_txn_request *txn,
+                                            struct wire_response *room)
+{
+    struct wire_update_result *results = d->way->results;
+
+    if (res->error.code || res->u.txn.outcome != TXN_DONE)
+        return res;
+    door_look(d);
+    for (size_t i = 0; i < txn->n_items; i++) {
+        results[i] = res->u.txn.results[i];
+        if (txn->items[i].update.kind == UPDATE_DELETE && !may_read(d, &txn->items[i].key))
+            results[i] = (struct wire_update_result){.done = true};
+    }
+    *room = *res;
+    room->u.txn.results = results;
+    return room;
+}
+
 static void seal_cursor(struct door *d, struct wire_response *res)
 {
     struct slice *cursor = &res->u.scan.cursor;

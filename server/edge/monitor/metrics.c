@@ -235,6 +235,7 @@ static void write_strong(struct prometheus *p, const struct node *n,
     prom_labelled(p, "reason", "term", waits->n_waiting[STRONG_WAIT_TERM]);
     prom_labelled(p, "reason", "key", waits->n_waiting[STRONG_WAIT_KEY]);
     prom_labelled(p, "reason", "replicas", waits->n_waiting[STRONG_WAIT_REPLICAS]);
+    prom_labelled(p, "reason", "transaction", waits->n_waiting[STRONG_WAIT_TRANSACTION]);
     prom_real(p, METRIC_GAUGE, "quoit_strong_longest_wait_seconds",
               "Time so far of the request to a strong bucket that has waited longest.",
               (double)waits->longest_ms / 1e3);

@@ -156,10 +156,16 @@ void client_password_checked(struct worker_loop *wl, const struct letter *letter
     conn_release(&cl->conn, HOLD_LOGIN);
 }
 
-const struct wire_response *client_screen(struct conn *c, const struct wire_response *res,
-                                          uint64_t tag, struct wire_response *room)
+const struct wire_response *client_screen(struct conn *c, const struct effect *e,
+                                          struct wire_response *room)
 {
-    return door_screen(&((struct client *)c)->door, res, tag & CLIENT_TAG_BLIND, room);
+    struct door *door = &((struct client *)c)->door;
+    const struct wire_response *res = &e->u.reply.response;
+    bool is_blind = e->u.reply.tag & CLIENT_TAG_BLIND;
+
+    if (is_blind && res->type == RESULT_TXN)
+        return door_screen_txn(door, res, e->u.reply.txn, room);
+    return door_screen(door, res, is_blind, room);
 }
 
 void client_asker(const struct conn *c, struct asker *ret)

@@ -79,8 +79,16 @@ static void count_reply(struct worker_loop *wl, struct conn *c, const struct eff
     const struct subject *s = &e->u.reply.subject;
     struct tally_tab *tab = c ? client_tab(c) : &wl->gone_tab;
 
-    if (!tally_tab_fits(&wl->tally, tab, s))
-        tally_tab_open(&wl->tally, tab, s, c ? client_user(c) : (struct slice){0});
+    if (!tally_tab_fits(&wl->tally, tab, s)) {
+        struct slice user = c ? client_user(c) : (struct slice){0};
+
+        if (s->bucket == SUBJECT_TXN) { /* no tab fits it */
+            tally_count_txn(&wl->tally, wl->ring, e->u.reply.txn, &e->u.reply.response, user,
+                            meter_tag_us(e->u.reply.tag & ~CLIENT_TAG_BLIND));
+            return;
+        }
+        tally_tab_open(&wl->tally, tab, s, user);
+    }
     if (tally_count(&wl->tally, tab, s, size + s->n_written))
         tally_time(&wl->tally, tab, s, meter_tag_us(e->u.reply.tag & ~CLIENT_TAG_BLIND));
 }
@@ -97,7 +105,7 @@ static void run_reply(struct worker_loop *wl, const struct effect *e)
         count_reply(wl, c, e, size);
     if (c) {
         conn_answered(c, size);
-        res = client_screen(c, res, e->u.reply.tag, &room);
+        res = client_screen(c, e, &room);
     }
     outcome = meter_outcome_of(c ? pack_reply(c, res, size) : res->error.code);
     if (outcome == METER_OK && res->type == RESULT_GET && !res->u.get.found)

@@ -340,6 +340,41 @@ static void one_connection_counts_for_each_bucket_that_it_uses(void **state)
     assert_int_equal(r.n_buckets, 0);
 }
 
+/* The keys h and i lie in one partition. */
+static void a_transaction_counts_once_for_its_user_and_for_each_thing_that_it_names(void **state)
+{
+    const struct wire_txn_item items[] = {
+        {{orders, slice_str("h")}, .update.kind = UPDATE_GET},
+        {{orders, slice_str("i"), slice_str("1")}, .update.kind = UPDATE_CHECK},
+        {{BUCKET_DEFAULT, slice_str("d")}, .update.kind = UPDATE_GET},
+        {{orders, slice_str("i"), slice_str("2")}, slice_str("new")}};
+    const struct wire_update_result results[] = {{.value = slice_str("12345")}, {0}, {0}, {0}};
+    const struct wire_response res = {.type = RESULT_TXN, .u.txn = {TXN_DONE, results, 4}};
+    const struct wire_traffic whole = {0, PER_MINUTE, 0, 8ull * PER_MINUTE, 300};
+
+    tally_count_txn(&tallies[0], c->ring, &(struct wire_txn_request){.items = items, .n_items = 4},
+                    &res, slice_str("ann"), 5000);
+    tally_end_times(&tallies[0], 5300);
+    finish();
+    assert_true(r.n_keys == 3 && r.n_partitions == 2 && r.n_buckets == 2 && r.n_users == 1);
+    const struct wire_traffic got[] = {told_of(slice_str("h")),
+                                       told_of(slice_str("i")),
+                                       r.buckets[r.buckets[1].bucket != orders].traffic,
+                                       r.buckets[r.buckets[1].bucket == orders].traffic,
+                                       r.partitions[r.partitions[1].bucket == orders].traffic,
+                                       r.users[0].traffic,
+                                       r.total};
+    const struct wire_traffic wanted[] = {{PER_MINUTE, 0, 5ull * PER_MINUTE, 0, 300},
+                                          {0, PER_MINUTE, 0, 3ull * PER_MINUTE, 300},
+                                          {PER_MINUTE, 0, 0, 0, 300},
+                                          whole,
+                                          whole,
+                                          whole,
+                                          whole};
+
+    assert_memory_equal(got, wanted, sizeof wanted);
+}
+
 static void the_latency_of_a_sample_is_not_that_of_the_first_requests(void **state)
 {
     COUNT(1500, "k", .took_us = 10000);
@@ -435,6 +470,7 @@ int main(void)
         TEST(a_sketch_that_is_full_has_room_in_the_next_second),
         TEST(partitions_buckets_and_users_are_counted_exactly),
         TEST(one_connection_counts_for_each_bucket_that_it_uses),
+        TEST(a_transaction_counts_once_for_its_user_and_for_each_thing_that_it_names),
         TEST(the_latency_of_a_sample_is_not_that_of_the_first_requests),
         TEST(the_first_of_each_ranking_are_told_within_the_limit_of_a_message),
         TEST(a_worker_that_hangs_drops_out_and_is_not_too_busy_afterwards),
