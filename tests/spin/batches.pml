@@ -30,7 +30,10 @@
  *   BUG_FIRST_OPEN     a round that fails leaves only its first add open
  *   BUG_LATE_REFUSED   an add is refused at its deadline, although a batch carries it
  *   BUG_LOOK_FREES     a look that is judged anew takes the adds of its batch along
- *   BUG_ALL_JOINS      an add at `all` joins a batch */
+ *   BUG_ALL_JOINS      an add at `all` joins a batch
+ *   BUG_TAKE_JOINS     a transaction's TAKE joins a batch. The record is then an intent with a
+ *                      stamp of its own. Undone, it has the origin of the last add. That is below
+ *                      the open stamp, so the batch counts as not chosen, and is done twice */
 #ifndef REQUESTS
 #define REQUESTS 3
 #endif
@@ -162,6 +165,9 @@ inline send_batch() {
     :: n < head + size && WAITS(n) && (n == head || JOINS(n)) -> judge(n); n++
     :: else -> break
     od;
+#ifdef BUG_TAKE_JOINS
+    last++; /* the intent's stamp, which the register loses again when the intent is undone */
+#endif
     printf("requests %d to %d are sent as value %d, stamp %d\n", head, n - 1, judged, last);
     for (i : head .. n - 1) {
         open[i] = (WAITS(i) -> last : 0);

@@ -3,7 +3,7 @@
 each mistake that a model knows is caught.
 
     run.py [NAME ...]           prints TAP; NAME: a model, or a part of a line's name
-    run.py --large [NAME ...]   instead, the models of strong buckets with larger bounds
+    run.py --large [NAME ...]   instead, strong buckets and transactions with larger bounds
 
 A model that is searched to its end without an error holds, within its bounds; one that is not
 searched to its end within CPU_S has failed as well. A mistake must end in a failed assertion of the
@@ -36,6 +36,7 @@ ONE_TERM = ["TERMS=1"]
 TWICE = ["TIME=4"]
 THRICE = ["TIME=4", "ATTEMPTS=3"]
 BATCH = TWICE + ["BATCH"]
+SWEPT = ["SWEEP", "QUICK"]
 
 # (what it says, model, switches, whether it holds)
 RUNS = [
@@ -239,6 +240,7 @@ RUNS = [
     ("mistake: a look frees the writes of a batch that is hidden", "batches",
      ["BUG_LOOK_FREES"], False),
     ("mistake: a write at all joins a batch", "batches", ["BUG_ALL_JOINS"], False),
+    ("mistake: a transaction's TAKE joins a batch", "batches", ["BUG_TAKE_JOINS"], False),
     ("an interval is dropped, tidied and opened again", "reopen", [], True),
     ("mistake: opened in the old area", "reopen", ["BUG_SAME_AREA"], False),
     ("mistake: opened without a wait", "reopen", ["BUG_NO_WAIT"], False),
@@ -287,6 +289,64 @@ RUNS = [
     ("mistake: only rows that were seen to leave are wiped", "halves", ["BUG_ROWS_ONLY"], False),
     ("mistake: a wipe waits only for its own row's records", "halves", ["BUG_OWN_ROW"], False),
     ("mistake: a fill's first fact precedes its wipe", "halves", ["BUG_FACT_FIRST"], False),
+    ("two transactions write the same keys", "txn", ["CASE=1", "QUICK"], True),
+    ("two transactions read what the other writes", "txn", ["CASE=2"], True),
+    ("a transaction reads what another writes", "txn", ["CASE=3"], True),
+    ("a transaction reads keys that come, go and are purged", "txn", ["CASE=6"], True),
+    ("a transaction writes beside plain requests", "txn", ["CASE=8", "PLAIN=2"], True),
+    ("a transaction reads and writes beside plain requests", "txn", ["CASE=9", "PLAIN=2"], True),
+    ("a transaction's steps come late, in both passes", "txn", ["CASE=9", "PLAIN=1", "LATE=1"],
+     True),
+    ("two transactions end without a resolver", "txn", ["CASE=1", "LIVE"], True),
+    ("two transactions on three keys end without a resolver", "txn", ["CASE=7", "LIVE"], True),
+    ("two transactions on three keys", "txn", ["CASE=7", "QUICK"], True),
+    ("a transaction is repeated while decisions expire", "txn", ["CASE=4"] + SWEPT, True),
+    ("a transaction with a condition is repeated", "txn", ["CASE=5"] + SWEPT, True),
+    ("a write skew beside a plain request", "txn", ["CASE=2", "PLAIN=1", "QUICK"], True),
+    ("a transaction reads beside another and a plain request", "txn",
+     ["CASE=3", "PLAIN=1", "QUICK"], True),
+    ("a transaction is repeated, and a step comes late", "txn",
+     ["CASE=4", "LATE=1", "QUICK"], True),
+    ("a step comes late, beside the sweeper and a plain request", "txn",
+     ["CASE=8", "LATE=1", "PLAIN=1"] + SWEPT, True),
+    ("two steps come late, beside the sweeper and two resolvers", "txn",
+     ["CASE=8", "LATE=2", "RESOLVERS=2"] + SWEPT, True),
+    ("mistake: written keys are not looked at again", "txn",
+     ["CASE=8", "PLAIN=2", "BUG_NO_CHECK_WRITTEN"], False),
+    ("mistake: read keys are not looked at again", "txn",
+     ["CASE=2", "QUICK", "BUG_NO_CHECK_READ"], False),
+    ("mistake: a key is looked at again before all are taken", "txn",
+     ["CASE=9", "PLAIN=2", "BUG_CHECK_EARLY"], False),
+    ("mistake: the second round compares values", "txn", ["CASE=6", "BUG_CHECK_VALUE"], False),
+    ("mistake: absent twice counts as unchanged", "txn", ["CASE=6", "BUG_CHECK_ABSENT"], False),
+    ("mistake: the second round ignores an intent", "txn",
+     ["CASE=2", "QUICK", "BUG_CHECK_PAST"], False),
+    ("mistake: a get shows the value before an undecided intent", "txn",
+     ["CASE=9", "PLAIN=2", "BUG_READ_PAST"], False),
+    ("mistake: a get shows an intent's new value", "txn",
+     ["CASE=8", "PLAIN=1", "BUG_READ_NEW"], False),
+    ("mistake: an intent is judged by its id", "txn", ["CASE=8", "LATE=1", "BUG_BY_ID"], False),
+    ("mistake: any intent is finished", "txn", ["CASE=1", "BUG_FINISH_ANY"], False),
+    ("mistake: a TAKE adopts an intent of the earlier pass", "txn",
+     ["CASE=8", "PLAIN=1", "BUG_ADOPT_EARLIER"], False),
+    ("mistake: an UNDO names the transaction, not the pass", "txn",
+     ["CASE=8", "PLAIN=1", "BUG_UNDO_BY_ID"], False),
+    ("mistake: a resolver does not bar", "txn", ["CASE=8", "BUG_NO_BAR"], False),
+    ("mistake: intents are undone after a lost answer", "txn",
+     ["CASE=8", "BUG_UNDO_IN_DOUBT"], False),
+    ("mistake: a commit ignores the floor", "txn", ["CASE=8", "SWEEP", "BUG_NO_FLOOR"], False),
+    ("mistake: a floor counts as a bar", "txn", ["CASE=8", "SWEEP", "BUG_FLOOR_BARS"], False),
+    ("mistake: a decision is closed before its intents are applied", "txn",
+     ["CASE=8", "BUG_CLOSE_EARLY"], False),
+    ("mistake: a committed decision expires", "txn",
+     ["CASE=8", "SWEEP", "BUG_COMMITTED_EXPIRES"], False),
+    ("mistake: a transaction is answered before its commit", "txn",
+     ["CASE=8", "BUG_ANSWER_EARLY"], False),
+    ("mistake: a transaction is repeated without a bar", "txn",
+     ["CASE=5", "QUICK", "BUG_REPEAT_NO_BAR"], False),
+    ("mistake: a forgotten outcome is told as not done", "txn",
+     ["CASE=8", "SWEEP", "BUG_FORGOTTEN_IS_NO"], False),
+    ("mistake: the careful pass keeps no order", "txn", ["CASE=1", "LIVE", "BUG_ANY_ORDER"], False),
 ]
 
 LARGE_RUNS = [
@@ -303,6 +363,8 @@ LARGE_RUNS = [
     ("three attempts, the first in a batch", "repeats", THRICE + ["BATCH"], True),
     ("a batch before a purge", "repeats", BATCH + ["PURGE"], True),
     ("batches of four requests", "batches", ["REQUESTS=4", "STAMPS=9"], True),
+    ("two transactions write the same keys, in both passes", "txn", ["CASE=1"], True),
+    ("two transactions are swept", "txn", ["CASE=1"] + SWEPT, True),
 ]
 
 
