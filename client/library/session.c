@@ -199,6 +199,7 @@ void slot_finish(struct session *s, struct session_slot *r, struct session_done 
                                  .was_in_doubt = r->lost,
                                  .may_be_second = r->is_strong ? r->is_anew : r->lost,
                                  .is_write = slot_is_write(r),
+                                 .sender = r->sender,
                                  .asked = &r->wire,
                                  .callback = r->callback,
                                  .take = r->take,
@@ -388,6 +389,7 @@ static int slot_fill(struct session *s, struct session_slot *r, const struct ses
     r->change = op_changes_cluster(&r->wire);
     r->flags = req->flags;
     r->lane = req->lane;
+    r->sender = req->sender;
     r->callback = req->callback;
     r->take = req->take;
     r->ctx = req->ctx;

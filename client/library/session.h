@@ -48,6 +48,7 @@
 #include "client/library/pool.h"
 #include "client/library/route.h"
 #include "client/library/spares.h"
+#include "client/library/ticket.h"
 #include "client/quoit.h"
 #include "proto/wire.h"
 
@@ -112,6 +113,11 @@
 #define SESSION_NO_TXNS                                                                            \
     "the node runs an older quoitd, which has no transactions and no condition `at least`: "       \
     "upgrade every node, then run `quoit admin upgrade 5`"
+#define SESSION_OTHER_USER                                                                         \
+    "another user has sent this transaction, and only that one can learn its outcome: log in as "  \
+    "that user"
+#define SESSION_OTHER_CLUSTER                                                                      \
+    "this transaction was sent to another cluster: ask one of that cluster's nodes"
 #define SESSION_NO_LEADER "the partition has had no steady leader in time; nothing was written"
 #define SESSION_STOPPED "the call was stopped"
 #define SESSION_WAIT_FOREVER UINT64_MAX
@@ -149,6 +155,7 @@ struct session_request {
      * deadline, the epoch, the clock's readings and `attempt`. A transaction goes to the leader of
      * `key`. One without items brings its own id and doubts. */
     struct wire_request wire;
+    struct ticket_sender sender; /* of the transaction whose outcome it asks for */
     uint32_t timeout_ms, lane, flags;
     quoit_callback callback;
     session_take take;
@@ -171,7 +178,8 @@ struct session_done {
     bool was_in_doubt;  /* write: an attempt's outcome was unknown */
     bool may_be_second; /* write: REPEAT may have stored it twice */
     bool is_write;
-    uint32_t item; /* TXN: 1 + the index of the item that a failure is about; or 0 */
+    uint32_t item;               /* TXN: 1 + the index of the item that a failure is about; or 0 */
+    struct ticket_sender sender; /* TXN */
     const struct wire_request *asked;     /* as sent last; what it points to is gone */
     const struct wire_response *response; /* on success */
     quoit_callback callback;
@@ -224,6 +232,8 @@ struct session {
     struct hot hot;
     uint64_t credentials; /* grows when the password or the files of TLS change */
     struct login login;
+    char certified[LIMIT_NAME_BYTES +
+                   1];    /* the user of the handle's certificate; the edge sets it */
     struct spares spares; /* the edge uses them too */
 };
 

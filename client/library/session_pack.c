@@ -67,8 +67,10 @@ int session_pack(struct session *s, uint64_t now_ms, uint32_t slot, struct buf *
 {
     struct session_slot *r = &s->slots[slot];
     struct wire_request *req = &r->wire;
-    int e;
+    int e = req->op == OP_TXN ? strong_check_sender(s, r) : 0;
 
+    if (e < 0)
+        return e;
     req->id = (uint64_t)r->generation << 32 | slot;
     req->deadline_ms = slot_told_ms(r, now_ms);
     req->ring_epoch = epoch_to_send(s, r);

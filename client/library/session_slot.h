@@ -41,6 +41,7 @@ struct session_slot {
     /* Points into `bytes`, but for a lent value. `attempt` is as sent last, with the doubts since;
      * id 0: it has none. */
     struct wire_request wire;
+    struct ticket_sender sender; /* TXN */
     struct buf bytes;
     size_t size;               /* bytes that `wire` points to */
     struct pool_reading named; /* the mark that a leader has named for the next attempt */
@@ -181,6 +182,9 @@ void entry_change_ended(struct session *s, uint64_t now_ms, int code);
 
 /* Before a request is packed: sets is_strong, `attempt`, and with an attempt `until`. */
 void strong_prepare(struct session *s, struct session_slot *r, uint64_t now_ms);
+/* Before a transaction is packed: notes who sends it. Fails the question for somebody else's
+ * outcome, and returns that error. */
+int strong_check_sender(struct session *s, struct session_slot *r);
 /* The kinds have changed: writes in flight may turn out to be strong. */
 void strong_note_kinds(struct session *s);
 /* Sets the time at which a request in flight needs strong_tick. */

@@ -176,6 +176,23 @@ void strong_prepare(struct session *s, struct session_slot *r, uint64_t now_ms)
     r->until = clock ? clock + version_hlc_from_ms(r->deadline_ms - now_ms) : 0;
 }
 
+int strong_check_sender(struct session *s, struct session_slot *r)
+{
+    struct slice user = login_is_set(&s->login) ? login_user(&s->login) : slice_str(s->certified);
+    struct ticket_sender we = ticket_sender_of(user, &s->cluster_id);
+
+    if (!slot_asks_outcome(r)) {
+        r->sender = we;
+    } else if (we.cluster && r->sender.cluster && we.cluster != r->sender.cluster) {
+        slot_fail(s, r, ERR_WRONG_CLUSTER, SESSION_OTHER_CLUSTER);
+        return -ERR_WRONG_CLUSTER;
+    } else if (we.user != r->sender.user) {
+        slot_fail(s, r, ERR_DENIED, SESSION_OTHER_USER);
+        return -ERR_DENIED;
+    }
+    return 0;
+}
+
 void strong_note_kinds(struct session *s)
 {
     for (uint32_t i = 0; i < s->n_used; i++) {

@@ -8,7 +8,11 @@
 
 #define FIRST_AT WIRE_ID_BYTES
 #define LAST_AT (FIRST_AT + 8u)
-#define HASH_AT (LAST_AT + 8u)
+#define USER_AT (LAST_AT + 8u)
+#define USER_BYTES 3u
+#define CLUSTER_AT (USER_AT + USER_BYTES)
+#define CLUSTER_BYTES 2u
+#define HASH_AT (CLUSTER_AT + CLUSTER_BYTES)
 #define HASH_BYTES 3u
 #define TICKET_BYTES (HASH_AT + HASH_BYTES)
 #define CHAR_BITS 5u
@@ -17,10 +21,19 @@ static_assert(TICKET_BYTES * 8 == TICKET_CHARS * CHAR_BITS, "no bit is left over
 
 static const char digits[] = "0123456789abcdefghjkmnpqrstvwxyz";
 
-static uint32_t hash_of(const uint8_t bytes[TICKET_BYTES])
+/* A number of n bytes, and never 0. */
+static uint32_t hash_of(struct slice bytes, unsigned n)
 {
-    return page_token_hash(PAGE_TOKEN_HASH_FIRST, slice_of(bytes, HASH_AT)) &
-           ((1u << 8 * HASH_BYTES) - 1);
+    return 1 + page_token_hash(PAGE_TOKEN_HASH_FIRST, bytes) % ((1u << 8 * n) - 1);
+}
+
+struct ticket_sender ticket_sender_of(struct slice user, const struct wire_id *cluster)
+{
+    struct ticket_sender sender = {.user = hash_of(user, USER_BYTES)};
+
+    if (!wire_id_is_zero(cluster))
+        sender.cluster = hash_of(slice_of(cluster->b, WIRE_ID_BYTES), CLUSTER_BYTES);
+    return sender;
 }
 
 void ticket_write(const struct ticket *ticket, char ret[TICKET_CHARS + 1])
@@ -31,7 +44,9 @@ void ticket_write(const struct ticket *ticket, char ret[TICKET_CHARS + 1])
     memcpy(bytes, ticket->id.b, WIRE_ID_BYTES);
     bytes_put_be(bytes + FIRST_AT, ticket->doubt_first, 8);
     bytes_put_be(bytes + LAST_AT, ticket->doubt_last, 8);
-    bytes_put_be(bytes + HASH_AT, hash_of(bytes), HASH_BYTES);
+    bytes_put_be(bytes + USER_AT, ticket->sender.user, USER_BYTES);
+    bytes_put_be(bytes + CLUSTER_AT, ticket->sender.cluster, CLUSTER_BYTES);
+    bytes_put_be(bytes + HASH_AT, hash_of(slice_of(bytes, HASH_AT), HASH_BYTES), HASH_BYTES);
     for (size_t i = 0; i < TICKET_BYTES; i++) {
         bits = (bits & 0xffu) << 8 | bytes[i];
         for (n_bits += 8; n_bits >= CHAR_BITS; n_bits -= CHAR_BITS)
@@ -63,8 +78,11 @@ bool ticket_read(const char *text, struct ticket *ret)
     memcpy(t.id.b, bytes, WIRE_ID_BYTES);
     t.doubt_first = bytes_get_be(bytes + FIRST_AT, 8);
     t.doubt_last = bytes_get_be(bytes + LAST_AT, 8);
-    if (bytes_get_be(bytes + HASH_AT, HASH_BYTES) != hash_of(bytes) || wire_id_is_zero(&t.id) ||
-        t.doubt_first == 0 || t.doubt_first > t.doubt_last)
+    t.sender.user = (uint32_t)bytes_get_be(bytes + USER_AT, USER_BYTES);
+    t.sender.cluster = (uint32_t)bytes_get_be(bytes + CLUSTER_AT, CLUSTER_BYTES);
+    if (bytes_get_be(bytes + HASH_AT, HASH_BYTES) !=
+            hash_of(slice_of(bytes, HASH_AT), HASH_BYTES) ||
+        wire_id_is_zero(&t.id) || t.doubt_first == 0 || t.doubt_first > t.doubt_last)
         return false;
     *ret = t;
     return true;

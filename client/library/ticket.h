@@ -3,7 +3,12 @@
  *     16  id
  *      8  doubt_first, big-endian
  *      8  doubt_last
+ *      3  hash of the user's name
+ *      2  hash of the cluster's id
  *      3  hash of these bytes, against typing mistakes
+ *
+ * A node looks for the transaction among those of the asking user in its own cluster, and would
+ * tell anybody else that it was not done. So the library lets only the sender ask.
  *
  * The text has five bits in each character: digits and small letters but i, l, o and u. So a shell
  * takes it as one word, and it never looks like an option. Capital letters are read too.
@@ -13,13 +18,21 @@
 
 #include "proto/wire.h"
 
-#define TICKET_CHARS 56u
+#define TICKET_CHARS 64u
+
+struct ticket_sender {
+    uint32_t user;
+    uint32_t cluster; /* 0: no node had told it */
+};
 
 struct ticket {
     struct wire_id id;
     uint64_t doubt_first, doubt_last;
+    struct ticket_sender sender;
 };
 
+/* `user` is empty where nobody logs in; `cluster` is zero if it is not known. */
+struct ticket_sender ticket_sender_of(struct slice user, const struct wire_id *cluster);
 void ticket_write(const struct ticket *ticket, char ret[TICKET_CHARS + 1]);
 /* False: ticket_write has not made this text. */
 bool ticket_read(const char *text, struct ticket *ret);

@@ -185,7 +185,8 @@ int quoit_txn_outcome_async(struct quoit *q, const char *ticket,
         return r;
     if (!ticket_read(ticket, &asked))
         return refuse(q, -ERR_BAD_REQUEST,
-                      "this is no ticket, or it has a typing mistake: copy all its 56 characters");
+                      "this is no ticket, or it has a typing mistake: copy all its 64 characters");
+    req.sender = asked.sender;
     req.wire.u.txn.id = asked.id;
     req.wire.attempt.doubt_first = asked.doubt_first;
     req.wire.attempt.doubt_last = asked.doubt_last;
@@ -264,10 +265,11 @@ static int tell_answer(struct quoit *q, const struct session_done *done, struct 
 }
 
 /* It covers the attempts in doubt, and the last one, which may have been answered. */
-static void write_ticket(const struct wire_request *asked, char ret[QUOIT_TICKET_BYTES])
+static void write_ticket(const struct session_done *done, char ret[QUOIT_TICKET_BYTES])
 {
-    const struct wire_attempt *a = &asked->attempt;
-    struct ticket ticket = {.id = asked->u.txn.id,
+    const struct wire_attempt *a = &done->asked->attempt;
+    struct ticket ticket = {.id = done->asked->u.txn.id,
+                            .sender = done->sender,
                             .doubt_first =
                                 a->doubt_first ? min_u64(a->doubt_first, a->mark) : a->mark,
                             .doubt_last = max_u64(a->doubt_last, a->mark)};
@@ -277,7 +279,6 @@ static void write_ticket(const struct wire_request *asked, char ret[QUOIT_TICKET
 
 void txn_tell(struct quoit *q, const struct session_done *done, struct quoit_result *out)
 {
-    const struct wire_request *asked = done->asked;
     struct quoit_txn told = nothing_told;
 
     if (done->response)
@@ -285,12 +286,12 @@ void txn_tell(struct quoit *q, const struct session_done *done, struct quoit_res
     if (out->code < 0)
         out->text = chars_copy(q->text, sizeof(q->text),
                                done->text.len ? done->text : slice_str(err_text(out->code)));
-    if (done->item > 0 && done->item <= asked->u.txn.n_items) {
+    if (done->item > 0 && done->item <= done->asked->u.txn.n_items) {
         told.item = done->item - 1;
         name_item(q->text, told.item);
     }
     if (done->is_write && done->attempts > 0)
-        write_ticket(asked, told.ticket);
+        write_ticket(done, told.ticket);
     if (out->code == -ERR_UNKNOWN_OUTCOME && done->is_write && !done->told)
         chars_append(q->text, sizeof(q->text), "; its ticket is %s", told.ticket);
     if (done->told)

@@ -80,6 +80,7 @@ QUOIT_API int quoit_txn(struct quoit *q, const struct quoit_item *items, size_t 
  * 0: it was done.
  * QUOIT_NOT_DONE: nothing was written; it is safe to run it again.
  * -QUOIT_ERR_UNKNOWN_OUTCOME: the ticket is too old, or no majority has answered; see the text.
+ * -QUOIT_ERR_DENIED, -QUOIT_ERR_WRONG_CLUSTER: another user has sent it, or to another cluster.
  * -QUOIT_ERR_BAD_REQUEST: the text is no ticket, or has a typing mistake.
  * Any other failure tells nothing about the transaction: ask again. */
 QUOIT_API int quoit_txn_outcome_async(struct quoit *q, const char *ticket,

@@ -4,8 +4,8 @@
  *   etcd_bench PORT,... get|put|get2|put2|load CLIENTS SECONDS KEYS VALUE_BYTES
  *
  * Prints operations, and those per second. load: every key once, whatever SECONDS says. get2: one
- * linearizable Txn that reads two keys. put2: one Txn with two comparisons that always hold, and two
- * puts. A real transfer would also need a read before it, and a repeat after each conflict.
+ * linearizable Txn that reads two keys. put2: one Txn with two comparisons that always hold, and
+ * two puts. A real transfer would also need a read before it, and a repeat after each conflict.
  *
  * etcd speaks gRPC: HTTP/2, here with a request at a time on each connection, and messages so small
  * that their protobuf is written by hand.

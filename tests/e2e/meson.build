@@ -8,7 +8,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   # Programs that use the shared library.
   programs = {}
   foreach source : ['library.c', 'library_order.c', 'library_strong.c', 'library_doors.c',
-      'library_select.c',
+      'library_select.c', 'library_txn.c',
       'library_lease.c', 'library_stop.c', '../chaos/strong_client.c']
     exe = executable(fs.stem(source), source, link_with: libquoit,
       kwargs: for_tests)
@@ -25,7 +25,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'command': [2, [quoitd, quoit_exe, programs['library']]],
     'queries': [1, [quoitd, quoit_exe, programs['library_order']]],
     'selections': [1, [quoitd, quoit_exe, proto_dir, programs['library_select']]],
-    'updates': [1, [quoitd, quoit_exe, programs['library_strong']]],
+    'updates': [1, [quoitd, quoit_exe, programs['library_strong'], programs['library_txn']]],
     'leases': [1, [quoitd, quoit_exe, programs['library_lease'], programs['library_stop']]],
     'library_doors': [1, [quoitd, quoit_exe, proto_dir, programs['library_doors']]],
     'daemon': [2, [quoitd, proto_dir]],

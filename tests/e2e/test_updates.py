@@ -1,9 +1,10 @@
 #!/usr/bin/python3
-"""Strong buckets through the library, on real nodes: updates, and writes whose answers are lost.
+"""Strong buckets through the library, on real nodes: updates, transactions, and lost answers.
 
-    test_updates.py QUOITD QUOIT LIBRARY_STRONG        prints TAP
+    test_updates.py QUOITD QUOIT LIBRARY_STRONG LIBRARY_TXN        prints TAP
 
-LIBRARY_STRONG is library_strong.c, which has the checks. This file stops and starts its nodes.
+The last two are library_strong.c and library_txn.c, which have the checks. This file stops and
+starts their nodes.
 """
 
 import contextlib
@@ -15,13 +16,14 @@ import subprocess
 import sys
 import tempfile
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from harness import START_S, check, chosen, equal, run_all, wait_until
 from nodes import Nodes
 from processes import suspend
 
-QUOITD, QUOIT, PROGRAM = (Path(a).resolve() for a in sys.argv[1:4])
+QUOITD, QUOIT, PROGRAM, TXN = (Path(a).resolve() for a in sys.argv[1:5])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-updates-")
 # A third of the program's timeout: then the library leaves a silent node in any bucket.
 SHARE_MS = 20000
@@ -34,12 +36,13 @@ def wait_all(c):
             i, "--direct", "put", "--consistency", "all", "up", "1").returncode == 0)
 
 
-def command(ports, case):
-    return [PROGRAM, ",".join(f"127.0.0.1:{p}" for p in ports), case]
+def command(ports, case, program=PROGRAM):
+    return [program, ",".join(f"127.0.0.1:{p}" for p in ports), case]
 
 
-def run(ports, case):
-    p = subprocess.run(command(ports, case), capture_output=True, text=True, timeout=START_S)
+def run(ports, case, program=PROGRAM):
+    p = subprocess.run(command(ports, case, program), capture_output=True, text=True,
+                       timeout=START_S)
     equal(p.returncode, 0, p.stderr)
 
 
@@ -96,6 +99,33 @@ def a_write_whose_answer_is_lost_is_done_once(c):
     check(relay.n_lost >= 10, f"{relay.n_lost} answers were lost")
 
 
+def a_transaction_does_all_its_items_or_none(c):
+    run(c.clients, "items", TXN)
+
+
+def the_largest_transaction_passes(c):
+    run(c.clients, "limits", TXN)
+
+
+def a_transaction_whose_answer_is_lost_is_done_once(c):
+    run([Relay(c.clients[0]).port], "lost_answers", TXN)
+
+
+def a_ticket_tells_what_was_done(c):
+    run(c.clients, "tickets", TXN)
+
+
+def a_body_runs_again_until_its_reads_fit(c):
+    run(c.clients, "bodies", TXN)
+
+
+def bodies_that_race_lose_no_write(c):
+    n_programs, n_runs_each = 4, 15
+    with ThreadPoolExecutor(n_programs) as pool:
+        list(pool.map(lambda _: run(c.clients, "races", TXN), range(n_programs)))
+    equal(int(c.quoit(0, "get", "-b", "bank", "y").stdout), n_programs * n_runs_each, "the count")
+
+
 def outage(c, begin, end):
     def go_on():
         p.stdin.write("\n")
@@ -130,6 +160,9 @@ def writes_go_on_without_a_killed_leader(c):
 
 TESTS = [conditions_hold_or_tell_what_is_there, counters_add_up, updates_tell_and_keep_moments,
          many_keys_and_ranges_work, a_write_whose_answer_is_lost_is_done_once,
+         a_transaction_does_all_its_items_or_none, the_largest_transaction_passes,
+         a_transaction_whose_answer_is_lost_is_done_once, a_ticket_tells_what_was_done,
+         a_body_runs_again_until_its_reads_fit, bodies_that_race_lose_no_write,
          writes_go_on_without_a_stopped_leader_and_are_done_once,
          writes_go_on_without_a_killed_leader]
 
@@ -137,4 +170,5 @@ if __name__ == "__main__":
     with Nodes((QUOITD, QUOIT), SCRATCH.name) as shared:
         wait_all(shared)
         run(shared.clients, "create")
-        sys.exit(run_all(chosen(TESTS, sys.argv[4:]), shared))
+        run(shared.clients, "create", TXN)
+        sys.exit(run_all(chosen(TESTS, sys.argv[5:]), shared))

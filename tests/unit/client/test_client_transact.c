@@ -364,7 +364,7 @@ static void an_unknown_outcome_ends_it_with_the_ticket(void **state)
     SCRIPT(FAILS(ERR_UNKNOWN_OUTCOME, 0), DONE);
     transact("?a+a", -QUOIT_ERR_UNKNOWN_OUTCOME, "get a [version a, add a] ");
     assert_true(ticket_read(told.ticket, &ticket));
-    assert_memory_equal(&ticket, &shared->last, sizeof(ticket));
+    assert_memory_equal(&ticket, &shared->last, offsetof(struct ticket, sender));
 }
 
 static bool has_run_twice(void *ctx)

@@ -1,10 +1,12 @@
-/* Transactions as stories of the session (session_story.h has the vocabulary), and their tickets. */
+/* Transactions as stories of the session (session_story.h has the vocabulary), and their
+ * tickets. */
 #include "tests/unit/client/strong_story.h"
 
 #include "client/library/ticket.h"
 
 static const struct wire_update_result two_results[2];
-static const struct ticket a_ticket = {.id.b = {1, 2, 0xff}, .doubt_first = 70, .doubt_last = 90};
+static const struct ticket a_ticket = {
+    .id.b = {1, 2, 0xff}, .doubt_first = 70, .doubt_last = 90, .sender = {3, 4}};
 
 static void on_end(struct quoit *q, const struct quoit_result *r, void *ctx)
 {
@@ -49,12 +51,18 @@ static void begin_in_doubt(struct story *t)
     EXPECT(t, "send b txn");
 }
 
+static void ask_for(struct story *t, const char *user, struct wire_id cluster)
+{
+    queue(t, (struct session_request){.sender = ticket_sender_of(slice_str(user), &cluster),
+                                      .wire.u.txn.id = a_ticket.id,
+                                      .wire.attempt = {.doubt_first = a_ticket.doubt_first,
+                                                       .doubt_last = a_ticket.doubt_last}});
+}
+
 static void begin_asking(struct story *t)
 {
     begin_strong(t);
-    queue(t, (struct session_request){.wire.u.txn.id = a_ticket.id,
-                                      .wire.attempt = {.doubt_first = a_ticket.doubt_first,
-                                                       .doubt_last = a_ticket.doubt_last}});
+    ask_for(t, "", t->s.cluster_id);
     EXPECT(t, "send a txn");
 }
 
@@ -350,6 +358,35 @@ static void a_forgotten_outcome_is_not_asked_for_again(void **state)
     end(&t);
 }
 
+static void only_the_sender_may_ask_for_an_outcome(void **state)
+{
+    static const struct {
+        const char *user;
+        uint8_t cluster;
+        int code;
+    } cases[] = {{"ann", 1, 0},
+                 {"ann", 0, 0},
+                 {"bob", 1, -ERR_DENIED},
+                 {"", 1, -ERR_DENIED},
+                 {"ann", 2, -ERR_WRONG_CLUSTER}};
+    struct session_action a;
+    struct story t;
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct buf out = {0};
+
+        begin_strong(&t);
+        t.s.cluster_id.b[0] = 1;
+        snprintf(t.s.certified, sizeof(t.s.certified), "ann");
+        ask_for(&t, cases[i].user, (struct wire_id){.b = {cases[i].cluster}});
+        assert_true(session_next(&t.s, t.now, &a) && a.type == SESSION_SEND);
+        assert_int_equal(session_pack(&t.s, t.now, a.slot, &out), cases[i].code);
+        assert_int_equal(out.len > 0, cases[i].code == 0);
+        buf_deinit(&out);
+        end(&t);
+    }
+}
+
 /* Tickets lie in scripts and logs, and a later version must read them. */
 static void a_ticket_has_a_fixed_form_and_is_read_in_either_case(void **state)
 {
@@ -357,7 +394,7 @@ static void a_ticket_has_a_fixed_form_and_is_read_in_either_case(void **state)
     struct ticket read;
 
     ticket_write(&a_ticket, text);
-    assert_string_equal(text, "041fy00000000000000000000000000000000hg00000000001detnjs");
+    assert_string_equal(text, "041fy00000000000000000000000000000000hg00000000001d00003002b2bke");
     for (char *c = text; *c; c++)
         *c = (char)(*c >= 'a' ? *c - 'a' + 'A' : *c);
     assert_true(ticket_read(text, &read));
@@ -401,6 +438,7 @@ int main(void)
         cmocka_unit_test(an_answer_that_does_not_fit_the_items_is_a_broken_connection),
         cmocka_unit_test(the_question_for_an_outcome_is_repeated_unchanged),
         cmocka_unit_test(a_forgotten_outcome_is_not_asked_for_again),
+        cmocka_unit_test(only_the_sender_may_ask_for_an_outcome),
         cmocka_unit_test(a_ticket_has_a_fixed_form_and_is_read_in_either_case),
         cmocka_unit_test(no_ticket_with_one_mistake_is_read),
     };
