@@ -103,7 +103,7 @@ static bool overloaded(struct worker *w, const struct wire_request *req)
     } else if (!admission_takes(&w->reads, w->ops_used - w->n_writes)) {
         return true;
     }
-    return w->inflight_bytes + bytes > bytes_max && w->ops_used > 0;
+    return op_only_reserve_is_left(w) || (w->inflight_bytes + bytes > bytes_max && w->ops_used > 0);
 }
 
 /* Traces refusals at most once per COORDINATOR_TELL_MS: a log line for each would cost more than

@@ -252,6 +252,15 @@ static inline bool op_is_led(const struct op *op)
     return op->stage >= STAGE_ROUTE;
 }
 
+/* One part in this many of the table is kept for the steps that free a transaction's keys. The
+ * requests that wait for those keys could otherwise keep them out for ever. */
+#define OP_RESERVE_PARTS 16u
+
+static inline bool op_only_reserve_is_left(const struct worker *w)
+{
+    return w->ops_used >= w->ops_max - w->ops_max / OP_RESERVE_PARTS;
+}
+
 struct op *op_new(struct worker *w);
 void op_free(struct worker *w, struct op *op);
 /* Changes the stage. Asserts that the table in op.c allows the move. */

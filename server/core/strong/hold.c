@@ -72,11 +72,21 @@ static void note_intent(const struct worker *w, struct strong_key *key)
     key->stays = true;
 }
 
-void hold_wait(struct worker *w, struct op *op)
+/* No step reaches a key of a dropped bucket, or a worker that stops. */
+void hold_wait(struct worker *w, struct op *op, struct effects *out)
 {
     struct strong_key *key = op->strong.key;
     const struct state *record = copy_state(key->known);
 
+    if (w->stopping || ring_has_dropped(w->ring, op->key.bucket)) {
+        route_pass(w, op, w->stopping ? ERR_SHUTTING_DOWN : ERR_UNKNOWN_BUCKET, out);
+        return;
+    }
+    note_intent(w, key);
+    if (key->resolve_ms <= w->now_ms) {
+        txn_resolve(w, &op->key, record);
+        hold_renew(w, key);
+    }
     for (struct list *at = op->strong.in_key.next; at != &key->queue; at = at->next) {
         struct op *behind = list_entry(at, struct op, strong.in_key);
 
@@ -84,11 +94,6 @@ void hold_wait(struct worker *w, struct op *op)
             overtake(w, behind);
             return;
         }
-    }
-    note_intent(w, key);
-    if (key->resolve_ms <= w->now_ms) {
-        txn_resolve(w, &op->key, record);
-        hold_renew(w, key);
     }
     op_move(op, STAGE_HELD);
     op_arm(w, op, min_u64(key->resolve_ms, w->now_ms + HOLD_LOOK_MS));

@@ -398,7 +398,7 @@ void leader_step(struct worker *w, struct op *op, struct effects *out)
     if (!known && (is_doubted || rule_looks(&s->update)))
         question_start(w, op, term, false, out);
     else if (known && copy_state(known)->intent && hold_stops(op, copy_state(known)))
-        hold_wait(w, op);
+        hold_wait(w, op, out);
     else if (known && strong_is_step(op))
         steps_carry_out(w, op, term, known, out);
     else if (known && s->update.kind == UPDATE_SETTLE)

@@ -192,6 +192,10 @@ void steps_carry_out(struct worker *w, struct op *op, uint64_t term, struct blob
     struct op_strong *s = &op->strong;
     struct step_verdict verdict = {0};
 
+    if (s->attempt.mark > term_latest(w)) { /* the bar of that mark would take our stamps along */
+        answer_error(w, op, ERR_CLOCK, out);
+        return;
+    }
     worker_bury(w, s->shown);
     s->shown = blob_ref(known);
     s->result = (struct wire_update_result){0};

@@ -182,7 +182,7 @@ bool hold_is_own(const struct op *op, const struct state *record);
 /* True if the request has to wait until this intent is finished. */
 bool hold_stops(const struct op *op, const struct state *record);
 /* Lets the first request of a queue wait at the key's known intent. */
-void hold_wait(struct worker *w, struct op *op);
+void hold_wait(struct worker *w, struct op *op, struct effects *out);
 /* For a request that was queued behind others: lets it pass them, if only they have to wait. */
 void hold_enqueued(struct worker *w, struct op *op);
 /* Gives the key's known intent its whole time again. */

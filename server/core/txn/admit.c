@@ -227,5 +227,5 @@ void txn_recv_request(struct worker *w, uint64_t conn, const struct wire_request
     if (err)
         op_reply_error(w, op, err, out);
     else
-        txn_begin(w, txn_of(op->strong.inside), out);
+        txn_start(w, txn_of(op->strong.inside), out);
 }

@@ -295,7 +295,7 @@ static bool has_sound_mark(const struct worker *w, uint64_t mark)
            mark + version_hlc_from_ms(LIMIT_DEADLINE_MAX_MS) >= clock_told(&w->clock, w->wall_ms);
 }
 
-void txn_begin(struct worker *w, struct txn *txn, struct effects *out)
+void txn_start(struct worker *w, struct txn *txn, struct effects *out)
 {
     const struct wire_attempt *attempt = &txn->attempt;
     bool bars = attempt->doubt_last && (txn->writes || txn->n_keys == 0);

@@ -5,7 +5,8 @@
 bool step_begin(struct worker *w, const struct wire_lead *step, struct blob *bytes,
                 uint64_t deadline_ms, struct op_inside *asker, uint32_t number)
 {
-    struct op *op = op_new_get(w, number, deadline_ms);
+    bool lacks_room = step->update.waits && op_only_reserve_is_left(w);
+    struct op *op = lacks_room ? NULL : op_new_get(w, number, deadline_ms);
     struct ring_place place;
 
     if (!op)

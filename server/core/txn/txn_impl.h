@@ -83,7 +83,7 @@ static inline struct txn *txn_of(struct op_inside *asker)
 
 /* ---- coordinator.c ---- */
 
-void txn_begin(struct worker *w, struct txn *txn, struct effects *out);
+void txn_start(struct worker *w, struct txn *txn, struct effects *out);
 
 /* ---- reply.c ---- */
 
