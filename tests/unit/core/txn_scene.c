@@ -2,6 +2,7 @@
 #include "tests/unit/core/txn_scene.h"
 
 #include "proto/chars.h"
+#include "server/core/upkeep/purge.h"
 #include "server/core/value/intent.h"
 
 #define ANSWER_MS 70000u /* longer than any deadline */
@@ -194,7 +195,8 @@ void txn_send(struct txn_scene *s, uint32_t client, uint32_t node, const char *i
     cluster_request_beside(s->c, node, client, &r);
     free(words); /* a request's bytes are borrowed for one step */
     free(list);
-    cluster_settle(s->c);
+    if (!s->is_by_hand)
+        cluster_settle(s->c);
 }
 
 void txn_begin(struct txn_scene *s, uint32_t client, uint32_t node, const char *items)
@@ -282,8 +284,8 @@ const char *txn_read(struct txn_scene *s, uint32_t node, const char *keys)
 /* ---- faults and costs ---------------------------------------------------------------------- */
 
 /* The step that the message is, or answers; NULL: none. */
-static const struct txn_step *step_of(struct txn_scene *s, uint32_t from, uint32_t to,
-                                      const struct wire_peer *msg)
+static struct txn_step *step_of(struct txn_scene *s, uint32_t from, uint32_t to,
+                                const struct wire_peer *msg)
 {
     const struct key *key = &msg->u.lead.key;
     struct txn_step *step;
@@ -306,12 +308,19 @@ static enum cluster_fate fate(struct cluster *c, uint32_t from, uint32_t to,
                               const struct wire_peer *msg)
 {
     struct txn_scene *s = scene_of(c);
-    const struct txn_step *step = step_of(s, from, to, msg);
+    struct txn_step *step = step_of(s, from, to, msg);
 
+    if (step && step->is_held)
+        return CLUSTER_LOSE;
+    if (s->is_silent && msg->type == PEER_LEAD && msg->u.lead.update.kind == UPDATE_LOOK &&
+        msg->u.lead.attempt.id)
+        return CLUSTER_LOSE;
     for (const struct txn_fault *f = s->faults; step && f < s->faults + s->n_faults; f++)
         if (f->type == msg->type && f->kind == step->kind &&
-            (!f->key || strcmp(f->key, step->key) == 0))
+            (!f->key || strcmp(f->key, step->key) == 0)) {
+            step->is_held = f->fate == CLUSTER_HOLD;
             return f->fate;
+        }
     return s->strong_fate(c, from, to, msg);
 }
 
@@ -334,13 +343,82 @@ void txn_hold(struct txn_scene *s, enum wire_peer_type type, uint8_t kind, const
 void txn_mend(struct txn_scene *s)
 {
     s->n_faults = 0;
+    s->is_silent = false;
     strong_mend(s->strong);
+}
+
+void txn_release(struct txn_scene *s)
+{
+    for (uint32_t i = 0; i < s->n_steps; i++)
+        s->steps[i].is_held = false;
+    cluster_release(s->c);
 }
 
 void txn_resume(struct txn_scene *s)
 {
     txn_mend(s);
-    cluster_release(s->c);
+    txn_release(s);
+}
+
+void txn_stop_at(struct txn_scene *s, uint8_t kind, const char *key, const char *items)
+{
+    txn_hold(s, PEER_LEAD, kind, key);
+    txn_begin(s, 0, C, items);
+    assert_true(s->c->n_held > 0);
+    s->n_faults--;
+}
+
+const char *txn_go_on(struct txn_scene *s)
+{
+    txn_resume(s);
+    return txn_await(s, 0);
+}
+
+void txn_silence(struct txn_scene *s)
+{
+    s->is_silent = true;
+}
+
+void txn_double(struct txn_scene *s)
+{
+    uint32_t n = s->c->n_held;
+
+    for (uint32_t i = 0; i < n; i++)
+        blob_ref(s->c->held[i].bytes);
+    txn_resume(s);
+    s->c->n_held = n;
+}
+
+void txn_restart(struct txn_scene *s, uint32_t node)
+{
+    for (uint32_t i = 0; i < s->n_steps; i++)
+        if (s->steps[i].from == node)
+            s->steps[i].id = 0; /* the new worker uses the same ids */
+    cluster_restart(s->c, node);
+    cluster_confirm_clock(s->c, node, CLOCK_BY_MOST);
+}
+
+void txn_publish(struct txn_scene *s)
+{
+    cluster_publish_all(s->c);
+    cluster_settle(s->c);
+}
+
+void txn_purge(struct txn_scene *s, struct key key)
+{
+    uint32_t partition = ring_locate(s->c->ring, &key).partition;
+
+    cluster_pass(s->c, s->c->options.purge_age_ms + 100);
+    for (uint32_t node = 0; node < CLUSTER_NODES; node++) {
+        struct purge *purge = s->c->workers[node]->purge;
+
+        s->c->workers[node]->clock.set_at_ms = s->c->now_ms - WORKER_CLOCK_TRUST_MS;
+        purge->turns[partition].due_ms = purge->look_ms = purge->due_ms = s->c->now_ms;
+    }
+    for (uint64_t ms = 0; ms < ANSWER_MS && txn_record(s, C, key).kind; ms += CLUSTER_TICK_MS)
+        cluster_pass(s->c, CLUSTER_TICK_MS);
+    for (uint32_t node = 0; node < CLUSTER_NODES; node++)
+        assert_int_equal(txn_record(s, node, key).kind, STATE_NONE);
 }
 
 void txn_count(struct txn_scene *s)

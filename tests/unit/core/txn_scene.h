@@ -58,6 +58,7 @@ struct txn_step {
     uint64_t id;
     uint32_t from;
     uint8_t kind;
+    bool is_held; /* its copies are lost until it is released */
     char key[16]; /* "" for a decision */
 };
 
@@ -67,6 +68,8 @@ struct txn_scene {
     uint32_t other, own;    /* ids of these buckets */
     uint32_t decider;       /* the node that leads the decisions of new transactions */
     uint32_t deadline_ms;   /* of new requests; 0: the default */
+    bool is_silent;         /* see txn_silence */
+    bool is_by_hand;        /* txn_send delivers no message */
     struct version version; /* for the option `@` */
     struct txn_client clients[CLUSTER_BESIDE_MAX];
     struct txn_fault faults[TXN_FAULTS_MAX];
@@ -116,8 +119,24 @@ void txn_lose(struct txn_scene *s, enum wire_peer_type type, uint8_t kind, const
 void txn_hold(struct txn_scene *s, enum wire_peer_type type, uint8_t kind, const char *key);
 /* Ends all faults, also those of s->strong. What was held stays so. */
 void txn_mend(struct txn_scene *s);
+/* Delivers what was held. The faults stay. */
+void txn_release(struct txn_scene *s);
 /* txn_mend, and delivers what was held. */
 void txn_resume(struct txn_scene *s);
+/* Begins client 0's transaction at C, and holds its steps of this kind. Others' steps pass. */
+void txn_stop_at(struct txn_scene *s, uint8_t kind, const char *key, const char *items);
+/* txn_resume, and client 0's answer. */
+const char *txn_go_on(struct txn_scene *s);
+/* Loses the signs of life of all coordinators, so that their intents are barred. */
+void txn_silence(struct txn_scene *s);
+/* Delivers a copy of each held message, and goes on holding it. Ends all faults. */
+void txn_double(struct txn_scene *s);
+/* Kills the node, and starts it again. */
+void txn_restart(struct txn_scene *s, uint32_t node);
+/* Gives all nodes s->c->ring, and delivers what comes of it. */
+void txn_publish(struct txn_scene *s);
+/* Lets time pass until no node has a record of the key. Needs cluster_options.purge_age_ms. */
+void txn_purge(struct txn_scene *s, struct key key);
 /* Sets the counts to zero, and forgets the steps. */
 void txn_count(struct txn_scene *s);
 /* The steps between nodes since then, as "take a, take b, commit, apply a". */
@@ -132,5 +151,8 @@ const char *txn_held(struct txn_scene *s, const char *key);
 const char *txn_decision(struct txn_scene *s, uint32_t client);
 /* The node's record, without its value. */
 struct state txn_record(struct txn_scene *s, uint32_t node, struct key key);
+
+/* Asserts that txn_held gives this for the key. */
+#define assert_held(s, key, text) assert_string_equal(txn_held(s, key), text)
 
 #endif
