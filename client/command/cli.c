@@ -101,10 +101,20 @@ static int set_sort(struct cli *cli, const char *text)
         return report_exit(CLI_ERROR,
                            "%s: the sort key is %zu bytes; the limit is %u bytes, "
                            "together with the key.",
-                           cli->verb->name, sort.len, QUOIT_KEY_BYTES_MAX);
+                           report_subject(cli).s, sort.len, QUOIT_KEY_BYTES_MAX);
     memcpy(cli->sort, sort.data, sort.len);
     cli->sort_len = sort.len;
     return CLI_OK;
+}
+
+int cli_setup_record(struct cli *cli)
+{
+    const char *const *of = cli->opt.of;
+    int r;
+
+    cli->life = (struct quoit_life){.size = sizeof(cli->life)};
+    r = of[OPT_TTL] ? set_life(cli, of[OPT_TTL]) : CLI_OK;
+    return r == CLI_OK && of[OPT_SORT] ? set_sort(cli, of[OPT_SORT]) : r;
 }
 
 int cli_setup(struct cli *cli)
@@ -122,15 +132,12 @@ int cli_setup(struct cli *cli)
     cli->quiet = of[OPT_QUIET] != NULL;
     cli->out_tty = isatty(STDOUT_FILENO);
     cli->err_tty = isatty(STDERR_FILENO);
-    cli->life = (struct quoit_life){.size = sizeof(cli->life)};
     if (of[OPT_OUTPUT])
         r = set_output(cli, of[OPT_OUTPUT]);
     if (r == CLI_OK && of[OPT_CONSISTENCY])
         r = set_level(cli);
-    if (r == CLI_OK && of[OPT_TTL])
-        r = set_life(cli, of[OPT_TTL]);
-    if (r == CLI_OK && of[OPT_SORT])
-        r = set_sort(cli, of[OPT_SORT]);
+    if (r == CLI_OK)
+        r = cli_setup_record(cli);
     /* TRACEPARENT is meant for many programs, and none may fail because of it. */
     if (r == CLI_OK && opt_is_typed(&cli->opt, OPT_TRACE) && quoit_trace(NULL, of[OPT_TRACE]) < 0)
         r = report_usage(cli, "--trace %s: 32 hexadecimal digits, or a whole W3C traceparent",
@@ -327,37 +334,42 @@ int cli_with_key(struct cli *cli, int (*run)(struct cli *cli, struct slice key))
     return code == CLI_OK ? run(cli, buf_slice(&key)) : code;
 }
 
-static void report_too_large(const char *name, const struct stat *st)
+static int refuse_too_large(const struct cli *cli, const char *name, const struct stat *st)
 {
     if (S_ISREG(st->st_mode))
-        report("put %s: value is %s, the limit is 8 MiB. Split it.", name,
-               text_bytes((uint64_t)st->st_size).s);
+        report_at(cli, "put %s: value is %s, the limit is 8 MiB. Split it.", name,
+                  text_bytes((uint64_t)st->st_size).s);
     else
-        report("put: %s has more than 8 MiB, the limit of a value. Split it.", name);
+        report_at(cli, "put: %s has more than 8 MiB, the limit of a value. Split it.", name);
+    return CLI_ERROR;
 }
 
-static int read_all(int fd, const char *name, struct buf *out)
+static int cannot_read(const struct cli *cli, const char *name, const char *why)
+{
+    report_at(cli, "%s: %s", name, why);
+    return CLI_ERROR;
+}
+
+static int read_all(const struct cli *cli, int fd, const char *name, struct buf *out)
 {
     struct stat st = {0};
     ssize_t n;
 
     if (fstat(fd, &st) == 0 && S_ISDIR(st.st_mode))
-        return report_exit(CLI_ERROR, "%s: is a directory", name);
+        return cannot_read(cli, name, "is a directory");
     for (;;) {
         if (buf_reserve(out, 64u << 10) < 0)
-            return report_exit(CLI_ERROR, "%s: out of memory", name);
+            return cannot_read(cli, name, "out of memory");
         n = read(fd, out->data + out->len, out->cap - out->len);
         if (n < 0 && errno == EINTR)
             continue;
         if (n < 0)
-            return report_exit(CLI_ERROR, "%s: %s", name, strerror(errno));
+            return cannot_read(cli, name, strerror(errno));
         if (n == 0)
             return CLI_OK;
         out->len += (size_t)n;
-        if (out->len > QUOIT_VALUE_BYTES_MAX) {
-            report_too_large(name, &st);
-            return CLI_ERROR;
-        }
+        if (out->len > QUOIT_VALUE_BYTES_MAX)
+            return refuse_too_large(cli, name, &st);
     }
 }
 
@@ -365,18 +377,20 @@ int cli_value(const struct cli *cli, const char *arg, bool literal, struct buf *
 {
     int fd, r;
 
-    (void)cli;
     if (literal || (arg[0] != '@' && strcmp(arg, "-") != 0))
         return buf_append(out, arg, strlen(arg)) < 0 ? CLI_ERROR : CLI_OK;
+    if (arg[0] == '-' && cli->line)
+        return report_usage(cli, "a value cannot come from standard input here: write @FILE, or "
+                                 "--value - for a dash");
     if (arg[0] == '-')
-        return read_all(STDIN_FILENO, "standard input", out);
+        return read_all(cli, STDIN_FILENO, "standard input", out);
     fd = open(arg + 1, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
-        report("%s: %s. A value that starts with @ itself: --value '%s'", arg + 1, strerror(errno),
-               arg);
+        report_at(cli, "%s: %s. A value that starts with @ itself: --value '%s'", arg + 1,
+                  strerror(errno), arg);
         return CLI_ERROR;
     }
-    r = read_all(fd, arg + 1, out);
+    r = read_all(cli, fd, arg + 1, out);
     close(fd);
     return r;
 }

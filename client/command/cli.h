@@ -61,7 +61,10 @@ struct cli {
     int password_fd;           /* of --password-fd */
     enum cli_output output;
     bool in_shell;
-    const char *shell_bucket; /* that the shell is in, also if the verb takes none; or NULL */
+    const char *shell_bucket;    /* that the shell is in, also if the verb takes none; or NULL */
+    const struct buf *txn_lines; /* that the shell has collected for txn; or NULL */
+    bool only_checks_lines;      /* txn parses txn_lines, and sends nothing */
+    size_t line;                 /* number of the transaction's line that this stands for; or 0 */
     bool verbose, quiet;
     bool out_tty, err_tty;
 };
@@ -124,6 +127,11 @@ int shell_main(struct cli *start, int (*dispatch)(struct cli *cli));
 void report(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* Reports, and has the value `code`. A macro, so that static analysis knows that value. */
 #define report_exit(code, ...) (report(__VA_ARGS__), (code))
+/* Like report. For a line of a transaction, the message begins with "txn: line 3: ". */
+void report_at(const struct cli *cli, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+/* What messages call the command: the verb's name, or "txn: line 3". */
+struct text report_subject(const struct cli *cli);
 /* Prints a usage error and how to get help. Returns CLI_USAGE. */
 int report_usage(const struct cli *cli, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
@@ -154,6 +162,8 @@ int exit_of_result(const struct cli *cli, const char *what, int code);
 
 /* Fills the fields of `cli` from its options. CLI_OK, or an exit code after a message. */
 int cli_setup(struct cli *cli);
+/* The part of cli_setup that reads --ttl and --sort. */
+int cli_setup_record(struct cli *cli);
 /* Refuses the options that are neither common nor in `allowed`. `what` names the verb, with its
  * action if it has one. CLI_OK, or CLI_USAGE after a message. */
 int cli_check_options(const struct cli *cli, const char *what, const enum opt_id *allowed);

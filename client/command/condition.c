@@ -13,14 +13,27 @@
 
 const char *condition_option(const struct opt_values *opt)
 {
-    static const enum opt_id ids[] = {OPT_IF_ABSENT, OPT_IF_PRESENT, OPT_IF_VERSION,
-                                      OPT_IF_VALUE,  OPT_GET,        OPT_KEEP_TTL};
+    static const enum opt_id ids[] = {OPT_IF_ABSENT,   OPT_IF_PRESENT, OPT_IF_VERSION, OPT_IF_VALUE,
+                                      OPT_IF_AT_LEAST, OPT_GET,        OPT_KEEP_TTL};
 
     for (size_t i = 0; i < sizeof(ids) / sizeof(ids[0]); i++) {
         if (opt->of[ids[i]])
             return opt_find(ids[i])->name;
     }
     return NULL;
+}
+
+struct text condition_refusal(const struct quoit_update *update, bool existed)
+{
+    if (update->condition == QUOIT_IF_AT_LEAST)
+        return text_format("%s below %" PRId64, existed ? "is" : "does not exist, and so is",
+                           update->at_least);
+    if (!existed)
+        return text_format("does not exist");
+    if (update->condition == QUOIT_IF_ABSENT)
+        return text_format("exists");
+    return text_format("has another %s",
+                       update->condition == QUOIT_IF_VERSION ? "version" : "value");
 }
 
 struct text condition_show_version(const struct quoit_version *version)

@@ -9,6 +9,9 @@
 /* The name of an option that is given and needs a strong bucket, without the dashes; or NULL. */
 const char *condition_option(const struct opt_values *opt);
 
+/* Why an update was refused, as words that follow its key: "is below 30". */
+struct text condition_refusal(const struct quoit_update *update, bool existed);
+
 /* A version as get and put print it: two numbers of 16 hexadecimal digits. */
 struct text condition_show_version(const struct quoit_version *version);
 /* Reads such a version, or a fencing token: the hlc in decimal, which leaves the actor 0. */

@@ -18,7 +18,7 @@ static const char exit_codes[] =
     "  7  refused by TLS, at the login, or for lack of a right; nothing was done\n"
     "  8  refused for lack of a quorum; nothing was written\n"
     "  9  refused by a safety check; nothing was done\n"
-    " 10  done in part\n"
+    " 10  done in part; or done, and its results could not be told\n"
     " 11  an assertion failed (bench --assert, admin status --check)\n"
     " 12  a lock was lost while its command ran; else `lock` exits as its command\n"
     "130  interrupted; a write that was sent: its OUTCOME is UNKNOWN\n";
@@ -129,6 +129,9 @@ void help_shell_words(void)
 {
     printf("\nIn the shell, verbs are typed without `quoit`. Its own words:\n\n"
            "  use BUCKET     Work in this bucket from now on.\n"
+           "  txn            Collect the next lines as one transaction; see `help txn`.\n"
+           "  commit         Run the collected lines: all take effect, or none.\n"
+           "  discard        Forget the collected lines.\n"
            "  clear          Clear the screen.\n"
            "  exit, quit     Leave the shell; so does Ctrl-D.\n\n"
            "Tab completes verbs, options and buckets. Ctrl-C ends a verb or clears the line.\n"

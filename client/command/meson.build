@@ -10,6 +10,7 @@ verbs = {
   'expire': 'keys/update.c',
   'persist': 'keys/update.c',
   'add': 'keys/update.c',
+  'txn': 'txn/cmd_txn.c',
   'lock': 'lock/cmd_lock.c',
   'import': 'import/cmd_import.c',
   'export': 'range/cmd_export.c',
@@ -57,7 +58,8 @@ quoit_sources = files(
   'ask.c', 'bench/bench_run.c', 'bench/bench_sum.c', 'help.c', 'lock/family.c',
   'lock/keeper.c', 'many/cmd_many.c', 'quoit.c', 'range/cmd_del_range.c',
   'range/ending.c', 'range/explain.c', 'range/meter.c', 'range/rows.c', 'range/selection.c',
-  'range/stream.c', 'users/order.c', 'verbs.c')
+  'range/stream.c', 'users/order.c', 'verbs.c',
+  'keys/update_parse.c', 'txn/script.c', 'txn/script_file.c', 'txn/txn_verbs.c', 'txn/txn_view.c')
 
 verb_names = []
 foreach name, file : verbs
@@ -98,8 +100,9 @@ many_dep = declare_dependency(link_with: many_lib, dependencies: cli_dep)
 
 # What the shell is made of, for its tests. Only the command links libedit.
 shell_lib = static_library('quoitshell', [
-    'shell/child.c', 'shell/complete.c', 'shell/editor.c', 'shell/history.c', 'shell/input.c',
-    'shell/line.c', 'shell/secret.c', 'shell/shell.c', 'shell/wide.c', 'shell/words.c'],
+    'shell/child.c', 'shell/complete.c', 'shell/draft.c', 'shell/editor.c', 'shell/history.c',
+    'shell/input.c', 'shell/line.c', 'shell/secret.c', 'shell/shell.c', 'shell/wide.c',
+    'shell/words.c'],
   dependencies: [cli_dep, dependency('libedit')], include_directories: root_inc)
 shell_dep = declare_dependency(link_with: shell_lib, dependencies: cli_dep)
 

@@ -38,9 +38,11 @@
     X(OPT_IF_PRESENT, 0, "if-present", NULL, NULL, "only if the key exists")                       \
     X(OPT_IF_VERSION, 0, "if-version", "V", NULL, "only if it has this version, or token")         \
     X(OPT_IF_VALUE, 0, "if-value", "TEXT", NULL, "only if it has exactly this value")              \
+    X(OPT_IF_AT_LEAST, 0, "if-at-least", "N", NULL, "only if its number is N or more")             \
     X(OPT_GET, 0, "get", NULL, NULL, "print the value that the key had")                           \
     X(OPT_KEEP_TTL, 0, "keep-ttl", NULL, NULL, "a key that exists keeps its time to live")         \
     X(OPT_WITH_VERSION, 0, "with-version", NULL, NULL, "print the key's version as a first line")  \
+    X(OPT_OUTCOME, 0, "outcome", "TICKET", NULL, "ask whether that transaction was done")          \
     X(OPT_WAIT, 0, "wait", "TIME", NULL, "wait this long for the lock [for ever]")                 \
     X(OPT_NO_WAIT, 0, "no-wait", NULL, NULL, "give up at once if the lock is held")                \
     X(OPT_KIND, 0, "kind", "lww|strong", NULL, "the kind of a new bucket [lww]")                   \

@@ -14,7 +14,7 @@
 #define PROGRESS_NS 100000000ull
 #define PROGRESS_CELLS 20
 
-static atomic_bool got_signal, ends_at_once;
+static atomic_bool got_signal, ends_at_once, catches_all;
 
 void progress_init(struct progress *p, const struct cli *cli, const char *what)
 {
@@ -85,6 +85,8 @@ static void on_signal(int number)
     if (ends_at_once)
         _exit(CLI_INTERRUPTED);
     got_signal = true;
+    if (catches_all)
+        return;
     signal(SIGINT, SIG_DFL);
     signal(SIGTERM, SIG_DFL);
 }
@@ -98,6 +100,11 @@ void interrupt_catch(void)
     sigemptyset(&action.sa_mask);
     sigaction(SIGINT, &action, NULL);
     sigaction(SIGTERM, &action, NULL);
+}
+
+void interrupt_catch_all(bool all)
+{
+    catches_all = all;
 }
 
 bool interrupted(void)

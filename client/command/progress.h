@@ -27,6 +27,9 @@ void progress_clear(struct progress *p);
 /* From now on the first SIGINT or SIGTERM only sets the flag; the second ends the process. */
 void interrupt_catch(void);
 bool interrupted(void);
+/* While `all` is set, a second signal does not end the process either: for a call that stops soon
+ * and whose result must be told. timeout(1) sends its signal twice. */
+void interrupt_catch_all(bool all);
 /* While `at_once` is set, the first signal ends the process too, with exit code 130: for a call
  * that blocks and cannot be stopped. Returns false, and sets nothing, after a signal. */
 bool interrupt_ends_process(bool at_once);

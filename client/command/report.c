@@ -60,16 +60,38 @@ void report(const char *format, ...)
     print_wrapped(text);
 }
 
-int report_usage(const struct cli *cli, const char *format, ...)
+struct text report_subject(const struct cli *cli)
+{
+    return cli->line ? text_format("txn: line %zu", cli->line) : text_format("%s", cli->verb->name);
+}
+
+__attribute__((format(printf, 2, 0))) static void print_at(const struct cli *cli,
+                                                           const char *format, va_list args)
 {
     char text[REPORT_BYTES_MAX];
+    int n = cli && cli->line ? snprintf(text, sizeof(text), "%.40s: ", report_subject(cli).s) : 0;
+
+    vsnprintf(text + n, sizeof(text) - (size_t)n, format, args);
+    print_wrapped(text);
+}
+
+void report_at(const struct cli *cli, const char *format, ...)
+{
     va_list args;
 
     va_start(args, format);
-    vsnprintf(text, sizeof(text), format, args);
+    print_at(cli, format, args);
     va_end(args);
-    print_wrapped(text);
-    if (cli && cli->verb)
+}
+
+int report_usage(const struct cli *cli, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    print_at(cli, format, args);
+    va_end(args);
+    if (cli && cli->verb && !cli->line)
         fprintf(stderr, "       Usage: quoit %s %s      (quoit %s --help)\n", cli->verb->name,
                 cli->verb->usage, cli->verb->name);
     return CLI_USAGE;
@@ -79,7 +101,8 @@ int report_usage(const struct cli *cli, const char *format, ...)
  * bucket, is reported under a longer name than the verb's. */
 static bool is_write(const struct cli *cli, const char *what)
 {
-    return (cli->verb->writes && cli_is_verb(cli, what)) || !strcmp(what, "bench: loading");
+    return (cli->verb->writes && !strcmp(what, report_subject(cli).s)) ||
+           !strcmp(what, "bench: loading");
 }
 
 int exit_of_code(int code)
@@ -149,14 +172,15 @@ void report_no_bucket(const struct cli *cli, const char *name, const char *meant
     if (meant) {
         report("%s: there is no bucket %s%s; did you mean %s? `quoit admin bucket list` shows the "
                "buckets.",
-               cli->verb->name, name,
+               report_subject(cli).s, name,
                cli->opt.from_env[OPT_BUCKET] ? " (QUOIT_BUCKET names it)" : "", meant);
         return;
     }
     report("%s: there is no bucket %s%s; `quoit admin bucket list` shows the buckets, and "
            "`quoit admin bucket create %s%s` makes this one%s.",
-           cli->verb->name, name, cli->opt.from_env[OPT_BUCKET] ? " (QUOIT_BUCKET names it)" : "",
-           name, needs_strong(cli) ? " --kind strong" : "",
+           report_subject(cli).s, name,
+           cli->opt.from_env[OPT_BUCKET] ? " (QUOIT_BUCKET names it)" : "", name,
+           needs_strong(cli) ? " --kind strong" : "",
            needs_strong(cli) ? ""
                              : ", of the kind lww. For locks, counters and conditions add --kind "
                                "strong: the kind cannot be changed later");
@@ -165,7 +189,7 @@ void report_no_bucket(const struct cli *cli, const char *name, const char *meant
 void report_not_strong(const struct cli *cli, const char *what)
 {
     const char *bucket = cli->opt.of[OPT_BUCKET], *verb = cli->verb->name;
-    const char *option = condition_option(&cli->opt), *in_lww = "";
+    const char *option = cli->line ? NULL : condition_option(&cli->opt), *in_lww = "";
     bool is_lock = !strcmp(verb, "lock");
     const char *name = is_lock ? "locks" : "NAME";
 
@@ -222,7 +246,11 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
                   const struct quoit_result *r)
 {
     struct text shown = cli_show_key(cli, key);
-    struct text what_key = text_format("%s%s%s", what, key.len ? " " : "", shown.s);
+    struct text what_key = text_format("%s%s%s", what,
+                                       !key.len    ? ""
+                                       : cli->line ? ": "
+                                                   : " ",
+                                       shown.s);
     struct text why = text_shown(slice_str(r->text), QUOIT_WHY_BYTES);
     const char *head = what_key.s, *text = why.s;
     bool says_unwritten = is_write(cli, what) && !strstr(r->text, "nothing was written");

@@ -43,6 +43,8 @@ const char *verb_hint(const char *word)
                                 "and their rights.";
     static const char login[] = "each command logs in by itself, with --tls DIR or --user NAME; "
                                 "see `quoit help login`.";
+    static const char txn[] = "`quoit txn` runs several lines as one transaction. In the shell, "
+                              "`txn` begins one, and `commit` or `discard` ends it.";
     static const struct {
         const char *word, *hint;
     } hints[] = {
@@ -80,6 +82,14 @@ const char *verb_hint(const char *word)
         {"getdel", "`quoit del --get KEY` prints the value that it deletes."},
         {"setnx", "`quoit put --if-absent KEY VALUE` stores a value only under a new key."},
         {"cas", "`quoit put --if-value OLD KEY NEW` compares and sets; so does --if-version."},
+        {"multi", txn},
+        {"exec", txn},
+        {"begin", txn},
+        {"commit", txn},
+        {"discard", txn},
+        {"rollback", txn},
+        {"transaction", txn},
+        {"check", "it is a line of a transaction; see `quoit txn --help`."},
         {"unlock", "a lock ends with its command, or expires. `quoit del NAME` breaks it."},
         {"setex", "`quoit put --ttl 10m KEY VALUE` stores a value that expires."},
         {"pttl", "`quoit ttl KEY -o json` tells the milliseconds that are left."},

@@ -15,7 +15,7 @@
 /* Options that several verbs list together. */
 #define OPTS_OF_REQUEST OPT_TIMEOUT, OPT_ENDPOINTS, OPT_OUTPUT
 #define OPTS_OF_RECORDS OPT_BUCKET, OPT_CONSISTENCY, OPTS_OF_REQUEST, OPT_DIRECT
-#define OPTS_OF_CONDITION OPT_IF_PRESENT, OPT_IF_VERSION, OPT_IF_VALUE
+#define OPTS_OF_CONDITION OPT_IF_PRESENT, OPT_IF_VERSION, OPT_IF_VALUE, OPT_IF_AT_LEAST
 
 struct cli;
 
@@ -68,6 +68,9 @@ const struct verb *verb_find(const char *name); /* by its name or alias */
 const char *verb_hint(const char *word);
 const char *verb_suggest(const char *word);
 bool verb_is_group(const char *word); /* true for the first word of a two-word verb: "admin" */
+
+/* txn/txn_verbs.c: the verbs of a transaction's lines. The last entry has no name. */
+extern const struct verb txn_verbs[];
 
 /* help.c */
 void verb_help(const struct verb *verb);

@@ -122,6 +122,9 @@ ROOMS = {
     "client/command/top": COMMAND + (
         "client/command/admin/activity_view.h", "client/command/admin/job.h",
         "client/command/admin/member_view.h", "client/command/shell/input.h"),
+    "client/command/txn": COMMAND + (
+        "client/command/import/source.h", "client/command/keys/update_parse.h",
+        "client/command/shell/line.h"),
     "client/command/users": COMMAND,
 
     "tests/unit": (),

@@ -7,6 +7,7 @@
 #include "client/command/condition.h"
 #include "client/command/keys/kv_view.h"
 #include "client/command/keys/update.h"
+#include "client/command/keys/update_parse.h"
 #include "client/command/login.h"
 #include "client/command/progress.h"
 #include "client/command/text/life.h"
@@ -199,22 +200,6 @@ static int del(struct cli *cli, struct slice key)
     return code;
 }
 
-static int put_argument(struct cli *cli, struct buf *value)
-{
-    const char *literal = cli->opt.of[OPT_VALUE], *text;
-
-    if (literal && cli->opt.n_args == 3)
-        return report_usage(cli, "put takes a value or --value, not both");
-    if (!literal && cli->opt.n_args < 3)
-        return report_usage(cli, "put needs a value: an argument, `-`, @FILE or --value");
-    text = literal ? literal : cli->opt.args[2];
-    if (!cli->opt.of[OPT_HEX_VALUE])
-        return cli_value(cli, text, literal != NULL, value);
-    if (text_hex_decode(slice_str(text), value) < 0)
-        return report_usage(cli, "--hex-value %s: pairs of hexadecimal digits, like 00ff10", text);
-    return CLI_OK;
-}
-
 static int cmd_put(struct cli *cli)
 {
     CLEANUP(buf_deinit) struct buf key = {0}, value = {0};
@@ -222,15 +207,11 @@ static int cmd_put(struct cli *cli)
 
     if (cli_is_dash_alone(cli) && !cli->opt.of[OPT_VALUE])
         return many(cli, true);
+    if (condition_option(&cli->opt))
+        return update_run(cli);
     code = cli_key(cli, cli->opt.args[1], &key);
     if (code == CLI_OK)
-        code = put_argument(cli, &value);
-    if (code == CLI_OK && condition_option(&cli->opt)) {
-        struct quoit_update update = {
-            .kind = QUOIT_UPDATE_PUT, .value = value.data, .value_len = value.len};
-
-        return update_run(cli, &update);
-    }
+        code = update_parse_value(cli, &value);
     if (code == CLI_OK)
         code = cli_connect_bucket(cli);
     return code == CLI_OK ? put(cli, buf_slice(&key), &value) : code;
@@ -270,7 +251,7 @@ static int cmd_del(struct cli *cli)
     if (cli->opt.n_args > 2)
         return many(cli, false);
     if (condition_option(&cli->opt))
-        return update_run(cli, &(struct quoit_update){.kind = QUOIT_UPDATE_DEL});
+        return update_run(cli);
     return cli_with_key(cli, del);
 }
 
@@ -341,7 +322,7 @@ const struct verb verb_put = {
              "      8 no quorum (not stored), 1 other refusals (not stored), 10 some stored,\n"
              "      9 the key is closed, or the cluster's level too low (not stored),\n"
              "      4 the condition does not hold (not stored)",
-    .see_also = "quoit get, quoit scan, quoit ttl, quoit add, quoit import",
+    .see_also = "quoit get, quoit scan, quoit ttl, quoit add, quoit txn, quoit import",
     .min_args = 1,
     .max_args = 2,
     .writes = true,

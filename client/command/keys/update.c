@@ -3,8 +3,8 @@
 
 #include "client/command/condition.h"
 #include "client/command/keys/kv_view.h"
+#include "client/command/keys/update_parse.h"
 #include "client/command/progress.h"
-#include "client/command/text/life.h"
 #include "client/command/text/text.h"
 
 #define SHOWN_VALUE_BYTES 200
@@ -35,52 +35,6 @@ int update_refuse_many(const struct cli *cli, const char *many)
         return report_usage(cli, "%s takes --%s for one key, not for %s: run it once for each key",
                             cli->verb->name, name, many);
     return CLI_OK;
-}
-
-static int parse_if_value(const struct cli *cli, struct quoit_update *u, struct buf *bytes)
-{
-    const char *text = cli->opt.of[OPT_IF_VALUE];
-    struct slice value = slice_str(text);
-
-    if (cli->opt.of[OPT_HEX_VALUE]) {
-        if (text_hex_decode(value, bytes) < 0)
-            return report_usage(cli,
-                                "--if-value %s: with --hex-value it is pairs of hexadecimal "
-                                "digits, like 00ff10",
-                                text);
-        value = buf_slice(bytes);
-    }
-    u->if_value = value.data;
-    u->if_value_len = value.len;
-    return CLI_OK;
-}
-
-/* `bytes` gets what u->if_value points to. */
-static int parse_condition(const struct cli *cli, struct quoit_update *u, struct buf *bytes)
-{
-    static const enum opt_id options[] = {[QUOIT_IF_ABSENT] = OPT_IF_ABSENT,
-                                          [QUOIT_IF_PRESENT] = OPT_IF_PRESENT,
-                                          [QUOIT_IF_VERSION] = OPT_IF_VERSION,
-                                          [QUOIT_IF_VALUE] = OPT_IF_VALUE};
-    const char *version = cli->opt.of[OPT_IF_VERSION];
-
-    for (enum quoit_condition c = QUOIT_IF_ABSENT; c <= QUOIT_IF_VALUE; c++) {
-        if (!cli->opt.of[options[c]])
-            continue;
-        if (u->condition != QUOIT_IF_ANY)
-            return report_usage(cli, "a write has one condition: --%s or --%s, not both",
-                                opt_find(options[u->condition])->name, opt_find(options[c])->name);
-        u->condition = c;
-    }
-    if (version && !*version)
-        return report_usage(cli, "--if-version is empty. A key that does not exist has no version: "
-                                 "its condition is --if-absent");
-    if (version && !condition_parse_version(version, &u->if_version))
-        return report_usage(cli,
-                            "--if-version %s: a version as `quoit get --with-version` prints it, "
-                            "or a fencing token in decimal",
-                            version);
-    return u->condition == QUOIT_IF_VALUE ? parse_if_value(cli, u, bytes) : CLI_OK;
 }
 
 /* ---- the outcome --------------------------------------------------------------------------- */
@@ -128,17 +82,14 @@ static int print_raw(const struct outcome *o)
 
 static void say_conflict(const struct outcome *o, const char *key)
 {
-    static const char *const reasons[] = {[QUOIT_IF_ABSENT] = "the key exists",
-                                          [QUOIT_IF_VERSION] = "the key has another version",
-                                          [QUOIT_IF_VALUE] = "the key has another value"};
-    const char *reason = reasons[o->update->condition];
+    struct text reason = condition_refusal(o->update, o->existed);
 
-    if (!o->existed || !reason) {
-        report("%s %s: refused, nothing was written: the key does not exist.", o->what, key);
+    if (!o->existed) {
+        report("%s %s: refused, nothing was written: the key %s.", o->what, key, reason.s);
         return;
     }
-    report("%s %s: refused, nothing was written: %s.\nversion %s\nvalue   \"%s\"", o->what, key,
-           reason, condition_show_version(&o->r.version).s,
+    report("%s %s: refused, nothing was written: the key %s.\nversion %s\nvalue   \"%s\"", o->what,
+           key, reason.s, condition_show_version(&o->r.version).s,
            text_shown(value_of(o), SHOWN_VALUE_BYTES).s);
 }
 
@@ -183,18 +134,14 @@ static int send_update(struct outcome *o)
     return tell(o);
 }
 
-int update_run(struct cli *cli, struct quoit_update *update)
+int update_run(struct cli *cli)
 {
+    CLEANUP(parsed_update_deinit) struct parsed_update update = {0};
+    CLEANUP(buf_deinit) struct buf key = {0};
     struct outcome o = {
-        .cli = cli, .what = cli->verb->name, .update = update, .expiry.size = sizeof(o.expiry)};
-    CLEANUP(buf_deinit) struct buf key = {0}, if_value = {0};
-    int code = parse_condition(cli, update, &if_value);
+        .cli = cli, .what = cli->verb->name, .update = &update.u, .expiry.size = sizeof(o.expiry)};
+    int code = update_parse(cli, &update);
 
-    update->size = sizeof(*update);
-    update->gives_old = cli->opt.of[OPT_GET] != NULL;
-    update->keeps_life = cli->opt.of[OPT_KEEP_TTL] != NULL;
-    if (cli->life.ttl_ms || cli->life.forever)
-        update->life = &cli->life;
     if (code == CLI_OK && cli->opt.of[OPT_REPEAT])
         code = report_usage(cli,
                             "--repeat does not go with --%s: such a write is sent again by "
@@ -207,42 +154,12 @@ int update_run(struct cli *cli, struct quoit_update *update)
     o.key = buf_slice(&key);
     if (code == CLI_OK)
         code = send_update(&o);
-    if (code == CLI_OK && update->kind == QUOIT_UPDATE_DEL)
+    if (code == CLI_OK && update.u.kind == QUOIT_UPDATE_DEL)
         hint_sort_keys(cli);
     return code;
 }
 
 /* ---- add, expire, persist ------------------------------------------------------------------ */
-
-static int cmd_add(struct cli *cli)
-{
-    struct quoit_update update = {.kind = QUOIT_UPDATE_ADD};
-
-    if (cli->opt.n_args != 3 || !condition_parse_amount(cli->opt.args[2], &update.amount))
-        return report_usage(cli, "add needs KEY and N, a whole number of 64 bits like 1 or -5. "
-                                 "Nodes are added with `quoit admin add NODE...`");
-    return update_run(cli, &update);
-}
-
-static int cmd_expire(struct cli *cli)
-{
-    const char *text = cli->opt.args[2];
-
-    if (life_parse(text, &cli->life))
-        return report_usage(cli,
-                            "expire: '%s' is no time to live: write one number and its unit (ms, "
-                            "s, m, h or d), from 1ms to 100 years. `quoit persist` keeps a key for "
-                            "ever, and `quoit del` deletes it. In an lww bucket a new time comes "
-                            "with the value: `quoit put --ttl 10m KEY VALUE`",
-                            text);
-    return update_run(cli, &(struct quoit_update){.kind = QUOIT_UPDATE_EXPIRE});
-}
-
-static int cmd_persist(struct cli *cli)
-{
-    cli->life.forever = true;
-    return update_run(cli, &(struct quoit_update){.kind = QUOIT_UPDATE_EXPIRE});
-}
 
 #define EXITS_OF_EXPIRE                                                                            \
     "0 done, 3 not found, 4 the condition does not hold, 6 outcome unknown;\n"                     \
@@ -266,7 +183,7 @@ const struct verb verb_expire = {
     .max_args = 2,
     .writes = true,
     .needs_strong = true,
-    .run = cmd_expire,
+    .run = update_run,
 };
 
 const struct verb verb_persist = {
@@ -286,7 +203,7 @@ const struct verb verb_persist = {
     .max_args = 1,
     .writes = true,
     .needs_strong = true,
-    .run = cmd_persist,
+    .run = update_run,
 };
 
 const struct verb verb_add = {
@@ -300,7 +217,7 @@ const struct verb verb_add = {
              "A request that is lost is sent again, and never counts twice.\n"
              "Nodes are added to the cluster with `quoit admin add`.",
     .examples = "  quoit add -b counters visits 1\n"
-                "  quoit add -b counters stock -5\n"
+                "  quoit add -b counters stock -5 --if-at-least 5            never below 0\n"
                 "  quoit add -b counters calls:ann 1 --ttl 1m --keep-ttl     calls in a minute\n",
     .outputs = "raw|json|jsonl",
     .options = OPTIONS(OPT_SORT, OPT_TTL, OPT_KEEP_TTL, OPT_HEX, OPT_IF_ABSENT, OPTS_OF_CONDITION,
@@ -308,9 +225,9 @@ const struct verb verb_add = {
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .exits = "0 added, 4 the condition does not hold, 6 outcome unknown; not added:\n"
              "      5 no node reachable, 8 no quorum, 1 no number, overflow, other refusals",
-    .see_also = "quoit get, quoit put, quoit admin bucket",
-    .max_args = INT_MAX, /* cmd_add counts them: it has a hint for those who mean `admin add` */
+    .see_also = "quoit get, quoit put, quoit txn, quoit admin bucket",
+    .max_args = INT_MAX, /* update_parse counts them, with a hint at `admin add` */
     .writes = true,
     .needs_strong = true,
-    .run = cmd_add,
+    .run = update_run,
 };

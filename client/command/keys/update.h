@@ -9,9 +9,9 @@
 
 #include "client/command/cli.h"
 
-/* Adds the condition and the other options of the command line to `update`, sends it for the key
- * that is the first argument, and prints the outcome. Returns the exit code. */
-int update_run(struct cli *cli, struct quoit_update *update);
+/* Sends the update of the command line for the key that is the first argument, and prints the
+ * outcome. Returns the exit code. */
+int update_run(struct cli *cli);
 
 /* Refuses the options that are for one key only, in a command for many: `many` says which kind it
  * is ("a range"). CLI_OK if there are none, or CLI_USAGE after a message. */

@@ -11,6 +11,7 @@
 
 /* What the words before the cursor's word say. */
 struct context {
+    const struct verb *verbs; /* of a transaction that is open; or NULL */
     const char *args[ARGS_MAX];
     int n_args;
     const struct opt *waiting; /* the option whose value comes next */
@@ -123,9 +124,13 @@ static void offer_arguments(struct offers *o, const struct context *c)
 {
     bool is_help = c->n_args > 0 && !strcmp(c->args[0], "help");
     int n_args = c->n_args - is_help, first;
-    const struct verb *verb = line_find_verb(c->args, c->n_args, &first);
+    const struct verb *verb = line_find_verb(c->verbs, c->args, c->n_args, &first);
 
-    if (n_args == 0) {
+    if (c->verbs && c->n_args == 0) {
+        for (verb = c->verbs; verb->name; verb++)
+            offer(o, verb->name, strlen(verb->name));
+        offer_items(o, "commit|discard|help");
+    } else if (n_args == 0) {
         offer_verbs(o, NULL);
         offer_items(o, is_help ? "exit-codes|environment|login|shell" : "help|use|clear|exit|quit");
     } else if (needs_bucket(c, verb)) {
@@ -170,7 +175,7 @@ static void offer_all(struct offers *o, const struct context *c)
 {
     const char *typed = (const char *)o->typed.data, *equals = strchr(typed, '=');
     int first;
-    const struct verb *verb = line_find_verb(c->args, c->n_args, &first);
+    const struct verb *verb = line_find_verb(c->verbs, c->args, c->n_args, &first);
 
     if (c->waiting) {
         offer_values(o, c->waiting, verb);
@@ -187,10 +192,10 @@ static void offer_all(struct offers *o, const struct context *c)
     }
 }
 
-void complete(struct slice text, struct completion *ret)
+void complete(struct slice text, const struct verb *verbs, struct completion *ret)
 {
     struct offers o = {.typed = slice_str(""), .ret = ret};
-    struct context c = {0};
+    struct context c = {.verbs = verbs};
     struct words w;
     enum words_outcome outcome = words_split(text, &w);
     bool in_comment = text.len > w.end && memchr(text.data + w.end, '#', text.len - w.end);

@@ -19,8 +19,11 @@ struct completion {
     char typed[COMPLETE_WORD_BYTES_MAX]; /* the typed part of that name */
 };
 
-/* `text` is the line up to the cursor. */
-void complete(struct slice text, struct completion *ret);
+struct verb;
+
+/* `text` is the line up to the cursor. `verbs` are those of a transaction's lines while one is
+ * open, else NULL. */
+void complete(struct slice text, const struct verb *verbs, struct completion *ret);
 void complete_add_bucket(struct completion *c, const char *name);
 
 #endif

@@ -20,6 +20,7 @@
 #define TERMINAL_LINE_BYTES_MAX 4095
 
 struct editor {
+    const struct verb *verbs; /* see editor_offer */
     EditLine *el;
     HistoryW *recalled;
     struct input *input;
@@ -149,7 +150,7 @@ static void complete_at_cursor(struct editor *e, struct completion *ret)
     *ret = (struct completion){0};
     if (buf_append_slice(&text, e->earlier) == 0 &&
         wide_to_bytes(line->buffer, (size_t)(line->cursor - line->buffer), &text) == 0)
-        complete(buf_slice(&text), ret);
+        complete(buf_slice(&text), e->verbs, ret);
     buf_deinit(&text);
     if (ret->wants_bucket)
         add_buckets(e, ret);
@@ -288,6 +289,11 @@ enum editor_outcome editor_read(struct editor *e, const char *prompt, struct buf
     el_get(e->el, EL_EDITMODE, &edits);
     e->is_cut |= !edits && text->len - e->earlier.len >= TERMINAL_LINE_BYTES_MAX;
     return e->is_cut ? EDITOR_CUT : EDITOR_LINE;
+}
+
+void editor_offer(struct editor *e, const struct verb *verbs)
+{
+    e->verbs = verbs;
 }
 
 void editor_remember(struct editor *e, struct slice line)

@@ -16,6 +16,7 @@ enum editor_outcome {
 
 struct cli;
 struct editor;
+struct verb;
 
 /* Tab asks the cluster of `start` for the names of buckets. NULL: out of memory. */
 struct editor *editor_new(struct input *input, struct cli *start);
@@ -25,6 +26,8 @@ void editor_free(struct editor *e); /* restores the terminal */
  * if any. `ret_signal` is set for EDITOR_KILLED. */
 enum editor_outcome editor_read(struct editor *e, const char *prompt, struct buf *text,
                                 int *ret_signal);
+/* Tab offers these verbs from now on, as `complete` takes them. */
+void editor_offer(struct editor *e, const struct verb *verbs);
 /* Adds a line to those that the arrow keys bring back. */
 void editor_remember(struct editor *e, struct slice line);
 

@@ -22,12 +22,24 @@ static int refuse(struct line *l, const char *why)
     return -1;
 }
 
-const struct verb *line_find_verb(const char *const *args, int n_args, int *ret_n)
+static const struct verb *find_among(const struct verb *verbs, const char *name)
+{
+    for (; verbs->name; verbs++) {
+        if (!strcmp(verbs->name, name) || (verbs->alias && !strcmp(verbs->alias, name)))
+            return verbs;
+    }
+    return NULL;
+}
+
+const struct verb *line_find_verb(const struct verb *verbs, const char *const *args, int n_args,
+                                  int *ret_n)
 {
     const struct verb *verb = n_args > 0 ? verb_find(args[0]) : NULL;
     char joined[64];
 
     *ret_n = 1;
+    if (verbs)
+        return n_args > 0 ? find_among(verbs, args[0]) : NULL;
     if (verb || n_args < 2)
         return verb;
     *ret_n = 2;
@@ -204,7 +216,8 @@ static int pass_zeros(struct line *l, const struct words *w)
 
 /* ---- the line ------------------------------------------------------------------------------ */
 
-int line_parse(const struct words *words, const struct opt_values *start, struct line *ret)
+static int parse(const struct words *words, const struct verb *verbs,
+                 const struct opt_values *start, struct line *ret)
 {
     int argc = 1;
 
@@ -215,9 +228,20 @@ int line_parse(const struct words *words, const struct opt_values *start, struct
         ret->argv[argc++] = (char *)words->of[i].data;
     if (opt_parse(argc, ret->argv, &ret->opt, ret->why, sizeof(ret->why)) < 0)
         return -1;
-    ret->verb = line_find_verb(ret->opt.args, ret->opt.n_args, &ret->first);
-    inherit(ret, start);
+    ret->verb = line_find_verb(verbs, ret->opt.args, ret->opt.n_args, &ret->first);
+    if (start)
+        inherit(ret, start);
     return pass_zeros(ret, words);
+}
+
+int line_parse(const struct words *words, const struct opt_values *start, struct line *ret)
+{
+    return parse(words, NULL, start, ret);
+}
+
+int line_parse_of(const struct words *words, const struct verb *verbs, struct line *ret)
+{
+    return parse(words, verbs, NULL, ret);
 }
 
 void line_deinit(struct line *l)

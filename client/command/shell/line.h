@@ -24,11 +24,16 @@ struct line {
 /* `start` has the shell's own options; they hold where the line gives none. 0, or -1 with a
  * sentence in `why`. `ret` borrows from `words` and `start`, and needs line_deinit in any case. */
 int line_parse(const struct words *words, const struct opt_values *start, struct line *ret);
+/* Like line_parse, for a line that has one of `verbs`, which end with an entry without a name. No
+ * options are inherited. */
+int line_parse_of(const struct words *words, const struct verb *verbs, struct line *ret);
 void line_deinit(struct line *l);
 
 /* Turns the verb into lower case, as the shells of other stores take `GET k`. */
 void line_lower_verb(struct words *words);
-/* The verb with which the arguments begin, or NULL. `ret_n` gets the number of its words. */
-const struct verb *line_find_verb(const char *const *args, int n_args, int *ret_n);
+/* The verb with which the arguments begin, or NULL. It is one of `verbs`, or with NULL one of the
+ * command's. `ret_n` gets the number of its words. */
+const struct verb *line_find_verb(const struct verb *verbs, const char *const *args, int n_args,
+                                  int *ret_n);
 
 #endif

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "client/command/shell/child.h"
+#include "client/command/shell/draft.h"
 #include "client/command/shell/editor.h"
 #include "client/command/shell/history.h"
 #include "client/command/shell/secret.h"
@@ -16,6 +17,7 @@ struct shell {
     struct input input;
     struct editor *editor;
     struct history_file history;
+    struct draft draft;
     char bucket[128]; /* of `use` */
     bool is_done;
     int signal; /* that ends the shell */
@@ -87,29 +89,82 @@ static bool use(struct shell *s, const struct words *w, size_t first)
     return true;
 }
 
+/* `draft` is NULL, or has the lines for the verb txn. Returns the exit code. */
+static int run_line(struct shell *s, const struct line *l, const struct draft *draft, bool commits)
+{
+    struct password own = {0}; /* only the child fills it */
+    struct cli cli = {.opt = l->opt,
+                      .password = l->has_own_login ? &own : s->start->password,
+                      .in_shell = true,
+                      .shell_bucket = s->start->opt.of[OPT_BUCKET],
+                      .txn_lines = draft ? &draft->lines : NULL,
+                      .only_checks_lines = draft && !commits};
+
+    return child_run(&s->input, s->dispatch, &cli, &s->signal);
+}
+
+/* Has the verb txn parse the lines so far. A mistake spoils the draft. */
+static void check_draft(struct shell *s)
+{
+    if (run_line(s, &s->draft.begin, &s->draft, false) != CLI_OK)
+        draft_refuse_line(&s->draft);
+}
+
+static void run_in_draft(struct shell *s, struct slice text, const struct words *w, size_t first)
+{
+    struct draft *d = &s->draft;
+    bool is_alone = w->n == first + 1;
+
+    if (is_alone && words_is(w, first, "discard")) {
+        draft_discard(d);
+    } else if (is_alone && words_is(w, first, "commit") && d->is_spoilt) {
+        report("txn: not committed, since a line was refused.");
+        draft_discard(d);
+    } else if (is_alone && words_is(w, first, "commit")) {
+        run_line(s, &d->begin, d, true);
+        draft_deinit(d);
+    } else if (draft_add(d, text)) {
+        check_draft(s);
+    }
+}
+
 static void run_verb(struct shell *s, struct slice text, const struct words *w)
 {
     CLEANUP(line_deinit) struct line l;
+    int r = line_parse(w, &s->start->opt, &l);
+    bool is_txn = l.opt.n_args > 0 && !strcmp(l.opt.args[0], "txn");
+    int code = CLI_USAGE;
 
-    if (line_parse(w, &s->start->opt, &l) < 0) {
+    if (r < 0)
         report("%s", l.why);
-    } else {
-        struct password own = {0}; /* only the child fills it */
-        struct cli cli = {.opt = l.opt,
-                          .password = l.has_own_login ? &own : s->start->password,
-                          .in_shell = true,
-                          .shell_bucket = s->start->opt.of[OPT_BUCKET]};
-
-        if (!secret_may_be_in(&l))
-            keep(s, text, w);
-        child_run(&s->input, s->dispatch, &cli, &s->signal);
+    else if (!secret_may_be_in(&l))
+        keep(s, text, w);
+    if (r == 0 && is_txn && draft_is_begun_by(&l)) {
+        if (draft_begin(&s->draft, text, &s->start->opt))
+            check_draft(s);
+        return;
     }
+    if (r == 0)
+        code = run_line(s, &l, NULL, false);
+    if (is_txn && r < 0 && draft_is_begun_by(&l))
+        draft_begin(&s->draft, text, &s->start->opt); /* its lines must not run one by one */
+    else if (is_txn && code == CLI_USAGE && input_drop(&s->input))
+        report("the lines behind `txn` were not run: they may have been meant as one transaction");
 }
 
 static bool is_own_word(const struct words *w, size_t index)
 {
     return words_is(w, index, "use") || words_is(w, index, "clear") || words_is(w, index, "exit") ||
-           words_is(w, index, "quit");
+           words_is(w, index, "quit") || words_is(w, index, "commit") ||
+           words_is(w, index, "discard");
+}
+
+/* True for a line that runs at once, although a transaction is open. */
+static bool passes_draft(const struct words *w, size_t first)
+{
+    return words_is(w, first, "help") ||
+           (w->n == first + 1 && (words_is(w, first, "clear") || words_is(w, first, "exit") ||
+                                  words_is(w, first, "quit")));
 }
 
 static void run_words(struct shell *s, struct slice text, struct words *w)
@@ -124,8 +179,12 @@ static void run_words(struct shell *s, struct slice text, struct words *w)
         if (w->n == first + 1)
             help_main(NULL);
         help_shell_words();
+    } else if (s->draft.is_open && !passes_draft(w, first)) {
+        run_in_draft(s, text, w, first);
     } else if (!is_own_word(w, first)) {
         run_verb(s, text, w);
+    } else if (words_is(w, first, "commit") || words_is(w, first, "discard")) {
+        report("%s: no transaction is open; `txn` begins one", words_text(w, first));
     } else if (words_is(w, first, "use")) {
         if (use(s, w, first))
             keep(s, text, w);
@@ -144,16 +203,19 @@ static void run_words(struct shell *s, struct slice text, struct words *w)
 
 /* ---- reading ------------------------------------------------------------------------------- */
 
-/* "n1:7400/orders> ", and with more endpoints "n1:7400,.../orders> " */
+/* "n1:7400/orders> ", and with more endpoints "n1:7400,.../orders> ". Before the third line of a transaction: "n1:7400/orders txn 3> " */
 static void show_prompt(const struct shell *s, char *ret, size_t size)
 {
     const char *endpoints = s->start->config.endpoints, *bucket = s->start->opt.of[OPT_BUCKET];
+    const struct draft *d = &s->draft;
     size_t len = strcspn(endpoints, ",");
     char first[64];
 
     text_show(slice_of(endpoints, len), first, sizeof(first));
-    snprintf(ret, size, "%s%s/%s> ", first, endpoints[len] ? ",..." : "",
-             bucket ? bucket : "default");
+    if (d->is_open && d->begin.opt.of[OPT_BUCKET] && !d->is_spoilt)
+        bucket = d->begin.opt.of[OPT_BUCKET];
+    snprintf(ret, size, "%s%s/%.64s%.20s> ", first, endpoints[len] ? ",..." : "",
+             bucket ? bucket : "default", draft_prompt(d).s);
 }
 
 /* Reads lines until no quote or JSON is open. `w` has their words if the outcome is EDITOR_LINE. */
@@ -170,8 +232,7 @@ static enum editor_outcome read_command(struct shell *s, struct buf *text, struc
         if (outcome != EDITOR_LINE && outcome != EDITOR_CUT)
             return outcome;
         is_cut |= outcome == EDITOR_CUT;
-        /* A long value is not split anew for each of its lines. */
-        if (!w->open || w->open == '\\' || memchr(text->data + begin, w->open, text->len - begin)) {
+        if (words_may_close(w, slice_of(text->data + begin, text->len - begin))) {
             words_deinit(w);
             if (words_split(buf_slice(text), w) != WORDS_OPEN)
                 return is_cut ? EDITOR_CUT : EDITOR_LINE;
@@ -207,6 +268,9 @@ static void run_command(struct shell *s)
         else if (w.n > 0)
             run_words(s, buf_slice(&text), &w);
     }
+    if (outcome == EDITOR_CUT || (outcome == EDITOR_LINE && *w.why))
+        draft_spoil(&s->draft);
+    editor_offer(s->editor, s->draft.is_open ? txn_verbs : NULL);
     fflush(stdout);
 }
 
@@ -267,6 +331,7 @@ int shell_main(struct cli *start, int (*dispatch)(struct cli *cli))
         report("version %s; `help` lists the verbs, Ctrl-D leaves", quoit_version_string());
     while (!s.is_done && !s.signal)
         run_command(&s);
+    draft_discard(&s.draft);
     editor_free(s.editor);
     input_deinit(&s.input);
     return s.signal ? 128 + s.signal : CLI_OK;

@@ -43,6 +43,13 @@ void words_deinit(struct words *w);
 /* The number of words before the command proper: the `$` and `quoit` of a pasted example. */
 size_t words_pasted(const struct words *w);
 
+/* False if `w` is open and stays so with this further line. Then a long value need not be split
+ * anew for each of its lines. */
+static inline bool words_may_close(const struct words *w, struct slice line)
+{
+    return !w->open || w->open == '\\' || (line.len > 0 && memchr(line.data, w->open, line.len));
+}
+
 static inline const char *words_text(const struct words *w, size_t index)
 {
     return (const char *)w->of[index].data;

@@ -221,7 +221,7 @@ static void expect_offers(const char *text, const char *wanted)
     char told[400] = "";
     struct completion c;
 
-    complete(slice_str(text), &c);
+    complete(slice_str(text), NULL, &c);
     if (c.wants_bucket) {
         complete_add_bucket(&c, "chat");
         complete_add_bucket(&c, "Orders-of-the-year-2026-from-all-shops");

@@ -1,0 +1,74 @@
+/* draft: see draft.h. */
+#include "client/command/shell/draft.h"
+
+bool draft_is_begun_by(const struct line *l)
+{
+    const char *const *of = l->opt.of;
+
+    return l->opt.n_args == 1 && !of[OPT_OUTCOME] && !of[OPT_HELP] && !of[OPT_VERSION];
+}
+
+bool draft_begin(struct draft *d, struct slice text, const struct opt_values *start)
+{
+    *d = (struct draft){.is_open = true};
+    if (words_split(text, &d->words) == WORDS_OK) {
+        line_lower_verb(&d->words);
+        d->is_checked = line_parse(&d->words, start, &d->begin) == 0;
+    }
+    if (!d->is_checked)
+        draft_spoil(d);
+    return d->is_checked;
+}
+
+bool draft_add(struct draft *d, struct slice text)
+{
+    if (!d->is_checked)
+        return false;
+    d->good_len = d->lines.len;
+    if (buf_append_slice(&d->lines, text) == 0 && buf_append(&d->lines, "\n", 1) == 0)
+        return true;
+    report("txn: out of memory");
+    draft_refuse_line(d);
+    return false;
+}
+
+void draft_refuse_line(struct draft *d)
+{
+    d->is_checked = d->lines.len > 0;
+    d->lines.len = d->good_len;
+    draft_spoil(d);
+}
+
+void draft_spoil(struct draft *d)
+{
+    if (!d->is_open || d->is_spoilt)
+        return;
+    d->is_spoilt = true;
+    report("this transaction cannot be committed any more. Type `discard`, and begin again.");
+}
+
+void draft_discard(struct draft *d)
+{
+    if (d->is_open)
+        report("txn: discarded; nothing was sent.");
+    draft_deinit(d);
+}
+
+void draft_deinit(struct draft *d)
+{
+    line_deinit(&d->begin);
+    words_deinit(&d->words);
+    buf_deinit(&d->lines);
+    *d = (struct draft){0};
+}
+
+struct text draft_prompt(const struct draft *d)
+{
+    size_t number = 1;
+
+    if (!d->is_open || d->is_spoilt)
+        return text_format("%s", d->is_open ? " txn failed" : "");
+    for (size_t i = 0; i < d->lines.len; i++)
+        number += d->lines.data[i] == '\n';
+    return text_format(" txn %zu", number);
+}

@@ -1,0 +1,38 @@
+/* draft: the transaction that is being typed, between `txn` and `commit` or `discard`.
+ *
+ * It only keeps text; the verb txn parses and sends it. A line that is refused spoils the draft:
+ * later lines are still collected, so that none runs alone, and `commit` sends nothing. So a paste
+ * with a mistake never commits the rest of its lines.
+ */
+#ifndef QUOIT_CLIENT_DRAFT_H
+#define QUOIT_CLIENT_DRAFT_H
+
+#include "client/command/shell/line.h"
+
+struct draft {
+    bool is_open, is_spoilt;
+    bool is_checked;    /* its lines are parsed as they come: the line `txn` had no mistake */
+    struct words words; /* of the line `txn` */
+    struct line begin;  /* that line, parsed */
+    struct buf lines;   /* each with its newline */
+    size_t good_len;    /* bytes of `lines` before the last line */
+};
+
+/* True if a line with the verb txn has no input of its own, and no other task. */
+bool draft_is_begun_by(const struct line *l);
+/* Opens the draft with such a line. False if that line cannot be parsed: the draft is spoilt. */
+bool draft_begin(struct draft *d, struct slice text, const struct opt_values *start);
+/* Appends a line. True if the caller is to check the lines now. */
+bool draft_add(struct draft *d, struct slice text);
+/* The check has failed: takes back the last line, and spoils the draft. */
+void draft_refuse_line(struct draft *d);
+/* Says that nothing can be committed. This and draft_discard do nothing if no draft is open. */
+void draft_spoil(struct draft *d);
+/* Closes the draft, and says that nothing was sent. */
+void draft_discard(struct draft *d);
+void draft_deinit(struct draft *d);
+
+/* The draft's part of the prompt: " txn 3" before the third line, " txn failed", or "". */
+struct text draft_prompt(const struct draft *d);
+
+#endif

@@ -1,0 +1,39 @@
+/* script: the lines of a transaction as its items. Asks no node.
+ *
+ * A line is a command of the shell with one of txn_verbs, and gives an item for each of its keys.
+ * Blank lines and comments give none. As in the shell, the lines may stand between `txn` and
+ * `commit`; after `txn`, a text that lacks `commit` was cut off, and is refused.
+ */
+#ifndef QUOIT_CLIENT_SCRIPT_H
+#define QUOIT_CLIENT_SCRIPT_H
+
+#include "client/command/keys/update_parse.h"
+#include "client/command/shell/line.h"
+
+struct script_line {
+    struct cli cli; /* the line's number, verb, options, sort key and bucket */
+    struct parsed_update update;
+    struct words words;
+    struct line parsed;
+};
+
+struct script_item {
+    struct script_line *line;
+    struct buf key;
+};
+
+struct script {
+    struct script_line lines[QUOIT_TXN_ITEMS_MAX + 1]; /* one more, to parse and then refuse */
+    struct script_item items[QUOIT_TXN_ITEMS_MAX];
+    size_t n_lines, n_items;
+    size_t value_bytes; /* of values and --if-values */
+    bool writes;
+    bool has_begin, has_commit; /* the lines `txn` and `commit` */
+};
+
+/* Parses lines that end with LF; the last one need not. `cli` is that of the verb txn. CLI_OK, or
+ * an exit code after a message that names the line. *ret needs script_free in any case. */
+int script_parse(const struct cli *cli, struct slice text, struct script **ret);
+void script_free(struct script *s); /* accepts NULL */
+
+#endif
