@@ -57,6 +57,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'order': [1, [quoitd, quoit_exe, proto_dir]],
     'order_faults': [2, [quoitd, quoit_exe, proto_dir]],
     'certs': [1, [quoitd, quoit_exe]],
+    'txn': [1, [quoitd, quoit_exe, proto_dir, meson.project_source_root()]],
     'shell': [1, [quoitd, quoit_exe]],
     'top': [1, [quoitd, quoit_exe, proto_dir]],
     'access_orders': [1, [quoitd, quoit_exe, proto_dir]],
@@ -82,6 +83,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
       'docs': [1, [quoitd, quoit_exe, meson.project_source_root()]],
       'containers': [2, [quoitd, quoit_exe, meson.project_source_root()]],
       'partitioning_page': [1, [quoitd, quoit_exe, meson.project_source_root()]],
+      'transactions_page': [1, [quoitd, quoit_exe, meson.project_source_root()]],
       'security_page': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     }
     if python_dep.found()

@@ -1,7 +1,8 @@
 """pages: takes the examples out of the documentation, and types them into a shell.
 
 An example is a block fenced as `console`. A line that begins with "$ " is a command, continued
-after a backslash. The lines below it are all that it prints, on standard output and standard error.
+after a backslash, and after <<'END' up to the line END. The lines below it are all that it prints,
+on standard output and standard error.
 In these, "..." alone stands for any lines, and within a line for any text; blanks are not counted.
 Every command must exit with 0.
 
@@ -35,7 +36,8 @@ def blocks(page, language):
 def examples(page, heading):
     text = "".join(blocks(page, "console")[heading]).replace("\\\n", "")
     parts = [part.splitlines() for part in re.split(r"^\$ ", text, flags=re.M)[1:]]
-    return [Example(lines[0], lines[1:]) for lines in parts]
+    ends = [lines.index("END") + 1 if "<<'END'" in lines[0] else 1 for lines in parts]
+    return [Example("\n".join(lines[:end]), lines[end:]) for lines, end in zip(parts, ends)]
 
 
 def matches(expected, printed):

@@ -34,7 +34,7 @@ bool draft_add(struct draft *d, struct slice text)
 
 void draft_refuse_line(struct draft *d)
 {
-    d->is_checked = d->lines.len > 0;
+    d->is_checked = d->lines.len > 0; /* without lines, the mistake is in the line `txn` */
     d->lines.len = d->good_len;
     draft_spoil(d);
 }

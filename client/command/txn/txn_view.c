@@ -194,10 +194,14 @@ int txn_view_tell_outcome(const struct cli *cli, const struct quoit_result *r)
     bool is_done = r->code == 0;
 
     if (r->code == -QUOIT_ERR_BAD_REQUEST)
-        return report_usage(cli, "--outcome: this is no ticket, or has a typing mistake. Copy it "
-                                 "whole from the message of the transaction");
+        return report_usage(cli, "--outcome: %s.",
+                            text_shown(slice_str(r->text), CLI_REASON_BYTES).s);
     if (r->code < 0) {
         print_json(cli, "unknown", field_text("ticket", cli->opt.of[OPT_OUTCOME]));
+        if (r->code != -QUOIT_ERR_UNKNOWN_OUTCOME) {
+            report_request(cli, "txn --outcome", r);
+            return report_exit(CLI_UNKNOWN, "txn: the OUTCOME is still UNKNOWN: ask again.");
+        }
         return report_exit(CLI_UNKNOWN, "txn: the OUTCOME is still UNKNOWN: %s.",
                            text_shown(slice_str(r->text), CLI_REASON_BYTES).s);
     }
