@@ -31,14 +31,15 @@ ERROR, USAGE, NOT_DONE, REFUSED, UNKNOWN, SAFETY, LOST, INTERRUPTED = 1, 2, 3, 4
 
 
 def command(port, *args):
-    return [QUOIT, "-e", f"127.0.0.1:{port}", "--direct", "-t", "60s", "-b", "bank", *args]
+    bucket = [] if "admin" in args else ["-b", "bank"]
+    return [QUOIT, "-e", f"127.0.0.1:{port}", "--direct", "-t", "60s", *bucket, *args]
 
 
 def ended(p, out, err, code):
     """The output, and the messages as one line."""
     err = " ".join(err.decode().split())
     check("Sanitizer" not in err and "runtime error" not in err, err)
-    equal(p.returncode, code, f"{p.args[8:]} says {err!r}; exit code")
+    equal(p.returncode, code, f"{p.args[6:]} says {err!r}; exit code")
     return out, err
 
 
@@ -268,8 +269,8 @@ class Relay:
             if not (header := source.recv(4, socket.MSG_WAITALL)):
                 return
             body = source.recv(struct.unpack(">I", header)[0], socket.MSG_WAITALL)
-            kind = "answer" if source is node else "request"
-            is_txn = (PB.Response if source is node else PB.Request).FromString(body).HasField("txn")
+            kind, message = ("answer", PB.Response) if source is node else ("request", PB.Request)
+            is_txn = message.FromString(body).HasField("txn")
             if is_txn and self.loses == "first " + kind and not self.has_lost.is_set():
                 self.has_lost.set()
                 return
@@ -331,14 +332,15 @@ def shell(c, **env):
 
 def collect(t, line, prompt):
     t.type(line + "\r")
-    return " ".join(t.until(rb"\n127\.0\.0\.1:\d+/" + prompt.encode() + b"> ").split())
+    shown = t.until(rb"\n127\.0\.0\.1:\d+/" + prompt.encode() + b"> ")
+    return re.sub(r"\033\[\d+G", "", shown)  # Tab sets the cursor
 
 
 def the_shell_collects_lines_until_commit(c):
     history = Path(SCRATCH.name, "history")
     with shell(c, QUOIT_HISTORY=history) as t:
         has(t.enter("commit"), "no transaction is open")
-        collect(t, "txn -b other", "other txn 1")
+        has(collect(t, "txn -b other", "other txn 1"), "until `commit`")
         collect(t, "add typed 2", "other txn 2")
         has(collect(t, "help txn", "other txn 2"), "Usage: quoit txn")
         t.type("put half" + CTRL_C)

@@ -142,6 +142,8 @@ static void run_verb(struct shell *s, struct slice text, const struct words *w)
     if (r == 0 && is_txn && draft_is_begun_by(&l)) {
         if (draft_begin(&s->draft, text, &s->start->opt))
             check_draft(s);
+        if (!s->draft.is_spoilt && !l.opt.of[OPT_QUIET])
+            report("txn: lines are collected until `commit` or `discard`");
         return;
     }
     if (r == 0)
