@@ -66,6 +66,7 @@ PyObject *native_open(PyObject *self, PyObject *args)
         return PyErr_Format(PyExc_RuntimeError, "a handle of libquoit is opened only once");
     config.direct = direct;
     h->told.size = sizeof(h->told);
+    h->txn.size = sizeof(h->txn);
     h->activity.size = sizeof(h->activity);
     h->endpoints = native_text(config.endpoints);
     h->answers = PyList_New(0);

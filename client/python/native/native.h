@@ -31,7 +31,22 @@ enum native_op {
     NATIVE_PING,
     NATIVE_STATUS,
     NATIVE_BUCKETS,
-    NATIVE_ACTIVITY
+    NATIVE_ACTIVITY,
+    NATIVE_TXN,
+    NATIVE_OUTCOME
+};
+
+/* The pointers of these two lead into the tuple that they were read from. */
+struct native_update {
+    struct quoit_update update;
+    struct quoit_life life;
+};
+
+struct native_txn {
+    struct quoit_item *items;
+    struct native_update *updates; /* one for each item */
+    size_t n_items;
+    PyObject *answers; /* a list, to which a blocking call appends its answer */
 };
 
 struct native_handle {
@@ -41,6 +56,7 @@ struct native_handle {
     struct quoit_lease *lease;      /* NULL: none; while it is held, its thread has `q` */
     struct quoit_buckets told;      /* its list is empty except while an answer is made of it */
     struct quoit_activity activity; /* likewise, its list of nodes */
+    struct quoit_txn txn;           /* of the asynchronous transaction whose callback runs */
     PyObject *endpoints;            /* as text, for sentences */
     PyObject *answers;              /* of asynchronous requests, until poll takes them */
     bool is_busy;                   /* inside the library */
@@ -82,6 +98,7 @@ int native_read_trace(PyObject *text, void *handle);
 int native_read_life(PyObject *tuple, void *ret);
 /* NULL if nothing is set, which the library tells apart from an empty life. */
 const struct quoit_life *native_life(const struct quoit_life *life);
+bool native_read_update(PyObject *tuple, struct native_update *ret);
 PyObject *native_call(PyObject *self, PyObject *args);
 PyObject *native_submit(PyObject *self, PyObject *args);
 PyObject *native_cancel(PyObject *self, PyObject *waiter);
@@ -91,6 +108,17 @@ PyObject *native_explain(PyObject *self, PyObject *args);
 PyObject *native_scan_begin(PyObject *self, PyObject *args);
 PyObject *native_scan_next(PyObject *self, PyObject *unused);
 PyObject *native_scan_end(PyObject *self, PyObject *unused);
+
+/* ---- txn.c ---- */
+
+/* False with an exception set. native_txn_deinit must follow, also then. */
+bool native_read_txn(PyObject *tuple, struct native_txn *txn);
+void native_txn_deinit(struct native_txn *txn);
+PyObject *native_txn_answer(const struct native_handle *h, const struct quoit_result *r,
+                            const struct quoit_txn *told);
+/* Appends its answer to txn->answers even if an exception stops it: the answer has the ticket. */
+PyObject *native_txn_call(struct native_handle *h, const struct native_txn *txn,
+                          const struct quoit_options *options);
 
 /* ---- lease.c ---- */
 

@@ -7,8 +7,9 @@ struct request {
     struct quoit_options options;
     const char *key;
     size_t key_len;
-    struct quoit_update update; /* a put has its value here too */
-    struct quoit_life life;
+    struct native_update write; /* a put has its value and life here too */
+    struct native_txn txn;
+    const char *ticket;
     enum quoit_bucket_order order;
     struct quoit_bucket bucket;
     struct quoit_layout layout; /* of a new bucket; its size is 0 in other orders */
@@ -21,6 +22,8 @@ struct request {
 static void request_deinit(struct request *r)
 {
     PyMem_Free(r->bounds);
+    if (r->op == NATIVE_TXN)
+        native_txn_deinit(&r->txn);
 }
 
 int native_read_trace(PyObject *text, void *handle)
@@ -53,18 +56,18 @@ const struct quoit_life *native_life(const struct quoit_life *life)
     return life->ttl_ms || life->expires_ms || life->forever ? life : NULL;
 }
 
-static bool read_update(PyObject *rest, struct request *r)
+bool native_read_update(PyObject *tuple, struct native_update *ret)
 {
-    struct quoit_update *u = &r->update;
+    struct quoit_update *u = &ret->update;
     int keeps_life, gives_old;
 
-    if (!PyArg_ParseTuple(rest, "i(iKKy#)y#L" NATIVE_LIFE "pp", &u->kind, &u->condition,
+    if (!PyArg_ParseTuple(tuple, "i(iKKy#L)y#L" NATIVE_LIFE "pp", &u->kind, &u->condition,
                           &u->if_version.hlc, &u->if_version.actor, &u->if_value, &u->if_value_len,
-                          &u->value, &u->value_len, &u->amount, NATIVE_LIFE_INTO(r->life),
-                          &keeps_life, &gives_old))
+                          &u->at_least, &u->value, &u->value_len, &u->amount,
+                          NATIVE_LIFE_INTO(ret->life), &keeps_life, &gives_old))
         return false;
     u->size = sizeof(*u);
-    u->life = native_life(&r->life);
+    u->life = native_life(&ret->life);
     u->keeps_life = keeps_life;
     u->gives_old = gives_old;
     return true;
@@ -123,10 +126,14 @@ static bool read_request(PyObject *self, PyObject *args, struct request *r, PyOb
         return false;
     switch (r->op) {
     case NATIVE_PUT:
-        return PyArg_ParseTuple(rest, "y#" NATIVE_LIFE, &r->update.value, &r->update.value_len,
-                                NATIVE_LIFE_INTO(r->life));
+        return PyArg_ParseTuple(rest, "y#" NATIVE_LIFE, &r->write.update.value,
+                                &r->write.update.value_len, NATIVE_LIFE_INTO(r->write.life));
     case NATIVE_UPDATE:
-        return read_update(rest, r);
+        return native_read_update(rest, &r->write);
+    case NATIVE_TXN:
+        return native_read_txn(rest, &r->txn);
+    case NATIVE_OUTCOME:
+        return PyArg_ParseTuple(rest, "s", &r->ticket);
     case NATIVE_BUCKETS:
         return PyArg_ParseTuple(rest, "isIKOO:bucket", &r->order, &r->bucket.name, &r->bucket.kind,
                                 &r->bucket.ttl_ms, &layout, &policy) &&
@@ -151,12 +158,14 @@ static int call(struct native_handle *h, const struct request *r, struct quoit_r
     case NATIVE_GET:
         return quoit_get(h->q, r->key, r->key_len, o, ret);
     case NATIVE_PUT:
-        return quoit_put_timed(h->q, r->key, r->key_len, r->update.value, r->update.value_len,
-                               native_life(&r->life), o, ret);
+        return quoit_put_timed(h->q, r->key, r->key_len, r->write.update.value,
+                               r->write.update.value_len, native_life(&r->write.life), o, ret);
     case NATIVE_DEL:
         return quoit_del(h->q, r->key, r->key_len, o, ret);
     case NATIVE_UPDATE:
-        return quoit_update(h->q, r->key, r->key_len, &r->update, o, ret);
+        return quoit_update(h->q, r->key, r->key_len, &r->write.update, o, ret);
+    case NATIVE_OUTCOME:
+        return quoit_txn_outcome(h->q, r->ticket, o, ret);
     case NATIVE_STATUS:
         return quoit_status(h->q, false, o, ret);
     case NATIVE_ACTIVITY:
@@ -177,6 +186,8 @@ static PyObject *call_and_answer(struct native_handle *h, const struct request *
 {
     struct quoit_result result;
 
+    if (r->op == NATIVE_TXN)
+        return native_txn_call(h, &r->txn, &r->options);
     if (!native_enter(h))
         return NULL;
     call(h, r, &result);
@@ -198,10 +209,10 @@ PyObject *native_call(PyObject *self, PyObject *args)
 
 /* ---- asynchronous -------------------------------------------------------------------------- */
 
-/* The context is the waiter, with a reference of its own. */
-static void on_answer(struct quoit *q, const struct quoit_result *result, void *ctx)
+/* Takes both references. `answer` is NULL if memory has lacked. */
+static void deliver(PyObject *waiter, PyObject *answer)
 {
-    PyObject *waiter = ctx, *answer = native_last_answer(native_answering, result), *pair;
+    PyObject *pair;
 
     if (!answer)
         PyErr_Clear();
@@ -213,6 +224,17 @@ static void on_answer(struct quoit *q, const struct quoit_result *result, void *
     Py_DECREF(waiter);
 }
 
+/* The context of these two is the waiter, with a reference of its own. */
+static void on_answer(struct quoit *q, const struct quoit_result *result, void *ctx)
+{
+    deliver(ctx, native_last_answer(native_answering, result));
+}
+
+static void on_txn_answer(struct quoit *q, const struct quoit_result *result, void *ctx)
+{
+    deliver(ctx, native_txn_answer(native_answering, result, &native_answering->txn));
+}
+
 static int queue(struct native_handle *h, const struct request *r, void *ctx)
 {
     const struct quoit_options *o = &r->options;
@@ -221,12 +243,17 @@ static int queue(struct native_handle *h, const struct request *r, void *ctx)
     case NATIVE_GET:
         return quoit_get_async(h->q, r->key, r->key_len, o, on_answer, ctx);
     case NATIVE_PUT:
-        return quoit_put_timed_async(h->q, r->key, r->key_len, r->update.value, r->update.value_len,
-                                     native_life(&r->life), o, on_answer, ctx);
+        return quoit_put_timed_async(h->q, r->key, r->key_len, r->write.update.value,
+                                     r->write.update.value_len, native_life(&r->write.life), o,
+                                     on_answer, ctx);
     case NATIVE_DEL:
         return quoit_del_async(h->q, r->key, r->key_len, o, on_answer, ctx);
     case NATIVE_UPDATE:
-        return quoit_update_async(h->q, r->key, r->key_len, &r->update, o, on_answer, ctx);
+        return quoit_update_async(h->q, r->key, r->key_len, &r->write.update, o, on_answer, ctx);
+    case NATIVE_TXN:
+        return quoit_txn_async(h->q, r->txn.items, r->txn.n_items, &h->txn, o, on_txn_answer, ctx);
+    case NATIVE_OUTCOME:
+        return quoit_txn_outcome_async(h->q, r->ticket, o, on_answer, ctx);
     case NATIVE_STATUS:
         return quoit_status_async(h->q, false, o, on_answer, ctx);
     case NATIVE_ACTIVITY:
@@ -258,6 +285,8 @@ PyObject *native_submit(PyObject *self, PyObject *args)
         Py_INCREF(waiter);
         return Py_NewRef(Py_None);
     }
+    if (r.op == NATIVE_TXN)
+        return native_txn_answer(h, &refusal, &h->txn);
     /* Only the blocking form says what is wrong with an argument. It is refused at once too. */
     if (refusal.code == -QUOIT_ERR_BAD_REQUEST || refusal.code == -QUOIT_ERR_KEY_TOO_LARGE ||
         refusal.code == -QUOIT_ERR_VALUE_TOO_LARGE)
@@ -273,5 +302,6 @@ PyObject *native_cancel(PyObject *self, PyObject *waiter)
     if (!native_is_ready(h))
         return NULL;
     quoit_cancel(h->q, on_answer, waiter);
+    quoit_cancel(h->q, on_txn_answer, waiter);
     return Py_NewRef(Py_None);
 }

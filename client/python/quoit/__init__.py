@@ -16,20 +16,23 @@ from . import _native
 from ._activity import (Activity, Connection, Finding, HotBucket, HotKey, HotPartition,
                         SlowRequest, Traffic)
 from ._arguments import FOREVER, Data
-from ._blocking import Bucket, Client, Lease, Scan, connect
+from ._blocking import Bucket, Client, Lease, Scan, Transaction, Tx, connect
 from ._codecs import Codec
-from ._errors import (Conflict, Denied, Error, Incomplete, Invalid, LockLost, LockTimeout,
-                      NoSuchBucket, OutcomeUnknown, Refused, Unavailable)
-from ._results import BucketInfo, Explanation, Node, Partition, Policy, Problem, Record, Status
+from ._errors import (Aborted, Conflict, Denied, Error, Incomplete, Invalid, LockLost, LockTimeout,
+                      NoSuchBucket, OutcomeUnknown, Refused, ResultsLost, Unavailable)
+from ._results import (BucketInfo, Explanation, Item, Node, Partition, Policy, Problem, Record,
+                       Status)
 from ._trace import trace
+from ._txn import ticket_of
 
 __version__ = _native.VERSION
 __all__ = [
-    "FOREVER", "Activity", "Bucket", "BucketInfo", "Client", "Codec", "Conflict", "Connection",
-    "Data", "Denied", "Error", "Explanation", "Finding", "HotBucket", "HotKey", "HotPartition",
-    "Incomplete", "Invalid", "Lease", "LockLost", "LockTimeout", "NoSuchBucket", "Node",
-    "OutcomeUnknown", "Partition", "Policy", "Problem", "Record", "Refused", "Scan", "SlowRequest",
-    "Status", "Traffic", "Unavailable", "connect", "trace",
+    "FOREVER", "Aborted", "Activity", "Bucket", "BucketInfo", "Client", "Codec", "Conflict",
+    "Connection", "Data", "Denied", "Error", "Explanation", "Finding", "HotBucket", "HotKey",
+    "HotPartition", "Incomplete", "Invalid", "Item", "Lease", "LockLost", "LockTimeout",
+    "NoSuchBucket", "Node", "OutcomeUnknown", "Partition", "Policy", "Problem", "Record", "Refused",
+    "ResultsLost", "Scan", "SlowRequest", "Status", "Traffic", "Transaction", "Tx", "Unavailable",
+    "connect", "ticket_of", "trace",
 ]
 
 # Tracebacks and pickles use the public names.

@@ -44,7 +44,7 @@ UNSET: Final = Unset.UNSET
 IfVersion: TypeAlias = str | int | None | Unset
 
 NO_LIFE: Final = (0, 0, False)
-NO_CONDITION: Final = (_native.IF_ANY, 0, 0, b"")
+NO_CONDITION: Final = (_native.IF_ANY, 0, 0, b"", 0)
 
 _LEVELS = {"one": _native.ONE, "quorum": _native.QUORUM, "all": _native.ALL}
 _KINDS = {"lww": _native.BUCKET_LWW, "strong": _native.BUCKET_STRONG}
@@ -111,6 +111,10 @@ def whole(number: int, what: str, low: int, high: int) -> int:
     return number
 
 
+def signed(number: int, what: str) -> int:
+    return whole(number, what, -2**63, 2**63 - 1)
+
+
 def to_ms(time: Seconds, what: str, max_ms: int) -> int:
     seconds = time.total_seconds() if isinstance(time, timedelta) else time
     if isinstance(seconds, bool) or not isinstance(seconds, (int, float)):
@@ -143,16 +147,23 @@ def life(ttl: Ttl | None) -> "_native.Life":
     return (0, 0, True) if ttl == FOREVER else (to_ms(ttl, "ttl", _native.TTL_MS_MAX), 0, False)
 
 
+def new_life(ttl: Ttl) -> "_native.Life":
+    """For expire."""
+    if ttl is None:
+        raise TypeError("expire needs a ttl; quoit.FOREVER takes the expiry time away")
+    return life(ttl)
+
+
 def if_version(version: str | int) -> "_native.Condition":
     if not isinstance(version, (str, int)):
         raise TypeError("if_version must be a record's `version`, a fencing token or None, not "
                         + type(version).__name__)
     if not isinstance(version, str):
-        return _native.IF_VERSION, whole(version, "if_version", 1, 2**64 - 1), 0, b""
+        return _native.IF_VERSION, whole(version, "if_version", 1, 2**64 - 1), 0, b"", 0
     halves = _VERSION.fullmatch(version)
     if not halves:
         raise invalid(f"if_version is not the version of a record: {version!r}")
-    return _native.IF_VERSION, int(halves[1], 16), int(halves[2], 16), b""
+    return _native.IF_VERSION, int(halves[1], 16), int(halves[2], 16), b"", 0
 
 
 def place(key: Place) -> tuple[bytes, bytes]:

@@ -40,19 +40,23 @@ class BaseBucket(Generic[Out, In]):
     # ---- requests ----
 
     def _condition(self, if_absent: bool, if_present: bool, if_version: IfVersion,
-                   if_value: Any) -> "_native.Condition":
-        n = bool(if_absent) + bool(if_present) + (if_version is not UNSET) + (if_value is not UNSET)
+                   if_value: Any, if_at_least: int | None) -> "_native.Condition":
+        n = (bool(if_absent) + bool(if_present) + (if_version is not UNSET) +
+             (if_value is not UNSET) + (if_at_least is not None))
         if n == 0:
             return NO_CONDITION
         if n > 1:
-            raise invalid("a write takes one of if_absent, if_present, if_version and if_value")
+            raise invalid("a write takes one of if_absent, if_present, if_version, if_value and "
+                          "if_at_least")
+        if if_at_least is not None:
+            return _native.IF_AT_LEAST, 0, 0, b"", _arguments.signed(if_at_least, "if_at_least")
         if if_absent or if_version is None or if_value is None:
-            return _native.IF_ABSENT, 0, 0, b""
+            return _native.IF_ABSENT, 0, 0, b"", 0
         if if_present:
-            return _native.IF_PRESENT, 0, 0, b""
+            return _native.IF_PRESENT, 0, 0, b"", 0
         if if_version is not UNSET:
             return _arguments.if_version(if_version)
-        return _native.IF_VALUE, 0, 0, encode(self._codec, if_value)
+        return _native.IF_VALUE, 0, 0, encode(self._codec, if_value), 0
 
     def _get(self, key: Data, sort: Data, how: "_native.Options") -> "_native.Request":
         """As _request, without a further call for the usual types: gets are the most frequent."""
@@ -79,15 +83,12 @@ class BaseBucket(Generic[Out, In]):
     def _add(self, key: Data, sort: Data, how: "_native.Options", amount: int, ttl: Ttl | None,
              keep_ttl: bool, condition: "_native.Condition") -> "_native.Request":
         return _request(_native.UPDATE, key, sort, how, _native.UPDATE_ADD, condition, b"",
-                        _arguments.whole(amount, "amount", -2**63, 2**63 - 1), life(ttl), keep_ttl,
-                        False)
+                        _arguments.signed(amount, "amount"), life(ttl), keep_ttl, False)
 
     def _expire(self, key: Data, sort: Data, how: "_native.Options", ttl: Ttl,
                 condition: "_native.Condition") -> "_native.Request":
-        if ttl is None:
-            raise TypeError("expire needs a ttl; quoit.FOREVER takes the expiry time away")
         return _request(_native.UPDATE, key, sort, how, _native.UPDATE_EXPIRE, condition, b"", 0,
-                        life(ttl), False, False)
+                        _arguments.new_life(ttl), False, False)
 
     def _many(self, op: int, keys: Iterable[Any], how: "_native.Options",
               is_brief: bool = True) -> Many:

@@ -1,11 +1,12 @@
 """The blocking client. Its docstrings serve quoit.aio too."""
 
-from collections.abc import Iterable, Mapping
+import time
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from threading import RLock
 from typing import Any, Literal, TypeVar, overload
 
-from . import _arguments, _codecs, _handle, _native, _results
+from . import _arguments, _codecs, _handle, _native, _results, _txn
 from ._activity import Activity, activity
 from ._arguments import (UNSET, By, Consistency, Data, Folder, IfVersion, Kind, Place, Seconds, Ttl,
                          Unset, bucket_order, layout, options, query)
@@ -18,6 +19,7 @@ from ._scan import BaseScan
 
 V = TypeVar("V")
 K = TypeVar("K", bound=Place)
+W = TypeVar("W")
 
 
 class Scan(BaseScan[Out]):
@@ -61,6 +63,50 @@ class Lease(BaseLease):
         self._leave(error)
 
 
+class Transaction(_txn.BaseTransaction[Out, In]):
+    """Items that take effect at one instant, or not at all. Bucket.transaction gives one. Its
+    methods only collect the items, up to 100 with 4 MiB of values; `commit` sends them. The items
+    of one key apply in order."""
+
+    _bucket: "Bucket[Out, In]"
+
+    def on(self, bucket: "Bucket[V, W]") -> "Transaction[V, W]":
+        """Returns the same transaction, for the keys and with the codec of another bucket."""
+        self._require_same_client(bucket)
+        return Transaction(bucket, self._plan)
+
+    def commit(self, *, timeout: Seconds | None = None) -> list[Any]:
+        """Returns a result for each item: the value or record of a get, the sum of an add, the new
+        version after put and expire, whether a deleted key existed, and None for a check.
+
+        Raises Conflict if a condition does not hold, ResultsLost if it was done all the same, and
+        OutcomeUnknown with a ticket if nobody can tell yet. Afterwards it takes no more items, and
+        another commit does all of them again."""
+        with self._plan:
+            self._bucket._commit(self._plan.request(options(None, timeout)))
+            return self._plan.results()
+
+
+class Tx(_txn.BaseTx[Out, In]):
+    """What the body of Bucket.transact gets; valid until the body ends. Only `get` sends a request.
+    Writes are collected, and sent together afterwards."""
+
+    _bucket: "Bucket[Out, In]"
+
+    def on(self, bucket: "Bucket[V, W]") -> "Tx[V, W]":
+        """Returns the same transaction, for the keys and with the codec of another bucket."""
+        self._require_same_client(bucket)
+        return Tx(bucket, self._plan)
+
+    def get(self, key: Data, *, sort: Data = b"") -> Out | None:
+        """Returns the value after the body's own writes so far, or None if the key is absent. The
+        transaction commits only if nobody else has changed the key by then."""
+        place = self._place(key, sort)
+        if place not in self._plan.reads:
+            self._note(place, self._bucket._call(self._read_request(place)))
+        return self._seen(place)
+
+
 class Bucket(BaseBucket[Out, In]):
     """The keys of one bucket. Client.bucket gives one. Bucket[Out, In] reads Out and writes In.
 
@@ -78,8 +124,9 @@ class Bucket(BaseBucket[Out, In]):
     if_absent, if_present, if_version, if_value: write only if the key is so, else raise Conflict.
         if_version takes a record's version or a fencing token. if_value compares the stored bytes.
         For these two, None means that the key must be absent, as when a read has returned None.
+    if_at_least: likewise, only if the key is a counter of this number or more. An absent one is 0.
 
-    Conditions, keep_ttl, swap, pop, add and expire need a strong bucket.
+    Conditions, keep_ttl, swap, pop, add, expire and transactions need a strong bucket.
 
     A write raises Refused if it was not done, and OutcomeUnknown if nobody can tell. A write that
     is ended by KeyboardInterrupt or by cancelling its task has an unknown outcome too.
@@ -87,6 +134,9 @@ class Bucket(BaseBucket[Out, In]):
 
     def _call(self, request: "_native.Request") -> "_native.Answer":
         return self._written(request, self._pool.run(self._name, _handle.call, request))
+
+    def _commit(self, request: "_native.Request") -> None:
+        self._pool.run(_handle.DEFAULT, _handle.Handle.commit, request)
 
     def _call_many(self, task: _handle.Many) -> list[Any]:
         return self._results(task, self._pool.run(self._name, _handle.many, task))
@@ -106,21 +156,24 @@ class Bucket(BaseBucket[Out, In]):
     def put(self, key: Data, value: In, *, sort: Data = b"", ttl: Ttl | None = None,
             keep_ttl: bool = False, if_absent: bool = False, if_present: bool = False,
             if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
-            repeat: bool = False, consistency: Consistency | None = None,
-            timeout: Seconds | None = None) -> str:
+            if_at_least: int | None = None, repeat: bool = False,
+            consistency: Consistency | None = None, timeout: Seconds | None = None) -> str:
         """Stores the value, on the disks of the replicas that must answer. Returns its version."""
         request = self._put(key, sort, options(consistency, timeout, repeat), value, ttl, keep_ttl,
-                            self._condition(if_absent, if_present, if_version, if_value))
+                            self._condition(if_absent, if_present, if_version, if_value,
+                                            if_at_least))
         return _results.version(*self._call(request)[2:4])
 
     def delete(self, key: Data, *, sort: Data = b"", if_present: bool = False,
                if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
-               repeat: bool = False, consistency: Consistency | None = None,
+               if_at_least: int | None = None, repeat: bool = False,
+               consistency: Consistency | None = None,
                timeout: Seconds | None = None) -> bool | None:
         """Deletes one record, which need not exist. Returns whether it existed, or None if that is
         not known: only a strong bucket tells."""
         request = self._delete(key, sort, options(consistency, timeout, repeat),
-                               self._condition(False, if_present, if_version, if_value))
+                               self._condition(False, if_present, if_version, if_value,
+                                               if_at_least))
         return self._call(request)[6]
 
     def swap(self, key: Data, value: In, *, sort: Data = b"", ttl: Ttl | None = None,
@@ -140,19 +193,21 @@ class Bucket(BaseBucket[Out, In]):
     def add(self, key: Data, amount: int = 1, *, sort: Data = b"", ttl: Ttl | None = None,
             keep_ttl: bool = False, if_absent: bool = False, if_present: bool = False,
             if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
-            consistency: Consistency | None = None, timeout: Seconds | None = None) -> int:
+            if_at_least: int | None = None, consistency: Consistency | None = None,
+            timeout: Seconds | None = None) -> int:
         """Adds to a counter and returns the sum. A counter is stored as decimal text of 64 bits
         with a sign; an absent one counts as 0. Without `ttl` it keeps its expiry time."""
         request = self._add(key, sort, options(consistency, timeout), amount, ttl, keep_ttl,
-                            self._condition(if_absent, if_present, if_version, if_value))
+                            self._condition(if_absent, if_present, if_version, if_value,
+                                            if_at_least))
         return int(self._call(request)[1])
 
     def expire(self, key: Data, ttl: Ttl, *, sort: Data = b"", if_version: IfVersion = UNSET,
-               if_value: In | None | Unset = UNSET, consistency: Consistency | None = None,
-               timeout: Seconds | None = None) -> bool:
+               if_value: In | None | Unset = UNSET, if_at_least: int | None = None,
+               consistency: Consistency | None = None, timeout: Seconds | None = None) -> bool:
         """Gives the value a new expiry time and version. Returns False if the key is absent."""
         request = self._expire(key, sort, options(consistency, timeout), ttl,
-                               self._condition(False, False, if_version, if_value))
+                               self._condition(False, False, if_version, if_value, if_at_least))
         return self._call(request)[0] == 0
 
     def get_many(self, keys: Iterable[Place], *, consistency: Consistency | None = None,
@@ -251,6 +306,38 @@ class Bucket(BaseBucket[Out, In]):
         task = query(key, prefix, start, end), options(None, timeout)
         return self._pool.run(self._name, _handle.explain, task)
 
+    def transaction(self) -> Transaction[Out, In]:
+        """Begins a list of reads, writes and conditions on keys of strong buckets, which its
+        `commit` sends as one request. Use it where the writes do not depend on values that are
+        read: it is faster than `transact`, and waits for its turn at a busy key."""
+        return Transaction(self, _txn.Plan())
+
+    def transact(self, body: Callable[[Tx[Out, In]], V], *,
+                 timeout: Seconds | None = None) -> V:
+        """Calls body(tx), and commits its writes at one instant, if no key that it has read has
+        changed. Otherwise it calls the body again, which should therefore have no other effects.
+        Returns what the body has returned. In asyncio the body is an async function.
+
+        The reads of a run may not fit together; such a run is void, however it ends. So an
+        exception of the body is raised only after the reads were checked. It writes nothing.
+        Keys read and writes together are at most 100.
+
+        timeout: for each request, and no run begins after it: Unavailable is raised instead.
+
+        Raises Aborted after tx.abort, Conflict if a condition of the body's own does not hold, and
+        OutcomeUnknown with a ticket if nobody can tell yet."""
+        runs = _txn.Runs(options("quorum", timeout), self._pool.config.timeout_ms)
+        while True:
+            run = runs.next()
+            time.sleep(run.pause_s)
+            with run.in_body():
+                _txn.refuse_coroutine(result := body(Tx(self, run)))
+            with run:
+                for request in run.requests():
+                    self._commit(request)
+                if run.is_done():
+                    return result
+
     def lock(self, name: Data, *, ttl: Seconds = 15, wait: Seconds | None = None,
              timeout: Seconds | None = None) -> Lease:
         """Holds the lock of this name for a `with` block; needs a strong bucket. The lock is the
@@ -346,6 +433,14 @@ class Client(Bucket[bytes, Data]):
         """Drops a bucket with all its records, for good."""
         self._call(bucket_order(_native.BUCKET_DROP, timeout, name))
         self._pool.forget_buckets()
+
+    def was_done(self, ticket: str, *, timeout: Seconds | None = None) -> bool:
+        """Tells whether the transaction of a ticket was done. After False it never will be, so it
+        is safe to run it again. Any client of the same user may ask, for ten minutes. Raises
+        OutcomeUnknown if the ticket is too old, or too few nodes answer."""
+        with _txn.asking_about(ticket):
+            request = _txn.outcome_request(ticket, options(None, timeout))
+            return self._call(request)[0] == 0
 
     def ping(self, *, timeout: Seconds | None = None) -> None:
         """Returns when a node has answered."""

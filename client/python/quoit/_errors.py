@@ -4,10 +4,12 @@
       Refused             nothing was written
         Unavailable       try again later
         Conflict          the condition does not hold
+        Aborted           the body of a transaction has given up
         NoSuchBucket      create the bucket
         Denied            correct the certificate, the password or the rights
         Invalid           correct the call
       OutcomeUnknown      the write may have been done, or may still be
+      ResultsLost         the transaction was done; do not repeat it
       Incomplete          a part of a call with many records was done
 
 None is an OSError or a TimeoutError, which loops that retry commonly catch.
@@ -17,12 +19,16 @@ from collections.abc import Sequence
 from typing import Any
 
 from . import _native
-from ._results import Record
+from ._results import Item, Record
 
 
 class Error(Exception):
     """The base of all exceptions of quoit. `code` is the library's name for the cause, such as
-    "NO_QUORUM"."""
+    "NO_QUORUM". If it is about one item of a transaction, `item` names that, and `index` is its
+    place among the items that the program has given, from 0."""
+
+    index: int | None = None
+    item: Item | None = None
 
     def __init__(self, text: str, code: str = "") -> None:
         super().__init__(text)
@@ -39,9 +45,14 @@ class Unavailable(Refused):
 
 
 class Conflict(Refused):
-    """The condition of a write does not hold. `record` is what the key has, or None."""
+    """The condition of a write does not hold. `record` is what the key has, or None. After a
+    transaction, the record's value is None."""
 
     record: Record[Any] | None = None
+
+
+class Aborted(Refused):
+    """The body of a transaction has called `abort`."""
 
 
 class NoSuchBucket(Refused):
@@ -69,7 +80,14 @@ class LockLost(Error):
 
 class OutcomeUnknown(Error):
     """The write may have been done, or may still be. Repeat it only if doing it twice does no harm.
-    This is no Refused."""
+    This is no Refused. After a transaction, Client.was_done tells the outcome by `ticket`."""
+
+    ticket: str | None = None
+
+
+class ResultsLost(Error):
+    """The transaction was done, but the answer with its results was lost. Do not repeat it. This is
+    no Refused."""
 
 
 class Incomplete(Error):

@@ -25,6 +25,7 @@ Sweep: TypeAlias = "tuple[bool, _native.Options, _native.Query, int, str | None]
 Explain: TypeAlias = "tuple[_native.Query, _native.Options]"
 
 DEFAULT = "default"
+OLD_ID_CODES = "UNKNOWN_BUCKET", "DENIED", "BAD_REQUEST"  # what an old id may cause
 
 
 class Handle(_native.Handle):
@@ -62,7 +63,7 @@ class Handle(_native.Handle):
     def drop_id(self, name: str, error: Refused) -> bool:
         """Forgets the bucket's id, and returns True, if an old id may be the cause of the error.
         Rights and page tokens name a bucket by its id too."""
-        if name == DEFAULT or error.code not in ("UNKNOWN_BUCKET", "DENIED", "BAD_REQUEST"):
+        if name == DEFAULT or error.code not in OLD_ID_CODES:
             return False
         self.ids.pop(name, None)
         return True
@@ -79,12 +80,37 @@ class Handle(_native.Handle):
                 raise
         return self.in_bucket(name, work, task)
 
+    def commit(self, _: int, request: "_native.Request") -> None:
+        """As in_bucket, for all buckets of a transaction. The answer is left in the request."""
+        tried = None
+        while tried != (ids := {name: self.ids.get(name) or self._find(name, request[1])
+                                for name in buckets_of(request)}):
+            if not self.drop_ids(self.call(0, with_ids(request, ids))):
+                return
+            tried = ids
+
+    def drop_ids(self, answer: "_native.Answer") -> bool:
+        """As drop_id, for the answer to a transaction."""
+        if answer[0] >= 0 or _native.error_name(answer[0]) not in OLD_ID_CODES:
+            return False
+        self.forget_buckets()
+        return True
+
     def _find(self, name: str, options: "_native.Options") -> int:
         return self.note_bucket(name, self.call(0, find_request(name, options)))
 
 
 def find_request(name: str, options: "_native.Options") -> "_native.Request":
     return bucket_order(_native.BUCKET_FIND, options[1] / 1000 or None, name)
+
+
+def buckets_of(request: "_native.Request") -> set[str]:
+    return {item[0] for item in request[4][0]}
+
+
+def with_ids(request: "_native.Request", ids: dict[str, int]) -> "_native.Request":
+    items, answers = request[4]
+    return (*request[:4], ([(ids[item[0]], *item[1:]) for item in items], answers))
 
 
 def checked(answer: "_native.Answer") -> "_native.Answer":

@@ -23,7 +23,7 @@ from typing import Any, TypeAlias, TypeVar
 
 from . import _native
 from ._errors import Refused, closed, name_bucket, no_turn
-from ._handle import Handle, checked, find_request
+from ._handle import Handle, buckets_of, checked, find_request, with_ids
 from ._pool import Pool
 
 T = TypeVar("T")
@@ -92,6 +92,34 @@ class Driver:
                 self._schedule()
             raise
         return await self.call(name, request)
+
+    async def commit(self, request: "_native.Request") -> None:
+        """As Handle.commit."""
+        tried = None
+        while tried != (ids := {name: self.handle.ids.get(name)
+                                or await self._find(name, request[1])
+                                for name in buckets_of(request)}):
+            if not self.handle.drop_ids(await self._send_txn(with_ids(request, ids))):
+                return
+            tried = ids
+
+    async def _send_txn(self, request: "_native.Request") -> "_native.Answer":
+        """A task that is cancelled still takes the answer, since that has the ticket."""
+        waiter = self._submit(0, request)
+        try:
+            await asyncio.shield(waiter)
+        except asyncio.CancelledError:
+            if any(waiter is queued[2] for queued in self._backlog):
+                waiter.cancel()
+            elif not waiter.done():
+                self.handle.cancel(waiter)
+                self._poll()
+            raise
+        finally:
+            if waiter.done() and not waiter.cancelled() and type(waiter.result()[1]) is tuple:
+                request[4][1].append(waiter.result())
+        answer = waiter.result()
+        return answer if type(answer[1]) is tuple else checked(answer)
 
     async def _find(self, name: str, options: "_native.Options") -> int:
         """Tasks that begin together share one question."""

@@ -8,16 +8,23 @@ from typing import Any, TypeAlias
 
 Options: TypeAlias = tuple[int, int, int, str | None]  # level, timeout_ms, flags, trace id
 Life: TypeAlias = tuple[int, int, bool]  # ttl_ms, expires_ms, forever
-Condition: TypeAlias = tuple[int, int, int, bytes]  # IF_x, hlc, actor, value
+Condition: TypeAlias = tuple[int, int, int, bytes, int]  # IF_x, hlc, actor, value, at_least
+# UPDATE_x, condition, value, amount, life, keeps_life, gives_old.
+Update: TypeAlias = tuple[int, Condition, bytes, int, Life, bool, bool]
 # Operation, options, key, sort key, and what the operation needs besides:
 #   PUT      value, life
-#   UPDATE   UPDATE_x, condition, value, amount, life, keeps_life, gives_old
+#   UPDATE   the items of an Update
+#   TXN      a list of (bucket, key, sort key, Update); a list to which `call` appends its Answer,
+#            also when it raises
+#   OUTCOME  ticket
 #   BUCKETS  BUCKET_x, name, kind, ttl_ms, layout or None, (fields to set, policy) or None
 #   ACTIVITY ranking, limit
 Request: TypeAlias = tuple[int, Options, bytes, bytes, tuple[Any, ...]]
 # Code, value, hlc, actor, expires_ms, ttl_ms, whether the key existed. In place of the value, a
 # failure has its sentence, STATUS the status, and BUCKETS a list of
 # (name, id, kind, ttl_ms, SCHEME_x, policy or None). _activity.py reads what ACTIVITY has there.
+# A TXN that the library has taken always has (sentence, an Answer for each result, the index of the
+# item that has failed or None, ticket).
 Answer: TypeAlias = tuple[int, Any, int, int, int, int, bool | None]
 Item: TypeAlias = str | tuple[bytes, ...]  # a key; or key, sort key, and for a put the value
 # Key, prefix, start, end, from, to, reverse, keys_only, as in struct quoit_query.
@@ -44,9 +51,12 @@ PING: int
 STATUS: int
 BUCKETS: int
 ACTIVITY: int
+TXN: int
+OUTCOME: int
 NOT_FOUND: int
 END: int
 CONFLICT: int
+DONE_BEFORE: int
 ERR_CLOSED: int
 ERR_CONFIG: int
 ERR_FULL: int
@@ -61,11 +71,14 @@ UPDATE_PUT: int
 UPDATE_DEL: int
 UPDATE_ADD: int
 UPDATE_EXPIRE: int
+UPDATE_GET: int
+UPDATE_CHECK: int
 IF_ANY: int
 IF_ABSENT: int
 IF_PRESENT: int
 IF_VERSION: int
 IF_VALUE: int
+IF_AT_LEAST: int
 BUCKET_DEFAULT: int
 BUCKET_LWW: int
 BUCKET_STRONG: int

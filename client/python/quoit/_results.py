@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
-from typing import Any, Generic, TypeVar
+from typing import Any, Generic, NamedTuple, TypeVar
 
 from . import _native
 
@@ -33,6 +33,19 @@ class Record(Generic[V]):
     version: str
     expires: datetime | None = None
     ttl: timedelta | None = field(default=None, compare=False)
+
+
+class Item(NamedTuple):
+    """One part of a transaction. `verb` is "get", "check", "put", "delete", "add" or "expire"."""
+
+    verb: str
+    bucket: str
+    key: bytes
+    sort: bytes
+
+    def __str__(self) -> str:
+        sort = f" with the sort key {self.sort!r}" if self.sort else ""
+        return f"{self.verb} of {self.key!r}{sort} in {self.bucket!r}"
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -10,11 +10,11 @@ call: a write that has not left is not sent any more, and one that has may still
 """
 
 import asyncio
-from collections.abc import Iterable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from threading import Event
 from typing import Any, Literal, TypeVar, overload
 
-from . import _arguments, _blocking, _codecs, _handle, _native, _results
+from . import _arguments, _blocking, _codecs, _handle, _native, _results, _txn
 from ._activity import Activity, activity
 from ._arguments import (UNSET, By, Consistency, Data, Folder, IfVersion, Kind, Place, Seconds, Ttl,
                          Unset, bucket_order, layout, options, query)
@@ -26,10 +26,11 @@ from ._pool import SIZE_DEFAULT, Pool
 from ._results import BucketInfo, Explanation, Policy, Record, Status
 from ._scan import BaseScan, Task
 
-__all__ = ["Bucket", "Client", "Lease", "Scan", "connect"]
+__all__ = ["Bucket", "Client", "Lease", "Scan", "Transaction", "Tx", "connect"]
 
 V = TypeVar("V")
 K = TypeVar("K", bound=Place)
+W = TypeVar("W")
 
 
 class Scan(BaseScan[Out]):
@@ -73,6 +74,33 @@ class Lease(BaseLease):
         await to_its_end(lambda: self._leave(error), self._patience.hurry)
 
 
+class Transaction(_txn.BaseTransaction[Out, In]):
+    _bucket: "Bucket[Out, In]"
+
+    def on(self, bucket: "Bucket[V, W]") -> "Transaction[V, W]":
+        self._require_same_client(bucket)
+        return Transaction(bucket, self._plan)
+
+    async def commit(self, *, timeout: Seconds | None = None) -> list[Any]:
+        with self._plan:
+            await self._bucket._commit(self._plan.request(options(None, timeout)))
+            return self._plan.results()
+
+
+class Tx(_txn.BaseTx[Out, In]):
+    _bucket: "Bucket[Out, In]"
+
+    def on(self, bucket: "Bucket[V, W]") -> "Tx[V, W]":
+        self._require_same_client(bucket)
+        return Tx(bucket, self._plan)
+
+    async def get(self, key: Data, *, sort: Data = b"") -> Out | None:
+        place = self._place(key, sort)
+        if place not in self._plan.reads:
+            self._note(place, await self._bucket._call(self._read_request(place)))
+        return self._seen(place)
+
+
 class Bucket(BaseBucket[Out, In]):
     def __init__(self, drivers: Drivers, name: str, codec: Codec[Any] | None) -> None:
         super().__init__(drivers.pool, name, codec)
@@ -83,6 +111,9 @@ class Bucket(BaseBucket[Out, In]):
 
     async def _call(self, request: "_native.Request") -> "_native.Answer":
         return self._written(request, await self._drivers.get().call(self._name, request))
+
+    async def _commit(self, request: "_native.Request") -> None:
+        await self._drivers.get().commit(request)
 
     async def _call_many(self, task: _handle.Many) -> list[Any]:
         return self._results(task, await self._run(_handle.many, task))
@@ -101,18 +132,21 @@ class Bucket(BaseBucket[Out, In]):
     async def put(self, key: Data, value: In, *, sort: Data = b"", ttl: Ttl | None = None,
                   keep_ttl: bool = False, if_absent: bool = False, if_present: bool = False,
                   if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
-                  repeat: bool = False, consistency: Consistency | None = None,
-                  timeout: Seconds | None = None) -> str:
+                  if_at_least: int | None = None, repeat: bool = False,
+                  consistency: Consistency | None = None, timeout: Seconds | None = None) -> str:
         request = self._put(key, sort, options(consistency, timeout, repeat), value, ttl, keep_ttl,
-                            self._condition(if_absent, if_present, if_version, if_value))
+                            self._condition(if_absent, if_present, if_version, if_value,
+                                            if_at_least))
         return _results.version(*(await self._call(request))[2:4])
 
     async def delete(self, key: Data, *, sort: Data = b"", if_present: bool = False,
                      if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
-                     repeat: bool = False, consistency: Consistency | None = None,
+                     if_at_least: int | None = None, repeat: bool = False,
+                     consistency: Consistency | None = None,
                      timeout: Seconds | None = None) -> bool | None:
         request = self._delete(key, sort, options(consistency, timeout, repeat),
-                               self._condition(False, if_present, if_version, if_value))
+                               self._condition(False, if_present, if_version, if_value,
+                                               if_at_least))
         return (await self._call(request))[6]
 
     async def swap(self, key: Data, value: In, *, sort: Data = b"", ttl: Ttl | None = None,
@@ -130,16 +164,19 @@ class Bucket(BaseBucket[Out, In]):
     async def add(self, key: Data, amount: int = 1, *, sort: Data = b"", ttl: Ttl | None = None,
                   keep_ttl: bool = False, if_absent: bool = False, if_present: bool = False,
                   if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
-                  consistency: Consistency | None = None, timeout: Seconds | None = None) -> int:
+                  if_at_least: int | None = None, consistency: Consistency | None = None,
+                  timeout: Seconds | None = None) -> int:
         request = self._add(key, sort, options(consistency, timeout), amount, ttl, keep_ttl,
-                            self._condition(if_absent, if_present, if_version, if_value))
+                            self._condition(if_absent, if_present, if_version, if_value,
+                                            if_at_least))
         return int((await self._call(request))[1])
 
     async def expire(self, key: Data, ttl: Ttl, *, sort: Data = b"", if_version: IfVersion = UNSET,
-                     if_value: In | None | Unset = UNSET, consistency: Consistency | None = None,
+                     if_value: In | None | Unset = UNSET, if_at_least: int | None = None,
+                     consistency: Consistency | None = None,
                      timeout: Seconds | None = None) -> bool:
         request = self._expire(key, sort, options(consistency, timeout), ttl,
-                               self._condition(False, False, if_version, if_value))
+                               self._condition(False, False, if_version, if_value, if_at_least))
         return (await self._call(request))[0] == 0
 
     async def get_many(self, keys: Iterable[Place], *, consistency: Consistency | None = None,
@@ -205,6 +242,23 @@ class Bucket(BaseBucket[Out, In]):
         task = query(key, prefix, start, end), options(None, timeout)
         return await self._run(_handle.explain, task)
 
+    def transaction(self) -> Transaction[Out, In]:
+        return Transaction(self, _txn.Plan())
+
+    async def transact(self, body: Callable[[Tx[Out, In]], Awaitable[V]], *,
+                       timeout: Seconds | None = None) -> V:
+        runs = _txn.Runs(options("quorum", timeout), self._pool.config.timeout_ms)
+        while True:
+            run = runs.next()
+            await asyncio.sleep(run.pause_s)
+            with run.in_body():
+                result = await body(Tx(self, run))
+            with run:
+                for request in run.requests():
+                    await self._commit(request)
+                if run.is_done():
+                    return result
+
     def lock(self, name: Data, *, ttl: Seconds = 15, wait: Seconds | None = None,
              timeout: Seconds | None = None) -> Lease:
         return Lease(self._pool, self._name, name, ttl, wait, timeout)
@@ -258,6 +312,11 @@ class Client(Bucket[bytes, Data]):
     async def drop_bucket(self, name: str, *, timeout: Seconds | None = None) -> None:
         await self._call(bucket_order(_native.BUCKET_DROP, timeout, name))
         self._drivers.forget_buckets()
+
+    async def was_done(self, ticket: str, *, timeout: Seconds | None = None) -> bool:
+        with _txn.asking_about(ticket):
+            request = _txn.outcome_request(ticket, options(None, timeout))
+            return (await self._call(request))[0] == 0
 
     async def ping(self, *, timeout: Seconds | None = None) -> None:
         await self._call(_arguments.plain(_native.PING, timeout))

@@ -20,6 +20,7 @@ foreach name : [
   '_results.py',
   '_scan.py',
   '_trace.py',
+  '_txn.py',
   'aio.py',
   'py.typed',
   'testing.py',
