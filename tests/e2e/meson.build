@@ -96,7 +96,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
         'python_ranges': [1, [quoitd, quoit_exe, python_folder]],
         'slow': [1, [quoitd, quoit_exe, proto_dir, python_folder]],
         'python_testing': [1, [quoitd, quoit_exe]],
-        'python_txn': [1, [quoitd, quoit_exe, python_folder]],
+        'python_txn': [1, [quoitd, quoit_exe, python_folder, proto_dir]],
         'python_waits': [1, [quoitd, quoit_exe, python_folder]],
         'python_wheel': [1, [quoitd]],
       }

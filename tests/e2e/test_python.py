@@ -381,7 +381,8 @@ def both_clients_have_the_same_methods(_):
         return {method: described(f) for method, f in found if not method.startswith("_")}
 
     equal(described(quoit.aio.connect), described(quoit.connect))
-    equal(methods(quoit.aio, "Client"), methods(quoit, "Client"))
+    for name in "Client", "Transaction", "Tx":
+        equal(methods(quoit.aio, name), methods(quoit, name))
 
 
 if __name__ == "__main__":
