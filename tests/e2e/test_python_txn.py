@@ -29,6 +29,7 @@ import quoit  # noqa: E402
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-python-txn-")
 pb = load_schemas(Path(sys.argv[4]), SCRATCH.name)
 LONG_S = 60  # a timeout that no case reaches
+UNKNOWN_OUTCOME_CODE = 12
 NUMBERS = itertools.count()
 
 
@@ -370,16 +371,23 @@ def a_task_that_is_cancelled_at_any_point_has_a_ticket_or_has_sent_nothing(c):
     check(asyncio.run(main()) > 0, "some were cancelled on their way")
 
 
+def fake_bank(txn_answer):
+    buckets = pb.BucketResult(buckets=[{"id": 2, "name": b"bank", "kind": 1}])
+    return FakeNode(pb, {"bucket": lambda _: buckets, "get": lambda _: pb.GetResult(),
+                         "txn": lambda _: txn_answer})
+
+
 def lost_results_are_no_failure_of_a_body(_):
     async def body(tx):
         tx.add("n")
         return "mine"
-    with FakeNode(pb, {"txn": lambda _: pb.TxnResult(outcome=pb.TXN_DONE_BEFORE)}) as node:
+    with fake_bank(pb.TxnResult(outcome=pb.TXN_DONE_BEFORE)) as node:
         for connect in quoit.connect, connect_aio:
             with connect(node.address, timeout=LONG_S, direct=True) as db:
-                error = raises(quoit.ResultsLost, "was done", commit, db, ("add", "n"))
+                bank = db.bucket("bank")
+                error = raises(quoit.ResultsLost, "was done", commit, bank, ("add", "n"))
                 check(not isinstance(error, quoit.Refused), "it is no refusal")
-                equal(transact(db, body), "mine")
+                equal(transact(bank, body), "mine")
         equal([name for name, _ in node.asked].count("txn"), 4)
 
 
@@ -387,13 +395,12 @@ def a_body_does_not_run_again_after_an_unknown_outcome(_):
     async def body(tx):
         runs.append(await tx.get("n"))
         tx.add("n")
-    unknown = pb.Error(code=12, text=b"its record has expired")
-    with FakeNode(pb, {"txn": lambda _: unknown, "get": lambda _: pb.GetResult()}) as node:
+    with fake_bank(pb.Error(code=UNKNOWN_OUTCOME_CODE, text=b"its record has expired")) as node:
         for connect in quoit.connect, connect_aio:
             runs = []
             with connect(node.address, timeout=LONG_S, direct=True) as db:
-                check(raises(quoit.OutcomeUnknown, "", transact, db, body).ticket, "a ticket")
-            equal(runs, [None])
+                error = raises(quoit.OutcomeUnknown, "", transact, db.bucket("bank"), body)
+            equal((runs, bool(error.ticket)), ([None], True))
 
 
 TESTS = [each_item_has_its_result, a_refusal_names_its_item_and_writes_nothing,

@@ -4,7 +4,7 @@ import time
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from threading import RLock
-from typing import Any, Literal, TypeVar, overload
+from typing import Any, Literal, TypeAlias, TypeVar, overload
 
 from . import _arguments, _codecs, _handle, _native, _results, _txn
 from ._activity import Activity, activity
@@ -105,6 +105,9 @@ class Tx(_txn.BaseTx[Out, In]):
         if place not in self._plan.reads:
             self._note(place, self._bucket._call(self._read_request(place)))
         return self._seen(place)
+
+
+Body: TypeAlias = Callable[[Tx[Out, In]], V]
 
 
 class Bucket(BaseBucket[Out, In]):
@@ -312,8 +315,7 @@ class Bucket(BaseBucket[Out, In]):
         read: it is faster than `transact`, and waits for its turn at a busy key."""
         return Transaction(self, _txn.Plan())
 
-    def transact(self, body: Callable[[Tx[Out, In]], V], *,
-                 timeout: Seconds | None = None) -> V:
+    def transact(self, body: "Body[Out, In, V]", *, timeout: Seconds | None = None) -> V:
         """Calls body(tx), and commits its writes at one instant, if no key that it has read has
         changed. Otherwise it calls the body again, which should therefore have no other effects.
         Returns what the body has returned. In asyncio the body is an async function.
@@ -436,8 +438,10 @@ class Client(Bucket[bytes, Data]):
 
     def was_done(self, ticket: str, *, timeout: Seconds | None = None) -> bool:
         """Tells whether the transaction of a ticket was done. After False it never will be, so it
-        is safe to run it again. Any client of the same user may ask, for ten minutes. Raises
-        OutcomeUnknown if the ticket is too old, or too few nodes answer."""
+        is safe to run it again. Any client of the same user may ask, for ten minutes.
+
+        Raises OutcomeUnknown if the ticket is too old, or too few nodes answer, and Denied if it is
+        another user's. No exception of this call says that the transaction was not done."""
         with _txn.asking_about(ticket):
             request = _txn.outcome_request(ticket, options(None, timeout))
             return self._call(request)[0] == 0

@@ -12,7 +12,7 @@ call: a write that has not left is not sent any more, and one that has may still
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from threading import Event
-from typing import Any, Literal, TypeVar, overload
+from typing import Any, Literal, TypeAlias, TypeVar, overload
 
 from . import _arguments, _blocking, _codecs, _handle, _native, _results, _txn
 from ._activity import Activity, activity
@@ -99,6 +99,9 @@ class Tx(_txn.BaseTx[Out, In]):
         if place not in self._plan.reads:
             self._note(place, await self._bucket._call(self._read_request(place)))
         return self._seen(place)
+
+
+Body: TypeAlias = Callable[[Tx[Out, In]], Awaitable[V]]
 
 
 class Bucket(BaseBucket[Out, In]):
@@ -245,8 +248,7 @@ class Bucket(BaseBucket[Out, In]):
     def transaction(self) -> Transaction[Out, In]:
         return Transaction(self, _txn.Plan())
 
-    async def transact(self, body: Callable[[Tx[Out, In]], Awaitable[V]], *,
-                       timeout: Seconds | None = None) -> V:
+    async def transact(self, body: "Body[Out, In, V]", *, timeout: Seconds | None = None) -> V:
         runs = _txn.Runs(options("quorum", timeout), self._pool.config.timeout_ms)
         while True:
             run = runs.next()
