@@ -36,7 +36,8 @@
  *     NOT_READY, NOT_YET, SHUTTING_DOWN, TOO_MANY_CONNECTIONS, CLOCK or NO_MEMORY; and a few times
  *     only after NO_QUORUM;
  *   - retries a put or del in the same way if it was certainly not sent, or got such a refusal;
- *   - resends a write to a strong bucket whose answer was lost, so that it is done once at most;
+ *   - resends a transaction, or a write to a strong bucket, whose answer was lost, so that it is
+ *     done once at most;
  *   - NEVER resends another put or del that may have been received: the call ends with
  *     QUOIT_ERR_UNKNOWN_OUTCOME, and the write may have been stored or may still be. Where writing
  *     the same value twice does no harm, QUOIT_REPEAT in the call's options allows resending.

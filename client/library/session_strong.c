@@ -303,6 +303,12 @@ void strong_answered(struct session *s, uint64_t now_ms, const struct session_sl
                      const struct wire_response *res)
 {
     mark_note_version(&s->mark, &s->pool, target_of(s, r), now_ms, latest_hlc(res));
+    for (size_t i = 0; r->wire.op == OP_TXN && i < r->wire.u.txn.n_items; i++) {
+        const struct wire_update *u = &r->wire.u.txn.items[i].update;
+
+        s->is_blind[i] =
+            u->kind == UPDATE_PUT && u->condition == IF_ANY && !u->gives_old && !u->keeps_life;
+    }
 }
 
 void strong_tell_doubt(struct session_slot *r, int code)

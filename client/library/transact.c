@@ -204,21 +204,22 @@ static int show_read(struct quoit_tx *tx, const struct key *key, struct quoit_re
 static int show_update(struct quoit_tx *tx, const struct wire_txn_item *item,
                        struct quoit_result *out)
 {
-    char digits[UPDATE_NUMBER_BYTES + 1];
     struct slice value = item->value;
     int64_t sum = 0;
 
     if (item->update.kind > UPDATE_ADD)
         return 0;
     if (item->update.kind == UPDATE_ADD) {
+        char *digits = arena_alloc(&tx->arena, UPDATE_NUMBER_BYTES + 1);
+
+        if (!digits)
+            return end_with_code(tx, -ERR_NO_MEMORY, NULL);
         if (out->code == 0 && !update_read_sum(slice_of(out->value, out->value_len), &sum))
             return end_with_code(tx, -ERR_NOT_NUMBER, NULL);
         if (__builtin_add_overflow(sum, item->update.amount, &sum))
             return end_with_code(tx, -ERR_OVERFLOW, NULL);
-        snprintf(digits, sizeof(digits), "%lld", (long long)sum);
+        snprintf(digits, UPDATE_NUMBER_BYTES + 1, "%lld", (long long)sum);
         value = slice_str(digits);
-        if (!keep(tx, &value))
-            return end_with_code(tx, -ERR_NO_MEMORY, NULL);
     }
     *out = plain_result(item->update.kind == UPDATE_DELETE ? QUOIT_NOT_FOUND : 0, "");
     out->value = value.data;

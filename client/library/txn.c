@@ -221,9 +221,10 @@ int quoit_txn_outcome(struct quoit *q, const char *ticket, const struct quoit_op
 /* ---- its answer ---------------------------------------------------------------------------- */
 
 /* Copies the values, so that they outlive the frame and are aligned. False: out of memory. */
-static bool keep_results(const struct wire_txn_result *answer, struct arena *arena,
-                         struct quoit_txn *ret)
+static bool keep_results(struct quoit *q, const struct wire_response *res, struct quoit_txn *ret)
 {
+    const struct wire_txn_result *answer = &res->u.txn;
+    struct arena *arena = handle_arena_for(q, res);
     struct quoit_item_result *list = arena_alloc(arena, answer->n_results * sizeof(*list));
 
     if (!list)
@@ -241,6 +242,8 @@ static bool keep_results(const struct wire_txn_result *answer, struct arena *are
             .expires_ms = from->expires_ms,
             .ttl_ms = from->ttl_ms,
             .existed = from->existed ? QUOIT_EXISTED_YES : QUOIT_EXISTED_NO};
+        if (!from->existed && answer->outcome == TXN_DONE && q->session.is_blind[i])
+            list[i].existed = QUOIT_EXISTED_NOT_KNOWN;
     }
     ret->results = list;
     ret->n_results = answer->n_results;
@@ -257,7 +260,7 @@ static int tell_answer(struct quoit *q, const struct session_done *done, struct 
     if (answer->outcome == TXN_DONE_BEFORE)
         return done->asked->u.txn.n_items > 0 ? QUOIT_DONE_BEFORE : 0;
     /* A failure would say that nothing was written. */
-    if (done->told && !keep_results(answer, handle_arena_for(q, done->response), ret))
+    if (done->told && !keep_results(q, done->response, ret))
         return done->is_write && !is_refused ? QUOIT_DONE_BEFORE : -ERR_NO_MEMORY;
     if (is_refused)
         ret->item = answer->refused;

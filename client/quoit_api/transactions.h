@@ -34,7 +34,9 @@ struct quoit_item_result {
     size_t value_len;
     struct quoit_version version;
     uint64_t expires_ms, ttl_ms; /* as in struct quoit_expiry */
-    enum quoit_existed existed;  /* the key had a value before this item; of a get: it was found */
+    /* The key had a value before this item; of a get: it was found. A PUT that does not look at its
+     * key may not know it. A DEL by a user who may not read the key always tells QUOIT_EXISTED_NO. */
+    enum quoit_existed existed;
 };
 
 /* Written whenever a transaction ends, also after a failure. */
@@ -47,7 +49,7 @@ struct quoit_txn {
     size_t item; /* index of the item that was refused, or that a failure is about; QUOIT_NO_ITEM */
     /* Letters and digits for quoit_txn_outcome; "" if it only reads, or was never sent. */
     char ticket[QUOIT_TICKET_BYTES];
-    const char *text; /* why the call was refused before it was queued; else "". Borrowed */
+    const char *text; /* why quoit_txn_async has refused it at once; else "". Borrowed */
 };
 
 /* Runs a transaction. *told is written before the callback runs, so it must stay valid until then;
@@ -101,9 +103,10 @@ typedef int (*quoit_tx_body)(struct quoit_tx *tx, void *ctx);
 
 /* Runs `body`, and commits its updates on the condition that each key that it has read is
  * unchanged. If one has changed, it pauses and runs `body` again. The reads of a body that writes
- * nothing, or that aborts, are checked in the same way. The timeout is for all runs together. Keys
- * read and updates together are at most QUOIT_TXN_ITEMS_MAX. Blocks. `told` gets no results; its
- * `item` counts the updates of the last run.
+ * nothing, or that aborts, are checked in the same way. The timeout is for all runs together, but a
+ * commit that begins late still gets a second. Keys read and updates together are at most
+ * QUOIT_TXN_ITEMS_MAX. Blocks. `told` gets no results; its `item` counts the updates of the last
+ * run.
  *
  * 0: the last run has taken effect, at one instant.
  * What the body has returned: it has aborted, on reads that fit together. Nothing was written.
@@ -114,11 +117,12 @@ QUOIT_API int quoit_transact(struct quoit *q, quoit_tx_body body, void *ctx, str
                              const struct quoit_options *options, struct quoit_result *ret);
 
 /* Of the options, these two use only the sort key and the bucket (0: that of quoit_transact). After
- * a failure of either, the run cannot commit, whatever the body returns.
+ * a failure of either, the run ends with that failure, whatever the body returns.
  *
  * quoit_tx_get returns 0, QUOIT_NOT_FOUND or a failure. A key is read once in a run, at quorum; the
- * result shows it after the run's own updates so far, and then has no version. Its bytes are valid
- * until the body returns. quoit_tx_update copies its arguments and sends nothing. */
+ * result shows it after the run's own puts, deletes and adds so far, and then has no version and no
+ * expiry. Its bytes are valid until the body returns. quoit_tx_update copies its arguments and
+ * sends nothing. */
 QUOIT_API int quoit_tx_get(struct quoit_tx *tx, const void *key, size_t key_len,
                            const struct quoit_options *options, struct quoit_result *ret);
 QUOIT_API int quoit_tx_update(struct quoit_tx *tx, const void *key, size_t key_len,

@@ -80,6 +80,7 @@ static void items(void)
     event.sort_key = "1";
     event.sort_key_len = 1;
     CHECK(TXN(ITEM("ann", VALUE("100")), ITEM("text", VALUE("x"))) == 0);
+    CHECK(TXN(ITEM("text", VALUE("y"))) == 0 && told.results[0].existed != QUOIT_EXISTED_NO);
     CHECK(TXN(ITEM("ann", ADD(-30), AT_LEAST(30)), ITEM("bob", ADD(30)), event, GET("ann"),
               GET("nobody")) == 0);
     CHECK(result(0) == 70 && result(1) == 30 && result(3) == 70 && told.results[2].expires_ms > 0);

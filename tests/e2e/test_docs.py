@@ -157,6 +157,12 @@ def the_loop_of_the_library_loses_no_word(reader):
     reader.follow("docs/library.md", "Strong buckets")
 
 
+def the_transfer_of_the_library_is_paid_once(reader):
+    program, = blocks(SOURCE / "docs/library.md", "c")["Transactions"]
+    (reader.root / "pay.c").write_text(program)
+    reader.follow("docs/library.md", "Transactions")
+
+
 def the_lock_of_the_library_is_taken(reader):
     program, = blocks(SOURCE / "docs/library.md", "c")["Locks"]
     (reader.root / "nightly.c").write_text(program)
@@ -208,6 +214,7 @@ def main():
              the_models_of_data_answer_their_questions, strong_buckets_compare_count_and_lock,
              the_iterator_of_the_library_goes_on_from_its_token,
              the_loop_of_the_library_loses_no_word, the_lock_of_the_library_is_taken,
+             the_transfer_of_the_library_is_paid_once,
              a_snapshot_brings_back_its_moment,
              a_node_is_added_and_taken_away, a_lost_machine_is_replaced,
              no_example_of_these_pages_was_left_out]

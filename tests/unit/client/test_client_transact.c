@@ -188,6 +188,7 @@ static void each_answer_has_its_code_results_and_item(void **state)
     assert_true(told.results[1].value_len == 2 && told.results[1].version.hlc == 21);
     assert_memory_equal(told.results[1].value, "bb", 2);
     assert_int_equal(told.results[0].existed, QUOIT_EXISTED_YES);
+    assert_int_equal(told.results[1].existed, QUOIT_EXISTED_NOT_KNOWN);
     assert_int_equal(get_a_put_bb(&told), QUOIT_CONFLICT);
     assert_true(told.n_results == 1 && told.item == 1);
     assert_int_equal(get_a_put_bb(&told), QUOIT_DONE_BEFORE);
