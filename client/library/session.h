@@ -223,8 +223,8 @@ struct session {
     uint64_t hlc, epoch_seen;
     struct kinds kinds;
     struct mark mark;
-    /* For each item of the transaction that was answered last: it is a put that does not look at its
-     * key. The items themselves are gone when the answer is handed out. */
+    /* For each item of the transaction that was answered last: it is a put that does not look at
+     * its key. The items themselves are gone when the answer is handed out. */
     bool is_blind[LIMIT_TXN_ITEMS];
     uint64_t id_state; /* of the generator of ids */
     uint64_t n_submitted;

@@ -35,7 +35,7 @@ struct quoit_item_result {
     struct quoit_version version;
     uint64_t expires_ms, ttl_ms; /* as in struct quoit_expiry */
     /* The key had a value before this item; of a get: it was found. A PUT that does not look at its
-     * key may not know it. A DEL by a user who may not read the key always tells QUOIT_EXISTED_NO. */
+     * key may not know it. A DEL by a user who may not read the key tells QUOIT_EXISTED_NO. */
     enum quoit_existed existed;
 };
 

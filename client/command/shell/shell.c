@@ -205,7 +205,8 @@ static void run_words(struct shell *s, struct slice text, struct words *w)
 
 /* ---- reading ------------------------------------------------------------------------------- */
 
-/* "n1:7400/orders> ", and with more endpoints "n1:7400,.../orders> ". Before the third line of a transaction: "n1:7400/orders txn 3> " */
+/* "n1:7400/orders> ", and with more endpoints "n1:7400,.../orders> ". Before the third line of a
+ * transaction: "n1:7400/orders txn 3> " */
 static void show_prompt(const struct shell *s, char *ret, size_t size)
 {
     const char *endpoints = s->start->config.endpoints, *bucket = s->start->opt.of[OPT_BUCKET];
