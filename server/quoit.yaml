@@ -106,6 +106,10 @@ data: /var/lib/quoit
 # is then removed once all replicas agree. Use the same value on all nodes.
 #purge-age: 10m
 
+# Time for which the outcome of a transaction can be asked for, and between two searches for
+# unfinished transactions. Use the same value on all nodes.
+#outcome-age: 10m
+
 # Time for which this node's clock must run without a jump, and agree with the other nodes, before
 # it lets expired records be removed from disk. A wrong clock would remove live ones.
 #clock-trust: 1h

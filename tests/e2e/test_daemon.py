@@ -165,7 +165,8 @@ def version_and_help():
                    "peer-advertise",
                    "cluster", "join", "replicas", "zone", "weight", "workers", "log-dir",
                    "map-size", "scrub-rate", "log-level", "log-format", "insecure", "config",
-                   "check-config", "version", "purge-age", "clock-trust", "steward-every"):
+                   "check-config", "version", "purge-age", "outcome-age", "clock-trust",
+                   "steward-every"):
         has(out, f"--{option}")
 
 

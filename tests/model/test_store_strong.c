@@ -40,13 +40,15 @@ enum {
     WITH_ID = 2,
     EXPIRING = 4, /* at 500 ms */
     LARGE = 8,
-    DELETED = 16, /* goes with the first two only */
-    N_SHAPES = DELETED + 4
+    DELETED = 16,         /* goes with the first two only */
+    INTENT = DELETED + 4, /* no bit: the shapes from here on, which go with the first two only */
+    N_SHAPES = INTENT + 4
 };
 
 static struct store_op op_of(unsigned shape, uint64_t stamp_ms)
 {
-    size_t len = shape & DELETED ? 0 : shape & LARGE ? sizeof(values) : 20;
+    unsigned bits = shape < INTENT ? shape : shape - INTENT;
+    size_t len = bits & DELETED ? 0 : bits & LARGE ? sizeof(values) : STATE_INTENT_BYTES;
     struct store_op op = rig_merge_op(slice_of(values + shape, 1), TERM, slice_of(values, len));
 
     op.token = TOKEN;
@@ -56,8 +58,9 @@ static struct store_op op_of(unsigned shape, uint64_t stamp_ms)
     op.state.origin =
         shape & RESTAMPED ? (struct version){HLC(3), HLC(4) + shape} : op.state.version;
     op.state.request_id = shape & WITH_ID ? UINT64_MAX - shape : 0;
-    op.state.expires_ms = shape & EXPIRING ? 500 : 0;
-    op.state.deleted = shape & DELETED;
+    op.state.expires_ms = bits & EXPIRING ? 500 : 0;
+    op.state.deleted = bits & DELETED;
+    op.state.intent = shape >= INTENT;
     return op;
 }
 
@@ -81,6 +84,7 @@ static void assert_is_write(const struct state *found, const struct store_op *op
     assert_int_equal(version_compare(found->origin, op->state.origin), 0);
     assert_int_equal(found->request_id, op->state.request_id);
     assert_int_equal(found->hollow, hollow);
+    assert_int_equal(found->intent, op->state.intent);
 }
 
 /* Gets and a scan show all shapes, and a scrub finds no fault. hollow: those that expire are. */
@@ -99,7 +103,7 @@ static void assert_shapes(struct rig *rig, uint64_t stamp_ms, bool hollow)
         uint64_t lsn;
 
         assert_int_equal(rig->s->ops->get(rig->s, 0, TOKEN, &op.key, &found, &lsn), 0);
-        assert_is_write(&found, &op, hollow && (shape & EXPIRING));
+        assert_is_write(&found, &op, hollow && op.state.expires_ms);
         assert_is_write(&items[shape].state, &op, found.hollow);
     }
     rig->s->ops->read_end(rig->s, 0);

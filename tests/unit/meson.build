@@ -116,6 +116,7 @@ unit_tests = {
     'txn_outcomes': rigs['txn'],
     'txn_faults': rigs['txn'],
     'txn_any_moment': rigs['txn'],
+    'intent_readers': rigs['strong'],
     'form': core_dep,
     'latency': core_dep,
     'lineage': rigs['own_ring'],

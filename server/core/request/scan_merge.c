@@ -4,6 +4,7 @@
 #include "server/core/request/scan_merge.h"
 #include "server/core/request/expiry.h"
 #include "server/core/request/scan_aim.h"
+#include "server/core/value/intent.h"
 #include "server/core/value/records.h"
 
 /* A position in the order of store keys (storage/record.h). */
@@ -28,6 +29,7 @@ struct merger {
     struct key looked[LIMIT_SLOTS_MAX]; /* each slot's cursor */
     uint32_t n_pages;
     struct wire_record place; /* the key that the leader has to read, as the page gets it */
+    struct wire_record old;   /* the old state of an intent, as the page gets it */
 };
 
 /* The order within one area. */
@@ -134,6 +136,14 @@ struct scan_copies {
     struct purge_floor floor; /* highest floor of the slots that lack the key */
 };
 
+/* The state that the key had before its intent. It lasts until the next call. */
+static struct wire_record *old_of(struct merger *m, const struct wire_record *intent)
+{
+    m->old =
+        (struct wire_record){.key = intent->key, .state = intent_outcome(&intent->state, false)};
+    return &m->old;
+}
+
 /* The record that a reader gets, or NULL. */
 static const struct wire_record *choose_newest(struct merger *m, const struct scan_copies *copies)
 {
@@ -146,6 +156,8 @@ static const struct wire_record *choose_newest(struct merger *m, const struct sc
         if (order > 0 || (order == 0 && r->state.hollow))
             newest = r;
     }
+    if (newest->state.intent)
+        newest = old_of(m, newest);
     if (newest->key.bucket != m->op->key.bucket || !merge_is_live(m, &newest->state, copies->floor))
         return NULL;
     m->page->dead |= newest->state.version.hlc <= copies->floor.hlc;
@@ -153,10 +165,12 @@ static const struct wire_record *choose_newest(struct merger *m, const struct sc
 }
 
 /* The oldest value that some slot holds, or NULL. A range delete must cover it even if another slot
- * has something newer: that may be a write that no quorum ever gets. */
+ * has something newer: that may be a write that no quorum ever gets. An intent may become
+ * a value, so it is listed with its old origin even if the key had no value. */
 static const struct wire_record *choose_oldest(struct merger *m, const struct scan_copies *copies)
 {
     const struct wire_record *oldest = NULL;
+    struct wire_record *old;
 
     for (uint32_t i = 0; i < copies->n; i++) {
         const struct wire_record *r = copies->records[i];
@@ -165,7 +179,12 @@ static const struct wire_record *choose_oldest(struct merger *m, const struct sc
             (!oldest || version_compare(r->state.version, oldest->state.version) < 0))
             oldest = r;
     }
-    return oldest;
+    if (!oldest || !oldest->state.intent)
+        return oldest;
+    old = old_of(m, oldest);
+    old->state.deleted = false;
+    old->state.expires_ms = 0;
+    return old;
 }
 
 /* The record of a strong key that is chosen, a place for the leader to fill, or NULL. */

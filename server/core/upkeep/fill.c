@@ -117,13 +117,18 @@ static int add(struct worker *w, uint32_t partition, const struct ring_home *hom
     return 0;
 }
 
+static bool may_have_strong_records(const struct worker *w)
+{
+    return w->has_strong || ring_may_have_decisions(w->ring);
+}
+
 /* A fill that was resumed after a restart may still be copying when the ring makes its slot READY.
  * From then on no strong record may enter but by its leader's word. */
 static void stop_copying(struct worker *w, uint32_t partition)
 {
     struct floor *floor = floor_of(w, partition);
 
-    if (!floor || !w->has_strong)
+    if (!floor || !may_have_strong_records(w))
         return;
     antientropy_freeze(w, partition);
     floor->has_copies_landing = antientropy_is_merging(w, partition);
@@ -163,7 +168,7 @@ static void end_decided(struct worker *w)
         fill_enter(w, f, FILL_STAGE_ENDED);
         if (home.incarnation == f->incarnation)
             stop_copying(w, f->partition);
-        if (home.incarnation == f->incarnation && !f->moves && w->has_strong)
+        if (home.incarnation == f->incarnation && !f->moves && may_have_strong_records(w))
             catch_up(w, f);
     }
 }

@@ -569,6 +569,12 @@ bool ring_has_strong_bucket(const struct ring *ring)
     return false;
 }
 
+bool ring_may_have_decisions(const struct ring *ring)
+{
+    return ring->wire.level >= LEVEL_TXN &&
+           (ring->wire.dropped.n > 0 || ring_has_strong_bucket(ring));
+}
+
 uint64_t ring_bucket_ttl_ms(const struct ring *ring, uint32_t bucket)
 {
     int at = ring->wire.definitions ? buckets_find(&ring->wire, bucket) : -1;

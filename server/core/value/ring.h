@@ -32,6 +32,9 @@ bool ring_has_bucket(const struct ring *ring, uint32_t bucket);
 bool ring_has_dropped(const struct ring *ring, uint32_t bucket);
 bool ring_bucket_is_strong(const struct ring *ring, uint32_t bucket);
 bool ring_has_strong_bucket(const struct ring *ring);
+/* False if no transaction can have run so far. Decisions outlive the last strong bucket, and a ring
+ * does not say of which kind a dropped bucket was. */
+bool ring_may_have_decisions(const struct ring *ring);
 /* The time to live of a put into the bucket that names none; 0: for ever, or no such bucket. */
 uint64_t ring_bucket_ttl_ms(const struct ring *ring, uint32_t bucket);
 /* Index into members, or -1. */

@@ -102,6 +102,10 @@
            "Minimum time to keep a deleted or expired record on disk (seconds on a full node); "   \
            "it is removed once all replicas agree. Use the same value on all nodes",               \
            .preset = "10m")                                                                        \
+    OPTION("outcome-age", duration, outcome_ms, "TIME",                                            \
+           "Time for which the outcome of a transaction can be asked for, and between two "        \
+           "searches for unfinished transactions. Use the same value on all nodes",                \
+           .preset = "10m")                                                                        \
     OPTION("clock-trust", duration, clock_trust_ms, "TIME",                                        \
            "Time for which this node's clock must run without a jump, and agree with the other "   \
            "nodes, before it lets expired records be removed from disk",                           \

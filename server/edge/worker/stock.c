@@ -6,8 +6,8 @@
  * equal parts of it.
  *
  * The store knows when the first record of a zone expires, but not that record's bucket. It is
- * taken for one of the buckets with a time to live, if those have enough records there; else for
- * any of the zone's.
+ * taken for a decision, or for one of the buckets with a time to live, if those have enough records
+ * there; else for any of the zone's.
  */
 #include "server/edge/worker/stock.h"
 
@@ -88,7 +88,7 @@ static void add_zone_buckets(struct stock_count *c, const struct store_info *inf
     for (uint32_t i = 0; end_ms && i <= all->n; i++) {
         const struct store_bucket *b = i < all->n ? &all->list[i] : &rest;
 
-        if (ring_bucket_ttl_ms(c->ring, b->id) || ring_has_dropped(c->ring, b->id))
+        if (ring_bucket_ttl_ms(c->ring, b->id) || !ring_has_bucket(c->ring, b->id))
             n_with_life += minus_u64(b->n_records, b->n_tombstones);
     }
     for (uint32_t i = 0; i <= all->n; i++) {

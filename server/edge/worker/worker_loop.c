@@ -517,6 +517,7 @@ static int core_new(struct worker_loop *wl, uint64_t clock_bound_ms)
                                    .slow_ms = node->config.slow_ms,
                                    .round_ms = node->config.steward_every_ms,
                                    .purge_age_ms = node->config.purge_age_ms,
+                                   .outcome_ms = node->config.outcome_ms,
                                    .clock_trust_ms = node->config.clock_trust_ms};
     wl->core = worker_new(&config);
     return wl->core ? 0 : -ERR_NO_MEMORY;

@@ -118,7 +118,8 @@ static void every_option_is_taken_from_the_file(void **state)
                   "zone: east\nweight: 3\nworkers: 4\nmap-size: 8MiB\n"
                   "log-level: warn\nlog-format: json\nhttp-listen: off\ninsecure: true\n"
                   "idle-timeout: 2s\nframe-timeout: 300ms\nstall-timeout: 1m\ncut-off-time: 3s\n"
-                  "stop-timeout: 1s\nmax-connections: 17\npurge-age: 20m\nclock-trust: 2h\n");
+                  "stop-timeout: 1s\nmax-connections: 17\npurge-age: 20m\nclock-trust: 2h\n"
+                  "outcome-age: 30s\n");
     assert_int_equal(load("--config", path, NULL), CONFIG_GO);
     unlink(path);
     assert_string_equal(c.data, "f");
@@ -144,6 +145,7 @@ static void every_option_is_taken_from_the_file(void **state)
     assert_int_equal(c.stop_ms, 1000);
     assert_int_equal(c.connections_max, 17);
     assert_int_equal(c.purge_age_ms, 1200000);
+    assert_int_equal(c.outcome_ms, 30000);
     assert_int_equal(c.clock_trust_ms, 7200000);
 }
 

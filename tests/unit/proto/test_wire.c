@@ -43,6 +43,7 @@ static void assert_state(const struct state *a, const struct state *b)
     assert_int_equal(a->kind, b->kind);
     assert_int_equal(a->deleted, b->deleted);
     assert_int_equal(a->hollow, b->hollow);
+    assert_int_equal(a->intent, b->intent);
     assert_int_equal(a->expires_ms, b->expires_ms);
     assert_version(a->version, b->version);
     assert_slice(a->value, b->value);

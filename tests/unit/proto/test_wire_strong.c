@@ -370,6 +370,17 @@ static void a_result_holds_one_value_at_most(void **state)
 
 /* ---- between nodes ------------------------------------------------------------------------- */
 
+/* The state of the message that was read last. */
+static const struct state *state_read(void)
+{
+    if (peer.type == PEER_PUT)
+        return &peer.u.put.state;
+    if (peer.type == PEER_GET_REPLY)
+        return &peer.u.get_reply.state;
+    return peer.type == PEER_SCAN_REPLY ? &peer.u.scan_reply.records[0].state
+                                        : &peer.u.pull_reply.records[0].state;
+}
+
 /* Sends the state in each message that can carry one. */
 static void assert_state_reads(struct state state, int expect)
 {
@@ -383,8 +394,42 @@ static void assert_state_reads(struct state state, int expect)
          .u.scan_reply = {.records = &record, .n_records = 1, .is_range = true}},
         {.type = PEER_PULL_REPLY, .u.pull_reply = {.records = &record, .n_records = 1}}};
 
-    for (size_t i = 0; i < ARRAY_LEN(carriers); i++)
+    for (size_t i = 0; i < ARRAY_LEN(carriers); i++) {
         assert_int_equal(send_peer(carriers[i]), expect);
+        assert_true(expect || state_read()->intent == state.intent);
+    }
+}
+
+static struct state an_intent(size_t len)
+{
+    struct state s = restamped;
+
+    s.intent = true;
+    s.value = slice_of(zeros, len);
+    return s;
+}
+
+static void an_intent_keeps_its_flag_and_has_no_moment(void **state)
+{
+    struct state s = an_intent(STATE_INTENT_BYTES + 1);
+
+    assert_state_reads(s, 0);
+    s.expires_ms = 1;
+    assert_state_reads(s, -ERR_BAD_REQUEST);
+    s = (struct state){.kind = STATE_LWW, .intent = true, .value = s.value};
+    assert_state_reads(s, -ERR_BAD_REQUEST);
+}
+
+static void an_intent_has_its_head_also_in_a_brief_reply(void **state)
+{
+    struct wire_peer brief = {.type = PEER_GET_REPLY, .u.get_reply.found = FOUND_BRIEF};
+
+    brief.u.get_reply.state = an_intent(STATE_INTENT_BYTES + 1);
+    assert_int_equal(send_peer(brief), 0);
+    assert_int_equal(state_read()->value.len, STATE_INTENT_BYTES);
+    assert_int_equal(send_peer((struct wire_peer){
+                         .type = PEER_PUT, .u.put = {KEY, an_intent(STATE_INTENT_BYTES - 1)}}),
+                     -ERR_BAD_REQUEST);
 }
 
 static void a_strong_state_is_stamped_in_its_term_and_not_before_its_origin(void **state)
@@ -615,6 +660,8 @@ int main(void)
         cmocka_unit_test(the_fullest_pages_of_strong_records_fit_the_budgets_of_their_frames),
         cmocka_unit_test(the_strong_part_of_a_load_is_small_enough_for_older_nodes),
         cmocka_unit_test(so_is_all_that_a_load_has_gained_since_0_2_0),
+        cmocka_unit_test(an_intent_keeps_its_flag_and_has_no_moment),
+        cmocka_unit_test(an_intent_has_its_head_also_in_a_brief_reply),
         cmocka_unit_test(a_later_reason_to_wait_reads_as_none),
         cmocka_unit_test(readme_shows_an_update_and_its_result),
     };

@@ -395,6 +395,41 @@ static void a_strong_record_that_no_writer_makes_is_damaged(void **state)
     assert_int_equal(seal_and_decode(record, STRONG_BYTES, &s), -ERR_CORRUPT);
 }
 
+/* Decodes an intent without optional fields, with this start of its header. */
+static int decode_intent(const char *start, size_t value_len, struct state *ret)
+{
+    static uint8_t record[RECORD_HEADER_BYTES_MAX + STATE_INTENT_BYTES];
+
+    memcpy(record, strong, RECORD_HEADER_BYTES + RECORD_MOMENT_BYTES);
+    memcpy(record, start, 3);
+    return seal_and_decode(record, RECORD_HEADER_BYTES + value_len, ret);
+}
+
+static void an_intent_has_format_3(void **state)
+{
+    uint8_t header[RECORD_HEADER_BYTES_MAX];
+    struct state s;
+
+    assert_int_equal(decode_intent("\x03\x03\x20", STATE_INTENT_BYTES, &s), 0);
+    assert_true(s.intent && s.kind == STATE_STRONG && s.value.len == STATE_INTENT_BYTES);
+    record_header_encode(slice_str("key"), &s, header);
+    assert_memory_equal(header, "\x03\x03\x20", 4);
+}
+
+static void an_intent_that_no_writer_makes_is_refused(void **state)
+{
+    size_t len = STATE_INTENT_BYTES;
+    struct state s;
+
+    assert_int_equal(decode_intent("\x03\x03\x20", len - 1, &s), -ERR_CORRUPT);
+    assert_int_equal(decode_intent("\x02\x03\x20", len, &s), -ERR_CORRUPT);
+    assert_int_equal(decode_intent("\x03\x03\x00", len, &s), -ERR_CORRUPT);     /* no flag */
+    assert_int_equal(decode_intent("\x03\x03\x21", len, &s), -ERR_CORRUPT);     /* deleted */
+    assert_int_equal(decode_intent("\x03\x03\x22", len + 8, &s), -ERR_CORRUPT); /* a moment */
+    assert_int_equal(decode_intent("\x03\x01\x20", len, &s), -ERR_FORMAT);
+    assert_int_equal(decode_intent("\x04\x03\x20", len, &s), -ERR_FORMAT);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -415,6 +450,8 @@ int main(void)
         cmocka_unit_test(a_strong_record_has_this_layout),
         cmocka_unit_test(a_strong_record_has_only_the_fields_that_say_something),
         cmocka_unit_test(a_strong_record_that_no_writer_makes_is_damaged),
+        cmocka_unit_test(an_intent_has_format_3),
+        cmocka_unit_test(an_intent_that_no_writer_makes_is_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
