@@ -42,6 +42,7 @@ core_lib = static_library('core', [
   'strong/round.c', 'strong/route.c', 'strong/strong.c', 'strong/term.c',
   'strong/verdict.c', 'strong/hold.c', 'strong/steps.c', 'request/look.c', 'value/items.c',
   'txn/admit.c', 'txn/coordinator.c', 'txn/reply.c', 'txn/resolver.c', 'txn/step.c',
+  'txn/sweeper.c',
   'upkeep/antientropy.c', 'upkeep/antientropy_missed.c', 'upkeep/antientropy_pairs.c',
   'upkeep/antientropy_row.c', 'upkeep/fill_pass.c', 'upkeep/interval.c', 'upkeep/tidy_rows.c',
   'upkeep/antientropy_pull.c', 'upkeep/fill.c', 'upkeep/fill_pace.c', 'upkeep/floor.c',

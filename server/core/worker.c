@@ -18,6 +18,7 @@
 #include "server/core/seam/settle.h"
 #include "server/core/short_way.h"
 #include "server/core/strong/strong.h"
+#include "server/core/txn/sweeper.h"
 #include "server/core/txn/txn.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/birth.h"
@@ -273,6 +274,17 @@ static bool drain_purge(struct worker *w, struct effects *out)
     return true;
 }
 
+static bool drain_sweeper(struct worker *w, struct effects *out)
+{
+    while (sweeper_deadline_ms(w) <= w->now_ms) {
+        if (!worker_room(w, out))
+            return false;
+        sweeper_go_on(w, out);
+        drain_self(w, out);
+    }
+    return true;
+}
+
 /* Comes last, because the others make work for it. Upkeep may wait for the answers that it gives,
  * and then gets another turn. */
 static bool drain_strong(struct worker *w, struct effects *out)
@@ -294,7 +306,7 @@ static int drain(struct worker *w, struct effects *out)
                    drain_resting(w, out) && drain_sweep(w, out) && drain_stamping(w, out) &&
                    heal_drain(w, out) && drain_purge(w, out) && floors_drain(w, out) &&
                    fill_drain(w, out) && antientropy_drain(w, out) && tidy_drain(w, out) &&
-                   drain_strong(w, out)
+                   drain_sweeper(w, out) && drain_strong(w, out)
                ? 0
                : STEP_MORE;
 }
@@ -407,6 +419,7 @@ static void recv_ring(struct worker *w, const struct event *in)
     (void)fill_recv_ring(w); /* no memory: retried with the next ring */
     tidy_recv_ring(w, held);
     birth_recv_ring(w, held);
+    sweeper_recv_ring(w);
     ring_unref(held);
     start_sweep(w);
 }
@@ -455,6 +468,9 @@ static void recv_scanned(struct worker *w, const struct event *in, struct effect
         break;
     case OWNER_TIDY:
         tidy_recv_scanned(w, in);
+        break;
+    case OWNER_SWEEPER:
+        sweeper_recv_scanned(w, in);
         break;
     default: /* the others do not scan */
         break;
@@ -595,7 +611,7 @@ uint64_t worker_deadline_ms(struct worker *w)
     uint64_t at_ms = wheel_next_ms(&w->wheel), compare_ms = antientropy_deadline_ms(w);
     uint64_t heal_ms = heal_deadline_ms(w), floor_ms = floors_deadline_ms(w);
     uint64_t purge_ms = purge_deadline_ms(w), fill_ms = fill_deadline_ms(w);
-    uint64_t tidy_ms = tidy_deadline_ms(w);
+    uint64_t tidy_ms = tidy_deadline_ms(w), sweeper_ms = sweeper_deadline_ms(w);
 
     if (!list_empty(&w->resting)) {
         uint64_t rest_ms = list_entry(w->resting.next, struct pending, gated)->rest_ms;
@@ -605,6 +621,7 @@ uint64_t worker_deadline_ms(struct worker *w)
     at_ms = floor_ms < at_ms ? floor_ms : at_ms;
     at_ms = fill_ms < at_ms ? fill_ms : at_ms;
     at_ms = tidy_ms < at_ms ? tidy_ms : at_ms;
+    at_ms = sweeper_ms < at_ms ? sweeper_ms : at_ms;
     at_ms = purge_ms < at_ms ? purge_ms : at_ms;
     at_ms = compare_ms < at_ms ? compare_ms : at_ms;
     return heal_ms < at_ms ? heal_ms : at_ms;
@@ -671,7 +688,7 @@ struct worker *worker_new(const struct worker_config *config)
         antientropy_init(w, config->compare_ms, config->load_bytes) < 0 || heal_init(w) < 0 ||
         floors_init(w) < 0 || purge_init(w, config) < 0 || fill_init(w) < 0 || tidy_init(w) < 0 ||
         kept_init(w) < 0 || gauges_init(w, config->round_ms) < 0 || settles_init(w) < 0 ||
-        strong_init(w, config->known_bytes) < 0) {
+        strong_init(w, config->known_bytes) < 0 || sweeper_init(w) < 0) {
         worker_free(w);
         return NULL;
     }
@@ -697,6 +714,7 @@ void worker_free(struct worker *w)
     gauges_deinit(w);
     settles_deinit(w);
     strong_deinit(w);
+    sweeper_deinit(w);
     floors_deinit(w);
     replica_deinit(w);
     ring_unref(w->ring);

@@ -40,6 +40,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'skew': [1, [quoitd, quoit_exe]],
     'alerts': [1, []],
     'residency': [1, [quoitd, quoit_exe]],
+    'sweeper': [1, [quoitd, quoit_exe, proto_dir]],
     'install': [1, [quoitd, quoit_exe]],
     'monitors': [1, [quoitd, quoit_exe, proto_dir]],
     'page_api': [1, [quoitd, quoit_exe, proto_dir]],

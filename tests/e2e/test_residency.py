@@ -16,6 +16,7 @@ from nodes import Nodes
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-residency-")
 N_RECORDS = 300
 TAGGED, UNTAGGED = [2, 3, 4], [0, 1]
+DECISIONS = rb"\7f\ff\ff\ff\00\02"  # in a store key: their bucket, and the partition key's length
 
 
 class Five(Nodes):
@@ -42,6 +43,12 @@ class Five(Nodes):
         for i in UNTAGGED:
             self.run(i, f"import -b {bucket} -c all --direct -", "".join(lines[i::2]))
 
+    def transact(self):
+        """Most of the decisions lie on an untagged node too, and name both keys' partitions."""
+        for n in range(10):
+            self.run(UNTAGGED[n % 2], "txn -b locks --direct", "".join(
+                f"put eu:key-in-locks-eu-txn-{n}-{k} value-in-locks-eu-txn-{n}\n" for k in "ab"))
+
     def in_files(self, i, text):
         files = [self.root / f"n{i}.log", *(p for p in self.data(i).rglob("*") if p.is_file())]
         return any(text.encode() in path.read_bytes() for path in files)
@@ -67,6 +74,7 @@ def pinned_records_are_on_no_other_node():
         c.order("partitions pin users eu --on eu --yes")
         for bucket, first in ("users", "eu"), ("users", "ch"), ("users", "us"), ("locks", "eu"):
             c.fill(bucket, first)
+        c.transact()
         check(all(c.in_files(i, "value-in-users-ch-") for i in UNTAGGED), "ch is not spread")
 
         c.order("partitions pin users ch --on eu --yes")
@@ -85,6 +93,7 @@ def pinned_records_are_on_no_other_node():
                 check(not c.in_files(i, text), f"{text} is in a file of n{i}")
             held = c.in_database(i)
             check(b"-in-users-ch-" not in held, f"n{i} still has ch")
+            check(DECISIONS in held, f"n{i} has no decision")
             check(b"value-in-users-us-" in held, f"the search finds nothing of us on n{i}")
         for i in TAGGED:
             held = c.in_database(i)

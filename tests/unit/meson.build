@@ -117,6 +117,7 @@ unit_tests = {
     'txn_faults': rigs['txn'],
     'txn_any_moment': rigs['txn'],
     'intent_readers': rigs['strong'],
+    'txn_sweeper': rigs['txn'],
     'form': core_dep,
     'latency': core_dep,
     'lineage': rigs['own_ring'],

@@ -477,10 +477,23 @@ static void answer(struct worker *w, const struct op *op, const struct op *asker
         delay_tell(w, op, asker, res, out);
 }
 
+/* The asker of a scan gets the page's cursor as the value, and no records. */
+static void tell_page(struct worker *w, struct op *op, const struct wire_response *res,
+                      struct effects *out)
+{
+    struct wire_lead_reply reply = {.error = res->error, .result.value = res->u.scan.cursor};
+
+    op_tell_inside(w, op, &reply, out);
+    op_free(w, op);
+}
+
 void op_reply(struct worker *w, struct op *op, struct wire_response *res, struct effects *out)
 {
-    if (op->is_strong && op->strong.asker == ASKER_TXN) { /* look.h */
-        op_to_leader(w, op);
+    if (op->is_strong && op->strong.asker == ASKER_TXN) {
+        if (op->kind == OP_SCAN)
+            tell_page(w, op, res, out);
+        else
+            op_to_leader(w, op); /* look.h */
         return;
     }
     answer(w, op, op, res, out);

@@ -55,6 +55,7 @@ struct gauges;
 struct kept;
 struct settles;
 struct strong;
+struct sweeper;
 
 /* How fast a node has replied to reads (hedge.c). */
 struct hedge_node {
@@ -179,6 +180,7 @@ struct worker {
     struct kept *kept;
     struct settles *settles;
     struct strong *strong;
+    struct sweeper *sweeper;
     struct list runnable; /* operations for strong/, which takes each one step further */
     bool has_strong;      /* the ring has a strong bucket */
     uint32_t outcome_ms;  /* for which a transaction's outcome is kept */

@@ -79,6 +79,8 @@
       "Attempts of transactions that failed although they took their keys in order.")              \
     X(n_txn_barred, counter, "quoit_txn_barred_total",                                             \
       "Attempts of transactions that came too late to commit: others had barred them.")            \
+    X(n_txn_swept, counter, "quoit_txn_swept_total",                                               \
+      "Committed transactions that their coordinator had left, and that this node has finished.")  \
     X(n_txn_resolved, counter, "quoit_txn_resolved_keys_total",                                    \
       "Keys that this node has freed as their leader, because their coordinator was silent.")      \
     X(n_terms, counter, "quoit_strong_terms_total",                                                \

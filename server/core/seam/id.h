@@ -27,7 +27,8 @@ enum id_owner {
     OWNER_FLOOR,      /* upkeep/floor.c */
     OWNER_PURGE,      /* upkeep/purge.c */
     OWNER_FILL,       /* upkeep/fill.c */
-    OWNER_TIDY        /* upkeep/tidy.c */
+    OWNER_TIDY,       /* upkeep/tidy.c */
+    OWNER_SWEEPER     /* txn/sweeper.c */
 };
 
 #define ID_NUMBER_BITS 60

@@ -214,7 +214,8 @@ static void repair_copies_a_decision_also_without_a_strong_bucket(void **state)
     cluster_write_state(s->c, s->a, key, strong_state(s, slice_str("\3")));
     cluster_write_state(s->c, s->b, key, strong_state(s, slice_str("\3")));
     cluster_pass(s->c, 3 * CLUSTER_COMPARE_MS);
-    cluster_assert_holds(s->c, s->z, key, "\3");
+    assert_int_equal(cluster_state(s->c, s->z, key).kind, STATE_STRONG);
+    s->c->stores[s->z]->ops->read_end(s->c->stores[s->z], 0);
 }
 
 int main(void)

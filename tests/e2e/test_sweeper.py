@@ -1,0 +1,120 @@
+#!/usr/bin/python3
+"""What killed coordinators leave behind goes away. The test reads the data files of all nodes.
+
+    test_sweeper.py QUOITD QUOIT PROTO_DIR [NAME...]       prints TAP
+"""
+
+import collections
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+
+from client import Client, load_schemas
+from harness import check, equal, main, wait_until
+from nodes import Nodes
+
+SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-sweeper-")
+PB = load_schemas(sys.argv[3], SCRATCH.name)
+BUCKETS = "shared", "ranged"
+N_IN_FLIGHT = 32
+KILLS_MAX = 20
+# storage/README.md, and server/core/value/decision.h.
+DECISIONS, OWN = 0x7fffffff, 0x80000000
+FLAG_MOMENT, FLAG_INTENT = 2, 32
+
+
+class Three(Nodes):
+    def __init__(self):
+        super().__init__(sys.argv[1:3], SCRATCH.name)
+        self.collects = False
+        self.n_sent = 0
+
+    def options(self, _):
+        purges = ["--purge-age", "2s", "--clock-trust", "1s"] if self.collects else []
+        return ["--workers", "2", "--outcome-age", "3s", *purges]
+
+    def run(self, line):
+        done = self.quoit(1, *line.split())
+        equal(done.returncode, 0, f"{line}: {done.stderr}: exit code")
+        return done.stdout
+
+    def wait_healthy(self):
+        wait_until("all is well", lambda: all(
+            self.status(i).get("verdict") == "HEALTHY" for i in self.nodes(None)))
+
+    def send(self, client, ids):
+        """A transaction that puts a new key into both buckets."""
+        self.n_sent += 1
+        items = [PB.TxnItem(key=client.key(b"k%d" % self.n_sent, bucket=ids[name.encode()]),
+                            kind=PB.UPDATE_PUT, value=b"v") for name in BUCKETS]
+        client.send(client.request(txn=PB.TxnRequest(id=os.urandom(16), items=items),
+                                   attempt={"id": 1, "mark": self.mark}))
+
+    def kill_in_flight(self):
+        """Kills n0 amid the transactions that it coordinates, and stops the others."""
+        with Client(PB, (self.host, self.clients[0])) as client:
+            ids = client.bucket("LIST")
+            client.send(client.request(ping=PB.PingRequest()))
+            self.mark = client.receive().now
+            for _ in range(N_IN_FLIGHT):
+                self.send(client, ids)
+            n_done = 0
+            while n_done < N_IN_FLIGHT:
+                response = client.receive()
+                n_done += response.txn.outcome == PB.TXN_DONE
+                self.mark = max(self.mark, response.now)
+                self.send(client, ids)
+            self.stop([0], signal.SIGKILL)
+        self.stop([1, 2])
+
+    def on_disk(self, i):
+        """The numbers of records by their kind, of a node that has stopped."""
+        path = next(self.data(i).rglob("data.mdb")).parent
+        dump = subprocess.run(["mdb_dump", "-s", "kv", path], capture_output=True, text=True,
+                              check=True).stdout
+        lines = [bytes.fromhex(line) for line in dump.splitlines() if line.startswith(" ")]
+        kinds = collections.Counter()
+        for key, record in zip(lines[::2], lines[1::2]):
+            bucket = int.from_bytes(key[8:12], "big")
+            if bucket == DECISIONS:
+                kinds["receipt" if record[2] & FLAG_MOMENT else "decision"] += 1
+            else:
+                kinds[("ranged " if bucket >= OWN else "shared ") +
+                      ("intent" if record[2] & FLAG_INTENT else "value")] += 1
+        return kinds
+
+
+def nothing_of_abandoned_transactions_stays_on_disk():
+    with Three() as c:
+        c.wait_healthy()
+        c.run("admin bucket create shared --kind strong")
+        c.run("admin bucket create ranged --kind strong --by range")
+        c.all_have(c.epoch(1))
+        for _ in range(KILLS_MAX):
+            c.kill_in_flight()
+            left = c.on_disk(1) & c.on_disk(2)
+            if all(left[kind] for kind in ("decision", "shared intent", "ranged intent")):
+                break
+            c.start()
+            c.wait_healthy()
+        else:
+            check(False, f"no kill has left all kinds of records: {left}")
+
+        c.collects = True
+        c.start()
+        c.wait_healthy()
+        keys = [sorted(c.run(f"ls -b {name} -c quorum").splitlines()) for name in BUCKETS]
+        equal(keys[0], keys[1], "the keys of both buckets")
+        n = len(keys[0])
+        check(n >= N_IN_FLIGHT, f"only {n} transactions are done")
+        wait_until("the nodes have the values alone",
+                   lambda: [m["keys"] for m in c.status(1)["members"]] == [2 * n] * 3)
+        c.stop()
+        for i in c.nodes(None):
+            equal(c.on_disk(i), {"shared value": n, "ranged value": n}, f"records of n{i}")
+
+
+if __name__ == "__main__":
+    main([nothing_of_abandoned_transactions_stays_on_disk], sys.argv[4:])
