@@ -17,6 +17,7 @@ import threading
 import time
 from pathlib import Path
 
+import bank
 import clocks
 import disks
 import kills
@@ -37,8 +38,10 @@ DIRECTORY = ROOT / "build/chaos"
 LOGS = ROOT / "build/chaos-logs"
 # In `strong`, purges come soon: they end terms, and forget deleted and expired keys.
 PURGES = ["--purge-age", "3s", "--clock-trust", "5s"]
+# In `bank`, decisions are also swept, and expire, while the faults go on.
+OUTCOMES = ["--outcome-age", "10s"]
 PARTS = ["kill", "stop", "partition", "clock", "disk", "move", "strong", "rights", "schemes",
-         "splits"]
+         "splits", "bank"]
 
 HELP = """\
 Usage: scripts/chaos [OPTION...]        Hurt a cluster of real nodes, and check every answer.
@@ -49,7 +52,8 @@ stopped, cut off, given wrong clocks, and started on wrong disks. After each
 fault every key is read at quorum through each node: nothing acknowledged may be
 missing, nothing deleted may come back, nothing may go back to an older value.
 What is wrong is told with its key. In the part `strong`, counters must add up,
-locks exclude, and keys be linearizable.
+locks exclude, and keys be linearizable. In `bank`, every sum must be right, no
+balance negative, and no ticket's outcome wrong.
 
   scripts/chaos                         all parts, one round each at least
   scripts/chaos --minutes 60            an hour, in equal parts
@@ -73,6 +77,9 @@ locks exclude, and keys be linearizable.
                              splits     those buckets under kills, stops, cuts
                                         and moves, while their partitions are
                                         split, merged, and listed page by page
+                             bank       transactions: transfers and sums on 3
+                                        and 5 nodes, under the faults of strong,
+                                        while partitions are split and merged
       --minutes N        how long in all; each part does one round at least [5]
       --seed N           of the choices [drawn, and printed]
       --nodes N          of kill, stop and partition: 3 to 9 [5]
@@ -262,10 +269,11 @@ class Chaos:
                       lambda t, part, _, until: part.run(t, random.Random(t.seed), until))
         self.skipped += [("rights", f"the fault {name}: {why}") for name, why in t.lacks.items()]
 
-    def _own_storm(self, kind, part):
+    def _own_storm(self, kind, part, **more):
+        usual = {"strong_rate": self.options.rate / 6, "rate": self.options.rate / 3, "clients": 32,
+                 "options": PURGES}
         with kind(self.tools, DIRECTORY / part.name, 6, f"{self.options.seed}/{part.name}",
-                  strong_rate=self.options.rate / 6, rate=self.options.rate / 3, clients=32,
-                  tell=self.tell, no_network=self.options.no_namespace, options=PURGES) as t:
+                  tell=self.tell, no_network=self.options.no_namespace, **{**usual, **more}) as t:
             self._run(part, t,
                       lambda t, part, _, until: part.run(t, random.Random(t.seed), until))
         self.skipped += [(part.name, f"the fault {name}: {why}") for name, why in t.lacks.items()
@@ -276,6 +284,11 @@ class Chaos:
 
     def splits(self):
         self._own_storm(splits.SplitStorm, splits.SplitStorms([3, 5], 3, self._keep_history))
+
+    def bank(self):
+        self._own_storm(bank.BankStorm, bank.BankStorms([3, 5], 3, self._keep_history),
+                        strong_rate=self.options.rate / 10, rate=self.options.rate / 100, keys=100,
+                        clients=4, options=[*PURGES, *OUTCOMES])
 
     # ---- all of it
 
@@ -357,7 +370,7 @@ def main():
         return 0
     options = parse(arguments)
     options.no_namespace = None
-    if {"partition", "strong", "rights", "schemes", "splits"} & set(options.only):
+    if {"partition", "strong", "rights", "schemes", "splits", "bank"} & set(options.only):
         again = [sys.executable, "-B", __file__, *programs, *arguments]
         if "--seed" not in arguments:
             again += ["--seed", str(options.seed)]

@@ -58,6 +58,8 @@ def fault_of_listing(listed, steady, gone, reverse):
 class Beside(threading.Thread):
     """Calls turn() again and again, with the lock held."""
 
+    PAUSE_S = (0.01, 0.1)
+
     def __init__(self, t):
         super().__init__(daemon=True)
         self.t, self.rng = t, random.Random(f"{t.seed}/{type(self).__name__}")
@@ -66,7 +68,7 @@ class Beside(threading.Thread):
 
     def run(self):
         try:
-            while not self.ending.wait(self.rng.uniform(0.01, 0.1)):
+            while not self.ending.wait(self.rng.uniform(*self.PAUSE_S)):
                 with self.lock:
                     self.turn()
         except Exception as failure:  # raised by the storm
@@ -93,6 +95,8 @@ class Beside(threading.Thread):
 
 
 class Cutter(Beside):
+    BUCKETS = (BUCKET, *STEMS)  # strong keys are cut twice as often as the others
+
     def __init__(self, t):
         super().__init__(t)
         self.epoch, self.bounds = 0, set()
@@ -118,7 +122,7 @@ class Cutter(Beside):
         return stem + self.rng.choice([f"{self.rng.randrange(2000):06}", OURS])
 
     def turn(self):
-        bucket = self.rng.choice([BUCKET, *STEMS])
+        bucket = self.rng.choice(self.BUCKETS)
         verb, chance = self.rng.choice(["split", "merge"]), self.rng.random()
         if bucket in ORDERED:
             low, high = sorted([self._key(bucket), self._key(bucket)])

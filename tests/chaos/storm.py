@@ -82,6 +82,15 @@ class Storm(Moving):
     def open_library(self, bucket):
         return Library(self.tools.strong_client, bucket, self.cluster.addresses)
 
+    def open_load(self, *arguments):
+        return StrongLoad(*arguments)
+
+    def violations(self, history):
+        return violations(history)
+
+    def shortfalls(self, history):
+        return shortfalls(history, WRITES_MIN)
+
     def _learn(self, handle):
         wait_until("the library finds the bucket", lambda: self.libquoit.learn(handle, TIMEOUT_MS))
 
@@ -94,8 +103,8 @@ class Storm(Moving):
         return [node for node in self.nodes if node not in self.members]
 
     def begin_stage(self, n):
-        self.strong = StrongLoad(self.libquoit, lambda: [m for m in self.members if m.runs()],
-                                 n, self.seed, self.strong_rate, self.timeouts_ms)
+        self.strong = self.open_load(self.libquoit, lambda: [m for m in self.members if m.runs()],
+                                     n, self.seed, self.strong_rate, self.timeouts_ms)
         self.wait_writes("at first")
         if new := self.spares[:n - len(self.members)]:
             with self.fault_named("grow"):
@@ -138,13 +147,13 @@ class Storm(Moving):
     def end_stage(self, converge):
         """Checks the stage's history, and returns it."""
         history, until = self.strong.history, time.monotonic() + HEALED_S
-        while shortfalls(history, WRITES_MIN) and time.monotonic() < until:
+        while self.shortfalls(history) and time.monotonic() < until:
             self.wait_writes("at the end")
         self.strong.end(HEALED_S)
-        if found := violations(history):
+        if found := self.violations(history):
             first = "\n".join(f"  key {key}: {sentence}" for key, sentence in found[:10])
             raise Violated(f"{len(found)} answers cannot be true:\n{first}")
-        if short := shortfalls(history, WRITES_MIN):
+        if short := self.shortfalls(history):
             raise Failed("too little was done: " + "; ".join(short))
         if converge:
             self.load.pause()
@@ -261,6 +270,9 @@ class Storms:
     def __init__(self, sizes, n_replicas, keep):
         self.sizes, self.n_replicas, self.keep, self.lines = sizes, n_replicas, keep, []
 
+    def what_holds(self, history):
+        return f"{', '.join(w + 's' for w in WORKLOADS)} hold on {len(history.by_key()):,} keys"
+
     def _stage(self, t, rng, n, until):
         t.begin_stage(n)
         while True:
@@ -270,9 +282,8 @@ class Storms:
                 break
         history = t.end_stage(converge=True)
         faults = collections.Counter(fault.f for fault in history.faults)
-        self.lines += [f"{n} nodes, {min(n, self.n_replicas)} replicas: "
-                       f"{', '.join(w + 's' for w in WORKLOADS)} hold on {len(history.by_key()):,} "
-                       f"keys; {', '.join(f'{k} {name}' for name, k in sorted(faults.items()))}",
+        self.lines += [f"{n} nodes, {min(n, self.n_replicas)} replicas: {self.what_holds(history)};"
+                       f" {', '.join(f'{k} {name}' for name, k in sorted(faults.items()))}",
                        *("  " + line for line in history.figures())]
 
     def run(self, t, rng, until):

@@ -11,8 +11,15 @@
  *   in    NUMBER HANDLE VERB KEY TIMEOUT_MS CONDITION EXPECTED VALUE TTL_MS
  *   out   NUMBER CODE_NAME HLC EXISTED ATTEMPTS VALUE_IN_HEX
  *
- * The verbs get, put and del are the plain calls. learn looks up the bucket named KEY, so that the
- * handle knows its kind. The others are quoit_update. CONDITION and EXISTED are numbers of quoit.h.
+ * The verbs get, put and del are the plain calls, and peek is a get at `one`. learn looks up the
+ * bucket named KEY, so that the handle knows its kind. outcome asks about the ticket KEY. All
+ * others but txn are quoit_update. CONDITION and EXISTED are numbers of quoit.h. A key of another
+ * bucket is written ID@KEY.
+ *
+ * The KEY of txn lists its items, with commas: KEY is a get, and KEY=AMOUNT an add, on the
+ * condition that it leaves nothing negative. Its result goes on:
+ *
+ *   out   ... ITEM TICKET [HLC:VALUE_IN_HEX...]
  *
  * It is a program, not a library loaded into Python, so that it also runs with sanitizers.
  */
@@ -49,6 +56,12 @@ struct client {
     size_t input_len;
 };
 
+/* A call that is under way. */
+struct call {
+    uint64_t number;
+    struct quoit_txn txn; /* size 0: it is no transaction */
+};
+
 static const struct verb {
     const char *name;
     enum quoit_update_kind kind;
@@ -70,22 +83,77 @@ static uint64_t number_of(const char *text)
     return strtoull(text, NULL, 10);
 }
 
-/* The context is the call's number, as text on the heap. */
-static void on_result(struct quoit *q, const struct quoit_result *result, void *ctx)
+/* Returns the bucket of a key, and takes "ID@" off its front. */
+static uint32_t bucket_of(const struct client *c, char **key)
 {
-    const uint8_t *value = result->value;
+    char *at = strchr(*key, '@');
+    uint32_t bucket = at ? (uint32_t)number_of(*key) : c->bucket;
 
-    printf("%s %s %" PRIu64 " %d %" PRIu32 " ", (char *)ctx,
-           result->code == 0 ? "OK" : quoit_error_name(result->code), result->version.hlc,
-           (int)quoit_existed(q), result->attempts);
-    for (size_t i = 0; i < result->value_len; i++)
-        printf("%02x", value[i]);
-    putchar('\n');
-    free(ctx);
+    if (at)
+        *key = at + 1;
+    return bucket;
 }
 
-static int begin_update(struct quoit *q, char *const *fields, const struct quoit_options *options,
-                        void *ctx)
+static void print_hex(const uint8_t *bytes, size_t len)
+{
+    for (size_t i = 0; i < len; i++)
+        printf("%02x", bytes[i]);
+}
+
+static void print_txn(const struct quoit_txn *txn)
+{
+    printf(" %zu %s", txn->item, txn->ticket);
+    for (size_t i = 0; i < txn->n_results; i++) {
+        printf(" %" PRIu64 ":", txn->results[i].version.hlc);
+        print_hex(txn->results[i].value, txn->results[i].value_len);
+    }
+}
+
+static void on_result(struct quoit *q, const struct quoit_result *result, void *ctx)
+{
+    struct call *call = ctx;
+
+    printf("%" PRIu64 " %s %" PRIu64 " %d %" PRIu32 " ", call->number,
+           result->code == 0 ? "OK" : quoit_error_name(result->code), result->version.hlc,
+           (int)quoit_existed(q), result->attempts);
+    print_hex(result->value, result->value_len);
+    if (call->txn.size > 0)
+        print_txn(&call->txn);
+    putchar('\n');
+    free(call);
+}
+
+static int begin_txn(const struct client *c, struct quoit *q, char *list,
+                     const struct quoit_options *options, struct call *call)
+{
+    struct quoit_item items[QUOIT_TXN_ITEMS_MAX] = {0};
+    struct quoit_update adds[QUOIT_TXN_ITEMS_MAX];
+    char *rest = NULL;
+    size_t n = 0;
+
+    for (char *key = strtok_r(list, ",", &rest); key; key = strtok_r(NULL, ",", &rest), n++) {
+        if (n == QUOIT_TXN_ITEMS_MAX)
+            die("a transaction has too many items");
+        items[n].bucket = bucket_of(c, &key);
+        items[n].key = key;
+        items[n].key_len = strcspn(key, "=");
+        if (key[items[n].key_len] == '\0')
+            continue;
+        adds[n] = (struct quoit_update){.size = sizeof(adds[n]),
+                                        .kind = QUOIT_UPDATE_ADD,
+                                        .amount = strtoll(key + items[n].key_len + 1, NULL, 10)};
+        if (adds[n].amount < 0) {
+            adds[n].condition = QUOIT_IF_AT_LEAST;
+            adds[n].at_least = -adds[n].amount;
+        }
+        items[n].update = &adds[n];
+    }
+    call->txn.size = sizeof(call->txn);
+    return quoit_txn_async(q, items, n, &call->txn, options, on_result, call);
+}
+
+static int begin_update(struct quoit *q, const char *key, char *const *fields,
+                        const struct quoit_options *options, void *ctx)
 {
     const struct verb *verb = NULL;
     struct quoit_life life = {.size = sizeof(life), .ttl_ms = number_of(fields[TTL_MS])};
@@ -111,33 +179,39 @@ static int begin_update(struct quoit *q, char *const *fields, const struct quoit
         update.if_value = fields[EXPECTED];
         update.if_value_len = strlen(fields[EXPECTED]);
     }
-    return quoit_update_async(q, fields[KEY], strlen(fields[KEY]), &update, options, on_result,
-                              ctx);
+    return quoit_update_async(q, key, strlen(key), &update, options, on_result, ctx);
 }
 
-static int begin_call(const struct client *c, char *const *fields, void *ctx)
+static int begin_call(const struct client *c, char *const *fields, struct call *ctx)
 {
     struct quoit *q = c->handles[number_of(fields[HANDLE])];
     struct quoit_options options = {.timeout_ms = (uint32_t)number_of(fields[TIMEOUT_MS])};
-    const char *key = fields[KEY], *verb = fields[VERB];
+    char *key = fields[KEY], *verb = fields[VERB];
 
     if (strcmp(verb, "learn") == 0)
         return quoit_buckets_async(q, QUOIT_BUCKET_FIND, &(struct quoit_bucket){.name = key}, NULL,
                                    &options, on_result, ctx);
-    options.bucket = c->bucket;
-    if (strcmp(verb, "get") == 0)
+    if (strcmp(verb, "txn") == 0)
+        return begin_txn(c, q, key, &options, ctx);
+    if (strcmp(verb, "outcome") == 0)
+        return quoit_txn_outcome_async(q, key, &options, on_result, ctx);
+    options.bucket = bucket_of(c, &key);
+    if (strcmp(verb, "peek") == 0)
+        options.level = QUOIT_ONE;
+    if (strcmp(verb, "get") == 0 || strcmp(verb, "peek") == 0)
         return quoit_get_async(q, key, strlen(key), &options, on_result, ctx);
     if (strcmp(verb, "del") == 0)
         return quoit_del_async(q, key, strlen(key), &options, on_result, ctx);
     if (strcmp(verb, "put") == 0)
         return quoit_put_async(q, key, strlen(key), fields[VALUE], strlen(fields[VALUE]), &options,
                                on_result, ctx);
-    return begin_update(q, fields, &options, ctx);
+    return begin_update(q, key, fields, &options, ctx);
 }
 
 static void take_line(const struct client *c, char *line)
 {
-    char *fields[FIELDS], *rest = NULL, *ctx;
+    char *fields[FIELDS], *rest = NULL;
+    struct call *call;
     int r;
 
     for (size_t i = 0; i < FIELDS; i++) {
@@ -147,13 +221,14 @@ static void take_line(const struct client *c, char *line)
     }
     if (number_of(fields[HANDLE]) >= c->n_handles)
         die("no such handle");
-    ctx = strdup(fields[NUMBER]);
-    if (!ctx)
+    call = calloc(1, sizeof(*call));
+    if (!call)
         die("out of memory");
-    r = begin_call(c, fields, ctx);
+    call->number = number_of(fields[NUMBER]);
+    r = begin_call(c, fields, call);
     if (r < 0) {
-        printf("%s %s 0 0 0 \n", ctx, quoit_error_name(r));
-        free(ctx);
+        printf("%s %s 0 0 0 \n", fields[NUMBER], quoit_error_name(r));
+        free(call);
     }
 }
 

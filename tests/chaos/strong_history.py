@@ -80,7 +80,7 @@ def event_of(index, call, ends):
         return event
     if call.f == "read":
         event["value"] = call.found
-    if call.looked or (call.outcome == OK and call.f in ("swap", "add")):
+    if call.looked or call.found is not None or (call.outcome == OK and call.f == "swap"):
         event["found"] = call.found
     told = {"error": call.error, "existed": call.existed, "attempts": call.attempts,
             "version": str(call.version) if call.version else None}

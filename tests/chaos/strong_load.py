@@ -36,6 +36,10 @@ HANG_S = 30  # a call that is overdue by this long hangs
 READERS = 8  # threads that read all keys at the end
 
 
+def text_of(hexadecimal):
+    return bytes.fromhex(hexadecimal).decode(errors="replace")
+
+
 class Library:
     """strong_client, for any number of threads."""
 
@@ -58,7 +62,7 @@ class Library:
 
     def call(self, handle, verb, key, timeout_ms, condition=IF_ANY, expected=None, value=None,
              ttl_ms=0):
-        """(code's name, hlc, existed, attempts, value)"""
+        """(code's name, hlc, existed, attempts, value, and the further words of a transaction)"""
         number, waiter = next(self.numbers), queue.SimpleQueue()
         self.waiting[number] = waiter
         try:
@@ -72,17 +76,16 @@ class Library:
             result = None
         if result is None:
             raise Failed(f"strong_client has ended with {self.process.wait()}")
-        code, hlc, existed, attempts, found = result
-        return code, int(hlc), EXISTED[existed], int(attempts), bytes.fromhex(found).decode(
-            errors="replace")
+        code, hlc, existed, attempts, found, *more = result
+        return code, int(hlc), EXISTED[existed], int(attempts), text_of(found), *more
 
     def caller(self, _key, _rng):
         """Who makes the next call: (its Library, the user, whether that is permitted)."""
         return self, "", True
 
-    def learn(self, handle, timeout_ms):
+    def learn(self, handle, timeout_ms, bucket=BUCKET):
         """True if the handle has found the bucket, and so knows its kind."""
-        return self.call(handle, "learn", BUCKET, timeout_ms)[0] == "OK"
+        return self.call(handle, "learn", bucket, timeout_ms)[0] == "OK"
 
     def kill(self):
         self.process.kill()
@@ -118,16 +121,9 @@ class Client:
     def _new_value(self):
         return f"v{next(self.load.values)}"
 
-    def _handle(self):
-        nodes, chance = self.load.nodes_at_hand(), self.rng.random()
-        if chance < 0.3 and nodes:
-            node = self.rng.choice(nodes)
-            return FIRST_NODE + node.index, node.name
-        return (ANY_NODE, "any") if chance < 0.5 else (ROUTED, "ring")
-
     def _call(self, verb, f, key, condition=IF_ANY, if_version=0, **asked):
         load = self.load
-        handle, via = self._handle()
+        handle, via = load.handle(self.rng)
         library, user, permitted = load.libquoit.caller(key, self.rng)
         call = load.history.begin(Call(self.process, f, key, via=via, user=user,
                                        permitted=permitted, **asked), load.now_ns())
@@ -228,6 +224,9 @@ class StrongLoad:
         self.n_written = collections.Counter()  # by lane
         self.ending, self.failure, self.threads = threading.Event(), None, []
         self.lanes = []
+        self._open_lanes(name, seed, rate)
+
+    def _open_lanes(self, name, seed, rate):
         self.pause_s = sum(map(sum, LANES.values())) / rate
         for workload, lanes in LANES.items():
             for i, n_clients in enumerate(lanes):
@@ -238,6 +237,14 @@ class StrongLoad:
 
     def now_ns(self):
         return time.monotonic_ns() - self.began_ns
+
+    def handle(self, rng):
+        """(the handle for a call, its name)"""
+        nodes, chance = self.nodes_at_hand(), rng.random()
+        if chance < 0.3 and nodes:
+            node = rng.choice(nodes)
+            return FIRST_NODE + node.index, node.name
+        return (ANY_NODE, "any") if chance < 0.5 else (ROUTED, "ring")
 
     def _spawn(self, work, *args):
         def guarded():

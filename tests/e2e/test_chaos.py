@@ -16,6 +16,7 @@ import tempfile
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "chaos"))
+import bank  # noqa: E402
 import clocks  # noqa: E402
 import disks  # noqa: E402
 import kills  # noqa: E402
@@ -204,6 +205,21 @@ def partitions_are_split_merged_and_listed_while_nodes_are_killed():
         t.end()
 
 
+def a_bank_keeps_its_money_while_nodes_are_killed():
+    """No decision expires here, so each ticket must tell its outcome."""
+    rng = random.Random(SEED)
+    with bank.BankStorm(TOOLS, Path(SCRATCH.name) / "bank", 3, f"{SEED}/bank",
+                        strong_rate=MOVE_RATE / 6, rate=20, keys=20, clients=2, tell=say,
+                        no_network="not in the short form", no_clocks="not in the short form") as t:
+        t.begin()
+        t.begin_stage(3)
+        for name in ("kill", "stop"):
+            t.strike(name, rng, 1.2)
+        for line in t.end_stage(converge=False).figures():
+            say(line)
+        t.end()
+
+
 def the_checker_sees_a_cluster_that_was_set_back():
     """All disks are replaced by older images at once, so that no node can know of it."""
     with trial("back") as t:
@@ -239,7 +255,8 @@ TESTS = [a_killed_node_is_not_noticed_and_loses_nothing,
          the_checker_sees_a_cluster_that_was_set_back, strong_keys_hold_under_faults,
          strong_keys_hold_with_tls_and_rights_that_come_and_go,
          partitions_of_buckets_are_pinned_replaced_and_reopened,
-         partitions_are_split_merged_and_listed_while_nodes_are_killed]
+         partitions_are_split_merged_and_listed_while_nodes_are_killed,
+         a_bank_keeps_its_money_while_nodes_are_killed]
 
 
 if QUICK:  # the case before it moves slots as well

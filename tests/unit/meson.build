@@ -264,6 +264,8 @@ test('history', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap'
   args: ['-B', files('../chaos/test_history.py')])
 test('chaos_strong_checks', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
   args: ['-B', files('../chaos/test_strong_checks.py')])
+test('chaos_bank_checks', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
+  args: ['-B', files('../chaos/test_bank_checks.py')])
 test('chaos_summary', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
   args: ['-B', files('../chaos/test_summary.py')])
 # Includes point down only.
