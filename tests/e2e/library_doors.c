@@ -365,6 +365,26 @@ static void crowd(void)
     quoit_free(q);
 }
 
+/* folders: root's, cyd's, and one without a certificate. cyd has a password too. */
+static void tickets(void)
+{
+    struct quoit *root = open_as(folders[0], NULL, NULL), *cyd = open_as(folders[1], NULL, NULL);
+    struct quoit *by_password = open_as(folders[2], "cyd", "right");
+    struct quoit_bucket bank = {.name = "bank", .kind = QUOIT_BUCKET_STRONG};
+    struct quoit_update put = {.size = sizeof(put)};
+    struct quoit_item item = {.key = "k", .key_len = 1, .update = &put};
+    struct quoit_txn told = {.size = sizeof(told)};
+
+    CHECK(quoit_buckets(root, QUOIT_BUCKET_CREATE, &bank, NULL, NULL, &r) == 0);
+    CHECK(quoit_bucket_id(cyd, "bank", &item.bucket, NULL, &r) == 0);
+    CHECK(quoit_txn(cyd, &item, 1, &told, NULL, &r) >= 0);
+    CHECK(quoit_txn_outcome(root, told.ticket, NULL, &r) == -QUOIT_ERR_DENIED && !r.attempts);
+    CHECK(quoit_txn_outcome(by_password, told.ticket, NULL, &r) == 0);
+    quoit_free(root);
+    quoit_free(cyd);
+    quoit_free(by_password);
+}
+
 int main(int argc, char **argv)
 {
     static const struct {
@@ -373,7 +393,8 @@ int main(int argc, char **argv)
     } cases[] = {{"mistakes", mistakes},   {"orders", orders}, {"routes", routes},
                  {"own_loop", own_loop},   {"forks", forks},   {"refused_tls", refused_tls},
                  {"passwords", passwords}, {"plain", plain},   {"refused_users", refused_users},
-                 {"renews", renews},       {"crowd", crowd},   {"in_the_open", in_the_open}};
+                 {"renews", renews},       {"crowd", crowd},   {"in_the_open", in_the_open},
+                 {"tickets", tickets}};
     size_t i = 0;
 
     CHECK(argc >= 3);

@@ -98,6 +98,11 @@ def a_handle_takes_a_new_certificate_in_place_of_a_revoked_one(c):
     run_with([revoke, lambda: replace_files(c.authority.user("bob"), folder)], c, "renews", folder)
 
 
+def a_ticket_serves_its_user_alone_however_that_logs_in(c):
+    c.add_user("cyd", grant(READ | WRITE), password="right")
+    run(c, "tickets", c.folder_of("root"), c.folder_of("cyd"), c.folder_of(None))
+
+
 def many_connections_log_in_again_after_a_restart(c):
     def restart():
         c.stop([1])
@@ -149,6 +154,7 @@ TESTS = [mistakes_of_a_program_are_told_before_anything_is_sent, every_order_sho
          refused_certificates_fail_every_call_at_once, refused_users_fail_every_call_at_once,
          a_handle_goes_on_after_a_change_of_its_password,
          a_handle_takes_a_new_certificate_in_place_of_a_revoked_one,
+         a_ticket_serves_its_user_alone_however_that_logs_in,
          many_connections_log_in_again_after_a_restart,
          endpoints_are_checked_by_host_and_members_by_name,
          a_failed_login_does_not_become_nobody_on_a_plain_node,

@@ -233,7 +233,8 @@ static void finish_next(struct worker *w, struct effects *out)
 
 /* ---- checking ------------------------------------------------------------------------------ */
 
-/* A ring that is older than the decision's may lack a bucket or an interval that was not dropped. */
+/* A ring that is older than the decision's may lack a bucket or an interval that was not
+ * dropped. */
 static void recv_checked(struct worker *w, struct op_inside *asker, const struct op *op,
                          const struct wire_lead_reply *reply, struct effects *out)
 {

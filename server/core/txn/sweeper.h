@@ -9,11 +9,13 @@
  *   CHECK    a record without a moment may not be chosen: have the leader read it. If it is
  *            COMMITTED, hold it until the period ends
  *   APPLY    each of its intents on the shared ring
- *   SCAN     of other intents it has only the bounds. A scan at quorum finishes every intent that it
- *            meets. One scan serves all decisions that are held, since they were committed before it
+ *   SCAN     of other intents it has only the bounds. A scan at quorum finishes every intent that
+ *            it meets. One scan serves all decisions that are held, since they were committed
+ *            before it
  *   CLOSE    if all of that has succeeded (rule X6). Otherwise the next period finds it again
  *
- * One request is under way at a time. Until a transaction can have run, the sweeper has no deadline.
+ * One request is under way at a time. Until a transaction can have run, the sweeper has no
+ * deadline.
  */
 #ifndef QUOIT_CORE_SWEEPER_H
 #define QUOIT_CORE_SWEEPER_H

@@ -1,5 +1,5 @@
-/* test_txn_sweeper: transactions whose coordinator has stopped after the commit, and that no request
- * meets. B sweeps their decisions.
+/* test_txn_sweeper: transactions whose coordinator has stopped after the commit, and that no
+ * request meets. B sweeps their decisions.
  */
 #include "proto/level.h"
 #include "server/core/txn/sweeper.h"
