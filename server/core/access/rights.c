@@ -6,7 +6,6 @@
 #include "server/core/access/rights.h"
 
 #include "proto/order.h"
-#include "server/core/value/rule.h"
 
 #define READ_AND_WRITE (RIGHT_READ | RIGHT_WRITE)
 
@@ -27,9 +26,15 @@ static struct need of_no_right(enum need_scope scope, const char *what)
     return (struct need){.scope = scope, .what = what};
 }
 
+/* True if neither its effect nor its answer depends on what the key holds. */
+static bool is_plain(const struct wire_update *u, enum wire_update_kind kind)
+{
+    return u->kind == kind && u->condition == IF_ANY && !u->gives_old && !u->keeps_life;
+}
+
 static struct need of_update(const struct wire_request *req)
 {
-    if (!rule_looks(&req->u.update))
+    if (is_plain(&req->u.update, UPDATE_PUT))
         return of_key(RIGHT_WRITE, req, "put");
     return of_key(READ_AND_WRITE, req, "a write that looks at the value");
 }
@@ -144,9 +149,9 @@ struct need rights_of_item(const struct wire_txn_item *item)
     if (u->kind >= UPDATE_GET) {
         need.rights = RIGHT_READ;
         need.what = u->kind == UPDATE_GET ? "a transaction's get" : "a transaction's check";
-    } else if (!rule_looks(u)) {
+    } else if (is_plain(u, UPDATE_PUT)) {
         need.what = "a transaction's put";
-    } else if (u->kind == UPDATE_DELETE && u->condition == IF_ANY && !u->gives_old) {
+    } else if (is_plain(u, UPDATE_DELETE)) {
         need.what = "a transaction's del";
     } else {
         need.rights = READ_AND_WRITE;
