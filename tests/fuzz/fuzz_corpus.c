@@ -1,6 +1,9 @@
 /* Writes the seed corpus: fuzz_corpus DIR makes DIR/frame, DIR/request ... with one file for each
  * sample message, in the form that the fuzzers read (a byte of choice, then the bytes).
  */
+#include "server/core/value/decision.h"
+#include "server/core/value/intent.h"
+#include "server/core/value/items.h"
 #include "storage/log/log_group.h"
 #include "storage/log/log_record.h"
 #include "storage/record.h"
@@ -186,6 +189,29 @@ static void write_tls(void)
     write_file("tls", 5, 5, slice_str("\xef\xbb\xbf-----END X----------BEGIN X-----\r\n"));
 }
 
+/* An intent, a decision, and the items of each sample transaction as if they were of one key. */
+static void write_txn(const struct wire_request requests[SAMPLE_REQUESTS])
+{
+    const struct intent intent = {
+        .changes = true, .before.value = slice_str("old"), .after.value = slice_str("new")};
+    const struct decision_intent listed = {.first = slice_str("key"), .second = slice_str("sort")};
+    uint8_t bytes[1024], *end;
+
+    intent_write(&intent, bytes);
+    write_file("txn", 0, 0, slice_of(bytes, intent_bytes(&intent)));
+    end = decision_write(&(struct decision){.kind = DECISION_COMMITTED}, bytes);
+    end = decision_write_intent(&listed, end);
+    write_file("txn", 1, 1, slice_of(bytes, (size_t)(end - bytes)));
+    for (size_t i = 0; i < SAMPLE_REQUESTS; i++) {
+        if (requests[i].op != OP_TXN)
+            continue;
+        end = items_write_head(&(struct items_head){0}, bytes);
+        for (uint32_t j = 0; j < requests[i].u.txn.n_items; j++)
+            end = items_write(&requests[i].u.txn.items[j], j, end);
+        write_file("txn", 2 + i, 3, slice_of(bytes, (size_t)(end - bytes)));
+    }
+}
+
 int main(int argc, char **argv)
 {
     struct wire_request requests[SAMPLE_REQUESTS];
@@ -231,6 +257,7 @@ int main(int argc, char **argv)
     write_import();
     write_tokens();
     write_tls();
+    write_txn(requests);
     buf_deinit(&frame);
     buf_deinit(&stream);
     return 0;

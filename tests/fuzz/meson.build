@@ -10,6 +10,8 @@ if cc.get_id() == 'clang' and get_option('b_sanitize').contains('address')
     include_directories: root_inc, link_args: '-fsanitize=fuzzer')
   executable('fuzz_record', 'fuzz_record.c', dependencies: storage_pure_dep,
     include_directories: root_inc, link_args: '-fsanitize=fuzzer')
+  executable('fuzz_txn', 'fuzz_txn.c', dependencies: core_dep,
+    include_directories: root_inc, link_args: '-fsanitize=fuzzer')
   executable('fuzz_import', 'fuzz_import.c', dependencies: import_dep,
     include_directories: root_inc, link_args: '-fsanitize=fuzzer')
   executable('fuzz_token', 'fuzz_token.c', dependencies: [client_dep, tls_dep],
@@ -22,5 +24,5 @@ if cc.get_id() == 'clang' and get_option('b_sanitize').contains('address')
     link_args: '-fsanitize=fuzzer')
   executable('fuzz_corpus', 'fuzz_corpus.c', '../unit/proto/wire_sample.c',
     '../unit/proto/wire_sample_strong.c', '../unit/proto/wire_sample_access.c',
-    dependencies: storage_pure_dep, include_directories: root_inc)
+    dependencies: [storage_pure_dep, core_dep], include_directories: root_inc)
 endif
