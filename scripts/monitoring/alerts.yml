@@ -90,6 +90,24 @@ groups:
         annotations:
           summary: Requests to strong buckets wait at {{ $labels.instance }}
           description: "`quoit admin status` says for which node."
+      - alert: QuoitTransactionsBlock
+        expr: >-
+          quoit_strong_longest_wait_seconds > 2
+          and ignoring (reason) quoit_strong_waiting_requests{reason="transaction"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Transactions hold keys at {{ $labels.instance }}, and do not let them go
+          description: "`quoit admin status` names a node that is down and must come back."
+      - alert: QuoitTransactionsBarred
+        expr: >-
+          sum by (job) (increase(quoit_txn_barred_total[5m])
+          + increase(quoit_txn_resolved_keys_total[5m])) > 10
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Transactions of {{ $labels.job }} stall again and again while they hold keys
+          description: A node, its disk or a link pauses for seconds. Look at `quoit admin slow`.
       - alert: QuoitLeadersChange
         expr: increase(quoit_strong_terms_total[5m]) > 3 * quoit_strong_led_partitions + 100
         for: 15m

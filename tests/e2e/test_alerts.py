@@ -57,6 +57,16 @@ def terms(n):
     return {"quoit_strong_terms_total": grows(n), "quoit_strong_led_partitions": stays(300)}
 
 
+def held(longest_s, n_waiting):
+    return {"quoit_strong_longest_wait_seconds": longest_s,
+            'quoit_strong_waiting_requests{reason="key"}': stays(9),
+            'quoit_strong_waiting_requests{reason="transaction"}': stays(n_waiting)}
+
+
+def barred(attempts, keys):
+    return {"quoit_txn_barred_total": attempts, "quoit_txn_resolved_keys_total": keys}
+
+
 def damaged(read, scrubbed):
     return {"quoit_corrupt_records_total": read, "quoit_scrub_bad_records_total": scrubbed}
 
@@ -95,6 +105,11 @@ SCENES = {
     "QuoitConnectionsRefused": ([{"quoit_client_connections_refused_total": becomes(0, 1, 1)}],
                                 [{"quoit_client_connections_refused_total": stays(9)}]),
     "QuoitStrongRequestsWait": lasts("quoit_strong_longest_wait_seconds", 1, value=2, fine=0.5),
+    "QuoitTransactionsBlock": ([held(stays(3), 1)], [
+        held(stays(3), 0), held(stays(1), 5), held(becomes(0, 3, 1), 1)]),
+    "QuoitTransactionsBarred": (
+        [barred(grows(3), stays(0)), barred(stays(0), grows(3))],
+        [barred(grows(0.5), grows(0.5)), barred(stays(0), becomes(0, 5000, 3))]),
     "QuoitLeadersChange": ([terms(600)], [terms(60)]),
     "QuoitDiskFull": lasts("quoit_store_space_low", 0),
     "QuoitDiskFillsUp": (
