@@ -66,7 +66,7 @@ static bool holds(const struct wire_update *update, const struct state *present)
     case IF_PRESENT:
         return present != NULL;
     case IF_VERSION:
-        return present && shown.hlc == update->if_version.hlc &&
+        return shown.hlc && shown.hlc == update->if_version.hlc &&
                (!update->if_version.actor || shown.actor == update->if_version.actor);
     case IF_VALUE:
         return present && slice_equal(present->value, update->if_value);
