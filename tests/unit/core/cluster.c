@@ -636,7 +636,7 @@ static void start_worker(struct cluster *c, uint32_t node)
                                    .n_workers = 1,
                                    .boot = c->boots[node],
                                    .seed = 1 + node + CLUSTER_NODES * c->boots[node],
-                                   .compare_ms = CLUSTER_COMPARE_MS,
+                                   .compare_ms = c->options.never_compares ? 0 : CLUSTER_COMPARE_MS,
                                    .load_bytes = c->options.load_bytes,
                                    .long_way_only = c->options.long_way_only,
                                    .purge_age_ms = c->options.purge_age_ms,

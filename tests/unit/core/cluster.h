@@ -65,7 +65,8 @@ struct cluster_options {
     uint32_t ops_max;
     uint32_t load_bytes; /* these two as in worker_config */
     bool long_way_only;
-    bool glances; /* reads try the short way */
+    bool never_compares; /* spares the processor where repair plays no part */
+    bool glances;        /* reads try the short way */
 };
 
 struct cluster {

@@ -374,8 +374,7 @@ static void open_a_batch_under_an_intent(struct txn_scene *s, enum wire_peer_typ
         send_plain(s, i, A, "add a 1");
     cluster_settle(s->c);
     txn_mend(s);
-    s->c->queue[s->c->n++] = s->c->held[--s->c->n_held]; /* one reply ends the first round */
-    cluster_deliver(s->c);
+    txn_deliver_last(s);
     assert_true(s->c->beside[1].done);
     strong_lose(s->strong, lost, ANY, ANY);
     txn_release(s);

@@ -3,7 +3,7 @@
 
 #define TRANSFER "add a -30 >=30; add b 30"
 
-/* "put a0 1; put a1 1; ..." for the format "put a%u 1". */
+/* n items on all kinds of keys: "put a0 1; put b1 1; ..." for "put" and "1". */
 static const char *many(const char *verb, const char *rest, uint32_t n)
 {
     static char text[32 * LIMIT_TXN_ITEMS];
@@ -112,6 +112,14 @@ static void items_of_one_key_apply_in_order(void **state)
         assert_string_equal(txn_ask(s, C, rows[i][0]), rows[i][1]);
         assert_string_equal(txn_read(s, C, "a"), rows[i][2]);
     }
+}
+
+static void a_value_of_an_earlier_item_has_no_version_to_check(void **state)
+{
+    struct txn_scene *s = *state;
+
+    s->version = (struct version){0};
+    assert_string_equal(txn_ask(s, C, "put a 1; check a @"), "refused 1");
 }
 
 static void the_first_item_that_fails_is_named(void **state)
@@ -381,6 +389,7 @@ int main(void)
         TXN_TEST(an_absent_key_can_be_read_checked_and_deleted_but_gets_no_life),
         TXN_TEST(a_lone_delete_of_nothing_is_done),
         TXN_TEST(items_of_one_key_apply_in_order),
+        TXN_TEST(a_value_of_an_earlier_item_has_no_version_to_check),
         TXN_TEST(the_first_item_that_fails_is_named),
         TXN_TEST(a_result_has_the_version_that_a_get_shows),
         TXN_TEST(a_value_that_is_no_number_is_an_error_of_its_item),

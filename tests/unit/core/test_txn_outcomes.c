@@ -52,6 +52,29 @@ static void an_intent_that_is_old_already_costs_no_wait(void **state)
     assert_string_equal(s->c->answer.value, "5");
 }
 
+static void steps_that_keep_passing_a_waiter_do_not_put_off_its_bar(void **state)
+{
+    struct txn_scene *s = *state;
+    struct wire_peer look = {.type = PEER_LEAD,
+                             .u.lead = {.key = txn_key(s, "a"), .update.kind = UPDATE_LOOK}};
+    uint32_t partition = ring_locate(s->c->ring, &look.u.lead.key).partition;
+    struct ring_entry entry;
+
+    ring_lookup(s->c->ring, partition, &entry);
+    die_at(s, PEER_LEAD, UPDATE_TAKE, "b");
+    strong_begin(s->strong, A, txn_plain(s, "add a 5"));
+    strong_hold(s->strong, PEER_GET_REPLY, ANY, A);
+    cluster_ask(s->c, partition, entry.primary, &look);
+    for (uint32_t ms = 0; ms < TXN_FREE_MS; ms += 100) {
+        cluster_pass(s->c, 100);
+        cluster_ask(s->c, partition, entry.primary, &look);
+        txn_mend(s);
+        txn_deliver_last(s); /* ends the round of the step before */
+        strong_hold(s->strong, PEER_GET_REPLY, ANY, A);
+    }
+    assert_string_equal(txn_decision(s, 0), "barred");
+}
+
 static void a_committed_intent_is_applied_by_whoever_meets_it(void **state)
 {
     struct txn_scene *s = *state;
@@ -383,6 +406,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TXN_TEST(an_undecided_intent_is_barred_after_a_second),
         TXN_TEST(an_intent_that_is_old_already_costs_no_wait),
+        TXN_TEST(steps_that_keep_passing_a_waiter_do_not_put_off_its_bar),
         TXN_TEST(a_committed_intent_is_applied_by_whoever_meets_it),
         TXN_TEST(a_transaction_gets_the_keys_of_a_dead_one),
         TXN_TEST(keys_stay_held_while_the_decision_cannot_be_read),

@@ -354,6 +354,13 @@ void txn_release(struct txn_scene *s)
     cluster_release(s->c);
 }
 
+void txn_deliver_last(struct txn_scene *s)
+{
+    assert_true(s->c->n_held > 0 && s->c->n == 0);
+    s->c->queue[s->c->n++] = s->c->held[--s->c->n_held];
+    cluster_deliver(s->c);
+}
+
 void txn_resume(struct txn_scene *s)
 {
     txn_mend(s);

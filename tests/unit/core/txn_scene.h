@@ -121,6 +121,8 @@ void txn_hold(struct txn_scene *s, enum wire_peer_type type, uint8_t kind, const
 void txn_mend(struct txn_scene *s);
 /* Delivers what was held. The faults stay. */
 void txn_release(struct txn_scene *s);
+/* Delivers the message that was held last, and nothing that comes of it. */
+void txn_deliver_last(struct txn_scene *s);
 /* txn_mend, and delivers what was held. */
 void txn_resume(struct txn_scene *s);
 /* Begins client 0's transaction at C, and holds its steps of this kind. Others' steps pass. */
