@@ -186,13 +186,20 @@ static void write_step(struct worker *w, struct op *op, const struct step_verdic
     worker_bury(w, verdict->holder);
 }
 
+/* The bar of such a mark would take the stamps of its partition along. But an intent that exists must
+ * be freed, even if all clocks have gone back since. */
+static bool is_too_far_ahead(const struct worker *w, const struct op_strong *s)
+{
+    return s->attempt.mark > term_latest(w) && !(s->update.kind == UPDATE_BAR && s->attempt.id);
+}
+
 void steps_carry_out(struct worker *w, struct op *op, uint64_t term, struct blob *known,
                      struct effects *out)
 {
     struct op_strong *s = &op->strong;
     struct step_verdict verdict = {0};
 
-    if (s->attempt.mark > term_latest(w)) { /* the bar of that mark would take our stamps along */
+    if (is_too_far_ahead(w, s)) {
         answer_error(w, op, ERR_CLOCK, out);
         return;
     }

@@ -3,19 +3,19 @@
  * Each step is linearizable, and harmless if it comes late or twice. So an error never says that it
  * had no effect. A step is a struct wire_lead, and these are the fields that it uses:
  *
- *   kind    asks                                       answers
- *   LOOK    gives_old: with the value. waits           the key's state. Or only `intent`: it is
- *           held. attempt.id: of a pass that still runs      With that pass's intent, others wait
- *           longer
- *   TAKE    value: the items (../value/items.h)        `intent` and done: taken, and the state
- *           before. waits; attempt: the pass's id, the mark    Else as LOOK: held, or the items are
- *           refused
- *   APPLY   if_version: the intent's origin            the intent is gone, and was committed if it
- *   UNDO    the same, or attempt.id: of its pass       was there / was not
- *   COMMIT  value: the decision; attempt.mark          done: that is the record. Else its value
- *   BAR     attempt.mark                               the record's value, BARRED or committed.
- *                                                      With mark 0 it only reads, and may get none
- *   CLOSE                                              the record is no longer COMMITTED
+ *   LOOK    gives_old: with the value. waits. attempt.id: of a pass that still runs, for whose
+ *           intent others then wait longer
+ *           -> the key's state; or only `intent`: it is held
+ *   TAKE    value: the items (../value/items.h). gives_old, waits. attempt: the pass's id, the mark
+ *           -> done, `intent` and the state before. Else as LOOK: it is held, or an item is refused
+ *   APPLY   if_version: the intent's origin
+ *   UNDO    the same, or attempt.id: of its pass
+ *           -> that intent is gone
+ *   COMMIT  value: the decision. attempt.mark
+ *           -> done: that is the record. Else the record's value
+ *   BAR     attempt.mark; with 0 it only reads. attempt.id: of the intent that has this mark, or 0
+ *           -> the record's value; none only after a read
+ *   CLOSE   -> the record is no longer COMMITTED
  *
  * A key's state is: existed, version, value, expires_ms, time_ms. ../strong/steps.c is the leader's
  * side.

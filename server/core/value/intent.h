@@ -1,8 +1,7 @@
 /* intent: the record of a key that a transaction holds (../txn/README.md). Pure.
  *
  * It keeps the key's state before the transaction, and the state after it. Its origin names it, and
- * becomes the version of the new value. Its request id is that of the coordinator's pass. Its
- * value:
+ * becomes the version of the new value. Its request id is that of the coordinator's pass.
  *
  *      0  16   the transaction's id          56  u64  moment before
  *     16  u64  the attempt's mark            64  u64  moment after

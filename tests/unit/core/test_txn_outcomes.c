@@ -1,4 +1,5 @@
 /* test_txn_outcomes: dead coordinators, late steps, repeats, and questions for the outcome. */
+#include "server/core/value/intent.h"
 #include "tests/unit/core/txn_scene.h"
 
 #define BOTH "add a 1; add b 1"
@@ -337,6 +338,29 @@ static void a_coordinator_whose_clock_is_ahead_takes_no_stamps_along(void **stat
     assert_string_equal(txn_decision(s, 0), "-");
 }
 
+static void an_intent_is_freed_although_its_mark_is_ahead_for_the_decision(void **state)
+{
+    struct txn_scene *s = *state;
+    uint64_t now = strong_now(s->strong);
+    struct intent intent = {.mark = now + version_hlc_from_ms(3600000),
+                            .before = {.deleted = true, .origin = {1, 1}}};
+    uint8_t value[STATE_INTENT_BYTES];
+    struct state record = {.kind = STATE_STRONG,
+                           .intent = true,
+                           .version = {2, now},
+                           .origin = {2, now},
+                           .request_id = 1,
+                           .value = slice_of(value, sizeof value)};
+
+    txn_renew(s, 0);
+    intent.id = s->clients[0].id;
+    intent_write(&intent, value);
+    for (uint32_t node = A; node <= C; node++)
+        cluster_write_state(s->c, node, txn_key(s, "a"), record);
+    assert_string_equal(txn_read(s, C, "a"), "-");
+    assert_string_equal(txn_decision(s, 0), "barred");
+}
+
 /* ---- decisions that have expired ----------------------------------------------------------- */
 
 static struct txn_scene *forgetful_scene(void)
@@ -428,6 +452,7 @@ int main(void)
         TXN_TEST(a_mark_far_ahead_is_corrected_and_blocks_nobody),
         TXN_TEST(a_mark_far_behind_is_corrected),
         TXN_TEST(a_coordinator_whose_clock_is_ahead_takes_no_stamps_along),
+        TXN_TEST(an_intent_is_freed_although_its_mark_is_ahead_for_the_decision),
         cmocka_unit_test(an_outcome_that_has_expired_is_unknown_and_not_done_again),
         cmocka_unit_test(a_bar_that_has_expired_still_refuses_a_late_commit),
     };
