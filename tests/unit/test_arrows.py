@@ -138,7 +138,7 @@ ROOMS = {
     "tests/model": ("tests/unit", "storage/*", "server/core/*"),
     "tests/sim": ("tests/unit", "server/core/*", "server/base", "storage", "storage/model"),
     "tests/fuzz": ("tests/unit/proto", "proto/tls", "storage/*", "client/command/import",
-                   "client/library"),
+                   "client/library", "server/core/value"),
     "tests/bench": ("server/core/*", "storage/*", "client"),
     "tests/browser": ("server/core/*", "server/edge/monitor", "client/json", "client/library"),
     "tests/e2e": ("client",),
