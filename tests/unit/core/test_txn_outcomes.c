@@ -425,6 +425,24 @@ static void a_bar_that_has_expired_still_refuses_a_late_commit(void **state)
     }
 }
 
+static void a_commit_whose_receipt_has_expired_is_not_told_as_barred(void **state)
+{
+    struct txn_scene *s = forgetful_scene();
+
+    s->deadline_ms = LIMIT_DEADLINE_MAX_MS;
+    txn_lose(s, PEER_LEAD_REPLY, UPDATE_COMMIT, NULL);
+    txn_begin(s, 0, C, BOTH);
+    txn_mend(s);
+    txn_hold(s, PEER_LEAD, UPDATE_COMMIT, NULL); /* the coordinator's further tries */
+    txn_silence(s);
+    cluster_pass(s->c, 5 * OUTCOME_MS);
+    assert_string_equal(txn_read(s, A, "a b"), "1 1");
+    forget(s, true);
+    txn_resume(s);
+    assert_string_equal(txn_await(s, 0), "UNKNOWN_OUTCOME");
+    txn_scene_free(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -455,6 +473,7 @@ int main(void)
         TXN_TEST(an_intent_is_freed_although_its_mark_is_ahead_for_the_decision),
         cmocka_unit_test(an_outcome_that_has_expired_is_unknown_and_not_done_again),
         cmocka_unit_test(a_bar_that_has_expired_still_refuses_a_late_commit),
+        cmocka_unit_test(a_commit_whose_receipt_has_expired_is_not_told_as_barred),
     };
 
     return cmocka_run_group_tests_name("txn_outcomes", tests, NULL, NULL);
