@@ -58,7 +58,7 @@ GOALS = [("strong put", "lww put", 0.85), ("strong cas", "lww put", 0.85),
          ("two written keys", "etcd, two written keys", 1.5),
          ("two read keys", "etcd, two read keys", 3.0)]
 HELD_GOAL_S = 2
-HELD_ACCOUNTS = 1000  # enough that most of 64 transfers hold keys, and few enough to read at once
+HELD_ACCOUNTS = 1000, 10  # most transfers hold their keys; most wait for them
 PAUSE_GOAL_S = 1.5
 FAULT_S = 4  # of load after a fault
 
@@ -220,13 +220,13 @@ def run_pause(options: argparse.Namespace, nodes: Nodes) -> None:
               f"{'met' if met else 'NOT met'}")
 
 
-def held_after_kill(options: argparse.Namespace, nodes: Nodes) -> float:
+def held_after_kill(options: argparse.Namespace, nodes: Nodes, n_accounts: int) -> float:
     """Seconds until each account has been read. One node coordinates all transfers, and their
     client dies with it, since its repeats would free the keys sooner."""
     i = random.randrange(NODES)
     victim = nodes.server.processes[i]
     bench = nodes.command("bench", "-b", "strong", "--write", "transfer", "--reads", 0, "--prefix",
-                          "held:", "--keys", HELD_ACCOUNTS, "--clients", options.clients,
+                          "held:", "--keys", n_accounts, "--clients", options.clients,
                           "--warmup", "0s", "-o", "json")
     before = json.loads(servers.run([*bench, "--duration", "100ms"]))["sum_after"]
     with subprocess.Popen([*bench[:-1], nodes.endpoints.split(",")[i], "--direct", "--no-load",
@@ -237,7 +237,7 @@ def held_after_kill(options: argparse.Namespace, nodes: Nodes) -> float:
         client.kill()
     victim.wait()
     lines = servers.run(nodes.command("get", "-b", "strong", "--timeout", "30s", "-o", "jsonl",
-                                      *(f"held:{n:012}" for n in range(HELD_ACCOUNTS))))
+                                      *(f"held:{n:012}" for n in range(n_accounts))))
     held_s = time.monotonic() - killed_s
     after = sum(int(json.loads(line)["value"]) for line in lines.splitlines())
     if after != before:
@@ -247,10 +247,11 @@ def held_after_kill(options: argparse.Namespace, nodes: Nodes) -> float:
 
 
 def run_held(options: argparse.Namespace, nodes: Nodes) -> None:
-    times_s = [held_after_kill(options, nodes) for _ in range(options.faults)]
-    print(f"keys are free {statistics.median(times_s):.2f} s after SIGKILL of their coordinator, "
-          f"at most {max(times_s):.2f} s; goal {HELD_GOAL_S} s: "
-          f"{'met' if max(times_s) <= HELD_GOAL_S else 'NOT met'}")
+    for n_accounts in HELD_ACCOUNTS:
+        times_s = [held_after_kill(options, nodes, n_accounts) for _ in range(options.faults)]
+        print(f"{n_accounts:,} accounts are free {statistics.median(times_s):.2f} s after SIGKILL "
+              f"of their coordinator, at most {max(times_s):.2f} s; goal {HELD_GOAL_S} s: "
+              f"{'met' if max(times_s) <= HELD_GOAL_S else 'NOT met'}")
 
 
 def main() -> None:
