@@ -368,7 +368,7 @@ def fish(tables: Json) -> str:
     out.append(f"complete -c quoit -n '__fish_seen_subcommand_from help' -a '{verbs} exit-codes"
                " environment login'")
 
-    out.append("complete -c quoit -n '__fish_seen_subcommand_from import' -F")
+    out.append("complete -c quoit -n '__fish_seen_subcommand_from import txn' -F")
 
     def option_line(option: Json, condition: str, verb: Json | None) -> str:
         line = f"complete -c quoit{condition} -l {option['name']} -d {quote(option['help'])}"

@@ -62,7 +62,8 @@ int update_parse_value(const struct cli *cli, struct buf *value)
     if (literal && cli->opt.n_args == 3)
         return report_usage(cli, "put takes a value or --value, not both");
     if (!literal && cli->opt.n_args < 3)
-        return report_usage(cli, "put needs a value: an argument, `-`, @FILE or --value");
+        return report_usage(cli, "put needs a value: an argument, %s@FILE or --value",
+                            cli->line ? "" : "`-`, ");
     text = literal ? literal : cli->opt.args[2];
     if (!cli->opt.of[OPT_HEX_VALUE])
         return cli_value(cli, text, literal != NULL, value);
