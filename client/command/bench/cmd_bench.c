@@ -568,8 +568,8 @@ const struct verb verb_bench = {
                        OPT_DEPTH, OPT_DISTRIBUTION, OPT_RATE, OPT_DURATION, OPT_WARMUP, OPT_THREADS,
                        OPT_SEED, OPT_PREFIX, OPT_NO_LOAD, OPT_TTL, OPT_REPEAT, OPT_ASSERT),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
-    .exits = "0 measured, 11 an assertion failed, 5 no node reachable, 1 nothing worked or the sum "
-             "has changed",
+    .exits = "0 measured, 11 an assertion failed, 5 no node reachable, 1 nothing worked\n"
+             "      or the sum has changed",
     .see_also = "quoit ping",
     .run = cmd_bench,
 };
