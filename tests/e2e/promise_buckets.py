@@ -9,6 +9,7 @@ from types import SimpleNamespace
 
 import promise_data as data
 from client import QuoitError
+from doors import refused
 from expiry_nodes import HOUR_MS, LEVEL_LOW, Cluster, code_of, group
 from harness import START_S, equal, has, wait_until
 
@@ -45,6 +46,16 @@ def refuses_strong_buckets(c, level):
            "command `quoit admin upgrade 3` raises it"))
 
 
+def refuses_transactions(c, level):
+    key = {"partition_key": b"k"}
+    with c.client(0) as client:
+        for request in ({"txn": {"id": b"i" * 16, "items": [{"key": key}]}},
+                        {"update": {"key": key, "condition": "IF_AT_LEAST"}}):
+            equal(refused(LEVEL_LOW, client.call, **request, attempt={"id": 1, "mark": 1}),
+                  "transactions and the condition `at least` need level 5, and the cluster has "
+                  f"level {level}. The command `quoit admin upgrade 5` raises it")
+
+
 def raise_level(c, level):
     wait_until(f"the level is raised to {level}", lambda: c.quoit(
         0, "admin", "upgrade", str(level), "--yes").returncode == 0)
@@ -57,6 +68,7 @@ def gets_strong_buckets_later(c):
     refuses_strong_buckets(c, 2)
     raise_level(c, 3)
     equal(create_strong(c), {b"default": LWW, b"orders": LWW, b"locks": STRONG})
+    refuses_transactions(c, 3)
     wait_until("the log names the kind", lambda: re.search(
         "bucket was created.* bucket=locks .* kind=strong", c.log(1)))
 

@@ -9,13 +9,16 @@ import json
 import signal
 import time
 
-from harness import check, equal, wait_until
+from client import Client
+from doors import context, refused
+from harness import check, equal, has, wait_until
 from nodes import Nodes
 from promise_names import lost_in_json, nothing_lost
 from promise_partitions import its_clients_get_and_put_in_the_new_buckets
 from promise_upgrade import Users, raise_level
 
 NOT_FOUND, CONFLICT, NOT_PERMITTED = 3, 4, 7  # exit codes
+UNSUPPORTED, LEVEL_LOW = 3, 37  # errors
 BUCKETS = "default", "sessions", "accounts"  # the others belong to the load
 
 FURNITURE = """
@@ -151,6 +154,28 @@ def buckets_order_and_users_open_whole_and_go_back(p):
             contents = c.behaves(contents)
 
 
+def transfer(p, c, i):
+    """A transaction in plain protobuf, at node i."""
+    with Client(p.pb, (c.host, c.clients[i]), tls=context(c.certs / "users/root")) as client:
+        bucket = client.bucket("LIST")[b"accounts"]
+        return client.txn(*({"key": {"bucket": bucket, "partition_key": key}, "kind": "UPDATE_ADD",
+                             "amount": amount} for key, amount in ((b"from", -5), (b"to", 5))))
+
+
+def no_node_of_a_mixed_cluster_takes_a_transaction(p, c):
+    """n0 is of today, the others are of the release."""
+    text = refused(LEVEL_LOW, transfer, p, c, 0)
+    for part in "need level 5", "n1", "`quoit admin upgrade 5`":
+        has(text, part)
+    refused(UNSUPPORTED, transfer, p, c, 1)
+
+
+def the_released_command_reads_what_a_transaction_wrote(p, c):
+    c.all_have(max(c.epoch(i) for i in c.nodes(None)))
+    equal(transfer(p, c, 0).outcome, p.pb.TXN_DONE, "outcome")
+    equal([c.run(f"get -b accounts {key}") for key in ("from", "to")], ["-5", "5"])
+
+
 def a_cluster_with_tls_is_upgraded_and_taken_back_without_a_failed_request(p):
     """Up, back, and up again, as docs/upgrades.md tells; then the level is raised, and used."""
     with Secure(p, p.old.quoitd) as c:
@@ -166,11 +191,14 @@ def a_cluster_with_tls_is_upgraded_and_taken_back_without_a_failed_request(p):
                     c.stop([i])
                     c.start([i])
                     c.wait_healthy()
+                    if i == 0 and programs is p.new:
+                        no_node_of_a_mixed_cluster_takes_a_transaction(p, c)
                 c.holds(contents)
             c.command = p.new.quoit
             raise_level(lambda *words: json.loads(c.run(" ".join(["admin", *words, "-o json"]))))
             c.command = p.old.quoit
             c.behaves(contents)
+            the_released_command_reads_what_a_transaction_wrote(p, c)
             its_clients_get_and_put_in_the_new_buckets(p, c)
             for users in writers, counters:
                 users.end()
