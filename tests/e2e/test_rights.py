@@ -8,8 +8,11 @@ rights that reach open connections.
 import itertools
 import json
 import os
+import select
 import signal
+import socket
 import struct
+import subprocess
 import sys
 import tempfile
 import time
@@ -19,13 +22,14 @@ import rights_table as table
 from client import QuoitError, frame, load_schemas, partition_of, token_of
 from doors import (ADMIN, DENIED, LOGIN, READ, WRITE, TlsNodes, add_user, code_of, fingerprint,
                    grant, hashed, refused)
-from harness import check, equal, has, main, wait_until
+from harness import START_S, check, equal, has, main, wait_until
 from rights_table import DEFAULT, INSIDE, OTHER, PARTITIONS, STRONG, now_hlc
 
 PROGRAMS = [Path(a).resolve() for a in sys.argv[1:3]]
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-rights-")
 PB = load_schemas(sys.argv[3], SCRATCH.name)
 BAD_REQUEST, TERM = 2, 41
+UNKNOWN = 6  # exit code
 # The time within which a change of rights holds. Sanitizers make everything ten times slower.
 HOLDS_S = 10  # for a busy machine; the time that it took is printed
 CUT_OFF_S = 3
@@ -243,6 +247,52 @@ def a_transaction_tells_a_user_no_more_than_its_items_would():
             check_results_are_screened(root, ann)
             check_refusal_names_its_item(audit, root, ann)
             check_ids_are_of_their_user(root, ann)
+
+
+def relay_until(listener, node_address, n_bytes):
+    """Passes one connection on until the client has sent n_bytes. Returns it, still open."""
+    client = listener.accept()[0]
+    node = socket.create_connection(node_address)
+    while n_bytes > 0:
+        source = select.select([client, node], [], [], START_S)[0][0]
+        data = source.recv(1 << 16)
+        check(data, "the connection has ended")
+        (node if source is client else client).sendall(data)
+        n_bytes -= len(data) if source is client else 0
+    return client, node
+
+
+def ticket_of_a_lost_answer(c, user):
+    """The relay cannot read TLS, so it knows the transaction by its size."""
+    value = "v" * 8000
+    with socket.create_server((c.host, 0)) as listener, c.client(0) as root, subprocess.Popen(
+            [c.command, "-e", "%s:%d" % listener.getsockname(), "--direct", "--tls",
+             c.folder_of(user), "-t", "60s", "txn", "-b", "strong", "-o", "json"],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as p:
+        p.stdin.write(f"put lost {value}\n".encode())
+        p.stdin.close()
+        listener.settimeout(START_S)
+        client, node = relay_until(listener, (c.host, c.clients[0]), len(value))
+        with client, node:
+            def is_done():
+                if select.select([client], [], [], 0)[0]:
+                    node.sendall(client.recv(1 << 16))
+                return root.get(b"lost", bucket=STRONG).found
+            wait_until("it is done", is_done)
+            p.send_signal(signal.SIGINT)
+            return json.loads(p.stdout.read())["ticket"]
+
+
+def another_user_is_refused_a_ticket_and_not_told_that_nothing_was_done():
+    with cluster(1) as c:
+        make_buckets(c)
+        c.add_user("ann", grant(WRITE))
+        ticket = ticket_of_a_lost_answer(c, "ann")
+        of_root, of_ann = (c.quoit(0, "txn", "--outcome", ticket, user=u) for u in ("root", "ann"))
+        equal((of_root.returncode, of_root.stdout), (UNKNOWN, ""), of_root.stderr)
+        has(of_root.stderr, "still UNKNOWN: another user has sent this transaction")
+        has(of_root.stderr, "log in as that user.")
+        equal((of_ann.returncode, of_ann.stdout), (0, "done\n"), of_ann.stderr)
 
 
 def a_bucket_that_is_made_again_inherits_no_right():
@@ -590,6 +640,7 @@ def requests_behind_a_hello_that_moves_and_behind_a_login_are_all_answered():
 TESTS = [each_request_is_done_for_those_with_the_right_and_refused_for_all_others,
          who_may_only_write_learns_nothing_of_what_was_there,
          a_transaction_tells_a_user_no_more_than_its_items_would,
+         another_user_is_refused_a_ticket_and_not_told_that_nothing_was_done,
          a_bucket_that_is_made_again_inherits_no_right,
          scans_give_all_permitted_keys_and_tell_of_no_other,
          the_end_of_a_full_page_does_not_tell_of_a_hidden_sort_key,

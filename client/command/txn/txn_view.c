@@ -198,7 +198,8 @@ int txn_view_tell_outcome(const struct cli *cli, const struct quoit_result *r)
                             text_shown(slice_str(r->text), CLI_REASON_BYTES).s);
     if (r->code < 0) {
         print_json(cli, "unknown", field_text("ticket", cli->opt.of[OPT_OUTCOME]));
-        if (r->code != -QUOIT_ERR_UNKNOWN_OUTCOME) {
+        if (r->code != -QUOIT_ERR_UNKNOWN_OUTCOME && r->code != -QUOIT_ERR_DENIED &&
+            r->code != -QUOIT_ERR_WRONG_CLUSTER) {
             report_request(cli, "txn --outcome", r);
             return report_exit(CLI_UNKNOWN, "txn: the OUTCOME is still UNKNOWN: ask again.");
         }
