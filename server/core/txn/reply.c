@@ -57,7 +57,7 @@ static int make_room(struct worker *w, struct txn *txn, size_t len)
     struct blob *old = txn->op->strong.shown, *room;
     size_t had = blob_slice(old).len, needed = txn->n_value_bytes + len;
 
-    if (needed <= had)
+    if (old && needed <= had)
         return 0;
     if (needed > LIMIT_TXN_BYTES)
         return ERR_VALUE_TOO_LARGE;
