@@ -29,7 +29,7 @@ class Three(Nodes):
     def __init__(self):
         super().__init__(sys.argv[1:3], SCRATCH.name)
         self.collects = False
-        self.n_sent = 0
+        self.n_sent = self.mark = 0
 
     def options(self, _):
         purges = ["--purge-age", "2s", "--clock-trust", "1s"] if self.collects else []
@@ -85,6 +85,21 @@ class Three(Nodes):
                       ("intent" if record[2] & FLAG_INTENT else "value")] += 1
         return kinds
 
+    def n_on_shared_ring(self, i):
+        with Client(PB, (self.host, self.clients[i])) as client:
+            told = client.call(status={"ring": True})
+        return sum(n - 1 for n in told.vnode_records if n)
+
+    def disks_have(self, kinds):
+        """If not, the nodes run again: a replica may have missed a write, and repairs it then."""
+        self.stop()
+        found = [self.on_disk(i) for i in self.nodes(None)]
+        if found != [kinds] * len(found):
+            print(f"# {found}")
+            self.start()
+            self.wait_healthy()
+        return found == [kinds] * len(found)
+
 
 def nothing_of_abandoned_transactions_stays_on_disk():
     with Three() as c:
@@ -109,11 +124,10 @@ def nothing_of_abandoned_transactions_stays_on_disk():
         equal(keys[0], keys[1], "the keys of both buckets")
         n = len(keys[0])
         check(n >= N_IN_FLIGHT, f"only {n} transactions are done")
-        wait_until("the nodes have the values alone",
-                   lambda: [m["keys"] for m in c.status(1)["members"]] == [2 * n] * 3)
-        c.stop()
-        for i in c.nodes(None):
-            equal(c.on_disk(i), {"shared value": n, "ranged value": n}, f"records of n{i}")
+        wait_until("the shared ring has the values alone",
+                   lambda: all(c.n_on_shared_ring(i) == n for i in c.nodes(None)))
+        wait_until("the disks have the values alone",
+                   lambda: c.disks_have({"shared value": n, "ranged value": n}))
 
 
 if __name__ == "__main__":
