@@ -90,6 +90,13 @@ static bool print_results(const struct cli *cli, const struct script *s,
     return cli_write(cli, buf_slice(&lines)) == 0;
 }
 
+static int say_committed(const struct cli *cli, const struct script *s)
+{
+    if (s->writes && !cli_is_json(cli) && (cli->verbose || (cli->err_tty && !cli->quiet)))
+        report("txn: committed %s", text_counted(s->n_items, "item").s);
+    return CLI_OK;
+}
+
 static int tell_done(const struct cli *cli, const struct script *s, const struct quoit_txn *told)
 {
     bool is_printed = print_results(cli, s, told) && fflush(stdout) == 0 && !ferror(stdout);
@@ -99,9 +106,7 @@ static int tell_done(const struct cli *cli, const struct script *s, const struct
     if (!is_printed)
         return report_exit(CLI_PARTIAL, "txn: the transaction is DONE, but its results could not "
                                         "be printed. Do not run it again.");
-    if (s->writes && !cli_is_json(cli) && (cli->verbose || (cli->err_tty && !cli->quiet)))
-        report("txn: committed %s", text_counted(s->n_items, "item").s);
-    return CLI_OK;
+    return say_committed(cli, s);
 }
 
 /* A transaction that asks for no value has lost nothing. */
@@ -112,7 +117,7 @@ static int tell_done_before(const struct cli *cli, const struct script *s)
     for (size_t i = 0; i < s->n_items; i++)
         has_lost |= asks_value(&s->items[i].line->update.u);
     if (!has_lost)
-        return tell_done(cli, s, &(struct quoit_txn){0});
+        return say_committed(cli, s);
     print_json(cli, "done", field_json("items", json_null()));
     return report_exit(CLI_PARTIAL, "txn: the transaction is DONE, but its answer was lost, and "
                                     "with it the values. Do not run it again.");
