@@ -191,7 +191,7 @@ static void a_purge_goes_by_the_stamp_and_not_by_the_term(void **state)
     assert_shapes(rig, 1000, true);
     put_shapes(rig, 1001);
     purge(rig, HLC(1001), HLC(1001));
-    assert_int_equal(stats_of(rig).n_records, 8); /* neither deleted nor expiring */
+    assert_int_equal(stats_of(rig).n_records, 8 + 4); /* neither deleted nor expiring; intents */
 }
 
 static void a_floor_refuses_by_the_term(void **state)

@@ -115,7 +115,7 @@ unit_tests = {
     'txn_conflicts': rigs['txn'],
     'txn_outcomes': rigs['txn'],
     'txn_faults': rigs['txn'],
-    'intent_readers': rigs['strong'],
+    'intent_readers': [rigs['strong'], rigs['fill']],
     'txn_sweeper': rigs['txn'],
     'txn_any_moment': [rigs['txn'], declare_dependency(link_args: '-Wl,--wrap=blob_new')],
     'form': core_dep,

@@ -5,6 +5,7 @@
  */
 #include "server/core/value/decision.h"
 #include "server/core/value/intent.h"
+#include "tests/unit/core/fill_scene.h"
 #include "tests/unit/core/strong_scene.h"
 
 #define OLD_MS 60000u
@@ -172,6 +173,14 @@ static struct key decision_in_scene(struct strong_scene *s, uint8_t bytes[DECISI
     }
 }
 
+static bool has_strong_record(struct strong_scene *s, uint32_t node, struct key key)
+{
+    bool has = cluster_state(s->c, node, key).kind == STATE_STRONG;
+
+    s->c->stores[node]->ops->read_end(s->c->stores[node], 0);
+    return has;
+}
+
 static void no_client_reads_a_decision(void **state)
 {
     static const enum wire_level levels[] = {LEVEL_ONE, LEVEL_QUORUM};
@@ -214,8 +223,38 @@ static void repair_copies_a_decision_also_without_a_strong_bucket(void **state)
     cluster_write_state(s->c, s->a, key, strong_state(s, slice_str("\3")));
     cluster_write_state(s->c, s->b, key, strong_state(s, slice_str("\3")));
     cluster_pass(s->c, 3 * CLUSTER_COMPARE_MS);
-    assert_int_equal(cluster_state(s->c, s->z, key).kind, STATE_STRONG);
-    s->c->stores[s->z]->ops->read_end(s->c->stores[s->z], 0);
+    assert_true(has_strong_record(s, s->z, key));
+}
+
+static void a_damaged_intent_is_healed_as_an_intent(void **state)
+{
+    struct strong_scene *s = *state;
+    struct key key = strong_key_of(s, 0);
+    struct wire_peer get = {.type = PEER_GET, .u.get.key = key};
+
+    write_intents(s);
+    assert_int_equal(store_mem_corrupt(s->c->stores[s->z], ring_token(s->c->ring, &key), &key), 0);
+    cluster_ask(s->c, 0, strong_slot(s, s->z), &get);
+    for (uint32_t i = 0; i < 3000 && strong_stats_of(s, s->z).n_damaged; i++)
+        cluster_pass(s->c, CLUSTER_TICK_MS);
+    assert_int_equal(strong_stats_of(s, s->z).n_healed, 1);
+    assert_true(strong_record(s, s->z, 0).intent);
+}
+
+static void a_move_takes_intents_and_decisions_along(void **state)
+{
+    struct strong_scene *s = strong_scene_new(&(struct cluster_options){.replicas = 2});
+    uint8_t bytes[DECISION_KEY_BYTES];
+    struct key key = decision_in_scene(s, bytes);
+
+    cluster_write_state(s->c, s->b, strong_key_of(s, 0), intent_state(s, "old", 0));
+    cluster_write_state(s->c, s->b, key, strong_state(s, slice_str("\3")));
+    begin_step(s->c, STEP_MOVE, strong_slot(s, s->b), s->z, MOVED);
+    cluster_publish_all(s->c);
+    await_phase(s->c, s->z, FILL_CAUGHT_UP);
+    assert_true(strong_record(s, s->z, 0).intent);
+    assert_true(has_strong_record(s, s->z, key));
+    strong_scene_free(s);
 }
 
 int main(void)
@@ -229,6 +268,8 @@ int main(void)
         STRONG_TEST(no_client_reads_a_decision),
         STRONG_TEST(repair_copies_an_intent_and_leaves_it_one),
         STRONG_TEST(repair_copies_a_decision_also_without_a_strong_bucket),
+        STRONG_TEST(a_damaged_intent_is_healed_as_an_intent),
+        cmocka_unit_test(a_move_takes_intents_and_decisions_along),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
