@@ -7,12 +7,13 @@ sums of the others mostly need none. Each client is a thread, and does one of th
     teller     transfers, and waits long enough for the answer
     hasty      transfers, with a time-out of about the time that a transfer takes. So it gets
                tickets, both of transfers that commit and of those that do not
-    asker      asks about recent tickets, also again
+    asker      asks about each ticket a little later, before it can expire
     auditor    sums a branch in a read-only transaction
     reader     gets an account, at quorum or at `one`
     scanner    scans the accounts of a bucket, at quorum or at `one`
 """
 
+import collections
 import itertools
 import random
 import time
@@ -26,9 +27,8 @@ KINDS = ("range", "hash")  # the first word of a key names its bucket
 BRANCHES, BRANCH_ACCOUNTS = 3, 6
 HOT_SHARE = 0.5  # of the transfers go to the first branch, besides its share of the rest
 # Role -> (clients, the length of their pauses beside a teller's).
-ROLES = {"teller": (5, 1), "hasty": (3, 1), "asker": (1, 2), "auditor": (2, 2), "reader": (2, 1),
+ROLES = {"teller": (5, 1), "hasty": (3, 1), "asker": (1, 4), "auditor": (2, 2), "reader": (2, 1),
          "scanner": (1, 20)}
-RECENT_TICKETS = 20
 LAST_MS = 30_000  # time-out of a call after the storm
 ANSWERS = {"OK": None, "NOT_FOUND": None, "DONE_BEFORE": None, "NOT_DONE": NOT_DONE}
 
@@ -79,7 +79,9 @@ class Clerk:
         call, ticket = self._txn(items, "transfer", journal, [payer, payee, amount], timeout_ms)
         if call.outcome == INFO:
             load.history.tickets[journal] = ticket
-            if ticket and rng.random() < 0.5:  # at once: the question races with the commit
+        if call.outcome == INFO and ticket:
+            load.to_ask.append(journal)
+            if rng.random() < 0.5:  # at once: the question races with the commit
                 self.ask(journal)
         return call
 
@@ -101,9 +103,9 @@ class Clerk:
         return call
 
     def asker(self):
-        tickets = self.load.history.tickets.copy()
-        if recent := [journal for journal in list(tickets)[-RECENT_TICKETS:] if tickets[journal]]:
-            self.ask(self.rng.choice(recent))
+        for _ in range(len(self.load.to_ask)):
+            if not self.load.ending.is_set():
+                self.ask(self.load.to_ask.popleft())
         return True
 
     def auditor(self):
@@ -149,6 +151,7 @@ class BankLoad(StrongLoad):
 
     def __init__(self, *arguments, buckets, scan):
         self.buckets, self.scan = buckets, scan
+        self.to_ask = collections.deque()  # journal keys of new tickets
         self.transfer_ms = 10.0  # what the last one of a teller took
         super().__init__(*arguments)
 
