@@ -53,6 +53,19 @@ static void a_blind_put_over_an_intent_makes_the_transaction_begin_again(void **
     assert_string_equal(txn_read(s, C, "a b"), "51 1");
 }
 
+static void the_intent_of_another_in_the_place_of_ours_is_a_change(void **state)
+{
+    struct txn_scene *s = *state;
+
+    txn_stop_at(s, UPDATE_TAKE, "b", "add a 1; add b 1");
+    txn_restart(s, A);
+    txn_do(s, A, "put a 50");
+    txn_lose(s, PEER_LEAD, UPDATE_APPLY, "a");
+    txn_begin(s, 1, B, "add a 10");
+    assert_held(s, "a", "50>60");
+    assert_string_equal(txn_go_on(s), "done 61 1");
+}
+
 static void a_blind_put_after_the_second_look_is_the_later_write(void **state)
 {
     struct txn_scene *s = *state;
@@ -455,6 +468,7 @@ int main(void)
         TXN_TEST(a_read_key_that_is_written_between_the_rounds_is_read_again),
         TXN_TEST(the_same_value_under_a_new_version_is_a_change),
         TXN_TEST(a_blind_put_over_an_intent_makes_the_transaction_begin_again),
+        TXN_TEST(the_intent_of_another_in_the_place_of_ours_is_a_change),
         TXN_TEST(a_blind_put_after_the_second_look_is_the_later_write),
         cmocka_unit_test(a_put_that_is_deleted_and_purged_is_a_change),
         cmocka_unit_test(a_put_that_is_purged_before_a_split_is_a_change),

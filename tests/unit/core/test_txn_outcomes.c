@@ -131,10 +131,25 @@ static void a_commit_behind_a_bar_is_refused(void **state)
     assert_string_equal(txn_read(s, A, "a"), "-");
     txn_resume(s);
     assert_string_equal(txn_await(s, 0), "TERM");
-    assert_string_equal(txn_read(s, A, "a b"), "- -");
+    assert_held(s, "b", "x");
     s->clients[0].attempt.mark = s->clients[0].error.limit;
     txn_send(s, 0, C, BOTH);
     assert_string_equal(txn_await(s, 0), "done 1 1");
+}
+
+static void a_commit_behind_that_of_its_repeat_is_done_before(void **state)
+{
+    struct txn_scene *s = *state;
+
+    txn_stop_at(s, UPDATE_COMMIT, NULL, BOTH);
+    txn_silence(s);
+    txn_lose(s, PEER_LEAD, UPDATE_CLOSE, NULL);
+    txn_do(s, A, "put a 5");
+    s->clients[1] = s->clients[0];
+    assert_string_equal(txn_repeat(s, 1, A, BOTH), "done 6 1");
+    txn_release(s);
+    assert_string_equal(txn_await(s, 0), "done before");
+    assert_string_equal(txn_decision(s, 0), "committed");
 }
 
 static void a_late_take_is_not_committed_with_the_repeat(void **state)
@@ -408,6 +423,19 @@ static void an_outcome_that_has_expired_is_unknown_and_not_done_again(void **sta
     }
 }
 
+static void a_receipt_is_missed_also_by_a_mark_that_was_ahead(void **state)
+{
+    struct txn_scene *s = forgetful_scene();
+
+    txn_renew(s, 0);
+    s->clients[0].attempt.mark += version_hlc_from_ms(LIMIT_CLOCK_AHEAD_MS / 2);
+    txn_send(s, 0, C, BOTH);
+    assert_string_equal(txn_await(s, 0), "done 1 1");
+    forget(s, false);
+    assert_string_equal(txn_repeat(s, 0, A, BOTH), "UNKNOWN_OUTCOME");
+    txn_scene_free(s);
+}
+
 static void a_bar_that_has_expired_still_refuses_a_late_commit(void **state)
 {
     for (int purges = 0; purges < 2; purges++) {
@@ -454,6 +482,7 @@ int main(void)
         TXN_TEST(keys_stay_held_while_the_decision_cannot_be_read),
         TXN_TEST(a_lost_bar_is_sent_again_in_time_for_its_waiter),
         TXN_TEST(a_commit_behind_a_bar_is_refused),
+        TXN_TEST(a_commit_behind_that_of_its_repeat_is_done_before),
         TXN_TEST(a_late_take_is_not_committed_with_the_repeat),
         TXN_TEST(each_step_may_come_again_after_the_end),
         TXN_TEST(a_late_apply_or_undo_leaves_another_intent_alone),
@@ -472,6 +501,7 @@ int main(void)
         TXN_TEST(a_coordinator_whose_clock_is_ahead_takes_no_stamps_along),
         TXN_TEST(an_intent_is_freed_although_its_mark_is_ahead_for_the_decision),
         cmocka_unit_test(an_outcome_that_has_expired_is_unknown_and_not_done_again),
+        cmocka_unit_test(a_receipt_is_missed_also_by_a_mark_that_was_ahead),
         cmocka_unit_test(a_bar_that_has_expired_still_refuses_a_late_commit),
         cmocka_unit_test(a_commit_whose_receipt_has_expired_is_not_told_as_barred),
     };
