@@ -186,8 +186,8 @@ static void write_step(struct worker *w, struct op *op, const struct step_verdic
     worker_bury(w, verdict->holder);
 }
 
-/* The bar of such a mark would take the stamps of its partition along. But an intent that exists must
- * be freed, even if all clocks have gone back since. */
+/* The bar of such a mark would take the stamps of its partition along. But an intent that exists
+ * must be freed, even if all clocks have gone back since. */
 static bool is_too_far_ahead(const struct worker *w, const struct op_strong *s)
 {
     return s->attempt.mark > term_latest(w) && !(s->update.kind == UPDATE_BAR && s->attempt.id);

@@ -15,6 +15,9 @@
 
 /* Passes of a read-only transaction before the careful one, which has to write. */
 #define TXN_READ_PASSES 3u
+/* Each of those may wait in the queues of its keys, and the careful one does so again. So they
+ * begin only within this part of the time-out: the first eighth. */
+#define TXN_READ_PARTS 8u
 /* Time between two signs of life to the leaders of the keys that are held. One may be lost. */
 #define TXN_RENEW_MS (TXN_PATIENCE_MS * 2u / 5u)
 
@@ -62,10 +65,19 @@ static void take_next(struct worker *w, struct txn *txn)
     ask(w, txn, &step, txn->n_begun++, txn->deadline_ms);
 }
 
+static bool needs_care(const struct worker *w, const struct txn *txn)
+{
+    uint64_t begun_ms = txn->op->begun_ms;
+
+    return txn->writes || txn->n_passes == TXN_READ_PASSES ||
+           (w->now_ms - begun_ms) * TXN_READ_PARTS > txn->deadline_ms - begun_ms;
+}
+
 static void begin_pass(struct worker *w, struct txn *txn)
 {
     txn->stage = TXN_STAGE_TAKE;
-    txn->is_careful = txn->n_passes++ == (txn->writes ? 1 : TXN_READ_PASSES);
+    txn->is_careful = txn->n_passes > 0 && needs_care(w, txn);
+    txn->n_passes++;
     txn->pass_id = prng_next(&w->prng) | 1;
     txn->trouble = TROUBLE_NONE;
     txn->n_begun = 0;

@@ -326,6 +326,20 @@ static void a_reader_is_done_although_its_keys_never_rest(void **state)
     assert_null(strchr(txn_held(s, "a"), '>'));
 }
 
+static void a_reader_that_has_waited_long_makes_its_second_pass_careful(void **state)
+{
+    struct txn_scene *s = *state;
+
+    txn_stop_at(s, UPDATE_COMMIT, NULL, "put b 1");
+    s->deadline_ms = 2000;
+    txn_begin(s, 1, A, "get a; get b");
+    txn_do(s, A, "put a 1");
+    cluster_pass(s->c, 300);
+    txn_go_on(s);
+    assert_string_equal(txn_await(s, 1), "done 1 1");
+    assert_int_equal(strong_stats_of(s->strong, A).n_txn_careful, 1);
+}
+
 /* ---- plain requests ------------------------------------------------------------------------ */
 
 static void plain_requests_wait_for_the_end_of_a_transaction(void **state)
@@ -486,6 +500,7 @@ int main(void)
         TXN_TEST(a_reader_does_not_see_half_of_a_transaction),
         TXN_TEST(a_reader_sees_two_writes_in_their_order),
         TXN_TEST(a_reader_is_done_although_its_keys_never_rest),
+        TXN_TEST(a_reader_that_has_waited_long_makes_its_second_pass_careful),
         TXN_TEST(plain_requests_wait_for_the_end_of_a_transaction),
         TXN_TEST(a_waiter_whose_time_ends_has_written_nothing),
         TXN_TEST(batches_before_and_behind_a_step_leave_it_its_own_round),
