@@ -289,8 +289,165 @@ static void a_search_that_is_cut_short_finds_nothing(void **state)
 
     for (uint64_t i = 1; i <= 20; i++)
         put(&s, 1, 100, i, (int64_t)i);
-    assert_int_equal(verdict_of(s, 20, &name), SEARCH_OUT_OF_STEPS);
-    assert_int_equal(verdict_of(s, 21, &name), SEARCH_FOUND);
+    assert_int_equal(verdict_of(s, 19, &name), SEARCH_OUT_OF_STEPS);
+    assert_int_equal(verdict_of(s, 20, &name), SEARCH_FOUND);
+}
+
+/* ---- transactions ------------------------------------------------------------------------ */
+
+#define A 0u
+#define B 1u
+
+/* Makes a transaction of the last n operations. */
+static void join(struct story *s, uint32_t n)
+{
+    struct search_op *first = &s->ops[s->n_ops - n];
+
+    for (uint32_t i = 0; i < n; i++) {
+        first[i].name = first->name;
+        first[i].group = 1;
+        first[i].place = i;
+    }
+}
+
+/* Moves the last operation, and its write, to the key. */
+static struct search_op *on(struct story *s, uint32_t key, struct search_op *op)
+{
+    op->key = key;
+    if (op->outcome == SEARCH_WROTE)
+        s->writes[s->n_writes - 1].key = key;
+    return op;
+}
+
+/* Puts version 1 to both keys, with the answer at `to`. */
+static struct search_op *put_both(struct story *s, uint64_t to, enum search_outcome outcome)
+{
+    struct search_op *first = on(s, A, put(s, 1, to, 1, 7));
+
+    on(s, B, put(s, 1, to, 1, 8))->outcome = outcome;
+    first->outcome = outcome;
+    join(s, 2);
+    return first;
+}
+
+static void get_both(struct story *s, uint64_t from, uint64_t to, uint64_t of_a, uint64_t of_b)
+{
+    on(s, A, get(s, from, to, of_a));
+    on(s, B, get(s, from, to, of_b));
+    join(s, 2);
+}
+
+static void a_transaction_is_seen_whole_or_not_at_all(void **state)
+{
+    static const enum search_outcome outcomes[] = {SEARCH_WROTE, SEARCH_MET, SEARCH_UNKNOWN};
+
+    for (uint64_t i = 0; i < 12; i++) {
+        struct story s = {0};
+
+        put_both(&s, 100, outcomes[i / 4]);
+        get_both(&s, 2, 3, i & 1, i >> 1 & 1);
+        assert_int_equal(has_order(&s), (i & 1) == (i >> 1 & 1));
+    }
+}
+
+static void plain_reads_of_two_keys_do_not_go_back(void **state)
+{
+    struct story s = {0};
+    struct search_op *late;
+
+    put_both(&s, 100, SEARCH_WROTE);
+    on(&s, A, get(&s, 2, 4, 1));
+    late = on(&s, B, get(&s, 3, 6, ABSENT));
+    assert_true(has_order(&s));
+    late->call_us = 5000;
+    assert_false(has_order(&s));
+}
+
+static void a_transaction_without_results_is_done_all_the_same(void **state)
+{
+    struct story done_before = {0}, unknown = {0};
+
+    put_both(&done_before, 2, SEARCH_MET);
+    get_both(&done_before, 3, 4, ABSENT, ABSENT);
+    assert_false(has_order(&done_before));
+    put_both(&unknown, 2, SEARCH_UNKNOWN);
+    get_both(&unknown, 3, 4, ABSENT, ABSENT);
+    get_both(&unknown, 5, 6, 1, 1);
+    assert_true(has_order(&unknown));
+}
+
+static void write_skew_has_no_order(void **state)
+{
+    struct story s = {0};
+
+    for (uint32_t key = A; key <= B; key++) {
+        assert_true(has_order(&s));
+        on(&s, key, get(&s, 1, 9, ABSENT))->condition = IF_ABSENT;
+        on(&s, !key, put(&s, 1, 9, 1, 7));
+        join(&s, 2);
+    }
+    assert_false(has_order(&s));
+}
+
+static void a_blind_put_may_follow_a_transaction_on_one_key(void **state)
+{
+    struct story s = {0};
+
+    put_both(&s, NEVER, SEARCH_UNKNOWN);
+    on(&s, A, put(&s, 2, 3, 2, 9));
+    get_both(&s, 8, 9, 2, 1);
+    assert_true(has_order(&s));
+    on(&s, B, get(&s, 4, 5, ABSENT));
+    assert_false(has_order(&s));
+}
+
+static void items_of_one_key_apply_in_order(void **state)
+{
+    struct story s = {0};
+    const struct search_write *write = store(&s, 1, 1, 12);
+    struct search_op *add, *look;
+
+    done(call(&s, UPDATE_PUT, 1, 2, 7), write);
+    look = get(&s, 1, 2, 1);
+    look->seen.has_value = true;
+    look->seen.value.number = 7;
+    add = done(call(&s, UPDATE_ADD, 1, 2, 5), write);
+    add->sum = 12;
+    join(&s, 3);
+    assert_true(has_order(&s));
+    add->sum = 5;
+    assert_false(has_order(&s));
+    add->sum = look->seen.value.number = 12;
+    assert_false(has_order(&s));
+}
+
+static void a_transaction_is_refused_only_for_its_reason(void **state)
+{
+    for (int64_t least = 11; least <= 14; least++) {
+        struct story s = {0};
+        struct search_op *check;
+
+        put(&s, 1, 2, 1, 7);
+        call(&s, UPDATE_ADD, 3, 4, 5)->outcome = SEARCH_MET;
+        check = call(&s, UPDATE_CHECK, 3, 4, 0);
+        check->outcome = SEARCH_REFUSED;
+        check->condition = IF_AT_LEAST;
+        check->if_value.number = least;
+        join(&s, 2);
+        get(&s, 5, 6, 1);
+        assert_int_equal(has_order(&s), least > 12);
+    }
+}
+
+static void an_unknown_transaction_needs_all_its_conditions(void **state)
+{
+    struct story s = {0};
+    struct search_op *first = put_both(&s, NEVER, SEARCH_UNKNOWN);
+
+    on(&s, B, get(&s, 2, 3, 1));
+    assert_true(has_order(&s));
+    first->condition = IF_PRESENT;
+    assert_false(has_order(&s));
 }
 
 int main(void)
@@ -311,6 +468,14 @@ int main(void)
         cmocka_unit_test(an_expired_value_does_not_return),
         cmocka_unit_test(a_write_has_the_moment_that_it_asks_for),
         cmocka_unit_test(a_search_that_is_cut_short_finds_nothing),
+        cmocka_unit_test(a_transaction_is_seen_whole_or_not_at_all),
+        cmocka_unit_test(plain_reads_of_two_keys_do_not_go_back),
+        cmocka_unit_test(a_transaction_without_results_is_done_all_the_same),
+        cmocka_unit_test(write_skew_has_no_order),
+        cmocka_unit_test(a_blind_put_may_follow_a_transaction_on_one_key),
+        cmocka_unit_test(items_of_one_key_apply_in_order),
+        cmocka_unit_test(a_transaction_is_refused_only_for_its_reason),
+        cmocka_unit_test(an_unknown_transaction_needs_all_its_conditions),
     };
 
     return cmocka_run_group_tests_name("search", tests, NULL, NULL);
