@@ -176,8 +176,17 @@ static void note_written(struct world *w, uint32_t key, const struct state *stat
         grow_written(h);
     x = &h->written[slot_of(h, state->version, key)];
     if (version_is_none(x->version)) {
-        *x = (struct written){state->version,    key,       state->deleted,     value,
-                              state->expires_ms, w->now_us, state_stamp(state), 0};
+        *x = (struct written){state->version,
+                              key,
+                              state->deleted,
+                              value,
+                              state->expires_ms,
+                              w->now_us,
+                              state_stamp(state),
+                              0,
+                              {0}};
+        if (state->intent)
+            x->intent = state->origin;
         h->n_written++;
         scans_note_written(w, x);
         if (state->deleted && older(h->tombstone[key], state->version))

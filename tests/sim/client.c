@@ -35,7 +35,7 @@ int client_key_index(const struct world *w, const struct key *key)
 
     if (w->scans)
         return scans_key_index(w, key);
-    if (key->bucket == parts_bucket(w, SIM_BUCKET_STRONG))
+    if (w->strong && strong_key_index(w, key) >= 0)
         return strong_key_index(w, key);
     if (key->partition.len != 5 || key->sort.len != 0)
         return -1;

@@ -188,6 +188,10 @@ static bool shadow_merge(struct world *w, struct node *n, const struct store_op 
     int key = client_key_index(w, &op->key);
     bool room = !d->full || op->state.deleted || op->state.hollow || op->needed;
 
+    if (op->key.bucket == BUCKET_DECISIONS) {
+        txn_note_decision(w, op);
+        return true;
+    }
     if (key < 0) {
         sim_fail(w, "%s was given a key that nobody wrote", n->name);
         return false;

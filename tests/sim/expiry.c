@@ -37,8 +37,8 @@ uint32_t expiry_bucket(const struct world *w, uint32_t key)
     if (w->scans)
         return scans_key(w, key).bucket;
     if (strong_has(w, key))
-        bucket = SIM_BUCKET_STRONG;
-    else if (w->parts && bucket == BUCKET_DEFAULT && key != 3)
+        return strong_key(w, key).bucket;
+    if (w->parts && bucket == BUCKET_DEFAULT && key != 3)
         bucket = key == 5 ? SIM_BUCKET_DOOMED : SIM_BUCKET_PLAIN;
     return parts_bucket(w, bucket);
 }
@@ -50,14 +50,16 @@ bool expiry_is_dropped(const struct world *w, uint32_t key)
 
 void expiry_init(struct world *w, struct wire_ring *first, struct arena *arena)
 {
+    enum bucket_kind kind = w->txn ? BUCKET_STRONG : BUCKET_LWW;
     const struct wire_bucket_request orders[] = {
-        {BUCKET_CREATE, {.name = slice_str("doomed")}},
-        {BUCKET_CREATE, {.name = slice_str("sessions"), .ttl_ms = SIM_SESSION_TTL_MS}}};
+        {BUCKET_CREATE, {.name = slice_str("doomed"), .kind = kind}},
+        {BUCKET_CREATE,
+         {.name = slice_str("sessions"), .kind = kind, .ttl_ms = w->txn ? 0 : SIM_SESSION_TTL_MS}}};
     uint32_t id;
 
     if (!w->options.expiry && !w->options.scans && !w->options.strong)
         return;
-    first->level = LEVEL_BUCKETS;
+    first->level = w->txn ? LEVEL_TXN : LEVEL_BUCKETS;
     for (size_t i = 0; i < 2 && !w->parts; i++)
         if (buckets_change(first, &orders[i], arena, &id) < 0)
             abort();

@@ -9,6 +9,7 @@
  *   --scans                       keys have sort keys; ranges are scanned and deleted
  *   --strong                      some keys lie in a strong bucket
  *   --copies                      the same, and a node's disk goes back to an earlier state
+ *   --txn                         as --strong, with transactions
  *   --partitions                  with any of these: most buckets have partitions of their own
  *   --twice                       each seed twice; the event hashes must agree
  *   --quiet                       no table
@@ -105,6 +106,16 @@ static const char *const cover_text[COVER_TRACE] = {"writes acknowledged",
                                                     "copies from before the last start",
                                                     "copies with their memory",
                                                     "copies that were started unseen",
+                                                    "transactions done",
+                                                    "read-only transactions done",
+                                                    "transactions refused",
+                                                    "transactions told to be done before",
+                                                    "transactions told to be not done",
+                                                    "outcomes that were forgotten",
+                                                    "intents that only hold their key",
+                                                    "bars stored",
+                                                    "items beside a drop",
+                                                    "runs whose decisions went",
                                                     "pins",
                                                     "changes of tags",
                                                     "orders that the planner refused",
@@ -216,6 +227,7 @@ static void run_minutes(struct report *r, double minutes)
 #define COVERS_SCANS 60
 #define COVERS_STRONG 100
 #define COVERS_COPIES 30
+#define COVERS_TXN 40
 #define COVERS_PARTITIONS 60
 
 enum mode {
@@ -223,16 +235,19 @@ enum mode {
     MODE_EXPIRY,
     MODE_SCANS,
     MODE_STRONG,
-    MODE_COPIES
+    MODE_COPIES,
+    MODE_TXN
 };
 
-static const uint64_t covers_of_mode[] = {COVERS_ALL, COVERS_EXPIRY, COVERS_SCANS, COVERS_STRONG,
-                                          COVERS_COPIES};
+static const uint64_t covers_of_mode[] = {COVERS_ALL,    COVERS_EXPIRY, COVERS_SCANS,
+                                          COVERS_STRONG, COVERS_COPIES, COVERS_TXN};
 
 static enum mode mode_of_cover(uint32_t cover)
 {
     if (cover < COVER_EXPIRED || cover >= COVER_PINNED)
         return MODE_PLAIN;
+    if (cover >= COVER_TXN_DONE)
+        return MODE_TXN;
     if (cover >= COVER_STRONG_WROTE)
         return cover >= COVER_COPY_ON_DISK ? MODE_COPIES : MODE_STRONG;
     return cover < COVER_PAGE ? MODE_EXPIRY : MODE_SCANS;
@@ -240,6 +255,8 @@ static enum mode mode_of_cover(uint32_t cover)
 
 static enum mode mode_of(const struct report *r)
 {
+    if (r->options.txn)
+        return MODE_TXN;
     if (r->options.strong)
         return r->options.copies ? MODE_COPIES : MODE_STRONG;
     return r->options.scans ? MODE_SCANS : r->options.expiry ? MODE_EXPIRY : MODE_PLAIN;
@@ -267,8 +284,8 @@ static int summary(const struct report *r)
     int zeros = 0;
 
     for (uint32_t i = 0; i < N_FAULTS; i++) {
-        /* The few seeds of copies miss the rarest faults; those of --strong have them. */
-        zeros += r->stats.faults[i] == 0 && mode_of(r) != MODE_COPIES;
+        /* The few seeds of later modes miss the rarest faults; those of --strong have them. */
+        zeros += r->stats.faults[i] == 0 && mode_of(r) < MODE_COPIES;
         if (!r->quiet)
             printf("  %-45s %8llu seeds\n", fault_text(i), (unsigned long long)r->stats.faults[i]);
     }
@@ -277,6 +294,7 @@ static int summary(const struct report *r)
 
         if (!text || !text[0] || mode_of_cover(i) > mode_of(r) ||
             (is_of_partitions(i) && !r->options.partitions) ||
+            (mode_of_cover(i) == MODE_COPIES && !r->options.copies) ||
             (mode_of_cover(i) == MODE_SCANS && !r->options.scans))
             continue;
         zeros += r->stats.covers[i] == 0 && mode_of_cover(i) == mode_of(r);
@@ -302,7 +320,7 @@ static int usage(void)
 {
     fputs("usage: sim --seed N | --seeds A..B | --file PATH | --minutes M\n"
           "           [--nodes N] [--trace] [--twice] [--quiet] [--first] [--purge] [--moves]\n"
-          "           [--expiry] [--scans | --strong | --copies] [--partitions]\n",
+          "           [--expiry] [--scans | --strong | --copies | --txn] [--partitions]\n",
           stderr);
     return 2;
 }
@@ -324,6 +342,8 @@ static int setting(struct report *r, char **argv, int left)
         return r->options.strong = true;
     if (strcmp(argv[0], "--copies") == 0)
         return r->options.copies = r->options.strong = true;
+    if (strcmp(argv[0], "--txn") == 0)
+        return r->options.txn = r->options.strong = true;
     if (strcmp(argv[0], "--partitions") == 0)
         return r->options.partitions = true;
     if (strcmp(argv[0], "--twice") == 0)

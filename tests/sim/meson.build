@@ -4,7 +4,7 @@ sim_sources = files('ambush.c', 'check.c', 'client.c', 'copies.c', 'disk.c', 'ex
   'edits.c', 'parts.c', 'parts_check.c', 'parts_cuts.c', 'parts_orders.c', 'parts_slots.c',
   'scans.c', 'scans_check.c', 'scans_delete.c', 'scans_keys.c', 'search.c', 'stages.c',
   'strong.c', 'strong_ambush.c', 'strong_batches.c', 'strong_check.c', 'strong_client.c',
-  'strong_terms.c', 'verdict.c', 'world.c')
+  'strong_terms.c', 'txn.c', 'txn_check.c', 'txn_client.c', 'verdict.c', 'world.c')
 exe = executable('sim', sim_sources, dependencies: [core_dep, storage_dep],
   link_args: '-Wl,--wrap=batch_fill', kwargs: for_tests)
 sim_link = custom_target(input: exe, kwargs: as_link)
@@ -29,6 +29,13 @@ test('sim strong seeds', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeo
   args: [sim_link[0], '--quiet', '--strong', '--seeds', sim_plain ? '1..100' : '1..6'])
 test('sim copies seeds', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
   args: [sim_link[0], '--quiet', '--copies', '--seeds', sim_plain ? '1..30' : '1..3'])
+foreach name, run : {'': [[], 40], ' partitions': [['--partitions'], 15]}
+  test('sim txn' + name + ' seeds', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
+    args: [sim_link[0], '--quiet', '--txn', run[0], '--seeds',
+      '1..@0@'.format(sim_plain ? run[1] : 3)])
+endforeach
+test('sim txn repeats itself', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
+  args: [sim_link[0], '--quiet', '--twice', '--txn', '--seeds', sim_plain ? '2001..2004' : '2001'])
 # Buckets with partitions of their own, in each mode. From 60 seeds on, all that has to happen does
 # (COVERS_PARTITIONS in main.c).
 foreach name, run : {'': [[], 30], ' expiry': [['--expiry'], 10], ' scans': [['--scans'], 60],

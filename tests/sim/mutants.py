@@ -14,7 +14,7 @@ replacement are pairs.
 A mutant must be caught within SEEDS runs of sim: those of PURGE_MUTANTS with --purge, those of
 MOVE_MUTANTS with --moves, those of EXPIRY_MUTANTS with --expiry, those of SCAN_MUTANTS with
 --scans, those of STRONG_MUTANTS with --strong, from the seed on that they name, and those of
-COPY_MUTANTS with --copies. Those of PARTITION_MUTANTS name their command and their first seed.
+COPY_MUTANTS with --copies. Those of COMMAND_MUTANTS name their command and their first seed.
 Those of UNIT_MUTANTS must be caught by a unit test, and those of STORY_MUTANTS by
 the test that they name. Those of membership (GOSSIP_MUTANTS) by `gossip --check`; those of the
 register (REGISTER_MUTANTS) within REGISTER_SEEDS runs of registers; those of jobs (JOB_MUTANTS)
@@ -36,14 +36,17 @@ from mutants_scans import SCAN_MUTANTS, SCAN_STORY_MUTANTS
 from mutants_share import SHARE_MUTANTS, SHARE_STORY_MUTANTS
 from mutants_short import SHORT_STORY_MUTANTS
 from mutants_strong import COPY_MUTANTS, STRONG_MUTANTS, STRONG_STORY_MUTANTS
+from mutants_txn import TXN_MUTANTS, TXN_STORY_MUTANTS
 
+COMMAND_MUTANTS = {**PARTITION_MUTANTS, **TXN_MUTANTS}
 STORY_MUTANTS = {**EXPIRY_STORY_MUTANTS, **SCAN_STORY_MUTANTS, **SHORT_STORY_MUTANTS,
-                 **SHARE_STORY_MUTANTS, **STRONG_STORY_MUTANTS, **PARTITION_STORY_MUTANTS}
+                 **SHARE_STORY_MUTANTS, **STRONG_STORY_MUTANTS, **PARTITION_STORY_MUTANTS,
+                 **TXN_STORY_MUTANTS}
 
 SEEDS = 1500
 REGISTER_SEEDS = 2000
 JOB_SEEDS = 500
-PARTITION_SEEDS = 1000
+COMMAND_SEEDS = 1000
 
 # (name, folder, text that occurs once in the sources below the folder, replacement)
 MUTANTS = [
@@ -580,10 +583,10 @@ def try_mutant(source, build, program, folder, old, new, seed=1):
     arguments = ARGUMENTS.get(program)
     if program == "strong":
         arguments = ["--strong", "--first", "--quiet", "--seeds", f"{seed}..{seed + SEEDS - 1}"]
-    if program in PARTITION_MUTANTS:
+    if program in COMMAND_MUTANTS:
         program, *arguments = program.split()
         arguments += ["--first", "--quiet"] if program == "sim" else []
-        arguments += ["--seeds", f"{seed}..{seed + PARTITION_SEEDS - 1}"]
+        arguments += ["--seeds", f"{seed}..{seed + COMMAND_SEEDS - 1}"]
     with tempfile.TemporaryDirectory(prefix="mutant-") as work:
         made = "sim/sim" if program in SIM_MODES else f"sim/{program}"
         if program == "unit":
@@ -614,7 +617,7 @@ def check_texts(source):
     every += JOB_MUTANTS + MOVE_MUTANTS + EXPIRY_MUTANTS + SCAN_MUTANTS + STRONG_MUTANTS
     every += COPY_MUTANTS + SHARE_MUTANTS
     every += [m for mutants in STORY_MUTANTS.values() for m in mutants]
-    every += [m for mutants in PARTITION_MUTANTS.values() for m in mutants]
+    every += [m for mutants in COMMAND_MUTANTS.values() for m in mutants]
     names = [m[0] for m in every]
     print(f"1..{len(every)}")
     failed = 0
@@ -639,7 +642,7 @@ def main():
     every += [("scans",) + m for m in SCAN_MUTANTS] + [("strong",) + m for m in STRONG_MUTANTS]
     every += [("copies",) + m for m in COPY_MUTANTS] + [("unit",) + m for m in UNIT_MUTANTS]
     every += [(test,) + m for test, mutants in STORY_MUTANTS.items() for m in mutants]
-    every += [(command,) + m for command, mutants in PARTITION_MUTANTS.items() for m in mutants]
+    every += [(command,) + m for command, mutants in COMMAND_MUTANTS.items() for m in mutants]
     every += [("gossip",) + m for m in GOSSIP_MUTANTS]
     every += [("registers",) + m for m in REGISTER_MUTANTS]
     every += [("jobs",) + m for m in JOB_MUTANTS]

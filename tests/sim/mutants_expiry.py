@@ -4,7 +4,8 @@ The rules that they break are in server/core/request/expiry.h and server/core/up
 """
 
 BEFORE_LIFE = ("    op->stamp = req->op == OP_DELETE ? req->u.stamp : 0;\n"
-               "    if (w->has_strong && ring_bucket_is_strong(w->ring, req->key.bucket))\n"
+               "    if ((w->has_strong || req->is_handed) && "
+               "ring_bucket_is_strong(w->ring, req->key.bucket))\n"
                "        take_update(op, req);\n")
 
 # Caught by `sim --expiry`.

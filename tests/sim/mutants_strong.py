@@ -8,6 +8,7 @@ STRONG = "server/core/strong"
 
 UNWRITTEN = ("if (verdict.has_expired ||\n        "
              "(s->attempt.doubt_last && copy_state(known)->version.hlc <= s->attempt.doubt_last))")
+CONFIRMS = "        leader_restamp(w, op, term, known, verdict.has_expired, out);\n    else if ("
 
 # Caught by `sim --strong`. The last number is a seed that catches the mistake. If the code changes
 # the runs, the search goes on from there.
@@ -101,7 +102,8 @@ STRONG_MUTANTS = [
      "if (strong_is_carried(op) && s->open.actor - 1 < before)", "if (false)", 62),
     # T8: no answer from memory
     ("a leader answers from memory", STRONG,
-     "else if (s->arrival > s->key->confirmed)", "else if (false)", 30),
+     "doubt_last))\n" + CONFIRMS + "s->arrival > s->key->confirmed)",
+     "doubt_last))\n" + CONFIRMS + "false)", 30),
     # T9: one question
     ("a leader takes the newest of differing records for chosen", STRONG,
      "} else if (f.is_chosen) {", "} else if (true) {", 3),
@@ -154,7 +156,7 @@ STRONG_MUTANTS = [
      "if (op_is_linearizable(op) && get->ttl_ms == 0) {", "if (false) {", 4),
     ("a scan shows a strong value that has expired", CORE,
      "    if (is_chosen && first->state.expires_ms)\n", "    if (false)\n", 8),
-    ("a repeat of an expired write says that it never expires", STRONG,  # found by the simulator
+    ("a repeat of an expired write says that it never expires", CORE,  # found by the simulator
      "written->deleted && update->kind != UPDATE_DELETE ?", "false ?", 32),
     # T14: batches
     ("a request of a batch is judged on the record before the last write", STRONG,
@@ -176,9 +178,9 @@ STRONG_MUTANTS = [
      "    op->strong.is_chosen = !op->strong.changes;\n"
      "    return op->strong.changes ? copy_new(&op->state)", 2),
     ("only the first write of a batch is open when its round fails", STRONG,
-     "    if (!op->strong.restamps)\n        op->strong.open =",
-     "    batch_dissolve(op, op->state.version);\n"
-     "    if (!op->strong.restamps)\n        op->strong.open =", 2),
+     "    term_end(w, op->partition, op->strong.term);\n    if (!op->strong.restamps",
+     "    term_end(w, op->partition, op->strong.term);\n"
+     "    batch_dissolve(op, op->state.version);\n    if (!op->strong.restamps", 2),
     ("a write in a batch is refused at its deadline", STRONG,
      "    if (op->strong.is_chosen)\n        verdict_answer(w, op, out);\n    else if",
      "    if (op->strong.key && op->strong.key->queue.next != &op->strong.in_key)\n"
@@ -187,9 +189,9 @@ STRONG_MUTANTS = [
     ("a repeat in doubt joins a batch", STRONG,
      "return op->strong.attempt.doubt_last || strong_is_carried", "return strong_is_carried", 2),
     # the operations
-    ("a delete with a stamp takes a newer strong value", STRONG,
+    ("a delete with a stamp takes a newer strong value", CORE,
      "return shown.hlc <= update->if_version.hlc;", "return true;", 2),
-    ("a condition goes by the stored version", STRONG,
+    ("a condition goes by the stored version", CORE,
      "shown = state_shown_version(present);",
      "shown = (struct version){present->version.actor, present->version.hlc};", 6),
 ]

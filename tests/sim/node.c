@@ -463,6 +463,7 @@ void node_start(struct world *w, struct node *n)
         config.ops_max = 2 + (uint32_t)sim_below(w, 8);
         config.inflight_bytes_max = 2000;
     }
+    txn_configure(w, &config);
     n->alive = true;
     n->started_us = w->now_us;
     n->stopping = false;

@@ -13,6 +13,7 @@
 #include "proto/number.h"
 #include "server/core/placement/job.h"
 #include "server/core/placement/partitions.h"
+#include "server/core/value/buckets.h"
 #include "tests/sim/edits.h"
 
 #include <stdlib.h>
@@ -46,6 +47,8 @@ void parts_create(struct world *w)
 {
     struct wire_member members[SIM_NODES_MAX];
     struct wire_row rows[SIM_ROWS_MAX];
+    struct wire_bucket_request shared = {
+        .order = BUCKET_CREATE, .bucket = {.name = slice_str("sessions"), .kind = BUCKET_STRONG}};
     struct ring *first = w->rings[0];
     struct wire_ring ring = *ring_wire(first);
     struct arena arena;
@@ -60,8 +63,13 @@ void parts_create(struct world *w)
     ring.members = members;
     ring.level = LEVEL_PARTITIONS;
     create(w, &ring, &arena, SIM_BUCKET_PLAIN, (struct bucket){.name = slice_str("plain")});
-    create(w, &ring, &arena, SIM_BUCKET_DOOMED, (struct bucket){.name = slice_str("doomed")});
-    if (w->options.expiry)
+    create(
+        w, &ring, &arena, SIM_BUCKET_DOOMED,
+        (struct bucket){.name = slice_str("doomed"), .kind = w->txn ? BUCKET_STRONG : BUCKET_LWW});
+    if (w->txn &&
+        buckets_change(&ring, &shared, &arena, &w->parts->buckets[SIM_BUCKET_SESSIONS]) < 0)
+        abort();
+    if (w->options.expiry && !w->txn)
         create(w, &ring, &arena, SIM_BUCKET_SESSIONS,
                (struct bucket){.name = slice_str("sessions"), .ttl_ms = SIM_SESSION_TTL_MS});
     if (w->strong)

@@ -9,7 +9,7 @@
  *   members  nodes join, and leave for good     linear   values of a key come and go once
  *   expiry   moments and buckets                verdict  what nodes are told of their clocks
  *   scans    sort keys, and scanners (scans.h)  strong   a strong bucket (strong.h)
- *   copies   a disk goes back to an earlier state
+ *   copies   a disk goes back to an earlier state   txn      transactions (txn.h)
  *   parts    buckets with partitions of their own (parts.h)
  *   disk     store_mem behind delays, and a shadow of what is durable
  *
@@ -37,7 +37,8 @@
 #define SIM_PLAIN_KEYS_MAX 8u /* in runs without scans */
 #define SIM_PAGE_MAX 16u      /* records in one read of a store */
 /* The buckets beside the default one, in runs with expiry, scans or strong keys. With
- * --partitions these numbers stand for ids: parts_bucket. */
+ * --partitions these numbers stand for ids: parts_bucket. With --txn the first two are strong, and
+ * the second has no time to live and lies on the shared ring. */
 #define SIM_BUCKET_DOOMED 2u
 #define SIM_BUCKET_SESSIONS 3u
 #define SIM_BUCKET_STRONG 4u
@@ -172,6 +173,16 @@ enum cover {
     COVER_COPY_EARLIER,
     COVER_COPY_MEMORY,
     COVER_COPY_UNSEEN,
+    COVER_TXN_DONE, /* from here on only in runs with transactions */
+    COVER_TXN_READ,
+    COVER_TXN_REFUSED,
+    COVER_TXN_DONE_BEFORE,
+    COVER_TXN_NOT_DONE,
+    COVER_TXN_FORGOTTEN,
+    COVER_TXN_HELD,
+    COVER_TXN_BARRED,
+    COVER_TXN_VOID,
+    COVER_TXN_TIDY,
     COVER_PINNED, /* from here on only in runs with --partitions */
     COVER_TAGGED,
     COVER_ORDER_REFUSED,
@@ -382,9 +393,10 @@ struct written {
     bool deleted;
     uint64_t value; /* the call that wrote it, 0 for a deletion */
     uint64_t expires_ms;
-    uint64_t since_us; /* when the first store was asked */
-    uint64_t stamp;    /* state_stamp */
-    uint32_t nodes;    /* a bit for each whose store was asked */
+    uint64_t since_us;     /* when the first store was asked */
+    uint64_t stamp;        /* state_stamp */
+    uint32_t nodes;        /* a bit for each whose store was asked */
+    struct version intent; /* its origin, if it is one */
 };
 
 struct history {
@@ -451,6 +463,7 @@ struct sim_options {
     bool scans;      /* keys have sort keys, and ranges of them are read and deleted */
     bool strong;     /* some keys lie in a strong bucket */
     bool copies;     /* the same, and a node's disk goes back to an earlier state */
+    bool txn;        /* as strong, with transactions */
     bool partitions; /* most keys lie in buckets with partitions of their own */
 };
 
@@ -481,6 +494,7 @@ struct world {
     struct scans *scans;       /* NULL in other runs */
     struct strong_run *strong; /* the same */
     struct copies *copies;     /* the same */
+    struct txn_run *txn;       /* the same */
     struct parts *parts;       /* the same */
     uint32_t n_strong_keys;    /* the last of n_keys */
     bool is_calm;              /* the run has no fault */
@@ -749,6 +763,13 @@ void strong_check_step(struct world *w, const struct node *n, uint32_t worker,
 /* When all is healed: reads, deletes and writes each strong key once more. */
 void strong_finish(struct world *w);
 void strong_check_histories(struct world *w);
+
+/* These do nothing, and draw nothing, in runs without --txn. */
+void txn_configure(const struct world *w, struct worker_config *config);
+/* How much later than others the message comes. */
+uint64_t txn_delays(struct world *w, const struct wire_peer *msg);
+/* A disk is asked to keep a record of BUCKET_DECISIONS. */
+void txn_note_decision(struct world *w, const struct store_op *op);
 
 /* These do nothing, and draw nothing, in runs without --copies. */
 void copies_init(struct world *w);

@@ -5,7 +5,7 @@
  *   with --partitions, one is cut        a put from before the delete is not done by its repeat
  *   each key is written and read again   under versions above the purged ones
  */
-#include "tests/sim/strong.h"
+#include "tests/sim/txn.h"
 
 #include "proto/level.h"
 #include "server/core/value/buckets.h"
@@ -66,9 +66,8 @@ struct strong_past *strong_past_of(const struct world *w, uint32_t key)
 
 static struct key key_of(const struct world *w, const struct strong_past *k)
 {
-    return (struct key){.bucket = parts_bucket(w, SIM_BUCKET_STRONG),
-                        .partition = slice_str(k->name),
-                        .sort = k->sort};
+    return (struct key){
+        .bucket = parts_bucket(w, k->bucket), .partition = slice_str(k->name), .sort = k->sort};
 }
 
 struct key strong_key(const struct world *w, uint32_t key)
@@ -81,7 +80,7 @@ int strong_key_index(const struct world *w, const struct key *key)
     for (uint32_t i = strong_first_key(w); i < w->n_keys; i++) {
         struct key k = strong_key(w, i);
 
-        if (slice_compare(k.partition, key->partition) == 0 &&
+        if (k.bucket == key->bucket && slice_compare(k.partition, key->partition) == 0 &&
             slice_compare(k.sort, key->sort) == 0)
             return (int)i;
     }
@@ -112,7 +111,8 @@ void strong_choose(struct world *w)
     w->is_calm = !w->options.copies && w->options.seed % CALM_SEEDS == CALM_SEEDS / 2;
     w->is_dense = sim_chance(w, 600);
     w->strong = calloc(1, sizeof(*w->strong));
-    if (!w->strong)
+    w->txn = w->options.txn ? calloc(1, sizeof(*w->txn)) : NULL;
+    if (!w->strong || (w->options.txn && !w->txn))
         abort();
 }
 
@@ -123,7 +123,7 @@ void strong_draw_cluster(struct world *w)
     if (!w->strong)
         return;
     w->n_clients = 1;
-    w->n_keys = w->n_keys > 2 ? 2 : w->n_keys;
+    w->n_keys = w->txn ? 1 : w->n_keys > 2 ? 2 : w->n_keys;
     if (w->options.n_nodes)
         return;
     w->replicas = replicas[sim_below(w, sizeof(replicas) / sizeof(replicas[0]))];
@@ -139,7 +139,7 @@ void strong_add_bucket(struct world *w, struct wire_ring *first, struct arena *a
     if (!w->strong)
         return;
     order.bucket.ttl_ms = w->strong->bucket_ttl_ms = sim_chance(w, 100) ? BUCKET_TTL_MS : 0;
-    first->level = LEVEL_STRONG;
+    first->level = w->txn ? LEVEL_TXN : LEVEL_STRONG;
     if (w->parts)
         return;
     if (buckets_change(first, &order, arena, &id) < 0 || id != SIM_BUCKET_STRONG)
@@ -157,7 +157,10 @@ void strong_draw_keys(struct world *w)
     if (!s)
         return;
     n = w->storm ? 1 : 1 + (uint32_t)sim_below(w, w->is_dense ? 3 : STRONG_KEYS_MAX);
-    for (uint32_t i = 0; i < n; i++) {
+    if (w->txn)
+        n = txn_draw_keys(w);
+    for (uint32_t i = 0; i < n && !w->txn; i++) {
+        s->keys[i].bucket = SIM_BUCKET_STRONG;
         s->keys[i].sort = slice_str(sorts[i]);
         if (w->parts)
             snprintf(s->keys[i].name, STRONG_NAME_BYTES, "%c:s", "agn"[letters[i] - 'a']);
@@ -177,6 +180,8 @@ void strong_draw_keys(struct world *w)
     s->is_crowded = w->options.seed % CROWDED_SEEDS == 2;
     strong_ambush_init(w);
     strong_batches_init(w);
+    if (w->txn)
+        txn_init(w);
 }
 
 uint64_t strong_ttl_ms(const struct world *w)
@@ -192,6 +197,13 @@ void strong_free(struct world *w)
         free(w->strong->keys[i].history.ops);
         free(w->strong->keys[i].history.writes);
     }
+    for (size_t i = 0; i < w->strong->n_tasks; i++)
+        free(w->strong->tasks[i].txn);
+    if (w->txn) {
+        free(w->txn->history.ops);
+        free(w->txn->history.writes);
+    }
+    free(w->txn);
     free(w->strong->tasks);
     free(w->strong->reigns);
     free(w->strong);
@@ -216,7 +228,7 @@ static void demand_of_all(struct world *w, enum wire_op op)
 
     for (uint32_t key = strong_first_key(w); key < w->n_keys; key++)
         for (uint32_t m = 0; m < n_members; m++)
-            if (op == OP_GET || m == key % n_members)
+            if ((op == OP_GET || m == key % n_members) && !expiry_is_dropped(w, key))
                 strong_demand(w, op, key, ring_member_node(ring, m));
     await_tasks(w);
 }
@@ -229,7 +241,7 @@ static int unpurged_key(const struct world *w)
         for (uint32_t i = 0; i < w->n_nodes && !rings_has_rot(w, check_partition(w, key)); i++) {
             struct state state = disk_stored(w, &w->nodes[i], key);
 
-            if (w->nodes[i].alive && state.kind != STATE_NONE &&
+            if (w->nodes[i].alive && !expiry_is_dropped(w, key) && state.kind != STATE_NONE &&
                 version_wall_ms(state_stamp(&state)) < verdict_true_ms(w) + 5000)
                 return (int)key;
         }
@@ -265,6 +277,11 @@ void strong_finish(struct world *w)
 {
     if (!w->strong || w->failed)
         return;
+    if (w->txn) {
+        await_tasks(w);
+        demand_of_all(w, OP_SCAN);
+        txn_await_tidy(w);
+    }
     demand_of_all(w, OP_GET);
     if (w->parts && w->purge_age_ms) {
         repeat_over_cut(w, strong_first_key(w));

@@ -22,6 +22,7 @@
 struct strong_past {
     char name[STRONG_NAME_BYTES]; /* the partition key */
     struct slice sort;
+    uint32_t bucket; /* SIM_BUCKET_STRONG, or with --txn another of those numbers */
     struct search_history history;
     size_t cap_ops, cap_writes;
     struct search_seen latest; /* the last value that any client was told of */
@@ -43,7 +44,13 @@ struct task {
     bool loses_answer;              /* the next one; it then waits for strong_repeat */
     bool selects;                   /* a scan of the keys from its own on, or of all in reverse */
     uint32_t eras[STRONG_KEYS_MAX]; /* of the keys, when it began */
+    struct txn *txn;                /* of OP_TXN. `what` is then a put, or a get if it only reads */
     uint32_t shown_area;            /* in which a node has shown its write; 0: in none */
+};
+
+/* Room for the values of a request. */
+struct strong_texts {
+    char value[SIM_VALUE_MAX], if_value[SIM_VALUE_MAX];
 };
 
 /* The process that has sent messages under a term. */
@@ -100,6 +107,14 @@ void strong_demand(struct world *w, enum wire_op op, uint32_t key, uint32_t node
  * repeated. */
 uint64_t strong_put_unanswered(struct world *w, uint32_t key, uint32_t node);
 void strong_repeat(struct world *w, uint64_t name);
+uint32_t strong_draw_key(struct world *w);
+/* No two names give the same value. */
+struct search_value strong_draw_value(struct world *w, uint64_t name);
+void strong_draw_condition(struct world *w, struct task *t);
+void strong_draw_update(struct world *w, struct task *t);
+/* Returns the update's value. */
+struct slice strong_fill_update(const struct task *t, struct strong_texts *texts,
+                                struct wire_update *ret);
 /* False: no client writes such a value, and no sum is one. */
 bool strong_read_value(struct slice text, struct search_value *ret);
 
@@ -118,5 +133,16 @@ void strong_batches_init(struct world *w);
 void strong_note_result(struct world *w, const struct task *t, const struct wire_response *res);
 /* A write ends, and may take effect at any time. */
 void strong_note_unknown(struct world *w, const struct task *t);
+/* The write of the key's present era that has this version, or NULL. */
+const struct search_write *strong_find_write(const struct world *w, uint32_t key,
+                                             struct version shown);
+/* True if the key's bucket or partition was dropped since the task began. */
+bool strong_is_void(const struct world *w, const struct task *t, uint32_t key);
+void strong_see_value(struct world *w, struct search_seen *seen, struct slice value);
+/* An operation without a life gets that of the key's bucket. */
+void strong_default_life(const struct world *w, uint32_t key, struct search_op *op);
+void strong_trace_op(struct world *w, uint32_t key, const struct search_op *op);
+/* By how much the time that a node goes by may be wrong. */
+uint64_t strong_slack_us(const struct world *w);
 
 #endif

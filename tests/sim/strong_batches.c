@@ -24,6 +24,8 @@ struct blob *__wrap_batch_fill(struct worker *worker, struct op *first)
     struct blob *record = __real_batch_fill(worker, first);
     const struct list *queue = &first->strong.key->queue;
 
+    if (first->key.bucket == BUCKET_DECISIONS)
+        return record;
     if (record &&
         first->token != check_token(world, (uint32_t)strong_key_index(world, &first->key)))
         return record; /* in an area that the key has had before */

@@ -12,7 +12,7 @@
  * check.c's rules `owned`, `answered` and `tidy` hold for these keys too, and so does repair.
  * strong_terms.c has the rules for the messages of leaders and slots.
  */
-#include "tests/sim/strong.h"
+#include "tests/sim/txn.h"
 
 #include "proto/cursor.h"
 #include "proto/err.h"
@@ -30,8 +30,11 @@ static struct version turned(struct version v)
 
 /* ---- writes ------------------------------------------------------------------------------ */
 
-static const struct search_write *find_write(const struct strong_past *k, struct version shown)
+const struct search_write *strong_find_write(const struct world *w, uint32_t key,
+                                             struct version shown)
 {
+    const struct strong_past *k = strong_past_of(w, key);
+
     for (size_t i = k->history.n_writes; i-- > 0;)
         if (version_compare(k->history.writes[i].version, shown) == 0)
             return &k->history.writes[i];
@@ -44,9 +47,14 @@ static bool has_value(const struct search_write *write, struct search_value valu
            write->value.number == value.number;
 }
 
+static bool is_plain(uint64_t request_id)
+{
+    return request_id && request_id < TXN_REQUEST_ID;
+}
+
 static void check_once(struct world *w, uint32_t key, uint64_t request_id)
 {
-    uint32_t area = request_id ? w->strong->tasks[request_id - 1].shown_area : 0;
+    uint32_t area = is_plain(request_id) ? w->strong->tasks[request_id - 1].shown_area : 0;
 
     if (area && area != order_area(check_token(w, key)))
         sim_fail(w, "task %" PRIu64 " is done before a drop, and again after the open",
@@ -55,13 +63,13 @@ static void check_once(struct world *w, uint32_t key, uint64_t request_id)
 
 static void note_shown(struct world *w, uint32_t key, struct version shown)
 {
-    const struct search_write *write = find_write(strong_past_of(w, key), shown);
+    const struct search_write *write = strong_find_write(w, key, shown);
 
-    if (w->parts && write && write->request_id)
+    if (w->parts && write && is_plain(write->request_id))
         w->strong->tasks[write->request_id - 1].shown_area = order_area(check_token(w, key));
 }
 
-uint64_t strong_note_stored(struct world *w, uint32_t key, const struct state *state)
+static void note_state(struct world *w, uint32_t key, const struct state *state)
 {
     struct strong_past *k = strong_past_of(w, key);
     struct search_history *h = &k->history;
@@ -70,7 +78,7 @@ uint64_t strong_note_stored(struct world *w, uint32_t key, const struct state *s
                                  .since_us = strong_now_us(w),
                                  .deletes = state->deleted,
                                  .expires_ms = state->expires_ms};
-    const struct search_write *known = find_write(k, write.version);
+    const struct search_write *known = strong_find_write(w, key, write.version);
 
     if (state->kind != STATE_STRONG ||
         (!state_is_gone(state) && !strong_read_value(state->value, &write.value)))
@@ -79,20 +87,50 @@ uint64_t strong_note_stored(struct world *w, uint32_t key, const struct state *s
         check_once(w, key, write.request_id);
         h->writes = strong_grow(h->writes, h->n_writes, &k->cap_writes, sizeof(*h->writes));
         h->writes[h->n_writes++] = write;
-    } else if (known->request_id != write.request_id ||
+    } else if ((known->request_id != write.request_id &&
+                (known->request_id < TXN_REQUEST_ID || write.request_id)) ||
                (!state_is_gone(state) &&
                 (!has_value(known, write.value) || known->expires_ms != write.expires_ms))) {
         sim_fail(w, "version %" PRIx64 " of key %u stands for two writes", write.version.hlc, key);
     }
+    if (known && !write.request_id)
+        txn_check_listed(w, known);
     w->stats.covers[COVER_STRONG_RESTAMPED] += version_compare(state->origin, state->version) != 0;
-    return write.version.hlc;
+}
+
+uint64_t strong_note_stored(struct world *w, uint32_t key, const struct state *state)
+{
+    struct state after;
+
+    if (!state->intent)
+        note_state(w, key, state);
+    else if (txn_note_intent(w, state, &after))
+        note_state(w, key, &after);
+    return turned(state->origin).hlc;
 }
 
 /* ---- answers ----------------------------------------------------------------------------- */
 
-static bool is_void(const struct world *w, const struct task *t, uint32_t key)
+bool strong_is_void(const struct world *w, const struct task *t, uint32_t key)
 {
-    return parts_is_void(w, key, t->eras[key - strong_first_key(w)], t->node);
+    return expiry_is_dropped(w, key) ||
+           parts_is_void(w, key, t->eras[key - strong_first_key(w)], t->node);
+}
+
+void strong_default_life(const struct world *w, uint32_t key, struct search_op *op)
+{
+    if (wire_life_is_set(&op->life))
+        return;
+    op->keeps_life |= op->kind == UPDATE_ADD;
+    if (strong_past_of(w, key)->bucket == SIM_BUCKET_STRONG)
+        op->life.ttl_ms = w->strong->bucket_ttl_ms;
+}
+
+void strong_trace_op(struct world *w, uint32_t key, const struct search_op *op)
+{
+    sim_trace(w, "  key %u: outcome %d, wrote %" PRIx64 "; exists %d, saw %" PRIx64 " %" PRId64,
+              key, op->outcome, op->version.hlc, op->seen.has_existence ? op->seen.exists : -1,
+              op->seen.version.hlc, op->seen.value.number);
 }
 
 static void add_op(struct world *w, uint32_t key, struct search_op op)
@@ -101,23 +139,21 @@ static void add_op(struct world *w, uint32_t key, struct search_op op)
     struct search_history *h = &k->history;
 
     op.answer_us = strong_now_us(w);
-    if (!wire_life_is_set(&op.life)) {
-        op.keeps_life |= op.kind == UPDATE_ADD;
-        op.life.ttl_ms = w->strong->bucket_ttl_ms;
-    }
+    strong_default_life(w, key, &op);
     h->ops = strong_grow(h->ops, h->n_ops, &k->cap_ops, sizeof(*h->ops));
     h->ops[h->n_ops++] = op;
-    sim_trace(w, "  key %u: outcome %d, wrote %" PRIx64 "; exists %d, saw %" PRIx64 " %" PRId64,
-              key, op.outcome, op.version.hlc, op.seen.has_existence ? op.seen.exists : -1,
-              op.seen.version.hlc, op.seen.value.number);
+    strong_trace_op(w, key, &op);
 }
 
 void strong_note_unknown(struct world *w, const struct task *t)
 {
-    add_op(w, t->key, t->what);
+    if (t->txn)
+        txn_note_result(w, t, NULL);
+    else
+        add_op(w, t->key, t->what);
 }
 
-static void see_value(struct world *w, struct search_seen *seen, struct slice value)
+void strong_see_value(struct world *w, struct search_seen *seen, struct slice value)
 {
     seen->has_value = true;
     if (!strong_read_value(value, &seen->value))
@@ -135,7 +171,7 @@ static struct search_seen present(struct world *w, struct version v, const struc
                                .expires_ms = expires_ms};
 
     if (value)
-        see_value(w, &seen, *value);
+        strong_see_value(w, &seen, *value);
     return seen;
 }
 
@@ -144,14 +180,16 @@ static void note_unchanged(struct world *w, const struct task *t, uint32_t key,
                            struct search_seen seen)
 {
     struct strong_past *k = strong_past_of(w, key);
-    const struct search_write *write = seen.exists ? find_write(k, seen.version) : NULL;
+    const struct search_write *write = seen.exists ? strong_find_write(w, key, seen.version) : NULL;
     struct search_op op = t->what;
 
-    if (is_void(w, t, key))
+    if (strong_is_void(w, t, key))
         return;
     if (seen.exists && (!write || write->deletes || write->expires_ms != seen.expires_ms ||
                         (seen.has_value && !has_value(write, seen.value))))
         sim_fail(w, "task %" PRIu64 " is shown what was not written to key %u", op.name, key);
+    if (write)
+        txn_check_listed(w, write);
     if (seen.has_value)
         k->latest = seen;
     if (t->level == LEVEL_ONE && op.kind == UPDATE_GET)
@@ -169,7 +207,7 @@ static void note_wrote(struct world *w, const struct task *t, struct search_op o
                        uint64_t expires_ms, const struct search_value *told)
 {
     struct strong_past *k = strong_past_of(w, t->key);
-    const struct search_write *write = find_write(k, op.version);
+    const struct search_write *write = strong_find_write(w, t->key, op.version);
 
     /* The tombstone of an expired value has no moment, so a repeat is told a later one. */
     if (write && write->expires_ms && expires_ms && t->is_in_doubt)
@@ -188,7 +226,7 @@ static void note_wrote(struct world *w, const struct task *t, struct search_op o
 
 static void note_write(struct world *w, const struct task *t, const struct wire_write_result *res)
 {
-    const struct search_write *write = find_write(strong_past_of(w, t->key), res->version);
+    const struct search_write *write = strong_find_write(w, t->key, res->version);
     struct search_op op = t->what;
 
     if (op.condition == IF_NOT_AFTER && res->existed == EXISTED_YES && write && !write->deletes) {
@@ -225,9 +263,9 @@ static void note_update(struct world *w, const struct task *t, const struct wire
     op.seen.has_existence =
         t->gives_old || (!t->is_in_doubt && (op.kind != UPDATE_PUT || op.condition != IF_ANY));
     if (t->gives_old && res->existed)
-        see_value(w, &op.seen, res->value);
+        strong_see_value(w, &op.seen, res->value);
     if (op.kind == UPDATE_ADD)
-        see_value(w, &sum, res->value);
+        strong_see_value(w, &sum, res->value);
     note_wrote(w, t, op, res->expires_ms, sum.has_value ? &sum.value : NULL);
 }
 
@@ -255,6 +293,8 @@ static bool covers(const struct world *w, const struct task *t, const struct wir
     struct key k = strong_key(w, key);
     int order;
 
+    if (k.bucket != strong_key(w, t->key).bucket)
+        return false;
     if (t->selects)
         return select_covers(w, t, page->cursor, key);
     if (check_partition(w, key) != check_partition(w, t->key) ||
@@ -295,7 +335,9 @@ void strong_note_result(struct world *w, const struct task *t, const struct wire
     const struct wire_get_result *get = &res->u.get;
     struct search_op op = t->what;
 
-    if (op.kind != UPDATE_GET && is_void(w, t, t->key)) {
+    if (t->txn) {
+        txn_note_result(w, t, res);
+    } else if (op.kind != UPDATE_GET && strong_is_void(w, t, t->key)) {
         strong_note_unknown(w, t);
     } else if (res->error.code) {
         w->stats.covers[COVER_STRONG_NO_SUM]++;
@@ -329,7 +371,7 @@ void strong_check_reply(struct world *w, const struct node *n, uint64_t id,
     else if (c->op == OP_PUT)
         v = res->u.write.version;
     note_shown(w, c->key, c->op == OP_UPDATE ? res->u.update.version : v);
-    if (parts_is_void(w, c->key, c->era, c->node))
+    if (parts_is_void(w, c->key, c->era, c->node) || expiry_is_dropped(w, c->key))
         return;
     if (!version_is_none(v) && check_holders(w, c, turned(v)) < strong_least_majority(w))
         sim_fail(w, "%s answers call %" PRIu64 " with a version that is durable on %u slots only",
@@ -338,9 +380,8 @@ void strong_check_reply(struct world *w, const struct node *n, uint64_t id,
 
 /* ---- the end ----------------------------------------------------------------------------- */
 
-/* By how much the time that a node goes by may be wrong. Without verdicts, or without a second
- * slot, a node goes by its own clock. */
-static uint64_t slack_us(const struct world *w)
+/* Without verdicts, or without a second slot, a node goes by its own clock. */
+uint64_t strong_slack_us(const struct world *w)
 {
     if (w->stats.covers[COVER_MISLED])
         return SEARCH_ANY_TIME;
@@ -356,7 +397,11 @@ static void check_history(struct world *w, uint32_t key)
     enum search_verdict verdict;
     uint64_t name;
 
-    h->slack_us = slack_us(w);
+    if (w->txn) {
+        txn_collect(w, key);
+        return;
+    }
+    h->slack_us = strong_slack_us(w);
     verdict = search_order(h, STEPS_PER_OP * (h->n_ops + 1), &name);
     if (verdict != SEARCH_FOUND)
         sim_fail(w, "key %u is not linearizable: no order takes task %" PRIu64 " in%s", key, name,
@@ -367,6 +412,8 @@ void strong_check_histories(struct world *w)
 {
     for (uint32_t key = w->n_keys - w->n_strong_keys; key < w->n_keys && !w->failed; key++)
         check_history(w, key);
+    if (w->txn && !w->failed)
+        txn_check_history(w);
 }
 
 /* A write without an answer may belong to the old history, or to the new one. */
@@ -380,7 +427,7 @@ void strong_forget(struct world *w, uint32_t key)
     h = &strong_past_of(w, key)->history;
     for (const struct task *t = w->strong->tasks; t && t < w->strong->tasks + w->strong->n_tasks;
          t++)
-        if (t->key == key && !t->has_ended && t->what.kind != UPDATE_GET)
+        if (t->key == key && !t->txn && !t->has_ended && t->what.kind != UPDATE_GET)
             strong_note_unknown(w, t);
     check_history(w, key);
     for (size_t i = 0; i < h->n_ops; i++)

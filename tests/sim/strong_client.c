@@ -11,7 +11,7 @@
  * Any mark must be safe, so marks are also old, ahead, or absurd. Hasty clients give an attempt up
  * after some milliseconds, and some of those attempts reach their node seconds later.
  */
-#include "tests/sim/strong.h"
+#include "tests/sim/txn.h"
 
 #include "proto/err.h"
 
@@ -23,6 +23,8 @@
 /* Numbers that puts write lie this far apart, so that sums hardly meet them. */
 #define VALUE_STEP 1000000000ll
 #define TEXT_BYTES 24u
+/* By this time a clock may be ahead when all is healed. */
+#define SKEW_MS 100u
 /* Tasks of a crowd. */
 #define CROWD 10u
 
@@ -51,8 +53,7 @@ bool strong_read_value(struct slice text, struct search_value *ret)
            slice_compare(write_value(*ret, again), text) == 0;
 }
 
-/* No two tasks put the same value. */
-static struct search_value draw_value(struct world *w, uint64_t name)
+struct search_value strong_draw_value(struct world *w, uint64_t name)
 {
     uint64_t r = sim_below(w, 100);
 
@@ -80,7 +81,7 @@ static struct wire_life draw_life(struct world *w, uint32_t per_mille)
     return life;
 }
 
-static void draw_condition(struct world *w, struct task *t)
+void strong_draw_condition(struct world *w, struct task *t)
 {
     const struct search_seen *latest = &strong_past_of(w, t->key)->latest;
     enum wire_condition condition = (enum wire_condition)sim_below(w, IF_VALUE + 1);
@@ -97,7 +98,7 @@ static void draw_condition(struct world *w, struct task *t)
         t->what.if_version.actor = 0;
 }
 
-static void draw_update(struct world *w, struct task *t)
+void strong_draw_update(struct world *w, struct task *t)
 {
     static const enum wire_update_kind kinds[] = {UPDATE_PUT, UPDATE_PUT,    UPDATE_PUT,
                                                   UPDATE_ADD, UPDATE_ADD,    UPDATE_ADD,
@@ -106,9 +107,13 @@ static void draw_update(struct world *w, struct task *t)
 
     op->kind = kinds[sim_below(w, sizeof(kinds) / sizeof(kinds[0]))];
     if (op->kind == UPDATE_PUT || sim_chance(w, 300))
-        draw_condition(w, t);
+        strong_draw_condition(w, t);
     if (op->kind == UPDATE_ADD)
         op->value = (struct search_value){false, (int64_t)sim_below(w, 2000000) - 500000};
+    if (w->txn && op->kind == UPDATE_ADD && op->condition == IF_ANY && sim_chance(w, 300)) {
+        op->condition = IF_AT_LEAST;
+        op->if_value.number = -op->value.number;
+    }
     if (op->kind == UPDATE_PUT || op->kind == UPDATE_DELETE)
         t->gives_old = sim_chance(w, 300);
     if (op->kind != UPDATE_DELETE)
@@ -140,7 +145,7 @@ static void draw_scan(struct world *w, struct task *t)
         t->scan.limit = (uint32_t)sim_below(w, 3);
         return;
     }
-    if (w->parts) {
+    if (bucket_is_own(strong_key(w, t->key).bucket)) {
         t->selects = t->scan.is_range = true;
         t->scan.range.reverse =
             bucket_scheme(strong_key(w, t->key).bucket) == SCHEME_RANGE && sim_chance(w, 500);
@@ -154,6 +159,12 @@ static enum wire_op draw_op(struct world *w)
 {
     uint64_t r = sim_below(w, sim_chance(w, w->strong->reading) ? 32 : 100);
 
+    if (w->txn && sim_chance(w, w->txn->share))
+        return OP_TXN;
+    if (w->txn && w->txn->is_duel && r > 10)
+        return r % 3 ? OP_PUT : OP_DELETE;
+    if (w->txn && w->txn->forgets && sim_chance(w, 400))
+        return OP_PUT;
     return r < 22 ? OP_GET : r < 32 ? OP_SCAN : r < 42 ? OP_PUT : r < 52 ? OP_DELETE : OP_UPDATE;
 }
 
@@ -168,7 +179,7 @@ static struct task *task_new(struct world *w, enum wire_op op, uint32_t key)
     t->what.name = s->n_tasks++;
     t->what.call_us = strong_now_us(w);
     t->what.kind = op == OP_PUT ? UPDATE_PUT : op == OP_DELETE ? UPDATE_DELETE : UPDATE_GET;
-    t->what.value = draw_value(w, t->what.name);
+    t->what.value = strong_draw_value(w, t->what.name);
     if (op != OP_GET && op != OP_SCAN && sim_chance(w, 850))
         t->what.request_id = t->attempt.id = t->what.name + 1;
     for (uint32_t i = 0; i < w->n_strong_keys; i++)
@@ -179,15 +190,38 @@ static struct task *task_new(struct world *w, enum wire_op op, uint32_t key)
 
 /* ---- attempts ---------------------------------------------------------------------------- */
 
+struct slice strong_fill_update(const struct task *t, struct strong_texts *texts,
+                                struct wire_update *ret)
+{
+    const struct search_op *op = &t->what;
+
+    *ret = (struct wire_update){.kind = (uint8_t)op->kind,
+                                .condition = (uint8_t)op->condition,
+                                .gives_old = t->gives_old,
+                                .keeps_life = op->keeps_life,
+                                .amount = op->kind == UPDATE_ADD ? op->value.number : 0,
+                                .at_least = op->condition == IF_AT_LEAST ? op->if_value.number : 0,
+                                .if_version = op->if_version,
+                                .life = op->life};
+    if (op->condition == IF_VALUE)
+        ret->if_value = write_value(op->if_value, texts->if_value);
+    return op->kind == UPDATE_PUT ? write_value(op->value, texts->value) : (struct slice){0};
+}
+
 void strong_fill_request(const struct world *w, const struct call *c, struct wire_request *req)
 {
-    static char value[SIM_VALUE_MAX], if_value[SIM_VALUE_MAX]; /* until the request is packed */
+    static struct strong_texts texts; /* until the request is packed */
     static struct wire_selection selection;
     const struct task *t = &w->strong->tasks[c->task - 1];
     const struct search_op *op = &t->what;
+    struct wire_update update;
 
-    req->key.bucket = strong_key(w, t->key).bucket;
     req->attempt = t->attempt;
+    if (t->txn) {
+        txn_fill_request(w, t, req);
+        return;
+    }
+    req->key.bucket = strong_key(w, t->key).bucket;
     if (t->op == OP_SCAN) {
         req->u.scan = t->scan;
         selection.key_start =
@@ -196,23 +230,13 @@ void strong_fill_request(const struct world *w, const struct call *c, struct wir
         return;
     }
     req->key = strong_key(w, t->key);
-    if (op->kind == UPDATE_PUT)
-        req->value = write_value(op->value, value);
+    req->value = strong_fill_update(t, &texts, &update);
     if (t->op == OP_PUT)
         req->u.life = op->life;
     if (t->op == OP_DELETE)
         req->u.stamp = op->if_version.hlc;
-    if (t->op != OP_UPDATE)
-        return;
-    req->u.update = (struct wire_update){.kind = (uint8_t)op->kind,
-                                         .condition = (uint8_t)op->condition,
-                                         .gives_old = t->gives_old,
-                                         .keeps_life = op->keeps_life,
-                                         .amount = op->kind == UPDATE_ADD ? op->value.number : 0,
-                                         .if_version = op->if_version,
-                                         .life = op->life};
-    if (op->condition == IF_VALUE)
-        req->u.update.if_value = write_value(op->if_value, if_value);
+    if (t->op == OP_UPDATE)
+        req->u.update = update;
 }
 
 static uint64_t draw_mark(struct world *w)
@@ -289,6 +313,8 @@ void strong_attempt(struct world *w, uint64_t name)
     if (t->attempt.id)
         t->attempt.mark = t->next_mark ? t->next_mark : draw_mark(w);
     t->next_mark = 0;
+    if (t->txn)
+        txn_prepare(w, t);
     if (!w->nodes[t->node].alive) {
         retry(w, t);
         return;
@@ -314,6 +340,8 @@ static void doubt(struct task *t, uint64_t limit)
     uint64_t first = limit ? limit : a->mark;
 
     t->is_in_doubt = t->what.kind != UPDATE_GET;
+    if (t->txn && (!t->is_in_doubt || t->txn->asks))
+        return;
     if (!a->doubt_first || first < a->doubt_first)
         a->doubt_first = first;
     if (a->mark > a->doubt_last)
@@ -322,49 +350,95 @@ static void doubt(struct task *t, uint64_t limit)
         a->doubt_last = a->doubt_first;
 }
 
+/* The answer is lost, and the next attempt comes after a pause. */
+static void lose_answer(struct world *w, struct task *t, uint64_t pause_us)
+{
+    doubt(t, 0);
+    sim_push(w, w->now_us + pause_us, (struct item){.type = ITEM_ATTEMPT, .a = t->what.name});
+}
+
+/* True if a transaction may have to be repeated although nothing is wrong now: its mark is
+ * too far ahead for one leader, or blind puts have replaced its intents. */
+static bool may_repeat(const struct world *w, const struct task *t, const struct wire_error *error)
+{
+    return t->txn &&
+           (error->code == ERR_CLOCK ? version_wall_ms(t->attempt.mark) > verdict_true_ms(w)
+                                     : error->code == ERR_OVERLOADED && w->txn->forgets);
+}
+
+/* True if a purge floor may have passed the mark of a transaction before its commit came. */
+static bool is_outrun(const struct world *w, const struct task *t, const struct wire_error *error)
+{
+    return t->txn && error->code == ERR_UNKNOWN_OUTCOME && !error->retryable && w->purge_age_ms &&
+           version_wall_ms(t->attempt.mark) + w->purge_age_ms <= verdict_true_ms(w) + SKEW_MS;
+}
+
 void strong_answer(struct world *w, uint64_t id, const struct wire_response *res)
 {
     struct task *t = &w->strong->tasks[w->history.calls[id].task - 1];
     int code = res ? res->error.code : ERR_UNKNOWN_OUTCOME;
+    bool is_result = code == 0 || code == ERR_NOT_NUMBER || code == ERR_OVERFLOW;
 
+    if (t->txn && is_result)
+        txn_check_outcome(w, t, res);
     if (t->loses_answer) {
         doubt(t, 0);
         w->strong->n_open--;
         return;
     }
     if (code == 0 && t->attempt.id && !t->must_succeed && parts_strike(w, t->key)) {
-        doubt(t, 0); /* the answer is lost, and the repeat comes after the open */
-        sim_push(w, w->now_us + 300 * MS + sim_below(w, 3 * SECOND),
-                 (struct item){.type = ITEM_ATTEMPT, .a = t->what.name});
+        lose_answer(w, t, 300 * MS + sim_below(w, 3 * SECOND)); /* until after the open */
         return;
     }
-    if (code == 0 || code == ERR_NOT_NUMBER || code == ERR_OVERFLOW) {
+    if (code == 0 && t->txn && !w->healed && sim_chance(w, w->txn->unheard)) {
+        lose_answer(w, t, sim_below(w, sim_chance(w, 800) ? 100 * MS : 12 * SECOND));
+        return;
+    }
+    if (is_result) {
         w->stats.covers[COVER_STRONG_RESOLVED] += t->is_in_doubt;
         strong_note_result(w, t, res);
         end_task(w, t, "answered");
         return;
     }
+    if (res && is_outrun(w, t, &res->error))
+        t->must_succeed = false;
     if (res && code == ERR_UNKNOWN_OUTCOME && !w->demanding &&
         parts_was_cut(w, t->what.call_us - WALL_BASE_MS * MS))
         t->must_succeed &= res->error.retryable && t->attempt.id; /* then its repeat must */
     else if (code == ERR_INTERNAL || code == ERR_BAD_REQUEST || code == ERR_NOT_STRONG ||
-             (t->must_succeed && (code != ERR_TERM || !t->attempt.id)))
-        sim_fail(w, "call %" PRIu64 " of task %" PRIu64 " fails although nothing is wrong: %s", id,
-                 t->what.name, err_name(code));
+             (t->must_succeed && (code != ERR_TERM || !t->attempt.id) &&
+              !(res && may_repeat(w, t, &res->error))))
+        sim_fail(w,
+                 "call %" PRIu64 " of task %" PRIu64 " fails although nothing is wrong: %s: %.*s",
+                 id, t->what.name, err_name(code), res ? (int)res->error.text.len : 0,
+                 res ? (const char *)res->error.text.data : "");
+    if (t->txn && res && code == ERR_UNKNOWN_OUTCOME && !res->error.retryable)
+        txn_check_forgotten(w, t);
     if (code == ERR_UNKNOWN_OUTCOME)
         doubt(t, res ? res->error.limit : 0);
     if (code == ERR_TERM) {
         w->stats.covers[COVER_STRONG_MARK]++;
         t->next_mark = res->error.limit;
     }
-    if (code == ERR_UNKNOWN_OUTCOME ? res && !res->error.retryable
-                                    : code != ERR_TERM && !t->is_in_doubt && sim_chance(w, 600))
+    if (code == ERR_UNKNOWN_OUTCOME
+            ? res && !res->error.retryable
+            : code != ERR_TERM && !t->is_in_doubt && !t->must_succeed && sim_chance(w, 600))
         give_up(w, t);
     else
         retry(w, t);
 }
 
 /* ---- beginning --------------------------------------------------------------------------- */
+
+/* A scan meets the damaged records of other keys, too. */
+static bool meets_rot(const struct world *w, const struct task *t)
+{
+    for (uint32_t key = strong_first_key(w); t->selects && key < w->n_keys; key++)
+        if (w->rotten[key])
+            return true;
+    return t->op == OP_SCAN ? rings_has_rot(w, check_partition(w, t->key))
+                            : t->level != LEVEL_QUORUM && w->rotten[t->key];
+}
 
 void strong_offer(struct world *w, enum wire_op op, uint32_t key, uint32_t node)
 {
@@ -379,7 +453,9 @@ void strong_demand(struct world *w, enum wire_op op, uint32_t key, uint32_t node
     struct task *t = task_new(w, op, key);
 
     t->node = node;
-    t->must_succeed = true;
+    t->must_succeed = !meets_rot(w, t);
+    t->scan.is_range = true;
+    t->scan.range.key = strong_key(w, key).partition;
     strong_attempt(w, t->what.name);
 }
 
@@ -405,19 +481,12 @@ void strong_repeat(struct world *w, uint64_t name)
     strong_attempt(w, name);
 }
 
-/* A scan meets the damaged records of other keys, too. */
-static bool meets_rot(const struct world *w, const struct task *t)
+uint32_t strong_draw_key(struct world *w)
 {
-    for (uint32_t key = strong_first_key(w); t->selects && key < w->n_keys; key++)
-        if (w->rotten[key])
-            return true;
-    return t->op == OP_SCAN ? rings_has_rot(w, check_partition(w, t->key))
-                            : t->level != LEVEL_QUORUM && w->rotten[t->key];
-}
+    uint32_t key = strong_first_key(w) + (uint32_t)sim_below(w, w->n_strong_keys);
 
-static uint32_t draw_key(struct world *w)
-{
-    return strong_first_key(w) + (uint32_t)sim_below(w, w->n_strong_keys);
+    return expiry_is_dropped(w, key) && (w->healed || sim_chance(w, 900)) ? strong_first_key(w)
+                                                                          : key;
 }
 
 static void begin_task(struct world *w, uint32_t key)
@@ -425,14 +494,16 @@ static void begin_task(struct world *w, uint32_t key)
     struct task *t = task_new(w, draw_op(w), key);
 
     t->node = (uint32_t)sim_below(w, w->n_nodes);
-    if (sim_chance(w, 150))
+    if (sim_chance(w, 150) && t->op != OP_TXN)
         t->level = client_draw_level(w);
-    if (t->op == OP_PUT)
+    if (t->op == OP_TXN)
+        txn_draw(w, t);
+    else if (t->op == OP_PUT)
         t->what.life = draw_life(w, w->strong->timed);
     else if (t->op == OP_DELETE && sim_chance(w, 300))
         draw_stamp(w, t);
     else if (t->op == OP_UPDATE)
-        draw_update(w, t);
+        strong_draw_update(w, t);
     else if (t->op == OP_SCAN)
         draw_scan(w, t);
     t->must_succeed = (w->demanding || w->is_calm) && w->nodes[t->node].alive && !meets_rot(w, t);
@@ -441,10 +512,15 @@ static void begin_task(struct world *w, uint32_t key)
 
 static void begin_tasks(struct world *w)
 {
-    uint32_t n = !sim_chance(w, 200) ? 1 : w->strong->is_crowded ? CROWD : 3, key = draw_key(w);
+    uint32_t n = !sim_chance(w, 200)     ? 1
+                 : w->strong->is_crowded ? CROWD
+                                         : 3,
+             key = strong_draw_key(w);
 
+    if (w->txn && w->txn->is_duel)
+        n = 1;
     for (uint32_t i = 0; i < n; i++)
-        begin_task(w, i == 0 || n == CROWD ? key : draw_key(w));
+        begin_task(w, i == 0 || n == CROWD ? key : strong_draw_key(w));
 }
 
 void strong_act(struct world *w)

@@ -203,7 +203,7 @@ static void check_copy(struct world *w, const struct node *n, uint32_t worker,
     uint32_t key, partition;
 
     if (op->type != STORE_OP_MERGE || op->state.kind != STATE_STRONG ||
-        (owner != OWNER_COMPARISON && owner != OWNER_HEAL))
+        op->key.bucket == BUCKET_DECISIONS || (owner != OWNER_COMPARISON && owner != OWNER_HEAL))
         return;
     key = (uint32_t)strong_key_index(w, &op->key);
     if (op->token != check_token(w, key) || parts_is_closed(w, key))

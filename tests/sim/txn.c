@@ -1,0 +1,177 @@
+/* txn: the settings of a run with transactions, its ambushes, and its end. See txn.h.
+ *
+ * Beside the faults of strong_ambush.c, steps and their answers are late, often for longer than an
+ * intent is waited for, and steps come twice. Where many requests wait at a key, little fits
+ * between the rounds of a transaction. So some runs are *duels*: two keys, three tasks at a time,
+ * slow steps, and quick blind puts and deletes.
+ *
+ * At the end:
+ *
+ *   each key is scanned at quorum        no replica that serves has an intent
+ *   with repair, and a short outcome_ms   none has a decision that says COMMITTED
+ *   with purges too                      none has any decision
+ */
+#include "tests/sim/txn.h"
+
+#include "server/core/value/decision.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+/* Time for repair, two sweeps, the life of a decision and a purge round, when nothing goes
+ * wrong. */
+#define TIDY_US (40 * SECOND)
+/* Long enough for a decision to expire, and to be purged. */
+#define COMMIT_LATE_US (12 * SECOND)
+/* One seed in this many is a duel. */
+#define DUEL_SEEDS 4u
+
+/* ---- the beginning ----------------------------------------------------------------------- */
+
+static void name_key(struct world *w, uint32_t index)
+{
+    static const uint32_t buckets[STRONG_KEYS_MAX] = {SIM_BUCKET_STRONG, SIM_BUCKET_SESSIONS,
+                                                      SIM_BUCKET_STRONG, SIM_BUCKET_DOOMED,
+                                                      SIM_BUCKET_STRONG};
+    struct strong_past *k = &w->strong->keys[index];
+
+    k->bucket = buckets[index];
+    k->sort = slice_str(index == 4 ? "m" : "");
+    if (index == 4)
+        memcpy(k->name, w->strong->keys[0].name, STRONG_NAME_BYTES);
+    else
+        snprintf(k->name, STRONG_NAME_BYTES, "%c:s%u", "agnt"[index], (unsigned)sim_below(w, 100));
+}
+
+uint32_t txn_draw_keys(struct world *w)
+{
+    uint32_t n = 2 + (uint32_t)sim_below(w, STRONG_KEYS_MAX - 1);
+
+    w->txn->is_duel = w->options.seed % DUEL_SEEDS == DUEL_SEEDS - 1 && !w->is_calm;
+    n = w->storm || w->txn->is_duel ? 2 : n;
+    for (uint32_t i = 0; i < n; i++)
+        name_key(w, i);
+    return n;
+}
+
+static void init_duel(struct world *w)
+{
+    w->strong->n_open_max = 3;
+    w->strong->pause_us = 15 * MS;
+    w->strong->reading = w->strong->struck = w->strong->late = 0;
+    w->sync_us = 2 * MS;
+    w->txn->share = 120;
+    w->txn->forgets = true;
+    w->txn->unheard = 0;
+    w->txn->late = 450;
+    w->txn->late_us = 30 * MS;
+}
+
+void txn_init(struct world *w)
+{
+    struct txn_run *x = w->txn;
+
+    x->share = w->options.seed % 20 == 5 ? 1000 : 200 + (uint32_t)sim_below(w, 600);
+    /* A purge round is not worth a few tombstones among hundreds of decisions that last. */
+    x->outcome_ms = w->purge_age_ms || sim_chance(w, 500) ? 400 + (uint32_t)sim_delay(w, 5000) : 0;
+    if (w->is_calm)
+        return;
+    x->forgets = sim_chance(w, 400);
+    x->unheard = sim_chance(w, 500) ? 100 : 0;
+    x->late = !w->lurks && sim_chance(w, 700) ? 10 + (uint32_t)sim_below(w, 200) : 0;
+    x->late_us = (sim_chance(w, 500) ? 150 : 2500) * MS;
+    if (x->is_duel)
+        init_duel(w);
+    if (!w->options.expiry && sim_chance(w, 250))
+        sim_push(w, 2 * SECOND + sim_below(w, 3 * SECOND), (struct item){.type = ITEM_DROP});
+}
+
+void txn_configure(const struct world *w, struct worker_config *config)
+{
+    if (!w->txn)
+        return;
+    config->outcome_ms = w->txn->outcome_ms;
+    config->known_bytes = w->txn->forgets;
+}
+
+uint64_t txn_delays(struct world *w, const struct wire_peer *msg)
+{
+    uint8_t kind = msg->type == PEER_LEAD ? msg->u.lead.update.kind : UPDATE_PUT;
+
+    if (!w->txn || w->healed)
+        return 0;
+    if (kind == UPDATE_COMMIT && w->txn->late && !w->txn->is_duel && sim_chance(w, 100))
+        return sim_below(w, COMMIT_LATE_US);
+    if (kind < UPDATE_LOOK && (msg->type != PEER_GET || msg->term) &&
+        (msg->type != PEER_LEAD_REPLY || w->txn->is_duel))
+        return 0;
+    return sim_chance(w, w->txn->late) ? sim_below(w, w->txn->late_us) : 0;
+}
+
+/* ---- the end ----------------------------------------------------------------------------- */
+
+/* The rounds of a partition stop at a damaged record. A stamp from a clock that was ahead lies
+ * above every floor, and its moment is far. */
+static bool must_go(const struct world *w, uint32_t partition, const struct state *state)
+{
+    if (!state_is_gone(state) && decision_read(state->value).kind == DECISION_COMMITTED)
+        return true;
+    return w->purge_age_ms && !rings_has_rot(w, partition) &&
+           version_wall_ms(state_stamp(state)) < verdict_true_ms(w) + 5000 &&
+           state->expires_ms < verdict_true_ms(w) + 2 * TIDY_US / MS + w->txn->outcome_ms;
+}
+
+static bool has_decision(const struct world *w, const struct node *n, uint32_t partition)
+{
+    struct store *s = n->disk.store;
+    struct store_scan what = {.range = ring_range(rings_newest(w), partition),
+                              .bytes_max = SIZE_MAX};
+    struct wire_record items[SIM_PAGE_MAX];
+    struct store_page page = {.items = items, .cap = SIM_PAGE_MAX, .more = true};
+    struct store_bound cursor;
+    bool has = false;
+
+    while (!has && page.more && s->ops->scan(s, 0, &what, &page) == 0) {
+        for (size_t i = 0; i < page.n; i++)
+            has |=
+                items[i].key.bucket == BUCKET_DECISIONS && must_go(w, partition, &items[i].state);
+        store_bound_set(&cursor, slice_of(page.cursor, page.cursor_len));
+        what.cursor = store_bound_slice(&cursor);
+    }
+    s->ops->read_end(s, 0);
+    return has;
+}
+
+/* Without repair a minority may keep an intent that the others have replaced, and the sweeper's own
+ * slot may lack a decision. */
+static const char *leftover(const struct world *w, uint32_t key)
+{
+    uint32_t partition = check_partition(w, key), n_intents = 0, n_decisions = 0, n_allowed;
+    struct ring_entry e;
+
+    ring_lookup(rings_newest(w), partition, &e);
+    n_allowed = w->compare_ms ? 0 : e.n_counted / 2;
+    for (uint32_t s = 0; s < e.n_slots; s++) {
+        const struct node *n = &w->nodes[e.slots[s].node];
+
+        if (e.slots[s].state != SLOT_READY)
+            continue;
+        n_intents += !check_is_dropped(w, key) && disk_stored(w, n, key).intent;
+        n_decisions += w->txn->outcome_ms && w->compare_ms && partition < SIM_PARTITIONS &&
+                       has_decision(w, n, partition);
+    }
+    return n_intents > n_allowed ? "an intent" : n_decisions > 0 ? "a decision" : NULL;
+}
+
+void txn_await_tidy(struct world *w)
+{
+    uint64_t limit_us = w->now_us + TIDY_US;
+
+    for (uint32_t key = 0; key < w->n_keys && !w->failed; key++) {
+        while (!w->failed && leftover(w, key) && w->now_us < limit_us)
+            sim_run_for(w, 500 * MS);
+        if (leftover(w, key))
+            sim_fail(w, "%s is left in the partition of key %u", leftover(w, key), key);
+    }
+    w->stats.covers[COVER_TXN_TIDY] += w->purge_age_ms && w->txn->outcome_ms;
+}
