@@ -163,6 +163,7 @@ struct op_strong {
     uint64_t epoch;              /* of the ring that op.entry is from */
     int refusal;                 /* why the client's write has failed, and is not tried again */
     uint64_t arrival;            /* its number among the requests that were queued here */
+    uint64_t heard_ms;           /* TAKE: when its coordinator has last shown that it lives */
     uint64_t covers;             /* requests up to this number came before the round began */
     uint64_t term;               /* of the round */
     struct version open;         /* the record that carries it, while that may become chosen */

@@ -4,7 +4,9 @@
  * request that needs no end of the intent goes in front of them, one at a time. So the intent's
  * APPLY or UNDO gets through, and the request that has waited longest comes next.
  *
- * If the intent stays, the first request has its transaction barred. The clock only says when.
+ * If the intent stays, the first request has its transaction barred. The clock only says when: a
+ * second after the coordinator's last sign of life. That also goes for its TAKEs that still wait,
+ * or each of a dead coordinator's would hold the key for another second.
  */
 #include "server/core/strong/strong_impl.h"
 
@@ -46,12 +48,44 @@ static void overtake(struct worker *w, struct op *op)
     strong_wake(w, op);
 }
 
+bool hold_takes_sign(const struct worker *w, struct strong_key *key, const struct op *sign)
+{
+    if (sign->strong.update.kind != UPDATE_LOOK || !sign->strong.attempt.id ||
+        list_empty(&key->queue))
+        return false;
+    for (struct list *at = key->queue.next; at != &key->queue; at = at->next) {
+        struct op *op = list_entry(at, struct op, strong.in_key);
+
+        if (op->strong.attempt.id == sign->strong.attempt.id)
+            op->strong.heard_ms = w->now_ms;
+    }
+    if (key->known && hold_is_own(sign, copy_state(key->known)))
+        hold_renew(w, key);
+    return true;
+}
+
 void hold_enqueued(struct worker *w, struct op *op)
 {
     const struct strong_key *key = op->strong.key;
 
     if (first_of(key)->stage == STAGE_HELD && !hold_stops(op, copy_state(key->known)))
         overtake(w, op);
+}
+
+static uint64_t patience_end_ms(const struct op *take)
+{
+    return max_u64(take->begun_ms, take->strong.heard_ms) + TXN_PATIENCE_MS;
+}
+
+bool hold_is_forsaken(const struct worker *w, const struct op *take)
+{
+    return patience_end_ms(take) <= w->now_ms;
+}
+
+void hold_begin(const struct op *take)
+{
+    take->strong.key->held = take->state.origin.actor;
+    take->strong.key->resolve_ms = patience_end_ms(take);
 }
 
 void hold_renew(const struct worker *w, struct strong_key *key)

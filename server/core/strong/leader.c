@@ -33,6 +33,10 @@ void leader_enqueue(struct worker *w, struct op *op, struct effects *out)
     struct strong_key *key =
         term_prepare(w, op->partition) ? keys_open(&all->keys, op->token, &op->key) : NULL;
 
+    if (key && strong_is_step(op) && hold_takes_sign(w, key, op)) {
+        answer_result(w, op, &(struct wire_update_result){0}, out);
+        return;
+    }
     /* One key gets half of the worker's admission at most: its queue must not shut others out. */
     if (!key || (key->n_queued >= (w->writes.limit + 1) / 2 && !strong_frees(&op->strong.update))) {
         answer_error(w, op, key ? ERR_OVERLOADED : ERR_NO_MEMORY, out);
@@ -180,6 +184,8 @@ void leader_review(struct worker *w, struct op *op, struct effects *out)
     if (state == ROUND_WON) {
         note_chosen(w, op);
         s->is_on_all |= op->need > strong_majority(op);
+        if (op->state.intent && !s->restamps)
+            hold_begin(op);
         if (s->restamps)
             round_end(w, op);
         else

@@ -98,6 +98,8 @@ static int judge_key(struct worker *w, struct op *op, const struct state *record
     }
     if (takes && !items_survey(op->strong.value, &needs))
         return ERR_BAD_REQUEST;
+    if (takes && hold_is_forsaken(w, op))
+        return ERR_DEADLINE;
     if ((record->expires_ms || needs.time) &&
         !clock_expiry_ms(&w->clock, w->now_ms, strong_majority(op) == 1, &time_ms))
         return ERR_CLOCK;

@@ -183,8 +183,15 @@ bool hold_is_own(const struct op *op, const struct state *record);
 bool hold_stops(const struct op *op, const struct state *record);
 /* Lets the first request of a queue wait at the key's known intent. */
 void hold_wait(struct worker *w, struct op *op, struct effects *out);
+/* True if the request is a coordinator's sign of life, and has been noted without a place in the
+ * queue. Its answer is not read. */
+bool hold_takes_sign(const struct worker *w, struct strong_key *key, const struct op *sign);
 /* For a request that was queued behind others: lets it pass them, if only they have to wait. */
 void hold_enqueued(struct worker *w, struct op *op);
+/* True if the coordinator of the TAKE is silent: its intent would be barred at once. */
+bool hold_is_forsaken(const struct worker *w, const struct op *take);
+/* Notes the intent that the TAKE has written, in op.state. */
+void hold_begin(const struct op *take);
 /* Gives the key's known intent its whole time again. */
 void hold_renew(const struct worker *w, struct strong_key *key);
 

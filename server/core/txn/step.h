@@ -3,8 +3,8 @@
  * Each step is linearizable, and harmless if it comes late or twice. So an error never says that it
  * had no effect. A step is a struct wire_lead, and these are the fields that it uses:
  *
- *   LOOK    gives_old: with the value. waits. attempt.id: of a pass that still runs, for whose
- *           intent others then wait longer
+ *   LOOK    gives_old: with the value. waits. With attempt.id it is only a sign of life of
+ *           that pass, for which others then wait longer
  *           -> the key's state; or only `intent`: it is held
  *   TAKE    value: the items (../value/items.h). gives_old, waits. attempt: the pass's id, the mark
  *           -> done, `intent` and the state before. Else as LOOK: it is held, or an item is refused

@@ -222,6 +222,38 @@ static void waiters_get_the_key_in_the_order_of_their_arrival(void **state)
     assert_string_equal(txn_await(s, 5), "done 5");
 }
 
+/* Clients 1 to 5 wait at a, each in a careful pass of C, behind a transaction of A. */
+static void queue_five(struct txn_scene *s)
+{
+    txn_hold(s, PEER_LEAD, UPDATE_COMMIT, NULL);
+    txn_begin(s, 0, A, "add a 1");
+    for (uint32_t i = 1; i <= 5; i++)
+        txn_begin(s, i, C, "add a 1");
+}
+
+static void the_waiters_of_a_dead_coordinator_share_one_second(void **state)
+{
+    struct txn_scene *s = *state;
+
+    queue_five(s);
+    txn_restart(s, C);
+    assert_string_equal(txn_go_on(s), "done 1");
+    txn_begin(s, 6, B, "add a 1");
+    cluster_pass(s->c, TXN_FREE_MS);
+    assert_string_equal(s->clients[6].text, "done 2");
+}
+
+static void the_waiters_of_a_living_coordinator_keep_their_places(void **state)
+{
+    struct txn_scene *s = *state;
+
+    queue_five(s);
+    cluster_pass(s->c, 2ull * TXN_FREE_MS);
+    assert_string_equal(txn_go_on(s), "done 1");
+    assert_string_equal(txn_await(s, 1), "done 2");
+    assert_string_equal(txn_await(s, 5), "done 6");
+}
+
 static void transactions_in_a_circle_end_without_any_time_out(void **state)
 {
     static const char *const items[] = {"add a 1; add b 1", "add b 1; add c 1", "add c 1; add a 1",
@@ -493,6 +525,8 @@ int main(void)
         TXN_TEST(a_careful_pass_takes_all_keys_in_their_order),
         TXN_TEST(a_key_that_a_careful_pass_only_reads_keeps_its_version),
         TXN_TEST(waiters_get_the_key_in_the_order_of_their_arrival),
+        TXN_TEST(the_waiters_of_a_dead_coordinator_share_one_second),
+        TXN_TEST(the_waiters_of_a_living_coordinator_keep_their_places),
         TXN_TEST(transactions_in_a_circle_end_without_any_time_out),
         TXN_TEST(a_careful_pass_that_waits_long_is_not_barred),
         TXN_TEST(a_careful_pass_that_is_refused_frees_its_keys),
