@@ -15,7 +15,8 @@ ping to the next. Rounds are short and the median counts: what nodes do now and 
 Then the same requests go to a range bucket, where they may take RANGE_FACTOR_MAX times as many.
 
 --beside OTHER counts gets, puts and adds in a strong bucket instead, of this build and of another,
-and fails if this one takes over BESIDE_GROWTH_MAX more.
+and fails if this one takes over BESIDE_GROWTH_MAX more. There the lower quartile of the rounds
+counts, since on a busy machine the median moves by more than that bound.
 
     tests/bench/instructions.py [--build build] [--record]     --record: writes instructions.json
     tests/bench/instructions.py [--build build] --beside ../old/build
@@ -166,7 +167,11 @@ def load(c, bucket, operation, depth, numbers):
     return refused
 
 
-def per_request(nodes, c, bucket, operation, depth):
+def lower_quartile(counts):
+    return sorted(counts)[len(counts) // 4]
+
+
+def per_request(nodes, c, bucket, operation, depth, typical):
     counts, refused = [], 0
     nodes.counted()
     for first in range(0, ROUNDS * REQUESTS, REQUESTS):
@@ -174,7 +179,7 @@ def per_request(nodes, c, bucket, operation, depth):
         counts.append(nodes.counted())
     if refused > ROUNDS * REQUESTS // 50:  # some may be, if the machine is busy
         sys.exit(f"instructions: {refused} of {ROUNDS * REQUESTS} requests were refused")
-    return round(statistics.median(counts) / REQUESTS)
+    return round(typical(counts) / REQUESTS)
 
 
 def cases_of(n, kinds=("", RANGE), operations=("get", "put")):
@@ -192,7 +197,7 @@ def fill(c, kind):
     return bucket
 
 
-def measure(build, pb, n, cases):
+def measure(build, pb, n, cases, typical=statistics.median):
     """{case: instructions per request} of n nodes."""
     if not cases:
         return {}
@@ -206,7 +211,7 @@ def measure(build, pb, n, cases):
         for case, (kind, operation, depth) in cases.items():
             if kind not in buckets:
                 buckets[kind] = fill(c, kind)
-            found[case] = per_request(nodes, c, buckets[kind], operation, depth)
+            found[case] = per_request(nodes, c, buckets[kind], operation, depth, typical)
     finally:
         nodes.stop()
         shutil.rmtree(directory)
@@ -236,7 +241,7 @@ def compare_builds(build, other, pb):
     is_grown = False
     for n in 1, 3:
         cases = cases_of(n, [STRONG], ("get", "put", "add"))
-        ours, theirs = measure(build, pb, n, cases), measure(other, pb, n, cases)
+        ours, theirs = (measure(b, pb, n, cases, lower_quartile) for b in (build, other))
         for case in cases:
             growth = ours[case] / theirs[case] - 1
             print(f"{case:30} {ours[case]:>8,}   beside {theirs[case]:>8,}   {growth:+.2%}",
