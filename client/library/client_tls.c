@@ -26,14 +26,6 @@ static char *absolute(const char *dir)
     return path;
 }
 
-static void note_user(struct client_uv *e)
-{
-    struct tls_state state;
-
-    tls_files_state(e->files, &state);
-    memcpy(e->session->certified, state.self.name, sizeof(e->session->certified));
-}
-
 int client_uv_use_tls(struct client_uv *e, const char *dir, char why[TLS_WHY_BYTES])
 {
     char *path = absolute(dir);
@@ -42,8 +34,6 @@ int client_uv_use_tls(struct client_uv *e, const char *dir, char why[TLS_WHY_BYT
     e->sealed = malloc(CLIENT_TLS_READ_BYTES);
     r = path && e->sealed ? tls_files_open(path, TLS_OF_CLIENT, &e->files, why) : -ERR_NO_MEMORY;
     free(path);
-    if (r == 0)
-        note_user(e);
     e->files_ms = client_uv_clock();
     e->session->pool.has_tls = true;
     return r;
@@ -56,10 +46,8 @@ void client_tls_look(struct client_uv *e)
     if (uv_now(&e->loop) < e->files_ms + LOOK_MS)
         return;
     e->files_ms = uv_now(&e->loop);
-    if (tls_files_look(e->files, why) != TLS_LOOK_TAKEN)
-        return;
-    note_user(e);
-    session_note_files(e->session);
+    if (tls_files_look(e->files, why) == TLS_LOOK_TAKEN)
+        session_note_files(e->session);
 }
 
 /* Breaks the link, after a try to send the alert that tells the node why. */
@@ -81,6 +69,16 @@ static void fail(struct link *l, int code)
     client_link_mark_ready(l);
 }
 
+/* The connection keeps this user, also if the files are replaced by another user's. */
+static void note_user(const struct link *l)
+{
+    struct pool_conn *c = pool_conn(&l->edge->session->pool, l->conn);
+    struct tls_state state;
+
+    tls_files_state(l->edge->files, &state);
+    memcpy(c->certified, state.self.name, sizeof(c->certified));
+}
+
 const char *client_tls_begin(struct link *l)
 {
     struct session_expect whom;
@@ -94,6 +92,7 @@ const char *client_tls_begin(struct link *l)
                                  .name = whom.name[0] ? whom.name : NULL,
                                  .cluster = whom.cluster};
     client_tls_look(l->edge);
+    note_user(l);
     r = tls_session_dial(l->edge->files, &expect, &l->tls);
     if (r == 0)
         r = tls_session_shake(l->tls, &none, &l->sealed);

@@ -114,6 +114,8 @@ struct pool_conn {
     uint64_t eased_ms;       /* when flight_bytes_max was last lowered; 0: never */
     uint64_t up_ms;          /* when it came up */
     uint64_t credentials;    /* the session's number of them when it was connected */
+    /* The user of the certificate that it has shown; empty without one. The edge sets it. */
+    char certified[LIMIT_NAME_BYTES + 1];
 };
 
 struct pool_target {

@@ -235,8 +235,6 @@ struct session {
     struct hot hot;
     uint64_t credentials; /* grows when the password or the files of TLS change */
     struct login login;
-    char certified[LIMIT_NAME_BYTES +
-                   1];    /* the user of the handle's certificate; the edge sets it */
     struct spares spares; /* the edge uses them too */
 };
 

@@ -182,8 +182,8 @@ void entry_change_ended(struct session *s, uint64_t now_ms, int code);
 
 /* Before a request is packed: sets is_strong, `attempt`, and with an attempt `until`. */
 void strong_prepare(struct session *s, struct session_slot *r, uint64_t now_ms);
-/* Before a transaction is packed: notes who sends it. Fails the question for somebody else's
- * outcome, and returns that error. */
+/* Before a transaction is packed: notes who sends it. Fails a repeat or a question about attempts
+ * of another user or cluster, which the node would not find, and returns that error. */
 int strong_check_sender(struct session *s, struct session_slot *r);
 /* The kinds have changed: writes in flight may turn out to be strong. */
 void strong_note_kinds(struct session *s);

@@ -178,10 +178,11 @@ void strong_prepare(struct session *s, struct session_slot *r, uint64_t now_ms)
 
 int strong_check_sender(struct session *s, struct session_slot *r)
 {
-    struct slice user = login_is_set(&s->login) ? login_user(&s->login) : slice_str(s->certified);
+    const char *certified = pool_conn(&s->pool, r->conn)->certified;
+    struct slice user = login_is_set(&s->login) ? login_user(&s->login) : slice_str(certified);
     struct ticket_sender we = ticket_sender_of(user, &s->cluster_id);
 
-    if (!slot_asks_outcome(r)) {
+    if (!r->wire.attempt.doubt_last) {
         r->sender = we;
     } else if (we.cluster && r->sender.cluster && we.cluster != r->sender.cluster) {
         slot_fail(s, r, ERR_WRONG_CLUSTER, SESSION_OTHER_CLUSTER);

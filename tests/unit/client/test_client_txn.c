@@ -66,6 +66,13 @@ static void begin_asking(struct story *t)
     EXPECT(t, "send a txn");
 }
 
+static void certify(struct story *t, char node, const char *user)
+{
+    struct pool_conn *c = pool_conn(&t->s.pool, conn_of(t, node));
+
+    snprintf(c->certified, sizeof(c->certified), "%s", user);
+}
+
 static void tell(struct story *t, struct wire_txn_result result)
 {
     reply_to(t, sent_of(t, "txn"), (struct wire_response){.u.txn = result});
@@ -377,7 +384,7 @@ static void only_the_sender_may_ask_for_an_outcome(void **state)
 
         begin_strong(&t);
         t.s.cluster_id.b[0] = 1;
-        snprintf(t.s.certified, sizeof(t.s.certified), "ann");
+        certify(&t, 'a', "ann");
         ask_for(&t, cases[i].user, (struct wire_id){.b = {cases[i].cluster}});
         assert_true(session_next(&t.s, t.now, &a) && a.type == SESSION_SEND);
         assert_int_equal(session_pack(&t.s, t.now, a.slot, &out), cases[i].code);
@@ -385,6 +392,31 @@ static void only_the_sender_may_ask_for_an_outcome(void **state)
         buf_deinit(&out);
         end(&t);
     }
+}
+
+/* The handle's certificate was replaced between its two connections. As bob it would find no
+ * earlier attempt, and be done twice. */
+static void a_doubt_is_not_repeated_as_another_user(void **state)
+{
+    struct session_action a;
+    struct buf out = {0};
+    struct story t;
+
+    begin_strong(&t);
+    certify(&t, 'a', "ann");
+    certify(&t, 'b', "bob");
+    transaction(&t, "y", UPDATE_PUT, 0);
+    EXPECT(&t, "send a txn");
+    down(&t, 'a');
+    do
+        assert_true(session_next(&t.s, t.now, &a));
+    while (a.type != SESSION_SEND);
+    assert_int_equal(session_pack(&t.s, t.now, a.slot, &out), -ERR_DENIED);
+    assert_int_equal(out.len, 0);
+    assert_true(session_next(&t.s, t.now, &a) && a.type == SESSION_DONE);
+    assert_int_equal(a.done.code, -ERR_UNKNOWN_OUTCOME);
+    assert_int_equal(a.done.sender.user, ticket_sender_of(slice_str("ann"), &t.s.cluster_id).user);
+    end(&t);
 }
 
 /* Tickets lie in scripts and logs, and a later version must read them. */
@@ -439,6 +471,7 @@ int main(void)
         cmocka_unit_test(the_question_for_an_outcome_is_repeated_unchanged),
         cmocka_unit_test(a_forgotten_outcome_is_not_asked_for_again),
         cmocka_unit_test(only_the_sender_may_ask_for_an_outcome),
+        cmocka_unit_test(a_doubt_is_not_repeated_as_another_user),
         cmocka_unit_test(a_ticket_has_a_fixed_form_and_is_read_in_either_case),
         cmocka_unit_test(no_ticket_with_one_mistake_is_read),
     };
