@@ -15,6 +15,7 @@
 #define PROGRESS_CELLS 20
 
 static atomic_bool got_signal, ends_at_once, catches_all;
+static atomic_int second_exit_code; /* 0: none was set */
 
 void progress_init(struct progress *p, const struct cli *cli, const char *what)
 {
@@ -84,6 +85,8 @@ static void on_signal(int number)
     (void)number;
     if (ends_at_once)
         _exit(CLI_INTERRUPTED);
+    if (got_signal && second_exit_code)
+        _exit(second_exit_code);
     got_signal = true;
     if (catches_all)
         return;
@@ -105,6 +108,11 @@ void interrupt_catch(void)
 void interrupt_catch_all(bool all)
 {
     catches_all = all;
+}
+
+void interrupt_second_exits(int code)
+{
+    second_exit_code = code;
 }
 
 bool interrupted(void)

@@ -30,6 +30,9 @@ bool interrupted(void);
 /* While `all` is set, a second signal does not end the process either: for a call that stops soon
  * and whose result must be told. timeout(1) sends its signal twice. */
 void interrupt_catch_all(bool all);
+/* After interrupt_catch_all: a second signal ends the process again, but with this exit code. For
+ * work that is done, which the exit code of a signal would deny. */
+void interrupt_second_exits(int code);
 /* While `at_once` is set, the first signal ends the process too, with exit code 130: for a call
  * that blocks and cannot be stopped. Returns false, and sets nothing, after a signal. */
 bool interrupt_ends_process(bool at_once);

@@ -20,6 +20,7 @@ import threading
 from pathlib import Path
 
 from client import frame, load_schemas
+from fake_node import FakeNode
 from harness import START_S, check, chosen, equal, free_port, has, run_all, wait_until
 from nodes import Nodes
 from terminal import CLEAN, CTRL_C, CTRL_D, PROMPT, UP, Terminal
@@ -28,6 +29,7 @@ QUOITD, QUOIT, SCHEMAS, SOURCE = (Path(a).resolve() for a in sys.argv[1:5])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-txn-")
 PB = load_schemas(SCHEMAS, SCRATCH.name)
 ERROR, USAGE, NOT_DONE, REFUSED, UNKNOWN, SAFETY, LOST, INTERRUPTED = 1, 2, 3, 4, 6, 9, 10, 130
+DEADLINE_CODE = 11
 
 
 def command(port, *args):
@@ -211,6 +213,20 @@ def a_commit_whose_output_fails_is_told_as_done(c):
     equal(quoit(c, "get", "printed")[0], b"2")
 
 
+def signals_that_end_the_printing_do_not_deny_the_commit(c):
+    def has_ended():
+        p.send_signal(signal.SIGINT)
+        return p.poll() is not None
+    quoit(c, "put", "wide", "-", lines=b"w" * (2 << 20))  # more than a pipe holds
+    with start(c.clients[0]) as p:
+        p.stdin.write(b"add unread 1\nget wide")
+        p.stdin.close()
+        check(p.stdout.read(1), "it prints")
+        wait_until("the signals end it", has_ended)
+        equal(p.returncode, LOST)
+    equal(quoit(c, "get", "unread")[0], b"1")
+
+
 def names_of(told, prefix=""):
     names = {prefix + name for name in told}
     for item in told.get("items") or []:
@@ -316,6 +332,14 @@ def an_interrupted_read_has_no_ticket(c):
           (b"", "quoit: txn: interrupted; nothing was written."))
 
 
+def a_timeout_that_leaves_no_doubt_is_no_unknown_outcome(c):
+    late = PB.Error(code=DEADLINE_CODE, text=b"too late")
+    buckets = PB.BucketResult(buckets=[{"id": 2, "name": b"bank", "kind": 1}])
+    for found, lines in (late, "add k 1"), (buckets, "get k"):
+        with FakeNode(PB, {"bucket": lambda _: found, "txn": lambda _: late}) as node:
+            has(txn(c, lines, port=node.address.rpartition(":")[2], code=ERROR)[1], "no answer in")
+
+
 def a_lost_answer_is_done_once_and_loses_only_the_values(c):
     out, err = txn(c, "add once 1\nadd twice 2", port=Relay(c, "first answer").port, code=LOST)
     equal(out, b"")
@@ -387,10 +411,12 @@ TESTS = [each_verb_does_what_its_command_does,
          what_the_cluster_refuses_names_its_line_and_the_cure, files_are_read_as_people_save_them,
          lines_behind_txn_need_their_commit, an_input_that_a_signal_cuts_short_commits_nothing,
          a_terminal_gets_a_hint_and_ctrl_d_commits, a_commit_whose_output_fails_is_told_as_done,
+         signals_that_end_the_printing_do_not_deny_the_commit,
          the_json_is_what_the_page_says_and_has_versions_for_a_check,
          single_writes_take_if_at_least, after_a_signal_the_ticket_tells_that_it_was_done,
          after_a_signal_the_ticket_tells_that_it_was_not_done, an_interrupted_read_has_no_ticket,
          a_lost_answer_is_done_once_and_loses_only_the_values,
+         a_timeout_that_leaves_no_doubt_is_no_unknown_outcome,
          the_shell_collects_lines_until_commit, a_paste_with_a_mistake_commits_nothing,
          the_end_of_the_shell_discards_and_says_so]
 

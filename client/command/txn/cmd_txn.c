@@ -47,8 +47,11 @@ static int send_items(struct cli *cli, const struct script *s)
         return CLI_INTERRUPTED;
     quoit_stop_when(cli->q, is_interrupted, NULL);
     quoit_txn(cli->q, items, s->n_items, &told, &cli_at_once, &r);
-    /* The ticket is told before a signal may end the process; results may wait for a full pipe. */
-    interrupt_catch_all(r.code == -QUOIT_ERR_UNKNOWN_OUTCOME);
+    /* Results may wait for a full pipe. A ticket is told before a signal may end the process. */
+    if (s->writes && (r.code == 0 || r.code == QUOIT_DONE_BEFORE))
+        interrupt_second_exits(CLI_PARTIAL);
+    else
+        interrupt_catch_all(r.code == -QUOIT_ERR_UNKNOWN_OUTCOME);
     return txn_view_tell(cli, s, &told, &r);
 }
 
@@ -63,7 +66,7 @@ static int find_buckets(const struct cli *cli, struct script *s)
         code = cli_connect_bucket(&at);
         s->lines[i].cli.bucket = at.bucket;
     }
-    return code;
+    return code == CLI_UNKNOWN ? CLI_ERROR : code; /* a time-out; exit code 6 has a ticket */
 }
 
 static int read_script(struct cli *cli, struct script **ret)
