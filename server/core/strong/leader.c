@@ -115,7 +115,7 @@ static int check_slots(const struct worker *w, const struct op *op)
     }
     if (n_up < op->need || (op->level == LEVEL_ALL && n_filling > 0))
         return ERR_NO_QUORUM;
-    if (!rule_adds_data(&op->strong.update))
+    if (op->strong.is_spared || !rule_adds_data(&op->strong.update))
         return 0;
     return n_roomy > 0 && n_roomy < op->need ? ERR_NO_SPACE : 0;
 }

@@ -43,7 +43,7 @@ static void ask(struct worker *w, struct op *op, uint32_t slot, struct effects *
         msg.u.put.first_hand = false;
         msg.u.put.source = 0;
         msg.u.put.needed = s->restamps || s->update.kind == UPDATE_EXPIRE || /* neither adds data */
-                           strong_frees(&s->update);
+                           s->is_spared;
         op->slots[slot].maybe = true;
     } else if (op->stage == STAGE_QUESTION) {
         msg.type = PEER_GET;

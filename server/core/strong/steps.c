@@ -98,6 +98,7 @@ static int judge_key(struct worker *w, struct op *op, const struct state *record
     }
     if (takes && !items_survey(op->strong.value, &needs))
         return ERR_BAD_REQUEST;
+    op->strong.is_spared = !needs.space;
     if (takes && hold_is_forsaken(w, op))
         return ERR_DEADLINE;
     if ((record->expires_ms || needs.time) &&
@@ -209,6 +210,7 @@ void steps_carry_out(struct worker *w, struct op *op, uint64_t term, struct blob
     s->shown = blob_ref(known);
     s->result = (struct wire_update_result){0};
     s->error = 0;
+    s->is_spared = true;
     if (s->update.kind >= UPDATE_COMMIT)
         s->error = judge_decision(w, op, copy_state(known), &verdict);
     else if (s->update.kind >= UPDATE_APPLY)

@@ -42,8 +42,8 @@ static inline bool strong_is_step(const struct op *op)
     return op->strong.update.kind >= UPDATE_LOOK;
 }
 
-/* True for a step that decides a transaction or frees its keys. Neither overload nor full disks
- * refuse it, because other requests wait for it. */
+/* True for a step that decides a transaction or frees its keys. Overload does not refuse it,
+ * because other requests wait for it. */
 static inline bool strong_frees(const struct wire_update *update)
 {
     return update->kind >= UPDATE_APPLY;

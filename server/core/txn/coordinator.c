@@ -21,6 +21,15 @@
 /* Time between two signs of life to the leaders of the keys that are held. One may be lost. */
 #define TXN_RENEW_MS (TXN_PATIENCE_MS * 2u / 5u)
 
+/* Keys whose values, of any size, a worker can hold at once (WORKER_INFLIGHT_BYTES). With more, an
+ * overload may be the pass's own doing, and a careful pass gets through. */
+#define TXN_SURE_KEYS 2u
+
+#define TEXT_CLOSED                                                                                \
+    "the key lies in a closed part of its bucket, which a transaction can neither read nor "       \
+    "write: "                                                                                      \
+    "leave it out. `quoit admin partitions BUCKET` shows what is open"
+
 /* ---- asking -------------------------------------------------------------------------------- */
 
 static void ask(struct worker *w, struct txn *txn, const struct wire_lead *step, uint32_t place,
@@ -198,6 +207,17 @@ static void note_conflict(struct txn *txn)
         txn->trouble = TROUBLE_CONFLICT;
 }
 
+static void recv_key_error(struct txn *txn, const struct txn_key *key, struct wire_error error)
+{
+    if (error.code == ERR_OVERLOADED && !txn->is_careful && txn->n_keys > TXN_SURE_KEYS) {
+        note_conflict(txn);
+        return;
+    }
+    if (error.code == ERR_REFUSED && !key->needs.space)
+        error.text = slice_str(TEXT_CLOSED);
+    reply_keep_error(txn, &error, key->first_item + 1);
+}
+
 static void recv_taken(struct worker *w, struct txn *txn, struct txn_key *key, uint64_t token,
                        const struct wire_update_result *shown)
 {
@@ -286,8 +306,10 @@ static void recv_answer(struct worker *w, struct op_inside *asker, const struct 
         recv_commit(w, txn, reply, out);
     else if (txn->stage == TXN_STAGE_APPLY)
         txn->trouble = step_has_finished(reply) ? txn->trouble : TROUBLE_ERROR;
+    else if (reply->error.code && txn->stage == TXN_STAGE_BAR)
+        reply_keep_error(txn, &reply->error, 0);
     else if (reply->error.code)
-        reply_keep_error(txn, &reply->error, txn->stage == TXN_STAGE_BAR ? 0 : key->first_item + 1);
+        recv_key_error(txn, key, reply->error);
     else if (txn->stage == TXN_STAGE_BAR)
         recv_bar(w, txn, reply->result.value, out);
     else if (txn->stage == TXN_STAGE_TAKE)

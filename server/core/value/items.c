@@ -101,6 +101,7 @@ bool items_survey(struct slice items, struct items_needs *ret)
         ret->value |= gives_value(u) || u->condition == IF_VALUE || u->condition == IF_AT_LEAST;
         ret->time |= rule_needs_time(u, bucket_ttl_ms);
         ret->write |= u->kind < UPDATE_GET;
+        ret->space |= u->kind < UPDATE_GET && rule_adds_data(u);
     }
     return bucket_ttl_ms <= LIMIT_TTL_MS;
 }

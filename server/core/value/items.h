@@ -31,6 +31,7 @@ struct items_needs {
     bool value; /* the key's value, and not only its presence, version and moment */
     bool time;
     bool write;
+    bool space; /* an item stores a value */
 };
 
 /* False: the bytes are malformed. The other functions take only bytes that have passed here. */

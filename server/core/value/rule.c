@@ -15,8 +15,7 @@ bool rule_looks(const struct wire_update *update)
 
 bool rule_adds_data(const struct wire_update *update)
 {
-    return update->kind != UPDATE_DELETE && update->kind != UPDATE_EXPIRE &&
-           update->kind < UPDATE_APPLY;
+    return update->kind != UPDATE_DELETE && update->kind != UPDATE_EXPIRE;
 }
 
 bool rule_needs_time(const struct wire_update *update, uint64_t bucket_ttl_ms)

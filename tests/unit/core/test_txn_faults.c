@@ -1,4 +1,5 @@
 /* test_txn_faults: transactions on dropped buckets, full disks, and busy or stopping workers. */
+#include "proto/chars.h"
 #include "tests/unit/core/txn_scene.h"
 
 #define BOTH "add a 1; add b 1"
@@ -121,6 +122,31 @@ static void full_disks_refuse_a_transaction_that_writes(void **state)
         assert_string_equal(txn_ask(s, C, BOTH), "NO_SPACE item 1");
         assert_string_equal(txn_ask(s, C, "get a; get b"), "done 0 -");
     }
+}
+
+static void full_disks_take_a_transaction_that_only_deletes(void **state)
+{
+    struct txn_scene *s = *state;
+
+    assert_string_equal(txn_ask(s, C, BOTH), "done 1 1");
+    fill_disks(s, CLUSTER_NODES);
+    assert_string_equal(txn_ask(s, C, "del a; put b 2"), "NO_SPACE item 2");
+    assert_string_equal(txn_ask(s, C, "del a; del b =1"), "done");
+    assert_string_equal(txn_read(s, C, "a b"), "- -");
+}
+
+static void large_old_values_are_taken_one_after_the_other(void **state)
+{
+    struct txn_scene *s = *state;
+    char items[TXN_TEXT_BYTES] = "", put[32];
+
+    for (uint32_t i = 0; i < LIMIT_INFLIGHT_BYTES / (7u << 20) + 1; i++) {
+        snprintf(put, sizeof put, "put a%u #%u", i, 7u << 20);
+        txn_do(s, A, put);
+        chars_append(items, sizeof items, "%sput a%u 1", i ? "; " : "", i);
+    }
+    assert_string_equal(txn_ask(s, C, items), "done");
+    assert_int_equal(strong_stats_of(s->strong, C).n_txn_careful, 1);
 }
 
 static void disks_that_fill_after_the_commit_take_the_rest(void **state)
@@ -253,6 +279,8 @@ int main(void)
         TXN_TEST(a_waiter_at_an_intent_of_a_dropped_bucket_ends),
         TXN_TEST(a_repeat_finds_its_outcome_after_a_drop),
         TXN_TEST(full_disks_refuse_a_transaction_that_writes),
+        TXN_TEST(full_disks_take_a_transaction_that_only_deletes),
+        TXN_TEST(large_old_values_are_taken_one_after_the_other),
         TXN_TEST(disks_that_fill_after_the_commit_take_the_rest),
         TXN_TEST(full_disks_take_a_bar_and_an_undo),
         cmocka_unit_test(a_table_full_of_waiters_does_not_keep_the_apply_out),
