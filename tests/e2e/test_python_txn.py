@@ -146,7 +146,8 @@ def mistakes_are_told(db, bank, other):
     raises(quoit.Invalid, "one client", txn.on, other)
     raises(TypeError, "Client.bucket", txn.on, "bank")
     raises(TypeError, "takes str", txn.put, "k", 1)
-    raises(quoit.Invalid, "empty", txn.commit)
+    raises(quoit.Invalid, "empty", bank.transaction().commit)
+    raises(quoit.Invalid, "needs a condition", txn.commit)
     raises(quoit.Invalid, "has ended", txn.get, "k")
     error = raises(quoit.Invalid, "100 items", commit, bank, *[("add", "n")] * 101)
     check("bytes" not in str(error), str(error))
@@ -156,6 +157,26 @@ def mistakes_are_told(db, bank, other):
         raises(quoit.Invalid, part, db.was_done, ticket)
     raises(TypeError, "must be str", db.was_done, None)
     equal(commit(bank, *[("add", "n")] * 100), list(range(1, 101)))
+
+
+@in_both_clients
+def an_item_whose_failure_is_caught_spoils_the_rest(db, bank, other):
+    async def body(tx):
+        await tx.get("credit")
+        fill(tx)
+
+    def fill(tx):
+        tx.add("credit")
+        raises(TypeError, "", mistake, tx)
+        tx.add("credit")
+    for mistake in (lambda tx: tx.add("debit", 1.5), lambda tx: tx.put("debit", 1),
+                    lambda tx: tx.delete("debit", tpyo=1), lambda tx: tx.expire(None, 60),
+                    lambda tx: tx.check(7, if_present=True), lambda tx: tx.on("bank")):
+        fill(txn := bank.transaction())
+        for call in txn.commit, txn.commit, lambda: transact(bank, body):
+            error = raises(quoit.Invalid, "nothing was written", call)
+            equal(type(error.__cause__), TypeError)
+    equal(other.get("credit"), None)
 
 
 @in_both_clients
@@ -251,6 +272,17 @@ def the_blocking_client_takes_no_async_body(c):
         tx.put("never", "x")
     with quoit.connect(c.endpoints, timeout=LONG_S) as db:
         raises(TypeError, "quoit.aio", db.bucket("bank").transact, body)
+
+
+@in_both_clients
+def a_generator_is_no_body(db, bank, other):
+    def body(tx):
+        yield tx.put("never", "x")
+
+    async def async_body(tx):
+        yield tx.put("never", "x")
+    for generator in body, async_body:
+        raises(TypeError, "generator", bank.transact, generator)
 
 
 def threads_and_tasks_transfer_while_a_reader_sums(c):
@@ -411,6 +443,7 @@ TESTS = [each_item_has_its_result, a_refusal_names_its_item_and_writes_nothing,
          the_blocking_client_takes_no_async_body, threads_and_tasks_transfer_while_a_reader_sums,
          a_task_that_is_cancelled_at_any_point_has_a_ticket_or_has_sent_nothing,
          lost_results_are_no_failure_of_a_body, a_body_does_not_run_again_after_an_unknown_outcome,
+         an_item_whose_failure_is_caught_spoils_the_rest, a_generator_is_no_body,
          a_timeout_gives_a_ticket, ctrl_c_keeps_the_ticket]
 
 if __name__ == "__main__":

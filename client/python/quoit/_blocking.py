@@ -333,7 +333,7 @@ class Bucket(BaseBucket[Out, In]):
             run = runs.next()
             time.sleep(run.pause_s)
             with run.in_body():
-                _txn.refuse_coroutine(result := body(Tx(self, run)))
+                _txn.refuse_unstarted(result := body(Tx(self, run)))
             with run:
                 for request in run.requests():
                     self._commit(request)

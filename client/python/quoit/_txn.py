@@ -5,12 +5,13 @@ quoit_transact blocks, and calls its body from C, so it cannot await one. Its me
 here too: a run's reads become checks, which go before its writes into one transaction.
 """
 
+import functools
 import inspect
 import random
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import Any, Generic, NoReturn, TypeAlias
+from typing import Any, Generic, NoReturn, TypeAlias, TypeVar, cast
 
 from . import _arguments, _native, _results
 from ._arguments import NO_CONDITION, NO_LIFE, UNSET, Data, IfVersion, Ttl, Unset, to_bytes
@@ -29,6 +30,7 @@ _KINDS = {"get": _native.UPDATE_GET, "check": _native.UPDATE_CHECK, "put": _nati
 # An item, its update, and what makes its result of its answer.
 Entry: TypeAlias = "tuple[Item, _native.Update, Callable[[_native.Answer], Any]]"
 Place: TypeAlias = tuple[str, bytes, bytes]  # bucket, key, sort key
+Method = TypeVar("Method", bound=Callable[..., Any])
 
 
 def _entry(item: Item, condition: "_native.Condition", value: bytes = b"", amount: int = 0,
@@ -48,6 +50,7 @@ class Plan:
     def __init__(self) -> None:
         self.entries: list[Entry] = []
         self.is_open = True
+        self.error: Exception | None = None  # to be raised in place of a commit
         # Answers are left here, not returned: a signal handler may raise at any point on the way.
         self._answers: list[_native.Answer] = []
 
@@ -64,10 +67,18 @@ class Plan:
         if not self.is_open:
             raise invalid("this transaction has ended: begin another one")
 
+    def spoil(self, cause: Exception) -> None:
+        if self.is_open and self.error is None:
+            self.error = invalid(f"an item of the transaction has failed, so nothing was written: "
+                                 f"{cause}")
+            self.error.__cause__ = cause
+
     def request(self, how: "_native.Options",
                 entries: list[Entry] | None = None) -> "_native.Request":
         """Its items still have the names of their buckets."""
         self.is_open = False
+        if entries is None and self.error is not None:
+            raise self.error
         items = [(*item[1:], update) for item, update, _ in entries or self.entries]
         return _native.TXN, how, b"", b"", (items, self._answers)
 
@@ -110,13 +121,13 @@ def _conflict(entry: Entry, answer: "_native.Answer") -> Conflict:
 
 
 class Run(Plan):
-    """One run of a body. Its entries are the body's own."""
+    """One run of a body. Its entries are the body's own. Its error is raised only if its reads
+    fit together."""
 
     def __init__(self, how: "_native.Options", pause_s: float) -> None:
         super().__init__()
         self.how, self.pause_s = how, pause_s
         self.reads: dict[Place, _native.Answer] = {}
-        self.error: Exception | None = None  # to be raised, if the reads fit together
         self._is_void = False  # a key that it has read has changed
 
     @contextmanager
@@ -182,11 +193,14 @@ class Runs:
         return Run(self._how, pause_s)
 
 
-def refuse_coroutine(result: object) -> None:
+def refuse_unstarted(result: object) -> None:
     """Its code has not run, so the transaction would seem done."""
     if inspect.iscoroutine(result):
         result.close()
         raise TypeError("the body is an async function: use the client of quoit.aio")
+    if inspect.isgenerator(result) or inspect.isasyncgen(result):
+        raise TypeError("the body gives a generator, whose code has not run: leave out `yield`, "
+                        "and return a list")
 
 
 def outcome_request(ticket: str, how: "_native.Options") -> "_native.Request":
@@ -217,6 +231,18 @@ def ticket_of(error: BaseException) -> str | None:
     return error.ticket if isinstance(error, OutcomeUnknown) else vars(error).get("quoit_ticket")
 
 
+def _spoiling(method: Method) -> Method:
+    """If the caller catches the method's failure, the other items must not commit without it."""
+    @functools.wraps(method)
+    def call(self: "Writes[Any, Any]", /, *args: object, **keywords: object) -> object:
+        try:
+            return method(self, *args, **keywords)
+        except Exception as error:
+            self._plan.spoil(error)
+            raise
+    return cast(Method, call)
+
+
 class Writes(Generic[Out, In]):
     """The items that both kinds of transaction collect. Their arguments are those of Bucket."""
 
@@ -227,12 +253,14 @@ class Writes(Generic[Out, In]):
         self._plan.require_open()
         return Item(verb, self._bucket.name, to_bytes(key, "a key"), to_bytes(sort, "a sort key"))
 
+    @_spoiling
     def _require_same_client(self, bucket: object) -> None:
         if not isinstance(bucket, BaseBucket):
             raise TypeError(f"on takes what Client.bucket gives, not {type(bucket).__name__}")
         if bucket._pool is not self._bucket._pool:
             raise invalid("the buckets of a transaction must be of one client")
 
+    @_spoiling
     def put(self, key: Data, value: In, *, sort: Data = b"", ttl: Ttl | None = None,
             keep_ttl: bool = False, if_absent: bool = False, if_present: bool = False,
             if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
@@ -243,6 +271,7 @@ class Writes(Generic[Out, In]):
             self._bucket._condition(if_absent, if_present, if_version, if_value, if_at_least),
             encode(self._bucket._codec, value), 0, _arguments.life(ttl), keep_ttl, _version))
 
+    @_spoiling
     def delete(self, key: Data, *, sort: Data = b"", if_present: bool = False,
                if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
                if_at_least: int | None = None) -> None:
@@ -252,6 +281,7 @@ class Writes(Generic[Out, In]):
             self._bucket._condition(False, if_present, if_version, if_value, if_at_least),
             result=lambda answer: answer[6]))
 
+    @_spoiling
     def add(self, key: Data, amount: int = 1, *, sort: Data = b"", ttl: Ttl | None = None,
             keep_ttl: bool = False, if_absent: bool = False, if_present: bool = False,
             if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
@@ -263,6 +293,7 @@ class Writes(Generic[Out, In]):
             b"", _arguments.signed(amount, "amount"), _arguments.life(ttl), keep_ttl,
             lambda answer: int(answer[1])))
 
+    @_spoiling
     def expire(self, key: Data, ttl: Ttl, *, sort: Data = b"", if_version: IfVersion = UNSET,
                if_value: In | None | Unset = UNSET, if_at_least: int | None = None) -> None:
         """Will give the value a new expiry time. If the key is absent, that is a Conflict."""
@@ -271,6 +302,7 @@ class Writes(Generic[Out, In]):
             self._bucket._condition(False, False, if_version, if_value, if_at_least),
             life=_arguments.new_life(ttl), result=_version))
 
+    @_spoiling
     def check(self, key: Data, *, sort: Data = b"", if_absent: bool = False,
               if_present: bool = False, if_version: IfVersion = UNSET,
               if_value: In | None | Unset = UNSET, if_at_least: int | None = None) -> None:
@@ -283,11 +315,13 @@ class Writes(Generic[Out, In]):
 
 
 class BaseTransaction(Writes[Out, In]):
+    @_spoiling
     def get(self, key: Data, *, sort: Data = b"") -> None:
         """Will read the value, as the items before this one have left it."""
         self._plan.entries.append(_entry(self._item("get", key, sort), NO_CONDITION,
                                          result=self._bucket._value))
 
+    @_spoiling
     def get_record(self, key: Data, *, sort: Data = b"") -> None:
         """Like get, with the version and the expiry time."""
         item = self._item("get", key, sort)
