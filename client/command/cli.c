@@ -64,6 +64,9 @@ static int set_output(struct cli *cli, const char *name)
 {
     int place = find_item("raw|json|jsonl|table", name);
 
+    if (place < 0 && cli->verb->outputs)
+        return report_usage(cli, "-o %s: not a format; %s has %s", name, cli->verb->name,
+                            cli->verb->outputs);
     if (place < 0)
         return report_usage(cli, "-o %s: not a format; there are raw, json, jsonl, table", name);
     if (!cli->verb->outputs || find_item(cli->verb->outputs, name) >= 0)

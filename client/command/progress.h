@@ -26,6 +26,8 @@ void progress_clear(struct progress *p);
 
 /* From now on the first SIGINT or SIGTERM only sets the flag; the second ends the process. */
 void interrupt_catch(void);
+/* From now on SIGHUP sets the flag too, unless it is ignored, as under nohup(1). */
+void interrupt_catch_hangup(void);
 bool interrupted(void);
 /* While `all` is set, a second signal does not end the process either: for a call that stops soon
  * and whose result must be told. timeout(1) sends its signal twice. */

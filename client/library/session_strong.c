@@ -314,7 +314,10 @@ void strong_answered(struct session *s, uint64_t now_ms, const struct session_sl
 
 void strong_tell_doubt(struct session_slot *r, int code)
 {
+    const char *why = err_text(code); /* behind a semicolon it may say that nothing was written */
+
     snprintf(r->text, sizeof(r->text),
-             "the write was not confirmed, and asking again has failed with %s", err_name(code));
+             "the write was not confirmed, and asking again has failed: %.*s",
+             (int)strcspn(why, ";"), why);
     r->limit = r->actual = 0;
 }

@@ -6,6 +6,7 @@
 
 import contextlib
 import gzip
+import itertools
 import json
 import os
 import re
@@ -29,7 +30,7 @@ QUOITD, QUOIT, SCHEMAS, SOURCE = (Path(a).resolve() for a in sys.argv[1:5])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-txn-")
 PB = load_schemas(SCHEMAS, SCRATCH.name)
 ERROR, USAGE, NOT_DONE, REFUSED, UNKNOWN, SAFETY, LOST, INTERRUPTED = 1, 2, 3, 4, 6, 9, 10, 130
-DEADLINE_CODE = 11
+DEADLINE_CODE, UNKNOWN_OUTCOME_CODE, NOT_STRONG_CODE = 11, 12, 38
 
 
 def command(port, *args):
@@ -127,6 +128,8 @@ def a_mistake_names_its_line_before_anything_is_sent(c):
                            ("put k 'open\nget k", "closing ' is missing"), ("get k\\", "backslash"),
                            ("put k it's\nput l it's", "quote inside a word"), ("get \0", "UTF-8"),
                            ("put k @large", "at most 4 MiB"), ("txn", "not with 'txn'"),
+                           ("get k -c one", "always runs at quorum"),
+                           ("put k #fff", "# began a comment"),
                            ("get" + " k" * 100, "at most 100 items")]:
         err = txn(c, f"put first @large\n{line}", code=USAGE, port=nobody)[1]
         has(err, "quoit: txn: line 2: ")
@@ -141,6 +144,8 @@ def a_wrong_command_line_or_no_line_is_refused(c):
                                   (["bank"], "", "named with -b"), (["."], "", "directory"),
                                   (["get", "k"], "", "standard input"),
                                   (["-c", "all"], "get k", "always runs at quorum"),
+                                  (["-o", "csv"], "get k", "txn has raw|json|jsonl Usage"),
+                                  ([], "txn -o json\nget k\ncommit", "takes only -b"),
                                   (["--outcome", "x"], "", "ticket"),
                                   (["--outcome", "x", "file"], "", "not both"),
                                   ([], "#" * (9 << 20), "quoit import")]:
@@ -151,7 +156,6 @@ def what_the_cluster_refuses_names_its_line_and_the_cure(c):
     quoit(c, "admin", "bucket", "create", "listed", "--kind", "strong", "--by", "list",
           "--listed", "eu", "--only-listed")
     quoit(c, "put", "word", "x")
-    quoit(c, "put", "huge", "-", lines=bytes(5 << 20))
     for line, code, sentence in [("get k -b default", ERROR, "--kind strong"),
                                  ("get k -b bnak", ERROR, "did you mean bank?"),
                                  ("put us:1 v -b listed", SAFETY, "partitions open"),
@@ -160,7 +164,17 @@ def what_the_cluster_refuses_names_its_line_and_the_cure(c):
         has(err, "quoit: txn: line 3: ")
         has(err, sentence)
         check("item " not in err, err)
-    has(txn(c, "put first 1\nget huge", code=ERROR)[1], "reads at most 4 MiB")
+    is_absent(c, "first")
+
+
+def a_value_that_is_too_large_is_told_with_line_key_and_limit(c):
+    quoit(c, "put", "huge", "-", lines=bytes(6 << 20))
+    Path(SCRATCH.name, "large").write_bytes(bytes(3 << 20))
+    for line, limit, end in [("get huge", "more than 4 MiB", "get them outside it."),
+                             ("put huge @large", "must fit 8 MiB", "write their names.")]:
+        err = txn(c, f"put first 1\n{line}", code=ERROR)[1]
+        for part in "txn: line 2: refused at huge: the ", limit, end:
+            has(err, part)
     is_absent(c, "first")
 
 
@@ -178,6 +192,11 @@ def lines_behind_txn_need_their_commit(c):
     has(txn(c, "txn\nadd framed 1\n", code=USAGE)[1], "cut off")
     has(txn(c, "txn\nadd framed 1\ncommit\nadd framed 1\n", code=USAGE)[1], "line 4: ")
     equal(txn(c, "txn\nadd framed 1\ncommit\n# end\n", "-")[0], b"framed\t1\n")
+
+
+def the_line_txn_may_name_the_bucket(c):
+    txn(c, "txn -b other\nput named 1\nput named 2 -b bank\ncommit")
+    equal([quoit(c, "get", "named", "-b", name)[0] for name in ("other", "bank")], [b"1", b"2"])
 
 
 def catches(p, number):
@@ -327,6 +346,29 @@ def after_a_signal_the_ticket_tells_that_it_was_not_done(c):
     is_absent(c, "first")
 
 
+def a_hangup_gives_a_ticket_unless_it_is_ignored(c):
+    before = signal.signal(signal.SIGHUP, signal.SIG_DFL)
+    has(interrupted(c, "request", b"put first 1", signal.SIGHUP, UNKNOWN)[1], "txn --outcome ")
+    relay = Relay(c, "request")
+    signal.signal(signal.SIGHUP, signal.SIG_IGN)
+    with start(relay.port) as p:
+        signal.signal(signal.SIGHUP, before)
+        p.stdin.write(b"put first 1")
+        p.stdin.close()
+        was_sent, is_caught = relay.has_lost.wait(START_S), catches(p, signal.SIGHUP)
+        p.kill()
+    equal((was_sent, is_caught), (True, 0))
+
+
+def a_repeat_that_fails_is_told_in_words_and_denies_no_write(c):
+    buckets = PB.BucketResult(buckets=[{"id": 2, "name": b"bank", "kind": 1}])
+    answers = itertools.chain([PB.Error(code=UNKNOWN_OUTCOME_CODE, retryable=True)],
+                              itertools.repeat(PB.Error(code=NOT_STRONG_CODE)))
+    with FakeNode(PB, {"bucket": lambda _: buckets, "txn": lambda _: next(answers)}) as node:
+        has(txn(c, "add k 1", port=node.address.rpartition(":")[2], code=UNKNOWN)[1],
+            "asking again has failed: this needs a strong bucket. OUTCOME UNKNOWN")
+
+
 def an_interrupted_read_has_no_ticket(c):
     equal(interrupted(c, "answer", b"get k", signal.SIGINT, INTERRUPTED),
           (b"", "quoit: txn: interrupted; nothing was written."))
@@ -393,6 +435,18 @@ def a_paste_with_a_mistake_commits_nothing(c):
     is_absent(c, "first")
 
 
+def a_paste_that_begins_with_another_word_for_txn_runs_nothing(c):
+    with shell(c) as t:
+        for begin, end in [("begin", "commit"), ("MULTI", "discard"), ("tnx -b bank", "rollback"),
+                           ("BEGIN;", "ROLLBACK"), ("start transaction", "commit")]:
+            t.type(f"{begin}\rput first 1\r{end}\r")
+            shown = t.until(PROMPT)
+            has(shown, "txn failed> ")
+            has(shown, "nothing was sent")
+        has(t.enter("gte first"), "did you mean get?")
+    is_absent(c, "first")
+
+
 def the_end_of_the_shell_discards_and_says_so(c):
     with shell(c) as t:
         collect(t, "txn", "bank txn 1")
@@ -418,6 +472,10 @@ TESTS = [each_verb_does_what_its_command_does,
          a_lost_answer_is_done_once_and_loses_only_the_values,
          a_timeout_that_leaves_no_doubt_is_no_unknown_outcome,
          the_shell_collects_lines_until_commit, a_paste_with_a_mistake_commits_nothing,
+         a_paste_that_begins_with_another_word_for_txn_runs_nothing,
+         a_value_that_is_too_large_is_told_with_line_key_and_limit,
+         the_line_txn_may_name_the_bucket, a_hangup_gives_a_ticket_unless_it_is_ignored,
+         a_repeat_that_fails_is_told_in_words_and_denies_no_write,
          the_end_of_the_shell_discards_and_says_so]
 
 if __name__ == "__main__":

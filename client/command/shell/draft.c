@@ -1,6 +1,8 @@
 /* draft: see draft.h. */
 #include "client/command/shell/draft.h"
 
+#include "proto/chars.h"
+
 bool draft_is_begun_by(const struct line *l)
 {
     const char *const *of = l->opt.of;
@@ -18,6 +20,20 @@ bool draft_begin(struct draft *d, struct slice text, const struct opt_values *st
     if (!d->is_checked)
         draft_spoil(d);
     return d->is_checked;
+}
+
+void draft_begin_if_meant(struct draft *d, const char *word)
+{
+    static const char *const others[] = {"begin", "multi", "start", "transaction"};
+    bool is_meant = chars_edits(word, "txn", true) <= 1;
+
+    for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+        is_meant |= !strcmp(word, others[i]);
+    if (!is_meant || d->is_open)
+        return;
+    *d = (struct draft){.is_open = true, .is_spoilt = true};
+    report("a transaction seems to be meant, so the next lines are not run. Type `discard`, and "
+           "begin with `txn` alone.");
 }
 
 bool draft_add(struct draft *d, struct slice text)

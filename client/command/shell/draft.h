@@ -22,6 +22,9 @@ struct draft {
 bool draft_is_begun_by(const struct line *l);
 /* Opens the draft with such a line. False if that line cannot be parsed: the draft is spoilt. */
 bool draft_begin(struct draft *d, struct slice text, const struct opt_values *start);
+/* For a line that has failed, and whose verb is `word`. If that is like `txn`, or begins a
+ * transaction in other stores, opens a spoilt draft: the next lines must not run one by one. */
+void draft_begin_if_meant(struct draft *d, const char *word);
 /* Appends a line. True if the caller is to check the lines now. */
 bool draft_add(struct draft *d, struct slice text);
 /* The check has failed: takes back the last line, and spoils the draft. */

@@ -115,7 +115,7 @@ static void run_in_draft(struct shell *s, struct slice text, const struct words 
     struct draft *d = &s->draft;
     bool is_alone = w->n == first + 1;
 
-    if (is_alone && words_is(w, first, "discard")) {
+    if (is_alone && (words_is(w, first, "discard") || words_is(w, first, "rollback"))) {
         draft_discard(d);
     } else if (is_alone && words_is(w, first, "commit") && d->is_spoilt) {
         report("txn: not committed, since a line was refused.");
@@ -152,6 +152,8 @@ static void run_verb(struct shell *s, struct slice text, const struct words *w)
         draft_begin(&s->draft, text, &s->start->opt); /* its lines must not run one by one */
     else if (is_txn && code == CLI_USAGE && input_drop(&s->input))
         report("the lines behind `txn` were not run: they may have been meant as one transaction");
+    else if (!is_txn && !l.verb && l.opt.n_args > 0)
+        draft_begin_if_meant(&s->draft, l.opt.args[0]);
 }
 
 static bool is_own_word(const struct words *w, size_t index)
@@ -249,6 +251,16 @@ static enum editor_outcome read_command(struct shell *s, struct buf *text, struc
     }
 }
 
+static void refuse_words(struct shell *s, struct words *w)
+{
+    size_t first = words_pasted(w);
+
+    report("%s", w->why);
+    line_lower_verb(w);
+    if (first < w->n)
+        draft_begin_if_meant(&s->draft, words_text(w, first)); /* as in `BEGIN;` */
+}
+
 static void run_command(struct shell *s)
 {
     CLEANUP(buf_deinit) struct buf text = {0};
@@ -267,7 +279,7 @@ static void run_command(struct shell *s)
         if (!is_private(buf_slice(&text)) && text.len <= WORDS_LINE_BYTES_MAX)
             editor_remember(s->editor, buf_slice(&text));
         if (*w.why)
-            report("%s", w.why);
+            refuse_words(s, &w);
         else if (w.n > 0)
             run_words(s, buf_slice(&text), &w);
     }

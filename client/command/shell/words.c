@@ -215,6 +215,7 @@ static void read_words(struct splitter *s)
         else
             read_word(s);
     }
+    s->words->has_comment = c == '#';
 }
 
 enum words_outcome words_split(struct slice text, struct words *ret)

@@ -30,7 +30,7 @@ struct words {
     size_t n;
     size_t end; /* offset in the text behind the last word */
     char open;  /* of WORDS_OPEN: the quote or bracket that is missing, or the backslash */
-    bool drops_inner_quotes;
+    bool drops_inner_quotes, has_comment;
     char why[200];
     struct buf bytes;
 };

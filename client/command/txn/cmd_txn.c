@@ -43,6 +43,7 @@ static int send_items(struct cli *cli, const struct script *s)
                                        .update = &l->update.u};
     }
     interrupt_catch_all(true);
+    interrupt_catch_hangup();
     if (interrupted())
         return CLI_INTERRUPTED;
     quoit_stop_when(cli->q, is_interrupted, NULL);

@@ -20,7 +20,9 @@ static int refuse_option(const struct cli *at, const struct opt *o)
 {
     const char *instead = "";
 
-    if (o->env)
+    if (o->id == OPT_CONSISTENCY)
+        instead = ": a transaction always runs at quorum";
+    else if (o->env)
         instead = ": it is for the whole transaction, so give it to txn";
     else if (o->id == OPT_WITH_VERSION)
         instead = ": `txn -o json` tells the versions";
@@ -28,15 +30,20 @@ static int refuse_option(const struct cli *at, const struct opt *o)
                         instead);
 }
 
-static int check_form(const struct cli *at)
+static int check_form(const struct cli *at, bool has_comment)
 {
     const struct verb *verb = at->verb;
     int n = at->opt.n_args - 1;
+    bool lacks_value = cli_is_verb(at, "put") && n == 1 && !at->opt.of[OPT_VALUE];
 
     for (enum opt_id id = OPT_END + 1; id < OPT_COUNT; id++) {
         if (opt_is_typed(&at->opt, id) && !opt_is_listed(verb->options, id))
             return refuse_option(at, opt_find(id));
     }
+    if (has_comment && (n < verb->min_args || lacks_value))
+        return report_usage(at,
+                            "%s needs %s, and # began a comment. Quote it where it is data: '#fff'",
+                            verb->name, verb->usage);
     if (n < verb->min_args)
         return report_usage(at, "%s needs %s", verb->name, verb->usage);
     if (n > verb->max_args)
@@ -104,7 +111,7 @@ static int parse_line(struct script *s, struct script_line *l)
         return report_usage(at, "%s", l->parsed.why);
     own.opt = l->parsed.opt;
     own.verb = at->verb = l->parsed.verb;
-    code = own.verb ? check_form(&own) : refuse_verb(&own);
+    code = own.verb ? check_form(&own, l->words.has_comment) : refuse_verb(&own);
     if (code != CLI_OK || !own.verb)
         return code;
     take_options(at, &own.opt);
@@ -161,10 +168,33 @@ static int check_words(const struct cli *at, struct slice command, const struct 
     return CLI_OK;
 }
 
-/* True if the command is this word alone, in a text that the shell has not collected. */
+/* The first line, `txn`. Its -b holds for the lines behind it, as in the shell. */
+static int take_begin(struct script *s, const struct script_line *l)
+{
+    CLEANUP(line_deinit) struct line begin;
+    const char *bucket;
+    bool has_more;
+
+    s->has_begin = true;
+    if (line_parse(&l->words, NULL, &begin) < 0)
+        return report_usage(&l->cli, "%s", begin.why);
+    has_more = begin.opt.n_args > 1;
+    for (enum opt_id id = OPT_END + 1; id < OPT_COUNT; id++)
+        has_more |= id != OPT_BUCKET && opt_is_typed(&begin.opt, id);
+    if (has_more)
+        return report_usage(&l->cli, "the line `txn` takes only -b BUCKET; other options stand on "
+                                     "the command line");
+    if (!opt_is_typed(&begin.opt, OPT_BUCKET))
+        return CLI_OK;
+    bucket = begin.opt.of[OPT_BUCKET];
+    snprintf(s->bucket, sizeof(s->bucket), "%s", bucket);
+    return cli_bucket_name(&l->cli, bucket);
+}
+
+/* True if the command begins with this word, in a text that the shell has not collected. */
 static bool is_frame(const struct script_line *l, const char *word)
 {
-    return !l->cli.txn_lines && l->words.n == 1 && words_is(&l->words, 0, word);
+    return !l->cli.txn_lines && words_is(&l->words, 0, word);
 }
 
 /* `l` is the first unused entry of s->lines, and has the command's words. */
@@ -178,8 +208,8 @@ static int take_command(struct script *s, struct script_line *l, struct slice co
     if (s->has_commit)
         return report_usage(&l->cli, "it stands behind `commit`; txn runs one transaction");
     if (is_frame(l, "txn") && s->n_lines == 0 && !s->has_begin) {
-        s->has_begin = true;
-    } else if (is_frame(l, "commit")) {
+        code = take_begin(s, l);
+    } else if (is_frame(l, "commit") && l->words.n == 1) {
         s->has_commit = true;
     } else {
         s->n_lines++;
@@ -205,6 +235,10 @@ int script_parse(const struct cli *cli, struct slice text, struct script **ret)
         command = split_command(slice_of(text.data + at, text.len - at), &l->words);
         l->cli = *cli;
         l->cli.line = number++;
+        if (*s->bucket) {
+            l->cli.opt.of[OPT_BUCKET] = s->bucket;
+            l->cli.opt.from_env[OPT_BUCKET] = false;
+        }
         code = take_command(s, l, command);
         for (size_t i = 0; i < command.len; i++)
             number += command.data[i] == '\n';

@@ -29,6 +29,7 @@ struct script {
     size_t value_bytes; /* of values and --if-values */
     bool writes;
     bool has_begin, has_commit; /* the lines `txn` and `commit` */
+    char bucket[128];           /* of the line `txn`, or empty */
 };
 
 /* Parses lines that end with LF; the last one need not. `cli` is that of the verb txn. CLI_OK, or

@@ -164,6 +164,10 @@ static int tell_item_failure(const struct cli *cli, const struct script_item *it
     if (!strncmp(r->text, "item ", 5) && behind)
         own.text = behind + 2;
     at.verb = cli->verb;
+    if (r->code == -QUOIT_ERR_VALUE_TOO_LARGE) /* only the node knows which limit it is */
+        return report_exit(CLI_ERROR, "%s: refused at %s: %s.", report_subject(&at).s,
+                           cli_show_key(&at, buf_slice(&item->key)).s,
+                           text_shown(slice_str(own.text), CLI_REASON_BYTES).s);
     return report_result(&at, report_subject(&at).s, buf_slice(&item->key), &own);
 }
 
@@ -180,14 +184,6 @@ int txn_view_tell(const struct cli *cli, const struct script *s, const struct qu
         return tell_unknown(cli, told->ticket, r);
     if (r->code == -QUOIT_ERR_CLOSED && interrupted())
         return CLI_INTERRUPTED;
-    if (r->code == -QUOIT_ERR_VALUE_TOO_LARGE) /* the values sent were counted before */
-        return report_exit(
-            CLI_ERROR,
-            "%s: refused, nothing was written: a transaction reads at most %s, "
-            "and the old and new value of a key have at most %s together. Use "
-            "`check --if-version` for a large value, and `quoit get` to read it.",
-            report_subject(told->item < s->n_items ? &s->items[told->item].line->cli : cli).s,
-            text_bytes(QUOIT_TXN_BYTES_MAX).s, text_bytes(QUOIT_VALUE_BYTES_MAX).s);
     if (told->item < s->n_items)
         return tell_item_failure(cli, &s->items[told->item], r);
     return report_request(cli, "txn", r);
