@@ -62,7 +62,7 @@ static int op_keep_bytes(struct worker *w, struct op *op, const struct wire_requ
 
 /* 0, or why our ring does not allow the request. A client with a newer ring may know of a bucket or
  * a level that we have not heard of yet. */
-static int ring_refusal(const struct worker *w, const struct wire_request *req)
+static inline int ring_refusal(const struct worker *w, const struct wire_request *req)
 {
     bool is_behind = req->ring_epoch > ring_epoch(w->ring);
 
@@ -78,7 +78,7 @@ static int ring_refusal(const struct worker *w, const struct wire_request *req)
 }
 
 /* 0, or the error with which the request is refused before an operation is made. */
-static int request_refusal(const struct worker *w, const struct wire_request *req)
+static inline int request_refusal(const struct worker *w, const struct wire_request *req)
 {
     if (w->stopping)
         return ERR_SHUTTING_DOWN;

@@ -138,16 +138,6 @@ void worker_reply_error(struct worker *w, uint64_t conn, uint64_t id, int err, s
     worker_reply_refusal(w, conn, id, err, err_text(err), out);
 }
 
-bool worker_lacks_level(const struct ring *ring, const struct wire_request *req)
-{
-    if (req->op == OP_PUT)
-        return (req->u.life.ttl_ms || req->u.life.expires_ms) &&
-               ring_wire(ring)->level < LEVEL_BUCKETS;
-    return (req->op == OP_TXN ||
-            (req->op == OP_UPDATE && req->u.update.condition == IF_AT_LEAST)) &&
-           ring_wire(ring)->level < LEVEL_TXN;
-}
-
 uint64_t worker_patience_ms(const struct wire_request *req)
 {
     uint32_t ms = req->deadline_ms ? req->deadline_ms : LIMIT_DEADLINE_DEFAULT_MS;

@@ -6,6 +6,7 @@
 
 #include "server/core/seam/event.h"
 #include "server/core/seam/figures.h"
+#include "server/core/value/ring.h"
 
 struct worker;
 
@@ -138,7 +139,16 @@ uint64_t worker_agreed_ms(const struct worker *w, uint64_t now_ms, bool *ret_is_
 /* Nothing is in flight (used to stop). */
 bool worker_idle(const struct worker *w);
 /* True if the request is a put with a time, and the level of the ring is too low for that. */
-bool worker_lacks_level(const struct ring *ring, const struct wire_request *req);
+static inline bool worker_lacks_level(const struct ring *ring, const struct wire_request *req)
+{
+    if (req->op == OP_PUT)
+        return (req->u.life.ttl_ms || req->u.life.expires_ms) &&
+               ring_wire(ring)->level < LEVEL_BUCKETS;
+    return (req->op == OP_TXN ||
+            (req->op == OP_UPDATE && req->u.update.condition == IF_AT_LEAST)) &&
+           ring_wire(ring)->level < LEVEL_TXN;
+}
+
 /* How long the client waits for the reply: the request's deadline or the default, at most
  * LIMIT_DEADLINE_MAX_MS. */
 uint64_t worker_patience_ms(const struct wire_request *req);

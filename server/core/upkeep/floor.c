@@ -519,11 +519,6 @@ bool floors_drain(struct worker *w, struct effects *out)
     return true;
 }
 
-uint64_t floors_deadline_ms(const struct worker *w)
-{
-    return w->stopping || w->floors->n_due == 0 ? UINT64_MAX : w->floors->look_ms;
-}
-
 /* ---- life ---------------------------------------------------------------------------------- */
 
 int floors_init(struct worker *w)

@@ -161,6 +161,9 @@ void floor_looked(struct worker *w, uint32_t partition, const struct store_info 
 void floors_recv_stored(struct worker *w, const struct event *in);
 /* False: the effect list is full. */
 bool floors_drain(struct worker *w, struct effects *out);
-uint64_t floors_deadline_ms(const struct worker *w);
+static inline uint64_t floors_deadline_ms(const struct worker *w)
+{
+    return w->stopping || w->floors->n_due == 0 ? UINT64_MAX : w->floors->look_ms;
+}
 
 #endif

@@ -158,7 +158,11 @@ void purge_recv_reply(struct worker *w, const struct wire_peer *msg);
 void purge_room_changed(struct worker *w);
 /* Stops waiting for that node's replies. */
 void purge_node_gone(struct worker *w, uint32_t node);
-uint64_t purge_deadline_ms(const struct worker *w);
+static inline uint64_t purge_deadline_ms(const struct worker *w)
+{
+    return w->purge->turns && !w->stopping ? w->purge->due_ms : UINT64_MAX;
+}
+
 /* Does one unit of work, once purge_deadline_ms has come. More may be due. */
 void purge_go_on(struct worker *w, struct effects *out);
 

@@ -257,11 +257,6 @@ void purge_note_due(struct worker *w)
     }
 }
 
-uint64_t purge_deadline_ms(const struct worker *w)
-{
-    return w->purge->turns && !w->stopping ? w->purge->due_ms : UINT64_MAX;
-}
-
 void purge_go_on(struct worker *w, struct effects *out)
 {
     struct purge *pu = w->purge;

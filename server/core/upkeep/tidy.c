@@ -181,11 +181,6 @@ bool tidy_drain(struct worker *w, struct effects *out)
     return true;
 }
 
-uint64_t tidy_deadline_ms(const struct worker *w)
-{
-    return w->stopping ? UINT64_MAX : w->tidy->look_ms;
-}
-
 int tidy_init(struct worker *w)
 {
     w->tidy = calloc(1, sizeof *w->tidy);

@@ -63,7 +63,10 @@ uint32_t tidy_n_left(const struct worker *w);
 void tidy_recv_stored(struct worker *w, int error);
 /* False: no room. */
 bool tidy_drain(struct worker *w, struct effects *out);
-uint64_t tidy_deadline_ms(const struct worker *w);
+static inline uint64_t tidy_deadline_ms(const struct worker *w)
+{
+    return w->stopping ? UINT64_MAX : w->tidy->look_ms;
+}
 
 /* ---- between tidy.c and tidy_rows.c, which sweeps bands ------------------------------------ */
 

@@ -163,6 +163,8 @@ const struct wire_response *client_screen(struct conn *c, const struct effect *e
     const struct wire_response *res = &e->u.reply.response;
     bool is_blind = e->u.reply.tag & CLIENT_TAG_BLIND;
 
+    if (door->state == DOOR_FREE)
+        return res;
     if (is_blind && res->type == RESULT_TXN)
         return door_screen_txn(door, res, e->u.reply.txn, room);
     return door_screen(door, res, is_blind, room);

@@ -141,11 +141,12 @@ static void on_core_timer(uv_timer_t *timer)
     tell_repairs(wl);
 }
 
+/* A tick may come early, so the timer is never put off: each request would move it twice. */
 static void arm_timer(struct worker_loop *wl)
 {
     uint64_t due_ms = worker_deadline_ms(wl->core);
 
-    if (due_ms == wl->armed_ms || wl->closing)
+    if (due_ms >= wl->armed_ms || wl->closing)
         return;
     wl->armed_ms = due_ms;
     wl->armed_at_ms = loop_now_ms(&wl->loop);
