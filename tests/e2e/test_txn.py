@@ -30,7 +30,7 @@ QUOITD, QUOIT, SCHEMAS, SOURCE = (Path(a).resolve() for a in sys.argv[1:5])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-txn-")
 PB = load_schemas(SCHEMAS, SCRATCH.name)
 ERROR, USAGE, NOT_DONE, REFUSED, UNKNOWN, SAFETY, LOST, INTERRUPTED = 1, 2, 3, 4, 6, 9, 10, 130
-DEADLINE_CODE, UNKNOWN_OUTCOME_CODE, NOT_STRONG_CODE = 11, 12, 38
+DEADLINE_CODE, UNKNOWN_OUTCOME_CODE, REFUSED_CODE = 11, 12, 34
 
 
 def command(port, *args):
@@ -363,10 +363,10 @@ def a_hangup_gives_a_ticket_unless_it_is_ignored(c):
 def a_repeat_that_fails_is_told_in_words_and_denies_no_write(c):
     buckets = PB.BucketResult(buckets=[{"id": 2, "name": b"bank", "kind": 1}])
     answers = itertools.chain([PB.Error(code=UNKNOWN_OUTCOME_CODE, retryable=True)],
-                              itertools.repeat(PB.Error(code=NOT_STRONG_CODE)))
+                              itertools.repeat(PB.Error(code=REFUSED_CODE)))
     with FakeNode(PB, {"bucket": lambda _: buckets, "txn": lambda _: next(answers)}) as node:
         has(txn(c, "add k 1", port=node.address.rpartition(":")[2], code=UNKNOWN)[1],
-            "asking again has failed: this needs a strong bucket. OUTCOME UNKNOWN")
+            "asking again has failed: refused by a safety check. OUTCOME UNKNOWN")
 
 
 def an_interrupted_read_has_no_ticket(c):
