@@ -1,7 +1,8 @@
 /* transact: quoit_transact, which runs a program's body until it commits on unchanged reads.
  *
  * A run reads with plain gets and holds no key. Its commit is one transaction: a check for each key
- * that it has read, then its updates. A failed check voids the run.
+ * that it has read, then its updates. A failed check voids the run. Where it can, a key's first
+ * update carries the check as its condition, so that the key is one item.
  *
  * Every other end that the reads may have caused is believed only after the checks alone have
  * passed: an abort, a failed call of the body, and a refused update. For the last, it is not enough
@@ -36,6 +37,13 @@ struct ending {
     char text[SESSION_TEXT_BYTES], node[LIMIT_ADDRESS_BYTES + 1];
 };
 
+/* The items that a run commits. Updates have the same indexes as in quoit_tx.items. */
+struct commit {
+    struct wire_txn_item items[2 * LIMIT_TXN_ITEMS];
+    size_t origins[2 * LIMIT_TXN_ITEMS]; /* of each item's condition, in quoit_tx.items */
+    size_t first, n;
+};
+
 struct quoit_tx {
     struct quoit *q;
     struct quoit_options options; /* timeout_ms is set */
@@ -43,9 +51,10 @@ struct quoit_tx {
     uint64_t ask_ms; /* when a pause asks next whether to stop */
     /* Of the present run: */
     struct arena arena;
-    struct wire_txn_item items[LIMIT_TXN_ITEMS]; /* n_reads checks, then n_updates updates */
+    struct wire_txn_item items[2 * LIMIT_TXN_ITEMS]; /* n_reads checks, then n_updates updates */
     struct read reads[LIMIT_TXN_ITEMS];
     size_t n_reads, n_updates;
+    struct commit commit;
     struct ending end; /* while the body runs: the first failure of its calls, or code 0 */
 };
 
@@ -121,10 +130,10 @@ static int read_item(struct quoit_tx *tx, struct quoit_item item, const struct q
     return r < 0 ? end_refused(tx, r) : 0;
 }
 
-/* Makes sure that there is room for the item, and gives it bytes of its own. */
-static int admit(struct quoit_tx *tx, struct wire_txn_item *item)
+/* Makes sure that there is room for one more read or update, and gives it bytes of its own. */
+static int admit(struct quoit_tx *tx, size_t n_before, struct wire_txn_item *item)
 {
-    int r = txn_check_count(tx->q, tx->n_reads + tx->n_updates + 1);
+    int r = txn_check_count(tx->q, n_before + 1);
 
     if (r < 0)
         return end_refused(tx, r);
@@ -144,7 +153,7 @@ int quoit_tx_update(struct quoit_tx *tx, const void *key, size_t key_len,
     if (r == 0 && item.update.kind == UPDATE_GET)
         r = end_with_code(tx, -ERR_BAD_REQUEST, "quoit_tx_update takes no GET: use quoit_tx_get");
     if (r == 0)
-        r = admit(tx, &item);
+        r = admit(tx, tx->n_updates, &item);
     if (r == 0)
         tx->items[tx->n_reads + tx->n_updates++] = item;
     return r;
@@ -157,7 +166,7 @@ static int fetch(struct quoit_tx *tx, struct key key)
     struct quoit_options o = tx->options;
     struct quoit_result got;
     struct read read;
-    int r = admit(tx, &check);
+    int r = admit(tx, tx->n_reads, &check);
 
     if (r < 0)
         return r;
@@ -250,15 +259,69 @@ int quoit_tx_get(struct quoit_tx *tx, const void *key, size_t key_len,
 
 /* ---- runs ---------------------------------------------------------------------------------- */
 
-/* Sends the first n items as a transaction. */
-static void send_items(struct quoit_tx *tx, size_t n, struct quoit_txn *ret_told,
-                       struct quoit_result *ret)
+/* The index of the update that can carry the check of this read, or 0. It has no other cause for a
+ * conflict, as an EXPIRE would have. */
+static size_t carrier_of(const struct quoit_tx *tx, size_t read)
+{
+    for (size_t i = tx->n_reads; i < tx->n_reads + tx->n_updates; i++) {
+        const struct wire_update *u = &tx->items[i].update;
+
+        if (is_same_key(&tx->items[i].key, &tx->items[read].key))
+            return u->kind <= UPDATE_ADD && u->condition == IF_ANY ? i : 0;
+    }
+    return 0;
+}
+
+/* Fills tx->commit. Too many items end the run. */
+static void plan_commit(struct quoit_tx *tx)
+{
+    struct commit *c = &tx->commit;
+    size_t end = tx->n_reads + tx->n_updates;
+    int r;
+
+    c->first = tx->n_reads;
+    for (size_t i = c->first; i < end; i++) {
+        c->items[i] = tx->items[i];
+        c->origins[i] = i;
+    }
+    for (size_t read = tx->n_reads; read-- > 0;) {
+        size_t at = carrier_of(tx, read);
+
+        if (at == 0) {
+            at = --c->first;
+            c->items[at] = tx->items[read];
+        }
+        c->items[at].update.condition = tx->items[read].update.condition;
+        c->items[at].update.if_version = tx->items[read].update.if_version;
+        c->origins[at] = read;
+    }
+    c->n = end - c->first;
+    r = txn_check_count(tx->q, c->n);
+    if (r < 0)
+        end_refused(tx, r);
+}
+
+static void send_items(struct quoit_tx *tx, const struct wire_txn_item *items, size_t n,
+                       struct quoit_txn *ret_told, struct quoit_result *ret)
 {
     struct quoit_options o = tx->options;
 
     o.timeout_ms = (uint32_t)max_u64(left_ms(tx), min_u32(o.timeout_ms, COMMIT_MIN_MS));
     *ret_told = (struct quoit_txn){.size = sizeof(*ret_told), .item = QUOIT_NO_ITEM};
-    txn_wait(tx->q, txn_submit(tx->q, tx->items, n, ret_told, &o, handle_on_waited, NULL), ret);
+    txn_wait(tx->q, txn_submit(tx->q, items, n, ret_told, &o, handle_on_waited, NULL), ret);
+}
+
+/* ret_told->item is an index of tx->items: the read's, if the check that an update carries fails. */
+static void send_commit(struct quoit_tx *tx, struct quoit_txn *ret_told, struct quoit_result *ret)
+{
+    const struct commit *c = &tx->commit;
+
+    send_items(tx, &c->items[c->first], c->n, ret_told, ret);
+    if (ret_told->item >= c->n)
+        return;
+    ret_told->item += c->first;
+    if (ret->code == QUOIT_CONFLICT || ret_told->item < tx->n_reads)
+        ret_told->item = c->origins[ret_told->item];
 }
 
 /* Makes the answer to send_items the end of the run. Only updates have numbers for the program. */
@@ -291,7 +354,7 @@ static bool reads_hold(struct quoit_tx *tx)
     struct quoit_result result;
     struct quoit_txn told;
 
-    send_items(tx, tx->n_reads, &told, &result);
+    send_items(tx, tx->items, tx->n_reads, &told, &result);
     if (result.code < 0)
         end_with_answer(tx, &told, &result);
     return result.code != QUOIT_CONFLICT;
@@ -312,9 +375,11 @@ static bool run_once(struct quoit_tx *tx, quoit_tx_body body, void *ctx)
         return true;
     if (tx->end.result.code == 0 && r != 0)
         end_with_code(tx, r, r < 0 ? "the body of the transaction has failed" : "");
+    if (tx->end.result.code == 0 && tx->n_updates > 0)
+        plan_commit(tx);
     if (tx->end.result.code != 0 || tx->n_updates == 0)
         return tx->n_reads < 2 || reads_hold(tx); /* a lone read has an instant of its own */
-    send_items(tx, tx->n_reads + tx->n_updates, &told, &result);
+    send_commit(tx, &told, &result);
     if (result.code == QUOIT_CONFLICT && told.item < tx->n_reads)
         return false;
     end_with_answer(tx, &told, &result);

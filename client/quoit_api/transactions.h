@@ -105,8 +105,9 @@ typedef int (*quoit_tx_body)(struct quoit_tx *tx, void *ctx);
  * unchanged. If one has changed, it pauses and runs `body` again. The reads of a body that writes
  * nothing, or that aborts, are checked in the same way. The timeout is for all runs together, but a
  * commit that begins late still gets a second. Keys read and updates together are at most
- * QUOIT_TXN_ITEMS_MAX. Blocks. `told` gets no results; its `item` counts the updates of the last
- * run.
+ * QUOIT_TXN_ITEMS_MAX; a key that is read and written counts once, unless its first update is an
+ * EXPIRE or has a condition. Blocks. `told` gets no results; its `item` counts the updates of the
+ * last run.
  *
  * 0: the last run has taken effect, at one instant.
  * What the body has returned: it has aborted, on reads that fit together. Nothing was written.

@@ -223,7 +223,9 @@ def a_run_whose_read_has_changed_is_void_however_it_ends(db, bank, other):
     other.put("word", "ten")
     for i, ending in enumerate([lambda tx: tx.put("void", "x"), lambda tx: None, fail,
                                 lambda tx: tx.abort(), lambda tx: tx.add("word"),
-                                lambda tx: tx.check("word", if_absent=True)]):
+                                lambda tx: tx.check("word", if_absent=True),
+                                lambda tx: tx.put(key, "x"), lambda tx: tx.delete(key),
+                                lambda tx: tx.add(key, 5), lambda tx: tx.expire(key, 600)]):
         key = f"k{i}"
         for first, second in (None, "1"), ("1", "2"):
             seen = []
@@ -255,6 +257,25 @@ def a_body_that_fails_on_right_reads_runs_once_and_writes_nothing(db, bank, othe
         raises(quoit.Invalid, "has ended", kept[0].put, "k", "late")
         raises(quoit.Invalid, "has ended", kept[0].get("k").send, None)
     equal(error.index, 1, "among the body's own items")
+
+
+@in_both_clients
+def a_key_that_is_read_and_written_counts_once(db, bank, other):
+    async def body(tx):
+        for key in keys:
+            await tx.get(key)
+            tx.add(key)
+
+    async def refused(tx):
+        runs.append(await tx.get(key))
+        write(tx)
+    keys = [f"k{i}" for i in range(100)]
+    transact(bank, body)
+    equal(other.get_many(keys), ["1"] * 100)
+    for key, write in [("k0", lambda tx: tx.add(key, if_at_least=2)),
+                       ("none", lambda tx: tx.expire(key, 60))]:
+        runs = []
+        equal((raises(quoit.Conflict, key, transact, bank, refused).index, len(runs)), (0, 1))
 
 
 @in_both_clients
@@ -444,7 +465,8 @@ TESTS = [each_item_has_its_result, a_refusal_names_its_item_and_writes_nothing,
          a_task_that_is_cancelled_at_any_point_has_a_ticket_or_has_sent_nothing,
          lost_results_are_no_failure_of_a_body, a_body_does_not_run_again_after_an_unknown_outcome,
          an_item_whose_failure_is_caught_spoils_the_rest, a_generator_is_no_body,
-         a_timeout_gives_a_ticket, ctrl_c_keeps_the_ticket]
+         a_key_that_is_read_and_written_counts_once, a_timeout_gives_a_ticket,
+         ctrl_c_keeps_the_ticket]
 
 if __name__ == "__main__":
     with Cluster((QUOITD, QUOIT), SCRATCH.name) as shared:

@@ -322,7 +322,8 @@ class Bucket(BaseBucket[Out, In]):
 
         The reads of a run may not fit together; such a run is void, however it ends. So an
         exception of the body is raised only after the reads were checked. It writes nothing.
-        Keys read and writes together are at most 100.
+        Keys read and writes together are at most 100. A key that is read and written counts once,
+        unless its first item is an expire or has a condition.
 
         timeout: for each request, and no run begins after it: Unavailable is raised instead.
 

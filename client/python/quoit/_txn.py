@@ -2,7 +2,8 @@
 answers mean. The clients only wait.
 
 quoit_transact blocks, and calls its body from C, so it cannot await one. Its method is therefore
-here too: a run's reads become checks, which go before its writes into one transaction.
+here too: a run's reads become checks, which go before its writes into one transaction. Where it
+can, a key's first write carries the check as its condition, so that the key is one item.
 """
 
 import functools
@@ -144,22 +145,38 @@ class Run(Plan):
         checks = [_entry(Item("check", *place), _unchanged(answer))
                   for place, answer in self.reads.items()]
         if self.entries and self.error is None:
-            yield self.request(self.how, checks + self.entries)
-            self.error = self._judge(checks + self.entries)
+            alone, own, carriers = self._merge(checks)
+            yield self.request(self.how, alone + own)
+            self.error = self._judge(alone, own, carriers)
             # Of several items that fail, the node names any. So the body's own may hide a check.
             if not isinstance(self.error, (Conflict, Invalid)) or self.error.index is None:
                 return
         if checks:
             yield self.request(self.how, checks)
-            if error := self._judge(checks):
+            if error := self._judge(checks, [], set()):
                 error.__context__, self.error = self.error, error
 
-    def _judge(self, entries: list[Entry]) -> Error | None:
-        error = self._failure(entries)
+    def _merge(self, checks: list[Entry]) -> tuple[list[Entry], list[Entry], set[int]]:
+        """Returns the checks that stay items, the body's entries, and the indexes of those that
+        carry a check. A carrier has no other cause for a Conflict, as an expire would have."""
+        alone, own, carriers = [], list(self.entries), set()
+        firsts = {entry[0][1:]: i for i, entry in reversed(list(enumerate(own)))}
+        for check in checks:
+            i = firsts.get(check[0][1:])
+            if i is None or own[i][0].verb == "expire" or own[i][1][1] != NO_CONDITION:
+                alone.append(check)
+                continue
+            item, update, result = own[i]
+            own[i] = item, (update[0], check[1][1], *update[2:]), result
+            carriers.add(i)
+        return alone, own, carriers
+
+    def _judge(self, checks: list[Entry], own: list[Entry], carriers: set[int]) -> Error | None:
+        error = self._failure(checks + own)
         if error is not None and error.index is not None:
-            is_own = error.index >= len(self.reads)
-            error.index = error.index - len(self.reads) if is_own else None
-            self._is_void = isinstance(error, Conflict) and not is_own
+            index = error.index - len(checks)
+            error.index = index if index >= 0 else None
+            self._is_void = isinstance(error, Conflict) and (index < 0 or index in carriers)
         return None if self._is_void or isinstance(error, ResultsLost) else error
 
     def is_done(self) -> bool:

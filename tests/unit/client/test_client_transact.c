@@ -88,6 +88,8 @@ static void note_txn(const struct wire_request *req)
 
         note(i ? ", " : "[", item->update.kind == UPDATE_CHECK ? check : kinds[item->update.kind],
              item->key.partition);
+        if (item->update.kind == UPDATE_ADD && item->update.condition != IF_ANY)
+            chars_append(shared->asked, sizeof(shared->asked), " if %s", check);
     }
     chars_append(shared->asked, sizeof(shared->asked), "] ");
     shared->last = (struct ticket){req->u.txn.id, req->attempt.mark, req->attempt.mark};
@@ -302,13 +304,16 @@ static void transact(const char *text, int code, const char *asked)
 static void a_key_is_read_once_and_checked_before_the_updates(void **state)
 {
     SCRIPT({.outcome = TXN_DONE_BEFORE});
-    transact("+b?a?n?a+a", 0, "get a get none [version a, absent none, add b, add a] ");
+    transact("+b?a?n?a+a", 0, "get a get none [absent none, add b, add a if version] ");
 }
 
 static void a_failed_check_runs_the_body_again(void **state)
 {
     SCRIPT(REFUSED(0), DONE);
-    transact("?a+a", 0, "get a [version a, add a] get a [version a, add a] ");
+    transact("?a+a", 0, "get a [add a if version] get a [add a if version] ");
+    SCRIPT(REFUSED(0), REFUSED(1), DONE);
+    transact("?a?n+n+n", 0, NULL);
+    assert_int_equal(n_runs, 3);
 }
 
 static void a_body_that_only_reads_is_checked_unless_it_reads_one_key(void **state)
@@ -335,13 +340,29 @@ static void an_abort_counts_only_after_its_reads_were_checked(void **state)
 
 static void a_refused_update_counts_only_after_the_reads_were_checked(void **state)
 {
-    SCRIPT(REFUSED(2), REFUSED(0), REFUSED(2), DONE);
+    SCRIPT(REFUSED(1), REFUSED(0), REFUSED(1), DONE);
     transact("?a+a+b", QUOIT_CONFLICT,
-             "get a [version a, add a, add b] [version a] "
-             "get a [version a, add a, add b] [version a] ");
+             "get a [add a if version, add b] [version a] "
+             "get a [add a if version, add b] [version a] ");
     assert_int_equal(told.item, 1);
     SCRIPT(FAILS(ERR_OVERFLOW, 1), DONE);
     transact("?a+b", -QUOIT_ERR_OVERFLOW, "get a [version a, add b] [version a] ");
+    assert_string_equal(r.text, "update 1: no: not so");
+}
+
+static void a_key_that_is_read_and_written_counts_once(void **state)
+{
+    char text[2 * QUOIT_TXN_ITEMS_MAX + 5] = "?a";
+
+    for (size_t i = 0; i < QUOIT_TXN_ITEMS_MAX; i++)
+        chars_append(text, sizeof(text), "+a");
+    SCRIPT(DONE);
+    transact(text, 0, NULL);
+    chars_append(text, sizeof(text), "?b");
+    SCRIPT(DONE);
+    transact(text, -QUOIT_ERR_BAD_REQUEST, "get a get b [version a, version b] ");
+    SCRIPT(FAILS(ERR_OVERFLOW, 0), DONE);
+    transact("?a+a", -QUOIT_ERR_OVERFLOW, "get a [add a if version] [version a] ");
     assert_string_equal(r.text, "update 1: no: not so");
 }
 
@@ -363,7 +384,7 @@ static void an_unknown_outcome_ends_it_with_the_ticket(void **state)
     struct ticket ticket;
 
     SCRIPT(FAILS(ERR_UNKNOWN_OUTCOME, 0), DONE);
-    transact("?a+a", -QUOIT_ERR_UNKNOWN_OUTCOME, "get a [version a, add a] ");
+    transact("?a+a", -QUOIT_ERR_UNKNOWN_OUTCOME, "get a [add a if version] ");
     assert_true(ticket_read(told.ticket, &ticket));
     assert_memory_equal(&ticket, &shared->last, offsetof(struct ticket, sender));
 }
@@ -454,6 +475,7 @@ int main(void)
         cmocka_unit_test(a_body_that_only_reads_is_checked_unless_it_reads_one_key),
         cmocka_unit_test(an_abort_counts_only_after_its_reads_were_checked),
         cmocka_unit_test(a_refused_update_counts_only_after_the_reads_were_checked),
+        cmocka_unit_test(a_key_that_is_read_and_written_counts_once),
         cmocka_unit_test(a_failure_that_the_body_ignores_prevents_the_commit),
         cmocka_unit_test(an_unknown_outcome_ends_it_with_the_ticket),
         cmocka_unit_test(endless_conflicts_end_at_the_timeout_or_a_stop),
