@@ -5,7 +5,7 @@
  *
  * LEAD                                         LEAD_REPLY
  *     2  u8   1 gives_old, 2 keeps_life,           2  u8   1 done, 2 existed, 4 failed,
- *             4 forever, 8 waits                           8 retryable, 16 of a step
+ *             4 forever, 8 waits, 16 vouched               8 retryable, 16 of a step
  *     3  u8   level                               56  u32  replicas
  *    56  u8   kind, condition                     60  u64  hlc, actor, expires_ms, ttl_ms
  *    58  u32  length of if_value                  92       value
@@ -33,6 +33,7 @@
 #define LEAD_KEEPS_LIFE 2u
 #define LEAD_FOREVER 4u
 #define LEAD_WAITS 8u
+#define LEAD_VOUCHED 16u
 
 #define REPLY_DONE 1u
 #define REPLY_EXISTED 2u
@@ -47,7 +48,8 @@ int wire_lead_pack(const struct wire_peer *msg, struct buf *out)
     const struct wire_lead *lead = &msg->u.lead;
     const struct wire_update *u = &lead->update;
     unsigned flags = (u->gives_old ? LEAD_GIVES_OLD : 0) | (u->keeps_life ? LEAD_KEEPS_LIFE : 0) |
-                     (u->life.forever ? LEAD_FOREVER : 0) | (u->waits ? LEAD_WAITS : 0);
+                     (u->life.forever ? LEAD_FOREVER : 0) | (u->waits ? LEAD_WAITS : 0) |
+                     (u->is_vouched ? LEAD_VOUCHED : 0);
     size_t len =
         HEAD_BYTES + LEAD_BYTES + key_bytes(&lead->key) + u->if_value.len + lead->value.len;
     uint8_t *to;
@@ -141,6 +143,7 @@ int wire_lead_take(const uint8_t *from, const uint8_t *end, unsigned flags, unsi
     u->keeps_life = flags & LEAD_KEEPS_LIFE;
     u->life.forever = flags & LEAD_FOREVER;
     u->waits = flags & LEAD_WAITS;
+    u->is_vouched = flags & LEAD_VOUCHED;
     u->kind = *from++;
     u->condition = *from++;
     if_len = take_u32(&from);

@@ -87,6 +87,7 @@ struct wire_update {
     bool gives_old;    /* PUT, DELETE: answer with the value that was replaced */
     bool keeps_life;   /* PUT, ADD: a key that exists keeps its moment; `life` is for a new one */
     bool waits;        /* LOOK, TAKE: for the end of another transaction that holds the key */
+    bool is_vouched;   /* a step: its mark stands in a record already, however far ahead it is */
     int64_t amount;    /* ADD */
     int64_t at_least;
     struct version if_version;

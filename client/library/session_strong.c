@@ -162,7 +162,7 @@ void strong_prepare(struct session *s, struct session_slot *r, uint64_t now_ms)
     }
     if (!r->wire.attempt.id)
         r->wire.attempt.id = next_id(s);
-    if (r->wire.op == OP_TXN && !r->wire.attempt.doubt_last)
+    if (r->wire.op == OP_TXN && !r->wire.attempt.doubt_last && !r->named.hlc) /* TERM: of this id */
         r->wire.u.txn.id = next_txn_id(s);
     mark = r->named.hlc ? mark_named(&s->mark, &s->pool, target_of(s, r), now_ms, r->named)
                         : mark_guess(&s->mark, &s->pool, target_of(s, r), now_ms);

@@ -431,7 +431,16 @@ commit: /* if its answer is lost, it is sent again */
             }
             answer(c, (has_won -> DONE : DONE_BEFORE))
         :: decision[ID(c)] < COMMITTED && !MAY_HAVE_EXPIRED(ID(c)) -> answer(c, NOT_DONE)
-        :: decision[ID(c)] < COMMITTED && MAY_HAVE_EXPIRED(ID(c))
+        :: decision[ID(c)] < COMMITTED && MAY_HAVE_EXPIRED(ID(c)) -> goto undo
+        fi;
+        goto tidy
+    }
+undo: /* an intent that is still there shows that no commit was forgotten */
+    atomic {
+        if
+        :: taken[AT(c, 0)] && intent[0] == taken[AT(c, 0)] -> answer(c, NOT_DONE)
+        :: taken[AT(c, 1)] && intent[1] == taken[AT(c, 1)] -> answer(c, NOT_DONE)
+        :: skip
         fi;
 tidy:
         skip; /* a jump to a `for` would miss its first assignment */

@@ -137,10 +137,3 @@ void worker_reply_error(struct worker *w, uint64_t conn, uint64_t id, int err, s
 {
     worker_reply_refusal(w, conn, id, err, err_text(err), out);
 }
-
-uint64_t worker_patience_ms(const struct wire_request *req)
-{
-    uint32_t ms = req->deadline_ms ? req->deadline_ms : LIMIT_DEADLINE_DEFAULT_MS;
-
-    return ms < LIMIT_DEADLINE_MAX_MS ? ms : LIMIT_DEADLINE_MAX_MS;
-}

@@ -151,6 +151,11 @@ static inline bool worker_lacks_level(const struct ring *ring, const struct wire
 
 /* How long the client waits for the reply: the request's deadline or the default, at most
  * LIMIT_DEADLINE_MAX_MS. */
-uint64_t worker_patience_ms(const struct wire_request *req);
+static inline uint64_t worker_patience_ms(const struct wire_request *req)
+{
+    uint32_t ms = req->deadline_ms ? req->deadline_ms : LIMIT_DEADLINE_DEFAULT_MS;
+
+    return ms < LIMIT_DEADLINE_MAX_MS ? ms : LIMIT_DEADLINE_MAX_MS;
+}
 
 #endif

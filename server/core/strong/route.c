@@ -315,6 +315,7 @@ void strong_recv_lead(struct worker *w, struct addr from, const struct wire_peer
         op->strong.update = (struct wire_update){.kind = req.u.update.kind,
                                                  .gives_old = req.u.update.gives_old,
                                                  .waits = req.u.update.waits,
+                                                 .is_vouched = req.u.update.is_vouched,
                                                  .if_version = req.u.update.if_version};
         op->strong.attempt = (struct wire_attempt){.id = req.attempt.id, .mark = req.attempt.mark};
     }

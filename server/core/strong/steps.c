@@ -112,7 +112,7 @@ static int judge_key(struct worker *w, struct op *op, const struct state *record
 }
 
 /* APPLY and UNDO change only the intent that they name (X3). */
-static void judge_finish(const struct op *op, struct blob *known, struct step_verdict *ret)
+static void judge_finish(struct op *op, struct blob *known, struct step_verdict *ret)
 {
     const struct wire_update *update = &op->strong.update;
     const struct state *record = copy_state(known);
@@ -125,6 +125,7 @@ static void judge_finish(const struct op *op, struct blob *known, struct step_ve
         return;
     ret->next = intent_outcome(record, update->kind == UPDATE_APPLY);
     ret->holder = blob_ref(known);
+    op->strong.result.done = true;
 }
 
 /* ---- decisions ----------------------------------------------------------------------------- */
@@ -189,11 +190,13 @@ static void write_step(struct worker *w, struct op *op, const struct step_verdic
     worker_bury(w, verdict->holder);
 }
 
-/* The bar of such a mark would take the stamps of its partition along. But an intent that exists
- * must be freed, even if all clocks have gone back since. */
-static bool is_too_far_ahead(const struct worker *w, const struct op_strong *s)
+/* The bar of such a mark would take the stamps of its partition along. */
+static bool is_too_far_ahead(const struct worker *w, const struct op *op)
 {
-    return s->attempt.mark > term_latest(w) && !(s->update.kind == UPDATE_BAR && s->attempt.id);
+    const struct term *t = term_of(w, op->partition);
+
+    return !op->strong.update.is_vouched &&
+           op->strong.attempt.mark > max_u64(term_latest(w), max_u64(t->number, t->stamp));
 }
 
 void steps_carry_out(struct worker *w, struct op *op, uint64_t term, struct blob *known,
@@ -202,7 +205,7 @@ void steps_carry_out(struct worker *w, struct op *op, uint64_t term, struct blob
     struct op_strong *s = &op->strong;
     struct step_verdict verdict = {0};
 
-    if (is_too_far_ahead(w, s)) {
+    if (is_too_far_ahead(w, op)) {
         answer_error(w, op, ERR_CLOCK, out);
         return;
     }

@@ -68,6 +68,7 @@ static void take_next(struct worker *w, struct txn *txn)
     key->sight = (struct txn_sight){.was_taken = key->needs.write || txn->is_careful};
     if (key->sight.was_taken) {
         step.update.kind = UPDATE_TAKE;
+        step.update.is_vouched = txn->is_ahead;
         step.value = key->items;
         step.attempt = (struct wire_attempt){.id = txn->pass_id, .mark = txn->attempt.mark};
     }
@@ -130,8 +131,9 @@ static bool list_key(const struct worker *w, const struct key *key, struct decis
 static void begin_commit(struct worker *w, struct txn *txn)
 {
     struct decision decision = {.kind = DECISION_COMMITTED, .epoch = ring_epoch(w->ring)};
-    struct wire_lead step = {
-        .key = txn->decision_key, .update.kind = UPDATE_COMMIT, .attempt.mark = txn->attempt.mark};
+    struct wire_lead step = {.key = txn->decision_key,
+                             .update = {.kind = UPDATE_COMMIT, .is_vouched = txn->is_ahead},
+                             .attempt.mark = txn->attempt.mark};
     uint8_t *end = decision_write(&decision, txn->decision);
 
     for (uint32_t i = 0; i < txn->n_keys; i++) {
@@ -146,13 +148,14 @@ static void begin_commit(struct worker *w, struct txn *txn)
         txn->stage = TXN_STAGE_COMMIT;
 }
 
-static void begin_apply(struct worker *w, struct txn *txn)
+/* kind: UPDATE_APPLY or UPDATE_UNDO. */
+static void begin_finish(struct worker *w, struct txn *txn, uint8_t kind)
 {
-    txn->stage = TXN_STAGE_APPLY;
+    txn->stage = kind == UPDATE_APPLY ? TXN_STAGE_APPLY : TXN_STAGE_UNDO;
     for (uint32_t i = 0; i < txn->n_keys; i++) {
         const struct txn_key *key = &txn->keys[i];
         struct wire_lead step = {.key = key->key,
-                                 .update = {.kind = UPDATE_APPLY, .if_version = key->sight.intent}};
+                                 .update = {.kind = kind, .if_version = key->sight.intent}};
 
         if (key->sight.was_taken)
             ask(w, txn, &step, i, w->now_ms + STEP_MS);
@@ -184,6 +187,9 @@ static void go_on(struct worker *w, struct txn *txn, struct effects *out)
         if (txn->stage == TXN_STAGE_APPLY) {
             if (!txn->trouble)
                 tell(w, txn, &txn->decision_key, UPDATE_CLOSE);
+            txn->stage = TXN_STAGE_OVER;
+        } else if (txn->stage == TXN_STAGE_UNDO) {
+            reply_unknown(w, txn, false, out);
             txn->stage = TXN_STAGE_OVER;
         } else if (txn->trouble || !txn->op || (txn->stage == TXN_STAGE_CHECK && !txn->writes)) {
             end_pass(w, txn, out);
@@ -261,16 +267,26 @@ static bool tell_decided(struct worker *w, struct txn *txn, const struct decisio
 static void recv_bar(struct worker *w, struct txn *txn, struct slice value, struct effects *out)
 {
     struct decision decision = decision_read(value);
+    uint64_t first_mark = txn->attempt.doubt_last ? txn->attempt.doubt_first : UINT64_MAX;
 
     txn->stage = TXN_STAGE_OVER;
-    if (tell_decided(w, txn, &decision, txn->attempt.doubt_first, out))
+    if (tell_decided(w, txn, &decision, first_mark, out))
         return;
     if (txn->n_keys == 0)
         reply_outcome(w, txn, TXN_NOT_DONE, out);
-    else if (txn->attempt.mark < decision.bar)
+    else if (txn->is_ahead ? txn->attempt.mark != decision.bar : txn->attempt.mark < decision.bar)
         reply_mark(w, txn, decision.bar, out);
     else
         txn->stage = TXN_STAGE_BAR;
+}
+
+/* Attempts whose marks are too far ahead to be barred stay in doubt until their time. */
+static void recv_bar_error(struct worker *w, struct txn *txn, const struct wire_error *error,
+                           struct effects *out)
+{
+    if (error->code == ERR_CLOCK && txn->attempt.doubt_last > clock_latest(&w->clock, w->wall_ms))
+        reply_unknown(w, txn, true, out);
+    reply_keep_error(txn, error, 0);
 }
 
 static void recv_commit(struct worker *w, struct txn *txn, const struct wire_lead_reply *reply,
@@ -284,13 +300,25 @@ static void recv_commit(struct worker *w, struct txn *txn, const struct wire_lea
     } else if (reply->result.done) {
         w->stats.n_txn_committed++;
         reply_outcome(w, txn, TXN_DONE, out);
-        begin_apply(w, txn);
+        begin_finish(w, txn, UPDATE_APPLY);
+    } else if (decision_may_have_expired(&decision, txn->attempt.mark)) {
+        txn->bar = decision.bar;
+        begin_finish(w, txn, UPDATE_UNDO);
     } else {
         w->stats.n_txn_barred += decision.kind == DECISION_BARRED;
         tell_taken(w, txn, UPDATE_UNDO);
         if (!tell_decided(w, txn, &decision, txn->attempt.mark, out))
             reply_mark(w, txn, decision.bar, out);
     }
+}
+
+/* A commit is forgotten only after its intents are gone (X6). So one that was still there shows
+ * that the attempt has never been committed. */
+static void recv_undone(struct worker *w, struct txn *txn, const struct wire_lead_reply *reply,
+                        struct effects *out)
+{
+    if (!reply->error.code && reply->result.done)
+        reply_mark(w, txn, txn->bar, out);
 }
 
 static void recv_answer(struct worker *w, struct op_inside *asker, const struct op *step,
@@ -306,8 +334,10 @@ static void recv_answer(struct worker *w, struct op_inside *asker, const struct 
         recv_commit(w, txn, reply, out);
     else if (txn->stage == TXN_STAGE_APPLY)
         txn->trouble = step_has_finished(reply) ? txn->trouble : TROUBLE_ERROR;
+    else if (txn->stage == TXN_STAGE_UNDO)
+        recv_undone(w, txn, reply, out);
     else if (reply->error.code && txn->stage == TXN_STAGE_BAR)
-        reply_keep_error(txn, &reply->error, 0);
+        recv_bar_error(w, txn, &reply->error, out);
     else if (reply->error.code)
         recv_key_error(txn, key, reply->error);
     else if (txn->stage == TXN_STAGE_BAR)
@@ -321,35 +351,32 @@ static void recv_answer(struct worker *w, struct op_inside *asker, const struct 
 
 /* ---- the client's operation ---------------------------------------------------------------- */
 
-/* A mark that lies far ahead would take the stamps of the decision's partition along. One that is
- * far behind may lie below a purge floor, which would leave the outcome unknown. */
-static bool has_sound_mark(const struct worker *w, uint64_t mark)
-{
-    return mark <= clock_latest(&w->clock, w->wall_ms) &&
-           mark + version_hlc_from_ms(LIMIT_DEADLINE_MAX_MS) >= clock_told(&w->clock, w->wall_ms);
-}
-
+/* A mark that lies far behind may be below a purge floor. One that is far ahead would take the
+ * stamps of the decision's partition along, unless they are there: a floor stays ahead after all
+ * clocks were. The least bar shows that, since it names the floor. */
 void txn_start(struct worker *w, struct txn *txn, struct effects *out)
 {
     const struct wire_attempt *attempt = &txn->attempt;
-    bool bars = attempt->doubt_last && (txn->writes || txn->n_keys == 0);
+    bool doubts = attempt->doubt_last && (txn->writes || txn->n_keys == 0);
+    bool is_behind = minus_u64(clock_told(&w->clock, w->wall_ms), attempt->mark) >
+                     version_hlc_from_ms(LIMIT_DEADLINE_MAX_MS);
+    struct wire_lead bar = {.key = txn->decision_key,
+                            .update.kind = UPDATE_BAR,
+                            .attempt.mark = doubts ? attempt->doubt_last : 1};
 
     txn->asker.recv = recv_answer;
-    if (bars && (attempt->doubt_last > clock_latest(&w->clock, w->wall_ms) || !w->has_strong)) {
-        reply_unknown(w, txn, w->has_strong, out);
+    txn->is_ahead = attempt->mark > clock_latest(&w->clock, w->wall_ms);
+    if (doubts && !w->has_strong) {
+        reply_unknown(w, txn, false, out);
         return;
     }
-    if (txn->n_keys > 0 && !has_sound_mark(w, attempt->mark)) {
+    if (txn->n_keys > 0 && (is_behind || (txn->is_ahead && !txn->writes))) {
         reply_mark(w, txn, 0, out);
         return;
     }
     op_arm(w, txn->op, w->now_ms + TXN_RENEW_MS);
-    if (bars)
-        ask(w, txn,
-            &(struct wire_lead){.key = txn->decision_key,
-                                .update.kind = UPDATE_BAR,
-                                .attempt.mark = attempt->doubt_last},
-            0, txn->deadline_ms);
+    if (doubts || txn->is_ahead)
+        ask(w, txn, &bar, 0, txn->deadline_ms);
     go_on(w, txn, out);
 }
 
@@ -360,7 +387,7 @@ void txn_timer(struct worker *w, struct op *op, struct effects *out)
     if (w->now_ms < op->deadline_ms) {
         tell_taken(w, txn, UPDATE_LOOK);
         op_arm(w, op, w->now_ms + TXN_RENEW_MS);
-    } else if (txn->stage == TXN_STAGE_COMMIT) {
+    } else if (txn->stage >= TXN_STAGE_COMMIT) {
         reply_unknown(w, txn, true, out);
     } else {
         reply_keep_error(txn, &(struct wire_error){.code = ERR_DEADLINE, .retryable = true}, 0);

@@ -32,8 +32,8 @@ void txn_resolve(struct worker *w, const struct key *key, const struct state *re
 {
     struct blob *blob = blob_new(sizeof(struct resolver) + key->partition.len + key->sort.len);
     struct intent intent = intent_read(record);
-    struct wire_lead bar = {.update.kind = UPDATE_BAR,
-                            .attempt = {.id = record->request_id, .mark = intent.mark}};
+    struct wire_lead bar = {.update = {.kind = UPDATE_BAR, .is_vouched = true},
+                            .attempt.mark = intent.mark};
     struct resolver *r;
     uint8_t *to;
 

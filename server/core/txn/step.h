@@ -10,13 +10,14 @@
  *           -> done, `intent` and the state before. Else as LOOK: it is held, or an item is refused
  *   APPLY   if_version: the intent's origin
  *   UNDO    the same, or attempt.id: of its pass
- *           -> that intent is gone
+ *           -> that intent is gone. done: it was still there
  *   COMMIT  value: the decision. attempt.mark
  *           -> done: that is the record. Else the record's value
- *   BAR     attempt.mark; with 0 it only reads. attempt.id: of the intent that has this mark, or 0
+ *   BAR     attempt.mark; with 0 it only reads.
  *           -> the record's value; none only after a read
  *   CLOSE   -> the record is no longer COMMITTED
  *
+ * A mark that is far ahead gets CLOCK, unless it is_vouched.
  * A key's state is: existed, version, value, expires_ms, time_ms. ../strong/steps.c is the leader's
  * side.
  */

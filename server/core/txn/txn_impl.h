@@ -11,7 +11,7 @@
 #include "server/core/value/decision.h"
 #include "server/core/value/items.h"
 
-/*   [BAR] --> TAKE --> CHECK --> COMMIT --> APPLY --> OVER
+/*   [BAR] --> TAKE --> CHECK --> COMMIT --> APPLY or UNDO --> OVER
  *              ^---------'   after a conflict            any stage may lead here */
 enum txn_stage {
     TXN_STAGE_BAR,   /* rules out the earlier attempts */
@@ -19,6 +19,7 @@ enum txn_stage {
     TXN_STAGE_CHECK, /* round 2 */
     TXN_STAGE_COMMIT,
     TXN_STAGE_APPLY,
+    TXN_STAGE_UNDO, /* barred, but an earlier copy of the commit may have been forgotten */
     TXN_STAGE_OVER
 };
 
@@ -55,6 +56,8 @@ struct txn {
     uint64_t deadline_ms;
     enum txn_stage stage;
     bool writes;
+    bool is_ahead;    /* the mark lies far ahead, and counts only if the decision's bar names it */
+    uint64_t bar;     /* UNDO: the lowest mark that can commit */
     uint32_t n_asked; /* steps whose answers the stage waits for */
 
     uint32_t n_passes;

@@ -125,7 +125,7 @@ static void it_goes_to_the_leader_of_its_key_also_after_the_callers_bytes_are_go
     end(&t);
 }
 
-static void without_a_doubt_a_repeat_has_a_new_id_and_the_named_mark(void **state)
+static void without_a_doubt_a_repeat_has_a_new_id_unless_a_mark_is_named(void **state)
 {
     struct wire_id first;
     struct story t;
@@ -135,8 +135,12 @@ static void without_a_doubt_a_repeat_has_a_new_id_and_the_named_mark(void **stat
     assert_true(t.request.attempt.id && t.request.attempt.mark);
     refuse(&t, "txn", ERR_TERM, node_hlc(&t) + 77);
     EXPECT(&t, "send a txn");
-    assert_false(wire_id_equal(&first, &t.request.u.txn.id));
+    assert_true(wire_id_equal(&first, &t.request.u.txn.id));
     assert_int_equal(t.request.attempt.mark, node_hlc(&t) + 77);
+    refuse(&t, "txn", ERR_OVERLOADED, 0);
+    await(&t);
+    forget(&t);
+    assert_false(wire_id_equal(&first, &t.request.u.txn.id));
     assert_int_equal(t.request.attempt.doubt_last, 0);
     commit(&t);
     EXPECT(&t, "txn=OK");
@@ -457,7 +461,7 @@ int main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(it_goes_to_the_leader_of_its_key_also_after_the_callers_bytes_are_gone),
-        cmocka_unit_test(without_a_doubt_a_repeat_has_a_new_id_and_the_named_mark),
+        cmocka_unit_test(without_a_doubt_a_repeat_has_a_new_id_unless_a_mark_is_named),
         cmocka_unit_test(a_doubt_keeps_the_id_and_stays_through_other_refusals),
         cmocka_unit_test(handles_with_one_seed_in_common_have_other_ids),
         cmocka_unit_test(a_lost_conflict_is_repeated_after_pauses_that_vary),

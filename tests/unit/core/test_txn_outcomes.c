@@ -423,6 +423,30 @@ static void an_outcome_that_has_expired_is_unknown_and_not_done_again(void **sta
     }
 }
 
+/* A tombstone of the decision's key stands for a floor that was closed while all clocks were
+ * ahead. */
+static void a_transaction_commits_above_a_floor_that_is_far_ahead(void **state)
+{
+    struct txn_scene *s = *state;
+    uint64_t ahead = strong_now(s->strong) + version_hlc_from_ms(3600000);
+    struct state floor = {
+        .kind = STATE_STRONG, .deleted = true, .version = {2, ahead}, .origin = {2, ahead}};
+
+    txn_renew(s, 0);
+    for (uint32_t node = A; node <= C; node++)
+        cluster_write_state(s->c, node, decision_of(s), floor);
+    txn_send(s, 0, C, BOTH);
+    assert_string_equal(txn_await(s, 0), "TERM");
+    assert_int_equal(s->clients[0].error.limit, ahead);
+    s->clients[0].attempt.mark = ahead + 1;
+    txn_send(s, 0, C, BOTH);
+    assert_string_equal(txn_await(s, 0), "TERM");
+    s->clients[0].attempt.mark = ahead;
+    txn_send(s, 0, C, BOTH);
+    assert_string_equal(txn_await(s, 0), "done 1 1");
+    assert_string_equal(txn_repeat(s, 0, A, ""), "done before");
+}
+
 static void a_receipt_is_missed_also_by_a_mark_that_was_ahead(void **state)
 {
     struct txn_scene *s = forgetful_scene();
@@ -499,6 +523,7 @@ int main(void)
         TXN_TEST(a_mark_far_ahead_is_corrected_and_blocks_nobody),
         TXN_TEST(a_mark_far_behind_is_corrected),
         TXN_TEST(a_coordinator_whose_clock_is_ahead_takes_no_stamps_along),
+        TXN_TEST(a_transaction_commits_above_a_floor_that_is_far_ahead),
         TXN_TEST(an_intent_is_freed_although_its_mark_is_ahead_for_the_decision),
         cmocka_unit_test(an_outcome_that_has_expired_is_unknown_and_not_done_again),
         cmocka_unit_test(a_receipt_is_missed_also_by_a_mark_that_was_ahead),
