@@ -228,7 +228,9 @@ void disk_submit(struct world *w, struct node *n, uint32_t worker, const struct 
         n_ops--;
     }
     draw_room(w, d);
-    r = refuses(w, d, 1) ? -ERR_FULL : d->store->ops->submit(d->store, worker, ops, n_ops, &lsn);
+    r = refuses(w, d, 1) || txn_jams(w, ops, n_ops)
+            ? -ERR_FULL
+            : d->store->ops->submit(d->store, worker, ops, n_ops, &lsn);
 
     if (r < 0) {
         refuse(w, n, worker, ops, n_ops, r);
@@ -529,6 +531,8 @@ void disk_purge(struct world *w, struct node *n, uint32_t worker, const struct e
     for (uint32_t key = 0; key < w->n_keys && e->u.purge.what.closed.hlc; key++)
         if (keys >> key & 1)
             d->purged[key] = e->u.purge.what.closed.hlc;
+    if (e->u.purge.what.closed.hlc > w->history.closed)
+        w->history.closed = e->u.purge.what.closed.hlc;
     w->stats.covers[COVER_PURGED]++;
     disk_begin_sync(w, n);
 }

@@ -368,8 +368,8 @@ void fault_draw(struct world *w)
 {
     uint64_t share = 100 + sim_below(w, 600); /* calm runs and wild ones */
 
-    if (w->is_dense)
-        share /= 3;
+    if (w->is_dense || w->is_duel)
+        share /= w->is_duel ? 20 : 3;
     for (uint32_t f = 0; f < N_FAULTS; f++)
         w->enabled[f] = !w->is_calm && sim_chance(w, (uint32_t)share);
     w->enabled[FAULT_SKEW] |= w->strong && w->options.expiry && !w->is_calm;

@@ -6,7 +6,7 @@ sim_sources = files('ambush.c', 'check.c', 'client.c', 'copies.c', 'disk.c', 'ex
   'strong.c', 'strong_ambush.c', 'strong_batches.c', 'strong_check.c', 'strong_client.c',
   'strong_terms.c', 'txn.c', 'txn_check.c', 'txn_client.c', 'verdict.c', 'world.c')
 exe = executable('sim', sim_sources, dependencies: [core_dep, storage_dep],
-  link_args: '-Wl,--wrap=batch_fill', kwargs: for_tests)
+  link_args: ['-Wl,--wrap=batch_fill', '-Wl,--wrap=keys_rest'], kwargs: for_tests)
 sim_link = custom_target(input: exe, kwargs: as_link)
 
 # Meson has malloc fill memory; a worker's tables are tens of MiB of untouched zeros.

@@ -226,7 +226,7 @@ void net_send(struct world *w, struct node *n, uint32_t worker, const struct add
         if (to->node < w->n_nodes && to->node != n->index) {
             w->late_us = ambush_delays(w, to->node, msg) + strong_delays(w, msg);
             w->late_us += parts_delays(w, to->node, msg);
-            w->late_us += txn_delays(w, msg);
+            w->late_us += txn_delays(w, n, msg);
             w->is_single = strong_is_single(msg);
             send_request(w, n, worker, to, bytes);
             w->late_us = 0;
@@ -237,7 +237,7 @@ void net_send(struct world *w, struct node *n, uint32_t worker, const struct add
     case ADDR_LINK:
         w->late_us = strong_delays(w, msg);
         w->late_us += parts_delays(w, ID_FROM(to->link), msg);
-        w->late_us += txn_delays(w, msg);
+        w->late_us += txn_delays(w, n, msg);
         send_answer(w, n, worker, to->link, bytes);
         w->late_us = 0;
         return;

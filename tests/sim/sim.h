@@ -407,6 +407,7 @@ struct history {
     struct version floor[SIM_KEYS_MAX];     /* newest acknowledged or read at quorum */
     struct version tombstone[SIM_KEYS_MAX]; /* newest written */
     uint64_t expired_ms; /* the highest moment of a floor by which a disk has purged */
+    uint64_t closed;     /* the highest hlc of such a floor that was closed */
 };
 
 /* When a write was seen, see linear.c. */
@@ -499,6 +500,7 @@ struct world {
     uint32_t n_strong_keys;    /* the last of n_keys */
     bool is_calm;              /* the run has no fault */
     bool is_dense;             /* it has few faults but those of strong_ambush.c, and many tasks */
+    bool is_duel;              /* it has hardly any fault but slow steps: see txn.c */
     struct history history;
     struct linear linear;
     bool one_clock;     /* all nodes have the same time */
@@ -767,7 +769,9 @@ void strong_check_histories(struct world *w);
 /* These do nothing, and draw nothing, in runs without --txn. */
 void txn_configure(const struct world *w, struct worker_config *config);
 /* How much later than others the message comes. */
-uint64_t txn_delays(struct world *w, const struct wire_peer *msg);
+uint64_t txn_delays(struct world *w, struct node *sender, const struct wire_peer *msg);
+/* True if the disk refuses these operations. */
+bool txn_jams(const struct world *w, const struct store_op *ops, size_t n_ops);
 /* A disk is asked to keep a record of BUCKET_DECISIONS. */
 void txn_note_decision(struct world *w, const struct store_op *op);
 

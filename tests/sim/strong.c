@@ -17,6 +17,8 @@
 #define CALM_SEEDS 10u
 /* One seed in this many has crowds. */
 #define CROWDED_SEEDS 3u
+/* One seed of --txn in this many is a duel. */
+#define DUEL_SEEDS 4u
 #define BUCKET_TTL_MS 1500u
 /* Time in which rounds remove the tombstones, when nothing goes wrong. */
 #define PURGED_US (20 * SECOND)
@@ -109,7 +111,8 @@ void strong_choose(struct world *w)
     w->options.expiry |= w->options.seed % 4 == 0;
     w->options.purge |= w->options.seed % 4 == 1;
     w->is_calm = !w->options.copies && w->options.seed % CALM_SEEDS == CALM_SEEDS / 2;
-    w->is_dense = sim_chance(w, 600);
+    w->is_duel = w->options.txn && !w->is_calm && w->options.seed % DUEL_SEEDS == DUEL_SEEDS - 1;
+    w->is_dense = sim_chance(w, 600) && !w->is_duel;
     w->strong = calloc(1, sizeof(*w->strong));
     w->txn = w->options.txn ? calloc(1, sizeof(*w->txn)) : NULL;
     if (!w->strong || (w->options.txn && !w->txn))

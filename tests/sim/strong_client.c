@@ -161,7 +161,7 @@ static enum wire_op draw_op(struct world *w)
 
     if (w->txn && sim_chance(w, w->txn->share))
         return OP_TXN;
-    if (w->txn && w->txn->is_duel && r > 10)
+    if (w->is_duel && r > 10)
         return r % 3 ? OP_PUT : OP_DELETE;
     if (w->txn && w->txn->forgets && sim_chance(w, 400))
         return OP_PUT;
@@ -366,11 +366,15 @@ static bool may_repeat(const struct world *w, const struct task *t, const struct
                                      : error->code == ERR_OVERLOADED && w->txn->forgets);
 }
 
-/* True if a purge floor may have passed the mark of a transaction before its commit came. */
+/* True if a purge floor may have passed the mark of a transaction before its commit came. A floor
+ * from clocks that were ahead does that to all marks, until the time has reached it. */
 static bool is_outrun(const struct world *w, const struct task *t, const struct wire_error *error)
 {
+    uint64_t mark_ms = version_wall_ms(t->attempt.mark), now_ms = verdict_true_ms(w) + SKEW_MS;
+    bool floor_ahead = version_wall_ms(w->history.closed) > now_ms;
+
     return t->txn && error->code == ERR_UNKNOWN_OUTCOME && !error->retryable && w->purge_age_ms &&
-           version_wall_ms(t->attempt.mark) + w->purge_age_ms <= verdict_true_ms(w) + SKEW_MS;
+           (mark_ms + w->purge_age_ms <= now_ms || floor_ahead);
 }
 
 void strong_answer(struct world *w, uint64_t id, const struct wire_response *res)
@@ -517,7 +521,7 @@ static void begin_tasks(struct world *w)
                                          : 3,
              key = strong_draw_key(w);
 
-    if (w->txn && w->txn->is_duel)
+    if (w->is_duel)
         n = 1;
     for (uint32_t i = 0; i < n; i++)
         begin_task(w, i == 0 || n == CROWD ? key : strong_draw_key(w));

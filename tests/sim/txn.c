@@ -5,6 +5,11 @@
  * between the rounds of a transaction. So some runs are *duels*: two keys, three tasks at a time,
  * slow steps, and quick blind puts and deletes.
  *
+ *   late    a commit arrives when its decision has expired, and has been purged
+ *   pause   a coordinator stands still as it sends its commit, and sends it again when it is barred
+ *   jam     from a commit on, disks refuse what would free one of its keys
+ *   forget  leaders keep no record, as with large values, so that blind puts replace intents
+ *
  * At the end:
  *
  *   each key is scanned at quorum        no replica that serves has an intent
@@ -13,6 +18,7 @@
  */
 #include "tests/sim/txn.h"
 
+#include "server/core/strong/keys.h"
 #include "server/core/value/decision.h"
 
 #include <stdio.h>
@@ -23,8 +29,15 @@
 #define TIDY_US (40 * SECOND)
 /* Long enough for a decision to expire, and to be purged. */
 #define COMMIT_LATE_US (12 * SECOND)
-/* One seed in this many is a duel. */
-#define DUEL_SEEDS 4u
+/* Long enough for the next pass of a duel to commit. */
+#define UNDO_LATE_US (120 * MS)
+/* Long enough for a sweeper to give up a scan. */
+#define JAM_US (14 * SECOND)
+
+void __real_keys_rest(struct worker *worker, struct keys *keys, struct strong_key *key);
+void __wrap_keys_rest(struct worker *worker, struct keys *keys, struct strong_key *key);
+
+static bool forgets; /* of the run; the core has no place for it */
 
 /* ---- the beginning ----------------------------------------------------------------------- */
 
@@ -47,8 +60,7 @@ uint32_t txn_draw_keys(struct world *w)
 {
     uint32_t n = 2 + (uint32_t)sim_below(w, STRONG_KEYS_MAX - 1);
 
-    w->txn->is_duel = w->options.seed % DUEL_SEEDS == DUEL_SEEDS - 1 && !w->is_calm;
-    n = w->storm || w->txn->is_duel ? 2 : n;
+    n = w->storm || w->is_duel ? 2 : n;
     for (uint32_t i = 0; i < n; i++)
         name_key(w, i);
     return n;
@@ -58,11 +70,13 @@ static void init_duel(struct world *w)
 {
     w->strong->n_open_max = 3;
     w->strong->pause_us = 15 * MS;
-    w->strong->reading = w->strong->struck = w->strong->late = 0;
+    w->strong->reading = w->strong->struck = w->strong->late = w->strong->hasty = 0;
     w->sync_us = 2 * MS;
-    w->txn->share = 120;
-    w->txn->forgets = true;
+    w->txn->share = 100 + (uint32_t)sim_below(w, 300);
+    w->txn->forgets = sim_chance(w, 650);
+    w->enabled[FAULT_RUMOUR] = !w->txn->forgets; /* leaders are replaced, and do not know it */
     w->txn->unheard = 0;
+    w->txn->pausing /= 4;
     w->txn->late = 450;
     w->txn->late_us = 30 * MS;
 }
@@ -79,8 +93,10 @@ void txn_init(struct world *w)
     x->forgets = sim_chance(w, 400);
     x->unheard = sim_chance(w, 500) ? 100 : 0;
     x->late = !w->lurks && sim_chance(w, 700) ? 10 + (uint32_t)sim_below(w, 200) : 0;
+    x->jamming = !w->lurks && sim_chance(w, 250) ? 100 : 0;
+    x->pausing = !w->lurks && sim_chance(w, 400) ? 200 : 0;
     x->late_us = (sim_chance(w, 500) ? 150 : 2500) * MS;
-    if (x->is_duel)
+    if (w->is_duel)
         init_duel(w);
     if (!w->options.expiry && sim_chance(w, 250))
         sim_push(w, 2 * SECOND + sim_below(w, 3 * SECOND), (struct item){.type = ITEM_DROP});
@@ -88,22 +104,55 @@ void txn_init(struct world *w)
 
 void txn_configure(const struct world *w, struct worker_config *config)
 {
-    if (!w->txn)
-        return;
-    config->outcome_ms = w->txn->outcome_ms;
-    config->known_bytes = w->txn->forgets;
+    config->outcome_ms = w->txn ? w->txn->outcome_ms : 0;
+    forgets = w->txn && w->txn->forgets;
 }
 
-uint64_t txn_delays(struct world *w, const struct wire_peer *msg)
+/* ---- ambushes ---------------------------------------------------------------------------- */
+
+/* The linker passes each key through here whose last request has ended. */
+void __wrap_keys_rest(struct worker *worker, struct keys *keys, struct strong_key *key)
+{
+    key->stays &= !forgets;
+    __real_keys_rest(worker, keys, key);
+}
+
+void txn_ambush_commit(struct world *w, const struct task *t)
+{
+    struct txn_run *x = w->txn;
+
+    if (x->jammed_us || w->healed || !sim_chance(w, x->jamming))
+        return;
+    x->jammed = t->key;
+    x->jammed_us = w->now_us + sim_below(w, 2 * JAM_US);
+    sim_trace(w, "disks refuse to finish the intents of key %u", x->jammed);
+}
+
+bool txn_jams(const struct world *w, const struct store_op *ops, size_t n_ops)
+{
+    for (size_t i = 0; w->txn && !w->healed && w->now_us < w->txn->jammed_us && i < n_ops; i++)
+        if (ops[i].type == STORE_OP_MERGE && !ops[i].state.intent &&
+            strong_key_index(w, &ops[i].key) == (int)w->txn->jammed)
+            return true;
+    return false;
+}
+
+uint64_t txn_delays(struct world *w, struct node *sender, const struct wire_peer *msg)
 {
     uint8_t kind = msg->type == PEER_LEAD ? msg->u.lead.update.kind : UPDATE_PUT;
 
     if (!w->txn || w->healed)
         return 0;
-    if (kind == UPDATE_COMMIT && w->txn->late && !w->txn->is_duel && sim_chance(w, 100))
+    if (kind == UPDATE_COMMIT && sim_chance(w, w->txn->pausing)) {
+        fault_pause(w, sender, SECOND + sim_below(w, SECOND));
+        return COMMIT_LATE_US;
+    }
+    if (kind == UPDATE_COMMIT && sim_chance(w, w->txn->late ? 100 : 0))
         return sim_below(w, COMMIT_LATE_US);
+    if (kind == UPDATE_UNDO && w->is_duel)
+        return sim_below(w, UNDO_LATE_US);
     if (kind < UPDATE_LOOK && (msg->type != PEER_GET || msg->term) &&
-        (msg->type != PEER_LEAD_REPLY || w->txn->is_duel))
+        (msg->type != PEER_LEAD_REPLY || w->is_duel))
         return 0;
     return sim_chance(w, w->txn->late) ? sim_below(w, w->txn->late_us) : 0;
 }

@@ -39,7 +39,10 @@ struct txn_run {
     uint64_t late_us;    /* the longest such delay */
     uint32_t outcome_ms; /* of the workers; 0: longer than the run */
     bool forgets;        /* leaders remember no record, so that blind puts replace intents */
-    bool is_duel;        /* see txn.c */
+    uint32_t jamming;    /* per mille of the commits: disks refuse to finish one of their intents */
+    uint32_t jammed;     /* that key */
+    uint64_t jammed_us;  /* until this time */
+    uint32_t pausing;    /* per mille of the commits: their sender is paused */
     struct search_history history; /* a key of it stands for a key of the world in one era */
     size_t cap_ops, cap_writes;
 };
@@ -50,6 +53,8 @@ struct txn_run {
 uint32_t txn_draw_keys(struct world *w);
 /* Draws the settings, after those of the strong keys. */
 void txn_init(struct world *w);
+/* A disk is given a new commit of this task. */
+void txn_ambush_commit(struct world *w, const struct task *t);
 /* When all is healed: no intent and no decision stays. */
 void txn_await_tidy(struct world *w);
 

@@ -73,6 +73,7 @@ static void note_commit(struct world *w, const struct task *t, const struct stat
     if (version_compare(state->version, x->commit) <= 0)
         return;
     note_void(w, t);
+    txn_ambush_commit(w, t);
     x->commit = state->version;
     x->n_listed = 0;
     for (struct decision_intent intent; decision_next(&intents, &intent);)

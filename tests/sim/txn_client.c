@@ -129,7 +129,7 @@ void txn_draw(struct world *w, struct task *t)
     if (!x)
         abort();
     add_items(w, t,
-              sim_chance(w, w->txn->is_duel ? 400 : w->strong->reading / 2)
+              sim_chance(w, w->is_duel ? 400 : w->strong->reading / 2)
                   ? SHAPE_AUDIT
                   : (enum shape)sim_below(w, N_SHAPES));
     t->key = x->items[0].key;
