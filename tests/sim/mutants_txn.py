@@ -78,6 +78,8 @@ TXN_MUTANTS = {
           "    if (s->update.kind == UPDATE_CLOSE) {"), 1),
         ("a coordinator undoes its intents after a commit without an answer", TXN,
          NO_ANSWER, NO_ANSWER + "\n        tell_taken(w, txn, UPDATE_UNDO);", 1),
+        ("an intent that was marked by clocks far ahead is never barred", CORE,
+         " && !(s->update.kind == UPDATE_BAR && s->attempt.id);", ";", 1),  # found by the simulator
         # X5: a floor refuses a commit, but only a chosen record says "barred"
         ("a commit ignores the floor", CORE, FLOOR, "d.forgotten = record->origin.actor;", 1),
         ("a floor is the answer to a bar", CORE, FLOOR, FLOOR + FLOOR_ANSWERS, 1),
@@ -111,13 +113,9 @@ TXN_MUTANTS = {
          "op->strong.update.kind >= UPDATE_SETTLE;",
          "(op->strong.update.kind >= UPDATE_SETTLE && op->strong.update.kind != UPDATE_TAKE);", 1),
     ],
-    "sim --txn --partitions": [
-        ("a sweeper closes after an incomplete scan", TXN,
-         "held->is_stuck |= !is_complete;", "", 1),
-    ],
 }
 
-# These need a drop, a split or an old ring at one instant of a transaction.
+# These need a drop, a split, an old ring or a long fault at one instant of a transaction.
 TXN_STORY_MUTANTS = {
     "unit/test_txn_conflicts": [
         ("round 2 judges an absent key by the closed floor of a born slot", CORE,
@@ -127,6 +125,7 @@ TXN_STORY_MUTANTS = {
          "(w->now_ms - begun_ms) * TXN_READ_PARTS > txn->deadline_ms - begun_ms;", "false;"),
     ],
     "unit/test_txn_sweeper": [
+        ("a sweeper closes after an incomplete scan", TXN, "held->is_stuck |= !is_complete;", ""),
         ("an interval that an older ring lacks counts as dropped", TXN,
          "decision.epoch <= ring_epoch(w->ring))", "true)"),
     ],

@@ -769,7 +769,7 @@ void strong_check_histories(struct world *w);
 /* These do nothing, and draw nothing, in runs without --txn. */
 void txn_configure(const struct world *w, struct worker_config *config);
 /* How much later than others the message comes. */
-uint64_t txn_delays(struct world *w, struct node *sender, const struct wire_peer *msg);
+uint64_t txn_delays(struct world *w, const struct node *sender, const struct wire_peer *msg);
 /* True if the disk refuses these operations. */
 bool txn_jams(const struct world *w, const struct store_op *ops, size_t n_ops);
 /* A disk is asked to keep a record of BUCKET_DECISIONS. */

@@ -6,7 +6,7 @@
  * slow steps, and quick blind puts and deletes.
  *
  *   late    a commit arrives when its decision has expired, and has been purged
- *   pause   a coordinator stands still as it sends its commit, and sends it again when it is barred
+ *   mute    from its commit on, the steps of a node arrive only when its intents have been barred
  *   jam     from a commit on, disks refuse what would free one of its keys
  *   forget  leaders keep no record, as with large values, so that blind puts replace intents
  *
@@ -29,6 +29,8 @@
 #define TIDY_US (40 * SECOND)
 /* Long enough for a decision to expire, and to be purged. */
 #define COMMIT_LATE_US (12 * SECOND)
+/* Tasks at a time that slow disks serve within their time-out. */
+#define SLOW_OPEN_MAX 6u
 /* Long enough for the next pass of a duel to commit. */
 #define UNDO_LATE_US (120 * MS)
 /* Long enough for a sweeper to give up a scan. */
@@ -76,7 +78,7 @@ static void init_duel(struct world *w)
     w->txn->forgets = sim_chance(w, 650);
     w->enabled[FAULT_RUMOUR] = !w->txn->forgets; /* leaders are replaced, and do not know it */
     w->txn->unheard = 0;
-    w->txn->pausing /= 4;
+    w->txn->muting /= 4;
     w->txn->late = 450;
     w->txn->late_us = 30 * MS;
 }
@@ -88,13 +90,16 @@ void txn_init(struct world *w)
     x->share = w->options.seed % 20 == 5 ? 1000 : 200 + (uint32_t)sim_below(w, 600);
     /* A purge round is not worth a few tombstones among hundreds of decisions that last. */
     x->outcome_ms = w->purge_age_ms || sim_chance(w, 500) ? 400 + (uint32_t)sim_delay(w, 5000) : 0;
+    /* With slow syncs a full queue takes two seconds, and a cut may add the spread of its ring. */
+    if (w->parts && w->sync_us > 2 * MS && w->strong->n_open_max > SLOW_OPEN_MAX)
+        w->strong->n_open_max = SLOW_OPEN_MAX;
     if (w->is_calm)
         return;
     x->forgets = sim_chance(w, 400);
     x->unheard = sim_chance(w, 500) ? 100 : 0;
     x->late = !w->lurks && sim_chance(w, 700) ? 10 + (uint32_t)sim_below(w, 200) : 0;
     x->jamming = !w->lurks && sim_chance(w, 250) ? 100 : 0;
-    x->pausing = !w->lurks && sim_chance(w, 400) ? 200 : 0;
+    x->muting = !w->lurks && sim_chance(w, 400) ? 200 : 0;
     x->late_us = (sim_chance(w, 500) ? 150 : 2500) * MS;
     if (w->is_duel)
         init_duel(w);
@@ -137,16 +142,18 @@ bool txn_jams(const struct world *w, const struct store_op *ops, size_t n_ops)
     return false;
 }
 
-uint64_t txn_delays(struct world *w, struct node *sender, const struct wire_peer *msg)
+uint64_t txn_delays(struct world *w, const struct node *sender, const struct wire_peer *msg)
 {
     uint8_t kind = msg->type == PEER_LEAD ? msg->u.lead.update.kind : UPDATE_PUT;
 
     if (!w->txn || w->healed)
         return 0;
-    if (kind == UPDATE_COMMIT && sim_chance(w, w->txn->pausing)) {
-        fault_pause(w, sender, SECOND + sim_below(w, SECOND));
-        return COMMIT_LATE_US;
+    if (kind == UPDATE_COMMIT && w->now_us > w->txn->muted_us && sim_chance(w, w->txn->muting)) {
+        w->txn->muted = sender->index;
+        w->txn->muted_us = w->now_us + SECOND + sim_below(w, SECOND);
     }
+    if (kind >= UPDATE_LOOK && sender->index == w->txn->muted && w->now_us < w->txn->muted_us)
+        return w->txn->muted_us - w->now_us;
     if (kind == UPDATE_COMMIT && sim_chance(w, w->txn->late ? 100 : 0))
         return sim_below(w, COMMIT_LATE_US);
     if (kind == UPDATE_UNDO && w->is_duel)
