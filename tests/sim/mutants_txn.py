@@ -37,38 +37,38 @@ TXN_MUTANTS = {
     "sim --txn": [
         # X1: every key is looked at again after all were taken
         ("round 2 leaves out the written keys", TXN,
-         UNCHANGED, "    if (sight->was_taken)\n        return true;\n" + UNCHANGED, 1),
+         UNCHANGED, "    if (sight->was_taken)\n        return true;\n" + UNCHANGED, 2),
         ("round 2 leaves out the keys that are only read", TXN,
-         UNCHANGED, "    if (!sight->was_taken)\n        return true;\n" + UNCHANGED, 1),
-        ("a key is looked at again before all were taken", TXN, ROUNDS, EARLY_LOOK, 1),
+         UNCHANGED, "    if (!sight->was_taken)\n        return true;\n" + UNCHANGED, 2),
+        ("a key is looked at again before all were taken", TXN, ROUNDS, EARLY_LOOK, 2),
         ("round 2 does not compare versions", TXN,
-         SAME_STATE, "return shown->existed == sight->existed;", 1),
+         SAME_STATE, "return shown->existed == sight->existed;", 2),
         ("round 2 takes an absent key for unchanged", TXN,
          SAME_STATE, "if (!shown->existed && !sight->existed)\n return true;\n" + SAME_STATE, 1),
         ("round 2 ignores the intent of another transaction", TXN,
          UNCHANGED, "    if (!sight->was_taken && !version_is_none(shown->intent))\n"
-         "        return true;\n" + UNCHANGED, 1),
+         "        return true;\n" + UNCHANGED, 2),
         # X2: nobody at quorum reads past an intent
         ("a get at quorum shows the old value of an intent", CORE,
-         GET_AT_INTENT, "if (false) {", 1),
+         GET_AT_INTENT, "if (false) {", 3),
         ("a get shows the new value of an intent", CORE,
-         "old = intent_outcome(state, false);", "old = intent_outcome(state, true);", 1),
+         "old = intent_outcome(state, false);", "old = intent_outcome(state, true);", 2),
         ("a scan at quorum shows the old value of an intent", CORE,
          "    if (first->key.bucket != m->op->key.bucket)\n        return NULL;\n",
          "    if (first->key.bucket != m->op->key.bucket)\n        return NULL;\n"
          "    if (first->state.intent && !old_of(m, first)->state.deleted &&\n"
-         "        !m->old.state.expires_ms)\n        return &m->old;\n", 1),
+         "        !m->old.state.expires_ms)\n        return &m->old;\n", 28),
         # X3: an intent is committed only if the decision lists it
         ("an intent is committed because its id is", TXN,
          "decision_lists(&decision, r->place, r->origin)",
-         "decision.kind >= DECISION_COMMITTED", 1),
+         "decision.kind >= DECISION_COMMITTED", 27),
         ("a step finishes whatever intent it meets", CORE,
-         ": version_compare(record->origin, update->if_version) != 0)", ": false)", 1),
+         ": version_compare(record->origin, update->if_version) != 0)", ": false)", 3),
         ("an undo takes the intent of any pass", CORE,
-         "? !hold_is_own(op, record)\n", "? false\n", 1),
+         "? !hold_is_own(op, record)\n", "? false\n", 2),
         ("a take adopts the intent of another pass", TXN,
          "txn->pass_id = prng_next(&w->prng) | 1;",
-         "txn->pass_id = txn->pass_id ? txn->pass_id : prng_next(&w->prng) | 1;", 1),
+         "txn->pass_id = txn->pass_id ? txn->pass_id : prng_next(&w->prng) | 1;", 7),
         # X4: once a commit was sent, only a decision undoes an intent
         ("an intent is undone without a bar", CORE,
          (", .mark = intent.mark}};", "    if (s->update.kind == UPDATE_CLOSE) {"),
@@ -79,39 +79,39 @@ TXN_MUTANTS = {
         ("a coordinator undoes its intents after a commit without an answer", TXN,
          NO_ANSWER, NO_ANSWER + "\n        tell_taken(w, txn, UPDATE_UNDO);", 1),
         ("an intent that was marked by clocks far ahead is never barred", CORE,
-         " && !(s->update.kind == UPDATE_BAR && s->attempt.id);", ";", 1),  # found by the simulator
+         " && !(s->update.kind == UPDATE_BAR && s->attempt.id);", ";", 14),  # found by the simulator
         # X5: a floor refuses a commit, but only a chosen record says "barred"
-        ("a commit ignores the floor", CORE, FLOOR, "d.forgotten = record->origin.actor;", 1),
-        ("a floor is the answer to a bar", CORE, FLOOR, FLOOR + FLOOR_ANSWERS, 1),
+        ("a commit ignores the floor", CORE, FLOOR, "d.forgotten = record->origin.actor;", 9),
+        ("a floor is the answer to a bar", CORE, FLOOR, FLOOR + FLOOR_ANSWERS, 5),
         # X6: a decision gets its moment after all listed intents are gone
         ("a coordinator closes although an intent may be left", TXN,
-         "step_has_finished(reply) ? txn->trouble : TROUBLE_ERROR;", "txn->trouble;", 1),
+         "step_has_finished(reply) ? txn->trouble : TROUBLE_ERROR;", "txn->trouble;", 6),
         ("a sweeper closes although an apply has failed", TXN,
-         "held->is_stuck |= !step_has_finished(reply);", "", 1),
+         "held->is_stuck |= !step_has_finished(reply);", "", 6),
         ("a commit expires", CORE,
          "decide(w, op, s->value, false, ret)", "decide(w, op, s->value, true, ret)", 1),
-        ("a sweeper closes nothing", TXN, "if (held->is_stuck)", "if (true)", 1),
+        ("a sweeper closes nothing", TXN, "if (held->is_stuck)", "if (true)", 6),
         # X7: done and refused are certain
         ("a transaction is answered before its decision", TXN,
          "            begin_commit(w, txn);",
-         "begin_commit(w, txn);\nreply_outcome(w, txn, TXN_DONE, out);", 1),
+         "begin_commit(w, txn);\nreply_outcome(w, txn, TXN_DONE, out);", 5),
         ("a repeat runs without a bar", TXN,
          "attempt->doubt_last && (txn->writes || txn->n_keys == 0);",
-         "attempt->doubt_last && txn->n_keys == 0;", 1),
+         "attempt->doubt_last && txn->n_keys == 0;", 2),
         ("a forgotten outcome is told as not done", TXN,
-         " || decision_may_have_expired(decision, first_mark))", ")", 1),
+         " || decision_may_have_expired(decision, first_mark))", ")", 24),
         # X8: who holds intents waits only in key order
         ("keys are taken in any order", TXN,
          "key_order(&asked->items[order[at - 1]].key, &asked->items[i].key) > 0",
          "key_order(&asked->items[order[at - 1]].key, &asked->items[i].key) *\n"
-         "(asked->id.b[3] & 1 ? 1 : -1) > 0", 1),
+         "(asked->id.b[3] & 1 ? 1 : -1) > 0", 5),
         # T8 and T14, for steps
         ("a step is answered from memory", CORE,
          "known, true, out);\n    else if (s->arrival > s->key->confirmed)",
-         "known, true, out);\n    else if (false)", 1),
+         "known, true, out);\n    else if (false)", 27),
         ("a take joins a batch of plain writes", CORE,
          "op->strong.update.kind >= UPDATE_SETTLE;",
-         "(op->strong.update.kind >= UPDATE_SETTLE && op->strong.update.kind != UPDATE_TAKE);", 1),
+         "(op->strong.update.kind >= UPDATE_SETTLE && op->strong.update.kind != UPDATE_TAKE);", 16),
     ],
 }
 
@@ -120,7 +120,9 @@ TXN_STORY_MUTANTS = {
     "unit/test_txn_conflicts": [
         ("round 2 judges an absent key by the closed floor of a born slot", CORE,
          "hlc = max_u64(hlc, floor_of(w, op->partition)->opened.hlc);", ""),
-        ("round 2 does not compare areas", TXN, UNCHANGED, "    if ("),
+        ("round 2 does not compare areas", CORE,  # an absent key's origin tells the area, too
+         (UNCHANGED, "hlc = max_u64(hlc, ring_born_hlc(w->ring, op->partition));"),
+         ("    if (", "")),
         ("a reader waits for its keys in three passes, however long they take", TXN,
          "(w->now_ms - begun_ms) * TXN_READ_PARTS > txn->deadline_ms - begun_ms;", "false;"),
     ],

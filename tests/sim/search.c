@@ -572,8 +572,9 @@ static void find_units(struct search *s)
         *u = (struct unit){.ops = op, .end = h->ops + i};
         s->n_answered += is_answered(u);
         count_needs(s, u, 1);
-        match_writes(s, u);
     }
+    for (size_t i = 0; i < s->n_units; i++)
+        match_writes(s, &s->units[i]);
 }
 
 static void find_keys(struct search *s)

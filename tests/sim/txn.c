@@ -6,7 +6,8 @@
  * slow steps, and quick blind puts and deletes.
  *
  *   late    a commit arrives when its decision has expired, and has been purged
- *   mute    from its commit on, the steps of a node arrive only when its intents have been barred
+ *   mute    from its commit on, the steps of a node arrive only when its intents have been barred;
+ *           or the answers of all leaders arrive only when the commit has been given up
  *   jam     from a commit on, disks refuse what would free one of its keys
  *   forget  leaders keep no record, as with large values, so that blind puts replace intents
  *
@@ -19,6 +20,8 @@
 #include "tests/sim/txn.h"
 
 #include "server/core/strong/keys.h"
+#include "server/core/txn/step.h"
+#include "server/core/txn/txn.h"
 #include "server/core/value/decision.h"
 
 #include <stdio.h>
@@ -29,6 +32,8 @@
 #define TIDY_US (40 * SECOND)
 /* Long enough for a decision to expire, and to be purged. */
 #define COMMIT_LATE_US (12 * SECOND)
+/* One seed in this many is a duel whose commits are often held back. */
+#define MUTED_SEEDS 12u
 /* Tasks at a time that slow disks serve within their time-out. */
 #define SLOW_OPEN_MAX 6u
 /* Long enough for the next pass of a duel to commit. */
@@ -81,6 +86,12 @@ static void init_duel(struct world *w)
     w->txn->muting /= 4;
     w->txn->late = 450;
     w->txn->late_us = 30 * MS;
+    if (w->options.seed % MUTED_SEEDS != MUTED_SEEDS - 1)
+        return;
+    w->strong->n_open_max = 10;
+    w->txn->share = 800;
+    w->txn->late = 0;
+    w->txn->muting = 200;
 }
 
 void txn_init(struct world *w)
@@ -142,17 +153,24 @@ bool txn_jams(const struct world *w, const struct store_op *ops, size_t n_ops)
     return false;
 }
 
+static void mute(struct world *w, const struct node *coordinator)
+{
+    w->txn->muted = sim_chance(w, 600) ? coordinator : NULL;
+    w->txn->muted_us =
+        w->now_us + (w->txn->muted ? TXN_PATIENCE_MS : STEP_MS) * MS + sim_below(w, SECOND);
+}
+
 uint64_t txn_delays(struct world *w, const struct node *sender, const struct wire_peer *msg)
 {
     uint8_t kind = msg->type == PEER_LEAD ? msg->u.lead.update.kind : UPDATE_PUT;
 
     if (!w->txn || w->healed)
         return 0;
-    if (kind == UPDATE_COMMIT && w->now_us > w->txn->muted_us && sim_chance(w, w->txn->muting)) {
-        w->txn->muted = sender->index;
-        w->txn->muted_us = w->now_us + SECOND + sim_below(w, SECOND);
-    }
-    if (kind >= UPDATE_LOOK && sender->index == w->txn->muted && w->now_us < w->txn->muted_us)
+    if (kind == UPDATE_COMMIT && w->now_us > w->txn->muted_us && sim_chance(w, w->txn->muting))
+        mute(w, sender);
+    if (w->now_us < w->txn->muted_us &&
+        (w->txn->muted ? kind >= UPDATE_LOOK && sender == w->txn->muted
+                       : msg->type == PEER_LEAD_REPLY))
         return w->txn->muted_us - w->now_us;
     if (kind == UPDATE_COMMIT && sim_chance(w, w->txn->late ? 100 : 0))
         return sim_below(w, COMMIT_LATE_US);

@@ -43,8 +43,8 @@ struct txn_run {
     uint32_t jammed;     /* that key */
     uint64_t jammed_us;  /* until this time */
     uint32_t muting;     /* per mille of the commits: their sender's steps are held back */
-    uint32_t muted;      /* that node */
-    uint64_t muted_us;   /* until this time */
+    const struct node *muted;      /* that node; NULL: answers instead */
+    uint64_t muted_us;             /* until this time */
     struct search_history history; /* a key of it stands for a key of the world in one era */
     size_t cap_ops, cap_writes;
 };
