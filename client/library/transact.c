@@ -311,7 +311,8 @@ static void send_items(struct quoit_tx *tx, const struct wire_txn_item *items, s
     txn_wait(tx->q, txn_submit(tx->q, items, n, ret_told, &o, handle_on_waited, NULL), ret);
 }
 
-/* ret_told->item is an index of tx->items: the read's, if the check that an update carries fails. */
+/* ret_told->item is an index of tx->items: the read's, if the check that an update carries
+ * fails. */
 static void send_commit(struct quoit_tx *tx, struct quoit_txn *ret_told, struct quoit_result *ret)
 {
     const struct commit *c = &tx->commit;

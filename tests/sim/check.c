@@ -207,6 +207,7 @@ void check_stored(struct world *w, uint32_t node, const struct store_op *op, boo
     struct call *c;
 
     if (strong_has(w, key)) {
+        txn_note_stored(w, node, key, &op->state);
         note_written(w, key, &op->state, strong_note_stored(w, key, &op->state));
         w->history.written[slot_of(&w->history, op->state.version, key)].nodes |= 1u << node;
         return;

@@ -44,7 +44,7 @@ TXN_MUTANTS = {
         ("round 2 does not compare versions", TXN,
          SAME_STATE, "return shown->existed == sight->existed;", 2),
         ("round 2 takes an absent key for unchanged", TXN,
-         SAME_STATE, "if (!shown->existed && !sight->existed)\n return true;\n" + SAME_STATE, 1),
+         SAME_STATE, "if (!shown->existed && !sight->existed)\n return true;\n" + SAME_STATE, 747),
         ("round 2 ignores the intent of another transaction", TXN,
          UNCHANGED, "    if (!sight->was_taken && !version_is_none(shown->intent))\n"
          "        return true;\n" + UNCHANGED, 2),
@@ -75,7 +75,7 @@ TXN_MUTANTS = {
          ("}};",
           "    if (d.kind == DECISION_NONE && s->update.kind == UPDATE_BAR && !s->attempt.mark)\n"
           '        s->result.value = slice_of("\\1................", DECISION_HEAD_BYTES);\n'
-          "    if (s->update.kind == UPDATE_CLOSE) {"), 1),
+          "    if (s->update.kind == UPDATE_CLOSE) {"), 59),
         ("a coordinator undoes its intents after a commit without an answer", TXN,
          NO_ANSWER, NO_ANSWER + "\n        tell_taken(w, txn, UPDATE_UNDO);", 1),
         ("an intent that was marked by clocks far ahead is never barred", CORE,

@@ -772,6 +772,8 @@ void txn_configure(const struct world *w, struct worker_config *config);
 uint64_t txn_delays(struct world *w, const struct node *sender, const struct wire_peer *msg);
 /* True if the disk refuses these operations. */
 bool txn_jams(const struct world *w, const struct store_op *ops, size_t n_ops);
+/* The node's disk is asked to keep a record of a strong key. */
+void txn_note_stored(struct world *w, uint32_t node, uint32_t key, const struct state *state);
 /* A disk is asked to keep a record of BUCKET_DECISIONS. */
 void txn_note_decision(struct world *w, const struct store_op *op);
 

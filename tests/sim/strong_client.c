@@ -361,9 +361,10 @@ static void lose_answer(struct world *w, struct task *t, uint64_t pause_us)
  * too far ahead for one leader, or blind puts have replaced its intents. */
 static bool may_repeat(const struct world *w, const struct task *t, const struct wire_error *error)
 {
-    return t->txn &&
-           (error->code == ERR_CLOCK ? version_wall_ms(t->attempt.mark) > verdict_true_ms(w)
-                                     : error->code == ERR_OVERLOADED && w->txn->forgets);
+    return t->txn && (error->code == ERR_CLOCK
+                          ? version_wall_ms(t->attempt.mark) > verdict_true_ms(w)
+                          : error->code == ERR_OVERLOADED &&
+                                (w->txn->forgets || w->txn->replaced_us >= t->what.call_us));
 }
 
 /* True if a purge floor may have passed the mark of a transaction before its commit came. A floor

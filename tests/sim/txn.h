@@ -45,6 +45,7 @@ struct txn_run {
     uint32_t muting;     /* per mille of the commits: their sender's steps are held back */
     const struct node *muted;      /* that node; NULL: answers instead */
     uint64_t muted_us;             /* until this time */
+    uint64_t replaced_us;          /* when a blind put of a new term last replaced an intent */
     struct search_history history; /* a key of it stands for a key of the world in one era */
     size_t cap_ops, cap_writes;
 };

@@ -11,7 +11,8 @@
  *              is committed after it
  *   barred     "not done" and "forgotten" are told only after a disk was given a bar
  *   fair       in runs without faults each transaction gets its result at the first attempt that
- *              has a good mark (strong_client.c)
+ *              has a good mark, unless a new term lets a blind put replace its intent
+ *              (strong_client.c)
  *
  * A key that is dropped while a transaction is under way is *void* for it: what it has read there
  * is not judged, and its write may be in any later era of the key, or in none.
@@ -53,6 +54,15 @@ bool txn_note_intent(struct world *w, const struct state *record, struct state *
     ret->version = record->version;
     ret->request_id = TXN_REQUEST_ID + t->what.name;
     return intent.changes;
+}
+
+void txn_note_stored(struct world *w, uint32_t node, uint32_t key, const struct state *state)
+{
+    const struct written *held = check_written(w, w->nodes[node].disk.shadow.current[key], key);
+
+    if (held && !version_is_none(held->intent) && !state->intent &&
+        state->origin.hlc > held->version.hlc)
+        w->txn->replaced_us = strong_now_us(w);
 }
 
 static bool lists(const struct txn *x, struct version origin)
