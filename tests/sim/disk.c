@@ -531,8 +531,6 @@ void disk_purge(struct world *w, struct node *n, uint32_t worker, const struct e
     for (uint32_t key = 0; key < w->n_keys && e->u.purge.what.closed.hlc; key++)
         if (keys >> key & 1)
             d->purged[key] = e->u.purge.what.closed.hlc;
-    if (e->u.purge.what.closed.hlc > w->history.closed)
-        w->history.closed = e->u.purge.what.closed.hlc;
     w->stats.covers[COVER_PURGED]++;
     disk_begin_sync(w, n);
 }

@@ -37,7 +37,7 @@ TXN_MUTANTS = {
     "sim --txn": [
         # X1: every key is looked at again after all were taken
         ("round 2 leaves out the written keys", TXN,
-         UNCHANGED, "    if (sight->was_taken)\n        return true;\n" + UNCHANGED, 2),
+         UNCHANGED, "    if (sight->was_taken)\n        return true;\n" + UNCHANGED, 7),
         ("round 2 leaves out the keys that are only read", TXN,
          UNCHANGED, "    if (!sight->was_taken)\n        return true;\n" + UNCHANGED, 2),
         ("a key is looked at again before all were taken", TXN, ROUNDS, EARLY_LOOK, 2),
@@ -50,9 +50,9 @@ TXN_MUTANTS = {
          "        return true;\n" + UNCHANGED, 2),
         # X2: nobody at quorum reads past an intent
         ("a get at quorum shows the old value of an intent", CORE,
-         GET_AT_INTENT, "if (false) {", 3),
+         GET_AT_INTENT, "if (false) {", 9),
         ("a get shows the new value of an intent", CORE,
-         "old = intent_outcome(state, false);", "old = intent_outcome(state, true);", 2),
+         "old = intent_outcome(state, false);", "old = intent_outcome(state, true);", 14),
         ("a scan at quorum shows the old value of an intent", CORE,
          "    if (first->key.bucket != m->op->key.bucket)\n        return NULL;\n",
          "    if (first->key.bucket != m->op->key.bucket)\n        return NULL;\n"
@@ -61,28 +61,29 @@ TXN_MUTANTS = {
         # X3: an intent is committed only if the decision lists it
         ("an intent is committed because its id is", TXN,
          "decision_lists(&decision, r->place, r->origin)",
-         "decision.kind >= DECISION_COMMITTED", 27),
+         "decision.kind >= DECISION_COMMITTED", 34),
         ("a step finishes whatever intent it meets", CORE,
-         ": version_compare(record->origin, update->if_version) != 0)", ": false)", 3),
+         ": version_compare(record->origin, update->if_version) != 0)", ": false)", 8),
         ("an undo takes the intent of any pass", CORE,
          "? !hold_is_own(op, record)\n", "? false\n", 2),
         ("a take adopts the intent of another pass", TXN,
          "txn->pass_id = prng_next(&w->prng) | 1;",
-         "txn->pass_id = txn->pass_id ? txn->pass_id : prng_next(&w->prng) | 1;", 7),
+         "txn->pass_id = txn->pass_id ? txn->pass_id : prng_next(&w->prng) | 1;", 27),
         # X4: once a commit was sent, only a decision undoes an intent
         ("an intent is undone without a bar", CORE,
-         (", .mark = intent.mark}};", "    if (s->update.kind == UPDATE_CLOSE) {"),
-         ("}};",
+         (".attempt.mark = intent.mark};", "    if (s->update.kind == UPDATE_CLOSE) {"),
+         ("};",
           "    if (d.kind == DECISION_NONE && s->update.kind == UPDATE_BAR && !s->attempt.mark)\n"
           '        s->result.value = slice_of("\\1................", DECISION_HEAD_BYTES);\n'
           "    if (s->update.kind == UPDATE_CLOSE) {"), 59),
         ("a coordinator undoes its intents after a commit without an answer", TXN,
          NO_ANSWER, NO_ANSWER + "\n        tell_taken(w, txn, UPDATE_UNDO);", 1),
         ("an intent that was marked by clocks far ahead is never barred", CORE,
-         " && !(s->update.kind == UPDATE_BAR && s->attempt.id);", ";", 14),  # found by the simulator
+         "UPDATE_BAR, .is_vouched = true},\n                            .attempt.mark = intent",
+         "UPDATE_BAR}, .attempt.mark = intent", 14),  # found by the simulator
         # X5: a floor refuses a commit, but only a chosen record says "barred"
-        ("a commit ignores the floor", CORE, FLOOR, "d.forgotten = record->origin.actor;", 9),
-        ("a floor is the answer to a bar", CORE, FLOOR, FLOOR + FLOOR_ANSWERS, 5),
+        ("a commit ignores the floor", CORE, FLOOR, "d.forgotten = record->origin.actor;", 27),
+        ("a floor is the answer to a bar", CORE, FLOOR, FLOOR + FLOOR_ANSWERS, 13),
         # X6: a decision gets its moment after all listed intents are gone
         ("a coordinator closes although an intent may be left", TXN,
          "step_has_finished(reply) ? txn->trouble : TROUBLE_ERROR;", "txn->trouble;", 6),
@@ -108,7 +109,7 @@ TXN_MUTANTS = {
         # T8 and T14, for steps
         ("a step is answered from memory", CORE,
          "known, true, out);\n    else if (s->arrival > s->key->confirmed)",
-         "known, true, out);\n    else if (false)", 27),
+         "known, true, out);\n    else if (false)", 39),
         ("a take joins a batch of plain writes", CORE,
          "op->strong.update.kind >= UPDATE_SETTLE;",
          "(op->strong.update.kind >= UPDATE_SETTLE && op->strong.update.kind != UPDATE_TAKE);", 16),

@@ -407,7 +407,6 @@ struct history {
     struct version floor[SIM_KEYS_MAX];     /* newest acknowledged or read at quorum */
     struct version tombstone[SIM_KEYS_MAX]; /* newest written */
     uint64_t expired_ms; /* the highest moment of a floor by which a disk has purged */
-    uint64_t closed;     /* the highest hlc of such a floor that was closed */
 };
 
 /* When a write was seen, see linear.c. */

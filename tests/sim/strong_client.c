@@ -312,9 +312,9 @@ void strong_attempt(struct world *w, uint64_t name)
     t->n_attempts++;
     if (t->attempt.id)
         t->attempt.mark = t->next_mark ? t->next_mark : draw_mark(w);
-    t->next_mark = 0;
     if (t->txn)
         txn_prepare(w, t);
+    t->next_mark = 0;
     if (!w->nodes[t->node].alive) {
         retry(w, t);
         return;
@@ -367,15 +367,11 @@ static bool may_repeat(const struct world *w, const struct task *t, const struct
                                 (w->txn->forgets || w->txn->replaced_us >= t->what.call_us));
 }
 
-/* True if a purge floor may have passed the mark of a transaction before its commit came. A floor
- * from clocks that were ahead does that to all marks, until the time has reached it. */
+/* True if a purge floor may have passed the mark of a transaction before its commit came. */
 static bool is_outrun(const struct world *w, const struct task *t, const struct wire_error *error)
 {
-    uint64_t mark_ms = version_wall_ms(t->attempt.mark), now_ms = verdict_true_ms(w) + SKEW_MS;
-    bool floor_ahead = version_wall_ms(w->history.closed) > now_ms;
-
     return t->txn && error->code == ERR_UNKNOWN_OUTCOME && !error->retryable && w->purge_age_ms &&
-           (mark_ms + w->purge_age_ms <= now_ms || floor_ahead);
+           version_wall_ms(t->attempt.mark) + w->purge_age_ms <= verdict_true_ms(w) + SKEW_MS;
 }
 
 void strong_answer(struct world *w, uint64_t id, const struct wire_response *res)

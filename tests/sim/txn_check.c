@@ -170,8 +170,8 @@ void txn_check_outcome(struct world *w, const struct task *t, const struct wire_
     else if (outcome == TXN_REFUSED)
         is_sound = !x->asks && result->n_results == 1 && result->refused < x->n_items &&
                    !result->results[0].done && result->results[0].value.len == 0;
-    else
-        is_sound = t->is_in_doubt && (x->asks || outcome == TXN_DONE_BEFORE);
+    else /* a commit that is sent twice may find its own receipt */
+        is_sound = outcome == TXN_NOT_DONE ? x->asks : t->is_in_doubt || x->closed;
     if (!is_sound)
         sim_fail(w, "task %" PRIu64 " gets outcome %d in a form that does not fit", t->what.name,
                  outcome);

@@ -170,6 +170,8 @@ void txn_prepare(struct world *w, struct task *t)
         t->txn->asks |= sim_chance(w, 200);
         return;
     }
+    if (t->next_mark)
+        return; /* which holds for the partition of this id's decision */
     t->txn->was_barred = false;
     t->txn->commit = (struct version){0};
     bytes_put_le(id->b + WIRE_ID_BYTES - NAME_BYTES, t->what.name, NAME_BYTES);
