@@ -44,7 +44,7 @@ TXN_MUTANTS = {
         ("round 2 does not compare versions", TXN,
          SAME_STATE, "return shown->existed == sight->existed;", 2),
         ("round 2 takes an absent key for unchanged", TXN,
-         SAME_STATE, "if (!shown->existed && !sight->existed)\n return true;\n" + SAME_STATE, 747),
+         SAME_STATE, "if (!shown->existed && !sight->existed)\n return true;\n" + SAME_STATE, 411),
         ("round 2 ignores the intent of another transaction", TXN,
          UNCHANGED, "    if (!sight->was_taken && !version_is_none(shown->intent))\n"
          "        return true;\n" + UNCHANGED, 2),
@@ -77,10 +77,10 @@ TXN_MUTANTS = {
           '        s->result.value = slice_of("\\1................", DECISION_HEAD_BYTES);\n'
           "    if (s->update.kind == UPDATE_CLOSE) {"), 59),
         ("a coordinator undoes its intents after a commit without an answer", TXN,
-         NO_ANSWER, NO_ANSWER + "\n        tell_taken(w, txn, UPDATE_UNDO);", 1),
+         NO_ANSWER, NO_ANSWER + "\n        tell_taken(w, txn, UPDATE_UNDO);", 203),
         ("an intent that was marked by clocks far ahead is never barred", CORE,
          "UPDATE_BAR, .is_vouched = true},\n                            .attempt.mark = intent",
-         "UPDATE_BAR}, .attempt.mark = intent", 14),  # found by the simulator
+         "UPDATE_BAR}, .attempt.mark = intent", 80),  # found by the simulator
         # X5: a floor refuses a commit, but only a chosen record says "barred"
         ("a commit ignores the floor", CORE, FLOOR, "d.forgotten = record->origin.actor;", 27),
         ("a floor is the answer to a bar", CORE, FLOOR, FLOOR + FLOOR_ANSWERS, 13),
@@ -112,7 +112,7 @@ TXN_MUTANTS = {
          "known, true, out);\n    else if (false)", 39),
         ("a take joins a batch of plain writes", CORE,
          "op->strong.update.kind >= UPDATE_SETTLE;",
-         "(op->strong.update.kind >= UPDATE_SETTLE && op->strong.update.kind != UPDATE_TAKE);", 16),
+         "(op->strong.update.kind >= UPDATE_SETTLE && op->strong.update.kind != UPDATE_TAKE);", 35),
     ],
 }
 
