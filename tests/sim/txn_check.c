@@ -113,9 +113,10 @@ static void note_close(struct world *w, const struct task *t, const struct state
     if (t->txn->closed)
         return;
     t->txn->closed = state->origin.actor;
-    for (uint32_t key = strong_first_key(w); key < w->n_keys; key++)
-        if (!check_is_dropped(w, key) && is_held(w, t->txn, key))
-            sim_fail(w, "task %" PRIu64 " is closed while it holds key %u", t->what.name, key);
+    for (const struct task *item = t->txn->items; item < t->txn->items + t->txn->n_items; item++)
+        if (!check_is_dropped(w, item->key) && is_held(w, t->txn, item->key))
+            sim_fail(w, "task %" PRIu64 " is closed while it holds key %u", t->what.name,
+                     item->key);
 }
 
 void txn_note_decision(struct world *w, const struct store_op *op)
