@@ -78,9 +78,6 @@ TXN_MUTANTS = {
           "    if (s->update.kind == UPDATE_CLOSE) {"), 59),
         ("a coordinator undoes its intents after a commit without an answer", TXN,
          NO_ANSWER, NO_ANSWER + "\n        tell_taken(w, txn, UPDATE_UNDO);", 203),
-        ("an intent that was marked by clocks far ahead is never barred", CORE,
-         "UPDATE_BAR, .is_vouched = true},\n                            .attempt.mark = intent",
-         "UPDATE_BAR}, .attempt.mark = intent", 80),  # found by the simulator
         # X5: a floor refuses a commit, but only a chosen record says "barred"
         ("a commit ignores the floor", CORE, FLOOR, "d.forgotten = record->origin.actor;", 27),
         ("a floor is the answer to a bar", CORE, FLOOR, FLOOR + FLOOR_ANSWERS, 13),
@@ -116,7 +113,7 @@ TXN_MUTANTS = {
     ],
 }
 
-# These need a drop, a split, an old ring or a long fault at one instant of a transaction.
+# These need a drop, a split, an old ring, a wrong clock or a long fault at one instant.
 TXN_STORY_MUTANTS = {
     "unit/test_txn_conflicts": [
         ("round 2 judges an absent key by the closed floor of a born slot", CORE,
@@ -126,6 +123,11 @@ TXN_STORY_MUTANTS = {
          ("    if (", "")),
         ("a reader waits for its keys in three passes, however long they take", TXN,
          "(w->now_ms - begun_ms) * TXN_READ_PARTS > txn->deadline_ms - begun_ms;", "false;"),
+    ],
+    "unit/test_txn_outcomes": [
+        ("an intent that was marked by clocks far ahead is never barred", CORE,
+         "UPDATE_BAR, .is_vouched = true},\n                            .attempt.mark = intent",
+         "UPDATE_BAR}, .attempt.mark = intent"),  # found by the simulator
     ],
     "unit/test_txn_sweeper": [
         ("a sweeper closes after an incomplete scan", TXN, "held->is_stuck |= !is_complete;", ""),
