@@ -27,9 +27,9 @@ struct txn {
     struct version commit; /* of the newest COMMITTED that a disk was asked to keep */
     struct version listed[STRONG_KEYS_MAX]; /* the origins of the intents that it lists */
     uint32_t n_listed;
-    uint64_t closed;    /* the stamp of the first CLOSED; 0: there was none */
-    bool is_in_history; /* its items have their outcomes */
-    uint64_t void_keys; /* a bit for each key that was dropped while it was under way */
+    struct version closed; /* the origin of the first CLOSED, or none */
+    bool is_in_history;    /* its items have their outcomes */
+    uint64_t void_keys;    /* a bit for each key that was dropped while it was under way */
 };
 
 struct txn_run {

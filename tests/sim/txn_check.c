@@ -73,12 +73,18 @@ static bool lists(const struct txn *x, struct version origin)
     return false;
 }
 
+static bool is_closed(const struct txn *x)
+{
+    return !version_is_none(x->closed);
+}
+
+/* A leader that was replaced may still write a commit, in a term below that of the close. */
 static void note_commit(struct world *w, const struct task *t, const struct state *state)
 {
     struct slice intents = decision_read(state->value).intents;
     struct txn *x = t->txn;
 
-    if (state->expires_ms || (x->closed && state->origin.actor > x->closed))
+    if (state->expires_ms || (is_closed(x) && version_compare(state->origin, x->closed) > 0))
         sim_fail(w, "task %" PRIu64 " is committed with a moment, or again", t->what.name);
     if (version_compare(state->version, x->commit) <= 0)
         return;
@@ -110,9 +116,9 @@ static bool is_held(const struct world *w, const struct txn *x, uint32_t key)
 
 static void note_close(struct world *w, const struct task *t, const struct state *state)
 {
-    if (t->txn->closed)
+    if (is_closed(t->txn))
         return;
-    t->txn->closed = state->origin.actor;
+    t->txn->closed = state->origin;
     for (const struct task *item = t->txn->items; item < t->txn->items + t->txn->n_items; item++)
         if (!check_is_dropped(w, item->key) && is_held(w, t->txn, item->key))
             sim_fail(w, "task %" PRIu64 " is closed while it holds key %u", t->what.name,
@@ -172,7 +178,7 @@ void txn_check_outcome(struct world *w, const struct task *t, const struct wire_
         is_sound = !x->asks && result->n_results == 1 && result->refused < x->n_items &&
                    !result->results[0].done && result->results[0].value.len == 0;
     else /* a commit that is sent twice may find its own receipt */
-        is_sound = outcome == TXN_NOT_DONE ? x->asks : t->is_in_doubt || x->closed;
+        is_sound = outcome == TXN_NOT_DONE ? x->asks : t->is_in_doubt || is_closed(x);
     if (!is_sound)
         sim_fail(w, "task %" PRIu64 " gets outcome %d in a form that does not fit", t->what.name,
                  outcome);
