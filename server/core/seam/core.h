@@ -29,6 +29,8 @@
 #include "server/core/value/quorum.h"
 #include "server/core/value/ring.h"
 
+#include <assert.h>
+
 #define WORKER_UNIT_EFFECTS 32u
 #define WORKER_UNIT_GRAVES 64u
 #define WORKER_SELF_MAX 64u
@@ -211,10 +213,27 @@ void worker_trace(struct effects *out, enum trace_type type, uint64_t a, uint64_
 void worker_send(struct worker *w, struct addr to, const struct wire_peer *msg, struct blob *owner,
                  struct effects *out);
 /* Drops a reference after this step's effects have been carried out. Accepts NULL. */
-void worker_bury(struct worker *w, struct blob *blob);
-bool worker_node_up(const struct worker *w, uint32_t node);
+static inline void worker_bury(struct worker *w, struct blob *blob)
+{
+    if (!blob)
+        return;
+    assert(w->graves_n < WORKER_GRAVES_MAX); /* a step frees at most what its effects allow */
+    w->graves[w->graves_n++] = blob;
+}
+
+static inline bool worker_node_up(const struct worker *w, uint32_t node)
+{
+    return node == w->node ||
+           (node < WORKER_NODES_MAX && w->nodes[node].up && !w->nodes[node].gone);
+}
+
 /* True if the node's slot of this partition is known not to count for strong buckets. */
-bool worker_node_barred(const struct worker *w, uint32_t node, const struct ring_entry *entry);
+static inline bool worker_node_barred(const struct worker *w, uint32_t node,
+                                      const struct ring_entry *entry)
+{
+    return node < WORKER_NODES_MAX && w->nodes[node].was_suspect && ring_entry_has_spare(entry);
+}
+
 /* Replies to a client with an error and its standard text. */
 void worker_reply_error(struct worker *w, uint64_t conn, uint64_t id, int err, struct effects *out);
 /* The same with another text, which must be static. */

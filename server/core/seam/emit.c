@@ -75,25 +75,6 @@ void worker_send(struct worker *w, struct addr to, const struct wire_peer *msg, 
     e->u.send.owner = owner;
 }
 
-void worker_bury(struct worker *w, struct blob *blob)
-{
-    if (!blob)
-        return;
-    assert(w->graves_n < WORKER_GRAVES_MAX); /* a step frees at most what its effects allow */
-    w->graves[w->graves_n++] = blob;
-}
-
-bool worker_node_barred(const struct worker *w, uint32_t node, const struct ring_entry *entry)
-{
-    return node < WORKER_NODES_MAX && w->nodes[node].was_suspect && ring_entry_has_spare(entry);
-}
-
-bool worker_node_up(const struct worker *w, uint32_t node)
-{
-    return node == w->node ||
-           (node < WORKER_NODES_MAX && w->nodes[node].up && !w->nodes[node].gone);
-}
-
 struct wire_response *worker_emit_reply(struct worker *w, uint64_t conn, uint64_t id,
                                         enum wire_result type, struct effects *out)
 {

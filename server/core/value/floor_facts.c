@@ -15,6 +15,7 @@
  * a part of its band's legacy (upkeep/floor.h).
  */
 #include "server/core/value/floor_facts.h"
+#include "proto/bytes.h"
 #include "server/core/value/ring.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -35,8 +36,8 @@ size_t floor_fact_pack(const struct floor_fact *fact, uint8_t out[FLOOR_FACT_BYT
                  : fact->opened.expiry_ms || fact->closed.expiry_ms ? FLOOR_FACT_BYTES_TIMED
                                                                     : FLOOR_FACT_BYTES;
 
-    for (size_t i = 0; i < len; i++)
-        out[i] = (uint8_t)(numbers[i / 8] >> (56 - 8 * (i % 8)));
+    for (size_t i = 0; i < len / 8; i++)
+        bytes_put_be(out + 8 * i, numbers[i], 8);
     return len;
 }
 
