@@ -126,7 +126,7 @@ static uint64_t next_id(struct session *s)
 static struct wire_id next_txn_id(struct session *s)
 {
     uint64_t half = next_id(s);
-    struct wire_id id;
+    struct wire_id id = {0};
 
     bytes_put_le(id.b, half, 8);
     bytes_put_le(id.b + 8, mix_u64(half ^ s->config.txn_seed), 8);
@@ -317,7 +317,7 @@ void strong_tell_doubt(struct session_slot *r, int code)
     const char *why = err_text(code); /* behind a semicolon it may say that nothing was written */
 
     snprintf(r->text, sizeof(r->text),
-             "the write was not confirmed, and asking again has failed: %.*s",
-             (int)strcspn(why, ";"), why);
+             "the write was not confirmed, and asking again has failed with %s: %.*s",
+             err_name(code), (int)strcspn(why, ";"), why);
     r->limit = r->actual = 0;
 }

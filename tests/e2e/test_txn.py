@@ -366,7 +366,7 @@ def a_repeat_that_fails_is_told_in_words_and_denies_no_write(c):
                               itertools.repeat(PB.Error(code=REFUSED_CODE)))
     with FakeNode(PB, {"bucket": lambda _: buckets, "txn": lambda _: next(answers)}) as node:
         has(txn(c, "add k 1", port=node.address.rpartition(":")[2], code=UNKNOWN)[1],
-            "asking again has failed: refused by a safety check. OUTCOME UNKNOWN")
+            "asking again has failed with REFUSED: refused by a safety check. OUTCOME UNKNOWN")
 
 
 def an_interrupted_read_has_no_ticket(c):

@@ -150,10 +150,11 @@ static int judge_decision(const struct worker *w, struct op *op, const struct st
                           struct step_verdict *ret)
 {
     struct op_strong *s = &op->strong;
-    struct decision d = decision_read(state_is_gone(record) ? (struct slice){0} : record->value);
+    struct slice value = slice_of(record->value.data, record->hollow ? 0 : record->value.len);
+    struct decision d = decision_read(value);
     uint8_t bytes[DECISION_HEAD_BYTES];
 
-    s->result.value = d.kind == DECISION_NONE ? (struct slice){0} : record->value;
+    s->result.value = value;
     if (s->update.kind == UPDATE_CLOSE) {
         if (d.kind != DECISION_COMMITTED)
             return 0;

@@ -13,7 +13,8 @@
     "a transaction needs strong buckets, and this one is lww; nothing was written. `quoit admin "  \
     "bucket create NAME --kind strong` makes one"
 #define TEXT_NO_DECISION                                                                           \
-    "too few replicas are up for the record of the transaction's outcome; nothing was written"
+    "too few replicas are up for the record of the transaction's outcome; nothing was written. "   \
+    "`quoit admin status` names the nodes that are down"
 
 _Static_assert(offsetof(struct blob, data) % _Alignof(struct txn) == 0,
                "the bytes of a blob are aligned for a transaction");

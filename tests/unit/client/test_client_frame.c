@@ -43,7 +43,7 @@ static void test_another_value_is_refused_with_the_list(void **state)
     char message[256];
 
     assert_int_equal(choose(OPT_WRITE, "ca", message), -1);
-    assert_non_null(strstr(message, "--write ca: it is put, add or cas\n"));
+    assert_non_null(strstr(message, "--write ca: it is put, add, cas or transfer\n"));
     assert_int_equal(choose(OPT_KIND, "lww|strong", message), -1);
     assert_non_null(strstr(message, ": it is lww or strong\n"));
     assert_int_equal(choose(OPT_KIND, "", message), -1);
