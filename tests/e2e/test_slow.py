@@ -25,7 +25,7 @@ from pathlib import Path
 
 from client import load_schemas, owners_of, partition_of
 from doors import TlsNodes, refused
-from harness import START_S, Skip, check, chosen, equal, free_ports, has, run_one, wait_until
+from harness import START_S, check, chosen, equal, free_ports, has, run_one, wait_until
 from processes import suspend
 from python_clients import load, raises
 
@@ -276,8 +276,6 @@ def the_command_sends_the_flag_or_the_variable(c):
 
 
 def python_tasks_and_threads_keep_their_own(c):
-    if not PYTHON:
-        raise Skip("the package is not built")
     load(PYTHON[0])
     import quoit.aio
     how = {"endpoints": f"127.0.0.1:{c.clients[0]}", "tls": c.folder_of("root"), "timeout": 30}
@@ -315,8 +313,9 @@ ON_THREE = [a_stopped_replica_is_named, a_request_that_times_out_after_its_clien
             a_reply_that_lay_unread_is_not_the_replicas_fault, below_the_threshold_nothing_is_kept,
             a_flood_is_counted_and_bounded_and_hides_no_trace,
             a_trace_id_of_another_length_is_refused]
-ON_SLOW_DISK = [a_slow_disk_is_blamed, the_command_sends_the_flag_or_the_variable,
-                python_tasks_and_threads_keep_their_own]
+ON_SLOW_DISK = [a_slow_disk_is_blamed, the_command_sends_the_flag_or_the_variable]
+if PYTHON:  # a build with a sanitizer has no package
+    ON_SLOW_DISK.append(python_tasks_and_threads_keep_their_own)
 
 if __name__ == "__main__":
     tests = chosen(ON_THREE + ON_SLOW_DISK, sys.argv[4 + len(PYTHON):])

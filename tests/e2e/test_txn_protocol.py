@@ -17,7 +17,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from client import TERM, Client, QuoitError, load_schemas
-from harness import Skip, check, chosen, equal, free_ports, has, run_all, wait_until
+from harness import check, chosen, equal, free_ports, has, run_all, wait_until
 from nodes import Nodes
 from processes import suspend
 
@@ -314,18 +314,23 @@ def status_tells_of_a_key_that_nobody_can_free(c):
                       if node["node"] == f"n{here}")
         return strong["longest_wait_for"] == "transaction" and strong["longest_wait_node"] in [
             f"n{i}" for i in others]
-    with Client(PB, (c.host, c.clients[here])) as client, ThreadPoolExecutor(1) as pool:
-        client.txn(put(b"held", b"old", bucket=alone), deadline_ms=DEADLINE_MS)
+
+    def holds_key():
+        """False: the node was too slow to take the key, or knew already that the others stand."""
         with Client(PB, (c.host, c.clients[here])) as reader, c.standing_still(others):
             error = error_of(client.txn, put(b"held", b"new", bucket=alone), deadline_ms=1000)
             if error.code != UNKNOWN_OUTCOME:
-                raise Skip(f"the node was too slow to take the key: {error}")
+                return False
             read = pool.submit(reader.get, b"held", bucket=alone, deadline_ms=DEADLINE_MS)
             wait_until("status tells of the wait", shows)
             wait_until("the metric has it", lambda: c.metric(
                 'quoit_strong_waiting_requests{reason="transaction"}', here) == 1)
             c.go_on(others)
             check(read.result().value in (b"old", b"new"), "the key is free again")
+            return True
+    with Client(PB, (c.host, c.clients[here])) as client, ThreadPoolExecutor(1) as pool:
+        client.txn(put(b"held", b"old", bucket=alone), deadline_ms=DEADLINE_MS)
+        wait_until("a transaction holds the key", holds_key)
 
 
 TESTS = [each_item_has_the_result_of_the_same_update,

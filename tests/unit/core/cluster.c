@@ -231,8 +231,20 @@ static bool give_to_store(struct cluster *c, uint32_t node, const struct effect 
 }
 
 /* First what borrows from this step alone, then what leads to others. */
-static void carry_out(struct cluster *c, uint32_t node, const struct effect *list, uint32_t n)
+/* Gives the key bytes of its own: the worker's last only until the step after the first read. */
+static uint8_t *keep_key(struct key *key)
 {
+    uint8_t *bytes = malloc(key->partition.len + key->sort.len), *to = bytes;
+
+    assert_non_null(bytes);
+    key->partition = slice_keep(&to, key->partition);
+    key->sort = slice_keep(&to, key->sort);
+    return bytes;
+}
+
+static void carry_out(struct cluster *c, uint32_t node, struct effect *list, uint32_t n)
+{
+    uint8_t *keys[EFFECTS_MAX];
     bool stored = false;
 
     for (uint32_t i = 0; i < n; i++) {
@@ -244,6 +256,8 @@ static void carry_out(struct cluster *c, uint32_t node, const struct effect *lis
         }
         stored |= give_to_store(c, node, &list[i]);
     }
+    for (uint32_t i = 0; i < n; i++)
+        keys[i] = list[i].type == EFFECT_GET ? keep_key(&list[i].u.get.key) : NULL;
     for (uint32_t i = 0; i < n; i++) {
         if (list[i].type == EFFECT_LEAVES)
             read_leaves(c, node, &list[i]);
@@ -255,6 +269,7 @@ static void carry_out(struct cluster *c, uint32_t node, const struct effect *lis
             read_key(c, node, &list[i]);
         if (list[i].type == EFFECT_INFO)
             read_info(c, node, &list[i]);
+        free(keys[i]);
     }
     if (stored)
         reap(c, node);
