@@ -127,12 +127,13 @@ static bool list_key(const struct worker *w, const struct key *key, struct decis
     return true;
 }
 
-/* The step may outlast the client's deadline: only its answer lets us free the keys. */
+/* The step may outlast the client's deadline: only its answer lets us free the keys. Its mark
+ * stands in the intents already. */
 static void begin_commit(struct worker *w, struct txn *txn)
 {
     struct decision decision = {.kind = DECISION_COMMITTED, .epoch = ring_epoch(w->ring)};
     struct wire_lead step = {.key = txn->decision_key,
-                             .update = {.kind = UPDATE_COMMIT, .is_vouched = txn->is_ahead},
+                             .update = {.kind = UPDATE_COMMIT, .is_vouched = true},
                              .attempt.mark = txn->attempt.mark};
     uint8_t *end = decision_write(&decision, txn->decision);
 
