@@ -71,6 +71,28 @@ struct purge_floor floor_closed(const struct worker *w, uint32_t partition)
     return f ? f->closed : (struct purge_floor){0};
 }
 
+uint64_t floor_settled(const struct worker *w, uint32_t partition)
+{
+    const struct floor *f = floor_of(w, partition);
+
+    return !f ? 0 : f->settled > f->closed.hlc ? f->settled : f->closed.hlc;
+}
+
+uint64_t floor_kept(const struct worker *w, uint32_t partition)
+{
+    const struct floor *f = floor_of(w, partition);
+
+    return f ? f->feed_kept : 0;
+}
+
+void floor_note_feed(struct worker *w, uint32_t partition, uint64_t stamp)
+{
+    struct floor *f = floor_of(w, partition);
+
+    if (f && stamp > f->fed)
+        f->fed = stamp;
+}
+
 static bool wants_to_close(const struct floor *f)
 {
     return !purge_floor_covers(f->closed, f->closing);

@@ -64,6 +64,9 @@ struct floor {
     struct purge_floor opened;  /* in force; read by the store while it takes an operation */
     struct purge_floor closed;  /* durable */
     struct purge_floor closing; /* to be closed, once no request or merge of ours is under way */
+    uint64_t settled;           /* an hlc; in memory only */
+    uint64_t fed;               /* the latest stamp of a feed's record that it has stored */
+    uint64_t feed_kept;         /* an hlc */
     uint64_t entered;           /* changes with each record at or below `opened` that we take in */
     uint64_t frozen_ms;         /* frozen until this time; 0: not frozen */
     uint64_t sealed_for;        /* the incarnation for which it was last sealed (fill.h); 0: none */
@@ -110,6 +113,12 @@ struct floor *floor_of(const struct worker *w, uint32_t partition);
 uint64_t floors_legacy_high(const struct worker *w);
 /* The closed floor; zero if there is none. */
 struct purge_floor floor_closed(const struct worker *w, uint32_t partition);
+/* The settled floor; 0 if there is none. */
+uint64_t floor_settled(const struct worker *w, uint32_t partition);
+/* The slot has neither removed nor hidden a feed's record above this hlc, up to the call. */
+uint64_t floor_kept(const struct worker *w, uint32_t partition);
+/* Call for each record of a feed that the slot has stored: the partition is to settle above it. */
+void floor_note_feed(struct worker *w, uint32_t partition, uint64_t stamp);
 /* False if our slot is sealed, or is born and still waits (birth.h). */
 bool floor_serves(const struct worker *w, uint32_t partition);
 /* True if the slot may request and take in records now: it serves, and is not frozen or closing. */
