@@ -1,0 +1,103 @@
+/* watcher: one reader of a bucket's feed. Says which request to send, takes answers and failures,
+ * gives events, and knows its token. Pure: the time is an argument.
+ *
+ * The wanted keys are cut into *stretches*: partitions of the shared ring, or intervals of order
+ * keys. Each has a time, up to which the program has all its writes, and goes through these steps:
+ *
+ *     PROBE --> CATCH UP, by pages --> FOLLOW, with one `changes` for all stretches of a journal
+ *       ^            |                    |
+ *       +------------+--------------------+   another replica, a lost position, a silent node
+ *
+ * At most one request in flight concerns a stretch, and answers are given in the order in which
+ * they came. So the events of a key never go back. A time rises only when the program has taken
+ * the events before it, so the token covers nothing else.
+ *
+ * Failures are tried again without end, with growing pauses, and hold up no other stretch.
+ *
+ * Memory: answers that wait for the program take about bytes_max. Each remembered event takes 40
+ * bytes.
+ */
+#ifndef QUOIT_CLIENT_WATCHER_H
+#define QUOIT_CLIENT_WATCHER_H
+
+#include "client/quoit.h"
+#include "proto/order_span.h"
+#include "proto/wire.h"
+
+#define WATCHER_NEVER UINT64_MAX
+#define WATCHER_REMEMBERED 65536u /* events whose repeats are dropped, unless the program says */
+
+struct watcher_config {
+    /* What the ring says. */
+    struct wire_id cluster;
+    uint32_t bucket;
+    uint64_t feed;
+    uint64_t epoch;
+    uint32_t n_partitions; /* of the shared ring */
+    /* What the program wants. Both are borrowed for the watcher's life. */
+    struct range range;
+    struct order_span keys; /* start and end */
+    enum wire_level level;  /* quorum or all */
+    bool keys_only, initial, once;
+    uint32_t n_remembered; /* 0: WATCHER_REMEMBERED */
+    uint32_t page_records; /* most records in a page; 0: as many as a node gives */
+    uint32_t timeout_ms;   /* of a request, beyond the time for which it waits for news */
+    size_t bytes_max;      /* of answers that are read ahead */
+};
+
+struct watcher_ask {
+    uint64_t id; /* never 0, and never used again */
+    /* OP_SCAN or OP_CHANGES, without id, deadline and epoch. It borrows from the watcher until the
+     * next call. Any node answers it; `since->node` or `changes->node`, if set, saves a hop. */
+    struct wire_request request;
+    uint32_t timeout_ms;
+};
+
+enum watcher_step {
+    WATCHER_EVENT,
+    WATCHER_WAIT, /* for an answer, or for watcher_wake_ms */
+    WATCHER_END,  /* of `once` */
+    /* Stretches have failed for a whole time-out. Comes once in a time-out; the watcher goes on. */
+    WATCHER_TROUBLE,
+    WATCHER_FAILED /* for good */
+};
+
+struct watcher;
+
+/* `token` may be NULL. 0; -ERR_NO_MEMORY; -ERR_BAD_REQUEST: the token is damaged, or of another
+ * query; -ERR_TOO_OLD: it is of another cluster, bucket or feed. *ret_why is a static sentence. */
+int watcher_new(const struct watcher_config *config, const char *token, struct watcher **ret,
+                const char **ret_why);
+void watcher_free(struct watcher *w); /* accepts NULL */
+
+/* ---- requests ---- */
+/* Gives the next request, which counts as sent: each must get an answer or a failure, unless it is
+ * withdrawn. Call it until it returns false, after each of the other calls and at the wake time. */
+bool watcher_ask(struct watcher *w, uint64_t now_ms, struct watcher_ask *ret);
+/* False: the request has been withdrawn, and its end would be ignored. */
+bool watcher_awaits(const struct watcher *w, uint64_t id);
+/* `res` is a success. */
+void watcher_answer(struct watcher *w, uint64_t now_ms, uint64_t id,
+                    const struct wire_response *res);
+/* A refusal, a lost connection or a time-out; code < 0, and text may be empty. */
+void watcher_failed(struct watcher *w, uint64_t now_ms, uint64_t id, int code, struct slice text);
+/* The next time after now_ms at which something is due without an answer, or WATCHER_NEVER. */
+uint64_t watcher_wake_ms(const struct watcher *w, uint64_t now_ms);
+
+/* ---- events ---- */
+/* True once every stretch has answered a probe: all writes that begin from now on will be given.
+ * A token that is taken earlier begins later for the other stretches. */
+bool watcher_is_open(const struct watcher *w);
+/* With WATCHER_EVENT it fills *ret, whose bytes are valid until the next watcher_next. */
+enum watcher_step watcher_next(struct watcher *w, uint64_t now_ms, struct quoit_event *ret);
+/* After WATCHER_FAILED: why. Else the failure of the first stretch that fails at present, or 0.
+ * The text is valid until the next call. */
+int watcher_failure(struct watcher *w, const char **ret_text);
+/* Fills all but `page`. What it points to is valid until the next call. 0 or -ERR_NO_MEMORY. */
+int watcher_progress(struct watcher *w, struct quoit_progress *ret);
+/* Replaces the content of `out` by the token and its NUL. 0 or -ERR_NO_MEMORY. */
+int watcher_token(const struct watcher *w, struct buf *out);
+/* True if the event is a DROP that names this key. */
+bool watcher_drops(const struct quoit_event *event, struct slice key);
+
+#endif
