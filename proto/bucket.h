@@ -20,6 +20,7 @@ struct bucket {
     uint64_t ttl_ms;                  /* time to live of a put that names none; 0: for ever */
     struct slice extra;               /* packed fields that this version does not know */
     const struct wire_policy *policy; /* borrowed; may be NULL: use policy_of (policy.h) */
+    uint64_t feed, feed_ms;           /* id of its feed, and its keep time; 0: it has none */
 };
 
 /* A set of ids. */

@@ -60,7 +60,9 @@
     X(TERM, 41, true, "the partition's leader has begun a new term; nothing was written")          \
     X(LOGIN, 42, false, "nobody is logged in, or the login was refused")                           \
     X(DENIED, 43, false, "the user lacks the right to do this")                                    \
-    X(TLS, 44, false, "no encrypted connection could be made")
+    X(TLS, 44, false, "no encrypted connection could be made")                                     \
+    X(TOO_OLD, 45, false, "the token is too old, or of another feed: begin anew")                  \
+    X(SWITCHED, 46, false, "the bucket's name has passed to a copy of it: look the name up again")
 
 enum err {
     ERR_OK = 0,

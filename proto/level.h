@@ -19,6 +19,8 @@
 #define LEVEL_PARTITIONS 5u
 /* The same level adds transactions: intents, decisions, their steps, and IF_AT_LEAST. */
 #define LEVEL_TXN LEVEL_PARTITIONS
+/* And feeds: their floors and journals, and the pause and switch of a bucket. */
+#define LEVEL_FEED LEVEL_PARTITIONS
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

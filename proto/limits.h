@@ -63,6 +63,15 @@
 /* Digests in one PURGE_REPLY: one for every leaf of the largest partition. */
 #define LIMIT_PURGE_DIGESTS (1u << 14)
 
+/* Spans of one reader of a feed: every partition, and a closed interval between any two. */
+#define LIMIT_SPANS_MAX (2u * LIMIT_PARTITIONS_MAX)
+/* Keys in one answer from a journal. They are read side by side, each by an operation. */
+#define LIMIT_JOURNAL_KEYS 256u
+/* Settled floors in one such answer: a worker's share of the default ring. */
+#define LIMIT_JOURNAL_RISES 1024u
+/* Requests that wait for news in one worker's journal. Each write is compared with all of them. */
+#define LIMIT_JOURNAL_WAITERS 1024u
+
 /* The first part of a key in a list bucket: a tenant's or a region's name. It is stored twice. */
 #define LIMIT_FIRST_PART_BYTES 64u
 /* Bounds of all buckets: each row has one, and may have a closed interval in front of it. Their

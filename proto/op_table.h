@@ -54,7 +54,8 @@ enum op_access {
     X(JOIN, "join", JOIN, ADMIN, NO_RECORD, ACCESS, true)                                          \
     X(MAP, "map", MAP, ADMIN, DEFINITIONS, PARTITIONS, false)                                      \
     X(ACTIVITY, "activity", ACTIVITY, ADMIN, DEFINITIONS, PARTITIONS, false)                       \
-    X(TXN, "txn", TXN, WORKER, WRITES_KEYS, TXN, false)
+    X(TXN, "txn", TXN, WORKER, WRITES_KEYS, TXN, false)                                            \
+    X(CHANGES, "changes", CHANGES, WORKER, READS_PARTITION, FEED, false)
 
 enum wire_op {
 #define OP_ENUM(name, ...) OP_##name,

@@ -52,6 +52,8 @@ enum peer_role {
     X(FILL, WORKER, REQUEST, FILL_REPLY)                                                           \
     X(FILL_REPLY, WORKER, REPLY, NONE)                                                             \
     X(PASS, WORKER, NOTICE, NONE)                                                                  \
+    X(JOURNAL, WORKER, REQUEST, JOURNAL_REPLY)                                                     \
+    X(JOURNAL_REPLY, WORKER, REPLY, NONE)                                                          \
     X(REPORT, CONTROL, REQUEST, REPORT_REPLY)                                                      \
     X(REPORT_REPLY, CONTROL, REPLY, NONE)                                                          \
     X(MARK, CONTROL, REQUEST, MARK_REPLY)                                                          \

@@ -110,7 +110,8 @@ static uint8_t *put_client_record(uint8_t *to, const struct key *key, const stru
     struct version version = state_shown_version(state);
     size_t version_size = (version.hlc ? 9u : 0) + (version.actor ? 9u : 0);
     size_t size = head_size(key_size) + key_size + head_size(version_size) + version_size +
-                  bytes_size(state->value) + varint_size(state->expires_ms);
+                  bytes_size(state->value) + varint_size(state->expires_ms) +
+                  varint_size(state->deleted);
 
     to = put_head(to, TAG_BYTES(1), size);
     to = put_head(to, TAG_BYTES(1), key_size);
@@ -121,7 +122,8 @@ static uint8_t *put_client_record(uint8_t *to, const struct key *key, const stru
     to = put_fixed_field(to, TAG_FIXED(1), version.hlc);
     to = put_fixed_field(to, TAG_FIXED(2), version.actor);
     to = put_bytes_field(to, TAG_BYTES(3), state->value);
-    return put_varint_field(to, TAG_VARINT(4), state->expires_ms);
+    to = put_varint_field(to, TAG_VARINT(4), state->expires_ms);
+    return put_varint_field(to, TAG_VARINT(5), state->deleted);
 }
 
 struct slice pb_write_client_page(const struct wire_record *records, size_t n, struct pb_writer *w)

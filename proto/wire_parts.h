@@ -112,6 +112,7 @@ struct wire_scan_request {
     struct range range;
     struct slice after_key, after_sort;  /* instead of a cursor, if after_key is not empty */
     const struct wire_selection *select; /* of a SelectRequest; else NULL */
+    const struct wire_since *since;      /* of a CatchUpRequest; else NULL */
     struct slice only; /* not sent: prefixes (range.h) of the keys that may be given; empty: all */
 };
 

@@ -150,26 +150,65 @@ static bool has_zero(struct slice s)
     return s.len > 0 && memchr(s.data, 0, s.len);
 }
 
+static void check_selection(struct pb_reader *r, const struct wire_request *req)
+{
+    const struct wire_selection *keys = req->u.scan.select;
+
+    pb_need(r, req->u.scan.range.key.len == 0, WIRE_MALFORMED "a select has no partition_key");
+    pb_need(r,
+            bucket_is_own(req->key.bucket) || (!keys->low.len && !keys->high.len && !keys->probes),
+            WIRE_MALFORMED "low, high and probes need a bucket with partitions of its own");
+    pb_need(r,
+            bucket_scheme(req->key.bucket) != SCHEME_RANGE ||
+                (!has_zero(keys->low) && !has_zero(keys->high)),
+            WIRE_MALFORMED "low and high have no zero byte in a range bucket");
+}
+
 void pb_read_select_request(const Quoit__SelectRequest *pb, struct pb_reader *r,
                             struct wire_request *ret)
 {
-    const struct wire_selection *keys;
-
     if (pb->base.n_unknown_fields || (pb->range && pb->range->base.n_unknown_fields))
         pb_fail(r, -ERR_UNSUPPORTED);
     pb_need(r, pb->range != NULL, WIRE_MALFORMED "range is missing");
     pb_read_select_request_fields(pb, r, ret);
-    keys = ret->u.scan.select;
+    if (!r->error)
+        check_selection(r, ret);
+}
+
+/* ---- feeds --------------------------------------------------------------------------------- */
+
+void pb_read_catch_up_request(const Quoit__CatchUpRequest *pb, struct pb_reader *r,
+                              struct wire_request *ret)
+{
+    const struct wire_scan_request *scan = &ret->u.scan;
+
+    pb_need(r, pb->range && pb->since, WIRE_MALFORMED "range or since is missing");
     if (r->error)
         return;
-    pb_need(r, ret->u.scan.range.key.len == 0, WIRE_MALFORMED "a select has no partition_key");
+    if (pb->base.n_unknown_fields || pb->range->base.n_unknown_fields ||
+        pb->since->base.n_unknown_fields)
+        pb_fail(r, -ERR_UNSUPPORTED);
+    pb_read_catch_up_request_fields(pb, r, ret);
+    if (!r->error && scan->select)
+        check_selection(r, ret);
+    pb_need(r, ret->level != LEVEL_ONE, WIRE_MALFORMED "a feed is read at quorum or all");
     pb_need(r,
-            bucket_is_own(ret->key.bucket) || (!keys->low.len && !keys->high.len && !keys->probes),
-            WIRE_MALFORMED "low, high and probes need a bucket with partitions of its own");
-    pb_need(r,
-            bucket_scheme(ret->key.bucket) != SCHEME_RANGE ||
-                (!has_zero(keys->low) && !has_zero(keys->high)),
-            WIRE_MALFORMED "low and high have no zero byte in a range bucket");
+            !scan->range.reverse && !scan->every_replica && scan->gives != GIVES_COUNT &&
+                !(scan->select && scan->select->probes),
+            WIRE_MALFORMED "a catch-up has no reverse, every_replica, count or keys.probes");
+}
+
+void pb_rules_changes(struct pb_reader *r, struct wire_changes_request *ret)
+{
+    pb_need(r, range_check(&ret->range) == 0,
+            WIRE_MALFORMED "the keys are too long, or key_prefix comes with partition_key");
+    pb_need(r, ret->n_bounds == (bucket_is_own(ret->bucket) ? 2 * ret->n_partitions : 0),
+            WIRE_MALFORMED "each span has two bounds, but none on the shared ring");
+    for (size_t i = 1; !r->error && i < ret->n_partitions; i++)
+        pb_need(r, ret->partitions[i - 1] <= ret->partitions[i],
+                WIRE_MALFORMED "partitions are not in ascending order");
+    for (size_t i = 0; !r->error && i < ret->n_bounds; i++)
+        pb_need(r, ret->bounds[i].len <= LIMIT_KEY_BYTES, WIRE_MALFORMED "a bound is too long");
 }
 
 /* ---- the cluster --------------------------------------------------------------------------- */

@@ -59,7 +59,9 @@ enum quoit_error {
     QUOIT_ERR_TERM = 41,       /* the library asks again by itself; no call returns it */
     QUOIT_ERR_LOGIN = 42,      /* nobody is logged in, or certificate or password were refused */
     QUOIT_ERR_DENIED = 43,     /* the user lacks a right; nothing was done */
-    QUOIT_ERR_TLS = 44         /* one side has no TLS, or refuses the other's certificate */
+    QUOIT_ERR_TLS = 44,        /* one side has no TLS, or refuses the other's certificate */
+    QUOIT_ERR_TOO_OLD = 45,    /* watch: the token is too old, or of another feed or cluster */
+    QUOIT_ERR_SWITCHED = 46    /* the bucket's name has passed to a copy: look it up again */
 };
 
 /* Name ("NO_QUORUM", "NOT_FOUND") and description of a return code, in static storage. The positive

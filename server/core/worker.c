@@ -25,6 +25,7 @@
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
+#include "server/core/upkeep/journal.h"
 #include "server/core/upkeep/purge.h"
 #include "server/core/upkeep/tidy.h"
 #include <assert.h>
@@ -666,6 +667,7 @@ struct worker *worker_new(const struct worker_config *config)
     w->inflight_bytes_max = config->inflight_bytes_max ? config->inflight_bytes_max
                                                        : WORKER_INFLIGHT_BYTES(config->n_workers);
     w->outcome_ms = config->outcome_ms ? config->outcome_ms : LIMIT_TXN_OUTCOME_MS;
+    w->journal_bytes = config->journal_bytes ? config->journal_bytes : WORKER_JOURNAL_BYTES;
     prng_init(&w->prng, config->seed);
     hedge_init(w);
     delay_init(w, config->slow_ms);
@@ -715,6 +717,7 @@ void worker_free(struct worker *w)
     settles_deinit(w);
     strong_deinit(w);
     sweeper_deinit(w);
+    journal_deinit(w);
     floors_deinit(w);
     replica_deinit(w);
     ring_unref(w->ring);

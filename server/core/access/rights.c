@@ -39,13 +39,11 @@ static struct need of_update(const struct wire_request *req)
     return of_key(READ_AND_WRITE, req, "a write that looks at the value");
 }
 
-static struct need of_scan(const struct wire_request *req)
+static struct need of_range(uint32_t bucket, const struct range *range, const char *what)
 {
-    const struct range *range = &req->u.scan.range;
-
     if (range->key.len > 0)
-        return (struct need){NEED_KEY, RIGHT_READ, req->key.bucket, range->key, "scan"};
-    return (struct need){NEED_SOME_KEYS, RIGHT_READ, req->key.bucket, range->prefix, "scan"};
+        return (struct need){NEED_KEY, RIGHT_READ, bucket, range->key, what};
+    return (struct need){NEED_SOME_KEYS, RIGHT_READ, bucket, range->prefix, what};
 }
 
 /* An order without an id concerns whichever bucket has the name by then: only an administrator of
@@ -114,7 +112,9 @@ struct need rights_needed(const struct wire_request *req)
     case OP_UPDATE:
         return of_update(req);
     case OP_SCAN:
-        return of_scan(req);
+        return of_range(req->key.bucket, &req->u.scan.range, req->u.scan.since ? "watch" : "scan");
+    case OP_CHANGES:
+        return of_range(req->u.changes->bucket, &req->u.changes->range, "watch");
     case OP_STATUS:
         return of_cluster(RIGHT_MONITOR, "status");
     case OP_ACTIVITY: /* keys that the user may not read are hidden: activity/screen.h */

@@ -58,6 +58,8 @@ struct kept;
 struct settles;
 struct strong;
 struct sweeper;
+struct journal;
+struct feed;
 
 /* How fast a node has replied to reads (hedge.c). */
 struct hedge_node {
@@ -183,6 +185,11 @@ struct worker {
     struct settles *settles;
     struct strong *strong;
     struct sweeper *sweeper;
+    struct journal *journal; /* NULL until the first reader of a feed comes */
+    size_t journal_bytes;
+    struct feed *feed;    /* NULL until the first `changes` comes */
+    bool has_news;        /* waiting readers are to look at the journal again */
+    bool has_upheaval;    /* and at their spans: a ring, a node or a tenure has changed */
     struct list runnable; /* operations for strong/, which takes each one step further */
     bool has_strong;      /* the ring has a strong bucket */
     bool has_feed;        /* the ring has a bucket with a feed */

@@ -12,7 +12,13 @@
 #define WORKER_FLIGHT_FIGURES(X)                                                                   \
     X(n_ops, gauge, "quoit_requests_in_flight", "Requests on data being served.")                  \
     X(inflight_bytes, gauge, "quoit_requests_in_flight_bytes",                                     \
-      "Bytes of keys and values in the requests being served.")
+      "Bytes of keys and values in the requests being served.")                                    \
+    X(n_following, gauge, "quoit_feed_requests_waiting",                                           \
+      "Requests of watches that wait for news.")                                                   \
+    X(n_events, counter, "quoit_feed_events_total",                                                \
+      "Changes that watches have got from journals.")                                              \
+    X(n_spans_lost, counter, "quoit_feed_lost_total",                                              \
+      "Partitions in which a watch has lost its place in the journal.")
 
 #define WORKER_REPLICA_FIGURES(X)                                                                  \
     X(n_peer_in, counter, "quoit_peer_messages_total", "Messages of other nodes and workers.")     \

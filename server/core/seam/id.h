@@ -28,7 +28,8 @@ enum id_owner {
     OWNER_PURGE,      /* upkeep/purge.c */
     OWNER_FILL,       /* upkeep/fill.c */
     OWNER_TIDY,       /* upkeep/tidy.c */
-    OWNER_SWEEPER     /* txn/sweeper.c */
+    OWNER_SWEEPER,    /* txn/sweeper.c */
+    OWNER_CHANGES     /* feed/changes.c */
 };
 
 #define ID_NUMBER_BITS 60

@@ -35,6 +35,8 @@ struct worker;
  * All workers together take at most one part in WORKER_KNOWN_PARTS of the node's memory. */
 #define WORKER_KNOWN_BYTES (32u << 20)
 #define WORKER_KNOWN_PARTS 32u
+/* Bytes of a worker's journal: 100,000 keys, which is some seconds of writes at full speed. */
+#define WORKER_JOURNAL_BYTES (8u << 20)
 
 struct worker_config {
     struct wire_id node_id;
@@ -59,6 +61,7 @@ struct worker_config {
     uint32_t slow_ms;          /* a request that takes this long makes an EFFECT_SLOW; 0: none */
     uint32_t outcome_ms;       /* 0 = LIMIT_TXN_OUTCOME_MS */
     size_t known_bytes;        /* 0 = WORKER_KNOWN_BYTES */
+    size_t journal_bytes;      /* 0 = WORKER_JOURNAL_BYTES; at least 4 * LIMIT_KEY_BYTES */
 };
 
 /* What a request to a strong bucket waits for. */

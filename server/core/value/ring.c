@@ -582,6 +582,13 @@ uint64_t ring_bucket_ttl_ms(const struct ring *ring, uint32_t bucket)
     return at < 0 ? 0 : ring->wire.definitions[at].ttl_ms;
 }
 
+uint64_t ring_bucket_feed(const struct ring *ring, uint32_t bucket)
+{
+    int at = ring->wire.definitions ? buckets_find(&ring->wire, bucket) : -1;
+
+    return at < 0 ? 0 : ring->wire.definitions[at].feed;
+}
+
 int ring_member_of(const struct ring *ring, const struct wire_id *id)
 {
     size_t low = 0, high = ring->wire.n_members;

@@ -1,0 +1,86 @@
+/* Part of quoit.h: following the changes of a bucket. */
+#ifndef QUOIT_H
+#error "include <quoit.h> instead"
+#endif
+
+/* ---- watches ------------------------------------------------------------------------------- */
+
+/* A watch tells the present state of each key that has changed, in a bucket that has a feed. It is
+ * no log of writes: values in between may be skipped, and an event may come again with the same
+ * version. No change is lost, and the events of one key never go back. Keys have no order among
+ * each other. Expiry makes no event by itself. */
+enum quoit_event_kind {
+    QUOIT_EVENT_PUT = 0,
+    QUOIT_EVENT_DEL = 1,
+    /* Partitions were dropped: forget all keys for which quoit_event_drops is true. Those of them
+     * that still exist follow as puts. */
+    QUOIT_EVENT_DROP = 2,
+    /* Comes once: all that was acknowledged at quorum before quoit_watch_open has been given. */
+    QUOIT_EVENT_READY = 3
+};
+
+struct quoit_event {
+    size_t size; /* sizeof(struct quoit_event), set by the program */
+    enum quoit_event_kind kind;
+    struct quoit_record record; /* PUT, DEL. The version of a DEL may be zero: not known */
+    uint64_t expires_ms;        /* PUT: when the value expires; 0: never */
+    /* DROP: the keys at or above `start` and below `end`; end_len 0: no end. With by_first_part,
+     * what is compared is the key up to its first ':'. */
+    const void *start;
+    size_t start_len;
+    const void *end;
+    size_t end_len;
+    bool by_first_part;
+};
+
+/* Where a watch begins and ends. Zeroed: it begins now, and has no end. */
+struct quoit_watch_how {
+    size_t size;       /* sizeof(struct quoit_watch_how), set by the program */
+    const char *token; /* go on from this token of quoit_watch_token; NULL: there is none */
+    bool initial;      /* without a token: first give all records */
+    bool once;         /* end with QUOIT_END in place of QUOIT_EVENT_READY */
+    /* Recent events that are remembered, to drop their repeats; 0: 65,536. With `once`, the token
+     * carries those that the next watch could meet again. */
+    uint32_t n_remembered;
+};
+
+struct quoit_watch;
+
+/* Begins a watch of the options' bucket, at quorum or at the options' QUOIT_ALL. `query` names the
+ * records as in a scan, and has no reverse, limit, deadline or page; NULL: all. `how` may be NULL.
+ * Blocks until every partition has answered, so that the watch has all writes that begin after its
+ * return. Is refused inside a callback.
+ *
+ * -QUOIT_ERR_TOO_OLD: deletions since the token are forgotten, or it is of another cluster, bucket
+ * or feed; the text says which. Forget what you have, and begin anew with `initial`.
+ * -QUOIT_ERR_REFUSED: the bucket has no feed.
+ * -QUOIT_ERR_BAD_REQUEST: a size was not set, or the token is damaged or of another query. */
+QUOIT_API int quoit_watch_open(struct quoit *q, const struct quoit_query *query,
+                               const struct quoit_watch_how *how,
+                               const struct quoit_options *options, struct quoit_watch **ret_watch,
+                               struct quoit_result *ret);
+
+/* Gives the next event, whose bytes are valid until the next call with this watch. Waits for it for
+ * up to wait_ms; -1: without end. Returns 0, QUOIT_NOT_FOUND if none has come in that time,
+ * QUOIT_END, or -QUOIT_ERR_x with a text in *ret, which may be NULL.
+ *
+ * Restarts, moves and splits are no failures. If a partition cannot be read for a whole timeout of
+ * the options, one call returns why; the other partitions go on, and so does the watch at the next
+ * call. TOO_OLD, UNKNOWN_BUCKET, DENIED and LOGIN are final. */
+QUOIT_API int quoit_watch_next(struct quoit_watch *watch, int wait_ms, struct quoit_event *event,
+                               struct quoit_result *ret);
+
+/* A token for all that quoit_watch_next has not returned yet. It is printable ASCII, works in any
+ * process, and is valid until the next call with this watch. Store it after the events are dealt
+ * with, and also while none come: it ages. NULL: no memory. */
+QUOIT_API const char *quoit_watch_token(struct quoit_watch *watch);
+
+/* How far the catch-up has got: n_records, n_partitions, n_done, and the gaps of the partitions that
+ * fail at present, with their text. Sends no request. As quoit_iter_progress, but without `page`. */
+QUOIT_API int quoit_watch_progress(struct quoit_watch *watch, struct quoit_progress *ret);
+
+/* Ends the watch without waiting. Call it before quoit_free. Accepts NULL. */
+QUOIT_API void quoit_watch_close(struct quoit_watch *watch);
+
+/* True if the event is a DROP that names this key. */
+QUOIT_API bool quoit_event_drops(const struct quoit_event *event, const void *key, size_t key_len);
