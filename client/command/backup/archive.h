@@ -1,0 +1,79 @@
+/* archive: reads the folder of a backup: its runs, and which of them make up a bucket.
+ *
+ *     DIR/run-000007/manifest.json, 001-orders.jsonl.zst, 001-orders.token, users.json
+ *     DIR/run-000008.unfinished/     being written (draft.h); never counts
+ *
+ * A finished run never changes and is never removed by the command, so readers take no lock.
+ * Entries with other names are passed over. Manifests are read when they are first needed, so a
+ * damaged run harms only what needs it.
+ *
+ * The backup *as of* run N has the buckets of the last run of all buckets up to N, and those of
+ * the runs of single buckets from there to N; each from the last of these runs that holds it. Runs
+ * before a run of another cluster do not count.
+ *
+ * A function that returns false or NULL leaves a sentence in archive->why, without a full stop.
+ * All pointers to manifests and parts are valid until archive_close.
+ */
+#ifndef QUOIT_CLIENT_BACKUP_ARCHIVE_H
+#define QUOIT_CLIENT_BACKUP_ARCHIVE_H
+
+#include "client/command/backup/manifest.h"
+
+struct archive_run {
+    uint32_t number;
+    struct manifest *manifest; /* NULL: not read yet */
+};
+
+struct archive {
+    const char *path;
+    struct archive_run *runs; /* ascending */
+    size_t n_runs;
+    struct text stranger; /* the name of an entry that is neither ours nor hidden; or "" */
+    bool met_later_format;
+    struct text why;
+};
+
+/* A part, and the run that holds it. */
+struct link {
+    const struct manifest *run;
+    const struct part *part;
+};
+
+struct links {
+    struct link *at;
+    size_t n;
+};
+
+void links_deinit(struct links *links);
+
+/* Lists the runs, of which there may be none. `path` must outlive the archive. */
+bool archive_open(struct archive *a, const char *path);
+/* Accepts an archive that is zeroed, or whose opening has failed. */
+void archive_close(struct archive *a);
+/* The path of a run's folder, with `suffix` behind it. */
+struct text archive_run_path(const struct archive *a, uint32_t run, const char *suffix);
+
+/* The manifest of a run; with 0, that of the newest. */
+const struct manifest *archive_manifest(struct archive *a, uint32_t run);
+/* Fills the empty *ret with the last part of each bucket as of `run`; with a name, of that bucket
+ * alone. For a bucket that had gone by then, `why` names the last run that holds it. */
+bool archive_buckets(struct archive *a, const struct manifest *run, const char *name,
+                     struct links *ret);
+/* Fills the empty *ret with the parts that `last` builds on, the full one first and `last` last. */
+bool archive_chain(struct archive *a, struct link last, struct links *ret);
+/* Finds the newest run of the cluster of `run` that holds users, also behind `run`. *ret is NULL if
+ * there is none. */
+bool archive_users(struct archive *a, const struct manifest *run, const struct manifest **ret);
+
+/* Reads a file of a run to its end, and compares size and checksum. `take` may be NULL; it gets the
+ * bytes piece by piece before they are known to be sound, and ends the reading by returning false,
+ * after it has set `why`. Ctrl-C (progress.h) ends it too. */
+bool archive_read(struct archive *a, const struct manifest *run, const struct stored *file,
+                  bool (*take)(void *ctx, struct slice bytes), void *ctx);
+/* The same for a small file, whose bytes it appends to *out. */
+bool archive_load(struct archive *a, const struct manifest *run, const struct stored *file,
+                  struct buf *out);
+/* A quick check: compares the size, and reads the file only if it was touched after its run. */
+bool archive_glance(struct archive *a, const struct manifest *run, const struct stored *file);
+
+#endif

@@ -1,0 +1,30 @@
+/* checksum: SHA-256 of the files of a backup, so that sha256sum(1) can check them too. */
+#ifndef QUOIT_CLIENT_BACKUP_CHECKSUM_H
+#define QUOIT_CLIENT_BACKUP_CHECKSUM_H
+
+#include "proto/slice.h"
+
+#define CHECKSUM_DIGITS 64u
+
+struct checksum {
+    char hex[CHECKSUM_DIGITS + 1];
+};
+
+struct summer;
+
+/* NULL: no memory. */
+struct summer *summer_new(void);
+void summer_free(struct summer *s);
+void summer_add(struct summer *s, struct slice bytes);
+/* The checksum of all that was added. Nothing may be added afterwards. */
+struct checksum summer_end(struct summer *s);
+
+/* Without memory the result is empty, and equals no checksum. */
+struct checksum checksum_of(struct slice bytes);
+
+static inline bool checksum_equal(const struct checksum *a, const struct checksum *b)
+{
+    return a->hex[0] && !strcmp(a->hex, b->hex);
+}
+
+#endif

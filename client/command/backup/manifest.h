@@ -1,0 +1,74 @@
+/* manifest: what one run of a backup holds, and its form as JSON. Pure.
+ *
+ * A *part* is what a run holds of one bucket: all its records, or the changes since the part in
+ * its *parent* run. docs/backup.md describes the members. The last member is the checksum of all
+ * bytes before it. A part names its parent by that checksum too, so that a run of another folder
+ * cannot take the parent's place.
+ */
+#ifndef QUOIT_CLIENT_BACKUP_MANIFEST_H
+#define QUOIT_CLIENT_BACKUP_MANIFEST_H
+
+#include "client/command/backup/checksum.h"
+#include "client/command/cli.h"
+
+#define MANIFEST_NAME "manifest.json"
+#define MANIFEST_FORMAT 1u
+#define MANIFEST_LATER 1 /* an outcome of manifest_parse */
+
+/* A file in the run's folder. */
+struct stored {
+    char *name; /* without a '/'; NULL: there is none */
+    uint64_t n_bytes;
+    struct checksum sum;
+};
+
+/* Keys whose partitions were dropped, as in struct quoit_event. A drop voids the lines of such keys
+ * in earlier runs, and among the first n_lines_before of its own part. */
+struct drop {
+    uint64_t n_lines_before;
+    struct buf start, end;
+    bool by_first_part;
+};
+
+struct part {
+    char *bucket;
+    uint32_t bucket_id;
+    char *definition; /* JSON, kept as text because a folder may have thousands of runs */
+    uint32_t parent;  /* number of the run; 0: the part is full */
+    struct checksum parent_sum;
+    char *why_full; /* "it has no feed"; NULL: it is not full */
+    uint64_t n_puts, n_deletes;
+    uint64_t newest_ms; /* no version of its lines is later than this millisecond since 1970 */
+    struct stored lines;
+    struct stored token; /* from which the next run goes on; none without a feed */
+    struct drop *drops;  /* in the order in which they came */
+    size_t n_drops;
+};
+
+struct manifest {
+    uint32_t run;
+    char cluster[33]; /* its id in hexadecimal */
+    uint64_t began_ms, ended_ms;
+    bool has_all_buckets; /* a bucket that it lacks did not exist */
+    bool is_exact;
+    struct stored users;
+    struct part *parts;
+    size_t n_parts;
+    struct checksum sum; /* set by manifest_format and manifest_parse */
+};
+
+void part_deinit(struct part *part);
+void manifest_deinit(struct manifest *m);
+
+/* The part of the bucket with this name, or NULL. */
+const struct part *manifest_find(const struct manifest *m, const char *bucket);
+/* The bucket's definition, which the caller releases. NULL: no memory. */
+json_t *part_definition(const struct part *part);
+
+/* Appends the text of the file. 0 or -ERR_NO_MEMORY. */
+int manifest_format(struct manifest *m, struct buf *out);
+/* Fills the zeroed *ret. 0; MANIFEST_LATER: it has a later format; -ERR_CORRUPT; -ERR_NO_MEMORY.
+ * The caller ends *ret after a failure too. */
+int manifest_parse(struct slice text, struct manifest *ret);
+
+#endif

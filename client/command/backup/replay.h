@@ -1,0 +1,19 @@
+/* replay: reads the lines of a chain of parts (archive_chain) in order, as puts and deletes. Lines
+ * that a later drop voids are left out, so whoever applies the rest to an empty bucket has the
+ * bucket as of the chain's last run. Memory is bounded by the longest line.
+ *
+ * A file is known to be sound only at its end: check all with archive_read before storing any.
+ */
+#ifndef QUOIT_CLIENT_BACKUP_REPLAY_H
+#define QUOIT_CLIENT_BACKUP_REPLAY_H
+
+#include "client/command/backup/archive.h"
+#include "client/command/text/lines.h"
+
+/* The record's bytes are valid during the call. False ends the replay. */
+typedef bool (*replay_take)(void *ctx, const struct line_record *record, bool is_delete);
+
+/* False with a sentence in a->why, which is empty if `take` has ended it. */
+bool replay(struct archive *a, const struct links *chain, replay_take take, void *ctx);
+
+#endif
