@@ -19,6 +19,9 @@
 
 #include "client/command/backup/manifest.h"
 
+#define ARCHIVE_UNFINISHED ".unfinished"
+#define ARCHIVE_LOCK "quoit-backup.lock"
+
 struct archive_run {
     uint32_t number;
     struct manifest *manifest; /* NULL: not read yet */
@@ -28,7 +31,8 @@ struct archive {
     const char *path;
     struct archive_run *runs; /* ascending */
     size_t n_runs;
-    struct text stranger; /* the name of an entry that is neither ours nor hidden; or "" */
+    uint32_t unfinished;  /* the number of a run that is not finished; 0: there is none */
+    struct text stranger; /* an entry that no backup, file system or file manager has made; or "" */
     bool met_later_format;
     struct text why;
 };
@@ -52,18 +56,27 @@ bool archive_open(struct archive *a, const char *path);
 void archive_close(struct archive *a);
 /* The path of a run's folder, with `suffix` behind it. */
 struct text archive_run_path(const struct archive *a, uint32_t run, const char *suffix);
+/* Sets `why`, and returns false. */
+bool archive_fail(struct archive *a, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* The manifest of a run; with 0, that of the newest. */
 const struct manifest *archive_manifest(struct archive *a, uint32_t run);
+
+/* ---- chains: archive_links.c ---- */
+
 /* Fills the empty *ret with the last part of each bucket as of `run`; with a name, of that bucket
  * alone. For a bucket that had gone by then, `why` names the last run that holds it. */
 bool archive_buckets(struct archive *a, const struct manifest *run, const char *name,
                      struct links *ret);
+/* The part that the changes of `child` build on. */
+bool archive_parent(struct archive *a, struct link child, struct link *ret);
 /* Fills the empty *ret with the parts that `last` builds on, the full one first and `last` last. */
 bool archive_chain(struct archive *a, struct link last, struct links *ret);
 /* Finds the newest run of the cluster of `run` that holds users, also behind `run`. *ret is NULL if
  * there is none. */
 bool archive_users(struct archive *a, const struct manifest *run, const struct manifest **ret);
+
+/* ---- files ---- */
 
 /* Reads a file of a run to its end, and compares size and checksum. `take` may be NULL; it gets the
  * bytes piece by piece before they are known to be sound, and ends the reading by returning false,

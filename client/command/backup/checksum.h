@@ -16,10 +16,10 @@ struct summer;
 struct summer *summer_new(void);
 void summer_free(struct summer *s);
 void summer_add(struct summer *s, struct slice bytes);
-/* The checksum of all that was added. Nothing may be added afterwards. */
-struct checksum summer_end(struct summer *s);
 
-/* Without memory the result is empty, and equals no checksum. */
+/* The checksum of all that was added so far, and that of some bytes. Without memory the result is
+ * empty, and equals no checksum. */
+struct checksum summer_sum(const struct summer *s);
 struct checksum checksum_of(struct slice bytes);
 
 static inline bool checksum_equal(const struct checksum *a, const struct checksum *b)

@@ -47,7 +47,7 @@ struct part {
 
 struct manifest {
     uint32_t run;
-    char cluster[33]; /* its id in hexadecimal */
+    char cluster[33]; /* its id in hexadecimal; "": the user may not know it */
     uint64_t began_ms, ended_ms;
     bool has_all_buckets; /* a bucket that it lacks did not exist */
     bool is_exact;
@@ -60,12 +60,16 @@ struct manifest {
 void part_deinit(struct part *part);
 void manifest_deinit(struct manifest *m);
 
+/* False if the runs are known to be of different clusters. */
+bool manifest_same_cluster(const struct manifest *a, const struct manifest *b);
 /* The part of the bucket with this name, or NULL. */
 const struct part *manifest_find(const struct manifest *m, const char *bucket);
 /* The bucket's definition, which the caller releases. NULL: no memory. */
 json_t *part_definition(const struct part *part);
+/* Appends a drop with these bounds, behind the lines that the part has. 0 or -ERR_NO_MEMORY. */
+int part_add_drop(struct part *part, struct slice start, struct slice end, bool by_first_part);
 
-/* Appends the text of the file. 0 or -ERR_NO_MEMORY. */
+/* Fills the empty *out with the text of the file. 0 or -ERR_NO_MEMORY. */
 int manifest_format(struct manifest *m, struct buf *out);
 /* Fills the zeroed *ret. 0; MANIFEST_LATER: it has a later format; -ERR_CORRUPT; -ERR_NO_MEMORY.
  * The caller ends *ret after a failure too. */

@@ -125,12 +125,18 @@ static int json_moment(uint64_t expires_ms, struct buf *out)
     return buf_append(out, text, (size_t)n);
 }
 
-static int write_json(const struct line_record *record, bool has_value, struct buf *out)
+static int json_keys(const struct line_record *record, struct buf *out)
 {
     int r = json_part("key", record->key, '{', out);
 
-    if (r == 0 && record->sort_key.len > 0)
-        r = json_part("sort_key", record->sort_key, ',', out);
+    return r == 0 && record->sort_key.len > 0 ? json_part("sort_key", record->sort_key, ',', out)
+                                              : r;
+}
+
+static int write_json(const struct line_record *record, bool has_value, struct buf *out)
+{
+    int r = json_keys(record, out);
+
     if (r == 0 && has_value)
         r = json_part("value", record->value, ',', out);
     if (r == 0 && record->expires_ms)
@@ -146,4 +152,11 @@ int line_write_json(const struct line_record *record, struct buf *out)
 int line_write_json_keys(const struct line_record *record, struct buf *out)
 {
     return write_json(record, false, out);
+}
+
+int line_write_json_delete(const struct line_record *record, struct buf *out)
+{
+    int r = json_keys(record, out);
+
+    return r < 0 ? r : buf_append_slice(out, slice_str(LINE_DELETED));
 }

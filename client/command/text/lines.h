@@ -14,6 +14,7 @@
 #include "proto/slice.h"
 
 #define LINE_BAD_ESCAPE "a backslash that is not \\t, \\n, \\r or \\\\"
+#define LINE_DELETED ",\"deleted\":true}\n"
 
 struct line_record {
     struct slice key, sort_key, value;
@@ -25,6 +26,8 @@ int line_write_raw(const struct line_record *record, struct buf *out);
 int line_write_json(const struct line_record *record, struct buf *out);
 /* Like line_write_json, without the member for the value. */
 int line_write_json_keys(const struct line_record *record, struct buf *out);
+/* The line with which a backup says that the record was deleted. It ends with LINE_DELETED. */
+int line_write_json_delete(const struct line_record *record, struct buf *out);
 
 /* True if a file that begins with this line would look compressed, like an archive, or as if it
  * had a byte order mark. The writer then puts an empty line first, which is not a record. */
