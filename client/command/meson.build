@@ -92,6 +92,13 @@ import_lib = static_library('quoitimport', [
 import_dep = declare_dependency(link_with: import_lib, dependencies: [cli_dep, zlib_dep, zstd_dep],
   include_directories: root_inc)
 
+# The files of a backup.
+backup_lib = static_library('quoitbackup', [
+    'backup/archive.c', 'backup/archive_links.c', 'backup/checksum.c', 'backup/manifest.c',
+    'backup/replay.c'],
+  dependencies: import_dep, include_directories: root_inc)
+backup_dep = declare_dependency(link_with: backup_lib, dependencies: import_dep)
+
 # What get, put and del of many keys are made of, for their tests.
 many_lib = static_library('quoitmany', [
     'many/batch.c', 'many/listing.c', 'many/outcomes.c'],

@@ -111,6 +111,7 @@ ROOMS = {
     # The frame. It knows the verbs, which lie in the rooms below, by name only.
     "client/command": ("client", "client/json", "client/command/text"),
     "client/command/admin": COMMAND,
+    "client/command/backup": COMMAND + ("client/command/import", "proto/tls/secret_file.h"),
     "client/command/bench": COMMAND,
     "client/command/cert": COMMAND + ("proto/tls",),
     "client/command/import": COMMAND,
@@ -154,12 +155,13 @@ THIRD_PARTY = {
     "isa-l.h": r"storage/.*",
     "isa-l/crc.h": r"storage/.*",
     "xxhash.h": r"(storage/.*|server/edge/control/ring_shelf\.c|tests/.*)",
-    "zstd.h": r"(server/edge/control/ring_shelf\.c|client/command/import/unpack\.c|tests/.*)",
+    "zstd.h": r"(server/edge/control/ring_shelf\.c|client/command/import/unpack\.c|"
+              r"client/command/backup/packer\.c|tests/.*)",
     "zlib.h": r"(client/command/import/unpack\.c|tests/.*)",
     "histedit.h": r"client/command/shell/editor\.c",
     "curses.h": r"client/command/top/terminal\.c",
     "microhttpd.h": r"server/edge/monitor/http\.c",
-    "openssl/": r"(proto/tls/.*|client/command/cert/.*|tests/.*)",
+    "openssl/": r"(proto/tls/.*|client/command/(cert/.*|backup/checksum\.c)|tests/.*)",
     "gnutls/": r"server/edge/monitor/https\.c",
     "argp.h": r"(server/edge/.*|server/main\.c|client/.*|tests/.*)",
     "jansson.h": r"(server/edge/.*|client/.*|tests/.*)",

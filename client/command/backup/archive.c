@@ -21,7 +21,8 @@
 #define READ_BYTES (256u << 10)
 /* Of a file that is held in memory: a token, or a manifest with all bounds of a cluster. */
 #define LOAD_BYTES_MAX (128u << 20)
-#define PATH_BYTES_MAX (TEXT_BYTES - 128) /* a struct text has room for a run and a file behind it */
+#define PATH_BYTES_MAX                                                                             \
+    (TEXT_BYTES - 128) /* a struct text has room for a run and a file behind it */
 
 bool archive_fail(struct archive *a, const char *format, ...)
 {

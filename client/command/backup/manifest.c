@@ -76,9 +76,9 @@ static struct field field_stored(const char *name, const struct stored *file)
 {
     if (!file->name)
         return field_json(name, json_null());
-    return field_json(name, FIELDS({field_text("file", file->name),
-                                    field_int("bytes", file->n_bytes),
-                                    field_text("sha256", file->sum.hex)}));
+    return field_json(name,
+                      FIELDS({field_text("file", file->name), field_int("bytes", file->n_bytes),
+                              field_text("sha256", file->sum.hex)}));
 }
 
 static json_t *drops_json(const struct part *part)
@@ -217,8 +217,8 @@ static void take_bytes(int *r, const json_t *object, const char *name, struct bu
     if (json_is_string(plain))
         taken = buf_append(out, json_string_value(plain), json_string_length(plain));
     else
-        taken = text_base64_decode(slice_str(take_text(r, object, text_format("%s_b64", name).s)),
-                                   out);
+        taken =
+            text_base64_decode(slice_str(take_text(r, object, text_format("%s_b64", name).s)), out);
     expect(r, taken == 0, taken == -ERR_NO_MEMORY ? taken : -ERR_CORRUPT);
 }
 

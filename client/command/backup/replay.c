@@ -59,7 +59,8 @@ static bool fail(const struct player *p, int code, const char *why)
 static bool play_line(struct player *p, struct slice line)
 {
     struct slice mark = slice_str(LINE_DELETED);
-    bool is_delete = line.len > mark.len && slice_equal(slice_from(line, line.len - mark.len), mark);
+    bool is_delete =
+        line.len > mark.len && slice_equal(slice_from(line, line.len - mark.len), mark);
     struct json_names names = {.value = is_delete ? "deleted" : NULL};
     struct line_record record;
     const char *why = "";
