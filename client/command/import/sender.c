@@ -20,7 +20,8 @@ struct flight {
     struct buf bytes; /* key, sort key, value, source: for putting it again, and for --rejects */
     size_t key_len, sort_key_len, value_len;
     uint64_t expires_ms; /* the record's own moment, or 0 */
-    bool maybe_stored;   /* an attempt had an unknown outcome */
+    bool is_delete;
+    bool maybe_stored; /* an attempt had an unknown outcome */
 };
 
 int sender_init(struct sender *s, uint64_t in_flight, uint32_t timeout_ms,
@@ -187,6 +188,8 @@ static int put(struct sender *s, struct flight *f)
                                     .sort_key_len = f->sort_key_len};
     struct quoit_life own = {.size = sizeof(own), .expires_ms = f->expires_ms};
 
+    if (f->is_delete)
+        return quoit_del_async(s->q, bytes, f->key_len, &options, on_outcome, f);
     return quoit_put_timed_async(s->q, bytes, f->key_len, bytes + value_at, f->value_len,
                                  f->expires_ms ? &own : &s->life, &options, on_outcome, f);
 }
@@ -234,6 +237,7 @@ static void stop(struct sender *s, const struct quoit_result *r)
 static void count_stored(struct sender *s, const struct flight *f)
 {
     s->stored++;
+    s->n_deleted += f->is_delete;
     s->stored_bytes += f->key_len + f->sort_key_len + f->value_len;
     s->stored_ns = clock_ns();
     s->full_ns = 0;
@@ -250,7 +254,7 @@ static void count_life(struct sender *s, const struct flight *f, const struct qu
     quoit_expiry(s->q, &expiry);
     if (f->expires_ms)
         s->n_expired += f->expires_ms <= r->version.hlc >> 16;
-    else if (!s->life.ttl_ms)
+    else if (!s->life.ttl_ms && !f->is_delete)
         s->n_bucket_ttl += expiry.expires_ms > 0;
 }
 
@@ -356,8 +360,8 @@ static bool has_room(struct sender *s, uint64_t hash)
     return under_way(s, hash) ? s->held_bytes < SENDER_HELD_BYTES_MAX : s->n_under_way < s->window;
 }
 
-void sender_add(struct sender *s, uint64_t line, const struct line_record *record,
-                struct slice source)
+static void add(struct sender *s, uint64_t line, const struct line_record *record,
+                struct slice source, bool is_delete)
 {
     uint64_t hash = repeats_hash(record); /* equal hashes of different keys only cost a wait */
     struct flight *f, *first;
@@ -372,6 +376,7 @@ void sender_add(struct sender *s, uint64_t line, const struct line_record *recor
     s->free = f->next;
     f->line = line;
     f->hash = hash;
+    f->is_delete = is_delete;
     first = under_way(s, hash);
     if (first) {
         hold_behind(s, first, f);
@@ -380,4 +385,17 @@ void sender_add(struct sender *s, uint64_t line, const struct line_record *recor
     make_ready(s, f);
     for (put_ready(s); s->ready; sender_poll(s, -1))
         ;
+}
+
+void sender_add(struct sender *s, uint64_t line, const struct line_record *record,
+                struct slice source)
+{
+    add(s, line, record, source, false);
+}
+
+void sender_del(struct sender *s, uint64_t line, const struct line_record *record)
+{
+    struct line_record key = {.key = record->key, .sort_key = record->sort_key};
+
+    add(s, line, &key, (struct slice){0}, true);
 }

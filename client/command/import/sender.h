@@ -56,6 +56,7 @@ struct sender {
     /* When the window was last halved; puts stored since it last changed. */
     uint64_t eased_ns, n_in_time;
     uint64_t stored, stored_bytes; /* records, and bytes of keys and values */
+    uint64_t n_deleted;            /* deletes, which `stored` counts too */
     uint64_t n_expired;            /* stored records whose own moment had passed */
     uint64_t n_bucket_ttl;         /* stored records that got their bucket's time to live */
     uint64_t n_denied;             /* records for which the user lacks the right */
@@ -80,6 +81,8 @@ void sender_deinit(struct sender *s);
  * only for --rejects. */
 void sender_add(struct sender *s, uint64_t line, const struct line_record *record,
                 struct slice source);
+/* Like sender_add, but deletes the record's key. It keeps its place among the puts of that key. */
+void sender_del(struct sender *s, uint64_t line, const struct line_record *record);
 /* Reads replies like quoit_poll. Use it in place of quoit_poll on the sender's handle. */
 void sender_poll(struct sender *s, int timeout_ms);
 /* Waits until each record has its outcome. */

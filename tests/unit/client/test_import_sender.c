@@ -36,6 +36,13 @@ int quoit_put_timed_async(struct quoit *q, const void *key, size_t key_len, cons
     return 0;
 }
 
+int quoit_del_async(struct quoit *q, const void *key, size_t key_len,
+                    const struct quoit_options *options, quoit_callback callback, void *ctx)
+{
+    return quoit_put_timed_async(q, key, key_len, "gone", 4, &(struct quoit_life){0}, options,
+                                 callback, ctx);
+}
+
 static void answer(size_t i, int code)
 {
     struct quoit_result r = {.code = code,
@@ -118,6 +125,20 @@ static void test_records_of_other_keys_pass_one_that_waits_for_its_own(void **st
     sender_finish(&sender);
     assert_string_equal(said, "a=1 b=1 a=2 a=3 a=4 ");
     assert_int_equal(sender.stored, 5);
+    end();
+}
+
+static void test_a_delete_keeps_its_place_among_the_puts_of_its_key(void **state)
+{
+    (void)state;
+    begin(8, 5000);
+    add(1, "a", "1");
+    sender_del(&sender, 2, &(struct line_record){.key = slice_str("a")});
+    add(3, "a", "3");
+    assert_string_equal(said, "a=1 ");
+    sender_finish(&sender);
+    assert_string_equal(said, "a=1 a=gone a=3 ");
+    assert_true(sender.stored == 3 && sender.n_deleted == 1);
     end();
 }
 
@@ -220,6 +241,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_records_of_other_keys_pass_one_that_waits_for_its_own),
+        cmocka_unit_test(test_a_delete_keeps_its_place_among_the_puts_of_its_key),
         cmocka_unit_test(test_no_more_are_under_way_than_may_be),
         cmocka_unit_test(test_what_may_be_stored_is_never_called_refused),
         cmocka_unit_test(test_the_first_line_that_was_left_is_known),
