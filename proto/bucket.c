@@ -19,6 +19,15 @@ bool bucket_name_is_valid(struct slice name)
     return true;
 }
 
+const struct bucket *bucket_successor(const struct bucket *list, size_t n, uint32_t id)
+{
+    for (size_t i = 0; list && i < n; i++)
+        for (size_t k = 0; k < list[i].n_formers; k++)
+            if (list[i].formers[k] == id)
+                return &list[i];
+    return NULL;
+}
+
 /* Index of the first range that ends at or after the id; ids.n if there is none. */
 static size_t find_range(struct bucket_ids ids, uint32_t id)
 {

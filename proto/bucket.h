@@ -11,7 +11,18 @@
 
 #define BUCKET_DEFAULT_NAME "default"
 
+/* Set in the id by which the library's programs name a retired bucket itself, since its plain id
+ * leads to its successor. No bucket's number has this bit, and no message. */
+#define BUCKET_ITSELF (1u << 28)
+
 struct wire_policy;
+
+struct bucket_pause {
+    uint64_t epoch; /* 0: there is none */
+    uint32_t copy;  /* 0: the names have been exchanged */
+    bool is_reached;
+    uint64_t since_ms;
+};
 
 struct bucket {
     uint32_t id;
@@ -21,6 +32,10 @@ struct bucket {
     struct slice extra;               /* packed fields that this version does not know */
     const struct wire_policy *policy; /* borrowed; may be NULL: use policy_of (policy.h) */
     uint64_t feed, feed_ms;           /* id of its feed, and its keep time; 0: it has none */
+    struct bucket_pause pause;        /* these as in ring.proto */
+    uint32_t formers[LIMIT_FORMERS_MAX];
+    size_t n_formers;
+    uint64_t switched;
 };
 
 /* A set of ids. */
@@ -32,6 +47,14 @@ struct bucket_ids {
 /* True if the name has 1 to LIMIT_NAME_BYTES letters, digits, '-', '_' and '.', and begins with a
  * letter or a digit. Such a name is safe in a shell, a URL and a metric's label. */
 bool bucket_name_is_valid(struct slice name);
+
+static inline uint32_t bucket_plain_id(uint32_t id)
+{
+    return id & ~BUCKET_ITSELF;
+}
+
+/* The bucket of list[n] that has this id among its formers, or NULL. */
+const struct bucket *bucket_successor(const struct bucket *list, size_t n, uint32_t id);
 
 bool bucket_ids_have(struct bucket_ids ids, uint32_t id);
 /* True if `ids` has every id of `part`. In both, ranges must not touch each other. */

@@ -63,6 +63,12 @@
 /* Digests in one PURGE_REPLY: one for every leaf of the largest partition. */
 #define LIMIT_PURGE_DIGESTS (1u << 14)
 
+/* The time for which a feed can be followed. Deletes stay on disk for up to twice as long, in all
+ * buckets with a feed, so a mistyped unit must not keep them for decades. */
+#define LIMIT_FEED_MS_MIN 1000u
+#define LIMIT_FEED_MS_MAX (366ull * 24 * 3600 * 1000)
+/* Earlier bearers of its name that a bucket lists. A program may sleep through as many switches. */
+#define LIMIT_FORMERS_MAX 8u
 /* Spans of one reader of a feed: every partition, and a closed interval between any two. */
 #define LIMIT_SPANS_MAX (2u * LIMIT_PARTITIONS_MAX)
 /* Keys in one answer from a journal. They are read side by side, each by an operation. */

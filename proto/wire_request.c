@@ -279,6 +279,12 @@ void pb_read_bucket_request(const Quoit__BucketRequest *pb, struct pb_reader *r,
             WIRE_MALFORMED "a bucket's name has 1 to 64 letters, digits, '-', '_' and '.', and "
                            "begins with a letter or a digit");
     pb_need(r, ret->bucket.ttl_ms <= LIMIT_TTL_MS, WIRE_MALFORMED "ttl_ms is more than 100 years");
+    pb_need(r,
+            ret->order != BUCKET_SET_FEED || (b && !b->feed_ms) ||
+                (b && b->feed_ms >= LIMIT_FEED_MS_MIN && b->feed_ms <= LIMIT_FEED_MS_MAX),
+            WIRE_MALFORMED "a feed's keep time is at least a second and at most 366 days");
+    pb_need(r, ret->order < BUCKET_PAUSE || ret->bucket.id,
+            WIRE_MALFORMED "a pause, switch or resume needs the bucket's id");
     pb_need(r, (pb->layout != NULL) == (ret->order == BUCKET_CREATE_OWN),
             WIRE_MALFORMED "layout must be set for CREATE_OWN, and for no other order");
     if (pb->layout && pb->layout->base.n_unknown_fields)

@@ -46,6 +46,7 @@
     X(OPT_WAIT, 0, "wait", "TIME", NULL, "wait this long for the lock [for ever]")                 \
     X(OPT_NO_WAIT, 0, "no-wait", NULL, NULL, "give up at once if the lock is held")                \
     X(OPT_KIND, 0, "kind", "lww|strong", NULL, "the kind of a new bucket [lww]")                   \
+    X(OPT_FEED, 0, "feed", "TIME|off", NULL, "changes can be followed for TIME [off]")             \
     X(OPT_BY, 0, "by", "range|list|hash|time", NULL, "give it partitions of its own")              \
     X(OPT_AT, 0, "at", "KEY,...", NULL, "begin a partition at each of these")                      \
     X(OPT_LISTED, 0, "listed", "PART,...", NULL, "first parts that get their own partitions")      \

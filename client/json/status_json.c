@@ -13,7 +13,8 @@ static const char *const problem_words[] = {
     "more",      "voters",      "behind",       "hangs",       "leaving",   "unfinished",
     "unreached", "low_space",   "uprooted",     "was_suspect", "expired",   "tls_files",
     "expires",   "plain_text",  "user_expires", "pin_unkept",  "pin_unmet", "opening",
-    "no_period", "next_period", "overdue",      "no_cold",     "unsplit",   "skew"};
+    "no_period", "next_period", "overdue",      "no_cold",     "unsplit",   "skew",
+    "paused"};
 
 const char *status_verdict_word(enum quoit_verdict verdict)
 {
@@ -91,6 +92,7 @@ struct bucket_view bucket_view_sum(const struct quoit_interval *const *intervals
 }
 
 struct bucket_view bucket_view(const struct quoit_bucket *bucket, const struct quoit_policy *policy,
+                               const struct quoit_bucket_state *state,
                                const struct quoit_status *status, const struct quoit_map *map)
 {
     struct bucket_view v = {0};
@@ -99,6 +101,7 @@ struct bucket_view bucket_view(const struct quoit_bucket *bucket, const struct q
         v = bucket_view_sum(map->intervals, map->n_intervals, bucket->id);
     v.bucket = *bucket;
     v.policy = policy;
+    v.state = state;
     if (bucket_is_own(bucket->id))
         return v;
     for (size_t i = 0; status && status->n_counted > 0 && i < status->n_buckets; i++) {
@@ -155,6 +158,9 @@ json_t *bucket_view_json(const struct bucket_view *v)
         field_known("bytes", v->is_counted, v->n_bytes),
         field_bool("estimated", v->is_estimate),
         field_json("policy", v->policy ? policy_json(v->policy) : json_null()),
+        field_known("feed_ms", v->state->feed_ms > 0, v->state->feed_ms),
+        field_bool("paused", v->state->pause > 0),
+        field_known("successor", v->state->successor > 0, v->state->successor),
     });
 }
 
@@ -289,7 +295,8 @@ json_t *status_json(const struct quoit_status *s, const struct quoit_map *map,
         if (status_concerns(s->problems[i].member, only))
             json_array_append_new(problems, problem_json(&s->problems[i]));
     for (size_t i = 0; i < s->n_buckets; i++) {
-        struct bucket_view v = bucket_view(&s->buckets[i].bucket, s->policies[i], s, map);
+        struct bucket_view v =
+            bucket_view(&s->buckets[i].bucket, s->policies[i], s->states[i], s, map);
 
         json_array_append_new(buckets, bucket_view_json(&v));
     }

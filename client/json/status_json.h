@@ -46,6 +46,7 @@ const struct quoit_member_tags *status_tags_of(const struct quoit_status *s,
 struct bucket_view {
     struct quoit_bucket bucket;
     const struct quoit_policy *policy; /* NULL: it lies on the shared ring */
+    const struct quoit_bucket_state *state;
     bool is_counted, is_estimate;
     uint64_t n_records, n_bytes; /* in the whole cluster, each record once */
 };
@@ -53,6 +54,7 @@ struct bucket_view {
 /* The bucket with its counts from `status`, or from `map` if it has partitions of its own. Both
  * may be NULL, or lack the bucket. */
 struct bucket_view bucket_view(const struct quoit_bucket *bucket, const struct quoit_policy *policy,
+                               const struct quoit_bucket_state *state,
                                const struct quoit_status *status, const struct quoit_map *map);
 /* Only the counts, of those intervals that belong to the bucket; with 0, of all. They are an
  * estimate, and too high, if an interval has those of a wider partition. */

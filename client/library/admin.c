@@ -186,11 +186,14 @@ int admin_fill_buckets(const struct wire_bucket_result *from, struct arena *aren
     struct quoit_bucket *buckets = arena_alloc(arena, (from->n_buckets + 1) * sizeof(*buckets));
     const struct quoit_policy **policies =
         arena_alloc(arena, (from->n_buckets + 1) * sizeof(*policies));
+    const struct quoit_bucket_state **states =
+        arena_alloc(arena, (from->n_buckets + 1) * sizeof(*states));
     struct quoit_buckets ours = {.epoch = from->epoch,
                                  .buckets = buckets,
                                  .n_buckets = from->n_buckets,
-                                 .policies = policies};
-    bool ok = buckets && policies;
+                                 .policies = policies,
+                                 .states = states};
+    bool ok = buckets && policies && states;
 
     if (!ok)
         return -ERR_NO_MEMORY;
@@ -198,6 +201,9 @@ int admin_fill_buckets(const struct wire_bucket_result *from, struct arena *aren
     for (size_t i = 0; ok && i < from->n_buckets; i++) {
         buckets[i] = status_bucket(arena, &from->buckets[i], &ok);
         policies[i] = status_policy(arena, &from->buckets[i], &ok);
+        states[i] =
+            status_state(arena, &from->buckets[i],
+                         bucket_successor(from->buckets, from->n_buckets, buckets[i].id), &ok);
     }
     if (!ok)
         return -ERR_NO_MEMORY;

@@ -247,6 +247,26 @@ int quoit_bucket_set_policy(struct quoit *q, const struct quoit_bucket *bucket,
     return handle_wait_for(q, r, ret);
 }
 
+int quoit_bucket_set_feed(struct quoit *q, const struct quoit_bucket *bucket, uint64_t feed_ms,
+                          struct quoit_buckets *told, const struct quoit_options *options,
+                          struct quoit_result *ret)
+{
+    int r = quoit_bucket_set_feed_async(q, bucket, feed_ms, told, options, handle_on_waited, NULL);
+
+    return handle_wait_for(q, r, ret);
+}
+
+int quoit_bucket_switch(struct quoit *q, enum quoit_switch_step step,
+                        const struct quoit_bucket *bucket, uint32_t copy, uint64_t pause,
+                        struct quoit_buckets *told, const struct quoit_options *options,
+                        struct quoit_result *ret)
+{
+    int r = quoit_bucket_switch_async(q, step, bucket, copy, pause, told, options, handle_on_waited,
+                                      NULL);
+
+    return handle_wait_for(q, r, ret);
+}
+
 int quoit_map(struct quoit *q, uint32_t bucket, bool details, struct quoit_map *told,
               const struct quoit_options *options, struct quoit_result *ret)
 {

@@ -492,11 +492,12 @@ static int submit_bucket(struct quoit *q, struct wire_bucket_request asked,
     if (told && !sized_valid(told))
         return wrong(q, WIRE_MALFORMED "the size of struct quoit_buckets was not set");
     if (bucket)
-        req.u.bucket.bucket = (struct bucket){.id = bucket->id,
+        req.u.bucket.bucket = (struct bucket){.id = bucket_plain_id(bucket->id),
                                               .kind = bucket->kind,
                                               .name = slice_str(bucket->name ? bucket->name : ""),
                                               .ttl_ms = bucket->ttl_ms,
-                                              .policy = asked.bucket.policy};
+                                              .policy = asked.bucket.policy,
+                                              .feed_ms = asked.bucket.feed_ms};
     return submit_admin(q, &req, told, 0, options, callback, ctx);
 }
 
@@ -537,6 +538,30 @@ int quoit_bucket_set_policy_async(struct quoit *q, const struct quoit_bucket *bu
     int r = partitions_read_policy(policy, &ours, &q->wrong);
 
     return r < 0 ? r : submit_bucket(q, asked, bucket, told, options, callback, ctx);
+}
+
+int quoit_bucket_set_feed_async(struct quoit *q, const struct quoit_bucket *bucket,
+                                uint64_t feed_ms, struct quoit_buckets *told,
+                                const struct quoit_options *options, quoit_callback callback,
+                                void *ctx)
+{
+    struct wire_bucket_request asked = {.order = BUCKET_SET_FEED, .bucket.feed_ms = feed_ms};
+
+    return submit_bucket(q, asked, bucket, told, options, callback, ctx);
+}
+
+int quoit_bucket_switch_async(struct quoit *q, enum quoit_switch_step step,
+                              const struct quoit_bucket *bucket, uint32_t copy, uint64_t pause,
+                              struct quoit_buckets *told, const struct quoit_options *options,
+                              quoit_callback callback, void *ctx)
+{
+    static const enum wire_bucket_order orders[] = {BUCKET_PAUSE, BUCKET_SWITCH, BUCKET_RESUME};
+    struct wire_bucket_request asked = {.copy = bucket_plain_id(copy), .pause = pause};
+
+    if ((unsigned int)step > QUOIT_SWITCH_RESUME)
+        return wrong(q, WIRE_MALFORMED "a switch has no such step");
+    asked.order = orders[step];
+    return submit_bucket(q, asked, bucket, told, options, callback, ctx);
 }
 
 int quoit_map_async(struct quoit *q, uint32_t bucket, bool details, struct quoit_map *told,

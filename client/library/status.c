@@ -68,6 +68,23 @@ const struct quoit_policy *status_policy(struct arena *arena, const struct bucke
     return to;
 }
 
+const struct quoit_bucket_state *status_state(struct arena *arena, const struct bucket *from,
+                                              const struct bucket *successor, bool *ok)
+{
+    struct quoit_bucket_state *to = arena_alloc(arena, sizeof(*to));
+
+    *ok &= to != NULL;
+    if (to)
+        *to = (struct quoit_bucket_state){.feed = from->feed,
+                                          .feed_ms = from->feed_ms,
+                                          .pause = from->pause.epoch,
+                                          .paused_for = from->pause.copy,
+                                          .is_quiet = from->pause.is_reached,
+                                          .successor = successor ? successor->id : 0,
+                                          .request_id = from->id | (successor ? BUCKET_ITSELF : 0)};
+    return to;
+}
+
 static void fill_load(const struct wire_load *from, struct quoit_member *to)
 {
     to->has_load = from->number > 0;
@@ -165,15 +182,28 @@ static int fill_partitions(const struct wire_status_result *from, struct arena *
     return 0;
 }
 
+static const struct bucket *successor_of(const struct wire_status_result *from, uint32_t id)
+{
+    const struct bucket *found = NULL;
+
+    for (size_t i = 0; !found && i < from->n_buckets; i++)
+        found = bucket_successor(&from->buckets[i].bucket, 1, id);
+    return found;
+}
+
 static int fill_buckets(const struct wire_status_result *from, struct arena *arena,
                         struct quoit_status *to)
 {
     struct quoit_bucket_status *list = arena_alloc(arena, (from->n_buckets + 1) * sizeof(*list));
     const struct quoit_policy **policies =
         arena_alloc(arena, (from->n_buckets + 1) * sizeof(*policies));
-    bool ok = list && policies;
+    const struct quoit_bucket_state **states =
+        arena_alloc(arena, (from->n_buckets + 1) * sizeof(*states));
+    bool ok = list && policies && states;
 
     for (size_t i = 0; ok && i < from->n_buckets; i++) {
+        states[i] = status_state(arena, &from->buckets[i].bucket,
+                                 successor_of(from, from->buckets[i].bucket.id), &ok);
         policies[i] = status_policy(arena, &from->buckets[i].bucket, &ok);
         list[i] = (struct quoit_bucket_status){
             .bucket = status_bucket(arena, &from->buckets[i].bucket, &ok),
@@ -182,6 +212,7 @@ static int fill_buckets(const struct wire_status_result *from, struct arena *are
     }
     to->buckets = list;
     to->policies = policies;
+    to->states = states;
     to->n_buckets = from->n_buckets;
     to->n_counted = from->n_counted;
     return ok ? 0 : -ERR_NO_MEMORY;

@@ -7,7 +7,7 @@
 
 /* A bucket is a named key space. Requests name it by its id, in struct quoit_options. No id is used
  * twice: after a drop, requests with the id fail with -QUOIT_ERR_UNKNOWN_BUCKET, also if a new
- * bucket has the name. */
+ * bucket has the name. After a switch, an id follows the name: requests go to the copy. */
 enum quoit_bucket_kind {
     QUOIT_BUCKET_LWW = 0,   /* of two writes to a key, the later one wins */
     QUOIT_BUCKET_STRONG = 1 /* each key is linearizable, and takes quoit_update */
@@ -37,14 +37,30 @@ enum quoit_bucket_order {
 
 struct quoit_policy;
 
+/* What struct quoit_bucket has no room for. Later versions may add fields. */
+struct quoit_bucket_state {
+    uint64_t feed;    /* id of its feed, which is new whenever that is turned on; 0: it has none */
+    uint64_t feed_ms; /* the time for which its changes can be followed */
+    /* The number of the pause in which it takes no write; 0: it takes writes. */
+    uint64_t pause;
+    uint32_t paused_for; /* id of the copy; 0: the switch is done, and the pause ends by itself */
+    bool is_quiet;       /* all nodes know of the pause, and have answered all earlier writes */
+    /* It is retired: its name has passed to the bucket with this id. 0: it is not. */
+    uint32_t successor;
+    /* What quoit_bucket_id gives for its name. That is its id, unless it is retired: requests with
+     * that id then go to the successor. */
+    uint32_t request_id;
+};
+
 struct quoit_buckets {
     size_t size;    /* sizeof(struct quoit_buckets), set by the program */
     uint64_t epoch; /* of the ring that has these buckets */
     /* All buckets afterwards, by id; valid until the next quoit_buckets or quoit_bucket_id. */
     const struct quoit_bucket *buckets;
     size_t n_buckets;
-    const char *warning;                        /* of a change, a sentence; "": none */
-    const struct quoit_policy *const *policies; /* [n_buckets]; NULL: of the shared ring */
+    const char *warning;                            /* of a change, a sentence; "": none */
+    const struct quoit_policy *const *policies;     /* [n_buckets]; NULL: of the shared ring */
+    const struct quoit_bucket_state *const *states; /* [n_buckets]; since 0.3.0 */
 };
 
 /* Lists or changes the buckets. `bucket` gives the name, for CREATE and SET the ttl_ms, and for
@@ -66,6 +82,45 @@ QUOIT_API int quoit_buckets_async(struct quoit *q, enum quoit_bucket_order order
 QUOIT_API int quoit_buckets(struct quoit *q, enum quoit_bucket_order order,
                             const struct quoit_bucket *bucket, struct quoit_buckets *told,
                             const struct quoit_options *options, struct quoit_result *ret);
+
+/* Like quoit_buckets with QUOIT_BUCKET_SET, but leaves the time to live, and sets the time for
+ * which the bucket's changes can be followed: a second to 366 days. 0 turns the feed off, after
+ * which none of its tokens is taken any more. Needs level 5. */
+QUOIT_API int quoit_bucket_set_feed_async(struct quoit *q, const struct quoit_bucket *bucket,
+                                          uint64_t feed_ms, struct quoit_buckets *told,
+                                          const struct quoit_options *options,
+                                          quoit_callback callback, void *ctx);
+QUOIT_API int quoit_bucket_set_feed(struct quoit *q, const struct quoit_bucket *bucket,
+                                    uint64_t feed_ms, struct quoit_buckets *told,
+                                    const struct quoit_options *options, struct quoit_result *ret);
+
+/* The steps by which a copy takes the place of a bucket. Each may be repeated. */
+enum quoit_switch_step {
+    /* Writes to the bucket wait from now on. Its state has the number of the pause. List the
+     * buckets until that state is_quiet: then no further write will be acknowledged, and the copy
+     * can be completed. */
+    QUOIT_SWITCH_PAUSE = 0,
+    /* The two exchange their names and grants, if `pause` is still in force and quiet. Both take
+     * writes again as soon as all nodes know of it; their states then have no pause. */
+    QUOIT_SWITCH_EXCHANGE = 1,
+    /* Ends the bucket's pause, also while a node is down; unless `pause` is 0, only that one.
+     * `copy` is not used. */
+    QUOIT_SWITCH_RESUME = 2
+};
+
+/* One step of a switch from `bucket`, which needs its id and a name, to the bucket with the id
+ * `copy`. `quoit admin bucket copy --switch` does the whole of it. Results as for quoit_buckets.
+ * -QUOIT_ERR_REFUSED: a node is down, the pause was ended, or these two cannot be switched; the
+ * text says which. Needs level 5. */
+QUOIT_API int quoit_bucket_switch_async(struct quoit *q, enum quoit_switch_step step,
+                                        const struct quoit_bucket *bucket, uint32_t copy,
+                                        uint64_t pause, struct quoit_buckets *told,
+                                        const struct quoit_options *options,
+                                        quoit_callback callback, void *ctx);
+QUOIT_API int quoit_bucket_switch(struct quoit *q, enum quoit_switch_step step,
+                                  const struct quoit_bucket *bucket, uint32_t copy, uint64_t pause,
+                                  struct quoit_buckets *told, const struct quoit_options *options,
+                                  struct quoit_result *ret);
 
 /* ---- strong buckets ------------------------------------------------------------------------ */
 

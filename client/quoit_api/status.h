@@ -133,6 +133,7 @@ struct quoit_status {
     /* [n_members]: strong[i].longest_for, or a more exact reason. That field stays within
      * QUOIT_WAIT_REPLICAS, since programs index tables by it. This list may get further values. */
     const enum quoit_wait *waits;
+    const struct quoit_bucket_state *const *states; /* [n_buckets] */
 };
 
 /* Asks any endpoint. With `partitions`, the reply lists each partition's replicas too (some hundred

@@ -30,6 +30,7 @@
 #include "server/core/request/delay.h"
 #include "server/core/request/hedge.h"
 #include "server/core/request/own.h"
+#include "server/core/request/pause.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
 
@@ -84,6 +85,8 @@ static bool serves_client(const struct worker *w, const struct wire_request *req
     if (req->op != OP_GET || waited_ms >= worker_patience_ms(req))
         return false;
     if (req->level != LEVEL_ONE && ring_wire(w->ring)->n_slots > 1)
+        return false;
+    if (w->has_switch && pause_error(w, req).code)
         return false;
     ret->left_ms = worker_patience_ms(req) - waited_ms;
     return find_slot(w, &req->key, ret);

@@ -28,6 +28,7 @@
 #include "server/core/upkeep/journal.h"
 #include "server/core/upkeep/purge.h"
 #include "server/core/upkeep/tidy.h"
+#include "server/core/value/switches.h"
 #include <assert.h>
 #include <stdlib.h>
 
@@ -413,6 +414,7 @@ static void recv_ring(struct worker *w, const struct event *in)
     }
     w->ring = ring_ref(ring);
     w->has_strong = ring_has_strong_bucket(ring);
+    w->has_switch = switches_any(ring_wire(ring));
     note_zones(w);
     antientropy_recv_ring(w);
     purge_recv_ring(w);

@@ -1,4 +1,4 @@
-/* cmd_bucket: `quoit admin bucket` creates, lists, shows, sets and drops buckets.
+/* cmd_bucket: `quoit admin bucket` creates, lists, shows, sets, resumes and drops buckets.
  *
  * A drop names the id of the bucket that it has asked about. So a bucket that somebody makes under
  * the same name while the question is open stays. A set names the id too, since the right admin
@@ -15,6 +15,7 @@
 #include "proto/order.h"
 #include "proto/os/clocks.h"
 #include "proto/period.h"
+#include "proto/wire.h"
 
 struct task {
     struct cli *cli;
@@ -22,8 +23,10 @@ struct task {
     char what[128];              /* "admin bucket drop orders", for messages */
     enum quoit_bucket_kind kind; /* of --kind */
     struct layout layout;        /* of --by and its options */
+    uint64_t feed_ms;            /* of --feed; 0: off */
     struct quoit_buckets told;
-    const struct quoit_policy *policy; /* of the bucket that was found, in `told` */
+    const struct quoit_policy *policy;      /* of the bucket that was found, in `told` */
+    const struct quoit_bucket_state *state; /* likewise */
     /* The counts, of the shared ring and of the other buckets; NULL and empty without them. */
     const struct quoit_status *status;
     struct quoit_map map;
@@ -32,7 +35,7 @@ struct task {
 
 /* ---- requests ---------------------------------------------------------------------------- */
 
-static int report_order(const struct task *t, enum quoit_bucket_order order,
+static int report_order(const struct task *t, enum wire_bucket_order order,
                         const struct quoit_result *r)
 {
     if (r->code == -QUOIT_ERR_UNKNOWN_BUCKET) {
@@ -45,28 +48,33 @@ static int report_order(const struct task *t, enum quoit_bucket_order order,
     if (r->code == -QUOIT_ERR_UNKNOWN_OUTCOME)
         return report_unknown_change(t->what, text_shown(slice_str(r->text), CLI_REASON_BYTES).s,
                                      NULL);
-    if (r->code == -QUOIT_ERR_UNSUPPORTED && (t->layout.asked.scheme || t->layout.fields))
+    if (r->code == -QUOIT_ERR_UNSUPPORTED && (t->layout.asked.scheme || order > BUCKET_DROP))
         return report_too_old(t->what, r);
-    if (order <= QUOIT_BUCKET_FIND || r->code == -QUOIT_ERR_UNSUPPORTED)
+    if (order <= BUCKET_FIND || r->code == -QUOIT_ERR_UNSUPPORTED)
         return report_request(t->cli, t->what, r);
     return report_change(t->cli, t->what, r);
 }
 
-/* Gives the order and fills t->told. SET is of the policy while t->layout names fields of it.
- * CLI_OK, or an exit code after a message. */
-static int give(struct task *t, enum quoit_bucket_order order, uint32_t id)
+/* Gives the order and fills t->told. CLI_OK, or an exit code after a message. */
+static int give(struct task *t, enum wire_bucket_order order, uint32_t id)
 {
     struct quoit_bucket bucket = {
         .id = id, .kind = t->kind, .name = t->name, .ttl_ms = t->cli->life.ttl_ms};
     struct quoit_result r;
 
-    if (order == QUOIT_BUCKET_CREATE)
+    if (order == BUCKET_CREATE)
         quoit_bucket_create(t->cli->q, &bucket, &t->layout.asked, &t->told, &cli_at_once, &r);
-    else if (order == QUOIT_BUCKET_SET && t->layout.fields)
+    else if (order == BUCKET_SET_POLICY)
         quoit_bucket_set_policy(t->cli->q, &bucket, &t->layout.policy, t->layout.fields, &t->told,
                                 &cli_at_once, &r);
+    else if (order == BUCKET_SET_FEED)
+        quoit_bucket_set_feed(t->cli->q, &bucket, t->feed_ms, &t->told, &cli_at_once, &r);
+    else if (order == BUCKET_RESUME)
+        quoit_bucket_switch(t->cli->q, QUOIT_SWITCH_RESUME, &bucket, 0, 0, &t->told, &cli_at_once,
+                            &r);
     else
-        quoit_buckets(t->cli->q, order, &bucket, &t->told, &cli_at_once, &r);
+        quoit_buckets(t->cli->q, (enum quoit_bucket_order)order, &bucket, &t->told, &cli_at_once,
+                      &r);
     if (r.code < 0)
         return report_order(t, order, &r);
     if (*t->told.warning)
@@ -75,7 +83,7 @@ static int give(struct task *t, enum quoit_bucket_order order, uint32_t id)
 }
 
 /* Like give, for an order after which the bucket exists. Its definition goes to *ret. */
-static int give_and_find(struct task *t, enum quoit_bucket_order order, uint32_t id,
+static int give_and_find(struct task *t, enum wire_bucket_order order, uint32_t id,
                          struct quoit_bucket *ret)
 {
     int code = give(t, order, id);
@@ -87,6 +95,7 @@ static int give_and_find(struct task *t, enum quoit_bucket_order order, uint32_t
             *ret = t->told.buckets[i];
             ret->name = t->name; /* outlives the next order */
             t->policy = t->told.policies[i];
+            t->state = t->told.states[i];
             return CLI_OK;
         }
     }
@@ -128,9 +137,10 @@ static struct quoit_hot_bucket weight_of(const struct task *t, uint32_t bucket)
 }
 
 static struct bucket_view view(const struct task *t, const struct quoit_bucket *bucket,
-                               const struct quoit_policy *policy)
+                               const struct quoit_policy *policy,
+                               const struct quoit_bucket_state *state)
 {
-    return bucket_view(bucket, policy, t->status, &t->map);
+    return bucket_view(bucket, policy, state, t->status, &t->map);
 }
 
 /* ---- list, show -------------------------------------------------------------------------- */
@@ -142,39 +152,72 @@ static struct text show_records(const struct bucket_view *v)
                        v->is_counted ? text_count(v->n_records).s : "?");
 }
 
-/* Scripts read this table. So it has the column SCHEME, and narrower ones to make room for it, only
- * if a bucket has a scheme; DISK and its mark come last; and the footnote goes to stderr. */
-static void print_buckets(const struct task *task, const struct quoit_bucket *buckets,
-                          const struct quoit_policy *const *policies, size_t n)
+static struct text show_feed(uint64_t feed_ms)
 {
-    const struct column disk = {"DISK", COLUMN_RIGHT | COLUMN_GROWS};
-    const struct column scheme = {"SCHEME", COLUMN_GROWS};
-    bool has_own = count_own(buckets, n) > 0, has_mark = false;
+    return feed_ms ? life_show(feed_ms) : text_format("off");
+}
+
+static bool any_feed(const struct quoit_bucket_state *const *states, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        if (states[i]->feed)
+            return true;
+    return false;
+}
+
+static void note_switch(const struct task *t, const char *name,
+                        const struct quoit_bucket_state *state)
+{
+    fflush(stdout);
+    if (state->pause)
+        fprintf(stderr, "Bucket %s is paused for a switch, and takes no write.\n", name);
+    for (size_t i = 0; i < t->told.n_buckets; i++)
+        if (t->told.buckets[i].id == state->successor)
+            fprintf(stderr, "Bucket %s is retired: it was %s until a switch.\n", name,
+                    t->told.buckets[i].name);
+}
+
+/* Scripts read this table. So it has the column SCHEME, and narrower ones to make room for it, only
+ * if a bucket has a scheme, and FEED only if one has a feed; DISK and its mark come last; and the
+ * notes go to stderr. */
+static void print_buckets(const struct task *task, const struct quoit_bucket *buckets,
+                          const struct quoit_policy *const *policies,
+                          const struct quoit_bucket_state *const *states, size_t n)
+{
+    bool has_own = count_own(buckets, n) > 0, has_feed = any_feed(states, n), has_mark = false;
+    bool is_narrow = has_own || has_feed;
     struct table t = {.columns = {{"BUCKET", COLUMN_GROWS},
                                   {"ID", COLUMN_RIGHT | COLUMN_GROWS, 4},
                                   {"KIND", COLUMN_LEFT, 6},
-                                  {"TTL", COLUMN_GROWS, has_own ? 5 : 12},
-                                  {"RECORDS", COLUMN_RIGHT | COLUMN_GROWS, has_own ? 10 : 18},
-                                  {"SIZE", COLUMN_RIGHT, 10},
-                                  has_own ? scheme : disk,
-                                  disk}};
+                                  {"TTL", COLUMN_GROWS, is_narrow ? 5 : 12},
+                                  {"RECORDS", COLUMN_RIGHT | COLUMN_GROWS, is_narrow ? 10 : 18},
+                                  {"SIZE", COLUMN_RIGHT, 10}}};
+    struct column *next = &t.columns[6];
 
-    t.columns[has_own ? 8 : 7] = (struct column){"", COLUMN_CLOSE};
+    if (has_own)
+        *next++ = (struct column){"SCHEME", COLUMN_GROWS};
+    if (has_feed)
+        *next++ = (struct column){"FEED", COLUMN_GROWS};
+    *next++ = (struct column){"DISK", COLUMN_RIGHT | COLUMN_GROWS};
+    *next = (struct column){"", COLUMN_CLOSE};
     for (size_t i = 0; i < n; i++) {
-        struct bucket_view v = view(task, &buckets[i], policies[i]);
+        struct bucket_view v = view(task, &buckets[i], policies[i], states[i]);
         struct quoit_hot_bucket w = weight_of(task, v.bucket.id);
 
         has_mark |= w.may_have_expired;
-        table_row(&t, "%s\t%u\t%s\t%s\t%s\t%s%s%s\t%s%s", v.bucket.name, v.bucket.id,
+        table_row(&t, "%s\t%u\t%s\t%s\t%s\t%s%s%s%s%s\t%s%s", v.bucket.name, v.bucket.id,
                   bucket_view_kind(&v), life_show(v.bucket.ttl_ms).s, show_records(&v).s,
                   v.is_counted ? text_bytes(v.n_bytes).s : "?", has_own ? "\t" : "",
-                  has_own ? bucket_scheme_word(v.bucket.id, v.policy) : "",
+                  has_own ? bucket_scheme_word(v.bucket.id, v.policy) : "", has_feed ? "\t" : "",
+                  has_feed ? show_feed(v.state->feed_ms).s : "",
                   w.is_counted ? text_bytes(w.disk_bytes).s : "?", w.may_have_expired ? "\t*" : "");
     }
     table_print(&t);
     if (has_mark && fflush(stdout) == 0)
         fputs("* Its figures may include expired records, which count until they are purged.\n",
               stderr);
+    for (size_t i = 0; i < n; i++)
+        note_switch(task, buckets[i].name, states[i]);
 }
 
 static json_t *listed_json(const struct task *t, const struct bucket_view *v)
@@ -192,7 +235,7 @@ static int list_json(const struct task *t)
     json_t *list = json_array();
 
     for (size_t i = 0; i < t->told.n_buckets; i++) {
-        struct bucket_view v = view(t, &t->told.buckets[i], t->told.policies[i]);
+        struct bucket_view v = view(t, &t->told.buckets[i], t->told.policies[i], t->told.states[i]);
 
         json_array_append_new(list, listed_json(t, &v));
     }
@@ -202,14 +245,14 @@ static int list_json(const struct task *t)
 
 static int list(struct task *t)
 {
-    int code = give(t, QUOIT_BUCKET_LIST, 0);
+    int code = give(t, BUCKET_LIST, 0);
 
     if (code != CLI_OK)
         return code;
     count(t, t->told.buckets, t->told.n_buckets);
     if (cli_is_json(t->cli))
         return list_json(t);
-    print_buckets(t, t->told.buckets, t->told.policies, t->told.n_buckets);
+    print_buckets(t, t->told.buckets, t->told.policies, t->told.states, t->told.n_buckets);
     return CLI_OK;
 }
 
@@ -217,15 +260,15 @@ static int show(struct task *t)
 {
     struct quoit_bucket bucket = {0};
     struct bucket_view v;
-    int code = give_and_find(t, QUOIT_BUCKET_FIND, 0, &bucket);
+    int code = give_and_find(t, BUCKET_FIND, 0, &bucket);
 
     if (code != CLI_OK)
         return code;
     count(t, &bucket, 1);
-    v = view(t, &bucket, t->policy);
+    v = view(t, &bucket, t->policy, t->state);
     if (cli_is_json(t->cli))
         return cli_json_print(t->cli, listed_json(t, &v));
-    print_buckets(t, &bucket, &t->policy, 1);
+    print_buckets(t, &bucket, &t->policy, &t->state, 1);
     if (t->policy) {
         putchar('\n');
         policy_print(t->policy);
@@ -245,18 +288,37 @@ static void print_life(const struct quoit_bucket *bucket, const char *state)
 
 static int end_definition(const struct task *t, const struct quoit_bucket *bucket)
 {
-    struct bucket_view v = view(t, bucket, t->policy);
+    struct bucket_view v = view(t, bucket, t->policy, t->state);
 
+    if (cli_talks(t->cli) && t->cli->opt.of[OPT_FEED] && t->state->feed)
+        printf("Its changes can be followed for %s.\n", show_feed(t->state->feed_ms).s);
+    else if (cli_talks(t->cli) && t->cli->opt.of[OPT_FEED])
+        printf("It has no feed.\n");
     if (cli_talks(t->cli) && t->policy)
         policy_print(t->policy);
     return cli_is_json(t->cli) ? cli_json_print(t->cli, bucket_view_json(&v)) : CLI_OK;
 }
 
+/* A `create` that is run again changes no feed that is there. */
+static int create_feed(struct task *t, struct quoit_bucket *bucket)
+{
+    if (t->state->feed && t->state->feed_ms != t->feed_ms) {
+        report("%s: refused, nothing was changed: a bucket of this name exists, with another feed: "
+               "`quoit admin bucket set` changes that.",
+               t->what);
+        return CLI_SAFETY;
+    }
+    snprintf(t->what, sizeof(t->what), "bucket %s is made, but not its feed", t->name);
+    return t->feed_ms ? give_and_find(t, BUCKET_SET_FEED, bucket->id, bucket) : CLI_OK;
+}
+
 static int create(struct task *t)
 {
     struct quoit_bucket bucket = {0};
-    int code = give_and_find(t, QUOIT_BUCKET_CREATE, 0, &bucket);
+    int code = give_and_find(t, BUCKET_CREATE, 0, &bucket);
 
+    if (code == CLI_OK && t->cli->opt.of[OPT_FEED])
+        code = create_feed(t, &bucket);
     if (code != CLI_OK)
         return code;
     if (cli_talks(t->cli))
@@ -306,22 +368,23 @@ static int ask_about_old(struct task *t, const struct quoit_bucket *bucket)
     return ask(t->cli, "Set it?");
 }
 
-/* The policy goes first, since only it can be refused for what was typed. */
+/* The time to live goes last, since only the others can be refused for what was typed. */
 static int set(struct task *t)
 {
     bool sets_life = t->cli->opt.of[OPT_TTL] != NULL;
     struct quoit_bucket bucket = {0};
-    int code = give_and_find(t, QUOIT_BUCKET_FIND, 0, &bucket);
+    int code = give_and_find(t, BUCKET_FIND, 0, &bucket);
 
     if (code == CLI_OK && t->policy)
         code = ask_about_old(t, &bucket);
     if (t->cli->opt.of[OPT_DRY_RUN])
         return code;
     if (code == CLI_OK && t->layout.fields)
-        code = give_and_find(t, QUOIT_BUCKET_SET, bucket.id, &bucket);
-    t->layout.fields = 0;
+        code = give_and_find(t, BUCKET_SET_POLICY, bucket.id, &bucket);
+    if (code == CLI_OK && t->cli->opt.of[OPT_FEED])
+        code = give_and_find(t, BUCKET_SET_FEED, bucket.id, &bucket);
     if (code == CLI_OK && sets_life)
-        code = give_and_find(t, QUOIT_BUCKET_SET, bucket.id, &bucket);
+        code = give_and_find(t, BUCKET_SET, bucket.id, &bucket);
     if (code != CLI_OK)
         return code;
     if (cli_talks(t->cli) && sets_life) {
@@ -331,6 +394,24 @@ static int set(struct task *t)
         printf("Bucket %s is set.\n", t->name);
     }
     return end_definition(t, &bucket);
+}
+
+/* The order is given even if this node knows of no pause: it may be behind. */
+static int resume(struct task *t)
+{
+    struct quoit_bucket bucket = {0};
+    struct bucket_view v;
+    int code = give_and_find(t, BUCKET_FIND, 0, &bucket);
+    bool was_paused = code == CLI_OK && t->state->pause;
+
+    if (code == CLI_OK)
+        code = give_and_find(t, BUCKET_RESUME, bucket.id, &bucket);
+    if (code != CLI_OK)
+        return code;
+    if (cli_talks(t->cli))
+        printf("Bucket %s takes writes%s.\n", t->name, was_paused ? " again" : "");
+    v = view(t, &bucket, t->policy, t->state);
+    return cli_is_json(t->cli) ? cli_json_print(t->cli, bucket_view_json(&v)) : CLI_OK;
 }
 
 /* ---- drop -------------------------------------------------------------------------------- */
@@ -363,18 +444,18 @@ static int drop(struct task *t)
         report("%s: refused, nothing was changed: the default bucket cannot be dropped.", t->what);
         return CLI_SAFETY;
     }
-    code = give_and_find(t, QUOIT_BUCKET_FIND, 0, &bucket);
+    code = give_and_find(t, BUCKET_FIND, 0, &bucket);
     if (code != CLI_OK)
         return code;
     count(t, &bucket, 1);
-    v = view(t, &bucket, t->policy);
+    v = view(t, &bucket, t->policy, t->state);
     if (talks)
         print_loss(&v);
     if (t->cli->opt.of[OPT_DRY_RUN])
         return json ? drop_json(t, &v, false) : CLI_OK;
     code = ask(t->cli, text_format("Drop bucket %s?", t->name).s);
     if (code == CLI_OK)
-        code = give(t, QUOIT_BUCKET_DROP, bucket.id);
+        code = give(t, BUCKET_DROP, bucket.id);
     if (code != CLI_OK)
         return code;
     if (talks)
@@ -389,10 +470,11 @@ static const struct action {
     int (*run)(struct task *t);
     const enum opt_id *options;
 } actions[] = {
-    {"create", create, OPTIONS(OPT_TTL, OPT_KIND, OPTS_OF_LAYOUT)},
+    {"create", create, OPTIONS(OPT_TTL, OPT_KIND, OPT_FEED, OPTS_OF_LAYOUT)},
     {"list", list, NULL},
     {"show", show, NULL},
-    {"set", set, OPTIONS(OPT_TTL, OPTS_OF_POLICY, OPT_YES, OPT_DRY_RUN)},
+    {"set", set, OPTIONS(OPT_TTL, OPT_FEED, OPTS_OF_POLICY, OPT_YES, OPT_DRY_RUN)},
+    {"resume", resume, NULL},
     {"drop", drop, OPTIONS(OPT_YES, OPT_DRY_RUN)},
 };
 
@@ -426,13 +508,27 @@ static int check_line(const struct task *t, const struct action *action)
     return CLI_OK;
 }
 
+static int read_feed(struct task *t)
+{
+    const char *text = t->cli->opt.of[OPT_FEED];
+
+    if (!text || !strcmp(text, "off"))
+        return CLI_OK;
+    if (text_duration_ms(text, &t->feed_ms) < 0 || !text[strspn(text, "0123456789.")] ||
+        t->feed_ms < LIMIT_FEED_MS_MIN || t->feed_ms > LIMIT_FEED_MS_MAX)
+        return report_usage(t->cli, "--feed %s: write a time from 1s to 366d, like 2d; or off",
+                            text_safe(text).s);
+    return CLI_OK;
+}
+
 static int read_setting(struct task *t)
 {
     if (policy_read(t->cli, &t->layout.policy, &t->layout.fields) != CLI_OK)
         return CLI_USAGE;
-    if (!t->layout.fields && !t->cli->opt.of[OPT_TTL])
-        return report_usage(t->cli, "admin bucket set needs --ttl with a time, like 30d, or --ttl "
-                                    "never; or an option of the steward, like --split-size 1GiB");
+    if (!t->layout.fields && !t->cli->opt.of[OPT_TTL] && !t->cli->opt.of[OPT_FEED])
+        return report_usage(
+            t->cli, "admin bucket set needs --ttl with a time, like 30d, or --ttl "
+                    "never; or --feed 2d; or an option of the steward, like --split-size 1GiB");
     return CLI_OK;
 }
 
@@ -448,12 +544,15 @@ static int cmd_admin_bucket(struct cli *cli)
     int code;
 
     if (!action)
-        return report_usage(cli, "admin bucket %s: choose create, list, show, set or drop", word);
+        return report_usage(cli, "admin bucket %s: choose create, list, show, set, resume or drop",
+                            word);
     snprintf(t.what, sizeof(t.what), "admin bucket %s%s%s", word, t.name ? " " : "",
              t.name ? t.name : "");
     code = check_line(&t, action);
     if (code == CLI_OK)
         code = cli_choice(cli, OPT_KIND, &t.kind);
+    if (code == CLI_OK)
+        code = read_feed(&t);
     if (code == CLI_OK)
         code = action->run == set ? read_setting(&t) : layout_read(cli, &t.layout);
     if (code == CLI_OK)
@@ -466,7 +565,7 @@ static int cmd_admin_bucket(struct cli *cli)
 
 const struct verb verb_admin_bucket = {
     .name = "admin bucket",
-    .usage = "[list|create|show|set|drop] [NAME]",
+    .usage = "[list|create|show|set|resume|drop] [NAME]",
     .summary = "Make, list, change and drop buckets: named key spaces.",
     .about = "The same key in two buckets is two records. Commands use the bucket `default`\n"
              "unless --bucket or QUOIT_BUCKET names another. A name has up to 64 letters,\n"
@@ -480,6 +579,10 @@ const struct verb verb_admin_bucket = {
              "In a bucket of the kind lww, the later of two writes to a key wins. One of the\n"
              "kind strong takes the requests for a key in turn, and has conditions, counters\n"
              "and locks. A kind cannot be changed.\n"
+             "With --feed, `quoit watch` and `quoit backup` can follow the bucket's changes,\n"
+             "and go on after a break of up to that time. Deletes stay on disk up to twice as\n"
+             "long. --feed off ends all tokens. `resume` ends the pause of a `copy --switch`\n"
+             "that has died, so that the bucket takes writes again, also while a node is down.\n"
              "--by gives a new bucket partitions of its own, which can be pinned and dropped:\n"
              "`range` cuts the keys at those of --at, and keeps them in order. `list` goes by\n"
              "a key's first part, up to its first ':'; each of --listed gets --parts\n"
@@ -500,12 +603,13 @@ const struct verb verb_admin_bucket = {
                 "  quoit admin bucket create events --by time --every day --parts 8 --keep 90d\n"
                 "  quoit admin bucket set events --cold hdd --cold-after 7d\n"
                 "  quoit admin bucket set sales --steward off\n"
+                "  quoit admin bucket set orders --feed 2d\n"
                 "  quoit admin bucket list\n"
                 "  quoit admin bucket show cache -o json\n"
                 "  quoit admin bucket set cache --ttl never\n"
                 "  quoit admin bucket drop cache --yes\n",
     .outputs = "table|json|jsonl",
-    .options = OPTIONS(OPT_KIND, OPT_TTL, OPTS_OF_LAYOUT, OPT_YES, OPT_DRY_RUN),
+    .options = OPTIONS(OPT_KIND, OPT_TTL, OPT_FEED, OPTS_OF_LAYOUT, OPT_YES, OPT_DRY_RUN),
     .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),
     .exits = "0 done, 1 not confirmed, 3 no such bucket, 5 no node reachable,\n"
              "      6 outcome unknown (run it again), 8 no quorum, 9 refused",

@@ -151,6 +151,48 @@ int access_change(const struct wire_ring *ring, const struct access_order *order
     return rc;
 }
 
+static int exchange(struct access_edit *e, uint32_t a, uint32_t b, uint64_t id, struct buf *out)
+{
+    int rc = access_edit_open(e);
+
+    for (size_t i = 0; rc == 0 && i < e->next.n_roles; i++) {
+        struct wire_role *role = &e->roles[i];
+        struct wire_grant *grants =
+            access_edit_copy(e, role->grants, role->n_grants, 1, sizeof(*grants));
+
+        if (!grants)
+            return -ERR_NO_MEMORY;
+        for (struct wire_grant *g = grants; g < grants + role->n_grants; g++)
+            if (g->bucket == a || g->bucket == b)
+                g->bucket = g->bucket == a ? b : a;
+        role->grants = grants;
+    }
+    if (rc == 0)
+        rc = sign(e, &(struct access_order){.id = id});
+    return rc < 0 ? rc : wire_access_pack(&e->next, out);
+}
+
+int access_exchange(struct wire_ring *ring, uint32_t a, uint32_t b, uint64_t id,
+                    struct arena *arena)
+{
+    struct arena own;
+    struct access_edit e = {.ring = ring, .arena = &own};
+    struct buf packed = {0};
+    uint8_t *to;
+    int rc;
+
+    if (ring->access.len == 0)
+        return 0;
+    arena_init(&own, WIRE_ARENA_BUDGET_RING);
+    rc = exchange(&e, a, b, id, &packed);
+    to = rc == 0 ? arena_alloc(arena, packed.len) : NULL;
+    if (to)
+        ring->access = slice_keep(&to, buf_slice(&packed));
+    arena_deinit(&own);
+    buf_deinit(&packed);
+    return to ? 0 : -ERR_NO_MEMORY;
+}
+
 int access_list(const struct wire_ring *ring, uint64_t wall_ms, struct arena *arena,
                 struct wire_access *ret)
 {

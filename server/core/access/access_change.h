@@ -40,6 +40,11 @@ struct access_order {
 int access_change(const struct wire_ring *ring, const struct access_order *order, uint64_t wall_ms,
                   struct buf *out, char why[ACCESS_WHY_BYTES]);
 
+/* Gives the ring a value in which the grants for two buckets are exchanged, in the arena. It counts
+ * as a change with this random id. 0 or -ERR_NO_MEMORY. */
+int access_exchange(struct wire_ring *ring, uint32_t a, uint32_t b, uint64_t id,
+                    struct arena *arena);
+
 /* The value as clients are told of it: with the built-in roles, and without secrets, expired tokens
  * and grants for dropped buckets. *ret lies in the arena. 0 or -ERR_NO_MEMORY. */
 int access_list(const struct wire_ring *ring, uint64_t wall_ms, struct arena *arena,

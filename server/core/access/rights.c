@@ -69,7 +69,14 @@ static struct need of_bucket(const struct wire_bucket_request *req)
         need.what = "changing a bucket";
         return need;
     case BUCKET_SET:
+    case BUCKET_SET_FEED:
         need.what = "changing a bucket";
+        return need;
+    case BUCKET_PAUSE:
+    case BUCKET_SWITCH: /* it changes grants */
+        return of_cluster(RIGHT_ADMIN, "switching a bucket");
+    case BUCKET_RESUME:
+        need.what = "resuming a bucket";
         return need;
     case BUCKET_DROP:
         need.what = "dropping a bucket";

@@ -610,7 +610,11 @@ static int list_of_cluster(const struct wire_status_result *status, const struct
     if (r == 0 && idle && lacks_replicas(status, ring, &n_replicas, &n_wanted))
         r = tell_few_replicas(n_replicas, n_wanted, arena, &out[n++]);
     if (r == 0 && ring)
+        r = trouble_of_pause(status, ring, arena, &out[n]);
+    if (r >= 0 && ring) {
+        n += r;
         r = trouble_list_pins(status, ring, idle && ring->n_steps == 0, arena, &out[n]);
+    }
     if (r >= 0) {
         n += r;
         r = trouble_of_steward(PROBLEM_NO_PERIOD, ring, status->now_ms, arena, &out[n]);
@@ -749,7 +753,8 @@ size_t trouble_count_faults(const struct wire_problem *list, size_t n)
     /* Notes come last, so behind the first of them PROBLEM_MORE stands for notes too. */
     while (n_faults < n && list[n_faults].kind != PROBLEM_EXPIRES &&
            list[n_faults].kind != PROBLEM_PLAIN_TEXT &&
-           list[n_faults].kind != PROBLEM_USER_EXPIRES && list[n_faults].kind < PROBLEM_NEXT_PERIOD)
+           list[n_faults].kind != PROBLEM_USER_EXPIRES &&
+           (list[n_faults].kind < PROBLEM_NEXT_PERIOD || list[n_faults].kind > PROBLEM_SKEW))
         n_faults++;
     return n_faults;
 }

@@ -77,7 +77,7 @@ static bool waits(const struct wire_ring *ring, uint32_t partition)
 }
 
 /* While all members are well, a wait lasts a few milliseconds, and is no problem. */
-static const struct wire_member *find_silent(const struct wire_status_result *status)
+const struct wire_member *trouble_find_silent(const struct wire_status_result *status)
 {
     for (size_t i = 0; i < status->n_members; i++)
         if (!verdict_is_up(status->members[i].state) ||
@@ -171,7 +171,7 @@ static int tell(enum wire_problem_kind kind, bool (*is_so)(const struct wire_rin
 int trouble_list_pins(const struct wire_status_result *status, const struct wire_ring *ring,
                       bool idle, struct arena *arena, struct wire_problem *out)
 {
-    const struct wire_member *silent = find_silent(status);
+    const struct wire_member *silent = trouble_find_silent(status);
     int n = 0, r = silent ? tell(PROBLEM_OPENING, waits, ring, silent, arena, out) : 0;
 
     if (r >= 0) {

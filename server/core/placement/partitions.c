@@ -9,6 +9,7 @@
 #include "server/core/placement/periods.h"
 #include "server/core/placement/spread.h"
 #include "server/core/value/buckets.h"
+#include "server/core/value/switches.h"
 
 #include <stdio.h>
 
@@ -90,7 +91,8 @@ static int close_cut(struct partitions_edit *e, struct cut cut, bool is_gone)
 
 int partitions_drop(struct partitions_edit *e, struct cut cut)
 {
-    int r = partitions_cut_out(e, cut);
+    const struct bucket *b = switches_bucket(e->ring, cut.bucket);
+    int r = b && b->pause.epoch ? cuts_refuse(e->why, SWITCHES_BUSY) : partitions_cut_out(e, cut);
 
     return r < 0 ? r : close_cut(e, cut, false);
 }

@@ -61,6 +61,9 @@
 #define REBALANCER_MARK_MS 500u
 /* Interval between requests to a member that has not heard of an open. Writes wait meanwhile. */
 #define REBALANCER_REACH_MS 100u
+/* Interval at which a member asks its workers whether the writes to a paused bucket have ended:
+ * about the time of a write. */
+#define REBALANCER_DRAIN_MS 5u
 /* Most nodes that get a reply as soon as this node's directory is marked. Others ask again. */
 #define REBALANCER_ASKERS_MAX 4u
 /* Time by which the register's deadline precedes the deadline of the order. */
@@ -156,6 +159,7 @@ struct rebalancer_reach {
     struct wire_id asker;
     uint64_t wanted;             /* its epoch; 0: it has been answered */
     bool is_due;                 /* the workers have not been asked since it came */
+    uint64_t again_ms;           /* when they are asked again, for a pause; 0: not by the clock */
     struct wire_reached workers; /* as last reported */
 };
 
@@ -224,6 +228,12 @@ bool rebalancer_room(const struct rebalancer *r, uint32_t n);
 /* The driver as this node sees it; NULL if no voter is up. */
 const struct wire_id *rebalancer_driver(const struct rebalancer *r);
 bool rebalancer_drives(const struct rebalancer *r);
+
+/* ---- rebalancer_switch.c: for the bucket order that is held */
+/* True if it is a pause or a switch, and a member is not reached. Writes the order's `why` then. */
+bool switch_lacks_member(struct rebalancer *r);
+/* Carries out a pause, switch or resume in the next ring. 0 or negative. */
+int switch_edit(struct rebalancer *r, struct wire_ring *next, struct arena *arena);
 
 /* ---- rebalancer_put.c */
 bool put_is_free(const struct rebalancer *r);

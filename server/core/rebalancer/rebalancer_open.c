@@ -1,4 +1,4 @@
-/* rebalancer_open: ends the wait of partitions that were opened.
+/* rebalancer_open: ends the wait of partitions that were opened, and of paused buckets.
  *
  * A node that has not heard of an open answers that the keys are closed and empty, or even uses the
  * partitions that were dropped. So the new partitions take no write until every node has heard:
@@ -12,10 +12,14 @@
  *
  * The wait stands in the ring and the answers only in memory, so a new driver simply asks again. An
  * answer stays true, because a ring is on disk before a worker gets it.
+ *
+ * A pause (../value/switches.h) waits in the same way. A worker has reached its epoch only once it
+ * has answered the writes that it took before, so a member asks its workers again until they have.
  */
 #include "proto/number.h"
 #include "server/core/placement/partitions.h"
 #include "server/core/rebalancer/rebalancer_impl.h"
+#include "server/core/value/switches.h"
 
 /* ---- the driver ---------------------------------------------------------------------------- */
 
@@ -49,7 +53,7 @@ void open_ring(struct rebalancer *r, const struct ring *next)
 {
     const struct wire_ring *w = ring_wire(next);
     struct rebalancer_opening before = r->opening;
-    uint64_t epoch = partitions_awaited(w);
+    uint64_t epoch = max_u64(partitions_awaited(w), switches_awaited(w));
 
     if (epoch != before.all.epoch) {
         r->opening = (struct rebalancer_opening){.all.epoch = epoch, .ask_ms = r->now_ms};
@@ -90,6 +94,8 @@ void open_workers(struct rebalancer *r, const struct wire_reached *workers)
 {
     if (workers->epoch > r->reach.workers.epoch)
         r->reach.workers = *workers;
+    if (r->reach.wanted > workers->epoch && r->ring && switches_awaited(ring_wire(r->ring)))
+        r->reach.again_ms = r->now_ms + REBALANCER_DRAIN_MS;
 }
 
 static bool may_reply(const struct rebalancer *r)
@@ -102,6 +108,10 @@ static bool may_reply(const struct rebalancer *r)
 
 static void reply_go_on(struct rebalancer *r)
 {
+    if (r->reach.again_ms && r->now_ms >= r->reach.again_ms) {
+        r->reach.again_ms = 0;
+        r->reach.is_due = true;
+    }
     if (!may_reply(r) || !rebalancer_room(r, 1))
         return;
     r->reach.is_due = false;
@@ -151,6 +161,7 @@ void open_propose(struct rebalancer *r)
     next.epoch++;
     arena_init(&arena, JOB_ARENA_BUDGET);
     if (partitions_end_wait(&edit, &r->opening.all) < 0 ||
+        switches_end_wait(&next, r->opening.all.epoch, &arena) < 0 ||
         !put_ring(r, PUT_CHANGE, &next, r->now_ms + REBALANCER_CHANGE_MS))
         put_rest(r, REBALANCER_FAILED_MS);
     arena_deinit(&arena);
@@ -165,9 +176,11 @@ void open_go_on(struct rebalancer *r)
 
 uint64_t open_deadline_ms(const struct rebalancer *r)
 {
+    uint64_t again_ms = r->reach.again_ms ? r->reach.again_ms : REBALANCER_NEVER;
+
     if (may_reply(r))
         return r->now_ms;
     if (!is_asking(r))
-        return REBALANCER_NEVER;
-    return have_all_answered(r) ? put_deadline_ms(r) : r->opening.ask_ms;
+        return again_ms;
+    return min_u64(again_ms, have_all_answered(r) ? put_deadline_ms(r) : r->opening.ask_ms);
 }

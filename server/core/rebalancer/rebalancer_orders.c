@@ -213,8 +213,13 @@ static int edit_bucket(struct job_edit *edit, struct rebalancer *r)
     struct wire_ring next = edit->next;
     struct partitions_edit e = {
         .ring = &next, .arena = edit->arena, .up = r->up, .wall_ms = r->wall_ms};
-    int rc = partitions_change_bucket(&e, &r->order.bucket, &r->order.bucket_id);
+    int rc;
 
+    if (r->order.bucket.order == BUCKET_SET_FEED)
+        r->order.bucket.bucket.feed = prng_next(&r->prng) | 1;
+    rc = r->order.bucket.order >= BUCKET_PAUSE
+             ? switch_edit(r, &next, edit->arena)
+             : partitions_change_bucket(&e, &r->order.bucket, &r->order.bucket_id);
     return rc < 0 ? rc : job_reopen(edit, &next);
 }
 
@@ -333,7 +338,7 @@ static int judge_bucket(struct rebalancer *r)
     rc = partitions_judge_bucket(&e, &r->order.bucket);
     arena_deinit(&arena);
     snprintf(r->order.why, sizeof(r->order.why), "%s", e.why);
-    return rc;
+    return rc == BUCKETS_TO_CHANGE && switch_lacks_member(r) ? -ERR_REFUSED : rc;
 }
 
 static void change_bucket(struct rebalancer *r)

@@ -142,6 +142,25 @@ static int renew_waits(struct wire_ring *ring, struct arena *arena)
     return 0;
 }
 
+/* The recovered ring may lack what the lost voters have decided: that a feed was turned off for a
+ * while, or that a pause has ended. So no token and no earlier pause counts any more. `salt` tells
+ * this recovery from any other. */
+static int renew_buckets(struct wire_ring *ring, uint64_t salt, struct arena *arena)
+{
+    struct bucket *list = ring->definitions ? buckets_copy(ring, arena) : NULL;
+
+    if (!list)
+        return ring->definitions ? -ERR_NO_MEMORY : 0;
+    for (struct bucket *b = list; b < list + ring->n_buckets; b++) {
+        if (b->feed)
+            b->feed = mix_u64(b->feed ^ mix_u64(salt)) | 1;
+        if (b->pause.epoch)
+            b->pause.epoch = ring->epoch;
+        b->pause.is_reached = false;
+    }
+    return 0;
+}
+
 /* Gives the jumped job number to the job under way, or to a new job if there is none. The job is
  * left paused or running: voters change in both states, but need not in a job being cancelled. */
 static int raise_job(struct wire_ring *ring, uint32_t jumps, uint64_t wall_ms, struct arena *arena)
@@ -183,6 +202,8 @@ static int make_next(struct wire_ring *ring, const uint32_t *voter, uint32_t jum
     ring->next_incarnation += jumps * REGISTER_RECOVER_INCARNATIONS;
     if (r == 0)
         r = renew_waits(ring, arena);
+    if (r == 0)
+        r = renew_buckets(ring, ring->epoch + wall_ms, arena);
     if (ring->level >= LEVEL_BUCKETS)
         ring->next_bucket = jumped(buckets_next_id(ring), jumps, REGISTER_RECOVER_BUCKETS,
                                    1u << BUCKET_NUMBER_BITS);

@@ -24,6 +24,7 @@
 #include "server/core/request/coordinator.h"
 #include "server/core/request/delay.h"
 #include "server/core/request/own.h"
+#include "server/core/request/pause.h"
 #include "server/core/request/share.h"
 
 /* ---- requests ------------------------------------------------------------------------------ */
@@ -258,8 +259,11 @@ struct op *coordinator_take(struct worker *w, uint64_t conn, const struct wire_r
                             uint64_t waited_ms, struct effects *out)
 {
     struct op *op = NULL;
-    int err = coordinator_admit(w, req, waited_ms, &op, out);
+    int err;
 
+    if (w->has_switch && pause_refuses(w, conn, req, out))
+        return NULL;
+    err = coordinator_admit(w, req, waited_ms, &op, out);
     if (!op) {
         worker_reply_refusal(w, conn, req->id, err, refusal_text(w, req, err), out);
         if (w->queued_ms >= w->slow_ms)

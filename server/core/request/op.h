@@ -136,6 +136,7 @@ enum op_asker {
 struct op_inside {
     void (*recv)(struct worker *w, struct op_inside *asker, const struct op *op,
                  const struct wire_lead_reply *reply, struct effects *out);
+    const struct wire_txn_request *items; /* of a client's transaction: keys and kinds */
 };
 
 struct strong_key;

@@ -193,6 +193,7 @@ struct worker {
     struct list runnable; /* operations for strong/, which takes each one step further */
     bool has_strong;      /* the ring has a strong bucket */
     bool has_feed;        /* the ring has a bucket with a feed */
+    bool has_switch;      /* the ring has a paused or retired bucket */
     uint32_t outcome_ms;  /* for which a transaction's outcome is kept */
     struct worker_stats stats;
 };

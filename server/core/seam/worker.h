@@ -136,6 +136,9 @@ uint64_t worker_clock(const struct worker *w);
 /* An hlc: no slot of a bucket's own partition that this worker has ever had has taken a strong
  * record with a later stamp. */
 uint64_t worker_own_high(const struct worker *w);
+/* The epoch that this worker has reached: that of its ring, but below that of a pause while a
+ * request which that would refuse is still under way. 0: it has no ring. */
+uint64_t worker_reached_epoch(const struct worker *w);
 /* The time by which records expire (../value/clock.h); 0: there is none. *ret_is_steady: the clock
  * may destroy values by it. */
 uint64_t worker_agreed_ms(const struct worker *w, uint64_t now_ms, bool *ret_is_steady);

@@ -90,7 +90,7 @@ int steward_round(struct steward *s, const struct ring *ring, const struct stewa
         can_take[i] = up[i] && !(report->is_unfit && report->is_unfit[i]);
     }
     for (size_t i = 0; i < w->n_buckets && rc == 0; i++)
-        if (bucket_is_own(w->buckets[i]))
+        if (bucket_is_own(w->buckets[i]) && !w->definitions[i].pause.epoch) /* its copy is final */
             rc = round_periods(&r, w->buckets[i]);
     if (rc == 0)
         rc = round_cuts(&r);

@@ -3,6 +3,7 @@
 
 #include "proto/order.h"
 #include "server/core/request/coordinator.h"
+#include "server/core/request/pause.h"
 
 #define TEXT_NO_ATTEMPT WIRE_MALFORMED "a transaction needs an attempt"
 #define TEXT_NO_ITEMS WIRE_MALFORMED "a transaction needs items, or attempts in doubt"
@@ -78,6 +79,8 @@ static struct wire_error check(const struct worker *w, const struct wire_request
         error.actual = wire_txn_bytes(asked);
         return error;
     }
+    if (w->has_switch && (error = pause_error(w, req)).code)
+        return error;
     error = check_items(w, req);
     if (error.code || asked->n_items == 0)
         return error;
@@ -194,6 +197,7 @@ static int make_txn(struct worker *w, struct op *op, const struct wire_request *
                         .n_items = (uint32_t)asked->n_items};
     txn->decision_key = decision_key(&asked->id, txn->decision_key_bytes);
     lay_out(w, txn, asked);
+    txn->asker.items = &txn->shown;
     op->strong.inside = &txn->asker;
     return 0;
 }

@@ -13,6 +13,7 @@
 #include "proto/array.h"
 #include "proto/level.h"
 #include "server/core/value/policies.h"
+#include "server/core/value/switches.h"
 
 /* ---- rules --------------------------------------------------------------------------------- */
 
@@ -45,6 +46,7 @@ static bool definition_is_sound(const struct wire_ring *ring, size_t i)
     return b->id == ring->buckets[i] && bucket_number(b->id) < ring->next_bucket &&
            kind_is_sound(ring, b) && b->ttl_ms <= LIMIT_TTL_MS && bucket_name_is_valid(b->name) &&
            wire_ring_find_bucket(ring, b->name) == (int)i && !buckets_has_dropped(ring, b->id) &&
+           !b->feed == !b->feed_ms && (!b->feed || ring->level >= LEVEL_FEED) &&
            (!b->policy || !policies_fault(bucket_scheme(b->id), b->policy));
 }
 
@@ -77,7 +79,7 @@ bool buckets_are_sound(const struct wire_ring *ring)
     for (size_t i = 0; i < ring->n_buckets; i++)
         if (!definition_is_sound(ring, i))
             return false;
-    return true;
+    return switches_are_sound(ring);
 }
 
 const char *buckets_next_fault(const struct wire_ring *held, const struct wire_ring *next)
@@ -90,7 +92,7 @@ const char *buckets_next_fault(const struct wire_ring *held, const struct wire_r
             return "it lacks a bucket that was not dropped: was it recovered from an older ring?";
     if (!bucket_ids_cover(next->dropped, held->dropped))
         return "it does not know of a dropped bucket: was it recovered from an older ring?";
-    return NULL;
+    return switches_next_fault(held, next);
 }
 
 /* ---- orders -------------------------------------------------------------------------------- */
@@ -127,7 +129,7 @@ static int judge_new(const struct wire_ring *ring, const char **ret_why)
     if (ring->n_buckets == LIMIT_BUCKETS_MAX)
         return refuse("a cluster has at most 256 buckets: drop one first", ret_why);
     /* Each bucket may need a range of its own when it is dropped. */
-    if (buckets_next_id(ring) >= 1u << BUCKET_NUMBER_BITS ||
+    if (buckets_next_id(ring) >= BUCKET_ITSELF ||
         ring->dropped.n + ring->n_buckets > LIMIT_DROPPED_MAX)
         return refuse("the cluster has used up its ids for buckets", ret_why);
     return BUCKETS_TO_CHANGE;
@@ -193,6 +195,8 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
 {
     int at = find_ordered(ring, order);
 
+    if (order->order >= BUCKET_PAUSE)
+        return switches_judge(ring, order, ret_why);
     if (creates(order) && creation_fault(order))
         return refuse(creation_fault(order), ret_why);
     if (at < 0 && creates(order))
@@ -209,7 +213,13 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
         return wire_ring_bucket(ring, (size_t)at).ttl_ms == order->bucket.ttl_ms
                    ? 0
                    : BUCKETS_TO_CHANGE;
+    case BUCKET_SET_FEED:
+        return wire_ring_bucket(ring, (size_t)at).feed_ms == order->bucket.feed_ms
+                   ? 0
+                   : BUCKETS_TO_CHANGE;
     case BUCKET_DROP:
+        if (switches_involve(ring, ring->buckets[at]))
+            return refuse(SWITCHES_BUSY, ret_why);
         return ring->buckets[at] == BUCKET_DEFAULT
                    ? refuse("the bucket `default` cannot be dropped", ret_why)
                    : BUCKETS_TO_CHANGE;
@@ -217,6 +227,9 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
         return judge_policy(wire_ring_bucket(ring, (size_t)at), order, ret_why);
     case BUCKET_LIST:
     case BUCKET_FIND:
+    case BUCKET_PAUSE:
+    case BUCKET_SWITCH:
+    case BUCKET_RESUME:
         break;
     }
     return 0;
@@ -242,6 +255,23 @@ static int compare_ids(const void *a, const void *b)
     const struct bucket *x = a, *y = b;
 
     return (x->id > y->id) - (x->id < y->id);
+}
+
+struct bucket *buckets_copy(struct wire_ring *ring, struct arena *arena)
+{
+    struct bucket *list = arena_alloc(arena, ring->n_buckets * sizeof(*list));
+
+    if (list)
+        ring->definitions = memcpy(list, ring->definitions, ring->n_buckets * sizeof(*list));
+    return list;
+}
+
+/* A feed that is on keeps its id, and so its tokens. */
+static void set_feed(struct bucket *b, const struct bucket *ordered)
+{
+    if (!ordered->feed_ms || !b->feed)
+        b->feed = ordered->feed_ms ? ordered->feed : 0;
+    b->feed_ms = ordered->feed_ms;
 }
 
 int buckets_change(struct wire_ring *ring, const struct wire_bucket_request *order,
@@ -273,6 +303,8 @@ int buckets_change(struct wire_ring *ring, const struct wire_bucket_request *ord
         ring->dropped = bucket_ids_add(ring->dropped, bucket_number(id), dropped);
     else if (order->order == BUCKET_SET_POLICY)
         list[at].policy = policy;
+    else if (order->order == BUCKET_SET_FEED)
+        set_feed(&list[at], &order->bucket);
     else
         list[at].ttl_ms = order->bucket.ttl_ms;
     qsort(list, n, sizeof(*list), compare_ids);

@@ -17,6 +17,9 @@ uint32_t buckets_next_id(const struct wire_ring *ring);
 /* Checks whether the buckets of `next` may follow those of `held`. NULL if so, else the reason. */
 const char *buckets_next_fault(const struct wire_ring *held, const struct wire_ring *next);
 
+/* Gives a ring that has definitions a copy of them in the arena, to be changed. NULL: no memory. */
+struct bucket *buckets_copy(struct wire_ring *ring, struct arena *arena);
+
 /* The level that a ring needs before the order may change it. */
 uint32_t buckets_order_level(const struct wire_bucket_request *order);
 
@@ -29,7 +32,8 @@ int buckets_judge(const struct wire_ring *ring, const struct wire_bucket_request
                   const char **ret_why);
 /* Carries out an order that was judged BUCKETS_TO_CHANGE, with arrays in the arena; the name is
  * borrowed from the order. *ret_id: the bucket concerned. 0 or -ERR_NO_MEMORY. For a bucket with
- * partitions of its own, ../placement/partitions.h calls both and does the rest. */
+ * partitions of its own, ../placement/partitions.h calls both and does the rest. For SET_FEED the
+ * caller draws the order's bucket.feed. PAUSE, SWITCH and RESUME: switches_change instead. */
 int buckets_change(struct wire_ring *ring, const struct wire_bucket_request *order,
                    struct arena *arena, uint32_t *ret_id);
 

@@ -74,6 +74,26 @@ static void tell_deeds(struct logger *log, const struct wire_ring *before,
     }
 }
 
+static void tell_feed(struct logger *log, const struct bucket *now, uint64_t epoch)
+{
+    log_info(log, now->feed ? "a bucket has a feed" : "a bucket's feed was turned off",
+             "bucket=%s id=%u feed=%016" PRIx64 " feed_ms=%" PRIu64 " epoch=%" PRIu64,
+             LOG_SLICE(now->name), now->id, now->feed, now->feed_ms, epoch);
+}
+
+static void tell_switch(struct logger *log, const struct bucket *old, const struct bucket *now,
+                        uint64_t epoch)
+{
+    if (!slice_equal(old->name, now->name))
+        log_info(log, "a bucket has another name after a switch",
+                 "bucket=%s was=%s id=%u epoch=%" PRIu64, LOG_SLICE(now->name),
+                 LOG_SLICE(old->name), now->id, epoch);
+    if (!old->pause.epoch && now->pause.epoch)
+        tell(log, "a bucket is paused for a switch: writes wait", now, epoch);
+    if (old->pause.epoch && !now->pause.epoch)
+        tell(log, "a bucket takes writes again", now, epoch);
+}
+
 void bucket_log_changes(struct logger *log, const struct wire_ring *before,
                         const struct wire_ring *after)
 {
@@ -92,6 +112,9 @@ void bucket_log_changes(struct logger *log, const struct wire_ring *before,
         }
         if (old.ttl_ms != now.ttl_ms)
             tell(log, "a bucket has a new time to live", &now, after->epoch);
+        if (old.feed != now.feed || old.feed_ms != now.feed_ms)
+            tell_feed(log, &now, after->epoch);
+        tell_switch(log, &old, &now, after->epoch);
         if (!bucket_is_own(now.id))
             continue;
         if (!policies_equal(policy_of(&old), policy_of(&now)))

@@ -138,11 +138,12 @@ static void say_layout(struct words *w, const struct wire_layout *layout, enum p
 
 static void say_bucket(struct words *w, const struct wire_bucket_request *req)
 {
-    static const char *const verbs[] = {[BUCKET_CREATE] = "bucket create ",
-                                        [BUCKET_SET] = "bucket set ",
-                                        [BUCKET_DROP] = "bucket drop ",
-                                        [BUCKET_CREATE_OWN] = "bucket create ",
-                                        [BUCKET_SET_POLICY] = "bucket set "};
+    static const char *const verbs[] = {
+        [BUCKET_CREATE] = "bucket create ",  [BUCKET_SET] = "bucket set ",
+        [BUCKET_DROP] = "bucket drop ",      [BUCKET_CREATE_OWN] = "bucket create ",
+        [BUCKET_SET_POLICY] = "bucket set ", [BUCKET_SET_FEED] = "bucket set ",
+        [BUCKET_PAUSE] = "bucket pause ",    [BUCKET_SWITCH] = "bucket switch ",
+        [BUCKET_RESUME] = "bucket resume "};
     bool creates = req->order == BUCKET_CREATE || req->order == BUCKET_CREATE_OWN;
 
     say_word(w, verbs[req->order], req->bucket.name);
@@ -150,6 +151,14 @@ static void say_bucket(struct words *w, const struct wire_bucket_request *req)
         say(w, " strong");
     if (req->order == BUCKET_SET || (creates && req->bucket.ttl_ms))
         say(w, " ttl %" PRIu64 "ms", req->bucket.ttl_ms);
+    if (req->order == BUCKET_SET_FEED && req->bucket.feed_ms)
+        say(w, " feed %" PRIu64 "ms", req->bucket.feed_ms);
+    else if (req->order == BUCKET_SET_FEED)
+        say(w, " feed off");
+    if (req->order >= BUCKET_PAUSE) /* the order goes by this, whatever name it gives */
+        say(w, " id %u", req->bucket.id);
+    if (req->order == BUCKET_PAUSE || req->order == BUCKET_SWITCH)
+        say(w, " to id %u", req->copy);
     if (req->layout)
         say_layout(w, req->layout, policy_of(&req->bucket)->every);
     say_policy(w, policy_of(&req->bucket), req->sets);

@@ -32,10 +32,11 @@ struct doorway {
     struct access *access; /* NULL: the node has not read its ring yet */
     uint64_t access_generation, tls_generation;
     uint64_t look; /* grows when either generation does; from 1 */
-    /* These five hold until the next call of any door. */
+    /* These six hold until the next call of any door. */
     char why[LIMIT_ERROR_TEXT_BYTES]; /* the sentence of a refusal */
-    uint32_t item;       /* 1 + the index of the refused item of a transaction; else 0 */
-    struct buf prefixes; /* of a scan that has passed */
+    uint32_t item;                  /* 1 + the index of the refused item of a transaction; else 0 */
+    const struct bucket *successor; /* with SWITCHED: of the refused bucket, in the ring */
+    struct buf prefixes;            /* of a scan that has passed */
     uint8_t cursor[LIMIT_CURSOR_BYTES];
     struct wire_update_result results[LIMIT_TXN_ITEMS]; /* of a screened transaction */
 };
@@ -94,6 +95,8 @@ void door_asker(const struct door *d, struct asker *ret);
  * a transaction's id is now the user's own. A negative error: it is refused, with the sentence in
  * way->why, and way->item. ring: the worker's, or NULL. */
 int door_admit(struct door *d, struct wire_request *req, const struct ring *ring);
+/* The error with which door_admit has just returned rc. */
+struct wire_error doorway_error(const struct doorway *way, int rc);
 /* For a large frame that is still arriving: 0 if somebody is logged in, else as door_admit. */
 int door_admit_large(struct door *d);
 /* Returns the response as the client may see it: `res` itself, or a changed copy in *room.

@@ -9,6 +9,7 @@
 #include "proto/cursor.h"
 #include "proto/tls/secret.h"
 #include "server/core/value/buckets.h"
+#include "server/core/value/switches.h"
 #include "server/edge/front/cursor_seal.h"
 #include <stdio.h>
 
@@ -218,10 +219,31 @@ static bool may_pass_soon(const struct door *d, int rc)
     return rc == -ERR_DENIED || (rc == -ERR_LOGIN && d->fault == DOOR_UNKNOWN_USER);
 }
 
+/* A switch takes the grants for a bucket to its copy, and this thread may get them before the ring.
+ * A user who has the right there is told to go there, or to wait. 0: the request stays denied. */
+static int refuse_switched(struct door *d, const struct wire_request *req, struct need need,
+                           const struct ring *ring)
+{
+    const struct wire_ring *w = ring_wire(ring);
+    const struct bucket *b = switches_bucket(w, need.bucket);
+    const struct bucket *successor = bucket_successor(w->definitions, w->n_buckets, need.bucket);
+
+    if (!d->user || !op_touches_records(req->op) || req->retired == need.bucket ||
+        (!successor && !(b && b->pause.copy)))
+        return 0;
+    need.bucket = successor ? successor->id : b->pause.copy;
+    if (rights_lacking(d->user, &need))
+        return 0;
+    if (!successor || door_is_behind(req, ring))
+        return door_refuse(d, ERR_NOT_YET, "%s", err_text(ERR_NOT_YET));
+    d->way->successor = successor;
+    return door_refuse(d, ERR_SWITCHED, "%s", err_text(ERR_SWITCHED));
+}
+
 int door_admit(struct door *d, struct wire_request *req, const struct ring *ring)
 {
     struct need need;
-    int rc;
+    int rc, switched;
 
     if (d->state == DOOR_FREE && op_has_key(req->op))
         return 0;
@@ -233,8 +255,21 @@ int door_admit(struct door *d, struct wire_request *req, const struct ring *ring
         rc = open_cursor(d, &req->u.scan.cursor);
     if (rc >= 0 || rc == -ERR_NOT_READY || rc == -ERR_BAD_REQUEST)
         return rc;
+    switched = rc == -ERR_DENIED && ring ? refuse_switched(d, req, need, ring) : 0;
+    if (switched)
+        return switched;
     door_audit_refusal(d, &need, rc);
     return may_pass_soon(d, rc) && door_is_behind(req, ring) ? -ERR_NOT_YET : rc;
+}
+
+struct wire_error doorway_error(const struct doorway *way, int rc)
+{
+    struct wire_error error = switches_error(rc == -ERR_SWITCHED ? way->successor : NULL);
+
+    error.code = rc;
+    error.text = slice_str(way->why);
+    error.item = way->item;
+    return error;
 }
 
 int door_admit_large(struct door *d)

@@ -227,10 +227,7 @@ static enum conn_verdict on_frame(struct conn *c, struct slice body)
     rc = door_admit(&cl->door, &req, cl->wl->ring);
     if (rc < 0) {
         meter_refused(&cl->wl->meters, req.op, meter_outcome_of(rc));
-        send_error(c, req.id,
-                   (struct wire_error){.code = rc,
-                                       .text = slice_str(cl->wl->doorway.why),
-                                       .item = cl->wl->doorway.item});
+        send_error(c, req.id, doorway_error(&cl->wl->doorway, rc));
     } else {
         hand_on(cl, &req, body, rc == DOOR_BLIND);
     }

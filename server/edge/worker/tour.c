@@ -40,7 +40,7 @@ void tour_visit(struct worker_loop *wl, struct tour *t)
     struct worker_stats stats;
 
     worker_stats(wl->core, &stats);
-    t->workers.epoch = min_u64(t->workers.epoch, wl->ring ? ring_epoch(wl->ring) : 0);
+    t->workers.epoch = min_u64(t->workers.epoch, worker_reached_epoch(wl->core));
     t->workers.hlc = max_u64(t->workers.hlc, worker_clock(wl->core));
     t->workers.high = max_u64(t->workers.high, worker_own_high(wl->core));
     t->is_untidy |= stats.n_untidy > 0;

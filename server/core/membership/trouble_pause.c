@@ -1,0 +1,63 @@
+/* trouble_pause: the problem of a bucket whose pause does not end. See trouble.h. */
+#include "server/core/membership/trouble.h"
+
+#include "proto/chars.h"
+#include "proto/number.h"
+
+#include <stdio.h>
+
+/* A switch that goes well holds writes back for less than this. */
+#define TROUBLE_PAUSE_MS 3000u
+
+/* Of the two buckets of a switch that is done, only the one in use is named. */
+static bool lasts(const struct wire_status_result *status, const struct bucket *b)
+{
+    if (!b->pause.epoch || (!b->pause.copy && b->n_formers == 0))
+        return false;
+    return trouble_find_silent(status) || !status->now_ms ||
+           minus_u64(status->now_ms, b->pause.since_ms) >= TROUBLE_PAUSE_MS;
+}
+
+static void tell_cause(const struct wire_status_result *status, const struct bucket *b,
+                       char text[TROUBLE_TEXT_BYTES])
+{
+    const struct wire_member *silent = trouble_find_silent(status);
+
+    chars_append(text, TROUBLE_TEXT_BYTES, "bucket %.*s takes no write: it %s", (int)b->name.len,
+                 (const char *)b->name.data,
+                 b->pause.copy ? "is paused for a switch to its copy" : "was switched to its copy");
+    if (silent)
+        chars_append(text, TROUBLE_TEXT_BYTES, ", and %.*s does not answer", (int)silent->name.len,
+                     (const char *)silent->name.data);
+    else
+        chars_append(text, TROUBLE_TEXT_BYTES, "%s",
+                     b->pause.is_reached ? ", and `quoit admin bucket copy` has not gone on"
+                                         : ", and not all nodes have confirmed that");
+}
+
+int trouble_of_pause(const struct wire_status_result *status, const struct wire_ring *ring,
+                     struct arena *arena, struct wire_problem *ret)
+{
+    char text[TROUBLE_TEXT_BYTES] = "", advice[TROUBLE_TEXT_BYTES];
+    const char *kept_text, *kept_advice;
+    const struct bucket *first = NULL;
+    uint32_t n = 0;
+
+    for (size_t i = 0; ring->definitions && i < ring->n_buckets; i++)
+        if (lasts(status, &ring->definitions[i]) && n++ == 0)
+            first = &ring->definitions[i];
+    if (!first)
+        return 0;
+    tell_cause(status, first, text);
+    if (n > 1)
+        chars_append(text, sizeof(text), " (and %u more like it)", n - 1);
+    snprintf(advice, sizeof(advice), "quoit admin bucket resume %.*s", (int)first->name.len,
+             (const char *)first->name.data);
+    kept_text = chars_keep(arena, slice_str(text));
+    kept_advice = chars_keep(arena, slice_str(advice));
+    if (!kept_text || !kept_advice)
+        return -ERR_NO_MEMORY;
+    *ret = (struct wire_problem){
+        .kind = PROBLEM_PAUSED, .text = slice_str(kept_text), .advice = slice_str(kept_advice)};
+    return 1;
+}

@@ -1,0 +1,24 @@
+/* pause: which requests of clients a paused or retired bucket refuses (../value/switches.h).
+ *
+ * Coordinators make the pause, not slots: so the steps of transactions, write-backs and repairs go
+ * on, and reads can still finish what was begun. A refusal is NOT_YET, which every client retries.
+ *
+ *   paused    No write, and no transaction that writes anywhere: its conditions would go stale.
+ *   ending    No transaction at all, which might see the retired bucket beside a later write.
+ *   retired   SWITCHED, unless the request says that it means this bucket itself.
+ *
+ * Only for a worker with has_switch. Private to server/core.
+ */
+#ifndef QUOIT_CORE_PAUSE_H
+#define QUOIT_CORE_PAUSE_H
+
+#include "server/core/request/op.h"
+
+/* Why a client's request for records is refused; code 0: it is not. The text is static. */
+struct wire_error pause_error(const struct worker *w, const struct wire_request *req);
+/* True if it has answered the request with that error. It leaves transactions to their own
+ * checks. */
+bool pause_refuses(struct worker *w, uint64_t conn, const struct wire_request *req,
+                   struct effects *out);
+
+#endif
