@@ -233,6 +233,8 @@ bool short_way_stored(struct worker *w, const struct store_done *done, struct ef
         op->entry.slots[slot].incarnation != p->replica.incarnation ||
         replica_check(w, &p->replica, USE_READ))
         return false;
+    if (w->has_feed)
+        pending_note_stored(w, p);
     kept_note(w, &p->replica, p->token, p->header.version);
     heal_note_reply(w, p->token, p->until_ms);
     latency_add(&w->nodes[w->node].writes, w->now_ms, w->now_ms - op->slots[slot].asked_ms);

@@ -6,13 +6,12 @@
  * left to the batch's last step (event.h). Nothing in here waits: work that needs time arms a
  * timer, and work that needs the disk or a peer comes back as an event.
  */
-#include "proto/bytes.h"
-#include "server/core/replica/kept.h"
+#include "proto/number.h"
+#include "server/core/feed/feed.h"
 #include "server/core/replica/replica.h"
 #include "server/core/report/gauge.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/request/delay.h"
-#include "server/core/request/hedge.h"
 #include "server/core/request/op.h"
 #include "server/core/request/write_back.h"
 #include "server/core/seam/settle.h"
@@ -25,12 +24,10 @@
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
-#include "server/core/upkeep/journal.h"
 #include "server/core/upkeep/purge.h"
 #include "server/core/upkeep/tidy.h"
 #include "server/core/value/switches.h"
 #include <assert.h>
-#include <stdlib.h>
 
 /* ---- messages ------------------------------------------------------------------------------ */
 
@@ -114,6 +111,9 @@ static void recv_reply(struct worker *w, struct addr from, uint32_t node,
         if (msg->type == PEER_FILL_REPLY)
             fill_recv_reply(w, msg);
         break;
+    case OWNER_CHANGES:
+        changes_recv_reply(w, msg, out);
+        break;
     default: /* the others send no requests */
         break;
     }
@@ -130,10 +130,14 @@ static void recv_peer(struct worker *w, struct addr from, uint32_t node,
         recv_notice(w, from, msg, out);
     else if (peer_table[msg->type].role == PEER_IS_REPLY)
         recv_reply(w, from, node, msg, owner, out);
-    else if (msg->type != PEER_LEAD)
+    else if (msg->type != PEER_LEAD && msg->type != PEER_JOURNAL)
         replica_recv(w, from, msg, until_ms, owner, out);
-    else if (replica_admits(w, from, msg, until_ms, owner, out))
+    else if (!replica_admits(w, from, msg, until_ms, owner, out))
+        return;
+    else if (msg->type == PEER_LEAD)
         strong_recv_lead(w, from, msg, until_ms, out);
+    else
+        listen_recv(w, from, msg, out);
 }
 
 /* Handles the messages that the unit sent to this worker itself. Each may send more. */
@@ -172,7 +176,19 @@ static bool drain_timers(struct worker *w, struct effects *out)
     return true;
 }
 
-/* Begins the gets of hot keys that have waited for the end of the batch (request/share.h). */
+static bool drain_feed(struct worker *w, struct effects *out)
+{
+    while (feed_deadline_ms(w) <= w->now_ms) {
+        if (!worker_room(w, out))
+            return false;
+        feed_go_on(w, out);
+        drain_self(w, out);
+    }
+    return true;
+}
+
+/* Begins the gets of feeds, and those of hot keys that have waited for the end of the batch
+ * (request/share.h). */
 static bool drain_gathered(struct worker *w, struct effects *out)
 {
     while (!list_empty(&w->gathered)) {
@@ -262,6 +278,7 @@ static void start_sweep(struct worker *w)
 {
     w->sweep.active = true;
     w->sweep.next = 0;
+    feed_stir(w);
 }
 
 /* A purge round also sends requests to this worker, hence drain_self. */
@@ -304,11 +321,12 @@ static bool drain_strong(struct worker *w, struct effects *out)
 
 static int drain(struct worker *w, struct effects *out)
 {
-    return drain_timers(w, out) && drain_gathered(w, out) && drain_gate(w, out) &&
-                   drain_resting(w, out) && drain_sweep(w, out) && drain_stamping(w, out) &&
-                   heal_drain(w, out) && drain_purge(w, out) && floors_drain(w, out) &&
-                   fill_drain(w, out) && antientropy_drain(w, out) && tidy_drain(w, out) &&
-                   drain_sweeper(w, out) && drain_strong(w, out)
+    return drain_timers(w, out) && drain_feed(w, out) && drain_gathered(w, out) &&
+                   drain_gate(w, out) && drain_resting(w, out) && drain_sweep(w, out) &&
+                   drain_stamping(w, out) && heal_drain(w, out) && drain_purge(w, out) &&
+                   floors_drain(w, out) && fill_drain(w, out) && antientropy_drain(w, out) &&
+                   tidy_drain(w, out) && drain_sweeper(w, out) && drain_strong(w, out) &&
+                   list_empty(&w->gathered)
                ? 0
                : STEP_MORE;
 }
@@ -519,6 +537,9 @@ static void recv_event(struct worker *w, const struct event *in, struct effects 
         if (in->u.request.request->op == OP_TXN)
             txn_recv_request(w, in->u.request.conn, in->u.request.request, in->u.request.waited_ms,
                              out);
+        else if (in->u.request.request->op == OP_CHANGES)
+            changes_recv_request(w, in->u.request.conn, in->u.request.request,
+                                 in->u.request.waited_ms, out);
         else if (!short_way_write(w, in, out))
             coordinator_recv_request(w, in->u.request.conn, in->u.request.request,
                                      in->u.request.waited_ms, out);
@@ -583,6 +604,7 @@ static void recv_event(struct worker *w, const struct event *in, struct effects 
         break;
     case EVENT_STOP:
         w->stopping = true;
+        feed_stir(w);
         break;
     }
 }
@@ -621,6 +643,8 @@ uint64_t worker_deadline_ms(struct worker *w)
 
         at_ms = rest_ms < at_ms ? rest_ms : at_ms;
     }
+    if (w->feed)
+        at_ms = min_u64(at_ms, max_u64(feed_deadline_ms(w), w->now_ms));
     at_ms = floor_ms < at_ms ? floor_ms : at_ms;
     at_ms = fill_ms < at_ms ? fill_ms : at_ms;
     at_ms = tidy_ms < at_ms ? tidy_ms : at_ms;
@@ -628,166 +652,4 @@ uint64_t worker_deadline_ms(struct worker *w)
     at_ms = purge_ms < at_ms ? purge_ms : at_ms;
     at_ms = compare_ms < at_ms ? compare_ms : at_ms;
     return heal_ms < at_ms ? heal_ms : at_ms;
-}
-
-/* ---- life ---------------------------------------------------------------------------------- */
-
-/* An actor is 48 bits of node id, 9 of the boot number, 1 that marks forced versions
- * (coordinator_put.c) and 6 of the worker. */
-static uint64_t actor_of(const struct worker_config *config, bool forced)
-{
-    uint64_t actor = bytes_get_be(config->node_id.b, 6);
-
-    return actor << 16 | (config->boot & 0x1ff) << 7 | (uint64_t)forced << 6 | config->worker;
-}
-
-static int init_tables(struct worker *w)
-{
-    w->ops = calloc(w->ops_max, sizeof *w->ops);
-    w->pendings = calloc(WORKER_PENDING_MAX, sizeof *w->pendings);
-    if (!w->ops || !w->pendings)
-        return -ERR_NO_MEMORY;
-    /* Free lists grow on demand (ops_high, pendings_high): an idle worker touches nothing. */
-    w->ops_free = OP_NONE_INDEX;
-    w->pendings_free = OP_NONE_INDEX;
-    return 0;
-}
-
-struct worker *worker_new(const struct worker_config *config)
-{
-    struct worker *w = calloc(1, sizeof *w);
-
-    if (!w)
-        return NULL;
-    w->node_id = config->node_id;
-    w->node = config->node;
-    w->nodes[w->node].was_suspect = config->was_suspect;
-    w->index = config->worker;
-    w->n_workers = config->n_workers;
-    w->long_way_only = config->long_way_only;
-    w->ops_max = config->ops_max ? config->ops_max : WORKER_OPS_MAX;
-    w->inflight_bytes_max = config->inflight_bytes_max ? config->inflight_bytes_max
-                                                       : WORKER_INFLIGHT_BYTES(config->n_workers);
-    w->outcome_ms = config->outcome_ms ? config->outcome_ms : LIMIT_TXN_OUTCOME_MS;
-    w->journal_bytes = config->journal_bytes ? config->journal_bytes : WORKER_JOURNAL_BYTES;
-    prng_init(&w->prng, config->seed);
-    hedge_init(w);
-    delay_init(w, config->slow_ms);
-    admission_init(&w->reads, w->ops_max);
-    admission_init(&w->writes, (uint32_t)admission_share(w->ops_max));
-    clock_init(&w->clock, actor_of(config, false), config->clock_bound_ms);
-    if (config->clock_watched)
-        clock_be_watched(&w->clock);
-    w->forced_actor = actor_of(config, true);
-    wheel_init(&w->wheel, 0);
-    list_init(&w->expired);
-    list_init(&w->stamping);
-    list_init(&w->gathered);
-    list_init(&w->gate);
-    list_init(&w->resting);
-    list_init(&w->runnable);
-    w->name = blob_copy(config->name);
-    w->software = blob_copy(config->software);
-    if (!w->name || !w->software || init_tables(w) < 0 ||
-        antientropy_init(w, config->compare_ms, config->load_bytes) < 0 || heal_init(w) < 0 ||
-        floors_init(w) < 0 || purge_init(w, config) < 0 || fill_init(w) < 0 || tidy_init(w) < 0 ||
-        kept_init(w) < 0 || gauges_init(w, config->round_ms) < 0 || settles_init(w) < 0 ||
-        strong_init(w, config->known_bytes) < 0 || sweeper_init(w) < 0) {
-        worker_free(w);
-        return NULL;
-    }
-    return w;
-}
-
-void worker_free(struct worker *w)
-{
-    if (!w)
-        return;
-    for (uint32_t i = 0; w->ops && i < w->ops_high; i++)
-        if (w->ops[i].used) {
-            op_free(w, &w->ops[i]);
-            worker_empty_graves(w);
-        }
-    worker_empty_graves(w);
-    antientropy_deinit(w);
-    heal_deinit(w);
-    purge_deinit(w);
-    fill_deinit(w);
-    tidy_deinit(w);
-    kept_deinit(w);
-    gauges_deinit(w);
-    settles_deinit(w);
-    strong_deinit(w);
-    sweeper_deinit(w);
-    journal_deinit(w);
-    floors_deinit(w);
-    replica_deinit(w);
-    ring_unref(w->ring);
-    blob_unref(w->name);
-    blob_unref(w->software);
-    free(w->ops);
-    free(w->pendings);
-    free(w);
-}
-
-const struct ring *worker_ring(const struct worker *w)
-{
-    return w->ring;
-}
-
-void worker_stats(const struct worker *w, struct worker_stats *ret)
-{
-    *ret = w->stats;
-    ret->n_ops = w->ops_used;
-    ret->inflight_bytes = w->inflight_bytes;
-    ret->n_pairs_differ = w->antientropy->n_pairs_differ;
-    ret->n_behind = antientropy_n_behind(w);
-    ret->n_untidy = tidy_n_left(w);
-    ret->n_damaged = heal_n_damaged(w);
-    strong_measure(w, ret);
-}
-
-const struct worker_stats *worker_counters(const struct worker *w)
-{
-    return &w->stats;
-}
-
-void worker_floors(const struct worker *w, uint32_t partition, struct purge_floor *ret_opened,
-                   struct purge_floor *ret_closed)
-{
-    const struct floor *f = floor_of(w, partition);
-
-    *ret_opened = f ? f->opened : (struct purge_floor){0};
-    *ret_closed = f ? f->closed : (struct purge_floor){0};
-}
-
-bool worker_clock_is_off(const struct worker *w, uint64_t wall_ms)
-{
-    return clock_is_off(&w->clock, wall_ms);
-}
-
-uint64_t worker_own_high(const struct worker *w)
-{
-    return floors_legacy_high(w);
-}
-
-/* A clock that is not trusted makes no stamp, and may be far ahead. */
-uint64_t worker_clock(const struct worker *w)
-{
-    return clock_is_trusted(&w->clock) ? clock_next(&w->clock, w->wall_ms) : w->clock.last;
-}
-
-uint64_t worker_agreed_ms(const struct worker *w, uint64_t now_ms, bool *ret_is_steady)
-{
-    uint64_t time_ms;
-    bool has_time =
-        w->ring && clock_expiry_ms(&w->clock, now_ms, ring_wire(w->ring)->n_members == 1, &time_ms);
-
-    *ret_is_steady = has_time && clock_is_steady(&w->clock, now_ms, w->purge->trust_ms);
-    return has_time ? time_ms : 0;
-}
-
-bool worker_idle(const struct worker *w)
-{
-    return w->ops_used == 0 && w->pendings_used == 0;
 }

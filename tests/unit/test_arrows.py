@@ -51,8 +51,10 @@ ROOMS = {
     "server/core/strong": ("server/core/txn/txn.h",
                            "server/core/request", "server/core/upkeep", "server/core/seam",
                            "server/core/value", "storage/merge.h"),
+    "server/core/feed": ("server/core/request", "server/core/replica", "server/core/upkeep",
+                         "server/core/seam", "server/core/value", "storage/merge.h"),
     # worker.c
-    "server/core": ("server/core/txn",
+    "server/core": ("server/core/txn", "server/core/feed",
                     "server/core/strong", "server/core/request", "server/core/replica",
                     "server/core/upkeep", "server/core/report", "server/core/seam",
                     "server/core/value"),

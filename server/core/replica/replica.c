@@ -40,6 +40,7 @@
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
+#include "server/core/upkeep/journal.h"
 #include <assert.h>
 
 /* ---- pending table ------------------------------------------------------------------------- */
@@ -406,9 +407,11 @@ void replica_store(struct worker *w, struct addr from, const struct wire_peer *m
     p->until_ms = until_ms;
     p->source = msg->u.put.source;
     p->header = *state;
-    p->header.value = (struct slice){0};
+    p->header.value.data = NULL;
+    p->bucket = msg->u.put.key.bucket;
     p->counts = !is_filling(w, &msg->replica);
-    if (p->source && floor && state->version.hlc <= floor->opened.hlc) {
+    if ((p->source && floor && state->version.hlc <= floor->opened.hlc) ||
+        (w->has_feed && ring_bucket_feed(w->ring, p->bucket))) {
         p->bytes = store_key_of(p->token, &msg->u.put.key);
         if (!p->bytes) {
             pending_refuse(w, p, ERR_NO_MEMORY, out);
@@ -706,6 +709,18 @@ static void refuse_for_space(struct worker *w, struct pending *p, uint64_t missi
     pending_free(w, p);
 }
 
+/* A put from before its bucket had the feed has not kept its key. */
+void pending_note_stored(struct worker *w, const struct pending *p)
+{
+    uint64_t token;
+    struct key key;
+
+    if (p->bytes && store_cursor_decode(blob_slice(p->bytes), &token, &key) == 0)
+        journal_note(w, p->replica.partition, p->token, &key, &p->header);
+    else if (ring_bucket_feed(w->ring, p->bucket))
+        journal_note_gap(w, p->replica.partition);
+}
+
 void replica_stored(struct worker *w, const struct event *in, struct effects *out)
 {
     const struct store_done *done = &in->u.stored;
@@ -742,6 +757,8 @@ void replica_stored(struct worker *w, const struct event *in, struct effects *ou
         pending_refuse(w, p, -done->error, out);
         return;
     }
+    if (w->has_feed && done->outcome == OUTCOME_STORED)
+        pending_note_stored(w, p);
     if (p->to_pass && done->outcome == OUTCOME_STORED && !replica_check(w, &p->replica, USE_FILL))
         fill_pass_on(w, &p->replica, p->to_pass, out);
     if ((done->outcome == OUTCOME_STORED || done->outcome == OUTCOME_DUPLICATE) && p->counts &&

@@ -33,14 +33,14 @@ struct pending {
     uint64_t until_ms; /* the request's deadline; 0: none */
     struct wire_replica replica;
     uint32_t n_shared; /* COMPARE, PULL, PURGE: partitions of the shared ring when it came */
-    /* PUT that a purge floor may refuse: its store key. COMPARE, PURGE, SCAN: the request.
-     * Gated: the bytes of the reply. */
+    /* PUT that a purge floor may refuse, or to a bucket with a feed: its store key. COMPARE, PURGE,
+     * SCAN: the request. Gated: the bytes of the reply. */
     struct blob *bytes;
     struct blob *to_pass; /* PUT to a row that moves away: its record (upkeep/fill_pass.c) */
-    struct state header;  /* PUT: its state without the value */
+    struct state header;  /* PUT: its state; of the value only the length */
     struct promise
         promise;           /* PROMISE: what is being written. GET, BRIEF: the leader's term, or 0 */
-    uint32_t bucket;       /* GET, BRIEF, SCAN */
+    uint32_t bucket;       /* GET, BRIEF, PUT, SCAN */
     bool counts;           /* PUT: the slot was not joining when it came */
     bool fills;            /* COMPARE, PULL, FILL: on behalf of a fill */
     uint32_t source;       /* PUT, write-back: 1 + a slot that holds the record; else 0 */
@@ -70,6 +70,8 @@ void replica_show(const struct worker *w, const struct state *state, bool brief,
 void replica_note_shown(struct worker *w, const struct wire_replica *r, uint64_t token,
                         const struct state *state, uint64_t until_ms);
 void replica_scanned(struct worker *w, const struct event *in, struct effects *out);
+/* Notes a put with the outcome STORED in the journal. Call only while worker.has_feed. */
+void pending_note_stored(struct worker *w, const struct pending *p);
 void replica_stored(struct worker *w, const struct event *in, struct effects *out);
 /* Answers one gated request whose LSN is durable. */
 void replica_release(struct worker *w, struct pending *p, struct effects *out);
@@ -134,6 +136,8 @@ void replica_scan_scanned(struct worker *w, struct pending *p, const struct even
                           struct effects *out);
 
 /* replica_promise.c */
+/* True if the slot is READY, but merges of its fill are still under way. */
+bool replica_has_copies_landing(struct worker *w, uint32_t partition);
 void replica_promise(struct worker *w, struct addr from, const struct wire_peer *msg,
                      struct effects *out);
 void replica_promise_stored(struct worker *w, struct pending *p, const struct event *in,

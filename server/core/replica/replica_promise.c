@@ -40,6 +40,15 @@ static void send_refusal(struct worker *w, struct addr to, enum wire_peer_type t
     worker_send(w, to, &reply, NULL, out);
 }
 
+bool replica_has_copies_landing(struct worker *w, uint32_t partition)
+{
+    struct floor *f = floor_of(w, partition);
+
+    if (f && f->has_copies_landing)
+        f->has_copies_landing = antientropy_is_merging(w, partition);
+    return f && f->has_copies_landing;
+}
+
 /* 0, or why the slot serves no leader's message of this term. */
 static int check_term(struct worker *w, uint32_t partition, uint64_t term)
 {
@@ -47,9 +56,7 @@ static int check_term(struct worker *w, uint32_t partition, uint64_t term)
 
     if (!f)
         return ERR_NOT_OWNER;
-    if (f->has_copies_landing)
-        f->has_copies_landing = antientropy_is_merging(w, partition);
-    if (f->has_copies_landing)
+    if (replica_has_copies_landing(w, partition))
         return ERR_NOT_YET;
     return term < lowest_term(f) ? ERR_TERM : 0;
 }

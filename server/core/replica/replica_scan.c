@@ -6,13 +6,15 @@
  * store has read, so a page without records still moves the scan on.
  *
  * Only keys decide what is dropped. Tombstones and expired records are sent like any other: another
- * slot may have missed them, and its older value would win the merge.
+ * slot may have missed them, and its older value would win the merge. The exception is a catch-up
+ * (../request/catch_up.h), which drops by the stamp too.
  */
 #include "server/core/replica/replica.h"
 #include "server/core/report/gauge.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
+#include "server/core/upkeep/journal.h"
 #include "server/core/value/records.h"
 
 #include <assert.h>
@@ -21,6 +23,8 @@
 struct scan_wish {
     struct range range;
     bool brief;
+    uint64_t feed, since;    /* of a catch-up; else 0 */
+    struct wire_place place; /* as it was before the read */
     uint8_t low[STORE_CURSOR_BYTES_MAX], high[STORE_CURSOR_BYTES_MAX];
     uint8_t bytes[]; /* of the range */
 };
@@ -43,6 +47,45 @@ static bool wish_keep(struct pending *p, const struct wire_peer *msg)
         return false;
     wish->range = range_copy(&msg->u.scan.range, wish->bytes);
     wish->brief = msg->u.scan.brief;
+    wish->feed = msg->u.scan.feed;
+    wish->since = msg->u.scan.since;
+    return true;
+}
+
+/* Notes where the slot stands in the journal. 0, or why it serves no catch-up now. */
+static int take_place(struct worker *w, const struct pending *p, const struct wire_peer *msg)
+{
+    struct wire_place *place = &wish_of(p)->place;
+    uint32_t partition = msg->replica.partition;
+    int err = worker_feed_refusal(w, msg->u.scan.bucket, msg->u.scan.feed, msg->ring_epoch);
+
+    if (err)
+        return err;
+    if (replica_has_copies_landing(w, partition)) /* a fill's loads are not in the journal */
+        return ERR_NOT_YET;
+    if (!journal_open(w))
+        return ERR_NO_MEMORY;
+    *place = (struct wire_place){.journal = w->journal->id,
+                                 .tenure = journal_tenure(w, partition),
+                                 .settled = floor_settled(w, partition),
+                                 .kept = floor_kept(w, partition)};
+    place->position = journal_position(w);
+    return 0;
+}
+
+/* Answers a catch-up that fails or only probes. False: its page is to be read. */
+static bool catch_up_ends(struct worker *w, struct pending *p, const struct wire_peer *msg,
+                          struct effects *out)
+{
+    int err = take_place(w, p, msg);
+    struct wire_peer reply;
+
+    if (!err && !msg->u.scan.probes)
+        return false;
+    replica_reply_init(w, &reply, PEER_SCAN_REPLY, p->id, &p->replica, err);
+    if (!err)
+        reply.u.scan_reply.place = wish_of(p)->place;
+    pending_answer(w, p, &reply, 0, out);
     return true;
 }
 
@@ -123,6 +166,8 @@ void replica_scan(struct worker *w, struct addr from, const struct wire_peer *ms
         pending_refuse(w, p, ERR_NO_MEMORY, out);
         return;
     }
+    if (msg->u.scan.is_range && msg->u.scan.feed && catch_up_ends(w, p, msg, out))
+        return;
     if (ring_row(w->ring, msg->replica.partition))
         count_request(w, msg, token, &key);
     p->token = token;
@@ -148,10 +193,13 @@ static size_t sift(const struct pending *p, struct wire_record *records, size_t 
     const struct scan_wish *wish = wish_of(p);
     size_t n_kept = 0;
 
-    if (!wish || (wish->range.key.len > 0 && !wish->brief))
+    if (!wish || (wish->range.key.len > 0 && !wish->brief && !wish->since))
         return n;
     for (size_t i = 0; i < n; i++) {
         if (records[i].key.bucket != p->bucket || !range_has(&wish->range, &records[i].key))
+            continue;
+        if (wish->since && state_stamp(&records[i].state) <= wish->since &&
+            !records[i].state.intent)
             continue;
         records[n_kept] = records[i];
         if (wish->brief && !records[i].state.hollow)
@@ -179,9 +227,12 @@ void replica_scan_scanned(struct worker *w, struct pending *p, const struct even
                           struct effects *out)
 {
     const struct store_page *page = in->u.scanned.page;
+    const struct scan_wish *wish = wish_of(p);
     int err = pending_check_read(w, p, in->u.scanned.error);
     struct wire_peer reply;
 
+    if (!err && wish && wish->feed)
+        err = worker_feed_refusal(w, p->bucket, wish->feed, 0);
     if (err == ERR_CORRUPT && page && page->cursor_len > 0)
         heal_record(w, slice_of(page->cursor, page->cursor_len));
     if (err == ERR_CORRUPT)
@@ -195,7 +246,11 @@ void replica_scan_scanned(struct worker *w, struct pending *p, const struct even
     reply.u.scan_reply.records = page->items;
     reply.u.scan_reply.n_records = sift(p, page->items, page->n);
     reply.u.scan_reply.floor = floor_closed(w, p->replica.partition);
-    reply.u.scan_reply.is_range = wish_of(p) != NULL;
+    reply.u.scan_reply.is_range = wish != NULL;
+    if (wish && wish->feed) {
+        reply.u.scan_reply.place = wish->place;
+        reply.u.scan_reply.place.kept = floor_kept(w, p->replica.partition);
+    }
     if (page->more)
         reply.u.scan_reply.cursor = slice_of(page->cursor, page->cursor_len);
     err = page->lsn > w->durable_lsn ? gate_page(w, p, &reply) : 0;

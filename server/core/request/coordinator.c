@@ -78,6 +78,18 @@ static inline int ring_refusal(const struct worker *w, const struct wire_request
     return 0;
 }
 
+static int scan_refusal(const struct worker *w, const struct wire_request *req)
+{
+    const struct wire_since *since = req->u.scan.since;
+    int err = scan_wrong(w, req) ? ERR_BAD_REQUEST : ring_refusal(w, req);
+
+    if (!since || err == ERR_BAD_REQUEST)
+        return err;
+    if (since->epoch > ring_epoch(w->ring))
+        return ERR_NOT_YET;
+    return err ? err : worker_feed_refusal(w, req->key.bucket, since->feed, req->ring_epoch);
+}
+
 /* 0, or the error with which the request is refused before an operation is made. */
 static inline int request_refusal(const struct worker *w, const struct wire_request *req)
 {
@@ -85,7 +97,7 @@ static inline int request_refusal(const struct worker *w, const struct wire_requ
         return ERR_SHUTTING_DOWN;
     if (!w->ring)
         return ERR_NOT_READY;
-    return req->op == OP_SCAN && scan_wrong(w, req) ? ERR_BAD_REQUEST : ring_refusal(w, req);
+    return req->op == OP_SCAN ? scan_refusal(w, req) : ring_refusal(w, req);
 }
 
 int coordinator_refusal(const struct worker *w, const struct wire_request *req)

@@ -25,6 +25,7 @@
  * fetch (get_review_fetch).
  */
 #include "server/core/request/expiry.h"
+#include "server/core/request/feed_read.h"
 #include "server/core/request/hedge.h"
 #include "server/core/request/look.h"
 #include "server/core/request/write_back.h"
@@ -289,8 +290,9 @@ bool get_goes_without(struct worker *w, struct op *op, struct effects *out)
     for (uint32_t i = 0; i < op->entry.n_slots; i++)
         n_lacking += op->entry.slots[i].state == SLOT_READY &&
                      op->slots[i].phase == PHASE_REFUSED && op->slots[i].refusal == ERR_NO_SPACE;
-    /* A read at `all` is to see what a single slot has acknowledged. */
-    if (op->held != HELD_NOT_ASKED || op->level == LEVEL_ALL ||
+    /* A read at `all` is to see what a single slot has acknowledged, and a feed's read what the
+     * followed slot holds. */
+    if (op->held != HELD_NOT_ASKED || op->level == LEVEL_ALL || op->required ||
         op->entry.n_counted - n_lacking >= op->need)
         return false;
     op->held = HELD_ASKED;
@@ -343,6 +345,8 @@ static void get_decide_read(struct worker *w, struct op *op, const struct state 
     }
     view = quorum_merge(answers, op->entry.n_slots);
     if (view.n_answered < op->need)
+        return;
+    if (op->required && feed_read_waits(op))
         return;
     if (op_is_linearizable(op) && (view.dead || !view.agree)) {
         op_to_leader(w, op);

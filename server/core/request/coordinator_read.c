@@ -7,6 +7,7 @@
  * NO_QUORUM or the most telling refusal. Reads have no effect, so they may be sent to any slot any
  * number of times.
  */
+#include "server/core/request/feed_read.h"
 #include "server/core/request/hedge.h"
 #include <assert.h>
 
@@ -149,6 +150,20 @@ static struct op_tally read_ask_more(struct worker *w, struct op *op, read_ask_f
     return t;
 }
 
+/* Asks the slot that a feed's read names, before all others. False: the read has ended. */
+static bool read_ask_required(struct worker *w, struct op *op, read_ask_fn *ask,
+                              struct effects *out)
+{
+    int slot = feed_read_slot(op), err = op->stage == STAGE_READ ? feed_read_refusal(w, op) : 0;
+
+    if (err)
+        op_reply_error(w, op, err, out);
+    else if (op->stage != STAGE_BACK && slot >= 0 && op->slots[slot].phase == PHASE_IDLE &&
+             op_slot_reachable(w, op, (uint32_t)slot))
+        ask(w, op, (uint32_t)slot, out);
+    return !err;
+}
+
 /* Lets a write-back ask slots that refused it with NO_SPACE once more, marked as needed. This is
  * the last resort: gets must not use up the space that a full node reserves for deletes. */
 static bool read_insists(struct op *op)
@@ -168,10 +183,12 @@ static bool read_insists(struct op *op)
 
 void read_review(struct worker *w, struct op *op, read_ask_fn *ask, struct effects *out)
 {
-    uint64_t next = read_refresh(w, op);
-    struct op_tally t = read_ask_more(w, op, ask, out);
-    uint64_t hedge;
+    uint64_t next = read_refresh(w, op), hedge;
+    struct op_tally t;
 
+    if (op->required && !read_ask_required(w, op, ask, out))
+        return;
+    t = read_ask_more(w, op, ask, out);
     if (t.done + t.asked + t.retry < op->need && op->stage == STAGE_BACK &&
         get_goes_without(w, op, out))
         return;
@@ -182,8 +199,8 @@ void read_review(struct worker *w, struct op *op, read_ask_fn *ask, struct effec
                        t.refusal && !op_refusal_passes(t.refusal) ? t.refusal : ERR_NO_QUORUM, out);
         return;
     }
-    hedge = read_hedge_ms(w, op);
-    if (t.done < op->need && hedge <= w->now_ms)
+    hedge = t.done < op->need ? read_hedge_ms(w, op) : UINT64_MAX;
+    if (hedge <= w->now_ms)
         hedge = read_hedge(w, op, ask, out);
     op_arm(w, op, read_resend(w, op, hedge < next ? hedge : next, ask, out));
 }

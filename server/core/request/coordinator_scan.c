@@ -13,11 +13,14 @@
  * A scan for a range delete (every_replica) asks all slots. It needs W of them too, waits for the
  * others for half of its time, and names the nodes of those that have not answered.
  *
+ * The page of a feed's catch-up is a scan too (catch_up.h).
+ *
  * In a bucket with partitions of its own, scan_aim.h chooses the partition. In a list or hash
  * bucket the keys that a user may not read lie among its own. Its page is then filled in several
  * rounds, so that neither the page's end nor its cursor depends on them. Only after SCAN_ROUNDS_MAX
  * rounds, or a quarter of its time, may it end at such a key, which the edge seals.
  */
+#include "server/core/request/catch_up.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/request/expiry.h"
 #include "server/core/request/own.h"
@@ -98,7 +101,8 @@ static struct order_span keys_of(const struct wire_scan_request *scan)
                         : (struct order_span){0};
 }
 
-static void take_place(const struct worker *w, struct op *op, const struct wire_request *req)
+static void take_place(const struct worker *w, struct op *op, const struct wire_request *req,
+                       uint8_t *cursor)
 {
     struct ring_place place = {.partition = req->u.scan.partition};
 
@@ -106,7 +110,7 @@ static void take_place(const struct worker *w, struct op *op, const struct wire_
         place = ring_locate(w->ring, &op->key);
     op->token = place.token;
     op->partition = place.partition;
-    op->scan.cursor = keep_cursor(w, req, op->bytes->data);
+    op->scan.cursor = keep_cursor(w, req, cursor);
 }
 
 _Static_assert(offsetof(struct blob, data) % _Alignof(struct scan_aim) == 0,
@@ -116,7 +120,8 @@ int scan_take(struct worker *w, struct op *op, const struct wire_request *req)
 {
     const struct wire_scan_request *scan = &req->u.scan;
     bool is_own = bucket_is_own(req->key.bucket);
-    size_t range_at = is_own ? sizeof(struct scan_aim) : STORE_CURSOR_BYTES_MAX;
+    size_t place_at = scan->since ? sizeof(struct op_catch_up) : 0;
+    size_t range_at = place_at + (is_own ? sizeof(struct scan_aim) : STORE_CURSOR_BYTES_MAX);
     struct order_span keys = keys_of(scan);
     uint8_t *at;
 
@@ -139,11 +144,15 @@ int scan_take(struct worker *w, struct op *op, const struct wire_request *req)
     op->key = (struct key){.bucket = req->key.bucket, .partition = op->scan.range.key};
     if (scan->every_replica)
         op->all_until_ms = op->begun_ms + (op->deadline_ms - op->begun_ms + 1) / 2;
+    if (scan->since) {
+        op->scan.catch_up = (struct op_catch_up *)(void *)op->bytes->data;
+        op->scan.catch_up->since = *scan->since;
+    }
     if (!is_own) {
-        take_place(w, op, req);
+        take_place(w, op, req, op->bytes->data + place_at);
         return 0;
     }
-    op->scan.aim = (struct scan_aim *)(void *)op->bytes->data;
+    op->scan.aim = (struct scan_aim *)(void *)(op->bytes->data + place_at);
     scan_aim_init(op->scan.aim, req);
     op->scan.aim->charged = op->charged;
     op->partition = RING_CLOSED;
@@ -163,7 +172,8 @@ static void forget_pages(struct worker *w, struct op *op)
 
 bool scan_goes_on(struct worker *w, struct op *op, struct effects *out)
 {
-    struct wire_response res = {0};
+    static const struct wire_source nothing_open;
+    struct wire_response res = {.u.scan.source = op->scan.catch_up ? &nothing_open : NULL};
     uint32_t partition = op->partition;
     uint64_t token = op->token;
     int err;
@@ -234,6 +244,8 @@ static void scan_ask(struct worker *w, struct op *op, uint32_t slot, struct effe
         msg.u.scan.high = aim->asked.high;
         msg.u.scan.limit = aim->probes ? 1 : wants_all(op) ? op->scan.limit : 0;
     }
+    if (op->scan.catch_up)
+        catch_up_ask(op, &msg.u.scan);
     op_ask(w, op, slot, &msg, out);
 }
 
@@ -255,7 +267,7 @@ static bool has_enough(const struct worker *w, const struct op *op)
     for (uint32_t i = 0; i < op->entry.n_slots; i++)
         if (unheard >> i & 1 && op->slots[i].phase != PHASE_REFUSED && op_slot_reachable(w, op, i))
             return false;
-    return op_tally(op).done >= op->need;
+    return op_tally(op).done >= op->need && !(op->required && catch_up_waits(w, op));
 }
 
 /* ---- replying ------------------------------------------------------------------------------ */
@@ -277,7 +289,7 @@ static void scan_contradiction(struct worker *w, struct op *op, struct effects *
 static bool needs_another_round(const struct worker *w, const struct op *op,
                                 const struct scan_merged *page)
 {
-    return op->scan.aim && meets_hidden(op) && page->is_short &&
+    return op->scan.aim && !op->scan.catch_up && meets_hidden(op) && page->is_short &&
            op->scan.aim->n_rounds < SCAN_ROUNDS_MAX &&
            w->now_ms < op->begun_ms + (op->deadline_ms - op->begun_ms) / 4;
 }
@@ -331,10 +343,13 @@ _Static_assert(offsetof(struct blob, data) % _Alignof(struct scan_room) == 0,
 static void scan_reply(struct worker *w, struct op *op, struct effects *out)
 {
     struct wire_response res = {.type = RESULT_SCAN};
-    struct scan_room *room = room_new(w, op);
+    struct scan_room *room;
     struct scan_merged page;
     uint32_t unheard;
 
+    if (op->scan.catch_up && !catch_up_goes_on(w, op, out))
+        return;
+    room = room_new(w, op);
     if (!room) {
         op_reply_error(w, op, ERR_NO_MEMORY, out);
         return;
@@ -364,6 +379,7 @@ static void scan_reply(struct worker *w, struct op *op, struct effects *out)
     res.u.scan.count = op->scan.gives == GIVES_COUNT ? (uint32_t)page.n : 0;
     res.u.scan.cursor = slice_of(page.cursor, page.cursor_len);
     res.u.scan.unheard = slice_str(room->unheard);
+    res.u.scan.source = op->scan.catch_up ? &op->scan.catch_up->source : NULL;
     op_reply(w, op, &res, out);
 }
 
@@ -410,6 +426,8 @@ void scan_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire
         op_reply_error(w, op, -rc, out);
         return;
     }
+    if (op->scan.catch_up)
+        op->scan.catch_up->places[slot] = msg->u.scan_reply.place;
     op->slots[slot].phase = PHASE_DONE;
     if (has_enough(w, op))
         scan_reply(w, op, out);
@@ -419,11 +437,15 @@ void scan_start(struct worker *w, struct op *op, struct effects *out)
 {
     op_move(op, STAGE_SCAN);
     op->reread = false;
+    if (op->scan.catch_up)
+        catch_up_choose(w, op);
     read_start(w, op, scan_ask, out);
 }
 
 void scan_review(struct worker *w, struct op *op, struct effects *out)
 {
+    if (op->scan.catch_up)
+        catch_up_choose(w, op);
     if (has_enough(w, op))
         scan_reply(w, op, out);
     else

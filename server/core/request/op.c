@@ -89,6 +89,7 @@ struct op *op_new(struct worker *w)
     op->watch_ms = w->now_ms + w->watch_ms;
     op->charged = 0;
     op->all_until_ms = 0;
+    op->required = 0;
     op->first_hand = false;
     op->doubted = 0;
     op->have_state = false;
@@ -181,8 +182,6 @@ static void free_strong(struct worker *w, struct op *op)
     worker_bury(w, op->strong.shown);
     for (uint32_t s = 0; s < LIMIT_SLOTS_MAX; s++)
         worker_bury(w, op->strong.found[s]);
-    if (op->stage == STAGE_PATCH)
-        scan_patch_free(w, op);
 }
 
 void op_free(struct worker *w, struct op *op)
@@ -197,6 +196,8 @@ void op_free(struct worker *w, struct op *op)
     worker_bury(w, op->bytes);
     worker_bury(w, op->value);
     if (op->kind == OP_SCAN) {
+        if (op->stage == STAGE_PATCH)
+            scan_patch_free(w, op);
         worker_bury(w, op->scan.kept);
         for (uint32_t s = 0; s < op->entry.n_slots; s++)
             worker_bury(w, op->scans[s].blob);
@@ -283,21 +284,6 @@ bool op_slot_reachable(const struct worker *w, const struct op *op, uint32_t slo
     return s->state != SLOT_NONE && worker_node_up(w, s->node) && !is_barred(w, op, slot);
 }
 
-static struct addr op_slot_addr(const struct worker *w, const struct op *op, uint32_t slot)
-{
-    uint32_t node = op->entry.slots[slot].node;
-    struct addr to = {.node = node};
-
-    if (node == w->node) {
-        to.worker = ring_owner(w->ring, op->partition, w->n_workers);
-        to.kind = to.worker == w->index ? ADDR_SELF : ADDR_WORKER;
-    } else {
-        to.worker = ring_owner(w->ring, op->partition, w->nodes[node].n_workers);
-        to.kind = ADDR_NODE;
-    }
-    return to;
-}
-
 void op_address(const struct worker *w, const struct op *op, uint32_t slot, struct wire_peer *msg)
 {
     msg->hlc = w->clock.last;
@@ -313,7 +299,8 @@ void op_address(const struct worker *w, const struct op *op, uint32_t slot, stru
 void op_send(struct worker *w, const struct op *op, uint32_t slot, const struct wire_peer *msg,
              struct effects *out)
 {
-    worker_send(w, op_slot_addr(w, op, slot), msg, op->bytes, out);
+    worker_send(w, worker_owner_addr(w, op->entry.slots[slot].node, op->partition), msg, op->bytes,
+                out);
 }
 
 void op_ask(struct worker *w, struct op *op, uint32_t slot, struct wire_peer *msg,
@@ -496,7 +483,10 @@ void op_reply(struct worker *w, struct op *op, struct wire_response *res, struct
             op_to_leader(w, op); /* look.h */
         return;
     }
-    answer(w, op, op, res, out);
+    if (op->required && op->kind == OP_GET)
+        op->tell(w, op->id, res, out);
+    else
+        answer(w, op, op, res, out);
     for (struct op *sharer = take_sharer(op); sharer; sharer = take_sharer(op)) {
         answer(w, sharer, op, res, out);
         op_free(w, sharer);

@@ -87,7 +87,7 @@ enum op_stage {
     STAGE_BACK,  /* get: writing the merged state back until W slots hold it */
     STAGE_SCAN,  /* collecting pages */
     STAGE_MEET,  /* not begun: this node has no links to others yet */
-    STAGE_PATCH, /* scan: waits for the leader to read the keys on which the pages differ */
+    STAGE_PATCH, /* scan: waits for the reads of the keys on which the pages differ */
     STAGE_TXN,   /* a transaction, whose steps are operations of their own (../txn/) */
     /* The stages of ../strong/: */
     STAGE_ROUTE,    /* a leader is to be chosen */
@@ -110,6 +110,13 @@ struct scan_answer {
 
 struct scan_aim;
 
+/* What the page of a catch-up has besides (catch_up.h). It lies in op.bytes. */
+struct op_catch_up {
+    struct wire_since since;
+    struct wire_place places[LIMIT_SLOTS_MAX]; /* of the slots that are DONE */
+    struct wire_source source;
+};
+
 /* What a scan asks for. Its bytes lie in op.bytes. */
 struct op_scan {
     struct slice cursor;
@@ -118,10 +125,11 @@ struct op_scan {
     struct slice only;
     uint32_t page_bytes, limit; /* of the page; never 0 */
     enum wire_gives gives;
-    bool is_range;          /* the slots leave out what is not wanted */
-    struct order_span keys; /* partition keys; the coordinator leaves out the others */
-    struct scan_aim *aim;   /* NULL on the shared ring */
-    struct blob *kept;      /* holds the records of earlier rounds; not in op.bytes */
+    bool is_range;                /* the slots leave out what is not wanted */
+    struct order_span keys;       /* partition keys; the coordinator leaves out the others */
+    struct scan_aim *aim;         /* NULL on the shared ring */
+    struct op_catch_up *catch_up; /* NULL: it is none */
+    struct blob *kept;            /* holds the records of earlier rounds; not in op.bytes */
 };
 
 /* Who gets the reply of an operation on a strong key. */
@@ -138,6 +146,10 @@ struct op_inside {
                  const struct wire_lead_reply *reply, struct effects *out);
     const struct wire_txn_request *items; /* of a client's transaction: keys and kinds */
 };
+
+/* Takes the reply of a feed's get (feed_read.h), whose bytes last only for the call. */
+typedef void op_tell_fn(struct worker *w, uint64_t cookie, const struct wire_response *res,
+                        struct effects *out);
 
 struct strong_key;
 
@@ -238,6 +250,9 @@ struct op {
     struct scan_answer scans[LIMIT_SLOTS_MAX];
     struct op_scan scan;
     uint64_t all_until_ms; /* scan: all slots are asked, and waited for until then; 0: only W */
+    /* For a feed: the incarnation of the slot that a get must read, or that a scan prefers. 0: none */
+    uint64_t required;
+    op_tell_fn *tell; /* of a get with `required`; op.id is its cookie */
     uint8_t small[OP_INLINE_BYTES];
     struct op_strong strong;
     struct op_delay delay;

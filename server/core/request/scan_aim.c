@@ -176,6 +176,7 @@ static void take_part(const struct worker *w, struct op *op, const struct search
     uint32_t bucket = op->key.bucket;
 
     op->partition = s->partition;
+    aim->part = order_span_copy(s->part, &aim->part_bytes);
     op->token = order_token(row->band, row->area, 0);
     aim->asked.low = store_bound_encode(row->band, bucket, row->area, s->part.low, aim->low_bytes);
     aim->asked.high = store_bound_encode(row->band, bucket, row->area + (s->part.high.len == 0),

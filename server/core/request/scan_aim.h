@@ -30,14 +30,15 @@ struct scan_aim {
     bool probes;
     /* What follows from that and a ring. op.scan.cursor is `at` as a store key. */
     uint64_t epoch;          /* of that ring; 0: the scan has to be aimed again */
-    struct order_span asked; /* store keys; empty for the scan of one key */
+    struct order_span part;  /* the order keys that are read; empty for the scan of one key */
+    struct order_span asked; /* the same as store keys */
     struct cursor beyond;    /* the cursor at the end of `asked` */
     /* What the rounds of one page keep (coordinator_scan.c). */
     uint32_t n_rounds, unheard;
     size_t charged, n_kept;
     const struct wire_record *kept; /* in op.scan.kept */
 
-    struct order_room wanted_bytes;
+    struct order_room wanted_bytes, part_bytes;
     uint8_t at_bytes[LIMIT_OPEN_CURSOR_BYTES], beyond_bytes[LIMIT_KEY_BYTES];
     uint8_t low_bytes[STORE_CURSOR_BYTES_MAX], high_bytes[STORE_CURSOR_BYTES_MAX];
     uint8_t cursor_bytes[STORE_CURSOR_BYTES_MAX];

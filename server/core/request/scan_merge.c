@@ -28,8 +28,8 @@ struct merger {
     struct scan_place horizon;
     struct key looked[LIMIT_SLOTS_MAX]; /* each slot's cursor */
     uint32_t n_pages;
-    struct wire_record place; /* the key that the leader has to read, as the page gets it */
-    struct wire_record old;   /* the old state of an intent, as the page gets it */
+    struct wire_record place; /* the key that a get has to read, as the page gets it */
+    struct wire_record old;   /* the old state of an intent, or a deletion, as the page gets it */
 };
 
 /* The order within one area. */
@@ -187,22 +187,41 @@ static const struct wire_record *choose_oldest(struct merger *m, const struct sc
     return old;
 }
 
-/* The record of a strong key that is chosen, a place for the leader to fill, or NULL. */
+/* A key without a value, as a catch-up gives it; NULL if its reader does not need it. */
+static const struct wire_record *deletion_of(struct merger *m, const struct wire_record *r)
+{
+    const struct op_catch_up *catch_up = m->op->scan.catch_up;
+
+    if (!catch_up || !catch_up->since.deletes || state_stamp(&r->state) <= catch_up->since.time)
+        return NULL;
+    m->old = (struct wire_record){
+        r->key, {.kind = STATE_LWW, .deleted = true, .version = state_shown_version(&r->state)}};
+    return &m->old;
+}
+
+/* The record that all pages have, a place for a get to fill, or NULL. Only the leader says that a
+ * strong record has expired. */
 static const struct wire_record *choose_chosen(struct merger *m, const struct scan_copies *copies)
 {
     const struct wire_record *first = copies->records[0];
-    bool is_chosen = copies->n == m->n_pages;
+    bool is_chosen = copies->n == m->n_pages, is_hollow = false;
     uint64_t left_ms = 0;
 
     if (first->key.bucket != m->op->key.bucket)
         return NULL;
-    for (uint32_t i = 0; i < copies->n; i++)
-        is_chosen = is_chosen && !copies->records[i]->state.hollow && !first->state.intent &&
+    for (uint32_t i = 0; i < copies->n; i++) {
+        is_hollow |= copies->records[i]->state.hollow;
+        is_chosen = is_chosen && !first->state.intent &&
                     version_compare(copies->records[i]->state.version, first->state.version) == 0;
+    }
+    if (is_chosen && !m->op->is_strong)
+        return !is_hollow && merge_is_live(m, &first->state, copies->floor) ? first
+                                                                            : deletion_of(m, first);
     if (is_chosen && first->state.expires_ms)
-        is_chosen = expiry_left_ms(m->w, m->op, first->state.expires_ms, &left_ms) && left_ms > 0;
+        is_chosen = !is_hollow && expiry_left_ms(m->w, m->op, first->state.expires_ms, &left_ms) &&
+                    left_ms > 0;
     if (is_chosen)
-        return first->state.deleted ? NULL : first;
+        return first->state.deleted ? deletion_of(m, first) : first;
     m->page->n_places++;
     m->place.key = first->key;
     return &m->place;
@@ -245,6 +264,8 @@ static const struct wire_record *merge_take(struct merger *m, const struct scan_
         return NULL;
     if (m->op->all_until_ms)
         return choose_oldest(m, &copies);
+    if (m->op->scan.catch_up)
+        return choose_chosen(m, &copies);
     return op_is_linearizable(m->op) ? choose_chosen(m, &copies) : choose_newest(m, &copies);
 }
 

@@ -1,6 +1,7 @@
 /* scan_patch: see scan_patch.h. */
 #include "server/core/request/scan_patch.h"
 #include "server/core/request/delay.h"
+#include "server/core/request/feed_read.h"
 
 #include "server/core/value/records.h"
 
@@ -76,7 +77,32 @@ static void patch_reply(struct worker *w, struct op *op, struct effects *out)
     res.u.scan.n_records = op->scan.gives == GIVES_COUNT ? 0 : n_live;
     res.u.scan.count = op->scan.gives == GIVES_COUNT ? (uint32_t)n_live : 0;
     res.u.scan.cursor = slice_of(patch->cursor, patch->cursor_len);
+    res.u.scan.source = op->scan.catch_up ? &op->scan.catch_up->source : NULL;
     op_reply(w, op, &res, out);
+}
+
+static void recv_got(struct worker *w, uint64_t cookie, const struct wire_response *res,
+                     struct effects *out)
+{
+    struct wire_lead_reply reply = {.error = res->error};
+
+    if (!res->error.code)
+        reply.result = (struct wire_update_result){.existed = res->u.get.found,
+                                                   .version = res->u.get.version,
+                                                   .value = res->u.get.value,
+                                                   .expires_ms = res->u.get.expires_ms};
+    scan_patch_recv(w, cookie, &reply, out);
+}
+
+static int ask_for_feed(struct worker *w, const struct op *op, const struct key *key,
+                        uint32_t place)
+{
+    return feed_read_begin(w, &(struct feed_read){.key = *key,
+                                                  .incarnation = op->required,
+                                                  .level = (enum wire_level)op->level,
+                                                  .deadline_ms = op->deadline_ms,
+                                                  .cookie = cookie_of(w, op, place),
+                                                  .tell = recv_got});
 }
 
 /* Begins the read of a place. 0, or why it cannot begin. */
@@ -115,14 +141,15 @@ void scan_patch_start(struct worker *w, struct op *op, const struct scan_merged 
         if (page->records[i].state.kind != STATE_NONE)
             continue;
         place->record = i;
-        place->error = ask(w, op, &page->records[i].key, patch->n_places++);
+        place->error = (op->scan.catch_up ? ask_for_feed : ask)(w, op, &page->records[i].key,
+                                                                patch->n_places++);
         patch->n_asked += !place->error;
     }
     if (patch->n_asked == 0)
         patch_reply(w, op, out);
 }
 
-/* Puts the value that the leader has found into its place. 0, or why there is no room for it. */
+/* Puts the value that was found into its place. 0, or why there is no room for it. */
 static int fill_place(struct worker *w, struct op *op, struct patch_place *place,
                       const struct wire_update_result *found)
 {
@@ -157,6 +184,9 @@ void scan_patch_recv(struct worker *w, uint64_t cookie, const struct wire_lead_r
     place->error = reply->error.code;
     if (!place->error && reply->result.existed)
         place->error = fill_place(w, op, place, &reply->result);
+    else if (!place->error && op->scan.catch_up && op->scan.catch_up->since.deletes)
+        patch_of(op)->records[place->record].state =
+            (struct state){.kind = STATE_LWW, .deleted = true, .version = reply->result.version};
     if (--patch_of(op)->n_asked == 0)
         patch_reply(w, op, out);
 }

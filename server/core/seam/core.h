@@ -236,11 +236,38 @@ static inline bool worker_node_up(const struct worker *w, uint32_t node)
            (node < WORKER_NODES_MAX && w->nodes[node].up && !w->nodes[node].gone);
 }
 
+/* The worker of a node that owns the partition. */
+static inline struct addr worker_owner_addr(const struct worker *w, uint32_t node,
+                                            uint32_t partition)
+{
+    struct addr to = {.node = node};
+
+    if (node == w->node) {
+        to.worker = ring_owner(w->ring, partition, w->n_workers);
+        to.kind = to.worker == w->index ? ADDR_SELF : ADDR_WORKER;
+    } else {
+        to.worker = ring_owner(w->ring, partition, w->nodes[node].n_workers);
+        to.kind = ADDR_NODE;
+    }
+    return to;
+}
+
 /* True if the node's slot of this partition is known not to count for strong buckets. */
 static inline bool worker_node_barred(const struct worker *w, uint32_t node,
                                       const struct ring_entry *entry)
 {
     return node < WORKER_NODES_MAX && w->nodes[node].was_suspect && ring_entry_has_spare(entry);
+}
+
+/* 0, or why this worker's ring does not serve that feed to one who has seen the ring of `epoch`. */
+static inline int worker_feed_refusal(const struct worker *w, uint32_t bucket, uint64_t feed,
+                                      uint64_t epoch)
+{
+    if (ring_has_dropped(w->ring, bucket))
+        return ERR_UNKNOWN_BUCKET;
+    if (ring_bucket_feed(w->ring, bucket) == feed)
+        return 0;
+    return epoch > ring_epoch(w->ring) ? ERR_NOT_YET : ERR_TOO_OLD;
 }
 
 /* Replies to a client with an error and its standard text. */

@@ -28,6 +28,7 @@
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
+#include "server/core/upkeep/journal.h"
 #include "server/core/value/records.h"
 #include "storage/merge.h"
 #include <assert.h>
@@ -665,11 +666,29 @@ void antientropy_recv_settled(struct worker *w, uint64_t cookie, int error, stru
         s->young = true;  /* a newer one is chosen, and may be on its way here */
 }
 
-void antientropy_recv_stored(struct worker *w, const struct event *in)
+/* A comparison that has ended no longer has its records. Only fills load. */
+static void note_stored(struct worker *w, uint64_t cookie)
 {
     uint32_t number;
-    struct comparison *s = merge_ended(w, in->u.stored.cookie, &number);
+    const struct comparison *s = comparison_of_cookie(w, cookie, &number);
 
+    if (s && s->stage == COMPARISON_DRAIN) {
+        journal_note_gap(w, s->partition);
+    } else if (s && s->stage == COMPARISON_MERGE && !s->pull.items) {
+        const struct wire_record *r = &s->pull.records[number];
+
+        journal_note(w, s->partition, ring_token(w->ring, &r->key), &r->key, &r->state);
+    }
+}
+
+void antientropy_recv_stored(struct worker *w, const struct event *in)
+{
+    struct comparison *s;
+    uint32_t number;
+
+    if (w->has_feed && !in->u.stored.error && in->u.stored.outcome == OUTCOME_STORED)
+        note_stored(w, in->u.stored.cookie);
+    s = merge_ended(w, in->u.stored.cookie, &number);
     if (!s)
         return;
     if (s->pull.items) {

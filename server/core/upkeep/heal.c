@@ -32,6 +32,7 @@
 #include "server/core/seam/settle.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
+#include "server/core/upkeep/journal.h"
 #include "storage/merge.h"
 #include <assert.h>
 #include <stdlib.h>
@@ -560,6 +561,8 @@ static void merge(struct worker *w, struct heal *h, struct effects *out)
 void heal_recv_stored(struct worker *w, const struct event *in)
 {
     struct heal *h = heal_of_cookie(w, in->u.stored.cookie);
+    uint64_t token;
+    struct key key;
 
     if (!h || h->stage != HEAL_MERGE)
         return;
@@ -568,6 +571,9 @@ void heal_recv_stored(struct worker *w, const struct event *in)
         heal_later(w, h);
         return;
     }
+    if (in->u.stored.outcome == OUTCOME_STORED &&
+        store_cursor_decode(heal_key_slice(h), &token, &key) == 0)
+        journal_note(w, h->partition, token, &key, &h->state);
     /* The scrub reports a record again while its healed copy is only in memory. */
     w->stats.n_healed += !h->source && in->u.stored.outcome == OUTCOME_STORED;
     heal_end(w, h);

@@ -119,6 +119,18 @@ static int narrow_scan(struct door *d, struct wire_request *req, const struct ne
     return 0;
 }
 
+/* The request lies in the connection's arena, so it may be changed. */
+static int narrow_changes(struct door *d, const struct wire_request *req, const struct need *need)
+{
+    struct buf *prefixes = &d->way->prefixes;
+
+    prefixes->len = 0;
+    if (need->scope == NEED_SOME_KEYS && rights_readable(d->user, need, prefixes) < 0)
+        return door_refuse(d, ERR_NO_MEMORY, "%s", err_text(ERR_NO_MEMORY));
+    ((struct wire_changes_request *)req->u.changes)->only = buf_slice(prefixes);
+    return 0;
+}
+
 /* ---- transactions -------------------------------------------------------------------------- */
 
 /* The id names the record of the outcome. With the user's name hashed into it, nobody can ask for
@@ -186,6 +198,8 @@ static int check_user(struct door *d, struct wire_request *req, struct need *nee
         return refuse_cut_off(d);
     if (req->op == OP_SCAN)
         return narrow_scan(d, req, need);
+    if (req->op == OP_CHANGES)
+        return narrow_changes(d, req, need);
     if (req->op == OP_TXN)
         return check_txn(d, &req->u.txn, need, ring);
     return op_writes(req->op) && !may_read(d, &req->key) ? DOOR_BLIND : 0;

@@ -113,7 +113,7 @@ static void write_requests(struct prometheus *p, const struct control *c)
     prom_head(p, METRIC_HISTOGRAM, "quoit_request_seconds",
               "From the wake-up that read a request to the write of its answer.");
     for (uint32_t verb = 1; verb < METER_VERBS; verb++)
-        if (op_touches_records((enum wire_op)verb))
+        if (op_touches_records((enum wire_op)verb) && verb != OP_CHANGES)
             write_times(p, n, verb);
     WORKER_FLIGHT_FIGURES(OF_WORKERS)
     prom_gauge(p, "quoit_client_connections", "Connections of clients.",

@@ -38,7 +38,7 @@ struct done *dones_add(struct dones *d, enum event_type type)
     return done;
 }
 
-static size_t records_size(const struct wire_record *records, size_t n)
+size_t records_payload(const struct wire_record *records, size_t n)
 {
     size_t size = 0;
 
@@ -56,9 +56,9 @@ size_t peer_payload(const struct wire_peer *msg)
     if (msg->type == PEER_GET_REPLY)
         return msg->u.get_reply.state.value.len;
     if (msg->type == PEER_SCAN_REPLY)
-        return records_size(msg->u.scan_reply.records, msg->u.scan_reply.n_records);
+        return records_payload(msg->u.scan_reply.records, msg->u.scan_reply.n_records);
     if (msg->type == PEER_PULL_REPLY)
-        return records_size(msg->u.pull_reply.records, msg->u.pull_reply.n_records);
+        return records_payload(msg->u.pull_reply.records, msg->u.pull_reply.n_records);
     if (msg->type == PEER_PASS)
         return msg->u.pass.record.state.value.len;
     if (msg->type == PEER_LEAD)

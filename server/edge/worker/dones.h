@@ -46,6 +46,8 @@ struct done *dones_add(struct dones *d, enum event_type type);
 /* Queues an OVERLOADED reply to our own request, as if `from` on that node had sent it. */
 void dones_refuse(struct dones *d, const struct addr *from, uint32_t node,
                   const struct wire_peer *request);
+/* Bytes of their keys and values. */
+size_t records_payload(const struct wire_record *records, size_t n);
 /* Bytes of records in a message: the bytes saved by sending a refusal instead. */
 size_t peer_payload(const struct wire_peer *msg);
 /* True for a reply that OVERLOADED may replace: its request has only read. A refusal tells the

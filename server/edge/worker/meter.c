@@ -50,6 +50,8 @@ void meter_answered(struct meters *m, uint64_t tag, enum meter_outcome outcome)
     if (tag == 0)
         return;
     meter_add(&m->answers[verb][outcome], 1);
+    if (verb == OP_CHANGES) /* its time is that of waiting for news */
+        return;
     m->pending[m->n_pending++] = tag;
     if (m->n_pending == METER_PENDING_MAX)
         meter_flush(m);
@@ -111,6 +113,7 @@ enum meter_outcome meter_outcome_of(int code)
     case ERR_REFUSED:
     case ERR_NOT_NUMBER:
     case ERR_OVERFLOW:
+    case ERR_TOO_OLD:
         return METER_BAD_REQUEST;
     case ERR_LOGIN:
     case ERR_DENIED:

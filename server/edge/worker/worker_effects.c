@@ -46,10 +46,10 @@ static size_t payload_size(const struct wire_response *res)
         return res->u.update.value.len;
     for (size_t i = 0; res->type == RESULT_TXN && i < res->u.txn.n_results; i++)
         size += res->u.txn.results[i].value.len;
-    for (size_t i = 0; res->type == RESULT_SCAN && i < res->u.scan.n_records; i++) {
-        const struct wire_record *r = &res->u.scan.records[i];
-        size += r->key.partition.len + r->key.sort.len + r->state.value.len;
-    }
+    if (res->type == RESULT_SCAN)
+        return records_payload(res->u.scan.records, res->u.scan.n_records);
+    if (res->type == RESULT_CHANGES)
+        return records_payload(res->u.changes.records, res->u.changes.n_records);
     return size;
 }
 
