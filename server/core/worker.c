@@ -433,6 +433,7 @@ static void recv_ring(struct worker *w, const struct event *in)
     w->ring = ring_ref(ring);
     w->has_strong = ring_has_strong_bucket(ring);
     w->has_switch = switches_any(ring_wire(ring));
+    w->has_feed = ring_has_feed(ring);
     note_zones(w);
     antientropy_recv_ring(w);
     purge_recv_ring(w);

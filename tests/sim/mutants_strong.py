@@ -61,7 +61,7 @@ STRONG_MUTANTS = [
     ("a scan answers the newest of strong records that differ", CORE,
      "return op_is_linearizable(m->op) ? choose_chosen", "return false ? choose_chosen", 22),
     ("a scan takes a strong record that one page lacks", CORE,
-     "bool is_chosen = copies->n == m->n_pages;", "bool is_chosen = true;", 43),
+     "bool is_chosen = copies->n == m->n_pages,", "bool is_chosen = true,", 43),
     ("the leader leaves a minority's record for repair to meet again", STRONG,
      "if (version_compare(result.version, op->strong.update.if_version) < 0)", "if (false)", 41),
     # T5: one fence version, each slot once

@@ -589,6 +589,14 @@ uint64_t ring_bucket_feed(const struct ring *ring, uint32_t bucket)
     return at < 0 ? 0 : ring->wire.definitions[at].feed;
 }
 
+bool ring_has_feed(const struct ring *ring)
+{
+    for (size_t i = 0; ring->wire.definitions && i < ring->wire.n_buckets; i++)
+        if (ring->wire.definitions[i].feed)
+            return true;
+    return false;
+}
+
 int ring_member_of(const struct ring *ring, const struct wire_id *id)
 {
     size_t low = 0, high = ring->wire.n_members;
