@@ -23,6 +23,7 @@ libquoit_sources = files(
   'library/kinds.c', 'library/many.c', 'library/mark.c', 'library/session_strong.c',
   'library/update.c', 'library/page.c', 'library/page_token.c', 'library/patience.c',
   'library/pool.c', 'library/query.c', 'library/reader.c', 'library/route.c', 'library/session.c',
+  'library/session_fill.c', 'library/session_switch.c',
   'library/session_answer.c', 'library/session_choose.c', 'library/session_pack.c',
   'library/span.c', 'library/status.c', 'library/sweep.c', 'library/walk.c', 'library/walk_ask.c',
   'library/client_dial.c', 'library/client_link.c', 'library/client_tls.c', 'library/handle.c',

@@ -105,7 +105,7 @@ static inline bool cli_fails_every_key(int code)
 {
     return code == -QUOIT_ERR_UNREACHABLE || code == -QUOIT_ERR_UNKNOWN_BUCKET ||
            code == -QUOIT_ERR_LEVEL_LOW || code == -QUOIT_ERR_UNSUPPORTED ||
-           code == -QUOIT_ERR_LOGIN || code == -QUOIT_ERR_TLS;
+           code == -QUOIT_ERR_LOGIN || code == -QUOIT_ERR_TLS || code == -QUOIT_ERR_SWITCHED;
 }
 
 /* ---- what one room hands to another, which it knows by name only ---- */

@@ -5,6 +5,7 @@
 
 #include "client/command/text/bounds.h"
 #include "client/json/status_json.h"
+#include "proto/bucket.h"
 #include "proto/order.h"
 
 #define KEYS_BYTES 200 /* of the bounds in a table; the JSON has them whole */
@@ -155,7 +156,7 @@ const char *intervals_scheme(struct quoit *q, uint32_t bucket)
     if (bucket_scheme(bucket) == SCHEME_LIST) /* only the policy tells a time bucket from a list */
         quoit_buckets(q, QUOIT_BUCKET_LIST, NULL, &told, &cli_at_once, NULL);
     for (size_t i = 0; i < told.n_buckets; i++)
-        if (told.buckets[i].id == bucket)
+        if (told.buckets[i].id == bucket_plain_id(bucket))
             return bucket_scheme_word(bucket, told.policies[i]);
     return bucket_scheme_word(bucket, NULL);
 }

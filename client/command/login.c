@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "client/command/text/text.h"
+#include "proto/bucket.h"
 #include "proto/wire.h"
 
 /* ---- options ------------------------------------------------------------------------------- */
@@ -158,7 +159,7 @@ enum login_reach login_reach_of(const struct quoit_whoami *who, enum quoit_right
 enum login_reach login_reach(const struct cli *cli, enum quoit_right right)
 {
     struct quoit_whoami who = {.size = sizeof(who)};
-    uint32_t bucket = cli->bucket ? cli->bucket : QUOIT_BUCKET_DEFAULT;
+    uint32_t bucket = cli->bucket ? bucket_plain_id(cli->bucket) : QUOIT_BUCKET_DEFAULT;
 
     if (!cli_logs_in(cli) || quoit_whoami(cli->q, &who, &cli_at_once, NULL) < 0)
         return LOGIN_REACH_ALL;

@@ -6,6 +6,7 @@
  * request is refused when it is submitted, so a handle has one such call at a time.
  */
 #include "client/library/handle.h"
+#include "client/library/status.h"
 #include "client/library/update.h"
 #include "proto/chars.h"
 
@@ -320,7 +321,10 @@ static uint32_t known_bucket_id(const struct session *s, const char *name)
     if (!ring || ring->epoch < s->epoch_seen)
         return 0;
     at = wire_ring_find_bucket(ring, slice_str(name));
-    return at < 0 ? 0 : ring->buckets[at];
+    if (at < 0)
+        return 0;
+    return status_request_id(
+        ring->buckets[at], bucket_successor(ring->definitions, ring->n_buckets, ring->buckets[at]));
 }
 
 int quoit_bucket_id(struct quoit *q, const char *name, uint32_t *ret_id,
@@ -343,7 +347,7 @@ int quoit_bucket_id(struct quoit *q, const char *name, uint32_t *ret_id,
         return r;
     for (size_t i = 0; i < told.n_buckets; i++) {
         if (!strcmp(told.buckets[i].name, wanted.name)) {
-            *ret_id = told.buckets[i].id;
+            *ret_id = told.states[i]->request_id;
             return 0;
         }
     }

@@ -308,6 +308,8 @@ int handle_submit(struct quoit *q, struct session_request *req, const struct quo
     req->ctx = ctx;
     /* the deadline counts from now, not from the last turn, or from before a slow callback */
     r = session_submit(&q->session, client_uv_clock(), req);
+    if (r == -ERR_BAD_REQUEST)
+        return wrong(q, SESSION_TWO_RETIRED);
     if (r < 0)
         q->actual = r == -ERR_KEY_TOO_LARGE ? req->wire.key.partition.len + o->sort_key_len
                                             : wire_request_value_bytes(&req->wire);
@@ -567,7 +569,8 @@ int quoit_bucket_switch_async(struct quoit *q, enum quoit_switch_step step,
 int quoit_map_async(struct quoit *q, uint32_t bucket, bool details, struct quoit_map *told,
                     const struct quoit_options *options, quoit_callback callback, void *ctx)
 {
-    struct wire_request req = {.op = OP_MAP, .u.map = {.bucket = bucket, .details = details}};
+    struct wire_request req = {.op = OP_MAP,
+                               .u.map = {.bucket = bucket_plain_id(bucket), .details = details}};
 
     if (told && !sized_valid(told))
         return wrong(q, WIRE_MALFORMED "the size of struct quoit_map was not set");
@@ -589,7 +592,7 @@ int quoit_activity_async(struct quoit *q, const struct quoit_activity_query *que
     req.u.activity = (struct wire_activity_request){.parts = ours.parts,
                                                     .ranking = (enum wire_ranking)ours.ranking,
                                                     .limit = ours.limit,
-                                                    .bucket = ours.bucket,
+                                                    .bucket = bucket_plain_id(ours.bucket),
                                                     .hour = ours.is_hour};
     return submit_admin(q, &req, told, 0, options, callback, ctx);
 }
@@ -694,7 +697,7 @@ int quoit_locate(struct quoit *q, const void *key, size_t key_len,
     int r;
 
     if (options) {
-        k.bucket = options->bucket;
+        k.bucket = bucket_plain_id(kinds_follow(&q->session.kinds, options->bucket));
         k.sort = slice_of(options->sort_key, options->sort_key_len);
     }
     r = key_check(&k);

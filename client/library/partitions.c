@@ -126,7 +126,7 @@ static int read_edit(const struct quoit_edit *e, struct arena *arena, struct wir
                                 .tags = tags,
                                 .n_tags = e->tags.n,
                                 .only = e->is_only,
-                                .keys = {.bucket = e->bucket,
+                                .keys = {.bucket = bucket_plain_id(e->bucket),
                                          .prefix = slice_of_bytes(e->prefix),
                                          .start = slice_of_bytes(e->start),
                                          .end = slice_of_bytes(e->end),

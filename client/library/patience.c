@@ -49,6 +49,7 @@ bool patience_is_final(int code)
     case ERR_BAD_REQUEST:
     case ERR_UNSUPPORTED:
     case ERR_UNKNOWN_BUCKET:
+    case ERR_SWITCHED:
     case ERR_UNREACHABLE:
     case ERR_CLOSED:
     case ERR_LEVEL_LOW:

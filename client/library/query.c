@@ -21,6 +21,15 @@ static void narrow(struct range *range, struct slice prefix, uint8_t *end)
         range->to = above;
 }
 
+static void find_span(struct query *query)
+{
+    const struct range *range = &query->range;
+
+    query->span = order_span_of(query->bucket, range->prefix, query->keys, &query->span_bytes);
+    query->is_empty = order_span_is_empty((struct order_span){range->from, range->to}) ||
+                      order_span_is_empty(query->keys) || order_span_is_empty(query->span);
+}
+
 static int read_range(struct query *query, const struct quoit_query *asked)
 {
     struct slice prefix = slice_of(asked->prefix, asked->prefix_len);
@@ -47,9 +56,7 @@ static int read_range(struct query *query, const struct quoit_query *asked)
         return r;
     query->range = range_copy(&range, query->bytes);
     query->keys = order_span_copy(keys, &query->keys_bytes);
-    query->span = order_span_of(query->bucket, range.prefix, keys, &query->span_bytes);
-    query->is_empty = order_span_is_empty((struct order_span){range.from, range.to}) ||
-                      order_span_is_empty(keys) || order_span_is_empty(query->span);
+    find_span(query);
     return 0;
 }
 
@@ -99,13 +106,18 @@ static int read_token(struct query *query, const char *text, const char **ret_wh
     return 0;
 }
 
+static int begin_token(struct query *query)
+{
+    return query_has_pieces(query) ? pieces_add(&query->token.pieces, query->span, NULL) : 0;
+}
+
 int query_init(struct query *query, const struct quoit_query *theirs, uint32_t bucket,
                const char **ret_why)
 {
     struct quoit_query asked;
     int r;
 
-    *query = (struct query){.bucket = bucket ? bucket : BUCKET_DEFAULT};
+    *query = (struct query){.bucket = bucket ? bucket_plain_id(bucket) : BUCKET_DEFAULT};
     if (!theirs || !sized_valid(theirs))
         return wrong(ret_why, WIRE_MALFORMED "the size of struct quoit_query was not set");
     if (!sized_read(&asked, sizeof(asked), theirs))
@@ -127,7 +139,18 @@ int query_init(struct query *query, const struct quoit_query *theirs, uint32_t b
     query->token.query_hash = hash_query(query);
     if (asked.page)
         return read_token(query, asked.page, ret_why);
-    return query_has_pieces(query) ? pieces_add(&query->token.pieces, query->span, NULL) : 0;
+    return begin_token(query);
+}
+
+int query_move(struct query *query, uint32_t bucket)
+{
+    if (query->has_token || range_check_in(bucket, &query->range) < 0)
+        return -ERR_SWITCHED;
+    query->bucket = bucket;
+    find_span(query);
+    page_token_deinit(&query->token);
+    query->token = (struct page_token){.query_hash = hash_query(query)};
+    return begin_token(query);
 }
 
 void query_deinit(struct query *query)

@@ -34,6 +34,9 @@ static inline bool query_has_pieces(const struct query *query)
  * sentence. query_deinit accepts a query that has failed. */
 int query_init(struct query *query, const struct quoit_query *theirs, uint32_t bucket,
                const char **ret_why);
+/* Makes it the same query of another bucket. 0, -ERR_NO_MEMORY, or -ERR_SWITCHED: it has a token,
+ * or does not fit that bucket, and is unchanged. */
+int query_move(struct query *query, uint32_t bucket);
 void query_deinit(struct query *query);
 
 #endif

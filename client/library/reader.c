@@ -52,7 +52,13 @@ int reader_new(struct quoit *q, const struct quoit_query *query,
     r->options.level = o.level ? o.level : q->config.level;
     r->options.timeout_ms = o.timeout_ms ? o.timeout_ms : q->config.timeout_ms;
     r->tell_ms = client_uv_clock() + READER_TELL_MS;
-    e = query_init(&r->query, query, o.bucket, ret_why);
+    r->options.bucket = kinds_follow(&q->session.kinds, o.bucket);
+    e = query_init(&r->query, query, r->options.bucket, ret_why);
+    if (e == -ERR_BAD_REQUEST && r->options.bucket != o.bucket) {
+        query_deinit(&r->query); /* if it fits only the retired bucket, a node names the cause */
+        r->options.bucket = o.bucket;
+        e = query_init(&r->query, query, o.bucket, ret_why);
+    }
     if (e == 0 && !token_fits(r)) {
         *ret_why = OTHER_CLUSTER;
         e = -ERR_BAD_REQUEST;
@@ -84,8 +90,6 @@ struct walk_config reader_config(const struct reader *r)
 
     return (struct walk_config){.range = r->query.range,
                                 .keys = r->query.keys,
-                                .scheme = bucket_scheme(r->query.bucket),
-                                .pieces = query_has_pieces(&r->query) ? &r->pieces : NULL,
                                 .limit = r->query.limit,
                                 .deadline_ms =
                                     ms && ms < WALK_NEVER - now_ms ? now_ms + ms : WALK_NEVER,
@@ -145,8 +149,12 @@ static int begin(struct reader *r)
 
 int reader_start(struct reader *r, const struct walk_config *config)
 {
+    struct walk_config ours = *config;
+
+    ours.scheme = bucket_scheme(r->query.bucket);
+    ours.pieces = query_has_pieces(&r->query) ? &r->pieces : NULL;
     walk_deinit(&r->walk);
-    walk_init(&r->walk, config);
+    walk_init(&r->walk, &ours);
     r->ring = READER_RING_NEEDED;
     return begin(r);
 }
@@ -169,7 +177,8 @@ static void take_ring(const struct session_done *done)
 
     r->ring = READER_RING_SETTLED;
     check_token(r);
-    if (e == 0)
+    /* A page tells whether a bucket without a map was switched before it was dropped. */
+    if (e == 0 || e == -ERR_UNKNOWN_BUCKET)
         e = begin(r);
     if (e < 0)
         walk_stop(&r->walk, e, done->text);
@@ -195,6 +204,7 @@ int reader_submit(struct reader *r, struct session_request *req)
     req->wire.level = (enum wire_level)r->options.level;
     req->timeout_ms = r->options.timeout_ms;
     req->lane = r->options.lane;
+    req->flags |= SESSION_FIXED;
     req->wire.trace_id = r->trace_id;
     req->wire.key.bucket = r->options.bucket;
     return session_submit(&r->q->session, client_uv_clock(), req);
@@ -273,10 +283,33 @@ void reader_poll(struct reader *r, uint64_t wait_ms)
     patience_poll(&r->walk.patience, client_uv_clock(), false);
 }
 
+/* After SWITCHED a query begins anew in the successor, unless it has given or deleted anything:
+ * positions in the one say nothing about the other. */
+static void follow_switch(struct reader *r)
+{
+    uint32_t bucket = kinds_follow(&r->q->session.kinds, r->options.bucket);
+    int e;
+
+    if (bucket == r->options.bucket || r->walk.n_records > 0 || r->walk.config.lost ||
+        r->is_stopped)
+        return;
+    e = query_move(&r->query, bucket);
+    if (e == -ERR_SWITCHED)
+        return;
+    session_withdraw(&r->q->session, r);
+    r->options.bucket = bucket;
+    pieces_deinit(&r->pieces);
+    r->pieces = (struct pieces){0};
+    if (reader_start(r, &r->walk.config) < 0 || e < 0)
+        walk_stop(&r->walk, -ERR_NO_MEMORY, (struct slice){0});
+}
+
 enum walk_step reader_advance(struct reader *r)
 {
     enum walk_step step = WALK_END;
 
+    if (r->walk.stop_code == -ERR_SWITCHED)
+        follow_switch(r);
     if (!r->query.is_empty && !r->refusal)
         step = walk_advance(&r->walk, client_uv_clock());
     if (step == WALK_END)

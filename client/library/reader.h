@@ -49,7 +49,8 @@ int reader_new(struct quoit *q, const struct quoit_query *query,
                const struct quoit_options *options, struct reader **ret, const char **ret_why);
 void reader_free(struct reader *r); /* accepts NULL */
 
-/* What the query says about its walk; `gives` is left to the caller. */
+/* What the query says about its walk; `gives` is left to the caller, and what depends on the
+ * bucket to reader_start. */
 struct walk_config reader_config(const struct reader *r);
 /* Sets up the first walk, or another one after WALK_END. 0 or -ERR_NO_MEMORY. */
 int reader_start(struct reader *r, const struct walk_config *config);

@@ -8,7 +8,6 @@
 
 #include "client/library/session_slot.h"
 #include "proto/tls/secret.h"
-#include "proto/wire_copy.h"
 
 /* ---- lists of slots ---------------------------------------------------------------------- */
 
@@ -362,57 +361,6 @@ static int request_check(const struct wire_request *req)
     return r;
 }
 
-static void copy_request(struct copier *c, struct wire_request *req)
-{
-    wire_request_copy(c, req);
-    if (req->op != OP_TXN)
-        return;
-    copier_slice(c, &req->key.partition); /* it is not sent, but chooses the node */
-    copier_slice(c, &req->key.sort);
-}
-
-static int slot_fill(struct session *s, struct session_slot *r, const struct session_request *req)
-{
-    size_t lent = req->flags & SESSION_LENT ? req->wire.value.len : 0;
-    struct copier c = {0};
-
-    r->wire = req->wire;
-    r->wire.value.len -= lent; /* the copier leaves an empty slice where it is */
-    copy_request(&c, &r->wire);
-    if (spares_reserve(&s->spares, &r->bytes, c.len) < 0)
-        return -ERR_NO_MEMORY;
-    c = (struct copier){.at = r->bytes.data};
-    copy_request(&c, &r->wire);
-    r->wire.value.len += lent;
-    r->bytes.len = c.len;
-    r->size = c.len + lent;
-    r->change = op_changes_cluster(&r->wire);
-    r->flags = req->flags;
-    r->lane = req->lane;
-    r->sender = req->sender;
-    r->callback = req->callback;
-    r->take = req->take;
-    r->ctx = req->ctx;
-    r->told = req->told;
-    return 0;
-}
-
-static void slot_reset(struct session_slot *r, uint64_t now_ms, uint32_t timeout_ms)
-{
-    r->lost = r->late = r->delayed = r->wide = r->has_token = false;
-    r->is_strong = r->is_anew = false;
-    r->attempts = r->no_quorum = r->n_terms = r->n_unknown = 0;
-    r->named.hlc = 0;
-    r->conn = r->avoid = POOL_NONE;
-    r->code = 0;
-    r->item = 0;
-    r->until = r->above = r->needs = 0;
-    r->limit = r->actual = 0;
-    r->text[0] = '\0';
-    r->timeout_ms = timeout_ms;
-    r->deadline_ms = now_ms + timeout_ms;
-}
-
 /* Returns the slot freed last, or POOL_NONE if all are taken. That slot still has its buffer, and
  * slots beyond the peak number of requests stay untouched. */
 static uint32_t slot_find(struct session *s)
@@ -497,6 +445,7 @@ int session_submit(struct session *s, uint64_t now_ms, const struct session_requ
     const struct wire_request *wire = &req->wire;
     size_t bytes =
         wire->op == OP_TXN ? wire_txn_bytes(&wire->u.txn) : wire_request_value_bytes(wire);
+    uint32_t bucket = bucket_plain_id(kinds_follow(&s->kinds, wire->key.bucket));
     int e = request_check(wire);
 
     if (e < 0)
@@ -506,7 +455,7 @@ int session_submit(struct session *s, uint64_t now_ms, const struct session_requ
     if (!session_has_room(s, wire->key.partition.len + bytes))
         return -ERR_FULL;
     if (!s->route && (wire->op == OP_PUT || wire->op == OP_DELETE) &&
-        kinds_find(&s->kinds, wire->key.bucket) == KINDS_NOT_KNOWN)
+        kinds_find(&s->kinds, bucket) == KINDS_NOT_KNOWN)
         session_ring_want(s, now_ms); /* it tells whether the write can be repeated */
     s->n_pending++;
     e = submit(s, now_ms, req);
@@ -516,8 +465,8 @@ int session_submit(struct session *s, uint64_t now_ms, const struct session_requ
     }
     if (!s->route && ++s->n_submitted >= SESSION_ROUTE_AFTER)
         session_ring_want(s, now_ms);
-    else if (bucket_is_own(wire->key.bucket) && s->route && wire->op != OP_MAP)
-        map_want(s, now_ms, wire->key.bucket);
+    else if (bucket_is_own(bucket) && s->route && wire->op != OP_MAP)
+        map_want(s, now_ms, bucket);
     return 0;
 }
 

@@ -29,6 +29,8 @@
  *
  * A write to a strong bucket is always retried, by other rules: session_strong.c has them.
  *
+ * After a bucket's switch, a request goes to the successor: session_switch.c.
+ *
  * Logins, and nodes that refuse a certificate or password: session_login.c.
  *
  * A request's id on the wire is generation << 32 | slot. Each attempt raises the generation, so a
@@ -118,6 +120,8 @@
     "that user"
 #define SESSION_OTHER_CLUSTER                                                                      \
     "this transaction was sent to another cluster: ask one of that cluster's nodes"
+#define SESSION_TWO_RETIRED                                                                        \
+    "a transaction may name only one retired bucket, and that by one id: look the names up again"
 #define SESSION_NO_LEADER "the partition has had no steady leader in time; nothing was written"
 #define SESSION_STOPPED "the call was stopped"
 #define SESSION_WAIT_FOREVER UINT64_MAX
@@ -143,7 +147,8 @@ enum session_flag {
     SESSION_PATIENT = 1 << 19,      /* NO_QUORUM: retried until the time-out */
     SESSION_SECRET = 1 << 20,       /* for private connections only; its bytes are wiped */
     SESSION_OWN_PASSWORD = 1 << 21, /* it changes the password to that of login_begin_change */
-    SESSION_LENT = 1 << 22 /* its value is not copied: it stays as it is until the request ends */
+    SESSION_LENT = 1 << 22, /* its value is not copied: it stays as it is until the request ends */
+    SESSION_FIXED = 1 << 23 /* it does not follow its bucket's name after a switch */
 };
 
 struct session_done;
@@ -254,7 +259,7 @@ bool session_has_room(const struct session *s, size_t bytes);
 
 /* ---- events ---- */
 /* Copies the request. 0, -ERR_FULL, -ERR_CLOSED, -ERR_NO_MEMORY, -ERR_KEY_EMPTY, -ERR_KEY_TOO_LARGE
- * or -ERR_VALUE_TOO_LARGE. */
+ * or -ERR_VALUE_TOO_LARGE; -ERR_BAD_REQUEST for SESSION_TWO_RETIRED. */
 int session_submit(struct session *s, uint64_t now_ms, const struct session_request *req);
 /* Forgets the requests of this owner, which have a `take`. It is not called, and their replies are
  * ignored. */

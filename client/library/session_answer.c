@@ -450,6 +450,10 @@ int session_answer(struct session *s, uint64_t now_ms, uint32_t conn,
     if (r->state != SLOT_FLIGHT || r->conn != conn || r->generation != (uint32_t)(res->id >> 32))
         return 0; /* reply to an abandoned attempt */
     c->answer_ms = now_ms - r->sent_ms;
+    if (res->error.code == ERR_SWITCHED) {
+        switch_refused(s, now_ms, r, res);
+        return 0;
+    }
     if (res->error.code) {
         answer_refused(s, now_ms, r, &res->error);
         return 0;

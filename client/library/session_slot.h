@@ -161,6 +161,21 @@ bool session_start_others(struct session *s, struct session_slot *r, uint64_t no
 /* session.c: notes that connection `conn` has an action to hand out. */
 void session_mark(struct session *s, uint32_t conn);
 
+/* ---- session_fill.c ---- */
+
+/* Copies the request. 0, -ERR_NO_MEMORY or -ERR_BAD_REQUEST. */
+int slot_fill(struct session *s, struct session_slot *r, const struct session_request *req);
+/* Makes the slot one that has had no attempt. */
+void slot_reset(struct session_slot *r, uint64_t now_ms, uint32_t timeout_ms);
+
+/* ---- session_switch.c: buckets whose names have passed to copies ---- */
+
+/* Turns the program's ids into those to send. -ERR_BAD_REQUEST: one request cannot say that. */
+int switch_aim(const struct session *s, struct session_slot *r);
+/* Sends a request that was refused with SWITCHED to the successor, or fails it. */
+void switch_refused(struct session *s, uint64_t now_ms, struct session_slot *r,
+                    const struct wire_response *res);
+
 /* ---- session_login.c: logins, and nodes that refuse them ---- */
 
 /* The node has answered the Hello: brings the connection up, or begins its login. */

@@ -17,6 +17,12 @@ const char *const *status_texts(struct arena *arena, const struct slice *from, s
 struct quoit_bucket status_bucket(struct arena *arena, const struct bucket *from, bool *ok);
 /* NULL for a bucket on the shared ring. */
 const struct quoit_policy *status_policy(struct arena *arena, const struct bucket *from, bool *ok);
+/* The id that a program gets for a bucket's name. */
+static inline uint32_t status_request_id(uint32_t id, const struct bucket *successor)
+{
+    return successor ? id | BUCKET_ITSELF : id;
+}
+
 /* `successor`: the bucket that has its name now, or NULL. */
 const struct quoit_bucket_state *status_state(struct arena *arena, const struct bucket *from,
                                               const struct bucket *successor, bool *ok);

@@ -105,7 +105,8 @@ int txn_read_item(struct quoit *q, const struct quoit_item *item, uint32_t bucke
         return refuse_bytes(q, out.value.len);
     if (out.update.if_value.len > LIMIT_TXN_BYTES)
         return refuse_bytes(q, out.update.if_value.len);
-    if (kinds_find(&q->session.kinds, out.key.bucket) == KINDS_OTHER)
+    if (kinds_find(&q->session.kinds, kinds_follow(&q->session.kinds, out.key.bucket)) ==
+        KINDS_OTHER)
         return refuse(q, -ERR_NOT_STRONG,
                       "a transaction needs strong buckets: make one with "
                       "`quoit admin bucket create NAME --kind strong`");

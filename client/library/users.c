@@ -86,7 +86,7 @@ static const char *read_role(const struct quoit_access_change *from, struct user
         const struct quoit_grant *grant = &from->grants[i];
 
         to->grants[i] = (struct wire_grant){.rights = grant->rights,
-                                            .bucket = grant->bucket,
+                                            .bucket = bucket_plain_id(grant->bucket),
                                             .prefix = slice_of(grant->prefix, grant->prefix_len)};
     }
     to->wire.role.grants = to->grants;

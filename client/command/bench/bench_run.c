@@ -437,7 +437,7 @@ static int check_strong(const struct cli *cli)
 
     quoit_buckets(cli->q, QUOIT_BUCKET_LIST, NULL, &told, NULL, NULL);
     for (size_t i = 0; i < told.n_buckets; i++) {
-        if (told.buckets[i].id == id && told.buckets[i].kind == QUOIT_BUCKET_LWW) {
+        if (told.states[i]->request_id == id && told.buckets[i].kind == QUOIT_BUCKET_LWW) {
             report_not_strong(cli, "bench --write");
             return CLI_ERROR;
         }

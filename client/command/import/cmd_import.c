@@ -454,7 +454,7 @@ static int look_at_bucket(struct import *im)
     if (quoit_buckets(im->sender.q, QUOIT_BUCKET_FIND, &bucket, &told, &cli_at_once, &r) < 0)
         return report_request(im->cli, "import", &r);
     for (size_t i = 0; i < told.n_buckets; i++) {
-        if (told.buckets[i].id == im->cli->bucket)
+        if (told.states[i]->request_id == im->cli->bucket)
             im->is_strong = told.buckets[i].kind == QUOIT_BUCKET_STRONG;
     }
     if (im->is_strong && !im->cli->quiet && may_have_records(im))

@@ -253,7 +253,7 @@ static void the_number_of_buckets_is_limited(void **state)
 static void ids_do_not_wrap(void **state)
 {
     begin(LEVEL_BUCKETS);
-    rig.ring.next_bucket = (1u << BUCKET_NUMBER_BITS) - 1;
+    rig.ring.next_bucket = BUCKET_ITSELF - 1;
     change(BUCKET_CREATE, "last", 0);
     assert_int_equal(order(BUCKET_CREATE, "more", 0), -ERR_REFUSED);
     change(BUCKET_DROP, "last", 0);
