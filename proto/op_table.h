@@ -50,7 +50,8 @@ enum op_access {
     X(BUCKET, "bucket", BUCKET, ADMIN, DEFINITIONS, BUCKETS, req->u.bucket.order > BUCKET_FIND)    \
     X(UPDATE, "update", UPDATE, WORKER, WRITES_KEY, STRONG, false)                                 \
     X(LOGIN, "login", LOGIN, DOOR, NO_RECORD, ACCESS, false)                                       \
-    X(ACCESS, "access", ACCESS, ADMIN, DEFINITIONS, ACCESS, req->u.access->order != ACCESS_LIST)   \
+    X(ACCESS, "access", ACCESS, ADMIN, DEFINITIONS, ACCESS,                                        \
+      !access_order_lists(req->u.access->order))                                                   \
     X(JOIN, "join", JOIN, ADMIN, NO_RECORD, ACCESS, true)                                          \
     X(MAP, "map", MAP, ADMIN, DEFINITIONS, PARTITIONS, false)                                      \
     X(ACTIVITY, "activity", ACTIVITY, ADMIN, DEFINITIONS, PARTITIONS, false)                       \

@@ -1,6 +1,7 @@
 /* wire_access: the access value, and the users, roles, keys and tokens in it.
  *
- * Salts, hashes, locks and parcels are marked @secret in the schema, so no result carries them.
+ * Salts, hashes, locks and parcels are marked @secret in the schema, so no message of a result
+ * carries them. Only ACCESS_LIST_HASHES tells salts and hashes, in a field of its own.
  *
  * What a node reads, a stored value or an order, is checked strictly. What a client reads may come
  * from a later version: there only lengths and names are checked.

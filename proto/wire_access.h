@@ -3,6 +3,7 @@
 #ifndef QUOIT_PROTO_WIRE_ACCESS_H
 #define QUOIT_PROTO_WIRE_ACCESS_H
 
+#include "proto/enums.wire.h"
 #include "proto/identity.h"
 
 /* Limits of the access value. It travels in every ring, so all of it must fit ACCESS_BYTES_MAX. */
@@ -23,6 +24,7 @@
 
 #define ACCESS_SALT_BYTES 16u
 #define ACCESS_SECRET_BYTES 32u
+#define ACCESS_HASH_BYTES (ACCESS_SALT_BYTES + ACCESS_SECRET_BYTES) /* both, as a list tells them */
 /* scrypt with N = 2^14, r = 8, p = 1: a check takes about 50 ms and 16 MiB. */
 #define ACCESS_PASSWORD_COST 14u
 
@@ -45,6 +47,11 @@ static inline bool access_secret_is_zero(const uint8_t secret[ACCESS_SECRET_BYTE
     for (size_t i = 0; i < ACCESS_SECRET_BYTES; i++)
         bits |= secret[i];
     return bits == 0;
+}
+
+static inline bool access_order_lists(enum wire_access_order order)
+{
+    return order == ACCESS_LIST || order == ACCESS_LIST_HASHES;
 }
 
 struct wire_access;

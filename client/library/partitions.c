@@ -51,6 +51,22 @@ static const struct slice *read_bounds(const struct quoit_bytes *from, size_t n,
     return list;
 }
 
+static const struct wire_piece *read_pieces(const struct quoit_layout *l, struct arena *arena)
+{
+    struct wire_piece *list = arena_alloc(arena, (l->n_intervals + 1) * sizeof(*list));
+
+    for (size_t i = 0; list && i < l->n_intervals; i++) {
+        const struct quoit_interval *v = l->intervals[i];
+
+        list[i] = (struct wire_piece){.low = slice_of_bytes(v->low),
+                                      .closed = v->is_closed,
+                                      .tag = slice_of_text(v->tag),
+                                      .replicas = v->n_replicas,
+                                      .is_auto = v->is_auto};
+    }
+    return list;
+}
+
 int partitions_read_policy(const struct quoit_policy *theirs, struct wire_policy *ret,
                            const char **ret_why)
 {
@@ -81,11 +97,12 @@ int partitions_read_layout(const struct quoit_layout *theirs, struct arena *aren
 
     if (theirs && (!sized_valid(theirs) || !sized_read(&l, sizeof(l), theirs)))
         return wrong(WRONG_SIZE("quoit_layout"), ret_why);
-    if (l.n_at > LIMIT_PARTITIONS_MAX || l.n_listed > LIMIT_PARTITIONS_MAX)
+    if (l.n_at > LIMIT_PARTITIONS_MAX || l.n_listed > LIMIT_PARTITIONS_MAX ||
+        l.n_intervals > LIMIT_BOUNDS_MAX)
         return wrong(TOO_MANY_BOUNDS, ret_why);
     if (l.scheme == QUOIT_SCHEME_SHARED)
         return l.n_at || l.n_listed || l.is_only_listed || l.n_parts || l.n_replicas || l.tag ||
-                       l.policy
+                       l.policy || l.n_intervals
                    ? wrong("bounds, parts, replicas, a tag and a policy need a scheme: range, list "
                            "or hash",
                            ret_why)
@@ -104,11 +121,13 @@ int partitions_read_layout(const struct quoit_layout *theirs, struct arena *aren
                                .parts = l.n_parts,
                                .only_listed = l.is_only_listed,
                                .replicas = l.n_replicas,
-                               .tag = slice_of_text(l.tag)};
+                               .tag = slice_of_text(l.tag),
+                               .pieces = read_pieces(&l, arena),
+                               .n_pieces = l.n_intervals};
     ret->order = BUCKET_CREATE_OWN;
     ret->layout = to;
     ret->bucket.policy = l.policy ? policy : NULL;
-    return to->at && to->listed ? 0 : -ERR_NO_MEMORY;
+    return to->at && to->listed && to->pieces ? 0 : -ERR_NO_MEMORY;
 }
 
 static int read_edit(const struct quoit_edit *e, struct arena *arena, struct wire_change *ret)

@@ -266,6 +266,8 @@ static const char *why_unsupported(const struct session_slot *r)
         return SESSION_NO_TXNS;
     if (since == LEVEL_STRONG)
         return SESSION_NO_UPDATES;
+    if (req->op == OP_ACCESS && r->flags & SESSION_SECRET && !r->change)
+        return LOGIN_NO_HASHES;
     if (since == LEVEL_ACCESS)
         return LOGIN_NO_USERS;
     if (req->op == OP_SCAN && req->u.scan.select)

@@ -14,8 +14,9 @@
 static_assert(QUOIT_PASSWORD_BYTES_MAX == ACCESS_PASSWORD_BYTES_MAX, "limit");
 static_assert(QUOIT_FINGERPRINT_BYTES == FINGERPRINT_BYTES, "size");
 static_assert(QUOIT_LOCK_BYTES == ACCESS_SECRET_BYTES, "size");
+static_assert(sizeof(struct quoit_password_hash) == sizeof(uint32_t) + ACCESS_HASH_BYTES, "size");
 /* NOLINTEND(misc-redundant-expression) */
-static_assert((int)QUOIT_ACCESS_TOKEN_DROP == ACCESS_TOKEN_DROP &&
+static_assert((int)QUOIT_ACCESS_LIST_HASHES == ACCESS_LIST_HASHES &&
                   (int)QUOIT_RIGHT_MONITOR == RIGHT_MONITOR &&
                   (int)QUOIT_LOGIN_BY_PASSWORD == LOGIN_BY_PASSWORD,
               "orders, rights and ways to log in");
@@ -50,20 +51,37 @@ const char *users_read_security(const struct quoit_security *theirs, struct quoi
     return ret->user && !users_is_password(ret->password) ? PASSWORD_RULE : NULL;
 }
 
+static const char *read_password(const struct quoit_access_change *from, struct users_order *to)
+{
+    struct wire_password *hashed = &to->wire.user.password;
+
+    if (from->password && from->hash)
+        return WIRE_MALFORMED "give a password or its hash, not both";
+    if (from->password && !users_is_password(from->password))
+        return WIRE_MALFORMED PASSWORD_RULE;
+    if (from->hash && from->hash->cost) {
+        hashed->cost = from->hash->cost;
+        memcpy(hashed->salt, from->hash->salt, sizeof(hashed->salt));
+        memcpy(hashed->hash, from->hash->hash, sizeof(hashed->hash));
+    }
+    to->password = text_of(from->password);
+    to->is_secret = from->password || hashed->cost;
+    return NULL;
+}
+
 static const char *read_user(const struct quoit_access_change *from, struct users_order *to)
 {
     enum wire_access_order order = to->wire.order;
     struct wire_user *user = &to->wire.user;
+    const char *why = NULL;
 
     user->name = text_of(from->name);
     if (order == ACCESS_USER_ADD || order == ACCESS_USER_LIMIT)
         user->connections = from->connections;
-    if ((order == ACCESS_USER_ADD || order == ACCESS_USER_PASSWORD) && from->password) {
-        if (!users_is_password(from->password))
-            return WIRE_MALFORMED PASSWORD_RULE;
-        to->password = slice_str(from->password);
-        to->is_secret = true;
-    }
+    if (order == ACCESS_USER_ADD || order == ACCESS_USER_PASSWORD)
+        why = read_password(from, to);
+    if (why)
+        return why;
     if (order != ACCESS_USER_ADD && order != ACCESS_USER_GRANT && order != ACCESS_USER_REVOKE)
         return NULL;
     if (from->n_roles > ACCESS_USER_ROLES_MAX)
@@ -111,9 +129,10 @@ const char *users_read_order(enum quoit_access_order order,
     struct quoit_access_change change;
 
     *ret = (struct users_order){.wire.order = (enum wire_access_order)order};
-    if ((int)order < 0 || order > QUOIT_ACCESS_TOKEN_DROP)
+    if ((int)order < 0 || order > QUOIT_ACCESS_LIST_HASHES)
         return WIRE_MALFORMED "no such action";
-    if (order == QUOIT_ACCESS_LIST)
+    ret->is_secret = order == QUOIT_ACCESS_LIST_HASHES;
+    if (access_order_lists(ret->wire.order))
         return NULL;
     if (!theirs || !sized_valid(theirs))
         return WIRE_MALFORMED "the size of struct quoit_access_change was not set";
@@ -208,6 +227,24 @@ static const struct quoit_user *fill_users(const struct wire_access *from, struc
     return to;
 }
 
+/* NULL also if the result has none, or not one for each user. */
+static const struct quoit_password_hash *fill_hashes(const struct wire_access_result *from,
+                                                     struct arena *arena, bool *ok)
+{
+    size_t n =
+        from->hashes.len == from->list->n_users * ACCESS_HASH_BYTES ? from->list->n_users : 0;
+    struct quoit_password_hash *to = list_of(arena, n, sizeof(*to), ok);
+
+    for (size_t i = 0; to && i < n; i++) {
+        const uint8_t *salt = from->hashes.data + i * ACCESS_HASH_BYTES;
+
+        to[i].cost = from->list->users[i].password.cost;
+        memcpy(to[i].salt, salt, sizeof(to[i].salt));
+        memcpy(to[i].hash, salt + sizeof(to[i].salt), sizeof(to[i].hash));
+    }
+    return to;
+}
+
 static const struct quoit_revoked *fill_revoked(const struct wire_access *from, struct arena *arena,
                                                 bool *ok)
 {
@@ -264,6 +301,7 @@ int users_fill_access(const struct wire_access_result *from, struct arena *arena
         ours.n_revoked = list->n_revoked;
         ours.tokens = fill_tokens(list, arena, &ok);
         ours.n_tokens = list->n_tokens;
+        ours.hashes = fill_hashes(from, arena, &ok);
     }
     if (!ok)
         return -ERR_NO_MEMORY;

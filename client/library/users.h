@@ -10,7 +10,7 @@
 struct users_order {
     struct wire_access_request wire;
     struct slice password; /* the new one; empty: none */
-    bool is_secret;        /* it has the hash of a password, or a parcel */
+    bool is_secret;        /* it has a parcel, or has or asks for hashes of passwords */
     struct slice roles[ACCESS_USER_ROLES_MAX];
     struct wire_grant grants[ACCESS_ROLE_GRANTS_MAX];
 };

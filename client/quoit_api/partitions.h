@@ -53,6 +53,8 @@ struct quoit_policy {
     const char *tag;
 };
 
+struct quoit_interval;
+
 /* The partitions of a new bucket. */
 struct quoit_layout {
     size_t size; /* sizeof(struct quoit_layout), set by the program */
@@ -66,6 +68,11 @@ struct quoit_layout {
     uint32_t n_replicas; /* 0: as many as the shared ring has */
     const char *tag;     /* only nodes with this tag hold the partitions; NULL: any node */
     const struct quoit_policy *policy; /* NULL: the defaults */
+    /* The whole map, in the place of all above but scheme and policy: ascending intervals as
+     * quoit_map tells them with details. Only low, is_closed, tag, n_replicas and is_auto are read.
+     * A time bucket then has just these periods, until the steward opens more. */
+    const struct quoit_interval *const *intervals;
+    size_t n_intervals;
 };
 
 /* Like quoit_buckets with QUOIT_BUCKET_CREATE, for a bucket of any scheme. -QUOIT_ERR_REFUSED also

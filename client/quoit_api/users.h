@@ -20,7 +20,15 @@ enum quoit_access_order {
     QUOIT_ACCESS_ROLE_REVOKE = 10,  /* grants */
     QUOIT_ACCESS_KEY_REVOKE = 11,   /* key, expires_ms; the name is for people: "user ann" */
     QUOIT_ACCESS_TOKEN_ADD = 12,    /* lock, parcel; the name is that of the joining node */
-    QUOIT_ACCESS_TOKEN_DROP = 13    /* nothing else */
+    QUOIT_ACCESS_TOKEN_DROP = 13,   /* nothing else */
+    QUOIT_ACCESS_LIST_HASHES = 14   /* like LIST, and tells `hashes` too; since 0.3.0 */
+};
+
+/* A password as the cluster keeps it: scrypt with N = 2^cost, r = 8, p = 1. */
+struct quoit_password_hash {
+    uint32_t cost; /* 0: there is no password */
+    uint8_t salt[16];
+    uint8_t hash[32];
 };
 
 struct quoit_access_change {
@@ -37,6 +45,7 @@ struct quoit_access_change {
     uint8_t lock[QUOIT_LOCK_BYTES];
     const void *parcel; /* sealed bytes that the joining node gets */
     size_t parcel_len;
+    const struct quoit_password_hash *hash; /* in the place of `password`; since 0.3.0 */
 };
 
 struct quoit_user {
@@ -59,8 +68,8 @@ struct quoit_join_token {
     bool is_used;
 };
 
-/* Only QUOIT_ACCESS_LIST fills the lists. They have all changes that were made through this handle,
- * and are valid until the next call with that action. */
+/* Only the two actions that list fill the lists. They have all changes that were made through this
+ * handle, and are valid until the next call with one of those actions. */
 struct quoit_access {
     size_t size;    /* sizeof(struct quoit_access), set by the program */
     uint64_t epoch; /* of the ring that has the lists, or the change */
@@ -72,6 +81,7 @@ struct quoit_access {
     size_t n_revoked;
     const struct quoit_join_token *tokens;
     size_t n_tokens;
+    const struct quoit_password_hash *hashes; /* [n_users]; NULL but after LIST_HASHES */
 };
 
 /* Lists or changes who may do what. Needs the right admin, but a user that has logged in by
@@ -81,12 +91,12 @@ struct quoit_access {
  * A new password is salted and hashed inside the call, which takes about 50 ms also in the
  * asynchronous form. Only the hash is sent.
  *
- * -QUOIT_ERR_TLS: the change has a password or a parcel, the handle has no TLS, and the node is not
- * on a loopback address. Nothing was sent.
+ * -QUOIT_ERR_TLS: the change has a password or a parcel, or hashes are asked for; the handle has no
+ * TLS; and the node is not on a loopback address. Nothing was sent.
  * -QUOIT_ERR_REFUSED: nothing was changed, and the text says why.
  * -QUOIT_ERR_LEVEL_LOW: a change needs cluster level 4; see the text.
  * -QUOIT_ERR_UNKNOWN_OUTCOME, of a change only: look with QUOIT_ACCESS_LIST, or give it again.
- * -QUOIT_ERR_UNSUPPORTED: the node is too old to have users.
+ * -QUOIT_ERR_UNSUPPORTED: the node is too old to have users, or to tell hashes.
  * -QUOIT_ERR_BAD_REQUEST: a name, grant or password is not valid, or a size was not set. */
 QUOIT_API int quoit_access_async(struct quoit *q, enum quoit_access_order order,
                                  const struct quoit_access_change *change,

@@ -332,6 +332,9 @@ PARTITIONS_OF_BUCKETS = [
     Row("bucket, create with a layout", ADMINS,
         lambda _: create_own(scheme=2, at=[b"m"], listed=[b"eu"], only_listed=False, parts=2,
                              replicas=1, tag=b"any")),
+    Row("bucket, create with a whole map", ADMINS, lambda _: create_own(scheme=1, pieces=[
+        {"closed": True}, {"low": b"g", "tag": b"any", "replicas": 1},
+        {"low": b"n", "is_auto": True}])),
     Row("plan, TAG", MONITORS, of_tags("TAG", False)),
     *(Row(f"plan, commit {kind}", ADMINS, of_tags(kind, True)) for kind in ("TAG", "UNTAG")),
     Row("plan, DROP", ADMINS,
@@ -398,6 +401,7 @@ ACCESS = [
     Row("who is logged in", LOGGED_IN, {"login": {}}),
     Row("login", ANYBODY, {"login": {"user": b"password", "password": PASSWORD.encode()}}),
     Row("access, list", ADMINS, access("LIST")),
+    Row("access, list with hashes", ADMINS, access("LIST_HASHES")),
     Row("user add", ADMINS, lambda _: access("USER_ADD", user={
         "name": new_name(), "roles": [b"admin"], "password": HASH, "connections": 5})),
     Row("user drop", ADMINS, of_a_new_user("USER_DROP")),

@@ -69,6 +69,7 @@ static int carry_out(struct access_edit *e, const struct access_order *order)
     case ACCESS_TOKEN_DROP:
         return access_drop_token(e, req->token.name);
     case ACCESS_LIST:
+    case ACCESS_LIST_HASHES:
         break;
     }
     return 0;
@@ -191,6 +192,25 @@ int access_exchange(struct wire_ring *ring, uint32_t a, uint32_t b, uint64_t id,
     arena_deinit(&own);
     buf_deinit(&packed);
     return to ? 0 : -ERR_NO_MEMORY;
+}
+
+int access_list_hashes(const struct wire_ring *ring, struct arena *arena, struct slice *ret)
+{
+    struct wire_access access;
+    int rc = wire_access_unpack(ring->access, arena, &access);
+    uint8_t *hashes = rc == 0 ? arena_alloc(arena, access.n_users * ACCESS_HASH_BYTES + 1) : NULL;
+
+    if (!hashes)
+        return rc < 0 ? rc : -ERR_NO_MEMORY;
+    for (size_t i = 0; i < access.n_users; i++) {
+        const struct wire_password *password = &access.users[i].password;
+
+        memcpy(hashes + i * ACCESS_HASH_BYTES, password->salt, ACCESS_SALT_BYTES);
+        memcpy(hashes + i * ACCESS_HASH_BYTES + ACCESS_SALT_BYTES, password->hash,
+               ACCESS_SECRET_BYTES);
+    }
+    *ret = slice_of(hashes, access.n_users * ACCESS_HASH_BYTES);
+    return 0;
 }
 
 int access_list(const struct wire_ring *ring, uint64_t wall_ms, struct arena *arena,

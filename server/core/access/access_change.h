@@ -20,7 +20,7 @@
 
 struct access_order {
     uint64_t id; /* random */
-    /* Checked as by wire_request_unpack, and not LIST. If is_join: only token.lock and used_by. */
+    /* Checked as by wire_request_unpack, and no list. If is_join: only token.lock and used_by. */
     struct wire_access_request request;
     bool is_join;
     /* The user that gives the order; empty: nobody is logged in. The door has checked its rights,
@@ -49,6 +49,8 @@ int access_exchange(struct wire_ring *ring, uint32_t a, uint32_t b, uint64_t id,
  * and grants for dropped buckets. *ret lies in the arena. 0 or -ERR_NO_MEMORY. */
 int access_list(const struct wire_ring *ring, uint64_t wall_ms, struct arena *arena,
                 struct wire_access *ret);
+/* The salt and the hash of each user of that list, in the arena. 0 or -ERR_NO_MEMORY. */
+int access_list_hashes(const struct wire_ring *ring, struct arena *arena, struct slice *ret);
 
 /* The token with this lock, or NULL. */
 const struct wire_join_token *access_find_token(const struct wire_access *access,

@@ -139,7 +139,7 @@ struct need rights_needed(const struct wire_request *req)
     case OP_BUCKET:
         return of_bucket(&req->u.bucket);
     case OP_ACCESS:
-        return of_cluster(RIGHT_ADMIN, req->u.access->order == ACCESS_LIST
+        return of_cluster(RIGHT_ADMIN, access_order_lists(req->u.access->order)
                                            ? "listing users and roles"
                                            : "changing users, roles or certificates");
     case OP_NONE:
@@ -227,6 +227,11 @@ bool rights_is_own_password(const struct wire_request *req, struct slice user)
 {
     return req->op == OP_ACCESS && req->u.access->order == ACCESS_USER_PASSWORD &&
            slice_equal(req->u.access->user.name, user);
+}
+
+bool rights_asks_for_hashes(const struct wire_request *req)
+{
+    return req->op == OP_ACCESS && req->u.access->order == ACCESS_LIST_HASHES;
 }
 
 bool rights_has_password(const struct wire_request *req)

@@ -44,5 +44,7 @@ int rights_readable(const struct access_user *u, const struct need *need, struct
 bool rights_is_own_password(const struct wire_request *req, struct slice user);
 /* True if the request holds a password, or a hash that one could be guessed from. */
 bool rights_has_password(const struct wire_request *req);
+/* True if the answer would carry the hashes of passwords. */
+bool rights_asks_for_hashes(const struct wire_request *req);
 
 #endif

@@ -280,6 +280,43 @@ static int list_cuts(const struct wire_layout *l, uint32_t bucket, struct arena 
     return 0;
 }
 
+static bool piece_is_sound(const struct wire_layout *l, size_t i, uint32_t bucket)
+{
+    struct slice low = l->pieces[i].low;
+
+    if (i == 0)
+        return low.len == 0;
+    return cuts_is_within((struct cut){.bucket = bucket, .low = l->pieces[i - 1].low}, low) &&
+           (l->scheme != SCHEME_HASH || low.data[0] == 0);
+}
+
+static int cuts_of_pieces(const struct wire_layout *l, uint32_t bucket, struct arena *arena,
+                          struct cuts *ret, char why[CUTS_WHY_BYTES])
+{
+    struct cuts map = {.bounds = arena_alloc(arena, l->n_pieces * sizeof(*map.bounds))};
+
+    if (!map.bounds)
+        return -ERR_NO_MEMORY;
+    if (l->n_at || l->n_listed || l->parts || l->only_listed || l->replicas || l->tag.len)
+        return cuts_refuse(why, "pieces name the whole map: leave the rest of the layout out");
+    for (size_t i = 0; i < l->n_pieces; i++) {
+        const struct wire_piece *p = &l->pieces[i];
+
+        if (!piece_is_sound(l, i, bucket))
+            return cuts_refuse(why,
+                               "`%s` is no bound of piece %zu: the first is empty, and the others "
+                               "are ascending order keys",
+                               cuts_show(p->low).s, i + 1);
+        cuts_add(&map, (struct wire_bound){.bucket = bucket,
+                                           .low = p->low,
+                                           .partition = p->closed ? 0 : CUTS_NEW,
+                                           .is_auto =
+                                               p->is_auto && !p->closed && i > 0 && !p[-1].closed});
+    }
+    *ret = map;
+    return 0;
+}
+
 int cuts_of_layout(const struct wire_layout *layout, uint32_t bucket, struct arena *arena,
                    struct cuts *ret, char why[CUTS_WHY_BYTES])
 {
@@ -289,8 +326,8 @@ int cuts_of_layout(const struct wire_layout *layout, uint32_t bucket, struct are
     struct cut *list;
     int r = check_layout(layout, why);
 
-    if (r < 0)
-        return r;
+    if (r < 0 || layout->n_pieces > 0)
+        return r < 0 ? r : cuts_of_pieces(layout, bucket, arena, ret, why);
     list = arena_alloc(arena, (n + 1) * sizeof(*list));
     map.bounds = arena_alloc(arena, (2 * n + 1 + (layout->n_listed + 1) * layout->parts) *
                                         sizeof(*map.bounds));

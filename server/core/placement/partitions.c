@@ -99,6 +99,17 @@ int partitions_drop(struct partitions_edit *e, struct cut cut)
 
 /* ---- rows that are born -------------------------------------------------------------------- */
 
+/* What the new rows of a map are like: all alike, or one for each CUTS_NEW in turn. */
+struct likes {
+    const struct wire_row *rows;
+    size_t n;
+};
+
+static const struct wire_row *like_at(struct likes likes, size_t n_before)
+{
+    return &likes.rows[likes.n > 1 ? n_before : 0];
+}
+
 /* The index of a free row in the least used band. It is a new row if none is free. */
 static size_t take_row(struct wire_ring *w, struct table *t, const uint32_t *n_in_band,
                        size_t *n_free)
@@ -121,11 +132,12 @@ static size_t take_row(struct wire_ring *w, struct table *t, const uint32_t *n_i
     return w->n_rows++;
 }
 
-/* Gives each CUTS_NEW of the map a row like `like`, without slots. */
-static void take_rows(struct wire_ring *w, struct table *t, struct cuts map, struct wire_row like)
+/* Gives each CUTS_NEW of the map a row, without slots. Behind a bound of the steward the area goes
+ * on, as after a split, so that both sides can be merged. */
+static void take_rows(struct wire_ring *w, struct table *t, struct cuts map, struct likes likes)
 {
     uint32_t n_in_band[ORDER_BANDS] = {0};
-    size_t n_free = 0;
+    size_t n_free = 0, n_taken = 0, n_passed[ORDER_BANDS] = {0};
 
     for (size_t i = 0; i < w->n_rows; i++) {
         n_in_band[t->rows[i].band] += t->rows[i].area != 0;
@@ -133,13 +145,19 @@ static void take_rows(struct wire_ring *w, struct table *t, struct cuts map, str
     }
     w->next_area += w->next_area == 0;
     for (struct wire_bound *b = map.bounds; b < map.bounds + map.n; b++) {
-        size_t i;
+        size_t n_rows = w->n_rows, i;
+        struct wire_row like;
+        uint32_t beside = 0;
 
         if (b->partition != CUTS_NEW)
             continue;
-        i = take_row(w, t, n_in_band, &n_free);
+        like = *like_at(likes, n_taken++);
+        if (b->is_auto)
+            beside = table_take_row(w, t, wire_own_row(w, b[-1].partition)->band, n_passed);
+        i = beside ? beside - wire_ring_n_shared(w) : take_row(w, t, n_in_band, &n_free);
+        n_free -= beside && i < n_rows;
         like.band = t->rows[i].band;
-        like.area = w->next_area++;
+        like.area = beside ? wire_own_row(w, b[-1].partition)->area : w->next_area++;
         like.open_epoch = like.cut_epoch = w->epoch;
         t->rows[i] = like;
         n_in_band[like.band]++;
@@ -149,8 +167,7 @@ static void take_rows(struct wire_ring *w, struct table *t, struct cuts map, str
 }
 
 /* Gives slots and a primary to the rows whose area is first_area or higher. */
-static int seat_rows(struct partitions_edit *e, struct table *t, uint32_t first_area,
-                     uint32_t n_seats)
+static int seat_rows(struct partitions_edit *e, struct table *t, uint32_t first_area)
 {
     struct wire_ring *w = e->ring;
     size_t n_flat = (size_t)w->n_partitions * w->n_slots;
@@ -168,9 +185,12 @@ static int seat_rows(struct partitions_edit *e, struct table *t, uint32_t first_
         s.table[k] = t->state[k] == SLOT_READY ? t->member[k] : SPREAD_NONE;
     spread_begin(&s);
     for (const struct wire_bound *b = w->bounds; b < w->bounds + w->n_bounds; b++) {
+        uint32_t n_seats;
+
         if (!b->partition || wire_own_row(w, b->partition)->area < first_area)
             continue;
         bucket = b->bucket;
+        n_seats = (uint32_t)count_seats(e, wire_own_row(w, b->partition)); /* take_map has asked */
         for (uint32_t slot = 0; slot < n_seats; slot++) {
             size_t at = (size_t)b->partition * w->n_slots + slot;
 
@@ -185,24 +205,30 @@ static int seat_rows(struct partitions_edit *e, struct table *t, uint32_t first_
     return 0;
 }
 
-static int take_map(struct partitions_edit *e, struct cuts map, struct wire_row like)
+static int take_map(struct partitions_edit *e, struct cuts map, struct likes likes)
 {
     uint32_t first_area = e->ring->next_area;
-    int n_seats = count_seats(e, &like), r;
+    int n_seats = 0, r;
     size_t n_new = 0;
     struct table t;
 
+    for (size_t i = 0; i < likes.n; i++) {
+        r = count_seats(e, &likes.rows[i]);
+        if (r < 0)
+            return r;
+        n_seats = r > n_seats ? r : n_seats;
+    }
     for (size_t i = 0; i < map.n; i++)
         n_new += map.bounds[i].partition == CUTS_NEW;
-    r = n_seats < 0 ? n_seats : table_check_limits(e, map, n_new);
+    r = table_check_limits(e, map, n_new);
     if (r == 0)
         r = table_own(e, n_new, (uint32_t)n_seats, &t);
     if (r != 0)
         return r;
-    take_rows(e->ring, &t, map, like);
+    take_rows(e->ring, &t, map, likes);
     e->ring->bounds = map.bounds;
     e->ring->n_bounds = map.n;
-    return seat_rows(e, &t, first_area, (uint32_t)n_seats);
+    return seat_rows(e, &t, first_area);
 }
 
 /* What is to be opened. */
@@ -271,7 +297,9 @@ static int open_cuts(struct partitions_edit *e, const struct opening *o)
                 break; /* this cut goes on behind the closed interval */
         }
     }
-    return r < 0 ? r : take_map(e, map, o->like);
+    if (r < 0)
+        return r;
+    return take_map(e, map, (struct likes){&o->like, 1});
 }
 
 static int open_keys(struct partitions_edit *e, struct cut cut, const struct wire_change *change,
@@ -300,12 +328,26 @@ int partitions_open(struct partitions_edit *e, struct cut cut, const struct wire
 /* ---- buckets ------------------------------------------------------------------------------- */
 
 static int read_layout(struct partitions_edit *e, const struct wire_layout *layout, uint32_t bucket,
-                       struct cuts *ret_map, struct wire_row *ret_like)
+                       struct cuts *ret_map, struct likes *ret_likes)
 {
-    int r = cuts_of_layout(layout, bucket, e->arena, ret_map, e->why);
+    const struct wire_policy *p = cuts_policy(e->ring, bucket);
+    struct wire_row *rows = table_zeroed(e->arena, layout->n_pieces + 1, sizeof(*rows));
+    int r = rows ? cuts_of_layout(layout, bucket, e->arena, ret_map, e->why) : -ERR_NO_MEMORY;
 
-    *ret_like = (struct wire_row){0};
-    return r < 0 ? r : take_wishes(e, layout->tag, layout->replicas, ret_like);
+    *ret_likes = (struct likes){rows, layout->n_pieces == 0};
+    if (r < 0 || layout->n_pieces == 0)
+        return r < 0 ? r : take_wishes(e, layout->tag, layout->replicas, rows);
+    for (size_t i = 0; i < layout->n_pieces && r == 0; i++) {
+        const struct wire_piece *piece = &layout->pieces[i];
+        struct wire_row *row = &rows[ret_likes->n];
+
+        if (piece->closed)
+            continue;
+        r = take_wishes(e, piece->tag, piece->replicas, row);
+        row->is_warm = p->every && slice_equal(row->tag, p->tag);
+        ret_likes->n++;
+    }
+    return r == 0 && p->every ? periods_check_map(p->every, *ret_map, e->why) : r;
 }
 
 /* A time bucket begins as one closed interval. Nobody knows it yet, so its periods need not
@@ -324,11 +366,11 @@ static int create(struct partitions_edit *e, const struct wire_layout *layout, u
 {
     const struct wire_layout closed = {.scheme = SCHEME_LIST, .only_listed = true};
     const struct wire_ring *w = e->ring;
-    bool is_timed = cuts_policy(w, bucket)->every != PERIOD_NONE;
+    bool is_timed = cuts_policy(w, bucket)->every != PERIOD_NONE, has_map = layout->n_pieces > 0;
     struct cuts own, map = {0};
-    struct wire_row like;
+    struct likes likes;
     size_t at = 0;
-    int r = read_layout(e, is_timed ? &closed : layout, bucket, &own, &like);
+    int r = read_layout(e, is_timed && !has_map ? &closed : layout, bucket, &own, &likes);
 
     if (r < 0)
         return r;
@@ -341,8 +383,8 @@ static int create(struct partitions_edit *e, const struct wire_layout *layout, u
         cuts_add(&map, own.bounds[i]);
     while (at < w->n_bounds)
         cuts_add(&map, w->bounds[at++]);
-    if (!is_timed)
-        return take_map(e, map, like);
+    if (!is_timed || has_map)
+        return take_map(e, map, likes);
     e->ring->bounds = map.bounds;
     e->ring->n_bounds = map.n;
     return create_timed(e, bucket);
@@ -377,19 +419,26 @@ static int judge_taken(struct partitions_edit *e, const struct wire_bucket_reque
 {
     const struct wire_ring *w = e->ring;
     uint32_t bucket = w->buckets[wire_ring_find_bucket(w, order->bucket.name)];
-    size_t at, end = cuts_find(w, (struct cut){.bucket = bucket}, &at), n = 0;
-    struct wire_row like;
+    size_t at, end = cuts_find(w, (struct cut){.bucket = bucket}, &at), n_open = 0;
+    struct likes likes;
     struct cuts map;
     bool is_same = true;
     int r;
 
     if (cuts_policy(w, bucket)->every)
         return 0;
-    r = read_layout(e, order->layout, bucket, &map, &like);
-    for (; r == 0 && is_same && at < end; at++)
-        if (!w->bounds[at].is_auto)
-            is_same = n < map.n && is_as_laid_out(w, &w->bounds[at], &map.bounds[n++], &like);
-    if (r < 0 || (is_same && n == map.n))
+    r = read_layout(e, order->layout, bucket, &map, &likes);
+    for (size_t i = 0; r == 0 && is_same && i < map.n; i++) {
+        const struct wire_row *like = like_at(likes, n_open);
+
+        n_open += map.bounds[i].partition != 0;
+        if (map.bounds[i].is_auto)
+            continue;
+        is_same = at < end && is_as_laid_out(w, &w->bounds[at++], &map.bounds[i], like);
+        while (at < end && w->bounds[at].is_auto)
+            at++;
+    }
+    if (r < 0 || (is_same && at == end))
         return r;
     return cuts_refuse(e->why,
                        "a bucket of this name exists, with other partitions: `quoit admin "

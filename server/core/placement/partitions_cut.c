@@ -91,23 +91,6 @@ bool partitions_has_row(const struct wire_ring *ring, uint32_t band, size_t n)
     return n_left >= n;
 }
 
-/* A free row of the band, or a new one. 0: the table is full. */
-static uint32_t take_row(struct splitting *s, uint32_t band)
-{
-    struct wire_ring *w = s->e->ring;
-    size_t *i = &s->n_passed[band];
-
-    while (*i < w->n_rows && (s->t.rows[*i].area || s->t.rows[*i].band != band))
-        ++*i;
-    if (*i == w->n_rows && w->n_partitions == LIMIT_PARTITIONS_MAX)
-        return 0;
-    if (*i == w->n_rows) {
-        s->t.rows[w->n_rows++].band = band;
-        w->n_partitions++;
-    }
-    return wire_ring_n_shared(w) + (uint32_t)(*i)++;
-}
-
 /* The next slot after the primary of the partition, on a member that is up if there is one. */
 static uint32_t next_primary(const struct splitting *s, uint32_t partition)
 {
@@ -134,7 +117,7 @@ static int divide(struct splitting *s, struct wire_bound *parts, size_t n)
     uint32_t whole = parts[0].partition, fence = w->fence[whole];
 
     for (size_t i = 1; i < n; i++) {
-        parts[i].partition = take_row(s, wire_own_row(w, whole)->band);
+        parts[i].partition = table_take_row(w, &s->t, wire_own_row(w, whole)->band, s->n_passed);
         if (parts[i].partition == 0)
             return cuts_refuse(s->e->why,
                                "a cluster has at most %u partitions: ask for fewer, or merge some "

@@ -18,6 +18,10 @@ struct wire_row *table_own_rows(struct partitions_edit *e, size_t n_more);
 /* Copies the table, with room for more rows, and with at least n_slots columns. */
 int table_own(struct partitions_edit *e, size_t n_more, uint32_t n_slots, struct table *t);
 uint32_t table_count_slots(const struct wire_ring *ring, uint32_t partition);
+/* The partition of a free row of the band, or of a new one. 0: the table is full. n_passed, zeroed
+ * at first, counts the rows among which each band has no free one. */
+uint32_t table_take_row(struct wire_ring *w, struct table *t, uint32_t band,
+                        size_t n_passed[ORDER_BANDS]);
 void table_free_row(struct wire_ring *w, struct table *t, uint32_t partition);
 /* Removes the steps of the rows that are free, or that this ring has cut. */
 int table_end_steps(struct partitions_edit *e);

@@ -64,6 +64,22 @@ int table_end_steps(struct partitions_edit *e)
     return 0;
 }
 
+uint32_t table_take_row(struct wire_ring *w, struct table *t, uint32_t band,
+                        size_t n_passed[ORDER_BANDS])
+{
+    size_t *i = &n_passed[band];
+
+    while (*i < w->n_rows && (t->rows[*i].area || t->rows[*i].band != band))
+        ++*i;
+    if (*i == w->n_rows && w->n_partitions == LIMIT_PARTITIONS_MAX)
+        return 0;
+    if (*i == w->n_rows) {
+        t->rows[w->n_rows++].band = band;
+        w->n_partitions++;
+    }
+    return wire_ring_n_shared(w) + (uint32_t)(*i)++;
+}
+
 void table_free_row(struct wire_ring *w, struct table *t, uint32_t partition)
 {
     struct wire_row *row = &t->rows[partition - wire_ring_n_shared(w)];

@@ -100,6 +100,20 @@ int periods_list(const struct wire_policy *p, struct cut cut, uint64_t now_ms, s
     return 0;
 }
 
+int periods_check_map(enum period every, struct cuts map, char why[CUTS_WHY_BYTES])
+{
+    for (size_t i = 0; i < map.n; i++) {
+        struct cut cut = {map.bounds[i].bucket, map.bounds[i].low,
+                          wire_bounds_high(map.bounds, map.n, i)};
+
+        if (map.bounds[i].partition &&
+            (!cuts_is_one_part(cut) || periods_of_bound(every, &map.bounds[i]) == UINT32_MAX))
+            return cuts_refuse(why, "the partition %s of a time bucket does not lie within one %s",
+                               cuts_show_words(cut).s, period_word(every));
+    }
+    return 0;
+}
+
 bool periods_is_closed(const struct wire_ring *ring, uint32_t bucket, uint32_t number)
 {
     enum period every = cuts_policy(ring, bucket)->every;

@@ -23,6 +23,8 @@ int periods_of_keys(enum period every, const struct wire_keys *keys, struct aren
  * and periods that would be dropped at once. */
 int periods_list(const struct wire_policy *p, struct cut cut, uint64_t now_ms, struct arena *arena,
                  const struct cut **ret, size_t *ret_n, char why[CUTS_WHY_BYTES]);
+/* Refuses the map of a new bucket if one of its partitions does not lie within one period. */
+int periods_check_map(enum period every, struct cuts map, char why[CUTS_WHY_BYTES]);
 
 /* True if any key of the period is closed. */
 bool periods_is_closed(const struct wire_ring *ring, uint32_t bucket, uint32_t number);

@@ -44,7 +44,7 @@ struct access_held {
 
 static bool is_list(const struct access_held *h)
 {
-    return !h->order.is_join && h->order.request.order == ACCESS_LIST;
+    return !h->order.is_join && access_order_lists(h->order.request.order);
 }
 
 static void held_free(struct access_held *h)
@@ -59,9 +59,12 @@ static void held_free(struct access_held *h)
 static void answer_list(struct control *c, struct access_held *h)
 {
     struct wire_access list;
-    struct wire_response res = {.type = RESULT_ACCESS, .u.access = {ring_epoch(c->decided), &list}};
+    struct wire_response res = {.type = RESULT_ACCESS,
+                                .u.access = {.epoch = ring_epoch(c->decided), .list = &list}};
     int rc = access_list(ring_wire(c->decided), loop_wall_ms(&c->loop), &h->arena, &list);
 
+    if (rc == 0 && h->order.request.order == ACCESS_LIST_HASHES)
+        rc = access_list_hashes(ring_wire(c->decided), &h->arena, &res.u.access.hashes);
     if (rc < 0)
         question_refuse(c, h->letter, rc, (struct slice){0});
     else

@@ -6,6 +6,7 @@
 #include "proto/policy.h"
 #include "proto/tls/secret.h"
 #include "server/core/access/access_change.h"
+#include "server/core/access/rights.h"
 #include "server/core/placement/cuts.h"
 #include "server/edge/control/control.h"
 #include "server/edge/security/audit.h"
@@ -261,7 +262,7 @@ static void say_change(struct words *w, const struct control *c, const struct wi
         say(w, "%s", op_table[req->op].label);
 }
 
-/* Says nothing if the request only looks. */
+/* Says nothing if the request only looks, at anything but the hashes of passwords. */
 static void say_request(struct words *w, const struct control *c, struct slice body)
 {
     struct wire_request req;
@@ -270,6 +271,8 @@ static void say_request(struct words *w, const struct control *c, struct slice b
     arena_init(&arena, WIRE_ARENA_BUDGET_ANY(body.len));
     if (wire_request_unpack(body, &arena, &req) < 0)
         say(w, "a request that could not be read");
+    else if (rights_asks_for_hashes(&req))
+        say(w, "user list with hashes");
     else if (op_changes_cluster(&req))
         say_change(w, c, &req, &arena);
     arena_deinit(&arena);

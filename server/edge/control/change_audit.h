@@ -1,5 +1,6 @@
 /* change_audit: an entry of the audit log for each change that control is asked for, with its
- * outcome. Requests that only look get none. Control thread. */
+ * outcome. Requests that only look get none, but for a list of the hashes of passwords.
+ * Control thread. */
 #ifndef QUOIT_EDGE_CHANGE_AUDIT_H
 #define QUOIT_EDGE_CHANGE_AUDIT_H
 

@@ -58,8 +58,15 @@ static int refuse_cut_off(struct door *d)
 /* A client should not have sent it. Refusing at least keeps it from becoming a habit. */
 static int check_password_is_private(struct door *d, const struct wire_request *req)
 {
-    if (d->conn->other || !rights_has_password(req) || address_is_loopback(&d->conn->remote))
+    bool asks = rights_asks_for_hashes(req);
+
+    if (d->conn->other || !(asks || rights_has_password(req)) ||
+        address_is_loopback(&d->conn->remote))
         return 0;
+    if (asks)
+        return door_refuse(d, ERR_TLS,
+                           "the hashes of passwords are told over plain text only on loopback: use "
+                           "TLS (--tls DIR)");
     if (req->op == OP_LOGIN)
         door_leave(d, DOOR_NOBODY, DOOR_NO_LOGIN);
     return door_refuse(d, ERR_TLS,

@@ -99,6 +99,7 @@ static inline void assert_access_result(const struct wire_response *a,
         assert_roles(a->u.login.roles, b->u.login.roles, a->u.login.n_roles);
     } else if (a->type == RESULT_ACCESS) {
         assert_true(a->u.access.epoch == b->u.access.epoch);
+        assert_true(slice_equal(a->u.access.hashes, b->u.access.hashes));
         assert_true(!a->u.access.list == !b->u.access.list);
         if (a->u.access.list && b->u.access.list)
             assert_access(a->u.access.list, b->u.access.list, false);

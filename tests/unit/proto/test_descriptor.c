@@ -90,7 +90,7 @@ static void repeated_fields_are_the_known_ones(void **state)
     assert_int_equal(count_repeated(&quoit__plan_request__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__plan_result__descriptor), 10);
     assert_int_equal(count_repeated(&quoit__change__descriptor), 2);
-    assert_int_equal(count_repeated(&quoit__layout__descriptor), 2);
+    assert_int_equal(count_repeated(&quoit__layout__descriptor), 3);
     assert_int_equal(count_repeated(&quoit__interval__descriptor), 2);
     assert_int_equal(count_repeated(&quoit__map_result__descriptor), 4);
     assert_int_equal(count_repeated(&quoit__peer__sizes_reply__descriptor), 1);
@@ -335,7 +335,9 @@ static void field_numbers_of_ranges_never_change(void **state)
 static void field_numbers_of_partitions_never_change(void **state)
 {
     ASSERT_NUMBERS(quoit__layout__descriptor, {"scheme", 1}, {"at", 2}, {"listed", 3}, {"parts", 4},
-                   {"only_listed", 5}, {"replicas", 6}, {"tag", 7});
+                   {"only_listed", 5}, {"replicas", 6}, {"tag", 7}, {"pieces", 8});
+    ASSERT_NUMBERS(quoit__piece__descriptor, {"low", 1}, {"closed", 2}, {"tag", 3}, {"replicas", 4},
+                   {"is_auto", 5});
     ASSERT_NUMBERS(quoit__keys__descriptor, {"bucket", 1}, {"prefix", 2}, {"start", 3}, {"end", 4},
                    {"partition", 5});
     ASSERT_NUMBERS(quoit__interval__descriptor, {"bucket", 1}, {"low", 2}, {"high", 3},
@@ -425,7 +427,7 @@ static void field_numbers_of_users_never_change(void **state)
                    {"is_excerpt", 8});
     ASSERT_NUMBERS(quoit__access_request__descriptor, {"order", 1}, {"user", 2}, {"role", 3},
                    {"revoked", 4}, {"token", 5});
-    ASSERT_NUMBERS(quoit__access_result__descriptor, {"epoch", 1}, {"list", 2});
+    ASSERT_NUMBERS(quoit__access_result__descriptor, {"epoch", 1}, {"list", 2}, {"hashes", 3});
     ASSERT_NUMBERS(quoit__login_request__descriptor, {"user", 1}, {"password", 2});
     ASSERT_NUMBERS(quoit__login_result__descriptor, {"by", 1}, {"user", 2}, {"roles", 3});
     ASSERT_NUMBERS(quoit__join_request__descriptor, {"proof", 1}, {"by", 2});

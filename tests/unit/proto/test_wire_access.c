@@ -148,7 +148,7 @@ static void a_field_that_the_order_does_not_take_is_refused(void **state)
 
 static void what_this_version_does_not_know_is_unsupported(void **state)
 {
-    assert_int_equal(RAW("\xd2\x01\x02\x08\x0e"), -ERR_UNSUPPORTED); /* order 14 */
+    assert_int_equal(RAW("\xd2\x01\x02\x08\x0f"), -ERR_UNSUPPORTED); /* order 15 */
     /* ROLE_ADD of "r" with a grant of read; then with field 4 in that grant. */
     assert_int_equal(RAW("\xd2\x01\x0b\x08\x07\x1a\x07\x0a\x01r\x12\x02\x08\x01"), 0);
     assert_int_equal(RAW("\xd2\x01\x0d\x08\x07\x1a\x09\x0a\x01r\x12\x04\x08\x01\x20\x01"),
@@ -269,7 +269,8 @@ static void only_nodes_and_disks_get_the_access_value_of_a_ring(void **state)
 
 static void a_list_has_no_secret_even_if_it_is_given_some(void **state)
 {
-    struct wire_response res = {.type = RESULT_ACCESS, .u.access = {1, sample_access()}};
+    struct wire_response res = {.type = RESULT_ACCESS,
+                                .u.access = {.epoch = 1, .list = sample_access()}};
 
     assert_int_equal(wire_response_pack(&res, fresh()), 0);
     assert_non_null(memmem(out.data, out.len, "ann@desk", 8));
@@ -281,7 +282,8 @@ static void a_client_reads_rights_and_costs_of_a_later_version(void **state)
     const struct wire_role role = {BYTES("r"), &(struct wire_grant){.rights = 16}, 1};
     const struct wire_user user = {.name = BYTES("u"), .password.cost = 17};
     const struct wire_access list = {.users = &user, .n_users = 1, .roles = &role, .n_roles = 1};
-    struct wire_response res = {.type = RESULT_ACCESS, .u.access = {1, &list}}, back;
+    struct wire_response res = {.type = RESULT_ACCESS, .u.access = {.epoch = 1, .list = &list}},
+                         back;
 
     assert_int_equal(wire_response_pack(&res, fresh()), 0);
     assert_int_equal(wire_response_unpack(body(), room(), &back), 0);

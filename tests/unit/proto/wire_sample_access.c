@@ -56,7 +56,7 @@ static struct wire_access_request order_of(enum wire_access_order order)
         req.role = roles[order != ACCESS_ROLE_DROP];
     if (order == ACCESS_KEY_REVOKE)
         req.revoked = revoked[0];
-    if (order >= ACCESS_TOKEN_ADD)
+    if (order == ACCESS_TOKEN_ADD || order == ACCESS_TOKEN_DROP)
         req.token.name = tokens[0].name;
     if (order == ACCESS_TOKEN_ADD) {
         memcpy(req.token.lock, tokens[0].lock, ACCESS_SECRET_BYTES);
@@ -88,8 +88,8 @@ void sample_access_responses(struct wire_response out[SAMPLE_ACCESS_RESPONSES])
     out[0].u.login = (struct wire_login_result){LOGIN_BY_PASSWORD, users[0].name, roles, 2};
     out[1].u.login = (struct wire_login_result){.by = LOGIN_BY_NOTHING};
     out[2].type = out[3].type = RESULT_ACCESS;
-    out[2].u.access = (struct wire_access_result){77, sample_access()};
-    out[3].u.access = (struct wire_access_result){78, NULL};
+    out[2].u.access = (struct wire_access_result){77, sample_access(), SLICE("salts\0hashes")};
+    out[3].u.access = (struct wire_access_result){.epoch = 78};
     out[4].type = RESULT_JOIN;
     out[4].u.join_parcel = tokens[0].parcel;
 }
