@@ -232,6 +232,11 @@ void quoit_free(struct quoit *q)
     free(q);
 }
 
+uint64_t quoit_time_ms(const struct quoit *q)
+{
+    return version_wall_ms(mark_guess(&q->session.mark, &q->session.pool, 0, client_uv_clock()));
+}
+
 size_t quoit_pending(const struct quoit *q)
 {
     return q->session.n_pending;

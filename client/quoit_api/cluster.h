@@ -211,6 +211,13 @@ QUOIT_API int quoit_upgrade_async(struct quoit *q, uint32_t level, struct quoit_
 QUOIT_API int quoit_upgrade(struct quoit *q, uint32_t level, struct quoit_upgrade *told,
                             const struct quoit_options *options, struct quoit_result *ret);
 
+/* ---- the time of the cluster ---------------------------------------------------------------- */
+
+/* The time by which the nodes make versions, in milliseconds since 1970: the median of the clocks
+ * that their answers have told, plus the time since. Sends no request. 0: no answer has told it
+ * yet; that of quoit_ping does. Since 0.3.0. */
+QUOIT_API uint64_t quoit_time_ms(const struct quoit *q);
+
 /* ---- where a key lives --------------------------------------------------------------------- */
 
 struct quoit_owner {
