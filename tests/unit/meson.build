@@ -7,6 +7,7 @@ wrap_malloc_dep = declare_dependency(
 rigs = {}
 foreach name, r : {
   'wire_sample': [['proto/wire_sample.c', 'proto/wire_sample_strong.c',
+    'proto/wire_sample_feed.c',
                    'proto/wire_sample_access.c'], '', proto_dep],
   'tls': ['proto/tls_rig.c', '', tls_dep],
   'own_ring': ['core/own_ring.c', '', core_dep],
@@ -50,6 +51,7 @@ unit_tests = {
     'wire_map': proto_dep,
     'wire_direct': rigs['wire_sample'],
     'wire_gap': proto_dep,
+    'wire_feed': rigs['wire_sample'],
     'wire_range': proto_dep,
     'wire_strong': proto_dep,
   },
@@ -122,6 +124,7 @@ unit_tests = {
     'latency': core_dep,
     'lineage': rigs['own_ring'],
     'skew_note': rigs['own_ring'],
+    'feed': rigs['cluster'],
     'own_requests': rigs['cluster'],
     'split_requests': rigs['cluster'],
     'own_rings': rigs['cluster'],

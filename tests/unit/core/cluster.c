@@ -653,6 +653,7 @@ static void start_worker(struct cluster *c, uint32_t node)
                                    .seed = 1 + node + CLUSTER_NODES * c->boots[node],
                                    .compare_ms = c->options.never_compares ? 0 : CLUSTER_COMPARE_MS,
                                    .load_bytes = c->options.load_bytes,
+                                   .journal_bytes = c->options.journal_bytes,
                                    .long_way_only = c->options.long_way_only,
                                    .purge_age_ms = c->options.purge_age_ms,
                                    .clock_trust_ms = c->options.clock_trust_ms,

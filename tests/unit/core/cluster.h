@@ -63,7 +63,8 @@ struct cluster_options {
     uint32_t replicas;     /* 0: 3 */
     uint32_t purge_age_ms, clock_trust_ms, outcome_ms;
     uint32_t ops_max;
-    uint32_t load_bytes; /* these two as in worker_config */
+    uint32_t load_bytes; /* these three as in worker_config */
+    size_t journal_bytes;
     bool long_way_only;
     bool never_compares; /* spares the processor where repair plays no part */
     bool glances;        /* reads try the short way */

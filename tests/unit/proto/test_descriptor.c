@@ -161,12 +161,13 @@ static void field_numbers_never_change(void **state)
                    {"plan", 16}, {"job", 17}, {"upgrade", 18}, {"timed_put", 19},
                    {"bucket_scan", 20}, {"bucket", 21}, {"range", 22}, {"stamped_delete", 23},
                    {"update", 24}, {"login", 25}, {"access", 26}, {"join", 27}, {"map", 28},
-                   {"select", 30}, {"trace_id", 7}, {"activity", 31}, {"txn", 32});
+                   {"select", 30}, {"trace_id", 7}, {"activity", 31}, {"txn", 32}, {"catch_up", 33},
+                   {"changes", 34});
     ASSERT_NUMBERS(quoit__response__descriptor, {"id", 1}, {"ring_epoch", 2}, {"hlc", 3},
                    {"error", 4}, {"now", 5}, {"hello", 8}, {"ping", 9}, {"get", 10}, {"write", 11},
                    {"scan", 12}, {"ring", 13}, {"status", 14}, {"plan", 15}, {"job", 16},
                    {"upgrade", 17}, {"bucket", 18}, {"update", 19}, {"login", 20}, {"access", 21},
-                   {"join", 22}, {"map", 23}, {"activity", 24}, {"txn", 25});
+                   {"join", 22}, {"map", 23}, {"activity", 24}, {"txn", 25}, {"changes", 26});
     ASSERT_NUMBERS(quoit__error__descriptor, {"code", 1}, {"text", 2}, {"retryable", 3},
                    {"limit", 4}, {"actual", 5}, {"item", 6});
     ASSERT_NUMBERS(quoit__key__descriptor, {"bucket", 1}, {"partition_key", 2}, {"sort_key", 3});
@@ -226,13 +227,14 @@ static void field_numbers_never_change(void **state)
         quoit__peer__message__descriptor, {"id", 1}, {"deadline_ms", 2}, {"hlc", 3},
         {"ring_epoch", 4}, {"replica", 5}, {"error", 6}, {"hello", 8}, {"hello_reply", 9},
         {"scan", 14}, {"scan_reply", 15}, {"form", 16}, {"gossip", 17}, {"compare", 18},
-        {"compare_reply", 19}, {"pass", 51}, {"pull", 20}, {"pull_reply", 21}, {"purge", 22},
-        {"purge_reply", 23}, {"ring_ask", 24}, {"ring_reply", 25}, {"register_prepare", 26},
-        {"register_prepare_reply", 27}, {"register_accept", 28}, {"register_accept_reply", 29},
-        {"fill", 30}, {"fill_reply", 31}, {"report", 32}, {"report_reply", 33}, {"missed", 34},
-        {"ring_patch", 35}, {"mark", 36}, {"mark_reply", 37}, {"range", 38}, {"promise", 39},
-        {"promise_reply", 40}, {"position", 41}, {"select", 50}, {"reach", 60}, {"reach_reply", 61},
-        {"sizes", 62}, {"sizes_reply", 63}, {"activity", 64}, {"activity_reply", 65});
+        {"compare_reply", 19}, {"pass", 51}, {"journal", 66}, {"journal_reply", 67}, {"pull", 20},
+        {"pull_reply", 21}, {"purge", 22}, {"purge_reply", 23}, {"ring_ask", 24},
+        {"ring_reply", 25}, {"register_prepare", 26}, {"register_prepare_reply", 27},
+        {"register_accept", 28}, {"register_accept_reply", 29}, {"fill", 30}, {"fill_reply", 31},
+        {"report", 32}, {"report_reply", 33}, {"missed", 34}, {"ring_patch", 35}, {"mark", 36},
+        {"mark_reply", 37}, {"range", 38}, {"promise", 39}, {"promise_reply", 40}, {"position", 41},
+        {"select", 50}, {"reach", 60}, {"reach_reply", 61}, {"sizes", 62}, {"sizes_reply", 63},
+        {"activity", 64}, {"activity_reply", 65});
     ASSERT_NUMBERS(quoit__peer__position__descriptor, {"boot", 1}, {"start", 2}, {"count", 3});
     ASSERT_NUMBERS(quoit__peer__ballot__descriptor, {"counter", 1}, {"node", 2}, {"attempt", 3});
     ASSERT_NUMBERS(quoit__peer__register_prepare__descriptor, {"ballot", 1}, {"known", 2});
@@ -297,9 +299,9 @@ static void field_numbers_of_buckets_and_moments_never_change(void **state)
                    {"ttl_ms", 4}, {"expires_ms", 5}, {"forever", 6});
     ASSERT_NUMBERS(quoit__bucket_scan_request__descriptor, {"bucket", 1}, {"scan", 2});
     ASSERT_NUMBERS(quoit__record__descriptor, {"key", 1}, {"version", 2}, {"value", 3},
-                   {"expires_ms", 4});
+                   {"expires_ms", 4}, {"deleted", 5});
     ASSERT_NUMBERS(quoit__bucket__descriptor, {"id", 1}, {"name", 2}, {"kind", 3}, {"ttl_ms", 4},
-                   {"policy", 5});
+                   {"policy", 5}, {"feed", 6}, {"feed_ms", 7});
     ASSERT_NUMBERS(quoit__bucket_request__descriptor, {"order", 1}, {"bucket", 2}, {"layout", 3},
                    {"sets", 4});
     ASSERT_NUMBERS(quoit__bucket_result__descriptor, {"epoch", 1}, {"buckets", 2}, {"warning", 3});
@@ -310,12 +312,13 @@ static void field_numbers_of_buckets_and_moments_never_change(void **state)
                    {"origin_actor", 9}, {"request_id", 10}, {"intent", 11});
     ASSERT_NUMBERS(quoit__peer__scan__descriptor, {"cursor", 1}, {"page_bytes", 2}, {"bucket", 3},
                    {"partition_key", 4}, {"key_prefix", 5}, {"sort_from", 6}, {"sort_to", 7},
-                   {"reverse", 8}, {"limit", 9}, {"brief", 10}, {"low", 11}, {"high", 12});
+                   {"reverse", 8}, {"limit", 9}, {"brief", 10}, {"low", 11}, {"high", 12},
+                   {"feed", 13}, {"since", 14}, {"probes", 15});
     ASSERT_NUMBERS(quoit__select_request__descriptor, {"keys", 1}, {"range", 2});
     ASSERT_NUMBERS(quoit__selection__descriptor, {"key_start", 1}, {"key_end", 2}, {"low", 3},
                    {"high", 4}, {"probes", 5});
     ASSERT_NUMBERS(quoit__peer__scan_reply__descriptor, {"records", 1}, {"cursor", 2}, {"floor", 3},
-                   {"floor_expiry_ms", 4}, {"page", 5}, {"n_page", 6});
+                   {"floor_expiry_ms", 4}, {"page", 5}, {"n_page", 6}, {"place", 7});
 }
 
 static void field_numbers_of_ranges_never_change(void **state)
@@ -327,7 +330,7 @@ static void field_numbers_of_ranges_never_change(void **state)
     ASSERT_NUMBERS(quoit__stamped_delete_request__descriptor, {"key", 1}, {"level", 2},
                    {"stamp", 3});
     ASSERT_NUMBERS(quoit__scan_result__descriptor, {"records", 1}, {"cursor", 2}, {"count", 3},
-                   {"unheard", 4});
+                   {"unheard", 4}, {"source", 5});
     assert_int_equal(QUOIT__RANGE_GIVES__GIVES_KEYS, 1);
     assert_int_equal(QUOIT__RANGE_GIVES__GIVES_COUNT, 2);
 }
@@ -434,6 +437,30 @@ static void field_numbers_of_users_never_change(void **state)
     ASSERT_NUMBERS(quoit__join_result__descriptor, {"parcel", 1});
 }
 
+static void numbers_of_feeds_never_change(void **state)
+{
+    ASSERT_NUMBERS(quoit__since__descriptor, {"feed", 1}, {"epoch", 2}, {"time", 3}, {"lists", 4},
+                   {"deletes", 5}, {"area", 6}, {"probes", 7}, {"node", 8}, {"replica", 9});
+    ASSERT_NUMBERS(quoit__catch_up_request__descriptor, {"keys", 1}, {"range", 2}, {"since", 3});
+    ASSERT_NUMBERS(quoit__source__descriptor, {"partition", 1}, {"area", 2}, {"low", 3},
+                   {"high", 4}, {"node", 5}, {"journal", 6}, {"position", 7}, {"tenure", 8},
+                   {"settled", 9}, {"kept", 10});
+    ASSERT_NUMBERS(quoit__changes_request__descriptor, {"bucket", 1}, {"feed", 2}, {"node", 3},
+                   {"journal", 4}, {"wait_ms", 5}, {"partition_key", 6}, {"key_prefix", 7},
+                   {"sort_from", 8}, {"sort_to", 9}, {"key_start", 10}, {"key_end", 11},
+                   {"keys_only", 12}, {"position", 13}, {"partitions", 14}, {"ahead", 15},
+                   {"bounds", 16});
+    ASSERT_NUMBERS(quoit__changes_result__descriptor, {"records", 1}, {"position", 2}, {"lost", 3},
+                   {"risen", 4}, {"settled", 5}, {"at_end", 6});
+    ASSERT_NUMBERS(quoit__peer__place__descriptor, {"journal", 1}, {"position", 2}, {"tenure", 3},
+                   {"settled", 4}, {"kept", 5});
+    ASSERT_NUMBERS(quoit__peer__journal__descriptor, {"changes", 1}, {"only", 2});
+    ASSERT_NUMBERS(quoit__peer__noted__descriptor, {"at", 1}, {"span", 2}, {"key", 3},
+                   {"incarnation", 4}, {"settled", 5});
+    ASSERT_NUMBERS(quoit__peer__journal_reply__descriptor, {"noted", 1}, {"position", 2},
+                   {"lost", 3}, {"at_end", 4});
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -441,6 +468,7 @@ int main(void)
         cmocka_unit_test(a_planted_recursion_is_found),
         cmocka_unit_test(repeated_fields_are_the_known_ones),
         cmocka_unit_test(field_numbers_never_change),
+        cmocka_unit_test(numbers_of_feeds_never_change),
         cmocka_unit_test(field_numbers_of_buckets_and_moments_never_change),
         cmocka_unit_test(field_numbers_of_ranges_never_change),
         cmocka_unit_test(field_numbers_of_partitions_never_change),

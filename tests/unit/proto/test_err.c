@@ -59,6 +59,8 @@ static const struct {
     {"LOGIN", 42, false},
     {"DENIED", 43, false},
     {"TLS", 44, false},
+    {"TOO_OLD", 45, false},
+    {"SWITCHED", 46, false},
 };
 
 static void golden_list_holds(void **state)
@@ -110,7 +112,7 @@ static void either_sign_means_the_same(void **state)
 
 static void unknown_reads_as_internal(void **state)
 {
-    static const int unknown[] = {45, -45, 1000, INT_MAX, INT_MIN, -INT_MAX};
+    static const int unknown[] = {47, -47, 1000, INT_MAX, INT_MIN, -INT_MAX};
 
     for (size_t i = 0; i < ARRAY_LEN(unknown); i++) {
         assert_false(err_known(unknown[i]));

@@ -489,6 +489,8 @@ static void assert_result(const struct wire_response *a, const struct wire_respo
         assert_int_equal(a->u.write.expires_ms, b->u.write.expires_ms);
         assert_int_equal(a->u.write.existed, b->u.write.existed);
         break;
+    case RESULT_CHANGES: /* test_wire_feed.c */
+        break;
     case RESULT_TXN:
         assert_txn_result(&a->u.txn, &b->u.txn);
         break;
@@ -786,6 +788,8 @@ static void assert_peer_body(const struct wire_peer *a, const struct wire_peer *
         assert_int_equal(a->u.pull_reply.client_ms, b->u.pull_reply.client_ms);
         break;
     case PEER_MISSED:
+    case PEER_JOURNAL: /* these two: test_wire_feed.c */
+    case PEER_JOURNAL_REPLY:
     case PEER_PASS: /* core/test_row_fill.c */
         break;
     case PEER_RING_ASK:

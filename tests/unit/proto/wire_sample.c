@@ -167,6 +167,7 @@ void sample_requests(struct wire_request out[SAMPLE_REQUESTS])
     sample_select(&out[24]);
     sample_strong_requests(&out[25]);
     sample_access_requests(&out[25 + SAMPLE_STRONG_REQUESTS]);
+    sample_feed_requests(&out[SAMPLE_REQUESTS - SAMPLE_FEED_REQUESTS]);
 }
 
 static const struct wire_record *sample_records(void)
@@ -464,6 +465,7 @@ void sample_responses(struct wire_response out[SAMPLE_RESPONSES])
     out[19].u.scan = (struct wire_scan_result){.count = 4096, .unheard = SLICE("n2, n3")};
     sample_strong_responses(&out[20]);
     sample_access_responses(&out[20 + SAMPLE_STRONG_RESPONSES]);
+    sample_feed_responses(&out[SAMPLE_RESPONSES - SAMPLE_FEED_RESPONSES]);
 }
 
 static void sample_forms(struct wire_peer *out)
@@ -821,6 +823,7 @@ void sample_peers(struct wire_peer out[SAMPLE_PEERS])
                                         .low = SLICE("\0low"),
                                         .high = SLICE("\0more")};
     sample_strong_peers(&out[64]);
+    sample_feed_peers(&out[SAMPLE_PEERS - SAMPLE_FEED_PEERS]);
 }
 
 struct wire_ring *sample_ring(uint32_t n_partitions, uint32_t n_slots, uint32_t n_members)
