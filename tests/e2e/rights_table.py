@@ -208,6 +208,43 @@ TRANSACTIONS = [
 ]
 
 
+def since(root):
+    """The strong bucket gets a feed."""
+    told = root.call(**bucket("SET_FEED", name=b"strong", feed_ms=3_600_000))
+    root.ring_epoch = told.epoch
+    return {"feed": next(b.feed for b in told.buckets if b.id == STRONG), "epoch": told.epoch}
+
+
+def catch_up(of, keys=None, **fields):
+    return lambda root: {"catch_up": {**of, **(keys or {}), "since": {**since(root), **fields}}}
+
+
+def changes(**fields):
+    def make(root):
+        feed = since(root)
+        wait_until("the worker has the feed", lambda: root.ring().epoch >= feed["epoch"])
+        source = root.call(catch_up={**of_a_key(), "since": {**feed, "probes": True}}).source
+        return {"changes": {"bucket": STRONG, "feed": feed["feed"], "node": source.node,
+                            "journal": source.journal, "position": source.position, "wait_ms": 0,
+                            "partitions": [source.partition], "ahead": [0], "bounds": [], **fields}}
+    return make
+
+
+FEEDS = [
+    Row("catch_up of a key", READERS, catch_up(of_a_key(), time=1, deletes=True, area=0)),
+    Row("catch_up of a key, probe", READERS,
+        catch_up(of_a_key(), probes=True, node=b"n" * 16, replica=1)),
+    Row("catch_up of a partition", READERS_OF_SOME,
+        catch_up(of_a_partition(), {"keys": {"key_start": b"a"}}, lists=True)),
+    Row("catch_up of a partition, prefix", READERS | {"longer_prefix"},
+        catch_up(of_a_partition(key_prefix=INSIDE))),
+    Row("changes of a key", READERS,
+        changes(partition_key=KEY["partition_key"], sort_from=b"a", sort_to=b"z", keys_only=True)),
+    Row("changes", READERS_OF_SOME, changes(key_start=b"a", key_end=b"z")),
+    Row("changes, prefix", READERS | {"longer_prefix"}, changes(key_prefix=INSIDE)),
+]
+
+
 def commit(root):
     change = {"kind": "CHANGE_WEIGHT", "node": b"n0", "weight": next(NUMBERS) + 1}
     return {"plan": {"changes": [change], "commit_epoch": root.plan(change).epoch, "by": b"me"}}
@@ -432,7 +469,7 @@ ACCESS = [
         {"join": {"proof": b"x" * 32, "by": b"m" * 16}}, LOGIN),
 ]
 
-TABLE = RECORDS + TRANSACTIONS + CLUSTER + PARTITIONS_OF_BUCKETS + ACCESS
+TABLE = RECORDS + FEEDS + TRANSACTIONS + CLUSTER + PARTITIONS_OF_BUCKETS + ACCESS
 # Rows that are sent by those in `who` alone: wrong guesses block the address.
 ONLY_BY_THEM = {"join, with a wrong proof"}
 # What no row has, and why that is no gap.

@@ -157,6 +157,7 @@ struct conn {
     struct buf out;     /* packed, not yet given to the kernel */
     size_t unsent;      /* bytes of memory that it adds to loop.unsent_bytes */
     uint32_t n_answers; /* requests read and not yet answered */
+    uint32_t n_idle;    /* those of them that wait for news: no bytes are estimated for them */
     size_t answer_size; /* size of recent replies: a decaying maximum */
 
     uint64_t turn_ms;     /* loop time of its last turn */

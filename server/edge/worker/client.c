@@ -192,6 +192,7 @@ static void hand_on(struct client *cl, const struct wire_request *req, struct sl
     uint64_t tag = meter_tag(&cl->wl->meters, req->op);
 
     cl->n_requests++;
+    c->n_idle += req->op == OP_CHANGES;
     conn_owe_answer(c);
     if (req->op == OP_LOGIN) {
         take_login(cl, req, tag);

@@ -17,10 +17,6 @@
 
 #define SCALE_BITS 2u
 
-/* A tag: microseconds since some start, and the verb in the lowest bits. */
-#define TAG_VERB_BITS 5u
-_Static_assert(METER_VERBS <= 1u << TAG_VERB_BITS, "a verb fits its bits");
-
 static uint64_t now_us(void)
 {
     return uv_hrtime() / 1000;
@@ -30,12 +26,12 @@ uint64_t meter_tag(struct meters *m, enum wire_op op)
 {
     if (m->began_us == 0)
         m->began_us = now_us();
-    return m->began_us << TAG_VERB_BITS | (uint64_t)op;
+    return m->began_us << METER_TAG_VERB_BITS | (uint64_t)op;
 }
 
 uint64_t meter_tag_us(uint64_t tag)
 {
-    return tag >> TAG_VERB_BITS;
+    return tag >> METER_TAG_VERB_BITS;
 }
 
 void meter_refused(struct meters *m, enum wire_op op, enum meter_outcome outcome)
@@ -45,7 +41,7 @@ void meter_refused(struct meters *m, enum wire_op op, enum meter_outcome outcome
 
 void meter_answered(struct meters *m, uint64_t tag, enum meter_outcome outcome)
 {
-    uint32_t verb = tag & ((1u << TAG_VERB_BITS) - 1);
+    enum wire_op verb = meter_tag_op(tag);
 
     if (tag == 0)
         return;
@@ -62,8 +58,8 @@ void meter_flush(struct meters *m)
     uint64_t now = m->n_pending > 0 ? now_us() : 0;
 
     for (uint32_t i = 0; i < m->n_pending; i++) {
-        uint32_t verb = m->pending[i] & ((1u << TAG_VERB_BITS) - 1);
-        uint64_t us = now - (m->pending[i] >> TAG_VERB_BITS);
+        enum wire_op verb = meter_tag_op(m->pending[i]);
+        uint64_t us = now - (m->pending[i] >> METER_TAG_VERB_BITS);
 
         meter_add(&m->took[verb][meter_bucket(us)], 1);
         meter_add(&m->took_us[verb], us);

@@ -100,6 +100,16 @@ static inline uint64_t meter_get(const meter *m)
 uint64_t meter_tag(struct meters *m, enum wire_op op);
 /* That time, by uv_hrtime. */
 uint64_t meter_tag_us(uint64_t tag);
+
+/* A tag has microseconds since some start, and the verb in the lowest bits. */
+#define METER_TAG_VERB_BITS 5u
+_Static_assert(METER_VERBS <= 1u << METER_TAG_VERB_BITS, "a verb fits its bits");
+
+static inline enum wire_op meter_tag_op(uint64_t tag)
+{
+    return (enum wire_op)(tag & ((1u << METER_TAG_VERB_BITS) - 1));
+}
+
 /* Counts the reply to a tagged request. Tag 0 counts nothing. */
 void meter_answered(struct meters *m, uint64_t tag, enum meter_outcome outcome);
 /* Counts a request that was refused before it got a tag; no latency is recorded. */

@@ -104,6 +104,7 @@ static void run_reply(struct worker_loop *wl, const struct effect *e)
     if (e->u.reply.subject.bucket)
         count_reply(wl, c, e, size);
     if (c) {
+        c->n_idle -= meter_tag_op(e->u.reply.tag) == OP_CHANGES;
         conn_answered(c, size);
         res = client_screen(c, e, &room);
     }

@@ -846,6 +846,10 @@ static void large_answers_owed_stop_the_reading(void **state)
         turn(&t);
     }
     assert_true(t.peer->conn.n_answers > 20);
+    t.peer->conn.n_idle = t.peer->conn.n_answers - 1; /* watches do not stop the connection */
+    conn_answered(&t.peer->conn, size);
+    conn_owe_answer(&t.peer->conn);
+    assert_int_equal(t.peer->conn.holds, 0);
     buf_deinit(&bytes);
     end(&t);
 }
