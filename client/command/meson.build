@@ -95,6 +95,7 @@ import_dep = declare_dependency(link_with: import_lib, dependencies: [cli_dep, z
 # The files of a backup.
 backup_lib = static_library('quoitbackup', [
     'backup/archive.c', 'backup/archive_links.c', 'backup/checksum.c', 'backup/manifest.c',
+    'backup/definition.c', 'backup/members.c', 'backup/users.c',
     'backup/replay.c'],
   dependencies: import_dep, include_directories: root_inc)
 backup_dep = declare_dependency(link_with: backup_lib, dependencies: import_dep)

@@ -129,7 +129,7 @@ const char *bucket_scheme_word(uint32_t id, const struct quoit_policy *policy)
 
 /* ---- the tables of fields ---------------------------------------------------------------- */
 
-static json_t *policy_json(const struct quoit_policy *p)
+json_t *bucket_policy_json(const struct quoit_policy *p)
 {
     return FIELDS({
         field_bool("steward", !p->is_manual),
@@ -157,7 +157,7 @@ json_t *bucket_view_json(const struct bucket_view *v)
         field_known("records", v->is_counted, v->n_records),
         field_known("bytes", v->is_counted, v->n_bytes),
         field_bool("estimated", v->is_estimate),
-        field_json("policy", v->policy ? policy_json(v->policy) : json_null()),
+        field_json("policy", v->policy ? bucket_policy_json(v->policy) : json_null()),
         field_known("feed_ms", v->state->feed_ms > 0, v->state->feed_ms),
         field_bool("paused", v->state->pause > 0),
         field_known("successor", v->state->successor > 0, v->state->successor),

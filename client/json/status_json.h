@@ -63,6 +63,7 @@ struct bucket_view bucket_view_sum(const struct quoit_interval *const *intervals
 const char *bucket_view_kind(const struct bucket_view *v); /* "lww", "strong" or "other" */
 /* "shared", "range", "list", "hash" or "time" */
 const char *bucket_scheme_word(uint32_t id, const struct quoit_policy *policy);
+json_t *bucket_policy_json(const struct quoit_policy *p);
 json_t *bucket_view_json(const struct bucket_view *v);
 
 #endif

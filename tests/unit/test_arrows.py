@@ -113,7 +113,8 @@ ROOMS = {
     # The frame. It knows the verbs, which lie in the rooms below, by name only.
     "client/command": ("client", "client/json", "client/command/text"),
     "client/command/admin": COMMAND,
-    "client/command/backup": COMMAND + ("client/command/import", "proto/tls/secret_file.h"),
+    "client/command/backup": COMMAND + (
+        "client/command/import", "client/command/users/rights.h", "proto/tls/secret_file.h"),
     "client/command/bench": COMMAND,
     "client/command/cert": COMMAND + ("proto/tls",),
     "client/command/import": COMMAND,

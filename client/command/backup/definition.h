@@ -2,21 +2,48 @@
  *
  *     {"name": "sales", "kind": "lww", "scheme": "range", "ttl_ms": 0, "feed_ms": 172800000,
  *      "policy": {"steward": true, "split_bytes": 536870912, ...},
- *      "intervals": [{"low": "", "on": "eu", "replicas": 3}, {"low": "n", "closed": true}]}
+ *      "intervals": [{"low": "", "tag": "eu", "replicas": 5}, {"low": "n", "closed": true}]}
  *
  * A bucket on the shared ring has neither policy nor intervals. A definition names no node and no
- * id. `replicas` is 0 where it was that of the shared ring, so that it follows another cluster's.
- * layout_of.h tells how a bucket is made from it.
+ * id. Bounds by hash hold in any cluster: another secret only sends other keys between them. An
+ * interval has no `replicas` if it had those of the shared ring, and so follows another cluster's.
  */
 #ifndef QUOIT_CLIENT_BACKUP_DEFINITION_H
 #define QUOIT_CLIENT_BACKUP_DEFINITION_H
 
 #include "client/command/cli.h"
 
-/* The definition of told->buckets[index], which the caller releases. `told` stays valid, and the
- * last map does not. Asks nothing for a bucket on the shared ring, so any release will do. 0, or
- * -QUOIT_ERR_x with *ret_result for report_request. */
+/* The definition of told->buckets[index], which the caller releases. `told` stays valid; the last
+ * map and status do not. Asks nothing for a bucket on the shared ring, so any release will do. 0,
+ * or -QUOIT_ERR_x with *ret_result for report_request. */
 int definition_fetch(struct quoit *q, const struct quoit_buckets *told, size_t index, json_t **ret,
                      struct quoit_result *ret_result);
+
+/* A definition as the library takes it. Its texts lie in `json`. */
+struct definition {
+    json_t *json;
+    enum quoit_bucket_kind kind;
+    enum quoit_scheme scheme;
+    uint64_t ttl_ms, feed_ms;
+    struct quoit_policy policy;
+    const struct quoit_interval **intervals; /* with `high` */
+    size_t n_intervals;
+    struct arena arena;
+};
+
+/* Fills the zeroed *ret, which takes over `json` and is to be ended also after a failure. False:
+ * it is of a later version or no definition, or memory lacks. */
+bool definition_read(json_t *json, struct definition *ret);
+void definition_deinit(struct definition *d);
+
+/* The lowest level of a cluster that can have the bucket. */
+uint32_t definition_level(const struct definition *d);
+/* How the bucket `there` differs in kind, scheme, time to live or pins: "it is strong, not lww".
+ * "": it does not. Bounds and policy do not count, since they change while a bucket is in use. */
+struct text definition_difference(const struct definition *wanted, const struct definition *there);
+/* The first keys that are open in `wanted` and closed `there`, in words; or "". */
+struct text definition_closed(const struct definition *wanted, const struct definition *there);
+/* True if the key lies in a closed interval. A bound within its first part counts as open. */
+bool definition_closes(const struct definition *d, struct slice key);
 
 #endif

@@ -1,9 +1,21 @@
 /* users: the users of a cluster with the hashes of their passwords, its roles and its revoked keys,
- * as the text of a file. Whoever stores that text gives it the mode 0600. */
+ * as the text of a file. Whoever stores that text gives it the mode 0600.
+ *
+ *     {"users": [{"user": "ann", "roles": ["shop"], "connections": 0, "password": true,
+ *                 "scrypt": {"cost": 14, "salt": "9c..", "hash": "e1.."}}],
+ *      "roles": [{"role": "shop",
+ *                 "grants": [{"rights": "read", "bucket": "orders", "prefix": ""}]}],
+ *      "revoked": [{"fingerprint": "5b..", "of": "user bob", "expires_ms": 1830000000000}]}
+ *
+ * Grants name their buckets, because ids differ between clusters. What is built in is left out, and
+ * so are join tokens. A cluster that tells no hashes still gives the rest: its revoked keys must not
+ * come back to life.
+ */
 #ifndef QUOIT_CLIENT_BACKUP_USERS_H
 #define QUOIT_CLIENT_BACKUP_USERS_H
 
 #include "client/command/cli.h"
+#include "proto/wire_access.h"
 
 struct users_text {
     struct buf bytes; /* JSON; secret_file_forget wipes and frees it */
@@ -16,5 +28,32 @@ struct users_text {
  * without one if the cluster is too old to have users. Ends the handle's last list of buckets. 0,
  * or -QUOIT_ERR_x with *ret_result for report_request. */
 int users_fetch(struct quoit *q, struct users_text *ret, struct quoit_result *ret_result);
+
+struct saved_user {
+    struct quoit_user user;
+    struct quoit_password_hash hash; /* cost 0 although it has a password: that is not known */
+};
+
+struct saved_role {
+    const char *name;
+    struct quoit_grant grants[ACCESS_ROLE_GRANTS_MAX]; /* without their buckets' ids */
+    const char *buckets[ACCESS_ROLE_GRANTS_MAX];       /* names; "": every bucket */
+    size_t n_grants;
+};
+
+/* What the text holds. */
+struct users {
+    json_t *json;
+    struct arena arena;
+    struct saved_user *users;
+    struct saved_role *roles;
+    struct quoit_revoked *revoked;
+    size_t n_users, n_roles, n_revoked;
+};
+
+/* Fills the zeroed *ret, which is to be ended also after a failure. False: the text is of a later
+ * version or no such file, or memory lacks. */
+bool users_read(struct slice text, struct users *ret);
+void users_deinit(struct users *u);
 
 #endif

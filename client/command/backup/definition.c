@@ -1,0 +1,271 @@
+/* definition: see definition.h. */
+#include "client/command/backup/definition.h"
+
+#include "client/command/backup/members.h"
+#include "client/command/login.h"
+#include "client/command/text/life.h"
+#include "client/json/status_json.h"
+#include "proto/level.h"
+#include "proto/order.h"
+#include "proto/order_words.h"
+#include "proto/period.h"
+
+/* The largest map, with each bound in base64, takes less than half of it. */
+#define DEFINITION_BYTES_MAX (32u << 20)
+
+static struct slice slice_of_bytes(struct quoit_bytes bytes)
+{
+    return slice_of(bytes.data, bytes.len);
+}
+
+/* ---- from a cluster ------------------------------------------------------------------------ */
+
+/* 0 if the user may not know, so that every interval names its replicas. */
+static uint32_t shared_replicas(struct quoit *q)
+{
+    struct quoit_whoami who = {.size = sizeof(who)};
+    struct quoit_result r;
+
+    if (quoit_whoami(q, &who, NULL, &r) < 0 ||
+        login_reach_of(&who, QUOIT_RIGHT_MONITOR, 0) != LOGIN_REACH_ALL ||
+        quoit_status(q, false, NULL, &r) < 0)
+        return 0;
+    return r.status->n_replicas;
+}
+
+static json_t *intervals_json(const struct quoit_map *map, uint32_t n_shared)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; list && i < map->n_intervals; i++) {
+        const struct quoit_interval *v = map->intervals[i];
+        bool has_own = !v->is_closed && v->n_replicas != n_shared;
+
+        json_array_append_new(list, FIELDS({
+                                        field_bytes("low", slice_of_bytes(v->low)),
+                                        FIELD_IF(v->is_closed, field_bool("closed", true)),
+                                        FIELD_IF(*v->tag, field_text("tag", v->tag)),
+                                        FIELD_IF(has_own, field_int("replicas", v->n_replicas)),
+                                        FIELD_IF(v->is_auto, field_bool("auto", true)),
+                                    }));
+    }
+    return list;
+}
+
+int definition_fetch(struct quoit *q, const struct quoit_buckets *told, size_t index, json_t **ret,
+                     struct quoit_result *ret_result)
+{
+    const struct quoit_bucket *bucket = &told->buckets[index];
+    const struct quoit_policy *policy = told->policies[index];
+    struct bucket_view view = {.bucket = *bucket};
+    struct quoit_map map = {.size = sizeof(map)};
+    uint32_t n_shared = policy ? shared_replicas(q) : 0;
+    json_t *json;
+
+    if (policy && quoit_map(q, bucket->id, true, &map, NULL, ret_result) < 0)
+        return ret_result->code;
+    json = FIELDS({
+        field_text("name", bucket->name),
+        field_text("kind", bucket_view_kind(&view)),
+        field_text("scheme", bucket_scheme_word(bucket->id, policy)),
+        field_int("ttl_ms", bucket->ttl_ms),
+        field_int("feed_ms", told->states[index]->feed_ms),
+        FIELD_IF(policy, field_json("policy", bucket_policy_json(policy))),
+        FIELD_IF(policy, field_json("intervals", intervals_json(&map, n_shared))),
+    });
+    if (json && json_array_size(json_object_get(json, "intervals")) == map.n_intervals) {
+        *ret = json;
+        return 0;
+    }
+    json_decref(json);
+    *ret_result = (struct quoit_result){
+        .code = -QUOIT_ERR_NO_MEMORY, .text = quoit_error_text(QUOIT_ERR_NO_MEMORY), .node = ""};
+    return ret_result->code;
+}
+
+/* ---- from JSON ----------------------------------------------------------------------------- */
+
+static bool read_policy(const json_t *json, struct quoit_policy *p)
+{
+    const char *every = member_text(json, "every");
+
+    *p = (struct quoit_policy){.size = sizeof(*p),
+                               .is_manual = json_is_false(json_object_get(json, "steward")),
+                               .split_bytes = member_number(json, "split_bytes"),
+                               .split_rate = (uint32_t)member_number(json, "split_rate"),
+                               .n_ahead = (uint32_t)member_number(json, "ahead"),
+                               .keep_ms = member_number(json, "keep_ms"),
+                               .cold = member_text(json, "cold"),
+                               .cold_after_ms = member_number(json, "cold_after_ms"),
+                               .n_parts = (uint32_t)member_number(json, "parts"),
+                               .n_replicas = (uint32_t)member_number(json, "replicas"),
+                               .tag = member_text(json, "tag")};
+    for (enum period period = PERIOD_NONE; period <= PERIOD_YEAR; period++) {
+        p->every = (enum quoit_period)period;
+        if (!strcmp(every, period_word(period)))
+            return true;
+    }
+    return false;
+}
+
+static bool read_intervals(const json_t *list, struct definition *d)
+{
+    size_t n = json_array_size(list);
+    struct quoit_interval *all = arena_alloc(&d->arena, (n + 1) * sizeof(*all));
+
+    d->intervals = arena_alloc(&d->arena, (n + 1) * sizeof(const struct quoit_interval *));
+    for (size_t i = 0; all && d->intervals && i < n; i++) {
+        const json_t *json = json_array_get(list, i);
+        struct slice low;
+
+        if (!member_bytes(json, "low", &d->arena, &low))
+            return false;
+        all[i] = (struct quoit_interval){.low = {low.data, low.len},
+                                         .is_closed = json_is_true(json_object_get(json, "closed")),
+                                         .tag = member_text(json, "tag"),
+                                         .n_replicas = (uint32_t)member_number(json, "replicas"),
+                                         .is_auto = json_is_true(json_object_get(json, "auto"))};
+        if (i > 0)
+            all[i - 1].high = all[i].low;
+        d->intervals[d->n_intervals++] = &all[i];
+    }
+    return d->n_intervals == n && (n > 0) == (d->scheme != QUOIT_SCHEME_SHARED);
+}
+
+static const char *kind_word(const struct definition *d)
+{
+    return bucket_view_kind(&(struct bucket_view){.bucket.kind = d->kind});
+}
+
+static const char *scheme_word(const struct definition *d)
+{
+    return bucket_scheme_word(bucket_id((enum scheme)d->scheme, 0), &d->policy);
+}
+
+bool definition_read(json_t *json, struct definition *d)
+{
+    const char *kind = member_text(json, "kind"), *scheme = member_text(json, "scheme");
+
+    d->json = json;
+    arena_init(&d->arena, DEFINITION_BYTES_MAX);
+    d->ttl_ms = member_number(json, "ttl_ms");
+    d->feed_ms = member_number(json, "feed_ms");
+    if (!read_policy(json_object_get(json, "policy"), &d->policy))
+        return false;
+    d->kind = strcmp(kind, kind_word(d)) ? QUOIT_BUCKET_STRONG : QUOIT_BUCKET_LWW;
+    d->scheme = d->policy.every ? QUOIT_SCHEME_LIST : QUOIT_SCHEME_SHARED;
+    while (d->scheme < QUOIT_SCHEME_HASH && strcmp(scheme, scheme_word(d)) != 0)
+        d->scheme++;
+    return !strcmp(kind, kind_word(d)) && !strcmp(scheme, scheme_word(d)) &&
+           read_intervals(json_object_get(json, "intervals"), d);
+}
+
+void definition_deinit(struct definition *d)
+{
+    json_decref(d->json);
+    arena_deinit(&d->arena);
+    *d = (struct definition){0};
+}
+
+/* ---- in another cluster -------------------------------------------------------------------- */
+
+uint32_t definition_level(const struct definition *d)
+{
+    if (d->scheme || d->feed_ms)
+        return LEVEL_PARTITIONS;
+    return d->kind == QUOIT_BUCKET_STRONG ? LEVEL_STRONG : LEVEL_BUCKETS;
+}
+
+/* The last interval that begins at or before the order key. */
+static size_t interval_at(const struct definition *d, struct slice order_key)
+{
+    size_t first = 0, end = d->n_intervals;
+
+    while (end - first > 1) {
+        size_t middle = first + (end - first) / 2;
+
+        if (slice_compare(slice_of_bytes(d->intervals[middle]->low), order_key) <= 0)
+            first = middle;
+        else
+            end = middle;
+    }
+    return first;
+}
+
+typedef bool (*misfit)(const struct definition *wanted, const struct quoit_interval *v,
+                       const struct quoit_interval *there);
+
+/* The first open interval of `wanted` that overlaps one `there` which does not fit it, in words. */
+static struct text find_misfit(const struct definition *wanted, const struct definition *there,
+                               misfit is_misfit)
+{
+    uint8_t words[ORDER_WORDS_BYTES];
+
+    if (strcmp(scheme_word(wanted), scheme_word(there)) != 0 ||
+        wanted->policy.every != there->policy.every)
+        return (struct text){""};
+    for (size_t i = 0; i < wanted->n_intervals; i++) {
+        const struct quoit_interval *v = wanted->intervals[i];
+        struct slice low = slice_of_bytes(v->low), high = slice_of_bytes(v->high);
+
+        for (size_t k = interval_at(there, low); !v->is_closed && k < there->n_intervals; k++) {
+            if (high.len && slice_compare(slice_of_bytes(there->intervals[k]->low), high) >= 0)
+                break;
+            if (is_misfit(wanted, v, there->intervals[k]))
+                return text_shown(order_words((enum scheme)wanted->scheme, low, high, words),
+                                  CLI_REASON_BYTES);
+        }
+    }
+    return (struct text){""};
+}
+
+static bool is_closed(const struct definition *wanted, const struct quoit_interval *v,
+                      const struct quoit_interval *there)
+{
+    (void)wanted, (void)v;
+    return there->is_closed;
+}
+
+/* The steward may have cooled a period since. */
+static bool is_unpinned(const struct definition *wanted, const struct quoit_interval *v,
+                        const struct quoit_interval *there)
+{
+    return !there->is_closed && *v->tag && strcmp(v->tag, there->tag) != 0 &&
+           !(*wanted->policy.cold && !strcmp(wanted->policy.cold, there->tag));
+}
+
+struct text definition_closed(const struct definition *wanted, const struct definition *there)
+{
+    return find_misfit(wanted, there, is_closed);
+}
+
+struct text definition_difference(const struct definition *wanted, const struct definition *there)
+{
+    struct text keys = find_misfit(wanted, there, is_unpinned);
+
+    if (wanted->kind != there->kind)
+        return text_format("its kind is %s, not %s", kind_word(there), kind_word(wanted));
+    if (strcmp(scheme_word(wanted), scheme_word(there)) != 0)
+        return text_format("its scheme is %s, not %s", scheme_word(there), scheme_word(wanted));
+    if (wanted->policy.every != there->policy.every)
+        return text_format("its periods are %ss, not %ss",
+                           period_word((enum period)there->policy.every),
+                           period_word((enum period)wanted->policy.every));
+    if (wanted->ttl_ms != there->ttl_ms)
+        return text_format("its --ttl is %s, not %s", life_show(there->ttl_ms).s,
+                           life_show(wanted->ttl_ms).s);
+    return keys.s[0] ? text_format("its keys %s lack their pin", keys.s) : keys;
+}
+
+bool definition_closes(const struct definition *d, struct slice key)
+{
+    uint32_t id = bucket_id((enum scheme)d->scheme, 0);
+    uint8_t first[ORDER_KEY_BYTES], last[ORDER_KEY_BYTES];
+    size_t at;
+
+    if (d->n_intervals == 0)
+        return false;
+    at = interval_at(d, order_key(id, key, 0, first));
+    return d->intervals[at]->is_closed &&
+           at == interval_at(d, order_key(id, key, UINT64_MAX, last));
+}
