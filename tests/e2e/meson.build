@@ -8,7 +8,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   # Programs that use the shared library.
   programs = {}
   foreach source : ['library.c', 'library_order.c', 'library_strong.c', 'library_doors.c',
-      'library_select.c', 'library_txn.c',
+      'library_select.c', 'library_txn.c', 'library_switch.c',
       'library_lease.c', 'library_stop.c', '../chaos/strong_client.c']
     exe = executable(fs.stem(source), source, link_with: libquoit,
       kwargs: for_tests)
@@ -27,6 +27,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'selections': [1, [quoitd, quoit_exe, proto_dir, programs['library_select']]],
     'updates': [1, [quoitd, quoit_exe, programs['library_strong'], programs['library_txn']]],
     'leases': [1, [quoitd, quoit_exe, programs['library_lease'], programs['library_stop']]],
+    'bucket_switch': [1, [quoitd, quoit_exe, proto_dir, programs['library_switch']]],
     'library_doors': [1, [quoitd, quoit_exe, proto_dir, programs['library_doors']]],
     'daemon': [2, [quoitd, proto_dir]],
     'recover': [2, [quoitd, quoit_exe]],

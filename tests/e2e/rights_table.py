@@ -117,7 +117,8 @@ RECORDS = [
     Row("get", READERS, {"get": {"key": KEY, "level": 1}}),
     Row("get, of the default bucket", READERS, {"get": {"key": LWW_KEY}}),
     Row("get, with all of the envelope", READERS, lambda _: {
-        "get": {"key": KEY}, "deadline_ms": 20000, "ring_epoch": 1, "hlc": now_hlc()}),
+        "get": {"key": KEY}, "deadline_ms": 20000, "ring_epoch": 1, "hlc": now_hlc(),
+        "retired": STRONG}),
     Row("get, with the prefix in the sort key", {"in_two_grants", "role_reader"} | EVERYWHERE,
         {"get": {"key": {"bucket": STRONG, "partition_key": b"i", "sort_key": b"n/key"}}}),
     Row("get, of another bucket", {"other_bucket", "role_reader"} | EVERYWHERE,
@@ -272,6 +273,29 @@ def of_a_new_bucket(order, with_id, **more):
     return make
 
 
+def of_a_switch(order):
+    """The user bucket_admin has that right for the first of two new buckets."""
+    def make(root):
+        old, copy = (root.bucket("CREATE", name)[name] for name in (new_name(), new_name()))
+        give_to_bucket_admin(root, old)
+        asked = {"bucket": {"id": old, "name": b"old"}, "copy": copy}
+
+        def pause():
+            return next(b.pause for b in root.call(bucket={}).buckets if b.id == old)
+        wait_switched(root)
+        if order != "PAUSE":
+            root.call(bucket={**asked, "order": "BUCKET_PAUSE"})
+            wait_switched(root)
+        return {"bucket": {**asked, "order": "BUCKET_" + order, "pause": pause().epoch}}
+    return make
+
+
+def wait_switched(root):
+    """A pause and a switch each make a second ring by themselves, as an open does."""
+    wait_until("no pause waits", lambda: all(
+        b.pause.is_reached or not b.pause.epoch for b in root.call(bucket={}).buckets))
+
+
 CLUSTER = [
     Row("hello", ANYBODY, {"hello": {"protocol": 1, "client": b"table", "worker": 1}}),
     Row("ping", ANYBODY, {"ping": {}}),
@@ -302,6 +326,11 @@ CLUSTER = [
     Row("bucket, create", ADMINS, lambda _: bucket("CREATE", name=new_name(), kind=1, ttl_ms=9000)),
     Row("bucket, set by id", ADMINS | {"bucket_admin"}, of_a_new_bucket("SET", True, ttl_ms=9000)),
     Row("bucket, set by name", ADMINS, of_a_new_bucket("SET", False, ttl_ms=9000)),
+    Row("bucket, set a feed", ADMINS | {"bucket_admin"},
+        of_a_new_bucket("SET_FEED", True, feed_ms=9000)),
+    Row("bucket, pause", ADMINS, of_a_switch("PAUSE")),
+    Row("bucket, switch", ADMINS, of_a_switch("SWITCH")),
+    Row("bucket, resume", ADMINS | {"bucket_admin"}, of_a_switch("RESUME")),
     Row("bucket, drop by id", ADMINS | {"bucket_admin"}, of_a_new_bucket("DROP", True)),
     Row("bucket, drop by name", ADMINS, of_a_new_bucket("DROP", False)),
 ]
@@ -482,6 +511,9 @@ LEFT_OUT = {
     "PERIOD_NONE": "policies without `every` have it",
     "BUCKET_KIND_LWW": "rows without a kind have it",
     "ScanRequest.cursor": "the cases on scans follow and forge cursors",
+    **{name: "no order reads it" for name in (
+        "Bucket.feed", "Bucket.pause", "Bucket.formers", "Bucket.switched", "Pause.epoch",
+        "Pause.copy", "Pause.is_reached", "Pause.since_ms")},
     "JoinToken.expires_ms": "no request may have it",
     "JoinToken.used_by": "no request may have it",
 }

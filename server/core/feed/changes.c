@@ -11,6 +11,7 @@
 #include "proto/number.h"
 #include "server/core/feed/feed.h"
 #include "server/core/request/feed_read.h"
+#include "server/core/request/pause.h"
 
 #include <stdlib.h>
 
@@ -356,8 +357,11 @@ void changes_recv_request(struct worker *w, uint64_t conn, const struct wire_req
                           uint64_t waited_ms, struct effects *out)
 {
     struct changes *c = NULL;
-    int err = refusal_of(w, req, waited_ms);
+    int err;
 
+    if (w->has_switch && pause_refuses(w, conn, req, out))
+        return;
+    err = refusal_of(w, req, waited_ms);
     err = err ? err : changes_new(w, &c);
     if (!c) {
         worker_reply_error(w, conn, req->id, err, out);
