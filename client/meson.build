@@ -28,6 +28,9 @@ libquoit_sources = files(
   'library/span.c', 'library/status.c', 'library/sweep.c', 'library/walk.c', 'library/walk_ask.c',
   'library/client_dial.c', 'library/client_link.c', 'library/client_tls.c', 'library/handle.c',
   'library/login.c', 'library/session_login.c', 'library/spares.c', 'library/users.c',
+  'library/seen.c', 'library/stretch.c', 'library/watch.c', 'library/watch_token.c',
+  'library/watcher.c', 'library/watcher_catch_up.c', 'library/watcher_drop.c',
+  'library/watcher_follow.c',
   'library/activity.c', 'library/jobs.c', 'library/ticket.c', 'library/transact.c', 'library/txn.c',
   'library/lease.c', 'library/lease_keep.c', 'library/stop.c', 'library/trace.c')
 # Everything, hidden symbols included: for the command and for unit tests.

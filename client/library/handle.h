@@ -14,6 +14,7 @@
 /* Limit of one result. It fits a status of 16384 partitions of 8 replicas, or a plan that moves all
  * their slots, and 1024 members with their texts. */
 #define HANDLE_RESULT_BYTES (16u << 20)
+#define HANDLE_WATCH_TEXT_BYTES 640u /* a node's sentence, and the partitions that it is about */
 #define HANDLE_IN_CALLBACK "a blocking call inside a callback: use the asynchronous one"
 
 struct reader;
@@ -68,11 +69,12 @@ struct quoit {
     struct arena place; /* strings of quoit_locate */
     /* The lists of the last result of each kind, and of the last blocking one. */
     struct arena results[RESULT_LAST + 1], kept_results[RESULT_LAST + 1];
-    enum wire_op op;            /* of the result handed to a callback */
-    enum wire_result filled;    /* the arena that this result uses, or RESULT_NONE */
-    struct arena kept_many;     /* results of the last call with many keys */
-    uint32_t small_bucket;      /* where the last gets of many keys found small values; 0: none */
-    struct reader *kept_reader; /* of the last quoit_count or quoit_del_range */
+    enum wire_op op;         /* of the result handed to a callback */
+    enum wire_result filled; /* the arena that this result uses, or RESULT_NONE */
+    struct arena kept_many;  /* results of the last call with many keys */
+    uint32_t small_bucket;   /* where the last gets of many keys found small values; 0: none */
+    char watch_text[HANDLE_WATCH_TEXT_BYTES]; /* of the last failure of a watch */
+    struct reader *kept_reader;               /* of the last quoit_count or quoit_del_range */
 };
 
 bool handle_is_forked(const struct quoit *q);

@@ -16,6 +16,32 @@ uint32_t page_token_hash(uint32_t hash, struct slice bytes)
     return hash;
 }
 
+static uint32_t hash_number(uint32_t hash, size_t number)
+{
+    uint8_t bytes[] = {(uint8_t)(number >> 24), (uint8_t)(number >> 16), (uint8_t)(number >> 8),
+                       (uint8_t)number};
+
+    return page_token_hash(hash, slice_of(bytes, sizeof(bytes)));
+}
+
+static uint32_t hash_part(uint32_t hash, struct slice part)
+{
+    return page_token_hash(hash_number(hash, part.len), part);
+}
+
+/* Start and end count only if they are set, because released tokens have a hash without them. */
+uint32_t page_token_hash_query(uint32_t bucket, const struct range *range, struct order_span keys)
+{
+    const struct slice parts[] = {range->key, range->prefix, range->from, range->to};
+    uint32_t hash = hash_number(PAGE_TOKEN_HASH_FIRST, bucket);
+
+    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+        hash = hash_part(hash, parts[i]);
+    if (!order_span_is_all(keys))
+        hash = hash_part(hash_part(hash, keys.low), keys.high);
+    return hash_number(hash, range->reverse);
+}
+
 void page_token_deinit(struct page_token *token)
 {
     spans_deinit(&token->spans);
@@ -100,16 +126,17 @@ int page_token_write(const struct page_token *token, struct buf *out)
 
 /* ---- reading ------------------------------------------------------------------------------- */
 
-static int decode(const char *text, struct buf *out)
+int page_token_unseal(struct slice text, struct buf *out)
 {
-    size_t len = strnlen(text, PAGE_TOKEN_TEXT_MAX + 1);
-
-    if (len > PAGE_TOKEN_TEXT_MAX)
-        return -ERR_BAD_REQUEST;
-    if (buf_reserve(out, len) < 0)
+    if (buf_reserve(out, text.len) < 0)
         return -ERR_NO_MEMORY;
-    return base64_read(slice_of(text, len), BASE64_URL, out->data, &out->len) ? 0
-                                                                              : -ERR_BAD_REQUEST;
+    if (!base64_read(text, BASE64_URL, out->data, &out->len) || out->len < CHECKSUM_BYTES)
+        return -ERR_BAD_REQUEST;
+    out->len -= CHECKSUM_BYTES;
+    return bytes_get_be(out->data + out->len, CHECKSUM_BYTES) ==
+                   page_token_hash(PAGE_TOKEN_HASH_FIRST, buf_slice(out))
+               ? 0
+               : -ERR_BAD_REQUEST;
 }
 
 /* If too few bytes are left, returns UINT32_MAX, which no field of a span may have. */
@@ -167,15 +194,10 @@ static int take_piece(struct slice *s, struct page_token *token)
 
 static int unpack(struct slice s, struct page_token *token)
 {
-    struct slice checksum;
     uint32_t format;
     int r = 0;
 
-    if (s.len < HEAD_BYTES + CHECKSUM_BYTES)
-        return -ERR_BAD_REQUEST;
-    s.len -= CHECKSUM_BYTES;
-    checksum = slice_of(s.data + s.len, CHECKSUM_BYTES);
-    if (take_number(&checksum, CHECKSUM_BYTES) != page_token_hash(PAGE_TOKEN_HASH_FIRST, s))
+    if (s.len < HEAD_BYTES)
         return -ERR_BAD_REQUEST;
     format = take_number(&s, 1);
     if (format != PAGE_TOKEN_FORMAT && format != PAGE_TOKEN_PIECES)
@@ -201,7 +223,9 @@ int page_token_read(const char *text, struct page_token *ret)
 {
     struct page_token token = {0};
     struct buf bytes = {0};
-    int r = decode(text, &bytes);
+    size_t len = strnlen(text, PAGE_TOKEN_TEXT_MAX + 1);
+    int r = len > PAGE_TOKEN_TEXT_MAX ? -ERR_BAD_REQUEST
+                                      : page_token_unseal(slice_of(text, len), &bytes);
 
     if (r == 0)
         r = unpack(buf_slice(&bytes), &token);

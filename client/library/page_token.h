@@ -27,6 +27,7 @@
 #define QUOIT_CLIENT_PAGE_TOKEN_H
 
 #include "client/library/pieces.h"
+#include "proto/range.h"
 
 #define PAGE_TOKEN_FORMAT 1u
 #define PAGE_TOKEN_PIECES 2u
@@ -48,11 +49,15 @@ void page_token_deinit(struct page_token *token);
 
 /* Continues a hash (FNV-1a) that began with PAGE_TOKEN_HASH_FIRST. It is part of the format. */
 uint32_t page_token_hash(uint32_t hash, struct slice bytes);
+/* The hash that binds a token to its query. keys: start and end. */
+uint32_t page_token_hash_query(uint32_t bucket, const struct range *range, struct order_span keys);
 
 /* Replaces the content of `out` by the text and its NUL. 0 or -ERR_NO_MEMORY. */
 int page_token_write(const struct page_token *token, struct buf *out);
 /* Its last step: appends the checksum to a token's bytes, and makes their text. */
 int page_token_seal(struct buf *bytes, struct buf *out);
+/* The reverse, into an empty `out`. 0, -ERR_BAD_REQUEST or -ERR_NO_MEMORY. */
+int page_token_unseal(struct slice text, struct buf *out);
 /* 0, and the caller owns *ret; -ERR_BAD_REQUEST: damaged; -ERR_FORMAT: of a later version;
  * -ERR_NO_MEMORY. */
 int page_token_read(const char *text, struct page_token *ret);

@@ -60,33 +60,6 @@ static int read_range(struct query *query, const struct quoit_query *asked)
     return 0;
 }
 
-static uint32_t hash_number(uint32_t hash, size_t number)
-{
-    uint8_t bytes[] = {(uint8_t)(number >> 24), (uint8_t)(number >> 16), (uint8_t)(number >> 8),
-                       (uint8_t)number};
-
-    return page_token_hash(hash, slice_of(bytes, sizeof(bytes)));
-}
-
-static uint32_t hash_part(uint32_t hash, struct slice part)
-{
-    return page_token_hash(hash_number(hash, part.len), part);
-}
-
-/* Start and end count only if they are set, because released tokens have a hash without them. */
-static uint32_t hash_query(const struct query *query)
-{
-    const struct range *range = &query->range;
-    const struct slice parts[] = {range->key, range->prefix, range->from, range->to};
-    uint32_t hash = hash_number(PAGE_TOKEN_HASH_FIRST, query->bucket);
-
-    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
-        hash = hash_part(hash, parts[i]);
-    if (!order_span_is_all(query->keys))
-        hash = hash_part(hash_part(hash, query->keys.low), query->keys.high);
-    return hash_number(hash, range->reverse);
-}
-
 static int read_token(struct query *query, const char *text, const char **ret_why)
 {
     uint32_t hash = query->token.query_hash;
@@ -136,7 +109,7 @@ int query_init(struct query *query, const struct quoit_query *theirs, uint32_t b
     query->keys_only = asked.keys_only;
     query->limit = asked.limit;
     query->deadline_ms = asked.deadline_ms;
-    query->token.query_hash = hash_query(query);
+    query->token.query_hash = page_token_hash_query(query->bucket, &query->range, query->keys);
     if (asked.page)
         return read_token(query, asked.page, ret_why);
     return begin_token(query);

@@ -652,7 +652,7 @@ static void tick_flight(struct session *s, uint64_t now_ms, struct session_slot 
     }
     if (now_ms < r->attempt_ms)
         return;
-    if (r->is_strong) {
+    if (slot_is_watched(r)) {
         strong_tick(s, r, now_ms);
         return;
     }

@@ -115,6 +115,8 @@
 #define SESSION_NO_TXNS                                                                            \
     "the node runs an older quoitd, which has no transactions and no condition `at least`: "       \
     "upgrade every node, then run `quoit admin upgrade 5`"
+#define SESSION_NO_FEEDS                                                                           \
+    "the cluster has no feeds yet: upgrade every node, then run `quoit admin upgrade 5`"
 #define SESSION_OTHER_USER                                                                         \
     "another user has sent this transaction, and only that one can learn its outcome: log in as "  \
     "that user"

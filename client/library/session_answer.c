@@ -264,6 +264,8 @@ static const char *why_unsupported(const struct session_slot *r)
 
     if (req->op == OP_TXN || (req->op == OP_UPDATE && req->u.update.condition == IF_AT_LEAST))
         return SESSION_NO_TXNS;
+    if (req->op == OP_CHANGES || (req->op == OP_SCAN && req->u.scan.since))
+        return SESSION_NO_FEEDS;
     if (since == LEVEL_STRONG)
         return SESSION_NO_UPDATES;
     if (req->op == OP_ACCESS && r->flags & SESSION_SECRET && !r->change)

@@ -9,6 +9,8 @@
  * Another get that needs several replicas goes to any owner for which gets are queued already, so
  * that gets which a program starts together take one write and one wake-up of a node.
  *
+ * A request that names a node of a feed goes to that node, while its connection is good.
+ *
  * Two kinds of target are used only when nothing else is up: the one that failed this request last,
  * and one that is UNREADY. A LEAVING target is never used, because requests may be lost when it
  * closes its connections; other nodes are connected to instead.
@@ -41,14 +43,14 @@ _Static_assert(LIMIT_INTERVALS_MAX <= 1u << OWN_BITS &&
                "both indices fit");
 
 static uint32_t own_partition_of(const struct session *s, struct session_slot *r,
-                                 const struct key *key)
+                                 const struct key *key, const struct wire_scan_request *scan)
 {
     const struct map *map = maps_find(&s->maps, key->bucket);
     const struct map_interval *in = NULL;
 
     if (map && key->partition.len > 0)
         in = map_locate(map, s->route, key, &r->token);
-    else if (map && r->wire.u.scan.select && (in = map_aim(map, s->route, &r->wire.u.scan)))
+    else if (map && scan->select && (in = map_aim(map, s->route, scan)))
         r->token = order_token(in->band, in->area, 0);
     r->has_token = in && in->partition;
     if (!r->has_token)
@@ -77,11 +79,32 @@ static uint32_t primary_of(const struct session *s, uint32_t partition)
     return owners_of(s, partition, owners) > 0 ? owners[0].member : UINT32_MAX;
 }
 
+/* That of the first span. Its token leads to the worker that has the journal. */
+static uint32_t followed_partition(const struct session *s, struct session_slot *r)
+{
+    const struct wire_changes_request *changes = r->wire.u.changes;
+    uint32_t n_partitions = route_ring(s->route)->n_partitions;
+    struct key key = {.bucket = changes->bucket, .partition = changes->range.key};
+
+    if (changes->n_bounds > 0) {
+        struct wire_selection first = {.low = changes->bounds[0], .high = changes->bounds[1]};
+
+        return own_partition_of(s, r, &key, &(struct wire_scan_request){.select = &first});
+    }
+    if (changes->partitions[0] >= n_partitions)
+        return UINT32_MAX;
+    r->token = token_partition_first(changes->partitions[0], n_partitions);
+    r->has_token = true;
+    return changes->partitions[0];
+}
+
 static uint32_t partition_of(const struct session *s, struct session_slot *r)
 {
     const struct wire_scan_request *scan = &r->wire.u.scan;
     struct key key = r->wire.key;
 
+    if (r->wire.op == OP_CHANGES)
+        return followed_partition(s, r);
     if (r->wire.op == OP_SCAN && scan->range.key.len > 0)
         key.partition = scan->range.key;
     else if (r->wire.op == OP_SCAN && !bucket_is_own(key.bucket))
@@ -90,7 +113,7 @@ static uint32_t partition_of(const struct session *s, struct session_slot *r)
     else if (!op_touches_records(r->wire.op))
         return UINT32_MAX;
     if (bucket_is_own(key.bucket))
-        return own_partition_of(s, r, &key);
+        return own_partition_of(s, r, &key, scan);
     r->token = route_token(s->route, &key);
     r->has_token = true;
     return route_partition(s->route, r->token);
@@ -415,14 +438,42 @@ static uint32_t choose_in_company(struct session *s, const struct session_slot *
     return primary;
 }
 
+/* For a request of a feed that names a node: the connection to it. POOL_NONE for any other request,
+ * and while that connection is not good. */
+static uint32_t choose_followed(struct session *s, const struct session_slot *r, uint64_t now_ms)
+{
+    const struct wire_id *node = NULL;
+
+    if (r->wire.op == OP_CHANGES)
+        node = &r->wire.u.changes->node;
+    else if (r->wire.op == OP_SCAN && r->wire.u.scan.since)
+        node = &r->wire.u.scan.since->node;
+    for (uint32_t i = 0; node && i < route_ring(s->route)->n_members; i++) {
+        uint32_t conn;
+
+        if (s->member_target[i] == POOL_NONE ||
+            !wire_id_equal(&route_ring(s->route)->members[i].id, node))
+            continue;
+        conn = conn_for(s, r, s->member_target[i]);
+        if (conn_good(s, r, conn, now_ms))
+            return conn;
+        start(s, conn, now_ms);
+    }
+    return POOL_NONE;
+}
+
 uint32_t session_choose(struct session *s, struct session_slot *r, uint64_t now_ms,
                         uint64_t *ret_wake)
 {
     uint32_t partition = UINT32_MAX, member, conn;
     struct candidates c;
 
-    if (s->route && !s->config.direct)
+    if (s->route && !s->config.direct) {
         partition = partition_of(s, r);
+        conn = r->flags & SESSION_PAGE ? choose_followed(s, r, now_ms) : POOL_NONE;
+        if (conn != POOL_NONE)
+            return conn;
+    }
     if (partition != UINT32_MAX) {
         conn = choose_in_turn(s, r, partition, now_ms);
         if (conn != POOL_NONE)

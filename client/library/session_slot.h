@@ -88,6 +88,13 @@ static inline bool slot_may_move(const struct session_slot *r)
     return slot_may_repeat(r) && (!slot_is_write(r) || r->is_strong || r->until);
 }
 
+/* True if pings tell whether its node is silent (session_strong.c). A `changes` waits for news, so
+ * the time that it takes tells nothing. */
+static inline bool slot_is_watched(const struct session_slot *r)
+{
+    return r->is_strong || r->wire.op == OP_CHANGES;
+}
+
 /* The request's share: how long one attempt may take before another node is tried. */
 static inline uint32_t slot_share_ms(const struct session_slot *r)
 {

@@ -90,7 +90,7 @@ void strong_tick(struct session *s, struct session_slot *r, uint64_t now_ms)
     /* A read costs nothing to repeat, so it leaves a slow node too. A transaction would lose its
      * place behind the others that wait for its keys. */
     bool is_free = r->wire.op == OP_TXN ? slot_asks_outcome(r) : !slot_is_write(r);
-    bool is_slow = is_free && now_ms >= r->sent_ms + slot_share_ms(r);
+    bool is_slow = is_free && r->wire.op != OP_CHANGES && now_ms >= r->sent_ms + slot_share_ms(r);
 
     if (is_silent)
         suspect_node(s, r, now_ms);

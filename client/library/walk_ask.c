@@ -207,7 +207,7 @@ void walk_answer(struct walk *w, struct lane *lane, const struct wire_response *
     lane->code = 0;
     if (stands_still(lane, res->u.scan.cursor)) {
         lane->state = LANE_FAILED;
-        note_failure(lane, -ERR_INTERNAL, slice_str("the node's page did not get any further"));
+        note_failure(lane, -ERR_INTERNAL, slice_str(WALK_STANDS_STILL));
         return;
     }
     w->expected_bytes -= w->expected_bytes / 8;

@@ -14,7 +14,7 @@
  *
  * Failures are tried again without end, with growing pauses, and hold up no other stretch.
  *
- * Memory: answers that wait for the program take about bytes_max. Each remembered event takes 40
+ * Memory: answers that wait for the program take about bytes_max. Each remembered event takes 36
  * bytes.
  */
 #ifndef QUOIT_CLIENT_WATCHER_H
@@ -40,6 +40,8 @@ struct watcher_config {
     enum wire_level level;  /* quorum or all */
     bool keys_only, initial, once;
     uint32_t n_remembered; /* 0: WATCHER_REMEMBERED */
+    uint32_t replica;      /* as in struct quoit_watch_how */
+    uint32_t requests_max; /* in flight; 0: no limit */
     uint32_t page_records; /* most records in a page; 0: as many as a node gives */
     uint32_t timeout_ms;   /* of a request, beyond the time for which it waits for news */
     size_t bytes_max;      /* of answers that are read ahead */
@@ -85,11 +87,15 @@ void watcher_failed(struct watcher *w, uint64_t now_ms, uint64_t id, int code, s
 uint64_t watcher_wake_ms(const struct watcher *w, uint64_t now_ms);
 
 /* ---- events ---- */
-/* True once every stretch has answered a probe: all writes that begin from now on will be given.
- * A token that is taken earlier begins later for the other stretches. */
+/* True once all writes that begin from now on will be given; no event comes before. With a token or
+ * `initial`, each stretch has been probed once by then. Else each has caught up without events. */
 bool watcher_is_open(const struct watcher *w);
 /* With WATCHER_EVENT it fills *ret, whose bytes are valid until the next watcher_next. */
 enum watcher_step watcher_next(struct watcher *w, uint64_t now_ms, struct quoit_event *ret);
+/* True if the last event was not the last of its answer. */
+bool watcher_is_in_page(const struct watcher *w);
+/* As quoit_watch_sync. */
+void watcher_sync(struct watcher *w);
 /* After WATCHER_FAILED: why. Else the failure of the first stretch that fails at present, or 0.
  * The text is valid until the next call. */
 int watcher_failure(struct watcher *w, const char **ret_text);

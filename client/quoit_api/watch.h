@@ -42,6 +42,9 @@ struct quoit_watch_how {
     /* Recent events that are remembered, to drop their repeats; 0: 65,536. With `once`, the token
      * carries those that the next watch could meet again. */
     uint32_t n_remembered;
+    /* From 1: follow this replica of each partition, and no other; it fails while that is down. One
+     * watch for each replica sees every write that any of them stores. 0: any replica. */
+    uint32_t replica;
 };
 
 struct quoit_watch;
@@ -69,6 +72,10 @@ QUOIT_API int quoit_watch_open(struct quoit *q, const struct quoit_query *query,
  * call. TOO_OLD, UNKNOWN_BUCKET, DENIED and LOGIN are final. */
 QUOIT_API int quoit_watch_next(struct quoit_watch *watch, int wait_ms, struct quoit_event *event,
                                struct quoit_result *ret);
+
+/* Asks for one more QUOIT_EVENT_READY. It comes once all that the followed replicas had stored before
+ * this call has been given. Another call before that begins the wait anew. Not with `once`. */
+QUOIT_API void quoit_watch_sync(struct quoit_watch *watch);
 
 /* A token for all that quoit_watch_next has not returned yet. It is printable ASCII, works in any
  * process, and is valid until the next call with this watch. Store it after the events are dealt
