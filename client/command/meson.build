@@ -6,6 +6,7 @@ verbs = {
   'scan': 'range/cmd_scan.c',
   'ls': 'range/cmd_scan.c',
   'count': 'range/cmd_count.c',
+  'watch': 'watch/cmd_watch.c',
   'ttl': 'keys/cmd_kv.c',
   'expire': 'keys/update.c',
   'persist': 'keys/update.c',
@@ -59,6 +60,7 @@ quoit_sources = files(
   'lock/keeper.c', 'many/cmd_many.c', 'quoit.c', 'range/cmd_del_range.c',
   'range/ending.c', 'range/explain.c', 'range/meter.c', 'range/rows.c', 'range/selection.c',
   'range/stream.c', 'users/order.c', 'verbs.c',
+  'watch/event_line.c', 'watch/state_file.c',
   'keys/update_parse.c', 'txn/script.c', 'txn/script_file.c', 'txn/txn_verbs.c', 'txn/txn_view.c')
 
 verb_names = []

@@ -32,9 +32,6 @@ const char *verb_hint(const char *word)
     static const char listing[] =
         "`quoit ls [PREFIX]` lists the keys. In most buckets it reads all "
         "keys; one made with --by range gives them in order.";
-    static const char watch[] = "it does not exist yet; a feed of changes is coming. Until then, "
-                                "poll with `quoit scan KEY --from SORT`, from the last sort key "
-                                "that you have seen.";
     static const char buckets[] = "`quoit admin bucket` lists, creates and drops buckets, and "
                                   "--bucket NAME chooses one.";
     static const char counters[] = "`quoit add KEY N` adds to a counter, in a strong bucket; N may "
@@ -50,7 +47,7 @@ const char *verb_hint(const char *word)
     } hints[] = {
         {"list", listing},
         {"keys", listing},
-        {"watch", watch},
+        {"subscribe", "`quoit watch` prints the changes of a bucket as they come."},
         {"range", "`quoit scan KEY --from SORT --to SORT` prints records of a key, in order, and "
                   "`quoit ls --start KEY --end KEY` a range of keys."},
         {"dbsize", "`quoit count` counts the records of a bucket."},

@@ -33,7 +33,8 @@ struct quoit_watch {
     struct query query;
     struct watcher *watcher;
     struct flight *flights;
-    uint64_t now_ms; /* when the clock was read last */
+    uint64_t now_ms;        /* when the clock was read last */
+    uint64_t limit, actual; /* of the node's TOO_OLD */
     struct buf token;
 };
 
@@ -53,7 +54,12 @@ static int tell_failure(struct quoit_watch *w, struct quoit_result *ret)
     const char *text;
     int code = watcher_failure(w->watcher, &text);
 
-    return tell(w->q, code, text, ret);
+    tell(w->q, code, text, ret);
+    if (ret && code == -ERR_TOO_OLD) {
+        ret->limit = w->limit;
+        ret->actual = w->actual;
+    }
+    return code;
 }
 
 /* ---- requests ------------------------------------------------------------------------------ */
@@ -63,6 +69,10 @@ static void take_answer(const struct session_done *done)
     struct flight *f = done->told;
 
     f->has_ended = true;
+    if (done->code == -ERR_TOO_OLD && watcher_awaits(f->watch->watcher, f->id)) {
+        f->watch->limit = done->limit;
+        f->watch->actual = done->actual;
+    }
     if (done->code < 0)
         watcher_failed(f->watch->watcher, client_uv_clock(), f->id, done->code, done->text);
     else
@@ -78,9 +88,16 @@ static void submit(struct quoit_watch *w, const struct watcher_ask *ask)
                                   .flags = w->options.flags | SESSION_PAGE | SESSION_HASTY,
                                   .take = take_answer,
                                   .told = f};
+    struct wire_changes_request changes;
     int e = -ERR_NO_MEMORY;
 
     req.wire.trace_id = w->trace_id;
+    req.wire.key.bucket = w->options.bucket; /* it may have BUCKET_ITSELF */
+    if (req.wire.op == OP_CHANGES) {
+        changes = *ask->request.u.changes;
+        changes.bucket = w->options.bucket;
+        req.wire.u.changes = &changes;
+    }
     if (f)
         e = session_submit(&w->q->session, w->now_ms, &req);
     if (e < 0) {
@@ -223,8 +240,11 @@ static int read_query(struct quoit_watch *w, const struct quoit_query *theirs,
     const struct quoit_query all = {.size = sizeof(all)};
     const struct query *query = &w->query;
     const char *why;
-    int e = query_init(&w->query, theirs ? theirs : &all, w->options.bucket, &why);
+    int e;
 
+    w->options.bucket = kinds_follow(&w->q->session.kinds, w->options.bucket);
+    query_deinit(&w->query);
+    e = query_init(&w->query, theirs ? theirs : &all, w->options.bucket, &why);
     if (e == 0 && (query->range.reverse || query->limit || query->deadline_ms || query->has_token))
         return tell(w->q, -ERR_BAD_REQUEST,
                     WIRE_MALFORMED "the query of a watch has no reverse, limit, deadline or page",
@@ -249,6 +269,7 @@ int quoit_watch_open(struct quoit *q, const struct quoit_query *query,
     w = calloc(1, sizeof(*w));
     if (!w)
         return tell(q, -ERR_NO_MEMORY, err_text(-ERR_NO_MEMORY), ret);
+    o.bucket = o.bucket ? o.bucket : BUCKET_DEFAULT;
     o.level = o.level ? o.level : q->config.level;
     o.timeout_ms = o.timeout_ms ? o.timeout_ms : q->config.timeout_ms;
     w->q = q;
@@ -256,6 +277,7 @@ int quoit_watch_open(struct quoit *q, const struct quoit_query *query,
     w->trace_id = q->trace_id;
     e = read_query(w, query, ret);
     e = e < 0 ? e : fetch_ring(w, ret);
+    e = e < 0 ? e : read_query(w, query, ret); /* the ring may tell of a switch */
     e = e < 0 ? e : make_watcher(w, &ours, ret);
     e = e < 0 ? e : await_open(w, ret);
     if (e < 0) {
@@ -332,6 +354,11 @@ int quoit_watch_next(struct quoit_watch *w, int wait_ms, struct quoit_event *eve
     default:
         return tell_failure(w, ret);
     }
+}
+
+bool quoit_watch_has_failed(const struct quoit_watch *w)
+{
+    return watcher_has_failed(w->watcher);
 }
 
 void quoit_watch_sync(struct quoit_watch *w)

@@ -53,7 +53,7 @@ int watcher_new(const struct watcher_config *config, const char *token, struct w
     }
     w->n_behind = w->stretches.n;
     w->is_probing = w->stretches.n > 0;
-    catch_up_line_up(w);
+    catching_line_up(w);
     *ret = w;
     return 0;
 }
@@ -123,7 +123,7 @@ void watcher_retry(struct watcher *w, struct stretch *s, uint64_t now_ms, int co
 
 void watcher_lose(struct watcher *w, struct stretch *s, uint64_t now_ms)
 {
-    catch_up_abandon(s);
+    catching_abandon(s);
     if (s->n_losses++ == 0) {
         stretch_line_append(&w->windows[WATCHER_PROBES].line, s);
         return;
@@ -194,6 +194,11 @@ int watcher_progress(struct watcher *w, struct quoit_progress *ret)
     return 0;
 }
 
+bool watcher_has_failed(const struct watcher *w)
+{
+    return w->code != 0;
+}
+
 int watcher_failure(struct watcher *w, const char **ret_text)
 {
     struct quoit_progress progress;
@@ -226,8 +231,8 @@ bool watcher_ask(struct watcher *w, uint64_t now_ms, struct watcher_ask *ret)
 
     if (w->code || n_in_flight(w) >= w->config.requests_max)
         return false;
-    catch_up_check_closed(w, now_ms);
-    if (!(follows_first && following_ask(w, now_ms, ret)) && !catch_up_ask(w, now_ms, ret) &&
+    catching_check_closed(w, now_ms);
+    if (!(follows_first && following_ask(w, now_ms, ret)) && !catching_ask(w, now_ms, ret) &&
         !following_ask(w, now_ms, ret))
         return false;
     ret->request.key.bucket = w->config.bucket;
@@ -256,7 +261,7 @@ static void check_opening(struct watcher *w)
         w->is_probing = false;
     if (w->is_quiet && w->n_behind == 0) {
         w->is_quiet = false;
-        catch_up_line_up(w);
+        catching_line_up(w);
     }
 }
 
@@ -277,8 +282,8 @@ void watcher_answer(struct watcher *w, uint64_t now_ms, uint64_t id,
         w->begun = max_u64(res->now, res->hlc);
     if (j)
         following_answer(w, now_ms, j, &res->u.changes);
-    else if (catch_up_land(w, id, &flight))
-        catch_up_answer(w, now_ms, &flight, res);
+    else if (catching_land(w, id, &flight))
+        catching_answer(w, now_ms, &flight, res);
     check_opening(w);
 }
 
@@ -295,7 +300,7 @@ void watcher_failed(struct watcher *w, uint64_t now_ms, uint64_t id, int code, s
         watcher_fail(w, code, text);
     else if (j)
         following_failed(w, now_ms, j, code, text);
-    else if (catch_up_land(w, id, &flight))
+    else if (catching_land(w, id, &flight))
         watcher_retry(w, flight.stretch, now_ms, code, text);
     if (!w->code)
         check_opening(w);
@@ -352,7 +357,7 @@ static struct watcher_batch *finish_batch(struct watcher *w, uint64_t now_ms)
         mark->time = max_u64(mark->time, b->rises[i].time);
     }
     if (b->ends)
-        catch_up_end(w, b->ends, now_ms);
+        catching_end(w, b->ends, now_ms);
     return b;
 }
 

@@ -13,7 +13,7 @@
 
 /* ---- asking -------------------------------------------------------------------------------- */
 
-void catch_up_line_up(struct watcher *w)
+void catching_line_up(struct watcher *w)
 {
     memset(w->windows, 0, sizeof(w->windows));
     for (size_t i = 0; i < w->stretches.n; i++) {
@@ -25,7 +25,7 @@ void catch_up_line_up(struct watcher *w)
     }
 }
 
-void catch_up_check_closed(struct watcher *w, uint64_t now_ms)
+void catching_check_closed(struct watcher *w, uint64_t now_ms)
 {
     bool is_blind = now_ms >= w->closed_ms && w->n_journals == 0;
 
@@ -128,7 +128,7 @@ static void wake_pages(struct watcher *w, uint64_t now_ms)
         stretch_line_append(&w->windows[WATCHER_PAGES].line, stretch_line_take(paused));
 }
 
-bool catch_up_ask(struct watcher *w, uint64_t now_ms, struct watcher_ask *ret)
+bool catching_ask(struct watcher *w, uint64_t now_ms, struct watcher_ask *ret)
 {
     wake_pages(w, now_ms);
     for (enum watcher_lane lane = 0; lane < WATCHER_N_LANES; lane++) {
@@ -151,7 +151,7 @@ bool catch_up_ask(struct watcher *w, uint64_t now_ms, struct watcher_ask *ret)
     return false;
 }
 
-bool catch_up_land(struct watcher *w, uint64_t id, struct watcher_flight *ret)
+bool catching_land(struct watcher *w, uint64_t id, struct watcher_flight *ret)
 {
     for (size_t i = 0; i < (size_t)WATCHER_N_LANES * WATCHER_WINDOW; i++) {
         struct watcher_window *window = &w->windows[i / WATCHER_WINDOW];
@@ -167,7 +167,7 @@ bool catch_up_land(struct watcher *w, uint64_t id, struct watcher_flight *ret)
     return false;
 }
 
-void catch_up_abandon(struct stretch *s)
+void catching_abandon(struct stretch *s)
 {
     /* its position is good only with all pages from that replica */
     if (s->step == STRETCH_PAGES || s->step == STRETCH_TAKING)
@@ -294,7 +294,7 @@ static void take_probe(struct watcher *w, uint64_t now_ms, const struct watcher_
 
 /* ---- answers to pages ---------------------------------------------------------------------- */
 
-void catch_up_end(struct watcher *w, struct stretch *s, uint64_t now_ms)
+void catching_end(struct watcher *w, struct stretch *s, uint64_t now_ms)
 {
     s->mark.time = max_u64(s->mark.time, s->source.settled);
     s->mark.lists = s->is_fresh = false;
@@ -304,7 +304,7 @@ void catch_up_end(struct watcher *w, struct stretch *s, uint64_t now_ms)
     } else if (!s->has_strayed) {
         following_join(w, s);
     } else if (w->is_quiet) { /* it is lined up when the watch is open */
-        catch_up_abandon(s);
+        catching_abandon(s);
     } else {
         watcher_lose(w, s, now_ms);
     }
@@ -379,10 +379,10 @@ static void take_page(struct watcher *w, uint64_t now_ms, struct stretch *s,
     buf_deinit(&s->cursor);
     s->step = STRETCH_TAKING;
     if (w->is_quiet)
-        catch_up_end(w, s, now_ms);
+        catching_end(w, s, now_ms);
 }
 
-void catch_up_answer(struct watcher *w, uint64_t now_ms, const struct watcher_flight *flight,
+void catching_answer(struct watcher *w, uint64_t now_ms, const struct watcher_flight *flight,
                      const struct wire_response *res)
 {
     if (flight->stretch->step == STRETCH_PROBE)

@@ -64,7 +64,7 @@ static int cut_at(struct watcher *w, struct slice bound)
 
     if (!stretch_is_cut_by(s, bound))
         return 0;
-    catch_up_abandon(s);
+    catching_abandon(s);
     if (stretches_cut(&w->stretches, i, bound) < 0)
         return -ERR_NO_MEMORY;
     w->n_behind += s->is_behind;
@@ -91,7 +91,7 @@ static int forget(struct watcher *w, size_t i, struct order_span named)
     while (last + 1 < all->n && overlaps(all->list[last + 1], named))
         last++;
     for (size_t k = first; k <= last; k++) {
-        catch_up_abandon(all->list[k]);
+        catching_abandon(all->list[k]);
         n_behind += all->list[k]->is_behind;
     }
     following_prune(w);
@@ -105,7 +105,7 @@ static int forget(struct watcher *w, size_t i, struct order_span named)
     stretch_note_success(s);
     w->n_behind = w->n_behind - n_behind + s->is_behind;
     seen_deinit(&w->seen);
-    catch_up_line_up(w);
+    catching_line_up(w);
     return 0;
 }
 

@@ -131,7 +131,7 @@ static bool name_members(struct watcher *w, struct watcher_journal *j)
 
     arena_reset(&w->lists, SIZE_MAX);
     req->partitions = partitions = arena_alloc(&w->lists, n * sizeof(*partitions));
-    req->ahead = ahead = arena_alloc(&w->lists, n * sizeof(*ahead));
+    ahead = arena_alloc(&w->lists, n * sizeof(*ahead));
     req->n_bounds = watcher_has_areas(w) ? 2 * n : 0;
     req->bounds = bounds = arena_alloc(&w->lists, (req->n_bounds + 1) * sizeof(*bounds));
     if (!partitions || !ahead || !bounds)
@@ -146,7 +146,7 @@ static bool name_members(struct watcher *w, struct watcher_journal *j)
         partitions[i] = s->partition;
         ahead[i] = s->source.position - req->position;
         if (ahead[i] > 0)
-            req->n_ahead = n;
+            req->ahead = ahead;
         if (req->n_bounds > 0) {
             bounds[2 * i] = s->span.low;
             bounds[2 * i + 1] = s->span.high;
@@ -297,7 +297,7 @@ void following_failed(struct watcher *w, uint64_t now_ms, struct watcher_journal
                       struct slice text)
 {
     for (size_t i = 0; i < j->n_asked; i++) {
-        catch_up_abandon(j->members[i]);
+        catching_abandon(j->members[i]);
         watcher_retry(w, j->members[i], now_ms, code, text);
     }
     prune(w, j);

@@ -132,19 +132,19 @@ void watcher_lose(struct watcher *w, struct stretch *s, uint64_t now_ms);
 void watcher_note_caught_up(struct watcher *w, struct stretch *s);
 
 /* ---- watcher_catch_up.c: probes and pages ---- */
-bool catch_up_ask(struct watcher *w, uint64_t now_ms, struct watcher_ask *ret);
+bool catching_ask(struct watcher *w, uint64_t now_ms, struct watcher_ask *ret);
 /* Takes the request out of its window. False: it is in none. */
-bool catch_up_land(struct watcher *w, uint64_t id, struct watcher_flight *ret);
-void catch_up_answer(struct watcher *w, uint64_t now_ms, const struct watcher_flight *flight,
+bool catching_land(struct watcher *w, uint64_t id, struct watcher_flight *ret);
+void catching_answer(struct watcher *w, uint64_t now_ms, const struct watcher_flight *flight,
                      const struct wire_response *res);
 /* The program has taken the stretch's last page. */
-void catch_up_end(struct watcher *w, struct stretch *s, uint64_t now_ms);
+void catching_end(struct watcher *w, struct stretch *s, uint64_t now_ms);
 /* Gives up the catch-up or the following of a stretch: its step is PROBE then, in no line. */
-void catch_up_abandon(struct stretch *s);
+void catching_abandon(struct stretch *s);
 /* Withdraws all probes and pages, and puts the stretches that need one into their lines anew. */
-void catch_up_line_up(struct watcher *w);
+void catching_line_up(struct watcher *w);
 /* Probes the closed stretches, if that is due. */
-void catch_up_check_closed(struct watcher *w, uint64_t now_ms);
+void catching_check_closed(struct watcher *w, uint64_t now_ms);
 
 /* ---- watcher_follow.c: journals ---- */
 void following_deinit(struct watcher *w);

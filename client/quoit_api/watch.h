@@ -40,7 +40,7 @@ struct quoit_watch_how {
     bool initial;      /* without a token: first give all records */
     bool once;         /* end with QUOIT_END in place of QUOIT_EVENT_READY */
     /* Recent events that are remembered, to drop their repeats; 0: 65,536. With `once`, the token
-     * carries those that the next watch could meet again. */
+     * carries those that the next watch could meet again; without, those among the last 256. */
     uint32_t n_remembered;
     /* From 1: follow this replica of each partition, and no other; it fails while that is down. One
      * watch for each replica sees every write that any of them stores. 0: any replica. */
@@ -51,11 +51,13 @@ struct quoit_watch;
 
 /* Begins a watch of the options' bucket, at quorum or at the options' QUOIT_ALL. `query` names the
  * records as in a scan, and has no reverse, limit, deadline or page; NULL: all. `how` may be NULL.
- * Blocks until every partition has answered, so that the watch has all writes that begin after its
- * return. Is refused inside a callback.
+ * The watch has all writes that begin after this call has returned. With a token or `initial` the
+ * call asks each partition once. Without them it takes about as long as a count, and fails if a
+ * partition does. Is refused inside a callback. A watch takes up to half of max_requests.
  *
  * -QUOIT_ERR_TOO_OLD: deletions since the token are forgotten, or it is of another cluster, bucket
- * or feed; the text says which. Forget what you have, and begin anew with `initial`.
+ * or feed; the text says which. In the first case `limit` is the time up to which they are, in ms
+ * since 1970. Forget what you have, and begin anew with `initial`.
  * -QUOIT_ERR_REFUSED: the bucket has no feed.
  * -QUOIT_ERR_BAD_REQUEST: a size was not set, or the token is damaged or of another query. */
 QUOIT_API int quoit_watch_open(struct quoit *q, const struct quoit_query *query,
@@ -67,11 +69,18 @@ QUOIT_API int quoit_watch_open(struct quoit *q, const struct quoit_query *query,
  * up to wait_ms; -1: without end. Returns 0, QUOIT_NOT_FOUND if none has come in that time,
  * QUOIT_END, or -QUOIT_ERR_x with a text in *ret, which may be NULL.
  *
+ * With wait_ms 0 it polls the handle once, for a program that waits on quoit_fd.
+ *
  * Restarts, moves and splits are no failures. If a partition cannot be read for a whole timeout of
- * the options, one call returns why; the other partitions go on, and so does the watch at the next
- * call. TOO_OLD, UNKNOWN_BUCKET, DENIED and LOGIN are final. */
+ * the options, one call in each timeout returns why; the other partitions go on, and so does the
+ * watch at the next call. So it does after a call that quoit_stop_when has ended. Other failures are
+ * final, and every later call returns them: TOO_OLD (also after the bucket was switched to a copy),
+ * UNKNOWN_BUCKET, DENIED, LOGIN, and a lack of memory in the program. */
 QUOIT_API int quoit_watch_next(struct quoit_watch *watch, int wait_ms, struct quoit_event *event,
                                struct quoit_result *ret);
+
+/* True after a final failure. The token is still good for what has been given. */
+QUOIT_API bool quoit_watch_has_failed(const struct quoit_watch *watch);
 
 /* Asks for one more QUOIT_EVENT_READY. It comes once all that the followed replicas had stored before
  * this call has been given. Another call before that begins the wait anew. Not with `once`. */

@@ -130,6 +130,8 @@ ROOMS = {
         "client/command/import/source.h", "client/command/keys/update_parse.h",
         "client/command/shell/line.h"),
     "client/command/users": COMMAND,
+    "client/command/watch": COMMAND + ("client/command/range/selection.h",
+                                       "proto/tls/secret_file.h"),
 
     "tests/unit": (),
     "tests/unit/proto": ("tests/unit", "proto/tls"),

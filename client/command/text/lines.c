@@ -117,6 +117,11 @@ static int json_part(const char *name, struct slice s, char before, struct buf *
     return r < 0 ? r : buf_append(out, "\"", 1);
 }
 
+int line_write_json_member(const char *name, struct slice bytes, struct buf *out)
+{
+    return json_part(name, bytes, ',', out);
+}
+
 static int json_moment(uint64_t expires_ms, struct buf *out)
 {
     char text[48];

@@ -26,6 +26,8 @@ int line_write_raw(const struct line_record *record, struct buf *out);
 int line_write_json(const struct line_record *record, struct buf *out);
 /* Like line_write_json, without the member for the value. */
 int line_write_json_keys(const struct line_record *record, struct buf *out);
+/* Appends a comma and one member, which is NAME_b64 if the bytes are not UTF-8. */
+int line_write_json_member(const char *name, struct slice bytes, struct buf *out);
 /* The line with which a backup says that the record was deleted. It ends with LINE_DELETED. */
 int line_write_json_delete(const struct line_record *record, struct buf *out);
 

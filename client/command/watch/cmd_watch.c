@@ -1,0 +1,273 @@
+/* cmd_watch: `quoit watch` prints the changes of a bucket's records as they come.
+ *
+ * Lines are collected while more events are at hand. The token of --state is taken after stdout has
+ * taken all lines, so whenever the command ends, the file covers nothing that was not printed.
+ */
+#include <poll.h>
+#include <unistd.h>
+
+#include "client/command/progress.h"
+#include "client/command/range/selection.h"
+#include "client/command/watch/event_line.h"
+#include "client/command/watch/state_file.h"
+
+#define WATCH_FLUSH_BYTES (64u << 10)
+#define WATCH_TICK_MS 250 /* between writes of --state, and looks at stdout and at failures */
+#define WATCH_REMIND_NS 60000000000ull /* between notes about partitions that still fail */
+#define WATCH_GOES_ON (-1)             /* in place of an exit code */
+
+struct run {
+    struct cli *cli;
+    struct selection selection;
+    struct state_file state;
+    struct quoit_watch *watch;
+    struct buf lines;    /* not written yet */
+    uint64_t tick_ns;    /* of the last tick */
+    uint64_t trouble_ns; /* of the last note about failing partitions; 0: none fail */
+};
+
+static void run_deinit(struct run *run)
+{
+    quoit_watch_close(run->watch);
+    selection_deinit(&run->selection);
+    state_file_deinit(&run->state);
+    buf_deinit(&run->lines);
+}
+
+static int no_memory(void)
+{
+    return report_exit(CLI_ERROR, "watch: out of memory");
+}
+
+/* ---- output -------------------------------------------------------------------------------- */
+
+/* CLI_OK or an exit code. cli_finish reports the errors of stdout. */
+static int flush(struct run *run)
+{
+    int r = (cli_is_json(run->cli) ? cli_write_json : cli_write)(run->cli, buf_slice(&run->lines));
+    const char *token;
+
+    run->lines.len = 0;
+    if (r == -QUOIT_ERR_NO_MEMORY)
+        return no_memory();
+    if (r < 0 || fflush(stdout) != 0)
+        return CLI_ERROR;
+    if (!run->state.name)
+        return CLI_OK;
+    token = quoit_watch_token(run->watch);
+    return token && state_file_note(&run->state, token) == 0 ? CLI_OK : no_memory();
+}
+
+static int print(struct run *run, const struct quoit_event *event)
+{
+    const struct cli *cli = run->cli;
+    bool has_values = !run->selection.asked.keys_only;
+
+    if (event->kind == QUOIT_EVENT_READY) {
+        int code = flush(run);
+
+        if (cli->verbose && code == CLI_OK)
+            report("watch: it has caught up, and waits for changes");
+        return code;
+    }
+    if ((cli_is_json(cli) ? event_line_json : event_line_raw)(event, has_values, &run->lines) < 0)
+        return no_memory();
+    return run->lines.len >= WATCH_FLUSH_BYTES ? flush(run) : CLI_OK;
+}
+
+/* Without a change nothing is written, so no write would tell. */
+static bool has_lost_reader(void)
+{
+    struct pollfd out = {.fd = STDOUT_FILENO};
+
+    return poll(&out, 1, 0) > 0;
+}
+
+/* ---- failures ------------------------------------------------------------------------------ */
+
+static int report_failure(const struct run *run, const struct quoit_result *r)
+{
+    struct text why = text_shown(slice_str(r->text), QUOIT_WHY_BYTES);
+    const char *file = run->state.name;
+
+    if (r->code == -QUOIT_ERR_TOO_OLD) {
+        if (r->limit)
+            why = text_format("the token is too old: deletes before %s are forgotten",
+                              text_moment(r->limit).s);
+        return report_exit(CLI_SAFETY, "watch: %s. Begin anew with --initial%s%s.", why.s,
+                           file ? ", after removing " : "", file ? file : "");
+    }
+    if (r->code == -QUOIT_ERR_BAD_REQUEST && !run->watch && state_file_token(&run->state))
+        return report_exit(CLI_ERROR,
+                           "watch: --state %s: %s. To begin anew, remove it, or name another file.",
+                           file, why.s);
+    return report_request(run->cli, run->selection.what, r);
+}
+
+/* WATCH_GOES_ON or an exit code. */
+static int note_failure(struct run *run, const struct quoit_result *r)
+{
+    struct quoit_progress progress = {.size = sizeof(progress)};
+    struct text why = text_shown(slice_str(r->text), QUOIT_WHY_BYTES);
+
+    if (quoit_watch_has_failed(run->watch))
+        return report_failure(run, r);
+    if (run->cli->opt.of[OPT_ONCE]) {
+        quoit_watch_progress(run->watch, &progress);
+        report("%s: %s.", run->selection.what, why.s);
+        return progress.n_done > 0 || progress.n_records > 0 ? CLI_PARTIAL : exit_of_code(r->code);
+    }
+    if (run->trouble_ns && clock_ns() - run->trouble_ns < WATCH_REMIND_NS)
+        return WATCH_GOES_ON;
+    run->trouble_ns = clock_ns();
+    if (!run->cli->quiet)
+        report("%s: %s. The watch goes on, and their changes come later.", run->selection.what,
+               why.s);
+    return WATCH_GOES_ON;
+}
+
+static void note_recovery(struct run *run)
+{
+    struct quoit_progress progress = {.size = sizeof(progress)};
+
+    if (!run->trouble_ns || quoit_watch_progress(run->watch, &progress) < 0 || progress.n_gaps > 0)
+        return;
+    run->trouble_ns = 0;
+    if (!run->cli->quiet)
+        report("%s: all partitions are read again.", run->selection.what);
+}
+
+/* ---- the watch ----------------------------------------------------------------------------- */
+
+static int tick(struct run *run)
+{
+    int code = flush(run);
+
+    note_recovery(run);
+    if (code == CLI_OK)
+        code = state_file_save(&run->state);
+    run->tick_ns = clock_ns();
+    return code == CLI_OK && has_lost_reader() ? CLI_ERROR : code;
+}
+
+/* WATCH_GOES_ON or an exit code. */
+static int step(struct run *run)
+{
+    struct quoit_event event = {.size = sizeof(event)};
+    struct quoit_result r;
+    int code = CLI_OK;
+
+    quoit_watch_next(run->watch, run->lines.len > 0 ? 0 : WATCH_TICK_MS, &event, &r);
+    if (r.code == 0)
+        code = print(run, &event);
+    else if (run->lines.len > 0)
+        code = flush(run);
+    if (code != CLI_OK || r.code == QUOIT_END)
+        return code;
+    if (interrupted())
+        return CLI_INTERRUPTED;
+    if (r.code < 0)
+        return note_failure(run, &r);
+    if (clock_ns() - run->tick_ns >= WATCH_TICK_MS * 1000000ull)
+        code = tick(run);
+    return code == CLI_OK ? WATCH_GOES_ON : code;
+}
+
+static int follow(struct run *run)
+{
+    int code = tick(run), flushed = CLI_OK, saved;
+
+    if (code != CLI_OK)
+        return code;
+    do
+        code = step(run);
+    while (code == WATCH_GOES_ON);
+    if (code != CLI_ERROR) /* else a line may be missing, which a newer token would cover */
+        flushed = flush(run);
+    saved = state_file_save(&run->state);
+    return code != CLI_OK ? code : flushed != CLI_OK ? flushed : saved;
+}
+
+static bool is_interrupted(void *ctx)
+{
+    (void)ctx;
+    return interrupted();
+}
+
+static int read_line(struct run *run)
+{
+    const struct cli *cli = run->cli;
+    const char *const *of = cli->opt.of, *key = cli->opt.n_args > 1 ? cli->opt.args[1] : NULL;
+    int code;
+
+    if (key && (of[OPT_START_KEY] || of[OPT_END_KEY]))
+        return report_usage(cli, "--start and --end bound keys, so they do not go with a KEY; its "
+                                 "sort keys have --from and --to");
+    if (of[OPT_STATE] && !*of[OPT_STATE])
+        return report_usage(cli, "watch: --state is empty (an unset variable?)");
+    if (of[OPT_ONCE] && !of[OPT_STATE] && !of[OPT_INITIAL])
+        return report_usage(cli, "--once would print nothing: add --state FILE for the changes "
+                                 "since the last run, or --initial for all records");
+    code = selection_read(&run->selection, cli, key, of[OPT_PREFIX]);
+    run->selection.asked.keys_only = of[OPT_KEYS_ONLY] != NULL;
+    return code == CLI_OK && of[OPT_STATE] ? state_file_open(&run->state, of[OPT_STATE]) : code;
+}
+
+static int cmd_watch(struct cli *cli)
+{
+    CLEANUP(run_deinit) struct run run = {.cli = cli};
+    struct quoit_watch_how how = {.size = sizeof(how),
+                                  .initial = cli->opt.of[OPT_INITIAL] != NULL,
+                                  .once = cli->opt.of[OPT_ONCE] != NULL};
+    struct quoit_result r;
+    int code = read_line(&run);
+
+    if (code == CLI_OK)
+        code = selection_connect(&run.selection, cli);
+    if (code != CLI_OK)
+        return code;
+    how.token = state_file_token(&run.state);
+    interrupt_catch();
+    interrupt_catch_hangup();
+    quoit_stop_when(cli->q, is_interrupted, NULL);
+    if (quoit_watch_open(cli->q, &run.selection.asked, &how, &run.selection.options, &run.watch,
+                         &r) < 0)
+        return interrupted() ? CLI_INTERRUPTED : report_failure(&run, &r);
+    return follow(&run);
+}
+
+const struct verb verb_watch = {
+    .name = "watch",
+    .usage = "[KEY]",
+    .summary = "Print the changes of a bucket, or of KEY, as they come.",
+    .about = "The bucket needs a feed: `quoit admin bucket set NAME --feed 2d`.\n"
+             "A watch tells the present state of each key that has changed. Values in between\n"
+             "may be skipped, and a line may come again. No change is lost, and the lines of\n"
+             "one key never go back. Expiry makes no line. It reads at quorum or at all.\n"
+             "Lines have TABs, and are escaped as `quoit export` does it:\n"
+             "  put   key    sort key  value\n"
+             "  del   key    and the sort key, if it has one\n"
+             "  drop  start  end       key or first-part\n"
+             "A drop says that partitions were dropped: forget the keys, or first parts, from\n"
+             "start on and below end; an empty end is none. Those that still exist follow.\n"
+             "-o jsonl adds the version and the time of expiry.\n"
+             "--prefix is the start of the keys or, with KEY, of its sort keys.\n"
+             "A watch begins now, or with --initial with all records. With --state it goes on\n"
+             "where the last one with that file has ended; --initial then counts only while\n"
+             "the file does not exist. The file is replaced after the lines are written.\n"
+             "Partitions that fail are named on stderr, and the watch goes on.",
+    .examples = "  quoit watch -b orders --prefix eu:\n"
+                "  quoit watch -b config app --initial        one key: records, then changes\n"
+                "  quoit watch -b orders --state orders.token -o jsonl | ./send\n"
+                "  quoit watch -b orders --state orders.token --once    what is new, and end\n",
+    .outputs = "raw|json|jsonl",
+    .options = OPTIONS(OPT_PREFIX, OPT_START_KEY, OPT_END_KEY, OPT_FROM, OPT_TO, OPT_INITIAL,
+                       OPT_STATE, OPT_ONCE, OPT_KEYS_ONLY, OPT_HEX),
+    .common = OPTIONS(OPTS_OF_RECORDS, OPT_VERBOSE, OPT_QUIET),
+    .wordings = WORDINGS({OPT_PREFIX, "TEXT", "start of the keys, or of KEY's sort keys"}),
+    .exits = "0 --once has caught up; 4 the file of --state is in use; 9 no feed, or\n"
+             "      the token is too old; 10 --once is incomplete; 130 Ctrl-C",
+    .see_also = "quoit scan, quoit ls, quoit admin bucket",
+    .max_args = 1,
+    .run = cmd_watch,
+};

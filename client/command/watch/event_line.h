@@ -1,0 +1,17 @@
+/* event_line: an event of a watch as a line. Pure. Raw lines have TABs, and a scan's escapes:
+ *
+ *     put    key    sort key    value         without the value if none was asked for
+ *     del    key    sort key                  without the sort key if it has none
+ *     drop   start  end         key | first-part
+ */
+#ifndef QUOIT_CLIENT_EVENT_LINE_H
+#define QUOIT_CLIENT_EVENT_LINE_H
+
+#include "client/quoit.h"
+#include "proto/slice.h"
+
+/* Both append a whole line or nothing. The event is no READY. 0 or -QUOIT_ERR_NO_MEMORY. */
+int event_line_raw(const struct quoit_event *event, bool has_values, struct buf *out);
+int event_line_json(const struct quoit_event *event, bool has_values, struct buf *out);
+
+#endif
