@@ -122,7 +122,8 @@ int query_move(struct query *query, uint32_t bucket)
     query->bucket = bucket;
     find_span(query);
     page_token_deinit(&query->token);
-    query->token = (struct page_token){.query_hash = hash_query(query)};
+    query->token = (struct page_token){
+        .query_hash = page_token_hash_query(query->bucket, &query->range, query->keys)};
     return begin_token(query);
 }
 

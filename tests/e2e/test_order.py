@@ -299,7 +299,7 @@ def mistakes_are_refused_before_any_node_is_asked(*_):
         "del k --sort s --all": "one or the other",
         "del k --dry-run": "only with --from",
         "keys": "`quoit ls [PREFIX]`",
-        "watch k": "a feed of changes is coming",
+        "watch k --start a": "they do not go with a KEY",
     }.items():
         has(quoit(nobody, *(word.strip("'") for word in line.split()), ok=USAGE).said, sentence)
     for line in "scan k", "ls", "count", "del k --all":
