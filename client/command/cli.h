@@ -118,6 +118,13 @@ void hint_sort_keys(const struct cli *cli);
 /* Counts the records of a key, or without one (NULL) those of all keys. `prefix` may be NULL. */
 int cmd_count_of(struct cli *cli, const char *key, const char *prefix);
 int cmd_del_range(struct cli *cli); /* del with --from, --to, --prefix or --all */
+/* What the options of `admin bucket create` say, where they are given. */
+struct copy_asked {
+    const struct quoit_layout *layout;
+    enum quoit_bucket_kind kind;
+    uint64_t feed_ms;
+};
+int cmd_bucket_copy(struct cli *cli, const struct copy_asked *asked); /* makes cli->q itself */
 /* The shell, with the options of `start`. `dispatch` runs one line. Returns the exit code. */
 int shell_main(struct cli *start, int (*dispatch)(struct cli *cli));
 

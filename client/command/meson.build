@@ -61,6 +61,8 @@ quoit_sources = files(
   'range/ending.c', 'range/explain.c', 'range/meter.c', 'range/rows.c', 'range/selection.c',
   'range/stream.c', 'users/order.c', 'verbs.c',
   'watch/event_line.c', 'watch/state_file.c',
+  'copy/cmd_copy.c', 'copy/compare.c', 'copy/copy.c', 'copy/follow.c', 'copy/handover.c',
+  'copy/mend.c',
   'keys/update_parse.c', 'txn/script.c', 'txn/script_file.c', 'txn/txn_verbs.c', 'txn/txn_view.c')
 
 verb_names = []

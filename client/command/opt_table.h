@@ -120,6 +120,9 @@
     X(OPT_CHECK, 0, "check", NULL, NULL, "exit 11 unless it is HEALTHY, for monitors")             \
     X(OPT_INTERVAL, 0, "interval", "TIME", NULL, "between two looks at the cluster [1s]")          \
     X(OPT_VNODES, 0, "vnodes", NULL, NULL, "with -o json: who holds each partition")               \
+    X(OPT_SWITCH, 0, "switch", NULL, NULL, "copy: give the copy the bucket's name")                \
+    X(OPT_BACK, 0, "back", NULL, NULL, "copy: switch back to the old bucket")                      \
+    X(OPT_OVERWRITE, 0, "overwrite", NULL, NULL, "replace what is there")                          \
     X(OPT_YES, 'y', "yes", NULL, NULL, "do it without asking")                                     \
     X(OPT_DRY_RUN, 0, "dry-run", NULL, NULL, "show what would be done, change nothing")            \
     X(OPT_DETACH, 0, "detach", NULL, NULL, "do not wait for the end of the job")                   \

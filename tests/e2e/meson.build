@@ -91,6 +91,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     if python_dep.found()
       python_folder = meson.project_build_root() / 'client/python'
       e2e_tests += {
+        'bucket_copy': [1, [quoitd, quoit_exe, python_folder, proto_dir]],
         'python': [1, [quoitd, quoit_exe, python_folder]],
         'python_examples': [1, [quoitd, quoit_exe, python_folder]],
         'python_locks': [1, [quoitd, quoit_exe, python_folder]],

@@ -48,6 +48,10 @@ def a_time_bucket_takes_the_writes_of_today(reader):
     reader.follow(PAGE, "Time series")
 
 
+def a_bucket_gets_another_scheme(reader):
+    reader.follow(PAGE, "Another scheme")
+
+
 def no_example_was_left_out(reader):
     equal({heading for page, heading in reader.followed if page == PAGE},
           set(blocks(SOURCE / PAGE, "console")), "sections with examples")
@@ -58,7 +62,7 @@ def main():
              partitions_are_split_and_merged_by_hand_or_not,
              the_records_of_a_region_are_pinned_to_its_nodes, a_partition_is_dropped_and_opened,
              a_tenant_gets_its_nodes, a_time_bucket_takes_the_writes_of_today,
-             no_example_was_left_out]
+             a_bucket_gets_another_scheme, no_example_was_left_out]
     with tempfile.TemporaryDirectory(prefix="quoit-docs-") as scratch:
         reader = Reader(Path(scratch))
         try:

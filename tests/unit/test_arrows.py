@@ -117,6 +117,7 @@ ROOMS = {
         "client/command/import", "client/command/users/rights.h", "proto/tls/secret_file.h"),
     "client/command/bench": COMMAND,
     "client/command/cert": COMMAND + ("proto/tls",),
+    "client/command/copy": COMMAND + ("client/command/import/sender.h",),
     "client/command/import": COMMAND,
     "client/command/keys": COMMAND,
     "client/command/lock": COMMAND,
@@ -159,7 +160,8 @@ THIRD_PARTY = {
     "protobuf-c/protobuf-c.h": r"(proto/wire.*|tests/unit/proto/test_descriptor\.c)",
     "isa-l.h": r"storage/.*",
     "isa-l/crc.h": r"storage/.*",
-    "xxhash.h": r"(storage/.*|server/edge/control/ring_shelf\.c|tests/.*)",
+    "xxhash.h": r"(storage/.*|server/edge/control/ring_shelf\.c|"
+                r"client/command/copy/mend\.c|tests/.*)",
     "zstd.h": r"(server/edge/control/ring_shelf\.c|client/command/import/unpack\.c|"
               r"client/command/backup/packer\.c|tests/.*)",
     "zlib.h": r"(client/command/import/unpack\.c|tests/.*)",

@@ -17,6 +17,10 @@
 #include "proto/period.h"
 #include "proto/wire.h"
 
+#define OPTS_OF_COPY                                                                               \
+    OPT_KIND, OPT_TTL, OPT_FEED, OPTS_OF_LAYOUT, OPT_SWITCH, OPT_OVERWRITE, OPT_BACK, OPT_YES,     \
+        OPT_DRY_RUN
+
 struct task {
     struct cli *cli;
     const char *name;            /* NULL for list */
@@ -463,6 +467,15 @@ static int drop(struct task *t)
     return json ? drop_json(t, &v, true) : CLI_OK;
 }
 
+/* ---- copy -------------------------------------------------------------------------------- */
+
+static int copy(struct task *t)
+{
+    struct copy_asked asked = {.layout = &t->layout.asked, .kind = t->kind, .feed_ms = t->feed_ms};
+
+    return cmd_bucket_copy(t->cli, &asked);
+}
+
 /* ---- the verb ---------------------------------------------------------------------------- */
 
 static const struct action {
@@ -474,6 +487,7 @@ static const struct action {
     {"list", list, NULL},
     {"show", show, NULL},
     {"set", set, OPTIONS(OPT_TTL, OPT_FEED, OPTS_OF_POLICY, OPT_YES, OPT_DRY_RUN)},
+    {"copy", copy, OPTIONS(OPTS_OF_COPY)},
     {"resume", resume, NULL},
     {"drop", drop, OPTIONS(OPT_YES, OPT_DRY_RUN)},
 };
@@ -497,6 +511,8 @@ static int check_line(const struct task *t, const struct action *action)
         return CLI_USAGE;
     if (opt_is_typed(&cli->opt, OPT_BUCKET))
         return report_usage(cli, "%s does not take --bucket; a bucket's NAME is an argument", verb);
+    if (action->run != copy && cli->opt.n_args > 3)
+        return report_usage(cli, "admin bucket: too many arguments; quote what belongs together");
     if (action->run == list)
         return t->name ? report_usage(cli, "%s takes no NAME; `show NAME` does", verb) : CLI_OK;
     if (!t->name)
@@ -544,8 +560,8 @@ static int cmd_admin_bucket(struct cli *cli)
     int code;
 
     if (!action)
-        return report_usage(cli, "admin bucket %s: choose create, list, show, set, resume or drop",
-                            word);
+        return report_usage(
+            cli, "admin bucket %s: choose create, list, show, set, copy, resume or drop", word);
     snprintf(t.what, sizeof(t.what), "admin bucket %s%s%s", word, t.name ? " " : "",
              t.name ? t.name : "");
     code = check_line(&t, action);
@@ -555,7 +571,7 @@ static int cmd_admin_bucket(struct cli *cli)
         code = read_feed(&t);
     if (code == CLI_OK)
         code = action->run == set ? read_setting(&t) : layout_read(cli, &t.layout);
-    if (code == CLI_OK)
+    if (code == CLI_OK && action->run != copy) /* which has a time-out of its own */
         code = cli_connect(cli);
     if (code == CLI_OK)
         code = action->run(&t);
@@ -565,8 +581,8 @@ static int cmd_admin_bucket(struct cli *cli)
 
 const struct verb verb_admin_bucket = {
     .name = "admin bucket",
-    .usage = "[list|create|show|set|resume|drop] [NAME]",
-    .summary = "Make, list, change and drop buckets: named key spaces.",
+    .usage = "[list|create|show|set|copy|resume|drop] [NAME [NEW]]",
+    .summary = "Make, list, change, copy and drop buckets: named key spaces.",
     .about = "The same key in two buckets is two records. Commands use the bucket `default`\n"
              "unless --bucket or QUOIT_BUCKET names another. A name has up to 64 letters,\n"
              "digits, '-', '_' and '.', and begins with a letter or a digit. A bucket's --ttl\n"
@@ -578,7 +594,13 @@ const struct verb verb_admin_bucket = {
              "keys and values, each once. DISK is the bucket's share of all nodes' data files.\n"
              "In a bucket of the kind lww, the later of two writes to a key wins. One of the\n"
              "kind strong takes the requests for a key in turn, and has conditions, counters\n"
-             "and locks. A kind cannot be changed.\n"
+             "and locks.\n"
+             "`copy` fills the bucket NEW with all records, while clients go on writing. With\n"
+             "options of `create` it makes NEW; kind, --ttl and --feed are as they were unless\n"
+             "given. With --switch, writes then wait for up to 3 s, and the two exchange their\n"
+             "names and rights: the bucket has another kind, scheme or number of replicas.\n"
+             "It needs all members up. To run it again after a failure, add --overwrite. Its\n"
+             "--timeout is that of one request, and 30s unless given.\n"
              "With --feed, `quoit watch` and `quoit backup` can follow the bucket's changes,\n"
              "and go on after a break of up to that time. Deletes stay on disk up to twice as\n"
              "long. --feed off ends all tokens. `resume` ends the pause of a `copy --switch`\n"
@@ -604,16 +626,18 @@ const struct verb verb_admin_bucket = {
                 "  quoit admin bucket set events --cold hdd --cold-after 7d\n"
                 "  quoit admin bucket set sales --steward off\n"
                 "  quoit admin bucket set orders --feed 2d\n"
+                "  quoit admin bucket copy orders orders2 --by range --switch\n"
                 "  quoit admin bucket list\n"
                 "  quoit admin bucket show cache -o json\n"
                 "  quoit admin bucket set cache --ttl never\n"
                 "  quoit admin bucket drop cache --yes\n",
     .outputs = "table|json|jsonl",
-    .options = OPTIONS(OPT_KIND, OPT_TTL, OPT_FEED, OPTS_OF_LAYOUT, OPT_YES, OPT_DRY_RUN),
+    .options = OPTIONS(OPTS_OF_COPY), /* which has those of all others */
+    .wordings = WORDINGS({OPT_OVERWRITE, NULL, "copy: replace all that NEW holds"}),
     .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),
     .exits = "0 done, 1 not confirmed, 3 no such bucket, 5 no node reachable,\n"
              "      6 outcome unknown (run it again), 8 no quorum, 9 refused",
     .see_also = "quoit put, quoit ttl, quoit admin partitions",
-    .max_args = 2,
+    .max_args = 3,
     .run = cmd_admin_bucket,
 };

@@ -212,6 +212,8 @@ static struct slice source_of(const struct flight *f)
 
 static void count_mistake(struct sender *s, const struct flight *f, const char *why)
 {
+    if (!*s->refused_key)
+        text_show(slice_of(f->bytes.data, f->key_len), s->refused_key, sizeof(s->refused_key));
     if (f->maybe_stored)
         mistakes_unknown(s->mistakes, f->line, why, source_of(f));
     else
@@ -266,6 +268,7 @@ static void on_outcome(struct quoit *q, const struct quoit_result *r, void *ctx)
 
     (void)q;
     f->maybe_stored = f->maybe_stored || r->code == -QUOIT_ERR_UNKNOWN_OUTCOME;
+    s->n_doubted += r->code == -QUOIT_ERR_UNKNOWN_OUTCOME;
     if (r->code == 0) {
         count_stored(s, f);
         count_life(s, f, r);

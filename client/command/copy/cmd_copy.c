@@ -1,0 +1,429 @@
+/* cmd_copy: `quoit admin bucket copy`: checks what was asked for, asks, makes the target, runs the
+ * steps, and says how it has ended. ../admin/cmd_bucket.c has its help, and reads its options. */
+#include <stdlib.h>
+
+#include "client/command/ask.h"
+#include "client/command/copy/copy.h"
+#include "client/command/text/life.h"
+#include "proto/bucket.h"
+
+/* Without --timeout. A write that stays unanswered ends the copy, so a node may restart in this. */
+#define COPY_TIMEOUT_MS 30000u
+#define COPY_IN_FLIGHT 512u /* writes, as in an import */
+/* Of a feed that is turned on for the copy: far more than a watch of it ever stands still. */
+#define COPY_FEED_MS (24 * 3600 * 1000ull)
+
+struct task {
+    struct copy copy;
+    const struct copy_asked *asked;
+    bool switches;
+    bool has_feed_for_us; /* the source's feed was turned on by this command */
+    bool has_begun;       /* records may have been written */
+};
+
+static bool has(const struct task *t, enum opt_id id)
+{
+    return t->copy.cli->opt.of[id] != NULL;
+}
+
+/* True if an option of `create` is given. Those of a scheme all need --by. */
+static bool defines_target(const struct task *t)
+{
+    return has(t, OPT_BY) || has(t, OPT_KIND) || has(t, OPT_TTL) || has(t, OPT_FEED);
+}
+
+/* ---- looking ------------------------------------------------------------------------------- */
+
+static void take_side(struct copy_side *side, const struct quoit_buckets *told)
+{
+    const char *name = side->bucket.name;
+
+    for (size_t i = 0; i < told->n_buckets; i++) {
+        if (strcmp(told->buckets[i].name, name) != 0)
+            continue;
+        *side = (struct copy_side){told->buckets[i], *told->states[i]};
+        side->bucket.name = name;
+    }
+}
+
+static int find_side(struct copy *c, struct copy_side *side)
+{
+    struct quoit_buckets told = {.size = sizeof(told)};
+    struct quoit_result r;
+
+    if (quoit_buckets(c->cli->q, QUOIT_BUCKET_FIND, &side->bucket, &told, &cli_at_once, &r) == 0)
+        take_side(side, &told);
+    else if (r.code != -QUOIT_ERR_UNKNOWN_BUCKET)
+        return report_request(c->cli, c->what.s, &r);
+    return CLI_OK;
+}
+
+static int find(struct task *t)
+{
+    struct copy *c = &t->copy;
+    const char *old = c->source.bucket.name, *new = c->target.bucket.name;
+    int code = find_side(c, &c->source);
+
+    if (code == CLI_OK)
+        code = find_side(c, &c->target);
+    if (code != CLI_OK)
+        return code;
+    if (!c->source.bucket.id)
+        return report_exit(
+            CLI_NOT_FOUND,
+            "%s: there is no bucket %s; `quoit admin bucket list` shows the buckets.", c->what.s,
+            old);
+    if (!c->target.bucket.id && !defines_target(t))
+        return report_exit(CLI_NOT_FOUND,
+                           "%s: there is no bucket %s. To have it made, add options of `create`, "
+                           "like --by range or --kind lww; or type first: quoit admin bucket "
+                           "create %s",
+                           c->what.s, new, new);
+    return CLI_OK;
+}
+
+/* A pause for this very target is that of a run which has died. If that run lives, it gives up. */
+static int end_old_pause(struct task *t)
+{
+    struct copy *c = &t->copy;
+    int code;
+
+    if (!c->source.state.pause || has(t, OPT_DRY_RUN))
+        return CLI_OK;
+    if (!c->target.bucket.id || c->source.state.paused_for != c->target.bucket.id)
+        return report_exit(CLI_SAFETY,
+                           "%s: refused: %s is paused for a switch. Wait for its end; if its "
+                           "command has died, type: quoit admin bucket resume %s",
+                           c->what.s, c->source.bucket.name, c->source.bucket.name);
+    code = handover_resume(c);
+    if (code == CLI_OK)
+        copy_say(c, "Resumed",
+                 text_format("an earlier run had left %s paused", c->source.bucket.name));
+    return code;
+}
+
+static int check_history(const struct task *t)
+{
+    const struct copy *c = &t->copy;
+    const char *old = c->source.bucket.name, *new = c->target.bucket.name;
+    bool is_done = c->target.state.successor == c->source.bucket.id;
+
+    if (c->source.state.successor &&
+        (t->switches || c->source.state.successor == c->target.bucket.id))
+        return report_exit(CLI_SAFETY,
+                           "%s: refused: %s is retired, and lacks the writes since its switch. To "
+                           "go back to it, name the bucket that is in use first, and add --back.",
+                           c->what.s, old);
+    if (is_done && !has(t, OPT_BACK))
+        return report_exit(CLI_SAFETY,
+                           "%s: refused: the switch is done already. %s is the copy, and %s the "
+                           "bucket that it has replaced. To go back to that one, type: quoit admin "
+                           "bucket copy %s %s --switch --back",
+                           c->what.s, old, new, old, new);
+    if (!is_done && has(t, OPT_BACK))
+        return report_exit(CLI_SAFETY, "%s: refused: --back needs a bucket that %s has replaced.",
+                           c->what.s, old);
+    return CLI_OK;
+}
+
+static int check_target_is_free(struct task *t)
+{
+    struct copy *c = &t->copy;
+    struct quoit_query any = {.size = sizeof(any), .keys_only = true, .limit = 1};
+    struct quoit_options options = {.bucket = c->target.state.request_id};
+    struct quoit_progress p = {.size = sizeof(p)};
+    struct quoit_record record;
+    struct quoit_iter *it;
+    int code = CLI_OK, r;
+
+    if (!c->target.bucket.id || has(t, OPT_OVERWRITE) || has(t, OPT_BACK))
+        return CLI_OK;
+    r = quoit_iter_new(c->cli->q, &any, &options, &it);
+    if (r < 0)
+        return copy_failed(c, r, "");
+    r = quoit_iter_next(it, &record);
+    if (r < 0)
+        code = copy_failed(c, r, quoit_iter_progress(it, &p) == 0 ? p.text : "");
+    else if (r == 0)
+        code = report_exit(CLI_SAFETY,
+                           "%s: refused: %s has records. If they are of an earlier copy, or may "
+                           "all be replaced or deleted, add --overwrite.",
+                           c->what.s, c->target.bucket.name);
+    quoit_iter_free(it);
+    return code;
+}
+
+static int check(struct task *t)
+{
+    int code = find(t);
+
+    if (code == CLI_OK)
+        code = end_old_pause(t);
+    if (code == CLI_OK)
+        code = check_history(t);
+    if (code == CLI_OK)
+        code = copy_check_rights(&t->copy);
+    if (code == CLI_OK && t->switches)
+        code = copy_check_members(&t->copy);
+    return code == CLI_OK ? check_target_is_free(t) : code;
+}
+
+/* ---- the plan ------------------------------------------------------------------------------ */
+
+/* The target as the options have it. What they leave open is as in the target, or the source. */
+static struct quoit_bucket wanted(const struct task *t)
+{
+    const struct copy *c = &t->copy;
+    const struct quoit_bucket *like = c->target.bucket.id ? &c->target.bucket : &c->source.bucket;
+
+    return (struct quoit_bucket){.name = c->target.bucket.name,
+                                 .kind = has(t, OPT_KIND) ? t->asked->kind : like->kind,
+                                 .ttl_ms = has(t, OPT_TTL) ? c->cli->life.ttl_ms : like->ttl_ms};
+}
+
+/* The feed that the target is to have. */
+static uint64_t wanted_feed_ms(const struct task *t, bool is_made)
+{
+    if (has(t, OPT_FEED))
+        return t->asked->feed_ms;
+    return (is_made ? &t->copy.source : &t->copy.target)->state.feed_ms;
+}
+
+static void print_plan(const struct task *t)
+{
+    const struct copy *c = &t->copy;
+    const char *old = c->source.bucket.name, *new = c->target.bucket.name;
+    struct quoit_bucket target = wanted(t);
+    bool is_made = !c->target.bucket.id;
+    struct text plan = {""};
+
+    if (is_made)
+        text_append(&plan, "Bucket %s is made, of the kind %s. ", new,
+                    target.kind == QUOIT_BUCKET_STRONG ? "strong" : "lww");
+    text_append(&plan, "All records of %s are copied to %s, while clients go on writing.", old,
+                new);
+    if (!is_made && (has(t, OPT_OVERWRITE) || has(t, OPT_BACK)))
+        text_append(&plan, " Whatever else %s holds is deleted for good.", new);
+    if (!c->source.state.feed)
+        text_append(&plan, " The feed of %s is turned on for that time.", old);
+    if (t->switches)
+        text_append(&plan, " Then writes wait for up to 3 s, and the two buckets exchange their "
+                           "names and rights.");
+    screen_words("", 0, "%s", plan.s);
+    fflush(stdout);
+    if (t->switches && c->source.bucket.kind == QUOIT_BUCKET_STRONG &&
+        target.kind != QUOIT_BUCKET_STRONG)
+        report("warning: %s is not strong: conditions, counters, locks and transactions will fail.",
+               new);
+    if (t->switches && c->source.state.feed && !wanted_feed_ms(t, is_made))
+        report("warning: %s has no feed: watches will fail, and each backup will be full.", new);
+    if (t->switches && target.ttl_ms != c->source.bucket.ttl_ms)
+        report("warning: %s has --ttl %s, and %s has --ttl %s. That holds for later puts.", new,
+               life_show(target.ttl_ms).s, old, life_show(c->source.bucket.ttl_ms).s);
+}
+
+/* ---- changing the buckets ------------------------------------------------------------------ */
+
+static int report_order(const struct copy *c, const struct quoit_result *r)
+{
+    if (r->code == -QUOIT_ERR_UNKNOWN_OUTCOME)
+        return report_unknown_change(c->what.s, text_safe(r->text).s, NULL);
+    if (r->code == -QUOIT_ERR_UNSUPPORTED)
+        return report_too_old(c->what.s, r);
+    return report_request(c->cli, c->what.s, r);
+}
+
+static int set_feed(struct copy *c, const struct copy_side *side, uint64_t feed_ms,
+                    struct quoit_result *ret)
+{
+    struct quoit_buckets told = {.size = sizeof(told)};
+
+    if (quoit_bucket_set_feed(c->cli->q, &side->bucket, feed_ms, &told, &cli_at_once, ret) == 0)
+        copy_note_states(c, &told);
+    return ret->code;
+}
+
+/* A create succeeds too if the target exists as it is asked for. */
+static int make_target(struct task *t)
+{
+    struct copy *c = &t->copy;
+    struct quoit_buckets told = {.size = sizeof(told)};
+    struct quoit_bucket bucket = wanted(t);
+    uint64_t feed_ms = wanted_feed_ms(t, !c->target.bucket.id);
+    struct quoit_result r;
+
+    if (quoit_bucket_create(c->cli->q, &bucket, t->asked->layout, &told, &cli_at_once, &r) < 0)
+        return report_order(c, &r);
+    if (*told.warning)
+        report("warning: %s.", told.warning);
+    take_side(&c->target, &told);
+    if (feed_ms != c->target.state.feed_ms && set_feed(c, &c->target, feed_ms, &r) < 0)
+        return report_order(c, &r);
+    return CLI_OK;
+}
+
+static int begin_feed(struct task *t)
+{
+    struct copy *c = &t->copy;
+    struct quoit_result r;
+
+    if (c->source.state.feed)
+        return CLI_OK;
+    if (set_feed(c, &c->source, COPY_FEED_MS, &r) < 0)
+        return report_order(c, &r);
+    t->has_feed_for_us = true;
+    return CLI_OK;
+}
+
+static void end_feed(struct task *t)
+{
+    struct copy *c = &t->copy;
+    struct copy_side side = c->source;
+    struct quoit_result r;
+
+    if (c->is_switched)
+        side.bucket.name = c->target.bucket.name;
+    if (t->has_feed_for_us && set_feed(c, &side, 0, &r) < 0)
+        report("warning: the feed of %s is still on. To end it, type: quoit admin bucket set %s "
+               "--feed off",
+               side.bucket.name, side.bucket.name);
+}
+
+/* ---- the run ------------------------------------------------------------------------------- */
+
+static int copy_all(struct task *t)
+{
+    struct copy *c = &t->copy;
+    int code;
+
+    c->suspects = calloc(COPY_BATCH_KEYS, sizeof(*c->suspects));
+    if (!c->suspects || mistakes_init(&c->mistakes, 1) < 0 ||
+        sender_init(&c->sender, COPY_IN_FLIGHT, c->cli->config.timeout_ms, &c->mistakes) < 0)
+        return copy_failed(c, -QUOIT_ERR_NO_MEMORY, "");
+    c->sender.q = c->cli->q;
+    c->sender.bucket = c->target.state.request_id;
+    c->sender.life.forever = true;
+    t->has_begun = true;
+    quoit_stop_when(c->cli->q, copy_is_to_stop, c);
+    code = follow_listing(c);
+    if (code == CLI_OK) {
+        copy_say(c, "Copied", text_counted(c->n_copied, "record"));
+        code = t->switches ? handover_run(c) : compare_buckets(c);
+    }
+    follow_end(c);
+    quoit_stop_when(c->cli->q, NULL, NULL);
+    progress_clear(&c->progress);
+    sender_finish(&c->sender); /* so that no write of this run lands in the next */
+    return code;
+}
+
+static int end_well(const struct task *t)
+{
+    const struct copy *c = &t->copy;
+    const char *old = c->source.bucket.name, *new = c->target.bucket.name;
+
+    if (cli_is_json(c->cli))
+        return cli_json_print(
+            c->cli, FIELDS({field_text("from", old), field_text("to", new),
+                            field_int("records", c->n_copied), field_int("changes", c->n_mended),
+                            field_bool("switched", c->is_switched),
+                            field_known("paused_ms", c->is_switched, c->paused_ms)}));
+    if (cli_talks(c->cli) && c->is_switched)
+        screen_words(
+            "", 0,
+            "Bucket %s is the copy now; the pause took %s. The old bucket is named %s, and "
+            "stays until you type: quoit admin bucket drop %s",
+            old, text_us(c->paused_ms * 1000).s, new, new);
+    else if (cli_talks(c->cli) && t->has_begun)
+        screen_words("", 0, "Bucket %s is a copy of %s. Later writes do not reach it.", new, old);
+    return CLI_OK;
+}
+
+static void tell_how_to_go_on(const struct task *t, int code)
+{
+    const struct copy *c = &t->copy;
+    const char *old = c->source.bucket.name, *new = c->target.bucket.name;
+
+    if (c->is_switched || !t->has_begun || c->sender.n_doubted > 0)
+        return;
+    report("%s%s%s To begin again, type: quoit admin bucket copy %s %s%s %s",
+           code == CLI_INTERRUPTED ? "interrupted. " : "", c->may_be_paused ? "" : old,
+           c->may_be_paused ? "It is not known whether the switch was made."
+                            : " is as it was, and takes writes.",
+           old, new, t->switches ? " --switch" : "", has(t, OPT_BACK) ? "--back" : "--overwrite");
+}
+
+static int run(struct task *t)
+{
+    struct copy *c = &t->copy;
+    int code = check(t);
+
+    if (code != CLI_OK)
+        return code;
+    if (cli_talks(c->cli))
+        print_plan(t);
+    if (has(t, OPT_DRY_RUN))
+        return end_well(t);
+    code = ask(c->cli, t->switches ? "Copy and switch?" : "Copy?");
+    interrupt_catch_hangup();
+    if (code == CLI_OK && defines_target(t))
+        code = make_target(t);
+    if (code == CLI_OK)
+        code = begin_feed(t);
+    if (code == CLI_OK)
+        code = copy_all(t);
+    end_feed(t);
+    if (code == CLI_OK)
+        return end_well(t);
+    tell_how_to_go_on(t, code);
+    return code;
+}
+
+static int check_line(const struct task *t)
+{
+    const struct cli *cli = t->copy.cli;
+    const char *old = t->copy.source.bucket.name, *new = t->copy.target.bucket.name;
+
+    if (!new)
+        return report_usage(cli, "admin bucket copy needs two names: the bucket, and its copy");
+    if (cli_bucket_name(cli, new) != CLI_OK)
+        return CLI_USAGE;
+    if (!strcmp(old, new))
+        return report_usage(cli, "admin bucket copy: the copy needs a name of its own; with "
+                                 "--switch it gets the bucket's name at the end");
+    if (has(t, OPT_BACK) && !t->switches)
+        return report_usage(cli, "--back goes with --switch");
+    if (t->switches && (!strcmp(old, BUCKET_DEFAULT_NAME) || !strcmp(new, BUCKET_DEFAULT_NAME)))
+        return report_exit(CLI_SAFETY,
+                           "%s: refused: the default bucket cannot be switched, since programs use "
+                           "it without its name. Stop its writers, copy it without --switch, and "
+                           "give them the copy's name.",
+                           t->copy.what.s);
+    return ask_possible(cli, "copies the bucket", "tells what it would do");
+}
+
+int cmd_bucket_copy(struct cli *cli, const struct copy_asked *asked)
+{
+    const char *old = cli->opt.args[2], *new = cli->opt.n_args > 3 ? cli->opt.args[3] : NULL;
+    struct task t = {.copy = {.cli = cli,
+                              .what = text_format("admin bucket copy %s %s", old, new ? new : ""),
+                              .source.bucket.name = old,
+                              .target.bucket.name = new},
+                     .asked = asked,
+                     .switches = cli->opt.of[OPT_SWITCH] != NULL};
+    int code = check_line(&t);
+
+    if (!cli->opt.of[OPT_TIMEOUT])
+        cli->config.timeout_ms = COPY_TIMEOUT_MS;
+    if (cli->config.level == QUOIT_ONE)
+        cli->config.level = QUOIT_QUORUM;
+    progress_init(&t.copy.progress, cli, "");
+    if (code == CLI_OK)
+        code = cli_connect(cli);
+    if (code == CLI_OK)
+        code = run(&t);
+    sender_deinit(&t.copy.sender);
+    mistakes_deinit(&t.copy.mistakes);
+    free(t.copy.suspects);
+    return code;
+}

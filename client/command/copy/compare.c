@@ -1,0 +1,104 @@
+/* compare: finds the keys that differ between the buckets, in fixed memory, while clients write.
+ *
+ * The buckets give their keys in different orders. So a key belongs to one of COMPARE_CELLS cells,
+ * by its hash, and the digests of both buckets' records are folded into their cells by XOR. Equal
+ * records cancel out. If cells are left that are not zero, both buckets are read again, and the
+ * keys of these cells are mended.
+ *
+ * A key that differs and is not written meanwhile leaves its cell unequal, so it is mended. One that
+ * is written may do so too, which only costs reads: the feed names it in any case. This also deletes
+ * what an earlier copy has left in the target, and what was in dropped partitions of the source.
+ */
+#include <stdlib.h>
+
+#include "client/command/copy/copy.h"
+#include "proto/number.h"
+
+/* 32 MiB. With ten million records, a key that differs has two or three others read with it. */
+#define COMPARE_CELLS (4u << 20)
+#define COMPARE_PASSES 4u
+
+struct comparison {
+    struct copy *copy;
+    uint64_t *cells;
+    uint64_t n_unequal; /* cells that are not zero */
+    uint32_t pass;      /* 0, 1: fold source and target; 2, 3: mend their keys */
+};
+
+static bool folds(const struct comparison *m)
+{
+    return m->pass < COMPARE_PASSES / 2;
+}
+
+static int visit(struct comparison *m, const struct quoit_record *record, uint64_t expires_ms)
+{
+    struct quoit_record key = *record;
+    uint64_t *cell;
+
+    key.value_len = 0;
+    cell = &m->cells[mend_digest(&key, 0) % COMPARE_CELLS];
+    if (!folds(m))
+        return *cell ? mend_suspect(m->copy, record) : CLI_OK;
+    m->n_unequal -= *cell != 0;
+    *cell ^= mend_digest(record, expires_ms);
+    m->n_unequal += *cell != 0;
+    return CLI_OK;
+}
+
+static void show(const struct comparison *m, struct quoit_iter *it)
+{
+    struct quoit_progress p = {.size = sizeof(p)};
+
+    if (m->copy->progress.shown && quoit_iter_progress(it, &p) == 0 && p.n_partitions > 0)
+        progress_text(&m->copy->progress,
+                      (m->pass + (double)p.n_done / p.n_partitions) / COMPARE_PASSES, "");
+}
+
+static int report_gap(struct copy *c, struct quoit_iter *it, int code)
+{
+    struct quoit_progress p = {.size = sizeof(p)};
+
+    return copy_failed(c, code, quoit_iter_progress(it, &p) == 0 ? p.text : "");
+}
+
+static int read_bucket(struct comparison *m)
+{
+    struct copy *c = m->copy;
+    struct quoit_query all = {.size = sizeof(all), .keys_only = !folds(m)};
+    struct quoit_options options = {.bucket =
+                                        (m->pass % 2 ? &c->target : &c->source)->state.request_id};
+    struct quoit_record record;
+    struct quoit_iter *it;
+    int code = CLI_OK, r = quoit_iter_new(c->cli->q, &all, &options, &it);
+
+    if (r < 0)
+        return copy_failed(c, r, "");
+    for (uint64_t n = 1; code == CLI_OK && (r = quoit_iter_next(it, &record)) == 0; n++) {
+        code = visit(m, &record, quoit_iter_expires_ms(it));
+        if (code == CLI_OK && n % COPY_BATCH_KEYS == 0) {
+            show(m, it);
+            code = follow_some(c);
+        }
+    }
+    if (r < 0)
+        code = report_gap(c, it, r);
+    quoit_iter_free(it);
+    return code == CLI_OK ? mend_all(c) : code;
+}
+
+int compare_buckets(struct copy *c)
+{
+    struct comparison m = {.copy = c, .cells = calloc(COMPARE_CELLS, sizeof(*m.cells))};
+    int code = m.cells ? mend_all(c) : copy_failed(c, -QUOIT_ERR_NO_MEMORY, "");
+
+    c->needs_comparison = false;
+    c->progress.what = "Comparing";
+    for (; code == CLI_OK && m.pass < COMPARE_PASSES && (folds(&m) || m.n_unequal); m.pass++)
+        code = read_bucket(&m);
+    free(m.cells);
+    if (code == CLI_OK)
+        copy_say(c, "Compared",
+                 m.n_unequal ? text_format("what differed is mended")
+                             : text_format("both are equal"));
+    return code;
+}

@@ -1,0 +1,99 @@
+/* copy: what all steps of a copy share: when to stop, messages, and the checks that are repeated. */
+#include "client/command/copy/copy.h"
+
+#include "client/command/login.h"
+
+int copy_check_time(const struct copy *c)
+{
+    if (interrupted())
+        return CLI_INTERRUPTED;
+    return c->deadline_ms && clock_ms() >= c->deadline_ms ? COPY_LATE : CLI_OK;
+}
+
+bool copy_is_to_stop(void *copy)
+{
+    return copy_check_time(copy) != CLI_OK;
+}
+
+int copy_failed(struct copy *c, int code, const char *text)
+{
+    struct quoit_result r = {
+        .code = code, .text = *text ? text : quoit_error_text(code), .node = ""};
+    int stop = copy_check_time(c);
+
+    if (stop != CLI_OK)
+        return stop;
+    progress_clear(&c->progress);
+    return report_request(c->cli, c->what.s, &r);
+}
+
+void copy_say(struct copy *c, const char *label, struct text text)
+{
+    progress_clear(&c->progress);
+    if (!cli_talks(c->cli))
+        return;
+    screen_words(label, COPY_LABEL_COLUMNS, "%s", text.s);
+    fflush(stdout);
+}
+
+void copy_note_states(struct copy *c, const struct quoit_buckets *told)
+{
+    for (size_t i = 0; i < told->n_buckets; i++) {
+        if (told->buckets[i].id == c->source.bucket.id)
+            c->source.state = *told->states[i];
+        if (told->buckets[i].id == c->target.bucket.id)
+            c->target.state = *told->states[i];
+    }
+}
+
+const struct quoit_member *copy_absent_member(const struct quoit_status *status)
+{
+    for (size_t i = 0; i < status->n_members; i++)
+        if (status->members[i].state != QUOIT_UP && status->members[i].state != QUOIT_SUSPECT)
+            return &status->members[i];
+    return NULL;
+}
+
+int copy_check_members(struct copy *c)
+{
+    const struct quoit_member *absent;
+    struct quoit_result r;
+
+    if (quoit_status(c->cli->q, false, NULL, &r) < 0)
+        return copy_failed(c, r.code, r.text);
+    c->n_shared = r.status->n_replicas;
+    absent = copy_absent_member(r.status);
+    if (!absent)
+        return CLI_OK;
+    progress_clear(&c->progress);
+    return report_exit(CLI_SAFETY,
+                       "%s: refused: %s is down, and a switch needs all members. Start it, or "
+                       "remove it: `quoit admin status` says how.",
+                       c->what.s, text_safe(absent->name).s);
+}
+
+int copy_check_rights(struct copy *c)
+{
+    const struct {
+        const struct copy_side *side;
+        enum quoit_right right;
+        const char *word;
+    } needs[] = {{&c->source, QUOIT_RIGHT_READ, "read"},
+                 {&c->target, QUOIT_RIGHT_READ, "read"},
+                 {&c->target, QUOIT_RIGHT_WRITE, "write"}};
+    struct quoit_whoami who = {.size = sizeof(who)};
+    struct quoit_result r;
+
+    if (!cli_logs_in(c->cli))
+        return CLI_OK;
+    if (quoit_whoami(c->cli->q, &who, NULL, &r) < 0)
+        return copy_failed(c, r.code, r.text);
+    for (size_t i = 0; i < sizeof(needs) / sizeof(needs[0]); i++) {
+        const struct quoit_bucket *b = &needs[i].side->bucket;
+
+        if (login_reach_of(&who, needs[i].right, b->id) != LOGIN_REACH_ALL)
+            return report_exit(CLI_DENIED, "%s: you lack the right %s for all keys of %s. %s",
+                               c->what.s, needs[i].word, b->name, CLI_SEE_RIGHTS);
+    }
+    return CLI_OK;
+}

@@ -1,0 +1,108 @@
+/* copy: the state of one `quoit admin bucket copy`, and its steps. README.md has the argument.
+ *
+ * A step returns CLI_OK, or an exit code after a message. CLI_INTERRUPTED has no message yet. While
+ * deadline_ms is set, a step may also return COPY_LATE, and loses no change by that.
+ */
+#ifndef QUOIT_CLIENT_COPY_H
+#define QUOIT_CLIENT_COPY_H
+
+#include "client/command/cli.h"
+#include "client/command/import/sender.h"
+#include "client/command/progress.h"
+
+#define COPY_LATE (-1)
+#define COPY_BATCH_KEYS 1024u /* keys that are read again at once; more gain no rate */
+#define COPY_POLL_MS 10       /* longest wait between two looks at the deadline and at Ctrl-C */
+#define COPY_LABEL_COLUMNS 10
+
+/* One of the two buckets. */
+struct copy_side {
+    struct quoit_bucket bucket; /* id 0: there is none. The name is the one that was typed */
+    struct quoit_bucket_state state;
+};
+
+/* A key that may differ between the buckets. */
+struct copy_suspect {
+    uint8_t bytes[QUOIT_KEY_BYTES_MAX]; /* key, sort key */
+    uint16_t key_len, sort_key_len;
+};
+
+struct copy {
+    struct cli *cli;
+    struct text what; /* "admin bucket copy orders orders2", for messages */
+    struct copy_side source, target;
+    struct progress progress;
+    struct sender sender; /* of all writes to the target */
+    struct mistakes mistakes;
+    struct copy_suspect *suspects; /* [COPY_BATCH_KEYS] */
+    size_t n_suspects;
+    struct quoit_watch *watches[QUOIT_OWNERS_MAX];
+    bool is_ready[QUOIT_OWNERS_MAX]; /* the watch has given READY since it was last asked to */
+    uint32_t n_watches;
+    bool needs_comparison;    /* none was made, or partitions of the source were dropped since */
+    uint64_t deadline_ms;     /* on clock_ms: when the pause must end; 0: writes are not paused */
+    uint64_t newest_hlc;      /* highest version that was read from the source */
+    uint64_t clock_offset_ms; /* the cluster's time less clock_ms, modulo 2^64 */
+    uint64_t n_copied;        /* records that the listing has given */
+    uint64_t n_mended;        /* puts and deletes besides those */
+    uint64_t paused_ms;       /* length of the longest pause */
+    uint32_t n_shared;        /* replicas of the shared ring, as copy_check_members has seen them */
+    bool is_switched;
+    bool may_be_paused; /* a pause was ordered, and its end is not confirmed */
+};
+
+/* ---- copy.c ---- */
+
+/* For quoit_stop_when. */
+bool copy_is_to_stop(void *copy);
+/* CLI_INTERRUPTED, COPY_LATE, or CLI_OK if the work is to go on. */
+int copy_check_time(const struct copy *c);
+/* The outcome of a step whose request has failed. */
+int copy_failed(struct copy *c, int code, const char *text);
+/* Prints a line about a step on stdout, at once, unless JSON or --quiet is asked for. */
+void copy_say(struct copy *c, const char *label, struct text text);
+/* Takes the states of both buckets from a list, by their ids. */
+void copy_note_states(struct copy *c, const struct quoit_buckets *told);
+/* A member that is not up, or NULL. */
+const struct quoit_member *copy_absent_member(const struct quoit_status *status);
+/* Refuses a switch while a member is down. */
+int copy_check_members(struct copy *c);
+/* Refuses a user to whom records of either bucket are hidden. */
+int copy_check_rights(struct copy *c);
+
+/* ---- mend.c: writing the target ---- */
+
+/* A hash of key, sort key, value and moment; never 0. */
+uint64_t mend_digest(const struct quoit_record *record, uint64_t expires_ms);
+/* Begins to put a record. */
+int mend_put(struct copy *c, const struct quoit_record *record, uint64_t expires_ms);
+/* Notes a key that may differ. There must be room; a batch that is full now is mended. */
+int mend_suspect(struct copy *c, const struct quoit_record *record);
+/* Gives each noted key the state that it has in the source, and waits for all writes. */
+int mend_all(struct copy *c);
+
+/* ---- follow.c: the source's feed ---- */
+
+/* Copies all records, and the changes that are made meanwhile. */
+int follow_listing(struct copy *c);
+/* From now on follows each replica that the source has. */
+int follow_replicas(struct copy *c);
+/* Takes up to a batch of the changes that have arrived, without waiting for more. */
+int follow_some(struct copy *c);
+/* Brings into the target all that the followed replicas have stored until now. */
+int follow_to_now(struct copy *c);
+void follow_end(struct copy *c);
+
+/* ---- compare.c ---- */
+
+/* Reads both buckets, and mends the keys that differ. */
+int compare_buckets(struct copy *c);
+
+/* ---- handover.c: the pause and the switch ---- */
+
+/* Ends the pause that the source's state names; if that has none, any. Works after Ctrl-C too. */
+int handover_resume(struct copy *c);
+/* Compares, pauses, catches up and switches. */
+int handover_run(struct copy *c);
+
+#endif

@@ -1,0 +1,502 @@
+#!/usr/bin/python3
+"""`quoit admin bucket copy`, while clients write, and when it or a node dies at any step.
+
+    test_bucket_copy.py QUOITD QUOIT FOLDER_OF_THE_PACKAGE SCHEMAS       prints TAP
+"""
+
+import contextlib
+import datetime
+import json
+import random
+import select
+import signal
+import socket
+import struct
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from pathlib import Path
+
+from client import frame, load_schemas
+from doors import TlsNodes
+from harness import START_S, check, chosen, equal, has, run_all, wait_until
+from partition_nodes import NOT_FOUND, OK, REFUSED, USAGE, Cluster, Repeating
+from python_clients import load, raises
+
+QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
+load(sys.argv[3])
+import quoit  # noqa: E402
+
+SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-bucket-copy-")
+PB = load_schemas(sys.argv[4], SCRATCH.name)
+SMALL = ["--purge-age", "2s"]
+UNKNOWN, DENIED, INTERRUPTED = 6, 7, 130
+
+
+class Small(Cluster):
+    def options(self, _):
+        return SMALL
+
+    def connect(self):
+        return quoit.connect([f"{self.host}:{port}" for port in self.clients], timeout=60)
+
+    def bucket(self, name):
+        return self.told(f"admin bucket show {name}")
+
+    def copy(self, line, ok=OK):
+        """Returns its words, with single blanks."""
+        return " ".join(self.run(f"admin bucket copy {line} --yes", ok=ok).split())
+
+    def records(self, name):
+        lines = self.run(f"export -b {name} --jsonl").splitlines()
+        return sorted(lines)
+
+
+class Relay:
+    """Stands between a copy and n0. It holds back the first request that `is_held` is true of, and
+    all behind it, until go_on(); or it swallows that one request and its repeats, if `loses`."""
+
+    def __init__(self, c, line, is_held, *more, loses=False):
+        self.node, self.is_held, self.loses = (c.host, c.clients[0]), is_held, loses
+        self.has_held, self.goes_on, self.requests = threading.Event(), threading.Event(), []
+        self.listener = socket.create_server((c.host, 0))
+        self.is_ending = False
+        threading.Thread(target=self.serve, daemon=True).start()
+        self.command = subprocess.Popen(
+            [QUOIT, "--direct", "-e", f"{c.host}:{self.listener.getsockname()[1]}", "admin",
+             "bucket", "copy", *line.split(), "--yes", *more],
+            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+
+    def serve(self):
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=self.relay, args=self.listener.accept()[:1],
+                                 daemon=True).start()
+
+    def relay(self, client):
+        with client, socket.create_connection(self.node) as node, contextlib.suppress(OSError):
+            for end in client, node:
+                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            while True:
+                source = select.select([client, node], [], [])[0][0]
+                if not (header := source.recv(4, socket.MSG_WAITALL)):
+                    return
+                body = source.recv(struct.unpack(">I", header)[0], socket.MSG_WAITALL)
+                if source is node:
+                    client.sendall(frame(body))
+                elif self.passes(PB.Request.FromString(body)):
+                    node.sendall(frame(body))
+
+    def passes(self, request):
+        self.requests.append(request)
+        if (self.loses or not self.has_held.is_set()) and self.is_held(request):
+            self.has_held.set()
+            return not self.loses and self.goes_on.wait() and not self.is_ending
+        return True
+
+    def __enter__(self):
+        wait_until("the copy has come to its step",
+                   lambda: self.has_held.is_set() or self.command.poll() is not None)
+        if not self.has_held.is_set():
+            raise AssertionError("it has ended:\n" + self.command.communicate()[0])
+        return self
+
+    def go_on(self):
+        self.goes_on.set()
+
+    def ends(self, code):
+        self.go_on()
+        said = self.command.communicate(timeout=START_S)[0]
+        equal(self.command.returncode, code, f"it said {said!r}; exit code")
+        return " ".join(said.split())
+
+    def __exit__(self, *_):
+        """Kills it, if it still runs. What was held back is lost."""
+        self.command.kill()
+        self.command.wait()
+        self.is_ending = True
+        self.go_on()
+        self.listener.shutdown(socket.SHUT_RDWR)
+        self.listener.close()
+
+
+def is_order(name):
+    return lambda r: r.HasField("bucket") and r.bucket.order == PB.BucketOrder.Value(name)
+
+
+def after(first, then):
+    """The first request of the kind `then` behind one of the kind `first`."""
+    seen = []
+
+    def is_it(request):
+        if seen:
+            return then(request)
+        seen.extend([1] if first(request) else [])
+        return False
+    return is_it
+
+
+def is_put(request):
+    return request.HasField("timed_put")
+
+
+def is_comparison(request):
+    return request.HasField("select") or request.HasField("range")
+
+
+def is_last_catch_up(request):
+    return request.HasField("changes") and request.changes.wait_ms == 0
+
+
+IS_PAUSE, IS_SWITCH = is_order("BUCKET_PAUSE"), is_order("BUCKET_SWITCH")
+
+
+class Writer(Repeating):
+    """Puts and deletes keys of its own, and knows what each must be. No write may fail."""
+
+    def __init__(self, bucket, prefix):
+        super().__init__(self.write)
+        self.bucket, self.prefix, self.expected, self.longest_s = bucket, prefix, {}, 0
+
+    def write(self, n):
+        # Each key is written a few times and then never again, so no later write hides a loss.
+        key = f"{self.prefix}:{n // 3 - random.randrange(4)}".encode()
+        began = time.monotonic()
+        if n % 4 == 3:
+            self.bucket.delete(key)
+            self.expected.pop(key, None)
+        else:
+            self.bucket.put(key, str(n))
+            self.expected[key] = str(n).encode()
+        self.longest_s = max(self.longest_s, time.monotonic() - began)
+        time.sleep(0.002)  # paces the load
+
+    def verify(self):
+        found = {r.key: r.value for r in self.bucket.scan(prefix=self.prefix + ":")}
+        equal(set(found.items()) ^ set(self.expected.items()), set(), "records that differ")
+
+
+@contextlib.contextmanager
+def writers(c, name):
+    """They write before, in and after the block."""
+    with c.connect() as db:
+        all_ = [Writer(db.bucket(name), prefix) for prefix in "bpx"]
+        with contextlib.ExitStack() as stack:
+            for w in all_:
+                stack.enter_context(w).wait_round()
+            yield
+            for w in all_ * 2:
+                w.wait_round()
+        for w in all_:
+            w.verify()
+        print(f"# {sum(w.n for w in all_)} writes; the longest took "
+              f"{max(w.longest_s for w in all_):.2f} s", flush=True)
+
+
+def a_hashed_bucket_becomes_a_range_bucket_while_clients_write(c):
+    c.create("orders --feed 1h")
+    c.fill("orders", "old:", 2000, 20)
+    old = c.bucket("orders")
+    with writers(c, "orders"):
+        told = c.told("admin bucket copy orders orders2 --by range --at g,n,t --switch --yes")
+    check(told["switched"] and told["records"] >= 2000 and told["paused_ms"] > 0, told)
+    new = c.bucket("orders")
+    equal((new["scheme"], new["feed_ms"], new["paused"]), ("range", 3600000, False))
+    equal((c.bucket("orders2")["id"], c.bucket("orders2")["feed_ms"]), (old["id"], 3600000))
+    equal(c.run("ls -b orders old:").split(), sorted(f"old:{i}" for i in range(2000)))
+
+    has(c.copy("orders orders2 --by range --at g,n,t --switch --overwrite", REFUSED), "is done")
+    has(c.copy("orders2 orders --overwrite", REFUSED), "orders2 is retired")
+    has(c.copy("orders2 orders --switch --overwrite", REFUSED), "orders2 is retired")
+    c.run("del -b orders --prefix b: --yes")
+    c.run("del -b orders --prefix p: --yes")
+    c.run("del -b orders --prefix x: --yes")
+    with writers(c, "orders"):
+        c.copy("orders orders2 --switch --back")
+    equal((c.bucket("orders")["id"], c.count("orders", "old:")), (old["id"], 2000))
+
+
+def a_bucket_becomes_strong_and_lww_again_with_other_replicas(c):
+    c.create("kinds --by hash --parts 2 --ttl 1d")
+    with writers(c, "kinds"):
+        has(c.copy("kinds kinds2 --kind strong --switch"), "The feed of kinds is turned on")
+        equal(c.run("add -b kinds counter 5"), "5\n")
+        equal([c.bucket("kinds")[name] for name in ("kind", "ttl_ms", "feed_ms")],
+              ["strong", 86400000, None])
+        equal(c.bucket("kinds2")["feed_ms"], None, "the feed that was turned on for the copy")
+        p = c.quoit(0, *"admin bucket copy kinds kinds3 --kind lww --by hash --replicas 2 "
+                        "--switch --yes".split())
+        equal(p.returncode, OK, p.stderr)
+        has(p.stderr, "kinds3 is not strong")
+    equal([len(p["nodes"]) for p in c.partitions("kinds").values()], [2])
+    equal((c.bucket("kinds")["kind"], c.run("get -b kinds counter").strip()), ("lww", "5"))
+
+
+def a_bank_keeps_its_sum_and_a_lock_its_holder(c):
+    c.create("bank --kind strong")
+    accounts = [f"{who}:{i}" for who in "az" for i in range(4)]
+    with c.connect() as db:
+        bank = db.bucket("bank")
+        bank.put_many({a: "1000" for a in accounts})
+
+        def transfer(_):
+            payer, payee = random.sample(accounts, 2)
+            txn = bank.transaction()
+            txn.add(payer, -1)
+            txn.add(payee, 1)
+            txn.add("transfers", 1)
+            txn.commit()
+
+        def audit(_):
+            txn = bank.transaction()
+            for a in accounts:
+                txn.get(a)
+            equal(sum(map(int, txn.commit())), 8000, "the sum")
+            time.sleep(0.02)  # paces the load
+
+        with bank.lock("lock", ttl=30) as lease, Repeating(transfer) as t, Repeating(audit) as a:
+            token = lease.token
+            t.wait_round()
+            c.copy("bank bank2 --by range --at m --switch")
+            for load_ in t, t, a, a:
+                load_.wait_round()
+            raises(quoit.LockTimeout, "lock", bank.lock("lock", wait=0).__enter__)
+        audit(0)
+        equal(int(bank.get("transfers")), t.n, "transfers")
+        with bank.lock("lock", wait=0) as lease:
+            check(lease.token > token, "the next holder's token is higher")
+    equal([c.bucket("bank")[name] for name in ("kind", "scheme")], ["strong", "range"])
+
+
+def records_keep_their_bytes_and_moments_and_a_rerun_leaves_no_other(c):
+    c.create("lives")
+    c.create("lives2 --by list --ttl 1h")
+    with c.connect() as db:
+        lives = db.bucket("lives")
+        lives.put("never", b"")
+        lives.put("soon", b"\0\xff", sort=b"\0s", ttl=datetime.timedelta(days=2))
+        lives.put_many({f"large{i}": bytes([i]) * (7 << 20) for i in range(5)})
+        lives.put_many({f"gone{i}": "x" for i in range(1500)})
+        has(c.copy("lives lives2"), "both are equal")
+        check(c.records("lives") == c.records("lives2"), "the copy is equal")
+        has(c.copy("lives lives2", REFUSED), "add --overwrite")
+        lives.delete_range(prefix="gone")
+        db.bucket("lives2").put("foreign", "x")
+        db.bucket("lives2").put("soon", "x", sort="other")
+        equal(c.told("admin bucket copy lives lives2 --overwrite --yes")["changes"], 1502)
+        check(c.records("lives") == c.records("lives2"), "the second copy is equal")
+        equal(db.bucket("lives2").get_record("never").expires, None)
+    for name in "lives", "lives2":
+        c.run(f"admin bucket drop {name} --yes")
+
+
+def the_comparison_mends_a_copy_that_is_wrong(c):
+    c.create("right")
+    c.fill("right", "k", 20)
+    with Relay(c, "right right2 --kind lww --switch", after(is_put, is_comparison)) as copy:
+        c.run("del -b right2 k1")
+        c.run("put -b right2 k2 other")
+        c.run("put -b right2 k3 v --ttl 1d")
+        c.run("put -b right2 extra v")
+        has(copy.ends(OK), "what differed is mended")
+    equal(c.records("right"), c.records("right2"))
+    equal(c.count("right", ""), 20)
+
+
+def the_pause_takes_the_last_writes_from_each_replica_and_reads_no_bucket(c):
+    c.create("last")
+    c.fill("last", "k", 20)
+    with Relay(c, "last last2 --by range --switch", IS_PAUSE) as copy:
+        c.run("put -b last -", stdin="k1\tlate\nnew\tlate\n")
+        c.run("del -b last k2")
+        copy.ends(OK)
+    equal(c.records("last"), c.records("last2"))
+    equal((c.run("get -b last new").strip(), c.count("last", "k")), ("late", 19))
+    begin = max(i for i, r in enumerate(copy.requests) if IS_PAUSE(r))
+    paused = copy.requests[begin:]
+    equal({r.catch_up.since.replica for r in copy.requests if r.HasField("catch_up")}, {0, 1, 2, 3})
+    equal(len({r.changes.node for r in paused if is_last_catch_up(r)}), 3, "nodes that were read")
+    equal([r for r in paused if is_comparison(r) or r.HasField("catch_up")], [])
+
+
+def partitions_that_are_dropped_meanwhile_leave_the_copy(c):
+    c.create("cut --by range --at m")
+    c.fill("cut", "a", 10)
+    c.fill("cut", "z", 10)
+    with Relay(c, "cut cut2 --kind lww --switch", IS_PAUSE) as copy:
+        c.run("admin partitions drop cut --start m --yes")
+        has(copy.ends(OK), "Resumed")
+    equal((c.bucket("cut")["scheme"], c.count("cut", "a"), c.count("cut", "z")), ("shared", 10, 0))
+
+
+def a_key_that_the_scheme_cannot_take_stops_it_before_any_pause(c):
+    c.create("odd")
+    with c.connect() as db:
+        for n, (key, scheme, words) in enumerate([
+                (b"us:1", "list --listed eu --only-listed", "us:1: "),
+                (b"x" * 65 + b":1", "list", "64"), (b"a\0b", "range", r"a\x00b: ")]):
+            db.bucket("odd").put(key, "v")
+            p = c.quoit(0, *f"admin bucket copy odd odd{n} --by {scheme} --switch --yes".split())
+            said = " ".join(p.stderr.split())
+            equal(p.returncode, REFUSED, said)
+            for part in f"odd{n} does not take the key", words, f"odd{n} --switch --overwrite":
+                has(said, part)
+            check("Pausing" not in p.stdout, p.stdout)
+            db.bucket("odd").delete(key)
+    equal([c.bucket("odd")[name] for name in ("scheme", "feed_ms")], ["shared", None])
+
+
+def mistakes_change_nothing(c):
+    c.create("plain")
+    copy = "admin bucket copy"
+    c.refuses([(f"{copy} plain --yes", USAGE, "needs two names"),
+               (f"{copy} plain plain --yes", USAGE, "a name of its own"),
+               (f"{copy} plain a/b --yes", USAGE, "a/b"),
+               (f"{copy} plain p2 --kind lww", USAGE, "--yes copies the bucket"),
+               (f"{copy} plain p2 --at m --yes", USAGE, "add --by range"),
+               (f"{copy} plain p2 --back --yes", USAGE, "--back goes with --switch"),
+               ("admin bucket show plain p2", USAGE, "too many arguments"),
+               (f"{copy} nothing p2 --kind lww --yes", NOT_FOUND, "there is no bucket nothing"),
+               (f"{copy} plain p2 --yes", NOT_FOUND, "quoit admin bucket create p2"),
+               (f"{copy} plain default --switch --yes", REFUSED, "cannot be switched"),
+               (f"{copy} default plain --switch --yes", REFUSED, "cannot be switched"),
+               (f"{copy} plain p2 --kind lww --switch --back --yes", REFUSED, "has replaced")])
+    epoch = c.epoch(0)
+    has(c.run(f"{copy} plain p2 --by range --switch --dry-run"), "Bucket p2 is made")
+    c.asks(f"{copy} plain p2 --by range --switch", "Copy and switch?", "n")
+    equal(c.epoch(0), epoch, "epoch")
+    c.run("put greeting hello")
+    c.copy("default plain")
+    equal(c.run("get -b plain greeting").strip(), "hello")
+
+
+def a_write_of_unknown_outcome_prevents_the_switch(c):
+    c.create("doubt")
+    c.fill("doubt", "k", 1)
+    with Relay(c, "doubt doubt2 --kind strong --switch", is_put, "-t", "3s", loses=True) as copy:
+        has(copy.ends(UNKNOWN), "quoit admin bucket drop doubt2")
+    check(not any(map(IS_PAUSE, copy.requests)), "no pause was ordered")
+
+
+def is_paused(c, name):
+    return c.bucket(name)["paused"]
+
+
+def after_a_kill_at_any_step_one_command_mends_it(c):
+    steps = [("put", is_put, False), ("compare", after(is_put, is_comparison), False),
+             ("pause", IS_PAUSE, False),
+             ("barrier", after(IS_PAUSE, is_order("BUCKET_LIST")), True),
+             ("catch", after(IS_PAUSE, is_last_catch_up), True), ("switch", IS_SWITCH, True)]
+    for name, is_step, pauses in steps:
+        c.create(name)
+        c.fill(name, "k", 5)
+        line = f"{name} {name}2 --by range --switch"
+        with Relay(c, line, is_step):
+            pass
+        equal(is_paused(c, name), pauses, f"killed at {name}: paused")
+        if name == "catch":
+            has(c.problem("paused", name)["advice"], f"quoit admin bucket resume {name}")
+            c.run(f"admin bucket resume {name}")
+        if name == "catch" or not pauses:
+            c.run(f"del -b {name} k0")
+        expected = c.records(name)
+        said = c.copy(line + " --overwrite")
+        equal("an earlier run had left" in said, pauses and name != "catch", said)
+        equal((c.bucket(name)["scheme"], c.records(name)), ("range", expected))
+        c.run(f"put -b {name} later v")
+
+    c.create("done")
+    with Relay(c, "done done2 --by range --switch", after(IS_SWITCH, lambda _: True)):
+        pass
+    c.run("put -b done later v")
+    has(c.copy("done done2 --by range --switch --overwrite", REFUSED), "is done")
+    equal((c.bucket("done")["scheme"], c.count("done", "")), ("range", 1))
+
+
+def a_signal_in_the_pause_resumes_the_bucket(c):
+    c.create("calm")
+    for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
+        with Relay(c, "calm calm2 --by range --switch", after(IS_PAUSE, is_last_catch_up)) as copy:
+            copy.command.send_signal(number)
+            copy.command.send_signal(number)  # as timeout(1) does
+            has(copy.ends(INTERRUPTED), "calm is as it was")
+        equal([c.bucket("calm")[name] for name in ("scheme", "paused", "feed_ms")],
+              ["shared", False, None])
+
+
+def a_pause_that_another_has_ended_switches_nothing(c):
+    c.create("taken")
+    with Relay(c, "taken taken2 --by range --switch", IS_SWITCH) as copy:
+        c.run("admin bucket resume taken")
+        c.run("put -b taken k v")
+        has(copy.ends(REFUSED), "the pause has ended")
+    equal((c.bucket("taken")["scheme"], c.count("taken", "")), ("shared", 1))
+
+
+def a_node_that_dies_in_the_pause_ends_it_and_refuses_the_switch(c):
+    c.create("frail")
+    c.fill("frail", "k", 50)
+    line = "frail frail2 --by range --switch"
+    with Relay(c, line, after(IS_PAUSE, is_last_catch_up)) as copy:
+        c.stop([2], signal.SIGKILL)
+        said = copy.ends(REFUSED)
+    for part in "Resumed", "n2 is down", "frail is as it was":
+        has(said, part)
+    c.run("del -b frail k0")
+    epoch = c.epoch(0)
+    has(c.copy(line + " --overwrite", REFUSED), "n2 is down")
+    equal(c.epoch(0), epoch, "epoch")
+    c.copy("frail frail3 --kind lww")
+    c.start([2])
+    c.settle()
+    with Relay(c, line + " --overwrite", IS_SWITCH) as copy:
+        c.stop([1], signal.SIGKILL)
+        copy.ends(OK)
+    c.run("put -b frail later v")
+    c.start([1])
+    c.settle()
+    equal((c.bucket("frail")["scheme"], c.count("frail", "")), ("range", 50))
+
+
+def rights_follow_the_name_and_hidden_records_refuse_a_copy(_):
+    with TlsNodes((QUOITD, QUOIT), SCRATCH.name, n=1, more=SMALL) as c:
+        def run(line, user="root", ok=OK):
+            p = c.quoit(0, *line.split(), user=user)
+            equal(p.returncode, ok, f"`{line}` said {p.stdout + p.stderr!r}; exit code")
+            return " ".join((p.stderr if ok else p.stdout).split())
+
+        for line in ["admin bucket create shop", "put -b shop eu:1 v", "put -b shop us:1 v",
+                     "admin role add europe", "admin user add ada --role europe",
+                     "admin role grant europe read,write --bucket shop --prefix eu:",
+                     "admin role add boss", "admin role grant boss admin",
+                     "admin user add bob --role boss,europe"]:
+            run(line)
+        copy = "admin bucket copy shop shop2 --by range --switch --yes"
+        has(run(copy, "bob", DENIED), "you lack the right read for all keys of shop")
+        run(copy)
+        equal(json.loads(run("admin bucket show shop -o json"))["scheme"], "range")
+        run("put -b shop eu:2 v", "ada")
+        equal(run("ls -b shop", "ada"), "eu:1 eu:2")
+        run("get -b shop2 eu:1", "ada", DENIED)
+
+
+TESTS = [a_hashed_bucket_becomes_a_range_bucket_while_clients_write,
+         a_bucket_becomes_strong_and_lww_again_with_other_replicas,
+         a_bank_keeps_its_sum_and_a_lock_its_holder,
+         records_keep_their_bytes_and_moments_and_a_rerun_leaves_no_other,
+         the_comparison_mends_a_copy_that_is_wrong,
+         the_pause_takes_the_last_writes_from_each_replica_and_reads_no_bucket,
+         partitions_that_are_dropped_meanwhile_leave_the_copy,
+         a_key_that_the_scheme_cannot_take_stops_it_before_any_pause, mistakes_change_nothing,
+         a_write_of_unknown_outcome_prevents_the_switch,
+         after_a_kill_at_any_step_one_command_mends_it, a_signal_in_the_pause_resumes_the_bucket,
+         a_pause_that_another_has_ended_switches_nothing,
+         a_node_that_dies_in_the_pause_ends_it_and_refuses_the_switch,
+         rights_follow_the_name_and_hidden_records_refuse_a_copy]
+
+if __name__ == "__main__":
+    with Small((QUOITD, QUOIT), SCRATCH.name) as shared:
+        shared.settle()
+        sys.exit(run_all(chosen(TESTS, sys.argv[5:]), shared))
