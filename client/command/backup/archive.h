@@ -68,6 +68,9 @@ const struct manifest *archive_manifest(struct archive *a, uint32_t run);
  * alone. For a bucket that had gone by then, `why` names the last run that holds it. */
 bool archive_buckets(struct archive *a, const struct manifest *run, const char *name,
                      struct links *ret);
+/* The same, but it is no failure if there is no such bucket. */
+bool archive_find(struct archive *a, const struct manifest *run, const char *name,
+                  struct links *ret);
 /* The part that the changes of `child` build on. */
 bool archive_parent(struct archive *a, struct link child, struct link *ret);
 /* Fills the empty *ret with the parts that `last` builds on, the full one first and `last` last. */

@@ -45,8 +45,8 @@ static bool lacks_bucket(struct archive *a, const struct manifest *run, const ch
     return archive_fail(a, "no run in %s holds a bucket %s", a->path, name);
 }
 
-bool archive_buckets(struct archive *a, const struct manifest *run, const char *name,
-                     struct links *ret)
+bool archive_find(struct archive *a, const struct manifest *run, const char *name,
+                  struct links *ret)
 {
     for (size_t i = a->n_runs; i-- > 0;) {
         const struct manifest *m;
@@ -68,7 +68,13 @@ bool archive_buckets(struct archive *a, const struct manifest *run, const char *
         if (m->has_all_buckets || (name && ret->n > 0))
             break;
     }
-    return !name || ret->n > 0 || lacks_bucket(a, run, name);
+    return true;
+}
+
+bool archive_buckets(struct archive *a, const struct manifest *run, const char *name,
+                     struct links *ret)
+{
+    return archive_find(a, run, name, ret) && (!name || ret->n > 0 || lacks_bucket(a, run, name));
 }
 
 bool archive_parent(struct archive *a, struct link child, struct link *ret)

@@ -1,0 +1,309 @@
+/* cmd_backup: `quoit backup` writes one run: users first, then one bucket after the other.
+ *
+ * With --exact, rounds follow. A round looks at all buckets, and then writes them again, both from
+ * the tokens that the last writing has left. If the two passes agree, no key has changed between
+ * its two readings, so the files hold the state of the instant between the passes. A bucket with a
+ * feed gives only its changes in a round, so writers need not pause for the first, long pass.
+ */
+#include <inttypes.h>
+#include <signal.h>
+#include <stdlib.h>
+
+#include "client/command/backup/inspect.h"
+#include "client/command/backup/share.h"
+#include "client/command/backup/users.h"
+#include "proto/chars.h"
+#include "proto/tls/secret_file.h"
+
+#define USERS_NAME "users.json"
+#define EXACT_ROUNDS_MAX 8u
+/* A record that expires between two passes is no write. So a round does not compare those that
+ * expire within twice the time of the last one, and this allowance for the nodes' clocks. */
+#define EXACT_SLACK_MS 2000u
+/* A node that does not know a name asks a majority of the others for their newest ring. */
+#define UNKNOWN_NAME "no-such-bucket.asked-by-backup"
+
+struct shares {
+    struct share *at;
+    size_t n;
+};
+
+static void shares_deinit(struct shares *shares)
+{
+    for (size_t i = 0; i < shares->n; i++)
+        share_deinit(&shares->at[i]);
+    free(shares->at);
+}
+
+static void backup_deinit(struct backup *b)
+{
+    draft_deinit(&b->draft);
+    archive_close(&b->archive);
+    manifest_deinit(&b->manifest);
+}
+
+static int out_of_memory(void)
+{
+    return report_exit(CLI_ERROR, "backup: out of memory");
+}
+
+static int failed(const struct cli *cli, const char *what, const struct quoit_result *r)
+{
+    return interrupted() ? CLI_INTERRUPTED : report_request(cli, what, r);
+}
+
+/* ---- before the folder is touched ---------------------------------------------------------- */
+
+/* Only a monitor may ask. Without the id, the tokens still tell another cluster. */
+static int ask_cluster(struct backup *b)
+{
+    struct quoit_result r;
+
+    if (quoit_status(b->cli->q, false, NULL, &r) == 0)
+        chars_hex(r.status->cluster_id, sizeof(r.status->cluster_id), b->manifest.cluster);
+    return r.code == 0 || r.code == -QUOIT_ERR_DENIED ? CLI_OK : failed(b->cli, "backup", &r);
+}
+
+static int list_buckets(struct backup *b, struct shares *ret)
+{
+    struct cli *cli = b->cli;
+    struct quoit_bucket one = {.id = cli->bucket, .name = cli->opt.of[OPT_BUCKET]};
+    struct quoit_buckets told = {.size = sizeof(told), .buckets = &one, .n_buckets = 1};
+    struct quoit_result r;
+    uint32_t id;
+
+    b->manifest.has_all_buckets = !one.name;
+    if (!one.name) {
+        (void)quoit_bucket_id(cli->q, UNKNOWN_NAME, &id, &cli_at_once, NULL);
+        if (quoit_buckets(cli->q, QUOIT_BUCKET_LIST, NULL, &told, NULL, &r) < 0)
+            return failed(cli, "backup: listing the buckets", &r);
+    }
+    ret->at = calloc(told.n_buckets, sizeof(*ret->at));
+    if (!ret->at)
+        return out_of_memory();
+    for (size_t i = 0; i < told.n_buckets; i++) {
+        struct share *s = &ret->at[ret->n++];
+
+        *s = (struct share){.backup = b, .place = (unsigned)ret->n};
+        s->part.bucket = strdup(told.buckets[i].name);
+        if (!s->part.bucket)
+            return out_of_memory();
+    }
+    return share_check_rights(cli, told.buckets, told.n_buckets);
+}
+
+static bool is_to_stop(void *ctx)
+{
+    (void)ctx;
+    return interrupted();
+}
+
+static int connect_to_cluster(struct backup *b)
+{
+    struct cli *cli = b->cli;
+    int code;
+
+    if (cli->config.level == QUOIT_ONE && opt_is_typed(&cli->opt, OPT_CONSISTENCY))
+        return report_usage(cli, "backup reads at quorum or all: one replica may lack writes");
+    if (cli->config.level == QUOIT_ONE)
+        cli->config.level = QUOIT_QUORUM;
+    code = cli_connect_bucket(cli);
+    if (code == CLI_OK)
+        code = cli_greet(cli);
+    if (code != CLI_OK)
+        return code;
+    signal(SIGXFSZ, SIG_IGN); /* the write fails instead, and the draft is removed */
+    interrupt_catch();
+    interrupt_catch_hangup();
+    quoit_stop_when(cli->q, is_to_stop, NULL);
+    return ask_cluster(b);
+}
+
+/* ---- the run ------------------------------------------------------------------------------- */
+
+static int check_last_run(struct backup *b)
+{
+    struct archive *a = &b->archive;
+    const struct manifest *last = a->n_runs > 0 ? archive_manifest(a, 0) : NULL;
+
+    if (a->met_later_format)
+        return report_exit(CLI_SAFETY, "backup: refused: %s.", a->why.s);
+    if (last && !manifest_same_cluster(last, &b->manifest))
+        report("backup: run %" PRIu32 " in %s is of another cluster. From now on a restore takes "
+               "this cluster's records, unless --run %" PRIu32 " is given.",
+               last->run, a->path, last->run);
+    return CLI_OK;
+}
+
+/* Appends to *said what the file holds. */
+static int write_users(struct backup *b, struct text *said)
+{
+    struct users_text users = {0};
+    struct quoit_result r;
+    int code = CLI_OK;
+
+    if (users_fetch(b->cli->q, &users, &r) < 0)
+        code = failed(b->cli, "backup: users and roles", &r);
+    if (code == CLI_OK && *users.note.s)
+        report("backup: %s", users.note.s);
+    if (code == CLI_OK && users.bytes.len > 0) {
+        b->manifest.users.name = strdup(USERS_NAME);
+        code = draft_put(&b->draft, &b->manifest.users, buf_slice(&users.bytes));
+    }
+    if (users.n_users + users.n_roles + users.n_revoked > 0)
+        text_append(said, "It also holds %s, %s and %s.", text_counted(users.n_users, "user").s,
+                    text_counted(users.n_roles, "role").s,
+                    text_counted(users.n_revoked, "revoked key").s);
+    secret_file_forget(&users.bytes);
+    return code;
+}
+
+/* *ret_changed is a bucket whose digest differs from that of its last pass, or NULL. */
+static int write_all(const struct shares *shares, const char **ret_changed)
+{
+    int code = CLI_OK;
+
+    *ret_changed = NULL;
+    for (size_t i = 0; i < shares->n && code == CLI_OK; i++) {
+        struct share *s = &shares->at[i];
+        uint64_t before = s->digest;
+
+        code = interrupted() ? CLI_INTERRUPTED : share_write(s);
+        if (s->digest != before)
+            *ret_changed = s->part.bucket;
+    }
+    return code;
+}
+
+static int write_buckets(struct backup *b, const struct shares *shares)
+{
+    uint64_t start_ms = clock_ms();
+    const char *changed;
+    int code = write_all(shares, &changed);
+
+    if (!b->manifest.is_exact)
+        return code;
+    for (unsigned n = 0; n < EXACT_ROUNDS_MAX && code == CLI_OK; n++) {
+        b->horizon_ms = clock_wall_ms() + 2 * (clock_ms() - start_ms) + EXACT_SLACK_MS;
+        start_ms = clock_ms();
+        for (size_t i = 0; i < shares->n && code == CLI_OK; i++)
+            code = share_look(&shares->at[i]);
+        if (code == CLI_OK)
+            code = write_all(shares, &changed);
+        if (!changed)
+            return code;
+    }
+    if (code != CLI_OK)
+        return code;
+    return report_exit(CLI_CONFLICT,
+                       "backup: --exact: records changed between the passes in each of %u tries, at "
+                       "last in the bucket %s. Pause the writers, or leave out --exact.",
+                       EXACT_ROUNDS_MAX, changed);
+}
+
+/* Moves the parts into the manifest. */
+static int collect(struct backup *b, const struct shares *shares)
+{
+    struct manifest *m = &b->manifest;
+
+    m->parts = calloc(shares->n + 1, sizeof(*m->parts));
+    if (!m->parts)
+        return out_of_memory();
+    for (struct share *s = shares->at; s < shares->at + shares->n; s++) {
+        if (s->is_gone) {
+            report("backup: the bucket %s was dropped meanwhile.", s->part.bucket);
+            continue;
+        }
+        m->parts[m->n_parts++] = s->part;
+        s->part = (struct part){0};
+    }
+    m->run = b->draft.run;
+    m->ended_ms = clock_wall_ms();
+    return m->n_parts > 0 ? CLI_OK : CLI_ERROR;
+}
+
+static int write_run(struct backup *b, const struct shares *shares, struct text *said)
+{
+    int code = check_last_run(b);
+
+    if (code == CLI_OK && b->manifest.has_all_buckets && !b->cli->opt.of[OPT_NO_USERS])
+        code = write_users(b, said);
+    if (code == CLI_OK)
+        code = write_buckets(b, shares);
+    if (code == CLI_OK)
+        code = interrupted() ? CLI_INTERRUPTED : collect(b, shares);
+    interrupt_catch_all(true); /* the exit code must tell whether the run counts */
+    return code == CLI_OK ? draft_finish(&b->draft, &b->archive, &b->manifest) : code;
+}
+
+static int back_up(struct cli *cli, const char *path)
+{
+    CLEANUP(backup_deinit) struct backup b = {.cli = cli, .draft = DRAFT_NONE};
+    CLEANUP(shares_deinit) struct shares shares = {0};
+    struct text users = {""};
+    int code = connect_to_cluster(&b);
+
+    b.manifest.began_ms = clock_wall_ms();
+    b.manifest.is_exact = cli->opt.of[OPT_EXACT] != NULL;
+    if (code == CLI_OK)
+        code = list_buckets(&b, &shares);
+    if (code == CLI_OK)
+        code = draft_begin(&b.draft, &b.archive, path);
+    if (code != CLI_OK)
+        return code;
+    code = write_run(&b, &shares, &users);
+    if (code != CLI_OK)
+        return report_exit(code, "backup: %snothing of this run is kept%s.",
+                           code == CLI_INTERRUPTED ? "interrupted; " : "",
+                           b.archive.n_runs > 0 ? ", and the earlier runs are as they were" : "");
+    /* Also with --quiet: such a run would pass for a backup of all. */
+    if (cli->opt.from_env[OPT_BUCKET])
+        report("backup: this run holds only the bucket %s, which QUOIT_BUCKET names.",
+               cli->opt.of[OPT_BUCKET]);
+    return inspect_tell_run(cli, &b.manifest, users.s);
+}
+
+static int cmd_backup(struct cli *cli)
+{
+    const char *const *of = cli->opt.of;
+    const char *path = cli->opt.args[1];
+
+    if (!*path)
+        return report_usage(cli, "backup: the folder's name is empty");
+    if (!of[OPT_VERIFY] && !of[OPT_LIST])
+        return back_up(cli, path);
+    if (cli_check_options(cli, of[OPT_VERIFY] ? "backup --verify" : "backup --list",
+                          OPTIONS(of[OPT_VERIFY] ? OPT_VERIFY : OPT_LIST)) != CLI_OK)
+        return CLI_USAGE;
+    return of[OPT_VERIFY] ? inspect_verify(cli, path) : inspect_list(cli, path);
+}
+
+const struct verb verb_backup = {
+    .name = "backup",
+    .usage = "DIR",
+    .summary = "Back up all buckets and users into a folder.",
+    .about = "Each call adds a run to DIR, while the cluster stays in use. A bucket with a\n"
+             "feed (`quoit admin bucket set NAME --feed 2d`) gives only its changes since the\n"
+             "last run; any other is read in full. The backup holds every write that was\n"
+             "acknowledged at quorum before its last run began. It may hold a part of a\n"
+             "transaction, unless --exact is given, for which writers must pause briefly.\n"
+             "A run counts only once it is whole: after a failure or Ctrl-C, call it again.\n"
+             "An administrator's run of all buckets also holds users with the hashes of their\n"
+             "passwords, roles and revoked keys. The files are not encrypted.\n"
+             "--verify and --list need no cluster. --list tells which runs may be deleted.",
+    .examples = "  quoit backup /backups/shop\n"
+                "  quoit backup /backups/orders -b orders --exact\n"
+                "  quoit backup /backups/shop --verify\n",
+    .outputs = "table|json|jsonl",
+    .options = OPTIONS(OPT_FULL, OPT_EXACT, OPT_NO_USERS, OPT_VERIFY, OPT_LIST),
+    .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
+    .wordings = WORDINGS({OPT_BUCKET, "NAME", "only this bucket, and no users [all]"},
+                         {OPT_CONSISTENCY, "one|quorum|all", "quorum, or all [quorum]"}),
+    .exits = "0 done, 1 a file is damaged or cannot be written, 4 another backup is\n"
+             "      running, or --exact met writes each time, 5 no node reachable, 7 a right is\n"
+             "      missing, 9 DIR holds something else, 10 a partition could not be read",
+    .see_also = "quoit restore, quoit export",
+    .min_args = 1,
+    .max_args = 1,
+    .run = cmd_backup,
+};

@@ -1,0 +1,360 @@
+/* inspect: see inspect.h. A typed --bucket narrows --list and --verify. QUOIT_BUCKET does not: a
+ * check of one bucket would pass for a check of all. */
+#include "client/command/backup/inspect.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "client/command/progress.h"
+
+static const char *bucket_of(const struct cli *cli)
+{
+    return opt_is_typed(&cli->opt, OPT_BUCKET) ? cli->opt.of[OPT_BUCKET] : NULL;
+}
+
+static bool is_wanted(const struct cli *cli, const struct part *part)
+{
+    return !bucket_of(cli) || !strcmp(bucket_of(cli), part->bucket);
+}
+
+/* The sums over the wanted parts of a run. */
+struct totals {
+    uint64_t n_parts, n_full, n_lines, n_bytes;
+    const char *last_bucket;
+};
+
+static struct totals totals_of(const struct cli *cli, const struct manifest *run)
+{
+    struct totals t = {.n_bytes = bucket_of(cli) ? 0 : run->users.n_bytes, .last_bucket = ""};
+
+    for (size_t i = 0; i < run->n_parts; i++) {
+        const struct part *part = &run->parts[i];
+
+        if (!is_wanted(cli, part))
+            continue;
+        t.n_parts++;
+        t.n_full += part->parent == 0;
+        t.n_lines += part->n_puts + part->n_deletes;
+        t.n_bytes += part->lines.n_bytes + part->token.n_bytes;
+        t.last_bucket = part->bucket;
+    }
+    return t;
+}
+
+static json_t *run_json(const struct cli *cli, const struct manifest *run)
+{
+    json_t *buckets = json_array();
+
+    for (size_t i = 0; i < run->n_parts; i++) {
+        const struct part *part = &run->parts[i];
+
+        if (is_wanted(cli, part))
+            json_array_append_new(
+                buckets, FIELDS({
+                             field_text("name", part->bucket),
+                             field_known("parent", part->parent > 0, part->parent),
+                             field_text("why_full", part->why_full),
+                             field_int("puts", part->n_puts),
+                             field_int("deletes", part->n_deletes),
+                             field_int("drops", part->n_drops),
+                             field_int("bytes", part->lines.n_bytes + part->token.n_bytes),
+                         }));
+    }
+    return FIELDS({
+        field_int("run", run->run),
+        field_said("cluster", run->cluster),
+        field_int("began_ms", run->began_ms),
+        field_int("ended_ms", run->ended_ms),
+        field_bool("all_buckets", run->has_all_buckets),
+        field_bool("exact", run->is_exact),
+        field_bool("users", run->users.name != NULL),
+        field_int("bytes", totals_of(cli, run).n_bytes),
+        field_json("buckets", buckets),
+    });
+}
+
+static struct text part_text(const struct part *part)
+{
+    struct text t = text_format(
+        "%s %s", part->bucket,
+        text_counted(part->n_puts + part->n_deletes, part->parent ? "change" : "record").s);
+
+    if (part->n_drops > 0)
+        text_append(&t, " and %s", text_counted(part->n_drops, "drop").s);
+    if (part->why_full)
+        text_append(&t, " (full: %s)", part->why_full);
+    return t;
+}
+
+int inspect_tell_run(const struct cli *cli, const struct manifest *run, const char *users)
+{
+    if (cli_is_json(cli))
+        return cli_json_print(cli, run_json(cli, run));
+    if (cli->quiet)
+        return CLI_OK;
+    printf("Run %" PRIu32 " is complete%s:\n", run->run, run->is_exact ? " and exact" : "");
+    for (size_t i = 0; i < run->n_parts; i++)
+        screen_words("", 2, "%s", part_text(&run->parts[i]).s);
+    if (*users)
+        screen_words("", 0, "%s", users);
+    return CLI_OK;
+}
+
+/* Fails for a folder without runs, and for a bucket that none of them holds. */
+static int open_runs(const struct cli *cli, struct archive *a, const char *path)
+{
+    const char *name = bucket_of(cli);
+    bool is_there = !name;
+
+    if (name && cli_bucket_name(cli, name) != CLI_OK)
+        return CLI_USAGE;
+    if (!archive_open(a, path) || (a->n_runs == 0 && !archive_manifest(a, 0)))
+        return report_exit(CLI_ERROR, "backup: %s.", a->why.s);
+    for (size_t i = a->n_runs; i-- > 0 && !is_there;) {
+        const struct manifest *run = archive_manifest(a, a->runs[i].number);
+
+        is_there = !run || manifest_find(run, name); /* a damaged one may hold it */
+    }
+    if (is_there)
+        return CLI_OK;
+    return report_exit(CLI_ERROR, "backup: no run in %s holds a bucket %s.", path, name);
+}
+
+/* ---- --list -------------------------------------------------------------------------------- */
+
+static void mark(const struct archive *a, uint32_t run, bool *is_needed)
+{
+    for (size_t i = 0; i < a->n_runs; i++)
+        is_needed[i] |= a->runs[i].number == run;
+}
+
+/* A run is needed if a restore of the newest reads it, or a needed run builds on it. The last run
+ * of all buckets is always read, since it tells which buckets have gone. */
+static bool mark_needed(struct archive *a, bool *is_needed)
+{
+    CLEANUP(links_deinit) struct links last = {0};
+    const struct manifest *newest = archive_manifest(a, 0), *users;
+    struct link parent;
+
+    if (!newest || !archive_buckets(a, newest, NULL, &last))
+        return false;
+    for (size_t i = 0; i < last.n; i++)
+        mark(a, last.at[i].run->run, is_needed);
+    for (size_t i = a->n_runs; i-- > 0 && a->runs[i].manifest;) {
+        if (a->runs[i].manifest->has_all_buckets) {
+            is_needed[i] |= manifest_same_cluster(a->runs[i].manifest, newest);
+            break;
+        }
+    }
+    if (!archive_users(a, newest, &users))
+        return false;
+    if (users)
+        mark(a, users->run, is_needed);
+    for (size_t i = a->n_runs; i-- > 0;) {
+        const struct manifest *run = is_needed[i] ? a->runs[i].manifest : NULL;
+
+        for (size_t j = 0; run && j < run->n_parts; j++) {
+            if (run->parts[j].parent == 0)
+                continue;
+            if (!archive_parent(a, (struct link){run, &run->parts[j]}, &parent))
+                return false;
+            mark(a, parent.run->run, is_needed);
+        }
+    }
+    return true;
+}
+
+static void add_row(struct table *table, const struct manifest *run, struct totals t,
+                    bool is_needed)
+{
+    char began[CLOCK_TEXT_BYTES];
+
+    table_row(table, "%" PRIu32 "\t%s\t%s\t%s\t%s\t%s\t%s", run->run,
+              clock_text(run->began_ms, false, began),
+              t.n_parts == 1 && !run->has_all_buckets ? t.last_bucket : text_count(t.n_parts).s,
+              t.n_full == t.n_parts ? "full"
+              : t.n_full == 0       ? "changes"
+                                    : "both",
+              text_count(t.n_lines).s, text_bytes(t.n_bytes).s, is_needed ? "yes" : "no");
+}
+
+static int print_runs(const struct cli *cli, struct archive *a, const bool *is_needed)
+{
+    struct table table = {.columns = {{"RUN", COLUMN_RIGHT | COLUMN_GROWS},
+                                      {"BEGAN", COLUMN_GROWS},
+                                      {"BUCKETS", COLUMN_YIELDS},
+                                      {"HOLDS", COLUMN_GROWS},
+                                      {"RECORDS", COLUMN_RIGHT | COLUMN_GROWS},
+                                      {"SIZE", COLUMN_RIGHT | COLUMN_GROWS},
+                                      {"NEEDED", COLUMN_LEFT}}};
+    json_t *list = cli_is_json(cli) ? json_array() : NULL;
+    int code = CLI_OK;
+
+    for (size_t i = 0; i < a->n_runs; i++) {
+        const struct manifest *run = archive_manifest(a, a->runs[i].number);
+
+        if (!run)
+            code = report_exit(CLI_ERROR, "backup: %s.", a->why.s);
+        else if (totals_of(cli, run).n_parts == 0)
+            continue;
+        else if (cli_is_json(cli))
+            json_array_append_new(list,
+                                  fields_add(run_json(cli, run), field_bool("needed", is_needed[i])));
+        else
+            add_row(&table, run, totals_of(cli, run), is_needed[i]);
+    }
+    if (!cli_is_json(cli))
+        table_print(&table);
+    else if (cli_json_print(cli, FIELDS({field_json("runs", list)})) != CLI_OK)
+        return CLI_ERROR;
+    return code;
+}
+
+int inspect_list(const struct cli *cli, const char *path)
+{
+    CLEANUP(archive_close) struct archive a = {0};
+    int code = open_runs(cli, &a, path);
+    bool *is_needed, is_known, has_spare = false;
+
+    if (code != CLI_OK)
+        return code;
+    is_needed = calloc(a.n_runs, sizeof(*is_needed));
+    if (!is_needed)
+        return report_exit(CLI_ERROR, "backup: out of memory");
+    is_known = mark_needed(&a, is_needed);
+    if (!is_known)
+        report("backup: all runs count as needed, because %s.", a.why.s);
+    for (size_t i = 0; i < a.n_runs; i++) {
+        is_needed[i] |= !is_known;
+        has_spare |= !is_needed[i];
+    }
+    code = print_runs(cli, &a, is_needed);
+    if (has_spare && cli_talks(cli))
+        screen_words("", 0,
+                     "The newest backup does not use the runs that are not needed. To delete them, "
+                     "remove their folders, the newest first.");
+    free(is_needed);
+    return is_known ? code : CLI_ERROR;
+}
+
+/* ---- --verify ------------------------------------------------------------------------------ */
+
+struct check {
+    const struct cli *cli;
+    struct archive archive;
+    struct progress progress;
+    uint64_t n_runs, n_files, n_bytes, n_bytes_all, n_faults;
+    json_t *faults;
+    struct text last_fault;
+};
+
+/* Each bucket of a run would tell of the same missing parent. */
+static void note_fault(struct check *c)
+{
+    const char *why = c->archive.why.s;
+
+    if (interrupted() || !strcmp(why, c->last_fault.s))
+        return;
+    c->last_fault = c->archive.why;
+    c->n_faults++;
+    progress_clear(&c->progress);
+    report("backup: %s.", why);
+    json_array_append_new(c->faults, json_string(text_safe(why).s));
+}
+
+static bool count_bytes(void *ctx, struct slice bytes)
+{
+    struct check *c = ctx;
+
+    c->n_bytes += bytes.len;
+    if (c->progress.shown)
+        progress_text(&c->progress, (double)c->n_bytes / (double)c->n_bytes_all,
+                      text_bytes(c->n_bytes).s);
+    return true;
+}
+
+static void check_file(struct check *c, const struct manifest *run, const struct stored *file)
+{
+    if (!file->name)
+        return;
+    c->n_files++;
+    if (!archive_read(&c->archive, run, file, count_bytes, c))
+        note_fault(c);
+}
+
+static void check_run(struct check *c, const struct manifest *run)
+{
+    struct link parent;
+
+    c->n_runs += totals_of(c->cli, run).n_parts > 0;
+    if (!bucket_of(c->cli))
+        check_file(c, run, &run->users);
+    for (size_t i = 0; i < run->n_parts; i++) {
+        const struct part *part = &run->parts[i];
+
+        if (!is_wanted(c->cli, part))
+            continue;
+        if (part->parent && !archive_parent(&c->archive, (struct link){run, part}, &parent))
+            note_fault(c);
+        check_file(c, run, &part->lines);
+        check_file(c, run, &part->token);
+    }
+}
+
+static void check_runs(struct check *c)
+{
+    struct archive *a = &c->archive;
+
+    for (size_t i = 0; i < a->n_runs; i++) {
+        const struct manifest *run = archive_manifest(a, a->runs[i].number);
+
+        if (run)
+            c->n_bytes_all += totals_of(c->cli, run).n_bytes;
+        else
+            note_fault(c);
+    }
+    for (size_t i = 0; i < a->n_runs && !interrupted(); i++) {
+        if (a->runs[i].manifest)
+            check_run(c, a->runs[i].manifest);
+    }
+    progress_clear(&c->progress);
+}
+
+static int tell_check(struct check *c)
+{
+    int code = c->n_faults > 0 ? CLI_ERROR : CLI_OK;
+
+    if (c->n_faults > 0)
+        report("backup: the backup in %s is DAMAGED: %s. `quoit backup --full` makes a run that "
+               "needs no earlier one.",
+               c->archive.path, text_counted(c->n_faults, "fault").s);
+    else if (cli_talks(c->cli))
+        printf("The backup is sound: %s, %s, %s.\n", text_counted(c->n_runs, "run").s,
+               text_counted(c->n_files, "file").s, text_bytes(c->n_bytes).s);
+    if (cli_is_json(c->cli) &&
+        cli_json_print(c->cli, FIELDS({
+                                   field_bool("sound", c->n_faults == 0),
+                                   field_int("runs", c->n_runs),
+                                   field_int("files", c->n_files),
+                                   field_int("bytes", c->n_bytes),
+                                   field_json("faults", json_incref(c->faults)),
+                               })) != CLI_OK)
+        return CLI_ERROR;
+    return code;
+}
+
+int inspect_verify(const struct cli *cli, const char *path)
+{
+    struct check c = {.cli = cli, .faults = json_array()};
+    int code = open_runs(cli, &c.archive, path);
+
+    if (code == CLI_OK) {
+        interrupt_catch();
+        progress_init(&c.progress, cli, "verify");
+        check_runs(&c);
+        code = interrupted() ? CLI_INTERRUPTED : tell_check(&c);
+    }
+    json_decref(c.faults);
+    archive_close(&c.archive);
+    return code;
+}

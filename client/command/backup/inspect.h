@@ -1,0 +1,13 @@
+/* inspect: what `quoit backup` tells of runs. It reads only files. Functions return the exit code.
+ */
+#ifndef QUOIT_CLIENT_BACKUP_INSPECT_H
+#define QUOIT_CLIENT_BACKUP_INSPECT_H
+
+#include "client/command/backup/archive.h"
+
+/* The result of a backup. `users` is a sentence, or "". */
+int inspect_tell_run(const struct cli *cli, const struct manifest *run, const char *users);
+int inspect_list(const struct cli *cli, const char *path);
+int inspect_verify(const struct cli *cli, const char *path);
+
+#endif

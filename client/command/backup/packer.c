@@ -1,0 +1,102 @@
+/* packer: see packer.h. */
+#include "client/command/backup/packer.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <unistd.h>
+#include <zstd.h>
+
+#include "proto/os/file.h"
+
+#define PACKER_LEVEL 1
+#define PACKER_BLOCK_BYTES (128u << 10) /* zstd's largest block: lines are packed at this size */
+/* The disk gets the file in steps of this size, so that the last sync has little to wait for. */
+#define PACKER_STEP_BYTES (4u << 20)
+
+struct packer {
+    int fd;
+    struct summer *summer;
+    uint64_t *n_bytes;
+    ZSTD_CCtx *zstd;
+    struct buf lines;
+    uint8_t packed[ZSTD_COMPRESSBOUND(PACKER_BLOCK_BYTES)];
+};
+
+struct packer *packer_new(int fd, struct summer *summer, uint64_t *n_bytes)
+{
+    struct packer *p = calloc(1, sizeof(*p));
+
+    if (!p) {
+        close(fd);
+        return NULL;
+    }
+    p->fd = fd;
+    p->summer = summer;
+    p->n_bytes = n_bytes;
+    p->zstd = ZSTD_createCCtx();
+    if (p->zstd && summer &&
+        !ZSTD_isError(ZSTD_CCtx_setParameter(p->zstd, ZSTD_c_compressionLevel, PACKER_LEVEL)))
+        return p;
+    packer_free(p);
+    return NULL;
+}
+
+void packer_free(struct packer *p)
+{
+    if (!p)
+        return;
+    close(p->fd);
+    ZSTD_freeCCtx(p->zstd);
+    buf_deinit(&p->lines);
+    free(p);
+}
+
+static int no_memory(void)
+{
+    errno = ENOMEM;
+    return -1;
+}
+
+static int write_packed(struct packer *p, struct slice bytes)
+{
+    uint64_t before = *p->n_bytes;
+
+    if (file_write_all(p->fd, bytes) < 0)
+        return -1;
+    summer_add(p->summer, bytes);
+    *p->n_bytes += bytes.len;
+    if (*p->n_bytes / PACKER_STEP_BYTES > before / PACKER_STEP_BYTES)
+        (void)sync_file_range(p->fd, 0, 0, SYNC_FILE_RANGE_WRITE);
+    return 0;
+}
+
+static int pack(struct packer *p, ZSTD_EndDirective how)
+{
+    ZSTD_inBuffer from = {.src = p->lines.data, .size = p->lines.len};
+    size_t n_left;
+
+    do {
+        ZSTD_outBuffer to = {.dst = p->packed, .size = sizeof(p->packed)};
+
+        n_left = ZSTD_compressStream2(p->zstd, &to, &from, how);
+        if (ZSTD_isError(n_left))
+            return no_memory();
+        if (write_packed(p, slice_of(p->packed, to.pos)) < 0)
+            return -1;
+    } while (how == ZSTD_e_end ? n_left > 0 : from.pos < from.size);
+    p->lines.len = 0;
+    return 0;
+}
+
+int packer_add(struct packer *p, const struct line_record *record, bool is_delete)
+{
+    if ((is_delete ? line_write_json_delete : line_write_json)(record, &p->lines) < 0)
+        return no_memory();
+    return p->lines.len < PACKER_BLOCK_BYTES ? 0 : pack(p, ZSTD_e_continue);
+}
+
+int packer_finish(struct packer *p)
+{
+    return pack(p, ZSTD_e_end) < 0 ? -1 : fsync(p->fd);
+}

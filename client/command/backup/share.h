@@ -1,0 +1,40 @@
+/* share: one bucket's share of a run. Decides whether its part is full or builds on an earlier run,
+ * and begins it anew if the token is refused, or the name gets another bucket meanwhile.
+ *
+ * Functions return CLI_OK, or an exit code after a message.
+ */
+#ifndef QUOIT_CLIENT_BACKUP_SHARE_H
+#define QUOIT_CLIENT_BACKUP_SHARE_H
+
+#include "client/command/backup/pass.h"
+
+/* What the shares of a run have in common. */
+struct backup {
+    struct cli *cli;
+    struct archive archive;
+    struct draft draft;
+    struct manifest manifest; /* gets the parts at the end */
+    uint64_t horizon_ms;      /* as in struct pass */
+};
+
+struct share {
+    struct backup *backup;
+    unsigned place;        /* among the shares, from 1 */
+    struct part part;      /* `bucket` is set by the caller */
+    struct summer *summer; /* of its lines; NULL: none were written */
+    bool is_gone;          /* the bucket was dropped during the run */
+    uint64_t digest;       /* of the last pass */
+};
+
+void share_deinit(struct share *s);
+
+/* Writes the part. A later call brings it up to date: it appends the changes since the last call,
+ * or without a feed writes it anew. */
+int share_write(struct share *s);
+/* After share_write: only computes the digest that the next share_write would have. */
+int share_look(struct share *s);
+
+/* Refuses a user who may not read all keys of each of these buckets. */
+int share_check_rights(struct cli *cli, const struct quoit_bucket *buckets, size_t n);
+
+#endif
