@@ -115,6 +115,12 @@ def the_tour_makes_a_healthy_cluster_of_three(reader):
     reader.follow("README.md", "Tour")
 
 
+def a_backup_is_made_checked_and_restored(reader):
+    for heading in "Back up", "Check it, and delete old runs", "The files":
+        reader.follow("docs/backup.md", heading)
+    reader.output("quoit admin bucket drop sales --yes")  # the lists of later pages lack it
+
+
 def an_export_is_restored_whole(reader):
     reader.output(r"printf '\0\377\t\n' | quoit put --hex ff00 -")
     reader.follow("docs/backup.md", "Export")
@@ -173,11 +179,11 @@ def a_snapshot_brings_back_its_moment(reader):
     nodes = "n1", "n2", "n3"
     before = reader.output("quoit export --jsonl -q")
     reader.stop(*nodes)
-    reader.follow("docs/backup.md", "Snapshot")
+    reader.follow("docs/snapshots.md", "Snapshot")
     reader.start(*nodes)
     reader.output("quoit del user:42 && quoit put later 1")
     reader.stop(*nodes)
-    reader.follow("docs/backup.md", "Restore a snapshot")
+    reader.follow("docs/snapshots.md", "Restore a snapshot")
     reader.start(*nodes)
     equal(reader.output("quoit export --jsonl -q --consistency all"), before, "records")
 
@@ -209,6 +215,7 @@ def main():
              five_commands_lead_from_a_clone_to_a_value, the_first_screen_shows_python,
              the_program_of_the_library_compiles_and_runs,
              the_tour_makes_a_healthy_cluster_of_three, an_export_is_restored_whole,
+             a_backup_is_made_checked_and_restored,
              buckets_are_made_used_and_dropped,
              records_are_scanned_listed_and_deleted_in_ranges,
              the_models_of_data_answer_their_questions, strong_buckets_compare_count_and_lock,

@@ -317,7 +317,7 @@ const struct verb verb_export = {
              "--start (included) and --end (excluded) bound the keys. A bucket that was made\n"
              "with --by range comes out in the order of its keys. If an export with bounds, or\n"
              "of a bucket made with --by, is incomplete, stderr tells a token for --page.",
-    .examples = "  quoit export > backup.tsv\n"
+    .examples = "  quoit export > records.tsv\n"
                 "  quoit export -b orders --jsonl > orders.jsonl\n"
                 "  quoit export -b orders --jsonl --start h --end p > h-to-o.jsonl\n"
                 "  quoit export --jsonl | jq .key\n",
@@ -327,6 +327,6 @@ const struct verb verb_export = {
     .exits = "0 all printed, 10 incomplete, 1 the output took no more (a full disk, or\n"
              "      a reader like `head` that has ended); if nothing could be read:\n"
              "      5 no node reachable, 6 timed out, 8 no quorum",
-    .see_also = "quoit import",
+    .see_also = "quoit import, quoit backup",
     .run = cmd_export,
 };
