@@ -91,11 +91,11 @@
     X(OPT_ENCODING, 0, "encoding", "NAME", NULL, "character encoding, as in windows-1252")         \
     X(OPT_STOP_AFTER, 0, "stop-after", "N", NULL, "end after this many bad lines")                 \
     X(OPT_REJECTS, 0, "rejects", "FILE", NULL, "write lines that were not stored to FILE")         \
-    X(OPT_FULL, 0, "full", NULL, NULL, "read all records, not only the changes") \
-    X(OPT_EXACT, 0, "exact", NULL, NULL, "repeat until two passes agree: a snapshot") \
-    X(OPT_NO_USERS, 0, "no-users", NULL, NULL, "leave out users, roles and revoked keys") \
-    X(OPT_VERIFY, 0, "verify", NULL, NULL, "only check the files of all runs") \
-    X(OPT_LIST, 0, "list", NULL, NULL, "only list the runs") \
+    X(OPT_FULL, 0, "full", NULL, NULL, "read all records, not only the changes")                   \
+    X(OPT_EXACT, 0, "exact", NULL, NULL, "repeat until two passes agree: a snapshot")              \
+    X(OPT_NO_USERS, 0, "no-users", NULL, NULL, "leave out users, roles and revoked keys")          \
+    X(OPT_VERIFY, 0, "verify", NULL, NULL, "only check the files of all runs")                     \
+    X(OPT_LIST, 0, "list", NULL, NULL, "only list the runs")                                       \
     X(OPT_MIX, 0, "mix", "a|b|c|d|f", NULL, "YCSB workload")                                       \
     X(OPT_READS, 0, "reads", "PERCENT", NULL, "share of reads; the rest are writes [50]")          \
     X(OPT_WRITE, 0, "write", "put|add|cas|transfer", NULL, "what a write is [put]")                \

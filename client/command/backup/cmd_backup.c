@@ -67,29 +67,32 @@ static int ask_cluster(struct backup *b)
 static int list_buckets(struct backup *b, struct shares *ret)
 {
     struct cli *cli = b->cli;
-    struct quoit_bucket one = {.id = cli->bucket, .name = cli->opt.of[OPT_BUCKET]};
-    struct quoit_buckets told = {.size = sizeof(told), .buckets = &one, .n_buckets = 1};
+    struct quoit_bucket one = {.name = cli->opt.of[OPT_BUCKET]};
+    struct quoit_buckets told = {.size = sizeof(told)};
     struct quoit_result r;
-    uint32_t id;
+    size_t first = 0;
 
     b->manifest.has_all_buckets = !one.name;
-    if (!one.name) {
-        (void)quoit_bucket_id(cli->q, UNKNOWN_NAME, &id, &cli_at_once, NULL);
-        if (quoit_buckets(cli->q, QUOIT_BUCKET_LIST, NULL, &told, NULL, &r) < 0)
-            return failed(cli, "backup: listing the buckets", &r);
-    }
-    ret->at = calloc(told.n_buckets, sizeof(*ret->at));
+    if (!one.name)
+        (void)quoit_bucket_id(cli->q, UNKNOWN_NAME, &one.id, &cli_at_once, NULL);
+    if (quoit_buckets(cli->q, one.name ? QUOIT_BUCKET_FIND : QUOIT_BUCKET_LIST,
+                      one.name ? &one : NULL, &told, NULL, &r) < 0)
+        return failed(cli, "backup: listing the buckets", &r);
+    ret->at = calloc(told.n_buckets + 1, sizeof(*ret->at));
     if (!ret->at)
         return out_of_memory();
     for (size_t i = 0; i < told.n_buckets; i++) {
-        struct share *s = &ret->at[ret->n++];
+        struct share *s = &ret->at[ret->n];
 
-        *s = (struct share){.backup = b, .place = (unsigned)ret->n};
+        if (one.name && strcmp(one.name, told.buckets[i].name) != 0)
+            continue;
+        first = one.name ? i : 0;
+        *s = (struct share){.backup = b, .place = (unsigned)++ret->n};
         s->part.bucket = strdup(told.buckets[i].name);
         if (!s->part.bucket)
             return out_of_memory();
     }
-    return share_check_rights(cli, told.buckets, told.n_buckets);
+    return share_check_rights(cli, told.buckets + first, ret->n);
 }
 
 static bool is_to_stop(void *ctx)
@@ -195,10 +198,11 @@ static int write_buckets(struct backup *b, const struct shares *shares)
     }
     if (code != CLI_OK)
         return code;
-    return report_exit(CLI_CONFLICT,
-                       "backup: --exact: records changed between the passes in each of %u tries, at "
-                       "last in the bucket %s. Pause the writers, or leave out --exact.",
-                       EXACT_ROUNDS_MAX, changed);
+    return report_exit(
+        CLI_CONFLICT,
+        "backup: --exact: records changed between the passes in each of %u tries, at "
+        "last in the bucket %s. Pause the writers, or leave out --exact.",
+        EXACT_ROUNDS_MAX, changed);
 }
 
 /* Moves the parts into the manifest. */

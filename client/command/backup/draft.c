@@ -60,10 +60,11 @@ static int check_owner(const struct archive *archive)
 {
     if (!*archive->stranger.s || archive->n_runs > 0 || file_exists(archive->path, ARCHIVE_LOCK))
         return CLI_OK;
-    return report_exit(CLI_SAFETY,
-                       "backup: refused: the folder %s holds %s, and no backup. Name a new or empty "
-                       "folder.",
-                       archive->path, archive->stranger.s);
+    return report_exit(
+        CLI_SAFETY,
+        "backup: refused: the folder %s holds %s, and no backup. Name a new or empty "
+        "folder.",
+        archive->path, archive->stranger.s);
 }
 
 static int lock(struct draft *d, const char *path)

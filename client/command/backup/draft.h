@@ -18,7 +18,10 @@ struct draft {
     int lock_fd, dir_fd; /* -1: not open */
 };
 
-#define DRAFT_NONE {.lock_fd = -1, .dir_fd = -1}
+#define DRAFT_NONE                                                                                 \
+    {                                                                                              \
+        .lock_fd = -1, .dir_fd = -1                                                                \
+    }
 
 /* Makes the folder `path` if need be, locks it, and opens *archive with the runs that it has. */
 int draft_begin(struct draft *d, struct archive *archive, const char *path);

@@ -49,16 +49,16 @@ static json_t *run_json(const struct cli *cli, const struct manifest *run)
         const struct part *part = &run->parts[i];
 
         if (is_wanted(cli, part))
-            json_array_append_new(
-                buckets, FIELDS({
-                             field_text("name", part->bucket),
-                             field_known("parent", part->parent > 0, part->parent),
-                             field_text("why_full", part->why_full),
-                             field_int("puts", part->n_puts),
-                             field_int("deletes", part->n_deletes),
-                             field_int("drops", part->n_drops),
-                             field_int("bytes", part->lines.n_bytes + part->token.n_bytes),
-                         }));
+            json_array_append_new(buckets,
+                                  FIELDS({
+                                      field_text("name", part->bucket),
+                                      field_known("parent", part->parent > 0, part->parent),
+                                      field_text("why_full", part->why_full),
+                                      field_int("puts", part->n_puts),
+                                      field_int("deletes", part->n_deletes),
+                                      field_int("drops", part->n_drops),
+                                      field_int("bytes", part->lines.n_bytes + part->token.n_bytes),
+                                  }));
     }
     return FIELDS({
         field_int("run", run->run),
@@ -198,8 +198,8 @@ static int print_runs(const struct cli *cli, struct archive *a, const bool *is_n
         else if (totals_of(cli, run).n_parts == 0)
             continue;
         else if (cli_is_json(cli))
-            json_array_append_new(list,
-                                  fields_add(run_json(cli, run), field_bool("needed", is_needed[i])));
+            json_array_append_new(
+                list, fields_add(run_json(cli, run), field_bool("needed", is_needed[i])));
         else
             add_row(&table, run, totals_of(cli, run), is_needed[i]);
     }

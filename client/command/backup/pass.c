@@ -66,9 +66,8 @@ static int failed(struct pass *p, int code, const char *text)
         return PASS_BUCKET_GONE;
     if (exit_of_code(code) == CLI_DENIED || code == -QUOIT_ERR_NO_MEMORY)
         return report_request(p->cli, what.s, &result);
-    return report_exit(CLI_PARTIAL,
-                       "%s: INCOMPLETE: %s. `quoit admin status` says what is wrong.", what.s,
-                       text_safe(result.text).s);
+    return report_exit(CLI_PARTIAL, "%s: INCOMPLETE: %s. `quoit admin status` says what is wrong.",
+                       what.s, text_safe(result.text).s);
 }
 
 static uint64_t hash_bytes(uint64_t hash, struct slice bytes)
@@ -135,7 +134,7 @@ static int look_at_scan(struct pass *p, struct quoit_iter *it, int code)
 int pass_scan(struct pass *p)
 {
     struct quoit_query query = {.size = sizeof(query), .keys_only = !p->summer};
-    struct quoit_options options = {.bucket = p->part->bucket_id};
+    struct quoit_options options = {.bucket = p->request_id};
     struct quoit_record record;
     struct quoit_iter *it;
     int r = quoit_iter_new(p->cli->q, &query, &options, &it), code;
@@ -204,7 +203,7 @@ int pass_feed(struct pass *p, const char *token)
                                   .once = true,
                                   .n_remembered = PASS_REMEMBERED};
     struct quoit_query query = {.size = sizeof(query), .keys_only = !p->summer};
-    struct quoit_options options = {.bucket = p->part->bucket_id};
+    struct quoit_options options = {.bucket = p->request_id};
     struct quoit_watch *watch;
     struct quoit_result result;
     int code;

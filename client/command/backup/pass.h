@@ -19,6 +19,7 @@ struct pass {
     struct progress *progress;
     const struct draft *draft;
     struct part *part;     /* names the bucket and the files, and gets what is written */
+    uint32_t request_id;   /* of the bucket, as in struct quoit_bucket_state */
     struct summer *summer; /* of the part's lines so far; NULL: nothing is written */
     bool has_digest;
     uint64_t horizon_ms; /* the digest leaves out records that expire before this time */

@@ -63,6 +63,8 @@ static int find_bucket(struct share *s, bool is_written, uint32_t *ret_id)
         i++;
     if (found == 0 && i < told.n_buckets) {
         wanted.id = *ret_id = told.buckets[i].id;
+        s->request_id = told.states[i]->request_id;
+        s->has_feed = told.states[i]->feed != 0;
         if (is_written && wanted.id == s->part.bucket_id)
             found = definition_fetch(cli->q, &told, i, &definition, &r);
     }
@@ -76,9 +78,9 @@ static int find_bucket(struct share *s, bool is_written, uint32_t *ret_id)
     if (found == -QUOIT_ERR_UNKNOWN_BUCKET)
         *ret_id = 0;
     else if (found < 0)
-        return interrupted() ? CLI_INTERRUPTED
-                             : report_request(cli, text_format("backup: bucket %s", wanted.name).s,
-                                              &r);
+        return interrupted()
+                   ? CLI_INTERRUPTED
+                   : report_request(cli, text_format("backup: bucket %s", wanted.name).s, &r);
     return *ret_id ? share_check_rights(cli, &wanted, 1) : CLI_OK;
 }
 
@@ -208,6 +210,7 @@ static int run_pass(struct share *s, bool writes, struct buf *token, struct text
                         .progress = &progress,
                         .draft = &b->draft,
                         .part = &s->part,
+                        .request_id = s->request_id,
                         .summer = writes ? s->summer : NULL,
                         .has_digest = b->manifest.is_exact,
                         .horizon_ms = b->horizon_ms};
@@ -227,10 +230,11 @@ static int write_lines(struct share *s)
 {
     CLEANUP(buf_deinit) struct buf token = {0};
     struct text why;
-    int code = !s->summer           ? begin_first(s, &token)
-               : s->part.token.name ? draft_get(&s->backup->draft, &s->part.token, &token)
-                                    : PASS_NO_FEED;
+    int code = PASS_NO_FEED;
 
+    if (s->has_feed)
+        code = s->part.token.name ? draft_get(&s->backup->draft, &s->part.token, &token)
+                                  : begin_first(s, &token);
     if (code == CLI_OK)
         code = run_pass(s, true, &token, &why);
     if (code == PASS_TOKEN_REFUSED) {
@@ -256,10 +260,11 @@ int share_write(struct share *s)
         bool is_written;
 
         if (n == SHARE_TRIES_MAX)
-            return report_exit(CLI_PARTIAL,
-                               "backup: bucket %s: INCOMPLETE: it was dropped or switched each time "
-                               "it was read. Run the command again.",
-                               s->part.bucket);
+            return report_exit(
+                CLI_PARTIAL,
+                "backup: bucket %s: INCOMPLETE: it was dropped or switched each time "
+                "it was read. Run the command again.",
+                s->part.bucket);
         if (id != s->part.bucket_id)
             clear(s);
         s->part.bucket_id = id;

@@ -22,8 +22,10 @@ struct share {
     unsigned place;        /* among the shares, from 1 */
     struct part part;      /* `bucket` is set by the caller */
     struct summer *summer; /* of its lines; NULL: none were written */
-    bool is_gone;          /* the bucket was dropped during the run */
-    uint64_t digest;       /* of the last pass */
+    uint32_t request_id;   /* these two of the bucket that had the name when it was last found */
+    bool has_feed;
+    bool is_gone;    /* the bucket was dropped during the run */
+    uint64_t digest; /* of the last pass */
 };
 
 void share_deinit(struct share *s);
