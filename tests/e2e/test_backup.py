@@ -88,8 +88,8 @@ def odd_lines(n):
 
     def b64(data):
         return base64.b64encode(data).decode()
-    made = [{"key_b64": b64(b"%d" % i + rng.randbytes(i % 5)), "sort_key_b64": b64(b"\xff" * (i % 3)),
-             "value_b64": b64(rng.randbytes(i % 300))} for i in range(n)]
+    made = [{"key_b64": b64(b"%d" % i + rng.randbytes(i % 5)),
+             "sort_key_b64": b64(b"\xff" * (i % 3)), "value_b64": b64(rng.randbytes(i % 300))} for i in range(n)]
     made += [{"key": 'a"\n\0', "value": ',"deleted":true}\n', "expires_ms": 4000000000000},
              {"key": "large", "value_b64": b64(rng.randbytes(400_000))}]
     return "".join(json.dumps(line) + "\n" for line in made)
@@ -273,13 +273,13 @@ def a_run_that_is_stopped_or_killed_never_counts(c, folder):
     c.fill("b", "k", 3)
     before = all_files(folder)
     for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
-        p = stepped(c.line(), lambda name, n=number: n if name.endswith("default.jsonl.zst") else None)
+        p = stepped(c.line(), lambda name, n=number: n if "default" in name else None)
         has(ended(p, INTERRUPTED).stderr, "interrupted; nothing of this run is kept")
         equal(all_files(folder), before)
     for step in "002-b.jsonl.zst", "manifest.json", "run-000002.unfinished":
         p = stepped(c.line(), lambda name, s=step: signal.SIGKILL if name == s else None)
         equal((p.returncode, p.steps[-1]), (-signal.SIGKILL, step))
-        check((folder / "run-000002.unfinished").exists(), "the draft is left")
+        check((folder / "run-000002.unfinished").exists(), "the unfinished run is left")
         equal(c.needed(), [1])
     has(c.backup("-b", "b").stdout, "Run 2 is complete: b 3 changes")
     equal(sorted(os.listdir(folder)), ["quoit-backup.lock", "run-000001", "run-000002"])
@@ -354,7 +354,8 @@ def damage_is_found_and_not_built_upon(c, folder):
             (lambda: shutil.rmtree(first), "has no run 1"),
             (lambda: shutil.copytree(run_folder(other, 1), first, dirs_exist_ok=True),
              "is another run with that number"),
-            (lambda: shutil.copy(first / "manifest.json", run_folder(folder, 2)), "belongs to run 1"),
+            (lambda: shutil.copy(first / "manifest.json", run_folder(folder, 2)),
+             "belongs to run 1"),
             (lambda: rewrite_manifest(folder, 2, outside), "manifest.json is cut off or changed"),
             (lambda: rewrite_manifest(folder, 2, lambda m: m["buckets"][1].update(parent=2)),
              "manifest.json is cut off or changed")]:
@@ -375,7 +376,8 @@ def damage_is_found_and_not_built_upon(c, folder):
     has(c.backup("--verify", ok=ERROR).stderr, "users.json is changed")
     c.backup("--verify", "-b", "a")
     rewrite_manifest(folder, 3, lambda m: m.update(format=2))
-    for args, code in ([], REFUSED), (["--full"], REFUSED), (["--verify"], ERROR), (["--list"], ERROR):
+    for args, code in [([], REFUSED), (["--full"], REFUSED), (["--verify"], ERROR),
+                       (["--list"], ERROR)]:
         has(c.backup(*args, ok=code).stderr, "has the format of a later version of quoit")
 
 
@@ -473,7 +475,8 @@ TESTS = [a_run_holds_every_kind_of_bucket_to_the_byte, later_runs_hold_changes_d
          a_full_run_says_why, a_token_that_is_too_old_makes_a_full_run,
          a_bucket_may_go_or_come_anew_during_a_run, exact_repeats_until_two_passes_agree,
          rights_decide_what_a_run_may_hold, files_and_folders_are_synced_before_the_run_counts,
-         a_run_that_is_stopped_or_killed_never_counts, a_second_backup_is_refused_and_readers_are_not,
+         a_run_that_is_stopped_or_killed_never_counts,
+         a_second_backup_is_refused_and_readers_are_not,
          a_full_or_failing_disk_leaves_the_earlier_runs_whole, damage_is_found_and_not_built_upon,
          the_list_tells_which_runs_may_be_deleted, a_folder_of_something_else_is_refused,
          another_cluster_begins_anew_in_the_folder, mistakes_are_told_and_make_no_folder,

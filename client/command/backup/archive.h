@@ -1,7 +1,7 @@
 /* archive: reads the folder of a backup: its runs, and which of them make up a bucket.
  *
  *     DIR/run-000007/manifest.json, 001-orders.jsonl.zst, 001-orders.token, users.json
- *     DIR/run-000008.unfinished/     being written (draft.h); never counts
+ *     DIR/run-000008.unfinished/     being written (stage.h); never counts
  *
  * A finished run never changes and is never removed by the command, so readers take no lock.
  * Entries with other names are passed over. Manifests are read when they are first needed, so a

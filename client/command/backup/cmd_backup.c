@@ -37,7 +37,7 @@ static void shares_deinit(struct shares *shares)
 
 static void backup_deinit(struct backup *b)
 {
-    draft_deinit(&b->draft);
+    stage_deinit(&b->stage);
     archive_close(&b->archive);
     manifest_deinit(&b->manifest);
 }
@@ -115,7 +115,7 @@ static int connect_to_cluster(struct backup *b)
         code = cli_greet(cli);
     if (code != CLI_OK)
         return code;
-    signal(SIGXFSZ, SIG_IGN); /* the write fails instead, and the draft is removed */
+    signal(SIGXFSZ, SIG_IGN); /* the write fails instead, and the stage is removed */
     interrupt_catch();
     interrupt_catch_hangup();
     quoit_stop_when(cli->q, is_to_stop, NULL);
@@ -151,7 +151,7 @@ static int write_users(struct backup *b, struct text *said)
         report("backup: %s", users.note.s);
     if (code == CLI_OK && users.bytes.len > 0) {
         b->manifest.users.name = strdup(USERS_NAME);
-        code = draft_put(&b->draft, &b->manifest.users, buf_slice(&users.bytes));
+        code = stage_put(&b->stage, &b->manifest.users, buf_slice(&users.bytes));
     }
     if (users.n_users + users.n_roles + users.n_revoked > 0)
         text_append(said, "It also holds %s, %s and %s.", text_counted(users.n_users, "user").s,
@@ -221,7 +221,7 @@ static int collect(struct backup *b, const struct shares *shares)
         m->parts[m->n_parts++] = s->part;
         s->part = (struct part){0};
     }
-    m->run = b->draft.run;
+    m->run = b->stage.run;
     m->ended_ms = clock_wall_ms();
     return m->n_parts > 0 ? CLI_OK : CLI_ERROR;
 }
@@ -237,12 +237,12 @@ static int write_run(struct backup *b, const struct shares *shares, struct text 
     if (code == CLI_OK)
         code = interrupted() ? CLI_INTERRUPTED : collect(b, shares);
     interrupt_catch_all(true); /* the exit code must tell whether the run counts */
-    return code == CLI_OK ? draft_finish(&b->draft, &b->archive, &b->manifest) : code;
+    return code == CLI_OK ? stage_finish(&b->stage, &b->archive, &b->manifest) : code;
 }
 
 static int back_up(struct cli *cli, const char *path)
 {
-    CLEANUP(backup_deinit) struct backup b = {.cli = cli, .draft = DRAFT_NONE};
+    CLEANUP(backup_deinit) struct backup b = {.cli = cli, .stage = STAGE_NONE};
     CLEANUP(shares_deinit) struct shares shares = {0};
     struct text users = {""};
     int code = connect_to_cluster(&b);
@@ -252,7 +252,7 @@ static int back_up(struct cli *cli, const char *path)
     if (code == CLI_OK)
         code = list_buckets(&b, &shares);
     if (code == CLI_OK)
-        code = draft_begin(&b.draft, &b.archive, path);
+        code = stage_begin(&b.stage, &b.archive, path);
     if (code != CLI_OK)
         return code;
     code = write_run(&b, &shares, &users);

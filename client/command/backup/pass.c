@@ -19,7 +19,7 @@ static int out_of_memory(void)
 static int cannot_write(const struct pass *p)
 {
     progress_clear(p->progress);
-    return draft_cannot_write(p->draft, p->part->lines.name);
+    return stage_cannot_write(p->stage, p->part->lines.name);
 }
 
 static int begin(struct pass *p)
@@ -33,7 +33,7 @@ static int begin(struct pass *p)
     if (!p->summer)
         return CLI_OK;
     progress_clear(p->progress);
-    code = draft_open(p->draft, file->name, file->n_bytes > 0, &fd);
+    code = stage_open(p->stage, file->name, file->n_bytes > 0, &fd);
     if (code != CLI_OK)
         return code;
     p->packer = packer_new(fd, p->summer, &file->n_bytes);
@@ -214,7 +214,7 @@ int pass_feed(struct pass *p, const char *token)
     if (code == CLI_OK && p->summer) {
         const char *next = quoit_watch_token(watch);
 
-        code = next ? draft_put(p->draft, &p->part->token, slice_str(next)) : out_of_memory();
+        code = next ? stage_put(p->stage, &p->part->token, slice_str(next)) : out_of_memory();
     }
     quoit_watch_close(watch);
     return code;

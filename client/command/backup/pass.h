@@ -4,7 +4,7 @@
 #ifndef QUOIT_CLIENT_BACKUP_PASS_H
 #define QUOIT_CLIENT_BACKUP_PASS_H
 
-#include "client/command/backup/draft.h"
+#include "client/command/backup/stage.h"
 #include "client/command/progress.h"
 
 /* Outcomes of a pass besides the exit codes. Nothing has been reported. */
@@ -17,7 +17,7 @@ enum {
 struct pass {
     struct cli *cli;
     struct progress *progress;
-    const struct draft *draft;
+    const struct stage *stage;
     struct part *part;     /* names the bucket and the files, and gets what is written */
     uint32_t request_id;   /* of the bucket, as in struct quoit_bucket_state */
     struct summer *summer; /* of the part's lines so far; NULL: nothing is written */

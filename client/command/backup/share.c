@@ -101,8 +101,8 @@ static void clear(struct share *s)
 {
     struct part kept = {.bucket = s->part.bucket, .bucket_id = s->part.bucket_id};
 
-    draft_remove(&s->backup->draft, &s->part.lines);
-    draft_remove(&s->backup->draft, &s->part.token);
+    stage_remove(&s->backup->stage, &s->part.lines);
+    stage_remove(&s->backup->stage, &s->part.token);
     s->part.bucket = NULL;
     share_deinit(s);
     s->part = kept;
@@ -208,7 +208,7 @@ static int run_pass(struct share *s, bool writes, struct buf *token, struct text
     struct progress progress;
     struct pass pass = {.cli = b->cli,
                         .progress = &progress,
-                        .draft = &b->draft,
+                        .stage = &b->stage,
                         .part = &s->part,
                         .request_id = s->request_id,
                         .summer = writes ? s->summer : NULL,
@@ -233,7 +233,7 @@ static int write_lines(struct share *s)
     int code = PASS_NO_FEED;
 
     if (s->has_feed)
-        code = s->part.token.name ? draft_get(&s->backup->draft, &s->part.token, &token)
+        code = s->part.token.name ? stage_get(&s->backup->stage, &s->part.token, &token)
                                   : begin_first(s, &token);
     if (code == CLI_OK)
         code = run_pass(s, true, &token, &why);
@@ -289,7 +289,7 @@ int share_look(struct share *s)
 {
     CLEANUP(buf_deinit) struct buf token = {0};
     bool has_feed = s->part.token.name != NULL;
-    int code = has_feed ? draft_get(&s->backup->draft, &s->part.token, &token) : CLI_OK;
+    int code = has_feed ? stage_get(&s->backup->stage, &s->part.token, &token) : CLI_OK;
     struct text why;
 
     if (code == CLI_OK && !s->is_gone)

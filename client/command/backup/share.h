@@ -12,7 +12,7 @@
 struct backup {
     struct cli *cli;
     struct archive archive;
-    struct draft draft;
+    struct stage stage;
     struct manifest manifest; /* gets the parts at the end */
     uint64_t horizon_ms;      /* as in struct pass */
 };

@@ -1,5 +1,5 @@
-/* draft: see draft.h. */
-#include "client/command/backup/draft.h"
+/* stage: see stage.h. */
+#include "client/command/backup/stage.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -19,10 +19,10 @@ static int cannot_write(const char *path)
                        is_full ? " Make room; --list tells which runs may be deleted." : "");
 }
 
-int draft_cannot_write(const struct draft *d, const char *name)
+int stage_cannot_write(const struct stage *s, const char *name)
 {
     int error = errno;
-    struct text path = text_format("%s/%s", d->path.s, name);
+    struct text path = text_format("%s/%s", s->path.s, name);
 
     errno = error;
     return cannot_write(path.s);
@@ -67,13 +67,13 @@ static int check_owner(const struct archive *archive)
         archive->path, archive->stranger.s);
 }
 
-static int lock(struct draft *d, const char *path)
+static int lock(struct stage *s, const char *path)
 {
-    d->lock_fd = open(text_format("%s/" ARCHIVE_LOCK, path).s,
+    s->lock_fd = open(text_format("%s/" ARCHIVE_LOCK, path).s,
                       O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-    if (d->lock_fd < 0)
+    if (s->lock_fd < 0)
         return cannot_write(path);
-    if (flock(d->lock_fd, LOCK_EX | LOCK_NB) == 0)
+    if (flock(s->lock_fd, LOCK_EX | LOCK_NB) == 0)
         return CLI_OK;
     if (errno == EWOULDBLOCK)
         return report_exit(CLI_CONFLICT,
@@ -99,96 +99,96 @@ static int tidy(struct archive *archive, const char *path)
     return code;
 }
 
-int draft_begin(struct draft *d, struct archive *archive, const char *path)
+int stage_begin(struct stage *s, struct archive *archive, const char *path)
 {
     int code = secret_file_make_folder(path) < 0 ? cannot_write(path) : open_archive(archive, path);
 
     if (code == CLI_OK)
         code = check_owner(archive);
     if (code == CLI_OK)
-        code = lock(d, path);
+        code = lock(s, path);
     if (code == CLI_OK)
         code = tidy(archive, path);
     if (code != CLI_OK)
         return code;
-    d->run = archive->n_runs > 0 ? archive->runs[archive->n_runs - 1].number + 1 : 1;
-    d->path = archive_run_path(archive, d->run, ARCHIVE_UNFINISHED);
-    if (mkdir(d->path.s, 0700) == 0)
-        d->dir_fd = open(d->path.s, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    return d->dir_fd < 0 ? cannot_write(path) : CLI_OK;
+    s->run = archive->n_runs > 0 ? archive->runs[archive->n_runs - 1].number + 1 : 1;
+    s->path = archive_run_path(archive, s->run, ARCHIVE_UNFINISHED);
+    if (mkdir(s->path.s, 0700) == 0)
+        s->dir_fd = open(s->path.s, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    return s->dir_fd < 0 ? cannot_write(path) : CLI_OK;
 }
 
-int draft_open(const struct draft *d, const char *name, bool appends, int *ret_fd)
+int stage_open(const struct stage *s, const char *name, bool appends, int *ret_fd)
 {
     int how = appends ? O_APPEND : O_CREAT | O_TRUNC;
 
-    *ret_fd = openat(d->dir_fd, name, O_WRONLY | O_NOFOLLOW | O_CLOEXEC | how, 0600);
-    return *ret_fd < 0 ? draft_cannot_write(d, name) : CLI_OK;
+    *ret_fd = openat(s->dir_fd, name, O_WRONLY | O_NOFOLLOW | O_CLOEXEC | how, 0600);
+    return *ret_fd < 0 ? stage_cannot_write(s, name) : CLI_OK;
 }
 
-static int put(const struct draft *d, const char *name, struct slice bytes)
+static int put(const struct stage *s, const char *name, struct slice bytes)
 {
-    int fd, code = draft_open(d, name, false, &fd);
+    int fd, code = stage_open(s, name, false, &fd);
 
     if (code == CLI_OK && file_close_after(fd, file_write_all(fd, bytes) < 0 ? -1 : fsync(fd)) < 0)
-        return draft_cannot_write(d, name);
+        return stage_cannot_write(s, name);
     return code;
 }
 
-int draft_put(const struct draft *d, struct stored *file, struct slice bytes)
+int stage_put(const struct stage *s, struct stored *file, struct slice bytes)
 {
     file->n_bytes = bytes.len;
     file->sum = checksum_of(bytes);
-    return file->name ? put(d, file->name, bytes) : report_exit(CLI_ERROR, "backup: out of memory");
+    return file->name ? put(s, file->name, bytes) : report_exit(CLI_ERROR, "backup: out of memory");
 }
 
-int draft_get(const struct draft *d, const struct stored *file, struct buf *ret)
+int stage_get(const struct stage *s, const struct stored *file, struct buf *ret)
 {
-    struct text path = text_format("%s/%s", d->path.s, file->name);
+    struct text path = text_format("%s/%s", s->path.s, file->name);
 
     if (secret_file_read(path.s, file->n_bytes, ret) == 0)
         return CLI_OK;
     return report_exit(CLI_ERROR, "backup: cannot read %s: %s.", path.s, strerror(errno));
 }
 
-void draft_remove(const struct draft *d, struct stored *file)
+void stage_remove(const struct stage *s, struct stored *file)
 {
     if (file->name)
-        unlinkat(d->dir_fd, file->name, 0);
+        unlinkat(s->dir_fd, file->name, 0);
     free(file->name);
     *file = (struct stored){0};
 }
 
-int draft_finish(struct draft *d, const struct archive *archive, struct manifest *m)
+int stage_finish(struct stage *s, const struct archive *archive, struct manifest *m)
 {
     CLEANUP(buf_deinit) struct buf text = {0};
-    struct text path = archive_run_path(archive, d->run, "");
+    struct text path = archive_run_path(archive, s->run, "");
     int code;
 
     if (manifest_format(m, &text) < 0)
         return report_exit(CLI_ERROR, "backup: out of memory");
-    code = put(d, MANIFEST_NAME, buf_slice(&text));
+    code = put(s, MANIFEST_NAME, buf_slice(&text));
     if (code != CLI_OK)
         return code;
-    if (sync_folder(d->path.s) < 0 || rename(d->path.s, path.s) < 0)
-        return cannot_write(d->path.s);
+    if (sync_folder(s->path.s) < 0 || rename(s->path.s, path.s) < 0)
+        return cannot_write(s->path.s);
     if (sync_folder(archive->path) < 0) {
         code = cannot_write(archive->path);
-        (void)rename(path.s, d->path.s); /* a run that may be lost must not count */
+        (void)rename(path.s, s->path.s); /* a run that may be lost must not count */
         return code;
     }
-    close(d->dir_fd);
-    d->dir_fd = -1;
+    close(s->dir_fd);
+    s->dir_fd = -1;
     return CLI_OK;
 }
 
-void draft_deinit(struct draft *d)
+void stage_deinit(struct stage *s)
 {
-    if (d->dir_fd >= 0) {
-        close(d->dir_fd);
-        remove_folder(d->path.s);
+    if (s->dir_fd >= 0) {
+        close(s->dir_fd);
+        remove_folder(s->path.s);
     }
-    if (d->lock_fd >= 0)
-        close(d->lock_fd);
-    d->dir_fd = d->lock_fd = -1;
+    if (s->lock_fd >= 0)
+        close(s->lock_fd);
+    s->dir_fd = s->lock_fd = -1;
 }
