@@ -114,6 +114,29 @@ static inline bool purge_floor_covers(struct purge_floor floor, struct purge_flo
     return floor.hlc >= other.hlc && floor.expiry_ms >= other.expiry_ms;
 }
 
+/* The same floor, but with a clock of at most hlc. Only for purge_floor_forgets. */
+static inline struct purge_floor purge_floor_up_to(struct purge_floor floor, uint64_t hlc)
+{
+    return (struct purge_floor){floor.hlc < hlc ? floor.hlc : hlc, floor.expiry_ms};
+}
+
+/* The floor above which buckets with a feed forget nothing (server/core/upkeep/floor_feed.c). Both
+ * are a version's clock, and only grow. */
+struct kept_floor {
+    uint64_t hlc;
+    uint64_t next; /* what it becomes with its next step */
+};
+
+static inline struct kept_floor kept_floor_max(struct kept_floor a, struct kept_floor b)
+{
+    return (struct kept_floor){a.hlc > b.hlc ? a.hlc : b.hlc, a.next > b.next ? a.next : b.next};
+}
+
+static inline bool kept_floor_covers(struct kept_floor floor, struct kept_floor other)
+{
+    return floor.hlc >= other.hlc && floor.next >= other.next;
+}
+
 /* What a slot has promised to the leaders of its partition (server/core/strong/README.md). */
 struct promise {
     uint64_t term; /* it refuses lower terms; 0: none */

@@ -2,7 +2,8 @@
  *
  * A record that the closed floor forgets is on every slot, or replaced by a newer one, so it may
  * go. Under the opened floor a slot that is away may still hold an older value of the key. The
- * record must win against that value, so its header stays.
+ * record must win against that value, so its header stays. In a bucket with a feed, readers
+ * may still have to learn of a deletion or an expiry, so headers stay above the kept floor too.
  *
  * A zone in which records with a long life expire one by one always holds an expired record. To
  * read it for each would cost far more than writing them did. So a purge also estimates when the
@@ -12,7 +13,11 @@
 
 enum fate fate_of(const struct store_purge *what, uint32_t bucket, const struct state *state)
 {
-    if (purge_floor_forgets(what->closed, state) || bucket_ids_have(what->dropped, bucket))
+    struct purge_floor closed = what->closed;
+
+    if (bucket_ids_have(what->feeds, bucket))
+        closed = purge_floor_up_to(closed, what->kept);
+    if (purge_floor_forgets(closed, state) || bucket_ids_have(what->dropped, bucket))
         return FATE_REMOVED;
     if (!state_is_gone(state) && purge_floor_forgets(what->opened, state))
         return FATE_HOLLOW;

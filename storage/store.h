@@ -327,6 +327,8 @@ struct store_purge {
     struct purge_floor closed; /* records that it forgets are removed */
     struct purge_floor opened; /* other records that it forgets become hollow */
     struct bucket_ids dropped; /* records of these buckets are removed; copied during the call */
+    struct bucket_ids feeds;   /* of these, none that was stamped above `kept`; copied too */
+    uint64_t kept;
 };
 
 /* A store's counters since its start: X(field, kind, name of the metric, its help). A new counter

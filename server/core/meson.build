@@ -48,6 +48,7 @@ core_lib = static_library('core', [
   'upkeep/antientropy_row.c', 'upkeep/fill_pass.c', 'upkeep/interval.c', 'upkeep/tidy_rows.c',
   'upkeep/antientropy_pull.c', 'upkeep/fill.c', 'upkeep/fill_pace.c', 'upkeep/floor.c',
   'upkeep/journal.c',
+  'upkeep/floor_feed.c',
   'upkeep/birth.c', 'upkeep/heal.c', 'upkeep/purge.c', 'upkeep/purge_turns.c', 'upkeep/tidy.c',
   'value/admission.c', 'value/amount.c', 'value/buckets.c', 'value/clock.c',
   'value/disk_watch.c', 'value/floor_facts.c', 'value/latency.c', 'value/quorum.c',

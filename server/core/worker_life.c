@@ -133,6 +133,7 @@ void worker_stats(const struct worker *w, struct worker_stats *ret)
     ret->n_behind = antientropy_n_behind(w);
     ret->n_untidy = tidy_n_left(w);
     ret->n_damaged = heal_n_damaged(w);
+    ret->unsettled_ms = floors_unsettled_ms(w);
     strong_measure(w, ret);
 }
 

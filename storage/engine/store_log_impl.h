@@ -160,6 +160,7 @@ struct purge {
     struct store_bound low, high; /* the bytes of its bounds */
     struct store_purge what;
     uint32_t dropped[2 * LIMIT_DROPPED_MAX]; /* the ranges of what.dropped */
+    uint32_t feeds[2 * LIMIT_BUCKETS_MAX];   /* and of what.feeds */
     uint64_t after_lsn; /* the requester's entries up to this LSN must be on disk first */
     int error;
     struct purge_place at;

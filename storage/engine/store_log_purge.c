@@ -132,13 +132,19 @@ static void keep_range(struct purge *purge, struct store_range range)
                                         store_bound_slice(&purge->high)};
 }
 
+static struct bucket_ids keep_ids(struct bucket_ids ids, uint32_t *ranges)
+{
+    if (ids.n > 0)
+        memcpy(ranges, ids.ranges, 2 * ids.n * sizeof(*ranges));
+    return (struct bucket_ids){ranges, ids.n};
+}
+
 static void keep_what(struct purge *purge, const struct store_purge *what)
 {
-    assert(what->dropped.n <= LIMIT_DROPPED_MAX);
+    assert(what->dropped.n <= LIMIT_DROPPED_MAX && what->feeds.n <= LIMIT_BUCKETS_MAX);
     purge->what = *what;
-    purge->what.dropped.ranges = purge->dropped;
-    if (what->dropped.n > 0)
-        memcpy(purge->dropped, what->dropped.ranges, 2 * what->dropped.n * sizeof(*purge->dropped));
+    purge->what.dropped = keep_ids(what->dropped, purge->dropped);
+    purge->what.feeds = keep_ids(what->feeds, purge->feeds);
 }
 
 int store_log_purge(struct store *store, uint32_t queue, uint64_t cookie, struct store_range range,

@@ -10,6 +10,7 @@
  * shares no code with the stores' merge, so that acknowledgements can be checked against it. */
 #include "tests/sim/sim.h"
 
+#include "server/core/seam/counted.h"
 #include "storage/record.h"
 
 #include <stdlib.h>
@@ -23,6 +24,7 @@ struct read {
     struct store_range range;
     struct store_scan what;
     struct sum_order order;
+    struct bucket_ids feeds;      /* of a count; its ranges lie in `bytes` */
     struct store_bound low, high; /* of an interval in one of those three */
     uint32_t cap;
     int error; /* once made */
@@ -354,6 +356,9 @@ void disk_read(struct world *w, struct node *n, uint32_t worker, const struct ef
     } else if (r->info) {
         r->cookie = e->u.info.cookie;
         r->range = e->u.info.range;
+        r->bytes =
+            blob_copy(slice_of(e->u.info.feeds.ranges, 2 * e->u.info.feeds.n * sizeof(uint32_t)));
+        r->feeds = (struct bucket_ids){(const void *)r->bytes->data, e->u.info.feeds.n};
         keep_interval(r, &r->range);
     } else if (r->leaves) {
         r->cookie = e->u.leaves.cookie;
@@ -445,7 +450,7 @@ static void info(struct world *w, struct node *n, const struct read *r)
     struct event in = {.type = EVENT_INFO};
 
     in.u.info.cookie = r->cookie;
-    in.u.info.error = s->ops->vnode_info(s, r->worker, r->range, &in.u.info.info);
+    in.u.info.error = counted_read(s, r->worker, r->range, r->feeds, &in.u.info.info);
     node_step(w, n, r->worker, &in);
 }
 

@@ -128,8 +128,9 @@ EXPIRY_STORY_MUTANTS = {
          "if (p->header.deleted &&\n"
          "        purge_floor_forgets(floor_closed(w, p->replica.partition), &p->header)) {"),
         ("a pull takes only deletions for forgotten", "server/core",
-         "wanted = !floor_hides(w, job->closed, r) &&",
-         "wanted = (r->state.expires_ms || !floor_hides(w, job->closed, r)) &&"),
+         "wanted = !floor_has_removed(w, job->partition, job->closed, r) &&",
+         "wanted = (r->state.expires_ms || "
+         "!floor_has_removed(w, job->partition, job->closed, r)) &&"),
         ("the list of a round takes only deletions for forgotten", "server/core",
          "&& !floor_hides(w, ask->closed, r))",
          "&& (r->state.expires_ms || !floor_hides(w, ask->closed, r)))"),

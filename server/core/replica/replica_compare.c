@@ -69,6 +69,10 @@ static bool begin_reply(struct worker *w, const struct pending *p, const struct 
 
     replica_reply_init(w, reply, PEER_COMPARE_REPLY, p->id, &p->replica, 0);
     reply->u.compare_reply.closed = floor_closed(w, p->replica.partition);
+    if (floor) {
+        reply->u.compare_reply.settled = floor->settled;
+        reply->u.compare_reply.kept = floor->feed;
+    }
     if (ask->fills && floor)
         reply->u.compare_reply.promise = floor->promised;
     reply->u.compare_reply.digest = digest;
@@ -182,6 +186,17 @@ void replica_summed(struct worker *w, const struct event *in, struct effects *ou
 
 /* ---- requests ------------------------------------------------------------------------------ */
 
+/* Takes the floors that we have missed. */
+static void adopt_floors(struct worker *w, const struct wire_peer *msg)
+{
+    uint32_t partition = msg->replica.partition;
+
+    floor_settle(w, partition, msg->u.compare.settled);
+    floor_keep(w, partition, msg->u.compare.kept);
+    if (!floor_is_early(w, partition, msg->u.compare.closed, msg))
+        floor_close(w, partition, msg->u.compare.closed);
+}
+
 void replica_compare(struct worker *w, struct addr from, const struct wire_peer *msg,
                      struct effects *out)
 {
@@ -200,7 +215,7 @@ void replica_compare(struct worker *w, struct addr from, const struct wire_peer 
 
     if (!err && fills && heal_is_damaged(w, msg->replica.partition))
         err = ERR_CORRUPT; /* our tree lacks the damaged record */
-    floor_close(w, msg->replica.partition, msg->u.compare.closed); /* if we missed it */
+    adopt_floors(w, msg);
     p = err ? NULL : pending_new(w, PENDING_COMPARE, from, msg);
     if (!p) {
         replica_refuse(w, from, msg, err ? err : ERR_OVERLOADED, out);

@@ -21,6 +21,8 @@ static void answer(struct worker *w, struct pending *p, struct effects *out)
     replica_reply_init(w, &reply, PEER_FILL_REPLY, p->id, &p->replica, 0);
     reply.u.fill_reply.opened = f->opened;
     reply.u.fill_reply.closed = purge_floor_max(f->closed, f->writing);
+    reply.u.fill_reply.settled = f->settled;
+    reply.u.fill_reply.kept = f->feed;
     reply.u.fill_reply.sealed = fill_is_sealed(w, p->replica.partition);
     pending_answer(w, p, &reply, 0, out);
 }

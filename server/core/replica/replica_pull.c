@@ -34,6 +34,7 @@ struct pull_job {
     struct buf bytes;
     size_t size; /* of keys and values in it */
     uint64_t lsn;
+    uint32_t partition;
     struct purge_floor closed; /* our purge floor */
     bool young, damaged;
 };
@@ -194,8 +195,10 @@ static void answer(struct worker *w, struct pending *p, bool done, struct effect
     reply.u.pull_reply.n_records = job->n_records;
     reply.u.pull_reply.young = job->young;
     reply.u.pull_reply.damaged = job->damaged;
-    if (p->fills)
+    if (p->fills) {
         reply.u.pull_reply.client_ms = latency_felt_ms(&w->front, w->now_ms);
+        reply.u.pull_reply.kept = floor_kept(w, p->replica.partition);
+    }
     if (!done)
         reply.u.pull_reply.cursor = place_slice(&job->looked); /* lives as long as p does */
     pending_answer(w, p, &reply, job->lsn, out);
@@ -250,6 +253,7 @@ void replica_pull(struct worker *w, struct addr from, const struct wire_peer *ms
     }
     p->pull = job_new(msg);
     if (p->pull) {
+        p->pull->partition = msg->replica.partition;
         p->pull->closed = floor_closed(w, msg->replica.partition);
         next_run(w, p, out);
     } else
@@ -285,7 +289,7 @@ static int read_page(struct worker *w, struct pull_job *job, const struct store_
         *ret = PAGE_FULL;
         if (job->n_records == PULL_RECORDS_MAX || job->n_looked == PULL_LOOKED_MAX)
             return 0;
-        wanted = !floor_hides(w, job->closed, r) && is_wanted(job, r) &&
+        wanted = !floor_has_removed(w, job->partition, job->closed, r) && is_wanted(job, r) &&
                  (state_is_gone(&r->state) || !job->deletions);
         if (wanted && !young && !has_room(job, r))
             return 0;

@@ -6,6 +6,7 @@
  *            carries the count of entered records from before the read, so a later entry shows
  *   FREEZE   drop our own requests, and reply with the present count
  *   CLOSE    close the floor as soon as possible; the reply does not wait for that
+ *   SETTLE   in a settling round instead: raise the settled floor, and thaw
  *
  * LIST and FREEZE are refused with NOT_YET while fetched records are on their way into the store:
  * those would enter without showing in the list or the count.
@@ -13,7 +14,8 @@
  * In a row, a LIST names one interval, which the store sums in turns (upkeep/interval.h).
  *
  * In digests of records, those that floor_hides count as absent, because one slot may have removed
- * them and another not yet.
+ * them and another not yet. That includes those that a feed keeps: an earlier round has compared
+ * them. So lists agree although slots differ for a while on feeds or on the kept floor.
  */
 #include "server/core/replica/replica.h"
 #include "server/core/upkeep/antientropy.h"
@@ -195,8 +197,8 @@ static int check_step(struct worker *w, const struct wire_peer *msg)
         return ERR_BAD_REQUEST;
     /* The driver has not heard of the move yet. The new slot may have fetched a value whose
      * tombstone all others are about to forget (purge.h). A floor that was agreed before may still
-     * be closed. */
-    if (msg->u.purge.step != PURGE_CLOSE && ring_move(w->ring, msg->replica.partition))
+     * be closed or settled. */
+    if (msg->u.purge.step < PURGE_CLOSE && ring_move(w->ring, msg->replica.partition))
         return ERR_NOT_OWNER;
     /* A floor in the future would make all puts be stamped anew. A clock known to be behind is
      * allowed for: otherwise no partition of its node would ever be purged. */
@@ -242,7 +244,14 @@ static void take_step(struct worker *w, struct pending *p, const struct wire_pee
     case PURGE_FREEZE:
         break;
     case PURGE_CLOSE:
+        if (floor_is_early(w, msg->replica.partition, msg->u.purge.floor, msg))
+            break; /* learned in a comparison */
         floor_close(w, msg->replica.partition, msg->u.purge.floor);
+        floor_keep(w, msg->replica.partition, msg->u.purge.kept);
+        break;
+    case PURGE_SETTLE:
+        floor_settle(w, msg->replica.partition, msg->u.purge.floor.hlc);
+        f->frozen_ms = 0;
         break;
     }
     answer(w, p, f->entered, NULL, 0, 0, out);

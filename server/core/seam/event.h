@@ -260,6 +260,7 @@ struct effect {
         struct {
             uint64_t cookie;
             struct store_range range;
+            struct bucket_ids feeds; /* as for counted_read */
         } info;
         struct {
             uint64_t cookie;

@@ -48,8 +48,10 @@
       "Replicas to be compared with since this node was away; 0: what it missed is here.")         \
     X(n_purge_rounds, counter, "quoit_purge_rounds_total",                                         \
       "Partitions of which all replicas let their tombstones go, driven from here.")               \
+    X(n_settling_rounds, counter, "quoit_feed_settling_rounds_total",                              \
+      "Rounds that raised the settled floor of a partition with a feed, driven from here.")        \
     X(n_purges_abandoned, counter, "quoit_purge_rounds_abandoned_total",                           \
-      "Purge rounds that were abandoned; they are retried.")                                       \
+      "Purge rounds and settling rounds that were abandoned; they are retried.")                   \
     X(n_untidy, gauge, "quoit_partitions_untidy",                                                  \
       "Partitions of buckets, moved or dropped, of which this node may still have records.")       \
     X(n_healed, counter, "quoit_repair_healed_records_total",                                      \

@@ -206,12 +206,17 @@ void comparison_ask(struct worker *w, struct comparison *s, struct wire_peer *ms
 
 void comparison_ask_parts(struct worker *w, struct comparison *s, struct effects *out)
 {
+    const struct floor *floor = floor_of(w, s->partition);
     struct wire_peer msg = {.type = PEER_COMPARE};
     uint32_t left = s->n_arcs - s->at;
 
     msg.u.compare.slot = s->own_slot;
     msg.u.compare.digest = s->digest;
     msg.u.compare.closed = s->closed;
+    if (floor) {
+        msg.u.compare.settled = floor->settled;
+        msg.u.compare.kept = floor->feed;
+    }
     msg.u.compare.filling = s->filling;
     s->salt = prng_next(&w->prng) | 1;
     msg.u.compare.salt = s->salt;
@@ -408,16 +413,21 @@ static void descend(struct worker *w, struct comparison *s, struct effects *out)
 static void recv_compare_reply(struct worker *w, struct comparison *s, const struct wire_peer *msg,
                                struct effects *out)
 {
+    uint32_t partition = s->partition;
     bool root = s->n_arcs == 0;
     int r;
 
     if (s->filling)
         fill_take_promise(w, s->partition, msg->u.compare_reply.promise);
-    if (!purge_floor_covers(s->closed, msg->u.compare_reply.closed)) { /* we missed a closing */
-        floor_close(w, s->partition, msg->u.compare_reply.closed);
-        if (!floor_takes_in(w, s->partition))
-            return; /* floor_close has ended this comparison */
+    if (floor_is_early(w, partition, msg->u.compare_reply.closed, msg)) {
+        comparison_end(w, s, COMPARISON_FAILED);
+        return;
     }
+    floor_settle(w, partition, msg->u.compare_reply.settled);
+    floor_close(w, partition, msg->u.compare_reply.closed); /* if we missed it */
+    floor_keep(w, partition, msg->u.compare_reply.kept);
+    if (!floor_takes_in(w, partition))
+        return; /* one of the two has ended this comparison */
     if (root && msg->u.compare_reply.digest == s->digest) {
         comparison_end(w, s, COMPARISON_EQUAL);
         return;

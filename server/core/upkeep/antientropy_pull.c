@@ -264,7 +264,7 @@ static bool tell_record(struct worker *w, struct comparison *s, const struct wir
     struct pull *p = &s->pull;
     uint64_t token = ring_token(w->ring, &r->key);
 
-    if (floor_hides(w, s->closed, r))
+    if (floor_has_removed(w, s->partition, s->closed, r))
         return true; /* the other may have removed it already */
     if (p->n_known == LIMIT_PULL_KNOWN) {
         p->end = index_of_token(w, s, store_cursor_token(place_slice(&p->until)), p->at) + 1;
@@ -392,6 +392,10 @@ void pull_recv(struct worker *w, struct comparison *s, const struct wire_peer *m
     size_t n = msg->u.pull_reply.n_records, charged = 0;
     bool asks_leader = false;
 
+    if (msg->u.pull_reply.kept > floor_kept(w, s->partition)) { /* the reply may lack deletions */
+        floor_keep(w, s->partition, (struct kept_floor){.hlc = msg->u.pull_reply.kept});
+        return; /* that has ended this comparison */
+    }
     if (!records_belong(w, s, records, n) || !advance(w, s, msg->u.pull_reply.cursor)) {
         comparison_end(w, s, COMPARISON_FAILED);
         return;
@@ -444,14 +448,14 @@ static void emit_merge(struct worker *w, struct comparison *s, uint32_t number, 
     floor_note_entry(w, s->partition, r->state.version);
 }
 
-/* True for a record that floor_hides, from a slot that has not purged it yet. It is skipped, unless
- * we hold an older record of its key, which only damage explains. */
+/* True for a record that counts as removed, from a slot that has not purged it yet. It is skipped,
+ * unless we hold an older record of its key, which only damage explains. */
 static bool is_buried(const struct worker *w, const struct comparison *s,
                       const struct wire_record *r)
 {
     uint64_t hash;
 
-    if (!floor_hides(w, s->closed, r))
+    if (!floor_has_removed(w, s->partition, s->closed, r))
         return false;
     hash = merge_key_hash(&r->key);
     for (size_t i = 0; i < s->pull.n_known; i++)

@@ -303,6 +303,8 @@ static bool take_floors(struct worker *w, const struct fill *f, const struct wir
         floor->opened = purge_floor_max(floor->opened, opened);
         floor->closed = purge_floor_max(floor->closed, closed);
     }
+    floor_settle(w, f->partition, msg->u.fill_reply.settled);
+    floor_keep(w, f->partition, msg->u.fill_reply.kept); /* comparisons wait until it is durable */
     return news;
 }
 
@@ -337,7 +339,9 @@ void fill_recv_reply(struct worker *w, const struct wire_peer *msg)
         later(w, f, f->damaged ? FILL_TELL_MS : FILL_AGAIN_MS);
         return;
     }
-    if (f->stage == FILL_STAGE_FLOORS) {
+    if (floor_is_early(w, f->partition, msg->u.fill_reply.closed, msg)) {
+        later(w, f, FILL_AGAIN_MS);
+    } else if (f->stage == FILL_STAGE_FLOORS) {
         f->sealed_ms = msg->u.fill_reply.sealed ? w->now_ms : 0;
         take_floors(w, f, msg);
         fill_enter(w, f, FILL_STAGE_NOTE);

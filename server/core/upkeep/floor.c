@@ -2,8 +2,8 @@
  *
  *   floor_close -> closing --nothing of ours under way--> fact --durable--> closed -> purge
  *
- * A fact holds both floors. The facts of one slot reach the disk in the order in which they were
- * made, so each is at least as high as all before it.
+ * A fact holds both floors, and the kept one. The facts of one slot reach the disk in the order in
+ * which they were made, so each is at least as high as all before it.
  *
  * After a start, what each floor forgets is purged again, and so are dropped buckets: the purge may
  * not have finished, and replaying the log may have brought records back. Zones without such
@@ -71,31 +71,10 @@ struct purge_floor floor_closed(const struct worker *w, uint32_t partition)
     return f ? f->closed : (struct purge_floor){0};
 }
 
-uint64_t floor_settled(const struct worker *w, uint32_t partition)
-{
-    const struct floor *f = floor_of(w, partition);
-
-    return !f ? 0 : f->settled > f->closed.hlc ? f->settled : f->closed.hlc;
-}
-
-uint64_t floor_kept(const struct worker *w, uint32_t partition)
-{
-    const struct floor *f = floor_of(w, partition);
-
-    return f ? f->feed_kept : 0;
-}
-
-void floor_note_feed(struct worker *w, uint32_t partition, uint64_t stamp)
-{
-    struct floor *f = floor_of(w, partition);
-
-    if (f && stamp > f->fed)
-        f->fed = stamp;
-}
-
 static bool wants_to_close(const struct floor *f)
 {
-    return !purge_floor_covers(f->closed, f->closing);
+    return !purge_floor_covers(f->closed, f->closing) ||
+           !kept_floor_covers(f->feed, f->feed_closing);
 }
 
 bool floor_serves(const struct worker *w, uint32_t partition)
@@ -181,6 +160,12 @@ static void inherit(struct floor *f, struct purge_floor opened, struct promise p
     f->written = f->kept = promise_max(f->kept, kept);
 }
 
+/* The highest kept floor by which this slot, or an earlier one in its row, has removed records. */
+static struct kept_floor kept_ever(const struct floor *f)
+{
+    return kept_floor_max(f->legacy, f->feed);
+}
+
 static void enter(struct worker *w, uint32_t partition, uint64_t incarnation)
 {
     struct floors *fl = w->floors;
@@ -191,8 +176,10 @@ static void enter(struct worker *w, uint32_t partition, uint64_t incarnation)
     before = *f;
     fl->n_due -= wants_to_close(f) + f->purge + (f->birth != BIRTH_OVER);
     *f = (struct floor){.incarnation = incarnation, .fresh = true};
-    if (partition >= fl->n_shared) /* also without a slot: parked puts point at this floor */
+    if (partition >= fl->n_shared) { /* also without a slot: parked puts point at this floor */
         inherit(f, before.opened, before.promised, before.kept);
+        f->legacy = kept_ever(&before);
+    }
     /* A random start, so that a round which remembers the count from before a restart sees a
      * change. */
     if (incarnation)
@@ -272,9 +259,12 @@ static void take_fact(struct worker *w, const struct floor_fact *fact)
 
     if (is_ours || (f && fact->partition >= w->floors->n_shared && (f->fresh || !f->incarnation)))
         inherit(f, fact->opened, fact->promise, fact->promise);
+    if (f && fact->partition >= w->floors->n_shared)
+        f->legacy = kept_floor_max(f->legacy, kept_floor_max(fact->legacy, fact->feed));
     if (!is_ours)
         return;
     f->closed = fact->closed;
+    f->feed = fact->feed;
     f->sealed_for = fact->sealed_for;
     f->noted = true;
     if (has_floor(f))
@@ -289,8 +279,10 @@ static void pass_legacy(struct worker *w, const struct ring *ring)
 
     for (uint32_t p = fl->n_shared; p < ring_wire(ring)->n_partitions; p++) {
         const struct floor *f = floor_at(fl, p);
+        struct floor *band = &legacy[ring_row(ring, p)->band];
 
-        inherit(&legacy[ring_row(ring, p)->band], f->opened, f->promised, f->kept);
+        inherit(band, f->opened, f->promised, f->kept);
+        band->feed = kept_floor_max(band->feed, kept_ever(f));
     }
     for (uint32_t p = fl->n_shared; p < ring_wire(ring)->n_partitions; p++) {
         const struct wire_row *row = ring_row(ring, p);
@@ -302,6 +294,7 @@ static void pass_legacy(struct worker *w, const struct ring *ring)
         inherit(f, band->opened, band->promised, band->kept);
         if (row->cut_epoch == row->open_epoch || ring_home(ring, p, w->node).stay != STAY_READY)
             continue;
+        f->feed = band->feed;
         f->birth = BIRTH_TO_NOTE;
         fl->n_due++;
         floors_look(w);
@@ -335,6 +328,7 @@ int floors_recv_ring(struct worker *w, const struct ring *ring, const struct flo
         take_fact(w, &facts[i]);
     pass_legacy(w, ring);
     fl->n_dropped = n_dropped;
+    floors_take_feeds(w, ring);
     for (uint32_t p = 0; p < fl->n; p++) {
         floor_at(fl, p)->fresh = false;
         floor_at(fl, p)->passes_on = p >= fl->n_shared && p < n && is_source(w, ring, p);
@@ -347,8 +341,8 @@ int floors_recv_ring(struct worker *w, const struct ring *ring, const struct flo
 /* ---- opening, freezing, closing ------------------------------------------------------------ */
 
 /* NULL: no memory. */
-static struct store_op *write_fact(struct worker *w, uint32_t partition, struct purge_floor closed,
-                                   uint64_t cookie, struct effects *out)
+static struct store_op *write_fact(struct worker *w, uint32_t partition, uint64_t cookie,
+                                   struct effects *out)
 {
     const struct floor *f = floor_at(w->floors, partition);
     struct blob *bytes = blob_new(FLOOR_FACT_BYTES_MAX + STORE_META_NAME_MAX + 1);
@@ -360,9 +354,11 @@ static struct store_op *write_fact(struct worker *w, uint32_t partition, struct 
     worker_bury(w, bytes);
     len = floor_fact_pack(&(struct floor_fact){.incarnation = f->incarnation,
                                                .opened = f->opened,
-                                               .closed = closed,
+                                               .closed = purge_floor_max(f->closed, f->writing),
                                                .sealed_for = f->sealed_for,
-                                               .promise = promise_max(f->promised, f->written)},
+                                               .promise = promise_max(f->promised, f->written),
+                                               .feed = kept_floor_max(f->feed, f->feed_writing),
+                                               .legacy = f->legacy},
                           bytes->data);
     e = worker_emit(out, EFFECT_STORE);
     e->u.store = (struct store_op){.type = STORE_OP_META, .cookie = cookie};
@@ -373,17 +369,14 @@ static struct store_op *write_fact(struct worker *w, uint32_t partition, struct 
 
 bool floor_note(struct worker *w, uint32_t partition, uint64_t cookie, struct effects *out)
 {
-    const struct floor *f = floor_at(w->floors, partition);
-
-    return write_fact(w, partition, purge_floor_max(f->writing, f->closed), cookie, out) != NULL;
+    return write_fact(w, partition, cookie, out) != NULL;
 }
 
 /* A fact that only raises `high` refuses nothing, so earlier merges need not be stored first. */
 bool floor_note_promise(struct worker *w, uint32_t partition, uint64_t cookie, struct effects *out)
 {
     const struct floor *f = floor_at(w->floors, partition);
-    struct store_op *op =
-        write_fact(w, partition, purge_floor_max(f->writing, f->closed), cookie, out);
+    struct store_op *op = write_fact(w, partition, cookie, out);
 
     if (op)
         op->overtakes = f->kept.term == f->promised.term;
@@ -434,17 +427,41 @@ void floor_close(struct worker *w, uint32_t partition, struct purge_floor floor)
     floors_look(w);
 }
 
-static void recv_closed(struct worker *w, struct floor *f, int error)
+bool floor_is_early(const struct worker *w, uint32_t partition, struct purge_floor closed,
+                    const struct wire_peer *msg)
+{
+    return msg->ring_epoch > ring_epoch(w->ring) &&
+           !purge_floor_covers(floor_closed(w, partition), closed);
+}
+
+void floor_keep(struct worker *w, uint32_t partition, struct kept_floor kept)
+{
+    struct floor *f = floor_of(w, partition);
+
+    if (!f || kept_floor_covers(kept_floor_max(f->feed_closing, f->feed), kept))
+        return;
+    w->floors->n_due += !wants_to_close(f);
+    f->feed_closing = kept_floor_max(f->feed_closing, kept);
+    drop_requests(w, partition);
+    floors_look(w);
+}
+
+static void recv_closed(struct worker *w, uint32_t partition, int error)
 {
     struct floors *fl = w->floors;
+    struct floor *f = floor_at(fl, partition);
 
-    if (!error && !purge_floor_covers(f->closed, f->writing)) {
+    if (!error && wants_to_close(f)) {
+        floor_settle(w, partition, f->writing.hlc);
         f->closed = purge_floor_max(f->closed, f->writing);
+        f->feed = kept_floor_max(f->feed, f->feed_writing);
         f->frozen_ms = 0;
         fl->n_due -= !wants_to_close(f);
         want_purge(w, f, FLOOR_LOOKS);
     }
     f->writing = (struct purge_floor){0};
+    f->feed_writing = (struct kept_floor){0};
+    f->is_writing = false;
     fl->look_ms = error ? w->now_ms + FLOOR_AGAIN_MS : w->now_ms;
 }
 
@@ -474,7 +491,7 @@ void floors_recv_stored(struct worker *w, const struct event *in)
     else if (f && work == WORK_BIRTH)
         birth_recv_noted(w, partition, in->u.stored.error);
     else if (f)
-        recv_closed(w, f, in->u.stored.error);
+        recv_closed(w, partition, in->u.stored.error);
 }
 
 /* ---- what becomes runnable ----------------------------------------------------------------- */
@@ -483,11 +500,13 @@ static void begin_close(struct worker *w, uint32_t partition, struct effects *ou
 {
     struct floor *f = floor_at(w->floors, partition);
 
-    if (f->writing.hlc || !drop_requests(w, partition))
+    if (f->is_writing || !drop_requests(w, partition))
         return; /* retried when that write or merge is done */
-    if (write_fact(w, partition, f->closing, floor_cookie(WORK_CLOSE, partition, f->incarnation),
-                   out))
-        f->writing = f->closing;
+    f->writing = f->closing;
+    f->feed_writing = f->feed_closing;
+    f->is_writing = true;
+    if (!floor_note(w, partition, floor_cookie(WORK_CLOSE, partition, f->incarnation), out))
+        recv_closed(w, partition, -ERR_NO_MEMORY);
 }
 
 static void begin_purge(struct worker *w, uint32_t partition, struct effects *out)
@@ -509,6 +528,8 @@ static void begin_purge(struct worker *w, uint32_t partition, struct effects *ou
     if (!f->dropped_only) {
         e->u.purge.what.closed = f->closed;
         e->u.purge.what.opened = f->opened;
+        e->u.purge.what.feeds = fl->feeds;
+        e->u.purge.what.kept = f->feed.hlc;
     }
 }
 

@@ -13,7 +13,8 @@
  *             nothing has come in since. So an absent key is deleted or expired up to this
  *             floor. "Absent" replies carry it, and the records that it forgets may be removed.
  *
- * Both are facts in the log before anybody hears of them. purge.h says how they rise.
+ * Both are facts in the log before anybody hears of them. purge.h says how they rise. Feeds add
+ * a settled and a kept floor (floor_feed.c).
  *
  * Between the agreement of all slots and its own closing, a slot is frozen: it has dropped its own
  * requests for records and makes no new ones, because their replies may be older than the
@@ -33,7 +34,9 @@
  * a slot of this node has had in any of its rows. Each new slot there starts from it, born or
  * filled, so a row's fact never falls. A start finds the legacy in the facts of the band's rows,
  * whatever their incarnations. Too high a promise costs an election, and too high an opened floor a
- * new stamp. A closed floor does not pass on: a neighbour's would call live records deleted.
+ * new stamp. A closed floor does not pass on: a neighbour's would call live records deleted. The
+ * highest kept floor passes on to a slot that is born with records. One in a new area has lost
+ * nothing, and a filled one takes that of its sources.
  *
  * A worker has the floors of the partitions that it owns. Private to server/core, except for the
  * facts (floor_facts.h).
@@ -64,14 +67,12 @@ struct floor {
     struct purge_floor opened;  /* in force; read by the store while it takes an operation */
     struct purge_floor closed;  /* durable */
     struct purge_floor closing; /* to be closed, once no request or merge of ours is under way */
-    uint64_t settled;           /* an hlc; in memory only */
-    uint64_t fed;               /* the latest stamp of a feed's record that it has stored */
-    uint64_t feed_kept;         /* an hlc */
     uint64_t entered;           /* changes with each record at or below `opened` that we take in */
     uint64_t frozen_ms;         /* frozen until this time; 0: not frozen */
     uint64_t sealed_for;        /* the incarnation for which it was last sealed (fill.h); 0: none */
     bool noted;                 /* a fact of this incarnation is on disk */
     struct purge_floor writing; /* closed floor of the fact being written; hlc 0: none */
+    bool is_writing;            /* a fact that closes or keeps is being written */
     uint8_t n_looks;            /* remaining checks for leftover tombstones */
     uint8_t birth;              /* enum birth_stage */
     bool fresh;                 /* new with the ring that is being taken */
@@ -81,6 +82,12 @@ struct floor {
     /* What the slot has promised to leaders (../replica/replica_promise.c): in force; given to the
      * store; durable. */
     struct promise promised, written, kept;
+    /* The kept floor, in the stages of the closed one: durable; to be written; being written. */
+    struct kept_floor feed, feed_closing, feed_writing;
+    struct kept_floor legacy; /* the highest durable one of earlier slots in this row */
+    uint64_t settled;         /* an hlc, from a settling round; use floor_settled */
+    uint64_t fed;            /* an hlc: the slot holds no record of a feed that was stamped later */
+    uint64_t begun_ms;       /* wall clock when the slot or its feed began here */
     bool passes_on;          /* it is the source of a row's MOVE: fill_pass.c */
     bool has_copies_landing; /* it is READY, but merges of its fill may still be under way */
 };
@@ -95,7 +102,11 @@ struct floors {
     bool purging;         /* the store is purging one partition */
     uint32_t next;        /* partition that is looked at first, so that none waits for ever */
     uint64_t n_dropped;   /* buckets that the last ring has dropped */
-    uint64_t bands_landing; /* a bit for each band for which birth_is_landing may be true */
+    uint64_t bands_landing;  /* a bit for each band for which birth_is_landing may be true */
+    struct bucket_ids feeds; /* the buckets with a feed, a range for each */
+    uint32_t feed_ranges[2 * LIMIT_BUCKETS_MAX];
+    uint64_t keep_ms;     /* the longest of their keep times */
+    bool has_shared_feed; /* one of them lies on the shared ring */
 };
 
 int floors_init(struct worker *w); /* 0 or -ERR_NO_MEMORY */
@@ -113,12 +124,6 @@ struct floor *floor_of(const struct worker *w, uint32_t partition);
 uint64_t floors_legacy_high(const struct worker *w);
 /* The closed floor; zero if there is none. */
 struct purge_floor floor_closed(const struct worker *w, uint32_t partition);
-/* The settled floor; 0 if there is none. */
-uint64_t floor_settled(const struct worker *w, uint32_t partition);
-/* The slot has neither removed nor hidden a feed's record above this hlc, up to the call. */
-uint64_t floor_kept(const struct worker *w, uint32_t partition);
-/* Call for each record of a feed that the slot has stored: the partition is to settle above it. */
-void floor_note_feed(struct worker *w, uint32_t partition, uint64_t stamp);
 /* False if our slot is sealed, or is born and still waits (birth.h). */
 bool floor_serves(const struct worker *w, uint32_t partition);
 /* True if the slot may request and take in records now: it serves, and is not frozen or closing. */
@@ -128,7 +133,7 @@ bool floor_takes_in(const struct worker *w, uint32_t partition);
 bool floor_takes_healed(const struct worker *w, uint32_t partition);
 /* Counts a fetched record in floor.entered. Call before giving the record to the store. */
 void floor_note_entry(struct worker *w, uint32_t partition, struct version version);
-/* True for a record that counts as removed: the closed floor forgets it, or its bucket is
+/* True for a record that rounds leave out: the closed floor forgets it, or its bucket is
  * dropped. */
 static inline bool floor_hides(const struct worker *w, struct purge_floor closed,
                                const struct wire_record *r)
@@ -149,6 +154,12 @@ bool floor_freeze(struct worker *w, uint32_t partition);
 /* All slots agree up to `floor`: closes it once no request or merge of ours is under way. Does
  * nothing if `floor` is above the opened floor. */
 void floor_close(struct worker *w, uint32_t partition, struct purge_floor floor);
+/* True if a message with this closed floor is ahead of our ring, so that the floor must not be
+ * adopted yet (floor_feed.c). */
+bool floor_is_early(const struct worker *w, uint32_t partition, struct purge_floor closed,
+                    const struct wire_peer *msg);
+/* Raises the kept floor, in the way of floor_close. */
+void floor_keep(struct worker *w, uint32_t partition, struct kept_floor kept);
 
 /* Schedules a purge after a fill: the slot may hold records that the floors which it took over
  * forget, or records of dropped buckets. The floors are durable. */
@@ -174,5 +185,31 @@ static inline uint64_t floors_deadline_ms(const struct worker *w)
 {
     return w->stopping || w->floors->n_due == 0 ? UINT64_MAX : w->floors->look_ms;
 }
+
+/* ---- floor_feed.c -------------------------------------------------------------------------- */
+
+/* For floors_recv_ring: w->ring is still the ring before, or NULL. */
+void floors_take_feeds(struct worker *w, const struct ring *ring);
+/* True if the partition can hold records of a bucket with a feed. */
+bool floor_has_feed(const struct worker *w, uint32_t partition);
+/* Call for each record of a feed that the slot has stored: the partition is to settle above it. */
+void floor_note_feed(struct worker *w, uint32_t partition, uint64_t stamp);
+
+/* The settled floor; 0 if there is none. */
+uint64_t floor_settled(const struct worker *w, uint32_t partition);
+/* All slots agree up to `hlc`. Does nothing above the opened floor, or if the ring has no feed. */
+void floor_settle(struct worker *w, uint32_t partition, uint64_t hlc);
+/* The age of the oldest settled floor among this worker's slots with a feed; 0 without any. */
+uint64_t floors_unsettled_ms(const struct worker *w);
+
+/* Up to the call, the slot has neither removed nor skipped a feed's record above this hlc. */
+uint64_t floor_kept(const struct worker *w, uint32_t partition);
+/* Whether the kept floor moves with a round that closes at `hlc`, and what it is afterwards. */
+bool floor_step_is_due(const struct worker *w, uint32_t partition, uint64_t hlc);
+struct kept_floor floor_kept_after(const struct worker *w, uint32_t partition, uint64_t hlc);
+/* True for a record that counts as removed, so that it is neither sent nor fetched: floor_hides it,
+ * and no feed keeps it. */
+bool floor_has_removed(const struct worker *w, uint32_t partition, struct purge_floor closed,
+                       const struct wire_record *r);
 
 #endif

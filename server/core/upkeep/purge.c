@@ -27,7 +27,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-/* The stage says what a round waits for. Each step (OPEN to CLOSE) takes ASKED once or more.
+/* The stage says what a round waits for. Each step (OPEN to SETTLE) takes ASKED once or more.
  *
  *   INFO <--> IDLE --a round is worth it--> WAITING <--> ASKED (repeats)
  *              ^----- closed or abandoned -----'-----------'
@@ -80,9 +80,10 @@ void purge_round_end(struct worker *w, struct purge_round *r, bool closed)
     forget_lists(w, r);
     worker_bury(w, r->row);
     r->row = NULL;
-    w->stats.n_purge_rounds += closed;
+    w->stats.n_purge_rounds += closed && !r->settles;
+    w->stats.n_settling_rounds += closed && r->settles;
     w->stats.n_purges_abandoned += !closed && !r->opens_only;
-    if (closed || r->opens_only)
+    if ((closed && !r->settles) || r->opens_only)
         pu->turns[r->partition].n_passed = 0;
     purge_round_move(r, PURGE_IDLE);
 }
@@ -119,6 +120,8 @@ static void ask(struct worker *w, const struct purge_round *r, uint32_t slot, st
                                         .fence = r->entry.fence};
     msg.u.purge.step = r->step;
     msg.u.purge.floor = r->floor;
+    if (r->step == PURGE_CLOSE)
+        msg.u.purge.kept = r->kept;
     if (r->step == PURGE_LIST) {
         msg.u.purge.leaves = r->leaves;
         msg.u.purge.n_leaves = r->n_leaves;
@@ -231,6 +234,7 @@ void purge_recv_reply(struct worker *w, const struct wire_peer *msg)
 {
     struct purge_round *r = w->purge->rounds, *end = r + w->purge->n_rounds;
     struct purge_slot *s;
+    int error = msg->error;
 
     while (r < end && !has_asked(r, msg))
         r++;
@@ -241,10 +245,13 @@ void purge_recv_reply(struct worker *w, const struct wire_peer *msg)
     if (all_answered(r))
         r->until_ms = w->now_ms;
     purge_note_due(w);
-    if (!msg->error)
+    /* That ring may have a new feed: floor_feed.c. */
+    if (!error && r->step == PURGE_FREEZE && !r->settles && msg->ring_epoch > ring_epoch(w->ring))
+        error = ERR_NOT_YET;
+    if (!error)
         take_answer(r, s, msg);
     else if (!r->error || r->error == ERR_NOT_YET)
-        r->error = msg->error;
+        r->error = error;
 }
 
 void purge_node_gone(struct worker *w, uint32_t node)
@@ -281,7 +288,7 @@ static void again(struct worker *w, struct purge_round *r, bool afresh)
         compare_soon(w, r);
     if (afresh) {
         r->step = PURGE_LIST;
-        r->n_leaves = 0;
+        r->n_leaves = r->n_sifted = 0;
         if (r->row)
             descent_init(&row_of(r)->descent, ring_range(w->ring, r->partition));
         for (uint32_t i = 0; i < r->entry.n_slots; i++)
@@ -349,15 +356,47 @@ void purge_recv_cut(struct worker *w, const struct event *in)
     purge_note_due(w);
 }
 
+/* Takes the lists of a shared partition with a feed. False: no leaf is left, and all agree. */
+static bool sift(struct worker *w, struct purge_round *r, struct effects *out)
+{
+    uint32_t n_left = 0;
+
+    if (r->n_leaves > 0 && r->n_differ > 0) {
+        note_differing(r);
+        if (++r->n_quick < PURGE_QUICK_TRIES)
+            ask_all(w, r, out);
+        else
+            again(w, r, false);
+        return true;
+    }
+    for (uint32_t i = 0; r->n_leaves == 0 && i < r->n_all; i++) {
+        r->left[i] = r->differs[i] && (r->n_sifted == 0 || r->left[i]);
+        n_left += r->left[i];
+    }
+    if (n_left * PURGE_SIFT_SHARE > r->n_all && ++r->n_sifted < PURGE_QUICK_TRIES) {
+        ask_all(w, r, out);
+        return true;
+    }
+    r->n_leaves = r->n_quick = r->n_differ = 0;
+    for (uint32_t i = 0; i < r->n_all && r->n_leaves < PURGE_DIFFER_MAX; i++)
+        if (r->left[i]) {
+            r->left[i] = false;
+            r->leaves[r->n_leaves++] = i;
+        }
+    if (r->n_leaves > 0)
+        ask_all(w, r, out);
+    return r->n_leaves > 0;
+}
+
 static void decide_list(struct worker *w, struct purge_round *r, struct effects *out)
 {
     bool whole = r->n_leaves == 0;
 
-    if (r->entered_since || r->n_differ > PURGE_DIFFER_MAX) {
+    if (r->entered_since || (r->n_differ > PURGE_DIFFER_MAX && !r->sifts)) {
         again(w, r, true);
         return;
     }
-    if (r->row && descend(w, r, out))
+    if ((r->row && descend(w, r, out)) || (r->sifts && sift(w, r, out)))
         return;
     if (r->n_differ == 0) {
         r->step = PURGE_FREEZE;
@@ -373,12 +412,14 @@ static void decide_list(struct worker *w, struct purge_round *r, struct effects 
 
 static void decide(struct worker *w, struct purge_round *r, struct effects *out)
 {
-    if (r->error == ERR_NOT_YET && (r->step == PURGE_LIST || r->step == PURGE_FREEZE)) {
+    /* A settling round follows a new ring at once, which other slots may still lack. */
+    if ((r->error == ERR_NOT_YET && (r->step == PURGE_LIST || r->step == PURGE_FREEZE)) ||
+        (r->error && r->settles && r->step == PURGE_OPEN)) {
         again(w, r, false);
         return;
     }
     if (r->error || r->opens_only || !purge_round_holds(w, r)) {
-        purge_round_end(w, r, r->step == PURGE_CLOSE);
+        purge_round_end(w, r, r->step >= PURGE_CLOSE);
         return;
     }
     switch (r->step) {
@@ -396,10 +437,12 @@ static void decide(struct worker *w, struct purge_round *r, struct effects *out)
             again(w, r, true);
             break;
         }
-        r->step = PURGE_CLOSE;
+        r->step = r->settles ? PURGE_SETTLE : PURGE_CLOSE;
+        r->kept = floor_kept_after(w, r->partition, r->floor.hlc);
         ask_all(w, r, out);
         break;
     case PURGE_CLOSE:
+    case PURGE_SETTLE:
         purge_round_end(w, r, true);
         break;
     }
@@ -425,7 +468,7 @@ struct purge_floor purge_next_floor(const struct worker *w, uint32_t partition)
     return (struct purge_floor){.hlc = version_hlc_from_ms(ms), .expiry_ms = expires ? ms : 0};
 }
 
-void purge_round_open(struct worker *w, struct purge_round *r)
+void purge_round_open(struct worker *w, struct purge_round *r, struct purge_floor floor)
 {
     if (ring_row(w->ring, r->partition)) {
         r->row = blob_new(sizeof(struct purge_row));
@@ -433,9 +476,10 @@ void purge_round_open(struct worker *w, struct purge_round *r)
             return; /* at its next turn */
         descent_init(&row_of(r)->descent, ring_range(w->ring, r->partition));
     }
-    r->floor = purge_next_floor(w, r->partition);
+    r->floor = floor;
+    r->sifts = !r->row && floor_has_feed(w, r->partition);
     r->step = PURGE_OPEN;
-    r->n_leaves = r->n_tries = 0;
+    r->n_leaves = r->n_tries = r->n_sifted = 0;
     r->n_all = r->row ? 1 : ring_n_leaves(w->ring);
     memset(r->slots, 0, sizeof r->slots);
     purge_round_move(r, PURGE_WAITING);
@@ -447,7 +491,7 @@ void purge_round_go_on(struct worker *w, struct purge_round *r, struct effects *
     if (r->stage == PURGE_ASKED && all_answered(r))
         decide(w, r, out);
     else if (r->stage == PURGE_ASKED)
-        purge_round_end(w, r, r->step == PURGE_CLOSE); /* a missed CLOSE is learned later */
+        purge_round_end(w, r, r->step >= PURGE_CLOSE); /* a missed CLOSE is learned later */
     else if (purge_round_holds(w, r))
         ask_all(w, r, out);
     else

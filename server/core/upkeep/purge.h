@@ -42,6 +42,15 @@
  * While a slot is away, no floor can be closed. The first slot that is up then drives rounds of the
  * step OPEN alone, if records have expired, so that those that are there drop the values.
  *
+ * A partition with a feed also has *settling* rounds, with an age of a minute. They end with SETTLE
+ * in place of CLOSE, which raises the settled floor (floor_feed.c) and removes nothing. Closing
+ * would have every zone with a tombstone read each minute. They have no moment and no INFO, and run
+ * beside the other rounds. Tombstones of feeds make no round worth it; a step of the kept floor does.
+ *
+ * Readers wait for these rounds, so in such a partition no number of differing leaves ends one. The
+ * list of all leaves is repeated while many differ, and only a leaf that differed each time is
+ * listed in DETAIL.
+ *
  * A round mostly waits, for syncs and for busy slots. So a worker drives several independent rounds
  * of different partitions at a time. They are begun at a pace that gives each partition one turn
  * per age.
@@ -67,6 +76,15 @@
 #define PURGE_PRESSED_SHARE 64u
 /* Pause between the starts of two such rounds of one worker. Short: clients cannot put anyway. */
 #define PURGE_PRESSED_PAUSE_MS 2u
+/* Age of a settling round, and the time between two while a feed is written, unless the purge age
+ * is shorter. No request is in flight for longer. */
+#define PURGE_SETTLE_MS LIMIT_DEADLINE_MAX_MS
+/* Time between two otherwise, or this part of the keep time if that is less: the kept floor that a
+ * born slot inherits must not overtake the token of an idle partition. */
+#define PURGE_IDLE_SETTLE_MS 3600000u
+#define PURGE_IDLE_SETTLE_PARTS 4u
+/* With a feed, all leaves are listed again while more than one in this many differs. */
+#define PURGE_SIFT_SHARE 32u
 /* Time-out for all replies to a step. Shorter than FLOOR_FREEZE_MS. */
 #define PURGE_ANSWER_MS 2000u
 /* Least time-out for detailed lists; it is half the age if that is longer. They are read beside
@@ -76,8 +94,8 @@
 /* Pause before slots that differed or were busy are asked again, and the number of such retries. */
 #define PURGE_AGAIN_MS 500u
 #define PURGE_TRIES 10u
-/* DETAIL lists of a row's part that follow each other without that pause: a write in flight may
- * have replaced a record below the floor on some slots only. */
+/* Lists of a row's part, or in a partition with a feed, that follow each other without that pause:
+ * a write in flight may have replaced a record below the floor on some slots only. */
 #define PURGE_QUICK_TRIES 3u
 /* Most leaves that are listed in detail: more than writes in flight explain. */
 #define PURGE_DIFFER_MAX LIMIT_PULL_LEAVES
@@ -110,9 +128,12 @@ struct purge_round {
     uint64_t question; /* differs with each step of any round */
     uint64_t until_ms; /* ASKED and WAITING: goes on then; at once when all have answered */
     struct purge_floor floor;
+    struct kept_floor kept; /* CLOSE */
     uint32_t n_tries;
     bool drives;     /* we drive the round; else we only check for leftover tombstones */
     bool opens_only; /* a slot is away: the round ends after OPEN */
+    bool settles;    /* it is a settling round */
+    bool sifts;      /* of a shared partition with a feed */
     struct ring_entry entry;
     struct purge_slot slots[LIMIT_SLOTS_MAX];
     int error;              /* from a reply to this step */
@@ -120,11 +141,13 @@ struct purge_round {
     struct blob *reference; /* the first list of this step */
     bool *differs;          /* [n_all] */
     uint32_t n_differ;
+    bool *left;        /* [n_all]: differed in each list of all leaves, and awaits DETAIL */
+    uint32_t n_sifted; /* those lists */
     uint32_t n_all;    /* leaves of a partition */
     uint32_t n_leaves; /* asked for in detail; 0: all */
     uint32_t leaves[PURGE_DIFFER_MAX];
     struct blob *row; /* the descent in a row; NULL on the shared ring */
-    uint32_t n_quick; /* DETAIL lists of its present part */
+    uint32_t n_quick; /* DETAIL lists of the present part or leaves */
 };
 
 struct purge_turn {
@@ -142,6 +165,12 @@ struct purge {
     uint64_t look_ms; /* for the next turn */
     uint64_t due_ms;  /* the earliest time of all rounds and turns; cached for each step */
     uint64_t n_questions;
+    /* Settling rounds are begun in passes over all partitions. */
+    struct {
+        uint32_t cursor, n_left;
+        uint64_t begun_ms, look_ms; /* look_ms UINT64_MAX: there is no feed */
+        bool hurries;               /* a ring has asked for this pass */
+    } pass;
     bool *differs; /* of all rounds */
     uint32_t n_rounds;
     struct purge_round rounds[PURGE_ROUNDS];
@@ -170,8 +199,9 @@ void purge_go_on(struct worker *w, struct effects *out);
 
 /* Changes the stage. Asserts that the table in purge.c allows the move. */
 void purge_round_move(struct purge_round *r, enum purge_stage to);
-/* Begins the step OPEN. The caller has set `drives`, `opens_only`, `entry` and `partition`. */
-void purge_round_open(struct worker *w, struct purge_round *r);
+/* Begins the step OPEN. The caller has set `drives`, `opens_only`, `settles`, `entry` and
+ * `partition`. */
+void purge_round_open(struct worker *w, struct purge_round *r, struct purge_floor floor);
 void purge_round_go_on(struct worker *w, struct purge_round *r, struct effects *out);
 void purge_round_end(struct worker *w, struct purge_round *r, bool closed);
 /* The age from which the partition's tombstones may be purged: shorter if a full node holds it. */

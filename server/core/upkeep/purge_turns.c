@@ -8,6 +8,9 @@
  *
  * When a node is full, all its partitions have their turn at once, and again every few seconds,
  * until none has tombstones or expired records that are worth a round.
+ *
+ * Settling rounds have no turns. Once a minute a pass goes over all partitions, and begins one where
+ * it is needed. Each ring begins a pass too, since it may bring a feed, a birth or the end of a move.
  */
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/purge.h"
@@ -51,10 +54,11 @@ static bool may_begin(const struct worker *w, struct purge_round *r)
     return driver && driver->node == w->node;
 }
 
-static bool is_under_way(const struct purge *pu, uint32_t partition)
+static bool is_under_way(const struct purge *pu, uint32_t partition, bool settles)
 {
     for (uint32_t i = 0; i < pu->n_rounds; i++)
-        if (pu->rounds[i].stage != PURGE_IDLE && pu->rounds[i].partition == partition)
+        if (pu->rounds[i].stage != PURGE_IDLE && pu->rounds[i].partition == partition &&
+            pu->rounds[i].settles == settles)
             return true;
     return false;
 }
@@ -92,9 +96,10 @@ static bool take_turn(struct worker *w, struct purge_round *r, uint32_t partitio
     struct purge *pu = w->purge;
 
     floor_purge_dropped(w, partition); /* a crash or a late write may have left records */
-    if (is_under_way(pu, partition) || floor_is_purging(w, partition))
+    if (is_under_way(pu, partition, false) || floor_is_purging(w, partition))
         return false;
     r->partition = partition;
+    r->settles = false;
     r->drives = may_begin(w, r);
     pu->turns[partition].n_passed += r->drives;
     return r->drives || floor_wants_look(w, partition);
@@ -102,10 +107,10 @@ static bool take_turn(struct worker *w, struct purge_round *r, uint32_t partitio
 
 /* Pause after a turn: short enough for all partitions to have theirs within an age, even if all are
  * due at once. */
-static uint64_t pause_ms(const struct purge *pu, const struct purge_turn *turn)
+static uint64_t pause_ms(const struct purge *pu, uint64_t age_ms, bool hurries)
 {
-    uint64_t share_ms = pu->age_ms / pu->n;
-    uint64_t most_ms = turn->pressed ? PURGE_PRESSED_PAUSE_MS : PURGE_PAUSE_MS;
+    uint64_t share_ms = age_ms / pu->n;
+    uint64_t most_ms = hurries ? PURGE_PRESSED_PAUSE_MS : PURGE_PAUSE_MS;
 
     return share_ms < most_ms ? share_ms : most_ms;
 }
@@ -129,7 +134,7 @@ static bool next_turn(struct worker *w, struct purge_round *r)
         if (turn->due_ms <= w->now_ms) {
             turn->due_ms = w->now_ms + period_ms(pu, turn);
             if (take_turn(w, r, p)) {
-                pu->look_ms = w->now_ms + pause_ms(pu, turn);
+                pu->look_ms = w->now_ms + pause_ms(pu, pu->age_ms, turn->pressed);
                 return true;
             }
         }
@@ -152,6 +157,7 @@ static void ask_info(struct worker *w, struct purge_round *r, struct effects *ou
     r->question = ++w->purge->n_questions;
     e->u.info.cookie = id_make(OWNER_PURGE, r->question);
     e->u.info.range = ring_range(w->ring, r->partition);
+    e->u.info.feeds = w->floors->feeds;
     if (!ring_row(w->ring, r->partition) && e->u.info.range.last - e->u.info.range.first < zone)
         e->u.info.range =
             (struct store_range){e->u.info.range.first & ~zone, e->u.info.range.first | zone};
@@ -179,9 +185,11 @@ static bool is_worth_it(const struct worker *w, const struct purge_round *r,
                         const struct store_info *info)
 {
     const struct purge_turn *turn = &w->purge->turns[r->partition];
+    struct purge_floor floor = purge_next_floor(w, r->partition);
 
-    return has_expired_due(turn, info, purge_next_floor(w, r->partition).expiry_ms) ||
-           (!r->opens_only && has_tombstones_due(turn, info));
+    return has_expired_due(turn, info, floor.expiry_ms) ||
+           (!r->opens_only && has_tombstones_due(turn, info)) ||
+           (!r->opens_only && floor_step_is_due(w, r->partition, floor.hlc));
 }
 
 static void hasten_turn(struct worker *w, struct purge_turn *turn)
@@ -212,7 +220,7 @@ static void take_info(struct worker *w, struct purge_round *r, const struct stor
         turn->pressed = turn->pressed && is_on_full_node(w, r->partition);
     else if (purge_round_holds(w, r) && clock_ran_for(&w->clock, w->now_ms, age_ms) &&
              w->wall_ms > age_ms)
-        purge_round_open(w, r);
+        purge_round_open(w, r, purge_next_floor(w, r->partition));
 }
 
 void purge_recv_info(struct worker *w, const struct event *in)
@@ -228,6 +236,64 @@ void purge_recv_info(struct worker *w, const struct event *in)
     if (!in->u.info.error)
         take_info(w, r, &in->u.info.info);
     purge_note_due(w);
+}
+
+/* ---- settling rounds ----------------------------------------------------------------------- */
+
+static uint64_t settle_ms(const struct purge *pu)
+{
+    return pu->age_ms < PURGE_SETTLE_MS ? pu->age_ms : PURGE_SETTLE_MS;
+}
+
+/* A floor that would rise by little is left as it is, however often rings come. */
+static bool wants_settling(const struct worker *w, uint32_t partition, uint64_t hlc)
+{
+    const struct floor *f = floor_of(w, partition);
+    uint64_t settled = floor_settled(w, partition), rise_ms;
+
+    if (!f || hlc <= settled || !floor_has_feed(w, partition))
+        return false;
+    rise_ms = version_wall_ms(hlc - settled);
+    return rise_ms >= settle_ms(w->purge) / 2 &&
+           (f->fed > settled || rise_ms >= PURGE_IDLE_SETTLE_MS ||
+            rise_ms >= w->floors->keep_ms / PURGE_IDLE_SETTLE_PARTS);
+}
+
+static void begin_pass(struct worker *w, bool hurries)
+{
+    struct purge *pu = w->purge;
+
+    pu->pass.n_left = pu->n;
+    pu->pass.begun_ms = w->now_ms;
+    pu->pass.look_ms = w->has_feed ? w->now_ms : UINT64_MAX;
+    pu->pass.hurries = hurries;
+}
+
+/* Begins the next settling round of the pass. The clock is needed as in take_info. */
+static void pass_go_on(struct worker *w, struct purge_round *r)
+{
+    struct purge *pu = w->purge;
+    uint64_t age_ms = settle_ms(pu), hlc;
+
+    if (!clock_ran_for(&w->clock, w->now_ms, age_ms) || w->wall_ms <= age_ms) {
+        pu->pass.look_ms = w->now_ms + PURGE_AGAIN_MS;
+        return;
+    }
+    hlc = version_hlc_from_ms(w->wall_ms - age_ms);
+    if (pu->pass.n_left == 0)
+        begin_pass(w, false);
+    while (pu->pass.n_left > 0) {
+        r->partition = pu->pass.cursor = (pu->pass.cursor + 1) % pu->n;
+        pu->pass.n_left--;
+        if (!wants_settling(w, r->partition, hlc) || is_under_way(pu, r->partition, true) ||
+            !may_begin(w, r) || r->opens_only)
+            continue;
+        r->drives = r->settles = true;
+        purge_round_open(w, r, (struct purge_floor){.hlc = hlc});
+        break;
+    }
+    pu->pass.look_ms = pu->pass.n_left > 0 ? w->now_ms + pause_ms(pu, age_ms, pu->pass.hurries)
+                                           : pu->pass.begun_ms + age_ms;
 }
 
 /* ---- what becomes runnable ----------------------------------------------------------------- */
@@ -248,8 +314,9 @@ static uint64_t round_due_ms(const struct purge_round *r)
 void purge_note_due(struct worker *w)
 {
     struct purge *pu = w->purge;
+    uint64_t look_ms = pu->pass.look_ms < pu->look_ms ? pu->pass.look_ms : pu->look_ms;
 
-    pu->due_ms = idle_round(pu) ? pu->look_ms : UINT64_MAX;
+    pu->due_ms = idle_round(pu) ? look_ms : UINT64_MAX;
     for (uint32_t i = 0; i < pu->n_rounds; i++) {
         uint64_t ms = round_due_ms(&pu->rounds[i]);
 
@@ -266,7 +333,10 @@ void purge_go_on(struct worker *w, struct effects *out)
         r++;
     if (r < end)
         purge_round_go_on(w, r, out);
-    else if ((r = idle_round(pu)) && pu->look_ms <= w->now_ms && next_turn(w, r))
+    else if ((r = idle_round(pu)) && pu->pass.look_ms <= w->now_ms &&
+             pu->pass.look_ms <= pu->look_ms)
+        pass_go_on(w, r);
+    else if (r && pu->look_ms <= w->now_ms && next_turn(w, r))
         ask_info(w, r, out);
     purge_note_due(w);
 }
@@ -296,13 +366,15 @@ static bool take_shape(struct worker *w, uint32_t n)
     free(pu->differs);
     pu->turns = NULL;
     pu->n = pu->n_shared = pu->cursor = 0;
-    pu->differs = calloc(PURGE_ROUNDS * n_leaves, sizeof *pu->differs);
+    pu->differs = calloc(2 * PURGE_ROUNDS * n_leaves, sizeof *pu->differs);
     if (!pu->differs)
         return false;
     pu->n_shared = n;
     pu->n_rounds = PURGE_ROUNDS;
-    for (uint32_t i = 0; i < pu->n_rounds; i++)
-        pu->rounds[i].differs = pu->differs + i * n_leaves;
+    for (uint32_t i = 0; i < pu->n_rounds; i++) {
+        pu->rounds[i].differs = pu->differs + 2 * i * n_leaves;
+        pu->rounds[i].left = pu->rounds[i].differs + n_leaves;
+    }
     return true;
 }
 
@@ -331,11 +403,15 @@ int purge_recv_ring(struct worker *w)
     uint32_t n_shared = wire_ring_n_shared(ring);
     bool afresh = pu->n_shared != n_shared || pu->n > ring->n_partitions;
 
-    if (pu->age_ms == 0 || (!afresh && pu->n == ring->n_partitions))
+    if (pu->age_ms == 0)
         return 0;
-    if ((afresh && !take_shape(w, n_shared)) || !add_turns(w, ring->n_partitions))
-        return -ERR_NO_MEMORY;
-    purge_room_changed(w);
+    if (afresh || pu->n != ring->n_partitions) {
+        if ((afresh && !take_shape(w, n_shared)) || !add_turns(w, ring->n_partitions))
+            return -ERR_NO_MEMORY;
+        purge_room_changed(w);
+    }
+    begin_pass(w, true);
+    purge_note_due(w);
     return 0;
 }
 

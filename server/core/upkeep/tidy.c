@@ -120,6 +120,7 @@ static void count(struct worker *w, struct effects *out)
     w->tidy->look_ms = UINT64_MAX;
     e->u.info.cookie = id_make(OWNER_TIDY, w->tidy->partition);
     e->u.info.range = ring_range(w->ring, w->tidy->partition);
+    e->u.info.feeds = (struct bucket_ids){0};
 }
 
 /* Wipes the partition, unless its slot has come back meanwhile. */

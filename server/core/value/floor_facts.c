@@ -4,6 +4,8 @@
  *   value    incarnation, opened, closed, sealed_for: 8 bytes each, most significant first
  *            From level 2 on, once a floor has a moment: the moments of opened and closed too
  *            From level 3 on, once it has promised a term: those, the term, and a bound of `high`
+ *            From level 5 on, once it has a kept floor: those, that floor, its `next`, and the same
+ *            two of the row's legacy
  *
  * A floor binds only the incarnation of the slot that it was written for, so a fact of another
  * incarnation counts as missing. The fact of the next incarnation overwrites it. This is safe
@@ -31,8 +33,11 @@ size_t floor_fact_pack(const struct floor_fact *fact, uint8_t out[FLOOR_FACT_BYT
 {
     const uint64_t numbers[] = {fact->incarnation,  fact->opened.hlc,       fact->closed.hlc,
                                 fact->sealed_for,   fact->opened.expiry_ms, fact->closed.expiry_ms,
-                                fact->promise.term, fact->promise.high};
-    size_t len = fact->promise.term                                 ? FLOOR_FACT_BYTES_MAX
+                                fact->promise.term, fact->promise.high,     fact->feed.hlc,
+                                fact->feed.next,    fact->legacy.hlc,       fact->legacy.next};
+    bool keeps = fact->feed.hlc || fact->feed.next || fact->legacy.hlc || fact->legacy.next;
+    size_t len = keeps                                              ? FLOOR_FACT_BYTES_MAX
+                 : fact->promise.term                               ? FLOOR_FACT_BYTES_PROMISED
                  : fact->opened.expiry_ms || fact->closed.expiry_ms ? FLOOR_FACT_BYTES_TIMED
                                                                     : FLOOR_FACT_BYTES;
 
@@ -52,7 +57,9 @@ static struct floor_fact unpack(struct slice bytes, uint32_t partition)
                                .opened = {numbers[1], numbers[4]},
                                .closed = {numbers[2], numbers[5]},
                                .sealed_for = numbers[3],
-                               .promise = {numbers[6], numbers[7]}};
+                               .promise = {numbers[6], numbers[7]},
+                               .feed = {numbers[8], numbers[9]},
+                               .legacy = {numbers[10], numbers[11]}};
 }
 
 /* Reads the partition's fact, of any incarnation. 1 if there is one, 0, or a negative error. */
@@ -65,7 +72,7 @@ static int read_any(struct store *store, uint32_t queue, uint32_t partition, str
     buf_init(&value);
     r = store->ops->meta_get(store, queue, floor_fact_name(partition, name), &value);
     if (r == 0 && value.len != FLOOR_FACT_BYTES && value.len != FLOOR_FACT_BYTES_TIMED &&
-        value.len != FLOOR_FACT_BYTES_MAX)
+        value.len != FLOOR_FACT_BYTES_PROMISED && value.len != FLOOR_FACT_BYTES_MAX)
         r = -ERR_CORRUPT;
     if (r == 0)
         *ret = unpack(buf_slice(&value), partition);

@@ -18,6 +18,8 @@ struct floor_fact {
     struct purge_floor opened, closed;
     uint64_t sealed_for; /* the incarnation that takes the slot over; 0: never sealed */
     struct promise promise;
+    struct kept_floor feed;
+    struct kept_floor legacy; /* of a row: the highest of earlier slots in it */
 };
 
 struct floor_facts {
@@ -25,10 +27,12 @@ struct floor_facts {
     size_t n;
 };
 
-/* A fact whose floors have no moment, one whose floors have, and one with a promise. */
+/* A fact whose floors have no moment, one whose floors have, one with a promise, and one with a
+ * kept floor. */
 #define FLOOR_FACT_BYTES 32u
 #define FLOOR_FACT_BYTES_TIMED 48u
-#define FLOOR_FACT_BYTES_MAX 64u
+#define FLOOR_FACT_BYTES_PROMISED 64u
+#define FLOOR_FACT_BYTES_MAX 96u
 
 /* Writes the name of a partition's fact to out: at most STORE_META_NAME_MAX bytes. */
 struct slice floor_fact_name(uint32_t partition, char out[STORE_META_NAME_MAX + 1]);

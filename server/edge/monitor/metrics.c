@@ -102,6 +102,20 @@ static void write_times(struct prometheus *p, const struct node *n, uint32_t ver
     prom_series(p, "_count{verb=\"%s\"} %" PRIu64, label, count);
 }
 
+static void write_unsettled(struct prometheus *p, const struct node *n)
+{
+    uint64_t most_ms = 0;
+
+    for (uint32_t i = 0; i < n->n_workers; i++) {
+        uint64_t ms = meter_get(&n->workers[i]->meters.unsettled_ms);
+
+        most_ms = ms > most_ms ? ms : most_ms;
+    }
+    prom_real(p, METRIC_GAUGE, "quoit_feed_unsettled_seconds",
+              "Age of the oldest settled floor among this node's partitions with a feed.",
+              (double)most_ms / 1e3);
+}
+
 static void write_requests(struct prometheus *p, const struct control *c)
 {
     const struct node *n = c->node;
@@ -122,6 +136,7 @@ static void write_requests(struct prometheus *p, const struct control *c)
                "Most connections of clients; more are refused.", n->clients_max);
     METER_FIGURES(OF_WORKERS)
     WORKER_REPLICA_FIGURES(OF_WORKERS)
+    write_unsettled(p, n);
     prom_gauge(p, "quoit_clock_off",
                "1 while this node's clock is off, so that it stamps no write.",
                (c->load.now.flags & LOAD_CLOCK) != 0);

@@ -135,6 +135,7 @@ void meter_set_core(struct meters *m, const struct worker_stats *stats)
     uint64_t node = waits->longest_node < LIMIT_NODES_MAX ? waits->longest_node + 1 : 0;
 
     WORKER_FIGURES(COPY)
+    meter_set(&m->unsettled_ms, stats->unsettled_ms);
     for (uint32_t i = 0; i < STRONG_WAITS; i++)
         meter_set(&m->waiting[i], waits->n_waiting[i]);
     meter_set(&m->longest,

@@ -17,6 +17,7 @@
  * gone is dropped: the core learns of that by itself.
  */
 #include "proto/err.h"
+#include "server/core/seam/counted.h"
 #include "server/edge/worker/client.h"
 #include "server/edge/worker/worker_loop.h"
 #include <assert.h>
@@ -431,7 +432,7 @@ static void run_info(struct worker_loop *wl, const struct effect *e)
 {
     struct store *s = wl->node->store;
     struct store_info info = {0};
-    int error = s->ops->vnode_info(s, wl->index, e->u.info.range, &info);
+    int error = counted_read(s, wl->index, e->u.info.range, e->u.info.feeds, &info);
     struct done *done = dones_add(&wl->dones, EVENT_INFO);
 
     wl->read = true;

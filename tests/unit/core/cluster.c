@@ -5,6 +5,7 @@
  */
 #include "tests/unit/core/cluster.h"
 #include "proto/level.h"
+#include "server/core/seam/counted.h"
 #include "server/core/value/buckets.h"
 #include "server/core/value/floor_facts.h"
 
@@ -174,7 +175,7 @@ static void read_info(struct cluster *c, uint32_t node, const struct effect *e)
     struct store *s = c->stores[node];
 
     in.u.info.cookie = e->u.info.cookie;
-    in.u.info.error = s->ops->vnode_info(s, 0, e->u.info.range, &in.u.info.info);
+    in.u.info.error = counted_read(s, 0, e->u.info.range, e->u.info.feeds, &in.u.info.info);
     before_read(c, node, e->type, e->u.info.cookie);
     cluster_step(c, node, &in);
 }

@@ -29,8 +29,8 @@ struct round {
     struct cluster *c;
     uint32_t p;
     struct ring_entry entry;
-    uint32_t n_asked[PURGE_CLOSE + 1]; /* of other nodes */
-    uint64_t floor;                    /* last asked for */
+    uint32_t n_asked[PURGE_SETTLE + 1]; /* of other nodes */
+    uint64_t floor;                     /* last asked for */
     struct round_fault faults[2];
     void (*on_question)(struct round *r, enum wire_purge_step step);
     uint32_t n_written; /* by on_question */

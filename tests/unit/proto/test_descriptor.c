@@ -217,7 +217,8 @@ static void field_numbers_never_change(void **state)
                    {"from", 4}, {"to", 5}, {"begun", 6}, {"why", 7}, {"interval", 8});
     ASSERT_NUMBERS(quoit__peer__fill__descriptor, {"step", 1}, {"incarnation", 2});
     ASSERT_NUMBERS(quoit__peer__fill_reply__descriptor, {"opened", 1}, {"closed", 2}, {"sealed", 3},
-                   {"opened_expiry_ms", 4}, {"closed_expiry_ms", 5});
+                   {"opened_expiry_ms", 4}, {"closed_expiry_ms", 5}, {"settled", 6}, {"kept", 7},
+                   {"next_kept", 8});
     ASSERT_NUMBERS(quoit__peer__filling__descriptor, {"incarnation", 1}, {"phase", 2});
     ASSERT_NUMBERS(quoit__peer__report__descriptor, {"fillings", 1});
     ASSERT_NUMBERS(quoit__peer__report_reply__descriptor, {"seal_ms", 1});
@@ -248,21 +249,21 @@ static void field_numbers_never_change(void **state)
     ASSERT_NUMBERS(quoit__peer__ring_patch__descriptor, {"from", 1}, {"from_hash", 2},
                    {"patch", 3});
     ASSERT_NUMBERS(quoit__peer__purge__descriptor, {"step", 1}, {"floor", 2}, {"leaves", 3},
-                   {"floor_expiry_ms", 4}, {"low", 5}, {"high", 6});
+                   {"floor_expiry_ms", 4}, {"low", 5}, {"high", 6}, {"kept", 7}, {"next_kept", 8});
     ASSERT_NUMBERS(quoit__peer__sum__descriptor, {"low", 1}, {"digest", 2});
     ASSERT_NUMBERS(quoit__peer__pass__descriptor, {"record", 1});
     ASSERT_NUMBERS(quoit__peer__purge_reply__descriptor, {"entered", 1}, {"digests", 2});
     ASSERT_NUMBERS(quoit__peer__compare__descriptor, {"slot", 1}, {"digest", 2}, {"bits", 3},
                    {"arcs", 4}, {"salt", 5}, {"closed", 6}, {"filling", 7}, {"closed_expiry_ms", 8},
-                   {"low", 9}, {"high", 10});
+                   {"low", 9}, {"high", 10}, {"settled", 11}, {"kept", 12}, {"next_kept", 13});
     ASSERT_NUMBERS(quoit__peer__compare_reply__descriptor, {"digest", 1}, {"parts", 2},
                    {"later", 3}, {"closed", 4}, {"closed_expiry_ms", 5}, {"promised", 6},
-                   {"high", 7}, {"sums", 8});
+                   {"high", 7}, {"sums", 8}, {"settled", 9}, {"kept", 10}, {"next_kept", 11});
     ASSERT_NUMBERS(quoit__peer__pull__descriptor, {"slot", 1}, {"quiet_ms", 2}, {"leaves", 3},
                    {"after", 4}, {"until", 5}, {"known", 6}, {"filling", 7}, {"bytes_max", 8},
                    {"deletions", 9}, {"low", 10}, {"high", 11});
     ASSERT_NUMBERS(quoit__peer__pull_reply__descriptor, {"records", 1}, {"cursor", 2}, {"young", 3},
-                   {"client_ms", 4}, {"damaged", 5});
+                   {"client_ms", 4}, {"damaged", 5}, {"kept", 6});
     ASSERT_NUMBERS(quoit__peer__replica__descriptor, {"partition", 1}, {"slot", 2},
                    {"incarnation", 3}, {"fence", 4});
     ASSERT_NUMBERS(quoit__peer__gossip__descriptor, {"kind", 1}, {"number", 2}, {"target", 3},
