@@ -308,6 +308,8 @@ static void purge_some(struct twins *t)
     struct store_purge what = {.closed = {below(t, 70), below(t, MOMENT_MAX)}};
 
     what.opened = purge_floor_max(what.closed, (struct purge_floor){below(t, 90), below(t, 70)});
+    what.feeds = (struct bucket_ids){ids + 2 * (what.opened.hlc % 3), what.closed.hlc % 2};
+    what.kept = what.opened.expiry_ms % 90;
     end_wake_up(t);
     if (below(t, 7) == 0) {
         rig_reopen(&t->mem);

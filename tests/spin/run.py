@@ -347,6 +347,22 @@ RUNS = [
     ("mistake: a forgotten outcome is told as not done", "txn",
      ["CASE=8", "SWEEP", "BUG_FORGOTTEN_IS_NO"], False),
     ("mistake: the careful pass keeps no order", "txn", ["CASE=1", "LIVE", "BUG_ANY_ORDER"], False),
+    ("a reader of a feed loses no change", "feed", [], True),
+    ("a feed is turned on, and slots learn of it one by one", "feed", ["TURN_ON"], True),
+    ("reached: a token above a purged delete", "feed", ["REACH"], False),
+    ("mistake: a token rises to the opened floor", "feed", ["BUG_TOKEN_OPENED"], False),
+    ("mistake: a restart settles at the opened floor", "feed", ["BUG_RESTART_OPENED"], False),
+    ("mistake: a token rises before the keys are read", "feed", ["BUG_TOKEN_EARLY"], False),
+    ("mistake: the position is taken after the catch-up", "feed", ["BUG_PLACE_LATE"], False),
+    ("mistake: a catch-up without the followed slot", "feed", ["BUG_PAGE_OTHERS"], False),
+    ("mistake: a catch-up from the followed slot alone", "feed", ["BUG_PAGE_ALONE"], False),
+    ("mistake: a key is read without the followed slot", "feed", ["BUG_GET_OTHERS"], False),
+    ("mistake: a key is read from the followed slot alone", "feed", ["BUG_NO_GET"], False),
+    ("mistake: repairs are not in the journal", "feed", ["BUG_NO_REPAIR_NOTE"], False),
+    ("mistake: a reader goes on in a lost journal", "feed", ["BUG_NO_BREAK"], False),
+    ("mistake: a token below the kept floor is served", "feed", ["BUG_NO_HORIZON"], False),
+    ("mistake: a driver closes behind a slot's ring", "feed", ["TURN_ON", "BUG_OLD_DRIVER"], False),
+    ("mistake: a slot closes behind the driver's ring", "feed", ["TURN_ON", "BUG_OLD_SLOT"], False),
 ]
 
 LARGE_RUNS = [
@@ -376,7 +392,7 @@ def effort(model, holds, is_large):
     """(options for gcc, for the search). For a short search the compiler's time counts most."""
     if is_large or model in ("purge", "voters", "stamps", "owners"):
         return ["-O2", "-DCOLLAPSE"], ["-w24"]
-    if model.startswith("split"):  # millions of small states
+    if model.startswith("split") or model == "feed":  # millions of small states
         return ["-O2" if holds else "-O1", "-DNOREDUCE"], ["-w24"]
     return ["-O1" if holds else "-O0", "-DNOREDUCE"], ["-w22"]
 

@@ -531,6 +531,18 @@ uint32_t cluster_create_strong(struct cluster *c, const char *name, uint64_t ttl
     return change_buckets(c, BUCKET_CREATE, bucket);
 }
 
+void cluster_set_feed(struct cluster *c, uint32_t bucket, uint64_t keep_ms)
+{
+    struct bucket ordered;
+
+    cluster_set_level(c, LEVEL_FEED);
+    ordered =
+        wire_ring_bucket(ring_wire(c->ring), (size_t)buckets_find(ring_wire(c->ring), bucket));
+    ordered.feed = ring_epoch(c->ring);
+    ordered.feed_ms = keep_ms;
+    change_buckets(c, BUCKET_SET_FEED, ordered);
+}
+
 static void *copy_of(const void *from, size_t bytes)
 {
     void *copy = malloc(bytes);

@@ -127,6 +127,8 @@ uint32_t cluster_order_bucket(struct cluster *c, enum wire_bucket_order order, c
                               uint64_t ttl_ms);
 /* The next epochs in c->ring: level 3, and a new strong bucket. Returns its id. */
 uint32_t cluster_create_strong(struct cluster *c, const char *name, uint64_t ttl_ms);
+/* The next epochs in c->ring: level 5, and the bucket's feed with this keep time; 0: none. */
+void cluster_set_feed(struct cluster *c, uint32_t bucket, uint64_t keep_ms);
 /* Any other, as c->ring. */
 void cluster_set_ring(struct cluster *c, const struct wire_ring *wire);
 /* c->ring, with the facts of slots that are new in it. */

@@ -107,6 +107,30 @@ static void a_promise_follows_the_floors_and_their_moments(void **state)
     cluster_free(c);
 }
 
+static void only_a_kept_floor_makes_a_fact_longer_still(void **state)
+{
+    struct floor_fact fact = {.incarnation = 9, .opened = {7, 3}, .promise = {5, 6}};
+    struct floor_fact read = {.partition = 3, .incarnation = 9};
+    char name[STORE_META_NAME_MAX + 1];
+    uint8_t shorter[FLOOR_FACT_BYTES_MAX], bytes[FLOOR_FACT_BYTES_MAX];
+    struct cluster *c = cluster_new(NULL);
+
+    assert_int_equal(floor_fact_pack(&fact, shorter), 64);
+    fact.feed = (struct kept_floor){1, 2};
+    fact.legacy = (struct kept_floor){3, 4};
+    assert_int_equal(floor_fact_pack(&fact, bytes), 96);
+    assert_memory_equal(bytes, shorter, 64);
+    assert_memory_equal(bytes + 64,
+                        "\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0\2\0\0\0\0\0\0\0\3\0\0\0\0\0\0\0\4", 32);
+    put_fact(c->stores[0], floor_fact_name(3, name), slice_of(bytes, 96));
+    assert_int_equal(floor_fact_read(c->stores[0], 0, &read), 1);
+    assert_true(read.feed.hlc == 1 && read.feed.next == 2);
+    assert_true(read.legacy.hlc == 3 && read.legacy.next == 4);
+    assert_int_equal(floor_fact_pack(&(struct floor_fact){.feed.next = 1}, bytes), 96);
+    assert_int_equal(floor_fact_pack(&(struct floor_fact){.legacy.next = 1}, bytes), 96);
+    cluster_free(c);
+}
+
 static void a_fact_of_another_length_is_corrupt(void **state)
 {
     struct cluster *c = cluster_new(NULL);
@@ -119,7 +143,7 @@ static void a_fact_of_another_length_is_corrupt(void **state)
     ring_lookup(c->ring, 3, &entry);
     fact.incarnation = entry.slots[ring_entry_slot(&entry, 0)].incarnation;
     for (size_t len = 0; len <= FLOOR_FACT_BYTES_MAX + 1; len++) {
-        bool right = len == 32 || len == 48 || len == 64;
+        bool right = len == 32 || len == 48 || len == 64 || len == 96;
 
         floor_fact_pack(&(struct floor_fact){.incarnation = fact.incarnation}, bytes);
         put_fact(c->stores[0], floor_fact_name(3, name), slice_of(bytes, len));
@@ -187,6 +211,7 @@ int main(void)
         cmocka_unit_test(facts_are_read_as_they_were_written),
         cmocka_unit_test(only_a_moment_makes_a_fact_longer),
         cmocka_unit_test(a_promise_follows_the_floors_and_their_moments),
+        cmocka_unit_test(only_a_kept_floor_makes_a_fact_longer_still),
         cmocka_unit_test(a_fact_of_another_length_is_corrupt),
         cmocka_unit_test(facts_of_own_slots_are_read),
     };

@@ -5,7 +5,8 @@
 static void floors_and_dropped_ids_decide(void **state)
 {
     static const uint32_t ids[] = {5, 6};
-    static const struct store_purge what = {{100, 10}, {200, 20}, {ids, 1}};
+    static const struct store_purge what = {
+        .closed = {100, 10}, .opened = {200, 20}, .dropped = {ids, 1}};
     static const struct {
         struct state s;
         enum fate want;
@@ -27,6 +28,27 @@ static void floors_and_dropped_ids_decide(void **state)
         for (uint32_t bucket = 4; bucket <= 7; bucket++)
             assert_int_equal(fate_of(&what, bucket, &cases[i].s),
                              bucket == 5 || bucket == 6 ? FATE_REMOVED : cases[i].want);
+}
+
+static void a_feed_keeps_headers_above_the_lower_of_two_floors(void **state)
+{
+    static const uint32_t ids[] = {5, 5};
+    struct store_purge what = {
+        .closed = {100, 10}, .opened = {200, 20}, .feeds = {ids, 1}, .kept = 50};
+
+    assert_int_equal(fate_of(&what, 5, &(struct state){.version.hlc = 50, .deleted = true}),
+                     FATE_REMOVED);
+    assert_int_equal(fate_of(&what, 5, &(struct state){.version.hlc = 51, .deleted = true}),
+                     FATE_STAYS);
+    assert_int_equal(fate_of(&what, 4, &(struct state){.version.hlc = 51, .deleted = true}),
+                     FATE_REMOVED);
+    assert_int_equal(fate_of(&what, 5, &(struct state){.version.hlc = 50, .expires_ms = 10}),
+                     FATE_REMOVED);
+    assert_int_equal(fate_of(&what, 5, &(struct state){.version.hlc = 51, .expires_ms = 10}),
+                     FATE_HOLLOW);
+    what.kept = 150;
+    assert_int_equal(fate_of(&what, 5, &(struct state){.version.hlc = 101, .deleted = true}),
+                     FATE_STAYS);
 }
 
 static void a_floor_without_a_moment_forgets_no_value(void **state)
@@ -89,6 +111,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(floors_and_dropped_ids_decide),
+        cmocka_unit_test(a_feed_keeps_headers_above_the_lower_of_two_floors),
         cmocka_unit_test(a_floor_without_a_moment_forgets_no_value),
         cmocka_unit_test(the_estimate_errs_early_by_half_at_most),
         cmocka_unit_test(any_moment_has_a_bin),
