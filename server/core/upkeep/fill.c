@@ -297,14 +297,15 @@ static bool take_floors(struct worker *w, const struct fill *f, const struct wir
     struct floor *floor = floor_of(w, f->partition);
     struct purge_floor opened = msg->u.fill_reply.opened, closed = msg->u.fill_reply.closed;
     bool news = floor && !(purge_floor_covers(floor->opened, opened) &&
-                           purge_floor_covers(floor->closed, closed));
+                           purge_floor_covers(floor->closed, closed) &&
+                           kept_floor_covers(floor->feed, msg->u.fill_reply.kept));
 
     if (news) {
         floor->opened = purge_floor_max(floor->opened, opened);
         floor->closed = purge_floor_max(floor->closed, closed);
+        floor->feed = kept_floor_max(floor->feed, msg->u.fill_reply.kept);
     }
     floor_settle(w, f->partition, msg->u.fill_reply.settled);
-    floor_keep(w, f->partition, msg->u.fill_reply.kept); /* comparisons wait until it is durable */
     return news;
 }
 

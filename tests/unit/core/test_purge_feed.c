@@ -125,9 +125,9 @@ static void only_a_partition_that_is_written_settles_each_period(void **state)
     cluster_pass(r.c, 3 * AGE_MS);
     assert_int_equal(n_settled(&r), n);
     put_key(&r, 0);
-    written = round_hlc(&r, 0);
+    written = r.c->answer.version.hlc;
     cluster_pass(r.c, 4 * AGE_MS);
-    assert_true(settled(&r, 2) > written);
+    assert_true(settled(&r, 2) >= written);
     assert_in_range(n_settled(&r), n + 1, n + 2);
     n = n_settled(&r);
     jump(&r, KEEP_MS / PURGE_IDLE_SETTLE_PARTS);
@@ -524,6 +524,7 @@ static void a_fill_takes_kept_tombstones_and_both_floors(void **state)
 }
 
 static enum wire_peer_type held_type;
+static uint32_t held_from;
 
 /* Holds the first such message, and loses all comparisons after it. */
 static enum cluster_fate hold_first(struct cluster *c, uint32_t from, uint32_t to,
@@ -533,11 +534,11 @@ static enum cluster_fate hold_first(struct cluster *c, uint32_t from, uint32_t t
 
     if (*has_held)
         return msg->type == PEER_COMPARE ? CLUSTER_LOSE : CLUSTER_CARRY;
-    *has_held = msg->type == held_type && msg->replica.partition == 0;
+    *has_held = msg->type == held_type && from == held_from && msg->replica.partition == 0;
     return *has_held ? CLUSTER_HOLD : CLUSTER_CARRY;
 }
 
-static void a_fill_learns_of_a_step_from_the_reply_that_lacks_the_tombstone(void **state)
+static void a_fill_learns_of_a_step_from_any_reply(void **state)
 {
     for (uint32_t pulls = 0; pulls < 2; pulls++) {
         struct scene s = scene_new();
@@ -545,11 +546,13 @@ static void a_fill_learns_of_a_step_from_the_reply_that_lacks_the_tombstone(void
         bool has_held = false;
 
         held_type = pulls ? PEER_PULL : PEER_COMPARE;
+        held_from = s.to;
         s.c->ctx = &has_held;
         s.c->fate = hold_first;
         begin_step(s.c, STEP_MOVE, s.slot, s.to, MOVED);
         cluster_publish_all(s.c);
-        cluster_pass(s.c, 200);
+        for (uint32_t i = 0; i < 1000 && !has_held; i++)
+            cluster_pass(s.c, CLUSTER_TICK_MS);
         assert_true(has_held);
         ask_source(&s, PURGE_CLOSE, hlc - 1, hlc - 1);
         cluster_release(s.c);
@@ -593,7 +596,7 @@ int main(void)
         cmocka_unit_test(a_slot_that_missed_a_step_learns_it_and_holds_up_no_round),
         cmocka_unit_test(no_slot_forgets_what_another_s_feed_keeps),
         cmocka_unit_test(a_fill_takes_kept_tombstones_and_both_floors),
-        cmocka_unit_test(a_fill_learns_of_a_step_from_the_reply_that_lacks_the_tombstone),
+        cmocka_unit_test(a_fill_learns_of_a_step_from_any_reply),
         cmocka_unit_test(a_fill_takes_no_closed_floor_from_a_newer_ring),
     };
 
