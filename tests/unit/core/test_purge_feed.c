@@ -525,6 +525,7 @@ static void a_fill_takes_kept_tombstones_and_both_floors(void **state)
 
 static enum wire_peer_type held_type;
 static uint32_t held_from;
+static uint64_t held_id;
 
 /* Holds the first such message, and loses all comparisons after it. */
 static enum cluster_fate hold_first(struct cluster *c, uint32_t from, uint32_t to,
@@ -533,7 +534,8 @@ static enum cluster_fate hold_first(struct cluster *c, uint32_t from, uint32_t t
     bool *has_held = c->ctx;
 
     if (*has_held)
-        return msg->type == PEER_COMPARE ? CLUSTER_LOSE : CLUSTER_CARRY;
+        return msg->type == PEER_COMPARE && msg->id != held_id ? CLUSTER_LOSE : CLUSTER_CARRY;
+    held_id = msg->id;
     *has_held = msg->type == held_type && from == held_from && msg->replica.partition == 0;
     return *has_held ? CLUSTER_HOLD : CLUSTER_CARRY;
 }
