@@ -97,6 +97,14 @@ static void print_names(const struct wire_ring *ring)
     }
 }
 
+static bool has_feed(const struct wire_ring *ring)
+{
+    for (size_t i = 0; i < ring->n_buckets; i++)
+        if (wire_ring_bucket(ring, i).feed)
+            return true;
+    return false;
+}
+
 static void print_plan(const struct disk *d, const struct register_recovery *r)
 {
     printf("Changes of this cluster are decided by a majority of ");
@@ -122,6 +130,8 @@ static void print_plan(const struct disk *d, const struct register_recovery *r)
     if (r->before.n_rows > 0)
         printf("  Tags and pins that they changed are as before, and so are partitions that they\n"
                "  dropped or opened: check them afterwards with `quoit admin partitions`.\n");
+    if (has_feed(&r->before))
+        printf("  All feeds get new ids: watches begin anew, and the next backup is a full one.\n");
     printf("\n");
 }
 

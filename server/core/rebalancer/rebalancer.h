@@ -18,7 +18,8 @@
  *   level      An operator raises the level of the cluster (proto/level.h). All members mark their
  *              directories with the new level; then a ring records it.
  *   opening    Partitions that were opened take writes once all workers of all members have their
- *              ring. The driver asks the members, and then proposes a ring that says so.
+ *              ring. The driver asks the members, and then proposes a ring that says so. The
+ *              pause of a bucket waits in the same way.
  *   steward    The driver runs its rounds (../steward/steward.h), and drives its steps like a
  *              job's.
  *

@@ -527,10 +527,6 @@ static void take_bucket(struct control *c, const struct asked *asked)
 
     if (!c->serving)
         question_refuse(c, asked->letter, ERR_NOT_READY, (struct slice){0});
-    else if (req->order == BUCKET_SET_FEED && req->bucket.feed_ms && !c->node->config.purge_age_ms)
-        question_refuse(c, asked->letter, ERR_REFUSED,
-                        slice_str("a feed needs purge rounds, and this node runs without them: "
-                                  "start all nodes with a --purge-age above 0"));
     else if (req->order == BUCKET_LIST ||
              (req->order == BUCKET_FIND &&
               wire_ring_find_bucket(ring_wire(c->decided), req->bucket.name) >= 0))

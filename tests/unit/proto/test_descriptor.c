@@ -53,7 +53,7 @@ static void no_message_is_recursive(void **state)
     assert_true(n_request >= 7);
     assert_true(n_response >= 7);
     assert_true(n_peer >= 10);
-    assert_int_equal(n_ring, 6);
+    assert_int_equal(n_ring, 7);
 }
 
 /* The walk finds a cycle where there is one: a message of our own making that holds itself. */
@@ -106,7 +106,7 @@ static void repeated_fields_are_the_known_ones(void **state)
     assert_int_equal(count_repeated(&quoit__status_result__descriptor), 8);
     assert_int_equal(count_repeated(&quoit__bucket_result__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__bucket_request__descriptor), 0);
-    assert_int_equal(count_repeated(&quoit__bucket__descriptor), 0);
+    assert_int_equal(count_repeated(&quoit__bucket__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__range_request__descriptor), 0);
     assert_int_equal(count_repeated(&quoit__member_status__descriptor), 0);
     assert_int_equal(count_repeated(&quoit__peer__scan_reply__descriptor), 1);
@@ -161,8 +161,8 @@ static void field_numbers_never_change(void **state)
                    {"plan", 16}, {"job", 17}, {"upgrade", 18}, {"timed_put", 19},
                    {"bucket_scan", 20}, {"bucket", 21}, {"range", 22}, {"stamped_delete", 23},
                    {"update", 24}, {"login", 25}, {"access", 26}, {"join", 27}, {"map", 28},
-                   {"select", 30}, {"trace_id", 7}, {"activity", 31}, {"txn", 32}, {"catch_up", 33},
-                   {"changes", 34});
+                   {"select", 30}, {"trace_id", 7}, {"activity", 31}, {"txn", 32}, {"retired", 40},
+                   {"catch_up", 33}, {"changes", 34});
     ASSERT_NUMBERS(quoit__response__descriptor, {"id", 1}, {"ring_epoch", 2}, {"hlc", 3},
                    {"error", 4}, {"now", 5}, {"hello", 8}, {"ping", 9}, {"get", 10}, {"write", 11},
                    {"scan", 12}, {"ring", 13}, {"status", 14}, {"plan", 15}, {"job", 16},
@@ -302,9 +302,12 @@ static void field_numbers_of_buckets_and_moments_never_change(void **state)
     ASSERT_NUMBERS(quoit__record__descriptor, {"key", 1}, {"version", 2}, {"value", 3},
                    {"expires_ms", 4}, {"deleted", 5});
     ASSERT_NUMBERS(quoit__bucket__descriptor, {"id", 1}, {"name", 2}, {"kind", 3}, {"ttl_ms", 4},
-                   {"policy", 5}, {"feed", 6}, {"feed_ms", 7});
+                   {"policy", 5}, {"feed", 6}, {"feed_ms", 7}, {"pause", 8}, {"formers", 9},
+                   {"switched", 10});
+    ASSERT_NUMBERS(quoit__pause__descriptor, {"epoch", 1}, {"copy", 2}, {"is_reached", 3},
+                   {"since_ms", 4});
     ASSERT_NUMBERS(quoit__bucket_request__descriptor, {"order", 1}, {"bucket", 2}, {"layout", 3},
-                   {"sets", 4});
+                   {"sets", 4}, {"copy", 5}, {"pause", 6});
     ASSERT_NUMBERS(quoit__bucket_result__descriptor, {"epoch", 1}, {"buckets", 2}, {"warning", 3});
     ASSERT_NUMBERS(quoit__bucket_status__descriptor, {"bucket", 1}, {"n_records", 2},
                    {"n_bytes", 3});

@@ -164,7 +164,7 @@ static void orders_of_a_later_version_are_unsupported(void **state)
     assert_int_equal(request.u.bucket.bucket.kind, BUCKET_STRONG);
     assert_int_equal(send_order(BUCKET_CREATE, (struct bucket){.name = name, .kind = 2}),
                      -ERR_UNSUPPORTED);
-    assert_int_equal(read_request(BYTES("\xaa\x01\x02\x08\x07")), -ERR_UNSUPPORTED); /* order 7 */
+    assert_int_equal(read_request(BYTES("\xaa\x01\x02\x08\x7f")), -ERR_UNSUPPORTED); /* order 127 */
     /* bucket { CREATE, bucket { name "a" } }, then with one more field */
     assert_int_equal(read_request(BYTES("\xaa\x01\x07\x08\x02\x12\x03\x12\x01\x61")), 0);
     assert_int_equal(read_request(BYTES("\xaa\x01\x0a\x08\x02\x12\x06\x12\x01\x61" ADDED)),
