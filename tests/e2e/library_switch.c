@@ -197,6 +197,50 @@ static void scans(void)
     quoit_free(q);
 }
 
+struct doubling {
+    uint32_t old, copy;
+    int n_runs;
+};
+
+/* The switch comes between its first read and its commit. */
+static int double_it(struct quoit_tx *tx, void *ctx)
+{
+    struct quoit_update add = {.size = sizeof(add), .kind = QUOIT_UPDATE_ADD};
+    struct doubling *d = ctx;
+
+    CHECK(quoit_tx_get(tx, "n", 1, NULL, &r) == 0 && r.value_len == 1);
+    add.amount = *(const char *)r.value - '0';
+    if (d->n_runs++ == 0)
+        exchange(d->old, d->copy, pause_for(d->old, d->copy));
+    return quoit_tx_update(tx, "n", 1, &add, NULL);
+}
+
+static void composed(void)
+{
+    struct doubling d = {.old = create("locks", QUOIT_BUCKET_STRONG, QUOIT_SCHEME_SHARED),
+                         .copy = create("locks2", QUOIT_BUCKET_STRONG, QUOIT_SCHEME_RANGE)};
+    struct quoit *holder = new_handle(false), *q = new_handle(false), *late = new_handle(true);
+    struct quoit_record keys[] = {{.key = "n", .key_len = 1}, {.key = "lock", .key_len = 4}};
+    struct quoit_many many = {.size = sizeof(many)};
+    struct quoit_lease *lease;
+
+    put(admin, d.old, "n", "1");
+    put(admin, d.copy, "n", "2");
+    CHECK(quoit_lease_new(holder, "lock", 4, 10 * PATIENT_MS, IN(d.old), &lease) == 0);
+    CHECK(quoit_lease_take(lease, 0, NULL, NULL, &r) == 0);
+    CHECK(quoit_get(q, "lock", 4, IN(d.old), &r) == 0);
+    CHECK(quoit_put(admin, "lock", 4, r.value, r.value_len, IN(d.copy), &r) == 0);
+    CHECK(quoit_transact(q, double_it, &d, NULL, IN(d.old), &r) == 0);
+    CHECK(d.n_runs == 2 && holds(admin, d.copy, "n", "4"));
+    CHECK(quoit_lease_renew(lease, &r) == 0 && quoit_lease_release(lease, &r) == 0);
+    CHECK(quoit_get_many(late, keys, 2, IN(d.old), &many) == 0);
+    CHECK(many.results[0].code == 0 && many.results[1].code == QUOIT_NOT_FOUND);
+    quoit_lease_free(lease);
+    quoit_free(holder);
+    quoit_free(q);
+    quoit_free(late);
+}
+
 struct writer {
     pthread_t thread;
     uint32_t bucket;
@@ -276,7 +320,8 @@ int main(int argc, char **argv)
     static const struct {
         const char *name;
         void (*run)(void);
-    } cases[] = {{"schemes", schemes}, {"scans", scans}, {"counter", counter}};
+    } cases[] = {
+        {"schemes", schemes}, {"scans", scans}, {"composed", composed}, {"counter", counter}};
     char first[256];
     size_t i = 0;
 

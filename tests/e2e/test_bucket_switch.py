@@ -105,6 +105,10 @@ def a_scan_does_not_go_on_in_the_copy(c):
     run_library(c, "scans")
 
 
+def leases_transactions_and_many_keys_go_on_in_the_copy(c):
+    run_library(c, "composed")
+
+
 def no_acknowledged_add_is_lost_or_doubled_over_switches_back_and_forth(c):
     run_library(c, "counter")
 
@@ -159,6 +163,7 @@ def a_pause_that_lasts_is_told_and_ended_while_a_node_is_down(c):
 
 TESTS = [a_feed_is_turned_on_changed_and_turned_off, a_wrong_keep_time_is_refused,
          an_id_follows_its_name_into_another_scheme_and_kind, a_scan_does_not_go_on_in_the_copy,
+         leases_transactions_and_many_keys_go_on_in_the_copy,
          no_acknowledged_add_is_lost_or_doubled_over_switches_back_and_forth,
          the_retired_bucket_is_used_by_its_new_name, rights_go_with_the_name,
          a_pause_that_lasts_is_told_and_ended_while_a_node_is_down]
