@@ -37,6 +37,7 @@ while [ $# -gt 0 ]; do
                 ::*) group=$1 ;;
                 admin::*) verb=$1 ;;
                 admin:bucket:show | admin:bucket:set | admin:bucket:drop) verb=bucket-named ;;
+                admin:bucket:copy | admin:bucket:resume) verb=bucket-named ;;
                 admin:bucket:* | admin:bucket-named:*) exit 0 ;;
                 admin:partitions:show | admin:partitions:pin) verb=bucket-named ;;
                 admin:partitions:split | admin:partitions:merge) verb=bucket-named ;;
@@ -84,7 +85,7 @@ case $group:$verb:$((n_args % 2)) in
         printf '%s\n' show split merge pin open drop
         ask bucket buckets bucket
         ;;
-    admin:bucket:*) printf '%s\n' create list show set drop ;;
+    admin:bucket:*) printf '%s\n' create list show set copy resume drop ;;
     admin:bucket-named:*) ask bucket buckets bucket ;;
     admin:user:*) printf '%s\n' list add drop password grant revoke limit ;;
     admin:role:*) printf '%s\n' list add drop grant revoke ;;

@@ -561,7 +561,7 @@ static int cmd_admin_bucket(struct cli *cli)
 
     if (!action)
         return report_usage(
-            cli, "admin bucket %s: choose create, list, show, set, copy, resume or drop", word);
+            cli, "admin bucket %s: choose create, list, show, copy, resume, set or drop", word);
     snprintf(t.what, sizeof(t.what), "admin bucket %s%s%s", word, t.name ? " " : "",
              t.name ? t.name : "");
     code = check_line(&t, action);

@@ -79,6 +79,30 @@ static void only_a_steady_clock_drops(void **state)
     assert_int_not_equal(day(-1), RING_CLOSED);
 }
 
+static void a_paused_bucket_keeps_its_periods_and_holds_up_no_other(void **state)
+{
+    struct wire_bucket_request asked = {.order = BUCKET_PAUSE, .bucket.name = slice_str("b")};
+    struct wire_policy days = {.every = PERIOD_DAY};
+    struct wire_layout list = {.scheme = SCHEME_LIST};
+    struct wire_bucket_request other = {
+        BUCKET_CREATE_OWN, {.name = slice_str("c"), .policy = &days}, &list};
+    uint32_t n_before;
+
+    begin_days(3, (struct wire_policy){.keep_ms = DAY_MS});
+    assert_int_equal(order_bucket_at_1(&rig, other), 0);
+    asked.bucket.id = the_bucket();
+    asked.copy = ring_wire(rig.ring)->buckets[2];
+    assert_int_equal(order_bucket_at_1(&rig, asked), 0);
+    n_before = n_open();
+    pass_days(3);
+    assert_int_not_equal(day(-3), RING_CLOSED);
+    assert_int_equal(n_open(), n_before + 3);
+    asked.order = BUCKET_RESUME;
+    assert_int_equal(order_bucket_at_1(&rig, asked), 0);
+    rounds(2);
+    assert_int_equal(day(-2), RING_CLOSED);
+}
+
 static void three_periods_at_once_are_left_to_the_drop_that_status_names(void **state)
 {
     begin_days(3, (struct wire_policy){.keep_ms = DAY_MS});
@@ -216,6 +240,7 @@ int main(void)
         cmocka_unit_test_teardown(a_new_bucket_takes_writes_of_today_and_two_days_more, end),
         cmocka_unit_test_teardown(a_bucket_lives_through_120_days_with_retention_and_tiers, end),
         cmocka_unit_test_teardown(only_a_steady_clock_drops, end),
+        cmocka_unit_test_teardown(a_paused_bucket_keeps_its_periods_and_holds_up_no_other, end),
         cmocka_unit_test_teardown(three_periods_at_once_are_left_to_the_drop_that_status_names,
                                   end),
         cmocka_unit_test_teardown(status_warns_before_a_period_is_missing, end),
