@@ -9,9 +9,13 @@
 #include "client/library/status.h"
 #include "client/library/update.h"
 #include "proto/chars.h"
+#include "proto/level.h"
 
 /* A larger buffer of a blocking result is not reused. */
 #define BLOCKING_KEEP_BYTES ((size_t)256 << 10)
+/* A handle that has heard nothing for this long asks a node for a bucket's id. By its old ring, the
+ * name of a retired bucket would lead to the one in use. */
+#define BLOCKING_FRESH_MS 100u
 
 /* Appends and returns where the bytes will be; kept is reserved beforehand, so it does not move. */
 static const void *keep(struct quoit *q, const void *data, size_t len)
@@ -309,6 +313,17 @@ int quoit_access(struct quoit *q, enum quoit_access_order order,
         q, quoit_access_async(q, order, change, told, options, handle_on_waited, NULL), ret);
 }
 
+/* Each answer would tell of a newer ring. */
+static bool has_fresh_answer(const struct session *s)
+{
+    uint64_t now_ms = client_uv_clock();
+
+    for (uint32_t i = 0; i < s->pool.n_targets; i++)
+        if (s->pool.targets[i]->clock.at_ms + BLOCKING_FRESH_MS > now_ms)
+            return true;
+    return false;
+}
+
 /* The id of a bucket if no node need be asked, else 0. A ring that is known to be old does not
  * count: its bucket may have been dropped, and the name given to another. */
 static uint32_t known_bucket_id(const struct session *s, const char *name)
@@ -318,7 +333,7 @@ static uint32_t known_bucket_id(const struct session *s, const char *name)
 
     if (!strcmp(name, BUCKET_DEFAULT_NAME))
         return BUCKET_DEFAULT;
-    if (!ring || ring->epoch < s->epoch_seen)
+    if (!ring || ring->epoch < s->epoch_seen || (ring->level >= LEVEL_FEED && !has_fresh_answer(s)))
         return 0;
     at = wire_ring_find_bucket(ring, slice_str(name));
     if (at < 0)

@@ -24,6 +24,7 @@
 
 #define IN(id) (&(struct quoit_options){.bucket = (id)})
 #define PATIENT_MS 60000u
+#define IDLE_MS 101 /* after which a handle's ring may be out of date */
 #define N_WRITERS 4
 #define N_SWITCHES 4
 #define N_ADDS 20 /* between two switches, at least */
@@ -72,6 +73,14 @@ static struct quoit_bucket_state state_of(uint32_t id)
     while (told.buckets[i].id != id)
         CHECK(++i < told.n_buckets);
     return *told.states[i];
+}
+
+static long now_ms(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
 static void nap(void)
@@ -149,7 +158,14 @@ static void follow(const char *name, const char *other, enum quoit_scheme from,
     uint32_t old = create(name, QUOIT_BUCKET_LWW, from);
     uint32_t copy = create(other, QUOIT_BUCKET_STRONG, to);
     struct quoit_bucket retired = {.name = other};
+    struct quoit *idle = new_handle(false);
+    uint32_t found = 0;
+    long heard_ms;
 
+    do
+        CHECK(quoit_ring(idle, NULL, &r) == 0);
+    while (r.epoch < told.epoch);
+    heard_ms = now_ms();
     put(admin, old, "k", "old");
     put(admin, copy, "k", "new");
     put(admin, copy, "more", "new");
@@ -158,6 +174,12 @@ static void follow(const char *name, const char *other, enum quoit_scheme from,
     assert_followed(old, copy, true);
     CHECK(holds(admin, id_of(other), "k", "old") && count(admin, id_of(other)) == 1);
     CHECK(holds(admin, old, "k", "new"));
+    while (now_ms() < heard_ms + IDLE_MS)
+        nap();
+    while (quoit_bucket_id(idle, other, &found, NULL, &r) == 0 && found != id_of(other))
+        CHECK(r.attempts > 0); /* a node may be behind, but the handle's old ring does not count */
+    CHECK(found == id_of(other));
+    quoit_free(idle);
     CHECK(quoit_buckets(admin, QUOIT_BUCKET_DROP, &retired, NULL, NULL, &r) == 0);
     assert_followed(old, copy, true);
     assert_followed(old, copy, false);
@@ -271,14 +293,6 @@ static void await_adds(void)
 {
     for (long enough = n_acknowledged + N_ADDS; n_acknowledged < enough;)
         nap();
-}
-
-static long now_ms(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
 /* The counter is copied in the pause, so an add that came later would be lost. */
