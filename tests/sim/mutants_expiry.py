@@ -48,15 +48,15 @@ EXPIRY_MUTANTS = [
     ("the moment of a floor lies above its clock", "server/core",
      ".expiry_ms = expires ? ms : 0}", ".expiry_ms = expires ? w->wall_ms : 0}"),
     ("a purge forgets by the floor's clock, whatever the moment", "storage",
-     "if (purge_floor_forgets(what->closed, state) ||",
+     "if (purge_floor_forgets(closed, state) ||",
      "if ((state->version.hlc <= what->closed.hlc && (state->deleted || state->expires_ms)) ||"),
     ("a purge forgets by the moment, whatever the version", "storage",
-     "if (purge_floor_forgets(what->closed, state) ||",
-     "if (purge_floor_forgets(what->closed, state) ||\n"
+     "if (purge_floor_forgets(closed, state) ||",
+     "if (purge_floor_forgets(closed, state) ||\n"
      "        (state->expires_ms && state->expires_ms <= what->closed.expiry_ms) ||"),
     ("a purge removes only deletions", "storage",
-     "if (purge_floor_forgets(what->closed, state) ||",
-     "if ((state->deleted && purge_floor_forgets(what->closed, state)) ||"),
+     "if (purge_floor_forgets(closed, state) ||",
+     "if ((state->deleted && purge_floor_forgets(closed, state)) ||"),
     # the moment of a floor needs a steady clock
     ("the moment of a floor rises as early as its clock", "server/core",
      "clock_is_steady(&w->clock, w->now_ms, w->purge->trust_ms);", "true;"),

@@ -130,7 +130,7 @@ STRONG_MUTANTS = [
     ("a new leader ignores the stamps of its majority", STRONG,
      "if (op->stage == STAGE_ELECT && msg->u.promise_reply_high > t->stamp)", "if (false)", 26),
     ("the bound of stamps is lost on its way to disk", CORE,
-     "fact->promise.term, fact->promise.high};", "fact->promise.term, 0};", 3),
+     "fact->promise.high,", "0,", 3),
     # T11: once at most
     ("an attempt runs in a term above its mark", STRONG,
      "(mark > term && mark <= term_latest(w))", "mark <= term_latest(w)", 10),
@@ -244,8 +244,8 @@ STRONG_STORY_MUTANTS = {
         ("a heal takes the newest of strong records that differ", CORE,
          "if (h->state.kind == STATE_STRONG && h->differ) {", "if (false) {"),
         ("a strong tombstone is forgotten by its term", "storage",
-         "purge_floor_forgets(what->closed, state) ||",
-         "purge_floor_forgets(what->closed, state) ||\n"
+         "purge_floor_forgets(closed, state) ||",
+         "purge_floor_forgets(closed, state) ||\n"
          "        (state->deleted && state->version.hlc <= what->closed.hlc) ||"),
         ("a purge round compares strong records by their stamp", CORE,
          "if (r->state.version.hlc <= ask->floor &&",

@@ -36,6 +36,7 @@ ONE_TERM = ["TERMS=1"]
 TWICE = ["TIME=4"]
 THRICE = ["TIME=4", "ATTEMPTS=3"]
 BATCH = TWICE + ["BATCH"]
+TURN_ON = ["TURN_ON", "V=2"]
 SWEPT = ["SWEEP", "QUICK"]
 
 # (what it says, model, switches, whether it holds)
@@ -348,7 +349,7 @@ RUNS = [
      ["CASE=8", "SWEEP", "BUG_FORGOTTEN_IS_NO"], False),
     ("mistake: the careful pass keeps no order", "txn", ["CASE=1", "LIVE", "BUG_ANY_ORDER"], False),
     ("a reader of a feed loses no change", "feed", [], True),
-    ("a feed is turned on, and slots learn of it one by one", "feed", ["TURN_ON"], True),
+    ("a feed is turned on, and slots learn of it one by one", "feed", TURN_ON, True),
     ("reached: a token above a purged delete", "feed", ["REACH"], False),
     ("mistake: a token rises to the opened floor", "feed", ["BUG_TOKEN_OPENED"], False),
     ("mistake: a restart settles at the opened floor", "feed", ["BUG_RESTART_OPENED"], False),
@@ -361,8 +362,8 @@ RUNS = [
     ("mistake: repairs are not in the journal", "feed", ["BUG_NO_REPAIR_NOTE"], False),
     ("mistake: a reader goes on in a lost journal", "feed", ["BUG_NO_BREAK"], False),
     ("mistake: a token below the kept floor is served", "feed", ["BUG_NO_HORIZON"], False),
-    ("mistake: a driver closes behind a slot's ring", "feed", ["TURN_ON", "BUG_OLD_DRIVER"], False),
-    ("mistake: a slot closes behind the driver's ring", "feed", ["TURN_ON", "BUG_OLD_SLOT"], False),
+    ("mistake: a driver closes behind a slot's ring", "feed", TURN_ON + ["BUG_OLD_DRIVER"], False),
+    ("mistake: a slot closes behind the driver's ring", "feed", TURN_ON + ["BUG_OLD_SLOT"], False),
 ]
 
 LARGE_RUNS = [

@@ -6,7 +6,7 @@
 
 #include "storage/tally.h"
 
-/* The tombstones of the buckets in `feeds` are left out of n_tombstones. 0, or the store's error. */
+/* n_tombstones leaves out those of the buckets in `feeds`. 0, or the store's error. */
 static inline int counted_read(struct store *s, uint32_t queue, struct store_range range,
                                struct bucket_ids feeds, struct store_info *ret)
 {

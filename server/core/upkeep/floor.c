@@ -176,10 +176,10 @@ static void enter(struct worker *w, uint32_t partition, uint64_t incarnation)
     before = *f;
     fl->n_due -= wants_to_close(f) + f->purge + (f->birth != BIRTH_OVER);
     *f = (struct floor){.incarnation = incarnation, .fresh = true};
-    if (partition >= fl->n_shared) { /* also without a slot: parked puts point at this floor */
+    if (partition >= fl->n_shared) /* also without a slot: parked puts point at this floor */
         inherit(f, before.opened, before.promised, before.kept);
+    if (partition >= fl->n_shared)
         f->legacy = kept_ever(&before);
-    }
     /* A random start, so that a round which remembers the count from before a restart sees a
      * change. */
     if (incarnation)
@@ -257,10 +257,10 @@ static void take_fact(struct worker *w, const struct floor_fact *fact)
     struct floor *f = fact->partition < w->floors->n ? floor_at(w->floors, fact->partition) : NULL;
     bool is_ours = f && f->fresh && f->incarnation && f->incarnation == fact->incarnation;
 
-    if (is_ours || (f && fact->partition >= w->floors->n_shared && (f->fresh || !f->incarnation)))
-        inherit(f, fact->opened, fact->promise, fact->promise);
     if (f && fact->partition >= w->floors->n_shared)
         f->legacy = kept_floor_max(f->legacy, kept_floor_max(fact->legacy, fact->feed));
+    if (is_ours || (f && fact->partition >= w->floors->n_shared && (f->fresh || !f->incarnation)))
+        inherit(f, fact->opened, fact->promise, fact->promise);
     if (!is_ours)
         return;
     f->closed = fact->closed;
@@ -279,10 +279,10 @@ static void pass_legacy(struct worker *w, const struct ring *ring)
 
     for (uint32_t p = fl->n_shared; p < ring_wire(ring)->n_partitions; p++) {
         const struct floor *f = floor_at(fl, p);
-        struct floor *band = &legacy[ring_row(ring, p)->band];
+        struct kept_floor *kept = &legacy[ring_row(ring, p)->band].feed;
 
-        inherit(band, f->opened, f->promised, f->kept);
-        band->feed = kept_floor_max(band->feed, kept_ever(f));
+        inherit(&legacy[ring_row(ring, p)->band], f->opened, f->promised, f->kept);
+        *kept = kept_floor_max(*kept, kept_ever(f));
     }
     for (uint32_t p = fl->n_shared; p < ring_wire(ring)->n_partitions; p++) {
         const struct wire_row *row = ring_row(ring, p);
@@ -356,9 +356,9 @@ static struct store_op *write_fact(struct worker *w, uint32_t partition, uint64_
                                                .opened = f->opened,
                                                .closed = purge_floor_max(f->closed, f->writing),
                                                .sealed_for = f->sealed_for,
-                                               .promise = promise_max(f->promised, f->written),
                                                .feed = kept_floor_max(f->feed, f->feed_writing),
-                                               .legacy = f->legacy},
+                                               .legacy = f->legacy,
+                                               .promise = promise_max(f->promised, f->written)},
                           bytes->data);
     e = worker_emit(out, EFFECT_STORE);
     e->u.store = (struct store_op){.type = STORE_OP_META, .cookie = cookie};
@@ -452,7 +452,8 @@ static void recv_closed(struct worker *w, uint32_t partition, int error)
     struct floor *f = floor_at(fl, partition);
 
     if (!error && wants_to_close(f)) {
-        floor_settle(w, partition, f->writing.hlc);
+        if (w->has_feed)
+            floor_settle(w, partition, f->writing.hlc);
         f->closed = purge_floor_max(f->closed, f->writing);
         f->feed = kept_floor_max(f->feed, f->feed_writing);
         f->frozen_ms = 0;

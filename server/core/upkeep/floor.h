@@ -197,7 +197,7 @@ void floor_note_feed(struct worker *w, uint32_t partition, uint64_t stamp);
 
 /* The settled floor; 0 if there is none. */
 uint64_t floor_settled(const struct worker *w, uint32_t partition);
-/* All slots agree up to `hlc`. Does nothing above the opened floor, or if the ring has no feed. */
+/* All slots agree up to `hlc`. Does nothing if that is above the opened floor. */
 void floor_settle(struct worker *w, uint32_t partition, uint64_t hlc);
 /* The age of the oldest settled floor among this worker's slots with a feed; 0 without any. */
 uint64_t floors_unsettled_ms(const struct worker *w);

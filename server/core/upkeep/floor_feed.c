@@ -5,10 +5,10 @@
  * only, so that a settling round (purge.h) costs one sync. A restart lowers it to the closed floor,
  * until the next comparison. A born slot has none.
  *
- * In a bucket with a feed, a record is removed only if the *kept* floor covers it too. A token below
- * that floor is refused. So a kept floor that is too high loses no change, and a slot adopts any
- * that it hears of. It must not be too low: it is durable before it hides or removes anything, and a
- * slot that is filled takes it from every reply of a source.
+ * In a bucket with a feed, a record is removed only if the *kept* floor covers it too. A token
+ * below that floor is refused. So a kept floor that is too high loses no change, and a slot adopts
+ * any that it hears of. It must not be too low: it is durable before it hides or removes anything,
+ * and a slot that is filled takes it from every reply of a source.
  *
  * The kept floor moves in steps, each with a round that closes:
  *
@@ -106,7 +106,7 @@ void floor_settle(struct worker *w, uint32_t partition, uint64_t hlc)
 {
     struct floor *f = floor_of(w, partition);
 
-    if (!f || !w->has_feed || hlc <= floor_settled(w, partition) || hlc > f->opened.hlc)
+    if (!f || hlc <= floor_settled(w, partition) || hlc > f->opened.hlc)
         return;
     f->settled = hlc;
     journal_note_settled(w, partition, hlc);

@@ -45,7 +45,8 @@
  * A partition with a feed also has *settling* rounds, with an age of a minute. They end with SETTLE
  * in place of CLOSE, which raises the settled floor (floor_feed.c) and removes nothing. Closing
  * would have every zone with a tombstone read each minute. They have no moment and no INFO, and run
- * beside the other rounds. Tombstones of feeds make no round worth it; a step of the kept floor does.
+ * beside the other rounds. Tombstones of feeds make no round worth it; a step of the kept floor
+ * does.
  *
  * Readers wait for these rounds, so in such a partition no number of differing leaves ends one. The
  * list of all leaves is repeated while many differ, and only a leaf that differed each time is

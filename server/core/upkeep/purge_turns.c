@@ -9,8 +9,9 @@
  * When a node is full, all its partitions have their turn at once, and again every few seconds,
  * until none has tombstones or expired records that are worth a round.
  *
- * Settling rounds have no turns. Once a minute a pass goes over all partitions, and begins one where
- * it is needed. Each ring begins a pass too, since it may bring a feed, a birth or the end of a move.
+ * Settling rounds have no turns. Once a minute a pass goes over all partitions, and begins one
+ * where it is needed. Each ring begins a pass too, since it may bring a feed, a birth or the end of
+ * a move.
  */
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/purge.h"
