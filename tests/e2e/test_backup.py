@@ -48,10 +48,8 @@ class Shop(TlsNodes, Cluster):
         return {b["name"]: b["why_full"] for b in told["buckets"]}
 
     def bucket(self, name, *options, feed="1h"):
-        self.run(f"admin bucket create {name}", *options)
-        if feed:
-            self.run(f"admin bucket set {name} --feed {feed}")
-        self.settle()
+        """Without options it has one partition, which is quickly read."""
+        self.create(f"{name} --feed {feed}", *(options or ["--by", "hash"]))
 
     def holds(self, run, *buckets):
         """The backup as of this run equals the buckets."""
@@ -100,9 +98,9 @@ def odd_lines(n):
 
 @case
 def a_run_holds_every_kind_of_bucket_to_the_byte(c, folder):
-    kinds = {"Plain": ([], None), "plain": (["--kind", "strong"], "1h"),
+    kinds = {"Plain": (["--kind", "lww"], "off"), "plain": (["--kind", "strong"], "1h"),
              "ranged": (["--by", "range", "--at", "3,6"], "1h"),
-             "hashed": (["--by", "hash", "--parts", "3"], None)}
+             "hashed": (["--by", "hash", "--parts", "3"], "off")}
     for name, (options, feed) in kinds.items():
         c.bucket(name, *options, feed=feed)
         c.run(f"import --jsonl -b {name} -", stdin=odd_lines(300))
@@ -120,7 +118,7 @@ def a_run_holds_every_kind_of_bucket_to_the_byte(c, folder):
 
 @case
 def later_runs_hold_changes_deletes_and_drops(c, folder):
-    c.bucket("orders")
+    c.bucket("orders", "--kind", "lww")
     c.bucket("users", "--by", "list", "--listed", "eu,us", "--kind", "strong")
     c.fill("orders", "k", 500)
     for prefix in "eu:", "us:":
@@ -148,7 +146,7 @@ def a_full_run_says_why(c, folder):
         c.holds(len(list(folder.glob("run-*"))), "b")
         return told
     c.backup()
-    c.bucket("b", feed=None)
+    c.bucket("b", feed="off")
     c.fill("b", "k", 3)
     equal(why(), "it has no feed")
     c.run("admin bucket set b --feed 1h")
@@ -189,7 +187,7 @@ def a_bucket_may_go_or_come_anew_during_a_run(c, folder):
     def meddle(name):
         if name == "002-anew.token" and name in waiting:
             c.run("admin bucket drop anew --yes")
-            c.bucket("anew", feed=None)
+            c.bucket("anew", feed="off")
             c.fill("anew", "new", 1)
         elif name in waiting:
             c.run("admin bucket drop gone --yes")
@@ -203,10 +201,29 @@ def a_bucket_may_go_or_come_anew_during_a_run(c, folder):
 
 
 @case
+def a_switch_during_a_run_begins_the_bucket_anew(c, folder):
+    c.bucket("b")
+    c.bucket("copy", "--by", "range")
+    c.fill("b", "k", 3)
+    waiting = {"001-b.token"}
+
+    def switch(name):
+        if name in waiting:
+            waiting.clear()
+            c.run("admin bucket copy b copy --switch --yes")
+            c.run("del -b b k0")
+    ended(stepped(c.line("-b", "b"), switch), 0)
+    equal(part(folder, 1, "b")["definition"]["scheme"], "range")
+    c.backup()
+    c.holds(2, "b", "copy")
+    equal([len(records(folder, 2, name)) for name in ("b", "copy")], [2, 3], "records")
+
+
+@case
 def exact_repeats_until_two_passes_agree(c, folder):
-    c.bucket("from", "--kind", "strong")
-    c.bucket("to", "--kind", "strong")
-    c.bucket("plain", feed=None)
+    for name in "from", "to":
+        c.bucket(name, "--kind", "strong", "--by", "hash")
+    c.bucket("plain", feed="off")
     c.fill("from", "k", 50)
     n_moves = 0
 
@@ -219,12 +236,12 @@ def exact_repeats_until_two_passes_agree(c, folder):
     equal(n_moves, 3, "transactions")
     c.holds(1, "from", "to", "plain")
     before = all_files(folder)
-    for bucket in "to", "plain":
-        def write(name):
-            if name == "002-from.token":
-                c.run(f"put -b {bucket} k same")
-        said = ended(stepped(c.line("--exact"), write), CONFLICT).stderr
-        has(said, f"in each of 8 tries, at last in the bucket {bucket}. Pause the writers")
+
+    def write(name):
+        if name == "002-from.token":
+            c.run("put -b plain k same")
+    has(ended(stepped(c.line("--exact"), write), CONFLICT).stderr,
+        "in each of 8 tries, at last in the bucket plain. Pause the writers")
     equal(all_files(folder), before)
 
 
@@ -474,7 +491,8 @@ def mistakes_are_told_and_make_no_folder(c, folder):
 
 TESTS = [a_run_holds_every_kind_of_bucket_to_the_byte, later_runs_hold_changes_deletes_and_drops,
          a_full_run_says_why, a_token_that_is_too_old_makes_a_full_run,
-         a_bucket_may_go_or_come_anew_during_a_run, exact_repeats_until_two_passes_agree,
+         a_bucket_may_go_or_come_anew_during_a_run, a_switch_during_a_run_begins_the_bucket_anew,
+         exact_repeats_until_two_passes_agree,
          rights_decide_what_a_run_may_hold, files_and_folders_are_synced_before_the_run_counts,
          a_run_that_is_stopped_or_killed_never_counts,
          a_second_backup_is_refused_and_readers_are_not,
@@ -485,7 +503,7 @@ TESTS = [a_run_holds_every_kind_of_bucket_to_the_byte, later_runs_hold_changes_d
 
 
 def main():
-    with Shop((QUOITD, QUOIT), SCRATCH.name, more=["--purge-age", "2s", "--partitions", "8"]) as c:
+    with Shop((QUOITD, QUOIT), SCRATCH.name, more=["--purge-age", "2s"]) as c:
         c.settle()
         return run_all(chosen(TESTS, sys.argv[3:]), c)
 

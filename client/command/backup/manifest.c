@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "client/command/backup/members.h"
 #include "proto/bucket.h"
 #include "proto/chars.h"
 #include "proto/err.h"
@@ -211,15 +212,12 @@ static void take_digits(int *r, const json_t *object, const char *name, char *re
 
 static void take_bytes(int *r, const json_t *object, const char *name, struct buf *out)
 {
-    const json_t *plain = json_object_get(object, name);
-    int taken;
+    CLEANUP(arena_deinit) struct arena arena;
+    struct slice bytes = {0};
 
-    if (json_is_string(plain))
-        taken = buf_append(out, json_string_value(plain), json_string_length(plain));
-    else
-        taken =
-            text_base64_decode(slice_str(take_text(r, object, text_format("%s_b64", name).s)), out);
-    expect(r, taken == 0, taken == -ERR_NO_MEMORY ? taken : -ERR_CORRUPT);
+    arena_init(&arena, SIZE_MAX);
+    expect(r, member_bytes(object, name, &arena, &bytes), -ERR_CORRUPT);
+    expect(r, buf_append_slice(out, bytes) == 0, -ERR_NO_MEMORY);
 }
 
 /* Such a name stays within the run's folder, and is safe to show. */
