@@ -16,6 +16,7 @@ verbs = {
   'import': 'import/cmd_import.c',
   'export': 'range/cmd_export.c',
   'backup': 'backup/cmd_backup.c',
+  'restore': 'restore/cmd_restore.c',
   'where': 'admin/cmd_where.c',
   'ping': 'admin/cmd_ping.c',
   'bench': 'bench/cmd_bench.c',
@@ -65,6 +66,7 @@ quoit_sources = files(
   'watch/event_line.c', 'watch/state_file.c',
   'copy/cmd_copy.c', 'copy/compare.c', 'copy/copy.c', 'copy/follow.c', 'copy/handover.c',
   'copy/mend.c',
+  'restore/fill.c', 'restore/needs.c', 'restore/outcome.c', 'restore/people.c',
   'keys/update_parse.c', 'txn/script.c', 'txn/script_file.c', 'txn/txn_verbs.c', 'txn/txn_view.c')
 
 verb_names = []

@@ -123,6 +123,9 @@ ROOMS = {
     "client/command/lock": COMMAND,
     "client/command/many": COMMAND + ("client/command/import", "client/command/keys/kv_view.h"),
     "client/command/range": COMMAND,
+    "client/command/restore": COMMAND + (
+        "client/command/backup", "client/command/cert/cluster.h", "client/command/import/sender.h",
+        "proto/tls/secret_file.h"),
     "client/command/shell": COMMAND,
     "client/command/top": COMMAND + (
         "client/command/admin/activity_view.h", "client/command/admin/job.h",

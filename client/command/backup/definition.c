@@ -113,7 +113,7 @@ static bool read_intervals(const json_t *list, struct definition *d)
     size_t n = json_array_size(list);
     struct quoit_interval *all = arena_alloc(&d->arena, (n + 1) * sizeof(*all));
 
-    d->intervals = arena_alloc(&d->arena, (n + 1) * sizeof(const struct quoit_interval *));
+    d->intervals = arena_alloc(&d->arena, (n + 1) * sizeof(struct quoit_interval *));
     for (size_t i = 0; all && d->intervals && i < n; i++) {
         const json_t *json = json_array_get(list, i);
         struct slice low;
@@ -125,8 +125,6 @@ static bool read_intervals(const json_t *list, struct definition *d)
                                          .tag = member_text(json, "tag"),
                                          .n_replicas = (uint32_t)member_number(json, "replicas"),
                                          .is_auto = json_is_true(json_object_get(json, "auto"))};
-        if (i > 0)
-            all[i - 1].high = all[i].low;
         d->intervals[d->n_intervals++] = &all[i];
     }
     return d->n_intervals == n && (n > 0) == (d->scheme != QUOIT_SCHEME_SHARED);
@@ -169,6 +167,50 @@ void definition_deinit(struct definition *d)
 
 /* ---- in another cluster -------------------------------------------------------------------- */
 
+/* A bound among the hashes of a first part goes to where that part begins (0) or ends (1). */
+static bool move_out(struct quoit_bytes *bound, uint8_t to, struct arena *arena)
+{
+    const uint8_t *zero = bound->len ? memchr(bound->data, 0, bound->len - 1) : NULL;
+    size_t len = zero ? (size_t)(zero - (const uint8_t *)bound->data) : 0;
+    uint8_t *moved = zero ? arena_alloc(arena, len + 1) : NULL;
+
+    if (moved) {
+        *slice_put(moved, slice_of(bound->data, len)) = to;
+        *bound = (struct quoit_bytes){moved, len + 1};
+    }
+    return moved || !zero;
+}
+
+bool definition_open_hashes(struct definition *d)
+{
+    size_t n = 0;
+
+    if (d->scheme == QUOIT_SCHEME_RANGE || d->n_intervals < 2)
+        return true;
+    for (size_t i = 0; i < d->n_intervals; i++) {
+        struct quoit_interval *v = d->intervals[i];
+        struct quoit_interval *next = i + 1 < d->n_intervals ? d->intervals[i + 1] : NULL;
+        struct quoit_bytes low = v->low, high = next ? next->low : (struct quoit_bytes){0};
+        bool is_hash = d->scheme == QUOIT_SCHEME_HASH;
+
+        if (v->is_closed && !is_hash &&
+            (!move_out(&v->low, 1, &d->arena) || !move_out(&high, 0, &d->arena)))
+            return false;
+        if (v->is_closed && (is_hash || (next && slice_compare(slice_of_bytes(v->low),
+                                                               slice_of_bytes(high)) >= 0))) {
+            /* Nothing of it is left. A neighbour of another first part must not grow. */
+            if (next && (i == 0 || (!is_hash && v->low.data == low.data)))
+                next->low = low;
+            continue;
+        }
+        if (next)
+            next->low = high;
+        d->intervals[n++] = v;
+    }
+    d->n_intervals = n;
+    return true;
+}
+
 uint32_t definition_level(const struct definition *d)
 {
     if (d->scheme || d->feed_ms)
@@ -206,8 +248,10 @@ static struct text find_misfit(const struct definition *wanted, const struct def
         return (struct text){""};
     for (size_t i = 0; i < wanted->n_intervals; i++) {
         const struct quoit_interval *v = wanted->intervals[i];
-        struct slice low = slice_of_bytes(v->low), high = slice_of_bytes(v->high);
+        struct slice low = slice_of_bytes(v->low), high = {0};
 
+        if (i + 1 < wanted->n_intervals)
+            high = slice_of_bytes(wanted->intervals[i + 1]->low);
         for (size_t k = interval_at(there, low); !v->is_closed && k < there->n_intervals; k++) {
             if (high.len && slice_compare(slice_of_bytes(there->intervals[k]->low), high) >= 0)
                 break;
@@ -259,13 +303,10 @@ struct text definition_difference(const struct definition *wanted, const struct 
 
 bool definition_closes(const struct definition *d, struct slice key)
 {
-    uint32_t id = bucket_id((enum scheme)d->scheme, 0);
-    uint8_t first[ORDER_KEY_BYTES], last[ORDER_KEY_BYTES];
-    size_t at;
+    uint8_t room[ORDER_KEY_BYTES];
 
-    if (d->n_intervals == 0)
-        return false;
-    at = interval_at(d, order_key(id, key, 0, first));
-    return d->intervals[at]->is_closed &&
-           at == interval_at(d, order_key(id, key, UINT64_MAX, last));
+    return d->n_intervals > 0 &&
+           d->intervals[interval_at(d,
+                                    order_key(bucket_id((enum scheme)d->scheme, 0), key, 0, room))]
+               ->is_closed;
 }

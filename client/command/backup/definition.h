@@ -26,7 +26,7 @@ struct definition {
     enum quoit_scheme scheme;
     uint64_t ttl_ms, feed_ms;
     struct quoit_policy policy;
-    const struct quoit_interval **intervals; /* with `high` */
+    struct quoit_interval **intervals; /* without `high` */
     size_t n_intervals;
     struct arena arena;
 };
@@ -36,6 +36,10 @@ struct definition {
 bool definition_read(json_t *json, struct definition *ret);
 void definition_deinit(struct definition *d);
 
+/* Another cluster hashes keys otherwise, so a closed part of the hashes would there refuse keys
+ * that the backup has. This gives such parts to their open neighbours. False: no memory. */
+bool definition_open_hashes(struct definition *d);
+
 /* The lowest level of a cluster that can have the bucket. */
 uint32_t definition_level(const struct definition *d);
 /* How the bucket `there` differs in kind, scheme, time to live or pins: "it is strong, not lww".
@@ -43,7 +47,7 @@ uint32_t definition_level(const struct definition *d);
 struct text definition_difference(const struct definition *wanted, const struct definition *there);
 /* The first keys that are open in `wanted` and closed `there`, in words; or "". */
 struct text definition_closed(const struct definition *wanted, const struct definition *there);
-/* True if the key lies in a closed interval. A bound within its first part counts as open. */
+/* True if the key lies in a closed interval, after definition_open_hashes. */
 bool definition_closes(const struct definition *d, struct slice key);
 
 #endif

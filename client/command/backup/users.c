@@ -55,7 +55,7 @@ static json_t *grants_json(const struct quoit_role *role, const struct quoit_buc
     return list;
 }
 
-static bool is_built_in(const char *role)
+bool users_role_is_built_in(const char *role)
 {
     return !strcmp(role, "admin") || !strcmp(role, "monitor") || !strcmp(role, "reader") ||
            !strcmp(role, "writer");
@@ -66,7 +66,7 @@ static json_t *roles_json(const struct quoit_access *a, const struct quoit_bucke
     json_t *list = json_array();
 
     for (const struct quoit_role *role = a->roles; role < a->roles + a->n_roles; role++) {
-        if (!is_built_in(role->name))
+        if (!users_role_is_built_in(role->name))
             json_array_append_new(list, FIELDS({field_text("role", role->name),
                                                 field_json("grants", grants_json(role, told))}));
     }

@@ -29,6 +29,8 @@ struct users_text {
  * or -QUOIT_ERR_x with *ret_result for report_request. */
 int users_fetch(struct quoit *q, struct users_text *ret, struct quoit_result *ret_result);
 
+bool users_role_is_built_in(const char *role);
+
 struct saved_user {
     struct quoit_user user;
     struct quoit_password_hash hash; /* cost 0 although it has a password: that is not known */

@@ -13,10 +13,8 @@
 #include "client/command/cert/folder.h"
 #include "client/command/cert/issue.h"
 #include "client/command/text/text.h"
-#include "proto/tls/tls_call.h"
-
-/* Time for a node to show its certificate. */
-#define LOOK_MS 2000u
+#include "proto/tls/tls_files.h"
+#include "proto/wire_access.h"
 
 struct task {
     struct cli *cli;
@@ -143,28 +141,6 @@ static bool keeps_a_key(const struct task *t, const struct certificates *known)
     return false;
 }
 
-/* False if the node does not show its certificate. */
-static bool look_at(const struct task *t, const struct quoit_member *m, struct fingerprint *ret)
-{
-    const char *tls = t->cli->opt.of[OPT_TLS];
-    const struct tls_expect expect = {.name = m->name};
-    char why[TLS_WHY_BYTES];
-    struct tls_files *files;
-    struct address address;
-    struct tls_call call;
-    bool has_shown;
-
-    if (!tls || t->cli->config.direct || address_parse(slice_str(m->client), 0, &address) < 0 ||
-        tls_files_open(tls, TLS_OF_CLIENT, &files, why) < 0)
-        return false;
-    has_shown = tls_call_open(&call, files, &address, &expect, LOOK_MS) == 0;
-    if (has_shown)
-        *ret = tls_session_other(call.session)->key;
-    tls_call_close(&call);
-    tls_files_close(files);
-    return has_shown;
-}
-
 /* --older is meant to spare the key in use, and the newest may be one that never reached the node.
  * Without it, the keys of a node that is down or no member are revoked on purpose. */
 static void check_node(struct task *t)
@@ -178,7 +154,7 @@ static void check_node(struct task *t)
 
         if (strcmp(m->name, t->holder.name) != 0 || (!spares && !status_is_up(m)))
             continue;
-        if (!look_at(t, m, &key))
+        if (!cluster_node_key(t->cli, m, &key))
             warn(t, "the node cannot be asked which key it has. If it is one of these, the node "
                     "would be cut off from the cluster: a newer one may never have reached it, or "
                     "be that of an unused token.");

@@ -21,8 +21,6 @@
 #include "client/command/progress.h"
 #include "client/command/text/text.h"
 
-#define IMPORT_IN_FLIGHT_DEFAULT 512u
-#define IMPORT_IN_FLIGHT_MAX 65536u
 #define IMPORT_ERRORS_DEFAULT 20u
 #define IMPORT_ERRORS_MAX 10000u
 #define IMPORT_SHOWN 10u /* records that --dry-run prints */
@@ -495,7 +493,7 @@ static int connect_and_run(struct import *im)
 
 static int numbers(struct import *im, uint64_t *in_flight, uint64_t *max_errors)
 {
-    int code = cli_number(im->cli, OPT_IN_FLIGHT, 1, IMPORT_IN_FLIGHT_MAX, in_flight);
+    int code = cli_number(im->cli, OPT_IN_FLIGHT, 1, SENDER_IN_FLIGHT_MAX, in_flight);
 
     if (code == CLI_OK)
         code = cli_number(im->cli, OPT_MAX_ERRORS, 0, IMPORT_ERRORS_MAX, max_errors);
@@ -508,7 +506,7 @@ static int numbers(struct import *im, uint64_t *in_flight, uint64_t *max_errors)
 static int cmd_import(struct cli *cli)
 {
     struct import im = {.cli = cli, .fd = -1};
-    uint64_t in_flight = IMPORT_IN_FLIGHT_DEFAULT, max_errors = IMPORT_ERRORS_DEFAULT;
+    uint64_t in_flight = SENDER_IN_FLIGHT_DEFAULT, max_errors = IMPORT_ERRORS_DEFAULT;
     int code = numbers(&im, &in_flight, &max_errors);
 
     if (code == CLI_OK)

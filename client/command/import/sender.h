@@ -34,6 +34,8 @@
 #include "client/command/text/lines.h"
 #include "client/quoit.h"
 
+#define SENDER_IN_FLIGHT_DEFAULT 512u
+#define SENDER_IN_FLIGHT_MAX 65536u
 #define SENDER_HELD_MAX 16384u
 #define SENDER_HELD_BYTES_MAX (16u << 20)
 

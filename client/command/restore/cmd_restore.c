@@ -1,0 +1,249 @@
+/* cmd_restore: `quoit restore` puts a backup into a cluster.
+ *
+ * The cluster is asked before the checksums are compared, which may take long. All buckets are made
+ * before the first is filled, so that a refusal comes early too.
+ */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "client/command/import/sender.h"
+#include "client/command/restore/restore.h"
+#include "proto/number.h"
+#include "proto/tls/secret_file.h"
+
+static void restore_deinit(struct restore *r)
+{
+    for (size_t i = 0; i < r->n_targets; i++) {
+        links_deinit(&r->targets[i].chain);
+        definition_deinit(&r->targets[i].definition);
+    }
+    free(r->targets);
+    users_deinit(&r->users);
+    json_decref(r->lacks);
+    json_decref(r->notes);
+    archive_close(&r->archive);
+}
+
+/* ---- the backup ---------------------------------------------------------------------------- */
+
+static int unreadable(struct restore *r)
+{
+    progress_clear(&r->progress);
+    if (interrupted())
+        return CLI_INTERRUPTED;
+    return report_exit(CLI_ERROR, "restore: %s. Nothing was changed.", r->archive.why.s);
+}
+
+static bool choose_target(struct restore *r, struct link last, struct target *t)
+{
+    t->name = r->cli->opt.of[OPT_AS] ? r->cli->opt.of[OPT_AS] : last.part->bucket;
+    if (!archive_chain(&r->archive, last, &t->chain))
+        return false;
+    for (const struct link *link = t->chain.at; link < t->chain.at + t->chain.n; link++) {
+        t->n_lines += link->part->n_puts + link->part->n_deletes;
+        t->newest_ms = max_u64(t->newest_ms, link->part->newest_ms);
+    }
+    r->n_lines += t->n_lines;
+    if (definition_read(part_definition(last.part), &t->definition) &&
+        definition_open_hashes(&t->definition))
+        return true;
+    return archive_fail(&r->archive,
+                        "the bucket %s in run %" PRIu32 " needs a later version of quoit",
+                        last.part->bucket, last.run->run);
+}
+
+static bool choose_buckets(struct restore *r)
+{
+    CLEANUP(links_deinit) struct links lasts = {0};
+
+    if (!archive_buckets(&r->archive, r->run, r->cli->opt.of[OPT_BUCKET], &lasts))
+        return false;
+    r->targets = calloc(lasts.n + 1, sizeof(*r->targets));
+    if (!r->targets)
+        return archive_fail(&r->archive, "out of memory");
+    for (size_t i = 0; i < lasts.n; i++) {
+        if (!choose_target(r, lasts.at[i], &r->targets[r->n_targets++]))
+            return false;
+    }
+    return true;
+}
+
+static bool choose_users(struct restore *r)
+{
+    CLEANUP(secret_file_forget) struct buf text = {0};
+    const struct manifest *run;
+
+    if (r->cli->opt.of[OPT_BUCKET] || r->cli->opt.of[OPT_NO_USERS])
+        return true;
+    if (!archive_users(&r->archive, r->run, &run) ||
+        (run && !archive_load(&r->archive, run, &run->users, &text)))
+        return archive_fail(&r->archive, "%s; --no-users leaves out users and revoked keys",
+                            r->archive.why.s);
+    if (run && !users_read(buf_slice(&text), &r->users))
+        return archive_fail(&r->archive,
+                            "the users in run %" PRIu32 " need a later version of quoit", run->run);
+    if (r->users.n_users + r->users.n_roles + r->users.n_revoked > 0)
+        r->users_run = run;
+    if (!run && r->cli->opt.of[OPT_TLS])
+        outcome_note(r, "no run holds users, roles or revoked keys, so none is restored");
+    return true;
+}
+
+struct checking {
+    struct progress *progress;
+    uint64_t n_bytes, n_read;
+};
+
+static bool on_checked(void *ctx, struct slice bytes)
+{
+    struct checking *c = ctx;
+
+    c->n_read += bytes.len;
+    progress_text(c->progress, (double)c->n_read / (double)c->n_bytes, "checking the files");
+    return true;
+}
+
+static int check_files(struct restore *r)
+{
+    struct checking c = {.progress = &r->progress, .n_bytes = 1};
+
+    for (const struct target *t = r->targets; t < r->targets + r->n_targets; t++) {
+        for (size_t i = 0; i < t->chain.n; i++)
+            c.n_bytes += t->chain.at[i].part->lines.n_bytes;
+    }
+    for (const struct target *t = r->targets; t < r->targets + r->n_targets; t++) {
+        for (const struct link *link = t->chain.at; link < t->chain.at + t->chain.n; link++) {
+            if (!archive_read(&r->archive, link->run, &link->part->lines, on_checked, &c))
+                return unreadable(r);
+        }
+    }
+    return CLI_OK;
+}
+
+/* ---- the cluster --------------------------------------------------------------------------- */
+
+static bool is_to_stop(void *ctx)
+{
+    (void)ctx;
+    return interrupted();
+}
+
+static int check(struct restore *r)
+{
+    int code = cli_connect(r->cli);
+
+    if (code == CLI_OK)
+        code = cli_greet(r->cli);
+    if (code != CLI_OK)
+        return code;
+    interrupt_catch();
+    interrupt_catch_hangup();
+    quoit_stop_when(r->cli->q, is_to_stop, NULL);
+    code = needs_check(r);
+    if (code == CLI_OK)
+        code = outcome_refuse(r);
+    return code == CLI_OK ? check_files(r) : code;
+}
+
+static int change(struct restore *r)
+{
+    bool is_whole = true;
+    int code;
+
+    r->start_ms = clock_ms();
+    code = people_revoke_keys(r);
+    for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
+        code = interrupted() ? CLI_INTERRUPTED : fill_make_bucket(r, &r->targets[i]);
+    for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++) {
+        code = fill_bucket(r, &r->targets[i]);
+        is_whole &= r->targets[i].is_done;
+    }
+    if (code == CLI_OK)
+        code = people_put(r);
+    return code == CLI_OK && !is_whole ? CLI_PARTIAL : code;
+}
+
+/* ---- the verb ------------------------------------------------------------------------------ */
+
+static int read_options(struct restore *r, uint64_t *ret_run)
+{
+    struct cli *cli = r->cli;
+    const char *as = cli->opt.of[OPT_AS];
+
+    if (!*cli->opt.args[1])
+        return report_usage(cli, "restore: the folder's name is empty");
+    if (as && !cli->opt.of[OPT_BUCKET])
+        return report_usage(cli, "--as gives one bucket another name: say which, with -b NAME");
+    if (cli->config.level == QUOIT_ONE && opt_is_typed(&cli->opt, OPT_CONSISTENCY))
+        return report_usage(cli, "restore writes at quorum or all: one replica may lose writes");
+    if (cli->config.level == QUOIT_ONE)
+        cli->config.level = QUOIT_QUORUM;
+    if ((as && cli_bucket_name(cli, as) != CLI_OK) ||
+        cli_number(cli, OPT_RUN, 1, UINT32_MAX, ret_run) != CLI_OK ||
+        cli_number(cli, OPT_IN_FLIGHT, 1, SENDER_IN_FLIGHT_MAX, &r->in_flight) != CLI_OK)
+        return CLI_USAGE;
+    cli->config.max_requests = (uint32_t)max_u64(r->in_flight, SENDER_IN_FLIGHT_DEFAULT);
+    return CLI_OK;
+}
+
+static int cmd_restore(struct cli *cli)
+{
+    CLEANUP(restore_deinit)
+    struct restore r = {.cli = cli,
+                        .overwrites = cli->opt.of[OPT_OVERWRITE] != NULL,
+                        .who = {.size = sizeof(r.who), .user = ""},
+                        .access.size = sizeof(r.access),
+                        .lacks = json_array(),
+                        .notes = json_array(),
+                        .in_flight = SENDER_IN_FLIGHT_DEFAULT};
+    uint64_t run = 0;
+    int code = read_options(&r, &run);
+
+    if (code != CLI_OK)
+        return code;
+    progress_init(&r.progress, cli, "restore");
+    if (archive_open(&r.archive, cli->opt.args[1]))
+        r.run = archive_manifest(&r.archive, (uint32_t)run);
+    if (!r.run || !choose_buckets(&r) || !choose_users(&r))
+        return unreadable(&r);
+    if (cli->opt.from_env[OPT_BUCKET])
+        outcome_note(&r, "only the bucket %s is restored, which QUOIT_BUCKET names",
+                     cli->opt.of[OPT_BUCKET]);
+    code = check(&r);
+    if (code == CLI_OK && !cli->opt.of[OPT_DRY_RUN])
+        code = change(&r);
+    return outcome_end(&r, code);
+}
+
+const struct verb verb_restore = {
+    .name = "restore",
+    .usage = "DIR",
+    .summary = "Put a backup into a cluster of any size.",
+    .about = "Makes the buckets of the backup in DIR with their partitions and pins, stores\n"
+             "their records, and restores users, roles and revoked keys. First it names all\n"
+             "that the cluster lacks and checks every file; until then nothing is changed.\n"
+             "Records get new versions, and keep their expiry times. A time bucket gets all\n"
+             "its periods, and no --keep. Users are always those of the newest run.\n"
+             "A bucket that has records or another definition needs --overwrite. It then keeps\n"
+             "its definition, and the keys of which the backup knows nothing. Users and roles\n"
+             "that differ are replaced too, but never your own. For the backup's records and\n"
+             "no others, drop the bucket first, or use --as.\n"
+             "After Ctrl-C or a failure, run the same command with --overwrite.\n"
+             "Stop all holders of locks before a restore: it cannot know their tokens.",
+    .examples = "  quoit restore /backups/shop --dry-run\n"
+                "  quoit restore /backups/shop\n"
+                "  quoit restore /backups/shop -b orders --as orders-old --run 5\n",
+    .outputs = "table|json|jsonl",
+    .options = OPTIONS(OPT_AS, OPT_RUN, OPT_OVERWRITE, OPT_NO_USERS, OPT_DRY_RUN, OPT_IN_FLIGHT),
+    .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
+    .wordings = WORDINGS({OPT_BUCKET, "NAME", "only this bucket, and no users [all]"},
+                         {OPT_DRY_RUN, NULL, "check cluster and files, change nothing"},
+                         {OPT_CONSISTENCY, "one|quorum|all", "quorum, or all [quorum]"}),
+    .exits = "0 done, 1 a file is damaged or missing, 5 no node reachable, 7 a right\n"
+             "      is missing, 8 no quorum, 9 the cluster lacks something, 10 records are\n"
+             "      missing",
+    .see_also = "quoit backup, quoit import",
+    .min_args = 1,
+    .max_args = 1,
+    .run = cmd_restore,
+};

@@ -1,0 +1,88 @@
+/* restore: what the stages of `quoit restore` share. Functions that return int return CLI_OK, or an
+ * exit code after a message. A *lack* is none of their failures: it is noted, and the search goes
+ * on, so that the operator learns of all lacks at once. */
+#ifndef QUOIT_CLIENT_RESTORE_H
+#define QUOIT_CLIENT_RESTORE_H
+
+#include "client/command/backup/archive.h"
+#include "client/command/backup/definition.h"
+#include "client/command/backup/users.h"
+#include "client/command/progress.h"
+
+/* A bucket to restore. */
+struct target {
+    const char *name; /* in the cluster */
+    struct links chain;
+    struct definition definition;
+    uint64_t n_lines, newest_ms; /* of the whole chain */
+    /* What the cluster has. */
+    uint32_t id; /* for requests; 0: the bucket is yet to be made */
+    bool existed, has_ttl;
+    bool gets_ttl, gets_feed; /* from the definition */
+    bool lacks_keep;          /* the definition drops old periods, and the bucket does not */
+    /* What was done. */
+    uint64_t n_puts, n_deletes, n_expired, n_failed;
+    bool is_done;
+};
+
+struct restore {
+    struct cli *cli;
+    bool overwrites;
+    struct archive archive;
+    const struct manifest *run;
+    struct target *targets;
+    size_t n_targets;
+    const struct manifest *users_run; /* NULL: no users are restored */
+    struct users users;
+    struct quoit_whoami who;
+    struct quoit_access access;         /* as the cluster had it */
+    size_t n_users, n_roles, n_revoked; /* of the backup, that the cluster has as they were */
+    json_t *lacks, *notes;              /* sentences */
+    size_t n_lacks;
+    bool lacks_right;                      /* one of the lacks is a right */
+    uint64_t in_flight, n_lines, n_passed; /* lines of all targets; those that were sent */
+    uint64_t start_ms; /* of the first change, on clock_ms; 0: nothing was changed */
+    struct progress progress;
+};
+
+static inline struct link target_last(const struct target *t)
+{
+    return t->chain.at[t->chain.n - 1];
+}
+
+/* ---- needs.c ---- */
+
+/* Notes the lacks of the buckets, and what the cluster has of each. Changes nothing. */
+int needs_check(struct restore *r);
+/* True if the user has the right for a whole bucket, or with 0 for the cluster. */
+bool needs_has_right(const struct restore *r, enum quoit_right right, uint32_t bucket);
+
+/* ---- fill.c ---- */
+
+int fill_make_bucket(struct restore *r, struct target *t);
+/* Stores the records, and turns the feed on. Records that are refused for good only count. */
+int fill_bucket(struct restore *r, struct target *t);
+/* How long the cluster's time has yet to run before the bucket may be written. */
+uint64_t fill_wait_ms(const struct restore *r, const struct target *t);
+
+/* ---- people.c: they do nothing without r->users_run ---- */
+
+/* `status` may be NULL if the user is no administrator. */
+int people_check(struct restore *r, const struct quoit_status *status);
+int people_revoke_keys(struct restore *r);
+int people_put(struct restore *r);
+
+/* ---- outcome.c ---- */
+
+/* Sentences without a full stop. A note is printed at once, also with --quiet. */
+void outcome_lack(struct restore *r, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void outcome_note(struct restore *r, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Reports a request that has failed while the restore was `doing` something. */
+int outcome_failed(struct restore *r, const char *doing, const struct quoit_result *result);
+/* Prints the lacks, and returns their exit code; CLI_OK if there are none. */
+int outcome_refuse(const struct restore *r);
+void outcome_of_bucket(struct restore *r, const struct target *t);
+/* Prints the result of a restore that ends with `code`, and returns the exit code. */
+int outcome_end(struct restore *r, int code);
+
+#endif
