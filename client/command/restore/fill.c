@@ -158,8 +158,9 @@ static int judge(struct filling *f, bool is_read)
             r, "%s of the bucket %s stay out: their partitions were dropped during the backup",
             text_counted(f->n_closed, "record").s, name);
     if (f->t->n_failed > 0)
-        outcome_note(r, "the bucket %s has not taken %s; the first reason: %s", name,
-                     text_counted(f->t->n_failed, "record").s, f->mistakes.named[0].text);
+        outcome_note(r, "the bucket %s has not taken %s; the first has the key %s: %s", name,
+                     text_counted(f->t->n_failed, "record").s, f->sender.refused_key,
+                     f->mistakes.named[0].text);
     return CLI_OK;
 }
 

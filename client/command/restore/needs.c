@@ -208,7 +208,7 @@ static void check_room(struct restore *r, const struct quoit_status *s)
     if (n_partitions > n_left)
         outcome_lack(r,
                      "the buckets need %s of their own, and the cluster has room for %s: drop "
-                     "some, or use a cluster with fewer --partitions",
+                     "or merge some",
                      text_counted(n_partitions, "partition").s, text_count(n_left).s);
 }
 
