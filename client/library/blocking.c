@@ -15,7 +15,7 @@
 #define BLOCKING_KEEP_BYTES ((size_t)256 << 10)
 /* A handle that has heard nothing for this long asks a node for a bucket's id. By its old ring, the
  * name of a retired bucket would lead to the one in use. */
-#define BLOCKING_FRESH_MS 100u
+#define BLOCKING_FRESH_MS 2000u
 
 /* Appends and returns where the bytes will be; kept is reserved beforehand, so it does not move. */
 static const void *keep(struct quoit *q, const void *data, size_t len)

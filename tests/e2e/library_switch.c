@@ -24,7 +24,7 @@
 
 #define IN(id) (&(struct quoit_options){.bucket = (id)})
 #define PATIENT_MS 60000u
-#define IDLE_MS 101 /* after which a handle's ring may be out of date */
+#define IDLE_MS 2001 /* after which a handle's ring may be out of date */
 #define N_WRITERS 4
 #define N_SWITCHES 4
 #define N_ADDS 20 /* between two switches, at least */
