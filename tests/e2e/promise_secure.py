@@ -154,6 +154,23 @@ def buckets_order_and_users_open_whole_and_go_back(p):
             contents = c.behaves(contents)
 
 
+def a_backup_of_its_cluster_is_restored_but_for_the_passwords(p):
+    with Secure(p, p.old.quoitd, 1) as old, Secure(p, p.new.quoitd, 1) as new:
+        old.furnish()
+        old.command = new.command = p.new.quoit
+        folder = old.root / "backup"
+        has(old.quoit(0, "backup", folder).stderr, "users are saved without their passwords")
+        has(new.quoit(0, "restore", folder).stderr, "the backup lacks the password of ann")
+        new.run("admin user password ann --new-password-file {root}/password")
+        before, after = old.contents(), new.contents()
+        before["users"]["tokens"] = []
+        for name in *BUCKETS, "users":
+            equal(after[name], before[name], name)
+        equal(new.run("admin role list"), old.run("admin role list"))
+        old.run(f"restore {folder} -b accounts --as again")
+        equal(old.run("get -b again counter"), "41")
+
+
 def transfer(p, c, i):
     """A transaction in plain protobuf, at node i."""
     with Client(p.pb, (c.host, c.clients[i]), tls=context(c.certs / "users/root")) as client:

@@ -116,7 +116,7 @@ def the_tour_makes_a_healthy_cluster_of_three(reader):
 
 
 def a_backup_is_made_checked_and_restored(reader):
-    for heading in "Back up", "Check it, and delete old runs", "The files":
+    for heading in "Back up", "Check it, and delete old runs", "Restore", "The files":
         reader.follow("docs/backup.md", heading)
     reader.output("quoit admin bucket drop sales --yes")  # the lists of later pages lack it
 

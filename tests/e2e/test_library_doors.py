@@ -13,10 +13,10 @@ import sys
 import tempfile
 from pathlib import Path
 
-from client import load_schemas
-from doors import (OUTSIDE, READ, WRITE, Authority, TlsNodes, enter_namespace, fingerprint, grant,
-                   replace_files)
-from harness import START_S, Skip, chosen, equal, run_all, wait_until
+from client import Client, load_schemas
+from doors import (OUTSIDE, READ, TLS, WRITE, Authority, TlsNodes, enter_namespace, fingerprint,
+                   grant, refused, replace_files)
+from harness import START_S, Skip, chosen, equal, has, run_all, wait_until
 from nodes import Nodes
 
 NO_NETWORK = enter_namespace()
@@ -141,6 +141,9 @@ def no_password_goes_over_plain_text_off_loopback(_):
         raise Skip(NO_NETWORK)
     with OpenNodes((QUOITD, QUOIT), SCRATCH.name, n=1) as plain:
         run(plain, "in_the_open", timeout=REFUSAL_S)
+        with Client(PB, (plain.host, plain.clients[0])) as client:
+            has(refused(TLS, client.access, "LIST_HASHES"), "only on loopback")
+        equal(plain.quoit(0, "backup", plain.root / "backup").returncode, 0, "without hashes")
 
 
 def no_node_has_ended_meanwhile(c):

@@ -526,6 +526,7 @@ def its_tests_of_order_strong_buckets_and_users_pass_with_todays_library(p):
 OF_LEVEL_1 = [a_cluster_is_upgraded_node_by_node_under_load,
               an_upgraded_cluster_gets_buckets_and_expiry]
 OF_LATER_LEVELS = [secure.a_cluster_with_tls_is_upgraded_and_taken_back_without_a_failed_request,
+                   secure.a_backup_of_its_cluster_is_restored_but_for_the_passwords,
                    secure.buckets_order_and_users_open_whole_and_go_back,
                    its_tests_of_order_strong_buckets_and_users_pass_with_todays_library,
                    both_commands_say_the_same_of_buckets_order_and_users]

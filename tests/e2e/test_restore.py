@@ -105,7 +105,8 @@ def odd_lines():
 
     def b64(data):
         return base64.b64encode(data).decode()
-    made = [{"key_b64": b64(b"%d" % i + rng.randbytes(i % 5)), "sort_key_b64": b64(b"\xff" * (i % 3)),
+    made = [{"key_b64": b64(b"%d" % i + rng.randbytes(i % 5)),
+             "sort_key_b64": b64(b"\xff" * (i % 3)),
              "value_b64": b64(rng.randbytes(i % 200))} for i in range(600)]
     made += [{"key": 'a"\n\0', "value": ',"deleted":true}\n', "expires_ms": 4000000000000},
              {"key": "large", "value_b64": b64(rng.randbytes(300_000))}]
@@ -162,6 +163,7 @@ def back_up_and_destroy():
             old["acknowledged"] = load.n
             c.run("backup", SHOP)
         c.run("backup", SHOP)
+        check(any("user list with hashes" in c.log(i) for i in c.nodes(None)), "no audit entry")
         old.update(records={name: c.records(name) for name in ("default", *BUCKETS)},
                    buckets=c.buckets(), people=c.people(), cuts=c.cuts("sales"),
                    token=c.told("get -b locks k2")["version"])
@@ -363,6 +365,7 @@ def the_whole_cluster_comes_back_on_other_nodes(c, old):
     equal(list(c.cuts("hashed").values()), [(False, None, 5)] * 3)
     c.run("admin partitions merge sales --end g --yes")  # the steward's bounds can go again
     check(".. g" in c.cuts("sales"), "the halves are not merged")
+    equal(c.records("sales"), old["records"]["sales"], "records after the merge")
 
     c.settle()
     equal(c.people(), old["people"], "users, revoked keys and roles")

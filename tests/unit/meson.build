@@ -221,6 +221,7 @@ unit_tests = {
     'client_sweep': client_dep,
     'client_switch': client_dep,
     'client_text': import_dep,
+    'backup_definition': [backup_dep, client_dep],
     'client_pieces': client_dep,
     'client_token': client_dep,
     'cert_hosts': cert_dep,

@@ -8,8 +8,8 @@
  *      "revoked": [{"fingerprint": "5b..", "of": "user bob", "expires_ms": 1830000000000}]}
  *
  * Grants name their buckets, because ids differ between clusters. What is built in is left out, and
- * so are join tokens. A cluster that tells no hashes still gives the rest: its revoked keys must not
- * come back to life.
+ * so are join tokens. A cluster that tells no hashes still gives the rest: its revoked keys must
+ * not come back to life.
  */
 #ifndef QUOIT_CLIENT_BACKUP_USERS_H
 #define QUOIT_CLIENT_BACKUP_USERS_H

@@ -240,8 +240,8 @@ const struct verb verb_restore = {
                          {OPT_DRY_RUN, NULL, "check cluster and files, change nothing"},
                          {OPT_CONSISTENCY, "one|quorum|all", "quorum, or all [quorum]"}),
     .exits = "0 done, 1 a file is damaged or missing, 5 no node reachable, 7 a right\n"
-             "      is missing, 8 no quorum, 9 the cluster lacks something, 10 records are\n"
-             "      missing",
+             "      is missing, 8 no quorum, 9 the cluster lacks something (all: nothing was\n"
+             "      changed), 10 it is incomplete",
     .see_also = "quoit backup, quoit import",
     .min_args = 1,
     .max_args = 1,

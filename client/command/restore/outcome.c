@@ -144,5 +144,7 @@ int outcome_end(struct restore *r, int code)
                                              field_json("missing", json_incref(r->lacks)),
                                              field_json("notes", json_incref(r->notes)),
                                          }));
-    return code == CLI_OK ? printed : code;
+    if (code == CLI_OK || code == CLI_INTERRUPTED)
+        return code == CLI_OK ? printed : code;
+    return r->start_ms > 0 ? CLI_PARTIAL : code; /* the others say that nothing was changed */
 }

@@ -5,7 +5,7 @@
  * for anything else of that name; only then, and with --overwrite, is it changed. A change takes
  * away before it gives, so nobody has more in between than before or afterwards.
  *
- * The user who restores, and its roles, are never changed: it must be able to run the command again.
+ * The user who restores, and its roles, are never changed: it may have to run the command again.
  */
 #include "client/command/cert/cluster.h"
 #include "client/command/restore/restore.h"

@@ -2,7 +2,7 @@
  * prefixes. */
 #include "tests/unit/test.h"
 
-#include "server/core/placement/cuts.h"
+#include "server/core/placement/periods.h"
 
 #define S(text)                                                                                    \
     {                                                                                              \
@@ -11,6 +11,9 @@
 #define LIST(field, ...)                                                                           \
     .field = (const struct slice[]){__VA_ARGS__},                                                  \
     .n_##field = ARRAY_LEN(((const struct slice[]){__VA_ARGS__}))
+#define PIECES(...)                                                                                \
+    .pieces = (const struct wire_piece[]){__VA_ARGS__},                                            \
+    .n_pieces = ARRAY_LEN(((const struct wire_piece[]){__VA_ARGS__}))
 
 static struct arena arena;
 static char why[CUTS_WHY_BYTES], text[1024];
@@ -78,6 +81,40 @@ static void a_layout_gives_ascending_bounds(void **state)
     assert_string_equal(
         map_of((struct wire_layout){SCHEME_LIST, LIST(at, S("eu"), S("m")), LIST(listed, S("eu"))}),
         "[.. eu][eu][after eu .. m][m ..]");
+}
+
+static void pieces_give_the_whole_map(void **state)
+{
+    assert_string_equal(
+        map_of((struct wire_layout){SCHEME_RANGE,
+                                    PIECES({.closed = true}, {S("c"), .closed = true},
+                                           {S("g"), .is_auto = true}, {S("n"), .is_auto = true})}),
+        "(.. g)[g .. n][n ..]");
+    assert_true(!ring.bounds[1].is_auto && ring.bounds[2].is_auto); /* only beside a partition */
+    assert_refused(lay_out((struct wire_layout){SCHEME_RANGE, PIECES({S("a")})}), "piece 1");
+    assert_refused(lay_out((struct wire_layout){SCHEME_RANGE, PIECES({S("")}, {S("")})}),
+                   "piece 2");
+    assert_refused(lay_out((struct wire_layout){SCHEME_RANGE, PIECES({S("")}, {S("a\0")})}),
+                   "piece 2");
+    assert_refused(lay_out((struct wire_layout){SCHEME_HASH, PIECES({S("")}, {S("a")})}),
+                   "piece 2");
+    assert_refused(lay_out((struct wire_layout){SCHEME_HASH, .parts = 2, PIECES({S("")})}),
+                   "whole map");
+}
+
+static int check_years(struct slice low, struct slice high)
+{
+    assert_int_equal(lay_out((struct wire_layout){
+                         SCHEME_LIST, PIECES({.closed = true}, {low}, {high, .closed = true})}),
+                     0);
+    return periods_check_map(PERIOD_YEAR, (struct cuts){(void *)ring.bounds, ring.n_bounds}, why);
+}
+
+static void a_piece_of_a_time_bucket_lies_within_one_period(void **state)
+{
+    assert_int_equal(check_years((struct slice)S("2020\0"), (struct slice)S("2020\1")), 0);
+    assert_refused(check_years((struct slice)S("2020\0"), (struct slice)S("2021\1")), "one year");
+    assert_refused(check_years((struct slice)S("eu\0"), (struct slice)S("eu\1")), "one year");
 }
 
 static void a_listed_first_part_holds_its_keys_and_no_others(void **state)
@@ -181,6 +218,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_layout_gives_ascending_bounds, end),
+        cmocka_unit_test_teardown(pieces_give_the_whole_map, end),
+        cmocka_unit_test_teardown(a_piece_of_a_time_bucket_lies_within_one_period, end),
         cmocka_unit_test_teardown(a_listed_first_part_holds_its_keys_and_no_others, end),
         cmocka_unit_test_teardown(a_wrong_layout_is_refused_with_what_to_type, end),
         cmocka_unit_test_teardown(a_partition_is_shown_in_words_that_can_be_typed, end),

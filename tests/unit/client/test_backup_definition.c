@@ -1,0 +1,112 @@
+/* Definitions of buckets: what another cluster is to make of them, and how two differ. */
+#include "tests/unit/test.h"
+
+#include "client/command/backup/definition.h"
+
+static char text[1024];
+
+/* `more` are further members. In both, ' stands for ", | for a zero byte and ^ for the byte 1. */
+static bool read_as(const char *scheme, const char *intervals, const char *more,
+                    struct definition *ret)
+{
+    struct text typed = text_format("{'kind':'lww','scheme':'%s','intervals':[%s]%s}", scheme,
+                                    intervals, more),
+                json = {""};
+
+    for (const char *c = typed.s; *c; c++) {
+        if (*c == '|' || *c == '^')
+            text_append(&json, "\\u000%d", *c == '^');
+        else
+            text_append(&json, "%c", *c == '\'' ? '"' : *c);
+    }
+    return definition_read(json_loads(json.s, JSON_ALLOW_NUL, NULL), ret);
+}
+
+/* The bounds afterwards; those of closed intervals in parentheses. */
+static const char *opened(const char *scheme, const char *intervals)
+{
+    CLEANUP(definition_deinit) struct definition d = {0};
+
+    assert_true(read_as(scheme, intervals, "", &d) && definition_open_hashes(&d));
+    text[0] = '\0';
+    for (size_t i = 0; i < d.n_intervals; i++) {
+        const struct quoit_interval *v = d.intervals[i];
+
+        test_note(text, sizeof(text), v->is_closed ? "(" : "[");
+        for (const char *c = v->low.data; c < (const char *)v->low.data + v->low.len; c++)
+            test_note(text, sizeof(text), "%c", *c > 1 ? *c : "|^"[*c == 1]);
+        test_note(text, sizeof(text), v->is_closed ? ")" : "]");
+    }
+    return text;
+}
+
+#define OPEN(low) "{'low':'" low "'}"
+#define SHUT(low) "{'low':'" low "','closed':true}"
+
+static void closed_hashes_go_to_a_neighbour_of_their_own_first_part(void **state)
+{
+    assert_string_equal(opened("hash", SHUT("") "," OPEN("|a") "," SHUT("|b") "," OPEN("|c")),
+                        "[][|c]");
+    assert_string_equal(opened("hash", OPEN("") "," SHUT("|a")), "[]");
+    assert_string_equal(opened("list", OPEN("") "," SHUT("eu|") "," OPEN("eu|m") "," OPEN("eu^")),
+                        "[][eu|][eu^]");
+    assert_string_equal(opened("list", OPEN("") "," OPEN("eu|") "," SHUT("eu|m") "," OPEN("eu^")),
+                        "[][eu|][eu^]");
+    assert_string_equal(opened("list", OPEN("") "," SHUT("eu|a") "," OPEN("eu|m")), "[][eu|m]");
+    assert_string_equal(opened("list", SHUT("") "," OPEN("eu|a") "," SHUT("eu|m") "," OPEN("us|a")),
+                        "()[eu|](eu^)[us|]");
+}
+
+static void closed_keys_stay_closed(void **state)
+{
+    CLEANUP(definition_deinit) struct definition d = {0};
+
+    assert_string_equal(opened("hash", SHUT("")), "()");
+    assert_string_equal(opened("range", OPEN("") "," SHUT("g") "," OPEN("n")), "[](g)[n]");
+    assert_string_equal(opened("list", SHUT("") "," OPEN("eu|") "," SHUT("eu^")), "()[eu|](eu^)");
+    assert_true(read_as("list", SHUT("") "," OPEN("eu|") "," SHUT("eu^"), "", &d));
+    assert_false(definition_closes(&d, slice_str("eu:1")) ||
+                 definition_closes(&d, slice_str("eu")));
+    assert_true(definition_closes(&d, slice_str("e:1")) && definition_closes(&d, slice_str("eux")));
+}
+
+static void only_a_lost_pin_and_closed_keys_count_among_bounds(void **state)
+{
+    CLEANUP(definition_deinit) struct definition wanted = {0}, split = {0}, other = {0};
+
+    assert_true(read_as("range", SHUT("") ",{'low':'g','tag':'eu'}," OPEN("n"), "", &wanted));
+    assert_true(
+        read_as("range", OPEN("") ",{'low':'f','tag':'eu'},{'low':'k','tag':'eu'}", "", &split));
+    assert_true(read_as("range", "{'low':'','tag':'eu'}," OPEN("m") "," SHUT("x"), "", &other));
+    assert_string_equal(definition_difference(&wanted, &split).s, "");
+    assert_string_equal(definition_closed(&wanted, &split).s, "");
+    assert_string_equal(definition_difference(&wanted, &other).s, "its keys g .. n lack their pin");
+    assert_string_equal(definition_closed(&wanted, &other).s, "n ..");
+}
+
+static void what_a_later_version_has_written_is_not_guessed_at(void **state)
+{
+    const char *const cases[][3] = {
+        {"spiral", OPEN(""), ""}, {"time", OPEN(""), ",'policy':{'every':'week'}"},
+        {"time", OPEN(""), ""},   {"range", OPEN(""), ",'kind':'counter'"},
+        {"range", "{}", ""},      {"range", "", ""},
+        {"shared", OPEN(""), ""}};
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        CLEANUP(definition_deinit) struct definition d = {0};
+
+        assert_false(read_as(cases[i][0], cases[i][1], cases[i][2], &d));
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(closed_hashes_go_to_a_neighbour_of_their_own_first_part),
+        cmocka_unit_test(closed_keys_stay_closed),
+        cmocka_unit_test(only_a_lost_pin_and_closed_keys_count_among_bounds),
+        cmocka_unit_test(what_a_later_version_has_written_is_not_guessed_at),
+    };
+
+    return cmocka_run_group_tests_name("backup_definition", tests, NULL, NULL);
+}
