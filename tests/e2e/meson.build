@@ -38,6 +38,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'hot': [1, [quoitd, quoit_exe, proto_dir, meson.project_source_root()]],
     'steward': [1, [quoitd, quoit_exe]],
     'watching': [1, [quoitd, quoit_exe]],
+    'watch': [1, [quoitd, quoit_exe]],
     'skew': [1, [quoitd, quoit_exe]],
     'alerts': [1, []],
     'residency': [1, [quoitd, quoit_exe]],
