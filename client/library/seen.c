@@ -70,7 +70,7 @@ static void grow(struct seen *seen)
 {
     uint32_t cap = (uint32_t)min_u64(max_u64(2 * (uint64_t)seen->cap, CAP_FIRST), seen->n_max);
     uint32_t *chains = calloc(cap, sizeof(*chains));
-    struct seen_event *events = chains ? reallocarray(seen->events, cap, sizeof(*events)) : NULL;
+    struct seen_event *events = chains ? realloc(seen->events, cap * sizeof(*events)) : NULL;
 
     if (!events) {
         free(chains);

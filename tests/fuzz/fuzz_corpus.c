@@ -176,6 +176,9 @@ static void write_tokens(void)
     write_file("token", 3, 'q', slice_str("uoit-join-1.AAAA"));
     write_file("token", 0, 1, slice_of(of_key, sizeof(of_key) - 1));
     write_file("token", 1, 1, slice_of(with_gap, sizeof(with_gap) - 1));
+    /* The runs of a watch on the shared ring, and of one in a range bucket with an event. */
+    write_file("token", 4, 2, slice_str("\x49\x3f\x37\7"));
+    write_file("token", 5, 2, slice_str("\x41\5\1m\x43\6sixteen-of-bytes"));
 }
 
 /* The fuzzer makes its own handshakes: a seed is a way of fuzz_tls.c and one edit or a text. */

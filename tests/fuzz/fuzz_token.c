@@ -1,9 +1,10 @@
 /* Page tokens, which programs take from their users, and join tokens. The input is read as a text,
  * and as the bytes of a token that gets a right checksum here. What is accepted is written back as
  * a token that says the same, and a page token has spans or pieces that a walk can rely on. The
- * input is read as a cursor too.
+ * input is read as a cursor too, and as what follows the head in the token of a watch.
  */
 #include "client/library/page_token.h"
+#include "client/library/watcher_state.h"
 #include "proto/cursor.h"
 #include "proto/tls/join_token.h"
 #include "proto/tls/secret.h"
@@ -64,6 +65,52 @@ static void check_text(const char *text)
     buf_deinit(&written);
 }
 
+/* An accepted token has ascending stretches without a hole, and is written back as one that says
+ * the same. */
+static void check_watch_text(const struct watcher_config *config, const char *text)
+{
+    struct watcher *w, *again;
+    struct buf first = {0}, second = {0};
+    const char *why;
+
+    if (watcher_new(config, text, &w, &why) < 0)
+        return;
+    for (size_t i = 0; i < w->stretches.n; i++) {
+        struct order_span span = w->stretches.list[i]->span;
+
+        FUZZ_CHECK(!order_span_is_empty(span) && span.high.len <= LIMIT_KEY_BYTES);
+        FUZZ_CHECK(i == 0 || slice_equal(span.low, w->stretches.list[i - 1]->span.high));
+    }
+    FUZZ_CHECK(watcher_token(w, &first) == 0);
+    FUZZ_CHECK(watcher_new(config, (const char *)first.data, &again, &why) == 0);
+    FUZZ_CHECK(watcher_token(again, &second) == 0);
+    FUZZ_CHECK(slice_equal(buf_slice(&first), buf_slice(&second)));
+    watcher_free(w);
+    watcher_free(again);
+    buf_deinit(&first);
+    buf_deinit(&second);
+}
+
+/* Puts the bytes in place of the runs of a new watch's token. */
+static void check_watch_bytes(enum scheme scheme, struct slice runs, const char *sealed)
+{
+    const struct watcher_config config = {
+        .bucket = bucket_id(scheme, 2), .feed = 1, .n_partitions = LIMIT_PARTITIONS_MIN};
+    struct buf bytes = {0}, text = {0};
+    struct watcher *w;
+    const char *why;
+
+    check_watch_text(&config, sealed);
+    FUZZ_CHECK(watcher_new(&config, NULL, &w, &why) == 0 && watcher_token(w, &text) == 0);
+    FUZZ_CHECK(page_token_unseal(slice_of(text.data, text.len - 1), &bytes) == 0);
+    bytes.len -= 3; /* the number of runs, and the flags and the length or area of the one */
+    FUZZ_CHECK(buf_append_slice(&bytes, runs) == 0 && page_token_seal(&bytes, &text) == 0);
+    check_watch_text(&config, (const char *)text.data);
+    watcher_free(w);
+    buf_deinit(&bytes);
+    buf_deinit(&text);
+}
+
 static void check_join_text(struct slice text)
 {
     char written[JOIN_TOKEN_TEXT_BYTES];
@@ -103,6 +150,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     bytes.len = size;
     FUZZ_CHECK(page_token_seal(&bytes, &text) == 0);
     check_text((const char *)text.data);
+    check_watch_bytes(SCHEME_SHARED, slice_of(data, size), (const char *)text.data);
+    check_watch_bytes(SCHEME_RANGE, slice_of(data, size), (const char *)text.data);
     check_cursor(slice_of(data, size));
     check_join_text(slice_of(data, size));
     check_join_bytes(slice_of(data, size));

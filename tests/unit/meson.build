@@ -230,6 +230,7 @@ unit_tests = {
     'client_update': client_dep,
     'client_uv': client_dep,
     'client_walk': [client_dep, wrap_malloc_dep],
+    'client_watcher': [client_dep, wrap_malloc_dep],
     'import_reader': import_dep,
     'import_sender': import_dep,
     'import_source': import_dep,

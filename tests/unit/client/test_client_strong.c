@@ -469,6 +469,42 @@ static void a_silent_node_is_probed_left_and_avoided(void **state)
     }
 }
 
+static void a_wait_for_changes_goes_to_its_node_and_stays_until_that_is_silent(void **state)
+{
+    static const uint32_t partition = 0; /* its primary is a */
+    const struct wire_changes_request changes = {.bucket = LWW,
+                                                 .feed = 1,
+                                                 .node.b[0] = 'b',
+                                                 .wait_ms = 5000,
+                                                 .partitions = &partition,
+                                                 .n_partitions = 1};
+    const struct session_request req = {.wire = {.op = OP_CHANGES, .u.changes = &changes},
+                                        .timeout_ms = 10000,
+                                        .flags = SESSION_PAGE,
+                                        .ctx = (void *)(uintptr_t) "changes"};
+    struct story t;
+    uint64_t until_ms;
+
+    begin_strong(&t);
+    t.s.config.direct = false;
+    session_ring_want(&t.s, t.now);
+    run(&t);
+    give_ring(&t, 1);
+    forget(&t);
+    assert_int_equal(session_submit(&t.s, t.now, &req), 0);
+    EXPECT(&t, "send b ");
+    for (until_ms = t.now + changes.wait_ms; t.now < until_ms;) {
+        await(&t);
+        assert_non_null(strstr(t.trace, "probe b"));
+        assert_null(strstr(t.trace, "send"));
+        forget(&t);
+        session_received(&t.s, t.now, conn_of(&t, 'b'));
+    }
+    pass(&t, SESSION_SILENT_MS);
+    assert_non_null(strstr(t.trace, "probe b; send a "));
+    end(&t);
+}
+
 static void no_lane_to_a_silent_node_gets_new_requests(void **state)
 {
     struct wire_response hello = {
@@ -608,6 +644,7 @@ int main(void)
         cmocka_unit_test(a_final_unknown_ends_an_update_even_with_repeat),
         cmocka_unit_test(with_repeat_a_plain_write_is_begun_anew_but_not_forgotten),
         cmocka_unit_test(a_silent_node_is_probed_left_and_avoided),
+        cmocka_unit_test(a_wait_for_changes_goes_to_its_node_and_stays_until_that_is_silent),
         cmocka_unit_test(no_lane_to_a_silent_node_gets_new_requests),
         cmocka_unit_test(a_node_that_answers_probes_keeps_a_write),
         cmocka_unit_test(a_busy_node_is_not_even_probed_and_loses_only_reads),
