@@ -157,6 +157,13 @@ def the_iterator_of_the_library_goes_on_from_its_token(reader):
     reader.follow("docs/library.md", "Scans and range deletes")
 
 
+def the_watch_of_the_library_goes_on_from_its_token(reader):
+    program, = blocks(SOURCE / "docs/library.md", "c")["Watches"]
+    (reader.root / "news.c").write_text(program)
+    reader.follow("docs/library.md", "Watches")
+    reader.output("quoit admin bucket drop tasks --yes")  # the lists of later pages lack it
+
+
 def the_loop_of_the_library_loses_no_word(reader):
     program, = blocks(SOURCE / "docs/library.md", "c")["Strong buckets"]
     (reader.root / "append.c").write_text(program)

@@ -6,6 +6,7 @@
 
 import json
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -20,6 +21,7 @@ from terminal import CLEAN, CTRL_C, PROMPT, Terminal
 PROGRAMS = [Path(a).resolve() for a in sys.argv[1:3]]
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-watch-")
 CONFLICT, DENIED, PARTIAL, INTERRUPTED = 4, 7, 10, 130
+JSON_PAGE = Path(__file__).resolve().parents[2] / "docs/json.md"
 CAUGHT_UP = "it has caught up"
 
 
@@ -158,6 +160,9 @@ def json_has_versions_and_values_stay_text(c):
         equal(event, {"kind": "del", "key": "k", "sort_key": "s", "version": done["version"]})
         equal(told("admin partitions drop texts --start m --yes")[1],
               {"kind": "drop", "start": "m", "end": "", "by_first_part": False})
+        page = JSON_PAGE.read_text().split("\n## Watch\n")[1].split("\n## ")[0]
+        equal({name.removesuffix("_b64") for line in watch.lines() for name in json.loads(line)},
+              set(re.findall(r"^\| `(\w+)` \|", page, re.M)))
 
 
 def a_state_file_goes_on_without_gap_or_repeat(c):

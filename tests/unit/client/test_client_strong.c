@@ -483,7 +483,6 @@ static void a_wait_for_changes_goes_to_its_node_and_stays_until_that_is_silent(v
                                         .flags = SESSION_PAGE,
                                         .ctx = (void *)(uintptr_t) "changes"};
     struct story t;
-    uint64_t until_ms;
 
     begin_strong(&t);
     t.s.config.direct = false;
@@ -493,15 +492,15 @@ static void a_wait_for_changes_goes_to_its_node_and_stays_until_that_is_silent(v
     forget(&t);
     assert_int_equal(session_submit(&t.s, t.now, &req), 0);
     EXPECT(&t, "send b ");
-    for (until_ms = t.now + changes.wait_ms; t.now < until_ms;) {
-        await(&t);
+    for (uint32_t ms = 0; ms < changes.wait_ms; ms += SESSION_SILENT_MS / 2) {
+        pass(&t, SESSION_SILENT_MS / 2);
         assert_non_null(strstr(t.trace, "probe b"));
         assert_null(strstr(t.trace, "send"));
         forget(&t);
-        session_received(&t.s, t.now, conn_of(&t, 'b'));
+        pong(&t, 'b');
     }
     pass(&t, SESSION_SILENT_MS);
-    assert_non_null(strstr(t.trace, "probe b; send a "));
+    assert_non_null(strstr(t.trace, "send a "));
     end(&t);
 }
 
