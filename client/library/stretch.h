@@ -75,8 +75,8 @@ struct stretch *stretches_add(struct stretches *all, struct order_span span,
                               struct stretch_mark mark);
 /* The index of the interval that holds the order key, or of the first. The list is not empty. */
 size_t stretches_find(const struct stretches *all, struct slice order_key);
-/* Ends the i-th at the bound, which lies within it, and adds the rest as the next one, with the same
- * mark and source, in PROBE. 0, or -ERR_NO_MEMORY with the list unchanged. */
+/* Ends the i-th at the bound, which lies within it, and adds the rest as the next one, with the
+ * same mark and source, in PROBE. 0, or -ERR_NO_MEMORY with the list unchanged. */
 int stretches_cut(struct stretches *all, size_t i, struct slice bound);
 /* Extends the i-th to the end of the last-th, and frees those behind it. Fails as the cut. */
 int stretches_join(struct stretches *all, size_t i, size_t last);

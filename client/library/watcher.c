@@ -7,7 +7,7 @@
 
 #define BYTES_MAX ((size_t)16 << 20) /* that are read ahead, whatever the program allows */
 #define SWITCHED_TEXT                                                                              \
-    "the bucket has been switched to a copy of it, which has another feed: look its name up again"
+    "the bucket has been switched to a copy of it, which has another feed"
 
 /* ---- life ---------------------------------------------------------------------------------- */
 
@@ -44,7 +44,7 @@ int watcher_new(const struct watcher_config *config, const char *token, struct w
     w->seen.n_max = config->n_remembered ? config->n_remembered : WATCHER_REMEMBERED;
     w->epoch = config->epoch;
     w->expected_bytes = LIMIT_SCAN_PAGE_BYTES;
-    w->closed_epoch = w->closed_ms = w->trouble_ms = WATCHER_NEVER;
+    w->closed_epoch = w->closed_ms = WATCHER_NEVER;
     arena_init(&w->lists, SIZE_MAX);
     r = token ? watch_token_read(w, token, span, ret_why) : begin_stretches(w, span);
     if (r < 0) {
@@ -117,8 +117,11 @@ void watcher_retry(struct watcher *w, struct stretch *s, uint64_t now_ms, int co
 {
     pause_stretch(w, s, now_ms, s->n_failures);
     stretch_note_failure(s, now_ms, code, text);
-    if (w->trouble_ms == WATCHER_NEVER)
+    /* Time alone is no trouble: the program may have been away since a single failure. */
+    if (now_ms >= s->failing_ms + w->config.timeout_ms && now_ms >= w->trouble_ms) {
+        w->has_trouble = true;
         w->trouble_ms = now_ms + w->config.timeout_ms;
+    }
 }
 
 void watcher_lose(struct watcher *w, struct stretch *s, uint64_t now_ms)
@@ -149,22 +152,13 @@ static bool is_final(int code)
     }
 }
 
-/* True once in a time-out, while a stretch has failed for that long. */
-static bool is_in_trouble(struct watcher *w, uint64_t now_ms)
+static bool has_failing(const struct watcher *w)
 {
-    uint64_t since_ms = WATCHER_NEVER;
-    bool is_due;
-
-    if (now_ms < w->trouble_ms)
-        return false;
     for (size_t i = 0; i < w->stretches.n; i++) {
         if (w->stretches.list[i]->code)
-            since_ms = min_u64(since_ms, w->stretches.list[i]->failing_ms);
+            return true;
     }
-    is_due = minus_u64(now_ms, since_ms) >= w->config.timeout_ms;
-    w->trouble_ms = since_ms == WATCHER_NEVER ? WATCHER_NEVER
-                                              : (is_due ? now_ms : since_ms) + w->config.timeout_ms;
-    return is_due;
+    return false;
 }
 
 int watcher_progress(struct watcher *w, struct quoit_progress *ret)
@@ -309,7 +303,7 @@ void watcher_failed(struct watcher *w, uint64_t now_ms, uint64_t id, int code, s
 uint64_t watcher_wake_ms(const struct watcher *w, uint64_t now_ms)
 {
     const struct stretch *paused = w->windows[WATCHER_RETRIES].line.first;
-    const uint64_t times[] = {following_wake_ms(w, now_ms), w->trouble_ms, w->closed_ms,
+    const uint64_t times[] = {following_wake_ms(w, now_ms), w->closed_ms,
                               paused ? paused->again_ms : WATCHER_NEVER};
     uint64_t wake_ms = WATCHER_NEVER;
 
@@ -433,8 +427,11 @@ enum watcher_step watcher_next(struct watcher *w, uint64_t now_ms, struct quoit_
 {
     if (w->code)
         return WATCHER_FAILED;
-    if (is_in_trouble(w, now_ms))
-        return WATCHER_TROUBLE;
+    if (w->has_trouble) {
+        w->has_trouble = false;
+        if (has_failing(w))
+            return WATCHER_TROUBLE;
+    }
     if (!watcher_is_open(w))
         return WATCHER_WAIT;
     if (!is_ready(w) &&

@@ -1,7 +1,7 @@
 /* watcher_drop: what a watcher does about stretches that have lost their area. See watcher.h.
  *
- * A program cannot tell a key's hash, so a DROP names whole first parts, or a whole hash bucket. The
- * program then forgets more than was dropped, and so does the watcher: it lists all that anew.
+ * A program cannot tell a key's hash, so a DROP names whole first parts, or a whole hash bucket.
+ * The program then forgets more than was dropped, and so does the watcher: it lists all that anew.
  *
  * While a DROP is due, nothing but probes is asked for. It is given once the program has taken all
  * answers, so no event of a dropped key can follow it.

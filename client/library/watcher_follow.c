@@ -1,8 +1,7 @@
 /* watcher_follow: a watcher's requests `changes`, one for each journal. See watcher.h.
  *
- * A stretch that has caught up joins its journal. If that has a request in flight, the stretch waits
- * for the next one: either the present one ends soon, or it is withdrawn.
- */
+ * A stretch that has caught up joins its journal. If that has a request in flight, the stretch
+ * waits for the next one: either the present one ends soon, or it is withdrawn. */
 #include <stdlib.h>
 
 #include "client/library/watcher_state.h"

@@ -93,7 +93,8 @@ struct watcher {
     bool is_syncing; /* the next READY is that of watcher_sync */
     uint64_t closed_epoch,
         closed_ms;       /* closed stretches are probed after this ring; at this time */
-    uint64_t trouble_ms; /* when to look for stretches that have failed for long */
+    bool has_trouble;    /* that it has not told yet */
+    uint64_t trouble_ms; /* it tells of no more before this time */
     int code;            /* why it has failed for good */
     char text[WATCHER_TEXT_BYTES];
     struct gaps gaps;
@@ -120,7 +121,8 @@ static inline bool watcher_has_intervals(const struct watcher *w)
 /* ---- watcher.c ---- */
 /* Ends the watcher, unless it has failed already. An empty text stands for the code's. */
 void watcher_fail(struct watcher *w, int code, struct slice text);
-/* Appends a batch with a copy of the records, and room for n_rises. NULL: the watcher has failed. */
+/* Appends a batch with a copy of the records, and room for n_rises. NULL: the watcher has
+ * failed. */
 struct watcher_batch *watcher_queue(struct watcher *w, const struct wire_record *records,
                                     size_t n_records, size_t n_rises);
 /* A request about the stretch has failed: pauses it. Its step is PROBE or PAGES. */
@@ -164,7 +166,8 @@ bool following_is_synced(const struct watcher *w);
 uint64_t following_wake_ms(const struct watcher *w, uint64_t now_ms);
 
 /* ---- watcher_drop.c ---- */
-/* With no batch waiting: gives the next DROP, and forgets what it names. False: there is none yet. */
+/* With no batch waiting: gives the next DROP, and forgets what it names. False: there is none
+ * yet. */
 bool watcher_take_drop(struct watcher *w, struct quoit_event *ret);
 
 /* ---- watch_token.c ---- */

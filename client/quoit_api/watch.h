@@ -73,17 +73,18 @@ QUOIT_API int quoit_watch_open(struct quoit *q, const struct quoit_query *query,
  *
  * Restarts, moves and splits are no failures. If a partition cannot be read for a whole timeout of
  * the options, one call in each timeout returns why; the other partitions go on, and so does the
- * watch at the next call. So it does after a call that quoit_stop_when has ended. Other failures are
- * final, and every later call returns them: TOO_OLD (also after the bucket was switched to a copy),
- * UNKNOWN_BUCKET, DENIED, LOGIN, and a lack of memory in the program. */
+ * watch at the next call. So it does after a call that quoit_stop_when has ended. Other failures
+ * are final, and every later call returns them: TOO_OLD (also after the bucket was switched to a
+ * copy), UNKNOWN_BUCKET, DENIED, LOGIN, and a lack of memory in the program. */
 QUOIT_API int quoit_watch_next(struct quoit_watch *watch, int wait_ms, struct quoit_event *event,
                                struct quoit_result *ret);
 
 /* True after a final failure. The token is still good for what has been given. */
 QUOIT_API bool quoit_watch_has_failed(const struct quoit_watch *watch);
 
-/* Asks for one more QUOIT_EVENT_READY. It comes once all that the followed replicas had stored before
- * this call has been given. Another call before that begins the wait anew. Not with `once`. */
+/* Asks for one more QUOIT_EVENT_READY. It comes once all that the followed replicas had stored
+ * before this call has been given. Another call before that begins the wait anew. Not with
+ * `once`. */
 QUOIT_API void quoit_watch_sync(struct quoit_watch *watch);
 
 /* A token for all that quoit_watch_next has not returned yet. It is printable ASCII, works in any
@@ -91,8 +92,9 @@ QUOIT_API void quoit_watch_sync(struct quoit_watch *watch);
  * with, and also while none come: it ages. NULL: no memory. */
 QUOIT_API const char *quoit_watch_token(struct quoit_watch *watch);
 
-/* How far the catch-up has got: n_records, n_partitions, n_done, and the gaps of the partitions that
- * fail at present, with their text. Sends no request. As quoit_iter_progress, but without `page`. */
+/* How far the catch-up has got: n_records, n_partitions, n_done, and the gaps of the partitions
+ * that fail at present, with their text. Sends no request. As quoit_iter_progress, but without
+ * `page`. */
 QUOIT_API int quoit_watch_progress(struct quoit_watch *watch, struct quoit_progress *ret);
 
 /* Ends the watch without waiting. Call it before quoit_free. Accepts NULL. */

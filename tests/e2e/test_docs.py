@@ -227,6 +227,7 @@ def main():
              records_are_scanned_listed_and_deleted_in_ranges,
              the_models_of_data_answer_their_questions, strong_buckets_compare_count_and_lock,
              the_iterator_of_the_library_goes_on_from_its_token,
+             the_watch_of_the_library_goes_on_from_its_token,
              the_loop_of_the_library_loses_no_word, the_lock_of_the_library_is_taken,
              the_transfer_of_the_library_is_paid_once,
              a_snapshot_brings_back_its_moment,

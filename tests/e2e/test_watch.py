@@ -262,6 +262,21 @@ def an_old_token_is_refused_with_the_time(c):
     has(said[1], "are forgotten. Begin anew with --initial")
 
 
+def a_switch_ends_a_watch_and_its_token(c):
+    state = state_path()
+    c.feed("before --by hash --parts 2")
+    c.feed("after --by range")
+    with Watch(c, f"-b before --state {state}") as watch:
+        c.run("admin bucket copy before after --switch --yes")
+        watch.ends(REFUSED)
+        has(watch.said(), "has been switched to a copy")
+    c.settle()
+    has(c.run(f"watch -b before --state {state}", ok=REFUSED), "switched to a copy")
+    with Watch(c, "-b before") as watch:
+        c.fill("before", "k", 1)
+        watch.shows(*puts("k", 1))
+
+
 def a_copy_stays_equal_through_split_merge_drop_and_open(c):
     c.feed("cut --by list --listed eu,us --parts 2")
     with Watch(c, "-b cut --initial") as watch:
@@ -345,12 +360,12 @@ def a_partition_without_a_quorum_holds_up_no_other(c):
                for key, keys in {"a": ".. m", "z": "m .."}.items()}
     lost, kept = ("a", "z") if holders["a"] != 0 else ("z", "a")
     check(holders[lost] != holders[kept], holders)
-    with Watch(c, "-b thin -t 1s") as watch:
+    with Watch(c, "-b thin -t 3s") as watch:
         c.stop([holders[lost]])
         watch.says("1 of 2 partitions")
         c.fill("thin", kept, 1)
         watch.shows(*puts(kept, 1))
-        p = c.quoit(0, "watch", "-b", "thin", "-t", "1s", "--once", "--initial", "--state", state)
+        p = c.quoit(0, "watch", "-b", "thin", "-t", "3s", "--once", "--initial", "--state", state)
         equal((p.returncode, p.stdout.splitlines()), (PARTIAL, puts(kept, 1)))
         c.start([holders[lost]])
         watch.says("all partitions are read again")
@@ -364,7 +379,8 @@ TESTS = [an_old_token_is_refused_with_the_time,
          each_kind_of_bucket_tells_its_changes_and_nothing_older,
          a_key_a_prefix_and_bounds_choose_the_records, json_has_versions_and_values_stay_text,
          a_state_file_goes_on_without_gap_or_repeat, an_idle_watch_ends_when_its_pipe_is_closed,
-         what_is_wrong_is_said, a_copy_stays_equal_through_split_merge_drop_and_open,
+         what_is_wrong_is_said, a_switch_ends_a_watch_and_its_token,
+         a_copy_stays_equal_through_split_merge_drop_and_open,
          a_user_sees_no_key_or_bound_beyond_its_prefix,
          a_direct_watch_works_through_a_node_that_holds_nothing,
          ctrl_c_in_the_shell_ends_only_the_watch,

@@ -42,18 +42,24 @@ static int no_memory(void)
 /* ---- output -------------------------------------------------------------------------------- */
 
 /* CLI_OK or an exit code. cli_finish reports the errors of stdout. */
-static int flush(struct run *run)
+static int write_lines(struct run *run)
 {
     int r = (cli_is_json(run->cli) ? cli_write_json : cli_write)(run->cli, buf_slice(&run->lines));
-    const char *token;
 
     run->lines.len = 0;
     if (r == -QUOIT_ERR_NO_MEMORY)
         return no_memory();
-    if (r < 0 || fflush(stdout) != 0)
-        return CLI_ERROR;
-    if (!run->state.name)
-        return CLI_OK;
+    return r < 0 || fflush(stdout) != 0 ? CLI_ERROR : CLI_OK;
+}
+
+/* Writes the lines, and takes the token that covers them. */
+static int flush(struct run *run)
+{
+    int code = write_lines(run);
+    const char *token;
+
+    if (code != CLI_OK || !run->state.name)
+        return code;
     token = quoit_watch_token(run->watch);
     return token && state_file_note(&run->state, token) == 0 ? CLI_OK : no_memory();
 }
@@ -72,7 +78,7 @@ static int print(struct run *run, const struct quoit_event *event)
     }
     if ((cli_is_json(cli) ? event_line_json : event_line_raw)(event, has_values, &run->lines) < 0)
         return no_memory();
-    return run->lines.len >= WATCH_FLUSH_BYTES ? flush(run) : CLI_OK;
+    return run->lines.len >= WATCH_FLUSH_BYTES ? write_lines(run) : CLI_OK;
 }
 
 /* Without a change nothing is written, so no write would tell. */
@@ -104,19 +110,31 @@ static int report_failure(const struct run *run, const struct quoit_result *r)
     return report_request(run->cli, run->selection.what, r);
 }
 
+/* --once ends when only failing partitions are left. WATCH_GOES_ON or an exit code. */
+static int end_once(const struct run *run, const struct quoit_result *r)
+{
+    struct quoit_progress progress = {.size = sizeof(progress)};
+    uint32_t n_failing = 0;
+
+    if (quoit_watch_progress(run->watch, &progress) < 0)
+        return no_memory();
+    for (size_t i = 0; i < progress.n_gaps; i++)
+        n_failing += progress.gaps[i].last - progress.gaps[i].first + 1;
+    if (progress.n_done + n_failing < progress.n_partitions)
+        return WATCH_GOES_ON;
+    report("%s: %s.", run->selection.what, text_shown(slice_str(r->text), QUOIT_WHY_BYTES).s);
+    return progress.n_done > 0 || progress.n_records > 0 ? CLI_PARTIAL : exit_of_code(r->code);
+}
+
 /* WATCH_GOES_ON or an exit code. */
 static int note_failure(struct run *run, const struct quoit_result *r)
 {
-    struct quoit_progress progress = {.size = sizeof(progress)};
     struct text why = text_shown(slice_str(r->text), QUOIT_WHY_BYTES);
 
     if (quoit_watch_has_failed(run->watch))
         return report_failure(run, r);
-    if (run->cli->opt.of[OPT_ONCE]) {
-        quoit_watch_progress(run->watch, &progress);
-        report("%s: %s.", run->selection.what, why.s);
-        return progress.n_done > 0 || progress.n_records > 0 ? CLI_PARTIAL : exit_of_code(r->code);
-    }
+    if (run->cli->opt.of[OPT_ONCE])
+        return end_once(run, r);
     if (run->trouble_ns && clock_ns() - run->trouble_ns < WATCH_REMIND_NS)
         return WATCH_GOES_ON;
     run->trouble_ns = clock_ns();
@@ -160,8 +178,8 @@ static int step(struct run *run)
     quoit_watch_next(run->watch, run->lines.len > 0 ? 0 : WATCH_TICK_MS, &event, &r);
     if (r.code == 0)
         code = print(run, &event);
-    else if (run->lines.len > 0)
-        code = flush(run);
+    else if (run->lines.len > 0) /* the token of --once may be large */
+        code = run->cli->opt.of[OPT_ONCE] ? write_lines(run) : flush(run);
     if (code != CLI_OK || r.code == QUOIT_END)
         return code;
     if (interrupted())

@@ -82,6 +82,8 @@ static void a_failed_request_costs_no_catch_up_while_the_position_holds(void **s
         refuse(t.flights[0].id, -ERR_UNREACHABLE);
         land(0);
     }
+    t.now_ms += 2 * (uint64_t)TIMEOUT_MS; /* the program is away */
+    assert_false(take());
     put("b:1");
     EXPECT("+b:1");
     pass(3 * (uint64_t)TIMEOUT_MS);
@@ -116,7 +118,7 @@ static void failing_partitions_pause_and_hold_up_no_other(void **state)
     begin_watch();
     EXPECT("+a:0 +f:7");
     pass(TIMEOUT_MS);
-    EXPECT("trouble trouble");
+    EXPECT("trouble");
     assert_int_equal(watcher_failure(t.w, &text), -ERR_NO_QUORUM);
     assert_string_equal(text, "46 of 64 partitions were not read completely (1-46): n2 is down");
     assert_int_equal(watcher_progress(t.w, &progress), 0);
