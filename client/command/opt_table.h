@@ -79,7 +79,7 @@
     X(OPT_PAGE, 0, "page", "TOKEN", NULL, "go on where an earlier command ended")                  \
     X(OPT_DEADLINE, 0, "deadline", "TIME", NULL, "end after TIME, and say what is missing")        \
     X(OPT_INITIAL, 0, "initial", NULL, NULL, "first print all records")                            \
-    X(OPT_STATE, 0, "state", "FILE", NULL, "go on from the token in FILE, and keep it there")      \
+    X(OPT_STATE, 0, "state", "FILE", NULL, "keep its place in FILE, and go on there")              \
     X(OPT_ONCE, 0, "once", NULL, NULL, "end when it has caught up")                                \
     X(OPT_JSONL, 0, "jsonl", NULL, NULL, "JSON lines instead of key<TAB>value")                    \
     X(OPT_IN_FLIGHT, 0, "in-flight", "N", NULL, "requests in flight at once [512]")                \

@@ -97,6 +97,7 @@ static void submit(struct quoit_watch *w, const struct watcher_ask *ask)
         changes = *ask->request.u.changes;
         changes.bucket = w->options.bucket;
         req.wire.u.changes = &changes;
+        req.flags |= SESSION_FAIL_FAST; /* probes wait for nodes, with a shorter time-out */
     }
     if (f)
         e = session_submit(&w->q->session, w->now_ms, &req);
