@@ -6,7 +6,7 @@ if python_dep.found()
   native_sources = files(
     'native/activity.c',
     'native/handle.c', 'native/lease.c', 'native/many.c', 'native/module.c', 'native/process.c',
-    'native/requests.c', 'native/results.c', 'native/scans.c', 'native/txn.c')
+    'native/requests.c', 'native/results.c', 'native/scans.c', 'native/txn.c', 'native/watch.c')
   subdir('backend')
   subdir('quoit')
 else

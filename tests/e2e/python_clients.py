@@ -25,7 +25,7 @@ def load(folder):
 
 
 class Waited:
-    """A client, bucket or scan of quoit.aio, whose coroutines are run to their end."""
+    """A client, bucket, scan or watch of quoit.aio, whose coroutines are run to their end."""
 
     def __init__(self, inner, loop):
         self.inner, self.loop = inner, loop
@@ -44,7 +44,7 @@ class Waited:
 
     def __exit__(self, *exception):
         self.wrapped(self.inner.__aexit__(*exception))
-        if type(self.inner).__name__ != "Lease":  # whose client goes on
+        if type(self.inner).__name__ not in ("Lease", "Watch"):  # whose client goes on
             self.loop.close()
 
     def __iter__(self):

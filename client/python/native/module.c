@@ -26,6 +26,7 @@ static const struct {
     NUMBER(BUCKET_DEFAULT), NUMBER(BUCKET_LWW), NUMBER(BUCKET_STRONG), NUMBER(BUCKET_LIST),
     NUMBER(BUCKET_FIND), NUMBER(BUCKET_CREATE), NUMBER(BUCKET_SET), NUMBER(BUCKET_DROP),
     NUMBER(SCHEME_SHARED), NUMBER(SCHEME_RANGE), NUMBER(SCHEME_LIST), NUMBER(SCHEME_HASH),
+    OP(FEED), NUMBER(EVENT_DEL), NUMBER(EVENT_DROP), NUMBER(EVENT_READY),
     NUMBER(MANY_MAX), NUMBER(TIMEOUT_MS_MAX), NUMBER(TTL_MS_MAX), NUMBER(LEASE_TTL_MS_MIN),
 };
 /* clang-format on */
@@ -43,6 +44,9 @@ static PyMethodDef handle_methods[] = {
     {"lease_take", native_lease_take, METH_VARARGS},
     {"lease_is_held", native_lease_is_held, METH_NOARGS},
     {"lease_release", native_lease_release, METH_NOARGS},
+    {"watch_open", native_watch_open, METH_VARARGS},
+    {"watch_next", native_watch_next, METH_O},
+    {"watch_token", native_watch_token, METH_NOARGS},
     {"submit", native_submit, METH_VARARGS},
     {"cancel", native_cancel, METH_O},
     {"poll", native_poll, METH_NOARGS},
@@ -99,6 +103,7 @@ static int fill_module(PyObject *module)
 }
 
 static PyMethodDef functions[] = {
+    {"drops", native_drops, METH_VARARGS},
     {"error_name", error_name, METH_VARARGS},
     {"is_trace", is_trace, METH_VARARGS},
     {"pid", native_pid, METH_NOARGS},

@@ -31,6 +31,7 @@ enum native_op {
     NATIVE_PING,
     NATIVE_STATUS,
     NATIVE_BUCKETS,
+    NATIVE_FEED,
     NATIVE_ACTIVITY,
     NATIVE_TXN,
     NATIVE_OUTCOME
@@ -54,6 +55,7 @@ struct native_handle {
     struct quoit *q;                /* NULL: not open */
     struct quoit_iter *it;          /* NULL: no scan is under way */
     struct quoit_lease *lease;      /* NULL: none; while it is held, its thread has `q` */
+    struct quoit_watch *watch;      /* NULL: none */
     struct quoit_buckets told;      /* its list is empty except while an answer is made of it */
     struct quoit_activity activity; /* likewise, its list of nodes */
     struct quoit_txn txn;           /* of the asynchronous transaction whose callback runs */
@@ -99,6 +101,8 @@ int native_read_life(PyObject *tuple, void *ret);
 /* NULL if nothing is set, which the library tells apart from an empty life. */
 const struct quoit_life *native_life(const struct quoit_life *life);
 bool native_read_update(PyObject *tuple, struct native_update *ret);
+/* A converter for "O&" into the selection of a struct quoit_query. */
+int native_read_query(PyObject *tuple, void *ret);
 PyObject *native_call(PyObject *self, PyObject *args);
 PyObject *native_submit(PyObject *self, PyObject *args);
 PyObject *native_cancel(PyObject *self, PyObject *waiter);
@@ -125,6 +129,13 @@ PyObject *native_txn_call(struct native_handle *h, const struct native_txn *txn,
 PyObject *native_lease_take(PyObject *self, PyObject *args);
 PyObject *native_lease_is_held(PyObject *self, PyObject *unused);
 PyObject *native_lease_release(PyObject *self, PyObject *unused);
+
+/* ---- watch.c ---- */
+
+PyObject *native_watch_open(PyObject *self, PyObject *args);
+PyObject *native_watch_next(PyObject *self, PyObject *events);
+PyObject *native_watch_token(PyObject *self, PyObject *unused);
+PyObject *native_drops(PyObject *module, PyObject *args);
 
 /* ---- results.c, activity.c: each returns a new reference, or NULL with an exception set ---- */
 

@@ -12,6 +12,7 @@ struct request {
     const char *ticket;
     enum quoit_bucket_order order;
     struct quoit_bucket bucket;
+    unsigned long long feed_ms;
     struct quoit_layout layout; /* of a new bucket; its size is 0 in other orders */
     struct quoit_bytes *bounds; /* of the layout: `at`, then `listed` */
     struct quoit_policy policy;
@@ -139,6 +140,8 @@ static bool read_request(PyObject *self, PyObject *args, struct request *r, PyOb
                                 &r->bucket.ttl_ms, &layout, &policy) &&
                (layout == Py_None || read_layout(layout, r)) &&
                (policy == Py_None || read_policy(policy, r));
+    case NATIVE_FEED:
+        return PyArg_ParseTuple(rest, "sK", &r->bucket.name, &r->feed_ms);
     case NATIVE_ACTIVITY:
         r->query.size = sizeof(r->query);
         r->query.parts = QUOIT_ACTIVITY_HISTORY - 1; /* all before it */
@@ -177,6 +180,8 @@ static int call(struct native_handle *h, const struct request *r, struct quoit_r
             return quoit_bucket_set_policy(h->q, &r->bucket, &r->policy, r->fields, &h->told, o,
                                            ret);
         return quoit_buckets(h->q, r->order, &r->bucket, &h->told, o, ret);
+    case NATIVE_FEED:
+        return quoit_bucket_set_feed(h->q, &r->bucket, r->feed_ms, &h->told, o, ret);
     default:
         return quoit_ping(h->q, o, ret);
     }
@@ -266,6 +271,9 @@ static int queue(struct native_handle *h, const struct request *r, void *ctx)
             return quoit_bucket_set_policy_async(h->q, &r->bucket, &r->policy, r->fields, &h->told,
                                                  o, on_answer, ctx);
         return quoit_buckets_async(h->q, r->order, &r->bucket, &h->told, o, on_answer, ctx);
+    case NATIVE_FEED:
+        return quoit_bucket_set_feed_async(h->q, &r->bucket, r->feed_ms, &h->told, o, on_answer,
+                                           ctx);
     default:
         return quoit_ping_async(h->q, o, on_answer, ctx);
     }

@@ -61,18 +61,19 @@ static PyObject *policy_tuple(const struct quoit_policy *p)
                          p->n_replicas, native_text(p->tag));
 }
 
-static PyObject *bucket_list(const struct quoit_bucket *buckets,
-                             const struct quoit_policy *const *policies, size_t n)
+static PyObject *bucket_list(const struct quoit_buckets *told, size_t n)
 {
     static const char *const kinds[] = {"lww", "strong"};
+    const struct quoit_bucket *buckets = told->buckets;
     PyObject *list = PyList_New(0);
 
     for (size_t i = 0; list && i < n; i++)
-        list = native_append(list, Py_BuildValue("sIsKiN", buckets[i].name, buckets[i].id,
-                                                 WORD(kinds, buckets[i].kind),
-                                                 (unsigned long long)buckets[i].ttl_ms,
-                                                 (int)quoit_bucket_scheme(buckets[i].id),
-                                                 policy_tuple(policies[i])));
+        list = native_append(
+            list, Py_BuildValue("sIsKiKN", buckets[i].name, told->states[i]->request_id,
+                                WORD(kinds, buckets[i].kind), (unsigned long long)buckets[i].ttl_ms,
+                                (int)quoit_bucket_scheme(buckets[i].id),
+                                (unsigned long long)told->states[i]->feed_ms,
+                                policy_tuple(told->policies[i])));
     return list;
 }
 
@@ -130,8 +131,7 @@ PyObject *native_last_answer(struct native_handle *h, const struct quoit_result 
     if (r->code == 0 && activity.n_nodes > 0)
         return answer(r, native_activity(&activity), 0, 0, QUOIT_EXISTED_NOT_KNOWN);
     if (r->code == 0 && n_buckets > 0) /* there is always the bucket "default" */
-        return answer(r, bucket_list(h->told.buckets, h->told.policies, n_buckets), 0, 0,
-                      QUOIT_EXISTED_NOT_KNOWN);
+        return answer(r, bucket_list(&h->told, n_buckets), 0, 0, QUOIT_EXISTED_NOT_KNOWN);
     quoit_expiry(h->q, &expiry);
     return native_answer(h, r, expiry.expires_ms, expiry.ttl_ms, quoit_existed(h->q));
 }

@@ -28,21 +28,27 @@ struct row {
     uint64_t expires_ms;
 };
 
+int native_read_query(PyObject *tuple, void *ret)
+{
+    struct quoit_query *query = ret;
+    int reverse, keys_only;
+
+    if (!PyArg_ParseTuple(tuple, "y#y#y#y#y#y#pp", &query->key, &query->key_len, &query->prefix,
+                          &query->prefix_len, &query->start, &query->start_len, &query->end,
+                          &query->end_len, &query->from, &query->from_len, &query->to,
+                          &query->to_len, &reverse, &keys_only))
+        return 0;
+    query->reverse = reverse;
+    query->keys_only = keys_only;
+    return 1;
+}
+
 static bool read_query(PyObject *self, PyObject *args, struct quoit_options *o,
                        struct quoit_query *query, int *ret_deletes)
 {
-    int reverse, keys_only;
-
-    if (!PyArg_ParseTuple(args, "I" NATIVE_OPTIONS "(y#y#y#y#y#y#pp)KKz|p;page must be str or None",
-                          &o->bucket, NATIVE_OPTIONS_INTO(self, *o), &query->key, &query->key_len,
-                          &query->prefix, &query->prefix_len, &query->start, &query->start_len,
-                          &query->end, &query->end_len, &query->from, &query->from_len, &query->to,
-                          &query->to_len, &reverse, &keys_only, &query->limit, &query->deadline_ms,
-                          &query->page, ret_deletes))
-        return false;
-    query->reverse = reverse;
-    query->keys_only = keys_only;
-    return true;
+    return PyArg_ParseTuple(args, "I" NATIVE_OPTIONS "O&KKz|p;page must be str or None", &o->bucket,
+                            NATIVE_OPTIONS_INTO(self, *o), native_read_query, query, &query->limit,
+                            &query->deadline_ms, &query->page, ret_deletes);
 }
 
 static PyObject *progress_tuple(const struct native_handle *h, int code,

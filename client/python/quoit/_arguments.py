@@ -50,6 +50,7 @@ _LEVELS = {"one": _native.ONE, "quorum": _native.QUORUM, "all": _native.ALL}
 _KINDS = {"lww": _native.BUCKET_LWW, "strong": _native.BUCKET_STRONG}
 _SPLIT_FIELDS, _ALL_FIELDS = 0x7, 0x3ff
 _TIMESTAMP_S = 10**9  # 31 years: whoever means so long a life gives a timedelta
+_FEED_MS_MAX = 366 * 86400 * 1000  # as the nodes have it; create_bucket must know before it creates
 _VERSION = re.compile(r"([0-9a-f]{16})-([0-9a-f]{16})")
 
 
@@ -206,6 +207,16 @@ def page_token(page: str | None) -> str | None:
     return page or None
 
 
+def watch_token(token: str | None) -> str | None:
+    """Refuses what cannot be handed to the library, which checks the rest. An empty token, as from
+    a file that was cut off, must not mean "from now on"."""
+    if not isinstance(token, str | None):
+        raise TypeError(f"token must be str or None, not {type(token).__name__}")
+    if token is not None and not (token.strip() and token.strip().isprintable()):
+        raise invalid("the token is damaged")
+    return token and token.strip()
+
+
 def deadline_ms(deadline: Seconds | None) -> int:
     return 0 if deadline is None else to_ms(deadline, "deadline", _native.TTL_MS_MAX)
 
@@ -296,3 +307,10 @@ def bucket_order(order: int, timeout: Seconds | None, name: str = "", kind: Kind
 
 def policy_order(timeout: Seconds | None, name: str, policy: Policy) -> "_native.Request":
     return bucket_order(_native.BUCKET_SET, timeout, name, policy=_checked(policy))
+
+
+def feed_order(timeout: Seconds | None, name: str, feed: Seconds | None) -> "_native.Request":
+    feed_ms = 0 if feed is None else to_ms(feed, "feed", _FEED_MS_MAX)
+    if 0 < feed_ms < 1000:
+        raise invalid(f"feed must be at least a second, or None, not {feed}")
+    return _native.FEED, options(None, timeout), b"", b"", (bucket_name(name), feed_ms)

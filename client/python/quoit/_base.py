@@ -3,10 +3,11 @@
 The clients themselves have only the signatures, and the way in which they wait.
 """
 
+import math
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Generic, TypeVar
 
-from . import _arguments, _native, _results
+from . import _arguments, _native, _results, _watch
 from ._arguments import (NO_CONDITION, NO_LIFE, UNSET, Data, IfVersion, Seconds, Ttl, life,
                          to_bytes)
 from ._codecs import Codec, encode
@@ -108,6 +109,12 @@ class BaseBucket(Generic[Out, In]):
                 0 if limit is None else _arguments.whole(limit, "limit", 1, 2**63 - 1),
                 _arguments.deadline_ms(deadline), _arguments.page_token(page),
                 _nothing if query[7] else self._decode)
+
+    def _watch(self, query: "_native.Query", token: str | None, initial: bool, once: bool,
+               idle: Seconds | None, how: "_native.Options") -> _watch.Task:
+        idle_ms = math.inf if idle is None else _arguments.to_ms(idle, "idle", _native.TTL_MS_MAX)
+        return (self._name, how, query, (_arguments.watch_token(token), initial, once),
+                idle_ms / 1000, _nothing if query[7] else self._decode)
 
     def _count(self, query: "_native.Query", page: str | None, deadline: Seconds | None,
                how: "_native.Options") -> Sweep:

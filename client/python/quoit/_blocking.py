@@ -1,5 +1,6 @@
 """The blocking client. Its docstrings serve quoit.aio too."""
 
+import select
 import time
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
@@ -12,10 +13,12 @@ from ._arguments import (UNSET, By, Consistency, Data, Folder, IfVersion, Kind, 
                          Unset, bucket_order, layout, options, query)
 from ._base import BaseBucket, In, Out
 from ._codecs import Codec
+from ._events import Event
 from ._lease import BaseLease
 from ._pool import SIZE_DEFAULT, Pool
 from ._results import BucketInfo, Explanation, Policy, Record, Status
 from ._scan import BaseScan
+from ._watch import BaseWatch, Task
 
 V = TypeVar("V")
 K = TypeVar("K", bound=Place)
@@ -39,6 +42,55 @@ class Scan(BaseScan[Out]):
         if record is None:
             raise StopIteration
         return record
+
+
+class Watch(BaseWatch[Out]):
+    """An iterator over events, which waits for them. Bucket.watch gives one. It has connections of
+    its own until `close`, the end of its `with` block, or its own end.
+
+    Ctrl-C and cancelling lose no event, and the watch stays usable. In a forked child it goes on
+    from its token, as a new watch would."""
+
+    def __init__(self, pool: Pool, task: Task) -> None:
+        super().__init__(pool, task)
+        self._enter()
+        try:
+            self._is_waiting = True
+            self._open()
+        finally:
+            self._is_waiting = False
+            self._tidy()
+
+    def __enter__(self) -> "Watch[Out]":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._end()
+
+    def __iter__(self) -> "Watch[Out]":
+        return self
+
+    def __next__(self) -> Event[Out]:
+        self._enter()
+        try:
+            self._is_waiting = True
+            if not self._handle:
+                self._open()
+            while isinstance(found := self._look(), tuple):
+                waiting = select.poll()
+                waiting.register(found[0], select.POLLIN)
+                waiting.poll(found[1] * 1000)
+        finally:
+            self._is_waiting = False
+            self._tidy()
+        if found is None:
+            raise StopIteration
+        del self._held[:]
+        return found
+
+    def close(self) -> None:
+        """Ends the watch, and with it the loop of a thread or task that waits for an event."""
+        self._end()
 
 
 class Lease(BaseLease):
@@ -277,6 +329,46 @@ class Bucket(BaseBucket[Out, In]):
         return Scan(self._pool,
                     self._scan(asked, limit, page, deadline, options(consistency, timeout)))
 
+    def watch(self, key: Data | None = None, *, prefix: Data | None = None,
+              start: Data | None = None, end: Data | None = None,
+              sort_from: Data | None = None, sort_to: Data | None = None,
+              token: str | None = None, initial: bool = False, once: bool = False,
+              idle: Seconds | None = None, consistency: Consistency | None = None,
+              timeout: Seconds | None = None) -> Watch[Out]:
+        """Follows the changes of the records that scan would give; the bucket needs a feed. The
+        watch has all writes that begin after it has begun: when this call returns, or in asyncio
+        with `async with` or the first wait for an event. Without `token` and `initial`, beginning
+        takes about as long as a count.
+
+        It gives Put and Delete with the present state of each record that has changed, Drop when
+        partitions were dropped, and Ready when it has caught up. No change is lost, and a record's
+        events never go back. But values in between may be skipped, events may come again, and
+        expiry makes no event.
+
+        token: go on from the `token` of an earlier watch with the same key and bounds.
+        initial: without a token, first give all records.
+        once: end in place of Ready.
+        idle: give Idle whenever nothing has come for this long, in seconds or as a timedelta.
+        consistency: "one" counts as "quorum".
+
+        Raises TooOld, also later, if it cannot go on from its token, and Invalid if the bucket has
+        no feed. If a partition cannot be read for `timeout`, the wait for an event raises
+        Unavailable; the next wait goes on, and nothing is lost."""
+        asked = query(key, prefix, start, end, sort_from, sort_to)
+        return Watch(self._pool,
+                     self._watch(asked, token, initial, once, idle, options(consistency, timeout)))
+
+    def watch_keys(self, key: Data | None = None, *, prefix: Data | None = None,
+                   start: Data | None = None, end: Data | None = None,
+                   sort_from: Data | None = None, sort_to: Data | None = None,
+                   token: str | None = None, initial: bool = False, once: bool = False,
+                   idle: Seconds | None = None, consistency: Consistency | None = None,
+                   timeout: Seconds | None = None) -> Watch[None]:
+        """Like watch, but the values stay on the nodes, and each Put has None for its value."""
+        asked = query(key, prefix, start, end, sort_from, sort_to, keys_only=True)
+        return Watch(self._pool,
+                     self._watch(asked, token, initial, once, idle, options(consistency, timeout)))
+
     def count(self, key: Data | None = None, *, prefix: Data | None = None,
               start: Data | None = None, end: Data | None = None, sort_from: Data | None = None,
               sort_to: Data | None = None, page: str | None = None, deadline: Seconds | None = None,
@@ -401,6 +493,7 @@ class Client(Bucket[bytes, Data]):
                       listed: Iterable[Data] = (), only_listed: bool = False,
                       parts: int | None = None, replicas: int | None = None,
                       on: str | None = None, policy: Policy | None = None,
+                      feed: Seconds | None = None,
                       timeout: Seconds | None = None) -> Bucket[bytes, Data]:
         """Creates a bucket and returns it. Succeeds too if it exists with this definition.
 
@@ -416,10 +509,15 @@ class Client(Bucket[bytes, Data]):
         parts: the number of partitions of a "hash" bucket, or of each listed first part.
         replicas: of each partition. None: as in other buckets.
         on: only nodes with this tag hold the partitions.
-        policy: when partitions are split, and how periods age."""
+        policy: when partitions are split, and how periods age.
+
+        feed: then calls set_feed with it, for any bucket. If that fails, the bucket stays."""
         cut = layout(by, at, listed, only_listed, parts, replicas, on, policy)
+        feeding = _arguments.feed_order(timeout, name, feed)
         self._call(bucket_order(_native.BUCKET_CREATE, timeout, name, kind, ttl, cut, policy))
         self._pool.forget_buckets()
+        if feed is not None:
+            self._call(feeding)
         return self.bucket(name)
 
     def set_bucket(self, name: str, *, ttl: Seconds | None, timeout: Seconds | None = None) -> None:
@@ -431,6 +529,12 @@ class Client(Bucket[bytes, Data]):
         To change one field, pass dataclasses.replace(info.policy, keep=...), with the info that
         `buckets` gives."""
         self._call(_arguments.policy_order(timeout, name, policy))
+
+    def set_feed(self, name: str, feed: Seconds | None, *, timeout: Seconds | None = None) -> None:
+        """Gives a bucket a feed, which `watch` needs, or changes its time: a token lasts about
+        that long, a second to 366 days. None turns the feed off, and makes its tokens void. Needs
+        level 5 of the cluster."""
+        self._call(_arguments.feed_order(timeout, name, feed))
 
     def drop_bucket(self, name: str, *, timeout: Seconds | None = None) -> None:
         """Drops a bucket with all its records, for good."""

@@ -8,6 +8,8 @@
         NoSuchBucket      create the bucket
         Denied            correct the certificate, the password or the rights
         Invalid           correct the call
+        TooOld            forget what the watch has told, and begin anew
+        Switched          begin the scan anew, without its page token
       OutcomeUnknown      the write may have been done, or may still be
       ResultsLost         the transaction was done; do not repeat it
       Incomplete          a part of a call with many records was done
@@ -69,6 +71,17 @@ class Invalid(Refused, ValueError):
     value is no counter."""
 
 
+class TooOld(Refused):
+    """A watch cannot go on from its token: deletes since then are forgotten, or the token is of
+    another cluster, bucket or feed, as after a switch to a copy. Forget what you have, and begin
+    anew with `initial`."""
+
+
+class Switched(Refused):
+    """The bucket's name has passed to a copy of it, in which a page token of the old bucket means
+    nothing: begin the scan or count anew. Other calls follow a switch by themselves."""
+
+
 class LockTimeout(Refused):
     """The lock was not free within `wait`. The block has not run."""
 
@@ -107,6 +120,8 @@ class Incomplete(Error):
 _CLASSES: dict[str, type[Error]] = {
     "UNKNOWN_OUTCOME": OutcomeUnknown,
     "UNKNOWN_BUCKET": NoSuchBucket,
+    "TOO_OLD": TooOld,
+    "SWITCHED": Switched,
     **dict.fromkeys(("TLS", "LOGIN", "DENIED"), Denied),
     **dict.fromkeys(("BAD_REQUEST", "CONFIG", "KEY_EMPTY", "KEY_TOO_LARGE", "VALUE_TOO_LARGE",
                      "FRAME_TOO_LARGE", "NOT_STRONG", "NOT_NUMBER", "OVERFLOW", "REFUSED"),
@@ -148,7 +163,7 @@ def partial(progress: "_native.Progress", count: int) -> Error:
     code, text, _, n_partitions_done, page, n_failed = progress
     cause = failure(code, text)
     has_begun = code > 0 or n_partitions_done > 0 or n_failed > 0
-    if count == 0 and (not has_begun or isinstance(cause, (Denied, NoSuchBucket))):
+    if count == 0 and (not has_begun or isinstance(cause, (Denied, NoSuchBucket, Switched))):
         return cause
     error = Incomplete(text, cause.code)
     error.count, error.page = count, page

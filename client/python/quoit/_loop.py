@@ -239,6 +239,19 @@ async def to_its_end(work: Callable[[], T], hurry: Callable[[], None]) -> T:
     return ended.result()
 
 
+async def readable(descriptor: int, seconds: float) -> None:
+    """Waits until the descriptor is readable, for this long at most."""
+    loop, pid, woken = asyncio.get_running_loop(), _native.pid(), asyncio.Event()
+    timer = loop.call_later(seconds, woken.set)
+    loop.add_reader(descriptor, woken.set)
+    try:
+        await woken.wait()
+    finally:
+        timer.cancel()
+        if pid == _native.pid():  # a child shares the loop's epoll
+            loop.remove_reader(descriptor)
+
+
 class Drivers:
     """The drivers of one client. A loop refers to its driver but not to this object, so a client
     that is dropped without close() gives its descriptors back."""

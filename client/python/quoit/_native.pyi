@@ -18,11 +18,12 @@ Update: TypeAlias = tuple[int, Condition, bytes, int, Life, bool, bool]
 #            also when it raises
 #   OUTCOME  ticket
 #   BUCKETS  BUCKET_x, name, kind, ttl_ms, layout or None, (fields to set, policy) or None
+#   FEED     name, feed_ms
 #   ACTIVITY ranking, limit
 Request: TypeAlias = tuple[int, Options, bytes, bytes, tuple[Any, ...]]
 # Code, value, hlc, actor, expires_ms, ttl_ms, whether the key existed. In place of the value, a
 # failure has its sentence, STATUS the status, and BUCKETS a list of
-# (name, id, kind, ttl_ms, SCHEME_x, policy or None). _activity.py reads what ACTIVITY has there.
+# (name, id, kind, ttl_ms, SCHEME_x, feed_ms, policy or None). _activity.py reads that of ACTIVITY.
 # A TXN that the library has taken always has (sentence, an Answer for each result, the index of the
 # item that has failed or None, ticket).
 Answer: TypeAlias = tuple[int, Any, int, int, int, int, bool | None]
@@ -41,6 +42,10 @@ Reach: TypeAlias = tuple[int, int, int, list[Interval]]  # needed, of all, order
 Progress: TypeAlias = tuple[int, str, int, int, str | None, int]
 # Key, sort key, value, hlc, actor, expires_ms, the page token for all after this record.
 Row: TypeAlias = tuple[bytes, bytes, bytes, int, int, int, str | None]
+How: TypeAlias = tuple[str | None, bool, bool]  # token, initial, once
+# EVENT_x, and of a drop: start, end, by_first_part; else key, sort key, value, hlc, actor,
+# expires_ms.
+Event: TypeAlias = tuple[Any, ...]
 
 VERSION: str
 GET: int
@@ -50,6 +55,7 @@ UPDATE: int
 PING: int
 STATUS: int
 BUCKETS: int
+FEED: int
 ACTIVITY: int
 TXN: int
 OUTCOME: int
@@ -91,10 +97,16 @@ SCHEME_SHARED: int
 SCHEME_RANGE: int
 SCHEME_LIST: int
 SCHEME_HASH: int
+EVENT_DEL: int
+EVENT_DROP: int
+EVENT_READY: int
 MANY_MAX: int
 TIMEOUT_MS_MAX: int
 TTL_MS_MAX: int
 LEASE_TTL_MS_MIN: int
+
+
+def drops(start: bytes, end: bytes, by_first_part: bool, key: bytes, /) -> bool: ...
 
 
 def error_name(code: int, /) -> str: ...
@@ -150,6 +162,17 @@ class Handle:
 
     def lease_release(self) -> tuple[str, str]:
         """Returns why the lease was lost, and why its key was not deleted; each may be empty."""
+
+    def watch_open(self, bucket: int, options: Options, query: Query, how: How,
+                   /) -> Answer | None:
+        """Returns why not, or None. The watch ends with the handle, which serves nothing else."""
+
+    def watch_next(self, events: list[Event], /) -> tuple[int, Any]:
+        """Does not wait. With the code 0 it has appended an event. A failure comes with its
+        sentence, and NOT_FOUND with milliseconds as poll gives them."""
+
+    def watch_token(self) -> str | None:
+        """None: no watch is open."""
 
     def submit(self, bucket: int, request: Request, waiter: object, /) -> Answer | None:
         """Queues the request, or returns its refusal."""

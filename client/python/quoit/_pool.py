@@ -16,6 +16,7 @@ import os
 import time
 import weakref
 from collections import deque
+from collections.abc import Callable
 from contextlib import suppress
 from queue import Empty, SimpleQueue
 from threading import Event
@@ -43,12 +44,23 @@ class Pool:
         self.is_closed = False
         self._locks: dict[None, Pool] = {}  # for setdefault, on which threads agree
         self._all: set[weakref.ref[Handle]] = set()
+        self._told: dict[weakref.ref[Any], Callable[[Any], None]] = {}
         self._restart()
         self.give(self.take(0))  # a wrong configuration shows at once
         _POOLS.add(weakref.ref(self, _POOLS.discard))
 
     def handles(self) -> list[Handle]:
         return [handle for ref in self._all.copy() if (handle := ref()) is not None]
+
+    def tell_of_end(self, owner: T, tell: Callable[[T], None]) -> None:
+        """For the owner of a handle outside the pool: calls tell(owner) at the close, and in a
+        forked child. Does not keep the owner alive."""
+        self._told[weakref.ref(owner, self._told.pop)] = tell
+
+    def _tell(self) -> None:
+        for ref, tell in self._told.copy().items():
+            if (owner := ref()) is not None:
+                tell(owner)
 
     def _restart(self) -> None:
         """Begins without handles. In a forked child, freeing them does not affect the parent."""
@@ -59,10 +71,12 @@ class Pool:
         self._idle: list[Handle] = []
         self._parked: dict[int, tuple[Handle, str | None]] = {}
         self._waiting: deque[SimpleQueue[Handle]] = deque()
+        self._tell()
 
     def close(self) -> None:
         """Calls that run stop, and free their handles as they end."""
         self.is_closed = True
+        self._tell()
         if self._locks:
             self._locks[None].close()
         for handle in self.handles():

@@ -80,13 +80,14 @@ class Policy:
 class BucketInfo:
     """A bucket's definition. `kind` is "lww" or "strong". `ttl` is for puts that name none.
     `by` is "range", "list", "hash" or "time" if the bucket has partitions of its own, and then it
-    has a `policy`."""
+    has a `policy`. `feed` is the time for which its changes can be followed, or None."""
 
     name: str
     kind: str
     ttl: timedelta | None
     by: str | None = None
     policy: Policy | None = field(default=None, compare=False, repr=False)
+    feed: timedelta | None = None
 
 
 @dataclass(frozen=True)
@@ -164,11 +165,15 @@ def version(hlc: int, actor: int) -> str:
     return "%016x-%016x" % (hlc, actor)
 
 
+def moment(expires_ms: int) -> datetime:
+    return _EPOCH + min(expires_ms, _LAST_MS) * _MS
+
+
 def record(key: bytes, sort: bytes, value: Any, hlc: int, actor: int, expires_ms: int,
            ttl_ms: int) -> Record[Any]:
     if not expires_ms:
         return Record(key, sort, value, version(hlc, actor))
-    expires = _EPOCH + min(expires_ms, _LAST_MS) * _MS
+    expires = moment(expires_ms)
     ttl = ttl_ms * _MS if ttl_ms else max(expires - datetime.now(timezone.utc), _MS)
     return Record(key, sort, value, version(hlc, actor), expires, ttl)
 
@@ -181,13 +186,14 @@ def _policy(told: "_native.Policy") -> Policy:
                   on=on or None)
 
 
-def buckets(
-        told: "list[tuple[str, int, str, int, int, _native.Policy | None]]") -> list[BucketInfo]:
+def buckets(told: "list[tuple[str, int, str, int, int, int, _native.Policy | None]]"
+            ) -> list[BucketInfo]:
     words = {scheme: by for by, scheme in SCHEMES.items()}
     policies = [_policy(bucket[-1]) if bucket[-1] else None for bucket in told]
     return [BucketInfo(name, kind, ttl_ms * _MS or None,
-                       "time" if policy and policy.every else words.get(scheme), policy)
-            for (name, _, kind, ttl_ms, scheme, _), policy in zip(told, policies)]
+                       "time" if policy and policy.every else words.get(scheme), policy,
+                       feed_ms * _MS or None)
+            for (name, _, kind, ttl_ms, scheme, feed_ms, _), policy in zip(told, policies)]
 
 
 def explanation(told: "_native.Reach") -> Explanation:

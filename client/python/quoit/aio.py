@@ -14,23 +14,26 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping
 from threading import Event
 from typing import Any, Literal, TypeAlias, TypeVar, overload
 
-from . import _arguments, _blocking, _codecs, _handle, _native, _results, _txn
+from . import _arguments, _blocking, _codecs, _events, _handle, _native, _results, _txn
 from ._activity import Activity, activity
 from ._arguments import (UNSET, By, Consistency, Data, Folder, IfVersion, Kind, Place, Seconds, Ttl,
                          Unset, bucket_order, layout, options, query)
 from ._base import BaseBucket, In, Out
 from ._codecs import Codec
 from ._lease import BaseLease
-from ._loop import Drivers, to_its_end
+from ._loop import Drivers, readable, to_its_end
 from ._pool import SIZE_DEFAULT, Pool
 from ._results import BucketInfo, Explanation, Policy, Record, Status
 from ._scan import BaseScan, Task
+from ._watch import BaseWatch
 
-__all__ = ["Bucket", "Client", "Lease", "Scan", "Transaction", "Tx", "connect"]
+__all__ = ["Bucket", "Client", "Lease", "Scan", "Transaction", "Tx", "Watch", "connect"]
 
 V = TypeVar("V")
 K = TypeVar("K", bound=Place)
 W = TypeVar("W")
+
+_EVENTS_IN_A_ROW = 100  # then a watch lets other tasks run, though it has more
 
 
 class Scan(BaseScan[Out]):
@@ -51,6 +54,55 @@ class Scan(BaseScan[Out]):
         if record is None:
             raise StopAsyncIteration
         return record
+
+
+class Watch(BaseWatch[Out]):
+    _n_calls = 0
+
+    async def _begin(self) -> None:
+        if not self._handle and not self._is_over():
+            stop = Event()
+            await to_its_end(lambda: self._open(stop), stop.set)
+
+    async def __aenter__(self) -> "Watch[Out]":
+        self._enter()
+        try:
+            self._is_waiting = True
+            await self._begin()
+        except asyncio.CancelledError:  # it may have begun just then
+            self._end()
+            raise
+        finally:
+            self._is_waiting = False
+            self._tidy()
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        self._end()
+
+    def __aiter__(self) -> "Watch[Out]":
+        return self
+
+    async def __anext__(self) -> _events.Event[Out]:
+        self._enter()
+        try:
+            self._is_waiting = True
+            await self._begin()
+            self._n_calls += 1
+            if self._n_calls % _EVENTS_IN_A_ROW == 0:
+                await asyncio.sleep(0)
+            while isinstance(found := self._look(), tuple):
+                await readable(*found)
+        finally:
+            self._is_waiting = False
+            self._tidy()
+        if found is None:
+            raise StopAsyncIteration
+        del self._held[:]
+        return found
+
+    async def close(self) -> None:
+        self._end()
 
 
 class Lease(BaseLease):
@@ -221,6 +273,26 @@ class Bucket(BaseBucket[Out, In]):
         return Scan(self._drivers,
                     self._scan(asked, limit, page, deadline, options(consistency, timeout)))
 
+    def watch(self, key: Data | None = None, *, prefix: Data | None = None,
+              start: Data | None = None, end: Data | None = None,
+              sort_from: Data | None = None, sort_to: Data | None = None,
+              token: str | None = None, initial: bool = False, once: bool = False,
+              idle: Seconds | None = None, consistency: Consistency | None = None,
+              timeout: Seconds | None = None) -> Watch[Out]:
+        asked = query(key, prefix, start, end, sort_from, sort_to)
+        return Watch(self._pool,
+                     self._watch(asked, token, initial, once, idle, options(consistency, timeout)))
+
+    def watch_keys(self, key: Data | None = None, *, prefix: Data | None = None,
+                   start: Data | None = None, end: Data | None = None,
+                   sort_from: Data | None = None, sort_to: Data | None = None,
+                   token: str | None = None, initial: bool = False, once: bool = False,
+                   idle: Seconds | None = None, consistency: Consistency | None = None,
+                   timeout: Seconds | None = None) -> Watch[None]:
+        asked = query(key, prefix, start, end, sort_from, sort_to, keys_only=True)
+        return Watch(self._pool,
+                     self._watch(asked, token, initial, once, idle, options(consistency, timeout)))
+
     async def count(self, key: Data | None = None, *, prefix: Data | None = None,
                     start: Data | None = None, end: Data | None = None,
                     sort_from: Data | None = None, sort_to: Data | None = None,
@@ -296,11 +368,15 @@ class Client(Bucket[bytes, Data]):
                             listed: Iterable[Data] = (), only_listed: bool = False,
                             parts: int | None = None, replicas: int | None = None,
                             on: str | None = None, policy: Policy | None = None,
+                            feed: Seconds | None = None,
                             timeout: Seconds | None = None) -> Bucket[bytes, Data]:
         cut = layout(by, at, listed, only_listed, parts, replicas, on, policy)
+        feeding = _arguments.feed_order(timeout, name, feed)
         await self._call(bucket_order(_native.BUCKET_CREATE, timeout, name, kind, ttl, cut,
                                       policy))
         self._drivers.forget_buckets()
+        if feed is not None:
+            await self._call(feeding)
         return self.bucket(name)
 
     async def set_bucket(self, name: str, *, ttl: Seconds | None,
@@ -310,6 +386,10 @@ class Client(Bucket[bytes, Data]):
     async def set_policy(self, name: str, policy: Policy, *,
                          timeout: Seconds | None = None) -> None:
         await self._call(_arguments.policy_order(timeout, name, policy))
+
+    async def set_feed(self, name: str, feed: Seconds | None, *,
+                       timeout: Seconds | None = None) -> None:
+        await self._call(_arguments.feed_order(timeout, name, feed))
 
     async def drop_bucket(self, name: str, *, timeout: Seconds | None = None) -> None:
         await self._call(bucket_order(_native.BUCKET_DROP, timeout, name))
