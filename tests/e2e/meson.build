@@ -89,6 +89,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
       'containers': [2, [quoitd, quoit_exe, meson.project_source_root()]],
       'partitioning_page': [1, [quoitd, quoit_exe, meson.project_source_root()]],
       'transactions_page': [1, [quoitd, quoit_exe, meson.project_source_root()]],
+      'feed_page': [1, [quoitd, quoit_exe, meson.project_source_root()]],
       'security_page': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     }
     if python_dep.found()
@@ -104,6 +105,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
         'python_testing': [1, [quoitd, quoit_exe]],
         'python_txn': [1, [quoitd, quoit_exe, python_folder, proto_dir]],
         'python_waits': [1, [quoitd, quoit_exe, python_folder]],
+        'python_watch': [1, [quoitd, quoit_exe, python_folder]],
         'python_wheel': [1, [quoitd]],
       }
     endif
