@@ -132,7 +132,7 @@ def start_etcd(directory, build):
     return server, ",".join(str(port) for port in ports[:3])
 
 
-def start_quoit(directory, build, n, with_http=False):
+def start_quoit(directory, build, n, with_http=False, options=()):
     ports = free_ports(3 * n)
     peers = ",".join(f"127.0.0.1:{p}" for p in ports[n:2 * n])
     server = Server(directory)
@@ -144,7 +144,7 @@ def start_quoit(directory, build, n, with_http=False):
                 "--http-listen", f"127.0.0.1:{ports[2 * n + i]}" if with_http else "off"]
         if n > 1:
             argv += ["--cluster", peers]
-        server.start(argv)
+        server.start([*argv, *options])
     endpoints = ",".join(f"127.0.0.1:{p}" for p in ports[:n])
     quoit = os.path.join(build, "client/quoit")
     for p in ports[:n]:
