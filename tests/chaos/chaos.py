@@ -28,6 +28,7 @@ import rights
 import schemes
 import splits
 import storm
+import watch
 from cluster import die_with_parent
 from client import load_schemas  # cluster knows where it is
 from load import Failed
@@ -41,7 +42,7 @@ PURGES = ["--purge-age", "3s", "--clock-trust", "5s"]
 # In `bank`, decisions are also swept, and expire, while the faults go on.
 OUTCOMES = ["--outcome-age", "10s"]
 PARTS = ["kill", "stop", "partition", "clock", "disk", "move", "strong", "rights", "schemes",
-         "splits", "bank"]
+         "splits", "bank", "watch"]
 
 HELP = """\
 Usage: scripts/chaos [OPTION...]        Hurt a cluster of real nodes, and check every answer.
@@ -80,6 +81,8 @@ balance negative, and no ticket's outcome wrong.
                              bank       transactions: transfers and sums on 3
                                         and 5 nodes, under the faults of strong,
                                         while partitions are split and merged
+                             watch      `quoit watch` is killed and resumed,
+                                        while nodes are killed and replaced
       --minutes N        how long in all; each part does one round at least [5]
       --seed N           of the choices [drawn, and printed]
       --nodes N          of kill, stop and partition: 3 to 9 [5]
@@ -289,6 +292,12 @@ class Chaos:
         self._own_storm(bank.BankStorm, bank.BankStorms([3, 5], 3, self._keep_history),
                         strong_rate=self.options.rate / 10, rate=self.options.rate / 100, keys=100,
                         clients=4, options=[*PURGES, *OUTCOMES])
+
+    def watch(self):
+        with watch.Watched(self.tools, DIRECTORY / "watch", 4, f"{self.options.seed}/watch",
+                           rate=self.options.rate / 3, clients=32, tell=self.tell,
+                           options=PURGES) as t:
+            self._run(watch.Watches(), t, lambda t, part, rng, until: part.run(t, rng, until))
 
     # ---- all of it
 

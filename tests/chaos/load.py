@@ -34,6 +34,7 @@ LEVELS = {ONE: "one", QUORUM: "quorum", ALL: "all"}
 LOST, UNSENT = -1, -2
 INTERNAL, UNKNOWN_OUTCOME, NO_QUORUM, CLOCK = 1, 12, 13, 15  # errors of a node
 OPEN = {INTERNAL, UNKNOWN_OUTCOME, LOST}  # outcomes of a write that leave it open
+EXISTED_NO = 1  # a delete in a strong bucket has found no value, and has written nothing
 
 REDIAL_S = 0.1  # between two attempts to connect, and so long one may take until it is asked again
 CONNECT_S = 1.0
@@ -423,7 +424,9 @@ class Load:
         value = b"" if deletes else value_of(write.number)
         code, response = yield Op(node, "del" if deletes else "put", key, value, level, hlc,
                                   deadline_ms)
-        if code == 0:
+        if code == 0 and response.write.existed == EXISTED_NO:
+            self.history.refuse(write)
+        elif code == 0:
             version = response.write.version
             self.history.acknowledge(write, (version.hlc, version.actor), time.monotonic())
         elif code in OPEN:

@@ -47,6 +47,10 @@ class Moving(Trial):
     def prepare(self):
         """What the clients need before they begin."""
 
+    @property
+    def spares(self):
+        return [node for node in self.nodes if node not in self.members]
+
     def _start(self, node):
         peers = [n for n in self.members if n is not node]
         join = ["--join", ",".join(f"{n.host}:{n.peer_port}" for n in peers)] if peers else []

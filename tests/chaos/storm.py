@@ -98,10 +98,6 @@ class Storm(Moving):
         self.libquoit.close()
         super().end()
 
-    @property
-    def spares(self):
-        return [node for node in self.nodes if node not in self.members]
-
     def begin_stage(self, n):
         self.strong = self.open_load(self.libquoit, lambda: [m for m in self.members if m.runs()],
                                      n, self.seed, self.strong_rate, self.timeouts_ms)

@@ -27,8 +27,9 @@ import rights  # noqa: E402
 import schemes  # noqa: E402
 import splits  # noqa: E402
 import storm  # noqa: E402
+import watch  # noqa: E402
 from client import load_schemas  # noqa: E402
-from harness import check, main  # noqa: E402
+from harness import check, has, main, wait_until  # noqa: E402
 from trial import Skip, Tools, Trial, Violated  # noqa: E402
 
 # Why there is no namespace; if there can be one, this program starts anew in it.
@@ -220,6 +221,27 @@ def a_bank_keeps_its_money_while_nodes_are_killed():
         t.end()
 
 
+def killed_watchers_miss_nothing_while_nodes_are_killed_and_replaced():
+    """At the end the watchers stay dead, and the check must say what they lack."""
+    rng = random.Random(SEED)
+    with watch.Watched(TOOLS, Path(SCRATCH.name) / "watch", 4, f"{SEED}/watch", rate=MOVE_RATE / 3,
+                       keys=400, clients=8, tell=say, options=["--purge-age", "3s"]) as t:
+        t.begin()
+        for name in ("kill", "replace"):
+            t.strike(name, rng, 1.0)
+        say(t.figures())
+        for watcher in t.watchers.values():
+            watcher.kill()
+        n_acknowledged = t.history.n_acknowledged
+        wait_until("more is written", lambda: t.history.n_acknowledged > n_acknowledged + 50)
+        try:
+            t.check_copies(0)
+        except Violated as told:
+            has(str(told), "lack the last state")
+            return t.end()
+        raise AssertionError("nothing was noticed")
+
+
 def the_checker_sees_a_cluster_that_was_set_back():
     """All disks are replaced by older images at once, so that no node can know of it."""
     with trial("back") as t:
@@ -256,7 +278,8 @@ TESTS = [a_killed_node_is_not_noticed_and_loses_nothing,
          strong_keys_hold_with_tls_and_rights_that_come_and_go,
          partitions_of_buckets_are_pinned_replaced_and_reopened,
          partitions_are_split_merged_and_listed_while_nodes_are_killed,
-         a_bank_keeps_its_money_while_nodes_are_killed]
+         a_bank_keeps_its_money_while_nodes_are_killed,
+         killed_watchers_miss_nothing_while_nodes_are_killed_and_replaced]
 
 
 if QUICK:  # the case before it moves slots as well
