@@ -32,6 +32,7 @@ import quoit  # noqa: E402
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-bucket-copy-")
 PB = load_schemas(sys.argv[4], SCRATCH.name)
 SMALL = ["--purge-age", "2s"]
+PREFIXES = "bpx"  # of the writers' keys
 UNKNOWN, DENIED, INTERRUPTED = 6, 7, 130
 
 
@@ -42,6 +43,10 @@ class Small(Cluster):
     def connect(self):
         return quoit.connect([f"{self.host}:{port}" for port in self.clients], timeout=60)
 
+    def create_small(self, name):
+        """With two partitions: a copy reads each many times, and the shared ring has 1024."""
+        self.run(f"admin bucket create {name} --by hash --parts 2")
+
     def bucket(self, name):
         return self.told(f"admin bucket show {name}")
 
@@ -50,8 +55,7 @@ class Small(Cluster):
         return " ".join(self.run(f"admin bucket copy {line} --yes", ok=ok).split())
 
     def records(self, name):
-        lines = self.run(f"export -b {name} --jsonl").splitlines()
-        return sorted(lines)
+        return sorted(self.run(f"export -b {name} --jsonl").splitlines())
 
 
 class Relay:
@@ -91,10 +95,13 @@ class Relay:
 
     def passes(self, request):
         self.requests.append(request)
-        if (self.loses or not self.has_held.is_set()) and self.is_held(request):
+        if self.is_held(request):
             self.has_held.set()
-            return not self.loses and self.goes_on.wait() and not self.is_ending
-        return True
+            if self.loses:
+                return False
+        if self.has_held.is_set() and not self.loses:
+            self.goes_on.wait()
+        return not self.is_ending
 
     def __enter__(self):
         wait_until("the copy has come to its step",
@@ -126,16 +133,20 @@ def is_order(name):
     return lambda r: r.HasField("bucket") and r.bucket.order == PB.BucketOrder.Value(name)
 
 
-def after(first, then):
-    """The first request of the kind `then` behind one of the kind `first`."""
-    seen = []
+def after(first, then, until=lambda _: False):
+    """A request of the kind `then` behind one of the kind `first`, with no `until` between."""
+    has_seen = False
 
     def is_it(request):
-        if seen:
-            return then(request)
-        seen.extend([1] if first(request) else [])
-        return False
+        nonlocal has_seen
+        found = has_seen and then(request)
+        has_seen = (has_seen or first(request)) and not until(request)
+        return found
     return is_it
+
+
+def in_pause(then):
+    return after(IS_PAUSE, then, is_order("BUCKET_RESUME"))
 
 
 def is_put(request):
@@ -182,7 +193,7 @@ class Writer(Repeating):
 def writers(c, name):
     """They write before, in and after the block."""
     with c.connect() as db:
-        all_ = [Writer(db.bucket(name), prefix) for prefix in "bpx"]
+        all_ = [Writer(db.bucket(name), prefix) for prefix in PREFIXES]
         with contextlib.ExitStack() as stack:
             for w in all_:
                 stack.enter_context(w).wait_round()
@@ -210,9 +221,8 @@ def a_hashed_bucket_becomes_a_range_bucket_while_clients_write(c):
     has(c.copy("orders orders2 --by range --at g,n,t --switch --overwrite", REFUSED), "is done")
     has(c.copy("orders2 orders --overwrite", REFUSED), "orders2 is retired")
     has(c.copy("orders2 orders --switch --overwrite", REFUSED), "orders2 is retired")
-    c.run("del -b orders --prefix b: --yes")
-    c.run("del -b orders --prefix p: --yes")
-    c.run("del -b orders --prefix x: --yes")
+    for prefix in PREFIXES:
+        c.run(f"del -b orders --prefix {prefix}: --yes")
     with writers(c, "orders"):
         c.copy("orders orders2 --switch --back")
     equal((c.bucket("orders")["id"], c.count("orders", "old:")), (old["id"], 2000))
@@ -221,7 +231,8 @@ def a_hashed_bucket_becomes_a_range_bucket_while_clients_write(c):
 def a_bucket_becomes_strong_and_lww_again_with_other_replicas(c):
     c.create("kinds --by hash --parts 2 --ttl 1d")
     with writers(c, "kinds"):
-        has(c.copy("kinds kinds2 --kind strong --switch"), "The feed of kinds is turned on")
+        has(c.copy("kinds kinds2 --kind strong --by list --switch"),
+            "The feed of kinds is turned on")
         equal(c.run("add -b kinds counter 5"), "5\n")
         equal([c.bucket("kinds")[name] for name in ("kind", "ttl_ms", "feed_ms")],
               ["strong", 86400000, None])
@@ -235,7 +246,7 @@ def a_bucket_becomes_strong_and_lww_again_with_other_replicas(c):
 
 
 def a_bank_keeps_its_sum_and_a_lock_its_holder(c):
-    c.create("bank --kind strong")
+    c.create("bank --kind strong --by hash --parts 4")
     accounts = [f"{who}:{i}" for who in "az" for i in range(4)]
     with c.connect() as db:
         bank = db.bucket("bank")
@@ -271,21 +282,21 @@ def a_bank_keeps_its_sum_and_a_lock_its_holder(c):
 
 
 def records_keep_their_bytes_and_moments_and_a_rerun_leaves_no_other(c):
-    c.create("lives")
+    c.create_small("lives")
     c.create("lives2 --by list --ttl 1h")
     with c.connect() as db:
         lives = db.bucket("lives")
         lives.put("never", b"")
         lives.put("soon", b"\0\xff", sort=b"\0s", ttl=datetime.timedelta(days=2))
-        lives.put_many({f"large{i}": bytes([i]) * (7 << 20) for i in range(5)})
         lives.put_many({f"gone{i}": "x" for i in range(1500)})
         has(c.copy("lives lives2"), "both are equal")
         check(c.records("lives") == c.records("lives2"), "the copy is equal")
-        has(c.copy("lives lives2", REFUSED), "add --overwrite")
+        has(c.copy("lives lives2", REFUSED), "quoit admin bucket copy lives lives2 --overwrite")
         lives.delete_range(prefix="gone")
-        db.bucket("lives2").put("foreign", "x")
+        for i in range(5):  # more than one call can get
+            db.bucket("lives2").put(f"large{i}", b"x" * (7 << 20))
         db.bucket("lives2").put("soon", "x", sort="other")
-        equal(c.told("admin bucket copy lives lives2 --overwrite --yes")["changes"], 1502)
+        equal(c.told("admin bucket copy lives lives2 --overwrite --yes")["changes"], 1506)
         check(c.records("lives") == c.records("lives2"), "the second copy is equal")
         equal(db.bucket("lives2").get_record("never").expires, None)
     for name in "lives", "lives2":
@@ -293,9 +304,9 @@ def records_keep_their_bytes_and_moments_and_a_rerun_leaves_no_other(c):
 
 
 def the_comparison_mends_a_copy_that_is_wrong(c):
-    c.create("right")
+    c.create_small("right")
     c.fill("right", "k", 20)
-    with Relay(c, "right right2 --kind lww --switch", after(is_put, is_comparison)) as copy:
+    with Relay(c, "right right2 --by range --switch", after(is_put, is_comparison)) as copy:
         c.run("del -b right2 k1")
         c.run("put -b right2 k2 other")
         c.run("put -b right2 k3 v --ttl 1d")
@@ -306,7 +317,7 @@ def the_comparison_mends_a_copy_that_is_wrong(c):
 
 
 def the_pause_takes_the_last_writes_from_each_replica_and_reads_no_bucket(c):
-    c.create("last")
+    c.create_small("last")
     c.fill("last", "k", 20)
     with Relay(c, "last last2 --by range --switch", IS_PAUSE) as copy:
         c.run("put -b last -", stdin="k1\tlate\nnew\tlate\n")
@@ -325,14 +336,14 @@ def partitions_that_are_dropped_meanwhile_leave_the_copy(c):
     c.create("cut --by range --at m")
     c.fill("cut", "a", 10)
     c.fill("cut", "z", 10)
-    with Relay(c, "cut cut2 --kind lww --switch", IS_PAUSE) as copy:
+    with Relay(c, "cut cut2 --by hash --switch", IS_PAUSE) as copy:
         c.run("admin partitions drop cut --start m --yes")
         has(copy.ends(OK), "Resumed")
-    equal((c.bucket("cut")["scheme"], c.count("cut", "a"), c.count("cut", "z")), ("shared", 10, 0))
+    equal((c.bucket("cut")["scheme"], c.count("cut", "a"), c.count("cut", "z")), ("hash", 10, 0))
 
 
 def a_key_that_the_scheme_cannot_take_stops_it_before_any_pause(c):
-    c.create("odd")
+    c.create_small("odd")
     with c.connect() as db:
         for n, (key, scheme, words) in enumerate([
                 (b"us:1", "list --listed eu --only-listed", "us:1: "),
@@ -345,7 +356,7 @@ def a_key_that_the_scheme_cannot_take_stops_it_before_any_pause(c):
                 has(said, part)
             check("Pausing" not in p.stdout, p.stdout)
             db.bucket("odd").delete(key)
-    equal([c.bucket("odd")[name] for name in ("scheme", "feed_ms")], ["shared", None])
+    equal([c.bucket("odd")[name] for name in ("scheme", "feed_ms")], ["hash", None])
 
 
 def mistakes_change_nothing(c):
@@ -373,7 +384,7 @@ def mistakes_change_nothing(c):
 
 
 def a_write_of_unknown_outcome_prevents_the_switch(c):
-    c.create("doubt")
+    c.create_small("doubt")
     c.fill("doubt", "k", 1)
     with Relay(c, "doubt doubt2 --kind strong --switch", is_put, "-t", "3s", loses=True) as copy:
         has(copy.ends(UNKNOWN), "quoit admin bucket drop doubt2")
@@ -387,10 +398,10 @@ def is_paused(c, name):
 def after_a_kill_at_any_step_one_command_mends_it(c):
     steps = [("put", is_put, False), ("compare", after(is_put, is_comparison), False),
              ("pause", IS_PAUSE, False),
-             ("barrier", after(IS_PAUSE, is_order("BUCKET_LIST")), True),
-             ("catch", after(IS_PAUSE, is_last_catch_up), True), ("switch", IS_SWITCH, True)]
+             ("barrier", in_pause(is_order("BUCKET_LIST")), True),
+             ("catch", in_pause(is_last_catch_up), True), ("switch", IS_SWITCH, True)]
     for name, is_step, pauses in steps:
-        c.create(name)
+        c.create_small(name)
         c.fill(name, "k", 5)
         line = f"{name} {name}2 --by range --switch"
         with Relay(c, line, is_step):
@@ -407,7 +418,7 @@ def after_a_kill_at_any_step_one_command_mends_it(c):
         equal((c.bucket(name)["scheme"], c.records(name)), ("range", expected))
         c.run(f"put -b {name} later v")
 
-    c.create("done")
+    c.create_small("done")
     with Relay(c, "done done2 --by range --switch", after(IS_SWITCH, lambda _: True)):
         pass
     c.run("put -b done later v")
@@ -416,30 +427,30 @@ def after_a_kill_at_any_step_one_command_mends_it(c):
 
 
 def a_signal_in_the_pause_resumes_the_bucket(c):
-    c.create("calm")
+    c.create_small("calm")
     for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
-        with Relay(c, "calm calm2 --by range --switch", after(IS_PAUSE, is_last_catch_up)) as copy:
+        with Relay(c, "calm calm2 --by range --switch", in_pause(is_last_catch_up)) as copy:
             copy.command.send_signal(number)
             copy.command.send_signal(number)  # as timeout(1) does
             has(copy.ends(INTERRUPTED), "calm is as it was")
         equal([c.bucket("calm")[name] for name in ("scheme", "paused", "feed_ms")],
-              ["shared", False, None])
+              ["hash", False, None])
 
 
 def a_pause_that_another_has_ended_switches_nothing(c):
-    c.create("taken")
+    c.create_small("taken")
     with Relay(c, "taken taken2 --by range --switch", IS_SWITCH) as copy:
         c.run("admin bucket resume taken")
         c.run("put -b taken k v")
         has(copy.ends(REFUSED), "the pause has ended")
-    equal((c.bucket("taken")["scheme"], c.count("taken", "")), ("shared", 1))
+    equal((c.bucket("taken")["scheme"], c.count("taken", "")), ("hash", 1))
 
 
 def a_node_that_dies_in_the_pause_ends_it_and_refuses_the_switch(c):
-    c.create("frail")
+    c.create_small("frail")
     c.fill("frail", "k", 50)
     line = "frail frail2 --by range --switch"
-    with Relay(c, line, after(IS_PAUSE, is_last_catch_up)) as copy:
+    with Relay(c, line, in_pause(is_last_catch_up)) as copy:
         c.stop([2], signal.SIGKILL)
         said = copy.ends(REFUSED)
     for part in "Resumed", "n2 is down", "frail is as it was":
@@ -448,16 +459,18 @@ def a_node_that_dies_in_the_pause_ends_it_and_refuses_the_switch(c):
     epoch = c.epoch(0)
     has(c.copy(line + " --overwrite", REFUSED), "n2 is down")
     equal(c.epoch(0), epoch, "epoch")
-    c.copy("frail frail3 --kind lww")
+    c.copy("frail frail3 --by hash")
     c.start([2])
     c.settle()
     with Relay(c, line + " --overwrite", IS_SWITCH) as copy:
         c.stop([1], signal.SIGKILL)
-        copy.ends(OK)
+        copy.go_on()  # if the exchange fails by that, the next try is refused
+        code = copy.command.wait(START_S)
     c.run("put -b frail later v")
     c.start([1])
     c.settle()
-    equal((c.bucket("frail")["scheme"], c.count("frail", "")), ("range", 50))
+    equal((c.bucket("frail")["scheme"], c.count("frail", "")),
+          ({OK: "range", REFUSED: "hash"}[code], 50))
 
 
 def rights_follow_the_name_and_hidden_records_refuse_a_copy(_):
@@ -467,7 +480,8 @@ def rights_follow_the_name_and_hidden_records_refuse_a_copy(_):
             equal(p.returncode, ok, f"`{line}` said {p.stdout + p.stderr!r}; exit code")
             return " ".join((p.stderr if ok else p.stdout).split())
 
-        for line in ["admin bucket create shop", "put -b shop eu:1 v", "put -b shop us:1 v",
+        for line in ["admin bucket create shop --by hash",
+                     "put -b shop eu:1 v", "put -b shop us:1 v",
                      "admin role add europe", "admin user add ada --role europe",
                      "admin role grant europe read,write --bucket shop --prefix eu:",
                      "admin role add boss", "admin role grant boss admin",

@@ -32,6 +32,13 @@ static bool defines_target(const struct task *t)
     return has(t, OPT_BY) || has(t, OPT_KIND) || has(t, OPT_TTL) || has(t, OPT_FEED);
 }
 
+/* The command that copies anew into a target that exists. */
+static struct text again(const struct task *t)
+{
+    return text_format("quoit %s%s %s", t->copy.what.s, t->switches ? " --switch" : "",
+                       has(t, OPT_BACK) ? "--back" : "--overwrite");
+}
+
 /* ---- looking ------------------------------------------------------------------------------- */
 
 static void take_side(struct copy_side *side, const struct quoit_buckets *told)
@@ -61,7 +68,7 @@ static int find_side(struct copy *c, struct copy_side *side)
 static int find(struct task *t)
 {
     struct copy *c = &t->copy;
-    const char *old = c->source.bucket.name, *new = c->target.bucket.name;
+    const char *from = c->source.bucket.name, *to = c->target.bucket.name;
     int code = find_side(c, &c->source);
 
     if (code == CLI_OK)
@@ -72,13 +79,13 @@ static int find(struct task *t)
         return report_exit(
             CLI_NOT_FOUND,
             "%s: there is no bucket %s; `quoit admin bucket list` shows the buckets.", c->what.s,
-            old);
+            from);
     if (!c->target.bucket.id && !defines_target(t))
         return report_exit(CLI_NOT_FOUND,
                            "%s: there is no bucket %s. To have it made, add options of `create`, "
                            "like --by range or --kind lww; or type first: quoit admin bucket "
                            "create %s",
-                           c->what.s, new, new);
+                           c->what.s, to, to);
     return CLI_OK;
 }
 
@@ -105,7 +112,7 @@ static int end_old_pause(struct task *t)
 static int check_history(const struct task *t)
 {
     const struct copy *c = &t->copy;
-    const char *old = c->source.bucket.name, *new = c->target.bucket.name;
+    const char *from = c->source.bucket.name, *to = c->target.bucket.name;
     bool is_done = c->target.state.successor == c->source.bucket.id;
 
     if (c->source.state.successor &&
@@ -113,16 +120,16 @@ static int check_history(const struct task *t)
         return report_exit(CLI_SAFETY,
                            "%s: refused: %s is retired, and lacks the writes since its switch. To "
                            "go back to it, name the bucket that is in use first, and add --back.",
-                           c->what.s, old);
+                           c->what.s, from);
     if (is_done && !has(t, OPT_BACK))
         return report_exit(CLI_SAFETY,
                            "%s: refused: the switch is done already. %s is the copy, and %s the "
                            "bucket that it has replaced. To go back to that one, type: quoit admin "
                            "bucket copy %s %s --switch --back",
-                           c->what.s, old, new, old, new);
+                           c->what.s, from, to, from, to);
     if (!is_done && has(t, OPT_BACK))
         return report_exit(CLI_SAFETY, "%s: refused: --back needs a bucket that %s has replaced.",
-                           c->what.s, old);
+                           c->what.s, from);
     return CLI_OK;
 }
 
@@ -147,8 +154,8 @@ static int check_target_is_free(struct task *t)
     else if (r == 0)
         code = report_exit(CLI_SAFETY,
                            "%s: refused: %s has records. If they are of an earlier copy, or may "
-                           "all be replaced or deleted, add --overwrite.",
-                           c->what.s, c->target.bucket.name);
+                           "all be replaced or deleted, type: %s",
+                           c->what.s, c->target.bucket.name, again(t).s);
     quoit_iter_free(it);
     return code;
 }
@@ -192,20 +199,20 @@ static uint64_t wanted_feed_ms(const struct task *t, bool is_made)
 static void print_plan(const struct task *t)
 {
     const struct copy *c = &t->copy;
-    const char *old = c->source.bucket.name, *new = c->target.bucket.name;
+    const char *from = c->source.bucket.name, *to = c->target.bucket.name;
     struct quoit_bucket target = wanted(t);
     bool is_made = !c->target.bucket.id;
     struct text plan = {""};
 
     if (is_made)
-        text_append(&plan, "Bucket %s is made, of the kind %s. ", new,
+        text_append(&plan, "Bucket %s is made, of the kind %s. ", to,
                     target.kind == QUOIT_BUCKET_STRONG ? "strong" : "lww");
-    text_append(&plan, "All records of %s are copied to %s, while clients go on writing.", old,
-                new);
+    text_append(&plan, "All records of %s are copied to %s, while clients go on writing.", from,
+                to);
     if (!is_made && (has(t, OPT_OVERWRITE) || has(t, OPT_BACK)))
-        text_append(&plan, " Whatever else %s holds is deleted for good.", new);
+        text_append(&plan, " Whatever else %s holds is deleted for good.", to);
     if (!c->source.state.feed)
-        text_append(&plan, " The feed of %s is turned on for that time.", old);
+        text_append(&plan, " The feed of %s is turned on for that time.", from);
     if (t->switches)
         text_append(&plan, " Then writes wait for up to 3 s, and the two buckets exchange their "
                            "names and rights.");
@@ -214,12 +221,12 @@ static void print_plan(const struct task *t)
     if (t->switches && c->source.bucket.kind == QUOIT_BUCKET_STRONG &&
         target.kind != QUOIT_BUCKET_STRONG)
         report("warning: %s is not strong: conditions, counters, locks and transactions will fail.",
-               new);
+               to);
     if (t->switches && c->source.state.feed && !wanted_feed_ms(t, is_made))
-        report("warning: %s has no feed: watches will fail, and each backup will be full.", new);
+        report("warning: %s has no feed: watches will fail, and each backup will be full.", to);
     if (t->switches && target.ttl_ms != c->source.bucket.ttl_ms)
-        report("warning: %s has --ttl %s, and %s has --ttl %s. That holds for later puts.", new,
-               life_show(target.ttl_ms).s, old, life_show(c->source.bucket.ttl_ms).s);
+        report("warning: %s has --ttl %s, and %s has --ttl %s. That holds for later puts.", to,
+               life_show(target.ttl_ms).s, from, life_show(c->source.bucket.ttl_ms).s);
 }
 
 /* ---- changing the buckets ------------------------------------------------------------------ */
@@ -320,11 +327,11 @@ static int copy_all(struct task *t)
 static int end_well(const struct task *t)
 {
     const struct copy *c = &t->copy;
-    const char *old = c->source.bucket.name, *new = c->target.bucket.name;
+    const char *from = c->source.bucket.name, *to = c->target.bucket.name;
 
     if (cli_is_json(c->cli))
         return cli_json_print(
-            c->cli, FIELDS({field_text("from", old), field_text("to", new),
+            c->cli, FIELDS({field_text("from", from), field_text("to", to),
                             field_int("records", c->n_copied), field_int("changes", c->n_mended),
                             field_bool("switched", c->is_switched),
                             field_known("paused_ms", c->is_switched, c->paused_ms)}));
@@ -333,24 +340,26 @@ static int end_well(const struct task *t)
             "", 0,
             "Bucket %s is the copy now; the pause took %s. The old bucket is named %s, and "
             "stays until you type: quoit admin bucket drop %s",
-            old, text_us(c->paused_ms * 1000).s, new, new);
+            from, text_us(c->paused_ms * 1000).s, to, to);
     else if (cli_talks(c->cli) && t->has_begun)
-        screen_words("", 0, "Bucket %s is a copy of %s. Later writes do not reach it.", new, old);
+        screen_words("", 0, "Bucket %s is a copy of %s. Later writes do not reach it.", to, from);
     return CLI_OK;
 }
 
 static void tell_how_to_go_on(const struct task *t, int code)
 {
     const struct copy *c = &t->copy;
-    const char *old = c->source.bucket.name, *new = c->target.bucket.name;
+    struct text text = text_format("%s", code == CLI_INTERRUPTED ? "interrupted. " : "");
 
-    if (c->is_switched || !t->has_begun || c->sender.n_doubted > 0)
-        return;
-    report("%s%s%s To begin again, type: quoit admin bucket copy %s %s%s %s",
-           code == CLI_INTERRUPTED ? "interrupted. " : "", c->may_be_paused ? "" : old,
-           c->may_be_paused ? "It is not known whether the switch was made."
-                            : " is as it was, and takes writes.",
-           old, new, t->switches ? " --switch" : "", has(t, OPT_BACK) ? "--back" : "--overwrite");
+    if (c->is_switched)
+        text_append(&text, "The switch is done all the same.");
+    else if (c->may_be_paused)
+        text_append(&text, "`quoit admin bucket list` shows whether the switch was made.");
+    else
+        text_append(&text, "Bucket %s is as it was, and takes writes.", c->source.bucket.name);
+    if (!c->is_switched && c->sender.n_doubted == 0)
+        text_append(&text, " To begin again, type: %s", again(t).s);
+    report("%s", text.s);
 }
 
 static int run(struct task *t)
@@ -375,25 +384,26 @@ static int run(struct task *t)
     end_feed(t);
     if (code == CLI_OK)
         return end_well(t);
-    tell_how_to_go_on(t, code);
+    if (t->has_begun)
+        tell_how_to_go_on(t, code);
     return code;
 }
 
 static int check_line(const struct task *t)
 {
     const struct cli *cli = t->copy.cli;
-    const char *old = t->copy.source.bucket.name, *new = t->copy.target.bucket.name;
+    const char *from = t->copy.source.bucket.name, *to = t->copy.target.bucket.name;
 
-    if (!new)
+    if (!to)
         return report_usage(cli, "admin bucket copy needs two names: the bucket, and its copy");
-    if (cli_bucket_name(cli, new) != CLI_OK)
+    if (cli_bucket_name(cli, to) != CLI_OK)
         return CLI_USAGE;
-    if (!strcmp(old, new))
+    if (!strcmp(from, to))
         return report_usage(cli, "admin bucket copy: the copy needs a name of its own; with "
                                  "--switch it gets the bucket's name at the end");
     if (has(t, OPT_BACK) && !t->switches)
         return report_usage(cli, "--back goes with --switch");
-    if (t->switches && (!strcmp(old, BUCKET_DEFAULT_NAME) || !strcmp(new, BUCKET_DEFAULT_NAME)))
+    if (t->switches && (!strcmp(from, BUCKET_DEFAULT_NAME) || !strcmp(to, BUCKET_DEFAULT_NAME)))
         return report_exit(CLI_SAFETY,
                            "%s: refused: the default bucket cannot be switched, since programs use "
                            "it without its name. Stop its writers, copy it without --switch, and "
@@ -404,11 +414,11 @@ static int check_line(const struct task *t)
 
 int cmd_bucket_copy(struct cli *cli, const struct copy_asked *asked)
 {
-    const char *old = cli->opt.args[2], *new = cli->opt.n_args > 3 ? cli->opt.args[3] : NULL;
+    const char *from = cli->opt.args[2], *to = cli->opt.n_args > 3 ? cli->opt.args[3] : NULL;
     struct task t = {.copy = {.cli = cli,
-                              .what = text_format("admin bucket copy %s %s", old, new ? new : ""),
-                              .source.bucket.name = old,
-                              .target.bucket.name = new},
+                              .what = text_format("admin bucket copy %s %s", from, to ? to : ""),
+                              .source.bucket.name = from,
+                              .target.bucket.name = to},
                      .asked = asked,
                      .switches = cli->opt.of[OPT_SWITCH] != NULL};
     int code = check_line(&t);

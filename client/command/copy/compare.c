@@ -5,9 +5,9 @@
  * records cancel out. If cells are left that are not zero, both buckets are read again, and the
  * keys of these cells are mended.
  *
- * A key that differs and is not written meanwhile leaves its cell unequal, so it is mended. One that
- * is written may do so too, which only costs reads: the feed names it in any case. This also deletes
- * what an earlier copy has left in the target, and what was in dropped partitions of the source.
+ * A key that differs and is not written meanwhile leaves its cell unequal, so it is mended. One
+ * that is written may do so too, which only costs reads: the feed names it in any case. Mending
+ * also deletes what an earlier copy has left in the target, and what the source has dropped.
  */
 #include <stdlib.h>
 
@@ -35,6 +35,8 @@ static int visit(struct comparison *m, const struct quoit_record *record, uint64
     struct quoit_record key = *record;
     uint64_t *cell;
 
+    if (m->pass == 0)
+        m->copy->newest_hlc = max_u64(m->copy->newest_hlc, record->version.hlc);
     key.value_len = 0;
     cell = &m->cells[mend_digest(&key, 0) % COMPARE_CELLS];
     if (!folds(m))
@@ -98,7 +100,6 @@ int compare_buckets(struct copy *c)
     free(m.cells);
     if (code == CLI_OK)
         copy_say(c, "Compared",
-                 m.n_unequal ? text_format("what differed is mended")
-                             : text_format("both are equal"));
+                 text_format("%s", m.n_unequal ? "what differed is mended" : "both are equal"));
     return code;
 }

@@ -1,4 +1,4 @@
-/* copy: what all steps of a copy share: when to stop, messages, and the checks that are repeated. */
+/* copy: what all steps of a copy share: when to stop, messages, and repeated checks. */
 #include "client/command/copy/copy.h"
 
 #include "client/command/login.h"

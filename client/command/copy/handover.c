@@ -208,7 +208,7 @@ static bool is_member_absent(struct copy *c)
     return quoit_status(c->cli->q, false, &options, &r) == 0 && copy_absent_member(r.status);
 }
 
-/* The cluster ends the pause when all members know of the exchange. It would wait for a dead one. */
+/* The cluster ends the pause when all members know of the exchange, so never if one is dead. */
 static int await_writes(struct copy *c)
 {
     uint64_t epoch = c->source.state.pause, last_ms = clock_ms() + c->cli->config.timeout_ms;
@@ -260,7 +260,7 @@ int handover_run(struct copy *c)
         interrupt_catch_all(false);
         if (code != COPY_LATE)
             return code;
-        copy_say(c, "Resumed", text_format("the pause would have taken too long"));
+        copy_say(c, "Resumed", text_format("the switch could not be completed in this pause"));
     }
     return report_exit(CLI_SAFETY,
                        "%s: none of %u pauses was done within %u s. See `quoit admin status`, and "

@@ -129,6 +129,8 @@ static int get_suspects(struct copy *c, const struct copy_side *side, size_t n,
     struct quoit_options options = {.bucket = side->state.request_id};
     int r;
 
+    if (n == 0)
+        return CLI_OK;
     for (size_t i = 0; i < n; i++)
         keys[i] = record_of(&c->suspects[i]);
     r = quoit_get_many(c->cli->q, keys, n, &options, ret);
