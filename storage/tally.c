@@ -155,17 +155,3 @@ void tally_join(struct store_info *info, const struct store_info *more)
     if (version_compare(more->max_version, info->max_version) > 0)
         info->max_version = more->max_version;
 }
-
-uint64_t tally_tombstones_without(const struct store_info *info,
-                                  const struct store_buckets *buckets, struct bucket_ids ids)
-{
-    uint64_t n_listed = 0, n = 0;
-
-    for (uint32_t i = 0; i < buckets->n; i++) {
-        n_listed += buckets->list[i].n_tombstones;
-        n += bucket_ids_have(ids, buckets->list[i].id) ? 0 : buckets->list[i].n_tombstones;
-    }
-    if (info->n_tombstones > n_listed && !bucket_ids_have(ids, BUCKET_DEFAULT))
-        n += info->n_tombstones - n_listed;
-    return n;
-}

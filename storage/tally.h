@@ -36,8 +36,5 @@ void tally_join_buckets(struct store_buckets *buckets, const struct store_bucket
 
 /* True if the counts may include records of one of these buckets. */
 bool tally_has_any(const struct store_buckets *buckets, struct bucket_ids ids);
-/* The tombstones of all buckets but these. */
-uint64_t tally_tombstones_without(const struct store_info *info,
-                                  const struct store_buckets *buckets, struct bucket_ids ids);
 
 #endif

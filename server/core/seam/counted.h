@@ -4,7 +4,23 @@
 #ifndef QUOIT_CORE_COUNTED_H
 #define QUOIT_CORE_COUNTED_H
 
-#include "storage/tally.h"
+#include "storage/store.h"
+
+/* The tombstones of all buckets but those in `ids`. */
+static inline uint64_t counted_tombstones_without(const struct store_info *info,
+                                                  const struct store_buckets *buckets,
+                                                  struct bucket_ids ids)
+{
+    uint64_t n_listed = 0, n = 0;
+
+    for (uint32_t i = 0; i < buckets->n; i++) {
+        n_listed += buckets->list[i].n_tombstones;
+        n += bucket_ids_have(ids, buckets->list[i].id) ? 0 : buckets->list[i].n_tombstones;
+    }
+    if (info->n_tombstones > n_listed && !bucket_ids_have(ids, BUCKET_DEFAULT))
+        n += info->n_tombstones - n_listed;
+    return n;
+}
 
 /* n_tombstones leaves out those of the buckets in `feeds`. 0, or the store's error. */
 static inline int counted_read(struct store *s, uint32_t queue, struct store_range range,
@@ -19,7 +35,7 @@ static inline int counted_read(struct store *s, uint32_t queue, struct store_ran
     buckets.is_partial = false;
     rc = s->ops->bucket_info(s, queue, range, ret, &buckets);
     if (rc == 0)
-        ret->n_tombstones = tally_tombstones_without(ret, &buckets, feeds);
+        ret->n_tombstones = counted_tombstones_without(ret, &buckets, feeds);
     return rc;
 }
 

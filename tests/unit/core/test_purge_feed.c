@@ -1,6 +1,7 @@
 /* test_purge_feed: the floors of feeds on the shared ring: settling rounds, what a feed keeps, and
  * how both floors reach other slots. The stage is round.h; the default bucket has the feed.
  */
+#include "server/core/seam/counted.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/journal.h"
 #include "server/core/upkeep/purge.h"
@@ -401,6 +402,19 @@ static void other_buckets_are_purged_as_ever_and_no_look_follows(void **state)
     round_deinit(&r);
 }
 
+/* The default bucket is not listed: it has the rest. */
+static void tombstones_are_counted_without_those_of_feeds(void **state)
+{
+    static const uint32_t ids[] = {BUCKET_DEFAULT, BUCKET_DEFAULT, 3, 3};
+    static const struct store_info info = {.n_tombstones = 2 + 4 + 8};
+    static const struct store_buckets b = {
+        .n = 2, .list = {{.id = 2, .n_tombstones = 4}, {.id = 3, .n_tombstones = 8}}};
+
+    assert_int_equal(counted_tombstones_without(&info, &b, (struct bucket_ids){ids, 1}), 4 + 8);
+    assert_int_equal(counted_tombstones_without(&info, &b, (struct bucket_ids){ids + 2, 1}), 2 + 4);
+    assert_int_equal(counted_tombstones_without(&info, &b, (struct bucket_ids){ids, 2}), 4);
+}
+
 static void tombstones_go_when_the_feed_is_turned_off(void **state)
 {
     struct round r;
@@ -594,6 +608,7 @@ int main(void)
         cmocka_unit_test(a_tombstone_goes_with_the_second_step_after_it),
         cmocka_unit_test(a_new_keep_time_counts_from_the_last_step),
         cmocka_unit_test(other_buckets_are_purged_as_ever_and_no_look_follows),
+        cmocka_unit_test(tombstones_are_counted_without_those_of_feeds),
         cmocka_unit_test(tombstones_go_when_the_feed_is_turned_off),
         cmocka_unit_test(a_slot_that_missed_a_step_learns_it_and_holds_up_no_round),
         cmocka_unit_test(no_slot_forgets_what_another_s_feed_keeps),

@@ -117,27 +117,11 @@ static void the_first_moment_is_that_of_the_earliest_record(void **state)
     assert_int_equal(info.n_expiring, 4);
 }
 
-static void tombstones_are_counted_without_some_buckets(void **state)
-{
-    static const uint32_t ids[] = {BUCKET_DEFAULT, BUCKET_DEFAULT, 3, 3};
-    static struct counts c;
-
-    for (uint32_t bucket = 1; bucket <= 3; bucket++)
-        for (uint32_t i = 0; i <= 1u << bucket; i++)
-            count(&c, true, bucket, i > 0);
-    assert_int_equal(tally_tombstones_without(&c.info, &c.buckets, (struct bucket_ids){ids, 1}),
-                     4 + 8);
-    assert_int_equal(tally_tombstones_without(&c.info, &c.buckets, (struct bucket_ids){ids + 2, 1}),
-                     2 + 4);
-    assert_int_equal(tally_tombstones_without(&c.info, &c.buckets, (struct bucket_ids){ids, 2}), 4);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_list_has_the_other_buckets_that_have_records),
         cmocka_unit_test(a_list_that_overflowed_may_have_any_bucket),
-        cmocka_unit_test(tombstones_are_counted_without_some_buckets),
         cmocka_unit_test(joined_lists_add_up_in_order),
         cmocka_unit_test(only_ranges_with_expiring_records_give_moments),
         cmocka_unit_test(the_first_moment_is_that_of_the_earliest_record),
