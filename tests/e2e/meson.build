@@ -59,7 +59,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'key_ranges': [1, [quoitd, quoit_exe, proto_dir]],
     'order': [1, [quoitd, quoit_exe, proto_dir]],
     'order_faults': [2, [quoitd, quoit_exe, proto_dir]],
-    'backup': [1, [quoitd, quoit_exe]],
+    'backup': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     'restore': [1, [quoitd, quoit_exe]],
     'certs': [1, [quoitd, quoit_exe]],
     'txn': [1, [quoitd, quoit_exe, proto_dir, meson.project_source_root()]],

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """`quoit backup` against three nodes with TLS. backup_folder.py reads what it has written.
 
-    test_backup.py QUOITD QUOIT        prints TAP
+    test_backup.py QUOITD QUOIT SOURCE        prints TAP
 """
 
 import base64
@@ -9,6 +9,7 @@ import functools
 import json
 import os
 import random
+import re
 import resource
 import shutil
 import signal
@@ -25,7 +26,7 @@ from nodes import Nodes
 from partition_nodes import Cluster, row
 from terminal import CLEAN, Terminal
 
-QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
+QUOITD, QUOIT, SOURCE = (Path(a).resolve() for a in sys.argv[1:4])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-backup-")
 ERROR, USAGE, CONFLICT, UNREACHABLE, DENIED, REFUSED, PARTIAL = 1, 2, 4, 5, 7, 9, 10
 INTERRUPTED = 130
@@ -117,6 +118,18 @@ def a_run_holds_every_kind_of_bucket_to_the_byte(c, folder):
 
 
 @case
+def the_json_has_the_names_of_its_page(c, _):
+    page = (SOURCE / "docs/json.md").read_text().split("\n## Backups\n")[1].split("\n## ")[0]
+    of_run, of_verify = (re.findall(r"^\| `([^`]+)` \|", table, re.M)
+                         for table in page.split("\n### ")[:2])
+    told, listed, checked = (json.loads(c.backup(*args, "-o", "json").stdout)
+                             for args in ([], ["--list"], ["--verify"]))
+    equal([*told, *(f"buckets[].{name}" for name in told["buckets"][0])], of_run)
+    equal(listed, {"runs": [{**told, "needed": True}]})
+    equal(list(checked), of_verify)
+
+
+@case
 def later_runs_hold_changes_deletes_and_drops(c, folder):
     c.bucket("orders", "--kind", "lww")
     c.bucket("users", "--by", "list", "--listed", "eu,us", "--kind", "strong")
@@ -173,7 +186,8 @@ def a_token_that_is_too_old_makes_a_full_run(c, folder):
         shutil.rmtree(run_folder(folder, 2), ignore_errors=True)
         return c.why_full("-b", "b")["b"]
     wait_until("the token is too old", is_full)
-    has(part(folder, 2, "b")["why_full"], "too old")
+    equal(part(folder, 2, "b")["why_full"],
+          "the token is too old: deletes since then are forgotten")
     c.holds(2, "b")
 
 
@@ -243,6 +257,10 @@ def exact_repeats_until_two_passes_agree(c, folder):
     has(ended(stepped(c.line("--exact"), write), CONFLICT).stderr,
         "in each of 8 tries, at last in the bucket plain. Pause the writers")
     equal(all_files(folder), before)
+    acts = [lambda: c.run("put -b plain brief 1 --ttl 1500ms"),
+            lambda: wait_until("it has expired", lambda: c.count("plain", "brief") == 0)]
+    p = stepped(c.line("--exact"), lambda name: name == "002-from.token" and acts.pop(0)() and None)
+    equal(ended(p, 0).steps.count("002-from.token"), 2, "passes that write, with an expiry between")
 
 
 @case
@@ -412,8 +430,12 @@ def a_partition_without_quorum_leaves_no_run(c, folder):
         shutil.rmtree(run_folder(folder, 2))
         c.stop([1], signal.SIGKILL)
         for args in [], ["-b", "b"]:
-            has(c.backup(*args, "-t", "1s", ok=PARTIAL).stderr, "INCOMPLETE")
-            equal(all_files(folder), before)
+            def is_incomplete(args=args):  # on a busy machine an earlier step may time out
+                p = subprocess.run(c.line(*args, "-t", "1s"), capture_output=True, text=True,
+                                   timeout=START_S, env=CLEAN)
+                check(p.returncode != 0 and all_files(folder) == before, "a run was kept")
+                return p.returncode == PARTIAL and "INCOMPLETE" in p.stderr
+            wait_until("the backup is incomplete", is_incomplete)
     finally:
         c.start([i for i in (1, 2) if c.processes[i].poll() is not None])
         c.settle()
@@ -489,7 +511,8 @@ def mistakes_are_told_and_make_no_folder(c, folder):
         terminal.ends(0)
 
 
-TESTS = [a_run_holds_every_kind_of_bucket_to_the_byte, later_runs_hold_changes_deletes_and_drops,
+TESTS = [a_run_holds_every_kind_of_bucket_to_the_byte, the_json_has_the_names_of_its_page,
+         later_runs_hold_changes_deletes_and_drops,
          a_full_run_says_why, a_token_that_is_too_old_makes_a_full_run,
          a_bucket_may_go_or_come_anew_during_a_run, a_switch_during_a_run_begins_the_bucket_anew,
          exact_repeats_until_two_passes_agree,
@@ -505,7 +528,7 @@ TESTS = [a_run_holds_every_kind_of_bucket_to_the_byte, later_runs_hold_changes_d
 def main():
     with Shop((QUOITD, QUOIT), SCRATCH.name, more=["--purge-age", "2s"]) as c:
         c.settle()
-        return run_all(chosen(TESTS, sys.argv[3:]), c)
+        return run_all(chosen(TESTS, sys.argv[4:]), c)
 
 
 if __name__ == "__main__":

@@ -302,10 +302,11 @@ const struct verb verb_backup = {
     .options = OPTIONS(OPT_FULL, OPT_EXACT, OPT_NO_USERS, OPT_VERIFY, OPT_LIST),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .wordings = WORDINGS({OPT_BUCKET, "NAME", "only this bucket, and no users [all]"},
+                         {OPT_TIMEOUT, "5s", "wait this long for a partition [5s]"},
                          {OPT_CONSISTENCY, "one|quorum|all", "quorum, or all [quorum]"}),
     .exits = "0 done, 1 a file is damaged or cannot be written, 4 another backup is\n"
-             "      running, or --exact met writes each time, 5 no node reachable, 7 a right is\n"
-             "      missing, 9 DIR holds something else, 10 a partition could not be read",
+             "      running, or --exact met writes each time, 5 no node reachable, 7 a right\n"
+             "      is missing, 9 DIR holds something else, 10 a partition could not be read",
     .see_also = "quoit restore, quoit export",
     .min_args = 1,
     .max_args = 1,

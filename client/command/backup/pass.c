@@ -1,6 +1,8 @@
 /* pass: see pass.h. */
 #include "client/command/backup/pass.h"
 
+#include <errno.h>
+
 #include "client/command/backup/packer.h"
 #include "proto/number.h"
 
@@ -18,7 +20,10 @@ static int out_of_memory(void)
 
 static int cannot_write(const struct pass *p)
 {
+    int error = errno;
+
     progress_clear(p->progress);
+    errno = error;
     return stage_cannot_write(p->stage, p->part->lines.name);
 }
 
@@ -167,11 +172,15 @@ static int take_event(struct pass *p, const struct quoit_event *e)
 
 static int feed_failed(struct pass *p, const char *token, const struct quoit_result *r)
 {
+    const char *advice;
+
     if (r->code == -QUOIT_ERR_REFUSED)
         return PASS_NO_FEED;
     if (!token || (r->code != -QUOIT_ERR_TOO_OLD && r->code != -QUOIT_ERR_BAD_REQUEST))
         return failed(p, r->code, r->text);
-    p->why = text_safe(r->text);
+    advice = strstr(r->text, ". "); /* it is meant for a watcher */
+    p->why = text_shown(slice_of(r->text, advice ? (size_t)(advice - r->text) : strlen(r->text)),
+                        CLI_REASON_BYTES);
     return PASS_TOKEN_REFUSED;
 }
 
