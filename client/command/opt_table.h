@@ -128,7 +128,7 @@
     X(OPT_SWITCH, 0, "switch", NULL, NULL, "copy: give the copy the bucket's name")                \
     X(OPT_BACK, 0, "back", NULL, NULL, "copy: switch back to the old bucket")                      \
     X(OPT_OVERWRITE, 0, "overwrite", NULL, NULL, "replace what is there")                          \
-    X(OPT_AS, 0, "as", "NAME", NULL, "the name that the bucket gets [its old one]")                \
+    X(OPT_AS, 0, "as", "NAME", NULL, "the name that the bucket gets [its own]")                    \
     X(OPT_RUN, 0, "run", "N", NULL, "the backup as of this run [the newest]")                      \
     X(OPT_YES, 'y', "yes", NULL, NULL, "do it without asking")                                     \
     X(OPT_DRY_RUN, 0, "dry-run", NULL, NULL, "show what would be done, change nothing")            \

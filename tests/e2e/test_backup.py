@@ -88,7 +88,8 @@ def odd_lines(n):
     def b64(data):
         return base64.b64encode(data).decode()
     made = [{"key_b64": b64(b"%d" % i + b"\xfe" * (i % 5)),
-             "sort_key_b64": b64(b"\xff" * (i % 3)), "value_b64": b64(rng.randbytes(i % 300))} for i in range(n)]
+             "sort_key_b64": b64(b"\xff" * (i % 3)),
+             "value_b64": b64(rng.randbytes(i % 300))} for i in range(n)]
     made += [{"key": 'a"\n', "value": '\0,"deleted":true}\n', "expires_ms": 4000000000000},
              {"key": "large", "value_b64": b64(rng.randbytes(400_000))}]
     return "".join(json.dumps(line) + "\n" for line in made)
