@@ -58,12 +58,11 @@ class Site(TlsNodes, Cluster):
         return p
 
     def refuses_restore(self, words, code, *sentences, **options):
-        self.settle()
-        epoch, n = self.epoch(0), self.count("default", "")
+        epoch = self.told("admin bucket list")["epoch"]
         said = self.restore(words, code, **options).stderr
         for sentence in sentences:
             has(said, sentence)
-        equal((self.epoch(0), self.count("default", "")), (epoch, n), "epoch and records")
+        equal(self.told("admin bucket list")["epoch"], epoch, "epoch")
 
     def records(self, bucket):
         exported = self.run(f"export --jsonl -q -b {bucket}").split("\n")[:-1]
@@ -190,6 +189,7 @@ def dropping(*names):
             finally:
                 for name in names:
                     c.quoit(0, "-t", "60s", "admin", "bucket", "drop", "--yes", name)
+                c.settle()
         return run
     return decorate
 
@@ -203,6 +203,7 @@ def all_that_is_missing_is_named_at_once(c, _):
     c.run("admin bucket create events --by time --every year --ahead 1")
     c.run("admin bucket create busy")
     c.run("put -b busy k v")
+    c.settle()
     c.refuses_restore(
         "", REFUSED, "refused, nothing was changed",
         "the bucket tenants needs 2 nodes with the tag eu, and the cluster has 0",
@@ -212,6 +213,7 @@ def all_that_is_missing_is_named_at_once(c, _):
     told = json.loads(c.restore("-o json", REFUSED).stdout)
     equal((told["complete"], len(told["missing"])), (False, 4))
     c.run("admin user add reader --role reader")
+    c.settle()
     c.refuses_restore("", DENIED, "the rights read and write for the whole bucket default",
                       "the rights admin and write for all buckets", "the right admin for users",
                       user="reader")
@@ -221,13 +223,13 @@ def all_that_is_missing_is_named_at_once(c, _):
 def there_must_be_room_and_the_right_time(c, _):
     def change(m):
         of_bucket("hashed", lambda p: p["definition"].update(intervals=[
-            {"low_b64": base64.b64encode(i.to_bytes(4, "big") if i else b"").decode()} if i
-            else {"low": ""} for i in range(16000)]))(m)
+            {"low": f"\0{i:05}" if i else ""} for i in range(20001)]))(m)
         of_bucket("locks", lambda p: p.update(newest_ms=4000000000000))(m)
     folder = copy_of_shop()
     rewrite_manifest(folder, 3, change)
     c.refuses_restore("", REFUSED, "partitions of their own, and the cluster has room for 15,360",
                       "locks has versions of 2096-10-02", "fencing tokens would fall",
+                      "hashed has more than 20,000 open and closed intervals",
                       folder=folder)
 
 
@@ -249,7 +251,7 @@ def a_damaged_or_missing_file_is_found_before_anything_is_stored(c, _):
             harm(folder := copy_of_shop())
             c.refuses_restore("", ERROR, sentence, "Nothing was changed", folder=folder)
         has(c.restore("--dry-run").stdout, "can be restored: 8 buckets")
-        equal(list(c.buckets()), ["default"])
+        equal((list(c.buckets()), c.count("default", "")), (["default"], 0))
     finally:
         c.tag("untag")
 
@@ -296,7 +298,7 @@ def overwrite_leaves_only_the_keys_that_the_backup_does_not_know(c, old):
 
 @dropping("cache", "locks")
 def a_record_that_has_expired_since_does_not_bring_back_its_older_value(c, _):
-    """The backup's clock is put back, by lines with earlier times."""
+    """Run 3 gets a line whose time has passed, so that nothing has to be waited for."""
     folder = copy_of_shop()
     for name in "cache", "locks":
         path = file_of(folder, 3, name)

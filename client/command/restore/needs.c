@@ -15,6 +15,8 @@
 /* A backup's versions lie ahead of a right clock by half a second at most. A longer wait than this
  * means a wrong clock, which the operator should hear of. */
 #define NEEDS_WAIT_MS_MAX 60000u
+/* Open and closed intervals of one bucket. A node has no memory to unpack an order with more. */
+#define NEEDS_INTERVALS_MAX 20000u
 
 bool needs_has_right(const struct restore *r, enum quoit_right right, uint32_t bucket)
 {
@@ -199,6 +201,11 @@ static void check_room(struct restore *r, const struct quoit_status *s)
 
     for (const struct target *t = r->targets; t < r->targets + r->n_targets; t++) {
         n_buckets += !t->existed;
+        if (!t->existed && t->definition.n_intervals > NEEDS_INTERVALS_MAX)
+            outcome_lack(r,
+                         "the bucket %s has more than %s open and closed intervals: create it and "
+                         "open its keys yourself, then add --overwrite",
+                         t->name, text_count(NEEDS_INTERVALS_MAX).s);
         for (size_t i = 0; !t->existed && i < t->definition.n_intervals; i++)
             n_partitions += !t->definition.intervals[i]->is_closed;
     }
