@@ -190,9 +190,11 @@ bool definition_open_hashes(struct definition *d)
     for (size_t i = 0; i < d->n_intervals; i++) {
         struct quoit_interval *v = d->intervals[i];
         struct quoit_interval *next = i + 1 < d->n_intervals ? d->intervals[i + 1] : NULL;
-        struct quoit_bytes low = v->low, high = next ? next->low : (struct quoit_bytes){0};
+        struct quoit_bytes low = v->low, high = {0};
         bool is_hash = d->scheme == QUOIT_SCHEME_HASH;
 
+        if (next)
+            high = next->low;
         if (v->is_closed && !is_hash &&
             (!move_out(&v->low, 1, &d->arena) || !move_out(&high, 0, &d->arena)))
             return false;

@@ -244,8 +244,7 @@ static void check_cluster(struct restore *r, const struct quoit_status *s)
             check_tags(r, t, s);
     }
     if (s->verdict != QUOIT_HEALTHY)
-        outcome_note(r, "the cluster is not healthy (%s); `quoit admin status` says what helps",
-                     s->text);
+        outcome_note(r, "the cluster is not healthy: `quoit admin status` says why");
 }
 
 /* ---- all ----------------------------------------------------------------------------------- */

@@ -130,7 +130,7 @@ int people_check(struct restore *r, const struct quoit_status *status)
 
 int people_revoke_keys(struct restore *r)
 {
-    struct quoit_result result;
+    struct quoit_result result = {0};
 
     for (; r->users_run && r->n_revoked < r->users.n_revoked; r->n_revoked++) {
         const struct quoit_revoked *key = &r->users.revoked[r->n_revoked];
@@ -271,7 +271,7 @@ int people_put(struct restore *r)
 {
     const struct users *u = &r->users;
     struct quoit_buckets told = {.size = sizeof(told)};
-    struct quoit_result result;
+    struct quoit_result result = {0};
 
     if (!r->users_run)
         return CLI_OK;
