@@ -183,13 +183,15 @@ static bool move_out(struct quoit_bytes *bound, uint8_t to, struct arena *arena)
 
 bool definition_open_hashes(struct definition *d)
 {
+    struct quoit_interval *all;
     size_t n = 0;
 
     if (d->scheme == QUOIT_SCHEME_RANGE || d->n_intervals < 2)
         return true;
+    all = d->intervals[0]; /* read_intervals has laid them side by side */
     for (size_t i = 0; i < d->n_intervals; i++) {
-        struct quoit_interval *v = d->intervals[i];
-        struct quoit_interval *next = i + 1 < d->n_intervals ? d->intervals[i + 1] : NULL;
+        struct quoit_interval *v = &all[i];
+        struct quoit_interval *next = i + 1 < d->n_intervals ? v + 1 : NULL;
         struct quoit_bytes low = v->low, high = {0};
         bool is_hash = d->scheme == QUOIT_SCHEME_HASH;
 

@@ -37,7 +37,8 @@ bool definition_read(json_t *json, struct definition *ret);
 void definition_deinit(struct definition *d);
 
 /* Another cluster hashes keys otherwise, so a closed part of the hashes would there refuse keys
- * that the backup has. This gives such parts to their open neighbours. False: no memory. */
+ * that the backup has. This gives such parts to their open neighbours. Call it once at most. False:
+ * no memory. */
 bool definition_open_hashes(struct definition *d);
 
 /* The lowest level of a cluster that can have the bucket. */
