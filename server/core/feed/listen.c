@@ -75,7 +75,7 @@ static bool wants_key(const struct wire_journal *ask, const struct key *key)
            (ask->only.len == 0 || prefixes_have(ask->only, key->partition));
 }
 
-/* The first span, or the first from a later `span` on, that the entry is news to; n_partitions: there is none. */
+/* The first span, from `span` on, that the entry is news to; n_partitions: there is none. */
 static uint32_t span_of(const struct journal *j, const struct wire_journal *ask,
                         const struct journal_entry *e, uint32_t span)
 {

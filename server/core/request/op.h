@@ -250,7 +250,7 @@ struct op {
     struct scan_answer scans[LIMIT_SLOTS_MAX];
     struct op_scan scan;
     uint64_t all_until_ms; /* scan: all slots are asked, and waited for until then; 0: only W */
-    /* For a feed: the incarnation of the slot that a get must read, or that a scan prefers. 0: none */
+    /* For a feed: the incarnation of the slot that a get must read, or a scan prefers; or 0. */
     uint64_t required;
     op_tell_fn *tell; /* of a get with `required`; op.id is its cookie */
     uint8_t small[OP_INLINE_BYTES];

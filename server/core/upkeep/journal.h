@@ -1,12 +1,12 @@
 /* journal: what this worker's slots have stored lately in buckets with a feed.
  *
- * It lists keys, not values, and between them each rise of a slot's settled floor (floor.h). It is a
- * ring in memory that overwrites its oldest entries, so a slow reader delays no write. It is made
+ * It lists keys, not values, and between them each rise of a slot's settled floor (floor.h). It is
+ * a ring in memory that overwrites its oldest entries, so a slow reader delays no write. It is made
  * when the first reader comes. ../feed/README.md says how readers use it.
  *
- * A *position* is a time of the journal: monotonic milliseconds << 16, plus a counter. So it tells a
- * reader no more about hidden writes than a version does. A reader at a position has dealt with all
- * entries up to it.
+ * A *position* is a time of the journal: monotonic milliseconds << 16, plus a counter. So it tells
+ * a reader no more about hidden writes than a version does. A reader at a position has dealt with
+ * all entries up to it.
  *
  * A slot's *tenure* is the lowest position from which the journal has all that the slot has stored.
  * It rises with a new incarnation or fence version, after a gap, and as entries are overwritten.
