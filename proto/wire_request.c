@@ -198,6 +198,15 @@ void pb_read_catch_up_request(const Quoit__CatchUpRequest *pb, struct pb_reader 
             WIRE_MALFORMED "a catch-up has no reverse, every_replica, count or keys.probes");
 }
 
+/* True if span i has keys, and they lie above those of the span before it, which has some too. */
+static bool begins_after_last(const struct wire_changes_request *req, size_t i)
+{
+    const struct slice *b = req->n_bounds > 0 ? req->bounds + 2 * (i - 1) : NULL;
+
+    return b && slice_compare(b[0], b[1]) < 0 && slice_compare(b[1], b[2]) <= 0 &&
+           (b[3].len == 0 || slice_compare(b[2], b[3]) < 0);
+}
+
 void pb_rules_changes(struct pb_reader *r, struct wire_changes_request *ret)
 {
     pb_need(r, range_check(&ret->range) == 0,
@@ -207,6 +216,9 @@ void pb_rules_changes(struct pb_reader *r, struct wire_changes_request *ret)
     for (size_t i = 1; !r->error && i < ret->n_partitions; i++)
         pb_need(r, ret->partitions[i - 1] <= ret->partitions[i],
                 WIRE_MALFORMED "partitions are not in ascending order");
+    for (size_t i = 1; !r->error && i < ret->n_partitions; i++)
+        pb_need(r, ret->partitions[i - 1] < ret->partitions[i] || begins_after_last(ret, i),
+                WIRE_MALFORMED "the spans of a partition overlap, or are not in ascending order");
     for (size_t i = 0; !r->error && i < ret->n_bounds; i++)
         pb_need(r, ret->bounds[i].len <= LIMIT_KEY_BYTES, WIRE_MALFORMED "a bound is too long");
 }

@@ -25,6 +25,7 @@ struct feed {
     /* listen.c: the requests that wait for this worker's journal. */
     struct list listeners;
     uint32_t n_listeners;
+    size_t listener_bytes;
     struct wire_noted noted[LIMIT_JOURNAL_KEYS + LIMIT_JOURNAL_RISES]; /* of the next reply */
     uint32_t lost[LIMIT_SPANS_MAX];
     uint64_t due_ms; /* no wait of `asking` or `listeners` ends before */

@@ -40,30 +40,29 @@ static uint64_t position_of(const struct wire_changes_request *req, uint32_t spa
     return req->position + (req->ahead ? req->ahead[span] : 0);
 }
 
-/* The first span whose partition is not below this one. */
-static uint32_t first_span(const struct wire_changes_request *req, uint32_t partition)
+static struct order_span bounds_of(const struct wire_changes_request *req, uint32_t span)
+{
+    return req->n_bounds ? (struct order_span){req->bounds[2 * span], req->bounds[2 * span + 1]}
+                         : (struct order_span){0};
+}
+
+/* The first span that does not end before this order key of the partition. */
+static uint32_t first_span(const struct wire_changes_request *req, uint32_t partition,
+                           struct slice order)
 {
     uint32_t low = 0, high = (uint32_t)req->n_partitions;
 
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
+        struct slice end = bounds_of(req, middle).high;
 
-        if (req->partitions[middle] < partition)
+        if (req->partitions[middle] < partition ||
+            (req->partitions[middle] == partition && end.len > 0 && slice_compare(end, order) <= 0))
             low = middle + 1;
         else
             high = middle;
     }
     return low;
-}
-
-static bool span_has(const struct wire_changes_request *req, uint32_t span, const struct key *key,
-                     uint64_t token)
-{
-    uint8_t room[ORDER_KEY_BYTES];
-
-    return req->n_bounds == 0 ||
-           order_span_has((struct order_span){req->bounds[2 * span], req->bounds[2 * span + 1]},
-                          order_key(key->bucket, key->partition, token, room));
 }
 
 static bool wants_key(const struct wire_journal *ask, const struct key *key)
@@ -75,19 +74,36 @@ static bool wants_key(const struct wire_journal *ask, const struct key *key)
            (ask->only.len == 0 || prefixes_have(ask->only, key->partition));
 }
 
-/* The first span, from `span` on, that the entry is news to; n_partitions: there is none. */
+/* The first span from `span` on to which the floor is news; n_partitions: there is none. */
+static uint32_t span_of_floor(const struct wire_changes_request *req, const struct journal_entry *e,
+                              uint32_t span)
+{
+    for (; span < req->n_partitions && req->partitions[span] == e->partition; span++)
+        if (e->at > position_of(req, span))
+            return span;
+    return (uint32_t)req->n_partitions;
+}
+
+/* The first span to which the entry is news; n_partitions: there is none. */
 static uint32_t span_of(const struct journal *j, const struct wire_journal *ask,
-                        const struct journal_entry *e, uint32_t span)
+                        const struct journal_entry *e)
 {
     const struct wire_changes_request *req = ask->changes;
     struct key key = journal_key(j, e);
+    uint8_t room[ORDER_KEY_BYTES];
+    struct slice order = {0};
+    uint32_t span;
 
-    if (e->bucket && !wants_key(ask, &key))
+    if (!e->bucket)
+        return span_of_floor(req, e, first_span(req, e->partition, order));
+    if (!wants_key(ask, &key))
         return (uint32_t)req->n_partitions;
-    span = span ? span : first_span(req, e->partition);
-    for (; span < req->n_partitions && req->partitions[span] == e->partition; span++)
-        if (e->at > position_of(req, span) && (!e->bucket || span_has(req, span, &key, e->number)))
-            return span;
+    if (req->n_bounds > 0)
+        order = order_key(key.bucket, key.partition, e->number, room);
+    span = first_span(req, e->partition, order);
+    if (span < req->n_partitions && req->partitions[span] == e->partition &&
+        e->at > position_of(req, span) && order_span_has(bounds_of(req, span), order))
+        return span;
     return (uint32_t)req->n_partitions;
 }
 
@@ -129,7 +145,7 @@ static bool skip_unwanted(const struct journal *j, struct listener *l)
     const struct wire_journal *ask = &l->msg.u.journal;
 
     for (; l->next < j->end; l->reached = journal_entry(j, l->next++)->at)
-        if (span_of(j, ask, journal_entry(j, l->next), 0) < ask->changes->n_partitions)
+        if (span_of(j, ask, journal_entry(j, l->next)) < ask->changes->n_partitions)
             return true;
     return false;
 }
@@ -170,12 +186,11 @@ static bool gather_key(const struct journal *j, struct gathering *g, const struc
 }
 
 /* A floor for which the reply has no room is left out: the next round brings a higher one. */
-static void gather_floor(const struct journal *j, struct gathering *g,
-                         const struct wire_journal *ask, const struct journal_entry *e,
-                         uint32_t span)
+static void gather_floor(struct gathering *g, const struct wire_changes_request *req,
+                         const struct journal_entry *e, uint32_t span)
 {
-    for (; span < ask->changes->n_partitions && g->n - g->n_keys < LIMIT_JOURNAL_RISES;
-         span = span_of(j, ask, e, span + 1))
+    for (; span < req->n_partitions && g->n - g->n_keys < LIMIT_JOURNAL_RISES;
+         span = span_of_floor(req, e, span + 1))
         g->noted[g->n++] = (struct wire_noted){.at = e->at, .span = span, .settled = e->number};
 }
 
@@ -188,12 +203,12 @@ static void gather(struct worker *w, const struct listener *l, struct wire_journ
 
     for (; number < j->end; number++) {
         const struct journal_entry *e = journal_entry(j, number);
-        uint32_t span = span_of(j, ask, e, 0);
+        uint32_t span = span_of(j, ask, e);
 
         if (span == ask->changes->n_partitions)
             continue;
         if (!e->bucket)
-            gather_floor(j, &g, ask, e, span);
+            gather_floor(&g, ask->changes, e, span);
         else if (!gather_key(j, &g, e, span))
             break;
     }
@@ -242,12 +257,14 @@ static bool answer(struct worker *w, struct listener *l, struct effects *out)
     return true;
 }
 
-/* 0, or why the listener cannot wait. */
+/* 0, or why the listener cannot wait. Listeners may hold as many bytes as requests in flight, but
+ * are counted apart, so that they take no room from gets and puts. */
 static int keep(struct worker *w, const struct listener *asked)
 {
     struct listener *l;
 
-    if (w->feed->n_listeners == LIMIT_JOURNAL_WAITERS)
+    if (w->feed->n_listeners == LIMIT_JOURNAL_WAITERS ||
+        w->feed->listener_bytes >= w->inflight_bytes_max)
         return ERR_OVERLOADED;
     l = malloc(sizeof *l);
     if (!l)
@@ -260,6 +277,7 @@ static int keep(struct worker *w, const struct listener *asked)
     }
     list_append(&w->feed->listeners, &l->link);
     w->feed->n_listeners++;
+    w->feed->listener_bytes += l->bytes->len;
     w->feed->due_ms = min_u64(w->feed->due_ms, l->until_ms);
     return 0;
 }
@@ -280,6 +298,7 @@ void listen_recv(struct worker *w, struct addr from, const struct wire_peer *msg
 
 static void listener_free(struct worker *w, struct listener *l)
 {
+    w->feed->listener_bytes -= l->bytes->len;
     list_remove(&l->link);
     blob_unref(l->bytes);
     free(l);

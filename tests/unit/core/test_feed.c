@@ -385,6 +385,42 @@ static void keys_outside_the_rights_or_the_span_are_not_told(void **state)
     assert_string_equal(changes(s, s->other), "a=1");
 }
 
+/* The key lies in each span in turn, and then in a gap between two. */
+static void a_key_is_found_among_the_spans_of_its_partition(void **state)
+{
+    static const char *const cuts[][6] = {{"", "l", "m", "n", "x", ""},
+                                          {"", KEY, KEY, "l", "l", ""},
+                                          {"a", "b", "c", "d", "e", ""},
+                                          {"a", "b", "c", KEY, "l", ""}};
+    struct scene *s = *state;
+    uint32_t p = s->source.partition, partitions[] = {p, p, p};
+    uint64_t position = s->changes.position;
+    struct slice bounds[6];
+
+    put(s, "a", "1");
+    s->changes.partitions = partitions;
+    s->changes.n_partitions = 3;
+    s->changes.bounds = bounds;
+    s->changes.n_bounds = 6;
+    for (size_t i = 0; i < 4; i++) {
+        for (size_t k = 0; k < 6; k++)
+            bounds[k] = slice_str(cuts[i][k]);
+        s->changes.position = position;
+        assert_string_equal(changes(s, s->other), i < 3 ? "a=1" : "");
+    }
+}
+
+static void waiting_requests_have_a_limit_of_bytes(void **state)
+{
+    struct scene *s = *state;
+
+    s->c->workers[s->followed]->inflight_bytes_max = 1;
+    listen_at(s, s->other); /* the first may have any size */
+    assert_string_equal(changes(s, s->third), err_name(ERR_OVERLOADED));
+    cluster_pass(s->c, WAIT_MS);
+    assert_string_equal(changes(s, s->third), "");
+}
+
 static void a_write_that_only_the_followed_slot_has_is_told(void **state)
 {
     struct scene *s = *state;
@@ -564,6 +600,8 @@ int main(void)
         TEST(each_key_comes_once_in_its_present_state, strong),
         TEST(a_waiting_request_is_answered_by_the_write_it_wants, shared),
         TEST(keys_outside_the_rights_or_the_span_are_not_told, own),
+        TEST(a_key_is_found_among_the_spans_of_its_partition, own),
+        TEST(waiting_requests_have_a_limit_of_bytes, own),
         TEST(a_write_that_only_the_followed_slot_has_is_told, shared),
         TEST(a_write_that_the_followed_slot_missed_comes_with_its_repair, own),
         TEST(a_write_that_the_followed_slot_missed_comes_with_its_repair, strong),

@@ -193,6 +193,11 @@ static void changes_with_spans_that_do_not_fit_are_refused(void **state)
     changes = *requests[2].u.changes;
     changes.partitions = (const uint32_t[]){3, 2, 4};
     assert_wrong(msg, "ascending");
+    changes.partitions = (const uint32_t[]){2, 2, 3};
+    changes.bounds = (const struct slice[6]){{0}, slice_str("n"), slice_str("g")};
+    assert_wrong(msg, "overlap");
+    changes.bounds = (const struct slice[6]){{0}};
+    assert_wrong(msg, "overlap");
     changes.n_partitions = changes.n_bounds = 0;
     assert_wrong(msg, "partitions");
 }
