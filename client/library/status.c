@@ -81,7 +81,8 @@ const struct quoit_bucket_state *status_state(struct arena *arena, const struct 
                                           .paused_for = from->pause.copy,
                                           .is_quiet = from->pause.is_reached,
                                           .successor = successor ? successor->id : 0,
-                                          .request_id = status_request_id(from->id, successor)};
+                                          .request_id = status_request_id(from->id, successor),
+                                          .is_successor = from->n_formers > 0};
     return to;
 }
 

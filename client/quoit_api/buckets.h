@@ -20,9 +20,10 @@ struct quoit_bucket {
     uint64_t ttl_ms;  /* time to live of a put that names none; 0: for ever */
 };
 
-/* Finds the id of a bucket: in the handle's ring if that is up to date and has the name, otherwise
- * by asking a node. Blocks, and is refused inside a callback; QUOIT_BUCKET_FIND is the asynchronous
- * way. Returns 0, -QUOIT_ERR_UNKNOWN_BUCKET or another failure of quoit_buckets. */
+/* Finds the id of a bucket: in the handle's ring if that has the name, and an answer of the last
+ * two seconds has shown it to be up to date; otherwise by asking a node. Blocks, and is refused
+ * inside a callback; QUOIT_BUCKET_FIND is the asynchronous way. Returns 0,
+ * -QUOIT_ERR_UNKNOWN_BUCKET or another failure of quoit_buckets. */
 QUOIT_API int quoit_bucket_id(struct quoit *q, const char *name, uint32_t *ret_id,
                               const struct quoit_options *options, struct quoit_result *ret);
 
@@ -50,6 +51,7 @@ struct quoit_bucket_state {
     /* What quoit_bucket_id gives for its name. That is its id, unless it is retired: requests with
      * that id then go to the successor. */
     uint32_t request_id;
+    bool is_successor; /* a switch has given it the name of another bucket */
 };
 
 struct quoit_buckets {

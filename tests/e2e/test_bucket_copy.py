@@ -391,6 +391,40 @@ def a_write_of_unknown_outcome_prevents_the_switch(c):
     check(not any(map(IS_PAUSE, copy.requests)), "no pause was ordered")
 
 
+def a_copy_that_another_has_overtaken_writes_nothing_into_the_bucket_in_use(c):
+    c.create_small("twice")
+    c.run("put -b twice k old")
+    with Relay(c, "twice twice2 --by range", is_put) as late:
+        c.copy("twice twice2 --switch")
+        c.run("put -b twice k new")
+        late.go_on()
+        late.command.wait(START_S)
+        equal(c.run("get -b twice k").strip(), "new")
+        has(late.ends(REFUSED), "another copy has switched")
+
+    c.create_small("third")
+    for name in "twice", "twice2":
+        has(c.copy(f"third {name} --switch --overwrite", REFUSED), "copy into a new bucket")
+        equal(c.count(name, ""), 1, f"records of {name}")
+    c.run("put -b third k third")
+    c.copy("third twice --overwrite")
+    equal(c.run("get -b twice k").strip(), "third")
+
+
+def a_node_may_restart_and_miss_writes_before_the_pause(c):
+    c.create_small("missed")
+    c.fill("missed", "k", 20)
+    with Relay(c, "missed missed2 --kind strong --by hash --switch", IS_PAUSE) as copy:
+        c.stop([2], signal.SIGKILL)
+        c.run("put -b missed -", stdin="k1\tlate\nnew\tlate\n")
+        c.run("del -b missed k2")
+        c.start([2])
+        c.settle()
+        copy.ends(OK)
+    equal(c.records("missed"), c.records("missed2"))
+    equal((c.run("get -b missed new").strip(), c.count("missed", "k")), ("late", 19))
+
+
 def is_paused(c, name):
     return c.bucket(name)["paused"]
 
@@ -505,6 +539,8 @@ TESTS = [a_hashed_bucket_becomes_a_range_bucket_while_clients_write,
          partitions_that_are_dropped_meanwhile_leave_the_copy,
          a_key_that_the_scheme_cannot_take_stops_it_before_any_pause, mistakes_change_nothing,
          a_write_of_unknown_outcome_prevents_the_switch,
+         a_copy_that_another_has_overtaken_writes_nothing_into_the_bucket_in_use,
+         a_node_may_restart_and_miss_writes_before_the_pause,
          after_a_kill_at_any_step_one_command_mends_it, a_signal_in_the_pause_resumes_the_bucket,
          a_pause_that_another_has_ended_switches_nothing,
          a_node_that_dies_in_the_pause_ends_it_and_refuses_the_switch,

@@ -130,6 +130,11 @@ static int check_history(const struct task *t)
     if (!is_done && has(t, OPT_BACK))
         return report_exit(CLI_SAFETY, "%s: refused: --back needs a bucket that %s has replaced.",
                            c->what.s, from);
+    if (t->switches && !is_done && (c->target.state.is_successor || c->target.state.successor))
+        return report_exit(CLI_SAFETY,
+                           "%s: refused: %s was part of another switch, and programs may still "
+                           "know it from that: copy into a new bucket.",
+                           c->what.s, to);
     return CLI_OK;
 }
 
@@ -298,6 +303,15 @@ static void end_feed(struct task *t)
 
 /* ---- the run ------------------------------------------------------------------------------- */
 
+/* Nodes refuse an id with BUCKET_ITSELF once a switch has put its bucket in use. So a copy that
+ * another has overtaken cannot undo what clients write afterwards. */
+static uint32_t id_for_writes(const struct copy_side *target)
+{
+    if (target->bucket.id == BUCKET_DEFAULT || target->state.is_successor)
+        return target->bucket.id;
+    return target->bucket.id | BUCKET_ITSELF;
+}
+
 static int copy_all(struct task *t)
 {
     struct copy *c = &t->copy;
@@ -308,7 +322,7 @@ static int copy_all(struct task *t)
         sender_init(&c->sender, COPY_IN_FLIGHT, c->cli->config.timeout_ms, &c->mistakes) < 0)
         return copy_failed(c, -QUOIT_ERR_NO_MEMORY, "");
     c->sender.q = c->cli->q;
-    c->sender.bucket = c->target.state.request_id;
+    c->sender.bucket = id_for_writes(&c->target);
     c->sender.life.forever = true;
     t->has_begun = true;
     quoit_stop_when(c->cli->q, copy_is_to_stop, c);
@@ -384,7 +398,7 @@ static int run(struct task *t)
     end_feed(t);
     if (code == CLI_OK)
         return end_well(t);
-    if (t->has_begun)
+    if (t->has_begun && !mend_is_overtaken(c))
         tell_how_to_go_on(t, code);
     return code;
 }

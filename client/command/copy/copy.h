@@ -74,6 +74,8 @@ int copy_check_rights(struct copy *c);
 
 /* A hash of key, sort key, value and moment; never 0. */
 uint64_t mend_digest(const struct quoit_record *record, uint64_t expires_ms);
+/* True if a write was refused because another copy has put the target in use. */
+bool mend_is_overtaken(const struct copy *c);
 /* Begins to put a record. */
 int mend_put(struct copy *c, const struct quoit_record *record, uint64_t expires_ms);
 /* Notes a key that may differ. There must be room; a batch that is full now is mended. */

@@ -169,10 +169,6 @@ int follow_replicas(struct copy *c)
 
 int follow_to_now(struct copy *c)
 {
-    int code = mend_all(c); /* a pause that ended early may have left the batch full */
-
-    if (code != CLI_OK)
-        return code;
     for (uint32_t i = 0; i < c->n_watches; i++) {
         c->is_ready[i] = false;
         quoit_watch_sync(c->watches[i]);

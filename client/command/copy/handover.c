@@ -134,8 +134,10 @@ static int come_close(struct copy *c)
 
 static int prepare(struct copy *c)
 {
-    int code = follow_replicas(c);
+    int code = mend_all(c); /* a pause that ended early may have left the batch full */
 
+    if (code == CLI_OK)
+        code = follow_replicas(c);
     do {
         if (code == CLI_OK && c->needs_comparison)
             code = compare_buckets(c);

@@ -34,12 +34,24 @@ static int report_refusal(struct copy *c)
     return s->n_denied ? CLI_DENIED : CLI_SAFETY;
 }
 
+bool mend_is_overtaken(const struct copy *c)
+{
+    return c->sender.stop_code == -QUOIT_ERR_SWITCHED;
+}
+
 static int check_writes(struct copy *c)
 {
     int code = copy_check_time(c);
 
     if (code != CLI_OK)
         return code;
+    if (mend_is_overtaken(c)) {
+        progress_clear(&c->progress);
+        return report_exit(CLI_SAFETY,
+                           "%s: another copy has switched to %s meanwhile, so this one ends. "
+                           "`quoit admin bucket list` shows the buckets.",
+                           c->what.s, c->target.bucket.name);
+    }
     if (c->sender.n_doubted > 0) {
         progress_clear(&c->progress);
         return report_exit(CLI_UNKNOWN,
