@@ -265,7 +265,7 @@ static bool cut(struct watcher *w, struct stretch *s, struct slice bound, struct
 static void take_probe(struct watcher *w, uint64_t now_ms, const struct watcher_flight *flight,
                        const struct wire_source *source)
 {
-    struct stretch *s = flight->stretch, *rest;
+    struct stretch *s = flight->stretch, *rest = NULL;
 
     if (watcher_has_areas(w) && source->area == 0) {
         note_closed(w, s, now_ms, flight->epoch);
@@ -289,7 +289,12 @@ static void take_probe(struct watcher *w, uint64_t now_ms, const struct watcher_
         if (rest)
             stretch_line_append(&w->windows[WATCHER_PROBES].line, rest);
     }
-    note_open(w, s, source);
+    if (source->journal)
+        note_open(w, s, source);
+    else if (rest) /* the answer had only the bounds */
+        stretch_line_append(&w->windows[WATCHER_PROBES].line, s);
+    else
+        watcher_retry(w, s, now_ms, -ERR_INTERNAL, slice_str("the node has named no replica"));
 }
 
 /* ---- answers to pages ---------------------------------------------------------------------- */

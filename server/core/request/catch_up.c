@@ -47,6 +47,22 @@ bool catch_up_probes(const struct op *op)
     return op->scan.catch_up->since.probes || op->scan.catch_up->since.area != area_of(op);
 }
 
+bool catch_up_tells_bounds(struct worker *w, struct op *op, struct effects *out)
+{
+    struct op_catch_up *c = op->scan.catch_up;
+    const struct scan_aim *aim = op->scan.aim;
+    struct wire_response res = {.type = RESULT_SCAN, .u.scan.source = &c->source};
+
+    if (!c->since.probes || aim->beyond.kind == CURSOR_NONE)
+        return false;
+    c->source = (struct wire_source){.partition = op->partition,
+                                     .area = area_of(op),
+                                     .low = aim->part.low,
+                                     .high = aim->part.high};
+    op_reply(w, op, &res, out);
+    return true;
+}
+
 void catch_up_ask(const struct op *op, struct wire_scan *scan)
 {
     const struct wire_since *since = &op->scan.catch_up->since;

@@ -16,6 +16,9 @@
 void catch_up_choose(const struct worker *w, struct op *op);
 /* True if only the source is wanted, or the reader knows the partition's keys from another area. */
 bool catch_up_probes(const struct op *op);
+/* Answers a probe whose keys go on in another partition with the bounds of the first, and asks no
+ * slot: a partition without a quorum must not hide the next. False: it is no such probe. */
+bool catch_up_tells_bounds(struct worker *w, struct op *op, struct effects *out);
 /* Adds the feed and the filter to a request for a slot's page. */
 void catch_up_ask(const struct op *op, struct wire_scan *scan);
 /* True while the chosen slot is worth waiting for, although enough others have answered. */

@@ -184,7 +184,7 @@ bool scan_goes_on(struct worker *w, struct op *op, struct effects *out)
     if (!err && op->partition != RING_CLOSED) {
         if (op->partition != partition || op->token != token)
             op->entry.fence = 0; /* no row has it, so a new round begins */
-        return true;
+        return !op->scan.catch_up || !catch_up_tells_bounds(w, op, out);
     }
     if (!err && op->scan.aim->n_kept > 0) { /* only the rest of their partition was dropped */
         forget_pages(w, op);

@@ -325,6 +325,27 @@ static void another_area_gives_no_records_and_a_closed_one_no_source(void **stat
     assert_int_equal(s->source.area, 0);
 }
 
+static void a_probe_gets_past_a_partition_without_a_quorum(void **state)
+{
+    struct scene *s = *state;
+    struct wire_selection keys = {0};
+    struct wire_request r = {.op = OP_SCAN,
+                             .key.bucket = s->bucket,
+                             .u.scan = {.is_range = true, .select = &keys, .since = &s->since}};
+
+    own_ring_split(&s->c->ring, s->bucket, "x");
+    cluster_publish_all(s->c);
+    cluster_settle(s->c);
+    s->since.probes = true;
+    keys.high = slice_str("x");
+    assert_string_equal(ask(s, s->other, r), "");
+    assert_int_not_equal(s->source.journal, 0);
+    s->c->cut[s->followed] = s->c->cut[s->third] = true;
+    keys.high = (struct slice){0};
+    assert_string_equal(ask(s, s->other, r), "");
+    assert_true(s->source.area != 0 && s->source.high.len == 1 && s->source.journal == 0);
+}
+
 static void a_feed_that_was_turned_off_since_is_too_old(void **state)
 {
     struct scene *s = *state;
@@ -594,6 +615,7 @@ int main(void)
         TEST(an_expired_record_is_a_deletion, shared),
         TEST(an_expired_record_is_a_deletion, strong),
         TEST(another_area_gives_no_records_and_a_closed_one_no_source, own),
+        TEST(a_probe_gets_past_a_partition_without_a_quorum, own),
         TEST(a_feed_that_was_turned_off_since_is_too_old, shared),
         TEST(each_key_comes_once_in_its_present_state, shared),
         TEST(each_key_comes_once_in_its_present_state, alone),
