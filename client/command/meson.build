@@ -59,6 +59,7 @@ quoit_sources = files(
   'admin/change.c', 'admin/endpoints.c', 'admin/job.c', 'admin/layout.c', 'admin/plan_view.c',
   'admin/member_view.c', 'admin/policy.c',
   'backup/inspect.c', 'backup/packer.c', 'backup/pass.c', 'backup/share.c', 'backup/stage.c',
+  'backup/scope.c',
   'ask.c', 'bench/bench_run.c', 'bench/bench_sum.c', 'help.c', 'lock/family.c',
   'lock/keeper.c', 'many/cmd_many.c', 'quoit.c', 'range/cmd_del_range.c',
   'range/ending.c', 'range/explain.c', 'range/meter.c', 'range/rows.c', 'range/selection.c',

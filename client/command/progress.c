@@ -129,6 +129,12 @@ bool interrupted(void)
     return got_signal;
 }
 
+bool interrupt_stops(void *unused)
+{
+    (void)unused;
+    return interrupted();
+}
+
 bool interrupt_ends_process(bool at_once)
 {
     ends_at_once = at_once;

@@ -29,6 +29,8 @@ void interrupt_catch(void);
 /* From now on SIGHUP sets the flag too, unless it is ignored, as under nohup(1). */
 void interrupt_catch_hangup(void);
 bool interrupted(void);
+/* The same, for quoit_stop_when. */
+bool interrupt_stops(void *unused);
 /* While `all` is set, a second signal does not end the process either: for a call that stops soon
  * and whose result must be told. timeout(1) sends its signal twice. */
 void interrupt_catch_all(bool all);

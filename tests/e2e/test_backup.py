@@ -24,7 +24,7 @@ from doors import TlsNodes
 from harness import START_S, check, chosen, equal, free_port, has, run_all, wait_until
 from nodes import Nodes
 from partition_nodes import Cluster, row
-from terminal import CLEAN, Terminal
+from terminal import CLEAN, PROMPT, Terminal
 
 QUOITD, QUOIT, SOURCE = (Path(a).resolve() for a in sys.argv[1:4])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-backup-")
@@ -489,6 +489,14 @@ def another_cluster_begins_anew_in_the_folder(c, folder):
         ended(other.quoit(0, "admin", "bucket", "create", "b"), 0)
         ended(other.quoit(0, "admin", "bucket", "set", "b", "--feed", "1h"), 0)
         p = ended(other.quoit(0, "backup", str(folder), "-t", "60s"), 0)
+        has(c.backup("--list").stderr, "run 1 is of another cluster than the newest. Keep it")
+        restore = functools.partial(other.quoit, 0, "restore", str(folder), "-t", "60s")
+        has(ended(restore(), 0).stderr, "for that cluster's records give --run 1")
+        ended(other.quoit(0, "backup", str(folder), "-t", "60s", "-b", "b"), 0)
+        has(ended(restore(), 0).stdout, "Bucket default: 0 puts, as of run 2 of ")
+        equal(ended(restore("--run", "2"), 0).stderr, "")
+        ended(other.quoit(0, "put", "k", "v"), 0)
+        has(ended(restore(), REFUSED).stderr, "default has records: restore it under")
     has(p.stderr, "is of another cluster. From now on a restore takes this cluster's records")
     has(p.stdout, "b 0 records (full: the last run is of another cluster)")
 
@@ -499,10 +507,14 @@ def mistakes_are_told_and_make_no_folder(c, folder):
             (["--verify", "--list"], USAGE, "--list"), (["--list", "--full"], USAGE, "--full"),
             (["-c", "one"], USAGE, "quorum or all"), (["-b", "../x"], USAGE, "name of a bucket"),
             (["-b", "nothing"], ERROR, "there is no bucket nothing"),
+            (["-b", "a", "-b", "default"], USAGE, "-b takes one bucket"),
             (["--list"], ERROR, "No such file"),
             (["-e", f"{c.host}:{free_port()}"], UNREACHABLE, "no node answers")]:
         has(c.backup(*args, ok=code).stderr, sentence)
-    check(not folder.exists(), "the folder was made")
+    for c.folder_now, sentence in ("s3://b/x", "no URL"), ("-", "or stream"), ("~/x", "whole path"):
+        has(c.backup(ok=USAGE, cwd=folder.parent).stderr, sentence)
+    c.folder_now = folder
+    equal(list(folder.parent.iterdir()), [], "folders that were made")
     p = c.backup("-q", env={"QUOIT_BUCKET": "default", "QUOIT_CONSISTENCY": "one"})
     equal(p.stdout, "")
     has(p.stderr, "only the bucket default, which QUOIT_BUCKET names")
@@ -510,6 +522,19 @@ def mistakes_are_told_and_make_no_folder(c, folder):
     with Terminal(c.line("--verify")) as terminal:
         terminal.until(rb"verify +\[[#-]+\].*\x1b\[KThe backup is sound")
         terminal.ends(0)
+
+
+@case
+def the_bucket_of_the_shell_does_not_pass_for_all(c, folder):
+    c.bucket("b")
+    c.backup("-b", "default")
+    with Terminal(c.line()[:-2]) as terminal:
+        terminal.until(PROMPT)
+        terminal.enter("use b")
+        has(terminal.enter(f"backup {folder}"), "only the bucket b, which the shell is in")
+        has(terminal.enter(f"backup {folder} --verify"), "sound: 2 runs")
+        has(terminal.enter(f"backup {folder} --verify -b b"), "sound: 1 run")
+        has(terminal.enter(f"restore {folder} --dry-run"), "only the bucket b is restored")
 
 
 TESTS = [a_run_holds_every_kind_of_bucket_to_the_byte, the_json_has_the_names_of_its_page,
@@ -523,6 +548,7 @@ TESTS = [a_run_holds_every_kind_of_bucket_to_the_byte, the_json_has_the_names_of
          a_full_or_failing_disk_leaves_the_earlier_runs_whole, damage_is_found_and_not_built_upon,
          the_list_tells_which_runs_may_be_deleted, a_folder_of_something_else_is_refused,
          another_cluster_begins_anew_in_the_folder, mistakes_are_told_and_make_no_folder,
+         the_bucket_of_the_shell_does_not_pass_for_all,
          a_partition_without_quorum_leaves_no_run]
 
 

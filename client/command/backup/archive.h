@@ -78,6 +78,8 @@ bool archive_chain(struct archive *a, struct link last, struct links *ret);
 /* Finds the newest run of the cluster of `run` that holds users, also behind `run`. *ret is NULL if
  * there is none. */
 bool archive_users(struct archive *a, const struct manifest *run, const struct manifest **ret);
+/* The last run that is of another cluster than the newest, or 0. It passes over damaged runs. */
+uint32_t archive_foreign_run(struct archive *a);
 
 /* ---- files ---- */
 

@@ -117,3 +117,16 @@ bool archive_users(struct archive *a, const struct manifest *run, const struct m
     }
     return true;
 }
+
+uint32_t archive_foreign_run(struct archive *a)
+{
+    const struct manifest *newest = archive_manifest(a, 0);
+
+    for (size_t i = a->n_runs; newest && i-- > 0;) {
+        const struct manifest *m = archive_manifest(a, a->runs[i].number);
+
+        if (m && !manifest_same_cluster(m, newest))
+            return m->run;
+    }
+    return 0;
+}

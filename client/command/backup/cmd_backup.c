@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "client/command/backup/inspect.h"
+#include "client/command/backup/scope.h"
 #include "client/command/backup/share.h"
 #include "client/command/backup/users.h"
 #include "proto/chars.h"
@@ -95,12 +96,6 @@ static int list_buckets(struct backup *b, struct shares *ret)
     return share_check_rights(cli, told.buckets + first, ret->n);
 }
 
-static bool is_to_stop(void *ctx)
-{
-    (void)ctx;
-    return interrupted();
-}
-
 static int connect_to_cluster(struct backup *b)
 {
     struct cli *cli = b->cli;
@@ -118,7 +113,7 @@ static int connect_to_cluster(struct backup *b)
     signal(SIGXFSZ, SIG_IGN); /* the write fails instead, and the stage is removed */
     interrupt_catch();
     interrupt_catch_hangup();
-    quoit_stop_when(cli->q, is_to_stop, NULL);
+    quoit_stop_when(cli->q, interrupt_stops, NULL);
     return ask_cluster(b);
 }
 
@@ -261,9 +256,9 @@ static int back_up(struct cli *cli, const char *path)
                            code == CLI_INTERRUPTED ? "interrupted; " : "",
                            b.archive.n_runs > 0 ? ", and the earlier runs are as they were" : "");
     /* Also with --quiet: such a run would pass for a backup of all. */
-    if (cli->opt.from_env[OPT_BUCKET])
-        report("backup: this run holds only the bucket %s, which QUOIT_BUCKET names.",
-               cli->opt.of[OPT_BUCKET]);
+    if (scope_implied(cli))
+        report("backup: this run holds only the bucket %s, which %s.", cli->opt.of[OPT_BUCKET],
+               scope_implied(cli));
     return inspect_tell_run(cli, &b.manifest, users.s);
 }
 
@@ -272,8 +267,8 @@ static int cmd_backup(struct cli *cli)
     const char *const *of = cli->opt.of;
     const char *path = cli->opt.args[1];
 
-    if (!*path)
-        return report_usage(cli, "backup: the folder's name is empty");
+    if (scope_check(cli) != CLI_OK)
+        return CLI_USAGE;
     if (!of[OPT_VERIFY] && !of[OPT_LIST])
         return back_up(cli, path);
     if (cli_check_options(cli, of[OPT_VERIFY] ? "backup --verify" : "backup --list",

@@ -1,15 +1,16 @@
-/* inspect: see inspect.h. A typed --bucket narrows --list and --verify. QUOIT_BUCKET does not: a
+/* inspect: see inspect.h. A typed --bucket narrows --list and --verify. An implied one does not: a
  * check of one bucket would pass for a check of all. */
 #include "client/command/backup/inspect.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "client/command/backup/scope.h"
 #include "client/command/progress.h"
 
 static const char *bucket_of(const struct cli *cli)
 {
-    return opt_is_typed(&cli->opt, OPT_BUCKET) ? cli->opt.of[OPT_BUCKET] : NULL;
+    return scope_implied(cli) ? NULL : cli->opt.of[OPT_BUCKET];
 }
 
 static bool is_wanted(const struct cli *cli, const struct part *part)
@@ -215,6 +216,7 @@ int inspect_list(const struct cli *cli, const char *path)
     CLEANUP(archive_close) struct archive a = {0};
     int code = open_runs(cli, &a, path);
     bool *is_needed, is_known, has_spare = false;
+    uint32_t foreign;
 
     if (code != CLI_OK)
         return code;
@@ -233,6 +235,12 @@ int inspect_list(const struct cli *cli, const char *path)
         screen_words("", 0,
                      "The newest backup does not use the runs that are not needed. To delete them, "
                      "remove their folders, the newest first.");
+    foreign = archive_foreign_run(&a);
+    fflush(stdout);
+    if (foreign)
+        report("backup: run %" PRIu32 " is of another cluster than the newest. Keep it and the "
+               "runs before it, unless that cluster's records are restored or not wanted.",
+               foreign);
     free(is_needed);
     return is_known ? code : CLI_ERROR;
 }

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "client/command/backup/scope.h"
 #include "client/command/import/sender.h"
 #include "client/command/restore/restore.h"
 #include "proto/number.h"
@@ -89,6 +90,23 @@ static bool choose_users(struct restore *r)
     return true;
 }
 
+/* Where the restore may take less, or older records, than the operator expects. A timer that has
+ * backed up the empty successor of a lost cluster has made the newest run. */
+static void note_choice(struct restore *r)
+{
+    const struct cli *cli = r->cli;
+    uint32_t foreign = cli->opt.of[OPT_RUN] ? 0 : archive_foreign_run(&r->archive);
+
+    if (scope_implied(cli))
+        outcome_note(r, "only the bucket %s is restored, which %s", cli->opt.of[OPT_BUCKET],
+                     scope_implied(cli));
+    if (foreign)
+        outcome_note(r,
+                     "run %" PRIu32 " is of another cluster than the newest, and is not used; "
+                     "for that cluster's records give --run %" PRIu32,
+                     foreign, foreign);
+}
+
 struct checking {
     struct progress *progress;
     uint64_t n_bytes, n_read;
@@ -122,12 +140,6 @@ static int check_files(struct restore *r)
 
 /* ---- the cluster --------------------------------------------------------------------------- */
 
-static bool is_to_stop(void *ctx)
-{
-    (void)ctx;
-    return interrupted();
-}
-
 static int check(struct restore *r)
 {
     int code = cli_connect(r->cli);
@@ -138,7 +150,7 @@ static int check(struct restore *r)
         return code;
     interrupt_catch();
     interrupt_catch_hangup();
-    quoit_stop_when(r->cli->q, is_to_stop, NULL);
+    quoit_stop_when(r->cli->q, interrupt_stops, NULL);
     code = needs_check(r);
     if (code == CLI_OK)
         code = outcome_refuse(r);
@@ -170,8 +182,8 @@ static int read_options(struct restore *r, uint64_t *ret_run)
     struct cli *cli = r->cli;
     const char *as = cli->opt.of[OPT_AS];
 
-    if (!*cli->opt.args[1])
-        return report_usage(cli, "restore: the folder's name is empty");
+    if (scope_check(cli) != CLI_OK)
+        return CLI_USAGE;
     if (as && !cli->opt.of[OPT_BUCKET])
         return report_usage(cli, "--as gives one bucket another name: say which, with -b NAME");
     if (cli->config.level == QUOIT_ONE && opt_is_typed(&cli->opt, OPT_CONSISTENCY))
@@ -206,9 +218,7 @@ static int cmd_restore(struct cli *cli)
         r.run = archive_manifest(&r.archive, (uint32_t)run);
     if (!r.run || !choose_buckets(&r) || !choose_users(&r))
         return unreadable(&r);
-    if (cli->opt.from_env[OPT_BUCKET])
-        outcome_note(&r, "only the bucket %s is restored, which QUOIT_BUCKET names",
-                     cli->opt.of[OPT_BUCKET]);
+    note_choice(&r);
     code = check(&r);
     if (code == CLI_OK && !cli->opt.of[OPT_DRY_RUN])
         code = change(&r);

@@ -53,6 +53,7 @@ static void compare(struct restore *r, struct target *t, struct definition *ther
 {
     struct text closed = definition_closed(&t->definition, there), difference;
     bool is_admin = needs_has_right(r, QUOIT_RIGHT_ADMIN, t->id);
+    const char *drop = t->id == QUOIT_BUCKET_DEFAULT ? "" : "drop it, or ";
 
     /* Every cluster has that bucket, so it cannot be made as it was. */
     t->gets_ttl = t->id == QUOIT_BUCKET_DEFAULT && !there->ttl_ms && t->definition.ttl_ms &&
@@ -66,14 +67,14 @@ static void compare(struct restore *r, struct target *t, struct definition *ther
     difference = definition_difference(&t->definition, there);
     if (has_records && !r->overwrites)
         outcome_lack(r,
-                     "the bucket %s has records: restore it under another name (-b %s --as NAME), "
-                     "drop it, or write over it with --overwrite",
-                     t->name, target_last(t).part->bucket);
+                     "the bucket %s has records: %srestore it under another name (-b %s --as "
+                     "NAME), or write over it with --overwrite",
+                     t->name, drop, target_last(t).part->bucket);
     if (difference.s[0] && !r->overwrites)
         outcome_lack(r,
-                     "the bucket %s exists with another definition (%s): drop it, or add "
+                     "the bucket %s exists with another definition (%s): %sadd "
                      "--overwrite to fill it as it is",
-                     t->name, difference.s);
+                     t->name, difference.s, drop);
     else if (difference.s[0])
         outcome_note(r, "the bucket %s keeps its definition: %s", t->name, difference.s);
     if (closed.s[0])

@@ -61,6 +61,7 @@ int outcome_refuse(const struct restore *r)
 
 void outcome_of_bucket(struct restore *r, const struct target *t)
 {
+    const struct manifest *run = target_last(t).run;
     struct text line = text_format("Bucket %s: %s", t->name, text_counted(t->n_puts, "put").s);
 
     progress_clear(&r->progress);
@@ -68,6 +69,8 @@ void outcome_of_bucket(struct restore *r, const struct target *t)
         text_append(&line, " (%s expired)", text_count(t->n_expired).s);
     if (t->n_deletes > 0)
         text_append(&line, ", %s", text_counted(t->n_deletes, "delete").s);
+    if (run != r->run)
+        text_append(&line, ", as of run %" PRIu32 " of %s", run->run, text_moment(run->began_ms).s);
     if (cli_talks(r->cli))
         printf("%s.\n", line.s);
     fflush(stdout);

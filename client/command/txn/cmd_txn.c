@@ -20,12 +20,6 @@ static int ask_outcome(struct cli *cli)
     return code;
 }
 
-static bool is_interrupted(void *ctx)
-{
-    (void)ctx;
-    return interrupted();
-}
-
 static int send_items(struct cli *cli, const struct script *s)
 {
     struct quoit_item items[QUOIT_TXN_ITEMS_MAX];
@@ -46,7 +40,7 @@ static int send_items(struct cli *cli, const struct script *s)
     interrupt_catch_hangup();
     if (interrupted())
         return CLI_INTERRUPTED;
-    quoit_stop_when(cli->q, is_interrupted, NULL);
+    quoit_stop_when(cli->q, interrupt_stops, NULL);
     quoit_txn(cli->q, items, s->n_items, &told, &cli_at_once, &r);
     /* Results may wait for a full pipe. A ticket is told before a signal may end the process. */
     if (s->writes && (r.code == 0 || r.code == QUOIT_DONE_BEFORE))

@@ -206,12 +206,6 @@ static int follow(struct run *run)
     return code != CLI_OK ? code : flushed != CLI_OK ? flushed : saved;
 }
 
-static bool is_interrupted(void *ctx)
-{
-    (void)ctx;
-    return interrupted();
-}
-
 static int read_line(struct run *run)
 {
     const struct cli *cli = run->cli;
@@ -247,7 +241,7 @@ static int cmd_watch(struct cli *cli)
     how.token = state_file_token(&run.state);
     interrupt_catch();
     interrupt_catch_hangup();
-    quoit_stop_when(cli->q, is_interrupted, NULL);
+    quoit_stop_when(cli->q, interrupt_stops, NULL);
     if (quoit_watch_open(cli->q, &run.selection.asked, &how, &run.selection.options, &run.watch,
                          &r) < 0)
         return interrupted() ? CLI_INTERRUPTED : report_failure(&run, &r);

@@ -1,0 +1,13 @@
+/* scope: the folder and the bucket that a line of `backup` or `restore` names. Neither may be taken
+ * otherwise than it was meant, since the mistake would show only when the data is needed. */
+#ifndef QUOIT_CLIENT_BACKUP_SCOPE_H
+#define QUOIT_CLIENT_BACKUP_SCOPE_H
+
+#include "client/command/cli.h"
+
+/* CLI_OK, or CLI_USAGE after a message. */
+int scope_check(const struct cli *cli);
+/* If the bucket does not stand on the line, where it comes from: "the shell is in". Else NULL. */
+const char *scope_implied(const struct cli *cli);
+
+#endif
