@@ -256,12 +256,11 @@ static int set_feed(struct copy *c, const struct copy_side *side, uint64_t feed_
 }
 
 /* A create succeeds too if the target exists as it is asked for. */
-static int make_target(struct task *t)
+static int make_target(struct task *t, uint64_t feed_ms)
 {
     struct copy *c = &t->copy;
     struct quoit_buckets told = {.size = sizeof(told)};
     struct quoit_bucket bucket = wanted(t);
-    uint64_t feed_ms = wanted_feed_ms(t, !c->target.bucket.id);
     struct quoit_result r;
 
     if (quoit_bucket_create(c->cli->q, &bucket, t->asked->layout, &told, &cli_at_once, &r) < 0)
@@ -380,6 +379,7 @@ static int run(struct task *t)
 {
     struct copy *c = &t->copy;
     int code = check(t);
+    uint64_t feed_ms = wanted_feed_ms(t, !c->target.bucket.id);
 
     if (code != CLI_OK)
         return code;
@@ -389,10 +389,10 @@ static int run(struct task *t)
         return end_well(t);
     code = ask(c->cli, t->switches ? "Copy and switch?" : "Copy?");
     interrupt_catch_hangup();
-    if (code == CLI_OK && defines_target(t))
-        code = make_target(t);
-    if (code == CLI_OK)
+    if (code == CLI_OK) /* first, so that a cluster without feeds is left without a target */
         code = begin_feed(t);
+    if (code == CLI_OK && defines_target(t))
+        code = make_target(t, feed_ms);
     if (code == CLI_OK)
         code = copy_all(t);
     end_feed(t);

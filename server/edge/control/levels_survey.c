@@ -120,11 +120,11 @@ bool levels_allow(struct control *c, uint32_t level, char text[LIMIT_ERROR_TEXT_
 
 void levels_refuse_low(struct control *c, struct letter *letter, uint32_t level)
 {
-    static const char *const brings[] = {[LEVEL_BUCKETS] = "buckets and expiry",
-                                         [LEVEL_STRONG] = "strong buckets",
-                                         [LEVEL_ACCESS] =
-                                             "users, roles, revoked keys and join tokens",
-                                         [LEVEL_TXN] = "transactions and the condition `at least`"};
+    static const char *const brings[] = {
+        [LEVEL_BUCKETS] = "buckets and expiry",
+        [LEVEL_STRONG] = "strong buckets",
+        [LEVEL_ACCESS] = "users, roles, revoked keys and join tokens",
+        [LEVEL_TXN] = "feeds, schemes, transactions and the condition `at least`"};
     char old[LIMIT_ERROR_TEXT_BYTES], text[LIMIT_ERROR_TEXT_BYTES];
     bool allowed = levels_allow(c, level, old);
 
