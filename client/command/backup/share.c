@@ -172,7 +172,9 @@ static struct text find_parent(struct share *s, struct link *ret, struct buf *re
         return text_format("the name has another bucket than in run %" PRIu32, ret->run->run);
     if (!ret->part->token.name)
         return text_format("it had no feed in run %" PRIu32, ret->run->run);
-    return is_sound(a, *ret, ret_token) ? (struct text){""} : damaged(s);
+    if (!is_sound(a, *ret, ret_token))
+        return damaged(s);
+    return (struct text){""};
 }
 
 /* Leaves *ret_token empty for a full part. */
