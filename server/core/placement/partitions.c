@@ -105,9 +105,9 @@ struct likes {
     size_t n;
 };
 
-static struct wire_row like_at(struct likes likes, size_t n_before)
+static const struct wire_row *like_at(const struct likes *likes, size_t n_before)
 {
-    return likes.rows[likes.n > 1 ? n_before : 0];
+    return &likes->rows[likes->n > 1 ? n_before : 0];
 }
 
 /* The index of a free row in the least used band. It is a new row if none is free. */
@@ -151,7 +151,7 @@ static void take_rows(struct wire_ring *w, struct table *t, struct cuts map, str
 
         if (b->partition != CUTS_NEW)
             continue;
-        like = like_at(likes, n_taken++);
+        like = *like_at(&likes, n_taken++);
         if (b->is_auto)
             beside = table_take_row(w, t, wire_own_row(w, b[-1].partition)->band, n_passed);
         i = beside ? beside - wire_ring_n_shared(w) : take_row(w, t, n_in_band, &n_free);
@@ -429,7 +429,7 @@ static int judge_taken(struct partitions_edit *e, const struct wire_bucket_reque
         return 0;
     r = read_layout(e, order->layout, bucket, &map, &likes);
     for (size_t i = 0; r == 0 && is_same && i < map.n; i++) {
-        const struct wire_row *like = like_at(likes, n_open);
+        const struct wire_row *like = like_at(&likes, n_open);
 
         n_open += map.bounds[i].partition != 0;
         if (map.bounds[i].is_auto)
