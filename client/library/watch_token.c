@@ -53,21 +53,13 @@ static void put_number(struct buf *b, uint64_t number)
     b->data[b->len++] = (uint8_t)number;
 }
 
-/* A listing of which no page has come may begin anew, however old the token is by then. */
-static struct stretch_mark mark_of(const struct stretch *s)
-{
-    if (s->is_fresh && s->step == STRETCH_PAGES && s->cursor.len == 0)
-        return (struct stretch_mark){.lists = true};
-    return s->mark;
-}
-
 /* The index behind the run that begins at i. */
 static size_t run_end(const struct stretches *all, size_t i)
 {
-    struct stretch_mark a = mark_of(all->list[i]);
+    struct stretch_mark a = all->list[i]->mark;
 
     while (++i < all->n) {
-        struct stretch_mark b = mark_of(all->list[i]);
+        struct stretch_mark b = all->list[i]->mark;
 
         if (a.is_begun != b.is_begun || a.lists != b.lists || a.area != b.area || a.time != b.time)
             break;
@@ -84,7 +76,7 @@ static void put_runs(const struct watcher *w, struct buf *b)
         n_runs++;
     put_number(b, n_runs);
     for (size_t i = 0, end; i < all->n; i = end) {
-        struct stretch_mark mark = mark_of(all->list[i]);
+        struct stretch_mark mark = all->list[i]->mark;
         uint64_t ms = version_wall_ms(mark.time), counter = mark.time & COUNTER_MASK;
         uint64_t step = ms >= last_ms ? 2 * (ms - last_ms) : 2 * (last_ms - ms) - 1;
         bool has_length;
@@ -213,6 +205,8 @@ static int take_run(struct watcher *w, struct input *in, bool is_last, struct or
         n = take_number(in, watcher_has_areas(w) ? 1 : LIMIT_PARTITIONS_MAX);
     if (watcher_has_areas(w))
         mark.area = (uint32_t)take_number(in, mark.is_begun ? UINT32_MAX : 0);
+    /* After a crash the program has more than its token. As closed, it is listed with deletions. */
+    mark.is_begun |= watcher_has_areas(w);
     if (watcher_has_areas(w) && !is_last) {
         span.high = left->low = take_bytes(in, take_number(in, LIMIT_KEY_BYTES));
         in->is_damaged |=

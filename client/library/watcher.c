@@ -50,6 +50,7 @@ int watcher_new(const struct watcher_config *config, const char *token, struct w
         watcher_free(w);
         return r;
     }
+    w->is_resumed = token != NULL;
     w->n_behind = w->stretches.n;
     w->is_probing = w->stretches.n > 0;
     catching_line_up(w);

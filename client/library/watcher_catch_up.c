@@ -222,7 +222,10 @@ static void note_open(struct watcher *w, struct stretch *s, const struct wire_so
 {
     bool has_area = source->area == s->mark.area || !watcher_has_areas(w);
 
-    if (!s->mark.is_begun || w->is_quiet) {
+    if (!s->mark.is_begun && w->is_resumed && !watcher_has_areas(w)) {
+        /* after a crash the program has more than its token, so it needs the deletions */
+        s->mark = (struct stretch_mark){true, true, source->area, source->kept};
+    } else if (!s->mark.is_begun || w->is_quiet) {
         s->mark = (struct stretch_mark){true, s->mark.lists, source->area, source->settled};
         s->is_fresh = s->mark.lists;
     } else if (!has_area && s->mark.area) {

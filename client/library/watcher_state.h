@@ -83,6 +83,7 @@ struct watcher {
     size_t bytes, expected_bytes;              /* of all batches; of the next page */
     size_t n_behind;
     uint64_t n_events;
+    bool is_resumed; /* it has begun with a token */
     bool is_probing; /* the first probes are under way: no page is asked for, no event given */
     /* The catch-up of a watch that begins now is under way. It gives no events. Its use is that a
      * write which only the followed replica holds reaches a majority before the watch is open. */

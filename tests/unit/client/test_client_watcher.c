@@ -311,26 +311,49 @@ static void a_listing_that_is_resumed_tells_of_deletes(void **state)
     EXPECT("+a:0 -a:0 +a:1 ready");
 }
 
-static void an_old_token_gets_no_event_unless_it_has_nothing_yet(void **state)
+static void an_old_token_gets_no_event(void **state)
 {
     const char *text;
 
-    for (int has_begun = 0; has_begun < 2; has_begun++) {
-        begin_story(SCHEME_SHARED, Q);
+    begin_story(SCHEME_SHARED, Q);
+    put("a:0");
+    begin_watch();
+    EXPECT("+a:0 ready");
+    put("a:1");
+    settle();
+    t.rows[Q - 1].kept = t.rows[Q - 1].settled;
+    resume();
+    EXPECT("");
+    assert_int_equal(watcher_failure(t.w, &text), -ERR_TOO_OLD);
+}
+
+/* The program takes events after it has stored the token, and crashes. */
+static void a_token_from_before_the_listing_tells_of_deletes_and_drops(void **state)
+{
+    const char *why;
+
+    for (int story = 0; story < 4; story++) {
+        bool is_shared = story % 2, was_probed = story / 2;
+
+        begin_story(is_shared ? SCHEME_SHARED : SCHEME_RANGE, Q);
         put("a:0");
+        row_of("a:0")->refusal = was_probed ? 0 : -ERR_NO_QUORUM;
         begin_watch();
         while (!watcher_is_open(t.w)) {
             send_all();
             serve(0);
         }
-        if (has_begun)
-            EXPECT("+a:0 ready");
-        put("a:1");
+        token();
+        row_of("a:0")->refusal = 0;
+        EXPECT("+a:0 ready");
+        if (is_shared || !was_probed)
+            del("a:0");
+        else
+            assign(0, PART_KEYS / 2, 0);
         settle();
-        t.rows[Q - 1].kept = t.rows[Q - 1].settled;
-        resume();
-        EXPECT(has_begun ? "" : "+a:0 +a:1 ready");
-        assert_int_equal(watcher_failure(t.w, &text), has_begun ? -ERR_TOO_OLD : 0);
+        assert_int_equal(open_watch((const char *)t.token.data, &why), 0);
+        pass(500);
+        assert_copy_is_equal();
     }
 }
 
@@ -542,7 +565,8 @@ int main(void)
         cmocka_unit_test(a_key_in_a_closed_interval_is_looked_for_each_second),
         cmocka_unit_test(a_token_covers_only_what_was_taken),
         cmocka_unit_test(a_listing_that_is_resumed_tells_of_deletes),
-        cmocka_unit_test(an_old_token_gets_no_event_unless_it_has_nothing_yet),
+        cmocka_unit_test(an_old_token_gets_no_event),
+        cmocka_unit_test(a_token_from_before_the_listing_tells_of_deletes_and_drops),
         cmocka_unit_test(the_token_of_once_carries_what_has_not_settled),
         cmocka_unit_test(a_token_of_1024_times_is_exact_and_takes_a_few_kilobytes),
         cmocka_unit_test(a_token_is_refused_if_it_is_damaged_or_foreign),
