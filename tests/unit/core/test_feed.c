@@ -5,6 +5,7 @@
  * the node `followed`; `other` and `third` have the other slots.
  */
 #include "server/core/feed/feed.h"
+#include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/journal.h"
 #include "tests/unit/core/cluster.h"
 #include "tests/unit/core/own_ring.h"
@@ -360,6 +361,71 @@ static void a_feed_that_was_turned_off_since_is_too_old(void **state)
     assert_string_equal(catch_up(s, s->other), "TOO_OLD");
 }
 
+static void a_strong_record_that_was_stored_again_counts_by_its_stamp(void **state)
+{
+    struct scene *s = *state;
+    uint64_t old = version_hlc_from_ms(s->c->wall_ms - OLD_MS);
+    struct state again = {.kind = STATE_STRONG,
+                          .version = {old + 1, old + 3},
+                          .origin = {old, old},
+                          .value = slice_str("1")};
+
+    for (uint32_t node = 0; node < CLUSTER_NODES; node++)
+        cluster_write_state(s->c, node, key_of(s, "a"), again);
+    s->since.time = old + 2;
+    assert_string_equal(catch_up(s, s->other), "a=1");
+}
+
+static struct floor *floor_at(const struct scene *s, uint32_t node)
+{
+    return floor_of(s->c->workers[node], s->source.partition);
+}
+
+static void a_later_page_checks_the_kept_floor_of_each_slot(void **state)
+{
+    struct scene *s = *state;
+    struct wire_request page = {.op = OP_SCAN,
+                                .key.bucket = s->bucket,
+                                .u.scan = {.is_range = true,
+                                           .range.key = slice_str(KEY),
+                                           .after_key = slice_str(KEY),
+                                           .after_sort = slice_str("a"),
+                                           .since = &s->since}};
+
+    put(s, "a", "1");
+    put(s, "b", "1");
+    assert_string_equal(ask(s, s->other, page), "b=1");
+    floor_at(s, s->other)->feed.hlc = 1;
+    assert_string_equal(ask(s, s->other, page), "TOO_OLD");
+}
+
+static void note_key(struct cluster *c, uint32_t node, enum effect_type type, uint64_t cookie)
+{
+    struct scene *s = c->ctx;
+    struct key key = key_of(s, "a");
+
+    if (type == EFFECT_SCAN && node == s->followed)
+        journal_note(c->workers[node], s->source.partition, 0, &key, &(struct state){0});
+}
+
+static void raise_kept(struct cluster *c, uint32_t node, enum effect_type type, uint64_t cookie)
+{
+    if (type == EFFECT_SCAN)
+        floor_at(c->ctx, node)->feed.hlc = 1;
+}
+
+static void a_page_has_the_position_from_before_its_read_and_the_kept_floor_from_after(void **state)
+{
+    struct scene *s = *state;
+
+    s->c->on_read = note_key;
+    assert_string_equal(catch_up(s, s->other), "");
+    s->changes.position = s->source.position;
+    assert_string_equal(changes(s, s->other), "a-");
+    s->c->on_read = raise_kept;
+    assert_string_equal(catch_up(s, s->other), "TOO_OLD");
+}
+
 /* ---- changes ------------------------------------------------------------------------------- */
 
 static void each_key_comes_once_in_its_present_state(void **state)
@@ -466,6 +532,74 @@ static void a_write_that_the_followed_slot_missed_comes_with_its_repair(void **s
     assert_string_equal(changes(s, s->other), "a=1");
 }
 
+static void a_write_that_no_other_slot_has_room_for_is_not_passed_over(void **state)
+{
+    struct scene *s = *state;
+
+    s->c->cut[s->followed] = true;
+    write_at(s, s->followed, LEVEL_ONE, "a", slice_str("1"));
+    s->c->cut[s->followed] = false;
+    store_mem_set_full(s->c->stores[s->other], true);
+    store_mem_set_full(s->c->stores[s->third], true);
+    assert_string_equal(changes(s, s->other), "a=1");
+}
+
+static void a_put_through_the_only_slot_s_node_is_told(void **state)
+{
+    struct scene *s = *state;
+
+    write_at(s, s->followed, LEVEL_QUORUM, "a", slice_str("1"));
+    assert_string_equal(changes(s, s->followed), "a=1");
+}
+
+static void a_healed_record_is_told(void **state)
+{
+    struct scene *s = *state;
+    struct key key = key_of(s, "a");
+
+    for (uint32_t node = 0; node < CLUSTER_NODES; node++)
+        plant(s, node, "a", node == s->followed ? OLD_MS : OLD_MS / 2,
+              node == s->followed ? "old" : "new");
+    assert_int_equal(
+        store_mem_corrupt(s->c->stores[s->followed], ring_token(s->c->ring, &key), &key), 0);
+    catch_up(s, s->other);
+    cluster_pass(s->c, 2000);
+    cluster_assert_holds(s->c, s->followed, key, "new");
+    assert_string_equal(changes(s, s->other), "a=new");
+}
+
+/* Leaves the followed slot with a fetched record that is not durable, of an ended comparison. */
+static void begin_landing(struct scene *s)
+{
+    plant(s, s->other, "a", OLD_MS, "1");
+    plant(s, s->third, "a", OLD_MS, "1");
+    s->c->hung[s->followed] = true;
+    for (uint32_t i = 0; cluster_state(s->c, s->followed, key_of(s, "a")).kind == STATE_NONE; i++) {
+        assert_true(i < 3 * CLUSTER_COMPARE_MS / CLUSTER_TICK_MS);
+        cluster_pass(s->c, CLUSTER_TICK_MS);
+    }
+    assert_false(floor_freeze(s->c->workers[s->followed], s->source.partition));
+}
+
+static void a_repair_that_outlasts_its_comparison_ends_the_tenure(void **state)
+{
+    struct scene *s = *state;
+
+    begin_landing(s);
+    cluster_sync(s->c, s->followed);
+    assert_string_equal(changes(s, s->other), "lost");
+}
+
+static void a_slot_whose_fill_still_lands_is_not_followed(void **state)
+{
+    struct scene *s = *state;
+
+    begin_landing(s);
+    floor_at(s, s->followed)->has_copies_landing = true;
+    probe(s);
+    assert_int_not_equal(s->source.node.b[0] - 1u, s->followed);
+}
+
 static void many_keys_and_large_values_take_several_answers(void **state)
 {
     static uint8_t large[LIMIT_SCAN_PAGE_BYTES + 1];
@@ -513,6 +647,24 @@ static void a_restart_or_a_new_fence_version_loses_the_position(void **state)
     cluster_publish_all(s->c);
     cluster_settle(s->c);
     assert_string_equal(s->text, "lost");
+}
+
+static void another_incarnation_or_fence_version_alone_loses_the_position(void **state)
+{
+    struct scene *s = *state;
+
+    for (uint32_t fences = 0; fences < 2; fences++) {
+        uint32_t p = s->source.partition;
+        struct ring_home home = ring_home(s->c->ring, p, s->followed);
+        const struct wire_ring *ring = ring_wire(s->c->ring);
+
+        cluster_change_slot(s->c, p, home.slot, SLOT_READY,
+                            fences ? home.incarnation : ring->next_incarnation,
+                            ring->fence[p] + fences);
+        cluster_publish_all(s->c);
+        assert_string_equal(changes(s, s->other), "lost");
+        probe(s);
+    }
 }
 
 static void a_node_that_is_down_silent_or_cut_off_loses_the_position(void **state)
@@ -617,6 +769,9 @@ int main(void)
         TEST(another_area_gives_no_records_and_a_closed_one_no_source, own),
         TEST(a_probe_gets_past_a_partition_without_a_quorum, own),
         TEST(a_feed_that_was_turned_off_since_is_too_old, shared),
+        TEST(a_strong_record_that_was_stored_again_counts_by_its_stamp, strong),
+        TEST(a_later_page_checks_the_kept_floor_of_each_slot, shared),
+        TEST(a_page_has_the_position_from_before_its_read_and_the_kept_floor_from_after, shared),
         TEST(each_key_comes_once_in_its_present_state, shared),
         TEST(each_key_comes_once_in_its_present_state, alone),
         TEST(each_key_comes_once_in_its_present_state, strong),
@@ -627,9 +782,15 @@ int main(void)
         TEST(a_write_that_only_the_followed_slot_has_is_told, shared),
         TEST(a_write_that_the_followed_slot_missed_comes_with_its_repair, own),
         TEST(a_write_that_the_followed_slot_missed_comes_with_its_repair, strong),
+        TEST(a_write_that_no_other_slot_has_room_for_is_not_passed_over, shared),
+        TEST(a_put_through_the_only_slot_s_node_is_told, alone),
+        TEST(a_healed_record_is_told, own),
+        TEST(a_repair_that_outlasts_its_comparison_ends_the_tenure, own),
+        TEST(a_slot_whose_fill_still_lands_is_not_followed, own),
         TEST(many_keys_and_large_values_take_several_answers, shared),
         TEST(a_floor_comes_after_the_keys_before_it_or_not_at_all, shared),
         TEST(a_restart_or_a_new_fence_version_loses_the_position, own),
+        TEST(another_incarnation_or_fence_version_alone_loses_the_position, shared),
         TEST(a_node_that_is_down_silent_or_cut_off_loses_the_position, shared),
         TEST(only_a_reader_that_lags_is_overwritten, small),
         TEST(the_journal_keeps_whole_keys, small),
