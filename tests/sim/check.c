@@ -424,8 +424,7 @@ static struct purge_floor closed_at(const struct world *w, uint32_t node, uint32
     return most;
 }
 
-/* The highest purge floor that is closed somewhere, of the key's partition. */
-static struct purge_floor closed_of(const struct world *w, uint32_t key)
+struct purge_floor check_closed(const struct world *w, uint32_t key)
 {
     struct purge_floor most = {0};
 
@@ -469,10 +468,10 @@ static void check_get(struct world *w, uint64_t id, const struct call *c,
     if (!at_quorum(c))
         return;
     if (!version_is_none(get->version) ||
-        closed_of(w, c->key).hlc == 0) /* else it may be any deletion */
+        check_closed(w, c->key).hlc == 0) /* else it may be any deletion */
         linear_seen(w, c, get->version, x ? x->value : 0);
     if (version_is_none(get->version)) {
-        get->version = hidden(w, c->key, closed_of(w, c->key));
+        get->version = hidden(w, c->key, check_closed(w, c->key));
         w->stats.covers[COVER_ABSENT_BELOW] += !version_is_none(get->version);
     }
     if (older(get->version, c->floor))
@@ -620,7 +619,7 @@ static bool deletes_nothing(const struct world *w, const struct ring_entry *e, u
         if (!version_is_none(held) && older(held, v))
             return false;
     }
-    return v.actor == VERSION_ACTOR_STAMPED && !older(hidden(w, key, closed_of(w, key)), v);
+    return v.actor == VERSION_ACTOR_STAMPED && !older(hidden(w, key, check_closed(w, key)), v);
 }
 
 void check_owners(struct world *w)

@@ -3,7 +3,7 @@
  * Each request is a call of its own with a value of its own; nothing that may have been sent is
  * sent again. A connection lives as long as the call: when the node goes down, or the client hangs
  * up, a write that was under way is of unknown outcome. */
-#include "tests/sim/sim.h"
+#include "tests/sim/feed.h"
 
 #include "proto/err.h"
 
@@ -84,6 +84,10 @@ static void fill_request(struct world *w, uint64_t id, const struct call *c, cha
                                  .until = c->until,
                                  .op = c->op,
                                  .level = c->level};
+    if (c->reader) {
+        feed_fill_request(w, c, req);
+        return;
+    }
     if (c->task) {
         strong_fill_request(w, c, req);
         return;
@@ -188,7 +192,7 @@ static enum wire_op draw_op(struct world *w)
     uint64_t r = sim_below(w, 100);
     uint64_t puts_end = w->lurks ? 55 : 85;
 
-    if (w->scans) /* few gets, which would repair what scans are to meet */
+    if (w->scans || w->feed) /* few gets, which would repair what scans and readers are to meet */
         return r < 20 ? OP_GET : r < 72 ? OP_PUT : OP_DELETE;
     return r < 45 ? OP_GET : r < puts_end ? OP_PUT : r < 95 ? OP_DELETE : OP_SCAN;
 }
@@ -247,7 +251,7 @@ void client_act(struct world *w, uint32_t index)
     if (w->scans && call.op == OP_DELETE && sim_chance(w, 500))
         call.stamp = scans_draw_stamp(w, call.key);
     client_draw_deadline(w, &call);
-    if (client->n_open < client->depth)
+    if (client->n_open < client->depth && !feed_spares(w, call.key))
         client_call(w, index, call);
     sim_push(w, w->now_us + 100 + sim_delay(w, w->healed ? 300 * MS : client->pause_us),
              (struct item){.type = ITEM_CLIENT, .a = index});
@@ -310,6 +314,10 @@ void client_answer(struct world *w, struct item *item)
         finish(w, item->a, CALL_DONE);
     else
         finish(w, item->a, code == ERR_UNKNOWN_OUTCOME ? CALL_UNKNOWN : CALL_REFUSED);
+    if (c->reader) {
+        feed_answer(w, item->a, &res);
+        return;
+    }
     if (c->task) {
         strong_answer(w, item->a, &res);
         return;
@@ -326,6 +334,8 @@ void client_closed(struct world *w, uint64_t id)
     sim_trace(w, "call %llu: connection closed", (unsigned long long)id);
     if (w->history.calls[id].task)
         strong_answer(w, id, NULL);
+    else if (w->history.calls[id].reader)
+        feed_answer(w, id, NULL);
     else
         scans_answer(w, id, NULL);
 }
@@ -335,7 +345,8 @@ void client_lost_node(struct world *w, uint32_t node)
     const struct history *h = &w->history;
 
     /* Calls live for seconds: those still open are among the last. */
-    for (size_t i = h->n_calls; i-- > 0 && h->calls[i].start_us + 10 * SECOND > w->now_us;)
+    for (size_t i = h->n_calls;
+         i-- > 0 && h->calls[i].start_us + (w->feed ? 20 : 10) * SECOND > w->now_us;)
         if (h->calls[i].status == CALL_PENDING && h->calls[i].node == node)
             sim_push(w, w->now_us + sim_delay(w, 10 * MS),
                      (struct item){.type = ITEM_CLOSED, .a = i});
@@ -358,7 +369,7 @@ void client_late(struct world *w, uint64_t id)
 
 void client_init(struct world *w)
 {
-    uint64_t pause = w->storm ? 30 * MS : (sim_chance(w, 300) ? 30 : 400) * MS;
+    uint64_t pause = w->storm ? 30 * MS : (sim_chance(w, 300) ? 30 : w->feed ? 150 : 400) * MS;
 
     w->clients[SIM_CLIENT_SCANS].active = w->clients[SIM_CLIENT_STRONG].active = true;
     for (uint32_t i = 0; i < w->n_clients; i++) {

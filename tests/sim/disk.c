@@ -8,7 +8,7 @@
  *
  * The shadow follows versions only: of each key the newest submitted and the newest durable one. It
  * shares no code with the stores' merge, so that acknowledgements can be checked against it. */
-#include "tests/sim/sim.h"
+#include "tests/sim/feed.h"
 
 #include "server/core/seam/counted.h"
 #include "storage/record.h"
@@ -230,7 +230,7 @@ void disk_submit(struct world *w, struct node *n, uint32_t worker, const struct 
         n_ops--;
     }
     draw_room(w, d);
-    r = refuses(w, d, 1) || txn_jams(w, ops, n_ops)
+    r = refuses(w, d, 1) || txn_jams(w, ops, n_ops) || feed_jams(w, n, ops, n_ops)
             ? -ERR_FULL
             : d->store->ops->submit(d->store, worker, ops, n_ops, &lsn);
 
@@ -276,6 +276,7 @@ static void synced(struct world *w, struct node *n, uint64_t lsn)
     shadow_sync(w, &d->shadow, lsn);
     store_mem_sync(d->store, lsn);
     copies_synced(w, n);
+    feed_note_synced(w, n);
     for (uint32_t i = 0; i < n->n_workers; i++)
         if (!n->reaping[i]) {
             n->reaping[i] = true;
@@ -689,6 +690,7 @@ void disk_crash(struct world *w, struct node *n, uint32_t n_workers)
     w->stats.covers[COVER_LOST_UNSYNCED] += last - keep;
     store_mem_crash(d->store, keep, n_workers);
     shadow_crash(w, &d->shadow, keep);
+    feed_note_synced(w, n);
     d->syncing = false;
     memset(d->fetched_lsn, 0, sizeof(d->fetched_lsn));
     for (uint32_t i = 0; i < w->n_keys; i++) /* what was healed and not synced is damaged again */

@@ -10,7 +10,7 @@
  *   away       while a node is away, the others drop expired values; its full disk then takes the
  *              hollow records, and all of them go
  */
-#include "tests/sim/sim.h"
+#include "tests/sim/feed.h"
 
 #include "proto/level.h"
 #include "server/core/value/buckets.h"
@@ -196,7 +196,8 @@ bool expiry_explains_absence(const struct world *w, const struct call *c)
  * lies above every floor. */
 static bool is_overdue(const struct world *w, uint32_t key, const struct state *state)
 {
-    uint64_t long_ago_ms = verdict_true_ms(w) - GONE_MS;
+    uint64_t long_ago_ms =
+        verdict_true_ms(w) - GONE_MS - (state->hollow ? feed_keeps_ms(w, key) : 0);
 
     for (uint32_t other = 0; other < w->n_keys; other++)
         if (w->rotten[other] && check_partition(w, other) == check_partition(w, key))

@@ -42,7 +42,7 @@ static uint32_t span_new(struct world *w, uint32_t key)
 
     l->spans = grow(l->spans, l->n_spans + 1, &l->cap_spans, sizeof(*l->spans));
     l->spans[++l->n_spans] =
-        (struct span){.key = key, .number = (uint32_t)l->n_spans, .known_us = SIM_NEVER};
+        (struct sighting){.key = key, .number = (uint32_t)l->n_spans, .known_us = SIM_NEVER};
     return (uint32_t)l->n_spans;
 }
 
@@ -130,7 +130,7 @@ static bool is_blind(const struct linear *l, uint64_t hlc)
 void linear_seen(struct world *w, const struct call *c, struct version v, uint64_t value)
 {
     uint32_t span = span_of(w, c->key, v, value);
-    struct span *s = &w->linear.spans[span];
+    struct sighting *s = &w->linear.spans[span];
 
     s->key = c->key + c->era * SIM_KEYS_MAX; /* each era has a line of its own */
     s->blind |= is_blind(&w->linear, v.hlc);
@@ -141,26 +141,26 @@ void linear_seen(struct world *w, const struct call *c, struct version v, uint64
 
 /* ---- the line ---------------------------------------------------------------------------- */
 
-static bool lasts(const struct span *s)
+static bool lasts(const struct sighting *s)
 {
     return s->known_us < s->asked_us;
 }
 
-static uint64_t begin_of(const struct span *s)
+static uint64_t begin_of(const struct sighting *s)
 {
     return lasts(s) ? s->known_us : s->asked_us;
 }
 
 static int by_key_and_begin(const void *a, const void *b)
 {
-    const struct span *x = a, *y = b;
+    const struct sighting *x = a, *y = b;
 
     if (x->key != y->key)
         return x->key < y->key ? -1 : 1;
     return begin_of(x) < begin_of(y) ? -1 : begin_of(x) > begin_of(y);
 }
 
-static bool overlaps(const struct span *s, const struct span *by)
+static bool overlaps(const struct sighting *s, const struct sighting *by)
 {
     return lasts(s) ? begin_of(s) < by->asked_us
                     : s->asked_us > by->known_us && s->known_us < by->asked_us;
@@ -169,14 +169,14 @@ static bool overlaps(const struct span *s, const struct span *by)
 void linear_check(struct world *w)
 {
     struct linear *l = &w->linear;
-    const struct span *last =
+    const struct sighting *last =
         NULL; /* of those that last, and of this key: the one that ends last */
 
     if (l->n_spans == 0)
         return;
     qsort(l->spans + 1, l->n_spans, sizeof(*l->spans), by_key_and_begin);
     for (size_t i = 1; i <= l->n_spans; i++) {
-        const struct span *s = &l->spans[i];
+        const struct sighting *s = &l->spans[i];
 
         if (s->known_us == SIM_NEVER || s->blind)
             continue;

@@ -11,6 +11,7 @@
  *   --copies                      the same, and a node's disk goes back to an earlier state
  *   --txn                         as --strong, with transactions
  *   --partitions                  with any of these: most buckets have partitions of their own
+ *   --feed                        with any of these too: readers keep copies of buckets
  *   --twice                       each seed twice; the event hashes must agree
  *   --quiet                       no table
  *   --first                       stop at the first failure
@@ -138,7 +139,24 @@ static const char *const cover_text[COVER_TRACE] = {"writes acknowledged",
                                                     "floors that a born slot inherits",
                                                     "records fetched for an ended slot",
                                                     "scans that go on in another row",
-                                                    "the same in reverse"};
+                                                    "the same in reverse",
+                                                    "records in catch-ups",
+                                                    "records from journals",
+                                                    "floors from journals",
+                                                    "positions that were lost",
+                                                    "watches from a token",
+                                                    "crashes of a reader with a token",
+                                                    "naps of a reader",
+                                                    "watches that got ready",
+                                                    "watches of `once` that ended",
+                                                    "watches whose time was too old",
+                                                    "the same before a first round",
+                                                    "tokens of a feed that was turned off",
+                                                    "feeds turned on",
+                                                    "copies that were equal",
+                                                    "runs whose kept tombstones went",
+                                                    "pauses that all members reached",
+                                                    "events of a drop"};
 static const char *const trace_text[TRACE_NO_ROOM + 1] = {
     "",
     "remote clocks not adopted",
@@ -229,6 +247,7 @@ static void run_minutes(struct report *r, double minutes)
 #define COVERS_COPIES 30
 #define COVERS_TXN 40
 #define COVERS_PARTITIONS 60
+#define COVERS_FEED 12
 
 enum mode {
     MODE_PLAIN,
@@ -264,16 +283,29 @@ static enum mode mode_of(const struct report *r)
 
 static bool is_of_partitions(uint32_t cover)
 {
-    return cover >= COVER_PINNED && cover < COVER_TRACE;
+    return cover >= COVER_PINNED && cover < COVER_FEED_CAUGHT_UP;
 }
 
-/* With --partitions, only its own lines count. */
+static bool is_of_feeds(uint32_t cover)
+{
+    return cover >= COVER_FEED_CAUGHT_UP && cover < COVER_TRACE;
+}
+
+/* With --feed or --partitions, only its own lines count. Few tokens are too old. */
 static int count_unseen(const struct report *r)
 {
+    const uint64_t *covers = r->stats.covers;
     int zeros = 0;
 
-    for (uint32_t i = COVER_PINNED; i < (r->options.scans ? COVER_TRACE : COVER_BOUND); i++)
-        zeros += r->stats.covers[i] == 0;
+    if (r->options.feed) {
+        for (uint32_t i = COVER_FEED_CAUGHT_UP;
+             i < (r->options.partitions ? COVER_TRACE : COVER_FEED_QUIET); i++)
+            zeros += covers[i] == 0;
+        return r->n_seeds >= COVERS_FEED ? zeros : 0;
+    }
+    for (uint32_t i = COVER_PINNED; i < (r->options.scans ? COVER_FEED_CAUGHT_UP : COVER_BOUND);
+         i++)
+        zeros += covers[i] == 0;
     return r->n_seeds >= COVERS_PARTITIONS ? zeros : 0;
 }
 
@@ -294,6 +326,7 @@ static int summary(const struct report *r)
 
         if (!text || !text[0] || mode_of_cover(i) > mode_of(r) ||
             (is_of_partitions(i) && !r->options.partitions) ||
+            (is_of_feeds(i) && !r->options.feed) ||
             (mode_of_cover(i) == MODE_COPIES && !r->options.copies) ||
             (mode_of_cover(i) == MODE_SCANS && !r->options.scans))
             continue;
@@ -320,7 +353,7 @@ static int usage(void)
 {
     fputs("usage: sim --seed N | --seeds A..B | --file PATH | --minutes M\n"
           "           [--nodes N] [--trace] [--twice] [--quiet] [--first] [--purge] [--moves]\n"
-          "           [--expiry] [--scans | --strong | --copies | --txn] [--partitions]\n",
+          "           [--expiry] [--scans | --strong | --copies | --txn] [--partitions] [--feed]\n",
           stderr);
     return 2;
 }
@@ -346,6 +379,8 @@ static int setting(struct report *r, char **argv, int left)
         return r->options.txn = r->options.strong = true;
     if (strcmp(argv[0], "--partitions") == 0)
         return r->options.partitions = true;
+    if (strcmp(argv[0], "--feed") == 0)
+        return r->options.feed = true;
     if (strcmp(argv[0], "--twice") == 0)
         return r->twice = true;
     if (strcmp(argv[0], "--quiet") == 0)
@@ -415,8 +450,9 @@ int main(int argc, char **argv)
     if (result)
         return result;
     zeros = summary(&r);
-    if (r.options.partitions ? count_unseen(&r) > 0
-                             : r.n_seeds >= covers_of_mode[mode_of(&r)] && zeros > 0) {
+    if (r.options.partitions || r.options.feed
+            ? count_unseen(&r) > 0
+            : r.n_seeds >= covers_of_mode[mode_of(&r)] && zeros > 0) {
         printf("something that should have happened never did: see the zeros\n");
         return 1;
     }

@@ -4,8 +4,9 @@ sim_sources = files('ambush.c', 'check.c', 'client.c', 'copies.c', 'disk.c', 'ex
   'edits.c', 'parts.c', 'parts_check.c', 'parts_cuts.c', 'parts_orders.c', 'parts_slots.c',
   'scans.c', 'scans_check.c', 'scans_delete.c', 'scans_keys.c', 'search.c', 'stages.c',
   'strong.c', 'strong_ambush.c', 'strong_batches.c', 'strong_check.c', 'strong_client.c',
-  'strong_terms.c', 'txn.c', 'txn_check.c', 'txn_client.c', 'verdict.c', 'world.c')
-exe = executable('sim', sim_sources, dependencies: [core_dep, storage_dep],
+  'strong_terms.c', 'txn.c', 'txn_check.c', 'txn_client.c', 'verdict.c', 'world.c',
+  'feed.c', 'feed_check.c', 'feed_pause.c', 'feed_reader.c')
+exe = executable('sim', sim_sources, dependencies: [core_dep, storage_dep, client_dep],
   link_args: ['-Wl,--wrap=batch_fill', '-Wl,--wrap=keys_rest'], kwargs: for_tests)
 sim_link = custom_target(input: exe, kwargs: as_link)
 
@@ -46,6 +47,14 @@ foreach name, run : {'': [[], 30], ' expiry': [['--expiry'], 10], ' scans': [['-
 endforeach
 test('sim partitions repeats itself', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
   args: [sim_link[0], '--quiet', '--twice', '--partitions', '--seed', '2001'])
+# Readers of feeds. From 12 seeds on, all that has to happen does (COVERS_FEED in main.c). A feed on
+# the shared ring has rounds in 64 partitions, and costs most.
+foreach name, run : {'partitions': [['--partitions'], '1..12'],
+    'repeats itself': [['--twice'], '3'], 'txn': [['--partitions', '--txn'], '2..3'],
+    'scans': [['--partitions', '--scans'], '2']}
+  test('sim feed ' + name, env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
+    args: [sim_link[0], '--quiet', '--feed', run[0], '--seeds', sim_plain ? run[1] : '3'])
+endforeach
 test('sim kept seeds', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
   args: [sim_link[0], '--quiet', '--file', files('kept_seeds.txt')])
 test('sim repeats itself', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,

@@ -31,6 +31,7 @@ import sys
 import tempfile
 
 from mutants_expiry import EXPIRY_MUTANTS, EXPIRY_STORY_MUTANTS
+from mutants_feed import FEED_MUTANTS, FEED_STORY_MUTANTS
 from mutants_partitions import PARTITION_MUTANTS, PARTITION_STORY_MUTANTS
 from mutants_scans import SCAN_MUTANTS, SCAN_STORY_MUTANTS
 from mutants_share import SHARE_MUTANTS, SHARE_STORY_MUTANTS
@@ -38,10 +39,10 @@ from mutants_short import SHORT_STORY_MUTANTS
 from mutants_strong import COPY_MUTANTS, STRONG_MUTANTS, STRONG_STORY_MUTANTS
 from mutants_txn import TXN_MUTANTS, TXN_STORY_MUTANTS
 
-COMMAND_MUTANTS = {**PARTITION_MUTANTS, **TXN_MUTANTS}
+COMMAND_MUTANTS = {**PARTITION_MUTANTS, **TXN_MUTANTS, **FEED_MUTANTS}
 STORY_MUTANTS = {**EXPIRY_STORY_MUTANTS, **SCAN_STORY_MUTANTS, **SHORT_STORY_MUTANTS,
                  **SHARE_STORY_MUTANTS, **STRONG_STORY_MUTANTS, **PARTITION_STORY_MUTANTS,
-                 **TXN_STORY_MUTANTS}
+                 **TXN_STORY_MUTANTS, **FEED_STORY_MUTANTS}
 
 SEEDS = 1500
 REGISTER_SEEDS = 2000
@@ -486,8 +487,10 @@ def command_of(build, path):
 def libraries():
     """What an executable of the simulator is linked with, besides its own objects."""
     archives = ["server/core/libcore.a", "server/base/libbase.a", "storage/libstorage.a",
-                "storage/libstorage_pure.a", "proto/libproto.a", "proto/libquoitpb.a"]
-    names = ["libprotobuf-c", "libmurmurhash", "libisal", "libxxhash", "lmdb", "cmocka"]
+                "storage/libstorage_pure.a", "proto/libproto.a", "proto/libquoitpb.a",
+                "client/libquoitclient.a", "proto/libtls.a"]
+    names = ["libprotobuf-c", "libmurmurhash", "libisal", "libxxhash", "lmdb", "cmocka",
+             "libcrypto"]
     flags = subprocess.run(["pkg-config", "--libs"] + names, check=True, stdout=subprocess.PIPE,
                            text=True).stdout.split()
     return archives, flags + ["-lpthread"]

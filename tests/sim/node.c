@@ -4,7 +4,7 @@
  * items with delays of their own. Bytes cross from one machine to another packed, so no worker can
  * lean on the memory of another. Control's part (links that come and go, rings) reaches each worker
  * in order, but each worker at its own time. */
-#include "tests/sim/sim.h"
+#include "tests/sim/feed.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -40,7 +40,11 @@ static void reply(struct world *w, struct node *n, uint32_t worker, const struct
 {
     struct item item = {.type = ITEM_ANSWER, .a = e->u.reply.conn};
 
-    check_reply(w, n, worker, e->u.reply.conn, &e->u.reply.response);
+    feed_pause_check_reply(w, n, item.a, &e->u.reply.response);
+    if (w->history.calls[item.a].reader)
+        feed_check_reply(w, n, worker, item.a, &e->u.reply.response);
+    else
+        check_reply(w, n, worker, item.a, &e->u.reply.response);
     w->scratch.len = 0;
     if (wire_response_pack(&e->u.reply.response, &w->scratch) < 0) {
         sim_fail(w, "%s made an answer that cannot be packed", n->name);
@@ -464,6 +468,7 @@ void node_start(struct world *w, struct node *n)
         config.inflight_bytes_max = 2000;
     }
     txn_configure(w, &config);
+    feed_configure(w, &config);
     n->alive = true;
     n->started_us = w->now_us;
     n->stopping = false;

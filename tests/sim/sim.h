@@ -10,7 +10,7 @@
  *   expiry   moments and buckets                verdict  what nodes are told of their clocks
  *   scans    sort keys, and scanners (scans.h)  strong   a strong bucket (strong.h)
  *   copies   a disk goes back to an earlier state   txn      transactions (txn.h)
- *   parts    buckets with partitions of their own (parts.h)
+ *   parts    buckets with partitions of their own (parts.h)       feed     readers (feed.h)
  *   disk     store_mem behind delays, and a shadow of what is durable
  *
  * Everything that happens is an item on one heap, ordered by (time, sequence number); everything
@@ -32,6 +32,7 @@
 #define SIM_CLIENTS_MAX 6u
 #define SIM_CLIENT_SCANS SIM_CLIENTS_MAX        /* one more client sends all that scanners ask */
 #define SIM_CLIENT_STRONG (SIM_CLIENTS_MAX + 1) /* and one all requests for strong keys */
+#define SIM_CLIENT_FEED (SIM_CLIENTS_MAX + 2)   /* and one those of the readers of feeds */
 #define SIM_DEPTH_MAX 4u                        /* requests of one client under way */
 #define SIM_KEYS_MAX 48u
 #define SIM_PLAIN_KEYS_MAX 8u /* in runs without scans */
@@ -206,6 +207,23 @@ enum cover {
     COVER_LATE_PULL,
     COVER_BOUND, /* these two only with scans */
     COVER_BOUND_REVERSE,
+    COVER_FEED_CAUGHT_UP, /* from here on only in runs with --feed */
+    COVER_FEED_FOLLOWED,
+    COVER_FEED_RISEN,
+    COVER_FEED_LOST,
+    COVER_FEED_RESUMED,
+    COVER_FEED_CRASHED,
+    COVER_FEED_NAP,
+    COVER_FEED_READY,
+    COVER_FEED_ONCE,
+    COVER_FEED_TOO_OLD,
+    COVER_FEED_TIMELESS,
+    COVER_FEED_OTHER,
+    COVER_FEED_ON,
+    COVER_FEED_EQUAL,
+    COVER_FEED_PURGED,
+    COVER_FEED_QUIET, /* these two are sure to happen only with --partitions */
+    COVER_FEED_DROP,
     COVER_TRACE, /* + enum trace_type */
     N_COVERS = COVER_TRACE + TRACE_NO_ROOM + 1
 };
@@ -264,7 +282,10 @@ enum item_type {
     ITEM_STRIKE,   /* node: see strong_ambush.c */
     ITEM_OPERATOR, /* gives an order for partitions */
     ITEM_CUT,      /* partitions are split or merged: see parts_cuts.c */
-    ITEM_REACH     /* members are asked whether they have the ring that rows wait for */
+    ITEM_REACH,    /* members are asked whether they have the ring that rows wait for */
+    ITEM_PAUSE,    /* a bucket is paused or resumed: see feed_pause.c */
+    ITEM_READER,   /* a = reader */
+    ITEM_FEED      /* a = key: the feed of its bucket is turned on or off */
 };
 
 /* ---- nodes ------------------------------------------------------------------------------- */
@@ -365,6 +386,7 @@ struct call {
     uint64_t stamp;        /* delete: versions above this hlc stay; 0: an ordinary one */
     uint32_t scanner;      /* 1 + the scanner that waits for it; 0: none */
     uint32_t task;         /* 1 + the task of which it is an attempt; 0: none */
+    uint32_t reader;       /* 1 + the reader of a feed that waits for it; 0: none */
     uint64_t late_us;      /* it reaches its node this much later than others */
     struct version floor;  /* newest version known to be at a quorum when it started */
     struct wire_life life; /* put */
@@ -410,7 +432,7 @@ struct history {
 };
 
 /* When a write was seen, see linear.c. */
-struct span {
+struct sighting {
     uint32_t key, number;
     uint64_t known_us, asked_us;
     bool blind; /* it has a stamp that was given blindly */
@@ -424,7 +446,7 @@ struct tombstone {
 };
 
 struct linear {
-    struct span *spans; /* from 1 on */
+    struct sighting *spans; /* from 1 on */
     size_t n_spans, cap_spans;
     struct tombstone *tombstones;
     size_t n_tombstones, cap_tombstones;
@@ -465,6 +487,7 @@ struct sim_options {
     bool copies;     /* the same, and a node's disk goes back to an earlier state */
     bool txn;        /* as strong, with transactions */
     bool partitions; /* most keys lie in buckets with partitions of their own */
+    bool feed;       /* buckets have feeds, and readers keep copies */
 };
 
 struct world {
@@ -490,12 +513,13 @@ struct world {
     struct heard heard[SIM_ROWS_MAX];
     struct tenure tenures[SIM_ROWS_MAX][LIMIT_SLOTS_MAX];
     struct former formers[SIM_KEYS_MAX][LIMIT_SLOTS_MAX];
-    struct client clients[SIM_CLIENT_STRONG + 1];
+    struct client clients[SIM_CLIENT_FEED + 1];
     struct scans *scans;       /* NULL in other runs */
     struct strong_run *strong; /* the same */
     struct copies *copies;     /* the same */
     struct txn_run *txn;       /* the same */
     struct parts *parts;       /* the same */
+    struct feed_run *feed;     /* the same */
     uint32_t n_strong_keys;    /* the last of n_keys */
     bool is_calm;              /* the run has no fault */
     bool is_dense;             /* it has few faults but those of strong_ambush.c, and many tasks */
@@ -642,6 +666,8 @@ void check_reply(struct world *w, const struct node *n, uint32_t worker, uint64_
 void check_answer(struct world *w, uint64_t id, const struct wire_response *res);
 /* Slots of the call's key that hold the version, or a newer one, durably. */
 uint32_t check_holders(const struct world *w, const struct call *c, struct version v);
+/* The highest purge floor that is closed somewhere, of the key's partition. */
+struct purge_floor check_closed(const struct world *w, uint32_t key);
 /* A client knows that the version is at a quorum. */
 void check_raise_floor(struct world *w, uint32_t key, struct version v);
 void check_idle(struct world *w);

@@ -9,6 +9,7 @@
 
 #include "proto/level.h"
 #include "server/core/value/buckets.h"
+#include "tests/sim/feed.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -245,6 +246,7 @@ static int unpurged_key(const struct world *w)
             struct state state = disk_stored(w, &w->nodes[i], key);
 
             if (w->nodes[i].alive && !expiry_is_dropped(w, key) && state.kind != STATE_NONE &&
+                feed_keeps_ms(w, key) < FEED_LONG_MS &&
                 version_wall_ms(state_stamp(&state)) < verdict_true_ms(w) + 5000)
                 return (int)key;
         }
@@ -253,7 +255,8 @@ static int unpurged_key(const struct world *w)
 
 static void await_purge(struct world *w)
 {
-    uint64_t limit_us = w->now_us + PURGED_US;
+    uint64_t limit_us =
+        w->now_us + PURGED_US + (w->feed ? FEED_STEPS_MS(w->feed->keep_ms) * MS : 0);
 
     while (!w->failed && unpurged_key(w) >= 0 && w->now_us < limit_us)
         sim_run_for(w, 200 * MS);

@@ -13,6 +13,8 @@
  */
 #include "tests/sim/txn.h"
 
+#include "tests/sim/feed.h"
+
 #include "proto/err.h"
 
 #include <inttypes.h>
@@ -528,7 +530,8 @@ void strong_act(struct world *w)
 {
     const struct strong_run *s = w->strong;
 
-    if (w->clients[SIM_CLIENT_STRONG].active && s->n_open < s->n_open_max)
+    if (w->clients[SIM_CLIENT_STRONG].active && s->n_open < s->n_open_max &&
+        !feed_spares(w, strong_first_key(w)))
         begin_tasks(w);
     sim_push(w, w->now_us + 100 + sim_delay(w, w->healed ? 600 * MS : s->pause_us),
              (struct item){.type = ITEM_TASK});

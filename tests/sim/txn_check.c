@@ -253,6 +253,7 @@ static void note_item(struct world *w, const struct txn *x, struct task *item,
     if (!write || write->deletes || writes(item + 1, x->items + x->n_items, item->key) ||
         (x->void_keys >> item->key & 1))
         return;
+    check_raise_floor(w, item->key, (struct version){res->version.actor, res->version.hlc});
     if (write->expires_ms != res->expires_ms)
         sim_fail(w, "task %" PRIu64 " is told a moment that no disk has", op->name);
     strong_past_of(w, item->key)->latest =

@@ -6,7 +6,7 @@
  *   each key read through each node, at quorum and all
  *   silence                                          nothing is in flight any more
  */
-#include "tests/sim/sim.h"
+#include "tests/sim/feed.h"
 
 #include "server/core/upkeep/tidy.h"
 
@@ -179,6 +179,15 @@ static void dispatch_world(struct world *w, struct item *item)
     case ITEM_REACH:
         parts_reach(w);
         return;
+    case ITEM_PAUSE:
+        feed_pause_act(w);
+        return;
+    case ITEM_READER:
+        feed_reader_act(w, &w->feed->readers[item->a]);
+        return;
+    case ITEM_FEED:
+        feed_turn(w, (uint32_t)item->a);
+        return;
     default:
         sim_fail(w, "item %d is nobody's", item->type);
         return;
@@ -244,6 +253,7 @@ static void build(struct world *w)
     strong_choose(w);
     copies_init(w);
     parts_choose(w);
+    feed_choose(w);
     fault_draw(w);
     w->n_nodes = w->options.n_nodes ? w->options.n_nodes : 1 + (uint32_t)sim_below(w, 6);
     w->replicas = sim_chance(w, 600) ? 3 : 1 + (uint32_t)sim_below(w, 5);
@@ -253,6 +263,8 @@ static void build(struct world *w)
     w->n_clients = 1 + (uint32_t)sim_below(w, SIM_CLIENTS_MAX);
     w->sync_us = sim_chance(w, 700) ? 2 * MS : 60 * MS;
     w->n_keys = 1 + (uint32_t)sim_below(w, SIM_PLAIN_KEYS_MAX);
+    if (w->feed) /* so that partitions have several */
+        w->n_keys = SIM_PLAIN_KEYS_MAX;
     /* Much less, and all are always about to compare, and put each other off. */
     w->compare_ms = sim_chance(w, w->moves ? 500 : 250) ? 1500 + (uint32_t)sim_below(w, 1000) : 0;
     if ((w->options.purge || w->options.expiry || w->enabled[FAULT_AMBUSH]) &&
@@ -273,6 +285,7 @@ static void build(struct world *w)
     parts_create(w);
     scans_init(w);
     strong_draw_keys(w);
+    feed_init(w);
     parts_init(w);
     fault_init(w);
     verdict_init(w);
@@ -404,6 +417,7 @@ static void run(struct world *w)
         run_until(w, w->now_us + (w->was_silent ? 20 : 12) * SECOND);
         await_heals(w);
         check_converged(w);
+        feed_settle(w);
         set_clients(w, true);
     }
     sim_trace(w, "now everything must succeed");
@@ -418,6 +432,7 @@ static void run(struct world *w)
     copies_tell(w);
     strong_finish(w);
     expiry_tell_absence(w);
+    feed_finish(w);
     for (int i = 0; i < 1000 && !w->failed && !is_idle(w); i++) /* replicas go on comparing */
         run_until(w, w->now_us + MS);
     if (!w->failed) {
@@ -450,6 +465,7 @@ static void demolish(struct world *w)
     linear_free(w);
     scans_free(w);
     strong_free(w);
+    feed_free(w);
     free(w->copies);
     free(w->parts);
     for (uint32_t i = 0; i < w->n_nodes; i++)
