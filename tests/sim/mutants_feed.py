@@ -94,7 +94,7 @@ FEED_MUTANTS = {
     "sim --feed --partitions --txn": [
         # a pause
         ("REACH is answered with a transaction in flight", CORE,
-         "for (size_t i = 0; txn && i < txn->n_items; i++)", "for (size_t i = 0; false; i++)", 3),
+         "for (size_t i = 0; txn && i < txn->n_items; i++)", "for (size_t i = 0; false; i++)", 8),
     ],
 }
 
