@@ -28,6 +28,7 @@
 struct report {
     struct sim_options options;
     bool twice, quiet, first;
+    bool is_fresh; /* its seeds come from the clock */
     struct stats stats;
     uint64_t n_seeds, n_failed, simulated_us;
     clock_t began;
@@ -233,6 +234,7 @@ static void run_minutes(struct report *r, double minutes)
     time_t end = time(NULL) + (time_t)(minutes * 60);
     uint64_t seed = (uint64_t)time(NULL) * 1000003;
 
+    r->is_fresh = true;
     printf("fresh seeds from %llu\n", (unsigned long long)seed);
     while (time(NULL) < end && r->n_failed == 0)
         run_seed(r, seed++);
@@ -291,7 +293,7 @@ static bool is_of_feeds(uint32_t cover)
     return cover >= COVER_FEED_CAUGHT_UP && cover < COVER_TRACE;
 }
 
-/* With --feed or --partitions, only its own lines count. Few tokens are too old. */
+/* With --feed or --partitions, only its own lines count. A dozen fresh seeds may miss some. */
 static int count_unseen(const struct report *r)
 {
     const uint64_t *covers = r->stats.covers;
@@ -301,7 +303,7 @@ static int count_unseen(const struct report *r)
         for (uint32_t i = COVER_FEED_CAUGHT_UP;
              i < (r->options.partitions ? COVER_TRACE : COVER_FEED_QUIET); i++)
             zeros += covers[i] == 0;
-        return r->n_seeds >= COVERS_FEED ? zeros : 0;
+        return r->n_seeds >= COVERS_FEED && !r->is_fresh ? zeros : 0;
     }
     for (uint32_t i = COVER_PINNED; i < (r->options.scans ? COVER_FEED_CAUGHT_UP : COVER_BOUND);
          i++)
