@@ -67,7 +67,7 @@
  * buckets with a feed, so a mistyped unit must not keep them for decades. */
 #define LIMIT_FEED_MS_MIN 1000u
 #define LIMIT_FEED_MS_MAX (366ull * 24 * 3600 * 1000)
-/* Earlier bearers of its name that a bucket lists. A program may sleep through as many switches. */
+/* Earlier bearers of its name that a bucket lists. An id from before these is not followed. */
 #define LIMIT_FORMERS_MAX 8u
 /* Spans of one reader of a feed: every partition, and a closed interval between any two. */
 #define LIMIT_SPANS_MAX (2u * LIMIT_PARTITIONS_MAX)

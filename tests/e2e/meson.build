@@ -38,7 +38,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'hot': [1, [quoitd, quoit_exe, proto_dir, meson.project_source_root()]],
     'steward': [1, [quoitd, quoit_exe]],
     'watching': [1, [quoitd, quoit_exe]],
-    'watch': [1, [quoitd, quoit_exe]],
+    'watch': [2, [quoitd, quoit_exe]],
     'skew': [1, [quoitd, quoit_exe]],
     'alerts': [1, []],
     'residency': [1, [quoitd, quoit_exe]],
@@ -59,7 +59,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'key_ranges': [1, [quoitd, quoit_exe, proto_dir]],
     'order': [1, [quoitd, quoit_exe, proto_dir]],
     'order_faults': [2, [quoitd, quoit_exe, proto_dir]],
-    'backup': [1, [quoitd, quoit_exe, meson.project_source_root()]],
+    'backup': [4, [quoitd, quoit_exe, meson.project_source_root()]],
     'restore': [1, [quoitd, quoit_exe]],
     'certs': [1, [quoitd, quoit_exe]],
     'txn': [1, [quoitd, quoit_exe, proto_dir, meson.project_source_root()]],
@@ -95,7 +95,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     if python_dep.found()
       python_folder = meson.project_build_root() / 'client/python'
       e2e_tests += {
-        'bucket_copy': [1, [quoitd, quoit_exe, python_folder, proto_dir]],
+        'bucket_copy': [4, [quoitd, quoit_exe, python_folder, proto_dir]],
         'python': [1, [quoitd, quoit_exe, python_folder]],
         'python_examples': [1, [quoitd, quoit_exe, python_folder]],
         'python_locks': [1, [quoitd, quoit_exe, python_folder]],

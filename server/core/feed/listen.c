@@ -257,8 +257,8 @@ static bool answer(struct worker *w, struct listener *l, struct effects *out)
     return true;
 }
 
-/* 0, or why the listener cannot wait. Listeners may hold as many bytes as requests in flight, but
- * are counted apart, so that they take no room from gets and puts. */
+/* 0, or why the listener cannot wait. The bytes of listeners have the limit of requests in flight,
+ * but are counted apart, so that they take no room from gets and puts. */
 static int keep(struct worker *w, const struct listener *asked)
 {
     struct listener *l;

@@ -307,7 +307,7 @@ static void grants_go_with_the_names(void **state)
     assert_int_equal(after.roles[0].grants[2].bucket, third);
 }
 
-/* "text | advice", after so much time; "" if there is no problem. */
+/* "text | advice", after_ms later; "" if there is no problem. */
 static const char *problem(uint64_t after_ms, enum wire_member_state third)
 {
     static char text[1024];
