@@ -124,8 +124,9 @@ def released_command_works(p, c, exported):
 
 def an_upgraded_cluster_gets_buckets_and_expiry(p):
     tools = SimpleNamespace(quoitd=p.old.quoitd, quoit=p.old.quoit, pb=p.pb, scratch=p.scratch)
+    # Among 16 other records of its partition, an expired one is worth no round for minutes.
     records = {key: value for key, value in data.shapes(5, 80).items()
-               if len(value or b"") <= 1 << 20}
+               if len(value or b"") <= 1 << 20 and (key[0] != b"sorted" or len(key[1]) == 1)}
     live = {key: value for key, value in records.items() if value is not None}
     cluster = Cluster(tools)
     cluster.settings = {}  # the release does not know them
