@@ -205,7 +205,8 @@ static void scans(void)
     put(admin, old, "b", "old");
     put(admin, copy, "a", "new");
     CHECK(quoit_iter_new(q, &query, IN(old), &first) == 0);
-    CHECK(quoit_iter_next(first, &record) == 0 && quoit_iter_next(first, &record) == QUOIT_END);
+    CHECK(quoit_iter_next(first, &record) == 0);
+    CHECK(quoit_iter_next(first, &record) == QUOIT_END);
     CHECK(quoit_iter_progress(first, &progress) == 0 && progress.page);
     query.page = progress.page;
     exchange(old, copy, pause_for(old, copy));

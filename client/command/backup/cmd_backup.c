@@ -235,31 +235,41 @@ static int write_run(struct backup *b, const struct shares *shares, struct text 
     return code == CLI_OK ? stage_finish(&b->stage, &b->archive, &b->manifest) : code;
 }
 
-static int back_up(struct cli *cli, const char *path)
+static int add_run(struct backup *b, struct shares *shares, const char *path)
 {
-    CLEANUP(backup_deinit) struct backup b = {.cli = cli, .stage = STAGE_NONE};
-    CLEANUP(shares_deinit) struct shares shares = {0};
+    struct cli *cli = b->cli;
     struct text users = {""};
-    int code = connect_to_cluster(&b);
+    int code = connect_to_cluster(b);
 
-    b.manifest.began_ms = clock_wall_ms();
-    b.manifest.is_exact = cli->opt.of[OPT_EXACT] != NULL;
+    b->manifest.began_ms = clock_wall_ms();
+    b->manifest.is_exact = cli->opt.of[OPT_EXACT] != NULL;
     if (code == CLI_OK)
-        code = list_buckets(&b, &shares);
+        code = list_buckets(b, shares);
     if (code == CLI_OK)
-        code = stage_begin(&b.stage, &b.archive, path);
+        code = stage_begin(&b->stage, &b->archive, path);
     if (code != CLI_OK)
         return code;
-    code = write_run(&b, &shares, &users);
+    code = write_run(b, shares, &users);
     if (code != CLI_OK)
         return report_exit(code, "backup: %snothing of this run is kept%s.",
                            code == CLI_INTERRUPTED ? "interrupted; " : "",
-                           b.archive.n_runs > 0 ? ", and the earlier runs are as they were" : "");
+                           b->archive.n_runs > 0 ? ", and the earlier runs are as they were" : "");
     /* Also with --quiet: such a run would pass for a backup of all. */
     if (scope_implied(cli))
         report("backup: this run holds only the bucket %s, which %s.", cli->opt.of[OPT_BUCKET],
                scope_implied(cli));
-    return inspect_tell_run(cli, &b.manifest, users.s);
+    return inspect_tell_run(cli, &b->manifest, users.s);
+}
+
+static int back_up(struct cli *cli, const char *path)
+{
+    struct backup b = {.cli = cli, .stage = STAGE_NONE};
+    struct shares shares = {0};
+    int code = add_run(&b, &shares, path);
+
+    shares_deinit(&shares);
+    backup_deinit(&b);
+    return code;
 }
 
 static int cmd_backup(struct cli *cli)

@@ -143,7 +143,7 @@ static json_t *manifest_json(const struct manifest *m)
 /* Without memory a member is left out silently, so the text is read back. */
 int manifest_format(struct manifest *m, struct buf *out)
 {
-    CLEANUP(manifest_deinit) struct manifest back = {0};
+    struct manifest back = {0};
     json_t *object = manifest_json(m);
     char *text = json_dumps(object, JSON_INDENT(2));
     int r = text ? buf_append(out, text, strlen(text) - strlen("\n}")) : -ERR_NO_MEMORY;
@@ -155,7 +155,9 @@ int manifest_format(struct manifest *m, struct buf *out)
         r = buf_append_slice(out, slice_str(text_format(SUM_HEAD "%s" SUM_TAIL, m->sum.hex).s));
     if (r == 0)
         r = manifest_parse(buf_slice(out), &back);
-    return r == 0 && back.n_parts == m->n_parts ? 0 : -ERR_NO_MEMORY;
+    r = r == 0 && back.n_parts == m->n_parts ? 0 : -ERR_NO_MEMORY;
+    manifest_deinit(&back);
+    return r;
 }
 
 /* ---- reading ------------------------------------------------------------------------------- */

@@ -91,8 +91,11 @@ static int read_bucket(struct comparison *m)
 int compare_buckets(struct copy *c)
 {
     struct comparison m = {.copy = c, .cells = calloc(COMPARE_CELLS, sizeof(*m.cells))};
-    int code = m.cells ? mend_all(c) : copy_failed(c, -QUOIT_ERR_NO_MEMORY, "");
+    int code;
 
+    if (!m.cells)
+        return copy_failed(c, -QUOIT_ERR_NO_MEMORY, "");
+    code = mend_all(c);
     c->needs_comparison = false;
     c->progress.what = "Comparing";
     for (; code == CLI_OK && m.pass < COMPARE_PASSES && (folds(&m) || m.n_unequal); m.pass++)
