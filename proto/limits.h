@@ -63,7 +63,7 @@
 /* Digests in one PURGE_REPLY: one for every leaf of the largest partition. */
 #define LIMIT_PURGE_DIGESTS (1u << 14)
 
-/* The time for which a feed can be followed. Deletes stay on disk for up to twice as long, in all
+/* A feed's keep time, for which it can be followed. Deletes stay for up to two keep times, in all
  * buckets with a feed, so a mistyped unit must not keep them for decades. */
 #define LIMIT_FEED_MS_MIN 1000u
 #define LIMIT_FEED_MS_MAX (366ull * 24 * 3600 * 1000)
