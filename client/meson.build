@@ -1,7 +1,7 @@
 # libquoit, and the command `quoit` on top of its public header.
 install_headers('quoit.h', 'quoit_access.h')
 topic_headers = files(
-  'quoit_api/activity.h', 'quoit_api/transactions.h', 'quoit_api/watch.h',
+  'quoit_api/activity.h', 'quoit_api/transactions.h', 'quoit_api/watch.h', 'quoit_api/select.h',
   'quoit_api/buckets.h', 'quoit_api/cluster.h', 'quoit_api/codes.h', 'quoit_api/handle.h',
   'quoit_api/leases.h', 'quoit_api/login.h', 'quoit_api/many.h', 'quoit_api/partitions.h',
   'quoit_api/requests.h', 'quoit_api/scans.h', 'quoit_api/status.h', 'quoit_api/users.h')
