@@ -44,6 +44,19 @@ static size_t find_range(struct bucket_ids ids, uint32_t id)
     return low;
 }
 
+bool bucket_has_global_index(const struct bucket *b)
+{
+    for (size_t i = 0; i < b->n_indexes; i++)
+        if (b->indexes[i].entries)
+            return true;
+    return false;
+}
+
+bool bucket_has_stamps(const struct bucket *b)
+{
+    return b->feed || (b->kind == BUCKET_STRONG ? b->n_indexes > 0 : bucket_has_global_index(b));
+}
+
 bool bucket_ids_have(struct bucket_ids ids, uint32_t id)
 {
     size_t at = find_range(ids, id);

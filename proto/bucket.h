@@ -24,6 +24,12 @@ struct bucket_pause {
     uint64_t since_ms;
 };
 
+/* As Index in ring.proto. Its slices are borrowed. */
+struct bucket_index {
+    uint32_t id, entries;
+    struct slice name, path, extra;
+};
+
 struct bucket {
     uint32_t id;
     uint32_t kind;                    /* enum bucket_kind, or one of a later version */
@@ -36,6 +42,9 @@ struct bucket {
     uint32_t formers[LIMIT_FORMERS_MAX];
     size_t n_formers;
     uint64_t switched;
+    const struct bucket_index *indexes; /* borrowed */
+    size_t n_indexes;
+    uint32_t base;
 };
 
 /* A set of ids. */
@@ -55,6 +64,11 @@ static inline uint32_t bucket_plain_id(uint32_t id)
 
 /* The bucket of list[n] that has this id among its formers, or NULL. */
 const struct bucket *bucket_successor(const struct bucket *list, size_t n, uint32_t id);
+
+bool bucket_has_global_index(const struct bucket *b);
+/* True if its records are looked up by their stamps, above a settled floor: for a feed, for the
+ * feeders of a global index, or to find the strong records that a local index must not hide. */
+bool bucket_has_stamps(const struct bucket *b);
 
 bool bucket_ids_have(struct bucket_ids ids, uint32_t id);
 /* True if `ids` has every id of `part`. In both, ranges must not touch each other. */

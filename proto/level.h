@@ -21,6 +21,8 @@
 #define LEVEL_TXN LEVEL_PARTITIONS
 /* And feeds: their floors and journals, and the pause and switch of a bucket. */
 #define LEVEL_FEED LEVEL_PARTITIONS
+/* And queries: match pages, indexes in the ring, and derived keys in the store. */
+#define LEVEL_QUERIES LEVEL_PARTITIONS
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

@@ -78,6 +78,18 @@
 /* Requests that wait for news in one worker's journal. Each write is compared with all of them. */
 #define LIMIT_JOURNAL_WAITERS 1024u
 
+/* Indexes of one bucket. Each makes every write dearer. */
+#define LIMIT_INDEXES_MAX 8u
+/* A packed path to a field: a few names as people choose them. Rings carry those of indexes. */
+#define LIMIT_PATH_BYTES 256u
+/* Paths of one program, which one pass over a value finds. */
+#define LIMIT_PROGRAM_PATHS 16u
+/* A packed program: its paths, 4 KiB of constants, and its instructions and items. It travels with
+ * the request for each page. */
+#define LIMIT_PROGRAM_BYTES (12u << 10)
+/* The encoded value that a lookup in a global index names. */
+#define LIMIT_SOUGHT_BYTES 80u
+
 /* The first part of a key in a list bucket: a tenant's or a region's name. It is stored twice. */
 #define LIMIT_FIRST_PART_BYTES 64u
 /* Bounds of all buckets: each row has one, and may have a closed interval in front of it. Their

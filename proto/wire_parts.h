@@ -110,11 +110,19 @@ struct wire_scan_request {
     enum wire_gives gives;
     uint32_t limit; /* of records in the page; 0: LIMIT_SCAN_PAGE_RECORDS */
     struct range range;
-    struct slice after_key, after_sort;  /* instead of a cursor, if after_key is not empty */
-    const struct wire_selection *select; /* of a SelectRequest; else NULL */
-    const struct wire_since *since;      /* of a CatchUpRequest; else NULL */
+    struct slice after_key, after_sort;   /* instead of a cursor, if after_key is not empty */
+    const struct wire_selection *select;  /* of a SelectRequest; else NULL */
+    const struct wire_since *since;       /* of a CatchUpRequest; else NULL */
+    const struct wire_question *question; /* of a MatchRequest; else NULL */
     struct slice only; /* not sent: prefixes (range.h) of the keys that may be given; empty: all */
+    bool is_lookup;    /* set by unpacking: question->entries is not 0 */
+    bool reads_part;   /* not sent: the user may not read the whole bucket, so no index serves it */
 };
+
+static inline bool wire_scan_is_plain_range(const struct wire_scan_request *scan)
+{
+    return scan->is_range && !scan->select && !scan->since && !scan->question;
+}
 
 /* ---- loads --------------------------------------------------------------------------------- */
 

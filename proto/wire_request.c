@@ -117,7 +117,7 @@ static void check_range(const Quoit__RangeRequest *pb, struct pb_reader *r,
     if (is_select && bucket_is_own(pb->bucket))
         pb_need(r, pb->partition == 0 && pb->n_partitions == 0,
                 WIRE_MALFORMED "a select names no partition of this bucket: use low and high");
-    else
+    else if (!ret->u.scan.is_lookup)
         pb_need(r, range.key.len > 0 || pb->partition < pb->n_partitions, WRONG_PARTITION);
 }
 
@@ -173,6 +173,35 @@ void pb_read_select_request(const Quoit__SelectRequest *pb, struct pb_reader *r,
     pb_read_select_request_fields(pb, r, ret);
     if (!r->error)
         check_selection(r, ret);
+}
+
+void pb_read_match_request(const Quoit__MatchRequest *pb, struct pb_reader *r,
+                           struct wire_request *ret)
+{
+    const struct wire_scan_request *scan = &ret->u.scan;
+
+    pb_need(r, pb->range && pb->question, WIRE_MALFORMED "range or question is missing");
+    if (r->error)
+        return;
+    if (pb->base.n_unknown_fields || pb->range->base.n_unknown_fields ||
+        pb->question->base.n_unknown_fields)
+        pb_fail(r, -ERR_UNSUPPORTED);
+    ret->u.scan.is_lookup = pb->question->entries != 0;
+    pb_read_match_request_fields(pb, r, ret);
+    if (r->error)
+        return;
+    if (scan->select)
+        check_selection(r, ret);
+    pb_need(r,
+            scan->gives == GIVES_VALUES && !scan->every_replica &&
+                !(scan->select && scan->select->probes),
+            WIRE_MALFORMED "a match gives values, and has no every_replica or keys.probes");
+    pb_need(r, (scan->question->entries != 0) == (scan->question->sought.len > 0),
+            WIRE_MALFORMED "set both of entries and sought, or neither");
+    pb_need(r,
+            !scan->question->entries || (!scan->select && !scan->n_partitions && !scan->partition &&
+                                         range_bytes(&scan->range) == 0 && !scan->range.reverse),
+            WIRE_MALFORMED "a lookup in a global index names no partition and no keys");
 }
 
 /* ---- feeds --------------------------------------------------------------------------------- */

@@ -264,6 +264,21 @@ struct store_item {
     struct state state;
 };
 
+/* The entries of one index that have a value from low to high, both included. Values are encoded as
+ * in proto/query/index_value.h. */
+struct store_entries {
+    uint32_t index; /* bucket_index.id; 0: the bucket's stamps */
+    struct slice low, high;
+};
+
+/* Lets a scan leave out the records that have no entry in any of these ranges, and all records of
+ * other buckets. It need not: an index may be unknown, or not built yet. */
+struct store_via {
+    uint32_t bucket;
+    size_t n;
+    struct store_entries ranges[2];
+};
+
 /* What a scan reads: the records that range, cursor, low and high all admit. */
 struct store_scan {
     struct store_range range;
@@ -274,16 +289,18 @@ struct store_scan {
     struct slice low, high;
     bool reverse;
     size_t bytes_max;
+    const struct store_via *via; /* may be NULL */
 };
 
 /* One page of a scan. The caller provides items[cap]; slices are borrowed until read_end. */
 struct store_page {
     struct wire_record *items;
     size_t cap;
-    size_t n;     /* out */
-    size_t bytes; /* out: keys and values */
-    uint64_t lsn; /* out: highest that the page reveals */
-    bool more;    /* out: the range may go on after the last item */
+    size_t n;       /* out */
+    size_t bytes;   /* out: keys and values */
+    uint64_t lsn;   /* out: highest that the page reveals */
+    bool more;      /* out: the range may go on after the last item */
+    bool is_sifted; /* out: `via` was used */
     uint8_t cursor[STORE_CURSOR_BYTES_MAX];
     size_t cursor_len; /* out: length of the last item's store key, in cursor; 0: none */
 };

@@ -42,7 +42,7 @@ static int op_keep_bytes(struct worker *w, struct op *op, const struct wire_requ
     const struct slice *from[] = {&req->key.partition, &req->key.sort, &req->value,
                                   &req->u.update.if_value};
 
-    if (n > sizeof op->small) {
+    if (n > sizeof op->small || req->is_inside) { /* see op_new_inside */
         op->bytes = blob_new(n);
         if (!op->bytes)
             return -ERR_NO_MEMORY;
@@ -222,7 +222,7 @@ int coordinator_admit(struct worker *w, const struct wire_request *req, uint64_t
     struct op *op = err || (overloaded(w, req) && !req->is_needed) ? NULL : op_new(w);
 
     if (!op) {
-        if (!err)
+        if (!err && !req->is_inside)
             tell_overloaded(w, out);
         return err ? err : ERR_OVERLOADED;
     }

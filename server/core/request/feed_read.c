@@ -41,6 +41,7 @@ int feed_read_begin(struct worker *w, const struct feed_read *read)
     op->is_strong = ring_bucket_is_strong(w->ring, read->key.bucket);
     op->level = (uint8_t)read->level;
     op->required = read->incarnation;
+    op->is_inside = true;
     op->tell = read->tell;
     op_arm(w, op, op->deadline_ms);
     list_append(&w->gathered, &op->sharing);

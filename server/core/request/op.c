@@ -84,6 +84,8 @@ struct op *op_new(struct worker *w)
     op->used = true;
     op->is_hot = false;
     op->is_strong = false;
+    op->is_inside = false;
+    op->is_entry = false;
     op->stage = STAGE_NEW;
     op->round = 0;
     op->watch_ms = w->now_ms + w->watch_ms;
@@ -483,7 +485,7 @@ void op_reply(struct worker *w, struct op *op, struct wire_response *res, struct
             op_to_leader(w, op); /* look.h */
         return;
     }
-    if (op->required && op->kind == OP_GET)
+    if (op->is_inside)
         op->tell(w, op->id, res, out);
     else
         answer(w, op, op, res, out);

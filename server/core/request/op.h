@@ -147,7 +147,7 @@ struct op_inside {
     const struct wire_txn_request *items; /* of a client's transaction: keys and kinds */
 };
 
-/* Takes the reply of a feed's get (feed_read.h), whose bytes last only for the call. */
+/* Takes the reply to a request of the worker itself (inside.h), whose bytes last only for the call. */
 typedef void op_tell_fn(struct worker *w, uint64_t cookie, const struct wire_response *res,
                         struct effects *out);
 
@@ -215,6 +215,8 @@ struct op {
     bool used;
     bool is_hot;    /* get: of a hot key */
     bool is_strong; /* of a strong bucket: `strong` is set */
+    bool is_inside; /* the worker has asked for itself: `tell` gets the reply */
+    bool is_entry;  /* a write of an entry of a global index (../index/entry.h) */
     uint8_t kind;   /* enum wire_op */
     uint8_t level;
     uint8_t stage; /* enum op_stage */
@@ -252,7 +254,7 @@ struct op {
     uint64_t all_until_ms; /* scan: all slots are asked, and waited for until then; 0: only W */
     /* For a feed: the incarnation of the slot that a get must read, or a scan prefers; or 0. */
     uint64_t required;
-    op_tell_fn *tell; /* of a get with `required`; op.id is its cookie */
+    op_tell_fn *tell; /* if is_inside; op.id is its cookie */
     uint8_t small[OP_INLINE_BYTES];
     struct op_strong strong;
     struct op_delay delay;
