@@ -23,11 +23,12 @@ COMMAND = ("client", "client/json", "client/command", "client/command/text")
 
 # Room -> what its files may include besides files of the same room. A room stands for all of its
 # headers, a header for itself alone, "server/core/*" for server/core and every room in it.
-# Every room may also include proto, and every room of the server may include server/base.
+# Every room may also include proto and proto/query, and every room of the server server/base.
 # Every room but those of NO_OS may include proto/os.
 ROOMS = {
     "proto": (),
     "proto/os": (),
+    "proto/query": (),
     "proto/tls": (),
 
     "storage": (),
@@ -182,7 +183,7 @@ THIRD_PARTY = {
 GENERATED = re.compile(r"(proto/wire[a-z_]*\.[ch]|tests/unit/proto/test_(descriptor|tables)\.c)")
 
 # What a pure room must not even know.
-PURE = re.compile(r"proto|server/(base|core)(/.*)?")
+PURE = re.compile(r"proto(/query)?|server/(base|core)(/.*)?")
 # The core calls into these two rooms of the store, and the simulator runs them.
 NO_OS = re.compile(PURE.pattern + r"|storage|storage/model")
 IMPURE = re.compile(
@@ -199,7 +200,9 @@ def allows(room, target):
     there = os.path.dirname(target)
     if there == "proto/os":
         return not NO_OS.fullmatch(room)
-    if there in (room, "proto") or (there == "server/base" and room.startswith("server/")):
+    if there in (room, "proto", "proto/query"):
+        return True
+    if there == "server/base" and room.startswith("server/"):
         return True
     return any(entry in (there, target) or (entry.endswith("/*") and
                                             (there + "/").startswith(entry[:-1]))

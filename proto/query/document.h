@@ -1,0 +1,37 @@
+/* document: the JSON reader. One pass checks a whole value and finds all wanted fields, without
+ * recursion or allocation. Pure.
+ *
+ * Indexes on disk depend on its verdicts, so they must never change:
+ *
+ *   - A document is one value of RFC 8259, of any type, in UTF-8. A byte order mark before it is
+ *     skipped. Bytes that are not UTF-8, or more than DOCUMENT_DEPTH_MAX open brackets, make the
+ *     whole value "not JSON".
+ *   - An escaped surrogate without its partner, which JavaScript writes for a cut string, reads as
+ *     U+FFFD. \u0000 is a character like any other.
+ *   - Names are compared after unescaping. Of two members with one name only the last exists, so
+ *     {"a":{"b":1},"a":{}} has no a.b.
+ *   - Numbers may have any length, and are read as decimal.h says.
+ *   - A value that is not JSON has no fields. As a whole, `_value`, it is the string of its bytes.
+ */
+#ifndef QUOIT_PROTO_QUERY_DOCUMENT_H
+#define QUOIT_PROTO_QUERY_DOCUMENT_H
+
+#include "proto/query/datum.h"
+#include "proto/query/path.h"
+
+/* One bit of a word tells for each open bracket which kind it is. */
+#define DOCUMENT_DEPTH_MAX 64u
+
+/* For each bit i of `wanted`, sets ret[i] to what the value has at paths[i], whose root is
+ * PATH_VALUE; i < LIMIT_PROGRAM_PATHS. The data borrow from the value. Returns whether the value is
+ * JSON. */
+bool document_find(struct slice value, const struct slice *paths, uint32_t wanted,
+                   struct datum *ret);
+
+/* The same for one path. */
+static inline bool document_get(struct slice value, struct slice path, struct datum *ret)
+{
+    return document_find(value, &path, 1, ret);
+}
+
+#endif

@@ -1,0 +1,56 @@
+/* index_value: a field as the entries of indexes have it (README.md). Pure; stored on disks, so it
+ * must never change.
+ *
+ * Booleans, numbers and strings have entries. Null, arrays and objects have none: the functions
+ * return 0 for them, and else the length of what they wrote.
+ *
+ * LOCAL indexes have encoded values. Their bytes never reverse the order of two data, and none is
+ * the beginning of another. Different data may have the same one, so the filter decides.
+ *
+ * GLOBAL indexes have hashed values: the same for equal data, and of all of a long string.
+ */
+#ifndef QUOIT_PROTO_QUERY_INDEX_VALUE_H
+#define QUOIT_PROTO_QUERY_INDEX_VALUE_H
+
+#include "proto/query/datum.h"
+#include "proto/token.h"
+
+/* Bytes of a string that count. With the longest store key, an entry then fits a key of LMDB. */
+#define INDEX_STRING_BYTES 64u
+#define INDEX_VALUE_BYTES_MAX (INDEX_STRING_BYTES + 2)
+#define INDEX_HASH_BYTES 16u
+#define INDEX_ENTRY_KEY_BYTES 16u
+
+struct index_bound {
+    uint8_t len;
+    uint8_t bytes[INDEX_VALUE_BYTES_MAX];
+};
+
+static inline struct slice index_bound_slice(const struct index_bound *bound)
+{
+    return slice_of(bound->bytes, bound->len);
+}
+
+/* Of a record's value, at a packed path. The paths of keys have no entries. */
+size_t index_value_of(struct slice value, struct slice path, uint8_t ret[INDEX_VALUE_BYTES_MAX]);
+size_t index_value_of_datum(const struct datum *d, uint8_t ret[INDEX_VALUE_BYTES_MAX]);
+/* Exact, and always of 9 bytes. */
+size_t index_value_of_stamp(uint64_t stamp, uint8_t ret[INDEX_VALUE_BYTES_MAX]);
+/* The length of the encoded value with which bytes begin; 0: there is none. */
+size_t index_value_len(struct slice bytes);
+
+/* Bounds of the encoded values of all data of d's class, and of all strings that begin with a
+ * string. d has an entry. */
+void index_class_bounds(const struct datum *d, struct index_bound *ret_low,
+                        struct index_bound *ret_high);
+void index_prefix_bounds(const struct datum *prefix, struct index_bound *ret_low,
+                         struct index_bound *ret_high);
+
+/* The hashed value, which is what a lookup seeks. */
+size_t index_hash_of(struct slice value, struct slice path, uint8_t ret[INDEX_HASH_BYTES]);
+size_t index_hash_of_datum(const struct datum *d, uint8_t ret[INDEX_HASH_BYTES]);
+/* The partition key of the entries of a hashed value. It depends on the cluster's secret. */
+void index_entry_key(struct slice hashed, const struct token_space *space,
+                     uint8_t ret[INDEX_ENTRY_KEY_BYTES]);
+
+#endif

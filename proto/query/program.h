@@ -1,0 +1,124 @@
+/* program: what a query asks of each record: a condition, the items of a row, groups and an order.
+ * Pure.
+ *
+ * The library builds one (program_build.h) and sends its bytes (README.md). Both ends read them
+ * with program_read, which is the only check that a program gets.
+ *
+ * The condition is postfix, without jumps, in the three-valued logic of SQL. A comparison with
+ * null, or with a datum of another class, is unknown; only a record for which the whole is true
+ * matches.
+ */
+#ifndef QUOIT_PROTO_QUERY_PROGRAM_H
+#define QUOIT_PROTO_QUERY_PROGRAM_H
+
+#include "proto/query/document.h"
+#include "proto/state.h"
+
+/* These bound the work for one record. */
+#define PROGRAM_INSTRUCTIONS_MAX 64u
+#define PROGRAM_CONSTANT_BYTES_MAX 4096u
+#define PROGRAM_CONSTANTS_MAX 1024u
+#define PROGRAM_ITEMS_MAX 32u
+#define PROGRAM_ORDERS_MAX 8u
+
+#define PROGRAM_FORMAT 1u
+#define PROGRAM_NO_LIMIT UINT64_MAX
+
+enum program_op {
+    /* Tests of a path, which push a truth. These six have one constant: */
+    PROGRAM_EQ = 1,
+    PROGRAM_NE,
+    PROGRAM_LT,
+    PROGRAM_LE,
+    PROGRAM_GT,
+    PROGRAM_GE,
+    PROGRAM_BETWEEN, /* two: GE the first, and LE the second */
+    PROGRAM_IN,      /* one or more, ascending and distinct: EQ the first, or the second, ... */
+    PROGRAM_PREFIX,  /* one: the path's string begins with it */
+    PROGRAM_IS_NULL, /* none; never unknown */
+    /* Logic, which pops its operands: */
+    PROGRAM_AND,
+    PROGRAM_OR,
+    PROGRAM_NOT,
+};
+
+enum program_item_kind {
+    ITEM_PATH = 1, /* beside aggregates or groups: a path of the groups */
+    ITEM_STORED,   /* no path: the value as stored, as a string; for SELECT * with ORDER BY */
+    /* Aggregates: */
+    ITEM_COUNT_ALL, /* no path */
+    ITEM_COUNT,     /* data that are not null */
+    ITEM_SUM,       /* these two skip all but numbers, and are null if there is none */
+    ITEM_AVG,
+    ITEM_MIN, /* these two skip null, and use the order of datum.h */
+    ITEM_MAX,
+};
+
+struct program_instruction {
+    uint8_t op;   /* enum program_op */
+    uint8_t path; /* of a test: an index into `paths` */
+    uint16_t first_constant, n_constants;
+};
+
+struct program_item {
+    uint8_t kind; /* enum program_item_kind */
+    uint8_t path; /* an index into `paths`; 0 if it has none */
+};
+
+struct program_order {
+    uint8_t item;
+    bool is_descending;
+};
+
+struct program {
+    struct slice bytes;
+    uint8_t n_paths, n_instructions, n_items, n_groups, n_orders;
+    bool is_grouped; /* it has groups or aggregates */
+    /* Bits by the index of a path: those into the value; those of the condition; those of the items
+     * and groups. */
+    uint32_t value_paths, tested_paths, shown_paths;
+    uint64_t limit; /* rows of a finished fold; no concern of a program that does not fold */
+    struct slice paths[LIMIT_PROGRAM_PATHS]; /* distinct; a tally has its counts in this order */
+    struct program_instruction instructions[PROGRAM_INSTRUCTIONS_MAX]; /* none: all match */
+    struct program_item items[PROGRAM_ITEMS_MAX];                      /* none: SELECT * */
+    uint8_t groups[LIMIT_PROGRAM_PATHS];                               /* indexes into `paths` */
+    struct program_order orders[PROGRAM_ORDERS_MAX];
+    uint16_t constants[PROGRAM_CONSTANTS_MAX]; /* offsets into `bytes` */
+};
+
+struct wire_tally;
+
+/* Checks bytes from outside, and borrows them. False: they are no program; *ret is undefined. */
+bool program_read(struct slice bytes, struct program *ret);
+
+/* False: all functions here and in fold.h may be given empty values. */
+bool program_needs_values(const struct program *p);
+
+/* True: matches go into a fold (fold.h). False: each is a row, or is wanted as it is if the program
+ * has no items. */
+static inline bool program_folds(const struct program *p)
+{
+    return p->is_grouped || p->n_orders > 0;
+}
+
+/* Whether the condition is true of a record. With a tally, the record is also counted there: as
+ * read; as not JSON; and for each path as lacking (null or missing in JSON), number or text. A
+ * value is parsed only if the condition has a path into it, or if it matches and the tally is to
+ * count the paths of items. */
+bool program_matches(const struct program *p, const struct key *key, struct slice value,
+                     struct wire_tally *tally);
+
+/* Appends the row (row.h) of a record, for a program without aggregates or groups. 0,
+ * -ERR_NO_MEMORY, or -ERR_VALUE_TOO_LARGE if the row would exceed LIMIT_VALUE_BYTES. */
+int program_project(const struct program *p, const struct key *key, struct slice value,
+                    struct buf *out);
+
+/* Sets ret[i] for each bit i of `wanted`. Returns false if the value was read and is not JSON. */
+bool program_find(const struct program *p, uint32_t wanted, const struct key *key,
+                  struct slice value, struct datum ret[LIMIT_PROGRAM_PATHS]);
+
+/* The i-th constant of a test: null, a boolean, a number or a string. */
+struct datum program_constant(const struct program *p, const struct program_instruction *test,
+                              size_t i);
+
+#endif
