@@ -9,6 +9,7 @@ core_lib = static_library('core', [
   'short_way.c', 'worker.c', 'worker_life.c',
   'feed/changes.c', 'feed/feed.c', 'feed/listen.c', 'request/catch_up.c', 'request/feed_read.c',
   'request/inside.c',
+  'index/index.c',
   'membership/belonging.c', 'membership/form.c', 'membership/form_peers.c',
   'membership/lineage.c', 'membership/skew.c',
   'membership/membership.c', 'membership/membership_clock.c', 'membership/membership_probe.c',

@@ -8,6 +8,7 @@
  */
 #include "proto/number.h"
 #include "server/core/feed/feed.h"
+#include "server/core/index/index.h"
 #include "server/core/replica/replica.h"
 #include "server/core/report/gauge.h"
 #include "server/core/request/coordinator.h"
@@ -187,6 +188,17 @@ static bool drain_feed(struct worker *w, struct effects *out)
     return true;
 }
 
+static bool drain_index(struct worker *w, struct effects *out)
+{
+    while (index_deadline_ms(w) <= w->now_ms) {
+        if (!worker_room(w, out))
+            return false;
+        index_go_on(w, out);
+        drain_self(w, out);
+    }
+    return true;
+}
+
 /* Begins the gets of feeds, and those of hot keys that have waited for the end of the batch
  * (request/share.h). */
 static bool drain_gathered(struct worker *w, struct effects *out)
@@ -279,6 +291,7 @@ static void start_sweep(struct worker *w)
     w->sweep.active = true;
     w->sweep.next = 0;
     feed_stir(w);
+    index_stir(w);
 }
 
 /* A purge round also sends requests to this worker, hence drain_self. */
@@ -321,12 +334,12 @@ static bool drain_strong(struct worker *w, struct effects *out)
 
 static int drain(struct worker *w, struct effects *out)
 {
-    return drain_timers(w, out) && drain_feed(w, out) && drain_gathered(w, out) &&
-                   drain_gate(w, out) && drain_resting(w, out) && drain_sweep(w, out) &&
-                   drain_stamping(w, out) && heal_drain(w, out) && drain_purge(w, out) &&
-                   floors_drain(w, out) && fill_drain(w, out) && antientropy_drain(w, out) &&
-                   tidy_drain(w, out) && drain_sweeper(w, out) && drain_strong(w, out) &&
-                   list_empty(&w->gathered)
+    return drain_timers(w, out) && drain_feed(w, out) && drain_index(w, out) &&
+                   drain_gathered(w, out) && drain_gate(w, out) && drain_resting(w, out) &&
+                   drain_sweep(w, out) && drain_stamping(w, out) && heal_drain(w, out) &&
+                   drain_purge(w, out) && floors_drain(w, out) && fill_drain(w, out) &&
+                   antientropy_drain(w, out) && tidy_drain(w, out) && drain_sweeper(w, out) &&
+                   drain_strong(w, out) && list_empty(&w->gathered)
                ? 0
                : STEP_MORE;
 }
@@ -395,6 +408,8 @@ static void recv_full(struct worker *w, uint32_t node, bool full, bool clock_off
 {
     if (node >= WORKER_NODES_MAX)
         return;
+    if (w->nodes[node].clock_off != clock_off)
+        index_stir(w);
     w->nodes[node].clock_off = clock_off;
     if (w->nodes[node].full == full)
         return;
@@ -442,6 +457,7 @@ static void recv_ring(struct worker *w, const struct event *in)
     tidy_recv_ring(w, held);
     birth_recv_ring(w, held);
     sweeper_recv_ring(w);
+    index_recv_ring(w);
     ring_unref(held);
     start_sweep(w);
 }
@@ -646,6 +662,7 @@ uint64_t worker_deadline_ms(struct worker *w)
     }
     if (w->feed)
         at_ms = min_u64(at_ms, max_u64(feed_deadline_ms(w), w->now_ms));
+    at_ms = min_u64(at_ms, max_u64(index_deadline_ms(w), w->now_ms));
     at_ms = floor_ms < at_ms ? floor_ms : at_ms;
     at_ms = fill_ms < at_ms ? fill_ms : at_ms;
     at_ms = tidy_ms < at_ms ? tidy_ms : at_ms;

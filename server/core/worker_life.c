@@ -1,6 +1,7 @@
 /* worker_life: makes and frees a worker, and tells its state to the edge. worker.c has its step. */
 #include "proto/bytes.h"
 #include "server/core/feed/feed.h"
+#include "server/core/index/index.h"
 #include "server/core/replica/kept.h"
 #include "server/core/replica/replica.h"
 #include "server/core/report/gauge.h"
@@ -106,6 +107,7 @@ void worker_free(struct worker *w)
     settles_deinit(w);
     strong_deinit(w);
     sweeper_deinit(w);
+    index_deinit(w);
     feed_deinit(w);
     journal_deinit(w);
     floors_deinit(w);

@@ -55,7 +55,9 @@ ROOMS = {
     "server/core/feed": ("server/core/request", "server/core/replica", "server/core/upkeep",
                          "server/core/seam", "server/core/value", "storage/merge.h"),
     # worker.c
-    "server/core": ("server/core/txn", "server/core/feed",
+    "server/core/index": ("server/core/request", "server/core/upkeep", "server/core/seam",
+                          "server/core/value", "storage/merge.h"),
+    "server/core": ("server/core/txn", "server/core/feed", "server/core/index",
                     "server/core/strong", "server/core/request", "server/core/replica",
                     "server/core/upkeep", "server/core/report", "server/core/seam",
                     "server/core/value"),

@@ -60,6 +60,7 @@ struct strong;
 struct sweeper;
 struct journal;
 struct feed;
+struct feeders;
 
 /* How fast a node has replied to reads (hedge.c). */
 struct hedge_node {
@@ -185,14 +186,15 @@ struct worker {
     struct settles *settles;
     struct strong *strong;
     struct sweeper *sweeper;
-    struct journal *journal; /* NULL until the first reader of a feed comes */
+    struct feeders *feeders; /* NULL until a ring has a global index */
+    struct journal *journal; /* NULL until its first reader comes */
     size_t journal_bytes;
     struct feed *feed;    /* NULL until the first `changes` comes */
     bool has_news;        /* waiting readers are to look at the journal again */
     bool has_upheaval;    /* and at their spans: a ring, a node or a tenure has changed */
     struct list runnable; /* operations for strong/, which takes each one step further */
     bool has_strong;      /* the ring has a strong bucket */
-    bool has_feed;        /* the ring has a bucket with a feed */
+    bool has_feed;        /* the ring has a bucket with a feed, or one that indexes treat alike */
     bool has_switch;      /* the ring has a paused or retired bucket */
     uint32_t outcome_ms;  /* for which a transaction's outcome is kept */
     struct worker_stats stats;

@@ -186,6 +186,9 @@ void purge_recv_cut(struct worker *w, const struct event *in);
 void purge_recv_reply(struct worker *w, const struct wire_peer *msg);
 /* A node is full, or not any more. */
 void purge_room_changed(struct worker *w);
+/* True if this worker drives the partition: it has the first READY slot, from the primary on, that
+ * is up and whose clock is not off. With is_strong the slot must also count for strong buckets. */
+bool purge_drives(const struct worker *w, uint32_t partition, bool is_strong);
 /* Stops waiting for that node's replies. */
 void purge_node_gone(struct worker *w, uint32_t node);
 static inline uint64_t purge_deadline_ms(const struct worker *w)

@@ -26,33 +26,45 @@ static bool has_clock_off(const struct worker *w, uint32_t node)
     return node < WORKER_NODES_MAX && w->nodes[node].clock_off;
 }
 
-/* True if we drive the partition's rounds, and no slot is being filled or moved. The driver is the
- * first slot that is up and whose clock is not off, from the primary on. While a slot is away, a
- * round can only open, and is made only if its floor has a moment. */
+bool purge_drives(const struct worker *w, uint32_t partition, bool is_strong)
+{
+    struct ring_entry entry;
+
+    if (ring_owner(w->ring, partition, w->n_workers) != w->index)
+        return false;
+    ring_lookup(w->ring, partition, &entry);
+    for (uint32_t i = 0; i < entry.n_slots; i++) {
+        const struct ring_slot *s = &entry.slots[(entry.primary + i) % entry.n_slots];
+
+        if (s->state == SLOT_READY && worker_node_up(w, s->node) && !has_clock_off(w, s->node) &&
+            !(is_strong && worker_node_barred(w, s->node, &entry)))
+            return s->node == w->node;
+    }
+    return false;
+}
+
+/* True if we drive the partition's rounds, and no slot is being filled or moved. While a slot is
+ * away, a round can only open, and is made only if its floor has a moment. */
 static bool may_begin(const struct worker *w, struct purge_round *r)
 {
     const struct ring_entry *entry = &r->entry;
-    const struct ring_slot *driver = NULL;
 
     if (ring_move(w->ring, r->partition))
         return false;
     ring_lookup(w->ring, r->partition, &r->entry);
     r->opens_only = false;
     for (uint32_t i = 0; i < entry->n_slots; i++) {
-        const struct ring_slot *s = &entry->slots[(entry->primary + i) % entry->n_slots];
+        const struct ring_slot *s = &entry->slots[i];
 
         if (s->state == SLOT_NONE)
             continue;
         if (s->state != SLOT_READY)
             return false;
-        if (!worker_node_up(w, s->node))
-            r->opens_only = true;
-        else if (!driver && !has_clock_off(w, s->node))
-            driver = s;
+        r->opens_only |= !worker_node_up(w, s->node);
     }
     if (r->opens_only && !purge_next_floor(w, r->partition).expiry_ms)
         return false;
-    return driver && driver->node == w->node;
+    return purge_drives(w, r->partition, false);
 }
 
 static bool is_under_way(const struct purge *pu, uint32_t partition, bool settles)

@@ -1,0 +1,18 @@
+/* index: what the worker calls to keep global indexes (README.md). Private to server/core. */
+#ifndef QUOIT_CORE_INDEX_H
+#define QUOIT_CORE_INDEX_H
+
+#include "server/core/seam/core.h"
+
+/* The new ring is w->ring, and upkeep has it. */
+void index_recv_ring(struct worker *w);
+/* A node has come or gone, or its clock was judged anew: other partitions may be ours to drive. */
+void index_stir(struct worker *w);
+/* When index_go_on has work; UINT64_MAX: after the next event. A worker that stops begins none. */
+uint64_t index_deadline_ms(const struct worker *w);
+/* Does one unit of work. More may be due. */
+void index_go_on(struct worker *w, struct effects *out);
+/* Call after the operations are freed. */
+void index_deinit(struct worker *w);
+
+#endif
