@@ -264,6 +264,26 @@ struct store_item {
     struct state state;
 };
 
+/* The definition of an index. A record of the bucket has at most one *entry* in it: the encoded
+ * value of its field, or in the index of stamps that of state_stamp, which for an intent is the
+ * highest number. Tombstones, hollow records and intents have no fields. */
+struct store_index {
+    uint32_t bucket;
+    uint32_t id;       /* 0: the bucket's stamps */
+    struct slice path; /* packed (proto/query/path.h); empty for stamps */
+};
+
+#define STORE_INDEXES_MAX (LIMIT_BUCKETS_MAX * (LIMIT_INDEXES_MAX + 1u))
+
+/* An index in the data file, for all of a node's records. */
+struct store_index_info {
+    bool is_built;
+    bool is_paused;    /* the build waits for space */
+    uint32_t permille; /* the share of the ring that is built; 1000 only if is_built */
+    uint64_t n_entries;
+    uint64_t n_bytes; /* an estimate of their space on disk */
+};
+
 /* The entries of one index that have a value from low to high, both included. Values are encoded as
  * in proto/query/index_value.h. */
 struct store_entries {
@@ -358,7 +378,11 @@ struct store_purge {
     X(n_ops, counter, "quoit_store_operations_total", "Operations that the store was given.")      \
     X(n_syncs, counter, "quoit_store_syncs_total", "Syncs of the log.")                            \
     X(n_fetched, counter, "quoit_store_deferred_reads_total",                                      \
-      "Reads that waited for the disk elsewhere.")
+      "Reads that waited for the disk elsewhere.")                                                 \
+    X(n_sifted, counter, "quoit_store_index_pages_total",                                          \
+      "Pages of queries and catch-ups that an index has served alone.")                            \
+    X(n_unsifted, counter, "quoit_store_index_fallbacks_total",                                    \
+      "Pages that asked for an index and scanned: it was not built, or selected too much.")
 #define STORE_FIGURES(X) STORE_PURGE_FIGURES(X) STORE_WORK_FIGURES(X)
 #define STORE_STATS_FIELD(field, ...) uint64_t field;
 
@@ -485,7 +509,10 @@ struct store_ops {
      *
      * -ERR_CORRUPT for a bad record among those admitted: page->cursor then names that record, so
      * that the caller can skip it or have it healed. If cursor_len is 0 instead, the next key is
-     * unknown. */
+     * unknown.
+     *
+     * With `via` the page has every admitted record with an entry in its ranges, up to the cursor,
+     * and may have any other. A reverse scan uses no index. */
     int (*scan)(struct store *s, uint32_t queue, const struct store_scan *what,
                 struct store_page *page);
     void (*read_end)(struct store *s, uint32_t queue);
@@ -583,6 +610,16 @@ struct store_ops {
      * skip it and the store removes it, so that the leaves show a missing record. One thread only.
      * NULL in an engine that reports strays like other damaged records. */
     void (*know_tokens)(struct store *s, const struct token_space *space);
+
+    /* Sets all indexes: at most STORE_INDEXES_MAX, in any order, each once. Those that are new are
+     * built in the background, once the directory is marked for LEVEL_QUERIES; the others are
+     * removed. A restart keeps them. Copies the list, and does not block. One thread only.
+     * 0, or -ERR_NO_MEMORY: nothing has changed. */
+    int (*define)(struct store *s, const struct store_index *list, size_t n);
+    /* All zero for an index that is not defined, or not begun. Any queue gets the same answer. It
+     * is a read, of some microseconds: call read_end. */
+    void (*index_info)(struct store *s, uint32_t queue, uint32_t bucket, uint32_t id,
+                       struct store_index_info *ret);
 
     /* Marks the directory with a format: programs that do not know the format then refuse to open
      * it. Blocks until the mark is durable; any thread, until close. A format at or below the
