@@ -43,7 +43,7 @@ struct bucket {
     size_t n_formers;
     uint64_t switched;
     const struct bucket_index *indexes; /* borrowed */
-    size_t n_indexes;
+    uint32_t n_indexes;
     uint32_t base;
 };
 

@@ -104,19 +104,19 @@ struct wire_scan_request {
     uint32_t partition, n_partitions; /* on the shared ring, unless range.key is set */
     struct slice cursor;
     uint32_t page_bytes;
-    bool is_range; /* a RangeRequest; otherwise the fields below are zero */
-    bool every_replica;
-    bool is_screened; /* not sent: the partition may hold records that the client must not see */
-    enum wire_gives gives;
     uint32_t limit; /* of records in the page; 0: LIMIT_SCAN_PAGE_RECORDS */
+    enum wire_gives gives;
+    bool is_range; /* a RangeRequest; otherwise limit, gives and the fields below are zero */
+    bool every_replica;
+    bool is_screened : 1; /* not sent: the partition may hold records hidden from the user */
+    bool reads_part : 1;  /* not sent: the user may read only a part, so no index serves it */
+    bool is_lookup : 1;   /* set by unpacking: question->entries is not 0 */
     struct range range;
     struct slice after_key, after_sort;   /* instead of a cursor, if after_key is not empty */
     const struct wire_selection *select;  /* of a SelectRequest; else NULL */
     const struct wire_since *since;       /* of a CatchUpRequest; else NULL */
     const struct wire_question *question; /* of a MatchRequest; else NULL */
     struct slice only; /* not sent: prefixes (range.h) of the keys that may be given; empty: all */
-    bool is_lookup;    /* set by unpacking: question->entries is not 0 */
-    bool reads_part;   /* not sent: the user may not read the whole bucket, so no index serves it */
 };
 
 static inline bool wire_scan_is_plain_range(const struct wire_scan_request *scan)
