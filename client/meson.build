@@ -4,6 +4,7 @@ topic_headers = files(
   'quoit_api/activity.h', 'quoit_api/transactions.h', 'quoit_api/watch.h', 'quoit_api/select.h',
   'quoit_api/buckets.h', 'quoit_api/cluster.h', 'quoit_api/codes.h', 'quoit_api/handle.h',
   'quoit_api/leases.h', 'quoit_api/login.h', 'quoit_api/many.h', 'quoit_api/partitions.h',
+  'quoit_api/indexes.h',
   'quoit_api/requests.h', 'quoit_api/scans.h', 'quoit_api/status.h', 'quoit_api/users.h')
 install_headers(topic_headers, subdir: 'quoit_api')
 

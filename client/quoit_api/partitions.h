@@ -187,6 +187,9 @@ struct quoit_edit {
      * n_parts. Or it cuts at these, as in struct quoit_layout. */
     const struct quoit_bytes *at;
     size_t n_at;
+    /* PIN, also without tag and n_replicas: the new tag of the bucket's global indexes, as in
+     * struct quoit_index. NULL: they keep theirs. */
+    const char *index_tag;
 };
 
 /* Like quoit_plan, for changes of all kinds. */
