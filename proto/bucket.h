@@ -27,7 +27,7 @@ struct bucket_pause {
 /* As Index in ring.proto. Its slices are borrowed. */
 struct bucket_index {
     uint32_t id, entries;
-    struct slice name, path, extra;
+    struct slice name, path, on, extra;
 };
 
 struct bucket {

@@ -332,6 +332,20 @@ void pb_read_bucket_request(const Quoit__BucketRequest *pb, struct pb_reader *r,
         pb_fail(r, -ERR_UNSUPPORTED);
 }
 
+/* An index must not be made otherwise than a newer client asked. */
+void pb_read_index_request(const Quoit__IndexRequest *pb, struct pb_reader *r,
+                           struct wire_index_request *ret)
+{
+    pb_read_index_request_fields(pb, r, ret);
+    if (r->error || ret->order == INDEX_LIST)
+        return;
+    pb_fail(r, pb->base.n_unknown_fields ? -ERR_UNSUPPORTED : 0);
+    pb_need(r, ret->bucket != 0, WIRE_MALFORMED "a change of an index needs its bucket's id");
+    pb_need(r, bucket_name_is_valid(ret->name),
+            WIRE_MALFORMED "an index's name has 1 to 64 letters, digits, '-', '_' and '.', and "
+                           "begins with a letter or a digit");
+}
+
 /* ---- the envelope -------------------------------------------------------------------------- */
 
 /* An attempt counts only for a write. */

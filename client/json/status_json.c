@@ -14,7 +14,7 @@ static const char *const problem_words[] = {
     "unreached", "low_space",   "uprooted",     "was_suspect", "expired",   "tls_files",
     "expires",   "plain_text",  "user_expires", "pin_unkept",  "pin_unmet", "opening",
     "no_period", "next_period", "overdue",      "no_cold",     "unsplit",   "skew",
-    "paused"};
+    "paused",    "index_lag",   "index_paused"};
 
 const char *status_verdict_word(enum quoit_verdict verdict)
 {
@@ -65,7 +65,8 @@ static const char *problem_word(uint32_t kind)
 bool status_is_note(const struct quoit_problem *p)
 {
     return (p->kind >= PROBLEM_EXPIRES && p->kind <= PROBLEM_USER_EXPIRES) ||
-           (p->kind >= PROBLEM_NEXT_PERIOD && p->kind <= PROBLEM_SKEW);
+           (p->kind >= PROBLEM_NEXT_PERIOD && p->kind <= PROBLEM_SKEW) ||
+           p->kind == PROBLEM_INDEX_PAUSED;
 }
 
 static uint64_t scaled(uint64_t n, const struct quoit_status *s)

@@ -58,7 +58,7 @@ core_lib = static_library('core', [
   'value/policies.c', 'value/ring_check.c', 'value/voters.c',
   'value/decision.c', 'value/intent.c', 'value/rule.c',
   'value/switches.c', 'request/pause.c', 'rebalancer/rebalancer_switch.c',
-  'membership/trouble_pause.c',
+  'membership/trouble_pause.c', 'value/indexes.c',
   ],
   dependencies: [base_dep, proto_dep, storage_pure_dep], include_directories: root_inc)
 core_dep = declare_dependency(link_with: core_lib,

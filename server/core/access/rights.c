@@ -85,6 +85,29 @@ static struct need of_bucket(const struct wire_bucket_request *req)
     return of_no_right(NEED_ALL_RIGHTS, "an unknown action");
 }
 
+/* A list is cut to what the user may know: edge/control/index_states.h. */
+static struct need of_index(const struct wire_index_request *req)
+{
+    struct need need = {.scope = NEED_BUCKET, .rights = RIGHT_ADMIN, .bucket = req->bucket};
+
+    switch (req->order) {
+    case INDEX_LIST:
+        return of_no_right(NEED_USER, "listing indexes");
+    case INDEX_CREATE:
+        if (req->is_global && bucket_is_own(req->bucket))
+            return of_cluster(RIGHT_ADMIN, "opening the partitions of a global index");
+        need.what = "creating an index";
+        return need;
+    case INDEX_DROP:
+        need.what = "dropping an index";
+        return need;
+    case INDEX_REBUILD:
+        need.what = "rebuilding an index";
+        return need;
+    }
+    return of_no_right(NEED_ALL_RIGHTS, "an unknown action");
+}
+
 /* A plan for keys counts the records between any two bounds, and proposes bounds there. By asking
  * again and again one could spell out every key. */
 static struct need of_plan(const struct wire_plan_request *plan)
@@ -138,6 +161,8 @@ struct need rights_needed(const struct wire_request *req)
                                     : of_cluster(RIGHT_MONITOR, "looking at levels");
     case OP_BUCKET:
         return of_bucket(&req->u.bucket);
+    case OP_INDEX:
+        return of_index(req->u.index);
     case OP_ACCESS:
         return of_cluster(RIGHT_ADMIN, access_order_lists(req->u.access->order)
                                            ? "listing users and roles"

@@ -12,6 +12,7 @@
 
 #include "proto/array.h"
 #include "proto/level.h"
+#include "server/core/value/indexes.h"
 #include "server/core/value/policies.h"
 #include "server/core/value/switches.h"
 
@@ -79,13 +80,15 @@ bool buckets_are_sound(const struct wire_ring *ring)
     for (size_t i = 0; i < ring->n_buckets; i++)
         if (!definition_is_sound(ring, i))
             return false;
-    return switches_are_sound(ring);
+    return switches_are_sound(ring) && indexes_are_sound(ring);
 }
 
 const char *buckets_next_fault(const struct wire_ring *held, const struct wire_ring *next)
 {
     if (buckets_next_id(next) < buckets_next_id(held))
         return "its next bucket id goes backward";
+    if (indexes_next_id(next) < indexes_next_id(held))
+        return "its next index id goes backward";
     for (size_t i = 0; i < held->n_buckets; i++)
         if (buckets_find(next, held->buckets[i]) < 0 &&
             !buckets_has_dropped(next, held->buckets[i]))
@@ -196,7 +199,14 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
     int at = find_ordered(ring, order);
 
     if (order->order >= BUCKET_PAUSE)
-        return switches_judge(ring, order, ret_why);
+        return indexes_base_of(ring, order->bucket.id) || indexes_base_of(ring, order->copy)
+                   ? refuse(INDEXES_HIDDEN, ret_why)
+                   : switches_judge(ring, order, ret_why);
+    if (at >= 0 && wire_ring_bucket(ring, (size_t)at).base)
+        return refuse(creates(order)
+                          ? "the entries of a global index have this name: choose another"
+                          : INDEXES_HIDDEN,
+                      ret_why);
     if (creates(order) && creation_fault(order))
         return refuse(creation_fault(order), ret_why);
     if (at < 0 && creates(order))

@@ -17,6 +17,7 @@
 #include "proto/level.h"
 #include "proto/policy.h"
 #include "server/core/value/buckets.h"
+#include "server/core/value/indexes.h"
 #include "server/core/value/ring_check.h"
 #include "server/core/value/tree.h"
 
@@ -28,6 +29,7 @@ struct ring {
     struct wire_ring wire;
     uint64_t access_changes;
     uint32_t n_shared;
+    bool has_hidden;                  /* a bucket holds a global index */
     struct ring_own *own;             /* [n_rows] */
     struct ring_slot *slots;          /* [n_partitions * n_slots] */
     struct ring_head *heads;          /* [n_partitions] */
@@ -79,6 +81,15 @@ static size_t reserve(struct layout *l, size_t n, size_t size)
     return at;
 }
 
+static size_t count_indexes(const struct wire_ring *w)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; w->definitions && i < w->n_buckets; i++)
+        n += w->definitions[i].n_indexes;
+    return n;
+}
+
 static size_t strings_bytes(const struct wire_ring *w)
 {
     size_t n = 0;
@@ -94,6 +105,12 @@ static size_t strings_bytes(const struct wire_ring *w)
         n += w->definitions[i].name.len + w->definitions[i].extra.len +
              policy_of(&w->definitions[i])->tag.len + policy_of(&w->definitions[i])->cold.len +
              policy_of(&w->definitions[i])->extra.len;
+    for (size_t i = 0; w->definitions && i < w->n_buckets; i++)
+        for (size_t k = 0; k < w->definitions[i].n_indexes; k++) {
+            const struct bucket_index *x = &w->definitions[i].indexes[k];
+
+            n += x->name.len + x->path.len + x->on.len + x->extra.len;
+        }
     for (const struct wire_deed *d = w->deeds; d < w->deeds + w->n_deeds; d++)
         n += d->verb.len + d->bucket.len + d->what.len + d->why.len + d->extra.len;
     /* A row has two store keys, and a bound stands in two of them. */
@@ -175,6 +192,25 @@ static void copy_buckets(struct wire_ring *to, struct bucket *definitions,
     to->definitions = definitions;
 }
 
+static void copy_indexes(struct ring *ring, struct bucket *definitions, struct bucket_index *to,
+                         uint8_t **text)
+{
+    ring->has_hidden = false;
+    for (size_t i = 0; ring->wire.definitions && i < ring->wire.n_buckets; i++) {
+        const struct bucket_index *from = definitions[i].indexes;
+
+        ring->has_hidden |= definitions[i].base != 0;
+        definitions[i].indexes = to;
+        for (size_t k = 0; k < definitions[i].n_indexes; k++, to++) {
+            *to = from[k];
+            to->name = slice_keep(text, to->name);
+            to->path = slice_keep(text, to->path);
+            to->on = slice_keep(text, to->on);
+            to->extra = slice_keep(text, to->extra);
+        }
+    }
+}
+
 static struct slice keep_store_key(uint8_t **text, uint32_t band, uint32_t bucket, uint32_t area,
                                    struct slice order_key)
 {
@@ -240,6 +276,7 @@ static struct ring *ring_copy(const struct wire_ring *w)
     size_t buckets = reserve(&l, w->n_buckets, sizeof(uint32_t));
     size_t definitions = reserve(&l, w->n_buckets, sizeof(struct bucket));
     size_t policies = reserve(&l, w->n_buckets, sizeof(struct wire_policy));
+    size_t indexes = reserve(&l, count_indexes(w), sizeof(struct bucket_index));
     size_t deeds = reserve(&l, w->n_deeds, sizeof(struct wire_deed));
     size_t dropped = reserve(&l, 2 * w->dropped.n, sizeof(uint32_t));
     size_t members = reserve(&l, w->n_members, sizeof(struct wire_member));
@@ -276,6 +313,8 @@ static struct ring *ring_copy(const struct wire_ring *w)
     ring->wire.buckets = memcpy(base + buckets, w->buckets, w->n_buckets * sizeof(uint32_t));
     copy_buckets(&ring->wire, (struct bucket *)(base + definitions),
                  (struct wire_policy *)(base + policies), (uint32_t *)(base + dropped), &strings);
+    copy_indexes(ring, (struct bucket *)(base + definitions),
+                 (struct bucket_index *)(base + indexes), &strings);
     copy_deeds(&ring->wire, (struct wire_deed *)(base + deeds), &strings);
     copy_members((struct wire_member *)(base + members), w, &strings);
     ring->wire.members = (const struct wire_member *)(base + members);
@@ -547,6 +586,11 @@ uint32_t ring_owner(const struct ring *ring, uint32_t partition, uint32_t n_work
 bool ring_has_bucket(const struct ring *ring, uint32_t bucket)
 {
     return buckets_find(&ring->wire, bucket) >= 0;
+}
+
+bool ring_hides(const struct ring *ring, uint32_t bucket)
+{
+    return ring->has_hidden && indexes_base_of(&ring->wire, bucket) != 0;
 }
 
 bool ring_has_dropped(const struct ring *ring, uint32_t bucket)

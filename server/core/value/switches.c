@@ -4,6 +4,7 @@
 #include "proto/level.h"
 #include "proto/number.h"
 #include "server/core/value/buckets.h"
+#include "server/core/value/indexes.h"
 
 static size_t n_defined(const struct wire_ring *ring)
 {
@@ -210,11 +211,12 @@ int switches_change(struct wire_ring *ring, const struct wire_bucket_request *or
         return 0;
     }
     old = &list[buckets_find(ring, order->bucket.id)];
-    if (order->order == BUCKET_SWITCH)
+    if (order->order == BUCKET_SWITCH) {
         exchange(ring, old, &list[buckets_find(ring, order->copy)]);
-    else
-        old->pause =
-            (struct bucket_pause){.epoch = ring->epoch, .copy = order->copy, .since_ms = wall_ms};
+        return indexes_rename(ring, list, arena);
+    }
+    old->pause =
+        (struct bucket_pause){.epoch = ring->epoch, .copy = order->copy, .since_ms = wall_ms};
     return 0;
 }
 

@@ -93,7 +93,8 @@ static void repeated_fields_are_the_known_ones(void **state)
     assert_int_equal(count_repeated(&quoit__layout__descriptor), 3);
     assert_int_equal(count_repeated(&quoit__interval__descriptor), 2);
     assert_int_equal(count_repeated(&quoit__map_result__descriptor), 4);
-    assert_int_equal(count_repeated(&quoit__peer__sizes_reply__descriptor), 1);
+    assert_int_equal(count_repeated(&quoit__peer__sizes_reply__descriptor), 2);
+    assert_int_equal(count_repeated(&quoit__index_result__descriptor), 2);
     assert_int_equal(count_repeated(&quoit__job_result__descriptor), 3);
     assert_int_equal(count_repeated(&quoit__peer__size__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__job__descriptor), 0);
@@ -162,12 +163,13 @@ static void field_numbers_never_change(void **state)
                    {"bucket_scan", 20}, {"bucket", 21}, {"range", 22}, {"stamped_delete", 23},
                    {"update", 24}, {"login", 25}, {"access", 26}, {"join", 27}, {"map", 28},
                    {"select", 30}, {"trace_id", 7}, {"activity", 31}, {"txn", 32}, {"retired", 40},
-                   {"catch_up", 33}, {"changes", 34});
+                   {"catch_up", 33}, {"changes", 34}, {"index", 36});
     ASSERT_NUMBERS(quoit__response__descriptor, {"id", 1}, {"ring_epoch", 2}, {"hlc", 3},
                    {"error", 4}, {"now", 5}, {"hello", 8}, {"ping", 9}, {"get", 10}, {"write", 11},
                    {"scan", 12}, {"ring", 13}, {"status", 14}, {"plan", 15}, {"job", 16},
                    {"upgrade", 17}, {"bucket", 18}, {"update", 19}, {"login", 20}, {"access", 21},
-                   {"join", 22}, {"map", 23}, {"activity", 24}, {"txn", 25}, {"changes", 26});
+                   {"join", 22}, {"map", 23}, {"activity", 24}, {"txn", 25}, {"changes", 26},
+                   {"index", 27});
     ASSERT_NUMBERS(quoit__error__descriptor, {"code", 1}, {"text", 2}, {"retryable", 3},
                    {"limit", 4}, {"actual", 5}, {"item", 6});
     ASSERT_NUMBERS(quoit__key__descriptor, {"bucket", 1}, {"partition_key", 2}, {"sort_key", 3});
@@ -185,7 +187,8 @@ static void field_numbers_never_change(void **state)
                    {"next_incarnation", 16}, {"step_kind", 17}, {"step_partition", 18},
                    {"step_slot", 19}, {"step_member", 20}, {"step_incarnation", 21}, {"jobs", 22},
                    {"level", 23}, {"definitions", 24}, {"next_bucket", 25}, {"dropped", 26},
-                   {"access", 27}, {"rows", 28}, {"bounds", 29}, {"next_area", 30}, {"deeds", 31});
+                   {"access", 27}, {"rows", 28}, {"bounds", 29}, {"next_area", 30}, {"deeds", 31},
+                   {"next_index", 32});
     ASSERT_NUMBERS(quoit__row__descriptor, {"band", 1}, {"area", 2}, {"n_replicas", 3}, {"tag", 4},
                    {"waits_for", 5}, {"born_hlc", 6}, {"open_epoch", 7}, {"cut_epoch", 8},
                    {"obstacle", 9}, {"is_warm", 10});
@@ -197,7 +200,16 @@ static void field_numbers_never_change(void **state)
                    {"weights", 14});
     ASSERT_NUMBERS(quoit__change__descriptor, {"kind", 1}, {"node", 2}, {"by", 3}, {"weight", 4},
                    {"tags", 5}, {"only", 6}, {"keys", 7}, {"tag", 8}, {"replicas", 9},
-                   {"parts", 10}, {"at", 11});
+                   {"parts", 10}, {"at", 11}, {"index_on", 12});
+    ASSERT_NUMBERS(quoit__index_request__descriptor, {"order", 1}, {"bucket", 2}, {"name", 3},
+                   {"path", 4}, {"is_global", 5}, {"on", 6}, {"id", 7}, {"details", 8});
+    ASSERT_NUMBERS(quoit__index_status__descriptor, {"index", 1}, {"bucket", 2}, {"bucket_name", 3},
+                   {"serves", 4}, {"state", 5}, {"permille", 6}, {"lag_ms", 7}, {"n_entries", 8},
+                   {"n_bytes", 9}, {"why", 10});
+    ASSERT_NUMBERS(quoit__index_result__descriptor, {"epoch", 1}, {"indexes", 2}, {"unheard", 3});
+    ASSERT_NUMBERS(quoit__peer__index_share__descriptor, {"id", 1}, {"n_all", 2}, {"n_done", 3},
+                   {"is_paused", 4}, {"lag_ms", 5}, {"n_entries", 6}, {"n_bytes", 7},
+                   {"is_built", 8});
     ASSERT_NUMBERS(quoit__plan_request__descriptor, {"changes", 1}, {"commit_epoch", 2}, {"by", 3});
     ASSERT_NUMBERS(quoit__plan_result__descriptor, {"epoch", 1}, {"shares", 2}, {"refusals", 3},
                    {"n_bytes", 4}, {"lower_bound", 5}, {"n_replicas_before", 6},
