@@ -85,7 +85,7 @@ cli_lib = static_library('quoitcli', [
     'condition.c', 'histogram.c', 'intervals.c',
     'keys/kv_view.c', 'login.c', 'opt.c', 'password.c',
     'progress.c', 'report.c', 'screen.c', 'text/life.c', 'text/lines.c', 'text/magic.c',
-    'admin/activity_view.c', 'text/bounds.c'],
+    'admin/activity_view.c', 'text/bounds.c', 'text/typed.c'],
   dependencies: [json_dep, tls_dep, math_dep], include_directories: root_inc)
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: [json_dep, tls_dep, math_dep],
   include_directories: root_inc)
