@@ -19,7 +19,7 @@
 #include "proto/query/datum.h"
 #include "proto/query/path.h"
 
-/* One bit of a word tells for each open bracket which kind it is. */
+/* Deeper than any document that people design; each open bracket takes some bytes of stack. */
 #define DOCUMENT_DEPTH_MAX 64u
 
 /* For each bit i of `wanted`, sets ret[i] to what the value has at paths[i], whose root is

@@ -25,8 +25,8 @@ struct fold;
 struct fold *fold_new(const struct program *p, uint64_t seed, size_t bytes_max);
 void fold_free(struct fold *f);
 
-/* Adds a record that matches. 0, -ERR_NO_MEMORY, or -ERR_FULL if fold_bytes would pass
- * bytes_max. */
+/* Adds a record that matches. 0, -ERR_FULL if fold_bytes would pass bytes_max, or an error of
+ * program_project. */
 int fold_add(struct fold *f, const struct key *key, struct slice value);
 /* The memory of the groups or rows. The packed fold is never longer. */
 size_t fold_bytes(const struct fold *f);

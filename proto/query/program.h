@@ -20,6 +20,8 @@
 #define PROGRAM_CONSTANTS_MAX 1024u
 #define PROGRAM_ITEMS_MAX 32u
 #define PROGRAM_ORDERS_MAX 8u
+/* A row that is to be sorted: the largest value, with its keys and what it is sorted by. */
+#define PROGRAM_FOLDED_ROW_BYTES_MAX (LIMIT_VALUE_BYTES + (64u << 10))
 
 #define PROGRAM_FORMAT 1u
 #define PROGRAM_NO_LIMIT UINT64_MAX
@@ -53,6 +55,11 @@ enum program_item_kind {
     ITEM_MIN, /* these two skip null, and use the order of datum.h */
     ITEM_MAX,
 };
+
+static inline bool program_item_has_path(enum program_item_kind kind)
+{
+    return kind != ITEM_STORED && kind != ITEM_COUNT_ALL;
+}
 
 struct program_instruction {
     uint8_t op;   /* enum program_op */
@@ -109,7 +116,8 @@ bool program_matches(const struct program *p, const struct key *key, struct slic
                      struct wire_tally *tally);
 
 /* Appends the row (row.h) of a record, for a program without aggregates or groups. 0,
- * -ERR_NO_MEMORY, or -ERR_VALUE_TOO_LARGE if the row would exceed LIMIT_VALUE_BYTES. */
+ * -ERR_NO_MEMORY, or -ERR_VALUE_TOO_LARGE if the row would exceed LIMIT_VALUE_BYTES, or for a
+ * program that folds PROGRAM_FOLDED_ROW_BYTES_MAX. */
 int program_project(const struct program *p, const struct key *key, struct slice value,
                     struct buf *out);
 

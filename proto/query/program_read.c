@@ -1,0 +1,172 @@
+/* program_read: checks the bytes of a program, and notes where its parts are; README.md draws them.
+ *
+ * What passes here is run without a further check: every index is within its list, each test has
+ * the constants that it needs, and the condition leaves exactly one truth.
+ */
+#include "proto/bytes.h"
+#include "proto/query/program.h"
+#include "proto/query/row.h"
+
+_Static_assert(14 + LIMIT_PROGRAM_PATHS * (3 + LIMIT_PATH_BYTES) + 4 * PROGRAM_INSTRUCTIONS_MAX +
+                           PROGRAM_CONSTANT_BYTES_MAX +
+                           2 * (PROGRAM_ITEMS_MAX + PROGRAM_ORDERS_MAX) <=
+                       LIMIT_PROGRAM_BYTES &&
+                   LIMIT_PROGRAM_BYTES <= UINT16_MAX,
+               "a request holds the longest program, and 16 bits an offset into it");
+
+struct reader {
+    struct program *p;
+    struct slice rest;
+    size_t n_constants, constant_bytes;
+};
+
+/* Takes a byte, which must be below `end`. */
+static bool take_below(struct reader *r, unsigned end, uint8_t *ret)
+{
+    if (r->rest.len == 0 || r->rest.data[0] >= end)
+        return false;
+    *ret = r->rest.data[0];
+    r->rest = slice_from(r->rest, 1);
+    return true;
+}
+
+static bool take_number(struct reader *r, unsigned n_bytes, uint64_t *ret)
+{
+    struct slice bytes;
+
+    if (!slice_take(&r->rest, n_bytes, &bytes))
+        return false;
+    *ret = bytes_get_be(bytes.data, n_bytes);
+    return true;
+}
+
+static bool read_paths(struct reader *r)
+{
+    struct program *p = r->p;
+    uint64_t len;
+
+    if (!take_below(r, LIMIT_PROGRAM_PATHS + 1, &p->n_paths))
+        return false;
+    for (unsigned i = 0; i < p->n_paths; i++) {
+        if (!take_number(r, 2, &len) || !slice_take(&r->rest, len, &p->paths[i]) ||
+            !path_is_sound(p->paths[i]))
+            return false;
+        for (unsigned other = 0; other < i; other++)
+            if (slice_equal(p->paths[other], p->paths[i]))
+                return false;
+        if (path_root(p->paths[i]) == PATH_VALUE)
+            p->value_paths |= 1u << i;
+    }
+    return true;
+}
+
+static bool takes_constants(enum program_op op, uint64_t n)
+{
+    return op == PROGRAM_IN ? n > 0 : n == (op == PROGRAM_BETWEEN ? 2u : op != PROGRAM_IS_NULL);
+}
+
+static bool read_test(struct reader *r, struct program_instruction *test)
+{
+    struct datum constant, before = {0};
+    uint64_t n;
+
+    if (!take_below(r, r->p->n_paths, &test->path) || !take_number(r, 2, &n) ||
+        !takes_constants(test->op, n) || n > PROGRAM_CONSTANTS_MAX - r->n_constants)
+        return false;
+    r->p->tested_paths |= 1u << test->path;
+    test->first_constant = (uint16_t)r->n_constants;
+    test->n_constants = (uint16_t)n;
+    for (size_t i = 0; i < n; i++) {
+        size_t left = r->rest.len;
+
+        r->p->constants[r->n_constants++] = (uint16_t)(r->p->bytes.len - left);
+        if (!row_take(&r->rest, &constant) || constant.type > DATUM_STRING ||
+            (test->op == PROGRAM_IN && i > 0 && datum_compare(&before, &constant) >= 0))
+            return false;
+        r->constant_bytes += left - r->rest.len;
+        before = constant;
+    }
+    return r->constant_bytes <= PROGRAM_CONSTANT_BYTES_MAX;
+}
+
+static bool read_condition(struct reader *r)
+{
+    struct program *p = r->p;
+    unsigned depth = 0;
+
+    if (!take_below(r, PROGRAM_INSTRUCTIONS_MAX + 1, &p->n_instructions))
+        return false;
+    for (size_t i = 0; i < p->n_instructions; i++) {
+        struct program_instruction *in = &p->instructions[i];
+        unsigned n_operands;
+
+        *in = (struct program_instruction){0};
+        if (!take_below(r, PROGRAM_NOT + 1, &in->op) || in->op < PROGRAM_EQ)
+            return false;
+        n_operands = in->op < PROGRAM_AND ? 0 : in->op == PROGRAM_NOT ? 1 : 2;
+        if (depth < n_operands || (n_operands == 0 && !read_test(r, in)))
+            return false;
+        depth = depth - n_operands + 1;
+    }
+    return depth <= 1;
+}
+
+/* With the groups, on which it depends what an item may be. */
+static bool read_items(struct reader *r)
+{
+    struct program *p = r->p;
+    uint32_t plain = 0, grouped = 0;
+    bool has_stored = false;
+
+    if (!take_below(r, PROGRAM_ITEMS_MAX + 1, &p->n_items))
+        return false;
+    for (size_t i = 0; i < p->n_items; i++) {
+        struct program_item *item = &p->items[i];
+
+        if (!take_below(r, ITEM_MAX + 1, &item->kind) || item->kind < ITEM_PATH ||
+            !take_below(r, program_item_has_path(item->kind) ? p->n_paths : 1, &item->path))
+            return false;
+        p->shown_paths |= (uint32_t)program_item_has_path(item->kind) << item->path;
+        plain |= (uint32_t)(item->kind == ITEM_PATH) << item->path;
+        has_stored |= item->kind == ITEM_STORED;
+        p->is_grouped |= item->kind >= ITEM_COUNT_ALL;
+    }
+    if (!take_below(r, LIMIT_PROGRAM_PATHS + 1, &p->n_groups))
+        return false;
+    for (size_t i = 0; i < p->n_groups; i++) {
+        if (!take_below(r, p->n_paths, &p->groups[i]))
+            return false;
+        grouped |= 1u << p->groups[i];
+        p->is_grouped = true;
+    }
+    p->shown_paths |= grouped;
+    return !p->is_grouped || (p->n_items > 0 && !has_stored && (plain & ~grouped) == 0);
+}
+
+static bool read_orders(struct reader *r)
+{
+    struct program *p = r->p;
+    uint8_t direction;
+
+    if (!take_below(r, PROGRAM_ORDERS_MAX + 1, &p->n_orders))
+        return false;
+    for (size_t i = 0; i < p->n_orders; i++) {
+        if (!take_below(r, p->n_items, &p->orders[i].item) || !take_below(r, 2, &direction))
+            return false;
+        p->orders[i].is_descending = direction;
+    }
+    return true;
+}
+
+bool program_read(struct slice bytes, struct program *ret)
+{
+    struct reader r = {.p = ret, .rest = bytes};
+    uint64_t format;
+
+    ret->bytes = bytes;
+    ret->is_grouped = false;
+    ret->value_paths = ret->tested_paths = ret->shown_paths = 0;
+    return bytes.len <= LIMIT_PROGRAM_BYTES && take_number(&r, 1, &format) &&
+           format == PROGRAM_FORMAT && read_paths(&r) && read_condition(&r) && read_items(&r) &&
+           read_orders(&r) && take_number(&r, 8, &ret->limit) && r.rest.len == 0;
+}
