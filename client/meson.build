@@ -32,6 +32,7 @@ libquoit_sources = files(
   'library/seen.c', 'library/stretch.c', 'library/watch.c', 'library/watch_token.c',
   'library/watcher.c', 'library/watcher_catch_up.c', 'library/watcher_drop.c',
   'library/watcher_follow.c',
+  'library/indexes.c',
   'library/activity.c', 'library/jobs.c', 'library/ticket.c', 'library/transact.c', 'library/txn.c',
   'library/lease.c', 'library/lease_keep.c', 'library/stop.c', 'library/trace.c')
 # Everything, hidden symbols included: for the command and for unit tests.

@@ -271,6 +271,32 @@ int cli_connect_bucket(struct cli *cli)
     return code == CLI_OK && name ? find_bucket(cli, name) : code;
 }
 
+int cli_admin_bucket(const struct cli *cli, const char *what, const char *name, uint32_t *ret_id)
+{
+    struct quoit_result r;
+    const char *meant;
+
+    if (quoit_bucket_id(cli->q, name, ret_id, &cli_at_once, &r) == 0)
+        return CLI_OK;
+    if (r.code != -QUOIT_ERR_UNKNOWN_BUCKET)
+        return report_request(cli, what, &r);
+    meant = cli_bucket_meant(cli->q, name);
+    report("%s: there is no bucket %s; %s`quoit admin bucket list` shows the buckets.", what, name,
+           meant ? text_format("did you mean %s? ", meant).s : "");
+    return CLI_NOT_FOUND;
+}
+
+int cli_tag(const struct cli *cli, enum opt_id id, const char **ret)
+{
+    const char *name = opt_find(id)->name;
+
+    *ret = cli->opt.of[id];
+    if (*ret && (!**ret || cli->opt.is_repeated[id]))
+        return report_usage(cli, "--%s takes one tag, like --%s eu; --%s any means no pin", name,
+                            name, name);
+    return CLI_OK;
+}
+
 int cli_number(const struct cli *cli, enum opt_id id, uint64_t min, uint64_t max, uint64_t *ret)
 {
     uint64_t value;

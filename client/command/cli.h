@@ -192,6 +192,11 @@ struct quoit_buckets cli_buckets(struct quoit *q);
 const char *cli_bucket_meant(struct quoit *q, const char *name);
 /* Like cli_connect, for verbs that work on keys: also finds the id of --bucket. */
 int cli_connect_bucket(struct cli *cli);
+/* Finds the id of the bucket that an admin verb is about. CLI_OK, or an exit code after a message:
+ * CLI_NOT_FOUND if there is none. */
+int cli_admin_bucket(const struct cli *cli, const char *what, const char *name, uint32_t *ret_id);
+/* Reads an option that takes one tag; *ret is NULL if it is not given. CLI_OK or CLI_USAGE. */
+int cli_tag(const struct cli *cli, enum opt_id id, const char **ret);
 /* Parses a numeric option in [min, max]; leaves *ret as it is if the option is not given. CLI_OK or
  * CLI_USAGE. */
 int cli_number(const struct cli *cli, enum opt_id id, uint64_t min, uint64_t max, uint64_t *ret);

@@ -26,6 +26,7 @@ verbs = {
   'admin_slow': 'admin/cmd_slow.c',
   'admin_clients': 'admin/cmd_clients.c',
   'admin_bucket': 'admin/cmd_bucket.c',
+  'admin_index': 'index/cmd_index.c',
   'admin_partitions': 'admin/cmd_partitions.c',
   'admin_add': 'admin/cmd_change.c',
   'admin_drain': 'admin/cmd_change.c',
@@ -66,7 +67,7 @@ quoit_sources = files(
   'range/stream.c', 'users/order.c', 'verbs.c',
   'watch/event_line.c', 'watch/state_file.c',
   'copy/cmd_copy.c', 'copy/compare.c', 'copy/copy.c', 'copy/follow.c', 'copy/handover.c',
-  'copy/mend.c',
+  'copy/indexes.c', 'copy/mend.c', 'index/build.c', 'index/view.c', 'restore/indexes.c',
   'restore/fill.c', 'restore/needs.c', 'restore/outcome.c', 'restore/people.c',
   'keys/update_parse.c', 'txn/script.c', 'txn/script_file.c', 'txn/txn_verbs.c', 'txn/txn_view.c')
 

@@ -62,6 +62,8 @@
     X(OPT_KEEP, 0, "keep", "TIME", NULL, "drop a period TIME after its end [forever]")             \
     X(OPT_COLD, 0, "cold", "TAG", NULL, "pin old periods to this tag; any: do not")                \
     X(OPT_COLD_AFTER, 0, "cold-after", "TIME", NULL, "a period is old TIME after its end")         \
+    X(OPT_GLOBAL, 0, "global", NULL, NULL, "one partition for each value, with a lag")             \
+    X(OPT_INDEX_ON, 0, "index-on", "TAG", NULL, "where global indexes may lie; or any")            \
     X(OPT_ONLY, 0, "only", NULL, NULL, "hold only what is pinned to its tags")                     \
     X(OPT_PARTITION, 0, "partition", "N", NULL, "the partition with this number")                  \
     X(OPT_SORT, 0, "sort", "SORT", NULL, "the record's sort key; import: its column")              \

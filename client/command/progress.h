@@ -8,6 +8,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define PROGRESS_BAR_COLUMNS 31 /* of a bar and its percentage, and one to spare */
+
 struct cli;
 
 struct progress {

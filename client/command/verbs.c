@@ -34,6 +34,7 @@ const char *verb_hint(const char *word)
         "keys; one made with --by range gives them in order.";
     static const char buckets[] = "`quoit admin bucket` lists, creates and drops buckets, and "
                                   "--bucket NAME chooses one.";
+    static const char indexes[] = "`quoit admin index` lists, creates and drops indexes.";
     static const char counters[] = "`quoit add KEY N` adds to a counter, in a strong bucket; N may "
                                    "be negative.";
     static const char users[] = "`quoit admin user` and `quoit admin role` list and change users "
@@ -62,6 +63,9 @@ const char *verb_hint(const char *word)
         {"buckets", buckets},
         {"select", buckets},
         {"admin buckets", buckets},
+        {"index", indexes},
+        {"indexes", indexes},
+        {"admin indexes", indexes},
         {"user", users},
         {"users", users},
         {"role", users},

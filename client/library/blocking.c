@@ -279,6 +279,35 @@ int quoit_map(struct quoit *q, uint32_t bucket, bool details, struct quoit_map *
         q, quoit_map_async(q, bucket, details, told, options, handle_on_waited, NULL), ret);
 }
 
+int quoit_index_list(struct quoit *q, uint32_t bucket, bool details, struct quoit_indexes *told,
+                     const struct quoit_options *options, struct quoit_result *ret)
+{
+    return handle_wait_for(
+        q, quoit_index_list_async(q, bucket, details, told, options, handle_on_waited, NULL), ret);
+}
+
+int quoit_index_create(struct quoit *q, const struct quoit_index *index, struct quoit_indexes *told,
+                       const struct quoit_options *options, struct quoit_result *ret)
+{
+    return handle_wait_for(
+        q, quoit_index_create_async(q, index, told, options, handle_on_waited, NULL), ret);
+}
+
+int quoit_index_drop(struct quoit *q, const struct quoit_index *index, struct quoit_indexes *told,
+                     const struct quoit_options *options, struct quoit_result *ret)
+{
+    return handle_wait_for(
+        q, quoit_index_drop_async(q, index, told, options, handle_on_waited, NULL), ret);
+}
+
+int quoit_index_rebuild(struct quoit *q, const struct quoit_index *index,
+                        struct quoit_indexes *told, const struct quoit_options *options,
+                        struct quoit_result *ret)
+{
+    return handle_wait_for(
+        q, quoit_index_rebuild_async(q, index, told, options, handle_on_waited, NULL), ret);
+}
+
 int quoit_activity(struct quoit *q, const struct quoit_activity_query *query,
                    struct quoit_activity *told, const struct quoit_options *options,
                    struct quoit_result *ret)

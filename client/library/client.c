@@ -10,6 +10,7 @@
 #include "client/library/activity.h"
 #include "client/library/admin.h"
 #include "client/library/handle.h"
+#include "client/library/indexes.h"
 #include "client/library/jobs.h"
 #include "client/library/partitions.h"
 #include "client/library/sized.h"
@@ -154,6 +155,8 @@ static int fill_success(struct quoit *q, const struct session_done *done, struct
         return told ? admin_fill_buckets(&res->u.bucket, handle_arena_for(q, res), told) : 0;
     case RESULT_MAP:
         return told ? partitions_fill_map(res->u.map, handle_arena_for(q, res), told) : 0;
+    case RESULT_INDEX:
+        return told ? indexes_fill(&res->u.index, handle_arena_for(q, res), told) : 0;
     case RESULT_ACTIVITY:
         return told ? activity_fill(res->u.activity, handle_arena_for(q, res), told) : 0;
     case RESULT_LOGIN:
@@ -404,8 +407,7 @@ int quoit_status_async(struct quoit *q, bool partitions, const struct quoit_opti
     return handle_submit(q, &req, options, callback, ctx);
 }
 
-/* `told`: the program's result struct, or NULL. `flags`: enum session_flag. */
-static int submit_admin(struct quoit *q, const struct wire_request *asked, void *told,
+int handle_submit_admin(struct quoit *q, const struct wire_request *asked, void *told,
                         uint32_t flags, const struct quoit_options *options,
                         quoit_callback callback, void *ctx)
 {
@@ -431,7 +433,7 @@ static int submit_plan(struct quoit *q, const struct wire_change *changes, size_
                                             .n_changes = n_changes,
                                             .commit_epoch = commit_epoch,
                                             .by = admin_who(who)};
-    return submit_admin(q, &req, NULL, 0, options, callback, ctx);
+    return handle_submit_admin(q, &req, NULL, 0, options, callback, ctx);
 }
 
 int quoit_plan_async(struct quoit *q, const struct quoit_change *changes, size_t n_changes,
@@ -471,7 +473,7 @@ int quoit_job_async(struct quoit *q, enum quoit_job_order order, uint32_t number
         .op = OP_JOB,
         .u.job = {.order = (enum wire_job_order)order, .number = number, .value = value}};
 
-    return submit_admin(q, &req, NULL, 0, options, callback, ctx);
+    return handle_submit_admin(q, &req, NULL, 0, options, callback, ctx);
 }
 
 int quoit_upgrade_async(struct quoit *q, uint32_t level, struct quoit_upgrade *told,
@@ -481,7 +483,7 @@ int quoit_upgrade_async(struct quoit *q, uint32_t level, struct quoit_upgrade *t
 
     if (told && !sized_valid(told))
         return wrong(q, WIRE_MALFORMED "the size of struct quoit_upgrade was not set");
-    return submit_admin(q, &req, told, 0, options, callback, ctx);
+    return handle_submit_admin(q, &req, told, 0, options, callback, ctx);
 }
 
 /* `asked` lacks only the bucket. */
@@ -500,7 +502,7 @@ static int submit_bucket(struct quoit *q, struct wire_bucket_request asked,
                                               .ttl_ms = bucket->ttl_ms,
                                               .policy = asked.bucket.policy,
                                               .feed_ms = asked.bucket.feed_ms};
-    return submit_admin(q, &req, told, 0, options, callback, ctx);
+    return handle_submit_admin(q, &req, told, 0, options, callback, ctx);
 }
 
 int quoit_buckets_async(struct quoit *q, enum quoit_bucket_order order,
@@ -574,7 +576,7 @@ int quoit_map_async(struct quoit *q, uint32_t bucket, bool details, struct quoit
 
     if (told && !sized_valid(told))
         return wrong(q, WIRE_MALFORMED "the size of struct quoit_map was not set");
-    return submit_admin(q, &req, told, 0, options, callback, ctx);
+    return handle_submit_admin(q, &req, told, 0, options, callback, ctx);
 }
 
 int quoit_activity_async(struct quoit *q, const struct quoit_activity_query *query,
@@ -594,7 +596,7 @@ int quoit_activity_async(struct quoit *q, const struct quoit_activity_query *que
                                                     .limit = ours.limit,
                                                     .bucket = bucket_plain_id(ours.bucket),
                                                     .hour = ours.is_hour};
-    return submit_admin(q, &req, told, 0, options, callback, ctx);
+    return handle_submit_admin(q, &req, told, 0, options, callback, ctx);
 }
 
 int quoit_whoami_async(struct quoit *q, struct quoit_whoami *told,
@@ -619,10 +621,10 @@ static int submit_access(struct quoit *q, const struct users_order *order,
     int r;
 
     if (!is_own)
-        return submit_admin(q, &req, told, flags, options, callback, ctx);
+        return handle_submit_admin(q, &req, told, flags, options, callback, ctx);
     if (!login_begin_change(login, order->password))
         return wrong(q, "another change of the handle's own password is under way: wait for it");
-    r = submit_admin(q, &req, told, flags | SESSION_OWN_PASSWORD, options, callback, ctx);
+    r = handle_submit_admin(q, &req, told, flags | SESSION_OWN_PASSWORD, options, callback, ctx);
     if (r < 0)
         login_end_change(login, LOGIN_NOT_CHANGED);
     return r;

@@ -27,7 +27,7 @@ struct handle_stop {
     bool has_said;   /* it has stopped the present call, or the last one */
 };
 
-/* Why the library itself has refused a transaction. */
+/* Why the library itself has refused a transaction, or the path of an index. */
 struct handle_refusal {
     char text[SESSION_TEXT_BYTES];
     uint64_t limit, actual;
@@ -47,7 +47,7 @@ struct quoit {
     pthread_t borrower;
     struct handle_stop stop;
     struct wire_id trace_id; /* of the next requests; zero: none */
-    const char *wrong;       /* why the library itself refused the last request; static */
+    const char *wrong;       /* why the library itself refused the last request */
     size_t actual;           /* bytes of that request's key or value, if it was too large */
     struct handle_refusal refusal;
     struct quoit_record *records; /* of the page handed to a callback */
@@ -83,6 +83,11 @@ bool handle_is_away(const struct quoit *q);
 /* Completes the request from the options, which may be NULL, and queues it. */
 int handle_submit(struct quoit *q, struct session_request *req, const struct quoit_options *o,
                   quoit_callback callback, void *ctx);
+/* The same for a request without a key, which is first read as a node would read it. `told`: the
+ * program's result struct, or NULL. `flags`: enum session_flag. */
+int handle_submit_admin(struct quoit *q, const struct wire_request *asked, void *told,
+                        uint32_t flags, const struct quoit_options *options,
+                        quoit_callback callback, void *ctx);
 /* Empties the arena of this kind of result, which ends the life of the last such result. */
 struct arena *handle_arena_for(struct quoit *q, const struct wire_response *res);
 /* The edge's client_uv_done: runs the request's callback. `ctx` is the handle. */

@@ -151,6 +151,7 @@ static int read_edit(const struct quoit_edit *e, struct arena *arena, struct wir
                                          .end = slice_of_bytes(e->end),
                                          .partition = e->partition},
                                 .tag = slice_of_text(e->tag),
+                                .index_on = slice_of_text(e->index_tag),
                                 .replicas = e->n_replicas,
                                 .parts = e->n_parts,
                                 .at = read_bounds(e->at, e->n_at, arena),

@@ -400,6 +400,8 @@ static int answer_ok(struct session *s, uint64_t now_ms, struct session_slot *r,
                   s->route ? route_ring(s->route) : NULL);
     if (r->wire.op == OP_BUCKET)
         note_buckets(s, &res->u.bucket);
+    if (r->wire.op == OP_INDEX && res->u.index.epoch > s->epoch_seen)
+        s->epoch_seen = res->u.index.epoch;
     if (r->wire.op == OP_ACCESS)
         note_access(s, now_ms, r, &res->u.access);
     if (r->is_strong)

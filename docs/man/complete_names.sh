@@ -1,6 +1,6 @@
 #!/bin/sh
-# Prints the names of nodes, buckets, users or roles, or the job numbers, that may follow the words
-# of a command line, one a line.
+# Prints the names of nodes, buckets, indexes, users or roles, or the job numbers, that may follow
+# the words of a command line, one a line.
 #
 #     complete_names.sh QUOIT WORD...        the words before the cursor
 #
@@ -43,6 +43,8 @@ while [ $# -gt 0 ]; do
                 admin:partitions:split | admin:partitions:merge) verb=bucket-named ;;
                 admin:partitions:open | admin:partitions:drop) verb=bucket-named ;;
                 admin:partitions:*) exit 0 ;;
+                admin:index:show | admin:index:rebuild | admin:index:drop) verb=index-named ;;
+                admin:index:* | admin:index-named:*) exit 0 ;;
                 admin:user:grant | admin:user:revoke) verb=user-roles ;;
                 admin:user:drop | admin:user:password | admin:user:limit) verb=user-named ;;
                 admin:role:grant | admin:role:revoke) verb=role-rights ;;
@@ -87,6 +89,8 @@ case $group:$verb:$((n_args % 2)) in
         ;;
     admin:bucket:*) printf '%s\n' create list show set copy resume drop ;;
     admin:bucket-named:*) ask bucket buckets bucket ;;
+    admin:index:*) printf '%s\n' list create show rebuild drop ;;
+    admin:index-named:*) ask index indexes index ;;
     admin:user:*) printf '%s\n' list add drop password grant revoke limit ;;
     admin:role:*) printf '%s\n' list add drop grant revoke ;;
     admin:user-named:* | admin:user-roles:*) ask user users user ;;

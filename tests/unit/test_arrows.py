@@ -115,18 +115,20 @@ ROOMS = {
     "client/command/text": ("client", "proto/tls/base64.h"),
     # The frame. It knows the verbs, which lie in the rooms below, by name only.
     "client/command": ("client", "client/json", "client/command/text"),
-    "client/command/admin": COMMAND,
+    "client/command/admin": COMMAND + ("client/command/index/view.h",),
     "client/command/backup": COMMAND + (
         "client/command/import", "client/command/users/rights.h", "proto/tls/secret_file.h"),
     "client/command/bench": COMMAND,
     "client/command/cert": COMMAND + ("proto/tls",),
-    "client/command/copy": COMMAND + ("client/command/import/sender.h",),
+    "client/command/copy": COMMAND + ("client/command/import/sender.h", "client/command/index"),
     "client/command/import": COMMAND,
+    "client/command/index": COMMAND,
     "client/command/keys": COMMAND,
     "client/command/lock": COMMAND,
     "client/command/many": COMMAND + ("client/command/import", "client/command/keys/kv_view.h"),
     "client/command/range": COMMAND,
     "client/command/restore": COMMAND + (
+        "client/command/index/view.h",
         "client/command/backup", "client/command/cert/cluster.h", "client/command/import/sender.h",
         "proto/tls/secret_file.h"),
     "client/command/shell": COMMAND,

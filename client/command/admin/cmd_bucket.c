@@ -6,6 +6,7 @@
  */
 #include "client/command/admin/layout.h"
 #include "client/command/ask.h"
+#include "client/command/index/view.h"
 #include "client/command/login.h"
 #include "client/command/text/life.h"
 #include "client/command/text/text.h"
@@ -19,7 +20,7 @@
 
 #define OPTS_OF_COPY                                                                               \
     OPT_KIND, OPT_TTL, OPT_FEED, OPTS_OF_LAYOUT, OPT_SWITCH, OPT_OVERWRITE, OPT_BACK, OPT_YES,     \
-        OPT_DRY_RUN
+        OPT_DRY_RUN, OPT_INDEX_ON
 
 struct task {
     struct cli *cli;
@@ -35,6 +36,7 @@ struct task {
     const struct quoit_status *status;
     struct quoit_map map;
     struct quoit_activity activity; /* the bytes on disk; empty without them */
+    struct quoit_indexes indexes;
 };
 
 /* ---- requests ---------------------------------------------------------------------------- */
@@ -130,6 +132,12 @@ static void count(struct task *t, const struct quoit_bucket *buckets, size_t n)
         quoit_map(t->cli->q, n == 1 ? buckets->id : 0, true, &t->map, &cli_at_once, &r);
     if (n_own < n && quoit_status(t->cli->q, true, &cli_at_once, &r) == 0)
         t->status = r.status;
+}
+
+/* Of one bucket, or with 0 of all. A node that is too old to be asked has none. */
+static void fetch_indexes(struct task *t, uint32_t bucket, bool details)
+{
+    quoit_index_list(t->cli->q, bucket, details, &t->indexes, &cli_at_once, NULL);
 }
 
 static struct quoit_hot_bucket weight_of(const struct task *t, uint32_t bucket)
@@ -229,15 +237,19 @@ static json_t *listed_json(const struct task *t, const struct bucket_view *v)
     struct quoit_hot_bucket w = weight_of(t, v->bucket.id);
     json_t *mark = w.is_counted ? json_boolean(w.may_have_expired) : json_null();
 
-    return fields_add(
-        fields_add(bucket_view_json(v), field_known("disk_bytes", w.is_counted, w.disk_bytes)),
-        field_json("may_have_expired", mark));
+    return FIELDS({
+        field_json(NULL, bucket_view_json(v)),
+        field_known("disk_bytes", w.is_counted, w.disk_bytes),
+        field_json("may_have_expired", mark),
+        field_json("indexes", index_names_json(&t->indexes, v->bucket.id)),
+    });
 }
 
-static int list_json(const struct task *t)
+static int list_json(struct task *t)
 {
     json_t *list = json_array();
 
+    fetch_indexes(t, 0, false);
     for (size_t i = 0; i < t->told.n_buckets; i++) {
         struct bucket_view v = view(t, &t->told.buckets[i], t->told.policies[i], t->told.states[i]);
 
@@ -269,6 +281,7 @@ static int show(struct task *t)
     if (code != CLI_OK)
         return code;
     count(t, &bucket, 1);
+    fetch_indexes(t, bucket.id, !cli_is_json(t->cli));
     v = view(t, &bucket, t->policy, t->state);
     if (cli_is_json(t->cli))
         return cli_json_print(t->cli, listed_json(t, &v));
@@ -276,6 +289,10 @@ static int show(struct task *t)
     if (t->policy) {
         putchar('\n');
         policy_print(t->policy);
+    }
+    if (t->indexes.n_indexes > 0) {
+        putchar('\n');
+        index_print_table(&t->indexes);
     }
     return CLI_OK;
 }
@@ -453,8 +470,12 @@ static int drop(struct task *t)
         return code;
     count(t, &bucket, 1);
     v = view(t, &bucket, t->policy, t->state);
-    if (talks)
+    if (talks) {
         print_loss(&v);
+        fetch_indexes(t, bucket.id, false);
+    }
+    if (t->indexes.n_indexes > 0)
+        screen_words("", 0, "It also drops %s.", index_names(&t->indexes).s);
     if (t->cli->opt.of[OPT_DRY_RUN])
         return json ? drop_json(t, &v, false) : CLI_OK;
     code = ask(t->cli, text_format("Drop bucket %s?", t->name).s);
@@ -556,6 +577,7 @@ static int cmd_admin_bucket(struct cli *cli)
                      .name = cli->opt.n_args > 2 ? cli->opt.args[2] : NULL,
                      .told.size = sizeof(t.told),
                      .map.size = sizeof(t.map),
+                     .indexes.size = sizeof(t.indexes),
                      .activity.size = sizeof(t.activity)};
     int code;
 
@@ -600,7 +622,8 @@ const struct verb verb_admin_bucket = {
              "given. With --switch, writes then wait for up to 3 s, and the two exchange their\n"
              "names and rights: the bucket has another kind, scheme or number of replicas.\n"
              "It needs all members up. To run it again after a failure, add --overwrite. Its\n"
-             "--timeout is that of one request, and 30s unless given.\n"
+             "--timeout is that of one request, and 30s unless given. NEW gets the indexes\n"
+             "too, and a switch waits until they are ready.\n"
              "With --feed, `quoit watch` and `quoit backup` can follow the bucket's changes,\n"
              "and go on after a break of up to that time. Deletes stay on disk up to twice as\n"
              "long. --feed off ends all tokens. `resume` ends the pause of a `copy --switch`\n"
@@ -633,11 +656,12 @@ const struct verb verb_admin_bucket = {
                 "  quoit admin bucket drop cache --yes\n",
     .outputs = "table|json|jsonl",
     .options = OPTIONS(OPTS_OF_COPY), /* which has those of all others */
-    .wordings = WORDINGS({OPT_OVERWRITE, NULL, "copy: replace all that NEW holds"}),
+    .wordings = WORDINGS({OPT_OVERWRITE, NULL, "copy: replace all that NEW holds"},
+                         {OPT_INDEX_ON, "TAG", "copy: where its global indexes may lie"}),
     .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),
     .exits = "0 done, 1 not confirmed, 3 no such bucket, 5 no node reachable,\n"
              "      6 outcome unknown (run it again), 8 no quorum, 9 refused",
-    .see_also = "quoit put, quoit ttl, quoit admin partitions",
+    .see_also = "quoit put, quoit ttl, quoit admin partitions, quoit admin index",
     .max_args = 3,
     .run = cmd_admin_bucket,
 };

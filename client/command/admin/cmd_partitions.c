@@ -23,7 +23,7 @@ static const struct action {
     {"split", QUOIT_CHANGE_SPLIT, OPTIONS(OPTS_OF_KEYS, OPT_AT, OPT_PARTS, OPTS_OF_PLAN)},
     {"merge", QUOIT_CHANGE_MERGE, OPTIONS(OPTS_OF_KEYS, OPTS_OF_PLAN, OPT_DETACH)},
     {"pin", QUOIT_CHANGE_PIN,
-     OPTIONS(OPTS_OF_KEYS, OPT_ON, OPT_REPLICAS, OPTS_OF_PLAN, OPT_DETACH)},
+     OPTIONS(OPTS_OF_KEYS, OPT_ON, OPT_REPLICAS, OPT_INDEX_ON, OPTS_OF_PLAN, OPT_DETACH)},
     {"open", QUOIT_CHANGE_OPEN,
      OPTIONS(OPTS_OF_KEYS, OPT_ON, OPT_REPLICAS, OPT_PARTS, OPTS_OF_PLAN)},
     {"drop", QUOIT_CHANGE_DROP, OPTIONS(OPTS_OF_KEYS, OPTS_OF_PLAN)},
@@ -43,19 +43,11 @@ struct task {
 /* Connects, and sets the edit's bucket if one is named. */
 static int find_bucket(struct task *t)
 {
-    struct quoit_result r;
-    const char *meant;
     int code = cli_connect(t->cli);
 
-    if (code != CLI_OK || !t->name ||
-        quoit_bucket_id(t->cli->q, t->name, &t->edit.bucket, &cli_at_once, &r) == 0)
+    if (code != CLI_OK || !t->name)
         return code;
-    if (r.code != -QUOIT_ERR_UNKNOWN_BUCKET)
-        return report_request(t->cli, t->what.s, &r);
-    meant = cli_bucket_meant(t->cli->q, t->name);
-    report("%s: there is no bucket %s; %s`quoit admin bucket list` shows the buckets.", t->what.s,
-           t->name, meant ? text_format("did you mean %s? ", meant).s : "");
-    return CLI_NOT_FOUND;
+    return cli_admin_bucket(t->cli, t->what.s, t->name, &t->edit.bucket);
 }
 
 /* ---- show -------------------------------------------------------------------------------- */
@@ -195,15 +187,19 @@ static int read_placing(struct task *t)
     struct quoit_policy l;
     uint32_t given;
 
-    if (policy_read(t->cli, &l, &given) != CLI_OK)
+    if (policy_read(t->cli, &l, &given) != CLI_OK ||
+        cli_tag(t->cli, OPT_INDEX_ON, &t->edit.index_tag) != CLI_OK)
         return CLI_USAGE;
-    if (t->edit.kind == QUOIT_CHANGE_PIN && !given)
+    if (t->edit.kind == QUOIT_CHANGE_PIN && !given && !t->edit.index_tag)
         return report_usage(t->cli, "%s needs --on TAG, --on any or --replicas N", t->what.s);
     t->edit.tag = l.tag;
     t->edit.n_replicas = l.n_replicas;
     t->edit.n_parts = l.n_parts;
     if (l.tag)
         text_append(&t->asked, " --on %s", text_shown(slice_str(l.tag), KEY_SHOWN_BYTES).s);
+    if (t->edit.index_tag)
+        text_append(&t->asked, " --index-on %s",
+                    text_shown(slice_str(t->edit.index_tag), KEY_SHOWN_BYTES).s);
     if (l.n_replicas)
         text_append(&t->asked, " --replicas %u", l.n_replicas);
     if (l.n_parts)
@@ -304,7 +300,9 @@ const struct verb verb_admin_partitions = {
              "KEYS is a prefix in a range bucket, a first part in a list bucket, and a period\n"
              "in a time bucket, where 2026-11 means all days of that month. In its place give\n"
              "--start and the excluded --end, or --partition, or --all. Without any of these,\n"
-             "`split`, `pin` and `open` mean all keys.",
+             "`split`, `pin` and `open` mean all keys.\n"
+             "The entries of a global index hold keys of all partitions. So a `pin` after\n"
+             "which their tags differ needs --index-on, which may also stand alone.",
     .examples = "  quoit admin partitions users\n"
                 "  quoit admin partitions split orders --at g,n\n"
                 "  quoit admin partitions split users acme --parts 8\n"
@@ -314,8 +312,8 @@ const struct verb verb_admin_partitions = {
                 "  quoit admin partitions drop users us --dry-run\n"
                 "  quoit admin partitions open events --start 2026-11-01 --end 2026-12-01\n",
     .outputs = "table|json|jsonl",
-    .options =
-        OPTIONS(OPTS_OF_KEYS, OPT_AT, OPT_ON, OPT_REPLICAS, OPT_PARTS, OPTS_OF_PLAN, OPT_DETACH),
+    .options = OPTIONS(OPTS_OF_KEYS, OPT_AT, OPT_ON, OPT_REPLICAS, OPT_INDEX_ON, OPT_PARTS,
+                       OPTS_OF_PLAN, OPT_DETACH),
     .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),
     .exits = CHANGE_EXITS ", 3 no such bucket",
     .see_also = "quoit admin bucket, quoit admin tag, quoit admin job",

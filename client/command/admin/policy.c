@@ -17,17 +17,6 @@ static int read_count(const struct cli *cli, enum opt_id id, uint32_t max, uint3
     return code;
 }
 
-static int read_tag(const struct cli *cli, enum opt_id id, const char **ret)
-{
-    const char *name = opt_find(id)->name;
-
-    *ret = cli->opt.of[id];
-    if (*ret && (!**ret || cli->opt.is_repeated[id]))
-        return report_usage(cli, "--%s takes one tag, like --%s eu; --%s any means no pin", name,
-                            name, name);
-    return CLI_OK;
-}
-
 static int read_size(const struct cli *cli, uint64_t *ret)
 {
     const char *text = cli->opt.of[OPT_SPLIT_SIZE];
@@ -92,7 +81,7 @@ int policy_read(const struct cli *cli, struct quoit_policy *ret, uint32_t *ret_f
         read_count(cli, OPT_AHEAD, POLICY_AHEAD_MAX, &ret->n_ahead) != CLI_OK ||
         read_age(cli, OPT_KEEP, &ret->keep_ms) != CLI_OK ||
         read_age(cli, OPT_COLD_AFTER, &ret->cold_after_ms) != CLI_OK ||
-        read_tag(cli, OPT_ON, &ret->tag) != CLI_OK || read_tag(cli, OPT_COLD, &ret->cold) != CLI_OK)
+        cli_tag(cli, OPT_ON, &ret->tag) != CLI_OK || cli_tag(cli, OPT_COLD, &ret->cold) != CLI_OK)
         return CLI_USAGE;
     ret->is_manual = is_off;
     if (cli->opt.of[OPT_EVERY])

@@ -5,6 +5,7 @@
 #include "client/command/login.h"
 #include "client/command/text/life.h"
 #include "client/json/status_json.h"
+#include "proto/chars.h"
 #include "proto/level.h"
 #include "proto/order.h"
 #include "proto/order_words.h"
@@ -52,6 +53,23 @@ static json_t *intervals_json(const struct quoit_map *map, uint32_t n_shared)
     return list;
 }
 
+static json_t *indexes_json(const struct quoit_indexes *told)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; list && i < told->n_indexes; i++) {
+        const struct quoit_index *index = told->indexes[i];
+
+        json_array_append_new(list, FIELDS({
+                                        field_text("name", index->name),
+                                        field_bytes("path", slice_str(index->path)),
+                                        field_bool("global", index->is_global),
+                                        FIELD_IF(*index->tag, field_text("tag", index->tag)),
+                                    }));
+    }
+    return list;
+}
+
 int definition_fetch(struct quoit *q, const struct quoit_buckets *told, size_t index, json_t **ret,
                      struct quoit_result *ret_result)
 {
@@ -59,10 +77,14 @@ int definition_fetch(struct quoit *q, const struct quoit_buckets *told, size_t i
     const struct quoit_policy *policy = told->policies[index];
     struct bucket_view view = {.bucket = *bucket};
     struct quoit_map map = {.size = sizeof(map)};
+    struct quoit_indexes indexes = {.size = sizeof(indexes)};
     uint32_t n_shared = policy ? shared_replicas(q) : 0;
     json_t *json;
 
     if (policy && quoit_map(q, bucket->id, true, &map, NULL, ret_result) < 0)
+        return ret_result->code;
+    if (quoit_index_list(q, bucket->id, false, &indexes, NULL, ret_result) < 0 &&
+        ret_result->code != -QUOIT_ERR_UNSUPPORTED)
         return ret_result->code;
     json = FIELDS({
         field_text("name", bucket->name),
@@ -72,8 +94,10 @@ int definition_fetch(struct quoit *q, const struct quoit_buckets *told, size_t i
         field_int("feed_ms", told->states[index]->feed_ms),
         FIELD_IF(policy, field_json("policy", bucket_policy_json(policy))),
         FIELD_IF(policy, field_json("intervals", intervals_json(&map, n_shared))),
+        FIELD_IF(indexes.n_indexes > 0, field_json("indexes", indexes_json(&indexes))),
     });
-    if (json && json_array_size(json_object_get(json, "intervals")) == map.n_intervals) {
+    if (json && json_array_size(json_object_get(json, "intervals")) == map.n_intervals &&
+        json_array_size(json_object_get(json, "indexes")) == indexes.n_indexes) {
         *ret = json;
         return 0;
     }
@@ -130,6 +154,29 @@ static bool read_intervals(const json_t *list, struct definition *d)
     return d->n_intervals == n && (n > 0) == (d->scheme != QUOIT_SCHEME_SHARED);
 }
 
+static bool read_indexes(const json_t *list, struct definition *d)
+{
+    size_t n = json_array_size(list);
+
+    for (; d->n_indexes < n && d->n_indexes < QUOIT_INDEXES_MAX; d->n_indexes++) {
+        const json_t *json = json_array_get(list, d->n_indexes);
+        struct slice path;
+        char *text = member_bytes(json, "path", &d->arena, &path)
+                         ? arena_alloc(&d->arena, path.len + 1)
+                         : NULL;
+
+        if (!text)
+            return false;
+        d->indexes[d->n_indexes] =
+            (struct quoit_index){.size = sizeof(struct quoit_index),
+                                 .name = member_text(json, "name"),
+                                 .path = chars_copy(text, path.len + 1, path),
+                                 .is_global = json_is_true(json_object_get(json, "global")),
+                                 .tag = member_text(json, "tag")};
+    }
+    return d->n_indexes == n;
+}
+
 static const char *kind_word(const struct definition *d)
 {
     return bucket_view_kind(&(struct bucket_view){.bucket.kind = d->kind});
@@ -155,7 +202,8 @@ bool definition_read(json_t *json, struct definition *d)
     while (d->scheme < QUOIT_SCHEME_HASH && strcmp(scheme, scheme_word(d)) != 0)
         d->scheme++;
     return !strcmp(kind, kind_word(d)) && !strcmp(scheme, scheme_word(d)) &&
-           read_intervals(json_object_get(json, "intervals"), d);
+           read_intervals(json_object_get(json, "intervals"), d) &&
+           read_indexes(json_object_get(json, "indexes"), d);
 }
 
 void definition_deinit(struct definition *d)
@@ -217,7 +265,7 @@ bool definition_open_hashes(struct definition *d)
 
 uint32_t definition_level(const struct definition *d)
 {
-    if (d->scheme || d->feed_ms)
+    if (d->scheme || d->feed_ms || d->n_indexes > 0)
         return LEVEL_PARTITIONS;
     return d->kind == QUOIT_BUCKET_STRONG ? LEVEL_STRONG : LEVEL_BUCKETS;
 }

@@ -2,7 +2,8 @@
  *
  *     {"name": "sales", "kind": "lww", "scheme": "range", "ttl_ms": 0, "feed_ms": 172800000,
  *      "policy": {"steward": true, "split_bytes": 536870912, ...},
- *      "intervals": [{"low": "", "tag": "eu", "replicas": 5}, {"low": "n", "closed": true}]}
+ *      "intervals": [{"low": "", "tag": "eu", "replicas": 5}, {"low": "n", "closed": true}],
+ *      "indexes": [{"name": "by_mail", "path": ".email", "global": true, "tag": "eu"}]}
  *
  * A bucket on the shared ring has neither policy nor intervals. A definition names no node and no
  * id. Bounds by hash hold in any cluster: another secret only sends other keys between them. An
@@ -14,7 +15,7 @@
 #include "client/command/cli.h"
 
 /* The definition of told->buckets[index], which the caller releases. `told` stays valid; the last
- * map and status do not. Asks nothing for a bucket on the shared ring, so any release will do. 0,
+ * map, status and list of indexes do not. For a bucket on the shared ring any release will do. 0,
  * or -QUOIT_ERR_x with *ret_result for report_request. */
 int definition_fetch(struct quoit *q, const struct quoit_buckets *told, size_t index, json_t **ret,
                      struct quoit_result *ret_result);
@@ -28,6 +29,8 @@ struct definition {
     struct quoit_policy policy;
     struct quoit_interval **intervals; /* without `high` */
     size_t n_intervals;
+    struct quoit_index indexes[QUOIT_INDEXES_MAX]; /* without `bucket` */
+    size_t n_indexes;
     struct arena arena;
 };
 

@@ -394,6 +394,8 @@ static int run(struct task *t)
     if (code == CLI_OK && defines_target(t))
         code = make_target(t, feed_ms);
     if (code == CLI_OK)
+        code = indexes_carry(c);
+    if (code == CLI_OK)
         code = copy_all(t);
     end_feed(t);
     if (code == CLI_OK)
@@ -406,11 +408,11 @@ static int run(struct task *t)
 static int check_line(const struct task *t)
 {
     const struct cli *cli = t->copy.cli;
-    const char *from = t->copy.source.bucket.name, *to = t->copy.target.bucket.name;
+    const char *from = t->copy.source.bucket.name, *to = t->copy.target.bucket.name, *tag;
 
     if (!to)
         return report_usage(cli, "admin bucket copy needs two names: the bucket, and its copy");
-    if (cli_bucket_name(cli, to) != CLI_OK)
+    if (cli_bucket_name(cli, to) != CLI_OK || cli_tag(cli, OPT_INDEX_ON, &tag) != CLI_OK)
         return CLI_USAGE;
     if (!strcmp(from, to))
         return report_usage(cli, "admin bucket copy: the copy needs a name of its own; with "

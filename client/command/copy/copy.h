@@ -100,6 +100,13 @@ void follow_end(struct copy *c);
 /* Reads both buckets, and mends the keys that differ. */
 int compare_buckets(struct copy *c);
 
+/* ---- indexes.c ---- */
+
+/* Makes each index of the source whose name the target lacks. */
+int indexes_carry(struct copy *c);
+/* Follows the source until the target's indexes are ready, and have all that was copied so far. */
+int indexes_await(struct copy *c);
+
 /* ---- handover.c: the pause and the switch ---- */
 
 /* Ends the pause that the source's state names; if that has none, any. Works after Ctrl-C too. */

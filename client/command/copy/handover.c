@@ -142,6 +142,8 @@ static int prepare(struct copy *c)
         if (code == CLI_OK && c->needs_comparison)
             code = compare_buckets(c);
         if (code == CLI_OK)
+            code = indexes_await(c);
+        if (code == CLI_OK)
             code = outwait_future(c);
         if (code == CLI_OK)
             code = come_close(c);

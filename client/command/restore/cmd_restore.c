@@ -166,8 +166,10 @@ static int change(struct restore *r)
     code = people_revoke_keys(r);
     for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
         code = interrupted() ? CLI_INTERRUPTED : fill_make_bucket(r, &r->targets[i]);
-    for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++) {
+    for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
         code = fill_bucket(r, &r->targets[i]);
+    for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++) {
+        code = indexes_make(r, &r->targets[i]);
         is_whole &= r->targets[i].is_done;
     }
     if (code == CLI_OK)
@@ -234,6 +236,7 @@ const struct verb verb_restore = {
              "that the cluster lacks and checks every file; until then nothing is changed.\n"
              "Records get new versions, and keep their expiry times. A time bucket gets all\n"
              "its periods, and no --keep. Users are always those of the newest run.\n"
+             "Indexes are made at the end, and the nodes build them after the restore.\n"
              "A bucket that has records or another definition needs --overwrite. It then keeps\n"
              "its definition, and the keys of which the backup knows nothing. Users and roles\n"
              "that differ are replaced too, but never your own. For the backup's records and\n"

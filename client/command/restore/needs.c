@@ -64,6 +64,7 @@ static void compare(struct restore *r, struct target *t, struct definition *ther
     t->gets_feed = t->definition.feed_ms && !there->feed_ms && is_admin;
     if (t->definition.feed_ms && !there->feed_ms && !is_admin)
         outcome_note(r, "the bucket %s gets no feed, since you lack the right admin", t->name);
+    indexes_compare(r, t, there);
     difference = definition_difference(&t->definition, there);
     if (has_records && !r->overwrites)
         outcome_lack(r,
@@ -195,13 +196,46 @@ static void check_tags(struct restore *r, const struct target *t, const struct q
     json_decref(seen);
 }
 
+static void check_index_tags(struct restore *r, const struct target *t,
+                             const struct quoit_status *s)
+{
+    uint32_t n_needed = min_u32(s->n_replicas, count_nodes(s, NULL));
+
+    for (size_t i = 0; i < t->definition.n_indexes; i++) {
+        const struct quoit_index *index = &t->definition.indexes[i];
+        const char *tag = index->tag;
+
+        if (*tag && strcmp(tag, "any") != 0 && count_nodes(s, tag) < n_needed)
+            outcome_lack(r,
+                         "the index %s of the bucket %s needs %s with the tag %s, and the cluster "
+                         "has %" PRIu32 ": `quoit admin tag NODE %s` gives it to a node",
+                         index->name, t->name, text_counted(n_needed, "node").s, tag,
+                         count_nodes(s, tag), tag);
+    }
+}
+
+/* Each global index takes the place of a bucket. */
+static size_t count_hidden(struct restore *r)
+{
+    struct quoit_indexes told = {.size = sizeof(told)};
+    size_t n = 0;
+
+    quoit_index_list(r->cli->q, 0, false, &told, NULL, NULL);
+    for (size_t i = 0; i < told.n_indexes; i++)
+        n += told.indexes[i]->is_global;
+    return n;
+}
+
 static void check_room(struct restore *r, const struct quoit_status *s)
 {
+    size_t n_free = minus_u64(LIMIT_BUCKETS_MAX, s->n_buckets + count_hidden(r));
     size_t n_buckets = 0, n_partitions = 0;
     size_t n_left = LIMIT_PARTITIONS_MAX - s->n_partitions - s->n_own_partitions;
 
     for (const struct target *t = r->targets; t < r->targets + r->n_targets; t++) {
         n_buckets += !t->existed;
+        for (size_t i = 0; i < t->definition.n_indexes; i++)
+            n_buckets += t->definition.indexes[i].is_global;
         if (!t->existed && t->definition.n_intervals > NEEDS_INTERVALS_MAX)
             outcome_lack(r,
                          "the bucket %s has more than %s open and closed intervals: create it and "
@@ -210,9 +244,9 @@ static void check_room(struct restore *r, const struct quoit_status *s)
         for (size_t i = 0; !t->existed && i < t->definition.n_intervals; i++)
             n_partitions += !t->definition.intervals[i]->is_closed;
     }
-    if (s->n_buckets + n_buckets > LIMIT_BUCKETS_MAX)
+    if (n_buckets > n_free)
         outcome_lack(r, "it needs %s more, and the cluster has room for %zu: drop some",
-                     text_counted(n_buckets, "bucket").s, LIMIT_BUCKETS_MAX - s->n_buckets);
+                     text_counted(n_buckets, "bucket").s, n_free);
     if (n_partitions > n_left)
         outcome_lack(r,
                      "the buckets need %s of their own, and the cluster has room for %s: drop "
@@ -226,7 +260,7 @@ static void check_level(struct restore *r, const struct quoit_status *s)
              held = max_u64(s->level, LEVEL_FIRST);
 
     for (const struct target *t = r->targets; t < r->targets + r->n_targets; t++) {
-        if (!t->existed || t->gets_ttl || t->gets_feed)
+        if (!t->existed || t->gets_ttl || t->gets_feed || t->definition.n_indexes > 0)
             level = max_u64(level, definition_level(&t->definition));
     }
     if (level > held)
@@ -243,6 +277,7 @@ static void check_cluster(struct restore *r, const struct quoit_status *s)
     for (const struct target *t = r->targets; t < r->targets + r->n_targets; t++) {
         if (!t->existed)
             check_tags(r, t, s);
+        check_index_tags(r, t, s);
     }
     if (s->verdict != QUOIT_HEALTHY)
         outcome_note(r, "the cluster is not healthy: `quoit admin status` says why");

@@ -65,6 +65,13 @@ int fill_bucket(struct restore *r, struct target *t);
 /* How long the cluster's time has yet to run before the bucket may be written. */
 uint64_t fill_wait_ms(const struct restore *r, const struct target *t);
 
+/* ---- indexes.c ---- */
+
+/* Leaves in the target's definition only those indexes that the bucket `there` is to get. */
+void indexes_compare(struct restore *r, struct target *t, const struct definition *there);
+/* One that is refused for good is only noted, and the target is not done. */
+int indexes_make(struct restore *r, struct target *t);
+
 /* ---- people.c: they do nothing without r->users_run ---- */
 
 /* `status` may be NULL if the user is no administrator. */

@@ -1,0 +1,35 @@
+/* build: follows the build of a bucket's indexes to its end, with a progress line.
+ *
+ * A build that nothing hinders is awaited for as long as it takes. One that has not advanced for
+ * BUILD_PATIENCE time-outs while a node is silent or short of space is given up: it goes on when
+ * that is mended, which may take a person.
+ */
+#ifndef QUOIT_CLIENT_INDEX_BUILD_H
+#define QUOIT_CLIENT_INDEX_BUILD_H
+
+#include "client/command/cli.h"
+#include "client/command/progress.h"
+
+/* 20 s by default: longer than other nodes need to take over the work of one that has died. */
+#define BUILD_PATIENCE 4u
+
+struct build {
+    struct cli *cli;
+    const char *what; /* for messages */
+    struct progress *progress;
+    uint32_t bucket;
+    const char *name; /* NULL: all indexes of the bucket */
+    uint64_t epoch;   /* of the last order; what older rings say does not count */
+    bool catches_up;  /* a global index must also have all writes from before the wait */
+    /* Does a few milliseconds of other work between two looks; not CLI_OK ends the wait. NULL:
+     * there is none. */
+    int (*idle)(void *ctx);
+    void *ctx;
+    struct quoit_indexes told; /* of the last look, until the next call for indexes */
+};
+
+/* CLI_OK: they are ready, or the user may not know. CLI_INTERRUPTED has no message; CLI_PARTIAL
+ * (given up), CLI_NOT_FOUND (dropped meanwhile) and other exit codes have one. */
+int build_wait(struct build *b);
+
+#endif
