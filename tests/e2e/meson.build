@@ -69,6 +69,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'users': [1, [quoitd, quoit_exe, proto_dir]],
     'buckets': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     'partitions': [1, [quoitd, quoit_exe, meson.project_source_root()]],
+    'indexes': [4, [quoitd, quoit_exe, meson.project_source_root()]],
     'admin': [1, [quoit_exe, meson.project_source_root()]],
   }
   # TSan and libfaketime do not go together.

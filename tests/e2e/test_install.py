@@ -244,7 +244,8 @@ def nodes_and_jobs_are_completed_as_text():
             "admin tag n": ["n0", "n1"], "admin tag n0 n": [], "admin partitions pi": ["pin"],
             "admin partitions drop def": ["default"], "admin partitions sp": ["split"],
             "admin partitions merge def": ["default"], "admin hot pa": ["partitions"],
-            "admin clients n": ["n0"], "admin hot --by w": ["writes"], "admin index re": ["rebuild"],
+            "admin clients n": ["n0"], "admin hot --by w": ["writes"],
+            "admin index re": ["rebuild"],
         }.items():
             for shell in "bash", "fish":
                 # fish offers any word that contains what was typed when none begins with it.

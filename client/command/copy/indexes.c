@@ -6,7 +6,7 @@
 #include "client/command/copy/copy.h"
 #include "client/command/index/build.h"
 #include "client/command/index/view.h"
-#include "proto/bucket.h"
+#include "proto/order.h"
 
 /* The oldest index of the source whose name the target lacks, or NULL. */
 static const struct quoit_index *find_lacking(const struct copy *c, const struct quoit_indexes *all)
