@@ -58,7 +58,8 @@ core_lib = static_library('core', [
   'value/policies.c', 'value/ring_check.c', 'value/voters.c',
   'value/decision.c', 'value/intent.c', 'value/rule.c',
   'value/switches.c', 'request/pause.c', 'rebalancer/rebalancer_switch.c',
-  'membership/trouble_pause.c', 'value/indexes.c',
+  'membership/trouble_pause.c', 'value/indexes.c', 'placement/index_edit.c',
+  'membership/trouble_index.c', 'report/index_sum.c',
   ],
   dependencies: [base_dep, proto_dep, storage_pure_dep], include_directories: root_inc)
 core_dep = declare_dependency(link_with: core_lib,

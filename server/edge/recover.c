@@ -12,6 +12,7 @@
 #include "server/core/membership/form.h"
 #include "server/core/register/register_facts.h"
 #include "server/core/register/register_recover.h"
+#include "server/core/value/indexes.h"
 #include "server/edge/process/config.h"
 #include "server/edge/process/disk.h"
 #include "server/edge/process/log.h"
@@ -132,6 +133,8 @@ static void print_plan(const struct disk *d, const struct register_recovery *r)
                "  dropped or opened: check them afterwards with `quoit admin partitions`.\n");
     if (has_feed(&r->before))
         printf("  All feeds get new ids: watches begin anew, and the next backup is a full one.\n");
+    if (indexes_count(&r->before) > 0)
+        printf("  All indexes are built anew: a global one serves no query until then.\n");
     printf("\n");
 }
 

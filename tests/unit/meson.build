@@ -143,6 +143,8 @@ unit_tests = {
     'rebalancer': rigs['job'],
     'rebalancer_access': rigs['job'],
     'rebalancer_bucket': rigs['job'],
+    'rebalancer_index': rigs['job'],
+    'index_state': rigs['job'],
     'rebalancer_level': rigs['job'],
     'rebalancer_open': rigs['job'],
     'rebalancer_switch': rigs['job'],

@@ -91,6 +91,7 @@ ROOMS = {
                             "server/core/membership", "server/core/register",
                             "server/core/placement", "server/core/seam", "server/core/value",
                             "server/core/report/report.h", "storage/store.h",
+                            "server/core/report/index_sum.h",
                             "server/core/access", "server/core/activity", "proto/tls"),
     "server/edge/monitor": ("server/edge/security", "server/edge/control", "server/edge/worker",
                             "server/edge/loop", "server/edge/process", "proto/tls",

@@ -8,6 +8,7 @@
 #include "proto/array.h"
 #include "server/core/access/access.h"
 #include "server/core/access/access_edit.h"
+#include "server/core/value/indexes.h"
 
 bool access_role_is_built_in(struct slice name)
 {
@@ -63,6 +64,8 @@ static int grant(struct access_edit *e, struct wire_role *role, const struct wir
                                       "there is no bucket with id %u: `quoit admin bucket list` "
                                       "shows the buckets",
                                       g->bucket);
+        if (indexes_base_of(e->ring, g->bucket))
+            return access_edit_refuse(e, ERR_UNKNOWN_BUCKET, INDEXES_HIDDEN);
         if (at == role->n_grants)
             grants[role->n_grants++] = (struct wire_grant){0, g->bucket, g->prefix};
         changes |= (g->rights & ~grants[at].rights) != 0;

@@ -85,7 +85,7 @@ static struct need of_bucket(const struct wire_bucket_request *req)
     return of_no_right(NEED_ALL_RIGHTS, "an unknown action");
 }
 
-/* A list is cut to what the user may know: edge/control/index_states.h. */
+/* A list is cut to what the user may know: edge/control/index_list.h. */
 static struct need of_index(const struct wire_index_request *req)
 {
     struct need need = {.scope = NEED_BUCKET, .rights = RIGHT_ADMIN, .bucket = req->bucket};

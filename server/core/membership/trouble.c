@@ -619,6 +619,10 @@ static int list_of_cluster(const struct wire_status_result *status, const struct
         n += r;
         r = trouble_of_steward(PROBLEM_NO_PERIOD, ring, status->now_ms, arena, &out[n]);
     }
+    if (r >= 0) {
+        n += r;
+        r = trouble_of_indexes(PROBLEM_INDEX_LAG, status, ring, arena, &out[n]);
+    }
     return r < 0 ? r : n + r;
 }
 
@@ -743,6 +747,10 @@ int trouble_list(const struct wire_status_result *status, const struct wire_ring
         r = trouble_of_steward(kind, ring, status->now_ms, arena, &out[n_told]);
         n_told += r > 0;
     }
+    if (r >= 0 && n_told < LIMIT_PROBLEMS_MAX) {
+        r = trouble_of_indexes(PROBLEM_INDEX_PAUSED, status, ring, arena, &out[n_told]);
+        n_told += r > 0;
+    }
     return r < 0 ? r : (int)n_told;
 }
 
@@ -754,6 +762,7 @@ size_t trouble_count_faults(const struct wire_problem *list, size_t n)
     while (n_faults < n && list[n_faults].kind != PROBLEM_EXPIRES &&
            list[n_faults].kind != PROBLEM_PLAIN_TEXT &&
            list[n_faults].kind != PROBLEM_USER_EXPIRES &&
+           list[n_faults].kind != PROBLEM_INDEX_PAUSED &&
            (list[n_faults].kind < PROBLEM_NEXT_PERIOD || list[n_faults].kind > PROBLEM_SKEW))
         n_faults++;
     return n_faults;

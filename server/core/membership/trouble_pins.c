@@ -105,9 +105,8 @@ static void tell_unkept(const struct wire_ring *ring, uint32_t partition, struct
     chars_append(w->text, sizeof(w->text), " is pinned to %s, which %u %s, and %u should", tag.s, n,
                  n == 1 ? "node has" : "nodes have", n_needed(ring, partition));
     snprintf(w->advice, sizeof(w->advice),
-             "quoit admin tag NODE %s, then quoit admin balance; or end the pin: quoit admin "
-             "partitions pin %s --on any",
-             tag.s, cuts_show_keys(ring, bound_of(ring, partition)).s);
+             "quoit admin tag NODE %s, then quoit admin balance; or end the pin: quoit admin %s",
+             tag.s, cuts_show_unpin(ring, bound_of(ring, partition)).s);
 }
 
 static void tell_unmet(const struct wire_ring *ring, uint32_t partition, struct words *w)

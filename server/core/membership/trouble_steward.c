@@ -8,6 +8,7 @@
 #include "proto/number.h"
 #include "server/core/placement/periods.h"
 #include "server/core/value/amount.h"
+#include "server/core/value/indexes.h"
 
 #include <stdio.h>
 
@@ -122,7 +123,12 @@ static bool tell_unsplit(const struct seen *b, struct words *w)
             continue;
         snprintf(w->text, sizeof(w->text), "the partition %s is %s",
                  cuts_show_cut(b->ring, cuts_at(b->ring, at)).s, obstacles[row->obstacle].text);
-        snprintf(w->advice, sizeof(w->advice), "%s", obstacles[row->obstacle].advice);
+        snprintf(
+            w->advice, sizeof(w->advice), "%s",
+            indexes_base_of(b->ring, b->id) && row->obstacle != OBSTACLE_NO_ROOM
+                ? "it belongs to a global index, and very many records have one value there: a "
+                  "local index suits such a field better"
+                : obstacles[row->obstacle].advice);
         return true;
     }
     return false;

@@ -7,6 +7,7 @@
 #include "proto/order_words.h"
 #include "server/core/placement/periods.h"
 #include "server/core/value/buckets.h"
+#include "server/core/value/indexes.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -109,6 +110,32 @@ struct cuts_text cuts_show_keys(const struct wire_ring *ring, size_t index)
     return t;
 }
 
+struct cuts_text cuts_show_drop(const struct wire_ring *ring, size_t index)
+{
+    const struct bucket *base = NULL;
+    const struct bucket_index *x = indexes_held_by(ring, ring->bounds[index].bucket, &base);
+    struct cuts_text t = {0};
+
+    if (x)
+        chars_append(t.s, sizeof(t.s), "index drop %s -b %s", cuts_show(x->name).s,
+                     cuts_show(base->name).s);
+    else
+        chars_append(t.s, sizeof(t.s), "partitions drop %s", cuts_show_keys(ring, index).s);
+    return t;
+}
+
+struct cuts_text cuts_show_unpin(const struct wire_ring *ring, size_t index)
+{
+    uint32_t base = indexes_base_of(ring, ring->bounds[index].bucket);
+    struct cuts_text t = {0};
+
+    if (base)
+        chars_append(t.s, sizeof(t.s), "partitions pin %s --index-on any", name_of(ring, base).s);
+    else
+        chars_append(t.s, sizeof(t.s), "partitions pin %s --on any", cuts_show_keys(ring, index).s);
+    return t;
+}
+
 static void show_option(struct cuts_text *t, const char *option, struct slice value)
 {
     if (value.len == 0)
@@ -142,6 +169,7 @@ struct cuts_text cuts_show_change(const struct wire_ring *ring, const struct wir
     for (size_t i = 0; i < change->n_at; i++)
         show_option(&t, i ? "," : " --at ", change->at[i]);
     show_option(&t, " --on ", change->tag);
+    show_option(&t, " --index-on ", change->index_on);
     show_number(&t, " --replicas ", change->replicas);
     show_number(&t, " --parts ", change->parts);
     return t;

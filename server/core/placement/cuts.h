@@ -79,6 +79,10 @@ struct cuts_text cuts_show_cut(const struct wire_ring *ring, struct cut cut);
 /* The words by which a command names the interval of ring->bounds[index]: "users eu", or "orders
  * --partition 1030". */
 struct cuts_text cuts_show_keys(const struct wire_ring *ring, size_t index);
+/* What follows `quoit admin` to give that interval up, and to end its pin. Those of a global index
+ * are reached through its bucket. */
+struct cuts_text cuts_show_drop(const struct wire_ring *ring, size_t index);
+struct cuts_text cuts_show_unpin(const struct wire_ring *ring, size_t index);
 /* What follows the verb of an edit: "n4 eu --only", "users eu --on eu". ring: may be NULL. */
 struct cuts_text cuts_show_change(const struct wire_ring *ring, const struct wire_change *change);
 /* Writes the sentence, and returns -ERR_REFUSED. */

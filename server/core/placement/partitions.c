@@ -6,6 +6,7 @@
 #include "server/core/placement/partitions_impl.h"
 
 #include "proto/number.h"
+#include "server/core/placement/index_edit.h"
 #include "server/core/placement/periods.h"
 #include "server/core/placement/spread.h"
 #include "server/core/value/buckets.h"
@@ -390,16 +391,39 @@ static int create(struct partitions_edit *e, const struct wire_layout *layout, u
     return create_timed(e, bucket);
 }
 
+static int drop_one(struct partitions_edit *e, uint32_t id)
+{
+    struct bucket b = wire_ring_bucket(e->ring, (size_t)buckets_find(e->ring, id));
+    struct wire_bucket_request order = {.order = BUCKET_DROP, .bucket.name = b.name};
+    int r = buckets_change(e->ring, &order, e->arena, &id);
+
+    return r == 0 && bucket_is_own(id) ? close_cut(e, (struct cut){.bucket = id}, true) : r;
+}
+
+int partitions_drop_bucket(struct partitions_edit *e, uint32_t id)
+{
+    struct bucket b = wire_ring_bucket(e->ring, (size_t)buckets_find(e->ring, id));
+    int r = drop_one(e, id);
+
+    for (size_t k = 0; k < b.n_indexes && r == 0; k++)
+        if (b.indexes[k].entries)
+            r = drop_one(e, b.indexes[k].entries);
+    return r;
+}
+
 int partitions_change_bucket(struct partitions_edit *e, const struct wire_bucket_request *order,
                              uint32_t *ret_id)
 {
-    int r = buckets_change(e->ring, order, e->arena, ret_id);
+    int r;
 
+    if (order->order == BUCKET_DROP) {
+        *ret_id = e->ring->buckets[wire_ring_find_bucket(e->ring, order->bucket.name)];
+        return partitions_drop_bucket(e, *ret_id);
+    }
+    r = buckets_change(e->ring, order, e->arena, ret_id);
     if (r == 0 && order->order == BUCKET_CREATE_OWN)
         return create(e, order->layout, *ret_id);
-    if (r == 0 && order->order == BUCKET_DROP && bucket_is_own(*ret_id))
-        return close_cut(e, (struct cut){.bucket = *ret_id}, true);
-    return r;
+    return r == 0 && order->order == BUCKET_SET_POLICY ? index_edit_check(e, *ret_id) : r;
 }
 
 static bool is_as_laid_out(const struct wire_ring *w, const struct wire_bound *b,
@@ -454,10 +478,10 @@ int partitions_judge_bucket(struct partitions_edit *e, const struct wire_bucket_
     uint32_t id;
 
     snprintf(e->why, sizeof(e->why), "%s", why);
-    if (r < 0 || order->order != BUCKET_CREATE_OWN)
+    if (r < 0 || (order->order != BUCKET_CREATE_OWN && order->order != BUCKET_SET_POLICY))
         return r;
     if (r == 0)
-        return judge_taken(e, order);
+        return order->order == BUCKET_CREATE_OWN ? judge_taken(e, order) : 0;
     e->ring = &trial;
     r = partitions_change_bucket(e, order, &id);
     e->ring = ring;

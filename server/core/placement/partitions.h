@@ -30,6 +30,8 @@ int partitions_judge_bucket(struct partitions_edit *e, const struct wire_bucket_
  * one. */
 int partitions_change_bucket(struct partitions_edit *e, const struct wire_bucket_request *order,
                              uint32_t *ret_id);
+/* Drops a bucket of the ring, and the hidden buckets of its global indexes. */
+int partitions_drop_bucket(struct partitions_edit *e, uint32_t id);
 
 /* Cuts the interval out, closes it, frees its rows and ends their steps. */
 int partitions_drop(struct partitions_edit *e, struct cut cut);

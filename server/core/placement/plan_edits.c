@@ -7,8 +7,11 @@
 #include "proto/chars.h"
 #include "proto/level.h"
 #include "proto/number.h"
+#include "server/core/placement/index_edit.h"
 #include "server/core/placement/periods.h"
 #include "server/core/placement/plan_impl.h"
+#include "server/core/value/buckets.h"
+#include "server/core/value/indexes.h"
 
 struct edits {
     struct plan_work *w;
@@ -115,6 +118,8 @@ static int open_cut(struct edits *x, struct cut cut, const struct wire_change *c
 
     if (r == 0)
         r = check_placed(x, cut, change);
+    if (r == 0)
+        r = index_edit_check(&x->e, cut.bucket);
     if (r < 0 || x->e.ring->next_area == first_area)
         return r < 0 ? r : open_again(x, cut, change);
     for (size_t i = 0; i < plan->n_members; i++)
@@ -213,11 +218,33 @@ static int merge_cut(struct edits *x, struct cut cut)
 
 static int pin_cut(struct edits *x, struct cut cut, const struct wire_change *change)
 {
-    int r = partitions_pin(&x->e, cut, change);
+    int r;
 
+    x->moves = true;
+    if (change->index_on.len && !change->tag.len && !change->replicas)
+        return 0;
+    r = partitions_pin(&x->e, cut, change);
     if (r == 0)
         name(x, cut, 0);
-    x->moves = true;
+    return r;
+}
+
+/* Comes after all pins, which may leave a bucket with one tag only together. */
+static int pin_indexes(struct edits *x, uint32_t bucket)
+{
+    const struct plan_input *in = x->w->in;
+    struct slice on = {0};
+    const struct bucket *b;
+    int r;
+
+    for (const struct wire_change *c = in->edits; c < in->edits + in->n_edits; c++)
+        if (c->keys.bucket == bucket && c->index_on.len)
+            on = c->index_on;
+    r = index_edit_pin(&x->e, bucket, on);
+    b = &x->e.ring->definitions[buckets_find(x->e.ring, bucket)];
+    for (size_t k = 0; r == 0 && k < b->n_indexes; k++)
+        if (b->indexes[k].entries && (on.len || !b->indexes[k].on.len))
+            name(x, (struct cut){.bucket = b->indexes[k].entries}, 0);
     return r;
 }
 
@@ -228,8 +255,12 @@ static int edit_cut(struct edits *x, const struct wire_change *change)
     struct cut cut;
     int r = cuts_of_keys(x->e.ring, &change->keys, x->w->arena, &cut, x->e.why);
 
+    if (indexes_base_of(x->e.ring, change->keys.bucket))
+        return cuts_refuse(x->e.why, INDEXES_HIDDEN);
     if (r < 0)
         return r;
+    if (change->kind != CHANGE_PIN && change->index_on.len)
+        return cuts_refuse(x->e.why, "--index-on goes with `quoit admin partitions pin`");
     if (change->kind != CHANGE_PIN && x->w->in->n_changes + x->w->in->n_edits > 1)
         return cuts_refuse(x->e.why,
                            "an open, drop, split or merge stands alone: ask for it by itself");
@@ -322,6 +353,9 @@ int plan_edits(struct plan_work *w)
         r = change->kind >= CHANGE_PIN ? edit_cut(&x, change) : tag(&x, change);
         x.moves |= change->kind == CHANGE_UNTAG || (change->kind == CHANGE_TAG && change->only);
     }
+    for (const struct wire_change *c = w->in->edits; c < w->in->edits + w->in->n_edits; c++)
+        if (r == 0 && c->kind == CHANGE_PIN && (c->tag.len || c->index_on.len))
+            r = pin_indexes(&x, c->keys.bucket);
     w->plan.at_once = !x.moves;
     if (x.moves && !ring_job(w->in->ring))
         w->plan.edited.n_steps = 0;

@@ -62,7 +62,8 @@ enum rebalancer_order {
     ORDER_SLOTS,
     ORDER_LEVEL,  /* raise the level of the cluster */
     ORDER_BUCKET, /* find, create, set or drop a bucket */
-    ORDER_ACCESS  /* change users, roles, revoked keys or join tokens */
+    ORDER_ACCESS, /* change users, roles, revoked keys or join tokens */
+    ORDER_INDEX   /* create, drop or rebuild an index */
 };
 
 struct rebalancer_event {
@@ -102,6 +103,7 @@ struct rebalancer_event {
             uint32_t number;         /* other orders: the job; 0: the one under way */
             uint32_t value;          /* LIMIT, LEAST, SLOTS: the new bound; LEVEL: the level */
             struct wire_bucket_request bucket; /* BUCKET; borrowed; its name is valid */
+            struct wire_index_request index;   /* INDEX; borrowed; its name is valid */
             const struct access_order *access; /* ACCESS; must live until its REBALANCER_DONE */
         } order;
     } u;

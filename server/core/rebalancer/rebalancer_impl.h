@@ -121,6 +121,8 @@ struct rebalancer_order_held {
     struct buf text;
     struct wire_bucket_request bucket; /* BUCKET; what it points to lies in `text` */
     uint32_t bucket_id;                /* BUCKET: the one that the last proposal concerns */
+    struct wire_index_request index;   /* INDEX; what it points to lies in `text` */
+    uint32_t index_id;                 /* INDEX: the one that the last proposal ends; 0: none */
     const struct access_order *access; /* ACCESS; borrowed */
     uint64_t access_changes;           /* ACCESS: in the ring before the first proposal in doubt */
     bool is_unknown;                   /* an attempt may yet be decided */

@@ -31,14 +31,16 @@
  * marked their directories (rebalancer_level.c).
  *
  * BUCKET is recomputed too. Any outcome without a change is told only after the register was read:
- * the bucket may have just been made or changed through another node. So is ACCESS
+ * the bucket may have just been made or changed through another node. So are INDEX, and ACCESS
  * (rebalancer_access.c).
  */
 #include "server/core/rebalancer/rebalancer_impl.h"
 
 #include "proto/wire_copy.h"
+#include "server/core/placement/index_edit.h"
 #include "server/core/placement/partitions.h"
 #include "server/core/value/buckets.h"
+#include "server/core/value/indexes.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -203,6 +205,7 @@ static bool is_obeyed(const struct rebalancer_order_held *o, const struct wire_j
     case ORDER_LEVEL:
     case ORDER_BUCKET:
     case ORDER_ACCESS:
+    case ORDER_INDEX:
         break;
     }
     return false;
@@ -223,6 +226,19 @@ static int edit_bucket(struct job_edit *edit, struct rebalancer *r)
     return rc < 0 ? rc : job_reopen(edit, &next);
 }
 
+static int edit_index(struct job_edit *edit, struct rebalancer *r)
+{
+    const struct wire_index_request *order = &r->order.index;
+    struct wire_ring next = edit->next;
+    struct partitions_edit e = {.ring = &next, .arena = edit->arena, .up = r->up};
+    struct bucket b = wire_ring_bucket(&next, (size_t)buckets_find(&next, order->bucket));
+    const struct bucket_index *held = indexes_named(&b, order->name);
+    int rc = index_edit_change(&e, order);
+
+    r->order.index_id = held ? held->id : 0;
+    return rc < 0 ? rc : job_reopen(edit, &next);
+}
+
 /* 0 or -ERR_NO_MEMORY. */
 static int edit_ring(struct job_edit *edit, struct rebalancer *r)
 {
@@ -230,6 +246,8 @@ static int edit_ring(struct job_edit *edit, struct rebalancer *r)
 
     if (o->order == ORDER_BUCKET)
         return edit_bucket(edit, r);
+    if (o->order == ORDER_INDEX)
+        return edit_index(edit, r);
     if (o->order == ORDER_LEVEL)
         edit->next.level = o->value;
     else if (sets_bound(o))
@@ -311,46 +329,73 @@ static void change_level(struct rebalancer *r)
         put_edited(r);
 }
 
-static int begin_bucket(struct rebalancer_order_held *o, const struct wire_bucket_request *order)
+/* Moves what the request points to into o->text. */
+static int keep_request(struct rebalancer_order_held *o, struct wire_request *request)
 {
-    struct wire_request copy = {.op = OP_BUCKET, .u.bucket = *order};
     struct copier copier = {0};
 
-    assert(bucket_name_is_valid(order->bucket.name));
-    wire_request_copy(&copier, &copy);
+    wire_request_copy(&copier, request);
     o->text.len = 0;
     if (buf_reserve(&o->text, copier.len) < 0)
         return -ERR_NO_MEMORY;
     copier = (struct copier){.at = o->text.data};
-    wire_request_copy(&copier, &copy);
-    o->bucket = copy.u.bucket;
+    wire_request_copy(&copier, request);
     return 0;
 }
 
-static int judge_bucket(struct rebalancer *r)
+static int begin_bucket(struct rebalancer_order_held *o, const struct wire_bucket_request *order)
+{
+    struct wire_request copy = {.op = OP_BUCKET, .u.bucket = *order};
+    int rc = keep_request(o, &copy);
+
+    assert(bucket_name_is_valid(order->bucket.name));
+    o->bucket = copy.u.bucket;
+    return rc;
+}
+
+static int begin_index(struct rebalancer_order_held *o, const struct wire_index_request *order)
+{
+    struct wire_request copy = {.op = OP_INDEX, .u.index = order};
+    int rc = keep_request(o, &copy);
+
+    assert(bucket_name_is_valid(order->name));
+    o->index = *copy.u.index;
+    return rc;
+}
+
+static bool is_of_definitions(const struct rebalancer_order_held *o)
+{
+    return o->order == ORDER_BUCKET || o->order == ORDER_INDEX;
+}
+
+static int judge_definitions(struct rebalancer *r)
 {
     struct wire_ring ring = *ring_wire(r->ring);
     struct arena arena;
     struct partitions_edit e = {.ring = &ring, .arena = &arena, .wall_ms = r->wall_ms};
+    bool is_index = r->order.order == ORDER_INDEX;
     int rc;
 
     arena_init(&arena, JOB_ARENA_BUDGET);
-    rc = partitions_judge_bucket(&e, &r->order.bucket);
+    rc = is_index ? index_edit_judge(&e, &r->order.index)
+                  : partitions_judge_bucket(&e, &r->order.bucket);
     arena_deinit(&arena);
     snprintf(r->order.why, sizeof(r->order.why), "%s", e.why);
-    return rc == BUCKETS_TO_CHANGE && switch_lacks_member(r) ? -ERR_REFUSED : rc;
+    return rc == BUCKETS_TO_CHANGE && !is_index && switch_lacks_member(r) ? -ERR_REFUSED : rc;
 }
 
-static void change_bucket(struct rebalancer *r)
+static void change_definitions(struct rebalancer *r)
 {
     struct rebalancer_order_held *o = &r->order;
     int rc;
 
     if (!put_is_free(r))
         return;
-    if (o->is_unknown) /* a proposal may have won: a later bucket of that name is another one */
+    if (o->is_unknown) { /* a proposal may have won: a later one of that name is another one */
         o->bucket.bucket.id = o->bucket_id;
-    rc = judge_bucket(r);
+        o->index.id = o->index_id;
+    }
+    rc = judge_definitions(r);
     if (rc == BUCKETS_TO_CHANGE)
         put_edited(r);
     else
@@ -413,6 +458,8 @@ void orders_recv(struct rebalancer *r, const struct rebalancer_event *in)
         rc = level_begin(r);
     else if (o->order == ORDER_BUCKET)
         rc = begin_bucket(o, &in->u.order.bucket);
+    else if (o->order == ORDER_INDEX)
+        rc = begin_index(o, &in->u.order.index);
     if (rc < 0)
         finish(r, rc, o->why[0] ? o->why : NULL);
     else
@@ -495,8 +542,8 @@ void orders_go_on(struct rebalancer *r)
         give_up(r);
     } else if (o->phase == ORDER_WAITING && o->order == ORDER_LEVEL) {
         change_level(r);
-    } else if (o->phase == ORDER_WAITING && o->order == ORDER_BUCKET) {
-        change_bucket(r);
+    } else if (o->phase == ORDER_WAITING && is_of_definitions(o)) {
+        change_definitions(r);
     } else if (o->phase == ORDER_WAITING && o->order == ORDER_ACCESS) {
         change_access(r);
     } else if (o->phase == ORDER_WAITING && o->order != ORDER_COMMIT) {

@@ -13,8 +13,8 @@
  * surviving node, and the recovered ring contradicts that move.
  *
  * A node with such a later ring adopts the recovered one only if no number goes backward
- * (ring_next.c). So next_incarnation, the fence versions, the job number, the next bucket id and
- * the next area all jump ahead. The incarnations of slots do not: a node that knows of a later
+ * (ring_next.c). So next_incarnation, the fence versions, the job number, the next ids of buckets and
+ * indexes, and the next area all jump ahead. The incarnations of slots do not: a node that knows of a later
  * holder, or of a partition that was dropped or opened since, refuses the ring and keeps its data.
  * In that case recovery ran on the wrong node. It must be repeated on a node that has the later
  * ring, until the other nodes follow. Each repetition makes the numbers jump again, and past those
@@ -33,6 +33,7 @@
 #include "proto/number.h"
 #include "server/core/register/register_facts.h"
 #include "server/core/value/buckets.h"
+#include "server/core/value/indexes.h"
 #include "server/core/value/ring.h"
 
 #include <stdlib.h>
@@ -143,8 +144,8 @@ static int renew_waits(struct wire_ring *ring, struct arena *arena)
 }
 
 /* The recovered ring may lack what the lost voters have decided: that a feed was turned off for a
- * while, or that a pause has ended. So no token and no earlier pause counts any more. `salt` tells
- * this recovery from any other. */
+ * while, that an index was dropped, or that a pause has ended. So no token and no earlier pause
+ * counts any more, and each index is built anew. `salt` tells this recovery from any other. */
 static int renew_buckets(struct wire_ring *ring, uint64_t salt, struct arena *arena)
 {
     struct bucket *list = ring->definitions ? buckets_copy(ring, arena) : NULL;
@@ -152,6 +153,12 @@ static int renew_buckets(struct wire_ring *ring, uint64_t salt, struct arena *ar
     if (!list)
         return ring->definitions ? -ERR_NO_MEMORY : 0;
     for (struct bucket *b = list; b < list + ring->n_buckets; b++) {
+        struct bucket_index *indexes = indexes_copy(b, arena);
+
+        if (!indexes)
+            return -ERR_NO_MEMORY;
+        for (size_t k = 0; k < b->n_indexes; k++)
+            indexes[k].id = ring->next_index++;
         if (b->feed)
             b->feed = mix_u64(b->feed ^ mix_u64(salt)) | 1;
         if (b->pause.epoch)
@@ -202,6 +209,9 @@ static int make_next(struct wire_ring *ring, const uint32_t *voter, uint32_t jum
     ring->next_incarnation += jumps * REGISTER_RECOVER_INCARNATIONS;
     if (r == 0)
         r = renew_waits(ring, arena);
+    if (ring->level >= LEVEL_QUERIES)
+        ring->next_index =
+            jumped(indexes_next_id(ring), jumps, REGISTER_RECOVER_INDEXES, INDEXES_ID_END);
     if (r == 0)
         r = renew_buckets(ring, ring->epoch + wall_ms, arena);
     if (ring->level >= LEVEL_BUCKETS)

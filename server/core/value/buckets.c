@@ -271,8 +271,12 @@ struct bucket *buckets_copy(struct wire_ring *ring, struct arena *arena)
 {
     struct bucket *list = arena_alloc(arena, ring->n_buckets * sizeof(*list));
 
-    if (list)
-        ring->definitions = memcpy(list, ring->definitions, ring->n_buckets * sizeof(*list));
+    if (!list)
+        return NULL;
+    for (size_t i = 0; i < ring->n_buckets; i++)
+        list[i] = wire_ring_bucket(ring, i);
+    ring->definitions = list;
+    ring->next_bucket = buckets_next_id(ring);
     return list;
 }
 

@@ -17,7 +17,7 @@ uint32_t buckets_next_id(const struct wire_ring *ring);
 /* Checks whether the buckets of `next` may follow those of `held`. NULL if so, else the reason. */
 const char *buckets_next_fault(const struct wire_ring *held, const struct wire_ring *next);
 
-/* Gives a ring that has definitions a copy of them in the arena, to be changed. NULL: no memory. */
+/* Gives a ring a copy of its definitions in the arena, to be changed. NULL: no memory. */
 struct bucket *buckets_copy(struct wire_ring *ring, struct arena *arena);
 
 /* The level that a ring needs before the order may change it. */

@@ -18,12 +18,13 @@ uint32_t indexes_next_id(const struct wire_ring *ring)
     return ring->next_index ? ring->next_index : 1;
 }
 
-bool indexes_any(const struct wire_ring *ring)
+size_t indexes_count(const struct wire_ring *ring)
 {
+    size_t n = 0;
+
     for (size_t i = 0; i < n_defined(ring); i++)
-        if (ring->definitions[i].n_indexes > 0)
-            return true;
-    return false;
+        n += ring->definitions[i].n_indexes;
+    return n;
 }
 
 const struct bucket_index *indexes_named(const struct bucket *b, struct slice name)

@@ -81,15 +81,6 @@ static size_t reserve(struct layout *l, size_t n, size_t size)
     return at;
 }
 
-static size_t count_indexes(const struct wire_ring *w)
-{
-    size_t n = 0;
-
-    for (size_t i = 0; w->definitions && i < w->n_buckets; i++)
-        n += w->definitions[i].n_indexes;
-    return n;
-}
-
 static size_t strings_bytes(const struct wire_ring *w)
 {
     size_t n = 0;
@@ -276,7 +267,7 @@ static struct ring *ring_copy(const struct wire_ring *w)
     size_t buckets = reserve(&l, w->n_buckets, sizeof(uint32_t));
     size_t definitions = reserve(&l, w->n_buckets, sizeof(struct bucket));
     size_t policies = reserve(&l, w->n_buckets, sizeof(struct wire_policy));
-    size_t indexes = reserve(&l, count_indexes(w), sizeof(struct bucket_index));
+    size_t indexes = reserve(&l, indexes_count(w), sizeof(struct bucket_index));
     size_t deeds = reserve(&l, w->n_deeds, sizeof(struct wire_deed));
     size_t dropped = reserve(&l, 2 * w->dropped.n, sizeof(uint32_t));
     size_t members = reserve(&l, w->n_members, sizeof(struct wire_member));
@@ -591,6 +582,11 @@ bool ring_has_bucket(const struct ring *ring, uint32_t bucket)
 bool ring_hides(const struct ring *ring, uint32_t bucket)
 {
     return ring->has_hidden && indexes_base_of(&ring->wire, bucket) != 0;
+}
+
+bool ring_hides_any(const struct ring *ring)
+{
+    return ring->has_hidden;
 }
 
 bool ring_has_dropped(const struct ring *ring, uint32_t bucket)

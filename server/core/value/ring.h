@@ -31,6 +31,7 @@ uint64_t ring_access_changes(const struct ring *ring);
 bool ring_has_bucket(const struct ring *ring, uint32_t bucket);
 /* True if the bucket holds the entries of a global index, and so is refused to clients. */
 bool ring_hides(const struct ring *ring, uint32_t bucket);
+bool ring_hides_any(const struct ring *ring);
 bool ring_has_dropped(const struct ring *ring, uint32_t bucket);
 bool ring_bucket_is_strong(const struct ring *ring, uint32_t bucket);
 bool ring_has_strong_bucket(const struct ring *ring);

@@ -5,9 +5,10 @@
  *     OP_UPGRADE, to look    --> levels_survey.c --> answered at once
  *     OP_BUCKET, to look     --> answered at once, unless the name is unknown here
  *     OP_MAP                 --> maps.c --> answered at once
+ *     OP_INDEX, to look      --> index_list.c --> answered at once
  *     OP_ACCESS, OP_JOIN     --> access_orders.c
  *     OP_PLAN, to commit     --> planner.c --+
- *     change a bucket -----------------------+
+ *     change a bucket or an index -----------+
  *     pause, cancel ..., raise the level ----+--> the rebalancer --> the register --> admin_ordered
  *
  * A plan is made again when it is committed. It equals what the operator saw unless another plan
@@ -17,7 +18,7 @@
  * deadline.
  *
  * If buckets have partitions of their own, a plan, and a map with details, first wait for their
- * sizes (sizes.c).
+ * sizes (sizes.c). So does a list of indexes with details.
  *
  * A plan that adds a node which is not known here yet waits up to ADMIN_NEWCOMER_MS for it:
  * operators add a node right after starting it.
@@ -33,10 +34,12 @@
 #include "server/core/placement/periods.h"
 #include "server/core/seam/worker.h"
 #include "server/core/value/buckets.h"
+#include "server/core/value/indexes.h"
 #include "server/core/value/ring.h"
 #include "server/edge/control/answers.h"
 #include "server/edge/control/change_audit.h"
 #include "server/edge/control/control.h"
+#include "server/edge/control/index_list.h"
 #include "server/edge/control/levels.h"
 #include "server/edge/control/maps.h"
 #include "server/edge/control/planner.h"
@@ -69,7 +72,7 @@ struct admin_order {
     struct letter *letter;
     struct planned *planned; /* OP_PLAN */
     admin_answer answer;     /* any other */
-    uint32_t level;          /* ORDER_BUCKET: the level that the order needs */
+    uint32_t level;          /* BUCKET, INDEX: the level that the order needs */
     bool done;               /* the next three fields are set */
     int error;
     char why[LIMIT_ERROR_TEXT_BYTES];
@@ -237,15 +240,29 @@ static void answer_buckets(struct control *c, struct letter *letter)
 {
     char warning[CUTS_WHY_BYTES] = "";
     const struct wire_ring *ring = ring_wire(c->decided);
-    struct bucket only = wire_ring_bucket(ring, 0);
+    struct bucket shown[LIMIT_BUCKETS_MAX];
     struct wire_response res = {.type = RESULT_BUCKET};
 
     warn_of_bucket(ring, letter, loop_wall_ms(&c->loop), warning);
     res.u.bucket.warning = slice_str(warning);
     res.u.bucket.epoch = ring->epoch;
-    res.u.bucket.buckets = ring->definitions ? ring->definitions : &only;
-    res.u.bucket.n_buckets = ring->definitions ? ring->n_buckets : 1;
+    res.u.bucket.buckets = shown;
+    res.u.bucket.n_buckets = indexes_list_shown(ring, shown);
     question_answer(c, letter, &res);
+}
+
+static void answer_indexes(struct control *c, struct letter *letter)
+{
+    struct slice body = blob_slice(letter->u.question.request);
+    struct wire_request req;
+    struct arena arena;
+
+    arena_init(&arena, WIRE_ARENA_BUDGET(body.len));
+    if (wire_request_unpack(body, &arena, &req) == 0)
+        index_list_answer(c, letter, &req, NULL);
+    else
+        question_refuse(c, letter, ERR_UNKNOWN_OUTCOME, (struct slice){0});
+    arena_deinit(&arena);
 }
 
 static void answer(struct control *c, struct admin_order *o)
@@ -321,7 +338,9 @@ static void order(struct control *c, const struct asked *asked, struct rebalance
                               .letter = asked->letter,
                               .planned = planned,
                               .answer = then,
-                              .level = buckets_order_level(&event->u.order.bucket)};
+                              .level = event->u.order.order == ORDER_INDEX
+                                           ? LEVEL_QUERIES
+                                           : buckets_order_level(&event->u.order.bucket)};
     a->orders = o;
     event->u.order.id = o->id;
     event->u.order.until_ms = asked->until_ms;
@@ -520,6 +539,13 @@ static void take_upgrade(struct control *c, const struct asked *asked)
         order(c, asked, &event, NULL, levels_answer);
 }
 
+static bool shows_bucket(const struct ring *ring, struct slice name)
+{
+    int at = wire_ring_find_bucket(ring_wire(ring), name);
+
+    return at >= 0 && !ring_hides(ring, ring_wire(ring)->buckets[at]);
+}
+
 static void take_bucket(struct control *c, const struct asked *asked)
 {
     const struct wire_bucket_request *req = &asked->req.u.bucket;
@@ -528,11 +554,25 @@ static void take_bucket(struct control *c, const struct asked *asked)
     if (!c->serving)
         question_refuse(c, asked->letter, ERR_NOT_READY, (struct slice){0});
     else if (req->order == BUCKET_LIST ||
-             (req->order == BUCKET_FIND &&
-              wire_ring_find_bucket(ring_wire(c->decided), req->bucket.name) >= 0))
+             (req->order == BUCKET_FIND && shows_bucket(c->decided, req->bucket.name)))
         answer_buckets(c, asked->letter);
     else
         order(c, asked, &event, NULL, answer_buckets);
+}
+
+static void take_index(struct control *c, const struct asked *asked)
+{
+    struct rebalancer_event event = {
+        .u.order = {.order = ORDER_INDEX, .index = *asked->req.u.index}};
+
+    if (!c->serving)
+        question_refuse(c, asked->letter, ERR_NOT_READY, (struct slice){0});
+    else if (asked->req.u.index->order != INDEX_LIST)
+        order(c, asked, &event, NULL, answer_indexes);
+    else if (!asked->sizes && index_list_needs_sizes(c, asked->letter, &asked->req))
+        await_sizes(c, asked, (struct wire_sizes){.indexes = true});
+    else
+        index_list_answer(c, asked->letter, &asked->req, asked->sizes);
 }
 
 static void take_access(struct control *c, const struct asked *asked)
@@ -555,7 +595,7 @@ static void (*const handlers[OP_TABLE_LINES])(struct control *c, const struct as
     [OP_PUT] = refuse_write,   [OP_UPDATE] = refuse_write,    [OP_TXN] = refuse_write,
     [OP_PLAN] = take_plan,     [OP_JOB] = take_job,           [OP_UPGRADE] = take_upgrade,
     [OP_BUCKET] = take_bucket, [OP_ACCESS] = take_access,     [OP_JOIN] = take_access,
-    [OP_MAP] = take_map,       [OP_ACTIVITY] = take_activity,
+    [OP_MAP] = take_map,       [OP_ACTIVITY] = take_activity, [OP_INDEX] = take_index,
 };
 
 /* Waits at most half of the request's time-out, because the plan needs time too. */

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "server/core/placement/cuts.h"
+#include "server/core/value/indexes.h"
 #include "server/core/value/policies.h"
 
 static bool find(const struct wire_ring *ring, uint32_t id, struct bucket *ret)
@@ -94,6 +95,27 @@ static void tell_switch(struct logger *log, const struct bucket *old, const stru
         tell(log, "a bucket takes writes again", now, epoch);
 }
 
+static void tell_index(struct logger *log, const char *what, const struct bucket *b,
+                       const struct bucket_index *x, uint64_t epoch)
+{
+    log_info(log, what, "index=%s bucket=%s id=%u kind=%s epoch=%" PRIu64, LOG_SLICE(x->name),
+             LOG_SLICE(b->name), x->id, x->entries ? "global" : "local", epoch);
+}
+
+static void tell_indexes(struct logger *log, const struct bucket *old, const struct bucket *now,
+                         uint64_t epoch)
+{
+    for (size_t k = 0; k < old->n_indexes; k++)
+        if (!indexes_named(now, old->indexes[k].name))
+            tell_index(log, "an index was dropped", now, &old->indexes[k], epoch);
+    for (size_t k = 0; k < now->n_indexes; k++) {
+        const struct bucket_index *x = &now->indexes[k], *was = indexes_named(old, x->name);
+
+        if (!was || was->id != x->id)
+            tell_index(log, was ? "an index is built anew" : "an index was created", now, x, epoch);
+    }
+}
+
 void bucket_log_changes(struct logger *log, const struct wire_ring *before,
                         const struct wire_ring *after)
 {
@@ -101,11 +123,13 @@ void bucket_log_changes(struct logger *log, const struct wire_ring *before,
 
     for (size_t i = 0; i < before->n_buckets; i++) {
         old = wire_ring_bucket(before, i);
-        if (!find(after, old.id, &now))
+        if (!old.base && !find(after, old.id, &now))
             tell(log, "a bucket was dropped; its records are removed", &old, after->epoch);
     }
     for (size_t i = 0; i < after->n_buckets; i++) {
         now = wire_ring_bucket(after, i);
+        if (now.base)
+            continue;
         if (!find(before, now.id, &old)) {
             tell(log, "a bucket was created", &now, after->epoch);
             continue;
@@ -115,6 +139,7 @@ void bucket_log_changes(struct logger *log, const struct wire_ring *before,
         if (old.feed != now.feed || old.feed_ms != now.feed_ms)
             tell_feed(log, &now, after->epoch);
         tell_switch(log, &old, &now, after->epoch);
+        tell_indexes(log, &old, &now, after->epoch);
         if (!bucket_is_own(now.id))
             continue;
         if (!policies_equal(policy_of(&old), policy_of(&now)))

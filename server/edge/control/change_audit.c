@@ -4,10 +4,12 @@
 
 #include "proto/period.h"
 #include "proto/policy.h"
+#include "proto/query/path.h"
 #include "proto/tls/secret.h"
 #include "server/core/access/access_change.h"
 #include "server/core/access/rights.h"
 #include "server/core/placement/cuts.h"
+#include "server/core/value/switches.h"
 #include "server/edge/control/control.h"
 #include "server/edge/security/audit.h"
 
@@ -165,6 +167,30 @@ static void say_bucket(struct words *w, const struct wire_bucket_request *req)
     say_policy(w, policy_of(&req->bucket), req->sets);
 }
 
+static void say_index(struct words *w, const struct control *c,
+                      const struct wire_index_request *req)
+{
+    static const char *const verbs[] = {[INDEX_CREATE] = "index create ",
+                                        [INDEX_DROP] = "index drop ",
+                                        [INDEX_REBUILD] = "index rebuild "};
+    const struct bucket *b =
+        c->decided ? switches_bucket(ring_wire(c->decided), req->bucket) : NULL;
+    char path[PATH_TEXT_BYTES];
+
+    say_word(w, verbs[req->order], req->name);
+    if (b)
+        say_word(w, " of ", b->name);
+    else
+        say(w, " of bucket %u", req->bucket);
+    if (req->order != INDEX_CREATE)
+        return;
+    say(w, "%s", req->is_global ? " global" : "");
+    if (req->on.len)
+        say_word(w, " on ", req->on);
+    if (path_is_sound(req->path))
+        say_word(w, " path ", slice_str(path_print(req->path, true, path)));
+}
+
 /* ---- the access value ---------------------------------------------------------------------- */
 
 static void say_user(struct words *w, enum wire_access_order order, const struct wire_user *user)
@@ -254,6 +280,8 @@ static void say_change(struct words *w, const struct control *c, const struct wi
         say(w, "upgrade %u", req->u.upgrade_level);
     else if (req->op == OP_BUCKET)
         say_bucket(w, &req->u.bucket);
+    else if (req->op == OP_INDEX)
+        say_index(w, c, req->u.index);
     else if (req->op == OP_ACCESS)
         say_access(w, req->u.access);
     else if (req->op == OP_JOIN)

@@ -9,6 +9,7 @@
 #include "server/core/membership/verdict.h"
 #include "server/core/value/ring.h"
 #include "server/edge/control/control.h"
+#include "server/edge/control/index_shares.h"
 #include "server/edge/control/traffic.h"
 #include "server/edge/worker/worker_loop.h"
 #include <inttypes.h>
@@ -369,12 +370,14 @@ static void measure(struct load *l, bool ends_second)
     look_at_users(l, c->node);
     l->now.pause_us = pauses_p99_us(&l->pauses, loop_now_ms(&c->loop));
     look_at_shares(l);
+    index_shares_gossip(c, &l->now);
     membership_driver_set_load(&c->membership, &l->now);
     look_at_skew(l, c);
     full_nodes_look(&c->full_nodes, c);
     if (ends_second)
         traffic_tick(c);
     ask_workers(c, ends_second);
+    sizes_ask_feedings(c);
 }
 
 void load_look(struct load *l)

@@ -4,6 +4,7 @@
 #include "server/core/access/rights.h"
 #include "server/core/placement/cuts.h"
 #include "server/core/value/buckets.h"
+#include "server/core/value/indexes.h"
 #include "server/edge/control/answers.h"
 #include "server/edge/control/control.h"
 
@@ -35,10 +36,13 @@ static void find_user(struct work *w, struct control *c, const struct letter *le
     w->user = w->access && name.len ? access_find_user(w->access, name) : NULL;
 }
 
+/* A lookup in a global index goes by the map of its entries. */
 static bool knows_all(const struct work *w, uint32_t bucket)
 {
     const struct slice all = {0};
+    uint32_t base = indexes_base_of(w->ring, bucket);
 
+    bucket = base ? base : bucket;
     return w->is_free || (w->user && (access_has(w->user, RIGHT_MONITOR, 0, all) ||
                                       access_has(w->user, RIGHT_ADMIN, bucket, all) ||
                                       access_has(w->user, RIGHT_READ, bucket, all)));
@@ -52,7 +56,7 @@ static bool is_asked_for(const struct wire_map_request *request, uint32_t bucket
 bool maps_need_sizes(struct control *c, const struct letter *letter, const struct wire_request *req)
 {
     const struct wire_ring *ring = ring_wire(c->decided);
-    struct work w = {0};
+    struct work w = {.ring = ring};
     bool needs = false;
 
     if (!req->u.map.details)

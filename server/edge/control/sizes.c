@@ -7,14 +7,17 @@
  * estimated like those of the shared ring. They are too many for gossip, and only one node needs
  * them. What a node tells, and how the answers are merged, is in core/report.
  *
- * The same tour, without the counting, tells the rebalancer which ring all workers have.
+ * The same tour, without the counting, tells the rebalancer which ring all workers have, or finds
+ * out how far they have fed the global indexes. A list of indexes takes this way too.
  */
 #include "server/edge/control/sizes.h"
 
 #include "proto/number.h"
 #include "server/core/membership/verdict.h"
+#include "server/core/value/indexes.h"
 #include "server/edge/control/change_audit.h"
 #include "server/edge/control/control.h"
+#include "server/edge/control/index_shares.h"
 #include "server/edge/worker/tour.h"
 #include "server/edge/worker/worker_loop.h"
 
@@ -55,6 +58,31 @@ void sizes_ask_workers(struct control *c)
     send_round(c, letter);
 }
 
+/* No question has the id 0, so nobody gets the answer. */
+void sizes_ask_feedings(struct control *c)
+{
+    if (c->serving && ring_hides_any(c->decided))
+        count(c, 0, &(struct wire_peer){.u.sizes.indexes = true});
+}
+
+static void answer_indexes(struct control *c, const struct tour *t, uint64_t id)
+{
+    struct wire_peer reply = {.type = PEER_SIZES_REPLY, .id = id};
+    struct wire_index_share *shares;
+    struct arena arena;
+
+    c->sizes.feedings = *t->feedings;
+    arena_init(&arena, INDEX_SHARES_ARENA_BYTES);
+    if (id && index_shares_look(c, &arena, &shares, &reply.u.sizes_reply.n_indexes) == 0) {
+        reply.u.sizes_reply.indexes = shares;
+        if (t->node != 0)
+            control_links_send(&c->links, t->node, &reply);
+        else
+            sizes_recv(c, 0, &reply);
+    }
+    arena_deinit(&arena);
+}
+
 static void answer(struct control *c, const struct tour *t, uint64_t id)
 {
     struct wire_peer reply = {.type = PEER_SIZES_REPLY,
@@ -82,6 +110,9 @@ void sizes_toured(struct control *c, struct letter *letter)
     if (t->report) {
         c->sizes.n_tours--;
         answer(c, t, letter->u.question.id);
+    } else if (t->feedings) {
+        c->sizes.n_tours--;
+        answer_indexes(c, t, letter->u.question.id);
     } else {
         c->sizes.is_reaching = false;
         c->sizes.on_reached(&c->rebalancer, &t->workers);
@@ -141,6 +172,33 @@ static bool ask_node(struct control *c, uint32_t node, const struct wire_peer *m
     return true;
 }
 
+/* False: no memory. */
+static bool await_indexes(struct sizes *s, const struct wire_ring *ring)
+{
+    s->indexes = arena_alloc(&s->arena, (indexes_count(ring) + 1) * sizeof(*s->indexes));
+    for (size_t i = 0; s->indexes && ring->definitions && i < ring->n_buckets; i++)
+        for (size_t k = 0; k < ring->definitions[i].n_indexes; k++)
+            s->indexes[s->n_indexes++] =
+                (struct index_sum){.total.id = ring->definitions[i].indexes[k].id};
+    return s->indexes != NULL;
+}
+
+static struct index_sum *find_index(const struct sizes *s, uint32_t id)
+{
+    for (size_t i = 0; i < s->n_indexes; i++)
+        if (s->indexes[i].total.id == id)
+            return &s->indexes[i];
+    return NULL;
+}
+
+struct index_sum sizes_of_index(const struct sizes *sizes, uint32_t id)
+{
+    const struct index_sum *sum = find_index(sizes, id);
+    struct index_sum none = {0};
+
+    return sum ? *sum : none;
+}
+
 bool sizes_ask(struct control *c, struct letter *letter, const struct wire_sizes *question,
                uint64_t until_ms, uint64_t newcomer_ms)
 {
@@ -161,6 +219,10 @@ bool sizes_ask(struct control *c, struct letter *letter, const struct wire_sizes
                         .n_shared = wire_ring_n_shared(ring),
                         .n_rows = (uint32_t)ring->n_rows};
     arena_init(&s->arena, SIZES_BOUNDS_BYTES);
+    if (question->indexes && !await_indexes(s, ring)) {
+        sizes_free(s);
+        return false;
+    }
     s->named = (struct cut){question->named_bucket, slice_of(s->low, question->low.len),
                             slice_of(s->high, question->high.len)};
     slice_put(s->low, question->low);
@@ -200,6 +262,12 @@ static void take_reply(struct sizes *s, uint32_t node, const struct wire_sizes_r
 
         if (i < s->n_rows)
             report_merge(&s->rows[i], z, &s->arena);
+    }
+    for (size_t i = 0; i < reply->n_indexes; i++) {
+        struct index_sum *sum = find_index(s, reply->indexes[i].id);
+
+        if (sum)
+            index_sum_add(sum, node, &reply->indexes[i]);
     }
 }
 

@@ -4,6 +4,8 @@
 #define QUOIT_EDGE_SIZES_H
 
 #include "server/core/placement/cuts.h"
+#include "server/core/report/index_sum.h"
+#include "server/core/seam/feeding.h"
 #include "server/core/value/ring.h"
 #include "server/edge/worker/counts.h"
 
@@ -36,7 +38,9 @@ struct sizes {
     uint8_t low[LIMIT_KEY_BYTES], high[LIMIT_KEY_BYTES]; /* their bytes */
     uint64_t agreed_ms;                                  /* as in this node's tour */
     bool is_steady;
-    struct arena arena; /* of the bounds in `rows` */
+    struct arena arena;        /* of the bounds in `rows`, and of `indexes` */
+    struct index_sum *indexes; /* if they are asked about: one for each of the ring's */
+    size_t n_indexes;
     uint32_t n_awaited;
     uint8_t nodes[LIMIT_NODES_MAX]; /* enum sizes_node, by handle */
     uint32_t n_shared, n_rows;
@@ -51,6 +55,7 @@ struct sizes_driver {
     /* Called with the result of sizes_ask_workers. */
     void (*on_reached)(struct rebalancer_driver *j, const struct wire_reached *workers);
     struct sizes *asked;
+    struct feedings feedings; /* of this node, from the last tour */
     uint64_t last_id;
     uint32_t n_tours;
     bool is_reaching; /* a tour for the rebalancer is under way */
@@ -67,6 +72,11 @@ void sizes_ask_round(struct control *c);
 /* The size of a partition of this ring; NULL if it is not known. `sizes` may be NULL. */
 const struct wire_size *sizes_of(const struct sizes *sizes, const struct wire_ring *ring,
                                  uint32_t partition);
+
+/* What the members have told of an index. */
+struct index_sum sizes_of_index(const struct sizes *sizes, uint32_t id);
+/* Renews c->sizes.feedings soon, if the ring has a global index. */
+void sizes_ask_feedings(struct control *c);
 
 /* PEER_SIZES and PEER_SIZES_REPLY. */
 void sizes_recv(struct control *c, uint32_t node, const struct wire_peer *msg);

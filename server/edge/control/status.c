@@ -224,11 +224,14 @@ int status_list_buckets(const struct control *c, const struct letter *letter, st
     for (size_t i = 0; i < ring->n_buckets; i++)
         buckets[i] = (struct wire_bucket_status){.bucket = wire_ring_bucket(ring, i)};
     ret->buckets = buckets;
-    ret->n_buckets = ring->n_buckets;
     if (letter && letter->u.question.ring) {
         ret->ring = ring;
         counts_of(letter, c->ring, buckets, ret);
     }
+    ret->n_buckets = 0;
+    for (size_t i = 0; i < ring->n_buckets; i++)
+        if (!buckets[i].bucket.base)
+            buckets[ret->n_buckets++] = buckets[i];
     return 0;
 }
 

@@ -9,6 +9,7 @@
 #include "proto/cursor.h"
 #include "proto/tls/secret.h"
 #include "server/core/value/buckets.h"
+#include "server/core/value/indexes.h"
 #include "server/core/value/switches.h"
 #include "server/edge/front/cursor_seal.h"
 #include <stdio.h>
@@ -261,17 +262,34 @@ static int refuse_switched(struct door *d, const struct wire_request *req, struc
     return door_refuse(d, ERR_SWITCHED, "%s", err_text(ERR_SWITCHED));
 }
 
+/* Hidden buckets are refused here, because the nodes' own requests for them pass no door. */
+static int check_shown(struct door *d, const struct wire_request *req, const struct ring *ring)
+{
+    uint32_t bucket = req->op == OP_CHANGES ? req->u.changes->bucket : req->key.bucket, item = 0;
+
+    if (!ring || !ring_hides_any(ring))
+        return 0;
+    while (req->op == OP_TXN && item < req->u.txn.n_items && !ring_hides(ring, bucket))
+        bucket = req->u.txn.items[item++].key.bucket;
+    if (!ring_hides(ring, bucket))
+        return 0;
+    d->way->item = item;
+    return door_refuse(d, ERR_UNKNOWN_BUCKET, INDEXES_HIDDEN);
+}
+
 int door_admit(struct door *d, struct wire_request *req, const struct ring *ring)
 {
     struct need need;
     int rc, switched;
 
     if (d->state == DOOR_FREE && op_has_key(req->op))
-        return 0;
+        return check_shown(d, req, ring);
     door_look(d);
     d->way->item = 0;
     need = rights_needed(req);
     rc = check(d, req, &need, ring);
+    if (rc >= 0 && check_shown(d, req, ring) < 0)
+        return -ERR_UNKNOWN_BUCKET;
     if (rc == 0 && req->op == OP_SCAN && cursor_is_sealed(req->u.scan.cursor))
         rc = open_cursor(d, &req->u.scan.cursor);
     if (rc >= 0 || rc == -ERR_NOT_READY || rc == -ERR_BAD_REQUEST)

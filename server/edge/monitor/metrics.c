@@ -19,6 +19,7 @@
 #include "server/edge/control/status.h"
 #include "server/edge/monitor/http.h"
 #include "server/edge/monitor/metrics_buckets.h"
+#include "server/edge/monitor/metrics_indexes.h"
 #include "server/edge/monitor/prometheus.h"
 #include "server/edge/security/audit.h"
 #include "server/edge/security/passwords.h"
@@ -435,6 +436,7 @@ int metrics_write(const struct http *h, struct buf *out)
     write_partitions(&p, c->decided ? ring_wire(c->decided) : NULL);
     arena_init(&arena, STATUS_ARENA_BYTES);
     metrics_write_buckets(&p, c, &arena);
+    metrics_write_indexes(&p, c);
     write_status(&p, status_look(c, &arena, &status) == 0 ? &status : NULL);
     arena_deinit(&arena);
     write_gossip(&p, c);

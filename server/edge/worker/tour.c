@@ -10,7 +10,10 @@ _Static_assert((offsetof(struct blob, data) + sizeof(struct tour)) % _Alignof(st
 
 struct letter *tour_new(uint32_t from, const struct wire_sizes *question, uint32_t n_rows)
 {
-    struct blob *blob = blob_new(sizeof(struct tour) + (question ? report_bytes(n_rows) : 0));
+    size_t more = !question           ? 0
+                  : question->indexes ? sizeof(struct feedings)
+                                      : report_bytes(n_rows);
+    struct blob *blob = blob_new(sizeof(struct tour) + more);
     struct letter *letter = blob ? letter_new(LETTER_QUESTION, from) : NULL;
     struct tour *tour;
 
@@ -22,7 +25,9 @@ struct letter *tour_new(uint32_t from, const struct wire_sizes *question, uint32
     letter->u.question.counts = blob;
     tour = (struct tour *)(void *)blob->data;
     *tour = (struct tour){.workers.epoch = UINT64_MAX};
-    if (question) {
+    if (question && question->indexes) {
+        tour->feedings = memset(tour + 1, 0, more);
+    } else if (question) {
         tour->report = (struct report *)(void *)(tour + 1);
         report_init(tour->report, n_rows, question);
     }

@@ -5,14 +5,16 @@
 #define QUOIT_EDGE_TOUR_H
 
 #include "server/core/report/report.h"
+#include "server/core/seam/feeding.h"
 #include "server/edge/loop/mailbox.h"
 
 struct worker_loop;
 
 struct tour {
-    struct report *report; /* lies in the letter; NULL: no sizes are wanted */
-    uint32_t node;         /* the node that has asked for them */
-    uint64_t until_ms;     /* the last worker stops weighing then */
+    struct report *report;     /* lies in the letter; NULL: no sizes are wanted */
+    struct feedings *feedings; /* in its place, if indexes are asked about */
+    uint32_t node;             /* the node that has asked for them */
+    uint64_t until_ms;         /* the last worker stops weighing then */
 
     struct wire_reached workers; /* their lowest epoch, and their highest times */
     bool is_untidy;              /* one may have records that its ring does not give it */
@@ -20,8 +22,8 @@ struct tour {
     bool is_steady;
 };
 
-/* A LETTER_QUESTION for worker 0, with a report about n_rows unless `question` is NULL. NULL: no
- * memory. */
+/* A LETTER_QUESTION for worker 0, with a report about n_rows, or with feedings, unless `question`
+ * is NULL. NULL: no memory. */
 struct letter *tour_new(uint32_t from, const struct wire_sizes *question, uint32_t n_rows);
 /* NULL if the letter is a client's question. */
 struct tour *tour_of(const struct letter *letter);

@@ -2,6 +2,7 @@
 
 #include "proto/level.h"
 #include "server/core/placement/spread.h"
+#include "server/core/register/register_recover.h"
 
 /* The level of the node whose step is under way; the rig itself reads all rings. */
 static uint32_t known_level = LEVEL_PARTITIONS;
@@ -459,6 +460,25 @@ int order_bucket_at_1(struct rig *rig, struct wire_bucket_request order)
     settle(rig);
     assert_true(rig->nodes[1].done);
     return rig->nodes[1].error;
+}
+
+struct ring *rig_recover(struct rig *rig)
+{
+    struct register_recovery recovery;
+    struct buf packed = {0};
+    struct wire_ring wire;
+    struct ring *ring;
+
+    assert_int_equal(wire_ring_pack(ring_wire(rig->ring), &packed), 0);
+    assert_int_equal(register_recover(&rig->members[1].id, 1, 99, buf_slice(&packed),
+                                      (struct slice){0}, 0, &rig->arena, &recovery),
+                     0);
+    assert_int_equal(wire_ring_unpack(blob_slice(recovery.ring), &rig->arena, &wire), 0);
+    assert_int_equal(ring_new(&wire, NULL, NULL, &ring), 0);
+    blob_unref(recovery.ring);
+    blob_unref(recovery.accepted);
+    buf_deinit(&packed);
+    return ring;
 }
 
 uint32_t create_own(struct rig *rig, const char *name, uint32_t kind, struct wire_layout layout)

@@ -98,6 +98,8 @@ void allow_partitions(struct rig *rig);
 uint32_t create_own(struct rig *rig, const char *name, uint32_t kind, struct wire_layout layout);
 /* Gives any order about a bucket to node 1. Returns its outcome. */
 int order_bucket_at_1(struct rig *rig, struct wire_bucket_request order);
+/* The ring that node 1 would recover from the decided one. The caller has the reference. */
+struct ring *rig_recover(struct rig *rig);
 /* The mark that node n is writing is on disk, or is refused. */
 void finish_mark(struct rig *rig, uint32_t n);
 

@@ -6,7 +6,6 @@
 #include "server/core/access/access.h"
 #include "server/core/membership/trouble.h"
 #include "server/core/placement/partitions.h"
-#include "server/core/register/register_recover.h"
 #include "server/core/value/switches.h"
 
 #define DAY_MS 86400000u
@@ -340,26 +339,6 @@ static void status_tells_of_a_pause_that_lasts(void **state)
                         "answer | quoit admin bucket resume a");
 }
 
-/* The caller owns the reference. */
-static struct ring *recovered(void)
-{
-    struct register_recovery recovery;
-    struct buf packed = {0};
-    struct wire_ring wire;
-    struct ring *ring;
-
-    assert_int_equal(wire_ring_pack(ring_wire(rig.ring), &packed), 0);
-    assert_int_equal(register_recover(&rig.members[1].id, 1, 99, buf_slice(&packed),
-                                      (struct slice){0}, 0, &rig.arena, &recovery),
-                     0);
-    assert_int_equal(wire_ring_unpack(blob_slice(recovery.ring), &rig.arena, &wire), 0);
-    assert_int_equal(ring_new(&wire, NULL, NULL, &ring), 0);
-    blob_unref(recovery.ring);
-    blob_unref(recovery.accepted);
-    buf_deinit(&packed);
-    return ring;
-}
-
 static void a_recovery_renews_feeds_and_pauses_and_undoes_no_switch(void **state)
 {
     const struct bucket *after;
@@ -367,7 +346,7 @@ static void a_recovery_renews_feeds_and_pauses_and_undoes_no_switch(void **state
 
     assert_int_equal(by_name(BUCKET_SET_FEED, "a", DAY_MS), 0);
     assert_int_equal(step(BUCKET_PAUSE, old, copy, 0), 0);
-    ring = recovered();
+    ring = rig_recover(&rig);
     after = switches_bucket(ring_wire(ring), old);
     assert_non_null(after);
     assert_true(after->feed && after->feed != bucket(old).feed && after->feed_ms == DAY_MS);

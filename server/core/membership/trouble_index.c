@@ -1,0 +1,87 @@
+/* trouble_index: a global index that lags, and builds that wait for space. See trouble.h. */
+#include "server/core/membership/trouble.h"
+
+#include "proto/chars.h"
+#include "server/core/membership/verdict.h"
+#include "server/core/value/indexes.h"
+
+#include <stdio.h>
+
+/* A feeder that is well lags by a fraction of a second, and by some seconds after a restart. */
+#define TROUBLE_LAG_S 60u
+
+struct words {
+    char text[TROUBLE_TEXT_BYTES], advice[TROUBLE_TEXT_BYTES];
+};
+
+/* Of the longest lag. A load may still name an index that was dropped. */
+static void tell_lag(const struct wire_status_result *status, const struct wire_ring *ring,
+                     struct words *w)
+{
+    uint32_t longest_s = TROUBLE_LAG_S - 1;
+
+    for (size_t i = 0; i < status->n_members; i++) {
+        const struct wire_member_status *m = &status->members[i];
+        const struct bucket *b = NULL;
+        const struct bucket_index *x = indexes_find(ring, m->load.lagging_index, &b);
+        char lag[TROUBLE_DURATION_BYTES];
+
+        if (!x || !verdict_is_up(m->state) || m->load.index_lag_s <= longest_s)
+            continue;
+        longest_s = m->load.index_lag_s;
+        trouble_duration(longest_s * 1000ull, lag);
+        snprintf(w->text, sizeof(w->text),
+                 "the global index %.*s of %.*s lags by %s at %.*s: queries that use it may miss "
+                 "what was written since",
+                 (int)x->name.len, (const char *)x->name.data, (int)b->name.len,
+                 (const char *)b->name.data, lag, (int)m->member.name.len,
+                 (const char *)m->member.name.data);
+        snprintf(w->advice, sizeof(w->advice),
+                 "mend any other problem first; if quoit admin index list shows that the lag still "
+                 "grows, write less or add a node");
+    }
+}
+
+static void tell_paused(const struct wire_status_result *status, struct words *w)
+{
+    const struct wire_member *first = NULL;
+    uint32_t n = 0;
+
+    for (size_t i = 0; i < status->n_members; i++) {
+        const struct wire_member_status *m = &status->members[i];
+
+        if (verdict_is_up(m->state) && m->load.flags & LOAD_INDEX_PAUSED && n++ == 0)
+            first = &m->member;
+    }
+    if (!first)
+        return;
+    snprintf(w->text, sizeof(w->text),
+             "%.*s has too little space to build an index, so queries there read all records",
+             (int)first->name.len, (const char *)first->name.data);
+    if (n > 1)
+        chars_append(w->text, sizeof(w->text), " (and %u more like it)", n - 1);
+    snprintf(w->advice, sizeof(w->advice),
+             "make room there, and the build goes on; or give the index up: quoit admin index list "
+             "shows which it is");
+}
+
+int trouble_of_indexes(enum wire_problem_kind kind, const struct wire_status_result *status,
+                       const struct wire_ring *ring, struct arena *arena, struct wire_problem *ret)
+{
+    const char *text, *advice;
+    struct words w = {0};
+
+    if (ring && kind == PROBLEM_INDEX_LAG)
+        tell_lag(status, ring, &w);
+    else if (ring)
+        tell_paused(status, &w);
+    if (!w.text[0])
+        return 0;
+    text = chars_keep(arena, slice_str(w.text));
+    advice = chars_keep(arena, slice_str(w.advice));
+    if (!text || !advice)
+        return -ERR_NO_MEMORY;
+    *ret =
+        (struct wire_problem){.kind = kind, .text = slice_str(text), .advice = slice_str(advice)};
+    return 1;
+}

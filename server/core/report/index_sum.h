@@ -1,0 +1,24 @@
+/* index_sum: the state of an index, from what each member tells of its part. Pure. */
+#ifndef QUOIT_CORE_INDEX_SUM_H
+#define QUOIT_CORE_INDEX_SUM_H
+
+#include "server/core/value/ring.h"
+
+/* A node's share of a local index has this n_all. */
+#define INDEX_SUM_WHOLE 1000u
+
+/* Begins zeroed. */
+struct index_sum {
+    struct wire_index_share total; /* with the longest lag; its flags: of any member */
+    uint32_t n_built;              /* members that have said so */
+    uint32_t paused_node;          /* with total.is_paused: the handle of one that has */
+};
+
+void index_sum_add(struct index_sum *sum, uint32_t node, const struct wire_index_share *share);
+
+/* Sets state and figures of *ret, whose `index` and `bucket` are the ring's. is_heard: per member.
+ * One that was heard and has told nothing does not know the index yet. */
+void index_sum_tell(const struct index_sum *sum, const struct wire_ring *ring, const bool *is_heard,
+                    struct wire_index_status *ret);
+
+#endif

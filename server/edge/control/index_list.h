@@ -1,0 +1,27 @@
+/* index_list: tells a client of the indexes, as far as its user may know. Control thread.
+ *
+ *     the user                      definitions   state   progress, lag and sizes
+ *     reads the bucket, or monitor  yes           yes     yes
+ *     is the bucket's admin         yes           yes     no
+ *     reads some of its keys        yes           no      no
+ */
+#ifndef QUOIT_EDGE_INDEX_LIST_H
+#define QUOIT_EDGE_INDEX_LIST_H
+
+#include "proto/wire.h"
+
+struct control;
+struct letter;
+struct sizes;
+
+/* Room for the most indexes, each with a sentence. */
+#define INDEX_LIST_ARENA_BYTES (4u << 20)
+
+/* True if the answer to this LIST has a state, for which all members must be asked. */
+bool index_list_needs_sizes(struct control *c, const struct letter *letter,
+                            const struct wire_request *req);
+/* Answers an OP_INDEX with the indexes of its bucket. Takes the letter. sizes: may be NULL. */
+void index_list_answer(struct control *c, struct letter *letter, const struct wire_request *req,
+                       const struct sizes *sizes);
+
+#endif

@@ -1,0 +1,20 @@
+/* index_shares: how far this node is with each index. Control thread. Nothing here waits: the store
+ * knows the local indexes, and a tour (sizes.c) has brought what the workers feed.
+ */
+#ifndef QUOIT_EDGE_INDEX_SHARES_H
+#define QUOIT_EDGE_INDEX_SHARES_H
+
+#include "proto/wire.h"
+
+struct control;
+
+/* Room for the shares of the most indexes, and for the holdings of the most buckets. */
+#define INDEX_SHARES_ARENA_BYTES (1u << 20)
+
+/* One share for each index of c->ring, in its order. 0 or -ERR_NO_MEMORY. */
+int index_shares_look(struct control *c, struct arena *arena, struct wire_index_share **ret,
+                      size_t *ret_n);
+/* Sets what a load says of indexes. */
+void index_shares_gossip(struct control *c, struct wire_load *ret);
+
+#endif
