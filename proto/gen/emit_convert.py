@@ -112,7 +112,7 @@ def read_list(m: Message, f: Field) -> list[str]:
                       "has a wrong number of entries")]
     else:
         lines = [need(f, f"{n}{per(f, '/')} <= {f.marks['max']}", "has too many entries"),
-                 f"ret->{count(f)} = r->error ? 0 : {n}{per(f, '/')};"]
+                 f"ret->{count(f)} = r->error ? 0 : (uint32_t){n}{per(f, '/')};"]
     if "min" in f.marks:
         lines.append(need(f, f"{n} >= {f.marks['min']}", "has too few entries"))
     if "per" in f.marks:

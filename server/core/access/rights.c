@@ -142,7 +142,10 @@ struct need rights_needed(const struct wire_request *req)
     case OP_UPDATE:
         return of_update(req);
     case OP_SCAN:
-        return of_range(req->key.bucket, &req->u.scan.range, req->u.scan.since ? "watch" : "scan");
+        return of_range(req->key.bucket, &req->u.scan.range,
+                        req->u.scan.since      ? "watch"
+                        : req->u.scan.question ? "query"
+                                               : "scan");
     case OP_CHANGES:
         return of_range(req->u.changes->bucket, &req->u.changes->range, "watch");
     case OP_STATUS:

@@ -715,6 +715,7 @@ void pending_note_stored(struct worker *w, const struct pending *p)
     uint64_t token;
     struct key key;
 
+    w->stats.n_entries_stored += !p->header.deleted && ring_hides(w->ring, p->bucket);
     if (p->bytes && store_cursor_decode(blob_slice(p->bytes), &token, &key) == 0)
         journal_note(w, p->replica.partition, p->token, &key, &p->header);
     else if (ring_bucket_feed(w->ring, p->bucket))

@@ -36,8 +36,11 @@ struct pending {
     /* PUT that a purge floor may refuse, or to a bucket with a feed: its store key. COMPARE, PURGE,
      * SCAN: the request. Gated: the bytes of the reply. */
     struct blob *bytes;
-    struct blob *to_pass; /* PUT to a row that moves away: its record (upkeep/fill_pass.c) */
-    struct state header;  /* PUT: its state; of the value only the length */
+    union {
+        struct blob *to_pass; /* PUT to a row that moves away: its record (upkeep/fill_pass.c) */
+        struct blob *sieve;   /* SCAN of a match page (sieve.h); freed as to_pass */
+    };
+    struct state header; /* PUT: its state; of the value only the length */
     struct promise
         promise;           /* PROMISE: what is being written. GET, BRIEF: the leader's term, or 0 */
     uint32_t bucket;       /* GET, BRIEF, PUT, SCAN */

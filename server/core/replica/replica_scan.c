@@ -6,10 +6,11 @@
  * store has read, so a page without records still moves the scan on.
  *
  * Only keys decide what is dropped. Tombstones and expired records are sent like any other: another
- * slot may have missed them, and its older value would win the merge. The exception is a catch-up
- * (../request/catch_up.h), which drops by the stamp too.
+ * slot may have missed them, and its older value would win the merge. The exceptions are a catch-up
+ * (../request/catch_up.h), which drops by the stamp too, and a match page (sieve.h).
  */
 #include "server/core/replica/replica.h"
+#include "server/core/replica/sieve.h"
 #include "server/core/report/gauge.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
@@ -25,6 +26,7 @@ struct scan_wish {
     bool brief;
     uint64_t feed, since;    /* of a catch-up; else 0 */
     struct wire_place place; /* as it was before the read */
+    struct sieve_via via;    /* the stamps above `since` */
     uint8_t low[STORE_CURSOR_BYTES_MAX], high[STORE_CURSOR_BYTES_MAX];
     uint8_t bytes[]; /* of the range */
 };
@@ -37,6 +39,11 @@ static struct scan_wish *wish_of(const struct pending *p)
     return p->bytes ? (struct scan_wish *)(void *)p->bytes->data : NULL;
 }
 
+static struct sieve *sieve_of(const struct pending *p)
+{
+    return p->sieve ? (struct sieve *)(void *)p->sieve->data : NULL;
+}
+
 static bool wish_keep(struct pending *p, const struct wire_peer *msg)
 {
     struct scan_wish *wish;
@@ -46,7 +53,7 @@ static bool wish_keep(struct pending *p, const struct wire_peer *msg)
     if (!wish)
         return false;
     wish->range = range_copy(&msg->u.scan.range, wish->bytes);
-    wish->brief = msg->u.scan.brief;
+    wish->brief = msg->u.scan.brief && !msg->u.scan.sieve;
     wish->feed = msg->u.scan.feed;
     wish->since = msg->u.scan.since;
     return true;
@@ -141,12 +148,35 @@ static void count_request(struct worker *w, const struct wire_peer *msg, uint64_
         gauge_note_scan(w, msg->replica.partition, scan->cursor.len > 0 ? scan->cursor : end);
 }
 
+static void narrow(const struct pending *p, const struct wire_scan *scan, struct effect *e)
+{
+    struct scan_wish *wish = wish_of(p);
+    struct store_scan *what = &e->u.scan.what;
+
+    if (scan->page_bytes && scan->page_bytes < LIMIT_SCAN_PAGE_BYTES)
+        what->bytes_max = scan->page_bytes;
+    if (!wish)
+        return;
+    if (scan->range.key.len > 0)
+        narrow_to_key(p, what);
+    else if (scan->low.len > 0)
+        narrow_to_select(p, scan, what);
+    if (what->low.len > 0 && scan->limit && scan->limit < LIMIT_SCAN_PAGE_RECORDS)
+        e->u.scan.n_max = scan->limit;
+    if (wish->since) {
+        wish->via.via.n = 0;
+        sieve_via_stamps(&wish->via, p->bucket, wish->since);
+        what->via = &wish->via.via;
+    }
+    if (p->sieve)
+        sieve_narrow(sieve_of(p), e);
+}
+
 void replica_scan(struct worker *w, struct addr from, const struct wire_peer *msg,
                   uint64_t until_ms, struct effects *out)
 {
     struct key key = {.bucket = msg->u.scan.bucket, .partition = msg->u.scan.range.key};
     uint64_t token = 0;
-    uint32_t bytes = msg->u.scan.page_bytes;
     struct effect *e;
     struct pending *p;
     int err = refusal_of(&msg->u.scan);
@@ -168,6 +198,10 @@ void replica_scan(struct worker *w, struct addr from, const struct wire_peer *ms
     }
     if (msg->u.scan.is_range && msg->u.scan.feed && catch_up_ends(w, p, msg, out))
         return;
+    if (msg->u.scan.is_range && msg->u.scan.sieve && (err = sieve_new(w, msg, &p->sieve))) {
+        pending_refuse(w, p, err, out);
+        return;
+    }
     if (ring_row(w->ring, msg->replica.partition))
         count_request(w, msg, token, &key);
     p->token = token;
@@ -175,16 +209,7 @@ void replica_scan(struct worker *w, struct addr from, const struct wire_peer *ms
     p->until_ms = until_ms;
     e = worker_emit_scan(out, pending_cookie(w, p), msg->u.scan.cursor);
     e->u.scan.what.range = ring_range(w->ring, msg->replica.partition);
-    if (bytes && bytes < LIMIT_SCAN_PAGE_BYTES)
-        e->u.scan.what.bytes_max = bytes;
-    if (key.partition.len > 0)
-        narrow_to_key(p, &e->u.scan.what);
-    else if (msg->u.scan.is_range && msg->u.scan.low.len > 0)
-        narrow_to_select(p, &msg->u.scan, &e->u.scan.what);
-    else
-        return;
-    if (msg->u.scan.limit && msg->u.scan.limit < LIMIT_SCAN_PAGE_RECORDS)
-        e->u.scan.n_max = msg->u.scan.limit;
+    narrow(p, &msg->u.scan, e);
 }
 
 /* Moves the wanted records to the front, and returns their number. */
@@ -253,6 +278,8 @@ void replica_scan_scanned(struct worker *w, struct pending *p, const struct even
     }
     if (page->more)
         reply.u.scan_reply.cursor = slice_of(page->cursor, page->cursor_len);
+    if (p->sieve)
+        sieve_run(w, sieve_of(p), page->items, page->is_sifted, &reply.u.scan_reply);
     err = page->lsn > w->durable_lsn ? gate_page(w, p, &reply) : 0;
     if (err)
         pending_refuse(w, p, err, out);

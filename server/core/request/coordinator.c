@@ -25,6 +25,7 @@
 #include "server/core/request/delay.h"
 #include "server/core/request/own.h"
 #include "server/core/request/pause.h"
+#include "server/core/request/scan_lookup.h"
 #include "server/core/request/share.h"
 
 /* ---- requests ------------------------------------------------------------------------------ */
@@ -81,8 +82,13 @@ static inline int ring_refusal(const struct worker *w, const struct wire_request
 static int scan_refusal(const struct worker *w, const struct wire_request *req)
 {
     const struct wire_since *since = req->u.scan.since;
-    int err = scan_wrong(w, req) ? ERR_BAD_REQUEST : ring_refusal(w, req);
+    const struct wire_question *question = req->u.scan.question;
+    int err = ring_refusal(w, req);
 
+    if (question && question->entries && (err || (err = scan_lookup_refusal(w, req))))
+        return err;
+    if (scan_wrong(w, req))
+        err = ERR_BAD_REQUEST;
     if (!since || err == ERR_BAD_REQUEST)
         return err;
     if (since->epoch > ring_epoch(w->ring))
@@ -262,6 +268,8 @@ int coordinator_admit(struct worker *w, const struct wire_request *req, uint64_t
 
 static const char *refusal_text(const struct worker *w, const struct wire_request *req, int err)
 {
+    if (err == ERR_REFUSED && req->op == OP_SCAN && req->u.scan.question)
+        return SCAN_LOOKUP_GONE;
     if (err != ERR_BAD_REQUEST)
         return err_text(err);
     return req->op == OP_SCAN ? scan_wrong(w, req) : order_key_fault(&req->key);

@@ -45,7 +45,12 @@
  * ack. Sending it again changes nothing. Only a purge floor makes it rise, to just above the floor,
  * and only after a majority has shown that the key has no version in between. A slot with a record
  * above the floor shows nothing: that record may have replaced one that a quorum has acknowledged.
+ *
+ * The delete of an entry of a global index (entry.h) is such a delete, but lies directly above one
+ * version. It rises only when a majority has the highest floor, so that no put below that can still
+ * be acknowledged. Otherwise it waits for its deadline, and the entry stays.
  */
+#include "server/core/request/entry.h"
 #include "server/core/request/expiry.h"
 
 /* ---- asking -------------------------------------------------------------------------------- */
@@ -192,6 +197,8 @@ static bool put_take_version(struct worker *w, struct op *op, struct effects *ou
         expiry_refuse(w, op, out);
         return false;
     }
+    if (op->is_entry)
+        op->state.version.actor = entry_put_actor(op->state.version.actor);
     list_remove(&op->stamping);
     op->first_hand = true;
     op->doubted = 0;
@@ -239,6 +246,11 @@ void put_start(struct worker *w, struct op *op, struct effects *out)
     op->state.deleted = op->kind == OP_DELETE;
     if (!put_has_quorum(w, op)) {
         op_reply_error(w, op, ERR_NO_QUORUM, out);
+        return;
+    }
+    if (op->stamp && op->is_entry) { /* it has its version */
+        op_move(op, STAGE_WRITE);
+        put_review(w, op, out);
         return;
     }
     if (op->stamp) {
@@ -292,7 +304,11 @@ static struct version put_above_floors(const struct op *op)
             s->answer.version.hlc >= hlc)
             hlc = s->answer.version.hlc + 1;
     }
-    return put_version_at(hlc);
+    if (!op->is_entry)
+        return put_version_at(hlc);
+    if (hlc == op->state.version.hlc)
+        return op->state.version;
+    return (struct version){.hlc = hlc, .actor = ENTRY_RISEN_ACTOR};
 }
 
 /* True if a delete with a stamp would, above the floors, cover a record that it must spare. A slot
@@ -322,9 +338,11 @@ static bool put_is_clear_to_rise(const struct op *op, const struct op_tally *t)
         const struct op_slot *s = &op->slots[i];
 
         n_clear += op->entry.slots[i].state == SLOT_READY && s->phase == PHASE_DONE &&
-                   version_compare(s->answer.version, risen) <= 0;
+                   version_compare(s->answer.version, risen) <= 0 &&
+                   (!op->is_entry || (s->outcome == OUTCOME_SUPERSEDED_FLOOR &&
+                                      s->answer.version.hlc + 1 == risen.hlc));
     }
-    return t->done == op->entry.n_counted ||
+    return (t->done == op->entry.n_counted && !op->is_entry) ||
            n_clear >= quorum_need(LEVEL_QUORUM, op->entry.n_counted);
 }
 
@@ -348,6 +366,8 @@ static int put_restamp(struct worker *w, struct op *op, bool unseen, struct effe
         op->state.version = own;
     else
         op->state.version = put_force_version(w, highest);
+    if (op->is_entry && !op->stamp && !version_is_none(op->state.version))
+        op->state.version.actor = entry_put_actor(op->state.version.actor);
     op->first_hand = false;
     op->doubted = 0;
     op->round++;

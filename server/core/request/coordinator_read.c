@@ -139,11 +139,18 @@ static uint64_t read_resend(struct worker *w, struct op *op, uint64_t next, read
     return next;
 }
 
+/* Replies that the read needs before it can go on. */
+static uint32_t read_need(const struct op *op)
+{
+    return op->stage == STAGE_SCAN && op->scan.asks_one ? 1 : op->need;
+}
+
 static struct op_tally read_ask_more(struct worker *w, struct op *op, read_ask_fn *ask,
                                      struct effects *out)
 {
     struct op_tally t = op_tally(op);
-    uint32_t wanted = op->held == HELD_ASKED || op->all_until_ms ? op->entry.n_slots : op->need;
+    uint32_t wanted =
+        op->held == HELD_ASKED || op->all_until_ms ? op->entry.n_slots : read_need(op);
 
     while (t.done + t.asked < wanted && read_ask_one(w, op, ask, out) >= 0)
         t = op_tally(op);
@@ -194,7 +201,7 @@ void read_review(struct worker *w, struct op *op, read_ask_fn *ask, struct effec
         return;
     if (t.done + t.asked + t.retry < op->need && read_insists(op))
         t = read_ask_more(w, op, ask, out);
-    if (t.done + t.asked + t.retry < op->need) {
+    if (t.done + t.asked + t.retry < op->need && t.done + t.asked + t.retry < read_need(op)) {
         op_reply_error(w, op,
                        t.refusal && !op_refusal_passes(t.refusal) ? t.refusal : ERR_NO_QUORUM, out);
         return;

@@ -13,7 +13,7 @@
  * A scan for a range delete (every_replica) asks all slots. It needs W of them too, waits for the
  * others for half of its time, and names the nodes of those that have not answered.
  *
- * The page of a feed's catch-up is a scan too (catch_up.h).
+ * The page of a feed's catch-up is a scan too (catch_up.h), and so is that of a query (match.h).
  *
  * In a bucket with partitions of its own, scan_aim.h chooses the partition. In a list or hash
  * bucket the keys that a user may not read lie among its own. Its page is then filled in several
@@ -23,8 +23,10 @@
 #include "server/core/request/catch_up.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/request/expiry.h"
+#include "server/core/request/match.h"
 #include "server/core/request/own.h"
 #include "server/core/request/scan_aim.h"
+#include "server/core/request/scan_lookup.h"
 #include "server/core/request/scan_patch.h"
 #include "server/core/value/records.h"
 
@@ -59,7 +61,7 @@ static struct key after_key_of(const struct wire_request *req)
     return (struct key){req->key.bucket, req->u.scan.after_key, req->u.scan.after_sort};
 }
 
-const char *scan_wrong(const struct worker *w, const struct wire_request *req)
+static const char *place_wrong(const struct worker *w, const struct wire_request *req)
 {
     const struct wire_scan_request *scan = &req->u.scan;
     uint32_t n_partitions = wire_ring_n_shared(ring_wire(w->ring));
@@ -78,6 +80,21 @@ const char *scan_wrong(const struct worker *w, const struct wire_request *req)
     if (after.partition.len > 0 && !key_belongs(w, req, &after))
         return WIRE_MALFORMED "after is not a record of this partition key or partition";
     return NULL;
+}
+
+static bool is_lookup(const struct wire_request *req)
+{
+    return req->u.scan.question && req->u.scan.question->entries;
+}
+
+const char *scan_wrong(const struct worker *w, const struct wire_request *req)
+{
+    const struct wire_question *question = req->u.scan.question;
+    const char *wrong = question && !req->is_inside ? match_wrong(question) : NULL;
+    struct lookup_room room;
+
+    return wrong ? wrong
+                 : place_wrong(w, is_lookup(req) ? scan_lookup_request(w, req, &room) : req);
 }
 
 static uint32_t at_most(uint32_t wanted, uint32_t limit)
@@ -113,14 +130,17 @@ static void take_place(const struct worker *w, struct op *op, const struct wire_
     op->scan.cursor = keep_cursor(w, req, cursor);
 }
 
-_Static_assert(offsetof(struct blob, data) % _Alignof(struct scan_aim) == 0,
-               "the bytes of a blob are aligned for an aim");
+_Static_assert(offsetof(struct blob, data) % _Alignof(struct scan_aim) == 0 &&
+                   offsetof(struct blob, data) % _Alignof(struct op_match) == 0,
+               "the bytes of a blob are aligned for an aim and a match");
 
-int scan_take(struct worker *w, struct op *op, const struct wire_request *req)
+static int take_scan(struct worker *w, struct op *op, const struct wire_request *req)
 {
     const struct wire_scan_request *scan = &req->u.scan;
     bool is_own = bucket_is_own(req->key.bucket);
-    size_t place_at = scan->since ? sizeof(struct op_catch_up) : 0;
+    size_t place_at = scan->since      ? sizeof(struct op_catch_up)
+                      : scan->question ? sizeof(struct op_match)
+                                       : 0;
     size_t range_at = place_at + (is_own ? sizeof(struct scan_aim) : STORE_CURSOR_BYTES_MAX);
     struct order_span keys = keys_of(scan);
     uint8_t *at;
@@ -131,7 +151,7 @@ int scan_take(struct worker *w, struct op *op, const struct wire_request *req)
                                 .gives = scan->gives,
                                 .is_range = scan->is_range};
     op->bytes = blob_new(range_at + range_bytes(&scan->range) + scan->only.len + keys.low.len +
-                         keys.high.len);
+                         keys.high.len + (scan->question ? scan->question->program.len : 0));
     if (!op->bytes)
         return -ERR_NO_MEMORY;
     op->charged = op->bytes->len + sizeof *op / 4;
@@ -148,6 +168,10 @@ int scan_take(struct worker *w, struct op *op, const struct wire_request *req)
         op->scan.catch_up = (struct op_catch_up *)(void *)op->bytes->data;
         op->scan.catch_up->since = *scan->since;
     }
+    if (scan->question) {
+        op->scan.match = (struct op_match *)(void *)op->bytes->data;
+        match_take(op, scan, &at);
+    }
     if (!is_own) {
         take_place(w, op, req, op->bytes->data + place_at);
         return 0;
@@ -158,6 +182,16 @@ int scan_take(struct worker *w, struct op *op, const struct wire_request *req)
     op->partition = RING_CLOSED;
     op->token = 0;
     return 0;
+}
+
+int scan_take(struct worker *w, struct op *op, const struct wire_request *req)
+{
+    struct lookup_room room;
+    int rc = take_scan(w, op, is_lookup(req) ? scan_lookup_request(w, req, &room) : req);
+
+    if (rc == 0 && is_lookup(req))
+        scan_lookup_take(w, op);
+    return rc;
 }
 
 static void forget_pages(struct worker *w, struct op *op)
@@ -188,6 +222,8 @@ bool scan_goes_on(struct worker *w, struct op *op, struct effects *out)
     }
     if (!err && op->scan.aim->n_kept > 0) { /* only the rest of their partition was dropped */
         forget_pages(w, op);
+        if (op->scan.match)
+            op->scan.match->first_tally = (struct wire_tally){0};
         op->scan.aim->beyond.kind = CURSOR_NONE;
         scan_reply(w, op, out);
         return false;
@@ -224,6 +260,19 @@ static bool wants_all(const struct op *op)
                                       (scheme == SCHEME_LIST || scan->range.prefix.len == 0));
 }
 
+/* False: there is no memory for it. */
+static bool ask_for_match(struct worker *w, const struct op *op, struct wire_scan *scan)
+{
+    if (!op_sieves(op)) {
+        scan->brief = false;
+        scan->limit = SCAN_LOOKUP_READ;
+        return true;
+    }
+    scan->limit = meets_hidden(op) ? 0 : op->scan.limit;
+    scan->sieve = match_sieve(w, op);
+    return scan->sieve != NULL;
+}
+
 static void scan_ask(struct worker *w, struct op *op, uint32_t slot, struct effects *out)
 {
     const struct scan_aim *aim = op->scan.aim;
@@ -246,7 +295,10 @@ static void scan_ask(struct worker *w, struct op *op, uint32_t slot, struct effe
     }
     if (op->scan.catch_up)
         catch_up_ask(op, &msg.u.scan);
-    op_ask(w, op, slot, &msg, out);
+    if (op->scan.match && !ask_for_match(w, op, &msg.u.scan))
+        read_note_refusal(w, op, slot, ERR_NO_MEMORY);
+    else
+        op_ask(w, op, slot, &msg, out);
 }
 
 /* The READY slots that have not sent a page, a bit for each. */
@@ -364,12 +416,19 @@ static void scan_reply(struct worker *w, struct op *op, struct effects *out)
         scan_contradiction(w, op, out);
         return;
     }
+    if (op->scan.match)
+        match_count(w, op, slice_of(page.cursor, page.cursor_len),
+                    page.n - (op->scan.aim ? op->scan.aim->n_kept : 0));
     if (needs_another_round(w, op, &page)) {
         read_on(w, op, &page, out);
         return;
     }
     if (page.n_places > 0) {
         scan_patch_start(w, op, &page, out);
+        return;
+    }
+    if (op->scan.match) {
+        match_reply(w, op, page.records, page.n, slice_of(page.cursor, page.cursor_len), out);
         return;
     }
     unheard = slots_unheard(op) | (op->scan.aim ? op->scan.aim->unheard : 0);
@@ -416,6 +475,8 @@ void scan_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire
 {
     int rc, err = page_refusal(msg);
 
+    if (!err && op_sieves(op))
+        err = match_refusal(op, &msg->u.scan_reply);
     if (err) {
         read_note_refusal(w, op, slot, err);
         scan_review(w, op, out);
@@ -428,9 +489,13 @@ void scan_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire
     }
     if (op->scan.catch_up)
         op->scan.catch_up->places[slot] = msg->u.scan_reply.place;
+    if (op_sieves(op))
+        match_recv(w, op, slot, msg->u.scan_reply.sieved);
     op->slots[slot].phase = PHASE_DONE;
     if (has_enough(w, op))
         scan_reply(w, op, out);
+    else if (op->scan.asks_one)
+        scan_review(w, op, out);
 }
 
 void scan_start(struct worker *w, struct op *op, struct effects *out)
@@ -439,6 +504,8 @@ void scan_start(struct worker *w, struct op *op, struct effects *out)
     op->reread = false;
     if (op->scan.catch_up)
         catch_up_choose(w, op);
+    if (op_sieves(op))
+        match_review(w, op);
     read_start(w, op, scan_ask, out);
 }
 
@@ -446,6 +513,8 @@ void scan_review(struct worker *w, struct op *op, struct effects *out)
 {
     if (op->scan.catch_up)
         catch_up_choose(w, op);
+    if (op_sieves(op))
+        match_review(w, op);
     if (has_enough(w, op))
         scan_reply(w, op, out);
     else

@@ -8,6 +8,7 @@
 #include "proto/chars.h"
 #include "server/core/request/delay.h"
 #include "server/core/request/hedge.h"
+#include "server/core/request/match.h"
 #include "server/core/request/scan_patch.h"
 #include <assert.h>
 #include <stdio.h>
@@ -201,6 +202,8 @@ void op_free(struct worker *w, struct op *op)
         if (op->stage == STAGE_PATCH)
             scan_patch_free(w, op);
         worker_bury(w, op->scan.kept);
+        if (op->scan.match)
+            worker_bury(w, op->scan.match->first.blob);
         for (uint32_t s = 0; s < op->entry.n_slots; s++)
             worker_bury(w, op->scans[s].blob);
     }

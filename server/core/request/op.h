@@ -109,6 +109,7 @@ struct scan_answer {
 };
 
 struct scan_aim;
+struct op_match;
 
 /* What the page of a catch-up has besides (catch_up.h). It lies in op.bytes. */
 struct op_catch_up {
@@ -129,6 +130,8 @@ struct op_scan {
     struct order_span keys;       /* partition keys; the coordinator leaves out the others */
     struct scan_aim *aim;         /* NULL on the shared ring */
     struct op_catch_up *catch_up; /* NULL: it is none */
+    struct op_match *match;       /* NULL: it has no program (match.h) */
+    bool asks_one;                /* a match page that has no first page yet */
     struct blob *kept;            /* holds the records of earlier rounds; not in op.bytes */
 };
 
@@ -216,7 +219,7 @@ struct op {
     bool is_hot;    /* get: of a hot key */
     bool is_strong; /* of a strong bucket: `strong` is set */
     bool is_inside; /* the worker has asked for itself: `tell` gets the reply */
-    bool is_entry;  /* a write of an entry of a global index (../index/entry.h) */
+    bool is_entry;  /* a write of an entry of a global index (entry.h) */
     uint8_t kind;   /* enum wire_op */
     uint8_t level;
     uint8_t stage; /* enum op_stage */

@@ -2,7 +2,9 @@
  * round takes the head that comes first in the scan's direction, and the equal ones of other pages.
  */
 #include "server/core/request/scan_merge.h"
+#include "server/core/request/entry.h"
 #include "server/core/request/expiry.h"
+#include "server/core/request/match.h"
 #include "server/core/request/scan_aim.h"
 #include "server/core/value/intent.h"
 #include "server/core/value/records.h"
@@ -227,6 +229,24 @@ static const struct wire_record *choose_chosen(struct merger *m, const struct sc
     return &m->place;
 }
 
+/* A place for the record that a live entry of a global index names, or NULL. It has the entry's
+ * value and, if a majority holds that, its version. */
+static const struct wire_record *choose_entry(struct merger *m, const struct scan_copies *copies)
+{
+    const struct wire_record *newest = choose_newest(m, copies);
+    bool is_held = copies->n == m->n_pages && m->op->level != LEVEL_ONE;
+
+    if (!newest || newest->key.partition.len != INDEX_ENTRY_KEY_BYTES)
+        return NULL;
+    for (uint32_t i = 0; i < copies->n; i++)
+        is_held &= version_compare(copies->records[i]->state.version, newest->state.version) == 0;
+    m->place = (struct wire_record){newest->key, {.value = newest->state.value}};
+    if (is_held)
+        m->place.state.version = newest->state.version;
+    m->page->n_places++;
+    return &m->place;
+}
+
 /* True if the client does not want the key, or its user may not read it. */
 static bool is_hidden(const struct merger *m, const struct key *key)
 {
@@ -264,8 +284,10 @@ static const struct wire_record *merge_take(struct merger *m, const struct scan_
         return NULL;
     if (m->op->all_until_ms)
         return choose_oldest(m, &copies);
-    if (m->op->scan.catch_up)
+    if (m->op->scan.catch_up || op_sieves(m->op))
         return choose_chosen(m, &copies);
+    if (m->op->scan.match)
+        return choose_entry(m, &copies);
     return op_is_linearizable(m->op) ? choose_chosen(m, &copies) : choose_newest(m, &copies);
 }
 

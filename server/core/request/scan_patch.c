@@ -2,6 +2,9 @@
 #include "server/core/request/scan_patch.h"
 #include "server/core/request/delay.h"
 #include "server/core/request/feed_read.h"
+#include "server/core/request/inside.h"
+#include "server/core/request/match.h"
+#include "server/core/request/scan_lookup.h"
 
 #include "server/core/value/records.h"
 
@@ -9,6 +12,7 @@ struct patch_place {
     uint32_t record; /* index into the page */
     int error;       /* why the read has failed; 0: it has not */
     struct blob *value;
+    struct key key; /* that is read: the record's or, in a lookup, the one that its entry names */
 };
 
 /* The page while it waits, in op.value. */
@@ -70,9 +74,19 @@ static void patch_reply(struct worker *w, struct op *op, struct effects *out)
     }
     if (n < patch->n)
         patch->cursor_len = scan_cursor_after(w, &patch->records[n - 1].key, patch->cursor);
+    for (uint32_t i = 0; i < patch->n_places; i++)
+        patch->records[patch->places[i].record].key = patch->places[i].key;
     for (size_t i = 0; i < n; i++)
         if (patch->records[i].state.kind != STATE_NONE)
             patch->records[n_live++] = patch->records[i];
+    if (op->scan.match) {
+        struct wire_tally *tally = &op->scan.match->tally;
+
+        if (n < patch->n) /* as in match_count */
+            *tally = (struct wire_tally){.n_read = n, .is_sifted = tally->is_sifted};
+        match_reply(w, op, patch->records, n_live, slice_of(patch->cursor, patch->cursor_len), out);
+        return;
+    }
     res.u.scan.records = patch->records;
     res.u.scan.n_records = op->scan.gives == GIVES_COUNT ? 0 : n_live;
     res.u.scan.count = op->scan.gives == GIVES_COUNT ? (uint32_t)n_live : 0;
@@ -105,8 +119,19 @@ static int ask_for_feed(struct worker *w, const struct op *op, const struct key 
                                                   .tell = recv_got});
 }
 
-/* Begins the read of a place. 0, or why it cannot begin. */
-static int ask(struct worker *w, const struct op *op, const struct key *key, uint32_t place)
+static int ask_for_match(struct worker *w, const struct op *op, const struct key *key,
+                         uint32_t place)
+{
+    struct wire_request req = {.op = OP_GET,
+                               .level = (enum wire_level)op->level,
+                               .deadline_ms = (uint32_t)(op->deadline_ms - w->now_ms),
+                               .hlc = op->seen,
+                               .key = *key};
+
+    return inside_begin(w, &req, recv_got, cookie_of(w, op, place), NULL);
+}
+
+static int ask_leader(struct worker *w, const struct op *op, const struct key *key, uint32_t place)
 {
     uint8_t bytes[STORE_CURSOR_BYTES_MAX];
     struct blob *store_key = blob_copy(slice_of(bytes, encode_key(w, key, bytes)));
@@ -117,6 +142,19 @@ static int ask(struct worker *w, const struct op *op, const struct key *key, uin
         return 0;
     blob_unref(store_key);
     return ERR_OVERLOADED;
+}
+
+/* Begins the read of a place. 0, or why it cannot begin. */
+static int ask(struct worker *w, const struct op *op, const struct wire_record *r, uint32_t number)
+{
+    struct key *key = &patch_of(op)->places[number].key;
+
+    *key = r->key;
+    if (!op->scan.match)
+        return (op->scan.catch_up ? ask_for_feed : ask_leader)(w, op, key, number);
+    if (!op_sieves(op) && !entry_record(r->state.value, op->scan.match->base, key))
+        return ERR_CORRUPT;
+    return ask_for_match(w, op, key, number);
 }
 
 void scan_patch_start(struct worker *w, struct op *op, const struct scan_merged *page,
@@ -141,8 +179,7 @@ void scan_patch_start(struct worker *w, struct op *op, const struct scan_merged 
         if (page->records[i].state.kind != STATE_NONE)
             continue;
         place->record = i;
-        place->error = (op->scan.catch_up ? ask_for_feed : ask)(w, op, &page->records[i].key,
-                                                                patch->n_places++);
+        place->error = ask(w, op, &page->records[i], patch->n_places++);
         patch->n_asked += !place->error;
     }
     if (patch->n_asked == 0)
@@ -170,6 +207,17 @@ static int fill_place(struct worker *w, struct op *op, struct patch_place *place
     return 0;
 }
 
+/* True if the page gets the record that was found. */
+static bool is_given(struct worker *w, const struct op *op, const struct patch_place *place,
+                     const struct wire_update_result *found)
+{
+    if (!op->scan.match)
+        return found->existed;
+    if (!op_sieves(op) && !scan_lookup_judge(w, op, &patch_of(op)->records[place->record], found))
+        return false;
+    return found->existed && match_takes(op, &place->key, found->value);
+}
+
 void scan_patch_recv(struct worker *w, uint64_t cookie, const struct wire_lead_reply *reply,
                      struct effects *out)
 {
@@ -182,7 +230,7 @@ void scan_patch_recv(struct worker *w, uint64_t cookie, const struct wire_lead_r
     delay_note(w, op, DELAY_NO_SLOT);
     place = &patch_of(op)->places[number];
     place->error = reply->error.code;
-    if (!place->error && reply->result.existed)
+    if (!place->error && is_given(w, op, place, &reply->result))
         place->error = fill_place(w, op, place, &reply->result);
     else if (!place->error && op->scan.catch_up && op->scan.catch_up->since.deletes)
         patch_of(op)->records[place->record].state =

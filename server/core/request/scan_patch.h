@@ -1,9 +1,10 @@
-/* scan_patch: completes a page of a strong bucket, or of a catch-up. Private to server/core.
+/* scan_patch: completes a page of a strong bucket, a catch-up or a query. Private to server/core.
  *
  * The merge has left a place for each key on which the slots differ (scan_merge.h). Each such key
- * is read through the leader or, in a catch-up, by a get that includes the page's source. Reading
- * the page again instead would never end while some key of it is always being written. If a read
- * fails, or the values outgrow the page, the page ends before that key.
+ * is read through the leader; in a catch-up by a get that includes the page's source; in a query by
+ * a get at its level, whose result must match again. Reading the page again instead would never end
+ * while some key of it is always being written. If a read fails, or the values outgrow the page,
+ * the page ends before that key.
  */
 #ifndef QUOIT_CORE_SCAN_PATCH_H
 #define QUOIT_CORE_SCAN_PATCH_H

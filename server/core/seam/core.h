@@ -186,8 +186,9 @@ struct worker {
     struct settles *settles;
     struct strong *strong;
     struct sweeper *sweeper;
-    struct feeders *feeders; /* NULL until a ring has a global index */
-    struct journal *journal; /* NULL until its first reader comes */
+    struct feeders *feeders;   /* NULL until a ring has a global index */
+    struct cleaning *cleaning; /* likewise */
+    struct journal *journal;   /* NULL until its first reader comes */
     size_t journal_bytes;
     struct feed *feed;    /* NULL until the first `changes` comes */
     bool has_news;        /* waiting readers are to look at the journal again */

@@ -17,6 +17,11 @@
       "Requests of watches that wait for news.")                                                   \
     X(n_events, counter, "quoit_feed_events_total",                                                \
       "Changes that watches have got from journals.")                                              \
+    X(n_match_pages, counter, "quoit_query_pages_total", "Pages of queries that were answered.")   \
+    X(n_entries_stored, counter, "quoit_index_entries_stored_total",                               \
+      "Entries of global indexes that replicas here have stored.")                                 \
+    X(n_entries_cleaned, counter, "quoit_index_entries_cleaned_total",                             \
+      "Stale entries of global indexes that were deleted.")                                        \
     X(n_spans_lost, counter, "quoit_feed_lost_total",                                              \
       "Partitions in which a watch has lost its place in the journal.")
 

@@ -151,6 +151,8 @@ static inline bool worker_lacks_level(const struct ring *ring, const struct wire
     if (req->op == OP_PUT)
         return (req->u.life.ttl_ms || req->u.life.expires_ms) &&
                ring_wire(ring)->level < LEVEL_BUCKETS;
+    if (req->op == OP_SCAN)
+        return req->u.scan.question && ring_wire(ring)->level < LEVEL_QUERIES;
     return (req->op == OP_TXN ||
             (req->op == OP_UPDATE && req->u.update.condition == IF_AT_LEAST)) &&
            ring_wire(ring)->level < LEVEL_TXN;

@@ -118,6 +118,13 @@ static int narrow_scan(struct door *d, struct wire_request *req, const struct ne
                            "the scan is to go on after a key that user %s may not read: begin it "
                            "again",
                            d->name);
+    /* The number and time of an index's pages would tell which values hidden records have. */
+    scan->reads_part = !access_has(d->user, RIGHT_READ, req->key.bucket, (struct slice){0});
+    if (scan->reads_part && scan->is_lookup)
+        return door_refuse(d, ERR_DENIED,
+                           "an index serves only users who may read the whole bucket, and user %s "
+                           "may not: ask without USE INDEX",
+                           d->name);
     prefixes->len = 0;
     if (need->scope == NEED_SOME_KEYS && rights_readable(d->user, need, prefixes) < 0)
         return door_refuse(d, ERR_NO_MEMORY, "%s", err_text(ERR_NO_MEMORY));

@@ -1,0 +1,48 @@
+/* sieve: which records of its page a slot proposes for a query (../request/match.h). Private to
+ * server/core.
+ *
+ * Records that the user may not read go first, and reach neither the program nor a count. Of the
+ * others the slot proposes those that match, expired or not: its clock decides nothing.
+ *
+ * In a strong bucket it also proposes every intent, and every record above a settled floor. A write
+ * that is never chosen could otherwise hide the chosen match here, while another slot lags. Such a
+ * record that does not match goes as a deletion with its version.
+ */
+#ifndef QUOIT_CORE_SIEVE_H
+#define QUOIT_CORE_SIEVE_H
+
+#include "proto/order_span.h"
+#include "proto/query/index_value.h"
+#include "proto/query/program.h"
+#include "server/core/seam/core.h"
+
+/* The ranges of entries by which the store may skip records. */
+struct sieve_via {
+    struct store_via via;
+    struct index_bound bounds[4];
+};
+
+struct sieve {
+    struct wire_sieve asked; /* its slices lie in `bytes` */
+    struct program program;
+    bool is_strong, is_brief;
+    uint32_t limit, page_bytes; /* of what is proposed */
+    struct wire_sieved sieved;
+    struct wire_tally tally;
+    struct sieve_via via;
+    uint8_t cursor[STORE_CURSOR_BYTES_MAX + 1];
+    uint8_t bytes[];
+};
+
+/* Adds the records that were stamped above `hlc`, and all intents. */
+void sieve_via_stamps(struct sieve_via *v, uint32_t bucket, uint64_t hlc);
+
+/* Keeps the request in a new blob, which holds a struct sieve. 0, or the error to reply with. */
+int sieve_new(const struct worker *w, const struct wire_peer *msg, struct blob **ret);
+/* Sets how much the store reads, and what it may skip. */
+void sieve_narrow(struct sieve *s, struct effect *scan);
+/* Keeps the proposed ones of the reply's records, which are records[], and completes the reply. */
+void sieve_run(const struct worker *w, struct sieve *s, struct wire_record *records, bool is_sifted,
+               struct wire_scan_reply *reply);
+
+#endif

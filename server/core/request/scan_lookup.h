@@ -1,0 +1,43 @@
+/* scan_lookup: what makes a scan a lookup in a global index. Private to server/core.
+ *
+ * The request names the indexed bucket. It becomes an ordinary scan of one key of the hidden
+ * bucket, whose records are the entries of the value (entry.h). Each entry gets a place in the
+ * page, and a get of the record that it names fills it (scan_patch.h). The record decides, so a row
+ * is never wrong. An entry that the record no longer fits is deleted.
+ *
+ * A pass that cleans (../index/clean.c) names the hidden bucket itself, and a partition of it. It
+ * has no program, and gives no rows.
+ */
+#ifndef QUOIT_CORE_SCAN_LOOKUP_H
+#define QUOIT_CORE_SCAN_LOOKUP_H
+
+#include "server/core/request/entry.h"
+
+/* Entries that a slot reads for one page: those of its places, and as many deleted ones. */
+#define SCAN_LOOKUP_READ 64u
+
+struct lookup_room {
+    struct wire_request request;
+    uint8_t key[INDEX_ENTRY_KEY_BYTES], sort[ENTRY_SORT_BYTES];
+};
+
+/* The sentence for ERR_REFUSED of scan_lookup_refusal. */
+#define SCAN_LOOKUP_GONE "the bucket has no such global index: it may have been dropped"
+
+/* 0, or why our ring cannot answer the lookup. */
+int scan_lookup_refusal(const struct worker *w, const struct wire_request *req);
+/* The scan of the hidden bucket, for a request that has passed scan_lookup_refusal. */
+const struct wire_request *scan_lookup_request(const struct worker *w,
+                                               const struct wire_request *req,
+                                               struct lookup_room *room);
+/* Notes the index in op.scan.match. */
+void scan_lookup_take(const struct worker *w, struct op *op);
+/* Writes the cursor with which a client goes on after a record, and returns its length. */
+size_t scan_lookup_cursor(const struct worker *w, const struct op *op, const struct key *record,
+                          uint8_t *to);
+/* Judges an entry by the record that a get has found, or not. True: it fits. entry->state.version
+ * is none unless a majority held it before the get began. */
+bool scan_lookup_judge(struct worker *w, const struct op *op, const struct wire_record *entry,
+                       const struct wire_update_result *found);
+
+#endif
