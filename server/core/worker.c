@@ -408,9 +408,10 @@ static void recv_full(struct worker *w, uint32_t node, bool full, bool clock_off
 {
     if (node >= WORKER_NODES_MAX)
         return;
-    if (w->nodes[node].clock_off != clock_off)
+    if (w->nodes[node].clock_off != clock_off) {
+        w->nodes[node].clock_off = clock_off;
         index_stir(w);
-    w->nodes[node].clock_off = clock_off;
+    }
     if (w->nodes[node].full == full)
         return;
     w->nodes[node].full = full;
@@ -448,7 +449,6 @@ static void recv_ring(struct worker *w, const struct event *in)
     w->ring = ring_ref(ring);
     w->has_strong = ring_has_strong_bucket(ring);
     w->has_switch = switches_any(ring_wire(ring));
-    w->has_feed = ring_has_feed(ring);
     note_zones(w);
     antientropy_recv_ring(w);
     purge_recv_ring(w);

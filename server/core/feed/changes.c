@@ -350,6 +350,8 @@ static int refusal_of(const struct worker *w, const struct wire_request *req, ui
         return ERR_SHUTTING_DOWN;
     if (!w->ring)
         return ERR_NOT_READY;
+    if (req->u.changes->feed == FEED_OF_WORKER)
+        return ERR_TOO_OLD;
     return worker_feed_refusal(w, req->u.changes->bucket, req->u.changes->feed, req->ring_epoch);
 }
 

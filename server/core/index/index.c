@@ -1,29 +1,30 @@
 /* index: see index.h. It passes each call on to the parts of this room. */
 #include "server/core/index/index.h"
 
+#include "server/core/index/feeder.h"
+
 void index_recv_ring(struct worker *w)
 {
-    (void)w;
+    feeders_review(w);
 }
 
 void index_stir(struct worker *w)
 {
-    (void)w;
+    if (w->ring)
+        feeders_review(w);
 }
 
 uint64_t index_deadline_ms(const struct worker *w)
 {
-    (void)w;
-    return UINT64_MAX;
+    return feeders_deadline_ms(w);
 }
 
 void index_go_on(struct worker *w, struct effects *out)
 {
-    (void)w;
-    (void)out;
+    feeders_go_on(w, out);
 }
 
 void index_deinit(struct worker *w)
 {
-    (void)w;
+    feeders_deinit(w);
 }

@@ -411,7 +411,7 @@ void replica_store(struct worker *w, struct addr from, const struct wire_peer *m
     p->bucket = msg->u.put.key.bucket;
     p->counts = !is_filling(w, &msg->replica);
     if ((p->source && floor && state->version.hlc <= floor->opened.hlc) ||
-        (w->has_feed && ring_bucket_feed(w->ring, p->bucket))) {
+        (w->has_feed && ring_bucket_has_stamps(w->ring, p->bucket))) {
         p->bytes = store_key_of(p->token, &msg->u.put.key);
         if (!p->bytes) {
             pending_refuse(w, p, ERR_NO_MEMORY, out);
@@ -709,7 +709,7 @@ static void refuse_for_space(struct worker *w, struct pending *p, uint64_t missi
     pending_free(w, p);
 }
 
-/* A put from before its bucket had the feed has not kept its key. */
+/* A put from before its bucket had stamps has not kept its key. */
 void pending_note_stored(struct worker *w, const struct pending *p)
 {
     uint64_t token;
@@ -718,7 +718,7 @@ void pending_note_stored(struct worker *w, const struct pending *p)
     w->stats.n_entries_stored += !p->header.deleted && ring_hides(w->ring, p->bucket);
     if (p->bytes && store_cursor_decode(blob_slice(p->bytes), &token, &key) == 0)
         journal_note(w, p->replica.partition, p->token, &key, &p->header);
-    else if (ring_bucket_feed(w->ring, p->bucket))
+    else if (ring_bucket_has_stamps(w->ring, p->bucket))
         journal_note_gap(w, p->replica.partition);
 }
 

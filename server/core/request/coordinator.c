@@ -93,6 +93,8 @@ static int scan_refusal(const struct worker *w, const struct wire_request *req)
         return err;
     if (since->epoch > ring_epoch(w->ring))
         return ERR_NOT_YET;
+    if (!err && since->feed == FEED_OF_WORKER && !req->is_inside)
+        return ERR_TOO_OLD;
     return err ? err : worker_feed_refusal(w, req->key.bucket, since->feed, req->ring_epoch);
 }
 

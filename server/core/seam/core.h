@@ -262,13 +262,16 @@ static inline bool worker_node_barred(const struct worker *w, uint32_t node,
     return node < WORKER_NODES_MAX && w->nodes[node].was_suspect && ring_entry_has_spare(entry);
 }
 
+/* In place of a feed's id, in a catch-up that a worker makes for itself. Clients are refused. */
+#define FEED_OF_WORKER UINT64_MAX
+
 /* 0, or why this worker's ring does not serve that feed to one who has seen the ring of `epoch`. */
 static inline int worker_feed_refusal(const struct worker *w, uint32_t bucket, uint64_t feed,
                                       uint64_t epoch)
 {
     if (ring_has_dropped(w->ring, bucket))
         return ERR_UNKNOWN_BUCKET;
-    if (ring_bucket_feed(w->ring, bucket) == feed)
+    if (feed == FEED_OF_WORKER || ring_bucket_feed(w->ring, bucket) == feed)
         return 0;
     return epoch > ring_epoch(w->ring) ? ERR_NOT_YET : ERR_TOO_OLD;
 }

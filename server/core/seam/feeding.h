@@ -7,9 +7,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* In place of a feed's id, in a catch-up that a worker makes for itself. Clients are refused. */
-#define FEED_OF_WORKER UINT64_MAX
-
 struct feeding {
     uint32_t index;   /* its id */
     uint32_t n_fed;   /* partitions of its bucket that are fed from here */

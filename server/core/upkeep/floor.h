@@ -107,6 +107,7 @@ struct floors {
     uint32_t feed_ranges[2 * LIMIT_BUCKETS_MAX];
     uint64_t keep_ms;     /* the longest of their keep times */
     bool has_shared_feed; /* one of them lies on the shared ring */
+    bool has_shared_stamps; /* a bucket there has a feed, or indexes that need settling rounds */
 };
 
 int floors_init(struct worker *w); /* 0 or -ERR_NO_MEMORY */
@@ -192,7 +193,9 @@ static inline uint64_t floors_deadline_ms(const struct worker *w)
 void floors_take_feeds(struct worker *w, const struct ring *ring);
 /* True if the partition can hold records of a bucket with a feed. */
 bool floor_has_feed(const struct worker *w, uint32_t partition);
-/* Call for each record of a feed that the slot has stored: the partition is to settle above it. */
+/* True if it has settling rounds: for a feed, or for indexes. */
+bool floor_settles(const struct worker *w, uint32_t partition);
+/* Call for each record with a stamp that the slot has stored: the partition is to settle above it. */
 void floor_note_feed(struct worker *w, uint32_t partition, uint64_t stamp);
 
 /* The settled floor; 0 if there is none. */

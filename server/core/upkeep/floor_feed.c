@@ -26,6 +26,8 @@
  * knew of the feed covers only writes from before that slot's first reader. This holds at every
  * level, since a slot with an old ring cannot know the cluster's.
  *
+ * Indexes need the settled floor too, in the buckets that bucket_has_stamps names. They keep nothing.
+ *
  * tests/spin/feed.pml checks these rules.
  */
 #include "server/core/upkeep/fill.h"
@@ -48,14 +50,27 @@ static bool has_other_feed(const struct ring *ring, const struct ring *other)
     return false;
 }
 
+/* True if a bucket has stamps in `ring`, and none in `other`, which may be NULL. */
+static bool has_new_stamps(const struct ring *ring, const struct ring *other)
+{
+    const struct wire_ring *wire = ring_wire(ring);
+
+    for (size_t i = 0; wire->definitions && i < wire->n_buckets; i++)
+        if (bucket_has_stamps(&wire->definitions[i]) &&
+            !(other && ring_bucket_has_stamps(other, wire->buckets[i])))
+            return true;
+    return false;
+}
+
 static void list_feeds(struct floors *fl, const struct wire_ring *ring)
 {
     fl->feeds = (struct bucket_ids){.ranges = fl->feed_ranges};
     fl->keep_ms = 0;
-    fl->has_shared_feed = false;
+    fl->has_shared_feed = fl->has_shared_stamps = false;
     for (size_t i = 0; ring->definitions && i < ring->n_buckets; i++) {
         const struct bucket *b = &ring->definitions[i];
 
+        fl->has_shared_stamps |= bucket_has_stamps(b) && !bucket_is_own(ring->buckets[i]);
         if (!b->feed)
             continue;
         fl->feed_ranges[2 * fl->feeds.n] = fl->feed_ranges[2 * fl->feeds.n + 1] = ring->buckets[i];
@@ -67,10 +82,11 @@ static void list_feeds(struct floors *fl, const struct wire_ring *ring)
 
 void floors_take_feeds(struct worker *w, const struct ring *ring)
 {
-    bool is_on = has_other_feed(ring, w->ring), is_off = w->ring && has_other_feed(w->ring, ring);
+    bool is_on = has_other_feed(ring, w->ring) || has_new_stamps(ring, w->ring);
+    bool is_off = w->ring && has_other_feed(w->ring, ring);
 
     list_feeds(w->floors, ring_wire(ring));
-    w->has_feed = w->floors->feeds.n > 0;
+    w->has_feed = has_new_stamps(ring, NULL);
     for (uint32_t p = 0; p < w->floors->n; p++) {
         struct floor *f = floor_of(w, p);
 
@@ -91,6 +107,16 @@ bool floor_has_feed(const struct worker *w, uint32_t partition)
         return w->floors->has_shared_feed;
     bound = ring_bound(w->ring, partition);
     return bound && ring_bucket_feed(w->ring, bound->bucket);
+}
+
+bool floor_settles(const struct worker *w, uint32_t partition)
+{
+    const struct wire_bound *bound;
+
+    if (!w->has_feed || partition < w->floors->n_shared)
+        return w->floors->has_shared_stamps;
+    bound = ring_bound(w->ring, partition);
+    return bound && ring_bucket_has_stamps(w->ring, bound->bucket);
 }
 
 /* ---- the settled floor --------------------------------------------------------------------- */

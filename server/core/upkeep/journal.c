@@ -84,7 +84,7 @@ void journal_note(struct worker *w, uint32_t partition, uint64_t token, const st
 {
     struct journal_entry *e;
 
-    if (!w->has_feed || !ring_bucket_feed(w->ring, key->bucket))
+    if (!w->has_feed || !ring_bucket_has_stamps(w->ring, key->bucket))
         return;
     floor_note_feed(w, partition, state_stamp(state));
     if (!w->journal)
@@ -106,6 +106,7 @@ void journal_note_gap(struct worker *w, uint32_t partition)
     if (!w->journal)
         return;
     w->journal->slots[partition].incarnation = 0;
+    w->journal->n_gaps++;
     w->has_news = w->has_upheaval = true;
 }
 

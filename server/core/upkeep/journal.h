@@ -1,8 +1,9 @@
-/* journal: what this worker's slots have stored lately in buckets with a feed.
+/* journal: what this worker's slots have stored lately in buckets with a feed, or with
+ * indexes that need stamps (bucket_has_stamps).
  *
  * It lists keys, not values, and between them each rise of a slot's settled floor (floor.h). It is
  * a ring in memory that overwrites its oldest entries, so a slow reader delays no write. It is made
- * when the first reader comes. ../feed/README.md says how readers use it.
+ * when the first reader comes. ../feed/README.md and ../index/README.md say how it is read.
  *
  * A *position* is a time of the journal: monotonic milliseconds << 16, plus a counter. So it tells
  * a reader no more about hidden writes than a version does. A reader at a position has dealt with
@@ -37,6 +38,7 @@ struct journal {
     uint64_t id;   /* random, never 0 */
     uint64_t last; /* the highest position so far */
     uint64_t tail; /* the position of the last entry that was overwritten */
+    uint64_t n_gaps; /* calls of journal_note_gap */
     /* Entries have numbers from 0; those from `first` to below `end` are there. */
     uint64_t first, end;
     uint32_t n_entries, keys_bytes, keys_at;
@@ -50,7 +52,7 @@ struct journal *journal_open(struct worker *w);
 void journal_deinit(struct worker *w);
 
 /* Call for every merge whose outcome is STORED, once the store has said so. `state` may lack its
- * value. Does nothing unless the bucket has a feed. */
+ * value. Does nothing unless the bucket has stamps. */
 void journal_note(struct worker *w, uint32_t partition, uint64_t token, const struct key *key,
                   const struct state *state);
 /* Call in its place if the key is not known any more. The slot's readers have to catch up. */

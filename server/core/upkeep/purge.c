@@ -477,7 +477,7 @@ void purge_round_open(struct worker *w, struct purge_round *r, struct purge_floo
         descent_init(&row_of(r)->descent, ring_range(w->ring, r->partition));
     }
     r->floor = floor;
-    r->sifts = !r->row && floor_has_feed(w, r->partition);
+    r->sifts = !r->row && floor_settles(w, r->partition);
     r->step = PURGE_OPEN;
     r->n_leaves = r->n_tries = r->n_sifted = 0;
     r->n_all = r->row ? 1 : ring_n_leaves(w->ring);

@@ -46,7 +46,7 @@
  * in place of CLOSE, which raises the settled floor (floor_feed.c) and removes nothing. Closing
  * would have every zone with a tombstone read each minute. They have no moment and no INFO, and run
  * beside the other rounds. Tombstones of feeds make no round worth it; a step of the kept floor
- * does.
+ * does. Indexes bring such rounds too (floor_settles).
  *
  * Readers wait for these rounds, so in such a partition no number of differing leaves ends one. The
  * list of all leaves is repeated while many differ, and only a leaf that differed each time is

@@ -629,12 +629,11 @@ uint64_t ring_bucket_feed(const struct ring *ring, uint32_t bucket)
     return at < 0 ? 0 : ring->wire.definitions[at].feed;
 }
 
-bool ring_has_feed(const struct ring *ring)
+bool ring_bucket_has_stamps(const struct ring *ring, uint32_t bucket)
 {
-    for (size_t i = 0; ring->wire.definitions && i < ring->wire.n_buckets; i++)
-        if (ring->wire.definitions[i].feed)
-            return true;
-    return false;
+    int at = ring->wire.definitions ? buckets_find(&ring->wire, bucket) : -1;
+
+    return at >= 0 && bucket_has_stamps(&ring->wire.definitions[at]);
 }
 
 int ring_member_of(const struct ring *ring, const struct wire_id *id)

@@ -42,7 +42,8 @@ bool ring_may_have_decisions(const struct ring *ring);
 uint64_t ring_bucket_ttl_ms(const struct ring *ring, uint32_t bucket);
 /* The id of the bucket's feed; 0: it has none, or there is no such bucket. */
 uint64_t ring_bucket_feed(const struct ring *ring, uint32_t bucket);
-bool ring_has_feed(const struct ring *ring);
+/* As bucket_has_stamps; false if there is no such bucket. */
+bool ring_bucket_has_stamps(const struct ring *ring, uint32_t bucket);
 /* Index into members, or -1. */
 int ring_member_of(const struct ring *ring, const struct wire_id *id);
 uint32_t ring_member_node(const struct ring *ring, uint32_t member);

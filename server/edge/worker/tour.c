@@ -52,4 +52,6 @@ void tour_visit(struct worker_loop *wl, struct tour *t)
     t->agreed_ms = worker_agreed_ms(wl->core, loop_now_ms(&wl->loop), &t->is_steady);
     if (t->report)
         report_tell(t->report, wl->core, loop_now_ms(&wl->loop));
+    if (t->feedings)
+        worker_add_feedings(wl->core, loop_now_ms(&wl->loop), t->feedings);
 }
