@@ -35,12 +35,12 @@ struct span {
     struct feeder *feeder; /* NULL: the span has ended, and only waits for its `n_users` */
     uint32_t partition, n_users;
     uint64_t cut, incarnation, tenure;
-    bool is_read;         /* the stored tokens have given `time` */
-    bool is_whole;        /* all writes up to `time` have their entries */
-    bool is_stored;       /* it has a token of its own, with `stored` */
+    bool is_read;          /* the stored tokens have given `time` */
+    bool is_whole;         /* all writes up to `time` have their entries */
+    bool is_stored;        /* it has a token of its own, with `stored` */
     uint64_t time, stored; /* hlcs */
     uint64_t high;         /* an hlc: a catch-up from here on would find nothing that we have fed */
-    uint64_t owed_ms; /* monotonic: writes since then wait for a pass; UINT64_MAX: none does */
+    uint64_t owed_ms;      /* monotonic: writes since then wait for a pass; UINT64_MAX: none does */
     /* follow.c */
     uint64_t position; /* the journal is followed above it; UINT64_MAX: not yet */
     bool is_held;      /* something has failed: keys are left to a pass until a page succeeds */

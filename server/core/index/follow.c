@@ -4,8 +4,8 @@
  * any order, so one that hangs takes only its own place. A floor in the journal raises a span's
  * time once that span's jobs before it have ended (F1). A job that fails leaves a gap.
  */
-#include "server/core/index/entry.h"
 #include "server/core/index/feeder.h"
+#include "server/core/request/entry.h"
 #include "server/core/request/feed_read.h"
 #include "server/core/upkeep/journal.h"
 #include "storage/merge.h"

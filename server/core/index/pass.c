@@ -11,9 +11,9 @@
  * Builds and other work have a queue each, and alternate. A build finishes one span before it
  * begins the next, so that a restart loses little.
  */
-#include "server/core/index/entry.h"
 #include "server/core/index/feeder.h"
 #include "server/core/index/tokens.h"
+#include "server/core/request/entry.h"
 #include "server/core/request/inside.h"
 #include "server/core/request/scan_merge.h"
 #include "server/core/upkeep/floor.h"
@@ -80,7 +80,8 @@ void turns_free(struct turns *t)
 /* A higher time is worth a write only if it spares the next feeder records, or a listing. */
 static bool wants_storing(const struct span *s)
 {
-    return s->is_whole && (!s->is_stored || (s->time > s->stored && (s->high > s->stored || !s->stored)));
+    return s->is_whole &&
+           (!s->is_stored || (s->time > s->stored && (s->high > s->stored || !s->stored)));
 }
 
 static bool wants_page(const struct span *s)
@@ -381,7 +382,7 @@ void turns_go_on(struct worker *w)
         return;
     }
     t->is_builds_turn = list_empty(&t->queues[QUEUE_OTHERS]) ||
-                     (!t->is_builds_turn && !list_empty(&t->queues[QUEUE_BUILDS]));
+                        (!t->is_builds_turn && !list_empty(&t->queues[QUEUE_BUILDS]));
     queue = &t->queues[t->is_builds_turn ? QUEUE_BUILDS : QUEUE_OTHERS];
     begin_turn(w, &t->list[next], list_entry(queue->next, struct span, link));
 }

@@ -20,9 +20,9 @@ bool extent_of(const struct ring *ring, uint32_t bucket, uint32_t partition, str
     if (row && bound && bound->bucket == bucket) {
         *ret = (struct extent){.partition = partition, .area = row->area, .cut = row->cut_epoch};
         ret->bounds.low = bound->low;
-        ret->bounds.high = wire_bounds_high(
-            wire->bounds, wire->n_bounds,
-            wire_bounds_find(wire->bounds, wire->n_bounds, bucket, bound->low));
+        ret->bounds.high =
+            wire_bounds_high(wire->bounds, wire->n_bounds,
+                             wire_bounds_find(wire->bounds, wire->n_bounds, bucket, bound->low));
         return true;
     }
     if (row || bucket_is_own(bucket))

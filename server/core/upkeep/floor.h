@@ -105,8 +105,8 @@ struct floors {
     uint64_t bands_landing;  /* a bit for each band for which birth_is_landing may be true */
     struct bucket_ids feeds; /* the buckets with a feed, a range for each */
     uint32_t feed_ranges[2 * LIMIT_BUCKETS_MAX];
-    uint64_t keep_ms;     /* the longest of their keep times */
-    bool has_shared_feed; /* one of them lies on the shared ring */
+    uint64_t keep_ms;       /* the longest of their keep times */
+    bool has_shared_feed;   /* one of them lies on the shared ring */
     bool has_shared_stamps; /* a bucket there has a feed, or indexes that need settling rounds */
 };
 

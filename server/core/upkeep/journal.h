@@ -35,9 +35,9 @@ struct journal_slot {
 
 /* Half of its bytes are for entries, and half for their keys. */
 struct journal {
-    uint64_t id;   /* random, never 0 */
-    uint64_t last; /* the highest position so far */
-    uint64_t tail; /* the position of the last entry that was overwritten */
+    uint64_t id;     /* random, never 0 */
+    uint64_t last;   /* the highest position so far */
+    uint64_t tail;   /* the position of the last entry that was overwritten */
     uint64_t n_gaps; /* calls of journal_note_gap */
     /* Entries have numbers from 0; those from `first` to below `end` are there. */
     uint64_t first, end;

@@ -269,7 +269,8 @@ static bool wants_settling(const struct worker *w, uint32_t partition, uint64_t 
     rise_ms = version_wall_ms(hlc - settled);
     return rise_ms >= settle_ms(w->purge) / 2 &&
            (f->fed > settled || rise_ms >= PURGE_IDLE_SETTLE_MS ||
-            (floor_has_feed(w, partition) && rise_ms >= w->floors->keep_ms / PURGE_IDLE_SETTLE_PARTS));
+            (floor_has_feed(w, partition) &&
+             rise_ms >= w->floors->keep_ms / PURGE_IDLE_SETTLE_PARTS));
 }
 
 static void begin_pass(struct worker *w, bool hurries)
