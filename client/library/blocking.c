@@ -353,16 +353,25 @@ static bool has_fresh_answer(const struct session *s)
     return false;
 }
 
-/* The id of a bucket if no node need be asked, else 0. A ring that is known to be old does not
- * count: its bucket may have been dropped, and the name given to another. */
-static uint32_t known_bucket_id(const struct session *s, const char *name)
+const struct wire_ring *handle_fresh_ring(const struct quoit *q)
 {
+    const struct session *s = &q->session;
     const struct wire_ring *ring = s->route ? route_ring(s->route) : NULL;
+
+    if (!ring || ring->epoch < s->epoch_seen || (ring->level >= LEVEL_FEED && !has_fresh_answer(s)))
+        return NULL;
+    return ring;
+}
+
+/* The id of a bucket if no node need be asked, else 0. */
+static uint32_t known_bucket_id(const struct quoit *q, const char *name)
+{
+    const struct wire_ring *ring = handle_fresh_ring(q);
     int at;
 
     if (!strcmp(name, BUCKET_DEFAULT_NAME))
         return BUCKET_DEFAULT;
-    if (!ring || ring->epoch < s->epoch_seen || (ring->level >= LEVEL_FEED && !has_fresh_answer(s)))
+    if (!ring)
         return 0;
     at = wire_ring_find_bucket(ring, slice_str(name));
     if (at < 0)
@@ -376,7 +385,7 @@ int quoit_bucket_id(struct quoit *q, const char *name, uint32_t *ret_id,
 {
     struct quoit_bucket wanted = {.name = name ? name : ""};
     struct quoit_buckets told = {.size = sizeof(told)};
-    uint32_t id = q->in_turn ? 0 : known_bucket_id(&q->session, wanted.name);
+    uint32_t id = q->in_turn ? 0 : known_bucket_id(q, wanted.name);
     int r;
 
     if (id) {

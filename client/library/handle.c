@@ -11,6 +11,7 @@
 #include "client/library/reader.h"
 #include "client/library/users.h"
 #include "proto/address.h"
+#include "proto/chars.h"
 
 #define CLIENT_ENDPOINTS_DEFAULT "127.0.0.1:7400"
 #define CLIENT_REQUESTS_DEFAULT 4096u
@@ -289,4 +290,14 @@ int quoit_poll(struct quoit *q, int timeout_ms)
         now = client_uv_now(q->edge);
     } while (n == 0 && now < end);
     return n;
+}
+
+int handle_tell(struct quoit *q, int code, const char *text, struct quoit_result *ret)
+{
+    if (!ret)
+        return code;
+    *ret = (struct quoit_result){.code = code, .text = "", .node = "", .name = "", .software = ""};
+    if (code < 0) /* the text may end with its owner */
+        ret->text = chars_copy(q->watch_text, sizeof(q->watch_text), slice_str(text));
+    return code;
 }

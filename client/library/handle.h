@@ -73,7 +73,7 @@ struct quoit {
     enum wire_result filled; /* the arena that this result uses, or RESULT_NONE */
     struct arena kept_many;  /* results of the last call with many keys */
     uint32_t small_bucket;   /* where the last gets of many keys found small values; 0: none */
-    char watch_text[HANDLE_WATCH_TEXT_BYTES]; /* of the last failure of a watch */
+    char watch_text[HANDLE_WATCH_TEXT_BYTES]; /* of the last failure of a watch or select */
     struct reader *kept_reader;               /* of the last quoit_count or quoit_del_range */
 };
 
@@ -110,6 +110,12 @@ void handle_wait(struct quoit *q, quoit_callback callback);
 const char *handle_why_wrong(const struct quoit *q, const struct quoit_options *o);
 /* Fills *ret (may be NULL) for a request that the library itself has refused. Returns `code`. */
 int handle_refuse(struct quoit *q, int code, struct quoit_result *ret);
+/* Fills *ret (may be NULL) for a watch or a select, with a copy of a failure's text. Returns
+ * `code`. */
+int handle_tell(struct quoit *q, int code, const char *text, struct quoit_result *ret);
+/* The handle's ring if it may be trusted with names, else NULL. One that is known to be old is not:
+ * its bucket may have been dropped, and the name given to another. */
+const struct wire_ring *handle_fresh_ring(const struct quoit *q);
 /* Forgets what belongs to the last blocking result: its expiry, and whether its key existed. */
 void handle_forget(struct quoit *q);
 /* Converts a life (may be NULL) for the wire. Returns why it is not valid, or NULL. Static. */

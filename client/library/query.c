@@ -62,7 +62,7 @@ static int read_range(struct query *query, const struct quoit_query *asked)
 
 static int read_token(struct query *query, const char *text, const char **ret_why)
 {
-    uint32_t hash = query->token.query_hash;
+    uint32_t hash = query->token.query_hash, n_points = query_n_points(query);
     int r = page_token_read(text, &query->token);
 
     if (r == -ERR_BAD_REQUEST)
@@ -71,12 +71,15 @@ static int read_token(struct query *query, const char *text, const char **ret_wh
         return wrong(ret_why, "the page token was made by a newer version of quoit");
     if (r < 0)
         return r;
-    if (query->token.query_hash != hash || (query->token.pieces.n > 0) != query_has_pieces(query) ||
-        (query->token.n_partitions == 1) != (query->range.key.len > 0))
-        return wrong(ret_why, "the page token belongs to another query: bucket, key, prefix, "
-                              "bounds and direction must stay the same");
-    query->has_token = true;
-    return 0;
+    query->has_token =
+        query->token.query_hash == hash && (query->token.pieces.n > 0) == query_has_pieces(query) &&
+        (n_points ? query->token.n_partitions == n_points : query->token.n_partitions != 1);
+    if (query->has_token)
+        return 0;
+    return wrong(ret_why, query->match ? "the page token belongs to another query: all but LIMIT "
+                                         "must stay the same, also the parameters"
+                                       : "the page token belongs to another query: bucket, key, "
+                                         "prefix, bounds and direction must stay the same");
 }
 
 static int begin_token(struct query *query)
@@ -84,13 +87,26 @@ static int begin_token(struct query *query)
     return query_has_pieces(query) ? pieces_add(&query->token.pieces, query->span, NULL) : 0;
 }
 
+/* The points follow from the program. A local index changes no position, so it does not count. */
+static uint32_t hash_match(uint32_t hash, const struct query_match *match)
+{
+    return page_token_hash(hash ^ match->question.entries, match->question.program);
+}
+
 int query_init(struct query *query, const struct quoit_query *theirs, uint32_t bucket,
                const char **ret_why)
+{
+    return query_init_match(query, theirs, bucket, NULL, ret_why);
+}
+
+int query_init_match(struct query *query, const struct quoit_query *theirs, uint32_t bucket,
+                     const struct query_match *match, const char **ret_why)
 {
     struct quoit_query asked;
     int r;
 
-    *query = (struct query){.bucket = bucket ? bucket_plain_id(bucket) : BUCKET_DEFAULT};
+    *query =
+        (struct query){.bucket = bucket ? bucket_plain_id(bucket) : BUCKET_DEFAULT, .match = match};
     if (!theirs || !sized_valid(theirs))
         return wrong(ret_why, WIRE_MALFORMED "the size of struct quoit_query was not set");
     if (!sized_read(&asked, sizeof(asked), theirs))
@@ -110,6 +126,8 @@ int query_init(struct query *query, const struct quoit_query *theirs, uint32_t b
     query->limit = asked.limit;
     query->deadline_ms = asked.deadline_ms;
     query->token.query_hash = page_token_hash_query(query->bucket, &query->range, query->keys);
+    if (match)
+        query->token.query_hash = hash_match(query->token.query_hash, match);
     if (asked.page)
         return read_token(query, asked.page, ret_why);
     return begin_token(query);
@@ -117,7 +135,7 @@ int query_init(struct query *query, const struct quoit_query *theirs, uint32_t b
 
 int query_move(struct query *query, uint32_t bucket)
 {
-    if (query->has_token || range_check_in(bucket, &query->range) < 0)
+    if (query->has_token || query->match || range_check_in(bucket, &query->range) < 0)
         return -ERR_SWITCHED;
     query->bucket = bucket;
     find_span(query);

@@ -8,9 +8,20 @@
 #include "client/library/page_token.h"
 #include "client/quoit.h"
 #include "proto/range.h"
+#include "proto/wire.h"
+
+/* What makes the pages of a query match pages. */
+struct query_match {
+    struct wire_question question; /* without `sought` */
+    /* Keys, or the values to seek if the question has `entries`. Each counts as one partition. None:
+     * the query reads the bucket's partitions. */
+    const struct slice *points;
+    uint32_t n_points;
+};
 
 struct query {
     uint32_t bucket;
+    const struct query_match *match; /* borrowed; NULL: it is a scan */
     /* These three point into the query, so it must not be moved. */
     struct range range;
     struct order_span keys; /* start and end */
@@ -24,18 +35,27 @@ struct query {
     struct order_room keys_bytes, span_bytes;
 };
 
+/* The number of keys or values that it names; 0: it goes across keys. */
+static inline uint32_t query_n_points(const struct query *query)
+{
+    return query->match ? query->match->n_points : query->range.key.len > 0;
+}
+
 /* True if it goes across keys in a bucket with partitions of its own: its token then has pieces. */
 static inline bool query_has_pieces(const struct query *query)
 {
-    return bucket_is_own(query->bucket) && query->range.key.len == 0;
+    return bucket_is_own(query->bucket) && query_n_points(query) == 0;
 }
 
 /* 0, -ERR_NO_MEMORY, -ERR_KEY_TOO_LARGE or -ERR_BAD_REQUEST. On failure *ret_why is a static
  * sentence. query_deinit accepts a query that has failed. */
 int query_init(struct query *query, const struct quoit_query *theirs, uint32_t bucket,
                const char **ret_why);
-/* Makes it the same query of another bucket. 0, -ERR_NO_MEMORY, or -ERR_SWITCHED: it has a token,
- * or does not fit that bucket, and is unchanged. */
+/* The same for a select, whose `theirs` has no key. `match` may be NULL. */
+int query_init_match(struct query *query, const struct quoit_query *theirs, uint32_t bucket,
+                     const struct query_match *match, const char **ret_why);
+/* Makes it the same query of another bucket. 0, -ERR_NO_MEMORY, or -ERR_SWITCHED: it has a token
+ * or a program, or does not fit that bucket, and is unchanged. */
 int query_move(struct query *query, uint32_t bucket);
 void query_deinit(struct query *query);
 

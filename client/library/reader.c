@@ -28,12 +28,19 @@ static bool token_fits(const struct reader *r)
 
     if (hash && hash != token->cluster_hash)
         return false;
-    return !route || token->n_partitions <= 1 ||
+    return !route || token->n_partitions <= 1 || query_n_points(&r->query) > 0 ||
            token->n_partitions == route_ring(route)->n_partitions;
 }
 
 int reader_new(struct quoit *q, const struct quoit_query *query,
                const struct quoit_options *options, struct reader **ret, const char **ret_why)
+{
+    return reader_new_match(q, query, NULL, options, ret, ret_why);
+}
+
+int reader_new_match(struct quoit *q, const struct quoit_query *query,
+                     const struct query_match *match, const struct quoit_options *options,
+                     struct reader **ret, const char **ret_why)
 {
     struct quoit_options o = options ? *options : (struct quoit_options){0};
     struct reader *r;
@@ -53,11 +60,11 @@ int reader_new(struct quoit *q, const struct quoit_query *query,
     r->options.timeout_ms = o.timeout_ms ? o.timeout_ms : q->config.timeout_ms;
     r->tell_ms = client_uv_clock() + READER_TELL_MS;
     r->options.bucket = kinds_follow(&q->session.kinds, o.bucket);
-    e = query_init(&r->query, query, r->options.bucket, ret_why);
+    e = query_init_match(&r->query, query, r->options.bucket, match, ret_why);
     if (e == -ERR_BAD_REQUEST && r->options.bucket != o.bucket) {
         query_deinit(&r->query); /* if it fits only the retired bucket, a node names the cause */
         r->options.bucket = o.bucket;
-        e = query_init(&r->query, query, o.bucket, ret_why);
+        e = query_init_match(&r->query, query, o.bucket, match, ret_why);
     }
     if (e == 0 && !token_fits(r)) {
         *ret_why = OTHER_CLUSTER;
@@ -90,6 +97,7 @@ struct walk_config reader_config(const struct reader *r)
 
     return (struct walk_config){.range = r->query.range,
                                 .keys = r->query.keys,
+                                .match = r->query.match,
                                 .limit = r->query.limit,
                                 .deadline_ms =
                                     ms && ms < WALK_NEVER - now_ms ? now_ms + ms : WALK_NEVER,
@@ -103,7 +111,8 @@ static bool is_brisk(const struct reader *r)
     const struct walk_config *config = &r->walk.config;
 
     return bucket_scheme(r->query.bucket) == SCHEME_RANGE && config->gives != GIVES_COUNT &&
-           (walk_limit_is_small(config->limit) || !order_span_is_all(r->query.span));
+           (walk_limit_is_small(config->limit) ||
+            (!config->match && !order_span_is_all(r->query.span)));
 }
 
 /* The pieces are cut once, so that both walks of a range delete have the same. */
@@ -134,11 +143,12 @@ static int begin_pieces(struct reader *r)
 static int begin(struct reader *r)
 {
     const struct route *route = r->q->session.route;
-    uint32_t n = r->query.range.key.len ? 1 : r->query.token.n_partitions;
+    uint32_t n_points = query_n_points(&r->query);
+    uint32_t n = n_points ? n_points : r->query.token.n_partitions;
 
     if (query_has_pieces(&r->query))
         return begin_pieces(r);
-    if (route || r->query.range.key.len)
+    if (route || n_points)
         r->ring = READER_RING_SETTLED;
     if (n == 0 && route)
         n = route_ring(route)->n_partitions;
@@ -245,8 +255,7 @@ static int ask_pages(struct reader *r, uint64_t now_ms)
     return 0;
 }
 
-/* False: the walk has stopped just now, so there is nothing to wait for. */
-static bool ask(struct reader *r, uint64_t now_ms)
+bool reader_ask(struct reader *r, uint64_t now_ms)
 {
     uint64_t patience_ms = (uint64_t)READER_FULL_TIMEOUTS * r->options.timeout_ms;
     int e = 0;
@@ -271,7 +280,8 @@ void reader_poll(struct reader *r, uint64_t wait_ms)
 {
     uint64_t now_ms = client_uv_clock(), wake_ms;
 
-    if (!ask(r, now_ms) || (wait_ms == 0 && r->walk.n_asked == 0))
+    if (!reader_ask(r, now_ms) ||
+        (wait_ms == 0 && r->walk.n_asked == 0 && r->ring != READER_RING_ASKED))
         return;
     wake_ms = walk_wake_ms(&r->walk, now_ms);
     if (wake_ms - now_ms < wait_ms)

@@ -47,6 +47,10 @@ struct reader {
 /* 0, or a failure as of quoit_iter_new with a static sentence in *ret_why. */
 int reader_new(struct quoit *q, const struct quoit_query *query,
                const struct quoit_options *options, struct reader **ret, const char **ret_why);
+/* The same for a select. `match` is borrowed, and may be NULL. */
+int reader_new_match(struct quoit *q, const struct quoit_query *query,
+                     const struct query_match *match, const struct quoit_options *options,
+                     struct reader **ret, const char **ret_why);
 void reader_free(struct reader *r); /* accepts NULL */
 
 /* What the query says about its walk; `gives` is left to the caller, and what depends on the
@@ -57,6 +61,8 @@ int reader_start(struct reader *r, const struct walk_config *config);
 
 /* Like walk_advance. At the end it withdraws the requests that are still pending. */
 enum walk_step reader_advance(struct reader *r);
+/* Submits what the walk asks for. False: the walk has stopped just now. */
+bool reader_ask(struct reader *r, uint64_t now_ms);
 /* Sends what the walk asks for, and runs one turn of the handle, which waits for at most wait_ms.
  * Without a wait, a reader that has no request pending runs no turn. */
 void reader_poll(struct reader *r, uint64_t wait_ms);

@@ -466,7 +466,7 @@ int session_submit(struct session *s, uint64_t now_ms, const struct session_requ
     if (!s->route && ++s->n_submitted >= SESSION_ROUTE_AFTER)
         session_ring_want(s, now_ms);
     else if (bucket_is_own(bucket) && s->route && wire->op != OP_MAP)
-        map_want(s, now_ms, bucket);
+        map_want(s, now_ms, slot_entries(wire) ? slot_entries(wire) : bucket);
     return 0;
 }
 

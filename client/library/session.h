@@ -117,6 +117,8 @@
     "upgrade every node, then run `quoit admin upgrade 5`"
 #define SESSION_NO_FEEDS                                                                           \
     "the cluster has no feeds yet: upgrade every node, then run `quoit admin upgrade 5`"
+#define SESSION_NO_MATCHES                                                                         \
+    "the cluster has no queries yet: upgrade every node, then run `quoit admin upgrade 5`"
 #define SESSION_OTHER_USER                                                                         \
     "another user has sent this transaction, and only that one can learn its outcome: log in as "  \
     "that user"

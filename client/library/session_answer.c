@@ -266,6 +266,8 @@ static const char *why_unsupported(const struct session_slot *r)
         return SESSION_NO_TXNS;
     if (req->op == OP_CHANGES || (req->op == OP_SCAN && req->u.scan.since))
         return SESSION_NO_FEEDS;
+    if (req->op == OP_SCAN && req->u.scan.question)
+        return SESSION_NO_MATCHES;
     if (since == LEVEL_STRONG)
         return SESSION_NO_UPDATES;
     if (req->op == OP_ACCESS && r->flags & SESSION_SECRET && !r->change)

@@ -9,6 +9,8 @@
  * Another get that needs several replicas goes to any owner for which gets are queued already, so
  * that gets which a program starts together take one write and one wake-up of a node.
  *
+ * A lookup in a global index goes to an owner of the entries that it reads.
+ *
  * A request that names a node of a feed goes to that node, while its connection is good.
  *
  * Two kinds of target are used only when nothing else is up: the one that failed this request last,
@@ -22,6 +24,7 @@
  * the key's owners; a request without one falls back on the other members of the ring.
  */
 #include "client/library/session_slot.h"
+#include "proto/query/index_value.h"
 
 #define CANDIDATES_MAX (LIMIT_SLOTS_MAX + POOL_ENDPOINTS_MAX)
 /* Requests on a connection, queued or in flight, below which other primaries' gets join them. A
@@ -101,17 +104,22 @@ static uint32_t followed_partition(const struct session *s, struct session_slot 
 static uint32_t partition_of(const struct session *s, struct session_slot *r)
 {
     const struct wire_scan_request *scan = &r->wire.u.scan;
+    uint8_t entry[INDEX_ENTRY_KEY_BYTES];
     struct key key = r->wire.key;
 
     if (r->wire.op == OP_CHANGES)
         return followed_partition(s, r);
-    if (r->wire.op == OP_SCAN && scan->range.key.len > 0)
+    if (slot_entries(&r->wire)) {
+        index_entry_key(scan->question->sought, &route_ring(s->route)->space, entry);
+        key = (struct key){.bucket = slot_entries(&r->wire), .partition = {entry, sizeof(entry)}};
+    } else if (r->wire.op == OP_SCAN && scan->range.key.len > 0) {
         key.partition = scan->range.key;
-    else if (r->wire.op == OP_SCAN && !bucket_is_own(key.bucket))
+    } else if (r->wire.op == OP_SCAN && !bucket_is_own(key.bucket)) {
         return scan->n_partitions == route_ring(s->route)->n_partitions ? scan->partition
                                                                         : UINT32_MAX;
-    else if (!op_touches_records(r->wire.op))
+    } else if (!op_touches_records(r->wire.op)) {
         return UINT32_MAX;
+    }
     if (bucket_is_own(key.bucket))
         return own_partition_of(s, r, &key, scan);
     r->token = route_token(s->route, &key);

@@ -224,4 +224,10 @@ void strong_answered(struct session *s, uint64_t now_ms, const struct session_sl
  * that nothing was written. */
 void strong_tell_doubt(struct session_slot *r, int code);
 
+/* The hidden bucket that a lookup in a global index reads; 0 for any other request. */
+static inline uint32_t slot_entries(const struct wire_request *req)
+{
+    return req->op == OP_SCAN && req->u.scan.question ? req->u.scan.question->entries : 0;
+}
+
 #endif

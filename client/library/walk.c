@@ -8,7 +8,7 @@ void walk_init(struct walk *w, const struct walk_config *config)
 {
     *w = (struct walk){.config = *config,
                        .patience.timeout_ms = config->timeout_ms,
-                       .window = walk_limit_is_small(config->limit) ? 1 : WALK_WINDOW,
+                       .lanes_max = config->window ? config->window : WALK_WINDOW,
                        .expected_bytes = LIMIT_SCAN_PAGE_BYTES};
     if (w->config.bytes_max > WALK_BYTES_MAX)
         w->config.bytes_max = WALK_BYTES_MAX;
@@ -31,6 +31,7 @@ void walk_deinit(struct walk *w)
         while (walk_lane(w, i)->first)
             free_first_page(w, walk_lane(w, i));
     }
+    free(w->lanes);
     spans_deinit(&w->todo);
     gaps_deinit(&w->gaps);
 }
@@ -72,6 +73,12 @@ int walk_begin(struct walk *w, uint32_t n_partitions, struct spans *todo)
 {
     if (todo->n == 0 && spans_add(todo, 0, n_partitions - 1, NULL) < 0)
         return -ERR_NO_MEMORY;
+    if (w->lanes_max > n_partitions)
+        w->lanes_max = n_partitions;
+    w->lanes = malloc(w->lanes_max * sizeof(*w->lanes));
+    if (!w->lanes)
+        return -ERR_NO_MEMORY;
+    w->window = walk_limit_is_small(w->config.limit) ? 1 : w->lanes_max;
     w->todo = *todo;
     *todo = (struct spans){0};
     w->todo_partition = w->todo.list[0].first;
@@ -93,9 +100,9 @@ static void close_head(struct walk *w)
         walk_stop(w, -ERR_NO_MEMORY, (struct slice){0});
         return;
     }
-    w->head = (w->head + 1) % WALK_WINDOW;
+    w->head = (w->head + 1) % w->lanes_max;
     w->n_lanes--;
-    if (w->window < WALK_WINDOW)
+    if (w->window < w->lanes_max)
         w->window++;
     fill_window(w);
 }
@@ -142,15 +149,41 @@ enum walk_step walk_advance(struct walk *w, uint64_t now_ms)
 
 bool walk_take(struct walk *w, struct quoit_record *ret)
 {
-    struct lane *head = walk_lane(w, 0);
+    struct lane *head = w->n_lanes > 0 ? &w->lanes[w->head] : NULL;
 
-    if (!head->first || head->first->n_left == 0 || is_at_limit(w))
+    if (!head || !head->first || head->first->n_left == 0 || is_at_limit(w))
         return false;
     page_take(head->first, &w->taken, &w->taken_expires_ms);
     head->n_records--;
     w->n_records++;
     *ret = w->taken;
     return true;
+}
+
+void walk_discount(struct walk *w)
+{
+    w->n_records--;
+}
+
+void walk_look_ahead(const struct walk *w,
+                     bool (*see)(void *ctx, const struct quoit_record *record), void *ctx)
+{
+    struct quoit_record record;
+    uint64_t expires_ms;
+
+    for (uint32_t i = 0; i < w->n_lanes; i++) {
+        const struct lane *lane = &w->lanes[(w->head + i) % w->lanes_max];
+
+        for (const struct page *page = lane->first; page; page = page->next) {
+            struct page rest = *page; /* its `at` points into the page itself */
+
+            while (rest.n_left > 0) {
+                page_take(&rest, &record, &expires_ms);
+                if (!see(ctx, &record))
+                    return;
+            }
+        }
+    }
 }
 
 /* ---- the end ------------------------------------------------------------------------------- */
@@ -226,8 +259,8 @@ static int add_head(const struct walk *w, struct spans *ret)
 
 int walk_left(const struct walk *w, struct spans *ret)
 {
-    uint32_t behind = w->lanes[w->head].partition + 1;
     const struct span *span;
+    uint32_t behind;
     int r = 0;
 
     for (size_t i = 0; i < w->gaps.spans.n && r == 0; i++) {
@@ -236,6 +269,7 @@ int walk_left(const struct walk *w, struct spans *ret)
     }
     if (r < 0 || w->n_lanes == 0)
         return r;
+    behind = w->lanes[w->head].partition + 1;
     r = add_head(w, ret);
     for (size_t i = 0; i < w->todo.n && r == 0; i++) {
         span = &w->todo.list[i];

@@ -15,7 +15,8 @@
  * pages are used up; a FAILED one becomes a gap then. So what is left of the query is always the
  * gaps, the head from its last record on, and the partitions behind it.
  *
- * In a bucket with partitions of its own, the walk's partitions are pieces (pieces.h).
+ * In a bucket with partitions of its own, the walk's partitions are pieces (pieces.h). A select
+ * that names keys, or values of a global index, has one partition for each.
  *
  * Memory: pages take at most bytes_max, plus the head's present and next page. The size of a page
  * is not known before it comes, so one that does not fit is dropped and asked for again later.
@@ -27,8 +28,9 @@
 #include "client/library/page.h"
 #include "client/library/patience.h"
 #include "client/library/pieces.h"
+#include "client/library/query.h"
 
-#define WALK_WINDOW 16u                    /* partitions that are read at a time */
+#define WALK_WINDOW 16u                    /* partitions that are read at a time, by default */
 #define WALK_BYTES_MAX ((size_t)16 << 20)  /* of pages that were read ahead */
 #define WALK_PAGE_BYTES_MIN ((size_t)4096) /* page that is asked for with the least bytes_max */
 #define WALK_TEXT_BYTES 256u
@@ -49,6 +51,12 @@ struct walk_config {
     uint32_t timeout_ms;  /* of one page */
     size_t bytes_max;
     const struct gaps *lost; /* partitions that are gaps without being asked; borrowed, or NULL */
+    uint32_t window;         /* partitions that are read at a time; 0: WALK_WINDOW */
+    const struct query_match *match; /* borrowed; NULL: it is a scan */
+    /* Sees each page exactly once, when the walk has passed its records for good; may be NULL. It
+     * may call walk_stop. */
+    void (*on_kept)(void *ctx, const struct wire_scan_result *page);
+    void *ctx;
 };
 
 enum lane_state {
@@ -80,10 +88,10 @@ struct walk {
     struct patience patience;
     uint32_t n_partitions, n_done; /* n_partitions is 0 before walk_begin */
     struct spans todo;
-    size_t todo_at;                 /* span of the next partition to open */
-    uint32_t todo_partition;        /* that partition */
-    struct lane lanes[WALK_WINDOW]; /* a ring */
-    uint32_t head, n_lanes, window, n_asked;
+    size_t todo_at;          /* span of the next partition to open */
+    uint32_t todo_partition; /* that partition */
+    struct lane *lanes;      /* a ring of lanes_max; NULL before walk_begin */
+    uint32_t lanes_max, head, n_lanes, window, n_asked;
     size_t bytes, expected_bytes; /* of all pages; of the next one: the largest of late */
     uint64_t n_records;           /* taken or counted */
     struct quoit_record taken;    /* the last record of the head's first page; key_len 0: none */
@@ -96,8 +104,9 @@ struct walk {
 
 struct walk_ask {
     struct lane *lane;
-    struct wire_scan_request scan; /* borrows from the walk, and from `select` */
+    struct wire_scan_request scan; /* borrows from the walk, and from the next two */
     struct wire_selection select;
+    struct wire_question question;
     struct patience_request request;
 };
 
@@ -127,6 +136,11 @@ uint64_t walk_wake_ms(const struct walk *w, uint64_t now_ms);
 enum walk_step walk_advance(struct walk *w, uint64_t now_ms);
 /* Gives the next record of the present page, valid until walk_advance. False: call that. */
 bool walk_take(struct walk *w, struct quoit_record *ret);
+/* The record that was taken last does not count against the limit. */
+void walk_discount(struct walk *w);
+/* Shows the records that have come and are not taken, in their order, while `see` returns true. */
+void walk_look_ahead(const struct walk *w,
+                     bool (*see)(void *ctx, const struct quoit_record *record), void *ctx);
 /* Asks for nothing more. The pages that are there are still given; the rest becomes gaps. */
 void walk_stop(struct walk *w, int code, struct slice text);
 /* Like walk_stop, but the records that have not been taken become gaps too. */
@@ -145,7 +159,7 @@ static inline bool walk_limit_is_small(uint64_t limit)
 /* The i-th lane of the window. */
 static inline struct lane *walk_lane(struct walk *w, uint32_t i)
 {
-    return &w->lanes[(w->head + i) % WALK_WINDOW];
+    return &w->lanes[(w->head + i) % w->lanes_max];
 }
 
 #endif

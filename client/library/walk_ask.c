@@ -91,6 +91,19 @@ static void add_selection(const struct walk *w, struct walk_ask *ask)
         ask->scan.select = &ask->select;
 }
 
+static void add_question(const struct query_match *match, struct walk_ask *ask)
+{
+    ask->question = match->question;
+    ask->scan.question = &ask->question;
+    if (match->n_points == 0)
+        return;
+    ask->scan.partition = ask->scan.n_partitions = 0;
+    if (match->question.entries)
+        ask->question.sought = match->points[ask->lane->partition];
+    else
+        ask->scan.range.key = match->points[ask->lane->partition];
+}
+
 bool walk_ask(struct walk *w, uint64_t now_ms, bool ahead, struct walk_ask *ret)
 {
     uint64_t limit = w->config.limit ? w->config.limit : UINT64_MAX, n_had = w->n_records;
@@ -108,6 +121,8 @@ bool walk_ask(struct walk *w, uint64_t now_ms, bool ahead, struct walk_ask *ret)
                                  .scan = request_of(w, lane, limit - n_had),
                                  .request = patience_request(&w->patience, now_ms, is_ahead)};
         add_selection(w, ret);
+        if (w->config.match)
+            add_question(w->config.match, ret);
         return true;
     }
     return false;
@@ -126,7 +141,7 @@ uint64_t walk_wake_ms(const struct walk *w, uint64_t now_ms)
     uint64_t wake_ms = w->config.deadline_ms > now_ms ? w->config.deadline_ms : WALK_NEVER;
 
     for (uint32_t i = 0; i < w->n_lanes; i++) {
-        const struct lane *lane = &w->lanes[(w->head + i) % WALK_WINDOW];
+        const struct lane *lane = &w->lanes[(w->head + i) % w->lanes_max];
 
         if (lane->state == LANE_IDLE && lane->again_ms > now_ms && lane->again_ms < wake_ms)
             wake_ms = lane->again_ms;
@@ -218,10 +233,13 @@ void walk_answer(struct walk *w, struct lane *lane, const struct wire_response *
         return;
     }
     page = page_new(&res->u.scan, res->now);
-    if (page)
-        keep_page(w, lane, page);
-    else
+    if (!page) {
         walk_stop(w, -ERR_NO_MEMORY, (struct slice){0});
+        return;
+    }
+    keep_page(w, lane, page);
+    if (w->config.on_kept)
+        w->config.on_kept(w->config.ctx, &res->u.scan);
 }
 
 void walk_failed(struct walk *w, uint64_t now_ms, struct lane *lane, int code, struct slice text)
@@ -232,6 +250,8 @@ void walk_failed(struct walk *w, uint64_t now_ms, struct lane *lane, int code, s
         return;
     w->n_asked--;
     verdict = patience_failed(&w->patience, now_ms, &lane->request, code);
+    if (w->config.match && code == -ERR_REFUSED) /* an index that is not built serves no value */
+        verdict = PATIENCE_GIVE_UP;
     lane->state = verdict == PATIENCE_GAP ? LANE_FAILED : LANE_IDLE;
     if (verdict != PATIENCE_AGAIN)
         note_failure(lane, code, text);

@@ -38,23 +38,12 @@ struct quoit_watch {
     struct buf token;
 };
 
-/* Fills *ret, which may be NULL, and returns `code`. */
-static int tell(struct quoit *q, int code, const char *text, struct quoit_result *ret)
-{
-    if (!ret)
-        return code;
-    *ret = (struct quoit_result){.code = code, .text = "", .node = "", .name = "", .software = ""};
-    if (code < 0) /* the text may end with the watch */
-        ret->text = chars_copy(q->watch_text, sizeof(q->watch_text), slice_str(text));
-    return code;
-}
-
 static int tell_failure(struct quoit_watch *w, struct quoit_result *ret)
 {
     const char *text;
     int code = watcher_failure(w->watcher, &text);
 
-    tell(w->q, code, text, ret);
+    handle_tell(w->q, code, text, ret);
     if (ret && code == -ERR_TOO_OLD) {
         ret->limit = w->limit;
         ret->actual = w->actual;
@@ -163,7 +152,7 @@ static int fetch_ring(struct quoit_watch *w, struct quoit_result *ret)
         if (e < 0 || route_ring(s->route)->epoch >= epoch)
             return e;
         if (client_uv_clock() >= until_ms)
-            return tell(w->q, -ERR_NOT_YET, err_text(-ERR_NOT_YET), ret);
+            return handle_tell(w->q, -ERR_NOT_YET, err_text(-ERR_NOT_YET), ret);
         handle_turn(w->q, STALE_PAUSE_MS);
     }
 }
@@ -196,16 +185,16 @@ static int make_watcher(struct quoit_watch *w, const struct quoit_watch_how *how
     int e;
 
     if (ring->level < LEVEL_FEED)
-        return tell(w->q, -ERR_LEVEL_LOW, SESSION_NO_FEEDS, ret);
+        return handle_tell(w->q, -ERR_LEVEL_LOW, SESSION_NO_FEEDS, ret);
     if (at < 0)
-        return tell(w->q, -ERR_UNKNOWN_BUCKET, err_text(-ERR_UNKNOWN_BUCKET), ret);
+        return handle_tell(w->q, -ERR_UNKNOWN_BUCKET, err_text(-ERR_UNKNOWN_BUCKET), ret);
     if (!config.feed && !how->token) {
         chars_append(text, sizeof(text), NO_FEED, (int)bucket.name.len,
                      (const char *)bucket.name.data);
-        return tell(w->q, -ERR_REFUSED, text, ret);
+        return handle_tell(w->q, -ERR_REFUSED, text, ret);
     }
     e = watcher_new(&config, how->token, &w->watcher, &why);
-    return tell(w->q, e, why, ret);
+    return handle_tell(w->q, e, why, ret);
 }
 
 static int await_open(struct quoit_watch *w, struct quoit_result *ret)
@@ -218,10 +207,10 @@ static int await_open(struct quoit_watch *w, struct quoit_result *ret)
         if (watcher_next(w->watcher, w->now_ms, &none) != WATCHER_WAIT)
             return tell_failure(w, ret);
         if (handle_is_to_stop(w->q))
-            return tell(w->q, -ERR_CLOSED, SESSION_STOPPED, ret);
+            return handle_tell(w->q, -ERR_CLOSED, SESSION_STOPPED, ret);
         poll_until(w, WATCHER_NEVER);
     }
-    return tell(w->q, 0, "", ret);
+    return handle_tell(w->q, 0, "", ret);
 }
 
 /* Returns why the watch is refused, or NULL. Static. */
@@ -247,10 +236,10 @@ static int read_query(struct quoit_watch *w, const struct quoit_query *theirs,
     query_deinit(&w->query);
     e = query_init(&w->query, theirs ? theirs : &all, w->options.bucket, &why);
     if (e == 0 && (query->range.reverse || query->limit || query->deadline_ms || query->has_token))
-        return tell(w->q, -ERR_BAD_REQUEST,
-                    WIRE_MALFORMED "the query of a watch has no reverse, limit, deadline or page",
-                    ret);
-    return tell(w->q, e, why, ret);
+        return handle_tell(
+            w->q, -ERR_BAD_REQUEST,
+            WIRE_MALFORMED "the query of a watch has no reverse, limit, deadline or page", ret);
+    return handle_tell(w->q, e, why, ret);
 }
 
 int quoit_watch_open(struct quoit *q, const struct quoit_query *query,
@@ -266,10 +255,10 @@ int quoit_watch_open(struct quoit *q, const struct quoit_query *query,
     if (!why)
         why = ret_watch ? read_how(how, &ours) : WIRE_MALFORMED "ret_watch is NULL";
     if (why)
-        return tell(q, -ERR_BAD_REQUEST, why, ret);
+        return handle_tell(q, -ERR_BAD_REQUEST, why, ret);
     w = calloc(1, sizeof(*w));
     if (!w)
-        return tell(q, -ERR_NO_MEMORY, err_text(-ERR_NO_MEMORY), ret);
+        return handle_tell(q, -ERR_NO_MEMORY, err_text(-ERR_NO_MEMORY), ret);
     o.bucket = o.bucket ? o.bucket : BUCKET_DEFAULT;
     o.level = o.level ? o.level : q->config.level;
     o.timeout_ms = o.timeout_ms ? o.timeout_ms : q->config.timeout_ms;
@@ -340,18 +329,18 @@ int quoit_watch_next(struct quoit_watch *w, int wait_ms, struct quoit_event *eve
     if (!why && step == WATCHER_WAIT)
         why = handle_why_wrong(w->q, &w->options);
     if (why)
-        return tell(w->q, -ERR_BAD_REQUEST, why, ret);
+        return handle_tell(w->q, -ERR_BAD_REQUEST, why, ret);
     if (step == WATCHER_WAIT)
         step = await_event(w, wait_ms, &ours);
     switch (step) {
     case WATCHER_EVENT:
         sized_write(event, &ours, sizeof(ours));
-        return tell(w->q, 0, "", ret);
+        return handle_tell(w->q, 0, "", ret);
     case WATCHER_END:
-        return tell(w->q, QUOIT_END, "", ret);
+        return handle_tell(w->q, QUOIT_END, "", ret);
     case WATCHER_WAIT:
-        return tell(w->q, w->q->stop.has_said ? -ERR_CLOSED : QUOIT_NOT_FOUND, SESSION_STOPPED,
-                    ret);
+        return handle_tell(w->q, w->q->stop.has_said ? -ERR_CLOSED : QUOIT_NOT_FOUND,
+                           SESSION_STOPPED, ret);
     default:
         return tell_failure(w, ret);
     }

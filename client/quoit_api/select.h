@@ -16,11 +16,12 @@ enum quoit_value_kind {
     QUOIT_VALUE_STRING = 4, /* unescaped. A key is a string too, and need not be UTF-8 */
     /* The following are never parameters. */
     QUOIT_VALUE_JSON = 5,  /* an array, an object, or the _value of `*`, as it is stored */
-    QUOIT_VALUE_BYTES = 6, /* a _value that is not JSON */
-    QUOIT_VALUE_BIG = 7    /* a sum of integers beyond 64 bits: `text` is exact, `number` near */
+    QUOIT_VALUE_BYTES = 6, /* the _value of `*`, if it is not JSON */
+    QUOIT_VALUE_BIG = 7    /* a whole number beyond int64_t: `text` is exact, `number` near */
 };
 
-/* A parameter sets its kind and the one field of that kind. In a row, `number` is set for every
+/* A parameter sets its kind and the one field of that kind. A number or boolean that has a text too
+ * stands for that text where it is compared with a key, or is a pattern. In a row, `number` is set for every
  * kind of number, and `text` for every kind: null, booleans and numbers as JSON writes them. */
 struct quoit_value {
     enum quoit_value_kind kind;
@@ -70,7 +71,7 @@ QUOIT_API size_t quoit_select_columns(const struct quoit_select *select,
 
 /* Gives the next row: one value for each column, valid until the next call with this select. Waits
  * for it for up to wait_ms; -1: without end. With 0 it polls the handle once, for a program that
- * waits on quoit_fd. Is refused inside a callback. Returns 0, QUOIT_NOT_FOUND if no row has come
+ * waits on quoit_fd, which calls again within 100 ms. Is refused inside a callback. Returns 0, QUOIT_NOT_FOUND if no row has come
  * in that time, QUOIT_END, or -QUOIT_ERR_x with a text in *ret, which may be NULL. After the end,
  * each call returns the same again.
  *
@@ -125,7 +126,7 @@ struct quoit_select_plan {
     size_t size;           /* sizeof(struct quoit_select_plan), set by the program */
     const char *text;      /* all of the following in sentences */
     const char *bucket;    /* its name */
-    uint32_t n_needed;     /* partitions that it asks; with keys or values, their number */
+    uint32_t n_needed;     /* partitions that it asks; with keys or values, one for each */
     uint32_t n_partitions; /* of the bucket */
     uint32_t parallel;
     enum quoit_level level;
@@ -133,6 +134,7 @@ struct quoit_select_plan {
     bool is_global;
     const char *why_no_index; /* a sentence if the bucket has an index and none is used; else "" */
     bool streams;             /* rows come as they are read, and there are page tokens */
+    uint64_t limit;           /* its LIMIT; UINT64_MAX: none */
 };
 
 /* Tells the plan, and reads no record. Call it before the first quoit_select_next, which may

@@ -1,0 +1,35 @@
+/* findings: what the pages of a select have counted, and the sentences that follow from it. Pure.
+ *
+ * Values have no schema, so a misspelt field or a number that is stored as text is no error: the
+ * query just matches nothing. Remarks name such causes.
+ */
+#ifndef QUOIT_CLIENT_SELECT_FINDINGS_H
+#define QUOIT_CLIENT_SELECT_FINDINGS_H
+
+#include "client/select/statement.h"
+#include "proto/wire.h"
+
+#define FINDINGS_SUMMARY_BYTES 512u
+
+/* Zeroed at first. The owner deinits the arena. */
+struct findings {
+    struct wire_tally tally; /* the sum of all pages */
+    uint64_t n_matches;
+    char summary[FINDINGS_SUMMARY_BYTES];
+    const char *remarks[LIMIT_PROGRAM_PATHS]; /* one for a path at most */
+    size_t n_remarks;
+    struct arena arena;
+};
+
+void findings_add(struct findings *f, const struct wire_scan_result *page);
+/* Writes `summary`. index: the name of the one in use, or "". */
+void findings_summarize(struct findings *f, const struct statement *s, const char *index);
+/* Sets `remarks`, after the last page. Without memory, one is left out. */
+void findings_remark(struct findings *f, const struct statement *s);
+
+static inline uint64_t findings_n_not_json(const struct findings *f)
+{
+    return f->tally.is_sifted ? 0 : f->tally.n_not_json;
+}
+
+#endif

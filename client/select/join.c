@@ -1,0 +1,185 @@
+/* join: gets the records that rows name, and keeps their columns. See select_state.h.
+ *
+ * A row stays in its page or fold until its partner is known, so a page token never passes a row
+ * that was not given. When the next row's key is not in the cache, one batch gets it and the
+ * missing keys of the rows behind it. A get ahead that fails, or does not fit, is made again when
+ * its row is the next. A full cache is emptied, and the batches shrink to what fits.
+ */
+#include <stdio.h>
+
+#include "client/select/select_state.h"
+#include "proto/chars.h"
+#include "proto/query/row.h"
+
+/* The first batch may meet values of any size. */
+#define BATCH_FIRST 16u
+#define BATCH_MAX 256u
+
+struct batch {
+    struct quoit_select *s;
+    uint64_t n_rows_left; /* that the limit lets the program have */
+    int code;
+};
+
+/* False: no record has that key. A whole number stands for its digits, as `import --key` has it. */
+static bool key_of(const struct select_join *j, const struct datum *by,
+                   char digits[DECIMAL_TEXT_BYTES], struct key *ret)
+{
+    *ret = (struct key){.bucket = bucket_plain_id(j->bucket)};
+    if (by->type == DATUM_STRING)
+        ret->partition = by->bytes;
+    else if (by->type == DATUM_INTEGER || by->type == DATUM_WIDE)
+        ret->partition = slice_of(digits, decimal_print(by, digits));
+    return key_check(ret) == 0 && !(bucket_is_own(ret->bucket) && order_key_fault(ret));
+}
+
+static void fail(struct quoit_select *s, struct slice key, int code, struct slice why)
+{
+    struct select_join *j = &s->join;
+    struct datum name = datum_string(key);
+
+    j->code = code;
+    j->row.len = 0;
+    if (datum_print(&name, &j->row) < 0)
+        j->row.len = 0;
+    why = why.len ? why : slice_str(err_text(code));
+    snprintf(j->text, sizeof(j->text), "the join could not get %.*s of %s: %.*s",
+             j->row.len < 60 ? (int)j->row.len : 60, j->row.len ? (const char *)j->row.data : "",
+             s->statement.other, (int)why.len, (const char *)why.data);
+}
+
+static int keep(struct quoit_select *s, struct key_entry *entry, struct slice value)
+{
+    struct select_join *j = &s->join;
+    struct key key = {.partition = entry->key};
+    int e;
+
+    j->row.len = 0;
+    e = program_project(&s->statement.joined, &key, value, &j->row);
+    if (e < 0)
+        return e;
+    if (j->cache.bytes + j->row_bytes + j->row.len > SELECT_CACHE_BYTES_MAX) {
+        j->is_full = true;
+        if (entry != j->wanted)
+            return -ERR_FULL;
+    }
+    entry->row = blob_copy(buf_slice(&j->row));
+    j->row_bytes += sizeof(struct blob) + j->row.len;
+    return entry->row ? 0 : -ERR_NO_MEMORY;
+}
+
+static void take_get(const struct session_done *done)
+{
+    struct quoit_select *s = done->told;
+    struct key_entry *entry = done->ctx;
+    int e = done->code;
+
+    if (e == 0 && done->response->u.get.found)
+        e = keep(s, entry, done->response->u.get.value);
+    entry->is_asked = false;
+    entry->is_known = e == 0;
+    s->join.n_asked--;
+    s->join.n_kept += e == 0;
+    if (e < 0 && entry == s->join.wanted)
+        fail(s, entry->key, e, done->text);
+}
+
+/* Makes sure that the key is known or asked for. Returns its entry, or NULL with b->code. */
+static struct key_entry *ask(struct batch *b, const struct key *key)
+{
+    struct select_join *j = &b->s->join;
+    struct key_entry *entry = key_set_find(&j->cache, key->partition);
+    struct session_request req = {
+        .wire = {.op = OP_GET, .key = {.bucket = j->bucket, .partition = key->partition}},
+        .take = take_get};
+
+    if (entry && (entry->is_known || entry->is_asked))
+        return entry;
+    req.ctx = entry = entry ? entry : key_set_add(&j->cache, key->partition);
+    b->code = entry ? select_submit(b->s, &req) : -ERR_NO_MEMORY;
+    if (!entry || b->code < 0)
+        return NULL;
+    entry->is_asked = true;
+    j->n_asked++;
+    return entry;
+}
+
+/* False: the batch is complete. As for pages, half of the handle's requests stay free. */
+static bool ask_ahead(struct batch *b, struct slice row)
+{
+    const struct session *session = &b->s->q->session;
+    const struct statement *st = &b->s->statement;
+    struct datum data[PROGRAM_ITEMS_MAX];
+    char digits[DECIMAL_TEXT_BYTES];
+    struct key key;
+
+    if (b->n_rows_left-- == 0 || b->s->join.n_asked >= b->s->join.batch ||
+        session->n_pending >= session->config.requests_max / 2 ||
+        !row_unpack(row, st->program.n_items, data))
+        return false;
+    return !key_of(&b->s->join, &data[st->join_item], digits, &key) || ask(b, &key);
+}
+
+static bool see_record(void *ctx, const struct quoit_record *record)
+{
+    return ask_ahead(ctx, slice_of(record->value, record->value_len));
+}
+
+static void size_batch(struct select_join *j)
+{
+    if (j->is_full)
+        j->batch = j->n_kept > 0 ? j->n_kept : 1;
+    else
+        j->batch = j->batch == 0              ? BATCH_FIRST
+                   : j->batch < BATCH_MAX / 2 ? 2 * j->batch
+                                              : BATCH_MAX;
+    if (j->is_full || j->cache.bytes + j->row_bytes > SELECT_CACHE_BYTES_MAX) {
+        key_set_clear(&j->cache);
+        j->row_bytes = 0;
+    }
+    j->is_full = false;
+    j->n_kept = 0;
+}
+
+static int begin_batch(struct quoit_select *s, const struct key *key)
+{
+    struct batch b = {.s = s, .n_rows_left = s->statement.limit - s->n_rows};
+
+    size_batch(&s->join);
+    s->join.wanted = ask(&b, key);
+    if (!s->join.wanted && b.code != -ERR_FULL) {
+        fail(s, key->partition, b.code, (struct slice){0});
+        return b.code;
+    }
+    if (s->phase == SELECT_READING)
+        walk_look_ahead(&s->reader->walk, see_record, &b);
+    for (size_t i = s->n_rows; s->phase == SELECT_GIVING && i < s->n_folded_rows; i++) {
+        if (!ask_ahead(&b, fold_row(s->fold, i)))
+            break;
+    }
+    return SELECT_WAIT;
+}
+
+int select_join(struct quoit_select *s, const struct datum *by, struct datum *ret)
+{
+    struct select_join *j = &s->join;
+    size_t n_items = s->statement.joined.n_items;
+    const struct key_entry *entry;
+    char digits[DECIMAL_TEXT_BYTES];
+    struct key key;
+
+    memset(ret, 0, n_items * sizeof(*ret));
+    if (n_items == 0 || !key_of(j, by, digits, &key))
+        return 0;
+    entry = key_set_find(&j->cache, key.partition);
+    if (entry && entry->is_known) {
+        if (entry->row)
+            row_unpack(blob_slice(entry->row), n_items, ret);
+        return 0;
+    }
+    if (j->code == 0 && client_uv_clock() >= s->deadline_ms)
+        fail(s, key.partition, -ERR_DEADLINE, slice_str(WALK_TOO_LATE));
+    if (j->code < 0)
+        return j->code;
+    return j->n_asked > 0 ? SELECT_WAIT : begin_batch(s, &key);
+}

@@ -1,0 +1,78 @@
+/* lexer: cuts the text of a select into tokens, and words the parser's mistakes. Pure.
+ *
+ * No word is reserved. A keyword is a path of one bare name, so `order.id`, `.order` and `"order"`
+ * are never one, and the parser takes `order` for a field wherever no keyword may stand.
+ *
+ * Each lexer_take notes what it has looked for in vain at the present token. A syntax error lists
+ * these, so it says what may stand there without a second grammar.
+ *
+ * The first mistake stays. After it, the present token is the end.
+ */
+#ifndef QUOIT_CLIENT_SELECT_LEXER_H
+#define QUOIT_CLIENT_SELECT_LEXER_H
+
+#include "client/quoit.h"
+#include "proto/slice.h"
+
+#define LEXER_EXPECTED_MAX 16u /* more than the grammar has at any place */
+#define LEXER_SHOWN_BYTES 40   /* of a token that a sentence quotes */
+
+enum lexeme_kind {
+    LEXEME_END,
+    LEXEME_PATH,
+    LEXEME_NUMBER, /* with its sign */
+    LEXEME_STRING, /* with its quotes */
+    LEXEME_SIGN,   /* an operator, `?`, or any other byte */
+    LEXEME_BAD
+};
+
+struct lexeme {
+    enum lexeme_kind kind;
+    struct slice text;
+    const char *why; /* BAD: a static phrase */
+};
+
+struct lexer {
+    struct slice text;
+    struct lexeme now;
+    const uint8_t *taken_end; /* of the token before it */
+    const char *expected[LEXER_EXPECTED_MAX];
+    size_t n_expected;
+    bool has_failed;
+    struct quoit_mistake *mistake;
+};
+
+void lexer_init(struct lexer *l, struct slice text, struct quoit_mistake *mistake);
+/* Goes on with the token after the present one, or with the first at or after `at`. */
+void lexer_step(struct lexer *l);
+void lexer_go_to(struct lexer *l, const uint8_t *at);
+/* The token after the present one. */
+struct lexeme lexer_peek(const struct lexer *l);
+
+/* True if the token is this keyword, in any case, or this sign. */
+bool lexeme_is(struct lexeme token, const char *word);
+/* The same for a list of them with spaces between. */
+bool lexeme_is_among(struct lexeme token, const char *words);
+
+/* Steps over the token if it is `word`. lexer_take otherwise notes the word as expected, and
+ * lexer_need fails. */
+bool lexer_skip(struct lexer *l, const char *word);
+bool lexer_take(struct lexer *l, const char *word);
+bool lexer_need(struct lexer *l, const char *word);
+/* Notes a static phrase as expected. */
+void lexer_expect(struct lexer *l, const char *phrase);
+
+/* From the start of `first` to the end of the token that was taken last. */
+struct slice lexer_since(const struct lexer *l, struct slice first);
+
+/* Both return false. `place` lies in the text; without data, the mistake has none. */
+__attribute__((format(printf, 3, 4))) bool lexer_fail(struct lexer *l, struct slice place,
+                                                      const char *format, ...);
+/* The present token does not belong here. Names it if it is SQL that we lack. */
+bool lexer_fail_here(struct lexer *l);
+
+/* Arguments for "%.*s". */
+#define LEXER_SHOW(s) lexer_shown_len(s), (const char *)(s).data
+int lexer_shown_len(struct slice s);
+
+#endif

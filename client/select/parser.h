@@ -1,0 +1,79 @@
+/* parser: what the files that make a statement share. Functions return false after a mistake. */
+#ifndef QUOIT_CLIENT_SELECT_PARSER_H
+#define QUOIT_CLIENT_SELECT_PARSER_H
+
+#include "client/select/lexer.h"
+#include "client/select/statement.h"
+#include "proto/query/program_build.h"
+
+/* A path, with the bucket that it belongs to. */
+struct parser_field {
+    bool is_joined;
+    struct path path;
+};
+
+/* An item as it is written. Its path is read later: FROM tells which names stand for buckets. */
+struct parser_item {
+    enum program_item_kind kind; /* ITEM_STORED stands for `*` */
+    struct slice text;           /* all of it but the alias */
+    struct slice path;           /* its text; for `b.*` the b; empty: there is none */
+    struct slice alias;          /* without quotes; empty: there is none */
+};
+
+/* A column, or what is sorted or joined by. */
+struct parser_output {
+    enum program_item_kind kind;
+    struct parser_field field;
+    struct slice text, alias;
+};
+
+struct parser {
+    struct lexer lexer;
+    struct statement *statement;
+    bool lacks_memory;
+    const struct quoit_value *parameters;
+    size_t n_parameters, n_marks; /* n_marks: the `?` so far */
+    struct slice own, other;      /* names that stand for the two buckets in paths; may be empty */
+    struct parser_item items[STATEMENT_COLUMNS_MAX];
+    size_t n_items;
+    /* The columns first. One is kept for the join's path. */
+    struct parser_output outputs[STATEMENT_COLUMNS_MAX + PROGRAM_ORDERS_MAX + 1];
+    size_t n_outputs;
+    struct program_order orders[PROGRAM_ORDERS_MAX]; /* by the index of an output */
+    size_t n_orders, join_output;
+    struct path groups[LIMIT_PROGRAM_PATHS], quoted[LIMIT_PROGRAM_PATHS];
+    size_t n_groups, n_quoted;
+    struct datum constants[PROGRAM_CONSTANTS_MAX]; /* of the test that is being read */
+    struct program_builder builder;
+};
+
+/* ---- operands.c ---- */
+bool parser_fail_memory(struct parser *p);
+/* Fails with the builder's sentence unless is_built. */
+bool parser_check_built(struct parser *p, bool is_built, struct slice place);
+/* Takes the token of a path, and tells of the SQL that looks like one. */
+bool parser_take_path(struct parser *p, struct slice *ret_text);
+/* Reads the text of such a token. */
+bool parser_read_field(struct parser *p, struct slice text, struct parser_field *ret);
+/* Both, for a clause in which only fields of the first bucket may stand. */
+bool parser_take_own_path(struct parser *p, const char *clause, struct path *ret);
+bool parser_is_at_constant(const struct parser *p);
+/* ret_typed (may be NULL): the text that a parameter has beside its number or boolean, or none. */
+bool parser_take_constant(struct parser *p, struct datum *ret, struct slice *ret_typed);
+/* Takes one name, bare or in quotes of either kind, and gives it without those. */
+bool parser_take_alias(struct parser *p, struct slice *ret);
+
+/* ---- condition.c: what follows WHERE ---- */
+bool parser_take_condition(struct parser *p);
+
+/* ---- items.c ---- */
+bool parser_take_items(struct parser *p);
+/* Makes outputs of the items, once the buckets are known. */
+bool parser_name_columns(struct parser *p);
+/* Returns the index of an output that is the same, which is added if there is none. */
+size_t parser_find_output(struct parser *p, const struct parser_output *output);
+/* What follows GROUP BY, and ORDER BY. */
+bool parser_take_groups(struct parser *p);
+bool parser_take_orders(struct parser *p);
+
+#endif

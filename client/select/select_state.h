@@ -1,0 +1,127 @@
+/* select_state: what a `struct quoit_select` holds. Shared by the files that run one.
+ *
+ *                 +-- the ring was old, or the index is denied; no row is given yet --+
+ *                 v                                                                   |
+ *     open -> PREPARING --------------------------> READING --------------------------+
+ *                 |                                  |   +-- it folds --> GIVING
+ *                 +------------> ENDED <-------------+-----------------------+
+ *
+ * Requests are submitted only inside the program's calls, never in a callback.
+ */
+#ifndef QUOIT_CLIENT_SELECT_SELECT_STATE_H
+#define QUOIT_CLIENT_SELECT_SELECT_STATE_H
+
+#include "client/library/reader.h"
+#include "client/select/findings.h"
+#include "client/select/key_set.h"
+#include "client/select/select_plan.h"
+#include "proto/query/decimal.h"
+#include "proto/query/fold.h"
+
+#define SELECT_FOLD_BYTES_MAX ((size_t)64 << 20)  /* of groups or sorted rows */
+#define SELECT_CACHE_BYTES_MAX ((size_t)16 << 20) /* of the columns of joined records */
+/* Of the keys that lookups have given. Later keys are not noted, so they may come twice. */
+#define SELECT_SEEN_BYTES_MAX ((size_t)64 << 20)
+#define SELECT_EXPLANATION_BYTES 1280u
+#define SELECT_UNREADABLE "a node's answer is no answer to this query"
+
+/* What a step returns beside 0, which means that it has done its work. */
+#define SELECT_WAIT QUOIT_NOT_FOUND
+
+enum select_phase {
+    SELECT_PREPARING,
+    SELECT_READING,
+    SELECT_GIVING,
+    SELECT_ENDED
+};
+
+/* The requests that may come before the first page, as bits. */
+enum select_question {
+    SELECT_ASKS_RING = 1,
+    SELECT_ASKS_BUCKET = 2,
+    SELECT_ASKS_OTHER = 4,
+    SELECT_ASKS_MAP = 8,
+    SELECT_ASKS_SERVED = 16
+};
+
+struct select_join {
+    uint32_t bucket;
+    struct key_set cache;
+    size_t row_bytes;         /* of the cache's rows */
+    struct key_entry *wanted; /* the next row waits for it; the others are fetched ahead */
+    uint32_t n_asked, n_kept; /* of the present batch */
+    uint32_t batch;           /* the most gets of the next one */
+    bool is_full;             /* an answer has not fitted */
+    int code;                 /* of the wanted one */
+    char text[WALK_TEXT_BYTES];
+    struct buf row;
+};
+
+struct quoit_select {
+    struct quoit *q;
+    struct quoit_options options; /* with the handle's defaults filled in */
+    struct wire_id trace_id;      /* the handle's, when the select was opened */
+    struct statement statement;
+    char *page;           /* the program's token, or NULL */
+    uint64_t deadline_ms; /* a time, or WALK_NEVER */
+    uint32_t parallel, max_partitions;
+    enum select_phase phase;
+    bool has_failed; /* as a whole, so it has no gaps */
+    int code;        /* why the result is not complete, or 0 */
+    char text[READER_TEXT_BYTES];
+
+    unsigned asked; /* enum select_question */
+    bool is_asking, is_explaining, has_plan;
+    bool is_denied; /* indexes do not serve this user */
+    uint64_t epoch; /* of the definitions that the plan is made of */
+    uint32_t bucket, n_replans;
+    struct select_plan plan;
+    struct reader *reader; /* NULL: there is no plan, or an empty one */
+
+    bool has_page; /* some page has been read */
+    struct findings findings;
+    struct fold *fold;
+    size_t n_folded_rows;
+    struct key_set seen;
+    struct select_join join;
+
+    uint64_t n_rows;
+    struct quoit_value row[STATEMENT_COLUMNS_MAX];
+    char numbers[STATEMENT_COLUMNS_MAX][DECIMAL_TEXT_BYTES];
+    char explanation[SELECT_EXPLANATION_BYTES];
+    struct quoit_select_plan explained; /* its text is NULL before that */
+};
+
+/* ---- rows.c ---- */
+/* Ends the select without a result. Returns `code`. */
+__attribute__((format(printf, 3, 4))) int select_fail(struct quoit_select *s, int code,
+                                                      const char *format, ...);
+/* Fills in the options, and submits a request whose `take` is set. As session_submit. */
+int select_submit(struct quoit_select *s, struct session_request *req);
+/* Asks for nothing more, for this reason. */
+void select_interrupt(struct quoit_select *s, int code, const char *text);
+/* 0 with `row` filled, SELECT_WAIT, or QUOIT_END once the select has ENDED. */
+int select_next_row(struct quoit_select *s);
+
+/* ---- prepare.c ---- */
+/* Learns what the plan needs, and makes it. 0, SELECT_WAIT, or a failure that has ended it. */
+int select_prepare(struct quoit_select *s);
+/* After the walk has failed with `code`: true if it is PREPARING again, for a better plan. */
+bool select_plans_anew(struct quoit_select *s, int code);
+/* Frees the plan and all that was read by it. */
+void select_forget_plan(struct quoit_select *s);
+/* The partitions of the bucket, and those that the plan asks. */
+void select_reach(const struct quoit_select *s, uint32_t *ret_all, uint32_t *ret_needed);
+
+/* ---- join.c ---- */
+/* Sets ret[] to the items of the joined record for a row's datum, which live until the next call.
+ * 0, SELECT_WAIT, or a failure with its sentence in join.text. */
+int select_join(struct quoit_select *s, const struct datum *by, struct datum *ret);
+
+/* ---- report.c ---- */
+/* Writes `text` for a walk that has gaps. */
+void select_describe_gaps(struct quoit_select *s);
+/* Fills `explained`, once the select is prepared. */
+void select_explain(struct quoit_select *s);
+
+#endif

@@ -1,0 +1,47 @@
+/* statement: the text of a select, parsed. Pure; it knows nothing of the cluster.
+ *
+ *     SELECT items FROM bucket [[AS] a] [USE INDEX ([name])]
+ *       [LEFT [OUTER] JOIN bucket [[AS] b] ON b._key = path]
+ *       [WHERE condition] [GROUP BY paths] [ORDER BY item [ASC | DESC], ...] [LIMIT n] [;]
+ *
+ * All that nodes do is in `program`. Its items are the columns of the bucket's own records, and
+ * those that are only sorted or joined by.
+ */
+#ifndef QUOIT_CLIENT_SELECT_STATEMENT_H
+#define QUOIT_CLIENT_SELECT_STATEMENT_H
+
+#include "client/quoit.h"
+#include "proto/query/program.h"
+
+#define STATEMENT_COLUMNS_MAX PROGRAM_ITEMS_MAX
+
+struct statement_column {
+    bool is_joined;
+    bool is_stored; /* it is the _value of `*` */
+    uint8_t item;   /* of `program` or `joined`; without items, of _key, _sort and _value */
+};
+
+struct statement {
+    char bucket[LIMIT_NAME_BYTES + 1];
+    char other[LIMIT_NAME_BYTES + 1]; /* the bucket after JOIN; "": none */
+    char index[LIMIT_NAME_BYTES + 1]; /* "": none is named */
+    bool names_index;                 /* it has USE INDEX, with a name or without */
+    uint64_t limit;                   /* or PROGRAM_NO_LIMIT */
+    struct program program;
+    struct slice condition; /* a program of the condition alone */
+    struct program joined;  /* its items are the columns of the other bucket; may be none */
+    uint8_t join_item;      /* the item of `program` that has the other bucket's key */
+    uint32_t quoted_paths;  /* bits of the program's paths that were one word in double quotes */
+    size_t n_columns;
+    const char *names[STATEMENT_COLUMNS_MAX];
+    struct statement_column columns[STATEMENT_COLUMNS_MAX];
+    struct arena arena; /* holds the names and the programs' bytes */
+};
+
+/* Borrows nothing. 0, -ERR_NO_MEMORY or -ERR_BAD_REQUEST; each failure fills *mistake but for its
+ * size. statement_deinit accepts a statement that has failed. */
+int statement_parse(struct statement *s, struct slice text, const struct quoit_value *parameters,
+                    size_t n_parameters, struct quoit_mistake *mistake);
+void statement_deinit(struct statement *s);
+
+#endif
