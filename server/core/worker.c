@@ -9,6 +9,7 @@
 #include "proto/number.h"
 #include "server/core/feed/feed.h"
 #include "server/core/index/index.h"
+#include "server/core/index/ready.h"
 #include "server/core/replica/replica.h"
 #include "server/core/report/gauge.h"
 #include "server/core/request/coordinator.h"
@@ -557,6 +558,9 @@ static void recv_event(struct worker *w, const struct event *in, struct effects 
         else if (in->u.request.request->op == OP_CHANGES)
             changes_recv_request(w, in->u.request.conn, in->u.request.request,
                                  in->u.request.waited_ms, out);
+        else if (ready_is_needed(in->u.request.request))
+            ready_recv_request(w, in->u.request.conn, in->u.request.request,
+                               in->u.request.waited_ms, out);
         else if (!short_way_write(w, in, out))
             coordinator_recv_request(w, in->u.request.conn, in->u.request.request,
                                      in->u.request.waited_ms, out);

@@ -7,7 +7,7 @@ wrap_malloc_dep = declare_dependency(
 rigs = {}
 foreach name, r : {
   'wire_sample': [['proto/wire_sample.c', 'proto/wire_sample_strong.c',
-    'proto/wire_sample_feed.c',
+    'proto/wire_sample_feed.c', 'proto/wire_sample_match.c',
                    'proto/wire_sample_access.c'], '', proto_dep],
   'tls': ['proto/tls_rig.c', '', tls_dep],
   'own_ring': ['core/own_ring.c', '', core_dep],
@@ -127,6 +127,7 @@ unit_tests = {
     'lineage': rigs['own_ring'],
     'skew_note': rigs['own_ring'],
     'feed': rigs['cluster'],
+    'match': rigs['cluster'],
     'feeder': rigs['index'],
     'own_requests': rigs['cluster'],
     'split_requests': rigs['cluster'],

@@ -1,11 +1,14 @@
 /* index: see index.h. It passes each call on to the parts of this room. */
 #include "server/core/index/index.h"
 
+#include "proto/number.h"
+#include "server/core/index/clean.h"
 #include "server/core/index/feeder.h"
 
 void index_recv_ring(struct worker *w)
 {
     feeders_review(w);
+    clean_recv_ring(w);
 }
 
 void index_stir(struct worker *w)
@@ -14,17 +17,21 @@ void index_stir(struct worker *w)
         feeders_review(w);
 }
 
-uint64_t index_deadline_ms(const struct worker *w)
+uint64_t index_due_ms(const struct worker *w)
 {
-    return feeders_deadline_ms(w);
+    return min_u64(feeders_deadline_ms(w), clean_deadline_ms(w));
 }
 
 void index_go_on(struct worker *w, struct effects *out)
 {
-    feeders_go_on(w, out);
+    if (clean_deadline_ms(w) <= w->now_ms)
+        clean_go_on(w);
+    else
+        feeders_go_on(w, out);
 }
 
 void index_deinit(struct worker *w)
 {
     feeders_deinit(w);
+    clean_deinit(w);
 }

@@ -163,7 +163,7 @@ static void field_numbers_never_change(void **state)
                    {"bucket_scan", 20}, {"bucket", 21}, {"range", 22}, {"stamped_delete", 23},
                    {"update", 24}, {"login", 25}, {"access", 26}, {"join", 27}, {"map", 28},
                    {"select", 30}, {"trace_id", 7}, {"activity", 31}, {"txn", 32}, {"retired", 40},
-                   {"catch_up", 33}, {"changes", 34}, {"index", 36});
+                   {"catch_up", 33}, {"changes", 34}, {"match", 35}, {"index", 36});
     ASSERT_NUMBERS(quoit__response__descriptor, {"id", 1}, {"ring_epoch", 2}, {"hlc", 3},
                    {"error", 4}, {"now", 5}, {"hello", 8}, {"ping", 9}, {"get", 10}, {"write", 11},
                    {"scan", 12}, {"ring", 13}, {"status", 14}, {"plan", 15}, {"job", 16},
@@ -315,7 +315,7 @@ static void field_numbers_of_buckets_and_moments_never_change(void **state)
                    {"expires_ms", 4}, {"deleted", 5});
     ASSERT_NUMBERS(quoit__bucket__descriptor, {"id", 1}, {"name", 2}, {"kind", 3}, {"ttl_ms", 4},
                    {"policy", 5}, {"feed", 6}, {"feed_ms", 7}, {"pause", 8}, {"formers", 9},
-                   {"switched", 10});
+                   {"switched", 10}, {"indexes", 11}, {"base_bucket", 12});
     ASSERT_NUMBERS(quoit__pause__descriptor, {"epoch", 1}, {"copy", 2}, {"is_reached", 3},
                    {"since_ms", 4});
     ASSERT_NUMBERS(quoit__bucket_request__descriptor, {"order", 1}, {"bucket", 2}, {"layout", 3},
@@ -329,12 +329,12 @@ static void field_numbers_of_buckets_and_moments_never_change(void **state)
     ASSERT_NUMBERS(quoit__peer__scan__descriptor, {"cursor", 1}, {"page_bytes", 2}, {"bucket", 3},
                    {"partition_key", 4}, {"key_prefix", 5}, {"sort_from", 6}, {"sort_to", 7},
                    {"reverse", 8}, {"limit", 9}, {"brief", 10}, {"low", 11}, {"high", 12},
-                   {"feed", 13}, {"since", 14}, {"probes", 15});
+                   {"feed", 13}, {"since", 14}, {"probes", 15}, {"sieve", 16});
     ASSERT_NUMBERS(quoit__select_request__descriptor, {"keys", 1}, {"range", 2});
     ASSERT_NUMBERS(quoit__selection__descriptor, {"key_start", 1}, {"key_end", 2}, {"low", 3},
                    {"high", 4}, {"probes", 5});
     ASSERT_NUMBERS(quoit__peer__scan_reply__descriptor, {"records", 1}, {"cursor", 2}, {"floor", 3},
-                   {"floor_expiry_ms", 4}, {"page", 5}, {"n_page", 6}, {"place", 7});
+                   {"floor_expiry_ms", 4}, {"page", 5}, {"n_page", 6}, {"place", 7}, {"sieved", 8});
 }
 
 static void field_numbers_of_ranges_never_change(void **state)
@@ -346,7 +346,17 @@ static void field_numbers_of_ranges_never_change(void **state)
     ASSERT_NUMBERS(quoit__stamped_delete_request__descriptor, {"key", 1}, {"level", 2},
                    {"stamp", 3});
     ASSERT_NUMBERS(quoit__scan_result__descriptor, {"records", 1}, {"cursor", 2}, {"count", 3},
-                   {"unheard", 4}, {"source", 5});
+                   {"unheard", 4}, {"source", 5}, {"folded", 6}, {"tally", 7});
+    ASSERT_NUMBERS(quoit__match_request__descriptor, {"keys", 1}, {"range", 2}, {"question", 3});
+    ASSERT_NUMBERS(quoit__question__descriptor, {"program", 1}, {"index", 2}, {"entries", 3},
+                   {"sought", 4});
+    ASSERT_NUMBERS(quoit__tally__descriptor, {"n_read", 1}, {"n_not_json", 2}, {"lacking", 3},
+                   {"numbers", 4}, {"texts", 5}, {"is_sifted", 6});
+    ASSERT_NUMBERS(quoit__peer__sieve__descriptor, {"program", 1}, {"index", 2}, {"only", 3},
+                   {"key_start", 4}, {"key_end", 5}, {"follows", 6}, {"until", 7}, {"digest", 8},
+                   {"settled", 9});
+    ASSERT_NUMBERS(quoit__peer__sieved__descriptor, {"digest", 1}, {"settled", 2}, {"is_same", 3},
+                   {"tally", 4});
     assert_int_equal(QUOIT__RANGE_GIVES__GIVES_KEYS, 1);
     assert_int_equal(QUOIT__RANGE_GIVES__GIVES_COUNT, 2);
 }

@@ -167,6 +167,7 @@ void sample_requests(struct wire_request out[SAMPLE_REQUESTS])
     sample_select(&out[24]);
     sample_strong_requests(&out[25]);
     sample_access_requests(&out[25 + SAMPLE_STRONG_REQUESTS]);
+    sample_match_requests(&out[SAMPLE_REQUESTS - SAMPLE_FEED_REQUESTS - SAMPLE_MATCH_REQUESTS]);
     sample_feed_requests(&out[SAMPLE_REQUESTS - SAMPLE_FEED_REQUESTS]);
 }
 
@@ -465,6 +466,7 @@ void sample_responses(struct wire_response out[SAMPLE_RESPONSES])
     out[19].u.scan = (struct wire_scan_result){.count = 4096, .unheard = SLICE("n2, n3")};
     sample_strong_responses(&out[20]);
     sample_access_responses(&out[20 + SAMPLE_STRONG_RESPONSES]);
+    sample_match_responses(&out[SAMPLE_RESPONSES - SAMPLE_FEED_RESPONSES - SAMPLE_MATCH_RESPONSES]);
     sample_feed_responses(&out[SAMPLE_RESPONSES - SAMPLE_FEED_RESPONSES]);
 }
 
@@ -823,6 +825,7 @@ void sample_peers(struct wire_peer out[SAMPLE_PEERS])
                                         .low = SLICE("\0low"),
                                         .high = SLICE("\0more")};
     sample_strong_peers(&out[64]);
+    sample_match_peers(&out[SAMPLE_PEERS - SAMPLE_FEED_PEERS - SAMPLE_MATCH_PEERS]);
     sample_feed_peers(&out[SAMPLE_PEERS - SAMPLE_FEED_PEERS]);
 }
 

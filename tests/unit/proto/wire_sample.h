@@ -13,13 +13,18 @@
 #define SAMPLE_FEED_REQUESTS 3
 #define SAMPLE_FEED_RESPONSES 2
 #define SAMPLE_FEED_PEERS 4
+#define SAMPLE_MATCH_REQUESTS 2
+#define SAMPLE_MATCH_RESPONSES 1
+#define SAMPLE_MATCH_PEERS 2
 #define SAMPLE_ACCESS_RESPONSES 5
 
 #define SAMPLE_REQUESTS                                                                            \
-    (25 + SAMPLE_STRONG_REQUESTS + SAMPLE_ACCESS_REQUESTS + SAMPLE_FEED_REQUESTS)
+    (25 + SAMPLE_STRONG_REQUESTS + SAMPLE_ACCESS_REQUESTS + SAMPLE_MATCH_REQUESTS +                \
+     SAMPLE_FEED_REQUESTS)
 #define SAMPLE_RESPONSES                                                                           \
-    (20 + SAMPLE_STRONG_RESPONSES + SAMPLE_ACCESS_RESPONSES + SAMPLE_FEED_RESPONSES)
-#define SAMPLE_PEERS (64 + SAMPLE_STRONG_PEERS + SAMPLE_FEED_PEERS)
+    (20 + SAMPLE_STRONG_RESPONSES + SAMPLE_ACCESS_RESPONSES + SAMPLE_MATCH_RESPONSES +             \
+     SAMPLE_FEED_RESPONSES)
+#define SAMPLE_PEERS (64 + SAMPLE_STRONG_PEERS + SAMPLE_MATCH_PEERS + SAMPLE_FEED_PEERS)
 
 /* All bytes are static. */
 void sample_requests(struct wire_request out[SAMPLE_REQUESTS]);
@@ -30,8 +35,11 @@ void sample_peers(struct wire_peer out[SAMPLE_PEERS]);
 void sample_strong_requests(struct wire_request out[SAMPLE_STRONG_REQUESTS]);
 void sample_strong_responses(struct wire_response out[SAMPLE_STRONG_RESPONSES]);
 void sample_strong_peers(struct wire_peer out[SAMPLE_STRONG_PEERS]);
+void sample_match_requests(struct wire_request out[SAMPLE_MATCH_REQUESTS]);
 void sample_feed_requests(struct wire_request out[SAMPLE_FEED_REQUESTS]);
+void sample_match_responses(struct wire_response out[SAMPLE_MATCH_RESPONSES]);
 void sample_feed_responses(struct wire_response out[SAMPLE_FEED_RESPONSES]);
+void sample_match_peers(struct wire_peer out[SAMPLE_MATCH_PEERS]);
 void sample_feed_peers(struct wire_peer out[SAMPLE_FEED_PEERS]);
 /* The first requests are one for each order, indexed by it. */
 void sample_access_requests(struct wire_request out[SAMPLE_ACCESS_REQUESTS]);
