@@ -1,6 +1,7 @@
 # storage_pure: what the core may use (merge.h), and the formats. storage: the engines.
 storage_pure_lib = static_library('storage_pure', [
   'cell.c', 'fate.c', 'merge.c', 'record.c', 'scrub_fold.c', 'store_check.c', 'tally.c', 'zone.c',
+  'derived.c', 'index_set.c',
   'disk/map_line.c', 'disk/room.c',
   'engine/cold.c', 'engine/known_sums.c', 'engine/memtable.c', 'engine/pace.c',
   'engine/pass_place.c',
@@ -15,19 +16,20 @@ storage_sources = files(
   'engine/cell_writer.c', 'engine/store_log_glance.c', 'engine/store_log_interval.c',
   'engine/reader_pool.c', 'engine/store_log.c', 'engine/store_log_apply.c',
   'engine/store_log_cold.c', 'engine/store_log_facts.c', 'engine/store_log_load.c',
-  'engine/store_log_mark.c',
+  'engine/store_log_mark.c', 'engine/derived_writer.c', 'engine/store_log_build.c',
+  'engine/store_log_index.c', 'engine/store_log_via.c',
   'engine/store_log_purge.c', 'engine/store_log_read.c', 'engine/store_log_recover.c',
   'engine/store_log_scrub.c', 'engine/store_log_slice.c', 'engine/store_log_space.c',
   'engine/store_log_submit.c',
   'engine/store_log_table.c',
   'lmdb/read_index.c', 'lmdb/store_lmdb_cells.c',
   'lmdb/store_lmdb_env.c', 'lmdb/store_lmdb_holes.c', 'lmdb/store_lmdb_layout.c',
-  'lmdb/store_lmdb_others.c',
+  'lmdb/store_lmdb_derived.c', 'lmdb/store_lmdb_others.c',
   'lmdb/store_lmdb_order.c', 'lmdb/store_lmdb_purge.c', 'lmdb/store_lmdb_read.c',
   'lmdb/store_lmdb_sift.c', 'lmdb/store_lmdb_txn.c', 'lmdb/store_lmdb_walk.c',
   'log/clean_mark.c', 'log/log.c', 'log/log_direct.c', 'log/log_keeper.c', 'log/log_list.c',
   'log/log_replay.c', 'log/log_segment.c', 'log/log_writer.c',
-  'model/store_mem.c', 'model/store_mem_scan.c')
+  'model/store_mem.c', 'model/store_mem_index.c', 'model/store_mem_scan.c')
 # Previews of 1.0 call themselves 0.9.90. A node checks the library that it has loaded, too.
 if lmdb_dep.version().version_compare('>= 0.9.90')
   warning('quoit is made for LMDB 0.9 and not tested with ' + lmdb_dep.version() +

@@ -7,7 +7,7 @@ void scan_page_begin(struct scan_page *p, struct store_page *page, size_t bytes_
 {
     page->n = page->bytes = page->cursor_len = 0;
     page->lsn = lsn;
-    page->more = false;
+    page->more = page->is_sifted = false;
     *p = (struct scan_page){.page = page, .bytes_max = bytes_max};
 }
 

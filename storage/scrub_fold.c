@@ -91,6 +91,8 @@ void scrub_fold_record(struct scrub_fold *f, struct slice store_key, uint64_t to
         close_leaves(f, leaf);
         f->at.leaf_counted ^= merge_digest(key, state);
     }
+    if (f->saw)
+        f->saw(f->ctx, key->bucket, store_key, state);
     tally_add(&f->counted, NULL, key, state);
     f->bytes += store_key.len + record_header_bytes(state) + state->value.len;
     f->skip = f->at.n_behind = 0;

@@ -29,6 +29,9 @@ struct scrub_fold {
     uint32_t skip; /* entries after the place that earlier slices reported */
     bool whole;    /* this slice began at the start of the zone */
     bool sure;     /* the current leaf has not changed since counting began */
+    /* May be set after scrub_fold_begin: is called for each intact record that is in order. */
+    void (*saw)(void *ctx, uint32_t bucket, struct slice store_key, const struct state *state);
+    void *ctx;
 };
 
 /* True if the place lies among a band's own records. The fold checks only their checksums. */

@@ -55,6 +55,7 @@ core_lib = static_library('core', [
   'upkeep/floor_feed.c',
   'upkeep/birth.c', 'upkeep/heal.c', 'upkeep/purge.c', 'upkeep/purge_turns.c', 'upkeep/tidy.c',
   'value/admission.c', 'value/amount.c', 'value/buckets.c', 'value/clock.c',
+  'value/store_indexes.c',
   'value/disk_watch.c', 'value/floor_facts.c', 'value/latency.c', 'value/quorum.c',
   'value/records.c', 'value/ring.c', 'value/ring_next.c', 'value/rows.c', 'value/tree.c',
   'value/policies.c', 'value/ring_check.c', 'value/voters.c',

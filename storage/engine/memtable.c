@@ -15,7 +15,7 @@
  *
  * The own keys of an area all begin with the same 16 bytes or more. So a node whose two separators
  * agree in `skip` bytes takes its words from behind those: any key that comes to it has them too.
- * That is looked for when an own key has split a leaf.
+ * That is looked for when an own key has split a leaf, or an entry of an index, whose beginnings are alike too.
  *
  * Splits: an inner node in the middle, so all but the root are half full at least. A leaf that is
  * being filled in ascending order (the insertion before went just in front of this one) is cut at
@@ -37,6 +37,7 @@
 #include <stdlib.h>
 
 #include "proto/err.h"
+#include "storage/derived.h"
 #include "storage/record.h"
 #include "storage/store.h"
 
@@ -84,6 +85,7 @@ struct ref {
 struct memtable {
     struct node *root;
     uint32_t n_levels; /* 0: empty; 1: the root is a leaf */
+    bool is_derived;
     size_t n_entries;
     size_t n_bytes;
     struct chunk *current, *spare; /* each NULL or in chunks */
@@ -205,6 +207,15 @@ int memtable_reserve(struct memtable *m, size_t n, size_t bytes)
 struct memtable *memtable_new(void)
 {
     return calloc(1, sizeof(struct memtable));
+}
+
+struct memtable *memtable_new_derived(void)
+{
+    struct memtable *m = memtable_new();
+
+    if (m)
+        m->is_derived = true;
+    return m;
 }
 
 void memtable_free(struct memtable *m)
@@ -576,7 +587,7 @@ static const struct memtable_entry *put(struct memtable *m, struct slice store_k
     uint32_t at;
     bool equal;
 
-    assert(store_key.len >= STORE_KEY_HEADER_BYTES && store_key.len <= STORE_KEY_BYTES_MAX);
+    assert(store_key.len >= STORE_KEY_HEADER_BYTES && store_key.len <= DERIVED_KEY_BYTES_MAX);
     assert(state->value.len <= LIMIT_VALUE_BYTES);
     if (m->n_levels == 0) {
         m->root = &leaf_new(m, NULL)->node;
@@ -599,7 +610,7 @@ static const struct memtable_entry *put(struct memtable *m, struct slice store_k
         right = inner_insert(m, path[i].inner, path[i].at + 1, right);
     if (right)
         grow_root(m, right);
-    if (store_key_is_own(store_key)) {
+    if (m->is_derived || store_key_is_own(store_key)) {
         tighten(m, leaf->node.entry[0]);
         tighten(m, leaf->next->node.entry[0]);
     }

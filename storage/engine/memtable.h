@@ -5,7 +5,8 @@
  * may read it without a lock. Entries are never moved or freed before the whole table is, so a
  * borrowed entry stays valid even if its key is written again.
  *
- * Keys are whole store keys: 14 .. STORE_KEY_BYTES_MAX bytes, the first eight the token.
+ * Keys are whole store keys: 14 .. STORE_KEY_BYTES_MAX bytes, the first eight the token. Or they
+ * are the entries of indexes (storage/derived.h), in a table of their own.
  */
 #ifndef QUOIT_STORAGE_MEMTABLE_H
 #define QUOIT_STORAGE_MEMTABLE_H
@@ -40,6 +41,7 @@ struct memtable_iter {
 };
 
 struct memtable *memtable_new(void); /* or NULL */
+struct memtable *memtable_new_derived(void);
 /* Frees the entries and drops their blob references. Accepts NULL. */
 void memtable_free(struct memtable *m);
 

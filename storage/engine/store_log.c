@@ -140,6 +140,7 @@ static void part_deinit(struct part *p)
     free(p->made);
     loads_free(p->loaded);
     known_sums_clear(&p->known);
+    index_set_unref(p->indexes);
     pthread_mutex_destroy(&p->lock);
 }
 
@@ -156,6 +157,7 @@ static void store_free(struct store_log *s)
     apply_deinit(s);
     space_deinit(&s->space);
     scrubber_deinit(s);
+    indexes_deinit(&s->indexes);
     pthread_mutex_destroy(&s->mark_lock);
     free(s->zone_max);
     free(s->spot_max);
@@ -220,6 +222,8 @@ static const struct store_ops log_ops = {
     .scrub = store_log_scrub,
     .scrubbed = store_log_scrubbed,
     .know_tokens = log_store_know_tokens,
+    .define = store_log_define,
+    .index_info = store_log_index_info,
     .mark = store_log_mark,
     .format = store_log_format,
     .stats = log_store_stats,
@@ -433,6 +437,7 @@ int store_log_open(const struct store_config *config, const struct store_log_opt
                                .ctx = s};
     pthread_mutex_init(&s->mark_lock, NULL);
     scrubber_init(s);
+    indexes_init(&s->indexes);
     r = facts_init(&s->facts);
     if (r == 0)
         r = store_log_cold_init(s);

@@ -4,6 +4,7 @@
  *   owner --apply_give_load> loads ---------+--> pass: slices in key order, over all tables given
  *   scrub --apply_give_remake> remake ------+
  *   anyone --store_log_purge-> purge -------+    (a slice at a time, between the others)
+ *   define ------> store_log_build.c -------+    (likewise)
  *   tick (1 s): idle tables, a full log ----+         |
  *                                                     +--> last slice: facts, "applied up to"
  *   log_release <-- owner told: may drop the table <--+
@@ -17,7 +18,7 @@
  * in runs, doubles the data file and is no faster.
  *
  * A full disk stops a pass, not the store. Puts are refused, the slice is retried with fewer
- * records, then the reserve file is given up, and then the pass waits for space. Meanwhile the log
+ * records, then the reserve file and the indexes are given up, and then the pass waits for space. Meanwhile the log
  * holds everything that was acknowledged.
  *
  * A pass is never restarted. If the store is closed in the middle of one, closing continues it. A
@@ -184,6 +185,8 @@ int apply_try_slice(struct store_log *s, slice_fn *slice, void *what, size_t rec
     char why[COMMIT_WHY_BYTES] = "";
     int r = slice(s, what, records_max, why);
 
+    if (r == -ERR_CORRUPT && build_give_up(s, "a transaction has met a damaged page"))
+        r = slice(s, what, records_max, why);
     if (r < 0)
         store_log_fail_disk(s, why);
     return r;
@@ -273,14 +276,19 @@ static int run_loads(struct store_log *s)
     return 0;
 }
 
-/* Runs loads between two transactions of a pass, so that filling a slot need not wait for a whole
+/* Runs loads and builds between two transactions of a pass, so that they need not wait for a whole
  * table. Loads that must follow a wipe of this pass are not due until the pass ends. */
-static int loads_between(struct store_log *s)
+static int work_between(struct store_log *s)
 {
+    bool stopping;
+    int r;
+
     pthread_mutex_lock(&s->apply.lock);
     loads_take(s);
+    stopping = s->apply.stopping;
     pthread_mutex_unlock(&s->apply.lock);
-    return s->apply.loading ? run_loads(s) : 0;
+    r = s->apply.loading ? run_loads(s) : 0;
+    return r == 0 && !stopping ? build_run(s) : r;
 }
 
 /* Writes the remaining loads at close. All tables are on disk, so no load waits for a wipe. */
@@ -326,9 +334,16 @@ static bool wait_for_room(struct store_log *s)
         wait_tick(a);
     stopping = a->stopping;
     pthread_mutex_unlock(&a->lock);
+    if (build_run(s) < 0) /* it may have entries to remove */
+        return false;
     apply_look_at_space(s);   /* makes the reserve again */
     space_ran_out(&s->space); /* a quota is invisible: only a successful write proves space */
     return !stopping && !atomic_load(&s->failed);
+}
+
+static bool make_room(struct store_log *s)
+{
+    return space_release_reserve(&s->space) || build_give_up(s, "there is no room for its records");
 }
 
 /* 0; COMMIT_FULL: given up, the store is being closed; negative: it has failed. */
@@ -345,7 +360,7 @@ static int run_slice(struct store_log *s, slice_fn *slice, void *what)
         notify_held_up(s); /* so that they get -ERR_NO_SPACE */
         if (max > SLICE_RECORDS_FEW)
             max = SLICE_RECORDS_FEW;
-        else if ((r != COMMIT_FULL || !space_release_reserve(&s->space)) && !wait_for_room(s))
+        else if ((r != COMMIT_FULL || !make_room(s)) && !wait_for_room(s))
             return COMMIT_FULL;
     }
     apply_look_at_space(s);
@@ -500,13 +515,13 @@ static int pass_rest(struct store_log *s, uint64_t ms)
 {
     struct apply *a = &s->apply;
     uint64_t now_ms = clock_ms(), until_ms = now_ms + ms;
-    int r = loads_between(s);
+    int r = work_between(s);
 
     while (r == 0 && now_ms < until_ms && anybody_writes(s) && pass_ease(s) > 0) {
         pthread_mutex_lock(&a->lock);
         wait_ms(a, until_ms - now_ms < PASS_LOOK_MS ? until_ms - now_ms : PASS_LOOK_MS);
         pthread_mutex_unlock(&a->lock);
-        r = loads_between(s);
+        r = work_between(s);
         now_ms = clock_ms();
     }
     return r;
@@ -530,7 +545,8 @@ static void pass_begin(struct store_log *s)
         pass->zone = 0;
         pass->written_at_end += a->taken[q]->disk_bytes;
         for (uint32_t i = 0; i < TABLE_RANGES; i++) {
-            pass->ranges[i].bytes += memtable_bytes(a->taken[q]->ranges[i]);
+            pass->ranges[i].bytes +=
+                table_range_bytes(a->taken[q], zone_range(i * TABLE_RANGE_ZONES).first);
             pass->ranges[i].n_entries += memtable_count(a->taken[q]->ranges[i]);
         }
         if (q < s->n_owners)
@@ -602,43 +618,6 @@ int apply_rest(struct store_log *s)
     if (r == 0)
         rest_of_loads(s);
     return r;
-}
-
-/* ---- summaries ----------------------------------------------------------------------------- */
-
-static int remake_slice(struct store_log *s, void *what, size_t records_max,
-                        char why[COMMIT_WHY_BYTES])
-{
-    return slice_remake(s, what, why);
-}
-
-/* Rebuilds a summary or cells. On a full disk it gives up, and the scrub asks again later.
- * Negative: the store has failed. */
-static int run_remake(struct store_log *s, struct remake m)
-{
-    int r = apply_try_slice(s, remake_slice, &m, 0);
-
-    if (r < 0)
-        return r;
-    if (r > 0)
-        m.error = r == COMMIT_NO_MEMORY ? -ERR_NO_MEMORY : -ERR_NO_SPACE;
-    scrubber_remade(s, m.error);
-    return 0;
-}
-
-/* Removes a reported stray. Runs only at ticks, because reads report a stray that cannot be removed
- * again and again. Negative: the store has failed. */
-static int remove_stray(struct store_log *s)
-{
-    struct remake m;
-    int r;
-
-    pthread_mutex_lock(&s->apply.lock);
-    m = s->apply.stray;
-    s->apply.stray.zone = ZONES;
-    pthread_mutex_unlock(&s->apply.lock);
-    r = m.zone < ZONES ? apply_try_slice(s, remake_slice, &m, 0) : 0;
-    return r < 0 ? r : 0;
 }
 
 /* ---- the thread ---------------------------------------------------------------------------- */
@@ -727,7 +706,7 @@ static int work(struct store_log *s, bool tick, bool purge)
         purge_ask_owners(s);
     }
     if (remakes)
-        r = run_remake(s, remake);
+        r = remake_run(s, remake);
     else if (purge)
         r = purge_run(s);
     else if (load)
@@ -735,7 +714,9 @@ static int work(struct store_log *s, bool tick, bool purge)
     else if (tables || (tick && facts_are_due(s)))
         r = apply_taken(s);
     if (r == 0 && tick)
-        r = remove_stray(s);
+        r = remake_stray(s);
+    if (r == 0)
+        r = build_run(s);
     pthread_mutex_lock(&a->lock);
     return r;
 }
@@ -754,7 +735,8 @@ static void *apply_main(void *arg)
         bool tick = clock_ms() >= tick_ms;
         uint64_t ms = APPLY_TICK_MS;
         bool purge = !a->stopping && purge_is_due(s, &ms);
-        bool busy = has_tables(s) || has_load(s) || has_remake(a) || purge;
+        bool busy = has_tables(s) || has_load(s) || has_remake(a) || purge ||
+                    (!a->stopping && build_is_due(s, &ms));
 
         if (!busy && a->stopping)
             break;

@@ -11,6 +11,7 @@
  *   store_log_slice.c    one transaction of the apply thread
  *   store_log_purge.c    removes what a floor forgets, and dropped buckets
  *   store_log_scrub.c    the scrub thread: records on disk against their summaries
+ *   store_log_index.h    indexes: three more files
  *   store_log_mark.c     the format for which the directory is marked (any thread)
  *   store_log_recover.c  replays the log of the previous process
  *
@@ -31,6 +32,7 @@
 #include "storage/engine/pass_place.h"
 #include "storage/engine/reader_pool.h"
 #include "storage/engine/store_log.h"
+#include "storage/engine/store_log_index.h"
 #include "storage/lmdb/store_lmdb_env.h"
 #include "storage/log/log.h"
 #include "storage/log/log_record.h"
@@ -88,6 +90,10 @@ struct table {
     /* One memtable per token range; NULL: freed. The apply thread reads a frozen table's ranges
      * too, but only from its position on. */
     struct memtable *ranges[TABLE_RANGES];
+    /* The entries of indexes for each range's records; NULL: none. They are complete for the
+     * definitions with a number below lacks_from, or if that is 0. */
+    struct memtable *derived[TABLE_RANGES];
+    uint32_t lacks_from;
     /* Owner only: the first n_given_back ranges are on disk and no longer looked up here. */
     uint32_t n_given_back;
     size_t n_bytes;           /* memory in use, without freed ranges */
@@ -174,7 +180,8 @@ struct part {
     uint32_t n_loading;
     struct load *loads; /* list of those that are not reaped */
     struct known_sums known;
-    uint64_t n_cells_remade; /* the store's count that `known` has followed */
+    struct index_set *indexes; /* the definitions that its puts follow */
+    uint64_t n_cells_remade;   /* the store's count that `known` has followed */
     /* The number of dropped buckets that purges have named, and the last LSN before it rose. */
     uint64_t n_dropped, dropped_lsn;
     bool read; /* a read is open: slices may be lent out */
@@ -205,7 +212,8 @@ struct part {
     pthread_mutex_t lock;               /* guards `loaded`, and zone_raised for the part's zones */
     struct load *loaded, **loaded_tail; /* finished loads, to be reaped */
     atomic_bool has_loaded;
-    atomic_bool has_raised; /* zone_raised has changed for one of its zones; set under lock */
+    atomic_bool has_raised;      /* zone_raised has changed for one of its zones; set under lock */
+    atomic_bool has_definitions; /* the store has newer ones */
     struct purge purge;
 } __attribute__((aligned(64)));
 
@@ -338,6 +346,7 @@ struct store_log {
     struct facts facts;
     struct apply apply;
     struct scrubber scrubber;
+    struct indexes indexes;
     struct reader_pool pool;
     struct part *parts; /* [n_parts], one per queue */
     uint32_t n_parts, n_owners;
@@ -468,6 +477,8 @@ bool store_log_has_room(const struct store_log *s, size_t bytes, bool needed);
  * data file has room. For operations that add no data (!grows), the data file has room unless a
  * write has just run out of space. */
 bool store_log_pass_makes_room(struct store_log *s, bool grows);
+/* True if an index may be built on, and leave room for puts. */
+bool store_log_has_room_to_build(const struct store_log *s);
 /* Bytes that must become free before a put of `bytes` fits, counting all that waits in tables. */
 uint64_t store_log_missing(const struct store_log *s, size_t bytes);
 /* Sets in_memory_bytes, room_bytes, missing_bytes, space_low and map_low. */
@@ -480,8 +491,13 @@ struct table *table_new(void); /* or NULL */
 void table_free(struct table *t);
 /* Estimated size of a record on disk, allowing for partly filled pages and overflow pages. */
 uint64_t table_disk_bytes(size_t key_len, const struct state *state);
-/* Owner: accounts for an entry that was put into the active table. */
-void part_count_entry(struct part *p, size_t key_len, const struct state *state);
+/* Owner: accounts for a record that was put into the active table, and adds it to the indexes. */
+void part_note_put(struct part *p, uint32_t bucket, struct slice store_key,
+                   const struct state *state);
+/* Adds an entry of an index for the record with this key. 0, -ERR_NO_MEMORY. */
+int table_put_derived(struct table *t, struct slice store_key, struct slice entry);
+/* The entries of indexes in the range of a key, or NULL. */
+const struct memtable *table_derived(const struct table *t, struct slice store_key);
 bool table_is_empty(const struct table *t);
 size_t table_count(const struct table *t);
 /* Memory to reserve with table_reserve (0 or -ERR_NO_MEMORY): n[i] puts with bytes[i] of keys and
@@ -673,7 +689,7 @@ int apply_rest(struct store_log *s);
 /* Owner: hands the part's frozen table over. */
 void apply_give(struct store_log *s, uint32_t queue, struct table *frozen);
 void apply_give_load(struct store_log *s, struct load *load);
-/* Asks for a rebuild; scrubber_remade reports the result. One at a time. */
+/* Asks for a rebuild; remake_run reports the result. One at a time. */
 void apply_give_remake(struct store_log *s, const struct remake *what);
 /* Reports a stray in the zone or cell of a key, for the apply thread to remove soon. Any thread. */
 void apply_give_stray(struct store_log *s, struct slice key);
@@ -734,8 +750,17 @@ void scrubber_init(struct store_log *s);
 /* Ends the scrub thread. Call before apply_stop. */
 void scrubber_stop(struct store_log *s);
 void scrubber_deinit(struct store_log *s);
-/* Called by the apply thread with the result of apply_give_remake. */
-void scrubber_remade(struct store_log *s, int error);
+/* Apply thread: tells the owner that a rebuilt summary has a higher max_version than the old one,
+ * so that the owner does not store an older version without a lookup. */
+void zone_tell_owner(struct store_log *s, uint32_t number, struct version max);
+/* Owner: raises zone_max to what it was told, if p->has_raised. */
+void part_take_raised(struct store_log *s, uint32_t queue);
+/* Apply thread: rebuilds a summary or cells, and tells the scrub. On a full disk it gives up, and
+ * the scrub asks again later. Negative: the store has failed. */
+int remake_run(struct store_log *s, struct remake what);
+/* Apply thread: removes a reported stray. Call it only at ticks, because reads report a stray that
+ * cannot be removed again and again. Negative: the store has failed. */
+int remake_stray(struct store_log *s);
 int store_log_scrub(struct store *store, uint32_t queue, const struct store_scrub_place *from,
                     size_t bytes_max);
 bool store_log_scrubbed(struct store *store, uint32_t queue, struct store_scrub *ret);

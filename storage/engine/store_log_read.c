@@ -376,28 +376,46 @@ uint64_t part_wipe_to_wait_for(const struct store_log *s, const struct part *p,
     return 0;
 }
 
+/* Fills the rest of the page with all records of the span. */
+static int scan_all(struct store_log *s, uint32_t queue, const struct store_range *range,
+                    const struct scan_span *span, struct scan_page *fill)
+{
+    struct merge_walk w;
+    int r = walk_open(&w, s, queue, range, span);
+
+    if (r < 0)
+        return r;
+    r = page_fill(fill, &w);
+    walk_close(&w);
+    return r;
+}
+
 int store_log_scan(struct store *store, uint32_t queue, const struct store_scan *what,
                    struct store_page *page)
 {
-    struct part *p = &log_of(store)->parts[queue];
+    struct store_log *s = log_of(store);
     uint64_t faults = part_faults_begin();
     struct scan_span_bytes bytes;
     struct scan_span span;
     struct scan_page fill;
-    struct merge_walk w;
+    bool is_filled;
     int r = scan_span_init(what, &bytes, &span);
 
     if (r < 0)
         return r;
     scan_page_begin(&fill, page, what->bytes_max, 0);
-    r = walk_open(&w, log_of(store), queue, &what->range, &span);
+    r = part_look(s, queue);
     if (r < 0)
         return r;
-    page->lsn = part_wipe_to_wait_for(w.s, p, what->range);
-    r = page_fill(&fill, &w);
-    page->lsn = store_log_lsn_to_wait_for(log_of(store), page->lsn);
-    walk_close(&w);
-    part_faults_end(p, faults);
+    page->lsn = part_wipe_to_wait_for(s, &s->parts[queue], what->range);
+    is_filled = what->via && via_fill(s, queue, what, &span, &bytes.tokens, &fill);
+    if (what->via)
+        atomic_fetch_add_explicit(is_filled ? &s->counts.n_sifted : &s->counts.n_unsifted, 1,
+                                  memory_order_relaxed);
+    r = is_filled ? scan_page_end(&fill, 0, (struct slice){0})
+                  : scan_all(s, queue, &what->range, &span, &fill);
+    page->lsn = store_log_lsn_to_wait_for(s, page->lsn);
+    part_faults_end(&s->parts[queue], faults);
     return r;
 }
 

@@ -68,7 +68,7 @@ static int replay_state(struct store_log *s, uint64_t seq, uint64_t lsn, struct 
         table_put(p->active, store_key, &state, lsn, NULL);
     else if (!table_put_newer(p->active, store_key, &state, lsn))
         return 0;
-    part_count_entry(p, store_key.len, &state);
+    part_note_put(p, key.bucket, store_key, &state);
     note_entry(p, lsn);
     return 0;
 }
@@ -188,6 +188,8 @@ static int read_all(struct store_log *s)
         r = read_number(s, META_NAME_APPLIED, &s->applied_seq);
     if (r == 0)
         r = read_place(s);
+    if (r == 0)
+        r = indexes_recover(s);
     for (uint32_t z = 0; r == 0 && z < ZONES; z++)
         r = read_zone(s, z);
     lmdb_snapshots_end(&s->env, 0);

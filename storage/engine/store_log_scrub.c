@@ -41,7 +41,7 @@ void scrubber_deinit(struct store_log *s)
 
 /* ---- the apply thread ---------------------------------------------------------------------- */
 
-void scrubber_remade(struct store_log *s, int error)
+static void scrubber_remade(struct store_log *s, int error)
 {
     struct scrubber *c = &s->scrubber;
 
@@ -51,6 +51,65 @@ void scrubber_remade(struct store_log *s, int error)
     pthread_cond_broadcast(&c->more);
     pthread_mutex_unlock(&c->lock);
 }
+
+static int remake_slice(struct store_log *s, void *what, size_t records_max,
+                        char why[COMMIT_WHY_BYTES])
+{
+    return slice_remake(s, what, why);
+}
+
+int remake_run(struct store_log *s, struct remake what)
+{
+    int r = apply_try_slice(s, remake_slice, &what, 0);
+
+    if (r < 0)
+        return r;
+    if (r > 0)
+        what.error = r == COMMIT_NO_MEMORY ? -ERR_NO_MEMORY : -ERR_NO_SPACE;
+    scrubber_remade(s, what.error);
+    return 0;
+}
+
+int remake_stray(struct store_log *s)
+{
+    struct remake m;
+    int r;
+
+    pthread_mutex_lock(&s->apply.lock);
+    m = s->apply.stray;
+    s->apply.stray.zone = ZONES;
+    pthread_mutex_unlock(&s->apply.lock);
+    r = m.zone < ZONES ? apply_try_slice(s, remake_slice, &m, 0) : 0;
+    return r < 0 ? r : 0;
+}
+
+void zone_tell_owner(struct store_log *s, uint32_t number, struct version max)
+{
+    struct part *p = &s->parts[part_of(s, zone_range(number).first)];
+
+    pthread_mutex_lock(&p->lock);
+    s->zone_raised[number] = max;
+    atomic_store_explicit(&p->has_raised, true, memory_order_release);
+    pthread_mutex_unlock(&p->lock);
+}
+
+/* ---- the owner ----------------------------------------------------------------------------- */
+
+void part_take_raised(struct store_log *s, uint32_t queue)
+{
+    struct part *p = &s->parts[queue];
+
+    pthread_mutex_lock(&p->lock);
+    atomic_store(&p->has_raised, false);
+    for (uint32_t z = 0; z < ZONES; z++) {
+        if (part_of(s, zone_range(z).first) == queue &&
+            version_compare(s->zone_raised[z], (struct version){0}) > 0)
+            zone_saw_in_any(s, z, s->zone_raised[z]);
+    }
+    pthread_mutex_unlock(&p->lock);
+}
+
+/* ---- a slice ------------------------------------------------------------------------------- */
 
 /* Has the apply thread rebuild the summary, and waits. 0; an error; 1: the store is closing. */
 static int have_remade(struct store_log *s, const struct remake *what)
@@ -69,8 +128,6 @@ static int have_remade(struct store_log *s, const struct remake *what)
     pthread_mutex_unlock(&c->lock);
     return r;
 }
-
-/* ---- a slice ------------------------------------------------------------------------------- */
 
 static uint32_t reader_of(const struct store_log *s)
 {
@@ -91,6 +148,18 @@ static int read_told(struct store_log *s, uint32_t zone)
     return r == -ERR_CORRUPT ? 1 : r;
 }
 
+/* As lmdb_scrub_zone, and checks that the records have their entries in the indexes. */
+static int fold_zone(struct store_log *s, struct scrub_fold *f)
+{
+    struct index_check check;
+
+    index_check_begin(&check, s, reader_of(s));
+    f->saw = index_check_record;
+    f->ctx = &check;
+    fault_guard_enter();
+    return index_check_end(&check, lmdb_scrub_zone(&s->env, reader_of(s), f));
+}
+
 /* Runs one slice of hashed records. 0 or negative. *ret_disagrees: they have ended, and the zone's
  * summary must be rebuilt. */
 static int run_hashed(struct store_log *s, const struct store_scrub_place *from, size_t bytes_max,
@@ -103,7 +172,7 @@ static int run_hashed(struct store_log *s, const struct store_scrub_place *from,
     if (told < 0)
         return told;
     f.at.differs = f.at.differs || told > 0;
-    r = lmdb_scrub_zone(&s->env, reader_of(s), &f);
+    r = fold_zone(s, &f);
     if (r >= 0)
         *ret_disagrees = scrub_fold_end(&f, r == 1);
     return r < 0 ? r : 0;
@@ -165,7 +234,7 @@ static int run_own(struct store_log *s, const struct store_scrub_place *from, si
     int r;
 
     scrub_fold_begin(&f, NULL, from, bytes_max, out);
-    r = lmdb_scrub_zone(&s->env, reader_of(s), &f);
+    r = fold_zone(s, &f);
     if (r < 0)
         return r;
     is_misplaced = f.at.differs;

@@ -14,6 +14,8 @@
  * large values that are replaced count too: the digest needs the whole old value, which may have to
  * be read from disk.
  *
+ * The entries of indexes change in the transaction of their records (derived_writer.h).
+ *
  * Own records count in cells instead of the summary (cell_writer.h). They are written as part of
  * their band's last zone, whose summary keeps their highest version and the number of their wipes.
  *
@@ -164,8 +166,10 @@ static int record_begin(struct slice_run *run, const struct key *key, struct sli
 }
 
 static void record_change(struct slice_run *run, uint64_t token, const struct key *key,
-                          const struct state *old, const struct state *new)
+                          struct slice store_key, const struct state *old, const struct state *new)
 {
+    if (lmdb_has_derived(&run->s->env))
+        derived_writer_change(&run->s->indexes.writer, &run->txn, key->bucket, store_key, old, new);
     if (bucket_is_own(key->bucket))
         cell_writer_change(&run->cells, key, old, new);
     else
@@ -187,7 +191,7 @@ static int merge_record(struct slice_run *run, uint64_t token, const struct key 
         run->first_end_ms = min_u64(run->first_end_ms, state->expires_ms);
     }
     if (rc == LMDB_INSERTED) {
-        record_change(run, token, key, &old, state);
+        record_change(run, token, key, store_key, &old, state);
         return 0;
     }
     if (rc != 0)
@@ -202,7 +206,7 @@ static int merge_record(struct slice_run *run, uint64_t token, const struct key 
     }
     if (merge_states(&old, state) != OUTCOME_STORED)
         return 0;
-    record_change(run, token, key, &old, state);
+    record_change(run, token, key, store_key, &old, state);
     return lmdb_txn_replace(&run->txn, store_key, state);
 }
 
@@ -213,7 +217,7 @@ static int wipe_whole(struct slice_run *run, const struct lmdb_record *rec)
 
     if (rc != 0)
         return rc;
-    record_change(run, rec->token, &rec->key, &rec->state, &none);
+    record_change(run, rec->token, &rec->key, rec->store_key, &rec->state, &none);
     return lmdb_txn_delete(&run->txn);
 }
 
@@ -473,7 +477,7 @@ static int hollow_record(struct slice_run *run, const struct lmdb_record *rec)
 
     if (rc != 0)
         return rc;
-    record_change(run, rec->token, &rec->key, &rec->state, &hollow);
+    record_change(run, rec->token, &rec->key, rec->store_key, &rec->state, &hollow);
     memcpy(store_key, rec->store_key.data, rec->store_key.len); /* it lies in the page to change */
     return lmdb_txn_replace(&run->txn, slice_of(store_key, rec->store_key.len), &hollow);
 }
@@ -638,6 +642,7 @@ static int purge_zones(struct slice_run *run, const struct purge *purge, struct 
 /* Commits the transaction if rc, the result of filling it, is 0; otherwise aborts it. */
 static int run_end(struct slice_run *run, int rc, char why[COMMIT_WHY_BYTES])
 {
+    rc = derived_writer_close(&run->s->indexes.writer, rc);
     if (rc == 0)
         return lmdb_txn_result(lmdb_txn_commit(&run->txn), true, why);
     lmdb_txn_abort(&run->txn);
@@ -791,18 +796,6 @@ int slice_load(struct store_log *s, struct load *loads, size_t records_max,
 
 /* ---- rebuilding a summary ------------------------------------------------------------------ */
 
-/* Tells the owner that a rebuilt summary has a higher max_version than the old one, so that the
- * owner does not store an older version without a lookup. */
-static void tell_owner(struct store_log *s, uint32_t number, struct version max)
-{
-    struct part *p = &s->parts[part_of(s, zone_range(number).first)];
-
-    pthread_mutex_lock(&p->lock);
-    s->zone_raised[number] = max;
-    atomic_store_explicit(&p->has_raised, true, memory_order_release);
-    pthread_mutex_unlock(&p->lock);
-}
-
 static int remake(struct slice_run *run, const struct remake *what, struct version *ret_before)
 {
     int rc = zone_begin(run, what->zone);
@@ -836,7 +829,7 @@ int slice_remake(struct store_log *s, struct remake *what, char why[COMMIT_WHY_B
     }
     fault_guard_leave();
     if (r == COMMIT_OK && version_compare(run.zone->info.max_version, before) > 0)
-        tell_owner(s, what->zone, run.zone->info.max_version);
+        zone_tell_owner(s, what->zone, run.zone->info.max_version);
     if (r == COMMIT_OK && what->first.len > 0)
         atomic_fetch_add(&s->n_cells_remade, 1);
     /* A rebuild that damage stopped leaves the store no worse than before; other errors count. */

@@ -9,6 +9,7 @@
  * The estimate assumes that each record in the tables takes new space, though some replace records
  * and many share a page. The true size shows only in the data file.
  */
+#include "proto/number.h"
 #include "proto/os/clocks.h"
 #include "storage/engine/store_log_impl.h"
 
@@ -22,6 +23,9 @@
 #define OTHERS_MS 1000u
 /* Pause before the data file is asked again, after it gave back fewer pages than wanted. */
 #define GIVE_AGAIN_MS 30000u
+/* A build of an index leaves puts this part of the used space as room, at most this many bytes. */
+#define BUILD_LEAVES_PART 16u
+#define BUILD_LEAVES_BYTES_MAX (1u << 30)
 
 /* ---- any thread ---------------------------------------------------------------------------- */
 
@@ -69,6 +73,14 @@ static uint64_t room_left(const struct store_log *s)
     uint64_t put = store_log_put_bytes(s);
 
     return room > put ? room - put : 0;
+}
+
+bool store_log_has_room_to_build(const struct store_log *s)
+{
+    uint64_t used = atomic_load(&s->env.used_bytes);
+
+    return !atomic_load(&s->space.low) &&
+           room_left(s) > min_u64(used / BUILD_LEAVES_PART, BUILD_LEAVES_BYTES_MAX);
 }
 
 uint64_t store_log_missing(const struct store_log *s, size_t bytes)

@@ -122,27 +122,14 @@ static void freeze(struct store_log *s, uint32_t queue)
     apply_give(s, queue, p->frozen);
 }
 
-/* Raises zone_max where a rebuilt summary has found a higher version. */
-static void take_raised(struct store_log *s, uint32_t queue)
-{
-    struct part *p = &s->parts[queue];
-
-    pthread_mutex_lock(&p->lock);
-    atomic_store(&p->has_raised, false);
-    for (uint32_t z = 0; z < ZONES; z++) {
-        if (part_of(s, zone_range(z).first) == queue &&
-            version_compare(s->zone_raised[z], (struct version){0}) > 0)
-            zone_saw_in_any(s, z, s->zone_raised[z]);
-    }
-    pthread_mutex_unlock(&p->lock);
-}
-
 void part_chores(struct store_log *s, uint32_t queue)
 {
     struct part *p = &s->parts[queue];
 
     if (atomic_load_explicit(&p->has_raised, memory_order_acquire))
-        take_raised(s, queue);
+        part_take_raised(s, queue);
+    if (atomic_load_explicit(&p->has_definitions, memory_order_acquire))
+        part_take_definitions(s, p);
     drop_applied(s, queue);
     give_back_ranges(s, queue);
     if (should_freeze(s, p))
@@ -328,7 +315,7 @@ static int store_state(struct submit *m, struct slice store_key, const struct st
     /* The LSN is known when the log has taken the list: see number_entries. */
     m->p->made[m->n_made++] = (struct memtable_entry *)(uintptr_t)table_put(
         m->p->active, store_key, &op->state, LSN_NONE, op->owner);
-    part_count_entry(m->p, store_key.len, &op->state);
+    part_note_put(m->p, op->key.bucket, store_key, &op->state);
     zone_saw(m->s, op->token, op->key.bucket, op->state.version);
     return 0;
 }

@@ -40,8 +40,10 @@ void table_free(struct table *t)
 {
     if (!t)
         return;
-    for (uint32_t i = 0; i < TABLE_RANGES; i++)
+    for (uint32_t i = 0; i < TABLE_RANGES; i++) {
         memtable_free(t->ranges[i]);
+        memtable_free(t->derived[i]);
+    }
     for (size_t i = 0; i < t->n_wipes; i++)
         free(t->wipes[i].bounds);
     free(t->spare_bounds);
@@ -73,7 +75,9 @@ size_t table_count(const struct table *t)
 
 size_t table_range_bytes(const struct table *t, uint64_t token)
 {
-    return memtable_bytes(t->ranges[range_of(token)]);
+    const struct memtable *derived = t->derived[range_of(token)];
+
+    return memtable_bytes(t->ranges[range_of(token)]) + (derived ? memtable_bytes(derived) : 0);
 }
 
 void table_need_add(struct table_need *need, uint64_t token, size_t bytes)
@@ -129,6 +133,25 @@ bool table_put_newer(struct table *t, struct slice store_key, const struct state
     t->n_bytes += memtable_bytes(m);
     note_purgeable(t, state);
     return put;
+}
+
+int table_put_derived(struct table *t, struct slice store_key, struct slice entry)
+{
+    struct memtable **m = &t->derived[range_of_key(store_key)];
+
+    if (!*m)
+        *m = memtable_new_derived();
+    if (!*m || memtable_reserve(*m, 1, entry.len) < 0)
+        return -ERR_NO_MEMORY;
+    t->n_bytes -= memtable_bytes(*m);
+    memtable_put_newer(*m, entry, &(struct state){0}, 0);
+    t->n_bytes += memtable_bytes(*m);
+    return 0;
+}
+
+const struct memtable *table_derived(const struct table *t, struct slice store_key)
+{
+    return t->derived[range_of_key(store_key)];
 }
 
 const struct memtable_entry *table_get(const struct table *t, struct slice store_key)
@@ -194,11 +217,12 @@ void table_prev(struct table_iter *it)
 void table_give_back(struct table *t, uint32_t n)
 {
     for (; t->n_given_back < n; t->n_given_back++) {
-        struct memtable **m = &t->ranges[t->n_given_back];
+        uint32_t i = t->n_given_back;
 
-        t->n_bytes -= memtable_bytes(*m);
-        memtable_free(*m);
-        *m = NULL;
+        t->n_bytes -= table_range_bytes(t, zone_range(i * TABLE_RANGE_ZONES).first);
+        memtable_free(t->ranges[i]);
+        memtable_free(t->derived[i]);
+        t->ranges[i] = t->derived[i] = NULL;
     }
 }
 
@@ -218,10 +242,13 @@ uint64_t table_disk_bytes(size_t key_len, const struct state *state)
     return key_len + 32 + (record + PAGE_HEADER_BYTES + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
 }
 
-void part_count_entry(struct part *p, size_t key_len, const struct state *state)
+void part_note_put(struct part *p, uint32_t bucket, struct slice store_key,
+                   const struct state *state)
 {
-    uint64_t bytes = table_disk_bytes(key_len, state);
+    uint64_t bytes = table_disk_bytes(store_key.len, state);
 
+    if (p->indexes)
+        bytes += part_derive(p, bucket, store_key, state);
     p->active->disk_bytes += bytes;
     atomic_fetch_add_explicit(&p->bytes, bytes, memory_order_relaxed);
 }

@@ -23,7 +23,7 @@
 #include "storage/lmdb/store_lmdb_impl.h"
 
 #define READERS_SPARE 16u
-#define DATABASES_MAX 3u
+#define DATABASES_MAX 4u
 
 int lmdb_err(int rc)
 {
@@ -256,6 +256,7 @@ static int check_format(struct lmdb_env *e, struct lmdb_txn *t, char *why)
 
 static int databases_make(struct lmdb_env *e, MDB_txn *txn)
 {
+    MDB_dbi derived = 0;
     int rc = mdb_dbi_open(txn, "kv", MDB_CREATE, &e->kv);
 
     if (rc == 0)
@@ -264,7 +265,10 @@ static int databases_make(struct lmdb_env *e, MDB_txn *txn)
         rc = mdb_dbi_open(txn, "meta", MDB_CREATE, &e->meta);
     if (rc == 0)
         rc = mdb_dbi_open(txn, "zones", MDB_CREATE, &e->zones);
-    return rc;
+    if (rc == 0)
+        rc = mdb_dbi_open(txn, LMDB_DERIVED_NAME, 0, &derived);
+    atomic_store(&e->derived, derived);
+    return rc == MDB_NOTFOUND ? 0 : rc;
 }
 
 static int databases_open(struct lmdb_env *e, char *why)

@@ -9,12 +9,13 @@
  *   store_lmdb_sift.c   walks that trust nothing but checksums
  *   store_lmdb_purge.c  a walk that looks for records to purge
  *   store_lmdb_cells.c  finds, writes and deletes cells
+ *   store_lmdb_derived.c the entries and marks of indexes, with a header of its own
  *   store_lmdb_holes.c  gives unused pages back to the file system: on the apply thread
  *   store_lmdb_layout.c what gets, sifts and holes know of LMDB's pages
  *   store_lmdb_txn.c    one write transaction: on the apply thread
  *
- * Databases: "kv" (store key -> record), "meta" (name -> fact) and "zones" (number -> summary,
- * zone.h; bound -> cell, cell.h). Sifts and the functions under "writing" return LMDB's codes; the
+ * Databases: "kv" (store key -> record), "meta" (name -> fact), "zones" (number -> summary,
+ * zone.h; bound -> cell, cell.h) and "derived" (derived.h). Sifts and the functions under "writing" return LMDB's codes; the
  * others return errors of proto/err.h.
  */
 #ifndef QUOIT_STORAGE_STORE_LMDB_ENV_H
@@ -51,6 +52,7 @@ struct scrub_fold;
 struct lmdb_env {
     struct MDB_env *env;
     unsigned kv, meta, zones; /* MDB_dbi */
+    atomic_uint derived;      /* MDB_dbi; 0: there is none yet */
     struct reader *readers;   /* one per queue */
     uint32_t n_queues;
     uint64_t map_bytes;
@@ -222,9 +224,11 @@ struct lmdb_txn {
     struct lmdb_env *e;
     struct MDB_txn *txn;
     struct MDB_cursor *kv;
-    size_t n_pages;       /* estimate of pages dirtied by puts or read for large records */
-    const uint8_t *where; /* address of the last record written */
-    bool touched;         /* records were put or deleted */
+    size_t n_pages;              /* estimate of pages dirtied by puts or read for large records */
+    const uint8_t *where;        /* address of the last record written */
+    bool touched;                /* records were put or deleted */
+    struct MDB_cursor *derived;  /* NULL: not needed yet */
+    uint8_t derived_pages[1024]; /* a bit for each address at which an entry has changed, hashed */
 };
 
 int lmdb_txn_begin(struct lmdb_env *e, struct lmdb_txn *ret);
@@ -249,6 +253,9 @@ int lmdb_txn_seek(struct lmdb_txn *t, struct store_range range, struct slice aft
 /* Begins a sift over the range in the transaction; it needs no lmdb_sift_end. Do not use the
  * transaction for anything else during the sift. */
 void lmdb_txn_sift(struct lmdb_txn *t, struct store_range range, struct lmdb_sift *w);
+/* The same, beginning after a key, as lmdb_sift_begin does. */
+void lmdb_txn_sift_after(struct lmdb_txn *t, struct store_range range, struct slice after,
+                         struct lmdb_sift *w);
 /* A sift with a cursor of its own. Call lmdb_sift_end whatever the result. */
 int lmdb_txn_sift_aside(struct lmdb_txn *t, struct store_range range, struct lmdb_sift *w);
 /* Position of a purge in a range, kept from one transaction to the next. */

@@ -10,6 +10,8 @@
 /* Snapshots that one queue may hold between two read_end. */
 #define SNAPSHOTS_MAX 8u
 
+#define LMDB_DERIVED_NAME "derived"
+
 /* The key of a summary. */
 #define LMDB_ZONE_KEY_BYTES 4u
 

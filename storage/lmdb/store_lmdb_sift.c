@@ -67,11 +67,17 @@ void lmdb_sift_end(struct lmdb_sift *w)
     w->cursor = NULL;
 }
 
-void lmdb_txn_sift(struct lmdb_txn *t, struct store_range range, struct lmdb_sift *w)
+void lmdb_txn_sift_after(struct lmdb_txn *t, struct store_range range, struct slice after,
+                         struct lmdb_sift *w)
 {
-    sift_init(w, range, (struct slice){0});
+    sift_init(w, range, after);
     w->env = t->e;
     w->cursor = t->kv;
+}
+
+void lmdb_txn_sift(struct lmdb_txn *t, struct store_range range, struct lmdb_sift *w)
+{
+    lmdb_txn_sift_after(t, range, (struct slice){0}, w);
 }
 
 int lmdb_txn_sift_aside(struct lmdb_txn *t, struct store_range range, struct lmdb_sift *w)

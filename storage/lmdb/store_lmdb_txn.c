@@ -52,11 +52,12 @@ void lmdb_txn_abort(struct lmdb_txn *t)
 static int count(struct lmdb_env *e, MDB_txn *txn, uint64_t *ret_used, uint64_t *ret_records)
 {
     /* 0: free list, 1: the names of the others */
-    const MDB_dbi dbis[] = {0, 1, e->kv, e->meta, e->zones};
+    const MDB_dbi dbis[] = {0, 1, e->kv, e->meta, e->zones, atomic_load(&e->derived)};
+    size_t n = sizeof(dbis) / sizeof(dbis[0]) - !atomic_load(&e->derived);
     uint64_t pages = 2;
     MDB_stat st = {0};
 
-    for (size_t i = 0; i < sizeof(dbis) / sizeof(dbis[0]); i++) {
+    for (size_t i = 0; i < n; i++) {
         int rc = mdb_stat(txn, dbis[i], &st);
 
         if (rc != 0)

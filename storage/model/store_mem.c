@@ -30,9 +30,8 @@
 
 #include "proto/array.h"
 #include "proto/bytes.h"
-#include "storage/fate.h"
 #include "storage/merge.h"
-#include "storage/model/store_mem_scan.h"
+#include "storage/model/store_mem_index.h"
 #include "storage/range_fold.h"
 #include "storage/record.h"
 #include "storage/scrub_box.h"
@@ -93,6 +92,7 @@ struct store_mem {
     uint64_t last_lsn, durable, clock, n_syncs, n_ops, n_purged;
     uint64_t last_gone_lsn; /* of the last wipe or purge */
     struct scrub_box scrub;
+    struct mem_indexes indexes;
     uint32_t format;
     bool auto_sync, full;
 };
@@ -103,25 +103,6 @@ static struct store_mem *mem_of(struct store *s)
 }
 
 /* ---- entries ------------------------------------------------------------------------------ */
-
-static struct entry *entry_new(uint64_t token, const struct key *key, const struct state *state,
-                               uint64_t lsn)
-{
-    uint8_t store_key[STORE_KEY_BYTES_MAX];
-    size_t len = store_key_encode(token, key, store_key);
-    struct entry *e = malloc(sizeof(*e) + len + state->value.len);
-    uint64_t same;
-
-    if (!e)
-        return NULL;
-    *e = (struct entry){.token = token, .lsn = lsn, .state = *state};
-    memcpy(e->bytes, store_key, len);
-    slice_put(e->bytes + len, state->value);
-    e->store_key = slice_of(e->bytes, len);
-    e->state.value = slice_of(e->bytes + len, state->value.len);
-    store_key_decode(e->store_key, &same, &e->key);
-    return e;
-}
 
 static void entry_bury(struct store_mem *m, struct entry *e)
 {
@@ -275,6 +256,12 @@ static bool anyone_reads(const struct store_mem *m)
     return false;
 }
 
+static void build_on(struct store_mem *m)
+{
+    if (!m->full)
+        mem_indexes_build(&m->indexes);
+}
+
 static void make_durable(struct store_mem *m, uint64_t lsn)
 {
     size_t n = 0;
@@ -288,6 +275,7 @@ static void make_durable(struct store_mem *m, uint64_t lsn)
     memmove(m->journal, m->journal + n, m->n_journal * sizeof(*m->journal));
     m->durable = lsn;
     m->n_syncs++;
+    build_on(m);
     if (!anyone_reads(m))
         free_dead(m);
 }
@@ -446,22 +434,6 @@ static int mem_load(struct store *s, uint32_t queue, uint64_t cookie,
     return 0;
 }
 
-/* What is left of an entry after a purge: itself, NULL, or a hollow copy. Without memory for that
- * copy the entry stays, as it would on a full disk. */
-static struct entry *purged(struct entry *e, const struct store_purge *what, uint64_t lsn)
-{
-    enum fate fate = e->corrupt ? FATE_STAYS : fate_of(what, e->key.bucket, &e->state);
-    uint8_t hash[STATE_HASH_BYTES];
-    struct state hollow;
-    struct entry *left;
-
-    if (fate != FATE_HOLLOW)
-        return fate == FATE_STAYS ? e : NULL;
-    hollow = merge_hollow(&e->state, hash);
-    left = entry_new(e->token, &e->key, &hollow, lsn);
-    return left ? left : e;
-}
-
 /* Purges the range, or without `what` wipes it, under a new LSN. */
 static int thin_out(struct store_mem *m, struct store_range range, const struct store_purge *what)
 {
@@ -478,7 +450,7 @@ static int thin_out(struct store_mem *m, struct store_range range, const struct 
         struct entry *old = m->entries[i], *left = old;
 
         if (entry_is_of(old, &range))
-            left = what ? purged(old, what, m->last_lsn) : NULL;
+            left = what ? entry_purged(old, what, m->last_lsn) : NULL;
         if (left != old)
             journal_add(m,
                         (struct journal_record){
@@ -573,7 +545,9 @@ static int mem_scan(struct store *s, uint32_t queue, const struct store_scan *wh
 
     m->queues[queue].reading = true;
     page->lsn = m->last_gone_lsn;
-    r = entries_scan(m->entries, m->n_entries, what, page);
+    r = entries_scan(m->entries, m->n_entries, &m->indexes, what, page);
+    if (what->via)
+        build_on(m);
     page->lsn = revealed(m, page->lsn);
     return r;
 }
@@ -760,7 +734,23 @@ static bool mem_scrubbed(struct store *s, uint32_t queue, struct store_scrub *re
     return scrub_box_empty(&mem_of(s)->scrub, queue, ret);
 }
 
-/* Durable at once, and kept by every crash. */
+static int mem_define(struct store *s, const struct store_index *list, size_t n)
+{
+    return mem_indexes_define(&mem_of(s)->indexes, list, n);
+}
+
+static void mem_index_info(struct store *s, uint32_t queue, uint32_t bucket, uint32_t id,
+                           struct store_index_info *ret)
+{
+    struct store_mem *m = mem_of(s);
+
+    build_on(m);
+    mem_indexes_info(&m->indexes, m->entries, m->n_entries,
+                     &(struct store_index){.bucket = bucket, .id = id}, ret);
+    ret->is_paused = m->full && !ret->is_built && index_set_find(m->indexes.set, bucket, id);
+}
+
+/* Durable at once, and kept by every crash, as are the indexes. */
 static int mem_mark(struct store *s, uint32_t format, char *why)
 {
     struct store_mem *m = mem_of(s);
@@ -815,6 +805,7 @@ static void mem_close(struct store *s)
     free(m->entries);
     free(m->facts);
     free(m->journal);
+    mem_indexes_deinit(&m->indexes);
     free(m);
 }
 
@@ -838,6 +829,8 @@ static const struct store_ops mem_ops = {
     .weigh = mem_weigh,
     .scrub = mem_scrub,
     .scrubbed = mem_scrubbed,
+    .define = mem_define,
+    .index_info = mem_index_info,
     .mark = mem_mark,
     .format = mem_format,
     .stats = mem_stats,
@@ -936,6 +929,7 @@ struct store *store_mem_copy(struct store *s)
     c->last_lsn = c->durable = m->last_lsn;
     c->clock = m->clock;
     c->format = m->format;
+    c->indexes = mem_indexes_copy(&m->indexes);
     return copy;
 }
 

@@ -2,8 +2,47 @@
  * from one end of what is left. */
 #include "storage/model/store_mem_scan.h"
 
+#include <stdlib.h>
+
 #include "proto/bytes.h"
+#include "storage/fate.h"
+#include "storage/merge.h"
+#include "storage/model/store_mem_index.h"
+#include "storage/record.h"
 #include "storage/store_check.h"
+
+struct entry *entry_new(uint64_t token, const struct key *key, const struct state *state,
+                        uint64_t lsn)
+{
+    uint8_t store_key[STORE_KEY_BYTES_MAX];
+    size_t len = store_key_encode(token, key, store_key);
+    struct entry *e = malloc(sizeof(*e) + len + state->value.len);
+    uint64_t same;
+
+    if (!e)
+        return NULL;
+    *e = (struct entry){.token = token, .lsn = lsn, .state = *state};
+    memcpy(e->bytes, store_key, len);
+    slice_put(e->bytes + len, state->value);
+    e->store_key = slice_of(e->bytes, len);
+    e->state.value = slice_of(e->bytes + len, state->value.len);
+    store_key_decode(e->store_key, &same, &e->key);
+    return e;
+}
+
+struct entry *entry_purged(struct entry *e, const struct store_purge *what, uint64_t lsn)
+{
+    enum fate fate = e->corrupt ? FATE_STAYS : fate_of(what, e->key.bucket, &e->state);
+    uint8_t hash[STATE_HASH_BYTES];
+    struct state hollow;
+    struct entry *left;
+
+    if (fate != FATE_HOLLOW)
+        return fate == FATE_STAYS ? e : NULL;
+    hollow = merge_hollow(&e->state, hash);
+    left = entry_new(e->token, &e->key, &hollow, lsn);
+    return left ? left : e;
+}
 
 size_t entries_below(struct entry *const *entries, size_t n, struct slice key)
 {
@@ -63,8 +102,8 @@ static struct span span_of(struct entry *const *entries, size_t n, const struct 
     return span;
 }
 
-int entries_scan(struct entry *const *entries, size_t n, const struct store_scan *what,
-                 struct store_page *page)
+int entries_scan(struct entry *const *entries, size_t n, const struct mem_indexes *indexes,
+                 const struct store_scan *what, struct store_page *page)
 {
     struct span span;
 
@@ -73,13 +112,18 @@ int entries_scan(struct entry *const *entries, size_t n, const struct store_scan
         return -ERR_BAD_REQUEST;
     span = span_of(entries, n, what);
     page->n = page->bytes = page->cursor_len = 0;
-    page->more = false;
+    page->more = page->is_sifted = false;
     while (!page->more && span.first < span.end) {
         const struct entry *e = entries[what->reverse ? --span.end : span.first++];
         size_t bytes = e->key.partition.len + e->key.sort.len + e->state.value.len;
 
         if (!entry_is_of(e, &what->range))
             continue;
+        if (what->via && !what->reverse && mem_indexes_hide(indexes, what->via, e)) {
+            page->lsn = e->lsn > page->lsn ? e->lsn : page->lsn; /* it may have replaced a match */
+            page->is_sifted = true;
+            continue;
+        }
         page->more = page->n == page->cap ||
                      (page->n > 0 && (e->corrupt || page->bytes + bytes > what->bytes_max));
         if (page->more)

@@ -15,6 +15,15 @@ struct entry {
     uint8_t bytes[];
 };
 
+struct mem_indexes;
+
+/* Release it with free; NULL without memory. */
+struct entry *entry_new(uint64_t token, const struct key *key, const struct state *state,
+                        uint64_t lsn);
+/* What is left of an entry after a purge: itself, NULL, or a hollow copy. Without memory for that
+ * copy the entry stays, as it would on a full disk. */
+struct entry *entry_purged(struct entry *e, const struct store_purge *what, uint64_t lsn);
+
 /* The number of entries whose store key is below `key`, which may be any bytes. */
 size_t entries_below(struct entry *const *entries, size_t n, struct slice key);
 
@@ -32,8 +41,8 @@ static inline bool entry_is_of(const struct entry *e, const struct store_range *
     return bucket_is_own(e->key.bucket) == store_range_is_interval(range);
 }
 
-/* The scan of store.h. It raises page->lsn to the LSN of each record that it adds. */
-int entries_scan(struct entry *const *entries, size_t n, const struct store_scan *what,
-                 struct store_page *page);
+/* The scan of store.h. It raises page->lsn to the LSN of each record that it adds or leaves out. */
+int entries_scan(struct entry *const *entries, size_t n, const struct mem_indexes *indexes,
+                 const struct store_scan *what, struct store_page *page);
 
 #endif

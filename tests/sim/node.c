@@ -9,6 +9,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "server/core/value/store_indexes.h"
+
 /* Slots are filled by comparing, so somebody has to; but all else is left to requests. */
 #define HARDLY_EVER_MS 3600000u
 
@@ -314,6 +316,8 @@ static void recv_ring(struct world *w, struct node *n, const struct item *item)
                          worker_ring(n->workers[item->worker]), n->index, item->worker,
                          n->n_workers, &facts) < 0)
         sim_fail(w, "%s cannot read its floors", n->name);
+    if (item->worker == 0 && store_indexes_define(n->disk.store, ring_wire(w->rings[item->a])) < 0)
+        abort();
     in.u.ring.ring = w->rings[item->a];
     in.u.ring.facts = facts.list;
     in.u.ring.n_facts = facts.n;

@@ -23,6 +23,7 @@
 #include "server/edge/control/control.h"
 #include "proto/err.h"
 #include "server/core/value/ring.h"
+#include "server/core/value/store_indexes.h"
 #include "server/edge/control/answers.h"
 #include "server/edge/control/bucket_log.h"
 #include "server/edge/control/dispatch.h"
@@ -206,6 +207,8 @@ void control_set_ring(struct control *c, const struct wire_ring *wire)
     c->serving = named;
     if (n->store->ops->know_tokens)
         n->store->ops->know_tokens(n->store, &wire->space);
+    if (store_indexes_define(n->store, wire) < 0)
+        log_die("out of memory while taking over the indexes of the ring.");
     spread(c);
     if (named)
         log_serving(n, wire, first);

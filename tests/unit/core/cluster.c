@@ -8,6 +8,7 @@
 #include "server/core/seam/counted.h"
 #include "server/core/value/buckets.h"
 #include "server/core/value/floor_facts.h"
+#include "server/core/value/store_indexes.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -584,6 +585,7 @@ void cluster_publish(struct cluster *c, uint32_t node)
     assert_int_equal(floor_facts_read(c->stores[node], 0, c->ring, worker_ring(c->workers[node]),
                                       node, 0, 1, &facts),
                      0);
+    assert_int_equal(store_indexes_define(c->stores[node], ring_wire(c->ring)), 0);
     e.u.ring.ring = c->ring;
     e.u.ring.facts = facts.list;
     e.u.ring.n_facts = facts.n;

@@ -1,0 +1,92 @@
+/* derived: the entries of indexes, and the mark that says how far an index is built. Pure.
+ *
+ * An entry is a key without a value. It is a function of one record, so it is never logged, hashed
+ * or sent, and can always be made anew. Numbers are big-endian:
+ *
+ *   entry   u32 serial of the index | u16 zone | u32 area, or 0 | encoded value | store key
+ *
+ * The first three name a *region*: a zone of the shared ring, or an area of a bucket with its own
+ * partitions. So a pass dirties few pages, and splits of partitions change nothing. The store
+ * chooses the serial, anew for each build: what an earlier build has left cannot be in the way.
+ *
+ * A record that could not be read when the index was built has DERIVED_DAMAGED as its value, and
+ * every scan by the index meets it.
+ *
+ * A mark is a fact of the data file. Its name is big-endian, its value little-endian:
+ *
+ *   name    "s:index" | u32 bucket | u32 id
+ *   value   u32 serial | u8 1 if built | u64 entries | u64 their bytes | u64 of them damaged
+ *           | u16 length of the path | path | the store key up to which it is built
+ */
+#ifndef QUOIT_STORAGE_DERIVED_H
+#define QUOIT_STORAGE_DERIVED_H
+
+#include "proto/query/index_value.h"
+#include "proto/query/path.h"
+#include "storage/store.h"
+
+#define DERIVED_SERIAL_BYTES 4u
+#define DERIVED_REGION_BYTES 10u
+#define DERIVED_KEY_BYTES_MAX                                                                      \
+    (DERIVED_REGION_BYTES + INDEX_VALUE_BYTES_MAX + STORE_CURSOR_BYTES_MAX)
+_Static_assert(DERIVED_KEY_BYTES_MAX <= 511, "an entry is a key of LMDB");
+
+/* A value of one byte, with which no encoded value begins. */
+#define DERIVED_DAMAGED 0xffu
+
+/* Writes the value of a record's entry in the index with this path, and returns its length; 0: the
+ * record has no entry. */
+size_t derived_value(struct slice path, const struct state *state,
+                     uint8_t out[INDEX_VALUE_BYTES_MAX]);
+
+/* Writes the beginning of all entries in the region of a store key. A bound will do for the key if
+ * it has a token and, if is_own, an area. */
+void derived_region(uint32_t serial, struct slice store_key, bool is_own,
+                    uint8_t out[DERIVED_REGION_BYTES]);
+/* Appends value and store key to the region in `out`, and returns the whole. */
+struct slice derived_key_in(uint8_t out[DERIVED_KEY_BYTES_MAX], struct slice value,
+                            struct slice store_key);
+struct slice derived_key(uint32_t serial, struct slice value, struct slice store_key,
+                         uint8_t out[DERIVED_KEY_BYTES_MAX]);
+/* False if the bytes are no entry. The store key is not checked. */
+bool derived_key_split(struct slice entry, struct slice *ret_value, struct slice *ret_store_key);
+/* Estimated size on disk of an entry of this length, allowing for partly filled pages. */
+uint64_t derived_disk_bytes(size_t len);
+
+#define DERIVED_MARK_PREFIX "s:index"
+#define DERIVED_MARK_NAME_BYTES (sizeof(DERIVED_MARK_PREFIX) - 1 + 8)
+#define DERIVED_MARK_HEADER_BYTES 31u
+#define DERIVED_MARK_BYTES_MAX                                                                     \
+    (DERIVED_MARK_HEADER_BYTES + LIMIT_PATH_BYTES + STORE_CURSOR_BYTES_MAX)
+
+struct derived_mark {
+    uint32_t bucket, id, serial;
+    bool is_built;
+    bool is_changed; /* not stored: the transaction has to write it */
+    uint64_t n_entries, n_bytes, n_damaged;
+    struct path path;
+    struct store_bound built; /* unless is_built: records up to this key have their entries */
+};
+
+/* True if the records up to this key have their entries. */
+static inline bool derived_mark_covers(const struct derived_mark *mark, struct slice store_key)
+{
+    return mark->is_built || slice_compare(store_key, store_bound_slice(&mark->built)) <= 0;
+}
+
+struct slice derived_mark_name(uint32_t bucket, uint32_t id, uint8_t out[DERIVED_MARK_NAME_BYTES]);
+struct slice derived_mark_encode(const struct derived_mark *mark,
+                                 uint8_t out[DERIVED_MARK_BYTES_MAX]);
+/* False if it is no mark. */
+bool derived_mark_decode(struct slice name, struct slice value, struct derived_mark *ret);
+
+/* All marks of a data file, ascending by bucket and id. Zeroed: none. */
+struct derived_marks {
+    struct derived_mark *list; /* release it with free */
+    size_t n, cap;
+};
+
+/* The place of the bucket's first mark, or of the next bucket's. */
+size_t derived_marks_from(const struct derived_marks *marks, uint32_t bucket);
+
+#endif
