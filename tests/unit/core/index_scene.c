@@ -21,9 +21,13 @@ static enum cluster_fate fate(struct cluster *c, uint32_t from, uint32_t to,
     const struct key *key = msg->type == PEER_GET ? &msg->u.get.key : &msg->u.put.key;
     bool is_lost = false;
 
+    if (msg->type == PEER_SCAN && msg->u.scan.bucket == s.bucket && s.holds_pages) {
+        if (s.n_pages_spared == 0)
+            return CLUSTER_HOLD;
+        s.n_pages_spared--;
+    }
     if (msg->type == PEER_GET && key->bucket == s.bucket) {
         s.n_gets++;
-        is_lost = s.lost_key && slice_equal(key->partition, slice_str(s.lost_key));
     } else if (msg->type == PEER_PUT && slice_equal(key->partition, slice_str(TOKENS_KEY))) {
         s.n_token_puts++;
         is_lost = key->sort.len == TOKEN_MARK_BYTES ? s.loses_marks : s.loses_tokens;

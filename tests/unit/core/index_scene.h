@@ -27,8 +27,9 @@ struct scene {
     struct cluster *c;
     uint32_t bucket, row;
     uint32_t lost_entries; /* puts of entries into this hidden bucket are lost; ANY: into all */
-    const char *lost_key;  /* gets of this key are lost */
     bool loses_tokens, loses_marks;
+    bool holds_pages;                            /* of the bucket, until cluster_release */
+    uint32_t n_pages_spared;                     /* the next ones, which are not held */
     uint32_t n_entry_puts, n_token_puts, n_gets; /* messages between nodes */
     enum told told;
     char text[32];

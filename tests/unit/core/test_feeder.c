@@ -48,6 +48,21 @@ static void one_get_serves_all_indexes_and_all_writes_of_a_hot_key(void **state)
     assert_true(has_entry(a, 1, 51) && has_entry(b, 1, 51));
 }
 
+static void a_new_index_gets_a_write_whose_key_an_older_index_was_about_to_read(void **state)
+{
+    uint32_t id;
+
+    begin();
+    build("a");
+    put(1, 1);
+    id = define("b", true);
+    publish();
+    assert_true(has_entry(id, 1, 1));
+    put(1, 2);
+    cluster_pass(s.c, CLUSTER_TICK_MS);
+    assert_true(has_entry(id, 1, 2));
+}
+
 static void a_record_that_one_slot_holds_is_fed_whenever_it_comes(void **state)
 {
     uint32_t id;
@@ -91,17 +106,20 @@ static void a_journal_that_is_lost_again_and_again_does_not_starve_the_build(voi
                SCHEME_RANGE, BUCKET_LWW);
     load(0, 100);
     id = define("a", true);
-    s.lost_key = "k099"; /* its pages are read, but its jobs hang */
+    s.holds_pages = true;
     publish();
     for (; !feeding_of(id).is_built; n_rounds++) {
-        assert_true(n_rounds < 200);
-        put(99, 99);
+        assert_true(n_rounds < 400);
         for (uint32_t n = 100; n < 140; n++)
             put(n, n + 1000 * n_rounds);
         cluster_pass(s.c, CLUSTER_TICK_MS);
+        s.n_pages_spared = 2;
+        cluster_release(s.c);
     }
+    assert_true(n_rounds > 10);
     assert_entries(id, 0, 100);
-    s.lost_key = NULL;
+    s.holds_pages = false;
+    cluster_release(s.c);
     for (uint32_t n = 100; n < 200; n++)
         put(n, n);
     await_fed(id);
@@ -472,6 +490,30 @@ static void tokens_cover_what_each_key_of_the_extent_has(void **state)
     }
 }
 
+static void a_token_outlives_a_split_of_the_shared_ring(void **state)
+{
+    uint8_t sort[TOKEN_SORT_BYTES], value[TOKEN_VALUE_BYTES_MAX];
+    struct token *list = NULL;
+    struct extent extent;
+    uint64_t time;
+
+    s.c = cluster_new(NULL);
+    for (uint32_t p = 1; p < 64; p += 62) {
+        assert_true(extent_of(s.c->ring, BUCKET_DEFAULT, p, &extent));
+        token_add(&list, token_sort_key(1, &extent, sort), token_value(&extent, p, value));
+    }
+    assert_false(token_is_past(list, s.c->ring, BUCKET_DEFAULT));
+    s.c->options.n_partitions = 128;
+    cluster_make_ring(s.c, 2);
+    assert_true(token_is_past(list, s.c->ring, BUCKET_DEFAULT));
+    for (uint32_t p = 0; p < 128; p++) {
+        assert_true(extent_of(s.c->ring, BUCKET_DEFAULT, p, &extent));
+        assert_int_equal(token_cover(list, 1, &extent, &time) ? time : 0,
+                         p / 2 % 62 == 1 ? p / 2 : 0);
+    }
+    token_free_all(list);
+}
+
 static void a_record_that_is_cut_short_is_no_token(void **state)
 {
     uint8_t sort[TOKEN_SORT_BYTES], value[TOKEN_VALUE_BYTES_MAX];
@@ -493,6 +535,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(each_kind_of_bucket_is_built_and_then_followed),
         TEST(one_get_serves_all_indexes_and_all_writes_of_a_hot_key),
+        TEST(a_new_index_gets_a_write_whose_key_an_older_index_was_about_to_read),
         TEST(a_record_that_one_slot_holds_is_fed_whenever_it_comes),
         TEST(an_idle_index_writes_nothing_and_a_restart_repeats_nothing),
         TEST(a_journal_that_is_lost_again_and_again_does_not_starve_the_build),
@@ -512,6 +555,7 @@ int main(void)
         TEST(an_indexed_bucket_keeps_no_tombstones_and_has_no_feed_for_clients),
         TEST(a_local_index_brings_settling_rounds_only_to_a_strong_bucket),
         TEST(tokens_cover_what_each_key_of_the_extent_has),
+        TEST(a_token_outlives_a_split_of_the_shared_ring),
         TEST(a_record_that_is_cut_short_is_no_token),
     };
 
