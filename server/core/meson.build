@@ -9,7 +9,7 @@ core_lib = static_library('core', [
   'short_way.c', 'worker.c', 'worker_life.c',
   'feed/changes.c', 'feed/feed.c', 'feed/listen.c', 'request/catch_up.c', 'request/feed_read.c',
   'request/inside.c', 'request/entry.c', 'request/match.c', 'request/scan_lookup.c',
-  'replica/sieve.c', 'index/ready.c', 'index/clean.c',
+  'replica/sieve.c', 'replica/sieve_pace.c', 'index/ready.c', 'index/clean.c',
   'index/feeder.c', 'index/follow.c', 'index/index.c', 'index/pass.c', 'index/token.c',
   'index/tokens.c',
   'membership/belonging.c', 'membership/form.c', 'membership/form_peers.c',

@@ -11,6 +11,7 @@
 #include "server/core/index/index.h"
 #include "server/core/index/ready.h"
 #include "server/core/replica/replica.h"
+#include "server/core/replica/sieve.h"
 #include "server/core/report/gauge.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/request/delay.h"
@@ -249,6 +250,17 @@ static bool drain_resting(struct worker *w, struct effects *out)
     return true;
 }
 
+static bool drain_sieving(struct worker *w, struct effects *out)
+{
+    while (!list_empty(&w->sieving) && sieve_turn_ms(w) <= w->now_ms) {
+        if (!worker_room(w, out))
+            return false;
+        sieve_go_on(w, out);
+        drain_self(w, out);
+    }
+    return true;
+}
+
 /* Stamps operations that wait for the clock, oldest first, until one has to go on waiting. */
 static bool drain_stamping(struct worker *w, struct effects *out)
 {
@@ -337,10 +349,10 @@ static int drain(struct worker *w, struct effects *out)
 {
     return drain_timers(w, out) && drain_feed(w, out) && drain_index(w, out) &&
                    drain_gathered(w, out) && drain_gate(w, out) && drain_resting(w, out) &&
-                   drain_sweep(w, out) && drain_stamping(w, out) && heal_drain(w, out) &&
-                   drain_purge(w, out) && floors_drain(w, out) && fill_drain(w, out) &&
-                   antientropy_drain(w, out) && tidy_drain(w, out) && drain_sweeper(w, out) &&
-                   drain_strong(w, out) && list_empty(&w->gathered)
+                   drain_sieving(w, out) && drain_sweep(w, out) && drain_stamping(w, out) &&
+                   heal_drain(w, out) && drain_purge(w, out) && floors_drain(w, out) &&
+                   fill_drain(w, out) && antientropy_drain(w, out) && tidy_drain(w, out) &&
+                   drain_sweeper(w, out) && drain_strong(w, out) && list_empty(&w->gathered)
                ? 0
                : STEP_MORE;
 }
@@ -664,6 +676,8 @@ uint64_t worker_deadline_ms(struct worker *w)
 
         at_ms = rest_ms < at_ms ? rest_ms : at_ms;
     }
+    if (!list_empty(&w->sieving))
+        at_ms = min_u64(at_ms, max_u64(sieve_turn_ms(w), w->now_ms));
     if (w->feed)
         at_ms = min_u64(at_ms, max_u64(feed_deadline_ms(w), w->now_ms));
     at_ms = min_u64(at_ms, max_u64(index_deadline_ms(w), w->now_ms));

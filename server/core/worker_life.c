@@ -73,6 +73,7 @@ struct worker *worker_new(const struct worker_config *config)
     list_init(&w->gathered);
     list_init(&w->gate);
     list_init(&w->resting);
+    list_init(&w->sieving);
     list_init(&w->runnable);
     w->name = blob_copy(config->name);
     w->software = blob_copy(config->software);

@@ -32,6 +32,7 @@ from feed import BUCKET, Turns, beside, compare, in_turns
 FILTERED = f"SELECT count(*) FROM {BUCKET} WHERE age > 30 AND city = 'c7'"
 ROWS_PER_TEAM = 10
 GETS_PER_S = 2000
+GET_KEYS = 10_000
 PUTTING_RECORDS = 200_000
 
 
@@ -88,10 +89,10 @@ class Nodes:
 
     def p99_us(self, seconds: float = 3) -> float:
         told = json.loads(servers.run([
-            *self.quoit, "bench", "-b", BUCKET, "-o", "json", "--no-load", "--reads", "100",
-            "--keys", str(self.args.records), "--rate", str(GETS_PER_S), "--warmup", "200ms",
+            *self.quoit, "bench", "-o", "json", "--no-load", "--reads", "100",
+            "--keys", str(GET_KEYS), "--rate", str(GETS_PER_S), "--warmup", "200ms",
             "--duration", f"{seconds}s"]))
-        return float(told["get"]["p99_us"])
+        return float(told["p99_us"])
 
 
 def sqlite(args: argparse.Namespace, directory: Path) -> None:
@@ -134,7 +135,9 @@ def count(args: argparse.Namespace, directory: Path) -> None:
 
 
 def gets(args: argparse.Namespace, directory: Path) -> None:
-    nodes = Nodes(args, directory).load()
+    nodes = Nodes(args, directory)
+    nodes.ms("bench", "--keys", str(GET_KEYS), "--warmup", "1ms", "--duration", "1ms")
+    nodes.load()
 
     def with_query() -> float:
         with beside([str(args.build / "tests/bench/query_bench"), nodes.endpoints, BUCKET, "60",

@@ -627,6 +627,7 @@ void replica_show(const struct worker *w, const struct state *state, bool brief,
 void replica_note_shown(struct worker *w, const struct wire_replica *r, uint64_t token,
                         const struct state *state, uint64_t until_ms)
 {
+    w->shown_ms = w->now_ms;
     heal_note_reply(w, token, until_ms);
     if (state->kind != STATE_STRONG && version_wall_ms(state->version.hlc) + KEPT_MS > w->wall_ms)
         kept_note(w, r, token, state->version);

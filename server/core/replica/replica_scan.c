@@ -39,11 +39,6 @@ static struct scan_wish *wish_of(const struct pending *p)
     return p->bytes ? (struct scan_wish *)(void *)p->bytes->data : NULL;
 }
 
-static struct sieve *sieve_of(const struct pending *p)
-{
-    return p->sieve ? (struct sieve *)(void *)p->sieve->data : NULL;
-}
-
 static bool wish_keep(struct pending *p, const struct wire_peer *msg)
 {
     struct scan_wish *wish;
@@ -148,10 +143,9 @@ static void count_request(struct worker *w, const struct wire_peer *msg, uint64_
         gauge_note_scan(w, msg->replica.partition, scan->cursor.len > 0 ? scan->cursor : end);
 }
 
-static void narrow(const struct pending *p, const struct wire_scan *scan, struct effect *e)
+static void narrow(const struct pending *p, const struct wire_scan *scan, struct store_scan *what)
 {
     struct scan_wish *wish = wish_of(p);
-    struct store_scan *what = &e->u.scan.what;
 
     if (scan->page_bytes && scan->page_bytes < LIMIT_SCAN_PAGE_BYTES)
         what->bytes_max = scan->page_bytes;
@@ -161,15 +155,31 @@ static void narrow(const struct pending *p, const struct wire_scan *scan, struct
         narrow_to_key(p, what);
     else if (scan->low.len > 0)
         narrow_to_select(p, scan, what);
-    if (what->low.len > 0 && scan->limit && scan->limit < LIMIT_SCAN_PAGE_RECORDS)
-        e->u.scan.n_max = scan->limit;
     if (wish->since) {
         wish->via.via.n = 0;
         sieve_via_stamps(&wish->via, p->bucket, wish->since);
         what->via = &wish->via.via;
     }
-    if (p->sieve)
-        sieve_narrow(sieve_of(p), e);
+}
+
+static void read_page(struct worker *w, struct pending *p, const struct wire_scan *scan,
+                      struct effects *out)
+{
+    struct store_scan what = {.range = ring_range(w->ring, p->replica.partition),
+                              .cursor = scan->cursor,
+                              .bytes_max = LIMIT_SCAN_PAGE_BYTES};
+    struct effect *e;
+
+    narrow(p, scan, &what);
+    if (p->sieve) {
+        sieve_narrow(sieve_of(p), &what);
+        sieve_read(w, p, out);
+        return;
+    }
+    e = worker_emit_scan(out, pending_cookie(w, p), scan->cursor);
+    e->u.scan.what = what;
+    if (what.low.len > 0 && scan->limit && scan->limit < LIMIT_SCAN_PAGE_RECORDS)
+        e->u.scan.n_max = scan->limit;
 }
 
 void replica_scan(struct worker *w, struct addr from, const struct wire_peer *msg,
@@ -177,7 +187,6 @@ void replica_scan(struct worker *w, struct addr from, const struct wire_peer *ms
 {
     struct key key = {.bucket = msg->u.scan.bucket, .partition = msg->u.scan.range.key};
     uint64_t token = 0;
-    struct effect *e;
     struct pending *p;
     int err = refusal_of(&msg->u.scan);
 
@@ -207,9 +216,7 @@ void replica_scan(struct worker *w, struct addr from, const struct wire_peer *ms
     p->token = token;
     p->bucket = msg->u.scan.bucket;
     p->until_ms = until_ms;
-    e = worker_emit_scan(out, pending_cookie(w, p), msg->u.scan.cursor);
-    e->u.scan.what.range = ring_range(w->ring, msg->replica.partition);
-    narrow(p, &msg->u.scan, e);
+    read_page(w, p, &msg->u.scan, out);
 }
 
 /* Moves the wanted records to the front, and returns their number. */
@@ -256,6 +263,8 @@ void replica_scan_scanned(struct worker *w, struct pending *p, const struct even
     int err = pending_check_read(w, p, in->u.scanned.error);
     struct wire_peer reply;
 
+    if (p->sieve)
+        sieve_note_read(w, sieve_of(p), in->u.scanned.error ? NULL : page);
     if (!err && wish && wish->feed)
         err = worker_feed_refusal(w, p->bucket, wish->feed, 0);
     if (err == ERR_CORRUPT && page && page->cursor_len > 0)

@@ -90,6 +90,7 @@ int sieve_new(const struct worker *w, const struct wire_peer *msg, struct blob *
     s->is_brief = scan->brief;
     s->limit = scan->limit && !asked->follows ? scan->limit : UINT32_MAX;
     s->page_bytes = scan->page_bytes && !asked->follows ? scan->page_bytes : UINT32_MAX;
+    s->charged = 0;
     s->tally = (struct wire_tally){0};
     s->sieved = (struct wire_sieved){.settled = asked->settled};
     if (s->is_strong && !asked->follows)
@@ -98,14 +99,17 @@ int sieve_new(const struct worker *w, const struct wire_peer *msg, struct blob *
     return 0;
 }
 
-void sieve_narrow(struct sieve *s, struct effect *scan)
+void sieve_narrow(struct sieve *s, const struct store_scan *scan)
 {
-    struct store_scan *what = &scan->u.scan.what;
+    struct store_scan *what = &s->what;
     struct slice until = s->asked.until;
+    uint8_t *at = s->after;
 
+    *what = *scan;
+    what->cursor = slice_keep(&at, scan->cursor);
     what->via = s->via.via.n > 0 ? &s->via.via : NULL;
     what->bytes_max = s->asked.follows ? FOLLOWER_BYTES : LIMIT_SCAN_PAGE_BYTES;
-    scan->u.scan.n_max = s->asked.follows ? LIMIT_SCAN_PAGE_RECORDS : FIRST_RECORDS;
+    s->n_max = s->asked.follows ? LIMIT_SCAN_PAGE_RECORDS : FIRST_RECORDS;
     if (until.len == 0)
         return;
     if (what->reverse) {

@@ -14,7 +14,7 @@
 #include "proto/order_span.h"
 #include "proto/query/index_value.h"
 #include "proto/query/program.h"
-#include "server/core/seam/core.h"
+#include "server/core/replica/replica.h"
 
 /* The ranges of entries by which the store may skip records. */
 struct sieve_via {
@@ -30,19 +30,37 @@ struct sieve {
     struct wire_sieved sieved;
     struct wire_tally tally;
     struct sieve_via via;
-    uint8_t cursor[STORE_CURSOR_BYTES_MAX + 1];
+    struct store_scan what; /* these two: what the store is to read */
+    uint32_t n_max;
+    size_t charged; /* of worker.sieved_bytes */
+    uint8_t after[STORE_CURSOR_BYTES_MAX], cursor[STORE_CURSOR_BYTES_MAX + 1];
     uint8_t bytes[];
 };
+
+static inline struct sieve *sieve_of(const struct pending *p)
+{
+    return (struct sieve *)(void *)p->sieve->data;
+}
 
 /* Adds the records that were stamped above `hlc`, and all intents. */
 void sieve_via_stamps(struct sieve_via *v, uint32_t bucket, uint64_t hlc);
 
 /* Keeps the request in a new blob, which holds a struct sieve. 0, or the error to reply with. */
 int sieve_new(const struct worker *w, const struct wire_peer *msg, struct blob **ret);
-/* Sets how much the store reads, and what it may skip. */
-void sieve_narrow(struct sieve *s, struct effect *scan);
+/* Sets what the store reads of a scan, and what it may skip. The scan's bounds must last. */
+void sieve_narrow(struct sieve *s, const struct store_scan *scan);
 /* Keeps the proposed ones of the reply's records, which are records[], and completes the reply. */
 void sieve_run(const struct worker *w, struct sieve *s, struct wire_record *records, bool is_sifted,
                struct wire_scan_reply *reply);
+
+/* ---- sieve_pace.c -------------------------------------------------------------------------- */
+
+/* Has the store read the page now, or lets it wait in worker.sieving. */
+void sieve_read(struct worker *w, struct pending *p, struct effects *out);
+/* When sieve_go_on may begin the first of those. */
+uint64_t sieve_turn_ms(const struct worker *w);
+void sieve_go_on(struct worker *w, struct effects *out);
+/* Call with what the store has read; NULL: nothing. */
+void sieve_note_read(struct worker *w, const struct sieve *s, const struct store_page *page);
 
 #endif

@@ -153,8 +153,11 @@ struct worker {
     struct pending *pendings;
     uint32_t pendings_free, pendings_used, pendings_high;
     struct list gate;
-    size_t gated_bytes;  /* of gated replies; at most inflight_bytes_max, or one reply */
-    struct list resting; /* pendings that resume reading at their rest_ms, soonest first */
+    size_t gated_bytes;    /* of gated replies; at most inflight_bytes_max, or one reply */
+    struct list resting;   /* pendings that resume reading at their rest_ms, soonest first */
+    struct list sieving;   /* pendings of queries that wait to read (../replica/sieve_pace.c) */
+    uint64_t sieved_bytes; /* the time up to which they have used their share, in bytes */
+    uint64_t shown_ms;     /* when a slot here last answered a get; 0: never */
 
     struct self_message self[WORKER_SELF_MAX];
     uint32_t self_n, self_at;

@@ -319,6 +319,29 @@ static void rows_that_outgrow_the_page_end_it(void **state)
     assert_string_equal(next_page(s), "b");
 }
 
+static void pages_are_small_and_apart_while_the_worker_answers_gets(void **state)
+{
+    struct scene *s = *state;
+    struct wire_request get = {.op = OP_GET, .key = key_of(s, "000")};
+    char name[16], value[1024];
+    uint64_t begun_ms;
+    int n_pages = 1;
+
+    snprintf(value, sizeof value, "%-1000s", LOW);
+    for (int i = 0; i < 200; i++) {
+        snprintf(name, sizeof name, "%03d", i);
+        put(s, name, value);
+    }
+    assert_string_equal(match(s), "");
+    cluster_request(s->c, 0, &get);
+    cluster_await_answer(s->c);
+    begun_ms = s->c->now_ms;
+    for (match(s); s->cursor.len > 0; next_page(s))
+        n_pages++;
+    assert_int_equal(n_pages, 5);
+    assert_true(s->c->now_ms > begun_ms);
+}
+
 static void what_cannot_be_answered_is_refused(void **state)
 {
     struct scene *s = *state;
@@ -356,6 +379,7 @@ int main(void)
         TEST(a_limit_counts_matches_and_no_record_is_counted_twice, strong),
         TEST(many_differences_take_several_pages, own),
         TEST(rows_that_outgrow_the_page_end_it, shared),
+        TEST(pages_are_small_and_apart_while_the_worker_answers_gets, own),
         TEST(what_cannot_be_answered_is_refused, shared),
     };
 

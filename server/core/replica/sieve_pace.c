@@ -1,0 +1,69 @@
+/* sieve_pace: when a slot reads its page for a query. See sieve.h.
+ *
+ * A worker does nothing else while it reads and filters a page. So while it also answers gets,
+ * first pages are small, and all pages take turns at a fixed rate. A page is charged in full when
+ * it begins, and gets back what it has not read: one that an index has thinned out costs little.
+ */
+#include "proto/number.h"
+#include "server/core/replica/sieve.h"
+
+/* Time after a get for which the worker counts as serving gets. */
+#define SHARED_MS 100u
+/* What it reads in a millisecond then: about a tenth of its time, and a wait of the length of a
+ * get's way through the network. */
+#define BYTES_PER_MS (48u << 10)
+/* What a record costs besides its bytes. */
+#define RECORD_BYTES 32u
+
+static bool is_shared(const struct worker *w)
+{
+    return w->shown_ms && w->now_ms < w->shown_ms + SHARED_MS;
+}
+
+uint64_t sieve_turn_ms(const struct worker *w)
+{
+    return is_shared(w) ? w->sieved_bytes / BYTES_PER_MS : 0;
+}
+
+static void read_now(struct worker *w, struct pending *p, struct effects *out)
+{
+    struct sieve *s = sieve_of(p);
+    struct effect *e = worker_emit_scan(out, pending_cookie(w, p), s->what.cursor);
+
+    e->u.scan.what = s->what;
+    e->u.scan.what.range = ring_range(w->ring, p->replica.partition); /* it borrows from the ring */
+    e->u.scan.n_max = s->n_max;
+    if (!is_shared(w))
+        return;
+    if (!s->asked.follows) {
+        e->u.scan.what.bytes_max = BYTES_PER_MS;
+        e->u.scan.n_max = BYTES_PER_MS / (4 * RECORD_BYTES);
+    }
+    s->charged = e->u.scan.what.bytes_max;
+    w->sieved_bytes = max_u64(w->sieved_bytes, w->now_ms * BYTES_PER_MS) + s->charged;
+}
+
+void sieve_read(struct worker *w, struct pending *p, struct effects *out)
+{
+    if (list_empty(&w->sieving) && sieve_turn_ms(w) <= w->now_ms)
+        read_now(w, p, out);
+    else
+        list_append(&w->sieving, &p->gated);
+}
+
+void sieve_go_on(struct worker *w, struct effects *out)
+{
+    struct pending *p = list_entry(w->sieving.next, struct pending, gated);
+    int err =
+        p->until_ms && p->until_ms <= w->now_ms ? ERR_OVERLOADED : pending_check_read(w, p, 0);
+
+    list_remove(&p->gated);
+    if (!pending_gives_up(w, p, err, out))
+        read_now(w, p, out);
+}
+
+void sieve_note_read(struct worker *w, const struct sieve *s, const struct store_page *page)
+{
+    if (s->charged)
+        w->sieved_bytes += (page ? page->bytes + page->n * RECORD_BYTES : 0) - s->charged;
+}
