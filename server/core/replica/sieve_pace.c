@@ -54,11 +54,9 @@ void sieve_read(struct worker *w, struct pending *p, struct effects *out)
 void sieve_go_on(struct worker *w, struct effects *out)
 {
     struct pending *p = list_entry(w->sieving.next, struct pending, gated);
-    int err =
-        p->until_ms && p->until_ms <= w->now_ms ? ERR_OVERLOADED : pending_check_read(w, p, 0);
 
     list_remove(&p->gated);
-    if (!pending_gives_up(w, p, err, out))
+    if (!pending_gives_up(w, p, pending_check_read(w, p, 0), out))
         read_now(w, p, out);
 }
 

@@ -322,7 +322,7 @@ static void rows_that_outgrow_the_page_end_it(void **state)
 static void pages_are_small_and_apart_while_the_worker_answers_gets(void **state)
 {
     struct scene *s = *state;
-    struct wire_request get = {.op = OP_GET, .key = key_of(s, "000")};
+    struct wire_request get = {.op = OP_GET, .key = key_of(s, "none")};
     char name[16], value[1024];
     uint64_t begun_ms;
     int n_pages = 1;
