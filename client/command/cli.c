@@ -62,13 +62,14 @@ int cli_check_options(const struct cli *cli, const char *what, const enum opt_id
 
 static int set_output(struct cli *cli, const char *name)
 {
-    int place = find_item("raw|json|jsonl|table", name);
+    int place = find_item(CLI_OUTPUTS, name);
 
     if (place < 0 && cli->verb->outputs)
         return report_usage(cli, "-o %s: not a format; %s has %s", name, cli->verb->name,
                             cli->verb->outputs);
     if (place < 0)
-        return report_usage(cli, "-o %s: not a format; there are raw, json, jsonl, table", name);
+        return report_usage(cli, "-o %s: not a format; there are raw, json, jsonl, table, tsv, csv",
+                            name);
     if (!cli->verb->outputs || find_item(cli->verb->outputs, name) >= 0)
         cli->output = OUTPUT_RAW + place;
     else if (!cli->opt.from_env[OPT_OUTPUT]) /* QUOIT_OUTPUT is for verbs with that format */

@@ -32,13 +32,16 @@ enum cli_exit {
     CLI_INTERRUPTED = 130
 };
 
-/* cli.c lists the names of the formats in this order. */
+#define CLI_OUTPUTS "raw|json|jsonl|table|tsv|csv" /* the names of the formats, in their order */
+
 enum cli_output {
     OUTPUT_DEFAULT,
     OUTPUT_RAW,
     OUTPUT_JSON,
     OUTPUT_JSONL,
-    OUTPUT_TABLE
+    OUTPUT_TABLE,
+    OUTPUT_TSV,
+    OUTPUT_CSV
 };
 
 /* In front of a local variable: calls `deinit` with its address when it goes out of scope. */

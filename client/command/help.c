@@ -129,6 +129,7 @@ void help_shell_words(void)
 {
     printf("\nIn the shell, verbs are typed without `quoit`. Its own words:\n\n"
            "  use BUCKET     Work in this bucket from now on.\n"
+           "  SELECT ...     Run a query as it is typed, also EXPLAIN SELECT; `help query`.\n"
            "  txn            Collect the next lines as one transaction; see `help txn`.\n"
            "  commit         Run the collected lines: all take effect, or none.\n"
            "  discard        Forget the collected lines.\n"

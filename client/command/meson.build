@@ -6,6 +6,7 @@ verbs = {
   'scan': 'range/cmd_scan.c',
   'ls': 'range/cmd_scan.c',
   'count': 'range/cmd_count.c',
+  'query': 'query/cmd_query.c',
   'watch': 'watch/cmd_watch.c',
   'ttl': 'keys/cmd_kv.c',
   'expire': 'keys/update.c',
@@ -65,6 +66,7 @@ quoit_sources = files(
   'lock/keeper.c', 'many/cmd_many.c', 'quoit.c', 'range/cmd_del_range.c',
   'range/ending.c', 'range/explain.c', 'range/meter.c', 'range/rows.c', 'range/selection.c',
   'range/stream.c', 'users/order.c', 'verbs.c',
+  'query/grid.c', 'query/printer.c', 'query/statement.c',
   'watch/event_line.c', 'watch/state_file.c',
   'copy/cmd_copy.c', 'copy/compare.c', 'copy/copy.c', 'copy/follow.c', 'copy/handover.c',
   'copy/indexes.c', 'copy/mend.c', 'index/build.c', 'index/view.c', 'restore/indexes.c',
@@ -97,7 +99,7 @@ import_lib = static_library('quoitimport', [
     'import/columns.c', 'import/csv.c', 'import/format.c', 'import/json_record.c',
     'import/json_text.c', 'import/look.c', 'import/mistakes.c', 'import/reader.c',
     'import/remarks.c', 'import/repeats.c', 'import/sender.c', 'import/source.c',
-    'import/summary.c', 'import/unpack.c'],
+    'import/summary.c', 'import/unpack.c', 'import/whole.c'],
   dependencies: [cli_dep, zlib_dep, zstd_dep], include_directories: root_inc)
 import_dep = declare_dependency(link_with: import_lib, dependencies: [cli_dep, zlib_dep, zstd_dep],
   include_directories: root_inc)
@@ -120,7 +122,7 @@ many_dep = declare_dependency(link_with: many_lib, dependencies: cli_dep)
 shell_lib = static_library('quoitshell', [
     'shell/child.c', 'shell/complete.c', 'shell/draft.c', 'shell/editor.c', 'shell/history.c',
     'shell/input.c', 'shell/line.c', 'shell/secret.c', 'shell/shell.c', 'shell/wide.c',
-    'shell/words.c'],
+    'shell/sql.c', 'shell/words.c'],
   dependencies: [cli_dep, dependency('libedit')], include_directories: root_inc)
 shell_dep = declare_dependency(link_with: shell_lib, dependencies: cli_dep)
 

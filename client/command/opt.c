@@ -173,16 +173,18 @@ static void from_environment(struct opt_values *ret)
     }
 }
 
-/* True for the -5 of `add KEY -5`. No option has a digit as its letter. */
+/* True for the -5 of `add KEY -5`, or among the parameters of a query. No option has a digit as its letter. */
 static bool is_negative_number(const struct opt_values *v, const char *text)
 {
     static const char *const verbs[] = {"add", "put", "set", "expire"};
 
+    if (v->n_args < 2 || text[1] < '0' || text[1] > '9')
+        return false;
     for (size_t i = 0; v->n_args == 2 && i < sizeof(verbs) / sizeof(verbs[0]); i++) {
         if (!strcmp(v->args[0], verbs[i]))
-            return text[1] >= '0' && text[1] <= '9';
+            return true;
     }
-    return false;
+    return !strcmp(v->args[0], "query");
 }
 
 int opt_parse(int argc, char **argv, struct opt_values *ret, char *message, size_t size)
@@ -230,6 +232,9 @@ static const char *instead_of(const char *verb, enum opt_id id)
         {"scan", OPT_START_KEY, keys},
         {"scan", OPT_END_KEY, keys},
         {"scan", OPT_EXPLAIN, "it reads one partition, which `quoit where KEY` shows"},
+        {"query", OPT_LIMIT, "write LIMIT N at the end of the query"},
+        {"query", OPT_FORMAT, "-o chooses the format, as in -o csv"},
+        {"query", OPT_FILE, "`quoit query @FILE` reads the query from a file"},
         {"export", OPT_FROM, "--start and --end bound the keys"},
         {"export", OPT_TO, "--start and --end bound the keys"},
         {"get", OPT_FROM, "`quoit scan KEY --from SORT` reads a range of records"},

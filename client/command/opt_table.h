@@ -80,6 +80,8 @@
     X(OPT_COUNT_ONLY, 0, "count", NULL, NULL, "print only the number of records")                  \
     X(OPT_PAGE, 0, "page", "TOKEN", NULL, "go on where an earlier command ended")                  \
     X(OPT_DEADLINE, 0, "deadline", "TIME", NULL, "end after TIME, and say what is missing")        \
+    X(OPT_PARALLEL, 0, "parallel", "N", NULL, "partitions to read at a time [16]")                 \
+    X(OPT_MAX_PARTITIONS, 0, "max-partitions", "N", NULL, "exit 9 if it would read more than N")   \
     X(OPT_INITIAL, 0, "initial", NULL, NULL, "first print all records")                            \
     X(OPT_STATE, 0, "state", "FILE", NULL, "keep its place in FILE, and go on there")              \
     X(OPT_ONCE, 0, "once", NULL, NULL, "end when it has caught up")                                \

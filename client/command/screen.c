@@ -37,7 +37,7 @@ static int take_char(struct slice *text)
     return char_columns(code);
 }
 
-static int columns_of(struct slice text)
+int screen_columns(struct slice text)
 {
     int n = 0;
 
@@ -49,7 +49,7 @@ static int columns_of(struct slice text)
 struct text screen_fit(const char *text, int columns)
 {
     struct slice rest = slice_str(text);
-    int n_all = columns_of(rest), n_passed = 0, n_head = 0, head_bytes = 0;
+    int n_all = screen_columns(rest), n_passed = 0, n_head = 0, head_bytes = 0;
 
     if (n_all <= columns)
         return text_format("%s", text);
@@ -96,7 +96,7 @@ static int gap_before(const struct table *t, size_t i)
 /* *owed are the blanks in front of the next text. A line ends without them. */
 static void print_cell(const struct table *t, size_t i, const char *cell, int *owed)
 {
-    int padding = width_of(&t->columns[i]) - columns_of(slice_str(cell));
+    int padding = width_of(&t->columns[i]) - screen_columns(slice_str(cell));
     bool is_right = t->columns[i].flags & COLUMN_RIGHT;
 
     if (is_left_out(t, i))
@@ -143,8 +143,9 @@ static void grow(struct table *t, const char *cell)
 {
     for (size_t i = 0; *cell; i++) {
         struct column *c = &t->columns[i];
-        int n = cell_bytes(t, i, cell),
-            width = c->width_max && n > c->width_max ? c->width_max : columns_of(slice_of(cell, n));
+        int n = cell_bytes(t, i, cell), width = c->width_max && n > c->width_max
+                                                    ? c->width_max
+                                                    : screen_columns(slice_of(cell, n));
 
         if (c->flags & (COLUMN_GROWS | COLUMN_YIELDS) && width > c->width)
             c->width = width;

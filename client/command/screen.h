@@ -52,6 +52,8 @@ void table_print(struct table *t);
 /* The same behind an empty line; without rows, nothing. */
 void table_print_apart(struct table *t);
 
+/* The width of a text that is escaped already. */
+int screen_columns(struct slice text);
 /* A text that is escaped already, in at most `columns`, which are 3 or more. "..." replaces the
  * middle of a longer one: keys often differ only at their end. */
 struct text screen_fit(const char *text, int columns);

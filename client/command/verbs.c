@@ -43,6 +43,7 @@ const char *verb_hint(const char *word)
                                 "see `quoit help login`.";
     static const char txn[] = "`quoit txn` runs several lines as one transaction. In the shell, "
                               "`txn` begins one, and `commit` or `discard` ends it.";
+    static const char query[] = "`quoit query \"SELECT ...\"` asks a question in SQL.";
     static const struct {
         const char *word, *hint;
     } hints[] = {
@@ -61,7 +62,11 @@ const char *verb_hint(const char *word)
         {"mset", "`quoit put -` reads many keys and values from standard input."},
         {"bucket", buckets},
         {"buckets", buckets},
-        {"select", buckets},
+        {"select", "`quoit query \"SELECT ...\"` asks a question in SQL, and --bucket NAME chooses "
+                   "a bucket."},
+        {"sql", query},
+        {"explain", query},
+        {"find", query},
         {"admin buckets", buckets},
         {"index", indexes},
         {"indexes", indexes},

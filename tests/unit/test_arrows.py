@@ -128,6 +128,7 @@ ROOMS = {
     "client/command/keys": COMMAND,
     "client/command/lock": COMMAND,
     "client/command/many": COMMAND + ("client/command/import", "client/command/keys/kv_view.h"),
+    "client/command/query": COMMAND + ("client/command/import/whole.h", "client/command/range"),
     "client/command/range": COMMAND,
     "client/command/restore": COMMAND + (
         "client/command/index/view.h",
@@ -138,7 +139,7 @@ ROOMS = {
         "client/command/admin/activity_view.h", "client/command/admin/job.h",
         "client/command/admin/member_view.h", "client/command/shell/input.h"),
     "client/command/txn": COMMAND + (
-        "client/command/import/source.h", "client/command/keys/update_parse.h",
+        "client/command/import/whole.h", "client/command/keys/update_parse.h",
         "client/command/shell/line.h"),
     "client/command/users": COMMAND,
     "client/command/watch": COMMAND + ("client/command/range/selection.h",

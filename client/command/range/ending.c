@@ -112,7 +112,7 @@ static void report_reason(const struct quoit_progress *p, size_t first)
 static void report_gaps(const struct ending *e)
 {
     const struct quoit_progress *p = &e->progress;
-    bool is_shared = selection_is_shared(e->selection);
+    bool is_shared = selection_is_shared(e->selection) && !e->gaps_are_relative;
     uint32_t n_missing = 0, n_reasons = 0;
 
     if (e->selection->key.len > 0) {

@@ -13,6 +13,7 @@ struct ending {
     const struct selection *selection;
     int code; /* of the library's call; negative: it has failed */
     struct quoit_progress progress;
+    bool gaps_are_relative; /* they count among what the query reads, even on the shared ring */
 };
 
 struct ending ending_of(const struct cli *cli, const struct selection *selection);

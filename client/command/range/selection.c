@@ -56,7 +56,7 @@ static int read_bounds(const struct cli *cli, enum opt_id low_id, struct buf *lo
                         low_id == OPT_FROM ? "Sort keys" : "Keys");
 }
 
-static int read_deadline(const struct cli *cli, uint64_t *ret_ms)
+int selection_deadline(const struct cli *cli, uint64_t *ret_ms)
 {
     const char *text = cli->opt.of[OPT_DEADLINE];
     uint64_t us = 0;
@@ -84,7 +84,7 @@ int selection_read(struct selection *selection, const struct cli *cli, const cha
     if (code == CLI_OK)
         code = cli_number(cli, OPT_LIMIT, 1, 1000000000000ull, &limit);
     if (code == CLI_OK)
-        code = read_deadline(cli, &deadline_ms);
+        code = selection_deadline(cli, &deadline_ms);
     if (code != CLI_OK)
         return code;
     selection->asked = (struct quoit_query){

@@ -24,6 +24,8 @@ void selection_deinit(struct selection *selection);
  * exit code after a message. */
 int selection_read(struct selection *selection, const struct cli *cli, const char *key,
                    const char *prefix);
+/* Reads --deadline; 0 if it is not given. CLI_OK, or an exit code after a message. */
+int selection_deadline(const struct cli *cli, uint64_t *ret_ms);
 /* Makes the handle, and fails at once if no node answers. Later requests wait for a node that
  * restarts. CLI_OK, or an exit code after a message. */
 int selection_connect(struct selection *selection, struct cli *cli);

@@ -6,6 +6,7 @@
 #include <ctype.h>
 
 #include "client/command/shell/line.h"
+#include "client/command/shell/sql.h"
 
 #define ARGS_MAX 4 /* `help admin bucket`, and one more to know that there are more */
 
@@ -133,6 +134,8 @@ static void offer_arguments(struct offers *o, const struct context *c)
     } else if (n_args == 0) {
         offer_verbs(o, NULL);
         offer_items(o, is_help ? "exit-codes|environment|login|shell" : "help|use|clear|exit|quit");
+        if (!is_help && o->typed.len > 1) /* `s` is left to `scan` */
+            offer_items(o, "select");
     } else if (needs_bucket(c, verb)) {
         want_bucket(o);
     } else if (!verb && n_args == 1) {
@@ -192,6 +195,25 @@ static void offer_all(struct offers *o, const struct context *c)
     }
 }
 
+/* Keywords are offered in the case of the first letter that is typed. */
+static void offer_sql(struct offers *o, struct slice text)
+{
+    enum sql_place place = sql_place_at_end(text, &o->typed);
+
+    if (place == SQL_PLACE_BUCKET)
+        want_bucket(o);
+    if (place != SQL_PLACE_KEYWORD || o->typed.len == 0)
+        return;
+    for (const char *const *keyword = sql_keywords; *keyword; keyword++) {
+        char word[COMPLETE_WORD_BYTES_MAX];
+        size_t len = 0;
+
+        for (const char *at = *keyword; *at; at++)
+            word[len++] = (char)(islower(o->typed.data[0]) ? tolower(*at) : *at);
+        offer(o, word, len);
+    }
+}
+
 void complete(struct slice text, const struct verb *verbs, struct completion *ret)
 {
     struct offers o = {.typed = slice_str(""), .ret = ret};
@@ -201,7 +223,10 @@ void complete(struct slice text, const struct verb *verbs, struct completion *re
     bool in_comment = text.len > w.end && memchr(text.data + w.end, '#', text.len - w.end);
 
     *ret = (struct completion){.is_quoted = outcome == WORDS_OPEN};
-    if (outcome == WORDS_OK && !in_comment) {
+    if (outcome == WORDS_OK && sql_begins(text)) {
+        offer_sql(&o, text);
+        ret->typed_len = o.typed.len;
+    } else if (outcome == WORDS_OK && !in_comment) {
         line_lower_verb(&w);
         if (w.n > 0 && w.end == text.len)
             o.typed = w.of[--w.n];

@@ -1,6 +1,8 @@
 /* secret: see secret.h. */
 #include "client/command/shell/secret.h"
 
+#include "client/command/shell/sql.h"
+
 /* Found in any case of letters, and also as a part of a name: --hex-value, NEW_PASSWORD. */
 static const char *const secret_names[] = {"VALUE", "PASSWORD", "SECRET", "COMMAND"};
 
@@ -35,6 +37,9 @@ bool secret_may_be_in(const struct line *l)
         return true;
     if (l->opt.of[OPT_USER] && strchr(l->opt.of[OPT_USER], ':')) /* NAME:PASSWORD */
         return true;
+    if (!strcmp(verb->name, SQL_VERB))
+        return n > 1 || (n == 1 && sql_may_hold_value(l->opt.args[l->first])) ||
+               has_secret_option(l);
     /* `get KEY VALUE` is what a recalled put becomes when only its verb is changed. */
     if (n > 1 && strstr(verb->usage, "KEY"))
         return true;

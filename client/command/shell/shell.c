@@ -8,6 +8,7 @@
 #include "client/command/shell/editor.h"
 #include "client/command/shell/history.h"
 #include "client/command/shell/secret.h"
+#include "client/command/shell/sql.h"
 #include "client/command/text/text.h"
 #include "proto/bucket.h"
 
@@ -239,8 +240,11 @@ static enum editor_outcome read_command(struct shell *s, struct buf *text, struc
         is_cut |= outcome == EDITOR_CUT;
         if (words_may_close(w, slice_of(text->data + begin, text->len - begin))) {
             words_deinit(w);
-            if (words_split(buf_slice(text), w) != WORDS_OPEN)
-                return is_cut ? EDITOR_CUT : EDITOR_LINE;
+            if (words_split(buf_slice(text), w) != WORDS_OPEN) {
+                if (!sql_goes_on(buf_slice(text), input_ahead(&s->input)))
+                    return is_cut ? EDITOR_CUT : EDITOR_LINE;
+                w->open = '\\';
+            }
         }
         if (begin == 0 && w->open != '\\' && input_ahead(&s->input).len == 0)
             report("the %s is still open: close it with %c, or drop the line with Ctrl-C",

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "client/command/shell/sql.h"
+
 struct splitter {
     struct slice text;
     size_t at;
@@ -218,19 +220,42 @@ static void read_words(struct splitter *s)
     s->words->has_comment = c == '#';
 }
 
+/* Makes the words of `query TEXT`. A backslash at the end of a line becomes a blank. */
+static void read_sql(struct splitter *s)
+{
+    struct words *w = s->words;
+    struct sql_reader reader = {0};
+    uint8_t *text = slice_put(w->bytes.data, slice_of(SQL_VERB, sizeof(SQL_VERB)));
+
+    w->of[w->n++] = slice_of(w->bytes.data, strlen(SQL_VERB));
+    w->bytes.len = sizeof(SQL_VERB);
+    for (int c; (c = peek(s, 0)) >= 0; s->at++) {
+        bool joins = sql_read(&reader, c) && c == '\\' && (peek(s, 1) == '\n' || peek(s, 1) < 0);
+
+        w->open = joins && peek(s, 1) < 0 ? '\\' : reader.quote;
+        add(s, joins ? ' ' : c);
+    }
+    w->of[w->n++] = slice_of(text, s->text.len);
+    w->end = s->at;
+    add(s, 0);
+}
+
 enum words_outcome words_split(struct slice text, struct words *ret)
 {
     struct splitter s = {.text = text, .words = ret};
 
     *ret = (struct words){.of = calloc(text.len / 2 + 1, sizeof(*ret->of))};
-    if (!ret->of || buf_reserve(&ret->bytes, text.len + 1) < 0) {
+    if (!ret->of || buf_reserve(&ret->bytes, sizeof(SQL_VERB) + text.len + 1) < 0) {
         refuse(ret, "out of memory");
         return WORDS_REFUSED;
     }
     if (text.len > WORDS_LINE_BYTES_MAX)
         refuse(ret, "the line has more than 64 KiB. A large value comes from a file: "
                     "`put KEY @FILE`");
-    read_words(&s);
+    if (sql_begins(text))
+        read_sql(&s);
+    else
+        read_words(&s);
     return ret->open ? WORDS_OPEN : *ret->why ? WORDS_REFUSED : WORDS_OK;
 }
 

@@ -7,6 +7,9 @@
  *   {...} [...]    JSON is one word, and every byte stands for itself; also behind --option=
  *   # ...          a comment, if the # begins a word
  *
+ * A text that begins with SELECT or EXPLAIN SELECT is SQL (sql.h). It gives two words: the verb
+ * `query`, and the text.
+ *
  * Nothing is expanded: $, * and ~ are data. A word may hold any byte, also 0.
  *
  * Quotes in the middle of a word are dropped as in a Unix shell, but may have been meant as data:

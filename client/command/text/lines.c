@@ -74,7 +74,7 @@ int line_read_raw(struct slice line, struct buf *scratch, struct line_record *re
 
 /* ---- JSON -------------------------------------------------------------------------------- */
 
-static int json_text(struct slice s, struct buf *out)
+int line_write_json_text(struct slice s, struct buf *out)
 {
     int r = buf_reserve(out, 6 * s.len + 2);
     uint8_t c;
@@ -110,7 +110,7 @@ static int json_part(const char *name, struct slice s, char before, struct buf *
     if (r < 0)
         return r;
     if (utf8)
-        return json_text(s, out);
+        return line_write_json_text(s, out);
     r = buf_append(out, "\"", 1);
     if (r == 0)
         r = text_base64_encode(s, out);

@@ -28,6 +28,8 @@ int line_write_json(const struct line_record *record, struct buf *out);
 int line_write_json_keys(const struct line_record *record, struct buf *out);
 /* Appends a comma and one member, which is NAME_b64 if the bytes are not UTF-8. */
 int line_write_json_member(const char *name, struct slice bytes, struct buf *out);
+/* Appends a string in its quotes. The bytes are UTF-8. */
+int line_write_json_text(struct slice s, struct buf *out);
 /* The line with which a backup says that the record was deleted. It ends with LINE_DELETED. */
 int line_write_json_delete(const struct line_record *record, struct buf *out);
 

@@ -1,0 +1,334 @@
+/* cmd_query: `quoit query` asks a question in SQL, and prints the rows or the plan. */
+#include <poll.h>
+#include <unistd.h>
+
+#include "client/command/query/printer.h"
+#include "client/command/query/statement.h"
+#include "client/command/range/ending.h"
+#include "client/command/range/meter.h"
+
+#define QUERY_TICK_MS 100 /* between two looks at Ctrl-C, and two writes of collected rows */
+#define QUERY_HOLD_MS 700 /* a table waits this long behind its first row for more of its widths */
+
+struct run {
+    struct cli *cli;
+    struct statement statement;
+    struct quoit_select *select;
+    struct quoit_select_plan plan;
+    struct quoit_select_progress progress;
+    struct quoit_result result;
+    struct selection selection; /* has what `ending` needs: the name of the verb, and the bucket */
+    struct ending ending;
+    struct printer printer;
+    struct meter meter;
+    uint64_t tick_ns, first_row_ns;
+};
+
+static void run_deinit(struct run *run)
+{
+    quoit_select_close(run->select);
+    printer_deinit(&run->printer);
+    statement_deinit(&run->statement);
+}
+
+/* ---- before the first row ------------------------------------------------------------------ */
+
+static int read_options(const struct cli *cli, struct quoit_select_how *how)
+{
+    const char *page = cli->opt.of[OPT_PAGE];
+    uint64_t parallel = 0, max_partitions = 0;
+    int code = selection_deadline(cli, &how->deadline_ms);
+
+    if (code == CLI_OK)
+        code = cli_number(cli, OPT_PARALLEL, 1, QUOIT_SELECT_PARALLEL_MAX, &parallel);
+    if (code == CLI_OK)
+        code = cli_number(cli, OPT_MAX_PARTITIONS, 1, UINT32_MAX, &max_partitions);
+    how->parallel = (uint32_t)parallel;
+    how->max_partitions = (uint32_t)max_partitions;
+    how->page = page && *page ? page : NULL;
+    return code;
+}
+
+static int open_select(struct run *run)
+{
+    struct quoit_select_how how = {.size = sizeof(how)};
+    struct quoit_mistake mistake = {.size = sizeof(mistake)};
+    struct statement *s = &run->statement;
+    int code = read_options(run->cli, &how), r;
+
+    if (code == CLI_OK)
+        code = statement_read(s, run->cli);
+    if (code == CLI_OK)
+        code = cli_connect(run->cli);
+    if (code != CLI_OK)
+        return code;
+    how.parameters = s->parameters;
+    how.n_parameters = s->n_parameters;
+    r = quoit_select_open(run->cli->q, statement_text(s), &how, NULL, &run->select, &mistake);
+    if (r == -QUOIT_ERR_NO_MEMORY)
+        return report_exit(CLI_ERROR, "query: out of memory");
+    if (r < 0) {
+        statement_report(s, &mistake);
+        return CLI_USAGE;
+    }
+    run->printer.n_columns = quoit_select_columns(run->select, &run->printer.names);
+    return cli_greet(run->cli);
+}
+
+/* True for a failure that is about the query, and not about the partitions that it reads. */
+static bool is_about_query(int code)
+{
+    return code == -QUOIT_ERR_UNKNOWN_BUCKET || code == -QUOIT_ERR_BAD_REQUEST ||
+           code == -QUOIT_ERR_REFUSED || code == -QUOIT_ERR_LEVEL_LOW ||
+           code == -QUOIT_ERR_UNSUPPORTED;
+}
+
+static int report_failure(const struct run *run)
+{
+    const struct quoit_result *r = &run->result;
+
+    if (r->code == -QUOIT_ERR_UNKNOWN_BUCKET)
+        return report_exit(CLI_ERROR, "query: %s; `quoit admin bucket list` shows the buckets.",
+                           r->text);
+    if (r->code == -QUOIT_ERR_BAD_REQUEST && run->cli->opt.of[OPT_PAGE])
+        return report_exit(CLI_USAGE, "query: %s.", r->text);
+    return report_request(run->cli, "query", r);
+}
+
+static int find_plan(struct run *run)
+{
+    int r;
+
+    interrupt_catch();
+    do
+        r = quoit_select_explain(run->select, QUERY_TICK_MS, &run->plan, &run->result);
+    while (r == QUOIT_NOT_FOUND && !interrupted());
+    return interrupted() ? CLI_INTERRUPTED : r < 0 ? report_failure(run) : CLI_OK;
+}
+
+static int print_plan(const struct cli *cli, const struct quoit_select_plan *plan)
+{
+    static const char *const levels[] = {"one", "quorum", "all"};
+    CLEANUP(buf_deinit) struct buf shown = {0};
+
+    if (cli_is_json(cli))
+        return cli_json_print(cli, FIELDS({
+                                       field_bytes("text", slice_str(plan->text)),
+                                       field_text("bucket", plan->bucket),
+                                       field_int("needed", plan->n_needed),
+                                       field_int("total", plan->n_partitions),
+                                       field_int("parallel", plan->parallel),
+                                       field_text("consistency", levels[plan->level - QUOIT_ONE]),
+                                       field_said("index", plan->index),
+                                       field_bool("global", plan->is_global),
+                                       field_said("why_no_index", plan->why_no_index),
+                                       field_bool("streams", plan->streams),
+                                   }));
+    if (text_show_lines(slice_str(plan->text), &shown) < 0 || buf_append(&shown, "", 1) < 0)
+        return report_exit(CLI_ERROR, "query: out of memory");
+    if (cli->out_tty)
+        screen_words_to(stdout, "", 0, (const char *)shown.data);
+    else
+        puts((const char *)shown.data);
+    return CLI_OK;
+}
+
+/* ---- the rows ------------------------------------------------------------------------------ */
+
+static int look_at_progress(struct run *run)
+{
+    const struct quoit_select_progress *p = &run->progress;
+    int r = quoit_select_progress(run->select, &run->progress);
+
+    run->ending.progress = (struct quoit_progress){.n_records = p->n_rows,
+                                                   .n_partitions = p->n_partitions,
+                                                   .n_done = p->n_done,
+                                                   .gaps = p->gaps,
+                                                   .n_gaps = p->n_gaps,
+                                                   .text = p->text,
+                                                   .page = p->page};
+    return r;
+}
+
+/* A query with few matches would notice that only at its next row, perhaps after minutes. */
+static bool is_output_closed(void)
+{
+    struct pollfd output = {.fd = STDOUT_FILENO};
+
+    return poll(&output, 1, 0) > 0 && output.revents & POLLERR;
+}
+
+/* A few times a second: a reader gets what has come, and a person sees how far the query is. */
+static int tick(struct run *run)
+{
+    uint64_t now_ns = clock_ns();
+    int r = 0;
+
+    if (now_ns - run->tick_ns < QUERY_TICK_MS * 1000000ull)
+        return 0;
+    run->tick_ns = now_ns;
+    if (run->printer.n_rows > 0 && (run->printer.format != OUTPUT_TABLE ||
+                                    now_ns - run->first_row_ns >= QUERY_HOLD_MS * 1000000ull))
+        r = printer_flush(&run->printer);
+    if (r == 0 && run->meter.progress.shown && (r = look_at_progress(run)) == 0) {
+        run->ending.progress.n_records = run->progress.n_read;
+        meter_tell(&run->ending.progress, &run->meter);
+    }
+    return r == 0 && is_output_closed() ? -QUOIT_ERR_IO : r;
+}
+
+static int begin_rows(struct run *run)
+{
+    int r = look_at_progress(run);
+
+    run->first_row_ns = clock_ns();
+    run->printer.is_partial = !run->plan.streams && run->progress.n_gaps > 0;
+    if (run->cli->out_tty) { /* no progress line between rows on a terminal */
+        progress_clear(&run->meter.progress);
+        run->meter.progress.shown = false;
+    }
+    return r;
+}
+
+/* Prints rows until the query ends, or until Ctrl-C. Returns 0, or why printing has failed. */
+static int print_rows(struct run *run)
+{
+    const struct quoit_value *row;
+    int r = 0;
+
+    meter_init(&run->meter, run->cli, "query");
+    while (r == 0 && !interrupted()) {
+        int code = quoit_select_next(run->select, QUERY_TICK_MS, &row, &run->result);
+
+        if (code != 0 && code != QUOIT_NOT_FOUND) {
+            run->ending.code = code < 0 ? code : 0;
+            break;
+        }
+        if (code == 0 && run->printer.n_rows == 0)
+            r = begin_rows(run);
+        if (code == 0 && r == 0)
+            r = printer_add(&run->printer, row);
+        if (r == 0)
+            r = tick(run);
+    }
+    progress_clear(&run->meter.progress);
+    return r < 0 ? r : printer_flush(&run->printer);
+}
+
+/* ---- the end ------------------------------------------------------------------------------- */
+
+static json_t *outcome_json(const struct run *run)
+{
+    const struct quoit_select_progress *p = &run->progress;
+
+    return FIELDS({ending_field(&run->ending), field_text("page", p->page),
+                   field_int("read", p->n_read), field_int("not_json", p->n_not_json),
+                   field_texts("remarks", p->remarks, p->n_remarks)});
+}
+
+/* A gap has the number of a partition only if the query reads the whole shared ring. */
+static void judge_gaps(struct run *run)
+{
+    struct quoit_options hint = {.timeout_ms = CLI_HINT_TIMEOUT_MS, .flags = QUOIT_FAIL_FAST};
+
+    run->ending.gaps_are_relative =
+        run->plan.n_needed != run->plan.n_partitions || run->plan.is_global ||
+        quoit_bucket_id(run->cli->q, run->plan.bucket, &run->selection.options.bucket, &hint,
+                        NULL) < 0;
+}
+
+static int tell_ending(struct run *run)
+{
+    const struct quoit_select_progress *p = &run->progress;
+    const struct cli *cli = run->cli;
+    int code;
+
+    if (!cli->quiet && *p->summary)
+        report("query: %s.", p->summary);
+    for (size_t i = 0; !cli->quiet && i < p->n_remarks; i++)
+        report("query: %s.", p->remarks[i]);
+    if (p->n_gaps > 0)
+        judge_gaps(run);
+    code = ending_report(&run->ending);
+    if (run->printer.is_partial)
+        report("query: the rows are computed from the other partitions alone.");
+    if (cli->output != OUTPUT_JSON && (code != CLI_OK || !cli->quiet))
+        ending_tell_page(&run->ending,
+                         code != CLI_OK ? "to fetch the rest later" : "more may follow");
+    return code;
+}
+
+static int run_select(struct run *run)
+{
+    const struct ending *e = &run->ending;
+    int r = print_rows(run);
+
+    if (interrupted())
+        return CLI_INTERRUPTED;
+    if (r == 0)
+        r = look_at_progress(run);
+    if (r == 0 && run->printer.n_rows == 0 && is_about_query(e->code))
+        return report_failure(run);
+    if (r == 0 && ending_is_refusal(e))
+        return ending_report(e);
+    if (r == 0)
+        r = printer_end(&run->printer, outcome_json(run));
+    if (r == -QUOIT_ERR_NO_MEMORY)
+        report("query: out of memory"); /* cli_finish reports errors of stdout */
+    return r < 0 ? CLI_ERROR : tell_ending(run);
+}
+
+static int cmd_query(struct cli *cli)
+{
+    CLEANUP(run_deinit)
+    struct run run = {.cli = cli,
+                      .plan = {.size = sizeof(run.plan)},
+                      .progress = {.size = sizeof(run.progress)},
+                      .selection = {.what = "query"},
+                      .printer = {.cli = cli}};
+    int code = open_select(&run);
+
+    run.ending = ending_of(cli, &run.selection);
+    if (code == CLI_OK)
+        code = find_plan(&run);
+    if (code != CLI_OK)
+        return code;
+    return run.statement.explains ? print_plan(cli, &run.plan) : run_select(&run);
+}
+
+const struct verb verb_query = {
+    .name = "query",
+    .usage = "SQL [PARAMETER...]",
+    .summary = "Ask a question of a bucket's JSON values, in SQL.",
+    .about = "SELECT items FROM bucket [USE INDEX (name)]\n"
+             "  [LEFT JOIN bucket b ON b._key = path] [WHERE condition] [GROUP BY paths]\n"
+             "  [ORDER BY item [DESC]] [LIMIT n]\n"
+             "An item is *, a path like age, address.city or tags[0], or count, sum, min, max\n"
+             "or avg of one; _key and _sort are the keys. Conditions have = != < <= > >=,\n"
+             "BETWEEN, IN, LIKE 'prefix%', IS NULL, AND, OR and NOT. A missing field is NULL,\n"
+             "and the string '31' is not above 30: `quoit import --types auto` makes numbers.\n"
+             "Each ? takes a PARAMETER: 30 and -1.5 are numbers, true and false booleans, and\n"
+             "all else, also 007, is a string. text:30 is the string 30.\n"
+             "SQL may be - for standard input, or @FILE. The shell takes it without the verb.\n"
+             "A query reads the whole bucket, unless keys or an index narrow it: --explain\n"
+             "tells. A terminal gets a table, and a pipe TSV, with \\N for NULL. In CSV a text\n"
+             "that a spreadsheet would run as a formula has an apostrophe in front.\n"
+             "Partitions that cannot be read are named on stderr, and the result is that of\n"
+             "the others. Plain rows have tokens for --page, as in `quoit scan`.",
+    .examples = "  quoit query \"SELECT city, count(*) FROM users WHERE age > 30 GROUP BY city\"\n"
+                "  quoit query \"SELECT * FROM users WHERE email = ?\" \"text:$email\"\n"
+                "  quoit query \"SELECT name, age FROM users ORDER BY age DESC LIMIT 10\" -o csv\n"
+                "  quoit query --explain @report.sql\n",
+    .outputs = "table|tsv|csv|json|jsonl|raw",
+    .options = OPTIONS(OPT_EXPLAIN, OPT_PAGE, OPT_DEADLINE, OPT_PARALLEL, OPT_MAX_PARTITIONS,
+                       OPT_NO_HEADER),
+    .common = OPTIONS(OPT_CONSISTENCY, OPTS_OF_REQUEST, OPT_DIRECT, OPT_QUIET),
+    .wordings = WORDINGS({OPT_EXPLAIN, NULL, "only tell what it would read, and how"},
+                         {OPT_NO_HEADER, NULL, "no line of names in a table or CSV"}),
+    .exits = "0 done, also without a row; 2 a mistake in the query; 9 refused;\n"
+             "      10 incomplete; if nothing could be read: 5, 6 or 8, as `quoit scan`",
+    .see_also = "quoit import, quoit admin index, quoit scan, quoit count",
+    .min_args = 1,
+    .max_args = INT_MAX,
+    .run = cmd_query,
+};
