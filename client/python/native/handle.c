@@ -90,6 +90,8 @@ static void release(struct native_handle *h)
     h->is_busy = true;
     native_answering = h;
     quoit_iter_free(h->it);
+    quoit_select_close(h->select);
+    h->select = NULL;
     quoit_watch_close(h->watch);
     h->watch = NULL;
     quoit_lease_free(h->lease);

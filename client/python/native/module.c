@@ -27,6 +27,8 @@ static const struct {
     NUMBER(BUCKET_FIND), NUMBER(BUCKET_CREATE), NUMBER(BUCKET_SET), NUMBER(BUCKET_DROP),
     NUMBER(SCHEME_SHARED), NUMBER(SCHEME_RANGE), NUMBER(SCHEME_LIST), NUMBER(SCHEME_HASH),
     OP(FEED), NUMBER(EVENT_DEL), NUMBER(EVENT_DROP), NUMBER(EVENT_READY),
+    NUMBER(VALUE_NULL), NUMBER(VALUE_BOOL), NUMBER(VALUE_INTEGER), NUMBER(VALUE_DOUBLE),
+    NUMBER(VALUE_STRING), NUMBER(SELECT_PARALLEL_MAX), NUMBER(ERR_REFUSED),
     NUMBER(MANY_MAX), NUMBER(TIMEOUT_MS_MAX), NUMBER(TTL_MS_MAX), NUMBER(LEASE_TTL_MS_MIN),
 };
 /* clang-format on */
@@ -41,6 +43,9 @@ static PyMethodDef handle_methods[] = {
     {"scan_begin", native_scan_begin, METH_VARARGS},
     {"scan_next", native_scan_next, METH_NOARGS},
     {"scan_end", native_scan_end, METH_NOARGS},
+    {"select_begin", native_select_begin, METH_VARARGS},
+    {"select_next", native_select_next, METH_NOARGS},
+    {"index", native_index, METH_VARARGS},
     {"lease_take", native_lease_take, METH_VARARGS},
     {"lease_is_held", native_lease_is_held, METH_NOARGS},
     {"lease_release", native_lease_release, METH_NOARGS},

@@ -23,6 +23,9 @@
 #define NATIVE_LIFE "O&"
 #define NATIVE_LIFE_INTO(life) native_read_life, &(life)
 
+#define NATIVE_BATCH_ROWS 512u /* their objects take the interpreter's lock for about 0.2 ms */
+#define NATIVE_BATCH_BYTES ((size_t)1 << 20) /* no further row joins a batch of this size */
+
 enum native_op {
     NATIVE_GET,
     NATIVE_PUT,
@@ -54,6 +57,7 @@ struct native_handle {
     PyObject base;
     struct quoit *q;                /* NULL: not open */
     struct quoit_iter *it;          /* NULL: no scan is under way */
+    struct quoit_select *select;    /* NULL: no query is under way */
     struct quoit_lease *lease;      /* NULL: none; while it is held, its thread has `q` */
     struct quoit_watch *watch;      /* NULL: none */
     struct quoit_buckets told;      /* its list is empty except while an answer is made of it */
@@ -112,6 +116,12 @@ PyObject *native_explain(PyObject *self, PyObject *args);
 PyObject *native_scan_begin(PyObject *self, PyObject *args);
 PyObject *native_scan_next(PyObject *self, PyObject *unused);
 PyObject *native_scan_end(PyObject *self, PyObject *unused);
+
+/* ---- select.c, indexes.c ---- */
+
+PyObject *native_select_begin(PyObject *self, PyObject *args);
+PyObject *native_select_next(PyObject *self, PyObject *unused);
+PyObject *native_index(PyObject *self, PyObject *args);
 
 /* ---- txn.c ---- */
 

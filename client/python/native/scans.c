@@ -9,9 +9,8 @@
 #include <stdlib.h>
 #include <time.h>
 
-#define BATCH_ROWS 512u               /* their objects take the lock for about 0.2 ms */
-#define BATCH_BYTES ((size_t)1 << 20) /* no further record joins a batch of this size */
-#define BATCH_MS 10u /* nor one whose first record is this old: matches of a prefix may be rare */
+/* No record joins a batch whose first one is this old: matches of a prefix may be rare. */
+#define BATCH_MS 10u
 
 enum part {
     PART_KEY,
@@ -99,6 +98,8 @@ PyObject *native_scan_end(PyObject *self, PyObject *unused)
     if (!h->is_busy) {
         quoit_iter_free(h->it);
         h->it = NULL;
+        quoit_select_close(h->select);
+        h->select = NULL;
     }
     return Py_NewRef(Py_None);
 }
@@ -170,7 +171,7 @@ static bool fill(struct quoit_iter *it, struct row *rows, size_t *ret_n, int *re
         bytes += n;
         if (++*ret_n == 1)
             end_ms = now_ms() + BATCH_MS;
-        if (*ret_n == BATCH_ROWS || bytes >= BATCH_BYTES || now_ms() > end_ms)
+        if (*ret_n == NATIVE_BATCH_ROWS || bytes >= NATIVE_BATCH_BYTES || now_ms() > end_ms)
             break;
     }
     return true;
@@ -215,7 +216,7 @@ PyObject *native_scan_next(PyObject *self, PyObject *unused)
 
     if (!h->it)
         return PyErr_Format(PyExc_RuntimeError, "the handle of libquoit has no scan");
-    rows = PyMem_Malloc(BATCH_ROWS * sizeof(*rows));
+    rows = PyMem_Malloc(NATIVE_BATCH_ROWS * sizeof(*rows));
     if (!rows)
         return PyErr_NoMemory();
     if (native_enter(h)) {

@@ -16,12 +16,14 @@ from . import _native
 from ._activity import (Activity, Connection, Finding, HotBucket, HotKey, HotPartition,
                         SlowRequest, Traffic)
 from ._arguments import FOREVER, Data
-from ._blocking import Bucket, Client, Lease, Scan, Transaction, Tx, Watch, connect
+from ._blocking import Bucket, Client, Lease, Query, Scan, Transaction, Tx, Watch, connect
 from ._codecs import Codec
 from ._errors import (Aborted, Conflict, Denied, Error, Incomplete, Invalid, LockLost, LockTimeout,
                       NoSuchBucket, OutcomeUnknown, Refused, ResultsLost, Switched, TooOld,
                       Unavailable)
 from ._events import Delete, Drop, Event, Idle, Put, Ready
+from ._indexes import IndexInfo
+from ._query import QueryPlan, Row
 from ._results import (BucketInfo, Explanation, Item, Node, Partition, Policy, Problem, Record,
                        Status)
 from ._trace import trace
@@ -31,11 +33,11 @@ __version__ = _native.VERSION
 __all__ = [
     "FOREVER", "Aborted", "Activity", "Bucket", "BucketInfo", "Client", "Codec", "Conflict",
     "Connection", "Data", "Delete", "Denied", "Drop", "Error", "Event", "Explanation", "Finding",
-    "HotBucket", "HotKey", "HotPartition", "Idle", "Incomplete", "Invalid", "Item", "Lease",
-    "LockLost", "LockTimeout", "NoSuchBucket", "Node", "OutcomeUnknown", "Partition", "Policy",
-    "Problem", "Put", "Ready", "Record", "Refused", "ResultsLost", "Scan", "SlowRequest", "Status",
-    "Switched", "TooOld", "Traffic", "Transaction", "Tx", "Unavailable", "Watch", "connect",
-    "ticket_of", "trace",
+    "HotBucket", "HotKey", "HotPartition", "Idle", "Incomplete", "IndexInfo", "Invalid", "Item",
+    "Lease", "LockLost", "LockTimeout", "NoSuchBucket", "Node", "OutcomeUnknown", "Partition",
+    "Policy", "Problem", "Put", "Query", "QueryPlan", "Ready", "Record", "Refused", "ResultsLost",
+    "Row", "Scan", "SlowRequest", "Status", "Switched", "TooOld", "Traffic", "Transaction", "Tx",
+    "Unavailable", "Watch", "connect", "ticket_of", "trace",
 ]
 
 # Tracebacks and pickles use the public names.

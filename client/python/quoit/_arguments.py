@@ -242,7 +242,7 @@ def bucket_name(name: str) -> str:
     return name
 
 
-def _tag(tag: str | None, what: str) -> str | None:
+def tag_name(tag: str | None, what: str) -> str | None:
     if not isinstance(tag, str | None):
         raise TypeError(f"{what} must be one tag, as str, not {type(tag).__name__}")
     if tag is not None and not (tag and tag.isprintable()):
@@ -250,7 +250,7 @@ def _tag(tag: str | None, what: str) -> str | None:
     return tag
 
 
-def _count(number: int | None, what: str, most: int = 2**32 - 1) -> int:
+def count(number: int | None, what: str, most: int = 2**32 - 1) -> int:
     return 0 if number is None else whole(number, what, 1, most)
 
 
@@ -269,10 +269,10 @@ def _policy(p: Policy) -> "tuple[int, _native.Policy]":
         raise invalid(f"every is 'hour', 'day', 'month' or 'year', not {p.every!r}")
     of_periods = p.every, p.ahead, p.keep, p.cold, p.cold_after, p.parts, p.replicas, p.on
     return _ALL_FIELDS if any(of_periods) else _SPLIT_FIELDS, (
-        not p.steward, _count(p.split_size, "split_size", 2**63 - 1),
-        _count(p.split_rate, "split_rate"), PERIODS.index(p.every), _count(p.ahead, "ahead"),
-        age(p.keep, "keep"), _tag(p.cold, "cold"), age(p.cold_after, "cold_after"),
-        _count(p.parts, "parts"), _count(p.replicas, "replicas"), _tag(p.on, "on"))
+        not p.steward, count(p.split_size, "split_size", 2**63 - 1),
+        count(p.split_rate, "split_rate"), PERIODS.index(p.every), count(p.ahead, "ahead"),
+        age(p.keep, "keep"), tag_name(p.cold, "cold"), age(p.cold_after, "cold_after"),
+        count(p.parts, "parts"), count(p.replicas, "replicas"), tag_name(p.on, "on"))
 
 
 def layout(by: By | None, at: Iterable[Data], listed: Iterable[Data], only_listed: bool,
@@ -291,7 +291,7 @@ def layout(by: By | None, at: Iterable[Data], listed: Iterable[Data], only_liste
     bounds = items(at, "at")
     return (SCHEMES["list" if by == "time" else by] if by else _native.SCHEME_SHARED,
             (*bounds, *items(listed, "listed")), len(bounds), bool(only_listed),
-            _count(parts, "parts"), _count(replicas, "replicas"), _tag(on, "on"))
+            count(parts, "parts"), count(replicas, "replicas"), tag_name(on, "on"))
 
 
 def bucket_order(order: int, timeout: Seconds | None, name: str = "", kind: Kind = "lww",

@@ -7,15 +7,17 @@ from contextlib import suppress
 from threading import RLock
 from typing import Any, Literal, TypeAlias, TypeVar, overload
 
-from . import _arguments, _codecs, _handle, _native, _results, _txn
+from . import _arguments, _codecs, _handle, _indexes, _native, _query, _results, _txn
 from ._activity import Activity, activity
 from ._arguments import (UNSET, By, Consistency, Data, Folder, IfVersion, Kind, Place, Seconds, Ttl,
                          Unset, bucket_order, layout, options, query)
 from ._base import BaseBucket, In, Out
 from ._codecs import Codec
 from ._events import Event
+from ._indexes import IndexInfo, IndexKind
 from ._lease import BaseLease
 from ._pool import SIZE_DEFAULT, Pool
+from ._query import BaseQuery, Parameter, QueryPlan, Row
 from ._results import BucketInfo, Explanation, Policy, Record, Status
 from ._scan import BaseScan
 from ._watch import BaseWatch, Task
@@ -42,6 +44,25 @@ class Scan(BaseScan[Out]):
         if record is None:
             raise StopIteration
         return record
+
+
+class Query(BaseQuery):
+    """An iterator over the rows of a query. Client.query gives one. It may be left at any point,
+    and needs no closing. If rows are missing, it ends with an exception, never silently."""
+
+    def __iter__(self) -> "Query":
+        return self
+
+    def __next__(self) -> Row:
+        if self._must_fetch():
+            try:
+                self._adopt(self._fetch())
+            finally:
+                self._is_fetching = False
+        row = self._take()
+        if row is None:
+            raise StopIteration
+        return row
 
 
 class Watch(BaseWatch[Out]):
@@ -540,6 +561,57 @@ class Client(Bucket[bytes, Data]):
         """Drops a bucket with all its records, for good."""
         self._call(bucket_order(_native.BUCKET_DROP, timeout, name))
         self._pool.forget_buckets()
+
+    def query(self, text: str, *parameters: Parameter, page: str | None = None,
+              deadline: Seconds | None = None, parallel: int | None = None,
+              max_partitions: int | None = None, consistency: Consistency | None = None,
+              timeout: Seconds | None = None) -> Query:
+        """Iterates over the rows of a query in SQL, which names its bucket:
+
+            for city, n in db.query("SELECT city, count(*) FROM users WHERE age > ? GROUP BY city",
+                                    30): ...
+
+        Each ? takes a parameter, with its type: the string "31" is not above 30. Nothing is sent,
+        and the text is not checked, before the first row is asked for. It needs level 5 of the
+        cluster, and reads the whole bucket unless keys or an index narrow it.
+
+        page, deadline: as in `scan`. Only plain rows without ORDER BY have tokens.
+        parallel: partitions that are read at a time, 16 by default.
+        max_partitions: raise Invalid if it would read more.
+
+        Raises Invalid for a mistake in the text, and Incomplete if partitions could not be read:
+        after the plain rows of the others, but in place of aggregates, groups and sorted rows."""
+        asked = _query.task(text, parameters, options(consistency, timeout), parallel,
+                            max_partitions)
+        return Query(self._pool, asked, page, deadline)
+
+    def explain_query(self, text: str, *parameters: Parameter,
+                      timeout: Seconds | None = None) -> QueryPlan:
+        """Tells how many partitions `query` would read, and by which index. Reads no record."""
+        asked = _query.task(text, parameters, options(None, timeout))
+        return self._pool.run(_handle.DEFAULT, _query.explain, asked)
+
+    def indexes(self, *, timeout: Seconds | None = None) -> list[IndexInfo]:
+        """Lists the indexes of all buckets, with their states."""
+        return self._pool.run(_handle.DEFAULT, _indexes.listing, (None, options(None, timeout)))
+
+    def create_index(self, bucket: str, name: str, path: str, *, kind: IndexKind = "local",
+                     on: str | None = None, wait: Seconds | None = None,
+                     timeout: Seconds | None = None) -> IndexInfo:
+        """Creates an index on a field, like "age" or "address.city", which the nodes then build.
+        Succeeds too if it exists with this definition. Needs the right `admin`.
+
+        kind: queries use a "local" index by themselves, and it changes no answer. A "global" one
+            finds a value in one partition, and may lack recent writes; a query must name it with
+            USE INDEX, and fails until it is built.
+        on: for a global index of a pinned bucket, the tag of the nodes for its entries, or "any".
+        wait: wait up to this long for the build. The `state` of the result tells if it is done."""
+        task = _indexes.creation(timeout, bucket, name, path, kind, on, wait)
+        return self._pool.run(bucket, _indexes.create, task)
+
+    def drop_index(self, bucket: str, name: str, *, timeout: Seconds | None = None) -> None:
+        """Drops an index. Raises Invalid if the bucket has none of this name."""
+        self._pool.run(bucket, _indexes.drop, _indexes.removal(timeout, bucket, name))
 
     def was_done(self, ticket: str, *, timeout: Seconds | None = None) -> bool:
         """Tells whether the transaction of a ticket was done. After False it never will be, so it

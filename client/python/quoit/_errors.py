@@ -110,6 +110,8 @@ class Incomplete(Error):
     otherwise its value, its record, or None after a write.
     Scans, counts and range deletes: `count` records were given, counted or deleted. For a scan or
     a count, `page` is the token for the rest. A range delete may simply be repeated.
+    Queries: plain rows are like a scan. Aggregates, groups and sorted rows are not given;
+    `results` has those of the partitions that were read.
     """
 
     results: Sequence[Any] = ()

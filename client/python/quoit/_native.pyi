@@ -42,6 +42,7 @@ Reach: TypeAlias = tuple[int, int, int, list[Interval]]  # needed, of all, order
 Progress: TypeAlias = tuple[int, str, int, int, str | None, int]
 # Key, sort key, value, hlc, actor, expires_ms, the page token for all after this record.
 Row: TypeAlias = tuple[bytes, bytes, bytes, int, int, int, str | None]
+Parameter: TypeAlias = tuple[int, int, float, bytes]  # VALUE_x, integer, number, text
 How: TypeAlias = tuple[str | None, bool, bool]  # token, initial, once
 # EVENT_x, and of a drop: start, end, by_first_part; else key, sort key, value, hlc, actor,
 # expires_ms.
@@ -67,6 +68,7 @@ ERR_CLOSED: int
 ERR_CONFIG: int
 ERR_FULL: int
 ERR_IO: int
+ERR_REFUSED: int
 ERR_UNKNOWN_BUCKET: int
 ERR_UNKNOWN_OUTCOME: int
 ONE: int
@@ -100,6 +102,12 @@ SCHEME_HASH: int
 EVENT_DEL: int
 EVENT_DROP: int
 EVENT_READY: int
+VALUE_NULL: int
+VALUE_BOOL: int
+VALUE_INTEGER: int
+VALUE_DOUBLE: int
+VALUE_STRING: int
+SELECT_PARALLEL_MAX: int
 MANY_MAX: int
 TIMEOUT_MS_MAX: int
 TTL_MS_MAX: int
@@ -151,7 +159,25 @@ class Handle:
     def scan_next(self) -> tuple[list[Row], Progress]:
         """Gives some records. The code is 0 while more may follow."""
 
-    def scan_end(self) -> None: ...
+    def scan_end(self) -> None:
+        """Ends the select too."""
+
+    def select_begin(self, options: Options, text: bytes, parameters: tuple[Parameter, ...],
+                     parallel: int, max_partitions: int, deadline_ms: int, page: str | None,
+                     /) -> tuple[int, Any]:
+        """Replaces the handle's one select, and waits for its plan. Returns the code, and then the
+        fields of a QueryPlan with the LIMIT behind them; or a failure's sentence; or for a mistake
+        in the text, its sentence and offset."""
+
+    def select_next(self) -> tuple[list[list[Any]], Progress, list[str]]:
+        """Gives some rows, and the remarks. The code is 0 while more may follow. A row ends with
+        the page token for all after it. A value that is still JSON is a bytearray."""
+
+    def index(self, bucket: int, options: Options, name: str = ..., path: str = ...,
+              is_global: bool = ..., tag: str | None = ..., /) -> tuple[int, Any]:
+        """Creates an index; without a path drops it; without a name lists those of the bucket, or
+        with 0 all. Returns the code, and the failure's sentence or a list of (bucket, name, path,
+        is_global, tag, state, permille, lag_ms)."""
 
     def lease_take(self, bucket: int, options: Options, key: bytes, ttl_ms: int, wait_ms: int,
                    /) -> Answer:

@@ -8,8 +8,8 @@ or a __del__ could wait for its own thread. Whoever has popped a handle from a c
 Handles are counted by weak references, so one that a KeyboardInterrupt makes a call drop is freed,
 and its place with it.
 
-Between two batches of a scan, its handle is *parked* with the iterator in it. A call that finds no
-other handle takes a parked one; that scan then goes on from its page token.
+Between two batches of a scan or a query, its handle is *parked* with the iterator in it. A call
+that finds no other handle takes a parked one; that scan then goes on from its page token.
 """
 
 import os

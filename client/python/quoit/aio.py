@@ -14,20 +14,23 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping
 from threading import Event
 from typing import Any, Literal, TypeAlias, TypeVar, overload
 
-from . import _arguments, _blocking, _codecs, _events, _handle, _native, _results, _txn
+from . import (_arguments, _blocking, _codecs, _events, _handle, _indexes, _native, _query,
+               _results, _txn)
 from ._activity import Activity, activity
 from ._arguments import (UNSET, By, Consistency, Data, Folder, IfVersion, Kind, Place, Seconds, Ttl,
                          Unset, bucket_order, layout, options, query)
 from ._base import BaseBucket, In, Out
 from ._codecs import Codec
+from ._indexes import IndexInfo, IndexKind
 from ._lease import BaseLease
 from ._loop import Drivers, readable, to_its_end
 from ._pool import SIZE_DEFAULT, Pool
+from ._query import BaseQuery, Parameter, QueryPlan, Row
 from ._results import BucketInfo, Explanation, Policy, Record, Status
 from ._scan import BaseScan, Task
 from ._watch import BaseWatch
 
-__all__ = ["Bucket", "Client", "Lease", "Scan", "Transaction", "Tx", "Watch", "connect"]
+__all__ = ["Bucket", "Client", "Lease", "Query", "Scan", "Transaction", "Tx", "Watch", "connect"]
 
 V = TypeVar("V")
 K = TypeVar("K", bound=Place)
@@ -54,6 +57,27 @@ class Scan(BaseScan[Out]):
         if record is None:
             raise StopAsyncIteration
         return record
+
+
+class Query(BaseQuery):
+    def __init__(self, drivers: Drivers, asked: _query.Task, page: str | None,
+                 deadline: Seconds | None) -> None:
+        super().__init__(drivers.pool, asked, page, deadline)
+        self._drivers = drivers
+
+    def __aiter__(self) -> "Query":
+        return self
+
+    async def __anext__(self) -> Row:
+        if self._must_fetch():
+            try:
+                self._adopt(await self._drivers.get().on_thread(self._asked.options, self._fetch))
+            finally:
+                self._is_fetching = False
+        row = self._take()
+        if row is None:
+            raise StopAsyncIteration
+        return row
 
 
 class Watch(BaseWatch[Out]):
@@ -162,7 +186,10 @@ class Bucket(BaseBucket[Out, In]):
         self._drivers = drivers
 
     async def _run(self, work: _handle.Work[V], task: Any) -> V:
-        return await self._drivers.get().on_thread(task[1], self._pool.run, self._name, work, task)
+        return await self._run_in(self._name, work, task)
+
+    async def _run_in(self, bucket: str, work: _handle.Work[V], task: Any) -> V:
+        return await self._drivers.get().on_thread(task[1], self._pool.run, bucket, work, task)
 
     async def _call(self, request: "_native.Request") -> "_native.Answer":
         return self._written(request, await self._drivers.get().call(self._name, request))
@@ -394,6 +421,31 @@ class Client(Bucket[bytes, Data]):
     async def drop_bucket(self, name: str, *, timeout: Seconds | None = None) -> None:
         await self._call(bucket_order(_native.BUCKET_DROP, timeout, name))
         self._drivers.forget_buckets()
+
+    def query(self, text: str, *parameters: Parameter, page: str | None = None,
+              deadline: Seconds | None = None, parallel: int | None = None,
+              max_partitions: int | None = None, consistency: Consistency | None = None,
+              timeout: Seconds | None = None) -> Query:
+        asked = _query.task(text, parameters, options(consistency, timeout), parallel,
+                            max_partitions)
+        return Query(self._drivers, asked, page, deadline)
+
+    async def explain_query(self, text: str, *parameters: Parameter,
+                            timeout: Seconds | None = None) -> QueryPlan:
+        asked = _query.task(text, parameters, options(None, timeout))
+        return await self._run_in(_handle.DEFAULT, _query.explain, asked)
+
+    async def indexes(self, *, timeout: Seconds | None = None) -> list[IndexInfo]:
+        return await self._run_in(_handle.DEFAULT, _indexes.listing, (None, options(None, timeout)))
+
+    async def create_index(self, bucket: str, name: str, path: str, *, kind: IndexKind = "local",
+                           on: str | None = None, wait: Seconds | None = None,
+                           timeout: Seconds | None = None) -> IndexInfo:
+        task = _indexes.creation(timeout, bucket, name, path, kind, on, wait)
+        return await self._run_in(bucket, _indexes.create, task)
+
+    async def drop_index(self, bucket: str, name: str, *, timeout: Seconds | None = None) -> None:
+        await self._run_in(bucket, _indexes.drop, _indexes.removal(timeout, bucket, name))
 
     async def was_done(self, ticket: str, *, timeout: Seconds | None = None) -> bool:
         with _txn.asking_about(ticket):
