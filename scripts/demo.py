@@ -1,5 +1,6 @@
 """The story of scripts/demo: one node, a real data set, two more nodes, one kill -9, a fourth node
-in the place of the first, a range bucket that splits and spreads, and a comparison after each.
+in the place of the first, a range bucket that splits and spreads, a query, and a comparison
+after each.
 
 Every figure that it prints is measured in this run. What counts as lost is decided here, outside
 the system under test: the driver keeps the source file and the list of writes that the command
@@ -48,6 +49,9 @@ WITHOUT_S = 5
 ROUND_S = 0.2         # of the steward, whose default of 10 s suits larger buckets
 SPLIT_KIB = 384       # the data set then needs about eight partitions
 SPLIT_BATCH = 2000    # records per round of the steward, so that it works during the import
+COLUMNS = ["code", "name", "category", "combining"]   # the first fields of the data set
+QUESTION = """SELECT category, count(*) FROM unicode
+    WHERE combining > 0 GROUP BY category ORDER BY category"""
 
 EXIT_NOT_FOUND = 3
 EXIT_PARTIAL = 10
@@ -348,7 +352,7 @@ class Writer(threading.Thread):
 class Demo:
     def __init__(self, keep):
         self.keep = keep
-        self.screen = Screen(10)
+        self.screen = Screen(11)
         self.source = load_source()
         first = free_ports()
         self.all = [Node(i, first + 3 * i) for i in range(NODES + 2)]
@@ -502,6 +506,22 @@ class Demo:
         return len({node for p in self.parts for node in p["nodes"]}) == len(self.nodes) and all(
             p["bytes"] and p["bytes"] <= SPLIT_KIB << 10 and not p["targets"] for p in self.parts)
 
+    def ask(self):
+        self.screen.start("query", "the data set as a table ...")
+        rows = [line.split(";")[:len(COLUMNS)] for line in SOURCE.read_text().splitlines()]
+        table = "".join("\t".join(row) + "\n" for row in [COLUMNS, *rows])
+        quoit(self.nodes, "admin", "bucket", "create", "unicode")
+        quoit(self.nodes, "import", "-b", "unicode", "--format", "tsv", "--key", "code", "--types",
+              "auto", "-", stdin=table.encode())
+        began = time.monotonic()
+        answer = quoit(self.nodes, "query", QUESTION, "-o", "table").stdout.decode()
+        self.asked_us = (time.monotonic() - began) * 1e6
+        self.screen.show(f'$ quoit query "{QUESTION}"\n{answer}')
+        counts = collections.Counter(row[2] for row in rows if int(row[3]) > 0)
+        if answer.split()[2:] != [str(cell) for row in sorted(counts.items()) for cell in row]:
+            raise Failed(f"the query's answer is not that of the data set, {dict(counts)}")
+        self.screen.done("the nodes have counted the combining marks, as the source has them")
+
     def stop(self):
         self.screen.start("stop", "")
         obeyed = [node.stop() for node in self.nodes]
@@ -516,7 +536,7 @@ class Demo:
 
     def run(self):
         for step in (self.start, self.load, self.grow, self.kill, self.go_on, self.restart,
-                     self.compare, self.exchange, self.split,
+                     self.compare, self.exchange, self.split, self.ask,
                      self.tell_how_to_talk if self.keep else self.stop):
             step()
 
@@ -546,7 +566,8 @@ PASSED in {seconds:.0f} s. 0 of {number(total)} acknowledged records lost.
   restart  {victim} was serving again after {self.back_s:.1f} s; everything compared: equal
   exchange n4 for n1 in {took(exchanged)} s, {number(exchanged['slots'])} replicas moved; """
               f"""0 failed
-  split    from 1 partition to {len(self.parts)}, by itself; 0 failed, and read in order""")
+  split    from 1 partition to {len(self.parts)}, by itself; 0 failed, and read in order
+  query    {number(n)} records filtered and grouped in {duration(self.asked_us)}""")
 
     def save_logs(self):
         shutil.rmtree(FAILED_LOGS, ignore_errors=True)
@@ -610,6 +631,7 @@ Talk to it:
   quoit get U+1F600
   quoit put hello world
   quoit where hello
+  quoit query "SELECT _key, name FROM unicode WHERE name LIKE 'SNOW%'"
   quoit admin status
   quoit admin history
   quoit bench --reads 90 --duration 5s

@@ -64,6 +64,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'certs': [1, [quoitd, quoit_exe]],
     'txn': [1, [quoitd, quoit_exe, proto_dir, meson.project_source_root()]],
     'shell': [1, [quoitd, quoit_exe]],
+    'query_command': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     'top': [1, [quoitd, quoit_exe, proto_dir]],
     'access_orders': [1, [quoitd, quoit_exe, proto_dir]],
     'users': [1, [quoitd, quoit_exe, proto_dir]],
@@ -91,6 +92,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
       'partitioning_page': [1, [quoitd, quoit_exe, meson.project_source_root()]],
       'transactions_page': [1, [quoitd, quoit_exe, meson.project_source_root()]],
       'feed_page': [1, [quoitd, quoit_exe, meson.project_source_root()]],
+      'query_page': [1, [quoitd, quoit_exe, meson.project_source_root()]],
       'security_page': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     }
     if python_dep.found()
@@ -101,6 +103,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
         'python_examples': [1, [quoitd, quoit_exe, python_folder]],
         'python_locks': [1, [quoitd, quoit_exe, python_folder]],
         'python_process': [1, [quoitd, quoit_exe, python_folder]],
+        'python_queries': [1, [quoitd, quoit_exe, python_folder]],
         'python_ranges': [1, [quoitd, quoit_exe, python_folder]],
         'slow': [1, [quoitd, quoit_exe, proto_dir, python_folder]],
         'python_testing': [1, [quoitd, quoit_exe]],

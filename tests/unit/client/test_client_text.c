@@ -9,6 +9,7 @@
 #include "client/command/text/life.h"
 #include "client/command/text/lines.h"
 #include "client/command/text/text.h"
+#include "client/command/text/typed.h"
 #include "proto/err.h"
 
 /* ---- options ----------------------------------------------------------------------------- */
@@ -604,6 +605,49 @@ static void test_a_time_to_live_has_a_unit_or_is_never(void **state)
     }
 }
 
+static void test_a_text_is_a_number_only_if_nothing_is_lost(void **state)
+{
+    static const char *const strings[] = {"",
+                                          "007",
+                                          "-0",
+                                          "+49",
+                                          "1,5",
+                                          "1.",
+                                          ".5",
+                                          "12E3",
+                                          "1.0e",
+                                          "1e+999",
+                                          " 1",
+                                          "0x10",
+                                          "1e-999",
+                                          "nan",
+                                          "null",
+                                          "9223372036854775808",
+                                          "0.12345678901234567891",
+                                          "9007199254740993.0"};
+    static const struct {
+        const char *text;
+        double number;
+    } doubles[] = {{"-1.5", -1.5},   {"19.90", 19.9}, {"0.0", 0},
+                   {"2.5e9", 2.5e9}, {"1E-7", 1e-7},  {"0.30000000000000004", 0.30000000000000004}};
+    struct quoit_value v = typed_read(slice_str("-9223372036854775808"));
+
+    assert_true(v.kind == QUOIT_VALUE_INTEGER && v.integer == INT64_MIN);
+    v = typed_read(slice_str("TRUE"));
+    assert_true(v.kind == QUOIT_VALUE_BOOL && v.integer == 1);
+    v = typed_read(slice_str("false"));
+    assert_true(v.kind == QUOIT_VALUE_BOOL && v.integer == 0);
+    for (size_t i = 0; i < ARRAY_LEN(strings); i++) {
+        if (typed_read(slice_str(strings[i])).kind != QUOIT_VALUE_STRING)
+            fail_msg("no string: %s", strings[i]);
+    }
+    for (size_t i = 0; i < ARRAY_LEN(doubles); i++) {
+        v = typed_read(slice_str(doubles[i].text));
+        if (v.kind != QUOIT_VALUE_DOUBLE || v.number != doubles[i].number)
+            fail_msg("not that double: %s", doubles[i].text);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -633,6 +677,7 @@ int main(void)
         cmocka_unit_test(test_json_keeps_nul_and_unicode_escapes),
         cmocka_unit_test(test_a_moment_is_whole_milliseconds_since_1970),
         cmocka_unit_test(test_a_time_to_live_has_a_unit_or_is_never),
+        cmocka_unit_test(test_a_text_is_a_number_only_if_nothing_is_lost),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

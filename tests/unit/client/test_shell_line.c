@@ -276,6 +276,18 @@ static void tab_offers_buckets_where_one_is_named(void **state)
     expect_offers("get ch", "");
 }
 
+static void tab_offers_keywords_and_buckets_in_a_query(void **state)
+{
+    expect_offers("sel", "[ect] select");
+    expect_offers("select a fr", "[om] from");
+    expect_offers("select a from b where (c = 1)O", "[] ON OR ORDER");
+    expect_offers("select a FROM  ch", "[at] chat");
+    expect_offers("select a from b left join ch", "[at] chat");
+    expect_offers("select a ", "");
+    expect_offers("select a -- fr", "");
+    expect_offers("select 'fr", "quoted");
+}
+
 static void only_the_verb_is_taken_in_any_case(void **state)
 {
     expect(&no_options, "GET Key", "get Key");
@@ -295,6 +307,7 @@ int main(void)
         cmocka_unit_test(tab_offers_verbs_and_their_fixed_words),
         cmocka_unit_test(tab_offers_the_options_of_the_verb_and_their_values),
         cmocka_unit_test(tab_offers_buckets_where_one_is_named),
+        cmocka_unit_test(tab_offers_keywords_and_buckets_in_a_query),
         cmocka_unit_test(only_the_verb_is_taken_in_any_case),
     };
 

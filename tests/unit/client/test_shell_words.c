@@ -1,6 +1,7 @@
 /* The shell's words, and the wide characters in which they are edited. */
 #include "tests/unit/test.h"
 
+#include "client/command/shell/sql.h"
 #include "client/command/shell/wide.h"
 #include "client/command/shell/words.h"
 
@@ -219,6 +220,39 @@ static void any_bytes_come_back_from_wide_characters(void **state)
     }
 }
 
+static void sql_is_one_word_behind_the_verb_query(void **state)
+{
+    expect("SeLeCt * from a where b > 'it''s #\\n';",
+           "[query][SeLeCt * from a where b > 'it''s #\\n';]");
+    expect(" explain  select*", "[query][ explain  select*]");
+    expect("select a -- it's", "[query][select a -- it's]");
+    expect("select a\\\nfrom b", "[query][select a %0afrom b]");
+    expect("selection a", "[selection][a]");
+    expect("explain a", "[explain][a]");
+    expect_open("select 'a\\", '\'');
+    expect_open("select \"a'", '"');
+    expect_open("select a \\", '\\');
+}
+
+static bool goes_on(const char *text, const char *ahead)
+{
+    return sql_goes_on(slice_str(text), slice_str(ahead));
+}
+
+static void pasted_sql_goes_on_only_with_more_of_it(void **state)
+{
+    assert_true(goes_on("select a from b", "where c = 1\r"));
+    assert_true(goes_on("select a from b", "USE INDEX (c)"));
+    assert_true(goes_on("select a, -- first;", "b from c"));
+    assert_true(goes_on("select", "  a from b"));
+    assert_false(goes_on("select a from b", ""));
+    assert_false(goes_on("select a from b", "use c"));
+    assert_false(goes_on("select a from b", "import c"));
+    assert_false(goes_on("select a from b", "select c from d"));
+    assert_false(goes_on("select a from b; -- end", "where c = 1"));
+    assert_false(goes_on("get a", "where a"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -230,6 +264,8 @@ int main(void)
         cmocka_unit_test(a_comment_begins_only_where_a_word_would),
         cmocka_unit_test(pipes_and_lists_of_commands_are_refused_unless_quoted),
         cmocka_unit_test(an_open_text_goes_on_in_the_next_line),
+        cmocka_unit_test(sql_is_one_word_behind_the_verb_query),
+        cmocka_unit_test(pasted_sql_goes_on_only_with_more_of_it),
         cmocka_unit_test(a_line_beyond_the_limit_is_refused),
         cmocka_unit_test(any_text_fits_the_memory_taken_for_it),
         cmocka_unit_test(characters_are_decoded_and_other_bytes_are_marked),
