@@ -66,7 +66,7 @@ quoit_sources = files(
   'lock/keeper.c', 'many/cmd_many.c', 'quoit.c', 'range/cmd_del_range.c',
   'range/ending.c', 'range/explain.c', 'range/meter.c', 'range/rows.c', 'range/selection.c',
   'range/stream.c', 'users/order.c', 'verbs.c',
-  'query/grid.c', 'query/printer.c', 'query/statement.c',
+  'query/grid.c', 'query/printer.c', 'query/sql_text.c',
   'watch/event_line.c', 'watch/state_file.c',
   'copy/cmd_copy.c', 'copy/compare.c', 'copy/copy.c', 'copy/follow.c', 'copy/handover.c',
   'copy/indexes.c', 'copy/mend.c', 'index/build.c', 'index/view.c', 'restore/indexes.c',

@@ -3,7 +3,7 @@
 #include <unistd.h>
 
 #include "client/command/query/printer.h"
-#include "client/command/query/statement.h"
+#include "client/command/query/sql_text.h"
 #include "client/command/range/ending.h"
 #include "client/command/range/meter.h"
 
@@ -12,7 +12,7 @@
 
 struct run {
     struct cli *cli;
-    struct statement statement;
+    struct sql_text sql_text;
     struct quoit_select *select;
     struct quoit_select_plan plan;
     struct quoit_select_progress progress;
@@ -28,7 +28,7 @@ static void run_deinit(struct run *run)
 {
     quoit_select_close(run->select);
     printer_deinit(&run->printer);
-    statement_deinit(&run->statement);
+    sql_text_deinit(&run->sql_text);
 }
 
 /* ---- before the first row ------------------------------------------------------------------ */
@@ -53,22 +53,22 @@ static int open_select(struct run *run)
 {
     struct quoit_select_how how = {.size = sizeof(how)};
     struct quoit_mistake mistake = {.size = sizeof(mistake)};
-    struct statement *s = &run->statement;
+    struct sql_text *s = &run->sql_text;
     int code = read_options(run->cli, &how), r;
 
     if (code == CLI_OK)
-        code = statement_read(s, run->cli);
+        code = sql_text_read(s, run->cli);
     if (code == CLI_OK)
         code = cli_connect(run->cli);
     if (code != CLI_OK)
         return code;
     how.parameters = s->parameters;
     how.n_parameters = s->n_parameters;
-    r = quoit_select_open(run->cli->q, statement_text(s), &how, NULL, &run->select, &mistake);
+    r = quoit_select_open(run->cli->q, sql_text_query(s), &how, NULL, &run->select, &mistake);
     if (r == -QUOIT_ERR_NO_MEMORY)
         return report_exit(CLI_ERROR, "query: out of memory");
     if (r < 0) {
-        statement_report(s, &mistake);
+        sql_text_report(s, &mistake);
         return CLI_USAGE;
     }
     run->printer.n_columns = quoit_select_columns(run->select, &run->printer.names);
@@ -293,7 +293,7 @@ static int cmd_query(struct cli *cli)
         code = find_plan(&run);
     if (code != CLI_OK)
         return code;
-    return run.statement.explains ? print_plan(cli, &run.plan) : run_select(&run);
+    return run.sql_text.explains ? print_plan(cli, &run.plan) : run_select(&run);
 }
 
 const struct verb verb_query = {

@@ -1,5 +1,5 @@
-/* statement: see statement.h. */
-#include "client/command/query/statement.h"
+/* sql_text: see sql_text.h. */
+#include "client/command/query/sql_text.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -12,13 +12,13 @@
 #include "client/command/progress.h"
 #include "client/command/text/typed.h"
 
-#define STATEMENT_BYTES_MAX (1u << 20) /* of a file: room for any query, with all its comments */
+#define SQL_TEXT_BYTES_MAX (1u << 20) /* of a file: room for any query, with all its comments */
 #define STRING_PREFIX "text:"
 #define MARK_INDENT 7         /* that of a message */
 #define MARK_COLUMNS_AHEAD 44 /* of a long line, in front of the mistake */
 #define BLANKS " \t\r\n"
 
-void statement_deinit(struct statement *s)
+void sql_text_deinit(struct sql_text *s)
 {
     buf_deinit(&s->text);
     free(s->parameters);
@@ -30,7 +30,7 @@ static int read_file(const struct cli *cli, const char *path, struct buf *out)
 {
     struct whole w = {.fd = path ? open(path, O_RDONLY | O_CLOEXEC) : STDIN_FILENO,
                       .path = path,
-                      .bytes_max = STATEMENT_BYTES_MAX,
+                      .bytes_max = SQL_TEXT_BYTES_MAX,
                       .verb = "query",
                       .why_max = "so it is no query. `quoit import` stores records.",
                       .with_file = "@FILE"};
@@ -51,7 +51,7 @@ static int read_file(const struct cli *cli, const char *path, struct buf *out)
     return code;
 }
 
-static void take_explain(struct statement *s)
+static void take_explain(struct sql_text *s)
 {
     const char *text = (const char *)s->text.data, *at = text + strspn(text, BLANKS);
     size_t len = strlen("EXPLAIN");
@@ -76,7 +76,7 @@ static struct quoit_value parameter_of(const char *argument)
         .kind = QUOIT_VALUE_STRING, .text = (const char *)text.data, .text_len = text.len};
 }
 
-int statement_read(struct statement *s, const struct cli *cli)
+int sql_text_read(struct sql_text *s, const struct cli *cli)
 {
     const char *first = cli->opt.args[1];
     bool is_named = *first == '@' || !strcmp(first, "-");
@@ -158,7 +158,7 @@ static void print_marked(struct slice ahead, struct slice meant, struct slice be
     fputc('\n', stderr);
 }
 
-void statement_report(const struct statement *s, const struct quoit_mistake *mistake)
+void sql_text_report(const struct sql_text *s, const struct quoit_mistake *mistake)
 {
     const char *text = (const char *)s->text.data;
     size_t last = s->text.len, at = s->begin + mistake->offset, begin = 0, end, len, number = 1;

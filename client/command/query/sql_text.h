@@ -1,16 +1,16 @@
-/* statement: the text of a query and its parameters, as the command line gives them.
+/* sql_text: the text of a query and its parameters, as the command line gives them.
  *
  * The text is the first argument, standard input for `-`, or a file for @FILE. EXPLAIN in front of
  * it means --explain. A parameter has the type that text/typed.h reads from it; what follows the
  * prefix `text:` is a string in any case.
  */
-#ifndef QUOIT_CLIENT_STATEMENT_H
-#define QUOIT_CLIENT_STATEMENT_H
+#ifndef QUOIT_CLIENT_SQL_TEXT_H
+#define QUOIT_CLIENT_SQL_TEXT_H
 
 #include "client/command/cli.h"
 
 /* All zero is empty. */
-struct statement {
+struct sql_text {
     struct buf text; /* ends with a 0 that is not counted */
     size_t begin;    /* offset of what the library gets: behind EXPLAIN */
     bool explains;
@@ -18,14 +18,14 @@ struct statement {
     size_t n_parameters;
 };
 
-void statement_deinit(struct statement *s);
+void sql_text_deinit(struct sql_text *s);
 
 /* CLI_OK, or an exit code after a message. */
-int statement_read(struct statement *s, const struct cli *cli);
+int sql_text_read(struct sql_text *s, const struct cli *cli);
 /* Prints the sentence on stderr, and the line of the mistake with a mark under its place. */
-void statement_report(const struct statement *s, const struct quoit_mistake *mistake);
+void sql_text_report(const struct sql_text *s, const struct quoit_mistake *mistake);
 
-static inline const char *statement_text(const struct statement *s)
+static inline const char *sql_text_query(const struct sql_text *s)
 {
     return (const char *)s->text.data + s->begin;
 }
