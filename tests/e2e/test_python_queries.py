@@ -27,11 +27,6 @@ N_ROWS = 1500  # several batches
 TESTS = []
 
 
-class Small(Cluster):
-    def options(self, _):
-        return ["--partitions", "64"]
-
-
 def both(test):
     @functools.wraps(test)
     def run(c):
@@ -78,7 +73,7 @@ def mistakes_are_raised(_, db):
     raises(quoit.Invalid, "finite", run, asked, float("nan"))
     raises(quoit.Invalid, "parameter", run, asked, 2**63)
     raises(TypeError, "one argument for each", run, asked, [1])
-    raises(quoit.Invalid, "64", run, asked, 1, max_partitions=1)
+    raises(quoit.Invalid, "4 partitions", run, asked, 1, max_partitions=1)
     raises(quoit.Invalid, "token", run, asked, 1, page="nonsense")
     raises(quoit.NoSuchBucket, "nowhere", run, "SELECT age FROM nowhere")
 
@@ -113,7 +108,7 @@ def indexes_are_created_used_listed_and_dropped(_, db):
            ("users", "by_name", ".name", "global", False)])
     equal(list(db.query(asked, "Änn")), [("ann",)])
     plan = db.explain_query("SELECT count(*) FROM users WHERE age > ?", 30)
-    equal((plan.index, plan.is_global, plan.needed, plan.streams), ("by_age", False, 64, False))
+    equal((plan.index, plan.is_global, plan.needed, plan.streams), ("by_age", False, 4, False))
     has(plan.text, "by_age")
     raises(quoit.Invalid, "by_age", db.create_index, "users", "by_age", "tall")
     raises(quoit.Invalid, "kind", db.create_index, "users", "x", "tall", kind="unique")
@@ -164,7 +159,7 @@ def a_partial_aggregate_is_never_given(c):
 
 def fill(c):
     with quoit.connect(c.endpoints, timeout=30) as db:
-        db.create_bucket("users").put(b"\xff", "no JSON")
+        db.create_bucket("users", by="hash", parts=4).put(b"\xff", "no JSON")
         db.create_bucket("numbers", by="hash", parts=6, replicas=1)
         c.all_have(max(map(c.epoch, range(3))))
         db.bucket("users", codec="json").put_many({"ann": ANN, "bo": {"age": 7, "big": ANN["big"]}})
@@ -172,6 +167,6 @@ def fill(c):
 
 
 if __name__ == "__main__":
-    with Small((QUOITD, QUOIT), SCRATCH.name) as shared:
+    with Cluster((QUOITD, QUOIT), SCRATCH.name) as shared:
         fill(shared)
         sys.exit(run_all(chosen(TESTS, sys.argv[4:]), shared))

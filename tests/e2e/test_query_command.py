@@ -44,11 +44,8 @@ TESTS = []
 
 
 class Cluster(Nodes):
-    def options(self, _):
-        return ["--partitions", "64"]
-
     def fill(self, name, values, *definition):
-        self.run("admin", "bucket", "create", name, *definition)
+        self.run("admin", "bucket", "create", name, "--by", "hash", "--parts", "6", *definition)
         self.all_have(max(map(self.epoch, self.nodes(None))))
         self.run("import", "-b", name, "--jsonl", "-", stdin="".join(
             json.dumps({"key": key, "value": json.dumps(value)}) + "\n"
@@ -83,7 +80,7 @@ class Cluster(Nodes):
 
     @contextlib.contextmanager
     def frozen(self, i):
-        suspend(self.processes[i])
+        suspend(self.processes[i], wait_until)
         try:
             yield
         finally:
@@ -139,7 +136,7 @@ def no_cell_of_csv_is_a_formula(c):
                               for n, t in enumerate(TEXTS)])
     has(text, '\n"a;=1",')
     equal(c.rows("SELECT city, debt, tags FROM users ORDER BY age", "-o", "csv", "--no-header"),
-          ['"",-2.5,', 'Berlin,,"[""a"", {""b"": 1}]"', "Berlin,,", ",,"])
+          ['"",-2.5,', 'Berlin,,"[""a"",{""b"":1}]"', "Berlin,,", ",,"])
 
 
 @TESTS.append
@@ -226,7 +223,7 @@ def a_wrong_command_line_says_what_to_do(c):
             ([asked, "--parallel", "0"], USAGE, "from 1 to 64"),
             ([asked, "--deadline", "soon"], USAGE, "like 30s"),
             ([asked, "--page", "nonsense"], USAGE, "token"),
-            ([asked, "--max-partitions", "63", "-o", "json"], REFUSED, "64"),
+            ([asked, "--max-partitions", "5", "-o", "json"], REFUSED, "6 partitions"),
             ([asked + "s", "-o", "csv"], ERROR, "userss"),
             ([asked + " USE INDEX (none) WHERE age = 1"], REFUSED, "none"),
             ([asked, "-e", f"127.0.0.1:{free_port()}"], UNREACHABLE, "no node answers")]:
@@ -241,7 +238,7 @@ def explain_tells_the_plan(c):
     told = c.json("--explain", asked, "--parallel", "4", "-c", "one")
     like_the_page(told, "### A plan")
     equal([told[name] for name in ("needed", "total", "parallel", "consistency", "streams")],
-          [64, 64, 4, "one", False])
+          [6, 6, 4, "one", False])
     equal(c.rows("explain " + asked, "--parallel", "4", "-c", "one"), [told["text"]])
     equal(c.rows("SELECT age FROM users WHERE _key = '1'", "--max-partitions", "1"), ["41"])
 
@@ -263,7 +260,7 @@ def the_shell_takes_sql_as_it_is_typed(c):
     with c.shell(QUOIT_HISTORY=history) as t:
         has(t.enter("SeLeCt * from users where \"name\" > 'D' and name <> 'it''s #;|';"), '"Dee"')
         has(t.enter(UP), '"Dee"')
-        has(t.enter("EXPLAIN SELECT count(*) FROM users"), "64 partitions")
+        has(t.enter("EXPLAIN SELECT count(*) FROM users"), "6 partitions")
         has(t.enter("sel\tmax(age) fr\tuse\t"), "130")
         has(t.enter("select name from users where age > ?"), "parameter")
         has(t.enter("SELECT name -- who's that\rFROM users\rWHERE age < 9"), "name 李明")
@@ -312,8 +309,8 @@ def a_dead_node_makes_a_result_partial(c):
         wait_until("n2 is down", lambda: all(
             {n["node"]: n["state"] for n in c.status(i)["nodes"]}["n2"] == "down" for i in (0, 1)))
         equal(c.rows("SELECT count(*) FROM users"), ["4"])
-        p = c.query("SELECT count(*) FROM users", "-c", "all", "-t", "1s", ok=NO_QUORUM)
-        has(p.stderr, "partitions 0-63: ")
+        p = c.query("SELECT count(*) FROM default", "-c", "all", "-t", "1s", ok=NO_QUORUM)
+        has(p.stderr, "partitions 0-1023: ")
         equal(p.stdout, b"")
         p = c.query(asked, "-o", "json", "-t", "2s", ok=PARTIAL)
         has(p.stderr, "computed from the other partitions alone")
@@ -336,7 +333,7 @@ def a_user_with_a_prefix_counts_only_those_keys(_):
         equal(p.returncode, ok, p.stderr)
         return p
 
-    with TlsNodes((QUOITD, QUOIT), SCRATCH.name, n=1, more=["--partitions", "64"]) as c:
+    with TlsNodes((QUOITD, QUOIT), SCRATCH.name, n=1) as c:
         run("admin", "bucket", "create", "other")
         run("put", "-", stdin='eu:1\t{"age":40}\nus:1\t{"age":50}\nus:2\tsecret\nus:3\t{}\n')
         run("admin", "role", "add", "eu", "read", "--bucket", "default", "--prefix", "eu:")
@@ -353,5 +350,5 @@ if __name__ == "__main__":
         shared.fill("users", USERS)
         shared.fill("texts", {f"{n:02}": {"t": t, "n": -n} for n, t in enumerate(TEXTS)})
         shared.fill("wide", {str(n): {"n": n, "pad": "x" * 500} for n in range(N_WIDE)},
-                    "--by", "hash", "--parts", "6", "--replicas", "1")
+                    "--replicas", "1")
         sys.exit(run_all(chosen(TESTS, sys.argv[4:]), shared))
