@@ -9,6 +9,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   programs = {}
   foreach source : ['library.c', 'library_order.c', 'library_strong.c', 'library_doors.c',
       'library_select.c', 'library_txn.c', 'library_switch.c',
+      'library_indexes.c',
       'library_lease.c', 'library_stop.c', '../chaos/strong_client.c']
     exe = executable(fs.stem(source), source, link_with: libquoit,
       kwargs: for_tests)
@@ -70,7 +71,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'users': [1, [quoitd, quoit_exe, proto_dir]],
     'buckets': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     'partitions': [1, [quoitd, quoit_exe, meson.project_source_root()]],
-    'indexes': [4, [quoitd, quoit_exe, meson.project_source_root()]],
+    'indexes': [4, [quoitd, quoit_exe, meson.project_source_root(), programs['library_indexes']]],
     'admin': [1, [quoit_exe, meson.project_source_root()]],
   }
   # TSan and libfaketime do not go together.

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """`quoit admin index`; indexes that are built during writes, kills and a move; backups and copies.
 
-    test_indexes.py QUOITD QUOIT SOURCE [N/4 | NAME...]       prints TAP
+    test_indexes.py QUOITD QUOIT SOURCE LIBRARY_INDEXES [N/4 | NAME...]       prints TAP
 """
 
 import json
@@ -19,7 +19,7 @@ from pages import Shell, examples
 from partition_nodes import ERROR, NOT_FOUND, OK, REFUSED, USAGE, Repeating, Scraped, row
 from terminal import CLEAN, CTRL_C, Terminal
 
-QUOITD, QUOIT, SOURCE = (Path(a).resolve() for a in sys.argv[1:4])
+QUOITD, QUOIT, SOURCE, LIBRARY = (Path(a).resolve() for a in sys.argv[1:5])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-indexes-")
 PARTIAL, INTERRUPTED = 10, 130
 N_CITIES = 30
@@ -199,6 +199,12 @@ def a_stale_entry_gives_no_row_and_is_cleaned(c):
     c.run("del -b stale moves")
     equal(c.by_global("stale", cities=["old", "new"]), [])
     wait_entries(60)
+
+
+def the_library_does_as_its_header_says(c):
+    c.create(f"lib {SMALL}")
+    subprocess.run([LIBRARY, ",".join(f"{c.host}:{port}" for port in c.clients)], check=True,
+                   timeout=START_S)
 
 
 def the_examples_of_the_page_work(c):
@@ -392,7 +398,7 @@ def indexes_of_the_shared_ring_end_complete(c):
 
 # Each part has a cluster of its own. The first runs at every commit, and the others take turns.
 PARTS = [[an_index_is_made_listed_rebuilt_and_dropped, wrong_lines_change_nothing,
-          a_stale_entry_gives_no_row_and_is_cleaned],
+          a_stale_entry_gives_no_row_and_is_cleaned, the_library_does_as_its_header_says],
          [the_examples_of_the_page_work, entries_lie_only_where_they_may,
           a_restore_makes_the_indexes, the_indexes_of_a_copy_are_whole_at_its_switch,
           a_dead_node_ends_the_waiting_and_not_the_build],
@@ -401,7 +407,7 @@ PARTS = [[an_index_is_made_listed_rebuilt_and_dropped, wrong_lines_change_nothin
 
 
 def main():
-    names, failed = sys.argv[4:], 0
+    names, failed = sys.argv[5:], 0
     parts = chosen(PARTS, names) if names and "/" in names[0] else [chosen(p, names) for p in PARTS]
     for tests in filter(None, parts):
         with Site() as c:

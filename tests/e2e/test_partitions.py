@@ -270,7 +270,8 @@ def a_wrong_input_is_told_what_to_type_and_changes_nothing(c):
 
 def an_older_node_is_told_to_be_upgraded(c):
     with FakeNode(load_schemas(ROOT / "proto", Path(SCRATCH.name)), {}) as node:
-        for line in NEW + "--by hash", "admin tag n0 eu", CHANGE, CHANGE + "drop default a --yes":
+        for line in (NEW + "--by hash", "admin tag n0 eu", CHANGE, CHANGE + "drop default a --yes",
+                     "admin index", "admin index create by_age .age"):
             has(c.run(line, "--direct", "-e", node.address, ok=REFUSED), "`quoit admin upgrade 5`")
 
 

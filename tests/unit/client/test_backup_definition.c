@@ -2,6 +2,7 @@
 #include "tests/unit/test.h"
 
 #include "client/command/backup/definition.h"
+#include "proto/level.h"
 
 static char text[1024];
 
@@ -99,6 +100,22 @@ static void what_a_later_version_has_written_is_not_guessed_at(void **state)
     }
 }
 
+#define INDEX "{'name':'n','path':'.a'}"
+#define FOUR INDEX "," INDEX "," INDEX "," INDEX
+
+static void indexes_need_their_level_and_are_never_left_out(void **state)
+{
+    CLEANUP(definition_deinit) struct definition none = {0}, one = {0}, nine = {0}, pathless = {0};
+
+    assert_true(read_as("shared", "", "", &none));
+    assert_int_equal(definition_level(&none), LEVEL_BUCKETS);
+    assert_true(read_as("shared", "", ",'indexes':[{'name':'n','path_b64':'Lv8='}]", &one));
+    assert_string_equal(one.indexes[0].path, ".\xff");
+    assert_int_equal(definition_level(&one), LEVEL_QUERIES);
+    assert_false(read_as("shared", "", ",'indexes':[" FOUR "," FOUR "," INDEX "]", &nine));
+    assert_false(read_as("shared", "", ",'indexes':[{'name':'n'}]", &pathless));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -106,6 +123,7 @@ int main(void)
         cmocka_unit_test(closed_keys_stay_closed),
         cmocka_unit_test(only_a_lost_pin_and_closed_keys_count_among_bounds),
         cmocka_unit_test(what_a_later_version_has_written_is_not_guessed_at),
+        cmocka_unit_test(indexes_need_their_level_and_are_never_left_out),
     };
 
     return cmocka_run_group_tests_name("backup_definition", tests, NULL, NULL);
