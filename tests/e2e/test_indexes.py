@@ -16,7 +16,7 @@ from pathlib import Path
 from backup_folder import manifest, part, rewrite_manifest
 from harness import START_S, check, chosen, equal, free_ports, has, run_all, wait_until
 from pages import Shell, examples
-from partition_nodes import ERROR, NOT_FOUND, OK, REFUSED, USAGE, Repeating, Scraped, row
+from partition_nodes import NOT_FOUND, OK, REFUSED, USAGE, Repeating, Scraped, row
 from terminal import CLEAN, CTRL_C, Terminal
 
 QUOITD, QUOIT, SOURCE, LIBRARY = (Path(a).resolve() for a in sys.argv[1:5])
@@ -175,7 +175,7 @@ def wrong_lines_change_nothing(c):
         ("drop by_age -b wrong", USAGE, "--yes drops the index"),
         ("rebuild by_city -b wrong", USAGE, "--yes rebuilds the index"),
         ("drop none -b wrong --yes", NOT_FOUND, "has no such index")]])
-    c.run("get -b wrong.by_city k", ok=ERROR)
+    has(c.run("get -b wrong.by_city k", ok=REFUSED), "only the nodes use it")
     c.run("admin bucket drop wrong --yes")
     check("wrong" not in c.run("admin index list"), "the indexes go with their bucket")
 
