@@ -138,11 +138,12 @@ static int parse_short(struct cursor *c, const char *text, struct opt_values *re
         const struct opt *o = opt_named(slice_str(""), *text);
 
         if (!o) {
-            bool is_lock = ret->n_args && !strcmp(ret->args[0], "lock");
+            const char *verb = ret->n_args ? ret->args[0] : "";
 
             snprintf(message, size, "unknown option -%c; %s behind `--`", *text,
-                     is_lock ? "the command of a lock and its options go"
-                             : "a key that starts with a dash goes");
+                     !strcmp(verb, "lock")    ? "the command of a lock and its options go"
+                     : !strcmp(verb, "query") ? "a text or parameter that starts with a dash goes"
+                                              : "a key that starts with a dash goes");
             return -1;
         }
         if (o->arg)

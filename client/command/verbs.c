@@ -105,7 +105,7 @@ const char *verb_hint(const char *word)
         if (!strcasecmp(hints[i].word, word))
             return hints[i].hint;
     }
-    return NULL;
+    return strncasecmp(word, "select ", strlen("select ")) == 0 ? query : NULL;
 }
 
 const char *verb_suggest(const char *word)

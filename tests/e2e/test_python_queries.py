@@ -110,12 +110,12 @@ def indexes_are_created_used_listed_and_dropped(_, db):
     plan = db.explain_query("SELECT count(*) FROM users WHERE age > ?", 30)
     equal((plan.index, plan.is_global, plan.needed, plan.streams), ("by_age", False, 4, False))
     has(plan.text, "by_age")
-    raises(quoit.Invalid, "by_age", db.create_index, "users", "by_age", "tall")
+    raises(quoit.Invalid, "another field", db.create_index, "users", "by_age", "tall")
     raises(quoit.Invalid, "kind", db.create_index, "users", "x", "tall", kind="unique")
     raises(quoit.NoSuchBucket, "nowhere", db.create_index, "nowhere", "x", "tall")
     for name in "by_age", "by_name":
         db.drop_index("users", name)
-    raises(quoit.Invalid, "by_age", db.drop_index, "users", "by_age")
+    raises(quoit.Invalid, "no index", db.drop_index, "users", "by_age")
     raises(quoit.Invalid, "by_name", list, db.query(asked, "Änn"))
 
 

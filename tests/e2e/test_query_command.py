@@ -80,7 +80,7 @@ class Cluster(Nodes):
 
     @contextlib.contextmanager
     def frozen(self, i):
-        suspend(self.processes[i], wait_until)
+        suspend(self.processes[i].pid, wait_until)
         try:
             yield
         finally:
@@ -224,7 +224,7 @@ def a_wrong_command_line_says_what_to_do(c):
             ([asked, "--deadline", "soon"], USAGE, "like 30s"),
             ([asked, "--page", "nonsense"], USAGE, "token"),
             ([asked, "--max-partitions", "5", "-o", "json"], REFUSED, "6 partitions"),
-            ([asked + "s", "-o", "csv"], ERROR, "userss"),
+            ([asked + "s", "-o", "csv"], ERROR, "no bucket userss; `quoit admin bucket list`"),
             ([asked + " USE INDEX (none) WHERE age = 1"], REFUSED, "none"),
             ([asked, "-e", f"127.0.0.1:{free_port()}"], UNREACHABLE, "no node answers")]:
         p = c.query(*args, ok=code)

@@ -144,7 +144,7 @@ def a_wrong_command_line_or_no_line_is_refused(c):
                                   (["bank"], "", "named with -b"), (["."], "", "directory"),
                                   (["get", "k"], "", "standard input"),
                                   (["-c", "all"], "get k", "always runs at quorum"),
-                                  (["-o", "csv"], "get k", "txn has raw|json|jsonl Usage"),
+                                  (["-o", "xml"], "get k", "txn has raw|json|jsonl Usage"),
                                   ([], "txn -o json\nget k\ncommit", "takes only -b"),
                                   (["--outcome", "x"], "", "ticket"),
                                   (["--outcome", "x", "file"], "", "not both"),

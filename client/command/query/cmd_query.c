@@ -87,9 +87,9 @@ static int report_failure(const struct run *run)
 {
     const struct quoit_result *r = &run->result;
 
-    if (r->code == -QUOIT_ERR_UNKNOWN_BUCKET)
-        return report_exit(CLI_ERROR, "query: %s; `quoit admin bucket list` shows the buckets.",
-                           r->text);
+    if (r->code == -QUOIT_ERR_UNKNOWN_BUCKET ||
+        (r->code == -QUOIT_ERR_DEADLINE && run->cli->opt.of[OPT_DEADLINE]))
+        return report_exit(exit_of_code(r->code), "query: %s.", r->text);
     if (r->code == -QUOIT_ERR_BAD_REQUEST && run->cli->opt.of[OPT_PAGE])
         return report_exit(CLI_USAGE, "query: %s.", r->text);
     return report_request(run->cli, "query", r);
@@ -302,7 +302,7 @@ const struct verb verb_query = {
     .summary = "Ask a question of a bucket's JSON values, in SQL.",
     .about = "SELECT items FROM bucket [USE INDEX (name)]\n"
              "  [LEFT JOIN bucket b ON b._key = path] [WHERE condition] [GROUP BY paths]\n"
-             "  [ORDER BY item [DESC]] [LIMIT n]\n"
+             "  [ORDER BY item [DESC]] [LIMIT n];\n"
              "An item is *, a path like age, address.city or tags[0], or count, sum, min, max\n"
              "or avg of one; _key and _sort are the keys. Conditions have = != < <= > >=,\n"
              "BETWEEN, IN, LIKE 'prefix%', IS NULL, AND, OR and NOT. A missing field is NULL,\n"
