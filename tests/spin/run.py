@@ -364,6 +364,12 @@ RUNS = [
     ("mistake: a token below the kept floor is served", "feed", ["BUG_NO_HORIZON"], False),
     ("mistake: a driver closes behind a slot's ring", "feed", TURN_ON + ["BUG_OLD_DRIVER"], False),
     ("mistake: a slot closes behind the driver's ring", "feed", TURN_ON + ["BUG_OLD_SLOT"], False),
+    ("cleaning a global index leaves each valid entry", "feed_index", [], True),
+    ("mistake: a stale entry gets a plain delete", "feed_index", ["BUG_PLAIN_DELETE"], False),
+    ("mistake: a record is read before its entry", "feed_index", ["BUG_RECORD_FIRST"], False),
+    ("mistake: an entry is deleted at a minority's version", "feed_index", ["BUG_MINORITY"], False),
+    ("mistake: the delete of an entry covers its whole time", "feed_index",
+     ["BUG_WHOLE_TIME"], False),
 ]
 
 LARGE_RUNS = [
