@@ -35,6 +35,7 @@
 #include "tests/sim/sim.h"
 
 #include "proto/err.h"
+#include "tests/sim/queries_values.h"
 
 #include <stdlib.h>
 
@@ -105,8 +106,10 @@ static bool is_void(const struct world *w, const struct call *c)
 
 uint64_t check_call_of_value(struct slice value)
 {
-    uint64_t call = 0;
+    uint64_t call = 0, document;
 
+    if (values_read(value, &document))
+        return document / VALUES_KINDS;
     for (size_t i = 0; i < 20 && i < value.len; i++)
         call = call * 10 + (uint64_t)(value.data[i] - '0');
     return value.len >= 20 ? call : UINT64_MAX;

@@ -4,6 +4,7 @@
  * sent again. A connection lives as long as the call: when the node goes down, or the client hangs
  * up, a write that was under way is of unknown outcome. */
 #include "tests/sim/feed.h"
+#include "tests/sim/queries.h"
 
 #include "proto/err.h"
 
@@ -88,6 +89,10 @@ static void fill_request(struct world *w, uint64_t id, const struct call *c, cha
         feed_fill_request(w, c, req);
         return;
     }
+    if (c->querier) {
+        queries_fill_request(w, c, req);
+        return;
+    }
     if (c->task) {
         strong_fill_request(w, c, req);
         return;
@@ -113,7 +118,8 @@ static void fill_request(struct world *w, uint64_t id, const struct call *c, cha
         req->u.stamp = c->stamp;
     if (c->op != OP_PUT)
         return;
-    req->value = value_of(id, value_text);
+    req->value =
+        c->kind ? values_write(id * VALUES_KINDS + c->kind, value_text) : value_of(id, value_text);
     req->u.life = c->life;
 }
 
@@ -167,6 +173,8 @@ void client_call(struct world *w, uint32_t client, struct call call)
     if (!n->alive)
         return; /* nobody answers: nothing was sent */
     check_started(w, &call);
+    if (call.op == OP_PUT && !call.task && !call.kind)
+        call.kind = queries_draw_kind(w);
     /* As one that may be sent again. */
     if (!call.must_succeed && !call.stamp && w->history.n_calls % (call.task ? 16 : 2) == 1)
         call.until = version_hlc_from_ms(node_wall_ms(w, n) + w->history.n_calls * 7 % 400);
@@ -192,7 +200,7 @@ static enum wire_op draw_op(struct world *w)
     uint64_t r = sim_below(w, 100);
     uint64_t puts_end = w->lurks ? 55 : 85;
 
-    if (w->scans || w->feed) /* few gets, which would repair what scans and readers are to meet */
+    if (w->scans || w->feed || w->queries) /* few gets, which would repair what these are to meet */
         return r < 20 ? OP_GET : r < 72 ? OP_PUT : OP_DELETE;
     return r < 45 ? OP_GET : r < puts_end ? OP_PUT : r < 95 ? OP_DELETE : OP_SCAN;
 }
@@ -251,7 +259,7 @@ void client_act(struct world *w, uint32_t index)
     if (w->scans && call.op == OP_DELETE && sim_chance(w, 500))
         call.stamp = scans_draw_stamp(w, call.key);
     client_draw_deadline(w, &call);
-    if (client->n_open < client->depth && !feed_spares(w, call.key))
+    if (client->n_open < client->depth && !rests_spare(w, call.key))
         client_call(w, index, call);
     sim_push(w, w->now_us + 100 + sim_delay(w, w->healed ? 300 * MS : client->pause_us),
              (struct item){.type = ITEM_CLIENT, .a = index});
@@ -318,6 +326,10 @@ void client_answer(struct world *w, struct item *item)
         feed_answer(w, item->a, &res);
         return;
     }
+    if (c->querier) {
+        queries_answer(w, item->a, &res);
+        return;
+    }
     if (c->task) {
         strong_answer(w, item->a, &res);
         return;
@@ -336,6 +348,8 @@ void client_closed(struct world *w, uint64_t id)
         strong_answer(w, id, NULL);
     else if (w->history.calls[id].reader)
         feed_answer(w, id, NULL);
+    else if (w->history.calls[id].querier)
+        queries_answer(w, id, NULL);
     else
         scans_answer(w, id, NULL);
 }
@@ -369,9 +383,14 @@ void client_late(struct world *w, uint64_t id)
 
 void client_init(struct world *w)
 {
-    uint64_t pause = w->storm ? 30 * MS : (sim_chance(w, 300) ? 30 : w->feed ? 150 : 400) * MS;
+    uint64_t pause = w->storm ? 30 * MS
+                              : (sim_chance(w, 300)      ? 30
+                                 : w->feed || w->queries ? 150
+                                                         : 400) *
+                                    MS;
 
     w->clients[SIM_CLIENT_SCANS].active = w->clients[SIM_CLIENT_STRONG].active = true;
+    w->clients[SIM_CLIENT_QUERIES].active = true;
     for (uint32_t i = 0; i < w->n_clients; i++) {
         struct client *c = &w->clients[i];
 

@@ -9,6 +9,7 @@
  * The shadow follows versions only: of each key the newest submitted and the newest durable one. It
  * shares no code with the stores' merge, so that acknowledgements can be checked against it. */
 #include "tests/sim/feed.h"
+#include "tests/sim/queries.h"
 
 #include "server/core/seam/counted.h"
 #include "storage/record.h"
@@ -194,6 +195,8 @@ static bool shadow_merge(struct world *w, struct node *n, const struct store_op 
         txn_note_decision(w, op);
         return true;
     }
+    if (queries_note_entry(w, n, op))
+        return true;
     if (key < 0) {
         sim_fail(w, "%s was given a key that nobody wrote", n->name);
         return false;
@@ -230,7 +233,8 @@ void disk_submit(struct world *w, struct node *n, uint32_t worker, const struct 
         n_ops--;
     }
     draw_room(w, d);
-    r = refuses(w, d, 1) || txn_jams(w, ops, n_ops) || feed_jams(w, n, ops, n_ops)
+    r = refuses(w, d, 1) || txn_jams(w, ops, n_ops) || rests_jam(w, n, ops, n_ops) ||
+                queries_jam(w, ops, n_ops)
             ? -ERR_FULL
             : d->store->ops->submit(d->store, worker, ops, n_ops, &lsn);
 

@@ -19,11 +19,6 @@
 #define SETTLE_US (30 * SECOND)
 /* Time in which rounds remove tombstones without a feed, when nothing goes wrong. */
 #define PURGED_MS 8000u
-/* A key's rest, and the time between two rests, at most. */
-#define REST_US (12 * SECOND)
-#define BUSY_US (2 * SECOND)
-/* Long enough for a floor to be opened above a write, and for a token to be saved. */
-#define JAM_US (4 * SECOND)
 
 /* ---- feeds ------------------------------------------------------------------------------- */
 
@@ -108,8 +103,7 @@ void feed_init(struct world *w)
     f->journal_bytes =
         sim_chance(w, 500) ? 4 * LIMIT_KEY_BYTES + (uint32_t)sim_below(w, 400) : 1u << 16;
     sim_trace(w, "feeds keep %llu ms", (unsigned long long)f->keep_ms);
-    f->has_rests = sim_chance(w, 800);
-    f->jamming = !w->is_calm && sim_chance(w, 750) ? 400 : 0;
+    rests_init(w);
     arena_init(&arena, JOB_ARENA_BUDGET);
     ring.level = LEVEL_FEED;
     for (uint32_t i = 0; i < FEED_READERS; i++) {
@@ -143,48 +137,6 @@ void feed_free(struct world *w)
 }
 
 /* ---- keys -------------------------------------------------------------------------------- */
-
-/* One slot refuses the key, or all others do. Readers mostly follow the primary. */
-static void jam(struct world *w, uint32_t key)
-{
-    struct rest *rest = &w->feed->rests[key];
-    struct ring_entry e;
-
-    ring_lookup(rings_newest(w), check_partition(w, key), &e);
-    rest->jammed = 1u << (sim_chance(w, 700) ? e.slots[e.primary].node : sim_below(w, w->n_nodes));
-    rest->jammed = sim_chance(w, 500) ? rest->jammed : ~rest->jammed;
-    rest->jammed_us = w->now_us + sim_below(w, JAM_US);
-    sim_trace(w, "the disks %x refuse key %u", rest->jammed, key);
-}
-
-bool feed_spares(struct world *w, uint32_t key)
-{
-    struct rest *rest = w->feed && w->feed->has_rests ? &w->feed->rests[key] : NULL;
-
-    if (!rest || w->demanding)
-        return false;
-    if (w->now_us >= rest->next_us) {
-        rest->until_us = rest->next_us ? w->now_us + sim_delay(w, REST_US) : w->now_us;
-        rest->next_us = rest->until_us + sim_below(w, BUSY_US);
-    }
-    if (w->now_us >= rest->jammed_us && w->now_us >= rest->until_us &&
-        w->now_us + BUSY_US / 4 >= rest->next_us && sim_chance(w, w->feed->jamming))
-        jam(w, key);
-    return w->now_us < rest->until_us;
-}
-
-bool feed_jams(const struct world *w, const struct node *n, const struct store_op *ops,
-               size_t n_ops)
-{
-    for (size_t i = 0; w->feed && !w->healed && i < n_ops; i++) {
-        int key = ops[i].type == STORE_OP_MERGE ? client_key_index(w, &ops[i].key) : -1;
-
-        if (key >= 0 && w->now_us < w->feed->rests[key].jammed_us &&
-            (w->feed->rests[key].jammed >> n->index & 1))
-            return true;
-    }
-    return false;
-}
 
 uint64_t feed_keeps_ms(const struct world *w, uint32_t key)
 {

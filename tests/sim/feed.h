@@ -1,15 +1,11 @@
 /* feed: `sim --feed`, which goes with every other mode. Buckets have feeds, and readers keep copies
  * of them. A reader is the library's own (client/library/watcher.h), and asks any node.
  *
- *   feed         the feeds, keys that rest, and the end     feed_check  what must hold
+ *   feed         the feeds, and the end                     feed_check  what must hold
  *   feed_reader  the programs that read, stop and resume    feed_pause  pauses of a bucket
  *
- * A later write of a key would make up for a lost event. So keys rest for seconds, in which floors
- * and tokens pass their last write. Two ambushes aim at what is rare otherwise:
- *
- *   jam   some disks refuse a key for seconds, so that the followed slot misses a write or is the
- *         only one to have it
- *   nap   a program stands still, mostly between two pages, until the kept floor may pass it
+ * A later write of a key would make up for a lost event. So keys rest, and disks jam (rests.c).
+ * A program also *naps*: it stands still, mostly between two pages, until the kept floor may pass it.
  */
 #ifndef QUOIT_SIM_FEED_H
 #define QUOIT_SIM_FEED_H
@@ -95,14 +91,7 @@ struct feed_run {
     uint64_t fed;     /* a bit for each key whose bucket has a feed when all is healed */
     uint64_t n_ids;   /* of feeds */
     uint64_t on_us;   /* when a feed was last turned on */
-    uint32_t jamming; /* per mille of the requests just before a rest: they begin a jam */
-    bool has_rests;   /* keys rest */
     bool is_settling; /* readers hurry, and stop only when they are told */
-    struct rest {
-        uint64_t until_us, next_us;
-        uint32_t jammed;    /* a bit for each node whose disk refuses the key */
-        uint64_t jammed_us; /* until this time */
-    } rests[SIM_KEYS_MAX];
     struct synced {
         struct version version;
         uint64_t ms; /* since when it is durable, by the node's monotonic clock */
@@ -117,11 +106,6 @@ void feed_choose(struct world *w);
 void feed_init(struct world *w);
 void feed_free(struct world *w);
 void feed_configure(const struct world *w, struct worker_config *config);
-/* True while clients leave the key alone. */
-bool feed_spares(struct world *w, uint32_t key);
-/* True if the node's disk refuses these operations. */
-bool feed_jams(const struct world *w, const struct node *n, const struct store_op *ops,
-               size_t n_ops);
 /* The shadow of the node's disk has more that is durable. */
 void feed_note_synced(struct world *w, const struct node *n);
 /* Time for which the key's tombstone may stay longer than without a feed. */

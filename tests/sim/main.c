@@ -12,6 +12,7 @@
  *   --txn                         as --strong, with transactions
  *   --partitions                  with any of these: most buckets have partitions of their own
  *   --feed                        with any of these too: readers keep copies of buckets
+ *   --queries                     with any of these too: queries, and indexes
  *   --twice                       each seed twice; the event hashes must agree
  *   --quiet                       no table
  *   --first                       stop at the first failure
@@ -157,7 +158,25 @@ static const char *const cover_text[COVER_TRACE] = {"writes acknowledged",
                                                     "copies that were equal",
                                                     "runs whose kept tombstones went",
                                                     "pauses that all members reached",
-                                                    "events of a drop"};
+                                                    "events of a drop",
+                                                    "rows of queries",
+                                                    "counts and groups",
+                                                    "first rows of an order",
+                                                    "match pages that were not the last",
+                                                    "queries that were pruned",
+                                                    "queries of a screened user",
+                                                    "queries with one right answer",
+                                                    "slots that proposed other records",
+                                                    "pages read through a local index",
+                                                    "rows from a global index",
+                                                    "indexes dropped",
+                                                    "indexes rebuilt",
+                                                    "stale entries deleted",
+                                                    "global indexes that were complete",
+                                                    "stories of an entry that is put again",
+                                                    "stories of a feeder that crashes",
+                                                    "strong keys that a query has read",
+                                                    "stories of a write that is never chosen"};
 static const char *const trace_text[TRACE_NO_ROOM + 1] = {
     "",
     "remote clocks not adopted",
@@ -250,6 +269,7 @@ static void run_minutes(struct report *r, double minutes)
 #define COVERS_TXN 40
 #define COVERS_PARTITIONS 60
 #define COVERS_FEED 12
+#define COVERS_QUERIES 8
 
 enum mode {
     MODE_PLAIN,
@@ -290,18 +310,30 @@ static bool is_of_partitions(uint32_t cover)
 
 static bool is_of_feeds(uint32_t cover)
 {
-    return cover >= COVER_FEED_CAUGHT_UP && cover < COVER_TRACE;
+    return cover >= COVER_FEED_CAUGHT_UP && cover < COVER_QUERY_ROW;
 }
 
-/* With --feed or --partitions, only its own lines count. A dozen fresh seeds may miss some. */
+static bool is_of_queries(uint32_t cover)
+{
+    return cover >= COVER_QUERY_ROW && cover < COVER_TRACE;
+}
+
+/* With --queries, --feed or --partitions, only its own lines count. A dozen fresh seeds may miss
+ * some. */
 static int count_unseen(const struct report *r)
 {
     const uint64_t *covers = r->stats.covers;
     int zeros = 0;
 
+    if (r->options.queries) {
+        for (uint32_t i = COVER_QUERY_ROW;
+             i < (r->options.strong ? COVER_TRACE : COVER_QUERY_STRONG); i++)
+            zeros += covers[i] == 0;
+        return r->n_seeds >= COVERS_QUERIES && !r->is_fresh ? zeros : 0;
+    }
     if (r->options.feed) {
         for (uint32_t i = COVER_FEED_CAUGHT_UP;
-             i < (r->options.partitions ? COVER_TRACE : COVER_FEED_QUIET); i++)
+             i < (r->options.partitions ? COVER_QUERY_ROW : COVER_FEED_QUIET); i++)
             zeros += covers[i] == 0;
         return r->n_seeds >= COVERS_FEED && !r->is_fresh ? zeros : 0;
     }
@@ -328,7 +360,7 @@ static int summary(const struct report *r)
 
         if (!text || !text[0] || mode_of_cover(i) > mode_of(r) ||
             (is_of_partitions(i) && !r->options.partitions) ||
-            (is_of_feeds(i) && !r->options.feed) ||
+            (is_of_feeds(i) && !r->options.feed) || (is_of_queries(i) && !r->options.queries) ||
             (mode_of_cover(i) == MODE_COPIES && !r->options.copies) ||
             (mode_of_cover(i) == MODE_SCANS && !r->options.scans))
             continue;
@@ -355,7 +387,8 @@ static int usage(void)
 {
     fputs("usage: sim --seed N | --seeds A..B | --file PATH | --minutes M\n"
           "           [--nodes N] [--trace] [--twice] [--quiet] [--first] [--purge] [--moves]\n"
-          "           [--expiry] [--scans | --strong | --copies | --txn] [--partitions] [--feed]\n",
+          "           [--expiry] [--scans | --strong | --copies | --txn] [--partitions] [--feed]\n"
+          "           [--queries]\n",
           stderr);
     return 2;
 }
@@ -383,6 +416,8 @@ static int setting(struct report *r, char **argv, int left)
         return r->options.partitions = true;
     if (strcmp(argv[0], "--feed") == 0)
         return r->options.feed = true;
+    if (strcmp(argv[0], "--queries") == 0)
+        return r->options.queries = true;
     if (strcmp(argv[0], "--twice") == 0)
         return r->twice = true;
     if (strcmp(argv[0], "--quiet") == 0)
@@ -452,7 +487,7 @@ int main(int argc, char **argv)
     if (result)
         return result;
     zeros = summary(&r);
-    if (r.options.partitions || r.options.feed
+    if (r.options.partitions || r.options.feed || r.options.queries
             ? count_unseen(&r) > 0
             : r.n_seeds >= covers_of_mode[mode_of(&r)] && zeros > 0) {
         printf("something that should have happened never did: see the zeros\n");

@@ -5,7 +5,9 @@ sim_sources = files('ambush.c', 'check.c', 'client.c', 'copies.c', 'disk.c', 'ex
   'scans.c', 'scans_check.c', 'scans_delete.c', 'scans_keys.c', 'search.c', 'stages.c',
   'strong.c', 'strong_ambush.c', 'strong_batches.c', 'strong_check.c', 'strong_client.c',
   'strong_terms.c', 'txn.c', 'txn_check.c', 'txn_client.c', 'verdict.c', 'world.c',
-  'feed.c', 'feed_check.c', 'feed_pause.c', 'feed_reader.c')
+  'feed.c', 'feed_check.c', 'feed_pause.c', 'feed_reader.c', 'rests.c',
+  'queries.c', 'queries_check.c', 'queries_draw.c', 'queries_end.c', 'queries_index.c',
+  'queries_plan.c', 'queries_values.c')
 exe = executable('sim', sim_sources, dependencies: [core_dep, storage_dep, client_dep],
   link_args: ['-Wl,--wrap=batch_fill', '-Wl,--wrap=keys_rest'], kwargs: for_tests)
 sim_link = custom_target(input: exe, kwargs: as_link)

@@ -9,7 +9,7 @@
  *
  * A link's id names its ends, so that "back along the link that brought it" finds its way:
  * counter << 24 | dialling node << 16 | its worker << 8 | worker at the other end. */
-#include "tests/sim/sim.h"
+#include "tests/sim/queries.h"
 
 #include "server/core/seam/id.h"
 
@@ -211,6 +211,7 @@ void net_send(struct world *w, struct node *n, uint32_t worker, const struct add
     scans_check_sent(w, n, msg);
     strong_check_sent(w, n, worker, to, msg);
     parts_check_sent(w, n, worker, msg);
+    queries_note_sent(w, msg);
     if (to->kind != ADDR_WORKER) /* which may be relaying what another node said */
         check_message(w, n, msg);
     if (w->options.trace)
@@ -227,6 +228,7 @@ void net_send(struct world *w, struct node *n, uint32_t worker, const struct add
             w->late_us = ambush_delays(w, to->node, msg) + strong_delays(w, msg);
             w->late_us += parts_delays(w, to->node, msg);
             w->late_us += txn_delays(w, n, msg);
+            w->late_us += queries_delays(w, msg);
             w->is_single = strong_is_single(msg);
             send_request(w, n, worker, to, bytes);
             w->late_us = 0;
@@ -238,6 +240,7 @@ void net_send(struct world *w, struct node *n, uint32_t worker, const struct add
         w->late_us = strong_delays(w, msg);
         w->late_us += parts_delays(w, ID_FROM(to->link), msg);
         w->late_us += txn_delays(w, n, msg);
+        w->late_us += queries_delays(w, msg);
         send_answer(w, n, worker, to->link, bytes);
         w->late_us = 0;
         return;

@@ -5,6 +5,7 @@
  * lean on the memory of another. Control's part (links that come and go, rings) reaches each worker
  * in order, but each worker at its own time. */
 #include "tests/sim/feed.h"
+#include "tests/sim/queries.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -45,7 +46,7 @@ static void reply(struct world *w, struct node *n, uint32_t worker, const struct
     feed_pause_check_reply(w, n, item.a, &e->u.reply.response);
     if (w->history.calls[item.a].reader)
         feed_check_reply(w, n, worker, item.a, &e->u.reply.response);
-    else
+    else if (!w->history.calls[item.a].querier)
         check_reply(w, n, worker, item.a, &e->u.reply.response);
     w->scratch.len = 0;
     if (wire_response_pack(&e->u.reply.response, &w->scratch) < 0) {
@@ -198,6 +199,7 @@ void node_step(struct world *w, struct node *n, uint32_t worker, struct event *i
     n->set_back = n->set_back || in->wall_ms + LIMIT_CLOCK_AHEAD_MS < n->wall_most_ms;
     if (in->wall_ms > n->wall_most_ms)
         n->wall_most_ms = in->wall_ms;
+    queries_note_step(w, n, worker);
     if (step_short(w, n, worker, in))
         return;
     join_batch(w, n, worker, in);
@@ -302,6 +304,7 @@ static void recv_request(struct world *w, struct node *n, struct item *item)
         sim_fail(w, "%s cannot unpack a request", n->name);
         return;
     }
+    queries_screen(w, item->a, &req);
     in.u.request.conn = item->a;
     in.u.request.request = &req;
     node_step(w, n, item->worker, &in);

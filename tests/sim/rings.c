@@ -14,7 +14,7 @@
  * has been decided in which all of its slots that matter are replaced: an empty
  * disk must never answer for a slot that it had.
  */
-#include "tests/sim/sim.h"
+#include "tests/sim/queries.h"
 
 #include "server/core/placement/job.h"
 #include "server/core/placement/partitions.h"
@@ -209,6 +209,10 @@ static void begin(struct world *w, struct job_edit *e, struct wire_step step)
 /* Mostly where there is something to lose. The rows of a band lie behind its shared partition. */
 static uint32_t some_partition(struct world *w)
 {
+    uint32_t of_entries = queries_some_partition(w);
+
+    if (of_entries != RING_CLOSED)
+        return of_entries;
     if (w->parts && sim_chance(w, 150))
         return order_band(check_token(w, (uint32_t)sim_below(w, w->n_keys)));
     return sim_chance(w, 900) ? check_partition(w, (uint32_t)sim_below(w, w->n_keys))
@@ -586,15 +590,35 @@ static bool may_hold(const struct world *w, const struct job_edit *e, uint32_t p
     return false;
 }
 
+/* The partitions of all keys and entries, in that order and each once. Returns their number. */
+static uint32_t list_used(const struct world *w, uint32_t ret[SIM_ROWS_MAX])
+{
+    bool is_listed[SIM_ROWS_MAX] = {false};
+    uint32_t n = 0;
+
+    for (uint32_t i = 0; i < w->n_keys + queries_n_entries(w); i++) {
+        uint32_t p = i < w->n_keys ? check_partition(w, i) : queries_partition(w, i - w->n_keys);
+
+        if (p == RING_CLOSED || is_listed[p])
+            continue;
+        is_listed[p] = true;
+        ret[n++] = p;
+    }
+    return n;
+}
+
 static bool may_lose(const struct world *w, const struct job_edit *e, uint32_t node)
 {
-    for (uint32_t key = 0; key < w->n_keys; key++) {
-        uint32_t p = check_partition(w, key);
+    uint32_t used[SIM_ROWS_MAX], n_used = list_used(w, used);
+
+    for (uint32_t key = 0; key < w->n_keys; key++)
+        if (strong_has(w, key) && parts_is_closed(w, key))
+            return false; /* it may be the last to know the stamps of the dropped row */
+    for (uint32_t i = 0; i < n_used; i++) {
+        uint32_t p = used[i];
         struct row row = row_of(w, e, p);
         int step = step_of(e, p);
 
-        if (strong_has(w, key) && parts_is_closed(w, key))
-            return false; /* it may be the last to know the stamps of the dropped row */
         if (row.held >> node & 1 && !may_hold(w, e, p, node))
             return false; /* the tags might leave no place for the new slot */
         if (!(row.held >> node & 1) ||
@@ -630,6 +654,7 @@ bool rings_lose_disk(struct world *w, struct node *n)
 {
     struct job_edit e;
     struct arena arena;
+    uint32_t used[SIM_ROWS_MAX];
     bool lost;
 
     if (!rings_have_room(w) || !members_has(w, w->n_rings - 1, n))
@@ -637,14 +662,8 @@ bool rings_lose_disk(struct world *w, struct node *n)
     rings_open_edit(w, &e, &arena);
     orders_press(w, &e);
     lost = may_lose(w, &e, n->index);
-    for (uint32_t key = 0; lost && key < w->n_keys; key++) {
-        bool first = true; /* of the keys in its partition */
-
-        for (uint32_t k = 0; k < key; k++)
-            first &= check_partition(w, k) != check_partition(w, key);
-        if (first)
-            replace_lost(w, &e, check_partition(w, key), n->index);
-    }
+    for (uint32_t i = 0, n_used = lost ? list_used(w, used) : 0; i < n_used; i++)
+        replace_lost(w, &e, used[i], n->index);
     if (lost)
         disk_lose(w, n);
     rings_close_edit(w, &e, &arena);

@@ -47,7 +47,7 @@ void scans_init(struct world *w)
         scans_draw_own_keys(w);
     else
         scans_draw_keys(w);
-    w->scans->wants_values = sim_chance(w, 700) || w->feed;
+    w->scans->wants_values = sim_chance(w, 700) || w->feed || w->queries;
     w->scans->deleting = sim_chance(w, 500) ? 30 : 200;
     for (uint32_t i = 0; i < SCANS_SCANNERS; i++)
         wake(w, &w->scans->scanners[i], SECOND + sim_below(w, SECOND));

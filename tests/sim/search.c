@@ -134,6 +134,8 @@ static bool has_seen(const struct search_seen *seen, struct content c)
         return false;
     if (!c.exists)
         return version_is_none(seen->version) && !seen->has_value;
+    if (seen->missed >> (search_is_document(c.last->value) ? c.last->value.number % 64 : 0) & 1)
+        return false;
     return (version_is_none(seen->version) ||
             version_compare(seen->version, c.last->version) == 0) &&
            (!seen->has_value || is_same(seen->value, c.last->value)) &&

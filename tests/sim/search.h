@@ -33,6 +33,14 @@ struct search_value {
     int64_t number;
 };
 
+/* Texts from this number on are documents, whose kind is their number modulo 64. */
+#define SEARCH_DOCUMENTS (INT64_C(1) << 40)
+
+static inline bool search_is_document(struct search_value value)
+{
+    return value.is_text && value.number >= SEARCH_DOCUMENTS;
+}
+
 struct search_write {
     uint32_t key;
     struct version version; /* as clients see it */
@@ -60,6 +68,7 @@ struct search_seen {
     struct version version; /* none: not told */
     struct search_value value;
     uint64_t expires_ms;
+    uint64_t missed; /* a bit for each kind that its value is not of. All but documents are of 0 */
 };
 
 struct search_op {

@@ -11,6 +11,7 @@
  *   scans    sort keys, and scanners (scans.h)  strong   a strong bucket (strong.h)
  *   copies   a disk goes back to an earlier state   txn      transactions (txn.h)
  *   parts    buckets with partitions of their own (parts.h)       feed     readers (feed.h)
+ *   queries  queries and indexes (queries.h)        rests    keys rest, and disks refuse them
  *   disk     store_mem behind delays, and a shadow of what is durable
  *
  * Everything that happens is an item on one heap, ordered by (time, sequence number); everything
@@ -30,10 +31,11 @@
 #define SIM_NODES_MAX 7u
 #define SIM_WORKERS_MAX 3u
 #define SIM_CLIENTS_MAX 6u
-#define SIM_CLIENT_SCANS SIM_CLIENTS_MAX        /* one more client sends all that scanners ask */
-#define SIM_CLIENT_STRONG (SIM_CLIENTS_MAX + 1) /* and one all requests for strong keys */
-#define SIM_CLIENT_FEED (SIM_CLIENTS_MAX + 2)   /* and one those of the readers of feeds */
-#define SIM_DEPTH_MAX 4u                        /* requests of one client under way */
+#define SIM_CLIENT_SCANS SIM_CLIENTS_MAX         /* one more client sends all that scanners ask */
+#define SIM_CLIENT_STRONG (SIM_CLIENTS_MAX + 1)  /* and one all requests for strong keys */
+#define SIM_CLIENT_FEED (SIM_CLIENTS_MAX + 2)    /* and one those of the readers of feeds */
+#define SIM_CLIENT_QUERIES (SIM_CLIENTS_MAX + 3) /* and one the pages of queries */
+#define SIM_DEPTH_MAX 4u                         /* requests of one client under way */
 #define SIM_KEYS_MAX 48u
 #define SIM_PLAIN_KEYS_MAX 8u /* in runs without scans */
 #define SIM_PAGE_MAX 16u      /* records in one read of a store */
@@ -224,6 +226,24 @@ enum cover {
     COVER_FEED_PURGED,
     COVER_FEED_QUIET, /* these two are sure to happen only with --partitions */
     COVER_FEED_DROP,
+    COVER_QUERY_ROW, /* from here on only in runs with --queries */
+    COVER_QUERY_FOLD,
+    COVER_QUERY_TOP,
+    COVER_QUERY_LONG,
+    COVER_QUERY_PRUNED,
+    COVER_QUERY_SCREENED,
+    COVER_QUERY_EXACT,
+    COVER_QUERY_DIFFERS,
+    COVER_QUERY_SIFTED,
+    COVER_QUERY_LOOKED_UP,
+    COVER_INDEX_DROPPED,
+    COVER_INDEX_REBUILT,
+    COVER_INDEX_CLEANED,
+    COVER_INDEX_COMPLETE,
+    COVER_STORY_ENTRY,
+    COVER_STORY_TOKEN,
+    COVER_QUERY_STRONG, /* these two only with strong keys */
+    COVER_STORY_UNCHOSEN,
     COVER_TRACE, /* + enum trace_type */
     N_COVERS = COVER_TRACE + TRACE_NO_ROOM + 1
 };
@@ -285,7 +305,9 @@ enum item_type {
     ITEM_REACH,    /* members are asked whether they have the ring that rows wait for */
     ITEM_PAUSE,    /* a bucket is paused or resumed: see feed_pause.c */
     ITEM_READER,   /* a = reader */
-    ITEM_FEED      /* a = key: the feed of its bucket is turned on or off */
+    ITEM_FEED,     /* a = key: the feed of its bucket is turned on or off */
+    ITEM_QUERIER,  /* a = querier */
+    ITEM_INDEXER   /* an index is created, dropped or rebuilt */
 };
 
 /* ---- nodes ------------------------------------------------------------------------------- */
@@ -387,6 +409,8 @@ struct call {
     uint32_t scanner;      /* 1 + the scanner that waits for it; 0: none */
     uint32_t task;         /* 1 + the task of which it is an attempt; 0: none */
     uint32_t reader;       /* 1 + the reader of a feed that waits for it; 0: none */
+    uint32_t querier;      /* 1 + the querier that waits for it; 0: none */
+    uint32_t kind;         /* put: of its value (queries_values.h) */
     uint64_t late_us;      /* it reaches its node this much later than others */
     struct version floor;  /* newest version known to be at a quorum when it started */
     struct wire_life life; /* put */
@@ -488,6 +512,19 @@ struct sim_options {
     bool txn;        /* as strong, with transactions */
     bool partitions; /* most keys lie in buckets with partitions of their own */
     bool feed;       /* buckets have feeds, and readers keep copies */
+    bool queries;    /* values have fields, and buckets have indexes and are queried */
+};
+
+/* See rests.c. */
+struct rests {
+    bool is_on;
+    uint32_t jamming; /* per mille of the requests just before a rest: they begin a jam */
+    struct rest {
+        uint64_t until_us, next_us;
+        uint32_t jammed;    /* a bit for each node whose disk refuses the key */
+        uint64_t jammed_us; /* until this time */
+        bool is_staged;     /* by a story, so also when all is healed */
+    } keys[SIM_KEYS_MAX];
 };
 
 struct world {
@@ -513,17 +550,19 @@ struct world {
     struct heard heard[SIM_ROWS_MAX];
     struct tenure tenures[SIM_ROWS_MAX][LIMIT_SLOTS_MAX];
     struct former formers[SIM_KEYS_MAX][LIMIT_SLOTS_MAX];
-    struct client clients[SIM_CLIENT_FEED + 1];
+    struct client clients[SIM_CLIENT_QUERIES + 1];
     struct scans *scans;       /* NULL in other runs */
     struct strong_run *strong; /* the same */
     struct copies *copies;     /* the same */
     struct txn_run *txn;       /* the same */
     struct parts *parts;       /* the same */
     struct feed_run *feed;     /* the same */
-    uint32_t n_strong_keys;    /* the last of n_keys */
-    bool is_calm;              /* the run has no fault */
-    bool is_dense;             /* it has few faults but those of strong_ambush.c, and many tasks */
-    bool is_duel;              /* it has hardly any fault but slow steps: see txn.c */
+    struct queries *queries;   /* the same */
+    struct rests rests;
+    uint32_t n_strong_keys; /* the last of n_keys */
+    bool is_calm;           /* the run has no fault */
+    bool is_dense;          /* it has few faults but those of strong_ambush.c, and many tasks */
+    bool is_duel;           /* it has hardly any fault but slow steps: see txn.c */
     struct history history;
     struct linear linear;
     bool one_clock;     /* all nodes have the same time */
@@ -619,6 +658,7 @@ void net_block(struct world *w, uint32_t from, uint32_t to, bool blocked);
 
 void client_init(struct world *w);
 void client_act(struct world *w, uint32_t index);
+/* A put gets a kind of value, unless it has one. */
 void client_call(struct world *w, uint32_t client, struct call call);
 enum wire_level client_draw_level(struct world *w);
 /* Sets the call's deadline, and whether it must succeed. */
@@ -883,6 +923,14 @@ void parts_check_landed(struct world *w, const struct node *n, uint64_t cookie, 
 uint64_t parts_delays(struct world *w, uint32_t to, const struct wire_peer *msg);
 /* A worker is about to go from one ring to another. held: may be NULL. */
 void parts_check_skip(struct world *w, const struct ring *held, const struct ring *next);
+
+/* Draws whether keys rest and disks jam. Without this call they do not. */
+void rests_init(struct world *w);
+/* True while clients leave the key alone. */
+bool rests_spare(struct world *w, uint32_t key);
+/* True if the node's disk refuses these operations. */
+bool rests_jam(const struct world *w, const struct node *n, const struct store_op *ops,
+               size_t n_ops);
 
 /* The true time, which no node knows. */
 uint64_t verdict_true_ms(const struct world *w);

@@ -101,7 +101,9 @@ void *strong_grow(void *list, size_t n, size_t *cap, size_t size);
 
 /* Begins a task of one plain operation that may fail. */
 void strong_offer(struct world *w, enum wire_op op, uint32_t key, uint32_t node);
-/* The same, and it must succeed. */
+/* The same for a put of a document that does not expire. */
+void strong_offer_document(struct world *w, uint32_t key, uint32_t node, uint32_t kind);
+/* Begins a task of one plain operation that must succeed. */
 void strong_demand(struct world *w, enum wire_op op, uint32_t key, uint32_t node);
 /* Begins a put whose answer is lost, and returns its name. It does not count as open until it is
  * repeated. */
@@ -131,6 +133,9 @@ void strong_batches_init(struct world *w);
 
 /* A task ends with this answer, which is a result, NOT_NUMBER or OVERFLOW. */
 void strong_note_result(struct world *w, const struct task *t, const struct wire_response *res);
+/* A read, or a condition that has failed, has found the key so. */
+void strong_note_unchanged(struct world *w, const struct task *t, uint32_t key,
+                           struct search_seen seen);
 /* A write ends, and may take effect at any time. */
 void strong_note_unknown(struct world *w, const struct task *t);
 /* The write of the key's present era that has this version, or NULL. */

@@ -175,8 +175,7 @@ static struct search_seen present(struct world *w, struct version v, const struc
     return seen;
 }
 
-/* A read, or a condition that has failed. */
-static void note_unchanged(struct world *w, const struct task *t, uint32_t key,
+void strong_note_unchanged(struct world *w, const struct task *t, uint32_t key,
                            struct search_seen seen)
 {
     struct strong_past *k = strong_past_of(w, key);
@@ -198,7 +197,7 @@ static void note_unchanged(struct world *w, const struct task *t, uint32_t key,
         check_raise_floor(w, key, turned(seen.version));
     op.outcome = SEARCH_UNCHANGED;
     op.seen = seen;
-    op.seen.has_existence = true;
+    op.seen.has_existence = !seen.missed;
     add_op(w, key, op);
 }
 
@@ -230,7 +229,7 @@ static void note_write(struct world *w, const struct task *t, const struct wire_
     struct search_op op = t->what;
 
     if (op.condition == IF_NOT_AFTER && res->existed == EXISTED_YES && write && !write->deletes) {
-        note_unchanged(w, t, t->key, present(w, res->version, NULL, write->expires_ms));
+        strong_note_unchanged(w, t, t->key, present(w, res->version, NULL, write->expires_ms));
         return;
     }
     op.version = res->version;
@@ -240,7 +239,7 @@ static void note_write(struct world *w, const struct task *t, const struct wire_
         note_wrote(w, t, op, res->expires_ms, NULL);
         return;
     }
-    note_unchanged(w, t, t->key, (struct search_seen){0});
+    strong_note_unchanged(w, t, t->key, (struct search_seen){0});
 }
 
 static void note_update(struct world *w, const struct task *t, const struct wire_update_result *res)
@@ -252,9 +251,9 @@ static void note_update(struct world *w, const struct task *t, const struct wire
         w->stats.covers[COVER_STRONG_CONFLICT] += !res->done;
         if (res->done != (op.kind == UPDATE_DELETE && !res->existed && op.condition <= IF_ABSENT))
             sim_fail(w, "task %" PRIu64 " is told the wrong one of done and not done", op.name);
-        note_unchanged(w, t, t->key,
-                       res->existed ? present(w, res->version, &res->value, res->expires_ms)
-                                    : absent);
+        strong_note_unchanged(w, t, t->key,
+                              res->existed ? present(w, res->version, &res->value, res->expires_ms)
+                                           : absent);
         return;
     }
     op.version = res->version;
@@ -320,14 +319,14 @@ static void note_page(struct world *w, const struct task *t, const struct wire_s
             return;
         }
         is_shown[key] = true;
-        note_unchanged(w, t, (uint32_t)key,
-                       present(w, r->state.version,
-                               t->scan.gives == GIVES_VALUES ? &r->state.value : NULL,
-                               r->state.expires_ms));
+        strong_note_unchanged(w, t, (uint32_t)key,
+                              present(w, r->state.version,
+                                      t->scan.gives == GIVES_VALUES ? &r->state.value : NULL,
+                                      r->state.expires_ms));
     }
     for (uint32_t key = strong_first_key(w); key < w->n_keys; key++)
         if (!is_shown[key] && covers(w, t, page, key))
-            note_unchanged(w, t, key, (struct search_seen){0});
+            strong_note_unchanged(w, t, key, (struct search_seen){0});
 }
 
 void strong_note_result(struct world *w, const struct task *t, const struct wire_response *res)
@@ -344,9 +343,9 @@ void strong_note_result(struct world *w, const struct task *t, const struct wire
         op.outcome = res->error.code == ERR_OVERFLOW ? SEARCH_OVERFLOW : SEARCH_NOT_NUMBER;
         add_op(w, t->key, op);
     } else if (t->op == OP_GET && get->found) {
-        note_unchanged(w, t, t->key, present(w, get->version, &get->value, get->expires_ms));
+        strong_note_unchanged(w, t, t->key, present(w, get->version, &get->value, get->expires_ms));
     } else if (t->op == OP_GET) {
-        note_unchanged(w, t, t->key, (struct search_seen){0});
+        strong_note_unchanged(w, t, t->key, (struct search_seen){0});
     } else if (t->op == OP_SCAN) {
         note_page(w, t, &res->u.scan);
     } else if (t->op == OP_UPDATE) {

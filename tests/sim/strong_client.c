@@ -13,9 +13,8 @@
  */
 #include "tests/sim/txn.h"
 
-#include "tests/sim/feed.h"
-
 #include "proto/err.h"
+#include "tests/sim/queries.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -38,6 +37,8 @@ static struct slice write_value(struct search_value v, char out[SIM_VALUE_MAX])
     int len = snprintf(out, SIM_VALUE_MAX, "%s%" PRId64, v.is_text ? "t" : "", v.number);
     size_t n_dots = v.is_text ? (size_t)(v.number % 500) : 0;
 
+    if (search_is_document(v))
+        return values_write((uint64_t)v.number, out);
     memset(out + len, '.', n_dots);
     return slice_of(out, (size_t)len + n_dots);
 }
@@ -45,7 +46,12 @@ static struct slice write_value(struct search_value v, char out[SIM_VALUE_MAX])
 bool strong_read_value(struct slice text, struct search_value *ret)
 {
     char head[TEXT_BYTES + 1] = "", again[SIM_VALUE_MAX];
+    uint64_t document;
 
+    if (values_read(text, &document)) {
+        *ret = (struct search_value){true, (int64_t)document};
+        return true;
+    }
     if (text.len == 0)
         return false;
     memcpy(head, text.data, text.len < TEXT_BYTES ? text.len : TEXT_BYTES);
@@ -55,10 +61,18 @@ bool strong_read_value(struct slice text, struct search_value *ret)
            slice_compare(write_value(*ret, again), text) == 0;
 }
 
+static struct search_value document_of(uint64_t name, uint32_t kind)
+{
+    return (struct search_value){true, SEARCH_DOCUMENTS + (int64_t)(name * VALUES_KINDS + kind)};
+}
+
 struct search_value strong_draw_value(struct world *w, uint64_t name)
 {
     uint64_t r = sim_below(w, 100);
+    uint32_t kind = queries_draw_kind(w);
 
+    if (kind)
+        return document_of(name, kind);
     if (r < 15)
         return (struct search_value){true, (int64_t)name};
     return (struct search_value){false,
@@ -451,6 +465,16 @@ void strong_offer(struct world *w, enum wire_op op, uint32_t key, uint32_t node)
     strong_attempt(w, t->what.name);
 }
 
+void strong_offer_document(struct world *w, uint32_t key, uint32_t node, uint32_t kind)
+{
+    struct task *t = task_new(w, OP_PUT, key);
+
+    t->node = node;
+    t->what.value = document_of(t->what.name, kind);
+    t->what.life.forever = true;
+    strong_attempt(w, t->what.name);
+}
+
 void strong_demand(struct world *w, enum wire_op op, uint32_t key, uint32_t node)
 {
     struct task *t = task_new(w, op, key);
@@ -531,7 +555,7 @@ void strong_act(struct world *w)
     const struct strong_run *s = w->strong;
 
     if (w->clients[SIM_CLIENT_STRONG].active && s->n_open < s->n_open_max &&
-        !feed_spares(w, strong_first_key(w)))
+        !rests_spare(w, strong_first_key(w)))
         begin_tasks(w);
     sim_push(w, w->now_us + 100 + sim_delay(w, w->healed ? 600 * MS : s->pause_us),
              (struct item){.type = ITEM_TASK});

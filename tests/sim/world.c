@@ -7,6 +7,7 @@
  *   silence                                          nothing is in flight any more
  */
 #include "tests/sim/feed.h"
+#include "tests/sim/queries.h"
 
 #include "server/core/upkeep/tidy.h"
 
@@ -185,6 +186,12 @@ static void dispatch_world(struct world *w, struct item *item)
     case ITEM_READER:
         feed_reader_act(w, &w->feed->readers[item->a]);
         return;
+    case ITEM_QUERIER:
+        queries_act(w, (uint32_t)item->a);
+        return;
+    case ITEM_INDEXER:
+        queries_order_index(w);
+        return;
     case ITEM_FEED:
         feed_turn(w, (uint32_t)item->a);
         return;
@@ -254,6 +261,7 @@ static void build(struct world *w)
     copies_init(w);
     parts_choose(w);
     feed_choose(w);
+    queries_choose(w);
     fault_draw(w);
     w->n_nodes = w->options.n_nodes ? w->options.n_nodes : 1 + (uint32_t)sim_below(w, 6);
     w->replicas = sim_chance(w, 600) ? 3 : 1 + (uint32_t)sim_below(w, 5);
@@ -263,7 +271,7 @@ static void build(struct world *w)
     w->n_clients = 1 + (uint32_t)sim_below(w, SIM_CLIENTS_MAX);
     w->sync_us = sim_chance(w, 700) ? 2 * MS : 60 * MS;
     w->n_keys = 1 + (uint32_t)sim_below(w, SIM_PLAIN_KEYS_MAX);
-    if (w->feed) /* so that partitions have several */
+    if (w->feed || w->queries) /* so that partitions have several */
         w->n_keys = SIM_PLAIN_KEYS_MAX;
     /* Much less, and all are always about to compare, and put each other off. */
     w->compare_ms = sim_chance(w, w->moves ? 500 : 250) ? 1500 + (uint32_t)sim_below(w, 1000) : 0;
@@ -286,6 +294,7 @@ static void build(struct world *w)
     scans_init(w);
     strong_draw_keys(w);
     feed_init(w);
+    queries_init(w);
     parts_init(w);
     fault_init(w);
     verdict_init(w);
@@ -316,6 +325,7 @@ static void read_all(struct world *w)
 static void set_clients(struct world *w, bool active)
 {
     w->clients[SIM_CLIENT_SCANS].active = w->clients[SIM_CLIENT_STRONG].active = active;
+    w->clients[SIM_CLIENT_QUERIES].active = active;
     for (uint32_t i = 0; i < w->n_clients; i++) {
         w->clients[i].active = active;
         if (active)
@@ -418,6 +428,7 @@ static void run(struct world *w)
         await_heals(w);
         check_converged(w);
         feed_settle(w);
+        queries_settle(w);
         set_clients(w, true);
     }
     sim_trace(w, "now everything must succeed");
@@ -429,6 +440,7 @@ static void run(struct world *w)
     run_until(w, w->now_us + 4 * SECOND);
     scans_settle(w);
     expiry_check_gone(w);
+    queries_finish(w);
     copies_tell(w);
     strong_finish(w);
     expiry_tell_absence(w);
@@ -466,6 +478,7 @@ static void demolish(struct world *w)
     scans_free(w);
     strong_free(w);
     feed_free(w);
+    queries_free(w);
     free(w->copies);
     free(w->parts);
     for (uint32_t i = 0; i < w->n_nodes; i++)
