@@ -102,7 +102,7 @@ SCAN_MUTANTS = [
 SCAN_STORY_MUTANTS = {
     "unit/test_stamped_delete": [
         ("a slot with a record above the floor lets a delete rise", "server/core",
-         "version_compare(s->answer.version, risen) <= 0 &&", "true &&"),
+         "version_compare(s->answer.version, risen) <= 0;", "true;"),
         ("a slot takes a delete with a stamp for one that it has held", "server/core",
          "if (version.actor != VERSION_ACTOR_STAMPED)", "if (true)"),
     ],

@@ -292,11 +292,45 @@ static struct version put_force_version(struct worker *w, uint64_t highest)
                             .actor = w->forced_actor};
 }
 
-/* The least version of a delete with a stamp that no floor has refused. */
+/* The floor by which the slot has refused the write, or 0. */
+static uint64_t put_floor_of(const struct op *op, uint32_t slot)
+{
+    const struct op_slot *s = &op->slots[slot];
+
+    return op->entry.slots[slot].state == SLOT_READY && s->phase == PHASE_DONE &&
+                   s->outcome == OUTCOME_SUPERSEDED_FLOOR
+               ? s->answer.version.hlc
+               : 0;
+}
+
+/* The highest floor that a slot of each majority has, or 0. No later put of an entry is
+ * acknowledged below it. The slots of an idle partition may keep different floors for ever. */
+static uint64_t put_common_floor(const struct op *op)
+{
+    uint32_t n_others = op->entry.n_counted - quorum_need(LEVEL_QUORUM, op->entry.n_counted);
+    uint64_t common = 0;
+
+    for (uint32_t i = 0; i < op->entry.n_slots; i++) {
+        uint32_t n = 0;
+
+        for (uint32_t k = 0; k < op->entry.n_slots; k++)
+            n += put_floor_of(op, k) >= put_floor_of(op, i);
+        if (n > n_others && put_floor_of(op, i) > common)
+            common = put_floor_of(op, i);
+    }
+    return common;
+}
+
+/* The least version of a delete with a stamp that no floor has refused; of an entry's, the least
+ * above the common floor. */
 static struct version put_above_floors(const struct op *op)
 {
     uint64_t hlc = op->state.version.hlc;
 
+    if (op->is_entry && put_common_floor(op) < hlc)
+        return op->state.version;
+    if (op->is_entry)
+        return (struct version){.hlc = put_common_floor(op) + 1, .actor = ENTRY_RISEN_ACTOR};
     for (uint32_t i = 0; i < op->entry.n_slots; i++) {
         const struct op_slot *s = &op->slots[i];
 
@@ -304,11 +338,7 @@ static struct version put_above_floors(const struct op *op)
             s->answer.version.hlc >= hlc)
             hlc = s->answer.version.hlc + 1;
     }
-    if (!op->is_entry)
-        return put_version_at(hlc);
-    if (hlc == op->state.version.hlc)
-        return op->state.version;
-    return (struct version){.hlc = hlc, .actor = ENTRY_RISEN_ACTOR};
+    return put_version_at(hlc);
 }
 
 /* True if a delete with a stamp would, above the floors, cover a record that it must spare. A slot
@@ -334,15 +364,15 @@ static bool put_is_clear_to_rise(const struct op *op, const struct op_tally *t)
     struct version risen = put_above_floors(op);
     uint32_t n_clear = 0;
 
+    if (op->is_entry)
+        return version_compare(risen, op->state.version) > 0;
     for (uint32_t i = 0; i < op->entry.n_slots; i++) {
         const struct op_slot *s = &op->slots[i];
 
         n_clear += op->entry.slots[i].state == SLOT_READY && s->phase == PHASE_DONE &&
-                   version_compare(s->answer.version, risen) <= 0 &&
-                   (!op->is_entry || (s->outcome == OUTCOME_SUPERSEDED_FLOOR &&
-                                      s->answer.version.hlc + 1 == risen.hlc));
+                   version_compare(s->answer.version, risen) <= 0;
     }
-    return (t->done == op->entry.n_counted && !op->is_entry) ||
+    return t->done == op->entry.n_counted ||
            n_clear >= quorum_need(LEVEL_QUORUM, op->entry.n_counted);
 }
 
