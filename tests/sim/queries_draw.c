@@ -298,7 +298,7 @@ static const struct hidden *draw_index(struct world *w, uint32_t key)
     return NULL;
 }
 
-void queries_draw(struct world *w, uint32_t key, struct inquiry *ret)
+static void draw_any(struct world *w, uint32_t key, struct inquiry *ret)
 {
     const struct hidden *index = draw_index(w, key);
     struct truth truth, more;
@@ -322,6 +322,23 @@ void queries_draw(struct world *w, uint32_t key, struct inquiry *ret)
     if (!index && sim_chance(w, 200))
         draw_rights(w, ret);
     end(w, ret, &truth);
+}
+
+static bool may_match(const struct world *w, const struct inquiry *s)
+{
+    for (uint32_t key = 0; key < w->n_keys; key++)
+        for (uint32_t i = 0; i < w->queries->n_palette; i++)
+            if (s->matches[key] >> w->queries->palette[i] & 1)
+                return true;
+    return false;
+}
+
+/* Many conditions are true of nothing in the run. */
+void queries_draw(struct world *w, uint32_t key, struct inquiry *ret)
+{
+    do
+        draw_any(w, key, ret);
+    while (!may_match(w, ret) && sim_chance(w, 850));
 }
 
 void queries_state(struct world *w, uint32_t key, enum field_name field, uint32_t kind,

@@ -198,15 +198,20 @@ static void tell_unchosen(struct world *w, uint32_t key)
 {
     const uint32_t *kinds = w->queries->palette;
     struct node *leader, *holder, *lagger;
+    struct node *others[LIMIT_SLOTS_MAX];
     struct ring_entry e;
+    uint32_t n = 0;
 
     check_lookup(w, rings_newest(w), key, &e);
-    if (e.n_ready != 3 || e.n_slots != 3 || check_is_dropped(w, key) || w->rotten[key])
+    for (uint32_t i = 0; i < e.n_slots; i++)
+        if (e.slots[i].state == SLOT_READY && i != e.primary)
+            others[n++] = &w->nodes[e.slots[i].node];
+    if (n != 2 || e.n_counted != 3 || check_is_dropped(w, key) || w->rotten[key])
         return;
     w->stats.covers[COVER_STORY_UNCHOSEN]++;
     leader = &w->nodes[e.slots[e.primary].node];
-    holder = &w->nodes[e.slots[(e.primary + 1) % 3].node];
-    lagger = &w->nodes[e.slots[(e.primary + 2) % 3].node];
+    holder = others[0];
+    lagger = others[1];
     for (uint32_t i = 0; i < 3; i++) {
         jam(w, key, (uint32_t)(i > 0) << lagger->index | (uint32_t)(i > 1) << holder->index);
         put(w, key, leader->index, kinds[i == 1]);
@@ -242,19 +247,21 @@ static int key_of(struct world *w, const struct hidden *index)
 void queries_finish(struct world *w)
 {
     struct queries *all = w->queries;
-    const struct hidden *index;
-    int key;
+    const struct hidden *index = NULL;
+    int key = -1;
 
     if (!all || w->failed)
         return;
     settle(w, CALL_US);
-    index = &all->hidden[all->n_hidden ? sim_below(w, all->n_hidden) : 0];
-    key = all->n_hidden ? key_of(w, index) : -1;
+    for (uint32_t i = 0; key < 0 && i < all->n_hidden; i++) {
+        index = &all->hidden[i];
+        key = key_of(w, index);
+    }
     if (key >= 0) {
         (sim_chance(w, 600) ? tell_put_again : tell_crash)(w, index, (uint32_t)key);
         settle(w, 0);
     }
-    if (w->strong && !w->failed && sim_chance(w, 500))
+    if (w->strong && !w->failed)
         tell_unchosen(w, strong_first_key(w));
     sim_run_for(w, SECOND);
 }
