@@ -53,10 +53,10 @@ bool derived_key_split(struct slice entry, struct slice *ret_value, struct slice
     return len > 0;
 }
 
-/* Pages that take keys in no order are about two thirds full. */
+/* Pages may stay half full: stamps ascend, and so are put in front of the next region's. */
 uint64_t derived_disk_bytes(size_t len)
 {
-    return (len + NODE_BYTES) * 3 / 2;
+    return (len + NODE_BYTES) * 2;
 }
 
 /* ---- marks --------------------------------------------------------------------------------- */

@@ -1,7 +1,8 @@
 # The same suite against the store and its model, and one against the other.
 # What several tests share is compiled once.
-foreach name, sources : {'store': 'store_rig.c', 'log': 'log_rig.c', 'fault': 'fault_store.c',
-    'disk': ['log_shim.c', 'log_disk.c'], 'tamper': ['fault_tamper.c', 'scrub_rig.c']}
+foreach name, sources : {'store': ['store_rig.c', 'index_rig.c'], 'log': 'log_rig.c',
+    'fault': 'fault_store.c', 'disk': ['log_shim.c', 'log_disk.c'],
+    'tamper': ['fault_tamper.c', 'scrub_rig.c']}
   rigs += {name: declare_dependency(link_whole: static_library('rig_' + name, sources,
     dependencies: [storage_dep, cmocka_dep], kwargs: for_tests))}
 endforeach
@@ -67,6 +68,9 @@ fault_tests = {
   'store_cells': ['test_store_cells.c', tamper_dep],
   'store_order': ['test_store_order.c', tamper_dep],
   'store_scan': ['test_store_scan.c', tamper_dep],
+  'store_via': ['test_store_via.c', [tamper_dep, declare_dependency(
+    link_args: ['-Wl,--wrap=store_log_has_room_to_build', '-Wl,--wrap=lmdb_txn_entry_put',
+      '-Wl,--wrap=memtable_new_derived'])]],
   'store_mark': ['test_store_mark.c', fault_dep],
   'store_scrub': ['test_store_scrub.c', tamper_dep],
   'store_log_power': ['test_store_log_power.c', fault_dep],

@@ -34,6 +34,25 @@ static void on_fatal(void *ctx, const char *sentence)
     pthread_mutex_unlock(&rig->lock);
 }
 
+static void on_warn(void *ctx, const char *sentence)
+{
+    struct rig *rig = ctx;
+
+    pthread_mutex_lock(&rig->lock);
+    snprintf(rig->warning, sizeof(rig->warning), "%s", sentence);
+    pthread_mutex_unlock(&rig->lock);
+}
+
+bool rig_has_warned(struct rig *rig, const char *words)
+{
+    bool has;
+
+    pthread_mutex_lock(&rig->lock);
+    has = strstr(rig->warning, words) != NULL;
+    pthread_mutex_unlock(&rig->lock);
+    return has;
+}
+
 static void dir_make_in(const char *base, char dir[64])
 {
     snprintf(dir, 64, "%.40s/quoit-store-XXXXXX", base && *base ? base : "/tmp");
@@ -70,6 +89,7 @@ void rig_start(struct rig *rig)
                                   .n_owners = rig_owners ? rig_owners : 1,
                                   .notify = on_notify,
                                   .fatal = on_fatal,
+                                  .warn = on_warn,
                                   .ctx = rig};
     struct store_lmdb_options options = {.dir = rig->dir, .map_bytes = rig->map_bytes};
     struct store_log_options with_log = {.log_dir = rig_log_beside ? rig->dir : NULL,

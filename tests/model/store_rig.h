@@ -48,6 +48,7 @@ struct rig {
     pthread_cond_t woken;
     unsigned n_notified[RIG_WORKERS + 1]; /* since the queue last looked */
     char fatal[1024];                     /* what config.fatal was told, or empty */
+    char warning[1024];                   /* what config.warn was told last */
 };
 
 /* An empty store in a new directory. */
@@ -65,6 +66,8 @@ void rig_start(struct rig *rig);
 /* Lets the store take records of buckets with their own partitions. */
 void rig_mark_own(struct store *s);
 
+/* True if the last warning has these words. */
+bool rig_has_warned(struct rig *rig, const char *words);
 /* Until the queue has been notified since it last looked. */
 void rig_wait_notified(struct rig *rig, uint32_t queue);
 /* Makes everything submitted durable and waits for n outcomes of the queue. */

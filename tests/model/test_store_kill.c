@@ -1,6 +1,7 @@
 /* test_store_kill: a writer is killed with SIGKILL at random moments, many times over on the same
  * store; every key that it reported as acknowledged must be there afterwards, and counts and leaves
- * must be those of the records.
+ * must be those of the records. The writer defines and drops indexes as it goes, and scans by those
+ * that it has left must miss nothing.
  *
  * This says that the store's order of things is right (an outcome only after its commit) and that
  * it always opens again. It says nothing about syncs: the page cache outlives a killed process.
@@ -18,7 +19,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "storage/zone.h"
 #include "tests/model/fault_store.h"
+#include "tests/model/index_rig.h"
 
 #define N_KEYS 2000u
 #define ROUNDS 40u
@@ -28,7 +31,8 @@
 #define ACKS_MAX 600u
 #define SPINS_MAX 200000u
 #define OPEN_SPINS_MAX 20000000u
-#define CLOSES_AFTER 300u /* acknowledgements */
+#define DEFINES_ONE_IN 20u /* turns of the writer */
+#define CLOSES_AFTER 300u  /* acknowledgements */
 
 struct round {
     char dir[64];
@@ -78,6 +82,55 @@ static void submit_some(struct fault_store *f, struct test_random *random, uint6
     *n_out += n;
 }
 
+/* Of the stamps, or of the whole values, of key i's bucket. */
+static struct store_index index_of(unsigned i, bool is_of_values)
+{
+    return (struct store_index){fault_is_own(i) ? fault_area(i).bucket : BUCKET_DEFAULT,
+                                is_of_values,
+                                is_of_values ? path_of_root(PATH_VALUE) : (struct slice){0}};
+}
+
+/* Most of them, so that some builds are long done and others are under way. */
+static void define_some(struct fault_store *f, struct test_random *random)
+{
+    static const unsigned keys[] = {0, 1, 5}; /* of three buckets */
+    struct store_index list[2 * ARRAY_LEN(keys)];
+    size_t n = 0;
+
+    for (unsigned i = 0; i < ARRAY_LEN(list); i++)
+        if (test_random_below(random, 8) > 0)
+            list[n++] = index_of(keys[i / 2], i % 2);
+    if (f->s->ops->define(f->s, list, n) != 0)
+        _exit(FAULT_EXIT_UNEXPECTED);
+}
+
+/* Scans the zone or area of key i for about half of its records. Reports if any was left out. */
+static int check_index(struct store *s, unsigned i, bool is_of_values, uint64_t since, int fd,
+                       char what[128])
+{
+    struct index_scan scan = {.what.bytes_max = SIZE_MAX, .cap = 50};
+    struct store_index index = index_of(i, is_of_values);
+    uint8_t low[INDEX_VALUE_BYTES_MAX], high[INDEX_VALUE_BYTES_MAX];
+    uint32_t queue = fault_queue(fault_token(i));
+    struct rig_bounds bounds;
+    const char *fault;
+
+    scan.what.range = fault_is_own(i) ? rig_area_range(fault_area(i), &bounds)
+                                      : zone_range(zone_of(fault_token(i)));
+    if (is_of_values)
+        index_scan_add(&scan, &index,
+                       slice_of(low, index_value_of(slice_str("A"), index.path, low)),
+                       slice_of(high, index_value_of(slice_str("\300"), index.path, high)));
+    else
+        index_scan_add_stamps(&scan, index.bucket, since, UINT64_MAX);
+    fault = index_scan_check(s, queue, &scan);
+    s->ops->read_end(s, queue);
+    if (scan.n_left_out > 0)
+        fault_report(fd, UINT64_MAX);
+    snprintf(what, 128, "index %u, with key %u: %s", index.id, i, fault ? fault : "");
+    return fault ? FAULT_EXIT_WRONG : 0;
+}
+
 /* Until it is killed, or has closed. */
 static void write_until(const void *arg, int fd)
 {
@@ -92,6 +145,8 @@ static void write_until(const void *arg, int fd)
     while (!round->closes || n_acked < CLOSES_AFTER) {
         size_t n;
 
+        if (test_random_below(&random, n_acked ? DEFINES_ONE_IN : 2) == 0)
+            define_some(&f, &random);
         while (n_out + BATCH_MAX <= OUTSTANDING_MAX)
             submit_some(&f, &random, &hlc, &n_out);
         n = fault_store_reap(&f, dones, OUTSTANDING_MAX);
@@ -132,6 +187,8 @@ static void check(const void *arg, int fd)
         f.s->ops->read_end(f.s, q);
     if (r == 0)
         r = fault_check_sums(f.s, what);
+    for (unsigned i = 0; r == 0 && i < 2 * FAULT_ZONES; i++)
+        r = check_index(f.s, i / 2, i % 2, round->number * 1000000, fd, what);
     if (r != 0) {
         fprintf(stderr, "# %s\n", what);
         _exit(r);
@@ -195,7 +252,8 @@ static void open_and_kill(struct round *round, struct fault_acks *acks, struct t
     kill_child(&child, acks);
 }
 
-static void check_acked(struct round *round, const struct fault_acks *acks)
+/* Returns the number of scans in which an index has left records out. */
+static size_t check_acked(struct round *round, const struct fault_acks *acks)
 {
     struct fault_acks none = {0};
     struct fault_child child;
@@ -207,6 +265,7 @@ static void check_acked(struct round *round, const struct fault_acks *acks)
     if (status != 0)
         fail_msg("round %llu: looking ended with status %x", (unsigned long long)round->number,
                  (unsigned)status);
+    return none.n;
 }
 
 static void killed_at_any_moment_nothing_acknowledged_is_lost(void **state)
@@ -214,6 +273,7 @@ static void killed_at_any_moment_nothing_acknowledged_is_lost(void **state)
     struct fault_acks acks = {.hlc = calloc(N_KEYS, sizeof(uint64_t)), .n_keys = N_KEYS};
     struct test_random random = {.s = first_seed};
     struct round round = {0};
+    size_t n_sifted = 0;
 
     assert_non_null(acks.hlc);
     rig_dir_make(round.dir);
@@ -226,10 +286,11 @@ static void killed_at_any_moment_nothing_acknowledged_is_lost(void **state)
         }
         choose_workers(&random);
         round.closes = test_random_below(&random, 2);
-        check_acked(&round, &acks);
+        n_sifted += check_acked(&round, &acks);
     }
     print_message("# %u kills, %zu acknowledgements, none lost (seed %llu)\n", rounds, acks.n,
                   (unsigned long long)first_seed);
+    print_message("# %zu scans have used an index\n", n_sifted);
     assert_true(acks.n > rounds);
     rig_dir_remove(round.dir);
     free(acks.hlc);

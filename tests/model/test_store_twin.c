@@ -7,6 +7,9 @@
  *
  * In most runs there are also keys of buckets with their own partitions, of all three schemes, in
  * areas behind the hashed keys. Cells are tiny, and intervals begin and end anywhere.
+ *
+ * Indexes of stamps and of whole values come and go. In both stores a scan by them must have what a
+ * plain one finds in their ranges, and in the end they must count the same entries.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,7 +17,7 @@
 #include "storage/engine/store_log_impl.h"
 #include "storage/merge.h"
 #include "storage/zone.h"
-#include "tests/model/store_rig.h"
+#include "tests/model/index_rig.h"
 
 #define N_STEPS 1500u
 #define N_STEPS_QUICK 500u
@@ -43,6 +46,9 @@ static const struct rig_area areas[N_AREAS] = {{0, BUCKET_RANGE, 3},
                                                {ORDER_BANDS - 1, BUCKET_RANGE, 5},
                                                {ORDER_BANDS - 1, BUCKET_LIST, 2}};
 
+static const uint32_t indexed[] = {1, 2, N_BUCKETS, BUCKET_RANGE, BUCKET_LIST, BUCKET_HASH};
+#define N_INDEXES (2u * (unsigned)ARRAY_LEN(indexed))
+
 struct twins {
     struct rig mem, disk;
     struct test_random random;
@@ -52,7 +58,9 @@ struct twins {
     struct rig_bounds bounds;                 /* of the last random interval */
     uint8_t hashes[61 * 3][STATE_HASH_BYTES]; /* of hollow records, by version */
     uint64_t floors[3];
-    struct store_scrub_place at; /* of the scrub */
+    struct store_scrub_place at;    /* of the scrub */
+    uint32_t defined;               /* a bit for each index_of */
+    size_t n_left_out[RIG_ENGINES]; /* by scans with an index */
 };
 
 static uint64_t below(struct twins *t, uint64_t n)
@@ -378,6 +386,97 @@ static void scan_some(struct twins *t)
     } while (a.more);
 }
 
+/* Each bucket has two. */
+static struct store_index index_of(unsigned i)
+{
+    return (struct store_index){indexed[i / 2], i % 2,
+                                i % 2 ? path_of_root(PATH_VALUE) : (struct slice){0}};
+}
+
+static void define_indexes(struct twins *t)
+{
+    struct store_index list[N_INDEXES];
+    size_t n = 0;
+
+    for (unsigned i = N_INDEXES; i-- > 0;)
+        if (t->defined & 1u << i)
+            list[n++] = index_of(i);
+    assert_int_equal(t->mem.s->ops->define(t->mem.s, list, n), 0);
+    assert_int_equal(t->disk.s->ops->define(t->disk.s, list, n), 0);
+}
+
+/* The entry of some record that may be there. */
+static struct slice random_value(struct twins *t, struct slice path, uint8_t *out)
+{
+    struct state state = random_op(t, 0).state;
+
+    return slice_of(out, derived_value(path, &state, out));
+}
+
+static void add_random_range(struct twins *t, struct index_scan *scan, unsigned i)
+{
+    uint8_t bytes_a[INDEX_VALUE_BYTES_MAX], bytes_b[INDEX_VALUE_BYTES_MAX];
+    struct store_index index = index_of(i);
+    struct slice a = random_value(t, index.path, bytes_a),
+                 b = below(t, 3) ? random_value(t, index.path, bytes_b) : a;
+    bool ascends = slice_compare(a, b) <= 0;
+
+    index_scan_add(scan, &index, ascends ? a : b, ascends ? b : a);
+}
+
+static void scan_by_index(struct twins *t)
+{
+    uint8_t bounds[3][STORE_CURSOR_BYTES_MAX];
+    struct index_scan scan = {.what.range = {0, UINT64_MAX}};
+    struct rig *rigs[RIG_ENGINES] = {[RIG_MEM] = &t->mem, [RIG_LOG] = &t->disk};
+    unsigned i = (unsigned)below(t, N_INDEXES);
+
+    scan.cap = 1 + below(t, below(t, 2) ? 3 : N_KEYS);
+    scan.what.bytes_max = below(t, 10000);
+    scan.what.reverse = below(t, 10) == 0;
+    if (bucket_is_own(index_of(i).bucket) || below(t, 2))
+        scan.what.range = random_range(t);
+    if (below(t, 3) == 0) {
+        scan.what.cursor = random_bound(t, bounds[0]);
+        scan.what.low = random_bound(t, bounds[1]);
+        scan.what.high = random_bound(t, bounds[2]);
+    }
+    add_random_range(t, &scan, i);
+    if (below(t, 3) == 0)
+        add_random_range(t, &scan, i ^ 1);
+    for (int e = 0; e < RIG_ENGINES; e++) {
+        const char *fault = index_scan_check(rigs[e]->s, 0, &scan);
+
+        if (fault)
+            fail_msg("engine %d: %s", e, fault);
+        t->n_left_out[e] += scan.n_left_out;
+    }
+}
+
+/* No entry has been lost, or left behind. */
+static void compare_entries(struct twins *t)
+{
+    uint64_t n = 0;
+
+    rig_reopen(&t->mem);
+    rig_reopen(&t->disk);
+    define_indexes(t);
+    for (unsigned i = 0; i < N_INDEXES; i++) {
+        struct store_index index = index_of(i);
+        struct store_index_info a, b;
+
+        if (!(t->defined & 1u << i))
+            continue;
+        a = rig_wait_built(&t->mem, &index);
+        b = rig_wait_built(&t->disk, &index);
+        assert_int_equal(a.n_entries, b.n_entries);
+        assert_int_equal(a.n_bytes, b.n_bytes);
+        n += i % 2 ? b.n_entries : 0;
+    }
+    assert_true(n > 0);
+    assert_false(rig_has_warned(&t->disk, "built anew"));
+}
+
 /* What is on disk differs: in the model it is there at once, with a log it comes later. */
 static void scrub_some(struct twins *t)
 {
@@ -565,6 +664,12 @@ static void step(struct twins *t)
         compare_sums(t);
     else if (dice < 990)
         scrub_some(t);
+    if (below(t, 30) == 0) {
+        t->defined = (t->defined | 1u << below(t, N_INDEXES) | 1u << below(t, N_INDEXES)) ^
+                     1u << below(t, N_INDEXES);
+        define_indexes(t);
+    }
+    scan_by_index(t);
     if (below(t, 3) == 0)
         end_wake_up(t);
     if (dice == 999 || dice == 998) {
@@ -586,6 +691,8 @@ static void twins_init(struct twins *t, uint64_t seed)
         rig_mark_own(t->mem.s);
         rig_mark_own(t->disk.s);
     }
+    t->defined = (1u << N_INDEXES) - 1;
+    define_indexes(t);
     t->values = blob_new(VALUE_MAX + 1024);
     assert_non_null(t->values);
     for (size_t i = 0; i < t->values->len; i++)
@@ -611,6 +718,10 @@ static void run(uint64_t seed)
     }
     compare_sums(&t);
     end_wake_up(&t);
+    if (t.n_keys > N_HASHED) {
+        compare_entries(&t);
+        assert_true(t.n_left_out[RIG_MEM] > 0 && t.n_left_out[RIG_LOG] > 0);
+    }
     rig_close(&t.mem);
     rig_close(&t.disk);
     assert_int_equal(atomic_load(&t.values->refs), 1);
