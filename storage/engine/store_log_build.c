@@ -32,8 +32,10 @@
 #define BUILD_RECORDS_FEW 64u
 /* Pause after a slice, in units of the slice's time: others get three quarters of the disk. */
 #define BUILD_REST_SLICES 3u
-/* Longest such pause, and the pause of a build that has no room, or cannot read on. */
+/* Longest such pause, and the pause of a build that has no room, or no memory. */
 #define BUILD_REST_MS_MAX 1000u
+/* Pause after a damaged page. The next attempt may well meet it again, and warns each time. */
+#define BUILD_DAMAGE_MS 60000u
 
 #define FORMAT_DERIVED (STORE_FORMAT_RELEASED + LEVEL_QUERIES)
 
@@ -50,7 +52,7 @@ enum step {
 /* One slice. */
 struct build {
     struct store_log *s;
-    const struct index_set *set;
+    struct index_set *set; /* the definitions */
     bool gives_up;
     struct lmdb_txn txn;
     struct derived_writer *writer;
@@ -336,7 +338,7 @@ static int try_slice(struct build *b, size_t records_max)
     if (r == COMMIT_OK)
         s->indexes.sweep_from = b->sweep_from;
     else if (r == -ERR_CORRUPT && b->step == DOES_SWEEP)
-        s->indexes.sweep_from = b->sweep_from + 1; /* those entries stay */
+        s->indexes.sweep_from = 0; /* no search gets past the damage: those entries stay */
     else if (r < 0 && r != -ERR_CORRUPT)
         store_log_fail_disk(s, why);
     return r;
@@ -374,10 +376,12 @@ bool build_is_due(struct store_log *s, uint64_t *ret_wait_ms)
     return false;
 }
 
-/* The pause after a slice that has committed. A sweep has none while puts wait for its space. */
-static uint64_t rest_ms(const struct build *b, uint64_t took_ms)
+/* The pause after a slice with the result r. A sweep has none while puts wait for its space. */
+static uint64_t rest_ms(const struct build *b, int r, uint64_t took_ms)
 {
-    if (b->step == DOES_PAUSE || atomic_load(&b->s->indexes.is_damaged))
+    if (r == -ERR_CORRUPT && b->step != DOES_SWEEP)
+        return BUILD_DAMAGE_MS;
+    if (r != COMMIT_OK || b->step == DOES_PAUSE || atomic_load(&b->s->indexes.is_damaged))
         return BUILD_REST_MS_MAX;
     if (b->step == DOES_SWEEP && atomic_load(&b->s->space.low))
         return 0;
@@ -388,7 +392,7 @@ int build_run(struct store_log *s)
 {
     struct indexes *x = &s->indexes;
     uint64_t wait_ms = 0, begin_ms;
-    struct index_set *set;
+    struct build b = {.s = s};
     int r;
 
     if (!build_is_due(s, &wait_ms))
@@ -397,13 +401,11 @@ int build_run(struct store_log *s)
     atomic_store(&x->has_work, false); /* before all that may have raised it is read */
     if (atomic_load(&x->is_damaged))
         build_give_up(s, "an entry of an index is missing or damaged");
-    set = indexes_defined(x);
-    struct build b = {.s = s, .set = set};
-
+    b.set = indexes_defined(x);
     r = atomic_load(&s->failed) ? -ERR_IO : try_slice(&b, s->slice_records);
     if (r == COMMIT_FULL && s->slice_records > BUILD_RECORDS_FEW)
         r = try_slice(&b, BUILD_RECORDS_FEW);
-    index_set_unref(set);
+    index_set_unref(b.set);
     if (r < 0 && r != -ERR_CORRUPT)
         return r;
     if (r == -ERR_CORRUPT && b.step == DOES_BUILD && x->writer.rc != 0)
@@ -413,6 +415,6 @@ int build_run(struct store_log *s)
     if (r != COMMIT_OK || b.step != DOES_NOTHING || atomic_load(&x->is_damaged))
         atomic_store(&x->has_work, true);
     x->next_ms = clock_ms();
-    x->next_ms += r == COMMIT_OK ? rest_ms(&b, x->next_ms - begin_ms) : BUILD_REST_MS_MAX;
+    x->next_ms += rest_ms(&b, r, x->next_ms - begin_ms);
     return 0;
 }

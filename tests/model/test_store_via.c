@@ -642,7 +642,6 @@ static void a_full_map_pauses_builds_and_takes_deletes(void **state)
     assert_int_equal(rig_wait_built(&rig, &both[1]).n_entries, 0);
     put_records(&rig, OWN_BUCKET, 0, N_RECORDS, 12);
     assert_int_equal(n_given(&rig, &own_by_n, 4, 4), N_RECORDS / N_VALUES);
-    print_message("# %u records; %s\n", n, rig.warning);
     rig_close(&rig);
     rig_slice_records = 0;
 }
@@ -673,7 +672,6 @@ int main(void)
         return 1;
     by_n = (struct store_index){BUCKET_DEFAULT, 1, path_slice(&field)};
     own_by_n = (struct store_index){OWN_BUCKET, 2, path_slice(&field)};
-    cmocka_set_test_filter("a_full*");
     rig_segment_bytes = 1u << 20;
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
