@@ -9,7 +9,8 @@
  * whose turn has failed pauses, and keeps its cursor.
  *
  * Builds and other work have a queue each, and alternate. A build finishes one span before it
- * begins the next, so that a restart loses little.
+ * begins the next, so that a restart loses little. While this worker has clients, a build is
+ * *gentle*: its pages are shorter, and lie apart. Catch-ups are not, because readers see their lag.
  */
 #include "server/core/index/feeder.h"
 #include "server/core/index/tokens.h"
@@ -30,11 +31,15 @@
 #define PASS_BYTES_MAX (64u << 10)
 /* The rest after a page is as long as the page took, up to this time. */
 #define PASS_REST_MAX_MS 100u
+/* Records of a gentle page, which take about as long as a slow get, and the time between two. */
+#define PASS_GENTLE_RECORDS 8u
+#define PASS_GENTLE_MS 4u
 
 struct turn {
     struct span *span; /* NULL: the turn is free from `ms` on */
     uint64_t ms;       /* otherwise: when it began */
     uint64_t time;     /* of the token that it stores */
+    uint32_t limit;    /* of the records in its page */
     uint32_t n_puts;
     int error;
     size_t cursor_len; /* of the next page; 0: this is the last */
@@ -51,7 +56,8 @@ struct turns {
     struct turn list[PASS_TURNS];
     struct list queues[QUEUES], resting;
     bool is_builds_turn;
-    uint64_t wake_ms; /* no span of `resting` is due before */
+    uint64_t build_ms; /* no build has a turn before */
+    uint64_t wake_ms;  /* no span of `resting` is due before */
 };
 
 struct turns *turns_new(void)
@@ -236,17 +242,26 @@ static void recv_put(struct worker *w, uint64_t cookie, const struct wire_respon
         end_page(w, turn);
 }
 
-static uint32_t records_max(const struct worker *w)
+static void pace_page(struct worker *w, struct turn *turn)
 {
-    return min_u32((feeder_window(w) + PASS_TURNS - 1) / PASS_TURNS, PASS_RECORDS);
+    turn->limit = min_u32((feeder_window(w) + PASS_TURNS - 1) / PASS_TURNS, PASS_RECORDS);
+    if (turn->span->is_whole || !latency_felt_ms(&w->front, w->now_ms))
+        return;
+    turn->limit = min_u32(turn->limit, PASS_GENTLE_RECORDS);
+    w->feeders->turns->build_ms = w->now_ms + PASS_GENTLE_MS;
 }
 
-static void fit_page(const struct worker *w, struct feeder *f, const struct wire_scan_result *page)
+/* A partition without records has cost next to nothing. */
+static void fit_page(struct worker *w, const struct turn *turn, const struct wire_scan_result *page)
 {
-    if (page->n_records >= records_max(w))
-        f->page_bytes /= 2;
-    else if (page->cursor.len > 0 && 2 * page->n_records < records_max(w))
-        f->page_bytes *= 2;
+    struct span *s = turn->span;
+
+    if (page->n_records >= turn->limit)
+        s->feeder->page_bytes /= 2;
+    else if (page->cursor.len > 0 && 2 * page->n_records < turn->limit)
+        s->feeder->page_bytes *= 2;
+    else if (page->n_records == 0 && !s->is_whole && !s->cursor)
+        w->feeders->turns->build_ms = w->now_ms;
 }
 
 /* A page for whose puts there is no room ends early, so that a crowded worker still gets on. */
@@ -284,7 +299,7 @@ static void recv_page(struct worker *w, uint64_t cookie, const struct wire_respo
     if (!turn->error && (!page->source || page->source->journal != w->journal->id))
         turn->error = ERR_NOT_YET; /* a new ring has given our slot another number */
     if (!turn->error && turn->span->feeder) {
-        fit_page(w, turn->span->feeder, page);
+        fit_page(w, turn, page);
         put_entries(w, turn, page);
     }
     if (turn->n_puts == 0)
@@ -316,11 +331,12 @@ static int read_page(struct worker *w, struct turn *turn, const struct extent *e
 
     if (!s->is_passing)
         begin_pass(w, s);
+    pace_page(w, turn);
     f->page_bytes = (uint32_t)max_u64(min_u32(f->page_bytes, PASS_BYTES_MAX), PASS_BYTES_MIN);
     req.u.scan = (struct wire_scan_request){.cursor = blob_slice(s->cursor),
                                             .page_bytes = f->page_bytes,
                                             .is_range = true,
-                                            .limit = records_max(w),
+                                            .limit = turn->limit,
                                             .since = &since};
     if (bucket_is_own(f->bucket)) {
         req.u.scan.select = &select;
@@ -368,7 +384,10 @@ uint64_t turns_deadline_ms(const struct worker *w)
     const struct turns *t = w->feeders->turns;
     uint32_t next = next_turn(t);
 
-    return min_u64(t->wake_ms, next < PASS_TURNS ? t->list[next].ms : UINT64_MAX);
+    if (next == PASS_TURNS)
+        return t->wake_ms;
+    return min_u64(t->wake_ms, max_u64(t->list[next].ms,
+                                       list_empty(&t->queues[QUEUE_OTHERS]) ? t->build_ms : 0));
 }
 
 void turns_go_on(struct worker *w)
@@ -381,8 +400,9 @@ void turns_go_on(struct worker *w)
         wake(w);
         return;
     }
-    t->is_builds_turn = list_empty(&t->queues[QUEUE_OTHERS]) ||
-                        (!t->is_builds_turn && !list_empty(&t->queues[QUEUE_BUILDS]));
+    t->is_builds_turn =
+        list_empty(&t->queues[QUEUE_OTHERS]) ||
+        (!t->is_builds_turn && t->build_ms <= w->now_ms && !list_empty(&t->queues[QUEUE_BUILDS]));
     queue = &t->queues[t->is_builds_turn ? QUEUE_BUILDS : QUEUE_OTHERS];
     begin_turn(w, &t->list[next], list_entry(queue->next, struct span, link));
 }
