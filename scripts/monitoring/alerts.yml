@@ -77,6 +77,20 @@ groups:
         annotations:
           summary: One key, partition or node of {{ $labels.job }} has far more than its share
           description: "`quoit admin hot` says which, and what helps."
+      - alert: QuoitIndexLags
+        expr: max by (job, bucket, index) (quoit_index_lag_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The global index {{ $labels.index }} of {{ $labels.bucket }} lacks recent writes
+          description: Queries that use it miss rows. `quoit admin status` says what to do.
+      - alert: QuoitIndexPaused
+        expr: quoit_index_paused == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has too little space to build {{ $labels.index }}"
+          description: Queries read all records there. Make room, or drop the index.
       - alert: QuoitConnectionsRefused
         expr: increase(quoit_client_connections_refused_total[5m]) > 0
         labels: {severity: warning}

@@ -52,6 +52,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'client': [1, [quoitd, proto_dir]],
     'tls': [2, [quoitd, quoit_exe, proto_dir]],
     'rights': [2, [quoitd, quoit_exe, proto_dir]],
+    'index_protocol': [1, [quoitd, quoit_exe, proto_dir]],
     'unfriendly': [1, [quoitd, quoit_exe, proto_dir]],
     'switch': [1, [quoitd, quoit_exe, proto_dir, programs['strong_client']]],
     'strong': [1, [quoitd, quoit_exe, proto_dir]],

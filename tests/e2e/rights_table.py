@@ -425,6 +425,69 @@ PARTITIONS_OF_BUCKETS = [
 ]
 
 
+AGE = b"\0\1\3age"  # a packed path
+ALL_MATCH = b"\1" + bytes(13)  # a program without a condition
+READERS_OF_ALL = EVERYWHERE | {"in_two_grants", "role_reader"}
+INDEX_ADMINS = ADMINS | {"bucket_admin"}
+
+
+def index(order, number=STRONG, **fields):
+    return {"index": {"order": "INDEX_" + order, "bucket": number, **fields}}
+
+
+def drop_indexes(root):
+    for old in root.call(**index("LIST", 0)).indexes:
+        root.call(**index("DROP", old.bucket, name=old.index.name))
+
+
+def new_index(**fields):
+    def make(root):
+        drop_indexes(root)
+        return index("CREATE", name=b"new", path=AGE, **fields)
+    return make
+
+
+def of_a_new_index(order):
+    def make(root):
+        made, = root.call(**new_index()(root)).indexes
+        return index(order, name=b"new", id=made.index.id)
+    return make
+
+
+def new_index_of_own_partitions(root):
+    """Being the bucket's admin is not enough."""
+    number = of_a_list_bucket("PIN", False, {})(root)["plan"]["changes"][0]["keys"]["bucket"]
+    return new_index(number=number, is_global=True, on=b"any")(root)
+
+
+def match(of, keys=None, **question):
+    return {"match": {**of, **(keys or {}), "question": {"program": ALL_MATCH, **question}}}
+
+
+def lookup(root):
+    made, = root.call(**index("CREATE", name=b"new", path=AGE, is_global=True)).indexes
+    wait_until("the index is built", lambda: root.call(
+        **index("LIST", details=True)).indexes[0].state == root.pb.INDEX_READY)
+    return match({"range": {"bucket": STRONG}}, entries=made.index.entries, sought=b"s" * 16)
+
+
+INDEXES = [
+    Row("match of a key", READERS, match(of_a_key())),
+    Row("match of a partition", READERS_OF_SOME,
+        match(of_a_partition(), {"keys": {"key_start": b"a"}}, index=1)),
+    Row("match of a partition, prefix", READERS | {"longer_prefix"},
+        match(of_a_partition(key_prefix=INSIDE))),
+    Row("match, by a global index", READERS_OF_ALL, lookup),
+    Row("index, list", LOGGED_IN, index("LIST", details=True)),
+    Row("index, create a global one", INDEX_ADMINS, new_index(is_global=True)),
+    Row("index, create a global one with partitions", ADMINS, new_index_of_own_partitions),
+    Row("plan, PIN entries", ADMINS, of_a_list_bucket("PIN", False, {}, index_on=b"any")),
+    Row("index, create", INDEX_ADMINS, new_index()),
+    Row("index, rebuild", INDEX_ADMINS, of_a_new_index("REBUILD")),
+    Row("index, drop", INDEX_ADMINS, of_a_new_index("DROP")),
+]
+
+
 def access(order, **fields):
     return {"access": {"order": "ACCESS_" + order, **fields}}
 
@@ -498,7 +561,7 @@ ACCESS = [
         {"join": {"proof": b"x" * 32, "by": b"m" * 16}}, LOGIN),
 ]
 
-TABLE = RECORDS + FEEDS + TRANSACTIONS + CLUSTER + PARTITIONS_OF_BUCKETS + ACCESS
+TABLE = RECORDS + FEEDS + TRANSACTIONS + CLUSTER + PARTITIONS_OF_BUCKETS + INDEXES + ACCESS
 # Rows that are sent by those in `who` alone: wrong guesses block the address.
 ONLY_BY_THEM = {"join, with a wrong proof"}
 # What no row has, and why that is no gap.
@@ -513,7 +576,8 @@ LEFT_OUT = {
     "ScanRequest.cursor": "the cases on scans follow and forge cursors",
     **{name: "no order reads it" for name in (
         "Bucket.feed", "Bucket.pause", "Bucket.formers", "Bucket.switched", "Pause.epoch",
-        "Pause.copy", "Pause.is_reached", "Pause.since_ms")},
+        "Pause.copy", "Pause.is_reached", "Pause.since_ms", "Bucket.indexes", "Bucket.base_bucket",
+        "Index.id", "Index.name", "Index.path", "Index.entries", "Index.on")},
     "JoinToken.expires_ms": "no request may have it",
     "JoinToken.used_by": "no request may have it",
 }

@@ -8,7 +8,6 @@
 #include "proto/array.h"
 #include "server/core/access/access.h"
 #include "server/core/access/access_edit.h"
-#include "server/core/value/indexes.h"
 
 bool access_role_is_built_in(struct slice name)
 {
@@ -58,14 +57,18 @@ static int grant(struct access_edit *e, struct wire_role *role, const struct wir
     for (size_t i = 0; i < order->n_grants; i++) {
         const struct wire_grant *g = &order->grants[i];
         size_t at = grant_at(role, g);
+        int at_bucket = array_search_u32(e->ring->buckets, e->ring->n_buckets, g->bucket);
 
-        if (g->bucket && !array_has_u32(e->ring->buckets, e->ring->n_buckets, g->bucket))
+        if (g->bucket && at_bucket < 0)
             return access_edit_refuse(e, ERR_UNKNOWN_BUCKET,
                                       "there is no bucket with id %u: `quoit admin bucket list` "
                                       "shows the buckets",
                                       g->bucket);
-        if (indexes_base_of(e->ring, g->bucket))
-            return access_edit_refuse(e, ERR_UNKNOWN_BUCKET, INDEXES_HIDDEN);
+        if (at_bucket >= 0 && wire_ring_bucket(e->ring, (size_t)at_bucket).base)
+            return access_edit_refuse(e, ERR_UNKNOWN_BUCKET,
+                                      "bucket %u holds the entries of a global index: grant rights "
+                                      "for the indexed bucket",
+                                      g->bucket);
         if (at == role->n_grants)
             grants[role->n_grants++] = (struct wire_grant){0, g->bucket, g->prefix};
         changes |= (g->rights & ~grants[at].rights) != 0;

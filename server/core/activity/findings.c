@@ -102,6 +102,9 @@ static const struct wire_hot_key *next_key(const struct search *f)
 
 static const char *key_advice(const struct search *f, const struct wire_hot_key *k)
 {
+    if (ring_hides(f->sum->ring, k->bucket))
+        return "these are queries for one value of a global index: keep their answer in the "
+               "clients for a moment";
     if (!has_many_requests(f, &k->traffic))
         return "store its value in smaller pieces under several keys, and use only those needed";
     if (k->traffic.writes > k->traffic.reads)
@@ -155,6 +158,10 @@ static void advise_split(struct search *f, const struct wire_hot_partition *p, u
     uint64_t parts = min_u64((requests + f->share / 2) / f->share, LIMIT_SPLIT_PARTS_MAX);
     int len;
 
+    if (ring_hides(f->sum->ring, p->bucket)) {
+        SAY(f->advice, "it belongs to a global index: the steward splits it if it stays too busy");
+        return;
+    }
     if (wire_own_row(f->ring, p->partition)->obstacle == OBSTACLE_GROWING_END) {
         SAY(f->advice, "they are the newest keys, so a split would not last: put them into a "
                        "bucket made with --by time --parts N");
@@ -282,6 +289,7 @@ static void find_movable(struct search *f)
         int to;
 
         if (n < max_u64(FINDING_RATE_MIN, f->held[busy] / 20) || !is_asked_about(f, p) ||
+            ring_hides(f->sum->ring, p->bucket) ||            /* it cannot be pinned by itself */
             (!p->bucket && without_hot_keys(f, p) < n / 2) || /* weights cannot aim at one key */
             !array_has_u32(p->holders, p->n_holders, (uint32_t)busy) ||
             (best && n <= traffic_requests(&best->traffic)) ||

@@ -37,23 +37,32 @@ static bool hide(bool is_hidden, struct slice *text)
     return is_hidden;
 }
 
+static bool shows_key(const struct viewer *v, const struct wire_activity_result *r, uint32_t bucket,
+                      struct slice key)
+{
+    for (size_t i = 0; i < r->n_names; i++)
+        if (r->names[i].id == bucket && r->names[i].base)
+            return false;
+    return viewer_sees_key(v, bucket, key);
+}
+
 static void screen_keys(const struct viewer *v, struct wire_activity_result *r)
 {
     for (size_t i = 0; i < r->n_keys; i++) {
         struct wire_hot_key *k = (struct wire_hot_key *)&r->keys[i];
 
-        k->hidden = hide(!viewer_sees_key(v, k->bucket, k->key), &k->key);
+        k->hidden = hide(!shows_key(v, r, k->bucket, k->key), &k->key);
     }
     for (size_t i = 0; i < r->n_slow; i++) {
         struct wire_slow *s = (struct wire_slow *)&r->slow[i];
 
-        s->hidden = hide(s->key.len && !viewer_sees_key(v, s->bucket, s->key), &s->key);
+        s->hidden = hide(s->key.len && !shows_key(v, r, s->bucket, s->key), &s->key);
         hide(s->key.len == 0, &s->sort_key);
     }
     for (size_t i = 0; i < r->n_findings; i++) {
         struct wire_finding *f = (struct wire_finding *)&r->findings[i];
         bool sees = f->kind == FINDING_ONE_USER ? viewer_sees_users(v)
-                                                : viewer_sees_key(v, f->bucket, f->name);
+                                                : shows_key(v, r, f->bucket, f->name);
 
         f->hidden = hide(f->name.len && !sees, &f->name);
     }

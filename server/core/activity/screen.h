@@ -5,7 +5,8 @@
  *     a user               those that it may read   all
  *     neither              none                     none
  *
- * Figures stay. Whether the viewer may ask at all is not decided here (../access/rights.h).
+ * Nobody sees the keys of a global index: they are hashes of values. Figures stay. Whether the
+ * viewer may ask at all is not decided here (../access/rights.h).
  */
 #ifndef QUOIT_CORE_SCREEN_H
 #define QUOIT_CORE_SCREEN_H

@@ -53,7 +53,7 @@ static void no_message_is_recursive(void **state)
     assert_true(n_request >= 7);
     assert_true(n_response >= 7);
     assert_true(n_peer >= 10);
-    assert_int_equal(n_ring, 7);
+    assert_int_equal(n_ring, 8);
 }
 
 /* The walk finds a cycle where there is one: a message of our own making that holds itself. */
@@ -107,7 +107,7 @@ static void repeated_fields_are_the_known_ones(void **state)
     assert_int_equal(count_repeated(&quoit__status_result__descriptor), 8);
     assert_int_equal(count_repeated(&quoit__bucket_result__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__bucket_request__descriptor), 0);
-    assert_int_equal(count_repeated(&quoit__bucket__descriptor), 1);
+    assert_int_equal(count_repeated(&quoit__bucket__descriptor), 2);
     assert_int_equal(count_repeated(&quoit__range_request__descriptor), 0);
     assert_int_equal(count_repeated(&quoit__member_status__descriptor), 0);
     assert_int_equal(count_repeated(&quoit__peer__scan_reply__descriptor), 1);
@@ -201,6 +201,8 @@ static void field_numbers_never_change(void **state)
     ASSERT_NUMBERS(quoit__change__descriptor, {"kind", 1}, {"node", 2}, {"by", 3}, {"weight", 4},
                    {"tags", 5}, {"only", 6}, {"keys", 7}, {"tag", 8}, {"replicas", 9},
                    {"parts", 10}, {"at", 11}, {"index_on", 12});
+    ASSERT_NUMBERS(quoit__index__descriptor, {"id", 1}, {"name", 2}, {"path", 3}, {"entries", 4},
+                   {"on", 5});
     ASSERT_NUMBERS(quoit__index_request__descriptor, {"order", 1}, {"bucket", 2}, {"name", 3},
                    {"path", 4}, {"is_global", 5}, {"on", 6}, {"id", 7}, {"details", 8});
     ASSERT_NUMBERS(quoit__index_status__descriptor, {"index", 1}, {"bucket", 2}, {"bucket_name", 3},
@@ -284,13 +286,13 @@ static void field_numbers_never_change(void **state)
                    {"state", 4}, {"by", 5}, {"profile", 6}, {"load", 7});
     ASSERT_NUMBERS(quoit__peer__profile__descriptor, {"number", 1}, {"member", 2}, {"software", 3},
                    {"candidate", 4});
-    ASSERT_NUMBERS(quoit__load__descriptor, {"number", 1}, {"n_keys", 2}, {"n_bytes", 3},
-                   {"ops_per_s", 4}, {"disk_percent", 5}, {"p99_us", 6}, {"flags", 7},
-                   {"disk_bytes", 8}, {"disk_used_bytes", 9}, {"pause_us", 10}, {"damaged", 11},
-                   {"n_behind", 12}, {"disk_missing_bytes", 13}, {"disk_left_ms", 14},
-                   {"strong", 15}, {"certificate_left_s", 16}, {"plain_left_s", 17},
-                   {"n_plain", 18}, {"user_left_s", 19}, {"user", 20}, {"hot_partition", 21},
-                   {"hot_permille", 22}, {"hot_key_permille", 23});
+    ASSERT_NUMBERS(
+        quoit__load__descriptor, {"number", 1}, {"n_keys", 2}, {"n_bytes", 3}, {"ops_per_s", 4},
+        {"disk_percent", 5}, {"p99_us", 6}, {"flags", 7}, {"disk_bytes", 8}, {"disk_used_bytes", 9},
+        {"pause_us", 10}, {"damaged", 11}, {"n_behind", 12}, {"disk_missing_bytes", 13},
+        {"disk_left_ms", 14}, {"strong", 15}, {"certificate_left_s", 16}, {"plain_left_s", 17},
+        {"n_plain", 18}, {"user_left_s", 19}, {"user", 20}, {"hot_partition", 21},
+        {"hot_permille", 22}, {"hot_key_permille", 23}, {"index_lag_s", 24}, {"lagging_index", 25});
     ASSERT_NUMBERS(quoit__status_request__descriptor, {"ring", 1});
     ASSERT_NUMBERS(quoit__status_result__descriptor, {"verdict", 1}, {"text", 2}, {"node_id", 3},
                    {"cluster_id", 4}, {"epoch", 5}, {"n_partitions", 6}, {"n_replicas", 7},
@@ -385,12 +387,13 @@ static void field_numbers_of_partitions_never_change(void **state)
     ASSERT_NUMBERS(quoit__peer__reach__descriptor, {"epoch", 1});
     ASSERT_NUMBERS(quoit__peer__reached__descriptor, {"epoch", 1}, {"hlc", 2}, {"high", 3});
     ASSERT_NUMBERS(quoit__peer__sizes__descriptor, {"bucket", 1}, {"parts", 2}, {"is_round", 3},
-                   {"named_bucket", 4}, {"low", 5}, {"high", 6});
+                   {"named_bucket", 4}, {"low", 5}, {"high", 6}, {"indexes", 7});
     ASSERT_NUMBERS(quoit__peer__size__descriptor, {"partition", 1}, {"fence", 2}, {"n_records", 3},
                    {"n_bytes", 4}, {"requests", 5}, {"bounds", 6}, {"hot_bound", 7},
                    {"obstacle", 8}, {"has_named", 9}, {"n_named_records", 10},
                    {"n_named_bytes", 11});
-    ASSERT_NUMBERS(quoit__peer__sizes_reply__descriptor, {"sizes", 1}, {"tidy_epoch", 2});
+    ASSERT_NUMBERS(quoit__peer__sizes_reply__descriptor, {"sizes", 1}, {"tidy_epoch", 2},
+                   {"indexes", 3});
 }
 
 static void field_numbers_of_strong_buckets_never_change(void **state)
