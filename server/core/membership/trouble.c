@@ -619,10 +619,6 @@ static int list_of_cluster(const struct wire_status_result *status, const struct
         n += r;
         r = trouble_of_steward(PROBLEM_NO_PERIOD, ring, status->now_ms, arena, &out[n]);
     }
-    if (r >= 0) {
-        n += r;
-        r = trouble_of_indexes(PROBLEM_INDEX_LAG, status, ring, arena, &out[n]);
-    }
     return r < 0 ? r : n + r;
 }
 
@@ -726,7 +722,12 @@ int trouble_list(const struct wire_status_result *status, const struct wire_ring
     for (size_t k = 0; k < N_KINDS; k++)
         for (size_t i = 0; i < n; i++)
             n_all += is_so(k, &members[i], idle);
-    for (size_t k = 0; k < N_KINDS; k++)
+    for (size_t k = 0; k < N_KINDS; k++) {
+        /* A lag mostly follows from another fault, so it is the last of them. */
+        if (kinds[k].kind == PROBLEM_EXPIRES && r >= 0 && n_all < LIMIT_PROBLEMS_MAX) {
+            r = trouble_of_indexes(PROBLEM_INDEX_LAG, status, ring, arena, &out[n_told]);
+            n_told += r > 0;
+        }
         for (size_t i = 0; r >= 0 && i < n; i++) {
             bool last = n_told + 1 == LIMIT_PROBLEMS_MAX && n_all > LIMIT_PROBLEMS_MAX;
 
@@ -738,6 +739,7 @@ int trouble_list(const struct wire_status_result *status, const struct wire_ring
             r = tell(k, status, i, arena, &out[n_told]);
             n_told++;
         }
+    }
     if (r >= 0 && plain.busiest && n_told < LIMIT_PROBLEMS_MAX)
         r = tell_plain_text(&plain, arena, &out[n_told++]);
     if (r >= 0 && of_user && n_told < LIMIT_PROBLEMS_MAX)
