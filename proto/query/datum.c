@@ -196,7 +196,7 @@ static int print_character(struct slice *s, struct buf *out)
     if (letter)
         snprintf(text, sizeof(text), "\\%c", letter);
     else
-        snprintf(text, sizeof(text), "\\u%04x", code);
+        snprintf(text, sizeof(text), "\\u%04X", code);
     return buf_append_slice(out, slice_str(text));
 }
 

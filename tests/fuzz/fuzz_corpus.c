@@ -215,6 +215,24 @@ static void write_txn(const struct wire_request requests[SAMPLE_REQUESTS])
     }
 }
 
+#define BYTES(literal) slice_of(literal, sizeof(literal) - 1)
+
+static void write_queries(void)
+{
+    /* The paths a and _key; a IN (1, "x") AND NOT _key LIKE 'b%'. Then the items, groups, orders,
+     * limit and a value of 9 bytes. */
+#define CONDITION "\1\2\0\4\0\1\1a\0\1\1\4\10\0\0\2\x10\1\x30\1x\11\1\0\1\x30\1b\15\13"
+#define END "\0\0\0\0\0\0\0\2{\"a\":1.0}"
+    write_file("program", 0, 9, BYTES(CONDITION "\2\1\0\2\0\0\0" END));
+    write_file("program", 1, 9, BYTES(CONDITION "\2\1\0\2\0\0\1\0\1" END));
+    write_file("program", 2, 9, BYTES(CONDITION "\4\1\0\3\0\6\0\10\1\1\0\1\2\0" END));
+    write_file("fold", 0, 16, BYTES("\x30\1k\x30\0\2\x40\3[1]\x30\1l\x30\0\0\x10\7"));
+    write_file("fold", 1, 8 + 5, BYTES("\x30\1a\x10\2\x10\2\x10\5\x27\x3f\xf8\0\0\0\0\0\0\0"));
+    write_file("document", 0, 'b',
+               BYTES(".\"c d\"[1]\n{\"a\":[true,-1.5e3,null],\"b\":{\"c d\":[18446744073709551615,"
+                     "\"\\ud83d\\ude00\\n\xc3\xa9\"]}, \"\\u0061\":[{},false]}"));
+}
+
 int main(int argc, char **argv)
 {
     struct wire_request requests[SAMPLE_REQUESTS];
@@ -259,6 +277,7 @@ int main(int argc, char **argv)
     write_records();
     write_import();
     write_tokens();
+    write_queries();
     write_tls();
     write_txn(requests);
     buf_deinit(&frame);
