@@ -99,7 +99,8 @@ import_lib = static_library('quoitimport', [
     'import/columns.c', 'import/csv.c', 'import/format.c', 'import/json_record.c',
     'import/json_text.c', 'import/look.c', 'import/mistakes.c', 'import/reader.c',
     'import/remarks.c', 'import/repeats.c', 'import/sender.c', 'import/source.c',
-    'import/summary.c', 'import/unpack.c', 'import/whole.c'],
+    'import/summary.c', 'import/unpack.c', 'import/whole.c',
+    'import/numeral.c', 'import/types.c', 'import/types_view.c'],
   dependencies: [cli_dep, zlib_dep, zstd_dep], include_directories: root_inc)
 import_dep = declare_dependency(link_with: import_lib, dependencies: [cli_dep, zlib_dep, zstd_dep],
   include_directories: root_inc)

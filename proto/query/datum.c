@@ -12,6 +12,10 @@
 
 #define ORDER(a, b) (((a) > (b)) - ((a) < (b)))
 
+/* One search for an escape goes this far, so that comparing a long string with a constant does not
+ * read all of it. */
+#define PIECE_BYTES 256u
+
 /* The letters that follow a backslash, and the characters for which they stand. */
 static const char escape_letters[] = "bfnrt\"\\/";
 static const char escaped_bytes[] = "\b\f\n\r\t\"\\/";
@@ -47,6 +51,19 @@ static size_t read_escape(struct slice s, uint32_t *ret_code)
     return 6;
 }
 
+/* The length of a string's next piece, which ends between two characters. */
+static size_t unescaped_len(struct slice s)
+{
+    size_t n = min_u64(s.len, PIECE_BYTES);
+    const uint8_t *escape = memchr(s.data, '\\', n);
+
+    if (escape)
+        return (size_t)(escape - s.data);
+    while (n < s.len && (s.data[n] & 0xc0) == 0x80)
+        n++;
+    return n;
+}
+
 /* The length of JSON text up to the first white space outside of strings. */
 static size_t unspaced_len(struct slice s)
 {
@@ -65,7 +82,6 @@ static size_t unspaced_len(struct slice s)
 bool datum_next_piece(struct datum_pieces *pieces, struct slice *ret)
 {
     struct slice *rest = &pieces->rest.bytes;
-    const uint8_t *escape;
     uint32_t code;
 
     if (rest->len == 0)
@@ -77,9 +93,8 @@ bool datum_next_piece(struct datum_pieces *pieces, struct slice *ret)
             *rest = slice_from(*rest, 1);
         return slice_take(rest, unspaced_len(*rest), ret);
     }
-    escape = memchr(rest->data, '\\', rest->len);
-    if (escape != rest->data)
-        return slice_take(rest, escape ? (size_t)(escape - rest->data) : rest->len, ret);
+    if (rest->data[0] != '\\')
+        return slice_take(rest, unescaped_len(*rest), ret);
     *rest = slice_from(*rest, read_escape(*rest, &code));
     *ret = slice_of(pieces->character, utf8_write(code, pieces->character));
     return true;

@@ -5,7 +5,6 @@
  */
 #include "proto/query/program.h"
 
-#include "proto/number.h"
 #include "proto/query/row.h"
 #include "proto/wire.h"
 
@@ -18,6 +17,16 @@ enum truth {
 static enum truth truth_of(bool is_true)
 {
     return is_true ? IS_TRUE : IS_FALSE;
+}
+
+static enum truth min_truth(enum truth a, enum truth b)
+{
+    return a < b ? a : b;
+}
+
+static enum truth max_truth(enum truth a, enum truth b)
+{
+    return a > b ? a : b;
 }
 
 struct datum program_constant(const struct program *p, const struct program_instruction *test,
@@ -61,8 +70,8 @@ static enum truth test_in(const struct program *p, const struct program_instruct
             low = middle + 1;
     }
     /* The constants are sorted: if one is of another class, then so is the first or the last. */
-    return max_u64(compare(PROGRAM_EQ, d, program_constant(p, test, 0)),
-                   compare(PROGRAM_EQ, d, program_constant(p, test, test->n_constants - 1u)));
+    return max_truth(compare(PROGRAM_EQ, d, program_constant(p, test, 0)),
+                     compare(PROGRAM_EQ, d, program_constant(p, test, test->n_constants - 1u)));
 }
 
 static enum truth run_test(const struct program *p, const struct program_instruction *test,
@@ -75,8 +84,8 @@ static enum truth run_test(const struct program *p, const struct program_instruc
     if (test->op == PROGRAM_IN)
         return test_in(p, test, d);
     if (test->op == PROGRAM_BETWEEN)
-        return min_u64(compare(PROGRAM_GE, d, program_constant(p, test, 0)),
-                       compare(PROGRAM_LE, d, program_constant(p, test, 1)));
+        return min_truth(compare(PROGRAM_GE, d, program_constant(p, test, 0)),
+                         compare(PROGRAM_LE, d, program_constant(p, test, 1)));
     return compare(test->op, d, program_constant(p, test, 0));
 }
 
@@ -89,7 +98,7 @@ static bool judge(const struct program *p, const struct datum *data)
 
     for (size_t i = 0; i < p->n_instructions; i++) {
         const struct program_instruction *in = &p->instructions[i];
-        uint64_t top = stack & 3, second = stack >> 2 & 3;
+        enum truth top = stack & 3, second = stack >> 2 & 3;
 
         if (in->op < PROGRAM_AND)
             stack = stack << 2 | run_test(p, in, &data[in->path]);
@@ -97,7 +106,7 @@ static bool judge(const struct program *p, const struct datum *data)
             stack = stack - top + (IS_TRUE - top);
         else
             stack = stack >> 4 << 2 |
-                    (in->op == PROGRAM_AND ? min_u64(top, second) : max_u64(top, second));
+                    (in->op == PROGRAM_AND ? min_truth(top, second) : max_truth(top, second));
     }
     return (stack & 3) == IS_TRUE;
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """Many keys at once through the command: `get a b c`, `del a b c`, `put -` and `del -`, on three
-nodes, and on a fake node for failures that must hit one key and no other.
+nodes, and on a fake node for failures that must hit one key and no other. Also `import --types`.
 
     test_many.py QUOITD QUOIT PROTO_DIR        prints TAP
 """
@@ -256,11 +256,49 @@ def values_beyond_the_librarys_room_are_all_printed(_):
         check(p.stdout == lines((k, value(k)) for k in keys), "each once, in order")
 
 
+def typed(c, table, types, *args, ok=OK):
+    return quoit(c, "import", "-", "--key", "id", "--types", types, *args, ok=ok, input=table)
+
+
+def an_import_with_types_tells_what_the_columns_became(c):
+    table = b"id,age,zip,ok,price,\nty1,31,10115,TRUE,1.500,\nty2,,01067,false,2,\n"
+    p = typed(c, table, "auto", "-o", "json")
+    equal(quoit(c, "get", "ty1").stdout,
+          b'{"id":"ty1","age":31,"zip":10115,"ok":true,"price":1.500}')
+    equal([tuple(column.values()) for column in json.loads(p.stdout)["columns"]],
+          [("id", 0, 0, 2, 0), ("age", 1, 0, 0, 1), ("zip", 1, 0, 1, 0), ("ok", 0, 2, 0, 0),
+           ("price", 2, 0, 0, 0)])
+    for part in "numbers: age, price", "booleans: ok", "text: id", "1 empty cell became null":
+        has(p.said, part)
+    p = typed(c, table, "auto", "-q", "--dry-run")
+    has(p.said, "zip is mixed: 1 number (10115 in line 2), 1 text (01067 in line 3)")
+    check("price" not in p.said, p.said)
+    equal(typed(c, table, "auto,zip=text", "-q").said, "")
+    equal(quoit(c, "get", "ty2").stdout,
+          b'{"id":"ty2","age":null,"zip":"01067","ok":false,"price":2}')
+
+
+def an_import_with_types_guesses_no_decimal_comma(c):
+    table = b"id;a;b;c\nty3;1,5;1.234;1,234\nty4;n/a;7;7\nty5;2,5;7;7\n"
+    p = typed(c, table, "auto", "-q", "--dry-run")
+    for part in "add a=decimal-comma", "add b=decimal-comma", "c=decimal-point to --types, or c=":
+        has(p.said, part)
+    has(typed(c, table, "a=decimal-comma,b=decimal-comma", ok=PARTIAL).said, "line 3: a is n/a")
+    equal(quoit(c, "get", "ty3").stdout, b'{"id":"ty3","a":1.5,"b":1234,"c":"1,234"}')
+    has(typed(c, table, "a=int", ok=USAGE).said, "TYPE is one of")
+    has(typed(c, table, "d=text", ok=ERROR).said, "no column is named d")
+    has(typed(c, table, "auto", "--value", "a", ok=ERROR).said, "--key without --value")
+    has(typed(c, b'{"id":"ty4"}\n', "auto", ok=ERROR).said, "JSON has its own types")
+    quoit(c, "get", "ty4", ok=NOT_FOUND)
+
+
 TESTS = [thousands_of_keys_take_one_process_each_way, each_key_has_its_line_of_json,
          the_last_of_equal_keys_wins, output_that_is_lost_is_an_error, a_bad_line_costs_that_line,
          lists_as_people_save_them_are_read, hexadecimal_keys_are_checked_before_any_is_deleted,
          a_dash_is_still_a_key_where_no_list_can_be_meant, other_stores_words_work_or_teach,
          a_slow_pipe_is_answered_line_by_line_and_interrupted,
+         an_import_with_types_tells_what_the_columns_became,
+         an_import_with_types_guesses_no_decimal_comma,
          one_dead_node_fails_no_key_and_two_fail_all, some_fail_and_the_exit_code_says_so,
          a_write_without_an_answer_is_unknown_and_not_sent_again,
          a_long_list_ends_when_nothing_succeeds, nobody_there_is_said_once,

@@ -4,10 +4,12 @@
  */
 #include "client/command/import/look.h"
 #include "client/command/import/reader.h"
+#include "proto/query/document.h"
 #include "tests/fuzz/fuzz_check.h"
 
 struct told {
     uint64_t hash, n;
+    bool are_rows; /* the values are rows as JSON */
 };
 
 static void add(struct told *t, struct slice s)
@@ -20,8 +22,11 @@ static void add(struct told *t, struct slice s)
 
 static bool on_record(void *ctx, uint64_t line, const struct line_record *r, struct slice source)
 {
+    const struct told *told = ctx;
+
     (void)source;
     FUZZ_CHECK(line > 0);
+    FUZZ_CHECK(!told->are_rows || document_find(r->value, NULL, 0, NULL));
     add(ctx, r->key);
     add(ctx, r->sort_key);
     add(ctx, r->value);
@@ -38,7 +43,7 @@ static bool on_mistake(void *ctx, uint64_t line, const char *why, struct slice s
 
 static struct told read_in_pieces(const struct format *format, struct slice text, size_t piece)
 {
-    struct told told = {0};
+    struct told told = {.are_rows = format->columns.value == COLUMNS_ROW};
     struct reader_to to = {.record = on_record, .mistake = on_mistake, .ctx = &told};
     struct reader reader;
     size_t at = 0, end = 0;
@@ -56,6 +61,8 @@ static struct told read_in_pieces(const struct format *format, struct slice text
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const char *const names[] = {"x.csv", "x.json", "x.tsv", NULL};
+    static const char *const options[] = {"auto", "auto,a=decimal-point", "a=decimal-comma",
+                                          "a=boolean"};
     struct format_wish wish = {0};
     struct slice text;
     struct look look;
@@ -69,10 +76,19 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     wish.columns.no_header = data[0] & 16;
     text = slice_of(data + 2, size - 2);
     if (look_at(&look, &wish, text, true, false) == 0) {
+        struct columns *c = &look.format.columns;
+        struct types types = {0};
+
+        if (data[0] & 64 && c->value == COLUMNS_ROW &&
+            types_init(&types, options[data[1] % 4]) == 0 &&
+            types_bind(&types, c->names, c->n_columns) == 0)
+            c->types = &types;
+
         struct told whole = read_in_pieces(&look.format, text, text.len + 1);
         struct told pieces = read_in_pieces(&look.format, text, 1 + data[1]);
 
         FUZZ_CHECK(whole.n == pieces.n && whole.hash == pieces.hash);
+        types_deinit(&types);
     } else {
         FUZZ_CHECK(look.why[0]);
     }

@@ -245,6 +245,7 @@ unit_tests = {
     'import_sender': import_dep,
     'import_source': import_dep,
     'import_summary': [import_dep, client_dep],
+    'import_types': import_dep,
     'many_listing': many_dep,
     'shell_history': shell_dep,
     'shell_line': shell_dep,

@@ -38,6 +38,7 @@ struct import {
     struct buf text;
     bool is_end;
     struct look look;
+    struct types types;
     struct reader reader;
     struct mistakes mistakes;
     uint64_t stop_after; /* the number of mistakes that ends the import; 0: none does */
@@ -246,9 +247,28 @@ static bool look_needs_more(const struct import *im, struct json_end *first)
     return im->is_file || !look_is_enough(&im->wish, buf_slice(&im->text));
 }
 
+/* NULL, or why the file is refused. */
+static const char *bind_types(struct import *im)
+{
+    struct columns *c = &im->look.format.columns;
+
+    if (!im->types.option || im->text.len == 0)
+        return NULL;
+    if (im->look.format.kind == FORMAT_JSON)
+        return "JSON has its own types, and is stored as it is written: leave --types out";
+    if (c->value != COLUMNS_ROW)
+        return "--types is for rows that are stored as JSON: it needs a table with a header, and "
+               "--key without --value";
+    if (types_bind(&im->types, c->names, c->n_columns) < 0)
+        return im->types.why.s;
+    c->types = &im->types;
+    return NULL;
+}
+
 static int read_beginning(struct import *im)
 {
     struct json_end first = {0};
+    const char *why = im->look.why;
     int code = CLI_OK;
 
     while (!im->is_end && look_needs_more(im, &first)) {
@@ -260,9 +280,10 @@ static int read_beginning(struct import *im)
                           im->wish.kind != FORMAT_EXPORT &&
                           format_kind_of(&im->wish, buf_slice(&im->text)) == FORMAT_EXPORT &&
                           format_lines_end_with_cr(buf_slice(&im->text)) && !each_line_has_cr(im);
-    if (look_at(&im->look, &im->wish, buf_slice(&im->text), im->is_end, im->source.had_mark) < 0)
-        return report_exit(CLI_ERROR, "import: %s: %s. Nothing was stored.", im->name,
-                           im->look.why);
+    if (look_at(&im->look, &im->wish, buf_slice(&im->text), im->is_end, im->source.had_mark) == 0)
+        why = bind_types(im);
+    if (why)
+        return report_exit(CLI_ERROR, "import: %s: %s. Nothing was stored.", im->name, why);
     for (uint64_t i = 0; i < im->look.n_notes; i++) {
         if (!im->cli->quiet || im->look.is_warning[i])
             report("import: %s: %s.", im->name, im->look.notes[i]);
@@ -289,7 +310,8 @@ static int run(struct import *im)
                               .sender = &im->sender,
                               .mistakes = &im->mistakes,
                               .repeats = &im->repeats,
-                              .remarks = &im->reader.remarks};
+                              .remarks = &im->reader.remarks,
+                              .columns = &im->look.format.columns};
     int code, said;
 
     interrupt_catch();
@@ -368,6 +390,8 @@ static int take_wish(struct import *im)
         return report_usage(im->cli, "--separator %s: one character, or \\t for TAB", separator);
     if (separator)
         im->wish.columns.separator = separator[1] ? '\t' : separator[0];
+    if (opt->of[OPT_TYPES] && types_init(&im->types, opt->of[OPT_TYPES]) < 0)
+        return report_usage(im->cli, "--types %s: %s", opt->of[OPT_TYPES], im->types.why.s);
     return CLI_OK;
 }
 
@@ -526,6 +550,7 @@ static int cmd_import(struct cli *cli)
     if (im.fd > STDIN_FILENO)
         close(im.fd);
     reader_deinit(&im.reader);
+    types_deinit(&im.types);
     look_deinit(&im.look);
     source_deinit(&im.source);
     buf_deinit(&im.text);
@@ -552,6 +577,11 @@ const struct verb verb_import = {
              "record per line, as key, TAB, value. TAB, newline, CR and backslash in them are\n"
              "written \\t, \\n, \\r and \\\\; all other bytes stand for themselves. The last line\n"
              "needs its newline too, or it counts as cut off.\n"
+             "The cells of a row that is stored as JSON are text. --types auto makes numbers\n"
+             "and booleans of those that are written so, and null of empty ones; 007, +1, 1,5\n"
+             "and numbers that would lose digits stay text. COLUMN=TYPE sets one column: text,\n"
+             "auto, number, decimal-point (1,234.5), decimal-comma (1.234,5) or boolean. A\n"
+             "line with a cell that does not fit is bad. Mixed columns are named.\n"
              "A file with no readable record is refused. Otherwise bad lines are listed on\n"
              "stderr and the rest is stored. If nothing can be stored for one --timeout, the\n"
              "import stops and names the line to go on from. Of several lines with the same\n"
@@ -565,14 +595,15 @@ const struct verb verb_import = {
              "deleted, but a strong bucket skips the record. Other records get --ttl, or else\n"
              "the time to live of the bucket.",
     .examples = "  quoit import people.csv --key email --dry-run\n"
+                "  quoit import people.csv --key id --types auto,zip=text\n"
                 "  quoit import prices.csv --key symbol --sort date --value price\n"
                 "  quoit import backup.tsv.gz\n"
                 "  quoit export | quoit -e other:7400 import -\n"
                 "  quoit import --format json -o json - < people\n",
     .outputs = "json|jsonl|raw",
-    .options = OPTIONS(OPT_FORMAT, OPT_KEY, OPT_SORT, OPT_VALUE, OPT_NO_HEADER, OPT_SEPARATOR,
-                       OPT_ENCODING, OPT_DRY_RUN, OPT_STOP_AFTER, OPT_REJECTS, OPT_JSONL, OPT_TTL,
-                       OPT_IN_FLIGHT, OPT_MAX_ERRORS),
+    .options = OPTIONS(OPT_FORMAT, OPT_KEY, OPT_SORT, OPT_VALUE, OPT_TYPES, OPT_NO_HEADER,
+                       OPT_SEPARATOR, OPT_ENCODING, OPT_DRY_RUN, OPT_STOP_AFTER, OPT_REJECTS,
+                       OPT_JSONL, OPT_TTL, OPT_IN_FLIGHT, OPT_MAX_ERRORS),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .exits = "0 all stored, 10 some stored, 1 none stored, 5 no node reachable,\n"
              "      6 outcome unknown, 8 no quorum (none stored), 9 the keys are closed\n"

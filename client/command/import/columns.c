@@ -7,6 +7,7 @@
 
 #include "client/command/text/text.h"
 #include "proto/err.h"
+#include "proto/query/datum.h"
 
 #define LOOK_ROWS 100u  /* enough to tell separators apart */
 #define LOOK_TITLES 20u /* rows that may stand above a header */
@@ -50,19 +51,10 @@ static size_t n_filled(const struct csv *row)
     return n;
 }
 
-static struct slice trimmed(struct slice s)
-{
-    while (s.len > 0 && (s.data[0] == ' ' || s.data[0] == '\t'))
-        s = slice_of(s.data + 1, s.len - 1);
-    while (s.len > 0 && (s.data[s.len - 1] == ' ' || s.data[s.len - 1] == '\t'))
-        s.len--;
-    return s;
-}
-
 static bool is_blank(const struct csv *row)
 {
     for (size_t i = 0; i < csv_n_cells(row); i++) {
-        if (trimmed(csv_cell(row, i)).len > 0)
+        if (csv_trimmed(csv_cell(row, i)).len > 0)
             return false;
     }
     return true;
@@ -70,7 +62,7 @@ static bool is_blank(const struct csv *row)
 
 static bool is_named(struct slice cell, const char *name)
 {
-    cell = trimmed(cell);
+    cell = csv_trimmed(cell);
     return cell.len == strlen(name) && strncasecmp((const char *)cell.data, name, cell.len) == 0;
 }
 
@@ -187,7 +179,7 @@ static struct text list_names(const struct csv *row)
     for (size_t i = 0; i < csv_n_cells(row); i++) {
         if (i > 0)
             buf_append(&names, ", ", 2);
-        buf_append_slice(&names, trimmed(csv_cell(row, i)));
+        buf_append_slice(&names, csv_trimmed(csv_cell(row, i)));
     }
     shown = text_shown(buf_slice(&names), 200);
     buf_deinit(&names);
@@ -202,7 +194,7 @@ static int take_names(struct columns *c, const struct csv *row)
     if (!c->names)
         return -ERR_NO_MEMORY;
     for (c->n_columns = 0; c->n_columns < csv_n_cells(row); c->n_columns++) {
-        cell = trimmed(csv_cell(row, c->n_columns));
+        cell = csv_trimmed(csv_cell(row, c->n_columns));
         c->names[c->n_columns] = calloc(1, cell.len + 1);
         if (!c->names[c->n_columns])
             return -ERR_NO_MEMORY;
@@ -290,7 +282,7 @@ static bool is_number(struct slice cell)
 {
     char text[64], *end;
 
-    cell = trimmed(cell);
+    cell = csv_trimmed(cell);
     if (cell.len == 0 || cell.len >= sizeof(text))
         return false;
     memcpy(text, cell.data, cell.len);
@@ -303,7 +295,7 @@ static bool is_number(struct slice cell)
 static bool must_be_data(const struct csv *row, bool is_only_row)
 {
     for (size_t i = 0; i < csv_n_cells(row); i++) {
-        if (is_number(csv_cell(row, i)) || trimmed(csv_cell(row, i)).len == 0)
+        if (is_number(csv_cell(row, i)) || csv_trimmed(csv_cell(row, i)).len == 0)
             return true;
     }
     return is_only_row;
@@ -421,33 +413,54 @@ static struct slice cell_at(const struct csv *row, size_t i)
     return i < csv_n_cells(row) ? csv_cell(row, i) : slice_str("");
 }
 
-/* Cells stay text: what looks like a number may be a postcode. */
-static int row_as_json(const struct columns *c, const struct csv *row, struct buf *scratch,
+/* An empty cell without a name comes from a separator at the end of each line. */
+static bool is_member(const struct columns *c, const struct csv *row, size_t i)
+{
+    return *c->names[i] || cell_at(row, i).len > 0;
+}
+
+/* Why the row cannot be stored as JSON, or NULL. */
+static const char *fault_of_members(const struct columns *c, const struct csv *row)
+{
+    size_t n_nameless = 0;
+
+    for (size_t i = 0; i < c->n_columns; i++) {
+        if (!*c->names[i] && is_member(c, row, i) && n_nameless++ > 0)
+            return "several cells in columns without a name";
+        if (c->types && !types_fits(c->types, i, cell_at(row, i)))
+            return c->types->why.s;
+    }
+    return NULL;
+}
+
+static int append_string(struct buf *json, const char *before, struct slice text)
+{
+    struct datum string = datum_string(text);
+    int r = buf_append_slice(json, slice_str(before));
+
+    return r < 0 ? r : datum_print(&string, json);
+}
+
+/* Without --types cells stay text: what looks like a number may be a postcode. */
+static int row_as_json(const struct columns *c, const struct csv *row, struct buf *json,
                        const char **ret_why)
 {
-    json_t *object = json_object();
-    struct slice cell;
-    char *text;
-    int r;
+    int r = 0;
 
-    for (size_t i = 0; object && i < c->n_columns; i++) {
-        cell = cell_at(row, i);
-        if (!*c->names[i] && cell.len == 0)
-            continue; /* a separator at the end of each line */
-        if (!*c->names[i] && json_object_get(object, "")) {
-            json_decref(object);
-            *ret_why = "several cells in columns without a name";
-            return -ERR_BAD_REQUEST;
-        }
-        json_object_set_new(object, c->names[i],
-                            json_stringn(cell.len ? (const char *)cell.data : "", cell.len));
-    }
-    text = object ? json_dumps(object, JSON_COMPACT) : NULL;
-    json_decref(object);
+    *ret_why = fault_of_members(c, row);
+    if (*ret_why)
+        return -ERR_BAD_REQUEST;
     *ret_why = "out of memory";
-    r = text ? buf_append(scratch, text, strlen(text)) : -ERR_NO_MEMORY;
-    free(text);
-    return r;
+    for (size_t i = 0; r == 0 && i < c->n_columns; i++) {
+        if (!is_member(c, row, i))
+            continue;
+        if (append_string(json, json->len > 0 ? "," : "{", slice_str(c->names[i])) < 0 ||
+            buf_append(json, ":", 1) < 0)
+            return -ERR_NO_MEMORY;
+        r = c->types ? types_write(c->types, i, cell_at(row, i), row->row_line, json)
+                     : append_string(json, "", cell_at(row, i));
+    }
+    return r < 0 ? r : buf_append(json, "}", 1);
 }
 
 /* The last column that is stored. */
@@ -464,7 +477,7 @@ static size_t last_stored(const struct columns *c)
 static bool is_header_again(const struct columns *c, const struct csv *row)
 {
     for (size_t i = 0; i < c->n_columns; i++) {
-        if (!slice_equal(trimmed(cell_at(row, i)), slice_str(c->names[i])))
+        if (!slice_equal(csv_trimmed(cell_at(row, i)), slice_str(c->names[i])))
             return false;
     }
     return c->n_columns > 0;
@@ -553,7 +566,7 @@ static void remark_on(const struct columns *c, const struct csv *row, const stru
         remarks_add(remarks, REMARK_SHORT);
     if (looks_like_rows(c, row))
         remarks_add(remarks, REMARK_SWALLOWED);
-    if (trimmed(r->key).len < r->key.len || trimmed(r->sort_key).len < r->sort_key.len)
+    if (csv_trimmed(r->key).len < r->key.len || csv_trimmed(r->sort_key).len < r->sort_key.len)
         remarks_add(remarks, REMARK_BLANK);
     remark_left_out(c, row, remarks);
 }

@@ -9,6 +9,7 @@
 
 #include "client/command/import/csv.h"
 #include "client/command/import/remarks.h"
+#include "client/command/import/types.h"
 #include "client/command/text/lines.h"
 
 /* The options from the command line. The strings must outlive the struct columns made from them. */
@@ -29,6 +30,7 @@ struct columns {
     size_t n_columns;  /* of the header, or 0 */
     char **names;      /* from the header */
     size_t key, sort, value;
+    struct types *types; /* for COLUMNS_ROW; the caller may set it. NULL: all cells are text */
 };
 
 /* Finds separator, header and columns. `text` is the start of the file, or all of it (is_all). 0;

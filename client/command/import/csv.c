@@ -160,3 +160,12 @@ int csv_end(struct csv *c)
     c->lacks_end = true;
     return c->state == CSV_QUOTED ? -ERR_BAD_REQUEST : end_row(c);
 }
+
+struct slice csv_trimmed(struct slice s)
+{
+    while (s.len > 0 && (s.data[0] == ' ' || s.data[0] == '\t'))
+        s = slice_of(s.data + 1, s.len - 1);
+    while (s.len > 0 && (s.data[s.len - 1] == ' ' || s.data[s.len - 1] == '\t'))
+        s.len--;
+    return s;
+}

@@ -51,5 +51,7 @@ int csv_end(struct csv *c);
 size_t csv_n_cells(const struct csv *c);
 struct slice csv_cell(const struct csv *c, size_t i); /* i < csv_n_cells */
 bool csv_is_blank(const struct csv *c);               /* all its cells are empty */
+/* A cell without the blanks and TABs at its ends. */
+struct slice csv_trimmed(struct slice s);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "client/command/import/types_view.h"
 #include "client/command/progress.h"
 #include "client/command/text/text.h"
 
@@ -141,6 +142,17 @@ static void report_remarks(const struct summary *s)
     }
 }
 
+static bool has_types(const struct summary *s)
+{
+    return s->columns && s->columns->types;
+}
+
+static void report_types(const struct summary *s)
+{
+    if (has_types(s))
+        types_report(s->columns->types, s->columns->separator, s->cli->quiet);
+}
+
 /* A count that is left out while it is 0. */
 static struct field field_some(const char *name, uint64_t n)
 {
@@ -159,6 +171,7 @@ static int summary_json(const struct summary *s)
         field_some("records_short", s->remarks->of[REMARK_SHORT].n),
         field_some("records_with_rows_inside", s->remarks->of[REMARK_SWALLOWED].n),
         field_some("records_with_bucket_ttl", sender->n_bucket_ttl),
+        FIELD_IF(has_types(s), field_json("columns", types_json(s->columns->types))),
         field_real("seconds", s->seconds),
         field_real("ops_per_s", (double)sender->stored / s->seconds),
         field_int("errors", mistakes_all(s->mistakes) + sender->n_left),
@@ -205,6 +218,7 @@ int summary_print(const struct summary *s)
         summary_json(s);
     if (!s->cli->quiet)
         summary_line(s);
+    report_types(s);
     report_repeats(s, s->sender->stored, false);
     report_remarks(s);
     report_lives(s);
@@ -252,6 +266,7 @@ int summary_print_trial(const struct summary *s, uint64_t n_records, uint64_t n_
     if (!s->cli->quiet || s->mistakes->n_refused > 0)
         report("import: %s can be stored, %s cannot; nothing was stored",
                text_counted(n_records, "record").s, text_count(s->mistakes->n_refused).s);
+    report_types(s);
     report_repeats(s, n_records, true);
     report_remarks(s);
     report_trial_lives(s, n_expired);

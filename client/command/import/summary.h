@@ -3,6 +3,7 @@
 #define QUOIT_CLIENT_SUMMARY_H
 
 #include "client/command/cli.h"
+#include "client/command/import/columns.h"
 #include "client/command/import/remarks.h"
 #include "client/command/import/repeats.h"
 #include "client/command/import/sender.h"
@@ -13,9 +14,10 @@ struct summary {
     const struct mistakes *mistakes;
     const struct repeats *repeats;
     const struct remarks *remarks;
-    uint64_t n_skipped; /* expired records that were not put into a strong bucket */
-    bool has_columns;   /* the format has columns or members that --sort can name */
-    bool is_json;       /* the format has members */
+    const struct columns *columns; /* for what --types made of them; may be NULL */
+    uint64_t n_skipped;            /* expired records that were not put into a strong bucket */
+    bool has_columns;              /* the format has columns or members that --sort can name */
+    bool is_json;                  /* the format has members */
     double seconds;
     uint64_t line;    /* the last line that was read */
     bool is_by_lines; /* the file can be cut at any line */

@@ -72,6 +72,16 @@ static void escapes_are_read(void **state)
     assert_finds("{\"a\" : [ \"x \\\" y\" ,\n{ } ] }", "a", "[\"x \\\" y\",{}]");
 }
 
+static void a_long_string_is_not_cut_within_a_character(void **state)
+{
+    char text[2048] = "\"\\n";
+
+    for (size_t i = 0; i < 500; i++)
+        test_note(text, sizeof(text), "\xe2\x82\xac");
+    test_note(text, sizeof(text), "\\t\"");
+    assert_finds(text, "_value", text);
+}
+
 static void what_is_not_json_has_no_fields_and_is_a_string(void **state)
 {
     struct slice paths[] = {rig_path("a"), rig_path("_value")}, text = slice_str("{\"a\":1,\\n");
@@ -241,6 +251,7 @@ int main(void)
         cmocka_unit_test(a_document_may_be_64_deep),
         cmocka_unit_test(the_last_of_two_members_counts),
         cmocka_unit_test(escapes_are_read),
+        cmocka_unit_test(a_long_string_is_not_cut_within_a_character),
         cmocka_unit_test(what_is_not_json_has_no_fields_and_is_a_string),
         cmocka_unit_test(it_agrees_with_jansson),
     };
