@@ -186,7 +186,8 @@ struct datum datum_canonical(const struct datum *d)
     if (d->type != DATUM_REAL && d->type != DATUM_WIDE)
         return *d;
     real = datum_double(d);
-    other = real >= -0x1p63 && real < 0x1p64 ? datum_integer((__int128)real) : datum_real(real);
+    other = real >= (double)INT64_MIN && real < 0x1p64 ? datum_integer((__int128)real)
+                                                       : datum_real(real);
     return datum_compare(&other, d) == 0 ? other : *d;
 }
 

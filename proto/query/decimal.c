@@ -56,7 +56,7 @@ static struct slice take_digits(struct slice *text)
     return digits;
 }
 
-static bool take_byte(struct slice *text, char c)
+static bool take_byte(struct slice *text, uint8_t c)
 {
     if (text->len == 0 || text->data[0] != c)
         return false;
@@ -212,7 +212,7 @@ static char *print_digits(char *to, const char *digits, int power)
     int n = (int)strlen(digits);
 
     if (power < -6 || power > 15)
-        return to + sprintf(to, "%c%s%se%+d", digits[0], n > 1 ? "." : "", digits + 1, power);
+        return to + sprintf(to, "%c%s%.16se%+d", digits[0], n > 1 ? "." : "", digits + 1, power);
     for (int place = power > 0 ? power : 0; place >= -1 || place > power - n; place--) {
         *to++ = place <= power && power - place < n ? digits[power - place] : '0';
         if (place == 0)
@@ -234,7 +234,9 @@ static char *print_real(char *to, double real)
     if (__builtin_isinf(real))
         return stpcpy(to, "1e999");
     do {
-        end = print_digits(to, digits, round_digits(real, n, digits));
+        int power = round_digits(real, n, digits);
+
+        end = print_digits(to, digits, power);
         decimal_read(slice_of(to, (size_t)(end - to)), &again);
     } while (again.real != real && ++n <= 17);
     return end;

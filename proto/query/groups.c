@@ -60,7 +60,7 @@ struct group *groups_get(struct groups *g, struct slice values)
         return NULL;
     hash = hash_of(g, values);
     slot = slot_of(g, hash, values);
-    if (*slot)
+    if (*slot != NULL)
         return *slot;
     group = calloc(1, head_bytes + values.len);
     if (!group)

@@ -5,7 +5,6 @@
  */
 #include "proto/query/row.h"
 
-#include "proto/bytes.h"
 #include "proto/query/document.h"
 
 enum tag {
@@ -20,6 +19,11 @@ enum tag {
 };
 
 #define LENGTH_BYTES_MAX 4u
+
+union real_bits {
+    double real;
+    uint64_t bits;
+};
 
 /* The fewest bytes that hold n, as a signed number. */
 static unsigned whole_bytes(__int128 n)
@@ -88,15 +92,15 @@ static uint8_t *put_pieces(uint8_t *to, enum tag tag, const struct datum *d)
 
 uint8_t *row_put(uint8_t *to, const struct datum *d)
 {
-    uint64_t bits;
+    union real_bits written;
 
     switch (d->type) {
     case DATUM_INTEGER:
     case DATUM_WIDE:
         return put_head(to, TAG_INTEGER, datum_whole(d), whole_bytes(datum_whole(d)));
     case DATUM_REAL:
-        memcpy(&bits, &d->real, sizeof(bits));
-        return put_head(to, TAG_REAL, bits, sizeof(bits));
+        written.real = d->real;
+        return put_head(to, TAG_REAL, written.bits, sizeof(written));
     case DATUM_STRING:
         return put_pieces(to, TAG_STRING, d);
     case DATUM_ARRAY:
@@ -138,19 +142,15 @@ static size_t read_long(struct slice row, unsigned n, struct datum *ret)
         *ret = whole_of(row.data + 1, n);
         return 1 + n;
     }
-    if (tag == TAG_REAL) {
-        double real;
-
-        number = bytes_get_be(row.data + 1, sizeof(number));
-        memcpy(&real, &number, sizeof(real));
-        *ret = datum_real(real);
-        return ret->type == DATUM_REAL ? 1 + n : 0;
-    }
-    if (kind < TAG_STRING || kind > TAG_OBJECT || n > LENGTH_BYTES_MAX)
-        return 0;
     for (unsigned i = 1; i <= n; i++)
         number = number << 8 | row.data[i];
-    if (number > row.len - 1 - n)
+    if (tag == TAG_REAL) {
+        union real_bits read = {.bits = number};
+
+        *ret = datum_real(read.real);
+        return ret->type == DATUM_REAL ? 1 + n : 0;
+    }
+    if (kind < TAG_STRING || kind > TAG_OBJECT || n > LENGTH_BYTES_MAX || number > row.len - 1 - n)
         return 0;
     *ret = datum_string(slice_of(row.data + 1 + n, number));
     if (kind != TAG_STRING)

@@ -111,9 +111,10 @@ static void generate(struct test_random *r, struct buf *text, unsigned depth)
         "\"a\"", "\"a\"", "\"b\"", "\"\\u0061\"", "\"ab\"", "\"\"", "\"\xc3\xa9\"", "\"\\u00e9\"",
         "\"a name of some length\""};
     static const char *const scalars[] = {
-        "null", "true", "false", "0", "-0", "-0.0", "12", "-9223372036854775808", "1.25e2", "1E-400",
-        "0.1234567890123456789", "\"\"", "\"a\"", "\"}],: \\\"\\\\\"", "\"\\ud83d\\ude00\\u0000\"",
-        "\"eight by\"", "\"more than sixteen bytes \xe2\x82\xac and \\t more\""};
+        "null", "true", "false", "0", "-0", "-0.0", "12", "-9223372036854775808", "1.25e2",
+        "1E-400", "0.1234567890123456789", "\"\"", "\"a\"", "\"}],: \\\"\\\\\"",
+        "\"\\ud83d\\ude00\\u0000\"", "\"eight by\"",
+        "\"more than sixteen bytes \xe2\x82\xac and \\t more\""};
     /* clang-format on */
     uint64_t kind = depth == 0 ? 0 : test_random_below(r, 4), n = test_random_below(r, 5);
 
