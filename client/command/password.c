@@ -11,6 +11,7 @@
 
 #include "client/command/cli.h"
 #include "client/command/text/text.h"
+#include "proto/utf8.h"
 
 /* Room for the longest line of a terminal, and for the longest password in UTF-16. */
 #define RAW_BYTES_MAX 4096u
@@ -79,7 +80,7 @@ static size_t to_utf8(struct units *u, uint32_t unit, uint8_t to[4])
         unit = 0x10000 + ((unit - 0xd800) << 10) + (low - 0xdc00);
     }
     to[0] = (uint8_t)unit;
-    return u->width == 1 ? 1 : text_utf8_write(unit, to);
+    return u->width == 1 ? 1 : utf8_write(unit, to);
 }
 
 static bool is_line_end(uint32_t unit)

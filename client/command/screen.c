@@ -1,5 +1,6 @@
 /* screen: see screen.h. */
 #include "client/command/screen.h"
+#include "proto/utf8.h"
 
 #include <assert.h>
 #include <locale.h>
@@ -31,7 +32,7 @@ static int char_columns(uint32_t code)
 static int take_char(struct slice *text)
 {
     uint32_t code;
-    size_t n = text_utf8_read(*text, &code);
+    size_t n = utf8_read(*text, &code);
 
     *text = slice_from(*text, n > 0 ? n : 1);
     return char_columns(code);

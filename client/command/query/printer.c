@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "client/command/text/lines.h"
+#include "proto/utf8.h"
 
 #define PRINTER_FLUSH_BYTES (64u << 10)
 
@@ -64,7 +65,7 @@ static bool is_formula(struct slice text)
     if (text.len > 0 && is_among(text.data[0], "\t\r\n"))
         return true;
     while (text.len > 0 && (code == ' ' || code == 0xa0 || text_is_unseen(code))) {
-        size_t n = text_utf8_read(text, &code);
+        size_t n = utf8_read(text, &code);
 
         text = slice_from(text, n > 0 ? n : 1);
     }

@@ -11,6 +11,7 @@
 #include "client/command/import/whole.h"
 #include "client/command/progress.h"
 #include "client/command/text/typed.h"
+#include "proto/utf8.h"
 
 #define SQL_TEXT_BYTES_MAX (1u << 20) /* of a file: room for any query, with all its comments */
 #define STRING_PREFIX "text:"
@@ -105,7 +106,7 @@ int sql_text_read(struct sql_text *s, const struct cli *cli)
 static struct text take_shown(struct slice *text)
 {
     uint32_t code;
-    size_t n = text_utf8_read(*text, &code);
+    size_t n = utf8_read(*text, &code);
     struct slice first = slice_of(text->data, n > 0 ? n : 1);
 
     *text = slice_from(*text, first.len);

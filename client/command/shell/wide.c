@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "client/command/text/text.h"
+#include "proto/utf8.h"
 
 /* The number of bytes that a first byte announces. */
 static size_t announced(uint8_t first)
@@ -25,7 +26,7 @@ bool wide_is_partial(struct slice bytes)
 size_t wide_decode(struct slice bytes, wchar_t *ret)
 {
     uint32_t code;
-    size_t n = text_utf8_read(bytes, &code);
+    size_t n = utf8_read(bytes, &code);
 
     *ret = WIDE_BYTE + bytes.data[0];
     if (n == 0 || code == 0 || (code >= 0x80 && text_is_unseen(code)))
@@ -46,7 +47,7 @@ wchar_t *wide_from_bytes(struct slice bytes)
 static size_t encode(wchar_t c, uint8_t ret[4])
 {
     ret[0] = (uint8_t)c;
-    return c < 0x80 || (c & ~0xff) == WIDE_BYTE ? 1 : text_utf8_write((uint32_t)c, ret);
+    return c < 0x80 || (c & ~0xff) == WIDE_BYTE ? 1 : utf8_write((uint32_t)c, ret);
 }
 
 int wide_to_bytes(const wchar_t *text, size_t n, struct buf *out)

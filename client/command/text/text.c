@@ -151,16 +151,6 @@ int text_base64_decode(struct slice text, struct buf *out)
 /* ---- UTF-8 ------------------------------------------------------------------------------- */
 
 /* Unicode 15, table 3-7. */
-size_t text_utf8_read(struct slice s, uint32_t *ret_code)
-{
-    return utf8_read(s, ret_code);
-}
-
-size_t text_utf8_write(uint32_t code, uint8_t ret[4])
-{
-    return utf8_write(code, ret);
-}
-
 bool text_is_utf8(struct slice bytes)
 {
     return utf8_is_sound(bytes);
@@ -207,12 +197,12 @@ static bool is_joiner(uint32_t code)
 static size_t plain_length(struct slice s)
 {
     uint32_t code;
-    size_t n = text_utf8_read(s, &code);
+    size_t n = utf8_read(s, &code);
 
     if (n == 0 || text_is_unseen(code) || is_joiner(code))
         return 0;
     for (int i = 0; i < JOINERS_MAX && n > 1 && n < s.len; i++) {
-        size_t next = text_utf8_read(slice_from(s, n), &code);
+        size_t next = utf8_read(slice_from(s, n), &code);
 
         if (next == 0 || !is_joiner(code))
             break;
@@ -243,7 +233,7 @@ static size_t plain_lines(struct slice s)
 static size_t show_escape(struct slice s, bool is_json, char ret[16])
 {
     uint32_t code = s.data[0];
-    size_t n = is_json ? text_utf8_read(s, &code) : 0;
+    size_t n = is_json ? utf8_read(s, &code) : 0;
 
     if (!is_json)
         snprintf(ret, 16, "\\x%02x", code);

@@ -30,11 +30,6 @@ int text_base64_decode(struct slice text, struct buf *out);
 
 /* Well-formed UTF-8 as JSON may carry it: no surrogates, nothing overlong, <= U+10FFFF. */
 bool text_is_utf8(struct slice bytes);
-/* The length of the well-formed character at the front of s, which is not empty. If there is none:
- * 0, and *ret_code is the first byte. */
-size_t text_utf8_read(struct slice s, uint32_t *ret_code);
-/* Returns the number of bytes. */
-size_t text_utf8_write(uint32_t code, uint8_t ret[4]);
 
 /* The width of a text on a screen, counted as code points. */
 size_t text_columns(const char *text);

@@ -13,6 +13,7 @@
 #include <wchar.h>
 
 #include "client/command/text/text.h"
+#include "proto/utf8.h"
 
 #define ESCAPE_WAIT_MS 30 /* for the rest of an arrow key's bytes; a person does not notice it */
 #define EIGHTHS 8         /* of a cell: the steps of Unicode's blocks */
@@ -150,7 +151,7 @@ static void widen(const char *text, struct wide *ret)
     ret->n = 0;
     for (struct slice rest = slice_str(shown); rest.len > 0 && ret->n + 5 < TERMINAL_TEXT_BYTES;) {
         uint32_t code;
-        size_t n = text_utf8_read(rest, &code);
+        size_t n = utf8_read(rest, &code);
 
         if (n == 1 || (n > 1 && has_utf8() && wcwidth((wchar_t)code) >= (ret->n == 0))) {
             ret->s[ret->n++] = (wchar_t)code;
