@@ -174,7 +174,8 @@ static void from_environment(struct opt_values *ret)
     }
 }
 
-/* True for the -5 of `add KEY -5`, or among the parameters of a query. No option has a digit as its letter. */
+/* True for the -5 of `add KEY -5`, or among the parameters of a query. No option has a digit as
+ * its letter. */
 static bool is_negative_number(const struct opt_values *v, const char *text)
 {
     static const char *const verbs[] = {"add", "put", "set", "expire"};
