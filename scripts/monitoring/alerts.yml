@@ -90,7 +90,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has too little space to build {{ $labels.index }}"
-          description: Queries read all records there. Make room, or drop the index.
+          description: Make room there, and the build goes on; or drop the index.
       - alert: QuoitConnectionsRefused
         expr: increase(quoit_client_connections_refused_total[5m]) > 0
         labels: {severity: warning}

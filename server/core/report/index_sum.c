@@ -11,9 +11,8 @@ void index_sum_add(struct index_sum *sum, uint32_t node, const struct wire_index
     t->n_entries += share->n_entries;
     t->n_bytes += share->n_bytes;
     t->lag_ms = max_u64(t->lag_ms, share->lag_ms);
-    t->is_built |= share->is_built;
-    t->is_paused |= share->is_paused;
     sum->n_built += share->is_built;
+    sum->n_paused += share->is_paused;
     if (share->is_paused)
         sum->paused_node = node;
 }
@@ -56,19 +55,20 @@ void index_sum_tell(const struct index_sum *sum, const struct wire_ring *ring, c
     const struct wire_index_share *t = &sum->total;
     struct extent base = extent_of(ring, ret->bucket, is_heard), holder = base;
     uint64_t n_heard = 0, n_all, n_tokens = 0;
-    bool is_ready;
+    bool is_ready, is_paused = sum->n_paused > 0;
 
     for (size_t i = 0; i < ring->n_members; i++)
         n_heard += is_heard[i];
-    is_ready = t->is_built && sum->n_built >= n_heard;
+    is_ready = sum->n_built > 0 && sum->n_built >= n_heard;
     n_all = n_heard * INDEX_SUM_WHOLE;
     if (ret->index.entries) {
         holder = extent_of(ring, ret->index.entries, is_heard);
-        is_ready = t->is_built;
+        is_ready = sum->n_built > 0;
+        is_paused = 2ull * sum->n_paused > n_heard; /* entries need only a majority */
         n_all = base.n_partitions;
         n_tokens = is_ready ? n_all + 1 : t->n_done; /* they lie among the entries, with a marker */
     }
-    ret->state = is_ready ? INDEX_READY : t->is_paused ? INDEX_PAUSED : INDEX_BUILDING;
+    ret->state = is_ready ? INDEX_READY : is_paused ? INDEX_PAUSED : INDEX_BUILDING;
     ret->permille = is_ready ? 1000 : (uint32_t)min_u64(t->n_done * 1000 / max_u64(n_all, 1), 999);
     ret->lag_ms = t->lag_ms;
     ret->n_entries = minus_u64(of_one_replica(t->n_entries, holder), n_tokens);

@@ -9,9 +9,9 @@
 
 /* Begins zeroed. */
 struct index_sum {
-    struct wire_index_share total; /* with the longest lag; its flags: of any member */
-    uint32_t n_built;              /* members that have said so */
-    uint32_t paused_node;          /* with total.is_paused: the handle of one that has */
+    struct wire_index_share total; /* with the longest lag, and without flags */
+    uint32_t n_built, n_paused;    /* members that have said so */
+    uint32_t paused_node;          /* the handle of one of those */
 };
 
 void index_sum_add(struct index_sum *sum, uint32_t node, const struct wire_index_share *share);

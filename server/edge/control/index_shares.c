@@ -46,6 +46,7 @@ static struct wire_index_share global_share(const struct control *c, uint32_t id
                                      .n_all = f.n_fed,
                                      .n_done = f.n_built,
                                      .is_built = f.is_built,
+                                     .is_paused = !f.is_built && c->load.store.space_low,
                                      .lag_ms = f.lag_ms,
                                      .n_entries = held->n_records,
                                      .n_bytes = held->disk_bytes};
@@ -89,8 +90,11 @@ void index_shares_gossip(struct control *c, struct wire_load *ret)
     (void)index_shares_look(c, &arena, &shares, &n);
     for (size_t i = 0; i < n; i++) {
         uint32_t lag_s = (uint32_t)min_u64(shares[i].lag_ms / 1000, UINT32_MAX);
+        const struct bucket *b = NULL;
+        const struct bucket_index *paused =
+            shares[i].is_paused ? indexes_find(ring_wire(c->ring), shares[i].id, &b) : NULL;
 
-        ret->flags |= shares[i].is_paused ? LOAD_INDEX_PAUSED : 0;
+        ret->flags |= paused && !paused->entries ? LOAD_INDEX_PAUSED : 0;
         if (lag_s > ret->index_lag_s) {
             ret->index_lag_s = lag_s;
             ret->lagging_index = shares[i].id;

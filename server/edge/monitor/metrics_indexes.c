@@ -35,7 +35,7 @@ static const struct {
 } gauges[] = {
     {"quoit_index_built_ratio", "The share of its part of the index that this node has built.",
      built_of},
-    {"quoit_index_paused", "1 while the build of a local index waits for space.", paused_of},
+    {"quoit_index_paused", "1 while this node lacks the space to build the index.", paused_of},
     {"quoit_index_lag_seconds",
      "Age of the oldest write that this node has yet to feed to a global index.", lag_of},
     {"quoit_index_entries", "Entries in this node's replicas, stale ones included.", entries_of},

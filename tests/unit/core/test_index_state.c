@@ -53,6 +53,10 @@ static void a_global_index_is_ready_by_a_feeders_word_and_not_by_counts(void **s
 
     assert_true(s.state == INDEX_BUILDING && s.permille == 999 && s.lag_ms == 90);
     assert_int_equal(state_of("far", 1, shares, 1).permille, 500);
+    shares[0].is_paused = true;
+    assert_int_equal(state_of("far", 3, shares, 3).state, INDEX_BUILDING);
+    shares[1].is_paused = true;
+    assert_int_equal(state_of("far", 3, shares, 3).state, INDEX_PAUSED);
     shares[2].is_built = true;
     s = state_of("far", 3, shares, 3);
     assert_true(s.state == INDEX_READY && s.permille == 1000 && s.n_entries == 5);
