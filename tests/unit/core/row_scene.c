@@ -45,7 +45,7 @@ void row_load(struct row_scene *s, uint32_t n_nodes, uint32_t n)
             cluster_write_record(s->c, node, row_key(s, i), ROW_OLD_MS, slice_str("old"), false);
 }
 
-void row_put(struct row_scene *s, uint32_t number, const char *value)
+void row_set(struct row_scene *s, uint32_t number, const char *value)
 {
     struct wire_request r = {.op = OP_PUT, .key = row_key(s, number), .value = slice_str(value)};
 
@@ -57,7 +57,7 @@ void row_put(struct row_scene *s, uint32_t number, const char *value)
 void row_put_some(struct row_scene *s, uint32_t n, uint32_t n_keys)
 {
     for (uint32_t i = 0; i < n; i++)
-        row_put(s, s->n_written++ * 7919 % n_keys, "new");
+        row_set(s, s->n_written++ * 7919 % n_keys, "new");
 }
 
 uint64_t row_count(struct row_scene *s, uint32_t node, struct store_range interval)

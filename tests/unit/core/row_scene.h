@@ -27,7 +27,7 @@ struct key row_neighbour(const struct row_scene *s);
 /* Old records for the first n keys, straight into the stores of the first n_nodes nodes. */
 void row_load(struct row_scene *s, uint32_t n_nodes, uint32_t n);
 /* A client's put through node 0, answered without an error. */
-void row_put(struct row_scene *s, uint32_t number, const char *value);
+void row_set(struct row_scene *s, uint32_t number, const char *value);
 /* Puts to n keys that lie all over the first n_keys. */
 void row_put_some(struct row_scene *s, uint32_t n, uint32_t n_keys);
 /* What the node's store has in an interval. */

@@ -82,7 +82,7 @@ static void both_halves_inherit_all_but_the_closed_floor(void **state)
         uint32_t right;
 
         row_init(&s, NULL, BUCKET_STRONG, 3);
-        row_put(&s, RIGHT, "v");
+        row_set(&s, RIGHT, "v");
         raise_floors(&s, s.p, 1000);
         promised = floor_of(s.c->workers[0], s.p)->promised;
         assert_true(promised.term > 0);
@@ -94,7 +94,7 @@ static void both_halves_inherit_all_but_the_closed_floor(void **state)
         assert_inherits(&s, s.p, 1000, promised);
         assert_inherits(&s, right, 1000, promised);
         cluster_judge_clock(s.c, 0, true);
-        row_put(&s, RIGHT, "again");
+        row_set(&s, RIGHT, "again");
         cluster_free(s.c);
     }
 }
@@ -110,7 +110,7 @@ static void the_legacy_of_a_freed_row_outlives_skipped_rings(void **state)
         row_init(&s, NULL, BUCKET_STRONG, 3);
         right = split(&s);
         publish(&s);
-        row_put(&s, RIGHT, "v");
+        row_set(&s, RIGHT, "v");
         raise_floors(&s, s.p, 1000);
         raise_floors(&s, right, 2000);
         promised = floor_of(s.c->workers[0], right)->promised;
@@ -134,7 +134,7 @@ static void splits_do_not_drive_stamps_ahead(void **state)
 
     row_init(&s, NULL, BUCKET_STRONG, 3);
     for (uint32_t i = 0; i < 4; i++) {
-        row_put(&s, LEFT, "v");
+        row_set(&s, LEFT, "v");
         split(&s);
         own_ring_merge(&s.c->ring, s.bucket, MIDDLE);
         publish(&s);
@@ -222,7 +222,7 @@ static void a_put_outlasts_the_wait_of_all_slots(void **state)
         struct wire_request put = {.op = OP_PUT, .value = slice_str("new")};
 
         row_init(&s, NULL, kinds[k], 3);
-        row_put(&s, RIGHT, "v");
+        row_set(&s, RIGHT, "v");
         split(&s);
         for (uint32_t node = 0; node < CLUSTER_NODES; node++)
             s.c->hung[node] = true;
@@ -365,9 +365,9 @@ static void a_wipe_waits_for_the_puts_of_another_row(void **state)
     struct row_scene s;
 
     row_init(&s, NULL, BUCKET_LWW, 3);
-    row_put(&s, RIGHT, "v");
+    row_set(&s, RIGHT, "v");
     s.c->hung[0] = true;
-    row_put(&s, RIGHT, "slow");
+    row_set(&s, RIGHT, "slow");
     begin_replacement(&s, split(&s));
     publish(&s);
     cluster_pass(s.c, 100);
@@ -431,12 +431,12 @@ static void born_slots_compare_soon_and_are_not_behind(void **state)
     uint32_t right;
 
     row_init(&s, NULL, BUCKET_LWW, 3);
-    row_put(&s, LEFT, "v");
+    row_set(&s, LEFT, "v");
     right = split(&s);
     cluster_publish(s.c, 0);
     cluster_publish(s.c, 1);
-    row_put(&s, LEFT, "missed");
-    row_put(&s, RIGHT, "missed");
+    row_set(&s, LEFT, "missed");
+    row_set(&s, RIGHT, "missed");
     cluster_pass(s.c, CLUSTER_COMPARE_MS);
     cluster_publish(s.c, 2);
     assert_int_equal(row_stats(&s, 2).n_behind, 0);

@@ -70,7 +70,7 @@ static void rounds_fail_no_strong_write_and_an_idle_row_elects_nobody(void **sta
 
     begin(&s, BUCKET_STRONG, AGE_MS);
     for (uint32_t i = 0; i < 8 * AGE_MS / 100; i++) {
-        row_put(&s, i % 7, "v");
+        row_set(&s, i % 7, "v");
         cluster_pass(s.c, 100);
     }
     assert_true(floor_settled(s.c->workers[1], s.p) >= hlc_ago(&s, 2 * AGE_MS + 100));

@@ -47,7 +47,7 @@ static void writes_during_a_move_leave_nothing_to_fetch_after_the_seal(void **st
     finish_move(&s);
     assert_int_equal(s.c->n_sent[PEER_PASS], N / 2);
     assert_int_equal(s.c->n_sent[PEER_PULL], n_pulls);
-    row_put(&s, 0, "after");
+    row_set(&s, 0, "after");
     assert_int_equal(s.c->n_sent[PEER_PASS], N / 2);
     cluster_assert_holds(s.c, TO, row_key(&s, 0), "after");
     cluster_free(s.c);
@@ -61,7 +61,7 @@ static void strong_writes_are_passed_on_too(void **state)
     row_put_some(&s, 20, N);
     assert_int_equal(row_count(&s, TO, ring_range(s.c->ring, s.p)), 20);
     finish_move(&s);
-    row_put(&s, 0, "after");
+    row_set(&s, 0, "after");
     cluster_free(s.c);
 }
 
@@ -71,7 +71,7 @@ static void a_lost_write_is_found_after_the_seal_without_listing_the_row(void **
 
     begin_move(&s, BUCKET_LWW);
     s.c->fate = lose_passed;
-    row_put(&s, 333, "lost");
+    row_set(&s, 333, "lost");
     s.n_scans = 0;
     finish_move(&s);
     cluster_assert_holds(s.c, TO, row_key(&s, 333), "lost");
@@ -118,7 +118,7 @@ static void a_move_is_not_ready_before_what_was_passed_on_is_durable(void **stat
 
     begin_move(&s, BUCKET_LWW);
     s.c->hung[TO] = true;
-    row_put(&s, 0, "new");
+    row_set(&s, 0, "new");
     permit(s.c, TO, 5000);
     cluster_pass(s.c, 1000);
     assert_int_equal(s.c->filling[TO].phase, FILL_SEALED);
@@ -152,7 +152,7 @@ static void what_was_passed_on_is_not_taken_after_the_move_was_given_up(void **s
 
     begin_move(&s, BUCKET_LWW);
     s.c->fate = hold_passed;
-    row_put(&s, 0, "new");
+    row_set(&s, 0, "new");
     give_up(s.c);
     cluster_publish_all(s.c);
     cluster_release(s.c);

@@ -299,7 +299,7 @@ static void a_row_that_is_used_again_inherits_all_but_the_closed_floor(void **st
         struct promise promised;
 
         row_init(&s, NULL, BUCKET_STRONG, 3);
-        row_put(&s, 0, "v");
+        row_set(&s, 0, "v");
         raise_floors(&s, s.p, 1000);
         promised = floor_of(s.c->workers[0], s.p)->promised;
         assert_true(promised.term > 0 && promised.high > 0);
@@ -316,7 +316,7 @@ static void a_row_that_is_used_again_inherits_all_but_the_closed_floor(void **st
         assert_int_equal(f->closed.hlc, 0);
         assert_true(promise_covers(f->promised, promised));
         cluster_judge_clock(s.c, 0, true);
-        row_put(&s, 0, "again");
+        row_set(&s, 0, "again");
         cluster_free(s.c);
     }
 }
