@@ -1,7 +1,7 @@
 /* follow: feeds the keys of this worker's journal into the global indexes of their buckets.
  *
- * Each key is a *job*: a get that includes our slot (F3), and then a put for each index. Jobs end in
- * any order, so one that hangs takes only its own place. A floor in the journal raises a span's
+ * Each key is a *job*: a get that includes our slot (F3), and then a put for each index. Jobs end
+ * in any order, so one that hangs takes only its own place. A floor in the journal raises a span's
  * time once that span's jobs before it have ended (F1). A job that fails leaves a gap.
  */
 #include "server/core/index/feeder.h"

@@ -24,7 +24,7 @@
 
 /* Turns at a time. They mostly wait, and one that hangs leaves the others to go on. */
 #define PASS_TURNS 4u
-/* Records of a page. Their puts begin together, and a client's request may have to wait for that. */
+/* Records of a page. Their puts begin together, and a client may have to wait for that. */
 #define PASS_RECORDS 32u
 /* Bytes that a slot reads for a page. They follow what is needed to fill it. */
 #define PASS_BYTES_MIN (2u << 10)

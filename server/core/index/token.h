@@ -6,9 +6,9 @@
  *     value      u64 time | u32 area | u16 length of low | low | high
  *
  * Each write in those bounds of that area, up to that time, has its entry. Even with time 0 it says
- * that the keys were listed once. The *cut* is the epoch that gave a row its interval, or the number
- * of shared partitions. So no sort key returns after a split or merge, and an old token can be
- * deleted without a race.
+ * that the keys were listed once. The *cut* is the epoch that gave a row its interval, or the
+ * number of shared partitions. So no sort key returns after a split or merge, and an old token can
+ * be deleted without a race.
  *
  * The record whose sort key is the id alone is the *mark*: the first build was complete.
  */

@@ -195,7 +195,7 @@ void floors_take_feeds(struct worker *w, const struct ring *ring);
 bool floor_has_feed(const struct worker *w, uint32_t partition);
 /* True if it has settling rounds: for a feed, or for indexes. */
 bool floor_settles(const struct worker *w, uint32_t partition);
-/* Call for each record with a stamp that the slot has stored: the partition is to settle above it. */
+/* Call for each record of such a bucket that the slot stores: it is to settle above it. */
 void floor_note_feed(struct worker *w, uint32_t partition, uint64_t stamp);
 
 /* The settled floor; 0 if there is none. */

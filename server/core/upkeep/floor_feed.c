@@ -26,7 +26,7 @@
  * knew of the feed covers only writes from before that slot's first reader. This holds at every
  * level, since a slot with an old ring cannot know the cluster's.
  *
- * Indexes need the settled floor too, in the buckets that bucket_has_stamps names. They keep nothing.
+ * Indexes need the settled floor too, where bucket_has_stamps says so. They keep nothing.
  *
  * tests/spin/feed.pml checks these rules.
  */
