@@ -76,8 +76,7 @@ static int read_token(struct query *query, const char *text, const char **ret_wh
         (n_points ? query->token.n_partitions == n_points : query->token.n_partitions != 1);
     if (query->has_token)
         return 0;
-    return wrong(ret_why, query->match ? "the page token belongs to another query: all but LIMIT "
-                                         "must stay the same, also the parameters"
+    return wrong(ret_why, query->match ? QUERY_OTHER_SELECT
                                        : "the page token belongs to another query: bucket, key, "
                                          "prefix, bounds and direction must stay the same");
 }

@@ -10,6 +10,10 @@
 #include "proto/range.h"
 #include "proto/wire.h"
 
+#define QUERY_OTHER_SELECT                                                                         \
+    "the page token belongs to another query: all but LIMIT must stay the same, also the "         \
+    "parameters"
+
 /* What makes the pages of a query match pages. */
 struct query_match {
     struct wire_question question; /* without `sought` */

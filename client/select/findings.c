@@ -120,10 +120,10 @@ static const char *remark_on(const struct findings *f, const struct statement *s
         return NULL;
     if (p->paths[i].len > 1 && n_absent >= n_seen && t->texts[i] + t->numbers[i] == 0)
         return s->quoted_paths >> i & 1
-                   ? "is a field that none of the records has. Double quotes name a field; a "
+                   ? "is a field that none of the records read has. Double quotes name a field; a "
                      "string "
                      "stands in single ones"
-                   : "is a field that none of the records has. Case counts in its name";
+                   : "is a field that none of the records read has. Case counts in its name";
     if (classes & 1u << DATUM_STRING)
         return t->texts[i] == 0 && t->numbers[i] > 0 && !(classes & 1u << DATUM_REAL)
                    ? "was compared with a string, but the records have only numbers there: write "

@@ -113,7 +113,8 @@ bool parser_read_field(struct parser *p, struct slice text, struct parser_field 
     why = path_parse(rest, &ret->path, &at);
     if (why)
         return lexer_fail(&p->lexer, text, "%s", why);
-    if (text.data[0] == '"' && is_one_name(text) && p->n_quoted < LIMIT_PROGRAM_PATHS)
+    if (slice_begins(text, slice_str("\"")) && is_one_name(text) &&
+        p->n_quoted < LIMIT_PROGRAM_PATHS)
         p->quoted[p->n_quoted++] = ret->path;
     return true;
 }

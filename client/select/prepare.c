@@ -43,16 +43,20 @@ static int make_reader(struct quoit_select *s, const char **ret_why)
 {
     struct quoit_options options = s->options;
     struct quoit_query query = s->plan.query;
+    struct reader *reader;
     int e;
 
-    if (s->plan.is_empty)
-        return 0;
+    *ret_why = QUERY_OTHER_SELECT;
+    if (s->plan.is_empty) /* a select that no record can meet gives no token */
+        return s->page && s->statement.limit > 0 ? -ERR_BAD_REQUEST : 0;
     options.bucket = s->bucket;
     query.page = s->page;
-    e = reader_new_match(s->q, &query, &s->plan.match, &options, &s->reader, ret_why);
-    if (e == 0)
-        s->reader->trace_id = s->trace_id;
-    return e;
+    e = reader_new_match(s->q, &query, &s->plan.match, &options, &reader, ret_why);
+    if (e < 0)
+        return e;
+    reader->trace_id = s->trace_id;
+    s->reader = reader;
+    return 0;
 }
 
 static int make_plan(struct quoit_select *s, const struct bucket *bucket, bool is_served,

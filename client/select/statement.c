@@ -198,7 +198,8 @@ static bool check_groups(struct parser *p)
             return lexer_fail(&p->lexer, o->text,
                               "%.*s has many values in a group: name %s after GROUP BY, or take "
                               "an aggregate such as min",
-                              LEXER_SHOW(o->text), o->text.len == 1 ? "fields" : "it");
+                              LEXER_SHOW(o->text),
+                              o->text.data[o->text.len - 1] == '*' ? "fields" : "it");
     }
     return true;
 }

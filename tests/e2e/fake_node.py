@@ -14,11 +14,14 @@ import threading
 from client import frame
 
 CUT = object()
+RESULTS = {"match": "scan"}  # the fields of results that are not named as their requests
 NODE_ID = bytes(range(16))
 
 
 class FakeNode:
-    def __init__(self, pb, answers):
+    def __init__(self, pb, answers, now=0):
+        """now: the clock that its answers tell, as an hlc; 0: none."""
+        self.now = now
         self.pb, self.answers, self.asked = pb, answers, []
         self.server = socket.create_server(("127.0.0.1", 0))
         self.address = f"127.0.0.1:{self.server.getsockname()[1]}"
@@ -59,7 +62,7 @@ class FakeNode:
                 answer = self._answer(name, getattr(request, name))
                 if answer is CUT:
                     return
-                response = self.pb.Response(id=request.id)
-                field = "error" if isinstance(answer, self.pb.Error) else name
+                response = self.pb.Response(id=request.id, now=self.now)
+                field = "error" if isinstance(answer, self.pb.Error) else RESULTS.get(name, name)
                 getattr(response, field).CopyFrom(answer)
                 client.sendall(frame(response.SerializeToString()))

@@ -9,9 +9,10 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   programs = {}
   foreach source : ['library.c', 'library_order.c', 'library_strong.c', 'library_doors.c',
       'library_select.c', 'library_txn.c', 'library_switch.c',
-      'library_indexes.c',
+      'library_indexes.c', 'library_sql.c',
       'library_lease.c', 'library_stop.c', '../chaos/strong_client.c']
     exe = executable(fs.stem(source), source, link_with: libquoit,
+      dependencies: source == 'library_sql.c' ? jansson_dep : [],
       kwargs: for_tests)
     link = custom_target(input: exe, kwargs: as_link)
     test_targets += link
@@ -26,6 +27,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'command': [2, [quoitd, quoit_exe, programs['library']]],
     'queries': [1, [quoitd, quoit_exe, programs['library_order']]],
     'selections': [1, [quoitd, quoit_exe, proto_dir, programs['library_select']]],
+    'sql': [2, [quoitd, quoit_exe, programs['library_sql'], proto_dir]],
+    'sqlite': [4, [quoitd, quoit_exe, programs['library_sql']]],
     'updates': [1, [quoitd, quoit_exe, programs['library_strong'], programs['library_txn']]],
     'leases': [1, [quoitd, quoit_exe, programs['library_lease'], programs['library_stop']]],
     'bucket_switch': [1, [quoitd, quoit_exe, proto_dir, programs['library_switch']]],

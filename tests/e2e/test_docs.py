@@ -157,6 +157,13 @@ def the_iterator_of_the_library_goes_on_from_its_token(reader):
     reader.follow("docs/library.md", "Scans and range deletes")
 
 
+def the_select_of_the_library_counts(reader):
+    program, = blocks(SOURCE / "docs/library.md", "c")["Selects"]
+    (reader.root / "cities.c").write_text(program)
+    reader.follow("docs/library.md", "Selects")
+    reader.output("quoit admin bucket drop people --yes")  # the lists of later pages lack it
+
+
 def the_watch_of_the_library_goes_on_from_its_token(reader):
     program, = blocks(SOURCE / "docs/library.md", "c")["Watches"]
     (reader.root / "news.c").write_text(program)
@@ -227,6 +234,7 @@ def main():
              records_are_scanned_listed_and_deleted_in_ranges,
              the_models_of_data_answer_their_questions, strong_buckets_compare_count_and_lock,
              the_iterator_of_the_library_goes_on_from_its_token,
+             the_select_of_the_library_counts,
              the_watch_of_the_library_goes_on_from_its_token,
              the_loop_of_the_library_loses_no_word, the_lock_of_the_library_is_taken,
              the_transfer_of_the_library_is_paid_once,

@@ -183,6 +183,19 @@ static void write_tokens(void)
 }
 
 /* The fuzzer makes its own handshakes: a seed is a way of fuzz_tls.c and one edit or a text. */
+static void write_selects(void)
+{
+    static const char *const texts[] = {
+        "SELECT * FROM b USE INDEX (g) WHERE a.b[0] IN (1, 'x''y', NULL, TRUE) LIMIT ?;",
+        "SELECT a AS x, count(*), avg(\"b c\") FROM 'b' GROUP BY x ORDER BY 2 DESC, min(.d) ASC",
+        "SELECT o._key, u.* FROM b o LEFT OUTER JOIN c AS u ON u._key = o.a -- comment",
+        "SELECT _value FROM b WHERE _key BETWEEN 'a' AND ? AND _sort LIKE ? ESCAPE '!' /* c */",
+        "SELECT sum(a) FROM b USE INDEX () WHERE NOT (-1.5e3 <= a OR _key IS NOT NULL) AND b <> 1"};
+
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+        write_file("sql", i, ' ', slice_str(texts[i]));
+}
+
 static void write_tls(void)
 {
     static const char edit[] = "\1\0\50\1";
@@ -279,6 +292,7 @@ int main(int argc, char **argv)
     write_import();
     write_tokens();
     write_queries();
+    write_selects();
     write_tls();
     write_txn(requests);
     buf_deinit(&frame);

@@ -247,6 +247,8 @@ unit_tests = {
     'import_summary': [import_dep, client_dep],
     'import_types': import_dep,
     'many_listing': many_dep,
+    'select_plan': client_dep,
+    'select_statement': [client_dep, wrap_malloc_dep],
     'shell_history': shell_dep,
     'shell_line': shell_dep,
     'shell_words': shell_dep,

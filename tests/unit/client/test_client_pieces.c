@@ -5,6 +5,7 @@
  */
 #include "client/library/page_token.h"
 #include "proto/cursor.h"
+#include "proto/query/index_value.h"
 #include "tests/unit/client/session_story.h"
 
 #define BUCKET bucket_id(SCHEME_RANGE, 4)
@@ -172,6 +173,30 @@ static void begin_with_map(struct story *t)
     up(t, 'c');
 }
 
+static void a_lookup_goes_to_the_holder_of_its_entries(void **state)
+{
+    struct story story, *t = &story;
+
+    begin_with_map(t);
+    for (uint8_t i = 0; i < 16; i++) {
+        const uint8_t sought[INDEX_HASH_BYTES] = {i};
+        const struct wire_question question = {.entries = BUCKET_DEFAULT,
+                                               .sought = {sought, sizeof(sought)}};
+        uint8_t entry[INDEX_ENTRY_KEY_BYTES];
+        const struct key key = {.partition = {entry, sizeof(entry)}};
+        const struct route *route = t->s.route;
+        uint32_t member;
+
+        index_entry_key(question.sought, &route_ring(route)->space, entry);
+        member = route_primary(route, route_partition(route, route_token(route, &key)));
+        assert_int_equal(
+            node_for(t, (struct wire_request){.op = OP_SCAN,
+                                              .u.scan = {.is_range = true, .question = &question}}),
+            route_ring(route)->members[member].id.b[0]);
+    }
+    end(t);
+}
+
 static void requests_go_to_the_holder_of_their_keys(void **state)
 {
     struct cursor at = {CURSOR_RECORD, {.bucket = BUCKET, .partition = slice_str("u")}};
@@ -219,6 +244,7 @@ int main(void)
         cmocka_unit_test(a_piece_that_is_begun_is_not_cut),
         cmocka_unit_test(a_token_joins_the_pieces_that_are_not_begun),
         cmocka_unit_test(requests_go_to_the_holder_of_their_keys),
+        cmocka_unit_test(a_lookup_goes_to_the_holder_of_its_entries),
         cmocka_unit_test(a_stale_map_serves_until_the_next_has_come)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);

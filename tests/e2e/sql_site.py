@@ -1,0 +1,114 @@
+"""sql_site: a cluster with buckets of JSON, and one handle of the library that queries it."""
+
+import json
+import random
+import subprocess
+from collections import Counter
+
+from harness import START_S, check, equal, wait_until
+from partition_nodes import Cluster
+from sql_queries import GLOBAL, LOCAL, OTHER, Query
+
+# How the buckets of the comparison are made.
+LAYOUTS = {"shared": "", "range": "--by range --at L:2,M,N:8,S",
+           "list": "--by list --listed L,N --parts 2", "hash": "--by hash --parts 3"}
+
+
+class Handle:
+    """library_sql.c, which says what an order and an answer have."""
+
+    def __init__(self, program, ports, *more):
+        endpoints = ",".join(f"127.0.0.1:{port}" for port in ports)
+        self.process = subprocess.Popen([program, endpoints, *more], text=True, encoding="utf-8",
+                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *failure):
+        if failure[0]:
+            self.process.kill()
+        self.process.communicate(timeout=START_S)
+        check(failure[0] or self.process.returncode == 0, "library_sql has failed")
+
+    def ask(self, sql=None, *parameters, **order):
+        print(json.dumps({"sql": sql, "parameters": parameters, **order}), file=self.process.stdin,
+              flush=True)
+        line = self.process.stdout.readline()
+        check(line, f"library_sql has ended at `{sql}`")
+        return json.loads(line)
+
+    def ends(self, code, sql=None, *parameters, **order):
+        answer = self.ask(sql, *parameters, **order)
+        equal(answer["code"], code, f"`{sql}` said {answer['text']!r}; its code")
+        return answer
+
+    def rows(self, sql, *parameters, **order):
+        return self.ends("END", sql, *parameters, **order)["rows"]
+
+    def pages(self, sql, limit, *parameters, page=None):
+        """All rows, by tokens."""
+        rows = []
+        while True:
+            answer = self.ends("END", f"{sql} LIMIT {limit}", *parameters, page=page)
+            rows, page = rows + answer["rows"], answer["page"]
+            if not page:
+                return rows
+            equal(len(answer["rows"]), limit, "rows before a token")
+
+
+class Site(Cluster):
+    def load(self, bucket, records, layout=""):
+        """records: key, sort key and value."""
+        self.run(f"admin bucket create {bucket} {layout}")
+        self.run(f"import -q -c all -b {bucket} --format json -", stdin="".join(
+            json.dumps({"key": key, "value": value} | ({"sort_key": sort} if sort else {})) + "\n"
+            for key, sort, value in records))
+
+    def index(self, bucket, local=None, across=None):
+        for indexes, more in (local, ""), (across, "--global"):
+            for name, path in (indexes or {}).items():
+                self.run(f"admin index create {name} -b {bucket} .{path} --no-wait {more}")
+
+    def wait_for_indexes(self):
+        wait_until("the indexes are ready", lambda: all(
+            x["state"] == "ready" for x in self.told("admin index list")["indexes"]))
+
+    def load_twin(self, twin, buckets):
+        """buckets: names such as range-strong."""
+        self.load(OTHER, twin.partners)
+        for bucket in buckets:
+            scheme, kind = bucket.split("-")
+            self.load(bucket, twin.records, f"{LAYOUTS[scheme]} --kind {kind}")
+            self.index(bucket, LOCAL, GLOBAL)
+        self.wait_for_indexes()
+
+
+def compare_one(handle, query, rng, seen):
+    limit = query.limit
+    if query.streams and limit and len(query.expected()) < 8 * limit and rng.random() < 0.5:
+        seen["paged"] += 1
+        return query.check(handle.pages(query.sql, limit, *query.parameters), None)
+    answer = handle.ends("END", query.sql + ("" if limit is None else f" LIMIT {limit}"),
+                         *query.parameters, polls=rng.random() < 0.2, explain=rng.random() < 0.2,
+                         parallel=rng.choice([0, 0, 0, 2, 64]), level=rng.choice([0, 0, 1, 3]))
+    seen["sifted"] += "through the index by_" in answer["summary"]
+    return query.check(answer["rows"], limit)
+
+
+def compare(handle, twin, buckets, n, seed):
+    """Runs n generated queries, and fails at the first whose rows are not SQLite's."""
+    rng, seen = random.Random(seed), Counter()
+    for i in range(n):
+        index = rng.choice(["", None, None, rng.choice(list(GLOBAL))])
+        query = Query(rng, twin, buckets[i % len(buckets)], index)
+        try:
+            n_rows = compare_one(handle, query, rng, seen)
+        except AssertionError as e:
+            raise AssertionError(f"query {i} of seed {seed}, limit {query.limit}:\n  {query.sql}\n"
+                                 f"  {query.parameters}\n  {query.twin_sql}\n{e}") from None
+        seen.update(rows=n_rows, answered=n_rows > 0, joined=n_rows > 0 and bool(query.joined_by),
+                    looked_up=n_rows > 0 and bool(index))
+    print(f"# {n} queries of seed {seed} over {len(twin.records)} records: {dict(seen)}")
+    check(seen["answered"] > n / 2 and all(seen[k] for k in ("sifted", "joined", "looked_up")),
+          f"the queries have tried too little: {seen}")
