@@ -3,8 +3,8 @@
  * Every option has one row in opt_table.h, and each verb lists the options it takes. Help, man page
  * and completions are generated from the same table, so they cannot go out of date.
  * Options may come before or after the verb; `--` ends them; a lone `-` is an argument, and so is a
- * negative number behind the key of add, put and expire, or the text of a query. A common option that
- * is not given is taken from the environment.
+ * negative number behind the key of add, put and expire, or the text of a query. A common option
+ * that is not given is taken from the environment.
  */
 #ifndef QUOIT_CLIENT_OPT_H
 #define QUOIT_CLIENT_OPT_H

@@ -69,7 +69,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'certs': [1, [quoitd, quoit_exe]],
     'txn': [1, [quoitd, quoit_exe, proto_dir, meson.project_source_root()]],
     'shell': [1, [quoitd, quoit_exe]],
-    'query_command': [1, [quoitd, quoit_exe, meson.project_source_root()]],
+    'query_command': [2, [quoitd, quoit_exe, meson.project_source_root()]],
     'top': [1, [quoitd, quoit_exe, proto_dir]],
     'access_orders': [1, [quoitd, quoit_exe, proto_dir]],
     'users': [1, [quoitd, quoit_exe, proto_dir]],

@@ -40,7 +40,7 @@ HARMLESS = ["-5", "-2.5e-7", "a=b", 'say "hi"', "a,b", "a;=1", "two\nlines", " x
 TEXTS = FORMULAS + HARMLESS
 N_WIDE = 600
 BY_AGE = "SELECT name, age, city FROM users ORDER BY age"
-TESTS = []
+TESTS, FAULTS = [], []  # the parts 1/2 and 2/2
 
 
 class Cluster(Nodes):
@@ -239,7 +239,7 @@ def explain_tells_the_plan(c):
     like_the_page(told, "### A plan")
     equal([told[name] for name in ("needed", "total", "parallel", "consistency", "streams")],
           [6, 6, 4, "one", False])
-    equal(c.rows("explain " + asked, "--parallel", "4", "-c", "one"), [told["text"]])
+    equal(c.rows("/* why */ explain " + asked, "--parallel", "4", "-c", "one"), [told["text"]])
     equal(c.rows("SELECT age FROM users WHERE _key = '1'", "--max-partitions", "1"), ["41"])
 
 
@@ -282,7 +282,7 @@ def output_that_takes_no_more_ends_it(c):
     has(p.stderr, "No space left")
 
 
-@TESTS.append
+@FAULTS.append
 def a_query_that_waits_shows_progress_and_can_be_ended(c):
     asked = "SELECT count(*) FROM wide"
     with c.frozen(2):
@@ -301,7 +301,7 @@ def a_query_that_waits_shows_progress_and_can_be_ended(c):
         check(0 < int(p.stdout) < N_WIDE, p.stdout)
 
 
-@TESTS.append
+@FAULTS.append
 def a_dead_node_makes_a_result_partial(c):
     asked = "SELECT count(*) AS n FROM wide"
     c.stop([2], signal.SIGKILL)
@@ -351,4 +351,5 @@ if __name__ == "__main__":
         shared.fill("texts", {f"{n:02}": {"t": t, "n": -n} for n, t in enumerate(TEXTS)})
         shared.fill("wide", {str(n): {"n": n, "pad": "x" * 500} for n in range(N_WIDE)},
                     "--replicas", "1")
-        sys.exit(run_all(chosen(TESTS, sys.argv[4:]), shared))
+        part = {"1/2": TESTS, "2/2": FAULTS}.get("".join(sys.argv[4:]))
+        sys.exit(run_all(part or chosen(TESTS + FAULTS, sys.argv[4:]), shared))

@@ -57,8 +57,12 @@ static void take_explain(struct sql_text *s)
     const char *text = (const char *)s->text.data, *at = text + strspn(text, BLANKS);
     size_t len = strlen("EXPLAIN");
 
-    while (at[0] == '-' && at[1] == '-') {
-        at += strcspn(at, "\n");
+    while (!strncmp(at, "--", 2) || !strncmp(at, "/*", 2)) {
+        const char *mark = *at == '-' ? "\n" : "*/", *end = strstr(at + 2, mark);
+
+        if (!end)
+            return;
+        at = end + strlen(mark);
         at += strspn(at, BLANKS);
     }
     if (strncasecmp(at, "EXPLAIN", len) != 0 || !isspace((unsigned char)at[len]))

@@ -54,29 +54,34 @@ bool sql_begins(struct slice text)
 
 bool sql_read(struct sql_reader *r, int byte)
 {
-    bool is_outside = !r->quote && !r->in_comment;
+    bool is_outside = !r->quote && !r->comment;
+    int before = r->before;
 
-    if (r->in_comment)
-        r->in_comment = byte != '\n';
-    else if (r->quote && byte == r->quote)
+    r->before = 0;
+    if (r->quote && byte == r->quote)
         r->quote = 0; /* a doubled quote opens it again */
-    else if (!r->quote && (byte == '\'' || byte == '"'))
+    else if (r->comment == '-' ? byte == '\n' : r->comment && before == '*' && byte == '/')
+        r->comment = 0;
+    else if (is_outside && (byte == '\'' || byte == '"'))
         r->quote = (char)byte;
-    else if (!r->quote)
-        r->in_comment = r->follows_dash && byte == '-';
-    r->follows_dash = is_outside && byte == '-';
+    else if (is_outside && ((before == '-' && byte == '-') || (before == '/' && byte == '*')))
+        r->comment = (char)byte;
+    else
+        r->before = byte;
     return is_outside;
 }
 
-/* The last byte that is no blank, and in no quote or comment. */
+/* The last byte that is no blank, and no part of a string or comment. */
 static int last_mark(struct slice text)
 {
     struct sql_reader reader = {0};
     int last = 0;
 
     for (size_t i = 0; i < text.len; i++) {
-        if (sql_read(&reader, text.data[i]) && !isspace(text.data[i]) && text.data[i] != '-')
-            last = text.data[i];
+        int c = text.data[i];
+
+        if (sql_read(&reader, c) && !reader.comment && !isspace(c) && c != '-' && c != '/')
+            last = c;
     }
     return last;
 }
@@ -85,7 +90,7 @@ bool sql_goes_on(struct slice text, struct slice ahead)
 {
     if (ahead.len == 0 || !sql_begins(text) || last_mark(text) == ';' || sql_begins(ahead))
         return false;
-    if (last_mark(text) == ',' || (ahead.data[0] != 0 && strchr(" \t,();-", ahead.data[0])))
+    if (last_mark(text) == ',' || (ahead.data[0] != 0 && strchr(" \t,();-/", ahead.data[0])))
         return true;
     if (take_word(&ahead, "USE")) /* the shell has a word `use` */
         return take_word(&ahead, "INDEX");
@@ -104,7 +109,7 @@ enum sql_place sql_place_at_end(struct slice text, struct slice *ret_word)
     for (size_t i = 0; i < text.len; i++)
         sql_read(&reader, text.data[i]);
     *ret_word = take_last_word(&text);
-    if (reader.quote || reader.in_comment)
+    if (reader.quote || reader.comment)
         return SQL_PLACE_OTHER;
     text = trimmed(text);
     before = take_last_word(&text);
@@ -114,5 +119,6 @@ enum sql_place sql_place_at_end(struct slice text, struct slice *ret_word)
 
 bool sql_may_hold_value(const char *text)
 {
-    return strpbrk(text, "'=<>") || strstr(text, "--") || strcasestr(text, "WHERE");
+    return strpbrk(text, "'=<>") || strstr(text, "--") || strstr(text, "/*") ||
+           strcasestr(text, "WHERE");
 }

@@ -11,8 +11,9 @@
 
 /* All zero at the start of a text. */
 struct sql_reader {
-    char quote; /* that is open; or 0 */
-    bool in_comment, follows_dash;
+    char quote;   /* that is open; or 0 */
+    char comment; /* the second byte of the mark that has opened one; or 0 */
+    int before;   /* the last byte, if it may begin such a mark or the end of one; else 0 */
 };
 
 enum sql_place {

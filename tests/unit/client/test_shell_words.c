@@ -227,6 +227,8 @@ static void sql_is_one_word_behind_the_verb_query(void **state)
     expect(" explain  select*", "[query][ explain  select*]");
     expect("select a -- it's", "[query][select a -- it's]");
     expect("select a\\\nfrom b", "[query][select a %0afrom b]");
+    expect("select /*/ it's **/ a", "[query][select /*/ it's **/ a]");
+    expect_open("select /**/* '", '\'');
     expect("selection a", "[selection][a]");
     expect("explain a", "[explain][a]");
     expect_open("select 'a\\", '\'');
