@@ -209,6 +209,7 @@ def a_mistake_is_marked_in_its_line(c):
     has(lines[0], "query: line 3: ")
     equal(lines[-2:], ["WHERE name = '李\\x1b' HAVING age", " " * 22 + "^" * 6])
     equal(marked("SELECT name FROM\n\n")[-2:], ["SELECT name FROM", " " * 16 + "^"])
+    has(" ".join(marked("SELECT\xa0name FROM users")), "no-break spaces")
     line, mark = marked("SELECT a FROM b WHERE " + "a = 1 OR " * 20 + ") " + "x " * 50)[-2:]
     check(line[mark.index("^")] == ")" and len(line) <= 73 and line[:3] == line[-3:] == "...", line)
 

@@ -187,4 +187,7 @@ void sql_text_report(const struct sql_text *s, const struct quoit_mistake *mista
         report("query: %s.", mistake->text);
     print_marked(slice_of(text + begin, at - begin), slice_of(text + at, len),
                  slice_of(text + at + len, end - at - len));
+    if (memmem(text + begin, end - begin, "\xc2\xa0", 2))
+        report("query: this line has no-break spaces, as text from a web page may. They separate "
+               "no words: replace them with blanks.");
 }
