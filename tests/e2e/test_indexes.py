@@ -11,6 +11,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import time
 from pathlib import Path
 
 from backup_folder import manifest, part, rewrite_manifest
@@ -22,8 +23,8 @@ from terminal import CLEAN, CTRL_C, Terminal
 QUOITD, QUOIT, SOURCE, LIBRARY = (Path(a).resolve() for a in sys.argv[1:5])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-indexes-")
 PARTIAL, INTERRUPTED = 10, 130
-N_CITIES = 30
-CITIES = [f"c{i}" for i in range(N_CITIES)]
+CITIES = [f"c{i}" for i in range(30)]
+REPAIR_LOOK_S = 2  # a repair may take 45 s, and each look reads a whole bucket
 SMALL = "--by hash --parts 2"  # a query asks each partition, and the shared ring has 1024
 
 
@@ -84,6 +85,12 @@ class Site(Scraped):
 
     def check_local(self, bucket, name="by_age"):
         """Each replica finds each record through the index. NOT keeps a query from using it."""
+        def is_repaired(i):
+            if self.at_one(i, bucket, "NOT age < 0") == stored:
+                return True
+            time.sleep(REPAIR_LOOK_S)
+            return False
+
         def is_served():
             before = self.pages()
             for i in self.nodes(None):
@@ -95,7 +102,7 @@ class Site(Scraped):
         stored = self.stored(bucket)
         check(stored, "there are records")
         for i in self.nodes(None):
-            wait_until(f"n{i} is repaired", lambda: self.at_one(i, bucket, "NOT age < 0") == stored)
+            wait_until(f"n{i} is repaired", lambda: is_repaired(i))
         wait_until("the index alone serves the queries", is_served)
 
     def check_global(self, bucket, name="by_city"):
@@ -353,7 +360,7 @@ def build_under_faults(c, buckets, meanwhile=None):
     def crash(i):
         c.stop([i], signal.SIGKILL)
         writer.wait_round()
-        c.start([i]) if i < 3 else c.join(i, 0)
+        c.join(i, 0)
 
     for bucket in buckets:
         c.people(bucket, 2000)
