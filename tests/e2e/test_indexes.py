@@ -320,7 +320,7 @@ def a_dead_node_ends_the_waiting_and_not_the_build(c):
         p = subprocess.run(create("-t", "2s"), capture_output=True, text=True, env=CLEAN,
                            timeout=START_S)
         check(p.returncode != OK, p.stdout)
-        return p.returncode == PARTIAL and "the build then goes on" in " ".join(p.stderr.split())
+        return p.returncode == PARTIAL and "goes on by itself" in " ".join(p.stderr.split())
 
     c.create("lone --by hash --parts 6 --replicas 1")
     c.people("lone", 60)
@@ -331,7 +331,7 @@ def a_dead_node_ends_the_waiting_and_not_the_build(c):
         has(p.stdout, "Index by_age is ready.")
         has(p.stderr, "no answer from n2")
         with Terminal(create("-t", "60s")) as terminal:
-            terminal.until(rb"\] +\d+ %  by_city is built")
+            terminal.until(rb"\] +\d+ %  building by_city")
             terminal.type(CTRL_C)
             terminal.until(b"the build goes on")
             terminal.ends(INTERRUPTED)

@@ -52,16 +52,18 @@ static struct text find_hindrance(const struct build *b, const struct quoit_inde
     if (index->state == QUOIT_INDEX_PAUSED)
         return text_format("a node is short of space");
     if (b->told.unheard.n > 0)
-        return text_format("no answer from %s", text_safe(names_show(b->told.unheard).s).s);
+        return text_format("no answer from %s; see `quoit admin status`",
+                           text_safe(names_show(b->told.unheard).s).s);
     return (struct text){""};
 }
 
 static void show(struct waiting *w, const struct quoit_index *index, const char *hindrance)
 {
     const struct cli *cli = w->b->cli;
-    struct text text = text_format("%s %s", text_safe(index->name).s,
-                                   index->state == QUOIT_INDEX_READY ? "catches up" : "is built");
+    struct text text = text_format("building %s", text_safe(index->name).s);
 
+    if (index->state == QUOIT_INDEX_READY)
+        text_append(&text, ", %s behind", text_seconds(index->lag_ms / 1000).s);
     if (*hindrance)
         text_append(&text, "; %s", hindrance);
     progress_text(w->b->progress, index->permille / 1e3,
@@ -89,10 +91,10 @@ static int judge(struct waiting *w, const struct quoit_index *slowest)
         return BUILD_GOES_ON;
     }
     progress_clear(w->b->progress);
-    return report_exit(CLI_PARTIAL,
-                       "%s: the index %s stands at %u %%: %s. `quoit admin status` says what "
-                       "helps; the build then goes on by itself.",
-                       w->b->what, slowest->name, slowest->permille / 10, hindrance.s);
+    return report_exit(
+        CLI_PARTIAL,
+        "%s: the index %s stands at %u %%: %s. When that is mended, the build goes on by itself.",
+        w->b->what, slowest->name, slowest->permille / 10, hindrance.s);
 }
 
 static int look(struct waiting *w)

@@ -4,6 +4,7 @@
 #include "proto/bucket.h"
 
 #define LABEL_COLUMNS 9
+#define PATH_COLUMNS 32 /* in the table; `show` has a longer one whole */
 
 const struct quoit_index *index_find(const struct quoit_indexes *told, uint32_t bucket,
                                      const char *name)
@@ -102,7 +103,7 @@ void index_print_table(const struct quoit_indexes *told)
 {
     struct table t = {.columns = {{"NAME", COLUMN_GROWS},
                                   {"BUCKET", COLUMN_GROWS},
-                                  {"PATH", COLUMN_YIELDS},
+                                  {"PATH", COLUMN_GROWS, 0, PATH_COLUMNS},
                                   {"KIND", COLUMN_GROWS},
                                   {"STATE", COLUMN_GROWS},
                                   {"LAG", COLUMN_GROWS}}};
