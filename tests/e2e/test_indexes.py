@@ -271,7 +271,8 @@ def a_restore_makes_the_indexes(c):
     equal(part(folder, 1, "kept")["definition"]["indexes"],
           [{"name": "by_age", "path": ".age", "global": False},
            {"name": "by_city", "path": ".city", "global": True}])
-    has(restore("--as back"), "indexes of the bucket back are still being built: by_age, by_city")
+    has(restore("--as back"), "indexes of the bucket back are still being built: by_city.")
+    equal(c.index("back", "by_age")["state"], "ready")
     equal(c.indexes("back"), BOTH)
     c.check_both("back")
 

@@ -131,7 +131,7 @@ ROOMS = {
     "client/command/query": COMMAND + ("client/command/import/whole.h", "client/command/range"),
     "client/command/range": COMMAND,
     "client/command/restore": COMMAND + (
-        "client/command/index/view.h",
+        "client/command/index",
         "client/command/backup", "client/command/cert/cluster.h", "client/command/import/sender.h",
         "proto/tls/secret_file.h"),
     "client/command/shell": COMMAND,

@@ -102,7 +102,7 @@ int compare_buckets(struct copy *c);
 
 /* ---- indexes.c ---- */
 
-/* Makes each index of the source whose name the target lacks. */
+/* Makes each index of the source whose name the target lacks, and waits until all are built. */
 int indexes_carry(struct copy *c);
 /* Follows the source until the target's indexes are ready, and have all that was copied so far. */
 int indexes_await(struct copy *c);

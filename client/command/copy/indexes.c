@@ -1,7 +1,8 @@
 /* indexes: gives the target the indexes of the source.
  *
  * They are made before the first record is copied, so that a refusal comes before hours of work.
- * The nodes then fill them as the records arrive.
+ * The nodes then fill them as the records arrive. That is several times faster than a build, so the
+ * first record also waits for the build of the empty bucket.
  */
 #include "client/command/copy/copy.h"
 #include "client/command/index/build.h"
@@ -79,14 +80,25 @@ static int make_lacking(struct copy *c, struct quoit_indexes *all)
     }
 }
 
+static struct build build_of_target(struct copy *c, uint64_t epoch)
+{
+    return (struct build){.cli = c->cli,
+                          .what = c->what.s,
+                          .progress = &c->progress,
+                          .bucket = c->target.bucket.id,
+                          .epoch = epoch};
+}
+
 int indexes_carry(struct copy *c)
 {
     struct quoit_indexes all = {.size = sizeof(all)};
     int code = make_lacking(c, &all);
+    struct build build = build_of_target(c, all.epoch);
 
-    if (code == CLI_OK)
-        warn_of_others(c, &all);
-    return code;
+    if (code != CLI_OK)
+        return code;
+    warn_of_others(c, &all);
+    return build_wait(&build);
 }
 
 static int follow_meanwhile(void *copy)
@@ -101,15 +113,11 @@ int indexes_await(struct copy *c)
 {
     struct quoit_indexes all = {.size = sizeof(all)};
     int code = make_lacking(c, &all); /* the source may have got one meanwhile */
-    struct build build = {.cli = c->cli,
-                          .what = c->what.s,
-                          .progress = &c->progress,
-                          .bucket = c->target.bucket.id,
-                          .epoch = all.epoch,
-                          .catches_up = true,
-                          .idle = follow_meanwhile,
-                          .ctx = c};
+    struct build build = build_of_target(c, all.epoch);
 
+    build.catches_up = true;
+    build.idle = follow_meanwhile;
+    build.ctx = c;
     if (code == CLI_OK)
         code = build_wait(&build);
     if (code == CLI_OK && build.told.n_indexes > 0)

@@ -167,9 +167,11 @@ static int change(struct restore *r)
     for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
         code = interrupted() ? CLI_INTERRUPTED : fill_make_bucket(r, &r->targets[i]);
     for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
+        code = indexes_make_first(r, &r->targets[i]);
+    for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
         code = fill_bucket(r, &r->targets[i]);
     for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++) {
-        code = indexes_make(r, &r->targets[i]);
+        code = indexes_make_last(r, &r->targets[i]);
         is_whole &= r->targets[i].is_done;
     }
     if (code == CLI_OK)
@@ -236,7 +238,7 @@ const struct verb verb_restore = {
              "that the cluster lacks and checks every file; until then nothing is changed.\n"
              "Records get new versions, and keep their expiry times. A time bucket gets all\n"
              "its periods, and no --keep. Users are always those of the newest run.\n"
-             "Indexes are made at the end, and the nodes build them after the restore.\n"
+             "Indexes come back too; the nodes build global ones after the restore has ended.\n"
              "A bucket that has records or another definition needs --overwrite. It then keeps\n"
              "its definition, and the keys of which the backup knows nothing. Users and roles\n"
              "that differ are replaced too, but never your own. For the backup's records and\n"

@@ -1,8 +1,10 @@
 /* indexes: the indexes of the buckets of a restore.
  *
- * They are made when all records are stored. An index would slow each put down, and a build that
- * reads whole zones in order writes less than the same entries do one by one.
+ * A local index of an empty bucket is made first: entries that are written with their records cost
+ * less than a build, which is paced. A global one is made last. It would halve the rate of the
+ * puts, and be called ready while it lacks most records.
  */
+#include "client/command/index/build.h"
 #include "client/command/index/view.h"
 #include "client/command/restore/restore.h"
 
@@ -40,30 +42,58 @@ void indexes_compare(struct restore *r, struct target *t, const struct definitio
                      t->name, n, QUOIT_INDEXES_MAX - there->n_indexes);
 }
 
-int indexes_make(struct restore *r, struct target *t)
+static bool comes_first(const struct target *t, const struct quoit_index *index)
 {
-    struct text names = {""};
+    return !index->is_global && !t->has_records;
+}
 
+/* Appends the names of those that are made to *ret_names. */
+static int make(struct restore *r, struct target *t, bool is_first, struct text *ret_names)
+{
     for (size_t i = 0; i < t->definition.n_indexes; i++) {
         struct quoit_index index = t->definition.indexes[i];
         struct quoit_result result;
 
+        if (comes_first(t, &index) != is_first)
+            continue;
         index.bucket = t->id;
         if (quoit_index_create(r->cli->q, &index, NULL, NULL, &result) == 0) {
-            text_append(&names, "%s%s", names.s[0] ? ", " : "", index.name);
+            text_append(ret_names, "%s%s", ret_names->s[0] ? ", " : "", index.name);
             continue;
         }
-        t->is_done = false;
+        t->lacks_index = true;
         if (result.code != -QUOIT_ERR_REFUSED)
             return outcome_failed(
                 r, text_format("making the index %s of %s", index.name, t->name).s, &result);
         outcome_note(r, "the bucket %s has not got its index %s on %s: %s", t->name, index.name,
                      index.path, result.text);
     }
+    return CLI_OK;
+}
+
+int indexes_make_first(struct restore *r, struct target *t)
+{
+    struct build build = {
+        .cli = r->cli, .what = "restore", .progress = &r->progress, .bucket = t->id};
+    struct text names = {""};
+    int code = make(r, t, true, &names);
+
+    /* The records matter more than a build that stands still. */
+    if (code == CLI_OK && names.s[0] && build_wait(&build) == CLI_INTERRUPTED)
+        return CLI_INTERRUPTED;
+    return code;
+}
+
+int indexes_make_last(struct restore *r, struct target *t)
+{
+    struct text names = {""};
+    int code = make(r, t, false, &names);
+
+    t->is_done &= !t->lacks_index;
     if (names.s[0])
         outcome_note(r,
                      "indexes of the bucket %s are still being built: %s. `quoit admin index "
                      "list` shows how far they are",
                      t->name, names.s);
-    return CLI_OK;
+    return code;
 }

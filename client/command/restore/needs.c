@@ -25,7 +25,7 @@ bool needs_has_right(const struct restore *r, enum quoit_right right, uint32_t b
 
 /* ---- buckets that exist -------------------------------------------------------------------- */
 
-static int find_record(struct restore *r, const struct target *t, bool *ret_has)
+static int find_record(struct restore *r, struct target *t)
 {
     struct quoit_query query = {.size = sizeof(query), .keys_only = true, .limit = 1};
     struct quoit_progress progress = {.size = sizeof(progress), .text = ""};
@@ -45,11 +45,11 @@ static int find_record(struct restore *r, const struct target *t, bool *ret_has)
                                    .text = *progress.text ? progress.text : quoit_error_text(found),
                                    .node = ""});
     quoit_iter_free(it);
-    *ret_has = found == 0;
+    t->has_records = found == 0;
     return code;
 }
 
-static void compare(struct restore *r, struct target *t, struct definition *there, bool has_records)
+static void compare(struct restore *r, struct target *t, struct definition *there)
 {
     struct text closed = definition_closed(&t->definition, there), difference;
     bool is_admin = needs_has_right(r, QUOIT_RIGHT_ADMIN, t->id);
@@ -57,7 +57,7 @@ static void compare(struct restore *r, struct target *t, struct definition *ther
 
     /* Every cluster has that bucket, so it cannot be made as it was. */
     t->gets_ttl = t->id == QUOIT_BUCKET_DEFAULT && !there->ttl_ms && t->definition.ttl_ms &&
-                  !has_records && is_admin;
+                  !t->has_records && is_admin;
     there->ttl_ms = t->gets_ttl ? t->definition.ttl_ms : there->ttl_ms;
     t->has_ttl = there->ttl_ms > 0;
     t->lacks_keep = t->definition.policy.keep_ms && there->policy.every && !there->policy.keep_ms;
@@ -66,7 +66,7 @@ static void compare(struct restore *r, struct target *t, struct definition *ther
         outcome_note(r, "the bucket %s gets no feed, since you lack the right admin", t->name);
     indexes_compare(r, t, there);
     difference = definition_difference(&t->definition, there);
-    if (has_records && !r->overwrites)
+    if (t->has_records && !r->overwrites)
         outcome_lack(r,
                      "the bucket %s has records: %srestore it under another name (-b %s --as "
                      "NAME), or write over it with --overwrite",
@@ -90,7 +90,6 @@ static int check_existing(struct restore *r, struct target *t, const struct quoi
 {
     CLEANUP(definition_deinit) struct definition there = {0};
     struct quoit_result result;
-    bool has_records;
     json_t *json;
     int code;
 
@@ -112,9 +111,9 @@ static int check_existing(struct restore *r, struct target *t, const struct quoi
     if (!definition_read(json, &there))
         return report_exit(CLI_ERROR, "restore: the bucket %s is of a later version of quoit.",
                            t->name);
-    code = find_record(r, t, &has_records);
+    code = find_record(r, t);
     if (code == CLI_OK)
-        compare(r, t, &there, has_records);
+        compare(r, t, &there);
     return code;
 }
 

@@ -17,12 +17,12 @@ struct target {
     uint64_t n_lines, newest_ms; /* of the whole chain */
     /* What the cluster has. */
     uint32_t id; /* for requests; 0: the bucket is yet to be made */
-    bool existed, has_ttl;
+    bool existed, has_records, has_ttl;
     bool gets_ttl, gets_feed; /* from the definition */
     bool lacks_keep;          /* the definition drops old periods, and the bucket does not */
     /* What was done. */
     uint64_t n_puts, n_deletes, n_expired, n_failed;
-    bool is_done;
+    bool lacks_index, is_done;
 };
 
 struct restore {
@@ -69,8 +69,10 @@ uint64_t fill_wait_ms(const struct restore *r, const struct target *t);
 
 /* Leaves in the target's definition only those indexes that the bucket `there` is to get. */
 void indexes_compare(struct restore *r, struct target *t, const struct definition *there);
-/* One that is refused for good is only noted, and the target is not done. */
-int indexes_make(struct restore *r, struct target *t);
+/* Before the records are stored, and after. An index that is refused for good is only noted, and
+ * its target is not done. */
+int indexes_make_first(struct restore *r, struct target *t);
+int indexes_make_last(struct restore *r, struct target *t);
 
 /* ---- people.c: they do nothing without r->users_run ---- */
 
