@@ -4,7 +4,7 @@
  *
  * A new counter is its row and `w->stats.field++`. The row makes the field, its copy for other
  * threads (edge/worker/meter.h) and the metric, which is the sum over the workers. A gauge is
- * measured in worker_stats(). The three lists stand in different places of /metrics.
+ * measured in worker_stats(). The lists stand in different places of /metrics.
  */
 #ifndef QUOIT_CORE_FIGURES_H
 #define QUOIT_CORE_FIGURES_H
@@ -18,10 +18,6 @@
     X(n_events, counter, "quoit_feed_events_total",                                                \
       "Changes that watches have got from journals.")                                              \
     X(n_match_pages, counter, "quoit_query_pages_total", "Pages of queries that were answered.")   \
-    X(n_entries_stored, counter, "quoit_index_entries_stored_total",                               \
-      "Entries of global indexes that replicas here have stored.")                                 \
-    X(n_entries_cleaned, counter, "quoit_index_entries_cleaned_total",                             \
-      "Stale entries of global indexes that were deleted.")                                        \
     X(n_spans_lost, counter, "quoit_feed_lost_total",                                              \
       "Partitions in which a watch has lost its place in the journal.")
 
@@ -113,7 +109,15 @@
     X(n_handed, counter, "quoit_strong_handed_requests_total",                                     \
       "Requests that were handed to a leader on another node.")
 
+/* These have a series only while the cluster has an index. */
+#define WORKER_INDEX_FIGURES(X)                                                                    \
+    X(n_entries_stored, counter, "quoit_index_entries_stored_total",                               \
+      "Entries of global indexes that replicas here have stored.")                                 \
+    X(n_entries_cleaned, counter, "quoit_index_entries_cleaned_total",                             \
+      "Stale entries of global indexes that were deleted.")
+
 #define WORKER_FIGURES(X)                                                                          \
-    WORKER_FLIGHT_FIGURES(X) WORKER_REPLICA_FIGURES(X) WORKER_STRONG_FIGURES(X)
+    WORKER_FLIGHT_FIGURES(X)                                                                       \
+    WORKER_REPLICA_FIGURES(X) WORKER_STRONG_FIGURES(X) WORKER_INDEX_FIGURES(X)
 
 #endif

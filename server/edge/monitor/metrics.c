@@ -14,6 +14,7 @@
 #include "proto/os/clocks.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/value/buckets.h"
+#include "server/core/value/indexes.h"
 #include "server/core/value/ring.h"
 #include "server/edge/control/control.h"
 #include "server/edge/control/status.h"
@@ -33,6 +34,10 @@
 
 /* A row of a table as a metric. The function that expands the table has p, and n, store or c. */
 #define OF_WORKERS(field, kind, name, help) prom_##kind(p, name, help, WORKERS_SUM(n, field));
+#define OF_INDEXES(field, kind, name, help)                                                        \
+    prom_head(p, METRIC_COUNTER, name, help);                                                      \
+    if (c->ring && indexes_any(ring_wire(c->ring)))                                                \
+        prom_series(p, " %" PRIu64, WORKERS_SUM(n, field));
 #define OF_STORE(field, kind, name, help) prom_##kind(p, name, help, store->field);
 #define OF_CONTROL(field, kind, name, help) prom_##kind(p, name, help, c->counts.field);
 
@@ -137,6 +142,7 @@ static void write_requests(struct prometheus *p, const struct control *c)
                "Most connections of clients; more are refused.", n->clients_max);
     METER_FIGURES(OF_WORKERS)
     WORKER_REPLICA_FIGURES(OF_WORKERS)
+    WORKER_INDEX_FIGURES(OF_INDEXES)
     write_unsettled(p, n);
     prom_gauge(p, "quoit_clock_off",
                "1 while this node's clock is off, so that it stamps no write.",
