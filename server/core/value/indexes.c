@@ -166,3 +166,11 @@ int indexes_rename(const struct wire_ring *ring, struct bucket *list, struct are
     }
     return 0;
 }
+
+bool indexes_any(const struct wire_ring *ring)
+{
+    for (size_t i = 0; ring->definitions && i < ring->n_buckets; i++)
+        if (ring->definitions[i].n_indexes > 0)
+            return true;
+    return false;
+}

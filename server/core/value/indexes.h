@@ -20,6 +20,7 @@
 bool indexes_are_sound(const struct wire_ring *ring);
 /* The id that the next index will get. */
 uint32_t indexes_next_id(const struct wire_ring *ring);
+bool indexes_any(const struct wire_ring *ring);
 /* The indexes of all buckets. */
 size_t indexes_count(const struct wire_ring *ring);
 
