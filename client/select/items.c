@@ -218,7 +218,7 @@ static bool take_reference(struct parser *p, const char *clause, struct parser_o
     const struct parser_output *aliased;
     struct parser_item item;
 
-    lexer_expect(l, "the name or number of a column");
+    lexer_expect(l, "a column's number, its alias");
     if (l->now.kind == LEXEME_NUMBER) {
         if (!take_position(p, ret))
             return false;

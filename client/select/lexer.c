@@ -70,6 +70,7 @@ static struct lexeme read_path(struct slice s)
     /* The name in `b.*` is a token by itself. */
     if (at > 1 && slice_begins(slice_from(s, at - 1), slice_str(".*")))
         return token(LEXEME_PATH, s, at - 1);
+    wrong.at = at;
     return wrong;
 }
 
@@ -232,7 +233,7 @@ bool lexer_fail_here(struct lexer *l)
     char list[sizeof(l->mistake->text)] = "";
 
     if (lack)
-        return lexer_fail(l, l->now.text, "%s", lack);
+        return lexer_fail(l, slice_from(l->now.text, l->now.at), "%s", lack);
     for (size_t i = 0; i < l->n_expected; i++) {
         const char *quote = begins_name((uint8_t)l->expected[i][0]) ? "" : "`";
 

@@ -30,6 +30,7 @@ struct lexeme {
     enum lexeme_kind kind;
     struct slice text;
     const char *why; /* BAD: a static phrase */
+    size_t at;       /* BAD: the mistake is the text from here on */
 };
 
 struct lexer {
