@@ -245,6 +245,9 @@ bool lexer_fail_here(struct lexer *l)
     }
     if (l->now.kind == LEXEME_END)
         return lexer_fail(l, l->now.text, "expected %s, but the query ends here", list);
+    if (lexer_shown_len(l->now.text) == 0)
+        return lexer_fail(l, l->now.text, "expected %s, but found the byte 0x%02x", list,
+                          l->now.text.data[0]);
     return lexer_fail(l, l->now.text, "expected %s, but found `%.*s`", list,
                       LEXER_SHOW(l->now.text));
 }
