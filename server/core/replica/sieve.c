@@ -153,20 +153,35 @@ static bool proposes(struct sieve *s, struct wire_record *r)
     return true;
 }
 
-static uint64_t digest_of(const struct wire_record *r)
+/* 0 for a record that no program could propose. Slots purge deletions at different times. */
+static uint64_t digest_of(const struct sieve *s, const struct wire_record *r)
 {
+    bool is_settled = !s->is_strong || state_stamp(&r->state) <= s->sieved.settled;
+
+    if (!is_wanted(s, &r->key) || (state_is_gone(&r->state) && is_settled))
+        return 0;
     return merge_digest(&r->key, &(struct state){.kind = STATE_LWW, .version = r->state.version});
 }
 
-void sieve_run(const struct worker *w, struct sieve *s, struct wire_record *records, bool is_sifted,
-               struct wire_scan_reply *reply)
+/* True if a slot that follows has the records of the first, and so would propose the same. */
+static bool has_the_same(const struct sieve *s, const struct wire_scan_reply *reply)
+{
+    uint64_t digest = 0;
+
+    for (size_t i = 0; i < reply->n_records; i++)
+        digest ^= digest_of(s, &reply->records[i]);
+    return digest == s->asked.digest && slice_equal(reply->cursor, s->asked.until);
+}
+
+static void propose(const struct worker *w, struct sieve *s, struct wire_record *records,
+                    struct wire_scan_reply *reply)
 {
     size_t n = 0, n_given = 0, bytes = 0, i = 0;
 
     for (; i < reply->n_records && n_given < s->limit && bytes < s->page_bytes; i++) {
+        s->sieved.digest ^= digest_of(s, &records[i]);
         if (!is_wanted(s, &records[i].key) || !proposes(s, &records[i]))
             continue;
-        s->sieved.digest ^= digest_of(&records[i]);
         if (!records[i].state.deleted) {
             n_given++;
             bytes += record_bytes(&records[i]);
@@ -178,13 +193,21 @@ void sieve_run(const struct worker *w, struct sieve *s, struct wire_record *reco
 
         reply->cursor =
             slice_of(s->cursor, store_cursor_encode(ring_token(w->ring, last), last, s->cursor));
-    } else if (reply->cursor.len == 0) {
-        reply->cursor = s->asked.until;
     }
+    reply->n_records = n;
+}
+
+void sieve_run(const struct worker *w, struct sieve *s, struct wire_record *records, bool is_sifted,
+               struct wire_scan_reply *reply)
+{
+    if (reply->cursor.len == 0)
+        reply->cursor = s->asked.until;
+    s->sieved.is_same = s->asked.follows && has_the_same(s, reply);
+    if (s->sieved.is_same)
+        reply->n_records = 0;
+    else
+        propose(w, s, records, reply);
     s->tally.is_sifted = is_sifted;
     s->sieved.tally = s->asked.follows ? NULL : &s->tally;
-    s->sieved.is_same = s->asked.follows && s->sieved.digest == s->asked.digest &&
-                        slice_equal(reply->cursor, s->asked.until);
-    reply->n_records = s->sieved.is_same ? 0 : n;
     reply->sieved = &s->sieved;
 }

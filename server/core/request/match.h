@@ -3,8 +3,8 @@
  * Slots only *propose* records (../replica/sieve.h). Where they agree, the proposal stands:
  *
  *   1. One slot is asked, our own if we have one. It says how far it has looked: the *first* page.
- *   2. The other slots of the level read up to that place. One that proposes the same keys in the
- *      same versions says just that, so no record crosses the network. Any other sends its own.
+ *   2. The other slots of the level read up to that place. One that has the same keys in the same
+ *      versions says just that: it runs no program, and sends no record. Any other proposes too.
  *   3. A key that not all pages have in one version gets a place (scan_merge.h). A get fills it,
  *      and the condition is tested again (scan_patch.h). So a stale match is dropped, and a newer
  *      one is found.
