@@ -48,7 +48,7 @@ static size_t payload_size(const struct wire_response *res)
     for (size_t i = 0; res->type == RESULT_TXN && i < res->u.txn.n_results; i++)
         size += res->u.txn.results[i].value.len;
     if (res->type == RESULT_SCAN)
-        return records_payload(res->u.scan.records, res->u.scan.n_records);
+        return records_payload(res->u.scan.records, res->u.scan.n_records) + res->u.scan.folded.len;
     if (res->type == RESULT_CHANGES)
         return records_payload(res->u.changes.records, res->u.changes.n_records);
     return size;

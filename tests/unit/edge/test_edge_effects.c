@@ -637,6 +637,33 @@ static void a_status_for_a_client_that_takes_nothing_is_refused(void **state)
     rig_free(r);
 }
 
+static void groups_for_a_client_that_takes_nothing_are_refused(void **state)
+{
+    struct rig *r = rig_new();
+    size_t before, len = CONN_OUT_REFUSE_BYTES + 1;
+    uint8_t *unsent = calloc(1, len);
+    uint64_t id;
+    int fds[2];
+
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
+    client_accept(&r->wl, fds[1]);
+    struct conn *c = list_entry(r->wl.loop.conns.prev, struct conn, all);
+    assert_int_equal(buf_append(conn_out(c), unsent, len), 0);
+    conn_sent(c);
+    before = c->out.len;
+    r->effects.n = 1;
+    r->effects.list[0] = (struct effect){.type = EFFECT_REPLY, .u.reply.conn = c->id};
+    r->effects.list[0].u.reply.response = (struct wire_response){
+        .id = 23,
+        .type = RESULT_SCAN,
+        .u.scan = {.count = 1, .folded = slice_of(unsent, CONN_ANSWER_SMALL_BYTES + 1)}};
+    worker_effects_run(&r->wl, &r->effects);
+    assert_int_equal(last_answer(c, before, &id), ERR_OVERLOADED);
+    free(unsent);
+    close(fds[0]);
+    rig_free(r);
+}
+
 static void a_status_that_comes_late_cuts_off_no_last_words(void **state)
 {
     struct rig *r = rig_new();
@@ -1015,6 +1042,7 @@ int main(void)
         cmocka_unit_test(the_batch_is_bounded_and_says_so),
         cmocka_unit_test(a_stored_write_is_never_called_unwritten),
         cmocka_unit_test(a_status_for_a_client_that_takes_nothing_is_refused),
+        cmocka_unit_test(groups_for_a_client_that_takes_nothing_are_refused),
         cmocka_unit_test(a_status_that_comes_late_cuts_off_no_last_words),
         cmocka_unit_test(a_request_without_memory_for_its_letter_bounces),
         cmocka_unit_test(the_client_that_is_idle_for_longest_makes_room),
