@@ -16,6 +16,10 @@
 /* Entries that a pass may read without pausing, for each that comes meanwhile. With two it keeps up
  * with any rate of writes while half of the entries are stale. */
 #define READS_PER_NEW 2u
+/* Tries of one page, and the pause between two. Then the pass leaves the rest of its partition,
+ * which may be millions of entries, to the next. */
+#define PAGE_TRIES 3u
+#define RETRY_MS 1000u
 
 struct cleaning {
     uint64_t due_ms;   /* UINT64_MAX: a page is being read */
@@ -26,6 +30,7 @@ struct cleaning {
     uint32_t bucket; /* 0: none is under way */
     uint32_t at;     /* a partition of the shared ring, or an index into the ring's bounds */
     struct store_bound cursor;
+    uint32_t n_failures; /* of the page at the cursor */
 };
 
 static uint64_t look_ms(const struct worker *w)
@@ -85,6 +90,11 @@ static void recv_page(struct worker *w, uint64_t cookie, const struct wire_respo
 
     (void)cookie;
     (void)out;
+    if (!tally && ++c->n_failures < PAGE_TRIES) {
+        c->due_ms = w->now_ms + RETRY_MS;
+        return;
+    }
+    c->n_failures = 0;
     c->n_read += tally ? tally->n_read : 0;
     store_bound_set(&c->cursor, tally ? res->u.scan.cursor : (struct slice){0});
     c->at += c->cursor.len == 0;

@@ -228,8 +228,7 @@ void match_reply(struct worker *w, struct op *op, struct wire_record *records, s
     struct wire_response res = {.type = RESULT_SCAN,
                                 .u.scan = {.records = records, .n_records = n}};
     size_t n_taken = n;
-    int rc =
-        n > 0 && m->program.n_items > 0 ? shape(w, &m->program, records, &n_taken, &res.u.scan) : 0;
+    int rc = n > 0 && match_shapes(m) ? shape(w, &m->program, records, &n_taken, &res.u.scan) : 0;
 
     if (rc < 0) {
         refuse(w, op, -rc, out);

@@ -40,6 +40,12 @@ static inline bool op_sieves(const struct op *op)
     return op->scan.match && !op->scan.match->base;
 }
 
+/* True if the client gets rows or a fold, and not the records as they are. */
+static inline bool match_shapes(const struct op_match *m)
+{
+    return !m->gives_nothing && m->program.n_items > 0;
+}
+
 /* What is wrong with the program, in a sentence, or NULL. */
 const char *match_wrong(const struct wire_question *question);
 /* Sets up op.scan.match, and copies the program to *at. The request has passed match_wrong. */

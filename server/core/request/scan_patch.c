@@ -45,13 +45,15 @@ static size_t encode_key(const struct worker *w, const struct key *key, uint8_t 
     return store_cursor_encode(ring_token(w->ring, key), key, to);
 }
 
-/* The number of leading records that the page gives. Sets *ret_error if a failed read ends it. */
+/* The number of leading records that the page gives. Sets *ret_error if a failed read ends it.
+ * Where a program makes rows or a fold, match_reply bounds those, and the values do not count. */
 static size_t count_whole(const struct op *op, const struct patch *patch, int *ret_error)
 {
     const struct patch_place *place = patch->places, *end = place + patch->n_places;
+    bool gives_values = !op->scan.match || !match_shapes(op->scan.match);
     size_t n = 0, bytes = 0;
 
-    for (; n < patch->n && bytes < op->scan.page_bytes; n++) {
+    for (; n < patch->n && (!gives_values || bytes < op->scan.page_bytes); n++) {
         if (place < end && place->record == n)
             *ret_error = place++->error;
         if (*ret_error)

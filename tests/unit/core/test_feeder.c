@@ -1,5 +1,8 @@
 /* test_feeder: the filling of global indexes, on the stage of index_scene.h. */
+#include "proto/query/index_value.h"
+#include "proto/query/program_build.h"
 #include "server/core/index/feeder.h"
+#include "server/core/request/scan_merge.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/journal.h"
 #include "server/core/upkeep/purge.h"
@@ -547,6 +550,74 @@ static void a_record_that_is_cut_short_is_no_token(void **state)
     assert_null(list);
 }
 
+/* ---- reading and cleaning ------------------------------------------------------------------ */
+
+static void a_lookup_gives_the_rows_of_all_large_records_that_it_has_read(void **state)
+{
+    static char value[LIMIT_SCAN_PAGE_BYTES / 2];
+    uint8_t sought[INDEX_HASH_BYTES] = {0};
+    struct wire_question question = {.sought = slice_of(sought, sizeof sought)};
+    struct wire_request req = {.op = OP_SCAN, .u.scan = {.is_range = true, .question = &question}};
+    struct program_builder b;
+    struct buf program = {0};
+    uint32_t id;
+
+    begin();
+    id = build("a");
+    snprintf(value, sizeof value, "%-*s", (int)sizeof value - 1, "{\"a\":1}");
+    for (uint32_t n = 0; n < 5; n++)
+        write_value(n, slice_str(value));
+    let_settle();
+    program_build_init(&b);
+    program_build_item(&b, ITEM_PATH, index_of(id)->path);
+    assert_int_equal(program_build_finish(&b, &program), 0);
+    index_hash_of(document(1), index_of(id)->path, sought);
+    question.program = buf_slice(&program);
+    question.entries = index_of(id)->entries;
+    req.key.bucket = s.bucket;
+    cluster_request(s.c, 1, &req);
+    cluster_await_answer(s.c);
+    assert_int_equal(s.c->answer.n_records, 5);
+    buf_deinit(&program);
+}
+
+static uint32_t n_first_pages, n_later_pages;
+
+/* Counts the pages of cleaning passes, and loses all but the first of each partition. */
+static enum cluster_fate lose_later_pages(struct cluster *c, uint32_t from, uint32_t to,
+                                          const struct wire_peer *msg)
+{
+    if (msg->type != PEER_SCAN || msg->u.scan.bucket == s.bucket || msg->u.scan.range.key.len > 0)
+        return CLUSTER_CARRY;
+    n_first_pages += msg->u.scan.cursor.len == 0;
+    n_later_pages += msg->u.scan.cursor.len > 0;
+    return msg->u.scan.cursor.len > 0 ? CLUSTER_LOSE : CLUSTER_CARRY;
+}
+
+static void cleaning_keeps_its_place_when_a_page_fails(void **state)
+{
+    uint32_t id, n_stale = 0;
+
+    begin();
+    id = build("a");
+    s.c->fate = lose_later_pages;
+    for (uint32_t n = 0; n < 100; n++)
+        put(n, n);
+    AWAIT(n_later_pages > 0);
+    for (uint32_t n = 0; n < 100; n++)
+        put(n, n + 100);
+    n_first_pages = 0;
+    cluster_pass(s.c, 2 * LIMIT_DEADLINE_DEFAULT_MS);
+    assert_int_equal(n_first_pages, 0);
+    s.c->fate = NULL;
+    cluster_pass(s.c, LONG_MS);
+    for (uint32_t n = 0; n < 100; n++) {
+        assert_true(has_entry(id, n, n + 100));
+        n_stale += has_entry(id, n, n);
+    }
+    assert_in_range(n_stale, 0, SCAN_PLACES_MAX); /* the first page was read before the writes */
+}
+
 #define TEST(name) cmocka_unit_test_teardown(name, end)
 
 int main(void)
@@ -577,6 +648,8 @@ int main(void)
         TEST(tokens_cover_what_each_key_of_the_extent_has),
         TEST(a_token_outlives_a_split_of_the_shared_ring),
         TEST(a_record_that_is_cut_short_is_no_token),
+        TEST(a_lookup_gives_the_rows_of_all_large_records_that_it_has_read),
+        TEST(cleaning_keeps_its_place_when_a_page_fails),
     };
 
     return cmocka_run_group_tests_name("feeder", tests, NULL, NULL);
