@@ -15,7 +15,7 @@
  *
  * The own keys of an area all begin with the same 16 bytes or more. So a node whose two separators
  * agree in `skip` bytes takes its words from behind those: any key that comes to it has them too.
- * That is looked for when an own key has split a leaf, or an entry of an index, whose beginnings are alike too.
+ * That is looked for when an own key has split a leaf, and likewise for the entries of indexes.
  *
  * Splits: an inner node in the middle, so all but the root are half full at least. A leaf that is
  * being filled in ascending order (the insertion before went just in front of this one) is cut at

@@ -18,8 +18,8 @@
  * in runs, doubles the data file and is no faster.
  *
  * A full disk stops a pass, not the store. Puts are refused, the slice is retried with fewer
- * records, then the reserve file and the indexes are given up, and then the pass waits for space. Meanwhile the log
- * holds everything that was acknowledged.
+ * records, then the reserve file and the indexes are given up, and then the pass waits for space.
+ * Meanwhile the log holds everything that was acknowledged.
  *
  * A pass is never restarted. If the store is closed in the middle of one, closing continues it. A
  * restart would repeat wipes over records that came after them, and those records may exist on disk

@@ -76,7 +76,7 @@ bool build_give_up(struct store_log *s, const char *cause);
 
 /* ---- store_log_via.c */
 /* Fills the page from the start of a forward span, for as long as the indexes serve. True: the
- * page is complete. False: the caller scans what is left of *span, which may borrow from `bytes`. */
+ * page is complete. False: the caller scans the rest of *span, which may borrow from `bytes`. */
 bool via_fill(struct store_log *s, uint32_t queue, const struct store_scan *what,
               struct scan_span *span, struct scan_span_tokens *bytes, struct scan_page *fill);
 

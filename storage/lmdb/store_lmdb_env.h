@@ -15,8 +15,8 @@
  *   store_lmdb_txn.c    one write transaction: on the apply thread
  *
  * Databases: "kv" (store key -> record), "meta" (name -> fact), "zones" (number -> summary,
- * zone.h; bound -> cell, cell.h) and "derived" (derived.h). Sifts and the functions under "writing" return LMDB's codes; the
- * others return errors of proto/err.h.
+ * zone.h; bound -> cell, cell.h) and "derived" (derived.h). Sifts and the functions under "writing"
+ * return LMDB's codes; the others return errors of proto/err.h.
  */
 #ifndef QUOIT_STORAGE_STORE_LMDB_ENV_H
 #define QUOIT_STORAGE_STORE_LMDB_ENV_H

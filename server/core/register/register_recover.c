@@ -13,9 +13,10 @@
  * surviving node, and the recovered ring contradicts that move.
  *
  * A node with such a later ring adopts the recovered one only if no number goes backward
- * (ring_next.c). So next_incarnation, the fence versions, the job number, the next ids of buckets and
- * indexes, and the next area all jump ahead. The incarnations of slots do not: a node that knows of a later
- * holder, or of a partition that was dropped or opened since, refuses the ring and keeps its data.
+ * (ring_next.c). So next_incarnation, the fence versions, the job number, the next ids of buckets
+ * and indexes, and the next area all jump ahead. The incarnations of slots do not: a node that
+ * knows of a later holder, or of a partition that was dropped or opened since, refuses the ring and
+ * keeps its data.
  * In that case recovery ran on the wrong node. It must be repeated on a node that has the later
  * ring, until the other nodes follow. Each repetition makes the numbers jump again, and past those
  * of the last ring that this node refused; otherwise the two sides would be too close to be told

@@ -150,7 +150,7 @@ struct op_inside {
     const struct wire_txn_request *items; /* of a client's transaction: keys and kinds */
 };
 
-/* Takes the reply to a request of the worker itself (inside.h), whose bytes last only for the call. */
+/* Takes the reply to the worker's own request (inside.h). Its bytes last only for the call. */
 typedef void op_tell_fn(struct worker *w, uint64_t cookie, const struct wire_response *res,
                         struct effects *out);
 
