@@ -460,13 +460,12 @@ static void compare_entries(struct twins *t)
 
     rig_reopen(&t->mem);
     rig_reopen(&t->disk);
+    t->defined = (1u << N_INDEXES) - 1;
     define_indexes(t);
     for (unsigned i = 0; i < N_INDEXES; i++) {
         struct store_index index = index_of(i);
         struct store_index_info a, b;
 
-        if (!(t->defined & 1u << i))
-            continue;
         a = rig_wait_built(&t->mem, &index);
         b = rig_wait_built(&t->disk, &index);
         assert_int_equal(a.n_entries, b.n_entries);
