@@ -147,7 +147,8 @@
 /* One packed ring in the register. The largest that the limits above allow takes 3.9 MiB (1024
  * members with the longest names, 16384 partitions of 8 slots, all of them moving) and 2.9 MiB for
  * rows, bounds and tags; one with 1000 members and 16384 partitions of 3 slots takes 370 KiB. It
- * fits a frame with its envelope, and a fact of the store (LIMIT_VALUE_BYTES) with its ballot. */
+ * fits a frame with its envelope, and a fact of the store (LIMIT_VALUE_BYTES) with its ballot.
+ * Indexes may take 0.8 MiB more, so a cluster at all limits at once could not have them all. */
 #define LIMIT_REGISTER_RING_BYTES (7u << 20)
 /* Highest ballot counter. A thousand attempts a second reach it in nine thousand years, so a higher
  * one is invalid, and adding one cannot wrap. */
