@@ -57,6 +57,15 @@ foreach name, run : {'partitions': [['--partitions'], '1..12'],
   test('sim feed ' + name, env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
     args: [sim_link[0], '--quiet', '--feed', run[0], '--seeds', sim_plain ? run[1] : '3'])
 endforeach
+# Queries and indexes. From 8 seeds on, all that has to happen does (COVERS_QUERIES in main.c).
+foreach name, run : {'repeats itself': [['--partitions', '--twice'], '2'],
+    'partitions': [['--partitions', '--expiry'], '1..10'],
+    'scans': [['--partitions', '--scans'], '1..7'], 'shared ring': [['--scans'], '1..4'],
+    'strong': [['--partitions', '--strong'], '1..10'], 'txn': [['--partitions', '--txn'], '1..7'],
+    'feed': [['--partitions', '--feed'], '1..4']}
+  test('sim queries ' + name, env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
+    args: [sim_link[0], '--quiet', '--queries', run[0], '--seeds', sim_plain ? run[1] : '2'])
+endforeach
 test('sim kept seeds', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
   args: [sim_link[0], '--quiet', '--file', files('kept_seeds.txt')])
 test('sim repeats itself', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,

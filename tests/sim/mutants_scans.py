@@ -101,6 +101,11 @@ SCAN_MUTANTS = [
 # Found by the simulator, in one of some hundred seeds. Caught by the test that they name.
 SCAN_STORY_MUTANTS = {
     "unit/test_stamped_delete": [
+        ("the delete of an entry rises above the floor of a minority", "server/core",
+         "if (n > n_others && ", "if (n > 0 && "),
+        ("the delete of an entry waits for floors that are the same", "server/core",
+         "n += put_floor_of(op, k) >= put_floor_of(op, i);",
+         "n += put_floor_of(op, k) == put_floor_of(op, i);"),
         ("a slot with a record above the floor lets a delete rise", "server/core",
          "version_compare(s->answer.version, risen) <= 0;", "true;"),
         ("a slot takes a delete with a stamp for one that it has held", "server/core",

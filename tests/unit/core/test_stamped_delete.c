@@ -1,6 +1,7 @@
 /* A delete with a stamp covers what was written up to the stamp, and nothing else. The first cases
  * are told by one coordinator's effects (story.h), the others by what three stores hold
  * (round.h). */
+#include "server/core/request/entry.h"
 #include "tests/unit/core/round.h"
 #include "tests/unit/core/story.h"
 
@@ -177,6 +178,28 @@ static void it_rises_to_just_above_the_highest_floor(void **state)
     stores(0);
     stores(1);
     story_expect(s, "reply 7 ok\n");
+    story_end(s);
+}
+
+/* A later put of the entry may lie below a floor that only one slot has. */
+static void that_of_an_entry_rises_above_the_floor_that_meets_each_majority(void **state)
+{
+    const struct key entry = {.bucket = BUCKET_DEFAULT, .partition = slice_str("k")};
+
+    begin();
+    entry_delete(s->worker, &entry, (struct version){s->stamp, 2});
+    story_pass(s, 1);
+    assert_int_equal(s->last_version.actor, 3);
+    has_floor(0, 200);
+    has_floor(1, 100);
+    assert_int_equal(s->last_version.hlc, s->stamp + 101);
+    assert_int_equal(s->last_version.actor, ENTRY_RISEN_ACTOR);
+    has_floor(0, 200);
+    stores(1);
+    assert_int_equal(s->last_version.hlc, s->stamp + 101);
+    stores(2);
+    assert_int_equal(worker_counters(s->worker)->n_entries_cleaned, 1);
+    s->lines[0] = '\0';
     story_end(s);
 }
 
@@ -414,6 +437,7 @@ int main(void)
         cmocka_unit_test(a_clock_that_is_not_trusted_judges_no_stamp),
         cmocka_unit_test(nothing_is_sent_without_a_quorum),
         cmocka_unit_test(it_rises_to_just_above_the_highest_floor),
+        cmocka_unit_test(that_of_an_entry_rises_above_the_floor_that_meets_each_majority),
         cmocka_unit_test(a_record_above_the_floor_does_not_make_it_rise_further),
         cmocka_unit_test(a_record_above_the_floor_may_hide_one_below_it),
         cmocka_unit_test(it_rises_when_all_slots_have_answered),
