@@ -47,7 +47,7 @@ QUERY_MUTANTS = {
          "    if (op_sieves(m->op) && copies->n < m->n_pages)\n        return NULL;\n" + PLACE, 1),
         ("what a get finds is not filtered again", CORE,
          "return found->existed && match_takes(op, &place->key, found->value);",
-         "return found->existed;", 1),
+         "return found->existed && !op->scan.match->gives_nothing;", 1),
         ("the digest of proposals has no versions", CORE,
          "&(struct state){.kind = STATE_LWW, .version = r->state.version});",
          "&(struct state){.kind = STATE_LWW, .version = {1, 1}});", 1),
@@ -93,9 +93,9 @@ QUERY_MUTANTS = {
          ("if (!list && bucket_scheme(bucket) == SCHEME_RANGE) {",
           "order_span_of(query->bucket, range->prefix, query->keys, &query->span_bytes);"),
          ("if (!list && bucket_is_own(bucket) && bucket_scheme(bucket) != SCHEME_HASH) {",
-          "order_span_is_all(query->keys)\n"
-          "    ? order_span_of(query->bucket, range->prefix, query->keys, &query->span_bytes)\n"
-          "    : query->keys;"), 1),
+          "order_span_of(order_span_is_all(query->keys)\n"
+          "    ? query->bucket : BUCKET_OWN | SCHEME_RANGE << BUCKET_NUMBER_BITS,\n"
+          "    range->prefix, query->keys, &query->span_bytes);"), 1),
     ],
     "sim --queries --partitions --expiry": [
         # Q2: only the coordinator judges expiry

@@ -114,12 +114,46 @@ void queries_free(struct world *w)
 
 /* ---- queries ----------------------------------------------------------------------------- */
 
-static void note_outset(const struct world *w, struct outset *ret)
+/* True if the node holds the key by a ring that one of its workers has, or may yet get. */
+static bool may_serve(const struct world *w, const struct node *n, uint32_t key)
+{
+    uint64_t first = ring_epoch(w->rings[0]), oldest = n->ring;
+
+    for (uint32_t k = 0; n->alive && k < n->n_workers; k++)
+        if (worker_ring(n->workers[k]))
+            oldest = min_u64(oldest, ring_epoch(worker_ring(n->workers[k])) - first);
+    for (uint64_t i = oldest; i < w->n_rings; i++) {
+        uint32_t partition = check_partition_in(w, w->rings[i], key);
+
+        if (partition != RING_CLOSED &&
+            ring_home(w->rings[i], partition, n->index).stay == STAY_READY)
+            return true;
+    }
+    return false;
+}
+
+/* The oldest version that a slot holds durably. A damaged record may be healed by an older one. */
+static struct version floor_at_one(const struct world *w, uint32_t key)
+{
+    struct version least = {UINT64_MAX, UINT64_MAX};
+
+    if (strong_has(w, key) || w->rotten[key] || check_is_dropped(w, key))
+        return (struct version){0};
+    for (const struct node *n = w->nodes; n < w->nodes + w->n_nodes; n++)
+        if (version_compare(n->disk.shadow.durable[key], least) < 0 && may_serve(w, n, key))
+            least = n->disk.shadow.durable[key];
+    return least;
+}
+
+static void note_outset(const struct world *w, const struct inquiry *s, struct outset *ret)
 {
     *ret = (struct outset){.us = w->now_us, .earliest_ms = UINT64_MAX};
     memcpy(ret->floors, w->history.floor, sizeof(ret->floors));
-    for (uint32_t key = 0; key < w->n_keys; key++)
+    for (uint32_t key = 0; key < w->n_keys; key++) {
         ret->eras[key] = parts_era(w, key);
+        if (s->level == LEVEL_ONE && s->matches[key] && !(w->queries->exact >> key & 1))
+            ret->floors[key] = floor_at_one(w, key);
+    }
 }
 
 static bool has_keys(const struct world *w, const struct querier *q)
@@ -151,7 +185,7 @@ static void begin_query(struct world *w, struct querier *q)
     q->void_keys = q->given = q->n_matches = q->n_read = 0;
     q->is_whole = false;
     q->call = w->history.n_calls - (w->history.n_calls > 0);
-    note_outset(w, &q->began);
+    note_outset(w, &q->inquiry, &q->began);
     sim_trace(w, "querier %td, of key %u, reads %" PRIx64 ": %s", q - w->queries->queriers,
               q->inquiry.key, q->inquiry.visible, q->inquiry.text);
     q->is_busy = w->history.n_calls > 0 && queries_plan(w, q);
@@ -216,7 +250,7 @@ static void send_page(struct world *w, struct querier *q, uint32_t node)
     q->page.page_bytes = sim_chance(w, 300) ? 1 + (uint32_t)sim_delay(w, 1500) : 0;
     client_draw_deadline(w, &call);
     call.must_succeed &= !q->inquiry.is_lookup && !is_staged(w, q);
-    note_outset(w, &q->sent);
+    note_outset(w, &q->inquiry, &q->sent);
     q->call = w->history.n_calls;
     q->is_asking = true;
     client_call(w, SIM_CLIENT_QUERIES, call);

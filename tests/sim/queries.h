@@ -121,9 +121,10 @@ struct queries {
     size_t n_entries, cap_entries;
     struct entry_write *writes;
     size_t n_writes, cap_writes;
-    uint32_t late;       /* per mille of the writes of entries that are late */
-    uint64_t jammed_us;  /* until this time disks refuse entries, and take tokens */
-    uint64_t holding_us; /* until this time the answers to gets are held back */
+    uint32_t late;           /* per mille of the writes of entries that are late */
+    uint64_t jammed_us;      /* until this time disks refuse entries, and take tokens */
+    uint64_t holding_us;     /* until this time the answers to gets are held back */
+    uint32_t held_partition; /* those of its slots, and of all leaders */
 };
 
 /* ---- for the rest of the simulator: these do nothing, and draw nothing, in other runs ---- */

@@ -1,7 +1,8 @@
 /* queries_check: what must hold of the answers to queries. See queries.h.
  *
  * A key *may have been* in each state that some disk was asked to keep, from its floor on (check.c).
- * At `one` it has no floor. Once it was read at all and is not written any more, it has one state.
+ * At `one` the floor is the oldest version on any of its slots. Once the key was read at all and is
+ * not written any more, it has one state.
  *
  *   true       a row is a state that its key may have been in since the page was asked for. It
  *              matches, has not expired, and the user may read it
@@ -72,18 +73,9 @@ static bool is_exact(const struct world *w, uint32_t key)
     return has(w->queries->exact, key);
 }
 
-static struct version floor_of(const struct world *w, const struct querier *q,
-                               const struct outset *since, uint32_t key)
+static bool is_possible(const struct world *w, const struct outset *since, const struct past *p)
 {
-    if (q->inquiry.level == LEVEL_ONE && !is_exact(w, key))
-        return (struct version){0};
-    return since->floors[key];
-}
-
-static bool is_possible(const struct world *w, const struct querier *q, const struct outset *since,
-                        const struct past *p)
-{
-    struct version floor = floor_of(w, q, since, p->sight.key);
+    struct version floor = since->floors[p->sight.key];
 
     return !older(p->version, floor) && !(is_exact(w, p->sight.key) && older(floor, p->version));
 }
@@ -111,7 +103,7 @@ static uint64_t take_state(struct world *w, const struct querier *q, const uint6
     struct queries *all = w->queries;
     bool is_match = has(matches[p.sight.key], p.sight.kind);
 
-    if (!is_possible(w, q, &q->began, &p))
+    if (!is_possible(w, &q->began, &p))
         return 0;
     if (is_match && may_be_live(w, &q->began, &p)) {
         all->sights = strong_grow(all->sights, all->n_sights, &all->cap_sights, sizeof(p.sight));
@@ -135,7 +127,7 @@ static uint64_t survey(struct world *w, const struct querier *q, const uint64_t 
         if (!matches[key] || has(q->void_keys, key))
             continue;
         wanted |= 1ull << key;
-        unsure |= (uint64_t)version_is_none(floor_of(w, q, &q->began, key)) << key;
+        unsure |= (uint64_t)version_is_none(q->began.floors[key]) << key;
         for (size_t i = 0; own && i < own->n_writes; i++)
             unsure |= take_state(w, q, matches, past_of_strong(key, &own->writes[i]));
     }
@@ -224,7 +216,7 @@ static const char *fault_of(const struct world *w, const struct querier *q, uint
         return "as it was never written";
     if (!has(q->inquiry.matches[key], p.sight.kind))
         return "which does not match";
-    if (!is_possible(w, q, &q->sent, &p))
+    if (!is_possible(w, &q->sent, &p))
         return "in a state that it did not have any more";
     return may_be_live(w, &q->sent, &p) ? NULL : "which has expired";
 }

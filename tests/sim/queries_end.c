@@ -22,6 +22,8 @@
 /* Time for a request when nothing goes wrong; for all that follows a start. */
 #define CALL_US (300 * MS)
 #define START_US (5 * SECOND)
+/* Long enough for the put of an entry to fail twice, and for a token to be stored then. */
+#define JAM_US (12 * SECOND)
 /* Rounds of lookups that may leave a stale entry: a delete may meet a purge floor. */
 #define DIRTY_ROUNDS 2u
 
@@ -157,33 +159,35 @@ static void tell_put_again(struct world *w, const struct hidden *index, uint32_t
     struct queries *all = w->queries;
 
     w->stats.covers[COVER_STORY_ENTRY]++;
-    for (uint32_t i = 0; i < 2; i++) {
-        put(w, key, some_member(w), all->palette[i]);
-        sim_run_for(w, CALL_US);
-    }
-    all->holding_us = w->now_us + 15 * MS;
+    put(w, key, some_member(w), all->palette[0]);
+    sim_run_for(w, CALL_US);
+    all->held_partition = check_partition(w, key);
+    all->holding_us = w->now_us + CALL_US;
+    put(w, key, some_member(w), all->palette[1]);
+    sim_run_for(w, CALL_US / 2);
     queries_state(w, key, index->field, all->palette[0], queries_index_name(true, index->field),
                   &all->queriers[QUERIERS].inquiry);
     queries_begin(w, some_member(w));
-    sim_run_for(w, 20 * MS);
+    sim_run_for(w, CALL_US / 2);
     put(w, key, some_member(w), all->palette[0]);
-    while (!w->failed && all->queriers[QUERIERS].is_asking)
-        sim_run_for(w, CALL_US);
-    sim_run_for(w, CALL_US);
+    do
+        sim_run_for(w, SECOND);
+    while (!w->failed && all->queriers[QUERIERS].is_asking);
 }
 
 static void tell_crash(struct world *w, const struct hidden *index, uint32_t key)
 {
     struct queries *all = w->queries;
+    uint64_t jam_us = SECOND + sim_below(w, JAM_US);
 
     w->stats.covers[COVER_STORY_TOKEN]++;
     put(w, key, some_member(w), all->palette[0]);
     sim_run_for(w, CALL_US);
     (void)ask(w, key, some_member(w), index, all->palette[1]); /* which removes that entry */
     sim_run_for(w, CALL_US);
-    all->jammed_us = w->now_us + START_US;
+    all->jammed_us = w->now_us + jam_us;
     put(w, key, some_member(w), all->palette[1]);
-    sim_run_for(w, START_US - MS);
+    sim_run_for(w, jam_us - MS);
     for (uint32_t i = 0; i < w->n_nodes; i++)
         fault_crash(w, &w->nodes[i]);
     sim_run_for(w, START_US);
@@ -258,7 +262,11 @@ void queries_finish(struct world *w)
         key = key_of(w, index);
     }
     if (key >= 0) {
-        (sim_chance(w, 600) ? tell_put_again : tell_crash)(w, index, (uint32_t)key);
+        tell_put_again(w, index, (uint32_t)key);
+        settle(w, 0);
+    }
+    if (key >= 0 && sim_chance(w, 400)) {
+        tell_crash(w, index, (uint32_t)key);
         settle(w, 0);
     }
     if (w->strong && !w->failed)

@@ -27,7 +27,7 @@
 /* Long enough for a settled floor to pass a write. */
 #define JAM_US (4 * SECOND)
 /* Long enough for a put of the key, and of its entry. */
-#define HELD_US (400 * MS)
+#define HELD_US (500 * MS)
 /* Indexes of the shared ring have rounds in 64 partitions. One seed in this many has none. */
 #define PLAIN_SEEDS 5u
 
@@ -356,7 +356,8 @@ uint64_t queries_delays(struct world *w, const struct wire_peer *msg)
     const struct queries *all = w->queries;
 
     if (all && w->now_us < all->holding_us &&
-        (msg->type == PEER_GET_REPLY || msg->type == PEER_LEAD_REPLY))
+        ((msg->type == PEER_GET_REPLY && msg->replica.partition == all->held_partition) ||
+         msg->type == PEER_LEAD_REPLY))
         return HELD_US;
     if (!all || msg->type != PEER_PUT || !is_entry(w, &msg->u.put.key))
         return 0;
