@@ -5,7 +5,8 @@
  *   feed_reader  the programs that read, stop and resume    feed_pause  pauses of a bucket
  *
  * A later write of a key would make up for a lost event. So keys rest, and disks jam (rests.c).
- * A program also *naps*: it stands still, mostly between two pages, until the kept floor may pass it.
+ * A program also *naps*: it stands still, mostly between two pages, until the kept floor may have
+ * passed it.
  */
 #ifndef QUOIT_SIM_FEED_H
 #define QUOIT_SIM_FEED_H

@@ -4,6 +4,7 @@ CORE = "server/core"
 
 PLACE = "    m->page->n_places++;\n    m->place.key = first->key;"
 PROPOSES = "if (!is_wanted(s, &records[i].key) || !proposes(s, &records[i]))"
+DIGEST = "        s->sieved.digest ^= digest_of(&records[i]);\n"
 DELETE = "void entry_delete(struct worker *w, const struct key *entry, struct version version)\n{"
 VERSION = "(struct version){.hlc = version.hlc, .actor = version.actor | 1};"
 TERMS = "stack[top] = op == PROGRAM_AND ? stack[top] | stack[top + 1] : 0;"
@@ -97,11 +98,11 @@ QUERY_MUTANTS = {
           "    ? query->bucket : BUCKET_OWN | SCHEME_RANGE << BUCKET_NUMBER_BITS,\n"
           "    range->prefix, query->keys, &query->span_bytes);"), 1),
     ],
-    "sim --queries --partitions --expiry": [
+    "sim --queries --partitions --scans --expiry": [
         # Q2: only the coordinator judges expiry
-        ("a slot drops the matches that have expired by its clock", CORE, PROPOSES,
-         "if ((records[i].state.expires_ms && records[i].state.expires_ms <= w->wall_ms) ||\n"
-         "    !is_wanted(s, &records[i].key) || !proposes(s, &records[i]))", 1),
+        ("a slot drops the matches that have expired by its clock", CORE, DIGEST,
+         DIGEST + "        if (records[i].state.expires_ms - 1 < w->wall_ms)\n"
+         "            continue;\n", 1),
         ("a page on which the slots agree is taken with its expired matches", CORE,
          "    if (is_chosen && !m->op->is_strong)\n",
          "    if (is_chosen && op_sieves(m->op) && !m->op->is_strong)\n        return first;\n"
@@ -112,7 +113,8 @@ QUERY_MUTANTS = {
         ("a strong slot proposes only matches", CORE,
          "if (!s->is_strong || state_stamp(state) <= s->sieved.settled)", "if (true)", 1),
         ("a local index hides the unsettled records of a strong slot", CORE,
-         "    if (s->is_strong)\n        sieve_via_stamps(", "    if (false)\n        sieve_via_stamps(", 1),
+         "    if (s->is_strong)\n        sieve_via_stamps(",
+         "    if (false)\n        sieve_via_stamps(", 1),
     ],
     "sim --queries --partitions --txn": [
         ("a slot does not propose an intent", CORE,

@@ -1,6 +1,6 @@
 /* queries: the queriers. See queries.h.
  *
- *   draw -> plan -> for each part: page -> page -> ... until a page has no cursor -> judge the whole
+ *   draw -> plan -> for each part: pages, until one has no cursor -> judge the whole
  *
  * Each page goes through any node, has limits of its own, and is asked for again after a failure.
  * Plain rows go on from the cursor, or after a record in the middle of a page, as from a token.
@@ -204,7 +204,7 @@ void queries_fill_request(const struct world *w, const struct call *c, struct wi
     req->u.scan = w->queries->queriers[c->querier - 1].page;
 }
 
-/* A request whose querier has gone on gets the rights of the next query. Nobody hears its answer. */
+/* A request that was given up may get the rights of a later query. Nobody hears its answer. */
 void queries_screen(const struct world *w, uint64_t id, struct wire_request *req)
 {
     const struct querier *q = querier_of(w, id);

@@ -177,7 +177,7 @@ void queries_state(struct world *w, uint32_t key, enum field_name field, uint32_
                    const char *index, struct inquiry *ret);
 
 /* queries_plan.c */
-/* Sets q->plan and q->n_parts by one of the latest rings. False: that has no such bucket or index. */
+/* Sets q->plan and q->n_parts by one of the latest rings. False: it lacks the bucket or index. */
 bool queries_plan(struct world *w, struct querier *q);
 void queries_plan_free(struct querier *q);
 const struct program *queries_program(const struct querier *q);

@@ -1,6 +1,6 @@
 /* queries_check: what must hold of the answers to queries. See queries.h.
  *
- * A key *may have been* in each state that some disk was asked to keep, from its floor on (check.c).
+ * A key *may have been* in each state that a disk was asked to keep, from its floor on (check.c).
  * At `one` the floor is the oldest version on any of its slots. Once the key was read at all and is
  * not written any more, it has one state.
  *

@@ -1,4 +1,4 @@
-/* queries_plan: gives the text of a query to the library's parser and planner, and makes requests of
+/* queries_plan: gives a query's text to the library's parser and planner, and makes requests of
  * the plan as a walk does. See queries.h.
  *
  * The planner often sees an old ring, and is never told that a user is screened. So nodes are also
