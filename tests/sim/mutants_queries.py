@@ -45,31 +45,31 @@ QUERY_MUTANTS = {
         ("a match page takes the union of the proposals", CORE, PLACE,
          "    if (op_sieves(m->op))\n        return choose_newest(m, copies);\n" + PLACE, 1),
         ("a match page takes the intersection of the proposals", CORE, PLACE,
-         "    if (op_sieves(m->op) && copies->n < m->n_pages)\n        return NULL;\n" + PLACE, 1),
+         "    if (op_sieves(m->op) && copies->n < m->n_pages)\n        return NULL;\n" + PLACE, 3),
         ("what a get finds is not filtered again", CORE,
          "return found->existed && match_takes(op, &place->key, found->value);",
          "return found->existed && !op->scan.match->gives_nothing;", 1),
         ("the digest of proposals has no versions", CORE,
          "&(struct state){.kind = STATE_LWW, .version = r->state.version});",
-         "&(struct state){.kind = STATE_LWW, .version = {1, 1}});", 1),
+         "&(struct state){.kind = STATE_LWW, .version = {1, 1}});", 6),
         # Q4: a scan with `via` gives every record that has an entry in its ranges
         ("the range of an index lacks the strings behind a prefix", "proto/query",
          "        index_prefix_bounds(&first, ret_low, ret_high);\n",
-         "        set_bound(ret_low, &first);\n        set_bound(ret_high, &first);\n", 1),
+         "        set_bound(ret_low, &first);\n        set_bound(ret_high, &first);\n", 3),
         # Q5: nothing that a user gets depends on a hidden value
         ("a slot counts records before it looks at the rights", CORE, PROPOSES,
-         "if (!proposes(s, &records[i]) || !is_wanted(s, &records[i].key))", 1),
+         "if (!proposes(s, &records[i]) || !is_wanted(s, &records[i].key))", 5),
         ("a local index serves a screened user", CORE,
          "m->index = scan->reads_part ? 0 : scan->question->index;",
-         "m->index = scan->question->index;", 1),
+         "m->index = scan->question->index;", 2),
         # Q6: an entry is deleted only at a version that a majority held before its record was read
         ("a stale entry gets a plain delete", CORE,
          "    op->is_entry = true;\n    op->state.version = " + VERSION, "    op->stamp = 0;", 1),
         ("a stale entry gets the delete of a range", CORE,
          "    op->is_entry = true;\n    op->state.version = " + VERSION, "", 1),
-        ("the version of a stale entry is read after its record", CORE, DELETE, READ_AGAIN, 1),
+        ("the version of a stale entry is read after its record", CORE, DELETE, READ_AGAIN, 4),
         ("a stale entry is deleted at a minority's version", CORE,
-         "    if (is_held)\n        m->place.state.version", "    m->place.state.version", 1),
+         "    if (is_held)\n        m->place.state.version", "    m->place.state.version", 7),
         ("a lookup leaves stale entries", CORE,
          "    if (!version_is_none(entry->state.version))\n        entry_delete(",
          "    if (false)\n        entry_delete(", 1),
@@ -79,11 +79,11 @@ QUERY_MUTANTS = {
         # Q7: a feeder's token follows its acknowledged puts
         ("a feeder's token is stored before the puts of its pass", CORE,
          "    s->floor = floor_settled(w, s->partition);\n",
-         "    s->time = s->floor = floor_settled(w, s->partition);\n    s->is_whole = true;\n", 1),
+         "    s->time = s->floor = floor_settled(w, s->partition);\n    s->is_whole = true;\n", 8),
         ("a feeder's token passes the puts that are in flight", CORE,
-         "s->n_before = s->n_keys;", "s->n_before = 0;", 1),
+         "s->n_before = s->n_keys;", "s->n_before = 0;", 2),
         ("a feeder's token passes a put that has failed", CORE,
-         "    if (res->error.code)\n        turn->error = res->error.code;\n", "", 1),
+         "    if (res->error.code)\n        turn->error = res->error.code;\n", "", 2),
         # Q8: pruning changes no answer
         ("a query is pruned by a test under OR", "proto/query", TERMS,
          "stack[top] = op != PROGRAM_NOT ? stack[top] | stack[top + 1] : 0;", 1),
@@ -102,7 +102,7 @@ QUERY_MUTANTS = {
         # Q2: only the coordinator judges expiry
         ("a slot drops the matches that have expired by its clock", CORE, DIGEST,
          DIGEST + "        if (records[i].state.expires_ms - 1 < w->wall_ms)\n"
-         "            continue;\n", 1),
+         "            continue;\n", 18),
         ("a page on which the slots agree is taken with its expired matches", CORE,
          "    if (is_chosen && !m->op->is_strong)\n",
          "    if (is_chosen && op_sieves(m->op) && !m->op->is_strong)\n        return first;\n"
@@ -118,6 +118,6 @@ QUERY_MUTANTS = {
     ],
     "sim --queries --partitions --txn": [
         ("a slot does not propose an intent", CORE,
-         "        s->tally.n_read++;\n        return true;", "        return false;", 1),
+         "        s->tally.n_read++;\n        return true;", "        return false;", 2),
     ],
 }
