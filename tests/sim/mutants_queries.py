@@ -51,7 +51,7 @@ QUERY_MUTANTS = {
          "return found->existed && !op->scan.match->gives_nothing;", 1),
         ("the digest of proposals has no versions", CORE,
          "&(struct state){.kind = STATE_LWW, .version = r->state.version});",
-         "&(struct state){.kind = STATE_LWW, .version = {1, 1}});", 6),
+         "&(struct state){.kind = STATE_LWW, .version = {1, 1}});", 7),
         # Q4: a scan with `via` gives every record that has an entry in its ranges
         ("the range of an index lacks the strings behind a prefix", "proto/query",
          "        index_prefix_bounds(&first, ret_low, ret_high);\n",
@@ -79,9 +79,9 @@ QUERY_MUTANTS = {
         # Q7: a feeder's token follows its acknowledged puts
         ("a feeder's token is stored before the puts of its pass", CORE,
          "    s->floor = floor_settled(w, s->partition);\n",
-         "    s->time = s->floor = floor_settled(w, s->partition);\n    s->is_whole = true;\n", 8),
+         "    s->time = s->floor = floor_settled(w, s->partition);\n    s->is_whole = true;\n", 16),
         ("a feeder's token passes the puts that are in flight", CORE,
-         "s->n_before = s->n_keys;", "s->n_before = 0;", 2),
+         "s->n_before = s->n_keys;", "s->n_before = 0;", 4),
         ("a feeder's token passes a put that has failed", CORE,
          "    if (res->error.code)\n        turn->error = res->error.code;\n", "", 2),
         # Q8: pruning changes no answer
@@ -89,7 +89,7 @@ QUERY_MUTANTS = {
          "stack[top] = op != PROGRAM_NOT ? stack[top] | stack[top + 1] : 0;", 1),
         ("a query is pruned by a test under NOT", "proto/query", TERMS,
          "stack[top] = op == PROGRAM_AND ? stack[top] | stack[top + 1]\n"
-         "                         : op == PROGRAM_NOT ? stack[top] : 0;", 1),
+         "                         : op == PROGRAM_NOT ? stack[top] : 0;", 2),
         ("a list bucket is pruned by a comparison", "client",
          ("if (!list && bucket_scheme(bucket) == SCHEME_RANGE) {",
           "order_span_of(query->bucket, range->prefix, query->keys, &query->span_bytes);"),
@@ -111,7 +111,7 @@ QUERY_MUTANTS = {
     "sim --queries --partitions --strong": [
         # Q3: an unsettled strong record is always proposed
         ("a strong slot proposes only matches", CORE,
-         "if (!s->is_strong || state_stamp(state) <= s->sieved.settled)", "if (true)", 1),
+         "if (!s->is_strong || state_stamp(state) <= s->sieved.settled)", "if (true)", 6),
         ("a local index hides the unsettled records of a strong slot", CORE,
          "    if (s->is_strong)\n        sieve_via_stamps(",
          "    if (false)\n        sieve_via_stamps(", 1),
