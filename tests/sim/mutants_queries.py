@@ -4,7 +4,6 @@ CORE = "server/core"
 
 PLACE = "    m->page->n_places++;\n    m->place.key = first->key;"
 PROPOSES = "if (!is_wanted(s, &records[i].key) || !proposes(s, &records[i]))"
-DIGEST = "        s->sieved.digest ^= digest_of(&records[i]);\n"
 DELETE = "void entry_delete(struct worker *w, const struct key *entry, struct version version)\n{"
 VERSION = "(struct version){.hlc = version.hlc, .actor = version.actor | 1};"
 TERMS = "stack[top] = op == PROGRAM_AND ? stack[top] | stack[top + 1] : 0;"
@@ -100,9 +99,8 @@ QUERY_MUTANTS = {
     ],
     "sim --queries --partitions --scans --expiry": [
         # Q2: only the coordinator judges expiry
-        ("a slot drops the matches that have expired by its clock", CORE, DIGEST,
-         DIGEST + "        if (records[i].state.expires_ms - 1 < w->wall_ms)\n"
-         "            continue;\n", 18),
+        ("a slot drops the matches that have expired by its clock", CORE, PROPOSES,
+         "if (records[i].state.expires_ms - 1 < w->wall_ms)\n    continue;\n" + PROPOSES, 18),
         ("a page on which the slots agree is taken with its expired matches", CORE,
          "    if (is_chosen && !m->op->is_strong)\n",
          "    if (is_chosen && op_sieves(m->op) && !m->op->is_strong)\n        return first;\n"
