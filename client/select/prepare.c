@@ -169,6 +169,10 @@ static int plan_by_ring(struct quoit_select *s)
         return SELECT_ASKS_RING;
     if (ring->level < LEVEL_QUERIES)
         return select_fail(s, -ERR_LEVEL_LOW, SESSION_NO_MATCHES);
+    /* The ring came from a node that is behind, and may lack an index that this handle has made.
+     * A node that is asked for a bucket answers only when it has caught up. */
+    if (ring->epoch < s->q->session.epoch_seen && !(s->asked & SELECT_ASKS_BUCKET))
+        return SELECT_ASKS_BUCKET;
     if (ring->definitions) {
         question = plan_by(s, ring->definitions, ring->n_buckets, ring->epoch);
     } else {

@@ -20,6 +20,7 @@
     } while (0)
 
 #define PATIENT_MS 60000
+#define N_CHANGES 10 /* after some, the node that is asked next has not heard of it yet */
 
 static struct quoit *q;
 static struct quoit_result r;
@@ -88,7 +89,8 @@ int main(int argc, char **argv)
     config.timeout_ms = PATIENT_MS;
     CHECK(quoit_new(&config, &q) == 0);
     CHECK(quoit_bucket_id(q, "lib", &index.bucket, NULL, &r) == 0);
-    the_next_select_knows_of_a_change(&index);
+    for (int i = 0; i < N_CHANGES; i++)
+        the_next_select_knows_of_a_change(&index);
     an_id_spares_a_later_index_of_its_name(index);
     mistakes_are_not_sent(index);
     quoit_free(q);

@@ -296,14 +296,15 @@ def a_restore_makes_the_indexes(c):
 
 def the_indexes_of_a_copy_are_whole_at_its_switch(c):
     c.create(f"carts {SMALL}")
-    c.people("carts", 3000)
+    c.people("carts", 15000)  # enough for the entries to lag behind the copy
     c.index_both("carts")
     stored = c.stored("carts")
-    said = c.run("admin bucket copy carts carts2 --by range --at n --kind strong --switch --yes")
+    said = c.run("admin bucket copy carts carts2 --by range --at n --switch --yes")
     equal(c.by_global("carts"), stored, "rows right after the switch")
     check(re.search("^Built +the indexes by_age, by_city\nPausing", said, re.M), said)
     equal((c.indexes("carts"), c.indexes("carts2")), (BOTH, BOTH))
-    c.check_local("carts")
+    equal(c.rows("SELECT _key, age, city FROM carts WHERE age = 7"),
+          [line for line in stored if "\t7\t" in line])
     c.run("put -b carts late", person(random))
     c.run("admin index create by_name -b carts .name --no-wait")
     stored = c.stored("carts")
