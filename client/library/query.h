@@ -12,7 +12,7 @@
 
 #define QUERY_OTHER_SELECT                                                                         \
     "the page token belongs to another query: all but LIMIT must stay the same, also the "         \
-    "parameters"
+    "parameters; a token also ends when its bucket or global index is replaced"
 
 /* What makes the pages of a query match pages. */
 struct query_match {

@@ -65,7 +65,8 @@ QUOIT_API int quoit_select_open(struct quoit *q, const char *text,
                                 struct quoit_mistake *mistake);
 
 /* The names of the columns, which live as long as the select: an item's alias, or else the item
- * as it is written. `*` gives _key, _sort and _value. Returns their number. */
+ * as it is written; one name in quotes loses them. `*` gives _key, _sort and _value. Returns their
+ * number. */
 QUOIT_API size_t quoit_select_columns(const struct quoit_select *select,
                                       const char *const **ret_names);
 

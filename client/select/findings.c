@@ -46,6 +46,12 @@ void findings_summarize(struct findings *f, const struct statement *s, const cha
     const char *between = "; ";
 
     f->summary[0] = '\0';
+    /* No record was seen, so no remark can name a likely mistake. */
+    if (t->n_read == 0 && t->is_sifted)
+        chars_append(f->summary, sizeof(f->summary),
+                     "0 records read through the index %s; with USE INDEX () a query reads all, "
+                     "and tells of a wrong name or type",
+                     index);
     if (t->n_read == 0)
         return;
     chars_append(f->summary, sizeof(f->summary), "%s %s read", count_text(t->n_read, count),

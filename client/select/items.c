@@ -154,15 +154,19 @@ static bool add_star(struct parser *p, const struct parser_item *item)
     return true;
 }
 
+static bool add_term(struct parser *p, const struct parser_item *item)
+{
+    struct parser_output output;
+    struct slice name = item->alias;
+
+    return read_output(p, item, &output) &&
+           (name.len > 0 || parser_name_path(p, item->text, &name)) && add_column(p, &output, name);
+}
+
 bool parser_name_columns(struct parser *p)
 {
     for (const struct parser_item *item = p->items; item < p->items + p->n_items; item++) {
-        struct parser_output output;
-
-        if (item->kind == ITEM_STORED
-                ? !add_star(p, item)
-                : !read_output(p, item, &output) ||
-                      !add_column(p, &output, item->alias.len ? item->alias : item->text))
+        if (item->kind == ITEM_STORED ? !add_star(p, item) : !add_term(p, item))
             return false;
     }
     return true;

@@ -2,6 +2,9 @@
 #include "client/select/lacks.h"
 
 #define ARITHMETIC "arithmetic is not supported: select the fields, and compute in your program"
+#define HYPHEN                                                                                     \
+    ARITHMETIC ". A name with a hyphen stands in double quotes, and a date in single ones"
+#define PARAMETERS "a parameter is written ?, and parameters have no names or numbers"
 
 static const struct lack {
     const char *words;
@@ -45,11 +48,13 @@ static const struct lack {
     {"COLLATE", false, NULL, "COLLATE is not supported: strings compare by their bytes"},
     {"ILIKE GLOB REGEXP RLIKE SIMILAR MATCH ~", false, NULL,
      "the only pattern is LIKE 'prefix%', in which case counts"},
-    {"+ - * / % ||", false, NULL, ARITHMETIC},
+    {"%", false, "S", PARAMETERS},
+    {"-", false, NULL, HYPHEN},
+    {"+ * / % ||", false, NULL, ARITHMETIC},
     {"->", false, NULL, "a nested field is written with dots and brackets: address.city, tags[0]"},
     {"&&", false, NULL, "conditions are joined with AND and OR"},
     {"`", false, NULL, "an odd name stands in double quotes, and a string in single ones"},
-    {"$ : @", false, NULL, "a parameter is written ?, and parameters have no names or numbers"},
+    {"$ : @", false, NULL, PARAMETERS},
 };
 
 const char *lacks_explain(const struct lexer *l)
@@ -66,6 +71,6 @@ const char *lacks_explain(const struct lexer *l)
     /* `age+1` is a path and a signed number. Where a value is expected, that is the only thing. */
     if (l->now.kind == LEXEME_NUMBER && l->n_expected > 1 &&
         (l->now.text.data[0] == '+' || l->now.text.data[0] == '-'))
-        return ARITHMETIC;
+        return l->now.text.data[0] == '-' ? HYPHEN : ARITHMETIC;
     return NULL;
 }

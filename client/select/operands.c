@@ -54,8 +54,14 @@ bool parser_take_alias(struct parser *p, struct slice *ret)
     if (name.kind != LEXEME_STRING && (name.kind != LEXEME_PATH || !is_one_name(name.text)))
         return lexer_fail_here(&p->lexer);
     lexer_step(&p->lexer);
-    *ret = name.text;
-    return (name.kind == LEXEME_PATH && name.text.data[0] != '"') || unquote(p, name.text, ret);
+    return name.kind == LEXEME_PATH ? parser_name_path(p, name.text, ret)
+                                    : unquote(p, name.text, ret);
+}
+
+bool parser_name_path(struct parser *p, struct slice text, struct slice *ret)
+{
+    *ret = text;
+    return text.data[0] != '"' || !is_one_name(text) || unquote(p, text, ret);
 }
 
 static bool fail_call(struct lexer *l)

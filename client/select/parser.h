@@ -60,6 +60,8 @@ bool parser_take_own_path(struct parser *p, const char *clause, struct path *ret
 bool parser_is_at_constant(const struct parser *p);
 /* ret_typed (may be NULL): the text that a parameter has beside its number or boolean, or none. */
 bool parser_take_constant(struct parser *p, struct datum *ret, struct slice *ret_typed);
+/* The text of a path as a name: one name in quotes loses them, and all else stays as written. */
+bool parser_name_path(struct parser *p, struct slice text, struct slice *ret);
 /* Takes one name, bare or in quotes of either kind, and gives it without those. */
 bool parser_take_alias(struct parser *p, struct slice *ret);
 

@@ -244,7 +244,7 @@ void select_reach(const struct quoit_select *s, uint32_t *ret_all, uint32_t *ret
 
     *ret_all = bucket_is_own(s->bucket) ? (map ? map_n_partitions(map) : 0)
                                         : route_ring(session->route)->n_partitions;
-    if (!s->reader || s->reader->query.is_empty)
+    if (select_is_empty(s))
         *ret_needed = 0;
     else if (n_points > 0)
         *ret_needed = n_points < *ret_all || s->plan.match.question.entries ? n_points : *ret_all;

@@ -143,7 +143,9 @@ void select_explain(struct quoit_select *s)
     select_reach(s, &told->n_partitions, &told->n_needed);
     if (told->n_needed == 0) {
         SAY(s, "Asks no partition: %s.",
-            told->limit == 0 ? "the limit is 0" : "no record can meet the condition");
+            told->limit == 0     ? "the limit is 0"
+            : select_is_empty(s) ? "no record can meet the condition"
+                                 : "the bucket has none for these keys, or you may not read them");
         return;
     }
     say_reach(s, told);

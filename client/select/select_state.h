@@ -92,6 +92,12 @@ struct quoit_select {
     struct quoit_select_plan explained; /* its text is NULL before that */
 };
 
+/* Of a prepared select: its text alone shows that it reads no record. */
+static inline bool select_is_empty(const struct quoit_select *s)
+{
+    return !s->reader || s->reader->query.is_empty;
+}
+
 /* ---- rows.c ---- */
 /* Ends the select without a result. Returns `code`. */
 __attribute__((format(printf, 3, 4))) int select_fail(struct quoit_select *s, int code,

@@ -121,6 +121,7 @@ def a_handle_sees_indexes_and_buckets_come_and_go(c, h):
     c.wait_for_indexes()
     equal(h.rows(named), [[1], [5]])
     has(h.ends("END", "SELECT * FROM fresh WHERE age = 3")["summary"], "through the index by_age")
+    has(h.ends("END", "SELECT * FROM fresh WHERE age = '3'")["summary"], "wrong name or type")
     c.run("admin index drop by_city -b fresh --yes")
     c.settle()
     has(h.ends("REFUSED", named)["text"], "has no index by_city")
@@ -227,6 +228,7 @@ def a_user_with_a_part_of_the_bucket_scans(*_):
         run("admin bucket create people --by range")
         run("put -b people -", "".join(f"{key}\t{value}\n" for key, _, value in PEOPLE))
         run("admin index create by_city -b people .city --global")
+        run("admin bucket create closed --by range")
         run("admin role add part read -b people --prefix a")
         run("admin user add ann --role part")
         with Handle(LIBRARY, c.clients, c.folder_of("ann")) as h:
@@ -236,6 +238,8 @@ def a_user_with_a_part_of_the_bucket_scans(*_):
             has(answer["plan"]["why_no_index"], "only users who may read the whole bucket")
             has(h.ends("DENIED", "SELECT b.age FROM people LEFT JOIN people b ON b._key = city")[
                 "text"], 'could not get "c0"')
+            has(h.ends("DENIED", "SELECT * FROM closed", explain=True)["plan"]["text"],
+                "you may not read")
         with Handle(LIBRARY, c.clients, c.folder_of("root")) as h:
             equal(h.ends("END", sql, explain=True)["plan"]["index"], "by_city")
 

@@ -170,6 +170,14 @@ static void orders_and_groups_find_their_items(void **state)
     assert_true(st.n_columns == 3 && st.columns[2].is_stored && st.program.limit == 5);
 }
 
+static void a_column_of_one_quoted_name_has_no_quotes(void **state)
+{
+    assert_int_equal(parse("SELECT \"a b\", \"5\"\" disk\", \"a b\".\"c\" FROM t", NULL, 0), 0);
+    assert_string_equal(st.names[0], "a b");
+    assert_string_equal(st.names[1], "5\" disk");
+    assert_string_equal(st.names[2], "\"a b\".\"c\"");
+}
+
 static void a_join_divides_the_columns(void **state)
 {
     means("SELECT u.name, o.id, .u.x, u.* FROM orders o LEFT OUTER JOIN users AS u "
@@ -265,6 +273,9 @@ static void sql_that_we_lack_is_named(void **state)
         {"SELECT a FROM t WHERE NOT {EXISTS} (SELECT 1)", "subqueries"},
         {"SELECT a {*} 2 FROM t", "arithmetic"},
         {"SELECT a FROM t WHERE a{+1} > 2", "arithmetic"},
+        {"SELECT e{-}mail FROM t", "a hyphen stands in double quotes"},
+        {"SELECT a FROM t WHERE a > 2024{-01}-10", "a date in single ones"},
+        {"SELECT a FROM t WHERE a = {%}s", "a parameter is written ?"},
         {"SELECT {lower}(a) FROM t", "the function lower is not"},
         {"SELECT a FROM t WHERE {count}(*) > 1", "an aggregate may stand only"},
         {"SELECT {CASE} WHEN a THEN 1 END FROM t", "CASE is not"},
@@ -353,6 +364,7 @@ int main(void)
         cmocka_unit_test(no_word_is_reserved),
         cmocka_unit_test(comments_names_and_a_semicolon_are_taken),
         cmocka_unit_test(orders_and_groups_find_their_items),
+        cmocka_unit_test(a_column_of_one_quoted_name_has_no_quotes),
         cmocka_unit_test(a_join_divides_the_columns),
         cmocka_unit_test(parameters_are_constants_and_text_beside_keys),
         cmocka_unit_test(a_syntax_error_has_its_place_and_what_may_stand_there),
