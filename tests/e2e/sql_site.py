@@ -92,7 +92,7 @@ def compare_one(handle, query, rng, seen):
     answer = handle.ends("END", query.sql + ("" if limit is None else f" LIMIT {limit}"),
                          *query.parameters, polls=rng.random() < 0.2, explain=rng.random() < 0.2,
                          parallel=rng.choice([0, 0, 0, 2, 64]), level=rng.choice([0, 0, 1, 3]))
-    seen["sifted"] += "through the index by_" in answer["summary"]
+    seen["sifted"] += answer["n_read"] > 0 and "through the index by_" in answer["summary"]
     return query.check(answer["rows"], limit)
 
 
