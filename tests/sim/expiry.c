@@ -11,6 +11,7 @@
  *              hollow records, and all of them go
  */
 #include "tests/sim/feed.h"
+#include "tests/sim/queries.h"
 
 #include "proto/level.h"
 #include "server/core/value/buckets.h"
@@ -203,6 +204,7 @@ static bool is_overdue(const struct world *w, uint32_t key, const struct state *
         if (w->rotten[other] && check_partition(w, other) == check_partition(w, key))
             return false;
     return state->expires_ms && state->expires_ms < long_ago_ms &&
+           !queries_crowd(w, check_partition(w, key)) &&
            version_wall_ms(state_stamp(state)) < long_ago_ms;
 }
 

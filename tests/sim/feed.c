@@ -12,6 +12,7 @@
 #include "proto/level.h"
 #include "server/core/placement/job.h"
 #include "server/core/value/buckets.h"
+#include "tests/sim/queries.h"
 
 #include <stdlib.h>
 
@@ -211,6 +212,7 @@ static int overdue_key(const struct world *w, uint64_t waited_ms)
             struct state state = disk_stored(w, &w->nodes[i], key);
 
             if (w->nodes[i].alive && state.deleted && !rings_has_rot(w, check_partition(w, key)) &&
+                !queries_crowd(w, check_partition(w, key)) &&
                 version_wall_ms(state.version.hlc) < verdict_true_ms(w) + 5000 &&
                 feed_keeps_ms(w, key) + PURGED_MS <= waited_ms)
                 return (int)key;

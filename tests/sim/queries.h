@@ -142,6 +142,8 @@ void queries_note_step(struct world *w, const struct node *n, uint32_t worker);
 void queries_note_sent(struct world *w, const struct wire_peer *msg);
 /* A disk is asked to keep a record. False: it is not of a hidden bucket. */
 bool queries_note_entry(struct world *w, const struct node *n, const struct store_op *op);
+/* The global index whose entries the bucket has or has had, or NULL. */
+const struct hidden *queries_hidden_of(const struct world *w, uint32_t bucket);
 /* True if a disk refuses these operations. */
 bool queries_jam(const struct world *w, const struct store_op *ops, size_t n_ops);
 /* How much later than others the message comes. */
@@ -149,6 +151,8 @@ uint64_t queries_delays(struct world *w, const struct wire_peer *msg);
 /* The records that hidden buckets have had, and the partition of each now, or RING_CLOSED. */
 uint32_t queries_n_entries(const struct world *w);
 uint32_t queries_partition(const struct world *w, uint32_t entry);
+/* True if they fill the partition, and one dead record among them is not worth a purge round. */
+bool queries_crowd(const struct world *w, uint32_t partition);
 /* Now and then that of some entry; else RING_CLOSED. */
 uint32_t queries_some_partition(struct world *w);
 /* Nothing is written: queries have one right answer, and global indexes become complete. */

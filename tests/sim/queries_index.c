@@ -121,7 +121,7 @@ bool queries_has_index(const struct world *w, const struct hidden *index)
 
 /* ---- entries ----------------------------------------------------------------------------- */
 
-static const struct hidden *hidden_of(const struct world *w, uint32_t bucket)
+const struct hidden *queries_hidden_of(const struct world *w, uint32_t bucket)
 {
     for (uint32_t i = 0; w->queries && i < w->queries->n_hidden; i++)
         if (w->queries->hidden[i].bucket == bucket)
@@ -131,7 +131,7 @@ static const struct hidden *hidden_of(const struct world *w, uint32_t bucket)
 
 static bool is_entry(const struct world *w, const struct key *key)
 {
-    return hidden_of(w, key->bucket) && key->partition.len == INDEX_ENTRY_KEY_BYTES;
+    return queries_hidden_of(w, key->bucket) && key->partition.len == INDEX_ENTRY_KEY_BYTES;
 }
 
 static struct key key_of(const struct index_entry *e)
@@ -171,6 +171,16 @@ uint32_t queries_partition(const struct world *w, uint32_t entry)
 
     return ring_hides(rings_newest(w), key.bucket) ? ring_locate(rings_newest(w), &key).partition
                                                    : RING_CLOSED;
+}
+
+bool queries_crowd(const struct world *w, uint32_t partition)
+{
+    uint32_t n = 0;
+
+    for (uint32_t i = 0; i < queries_n_entries(w); i++)
+        if (queries_partition(w, i) == partition)
+            n += w->queries->entries[i].key_len == INDEX_ENTRY_KEY_BYTES ? 1 : SIM_PARTITIONS;
+    return n >= STORE_PURGE_SHARE;
 }
 
 uint32_t queries_some_partition(struct world *w)
@@ -311,7 +321,7 @@ static void name_record(struct world *w, const struct hidden *index, struct inde
 bool queries_note_entry(struct world *w, const struct node *n, const struct store_op *op)
 {
     struct queries *all = w->queries;
-    const struct hidden *index = hidden_of(w, op->key.bucket);
+    const struct hidden *index = queries_hidden_of(w, op->key.bucket);
     struct index_entry *e = index ? find_entry(all, &op->key) : NULL;
     struct entry_write *write;
     uint32_t entry;

@@ -22,6 +22,7 @@
 #include "tests/sim/scans.h"
 
 #include "proto/cursor.h"
+#include "tests/sim/queries.h"
 
 #include <stdlib.h>
 
@@ -212,10 +213,24 @@ static int place_of_bound(struct world *w, const struct scanner *s, struct slice
     return place > s->place ? place : s->place;
 }
 
+/* The records of global indexes lie among the keys of the shared ring. */
+static int place_of_entry(struct world *w, const struct scanner *s, struct slice cursor,
+                          uint64_t token)
+{
+    int place = s->place;
+
+    if (slice_equal(cursor, s->page.cursor))
+        sim_fail(w, "call %llu does not move the cursor on", (unsigned long long)s->call);
+    for (int key = place + 1; key < (int)w->n_keys; key++)
+        if (!bucket_is_own(w->scans->keys[key].bucket) && w->scans->keys[key].token < token)
+            place = key;
+    return place;
+}
+
 static int place_of_cursor(struct world *w, const struct scanner *s, struct slice cursor)
 {
     struct cursor c = {0};
-    uint64_t token;
+    uint64_t token = 0;
     int key = -1;
 
     if (cursor.len == 0)
@@ -226,6 +241,8 @@ static int place_of_cursor(struct world *w, const struct scanner *s, struct slic
         key = scans_key_index(w, &c.key);
     if (c.kind == CURSOR_BOUND)
         return place_of_bound(w, s, c.key.partition);
+    if (queries_hidden_of(w, c.key.bucket))
+        return place_of_entry(w, s, cursor, token);
     if (key < 0)
         sim_fail(w, "the cursor of call %llu names no record", (unsigned long long)s->call);
     else if (scans_place(w, s, key) <= s->place)

@@ -10,6 +10,7 @@
 #include "proto/level.h"
 #include "server/core/value/buckets.h"
 #include "tests/sim/feed.h"
+#include "tests/sim/queries.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -247,6 +248,7 @@ static int unpurged_key(const struct world *w)
 
             if (w->nodes[i].alive && !expiry_is_dropped(w, key) && state.kind != STATE_NONE &&
                 feed_keeps_ms(w, key) < FEED_LONG_MS &&
+                !queries_crowd(w, check_partition(w, key)) &&
                 version_wall_ms(state_stamp(&state)) < verdict_true_ms(w) + 5000)
                 return (int)key;
         }

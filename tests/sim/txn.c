@@ -23,6 +23,7 @@
 #include "server/core/txn/step.h"
 #include "server/core/txn/txn.h"
 #include "server/core/value/decision.h"
+#include "tests/sim/queries.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -190,7 +191,7 @@ static bool must_go(const struct world *w, uint32_t partition, const struct stat
 {
     if (!state_is_gone(state) && decision_read(state->value).kind == DECISION_COMMITTED)
         return true;
-    return w->purge_age_ms && !rings_has_rot(w, partition) &&
+    return w->purge_age_ms && !rings_has_rot(w, partition) && !queries_crowd(w, partition) &&
            version_wall_ms(state_stamp(state)) < verdict_true_ms(w) + 5000 &&
            state->expires_ms < verdict_true_ms(w) + 2 * TIDY_US / MS + w->txn->outcome_ms;
 }
