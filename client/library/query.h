@@ -17,8 +17,8 @@
 /* What makes the pages of a query match pages. */
 struct query_match {
     struct wire_question question; /* without `sought` */
-    /* Keys, or the values to seek if the question has `entries`. Each counts as one partition. None:
-     * the query reads the bucket's partitions. */
+    /* Keys, or the values to seek if the question has `entries`. Each counts as one partition.
+     * None: the query reads the bucket's partitions. */
     const struct slice *points;
     uint32_t n_points;
 };

@@ -21,8 +21,9 @@ enum quoit_value_kind {
 };
 
 /* A parameter sets its kind and the one field of that kind. A number or boolean that has a text too
- * stands for that text where it is compared with a key, or is a pattern. In a row, `number` is set for every
- * kind of number, and `text` for every kind: null, booleans and numbers as JSON writes them. */
+ * stands for that text where it is compared with a key, or is a pattern. In a row, `number` is set
+ * for every kind of number, and `text` for every kind: null, booleans and numbers as JSON writes
+ * them. */
 struct quoit_value {
     enum quoit_value_kind kind;
     int64_t integer;
@@ -72,9 +73,9 @@ QUOIT_API size_t quoit_select_columns(const struct quoit_select *select,
 
 /* Gives the next row: one value for each column, valid until the next call with this select. Waits
  * for it for up to wait_ms; -1: without end. With 0 it polls the handle once, for a program that
- * waits on quoit_fd, which calls again within 100 ms. Is refused inside a callback. Returns 0, QUOIT_NOT_FOUND if no row has come
- * in that time, QUOIT_END, or -QUOIT_ERR_x with a text in *ret, which may be NULL. After the end,
- * each call returns the same again.
+ * waits on quoit_fd, which calls again within 100 ms. Is refused inside a callback. Returns 0,
+ * QUOIT_NOT_FOUND if no row has come in that time, QUOIT_END, or -QUOIT_ERR_x with a text in *ret,
+ * which may be NULL. After the end, each call returns the same again.
  *
  * Plain rows come as they are read; aggregates, groups and sorted rows after the last page. A
  * partition that cannot be read becomes a gap, as in quoit_iter_next: the rows of the others are
