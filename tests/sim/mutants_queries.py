@@ -50,7 +50,7 @@ QUERY_MUTANTS = {
          "return found->existed && !op->scan.match->gives_nothing;", 1),
         ("the digest of proposals has no versions", CORE,
          "&(struct state){.kind = STATE_LWW, .version = r->state.version});",
-         "&(struct state){.kind = STATE_LWW, .version = {1, 1}});", 7),
+         "&(struct state){.kind = STATE_LWW, .version = {1, 1}});", 8),
         # Q4: a scan with `via` gives every record that has an entry in its ranges
         ("the range of an index lacks the strings behind a prefix", "proto/query",
          "        index_prefix_bounds(&first, ret_low, ret_high);\n",
@@ -100,7 +100,7 @@ QUERY_MUTANTS = {
     "sim --queries --partitions --scans --expiry": [
         # Q2: only the coordinator judges expiry
         ("a slot drops the matches that have expired by its clock", CORE, PROPOSES,
-         "if (records[i].state.expires_ms - 1 < w->wall_ms)\n    continue;\n" + PROPOSES, 18),
+         "if (records[i].state.expires_ms - 1 < w->wall_ms)\n    continue;\n" + PROPOSES, 27),
         ("a page on which the slots agree is taken with its expired matches", CORE,
          "    if (is_chosen && !m->op->is_strong)\n",
          "    if (is_chosen && op_sieves(m->op) && !m->op->is_strong)\n        return first;\n"
@@ -112,7 +112,7 @@ QUERY_MUTANTS = {
          "if (!s->is_strong || state_stamp(state) <= s->sieved.settled)", "if (true)", 6),
         ("a local index hides the unsettled records of a strong slot", CORE,
          "    if (s->is_strong)\n        sieve_via_stamps(",
-         "    if (false)\n        sieve_via_stamps(", 1),
+         "    if (false)\n        sieve_via_stamps(", 2),
     ],
     "sim --queries --partitions --txn": [
         ("a slot does not propose an intent", CORE,
