@@ -66,7 +66,7 @@ QUERY_MUTANTS = {
          "    op->is_entry = true;\n    op->state.version = " + VERSION, "    op->stamp = 0;", 1),
         ("a stale entry gets the delete of a range", CORE,
          "    op->is_entry = true;\n    op->state.version = " + VERSION, "", 1),
-        ("the version of a stale entry is read after its record", CORE, DELETE, READ_AGAIN, 4),
+        ("the version of a stale entry is read after its record", CORE, DELETE, READ_AGAIN, 2),
         ("a stale entry is deleted at a minority's version", CORE,
          "    if (is_held)\n        m->place.state.version", "    m->place.state.version", 7),
         ("a lookup leaves stale entries", CORE,
@@ -82,7 +82,7 @@ QUERY_MUTANTS = {
         ("a feeder's token passes the puts that are in flight", CORE,
          "s->n_before = s->n_keys;", "s->n_before = 0;", 4),
         ("a feeder's token passes a put that has failed", CORE,
-         "    if (res->error.code)\n        turn->error = res->error.code;\n", "", 2),
+         "    if (res->error.code)\n        turn->error = res->error.code;\n", "", 16),
         # Q8: pruning changes no answer
         ("a query is pruned by a test under OR", "proto/query", TERMS,
          "stack[top] = op != PROGRAM_NOT ? stack[top] | stack[top + 1] : 0;", 1),
@@ -95,7 +95,7 @@ QUERY_MUTANTS = {
          ("if (!list && bucket_is_own(bucket) && bucket_scheme(bucket) != SCHEME_HASH) {",
           "order_span_of(order_span_is_all(query->keys)\n"
           "    ? query->bucket : BUCKET_OWN | SCHEME_RANGE << BUCKET_NUMBER_BITS,\n"
-          "    range->prefix, query->keys, &query->span_bytes);"), 1),
+          "    range->prefix, query->keys, &query->span_bytes);"), 4),
     ],
     "sim --queries --partitions --scans --expiry": [
         # Q2: only the coordinator judges expiry

@@ -164,11 +164,11 @@ static void tell_put_again(struct world *w, const struct hidden *index, uint32_t
     all->held_partition = check_partition(w, key);
     all->holding_us = w->now_us + CALL_US;
     put(w, key, some_member(w), all->palette[1]);
-    sim_run_for(w, CALL_US / 2);
+    sim_run_for(w, CALL_US * 5 / 6);
     queries_state(w, key, index->field, all->palette[0], queries_index_name(true, index->field),
                   &all->queriers[QUERIERS].inquiry);
     queries_begin(w, some_member(w));
-    sim_run_for(w, CALL_US / 2);
+    sim_run_for(w, CALL_US / 6);
     put(w, key, some_member(w), all->palette[0]);
     do
         sim_run_for(w, SECOND);

@@ -26,8 +26,9 @@
 
 /* Long enough for a settled floor to pass a write. */
 #define JAM_US (4 * SECOND)
-/* Long enough for a put of the key, and of its entry. */
-#define HELD_US (500 * MS)
+/* Long enough for a put of the key and of its entry, and too short for a get to be repeated. */
+#define HELD_US (150 * MS)
+#define LATE_US (2 * SECOND)
 /* Indexes of the shared ring have rounds in 64 partitions. One seed in this many has none. */
 #define PLAIN_SEEDS 5u
 
@@ -368,10 +369,10 @@ uint64_t queries_delays(struct world *w, const struct wire_peer *msg)
     if (all && w->now_us < all->holding_us &&
         ((msg->type == PEER_GET_REPLY && msg->replica.partition == all->held_partition) ||
          msg->type == PEER_LEAD_REPLY))
-        return HELD_US;
+        return all->holding_us + HELD_US - w->now_us;
     if (!all || msg->type != PEER_PUT || !is_entry(w, &msg->u.put.key))
         return 0;
     if (w->now_us < all->jammed_us && all->late)
         return all->jammed_us - w->now_us;
-    return !w->healed && sim_chance(w, all->late) ? sim_below(w, 4 * HELD_US) : 0;
+    return !w->healed && sim_chance(w, all->late) ? sim_below(w, LATE_US) : 0;
 }
