@@ -152,12 +152,16 @@ static int read_told(struct store_log *s, uint32_t zone)
 static int fold_zone(struct store_log *s, struct scrub_fold *f)
 {
     struct index_check check;
+    int r;
 
     index_check_begin(&check, s, reader_of(s));
     f->saw = index_check_record;
     f->ctx = &check;
     fault_guard_enter();
-    return index_check_end(&check, lmdb_scrub_zone(&s->env, reader_of(s), f));
+    r = lmdb_scrub_zone(&s->env, reader_of(s), f);
+    f->saw = NULL;
+    f->ctx = NULL;
+    return index_check_end(&check, r);
 }
 
 /* Runs one slice of hashed records. 0 or negative. *ret_disagrees: they have ended, and the zone's
