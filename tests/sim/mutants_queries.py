@@ -78,11 +78,11 @@ QUERY_MUTANTS = {
         # Q7: a feeder's token follows its acknowledged puts
         ("a feeder's token is stored before the puts of its pass", CORE,
          "    s->floor = floor_settled(w, s->partition);\n",
-         "    s->time = s->floor = floor_settled(w, s->partition);\n    s->is_whole = true;\n", 16),
+         "    s->time = s->floor = floor_settled(w, s->partition);\n    s->is_whole = true;\n", 41),
         ("a feeder's token passes the puts that are in flight", CORE,
          "s->n_before = s->n_keys;", "s->n_before = 0;", 4),
         ("a feeder's token passes a put that has failed", CORE,
-         "    if (res->error.code)\n        turn->error = res->error.code;\n", "", 16),
+         "    if (res->error.code)\n        turn->error = res->error.code;\n", "", 26),
         # Q8: pruning changes no answer
         ("a query is pruned by a test under OR", "proto/query", TERMS,
          "stack[top] = op != PROGRAM_NOT ? stack[top] | stack[top + 1] : 0;", 1),
