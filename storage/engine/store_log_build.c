@@ -15,6 +15,7 @@
  */
 #include "storage/engine/store_log_impl.h"
 
+#include <sched.h>
 #include <stdio.h>
 
 #include "proto/number.h"
@@ -28,6 +29,9 @@
 #define BUILD_ZONE_RECORDS 64u
 /* A large value counts as one more record for each of these bytes, since it is parsed. */
 #define BUILD_RECORD_BYTES 256u
+/* Records after which the thread offers its core: about 100 us. A worker that wakes on that core
+ * would otherwise wait for the end of our time slice, which is milliseconds. */
+#define BUILD_YIELD_RECORDS 64u
 /* Records per slice after a full-sized slice found no space. */
 #define BUILD_RECORDS_FEW 64u
 /* Pause after a slice, in units of the slice's time: others get three quarters of the disk. */
@@ -65,6 +69,13 @@ struct build {
 static bool is_full(const struct build *b)
 {
     return b->n >= b->n_max || b->txn.n_pages >= BUILD_PAGES_MAX || b->writer->rc != 0;
+}
+
+static void count_work(struct build *b, size_t n_records)
+{
+    if (b->n % BUILD_YIELD_RECORDS + n_records >= BUILD_YIELD_RECORDS)
+        (void)sched_yield();
+    b->n += n_records;
 }
 
 /* ---- marks (all return LMDB codes) --------------------------------------------------------- */
@@ -143,7 +154,7 @@ static int sweep(struct build *b)
             b->sweep_from++;
         } else if (found != 0) {
             dropped = found;
-            b->n++;
+            count_work(b, 1);
             rc = lmdb_txn_entry_delete_found(&b->txn);
             if (rc != 0)
                 return rc;
@@ -217,7 +228,7 @@ static int walk(struct build *b, const struct derived_mark *lead, struct store_r
         add_entries(b, &rec);
         if (rec.error < 0 || rec.order != LMDB_IN_ORDER)
             continue; /* no search would find this place again */
-        b->n += 1 + rec.state.value.len / BUILD_RECORD_BYTES;
+        count_work(b, 1 + rec.state.value.len / BUILD_RECORD_BYTES);
         if (is_full(b)) {
             move_marks(b, lead->bucket, rec.store_key);
             break;

@@ -18,7 +18,7 @@ import os
 import random
 import re
 import sqlite3
-import subprocess
+import statistics
 import sys
 import tempfile
 import threading
@@ -27,7 +27,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import servers
-from feed import BUCKET, Turns, beside, compare, in_turns
+from feed import BUCKET, Arms, Turns, compare, in_turns
 
 FILTERED = f"SELECT count(*) FROM {BUCKET} WHERE age > 30 AND city = 'c7'"
 ROWS_PER_TEAM = 10
@@ -87,11 +87,11 @@ class Nodes:
         sockets = servers.run(["ss", "-tinH", " or ".join(f"sport = :{port}" for port in ports)])
         return sum(map(int, re.findall(r"bytes_(?:sent|received):(\d+)", sockets)))
 
-    def p99_us(self, seconds: float = 3) -> float:
+    def p99_us(self) -> float:
         told = json.loads(servers.run([
             *self.quoit, "bench", "-o", "json", "--no-load", "--reads", "100",
-            "--keys", str(GET_KEYS), "--rate", str(GETS_PER_S), "--warmup", "200ms",
-            "--duration", f"{seconds}s"]))
+            "--keys", str(GET_KEYS), "--rate", str(GETS_PER_S), "--warmup", "100ms",
+            "--duration", "1s"]))
         return float(told["p99_us"])
 
 
@@ -138,29 +138,31 @@ def gets(args: argparse.Namespace, directory: Path) -> None:
     nodes = Nodes(args, directory)
     nodes.ms("bench", "--keys", str(GET_KEYS), "--warmup", "1ms", "--duration", "1ms")
     nodes.load()
+    took_ms: list[float] = []
 
-    def with_query() -> float:
-        with beside([str(args.build / "tests/bench/query_bench"), nodes.endpoints, BUCKET, "60",
-                     "1", FILTERED.replace("30", "?")], subprocess.DEVNULL):
-            return nodes.p99_us()
+    def while_running(work: Callable[[], float]) -> float:
+        """The median of the p99s of single seconds."""
+        thread = threading.Thread(target=lambda: took_ms.append(work()))
+        thread.start()
+        slices = [nodes.p99_us()]
+        while thread.is_alive():
+            slices.append(nodes.p99_us())
+        print(f"  {took_ms[-1] / 1000:.1f} s; the worst second had {max(slices):,.0f} us")
+        return statistics.median(slices)
 
-    def with_build(*flags: str) -> float:
-        """As long as the build takes, in slices of a second."""
-        build = threading.Thread(target=nodes.index, args=("id", *flags))
-        build.start()
-        slices = [nodes.p99_us(1)]
-        while build.is_alive() and len(slices) < 5:
-            slices.append(nodes.p99_us(1))
-        build.join()
-        nodes.ms("admin", "index", "drop", "by_id", "-b", BUCKET, "--yes")
-        time.sleep(servers.SETTLE_S)
-        return sorted(slices)[len(slices) // 2]
-
-    arms = {"p99 of gets with a query": with_query, "with a local build": with_build,
-            "with a global build": lambda: with_build("--global")}
-    turns = in_turns({"without": nodes.p99_us, **arms}, args.rounds)
-    for name in arms:
-        compare(turns, name, "without", "us", most=2)
+    arms: Arms = {"a query": lambda: nodes.ms("query", FILTERED),
+                  "a local build": lambda: nodes.index("id"),
+                  "a global build": lambda: nodes.index("id", "--global")}
+    for name, work in arms.items():
+        ours = f"p99 of gets with {name}"
+        turns: Turns = {ours: [], "without": []}
+        for _ in range(1 if "global" in name else args.rounds):
+            turns["without"].append(statistics.median(nodes.p99_us() for _ in range(3)))
+            turns[ours].append(while_running(work))
+            if "build" in name:
+                nodes.ms("admin", "index", "drop", "by_id", "-b", BUCKET, "--yes")
+                time.sleep(servers.SETTLE_S)
+        compare(turns, ours, "without", "us", most=2)
 
 
 def local(args: argparse.Namespace, directory: Path) -> None:

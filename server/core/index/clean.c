@@ -11,21 +11,22 @@
 /* Time between two looks whether a pass is due, unless --purge-age is less. */
 #define LOOK_MS 60000u
 #define DAY_MS (24ull * 3600 * 1000)
-/* Pause between two pages, which then are some thousand gets a second. */
+/* Pause between two pages, and the entries of one: some hundred gets a second. */
 #define REST_MS 10u
-/* Entries that a pass may read without pausing, for each that comes meanwhile. With two it keeps up
- * with any rate of writes while half of the entries are stale. */
-#define READS_PER_NEW 2u
+#define PAGE_ENTRIES 8u
+/* A pass hurries while more than one entry in this many is stale, and so keeps up with writes. */
+#define HURRY_PARTS 4u
 /* Tries of one page, and the pause between two. Then the pass leaves the rest of its partition,
  * which may be millions of entries, to the next. */
 #define PAGE_TRIES 3u
 #define RETRY_MS 1000u
 
 struct cleaning {
-    uint64_t due_ms;   /* UINT64_MAX: a page is being read */
-    uint64_t day;      /* in which the last pass began */
-    uint64_t n_stored; /* worker_stats.n_entries_stored at that time */
-    uint64_t n_read;   /* entries, by that pass */
+    uint64_t due_ms;    /* UINT64_MAX: a page is being read */
+    uint64_t day;       /* in which the last pass began */
+    uint64_t n_stored;  /* worker_stats.n_entries_stored at that time */
+    uint64_t n_cleaned; /* and its n_entries_cleaned */
+    uint64_t n_read;    /* entries, by that pass */
     /* Where the pass stands: */
     uint32_t bucket; /* 0: none is under way */
     uint32_t at;     /* a partition of the shared ring, or an index into the ring's bounds */
@@ -82,6 +83,12 @@ static uint64_t n_new(const struct worker *w)
     return (w->stats.n_entries_stored - w->cleaning->n_stored + n_replicas - 1) / n_replicas;
 }
 
+static bool hurries(const struct worker *w)
+{
+    return w->cleaning->n_read <
+           HURRY_PARTS * (w->stats.n_entries_cleaned - w->cleaning->n_cleaned);
+}
+
 static void recv_page(struct worker *w, uint64_t cookie, const struct wire_response *res,
                       struct effects *out)
 {
@@ -98,7 +105,7 @@ static void recv_page(struct worker *w, uint64_t cookie, const struct wire_respo
     c->n_read += tally ? tally->n_read : 0;
     store_bound_set(&c->cursor, tally ? res->u.scan.cursor : (struct slice){0});
     c->at += c->cursor.len == 0;
-    c->due_ms = w->now_ms + (c->n_read < READS_PER_NEW * n_new(w) && tally ? 1 : REST_MS);
+    c->due_ms = w->now_ms + (tally && hurries(w) ? 1 : REST_MS);
 }
 
 /* Moves `at` to the first partition of the bucket that we drive, and names it in the request.
@@ -147,6 +154,7 @@ static void read_page(struct worker *w)
         c->due_ms = c->bucket ? c->due_ms : look_ms(w);
         return;
     }
+    req.u.scan.limit = hurries(w) ? 0 : PAGE_ENTRIES;
     req.u.scan.cursor = store_bound_slice(&c->cursor);
     switch (inside_begin(w, &req, recv_page, 0, NULL)) {
     case 0:
@@ -170,6 +178,7 @@ void clean_go_on(struct worker *w)
         *c = (struct cleaning){.due_ms = w->now_ms + REST_MS,
                                .day = day_of(w),
                                .n_stored = w->stats.n_entries_stored,
+                               .n_cleaned = w->stats.n_entries_cleaned,
                                .bucket = next_bucket(w, 0)};
     } else {
         c->due_ms = look_ms(w);

@@ -9,9 +9,10 @@
 
 /* Time after a get for which the worker counts as serving gets. */
 #define SHARED_MS 100u
-/* What it reads in a millisecond then: about a tenth of its time, and a wait of the length of a
- * get's way through the network. */
-#define BYTES_PER_MS (48u << 10)
+/* A first page then, which takes about as long as a get's way through the network. */
+#define PAGE_BYTES (48u << 10)
+/* What the worker reads in a millisecond then: about a twentieth of its time. */
+#define BYTES_PER_MS (16u << 10)
 /* What a record costs besides its bytes. */
 #define RECORD_BYTES 32u
 
@@ -36,8 +37,8 @@ static void read_now(struct worker *w, struct pending *p, struct effects *out)
     if (!is_shared(w))
         return;
     if (!s->asked.follows) {
-        e->u.scan.what.bytes_max = BYTES_PER_MS;
-        e->u.scan.n_max = BYTES_PER_MS / (4 * RECORD_BYTES);
+        e->u.scan.what.bytes_max = PAGE_BYTES;
+        e->u.scan.n_max = PAGE_BYTES / (4 * RECORD_BYTES);
     }
     s->charged = e->u.scan.what.bytes_max;
     w->sieved_bytes = max_u64(w->sieved_bytes, w->now_ms * BYTES_PER_MS) + s->charged;

@@ -47,8 +47,8 @@
  * above the floor shows nothing: that record may have replaced one that a quorum has acknowledged.
  *
  * The delete of an entry of a global index (entry.h) is such a delete, but lies directly above one
- * version. It rises only when a majority has the highest floor, so that no put below that can still
- * be acknowledged. Otherwise it waits for its deadline, and the entry stays.
+ * version. It rises only above a floor that a slot of each majority has, so that no put below that
+ * can still be acknowledged. Otherwise it waits for its deadline, and the entry stays.
  */
 #include "server/core/request/entry.h"
 #include "server/core/request/expiry.h"
