@@ -52,8 +52,9 @@ def refuses_transactions(c, level):
         for request in ({"txn": {"id": b"i" * 16, "items": [{"key": key}]}},
                         {"update": {"key": key, "condition": "IF_AT_LEAST"}}):
             equal(refused(LEVEL_LOW, client.call, **request, attempt={"id": 1, "mark": 1}),
-                  "feeds, schemes, transactions and the condition `at least` need level 5, and the "
-                  f"cluster has level {level}. The command `quoit admin upgrade 5` raises it")
+                  "feeds, schemes, indexes, transactions and the condition `at least` need level "
+                  f"5, and the cluster has level {level}. The command `quoit admin upgrade 5` "
+                  "raises it")
 
 
 def raise_level(c, level):
@@ -70,7 +71,9 @@ def gets_strong_buckets_later(c):
     equal(create_strong(c), {b"default": LWW, b"orders": LWW, b"locks": STRONG})
     refuses_transactions(c, 3)
     copy = c.quoit(0, "admin", "bucket", "copy", "orders", "orders2", "--kind", "lww", "--yes")
-    has(copy.stderr, "feeds, schemes, transactions")
+    has(copy.stderr, "feeds, schemes, indexes")
+    has(c.quoit(0, "query", "SELECT count(*) FROM default").stderr, "upgrade")
+    has(c.quoit(0, "admin", "index", "create", "i", "-b", "default", ".a").stderr, "upgrade")
     equal(set(create_strong(c)), {b"default", b"orders", b"locks"}, "buckets after a refused copy")
     wait_until("the log names the kind", lambda: re.search(
         "bucket was created.* bucket=locks .* kind=strong", c.log(1)))

@@ -18,7 +18,7 @@
 #define FOLLOW_BYTES (1u << 20)
 /* Age at which a key is read. The other slots have it by then, so the get writes nothing back. */
 #define FOLLOW_DELAY_MS 3u
-/* Time-out of a get. A job that finds no room is tried for as long. */
+/* Time-out of a get, and of a job that finds no room. */
 #define FOLLOW_PATIENCE_MS 2000u
 /* Keys that are remembered, so that one get stands for many writes of a hot key. */
 #define FOLLOW_SEEN 256u

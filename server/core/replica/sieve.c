@@ -7,8 +7,8 @@
 #include "server/core/value/records.h"
 #include "storage/merge.h"
 
-/* A slot that follows reads half as much again as the first, so that it gets as far although it has
- * records that the first lacks. */
+/* A slot that follows may read 1.5 times the page of the first, so that it reaches the same place
+ * although it has records that the first lacks. */
 #define FIRST_RECORDS (LIMIT_SCAN_PAGE_RECORDS * 2 / 3)
 #define FOLLOWER_BYTES (LIMIT_SCAN_PAGE_BYTES * 3 / 2)
 
