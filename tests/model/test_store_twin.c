@@ -458,8 +458,10 @@ static void compare_entries(struct twins *t)
 {
     uint64_t n = 0;
 
+    rig_slice_records = 0; /* in tiny slices, the rest of a build is a sync for each zone */
     rig_reopen(&t->mem);
     rig_reopen(&t->disk);
+    rig_slice_records = SLICE_RECORDS;
     t->defined = (1u << N_INDEXES) - 1;
     define_indexes(t);
     for (unsigned i = 0; i < N_INDEXES; i++) {
