@@ -19,7 +19,7 @@
 
 /* Most entries that one page walks: about a millisecond. */
 #define VIA_ENTRIES_MAX 16384u
-/* Most keys that are kept. Twice as many are gathered before they are sorted. */
+/* Most keys that are kept. They are sorted and thinned out when there are twice this number. */
 #define VIA_KEEP_MAX 1024u
 /* The ranges of a via, and for each the damaged records of its index. */
 #define VIA_RANGES_MAX 4u

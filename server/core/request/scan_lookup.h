@@ -13,7 +13,7 @@
 
 #include "server/core/request/entry.h"
 
-/* Entries that a slot reads for one page: those of its places, and as many deleted ones. */
+/* Entries that a slot reads for one page: 32 for its places, and room for 32 deleted ones. */
 #define SCAN_LOOKUP_READ 64u
 
 struct lookup_room {
