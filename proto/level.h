@@ -23,6 +23,8 @@
 #define LEVEL_FEED LEVEL_PARTITIONS
 /* And queries: match pages, indexes in the ring, and derived keys in the store. */
 #define LEVEL_QUERIES LEVEL_PARTITIONS
+/* And limits for tenants, in the ring. */
+#define LEVEL_LIMITS LEVEL_PARTITIONS
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

@@ -90,6 +90,15 @@
 /* The encoded value that a lookup in a global index names. */
 #define LIMIT_SOUGHT_BYTES 80u
 
+/* Limits for tenants: a user and three first parts for each of a thousand. Every ring carries them,
+ * in 40 to 110 bytes each. */
+#define LIMIT_LIMITS_MAX 4096u
+/* The figures of one: beyond any cluster, and low enough that a rate times a day in milliseconds,
+ * or a byte rate times an hour in them, fits 64 bits. */
+#define LIMIT_QUOTA_BYTES (1ull << 60)
+#define LIMIT_RATE_MAX 1000000000ull
+#define LIMIT_BYTE_RATE_MAX (1ull << 40)
+
 /* The first part of a key in a list bucket: a tenant's or a region's name. It is stored twice. */
 #define LIMIT_FIRST_PART_BYTES 64u
 /* Bounds of all buckets: each row has one, and may have a closed interval in front of it. Their
@@ -148,7 +157,8 @@
  * members with the longest names, 16384 partitions of 8 slots, all of them moving) and 2.9 MiB for
  * rows, bounds and tags; one with 1000 members and 16384 partitions of 3 slots takes 370 KiB. It
  * fits a frame with its envelope, and a fact of the store (LIMIT_VALUE_BYTES) with its ballot.
- * Indexes may take 0.8 MiB more, so a cluster at all limits at once could not have them all. */
+ * Indexes and limits for tenants may take 1.3 MiB more, so a cluster at all limits at once could
+ * not have them all. */
 #define LIMIT_REGISTER_RING_BYTES (7u << 20)
 /* Highest ballot counter. A thousand attempts a second reach it in nine thousand years, so a higher
  * one is invalid, and adding one cannot wrap. */

@@ -48,7 +48,7 @@ proto_lib = static_library('proto',
    'os/clocks.c', 'os/file.c', 'os/thread.c',
    'wire.c', 'wire_access.c', 'wire_access_request.c', 'wire_copy.c', 'wire_data.c', 'wire_gap.c',
    'wire_lead.c', 'wire_page.c', 'wire_peer.c', 'wire_request.c', 'wire_response.c',
-   'wire_ring.c', 'wire_status.c', 'wire_update.c', wire_generated],
+   'wire_limit.c', 'wire_ring.c', 'wire_status.c', 'wire_update.c', wire_generated],
   dependencies: [pb_dep, murmur_dep, threads_dep], include_directories: root_inc, pic: true,
   implicit_include_directories: false)
 proto_dep = declare_dependency(link_with: [proto_lib, pb_lib], sources: wire_headers,

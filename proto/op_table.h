@@ -57,7 +57,8 @@ enum op_access {
     X(ACTIVITY, "activity", ACTIVITY, ADMIN, DEFINITIONS, PARTITIONS, false)                       \
     X(TXN, "txn", TXN, WORKER, WRITES_KEYS, TXN, false)                                            \
     X(CHANGES, "changes", CHANGES, WORKER, READS_PARTITION, FEED, false)                           \
-    X(INDEX, "index", INDEX, ADMIN, DEFINITIONS, QUERIES, req->u.index->order != INDEX_LIST)
+    X(INDEX, "index", INDEX, ADMIN, DEFINITIONS, QUERIES, req->u.index->order != INDEX_LIST)       \
+    X(LIMITS, "limits", LIMITS, ADMIN, DEFINITIONS, LIMITS, req->u.limits->order != LIMITS_LIST)
 
 enum wire_op {
 #define OP_ENUM(name, ...) OP_##name,

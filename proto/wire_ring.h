@@ -53,6 +53,9 @@ bool wire_tag_is_valid(struct slice tag);
 bool wire_tags_next(struct slice *tags, struct slice *ret);
 bool wire_member_has_tag(const struct wire_member *member, struct slice tag);
 
+/* NULL if the subject and the figures are possible, else a static sentence. */
+const char *wire_limit_fault(const struct wire_limit *limit);
+
 static inline bool wire_job_has_ended(const struct wire_job *job)
 {
     return job->state == JOB_DONE || job->state == JOB_CANCELLED;

@@ -157,6 +157,8 @@ static int fill_success(struct quoit *q, const struct session_done *done, struct
         return told ? partitions_fill_map(res->u.map, handle_arena_for(q, res), told) : 0;
     case RESULT_INDEX:
         return told ? indexes_fill(&res->u.index, handle_arena_for(q, res), told) : 0;
+    case RESULT_LIMITS:
+        return 0;
     case RESULT_ACTIVITY:
         return told ? activity_fill(res->u.activity, handle_arena_for(q, res), told) : 0;
     case RESULT_LOGIN:

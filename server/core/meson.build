@@ -58,7 +58,7 @@ core_lib = static_library('core', [
   'value/store_indexes.c',
   'value/disk_watch.c', 'value/floor_facts.c', 'value/latency.c', 'value/quorum.c',
   'value/records.c', 'value/ring.c', 'value/ring_next.c', 'value/rows.c', 'value/tree.c',
-  'value/policies.c', 'value/ring_check.c', 'value/voters.c',
+  'value/policies.c', 'value/ring_limits.c', 'value/ring_check.c', 'value/voters.c',
   'value/decision.c', 'value/intent.c', 'value/rule.c',
   'value/switches.c', 'request/pause.c', 'rebalancer/rebalancer_switch.c',
   'membership/trouble_pause.c', 'value/indexes.c', 'placement/index_edit.c',

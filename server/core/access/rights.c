@@ -166,6 +166,9 @@ struct need rights_needed(const struct wire_request *req)
         return of_bucket(&req->u.bucket);
     case OP_INDEX:
         return of_index(req->u.index);
+    case OP_LIMITS: /* a list is cut to what the user may know: edge/control/limit_list.h */
+        return req->u.limits->order == LIMITS_LIST ? of_no_right(NEED_USER, "listing limits")
+                                                   : of_cluster(RIGHT_ADMIN, "changing a limit");
     case OP_ACCESS:
         return of_cluster(RIGHT_ADMIN, access_order_lists(req->u.access->order)
                                            ? "listing users and roles"

@@ -104,6 +104,8 @@ static size_t strings_bytes(const struct wire_ring *w)
         }
     for (const struct wire_deed *d = w->deeds; d < w->deeds + w->n_deeds; d++)
         n += d->verb.len + d->bucket.len + d->what.len + d->why.len + d->extra.len;
+    for (size_t i = 0; i < w->n_limits; i++)
+        n += w->limits[i].first_part.len + w->limits[i].user.len + w->limits[i].extra.len;
     /* A row has two store keys, and a bound stands in two of them. */
     for (size_t i = 0; i < w->n_rows; i++)
         n += w->rows[i].tag.len + w->rows[i].extra.len + 2 * (size_t)STORE_AREA_BYTES;
@@ -143,6 +145,17 @@ static void copy_deeds(struct wire_ring *w, struct wire_deed *to, uint8_t **text
         to[i].extra = slice_keep(text, to[i].extra);
     }
     w->deeds = to;
+}
+
+static void copy_limits(struct wire_ring *w, struct wire_limit *to, uint8_t **text)
+{
+    for (size_t i = 0; i < w->n_limits; i++) {
+        to[i] = w->limits[i];
+        to[i].first_part = slice_keep(text, to[i].first_part);
+        to[i].user = slice_keep(text, to[i].user);
+        to[i].extra = slice_keep(text, to[i].extra);
+    }
+    w->limits = to;
 }
 
 static void copy_members(struct wire_member *to, const struct wire_ring *w, uint8_t **text)
@@ -269,6 +282,7 @@ static struct ring *ring_copy(const struct wire_ring *w)
     size_t policies = reserve(&l, w->n_buckets, sizeof(struct wire_policy));
     size_t indexes = reserve(&l, indexes_count(w), sizeof(struct bucket_index));
     size_t deeds = reserve(&l, w->n_deeds, sizeof(struct wire_deed));
+    size_t limits = reserve(&l, w->n_limits, sizeof(struct wire_limit));
     size_t dropped = reserve(&l, 2 * w->dropped.n, sizeof(uint32_t));
     size_t members = reserve(&l, w->n_members, sizeof(struct wire_member));
     size_t steps = reserve(&l, w->n_steps, sizeof(struct wire_step));
@@ -307,6 +321,7 @@ static struct ring *ring_copy(const struct wire_ring *w)
     copy_indexes(ring, (struct bucket *)(base + definitions),
                  (struct bucket_index *)(base + indexes), &strings);
     copy_deeds(&ring->wire, (struct wire_deed *)(base + deeds), &strings);
+    copy_limits(&ring->wire, (struct wire_limit *)(base + limits), &strings);
     copy_members((struct wire_member *)(base + members), w, &strings);
     ring->wire.members = (const struct wire_member *)(base + members);
     copy_jobs((struct wire_job *)(base + jobs), w, &strings);

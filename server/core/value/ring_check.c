@@ -2,6 +2,7 @@
 #include "server/core/value/ring_check.h"
 
 #include "server/core/value/buckets.h"
+#include "server/core/value/ring_limits.h"
 #include "server/core/value/rows.h"
 
 static bool text_ok(struct slice s, size_t len_min, size_t len_max)
@@ -142,5 +143,5 @@ bool ring_check_entry(const struct wire_ring *w, uint32_t partition)
 bool ring_check_whole(const struct wire_ring *w)
 {
     return counts_ok(w) && members_ok(w) && voters_ok(w) && buckets_are_sound(w) && jobs_ok(w) &&
-           rows_are_sound(w);
+           rows_are_sound(w) && ring_limits_are_sound(w);
 }

@@ -532,6 +532,7 @@ static void assert_result(const struct wire_response *a, const struct wire_respo
     case RESULT_MAP: /* test_wire_map.c */
     case RESULT_ACTIVITY:
     case RESULT_INDEX:
+    case RESULT_LIMITS:
         break;
     }
 }
