@@ -254,6 +254,31 @@ int rights_readable(const struct access_user *u, const struct need *need, struct
     return 0;
 }
 
+enum limit_sight rights_limit_sight(const struct access_user *u, const struct wire_limit *limit)
+{
+    uint8_t bytes[LIMIT_FIRST_PART_BYTES + 1], *end = bytes;
+    struct slice keys = slice_keep(&end, limit->first_part); /* what all its keys begin with */
+    enum limit_sight sight = SIGHT_NONE;
+
+    if (access_has(u, RIGHT_MONITOR, 0, (struct slice){0}) ||
+        slice_equal(limit->user, u->wire->name))
+        return SIGHT_USE;
+    if (keys.len > 0)
+        bytes[keys.len++] = ORDER_PART_END;
+    for (size_t i = 0; limit->bucket && i < u->n_roles; i++)
+        for (size_t j = 0; j < u->roles[i].n_grants; j++) {
+            const struct wire_grant *g = &u->roles[i].grants[j];
+
+            if (g->bucket && g->bucket != limit->bucket)
+                continue;
+            if (slice_begins(keys, g->prefix))
+                return SIGHT_USE;
+            if (slice_begins(g->prefix, keys))
+                sight = SIGHT_LIMIT;
+        }
+    return sight;
+}
+
 bool rights_is_own_password(const struct wire_request *req, struct slice user)
 {
     return req->op == OP_ACCESS && req->u.access->order == ACCESS_USER_PASSWORD &&

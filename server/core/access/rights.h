@@ -40,6 +40,15 @@ const char *rights_name(enum access_right right);
  * empty list to mean that no record is hidden. 0 or -ERR_NO_MEMORY. */
 int rights_readable(const struct access_user *u, const struct need *need, struct buf *out);
 
+enum limit_sight {
+    SIGHT_NONE,
+    SIGHT_LIMIT, /* the user may read or write only some of the keys that it is for */
+    SIGHT_USE
+};
+
+/* What the user may know of a limit for a tenant. */
+enum limit_sight rights_limit_sight(const struct access_user *u, const struct wire_limit *limit);
+
 /* True if the request sets the password of the user of this name, and nothing else. */
 bool rights_is_own_password(const struct wire_request *req, struct slice user);
 /* True if the request holds a password, or a hash that one could be guessed from. */

@@ -63,7 +63,8 @@ enum rebalancer_order {
     ORDER_LEVEL,  /* raise the level of the cluster */
     ORDER_BUCKET, /* find, create, set or drop a bucket */
     ORDER_ACCESS, /* change users, roles, revoked keys or join tokens */
-    ORDER_INDEX   /* create, drop or rebuild an index */
+    ORDER_INDEX,  /* create, drop or rebuild an index */
+    ORDER_TENANT  /* set or remove a limit for a tenant */
 };
 
 struct rebalancer_event {
@@ -102,8 +103,9 @@ struct rebalancer_event {
             struct slice by;         /* COMMIT: who made it; at most LIMIT_JOB_BY_BYTES */
             uint32_t number;         /* other orders: the job; 0: the one under way */
             uint32_t value;          /* LIMIT, LEAST, SLOTS: the new bound; LEVEL: the level */
-            struct wire_bucket_request bucket; /* BUCKET; borrowed; its name is valid */
-            struct wire_index_request index;   /* INDEX; borrowed; its name is valid */
+            struct wire_bucket_request bucket;        /* BUCKET; borrowed; its name is valid */
+            struct wire_index_request index;          /* INDEX; borrowed; its name is valid */
+            const struct wire_limits_request *limits; /* TENANT; borrowed; a valid SET */
             const struct access_order *access; /* ACCESS; must live until its REBALANCER_DONE */
         } order;
     } u;

@@ -6,6 +6,8 @@
  */
 #include "server/core/rebalancer/rebalancer_impl.h"
 
+#include "server/core/value/ring_limits.h"
+
 #include <stdio.h>
 
 _Static_assert(ACCESS_WHY_BYTES <= sizeof(((struct rebalancer_order_held *)0)->why),
@@ -21,11 +23,20 @@ static int pack_next(struct rebalancer *r, struct slice access)
 {
     struct rebalancer_order_held *o = &r->order;
     struct wire_ring next = *ring_wire(r->ring);
+    const struct wire_access_request *req = &o->access->request;
+    struct arena arena;
+    int rc = 0;
 
     next.epoch++;
     next.access = access;
     o->ring.len = 0;
-    if (wire_ring_pack(&next, &o->ring) < 0)
+    arena_init(&arena, WIRE_ARENA_BUDGET_RING);
+    if (!o->access->is_join && req->order == ACCESS_USER_DROP)
+        rc = ring_limits_end(&next, 0, req->user.name, &arena);
+    if (rc == 0)
+        rc = wire_ring_pack(&next, &o->ring);
+    arena_deinit(&arena);
+    if (rc < 0)
         return -ERR_NO_MEMORY;
     if (o->ring.len > LIMIT_REGISTER_RING_BYTES) {
         snprintf(o->why, sizeof(o->why),

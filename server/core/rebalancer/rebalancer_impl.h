@@ -123,6 +123,7 @@ struct rebalancer_order_held {
     uint32_t bucket_id;                /* BUCKET: the one that the last proposal concerns */
     struct wire_index_request index;   /* INDEX; what it points to lies in `text` */
     uint32_t index_id;                 /* INDEX: the one that the last proposal ends; 0: none */
+    struct wire_limits_request limits; /* TENANT; what it points to lies in `text` */
     const struct access_order *access; /* ACCESS; borrowed */
     uint64_t access_changes;           /* ACCESS: in the ring before the first proposal in doubt */
     bool is_unknown;                   /* an attempt may yet be decided */

@@ -41,6 +41,7 @@
 #include "server/core/placement/partitions.h"
 #include "server/core/value/buckets.h"
 #include "server/core/value/indexes.h"
+#include "server/core/value/ring_limits.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -206,6 +207,7 @@ static bool is_obeyed(const struct rebalancer_order_held *o, const struct wire_j
     case ORDER_BUCKET:
     case ORDER_ACCESS:
     case ORDER_INDEX:
+    case ORDER_TENANT:
         break;
     }
     return false;
@@ -248,6 +250,8 @@ static int edit_ring(struct job_edit *edit, struct rebalancer *r)
         return edit_bucket(edit, r);
     if (o->order == ORDER_INDEX)
         return edit_index(edit, r);
+    if (o->order == ORDER_TENANT)
+        return ring_limits_change(&edit->next, &o->limits, edit->arena);
     if (o->order == ORDER_LEVEL)
         edit->next.level = o->value;
     else if (sets_bound(o))
@@ -363,9 +367,18 @@ static int begin_index(struct rebalancer_order_held *o, const struct wire_index_
     return rc;
 }
 
+static int begin_tenant(struct rebalancer_order_held *o, const struct wire_limits_request *order)
+{
+    struct wire_request copy = {.op = OP_LIMITS, .u.limits = order};
+    int rc = keep_request(o, &copy);
+
+    o->limits = *copy.u.limits;
+    return rc;
+}
+
 static bool is_of_definitions(const struct rebalancer_order_held *o)
 {
-    return o->order == ORDER_BUCKET || o->order == ORDER_INDEX;
+    return o->order == ORDER_BUCKET || o->order == ORDER_INDEX || o->order == ORDER_TENANT;
 }
 
 static int judge_definitions(struct rebalancer *r)
@@ -373,15 +386,23 @@ static int judge_definitions(struct rebalancer *r)
     struct wire_ring ring = *ring_wire(r->ring);
     struct arena arena;
     struct partitions_edit e = {.ring = &ring, .arena = &arena, .wall_ms = r->wall_ms};
-    bool is_index = r->order.order == ORDER_INDEX;
+    struct rebalancer_order_held *o = &r->order;
     int rc;
 
     arena_init(&arena, JOB_ARENA_BUDGET);
-    rc = is_index ? index_edit_judge(&e, &r->order.index)
-                  : partitions_judge_bucket(&e, &r->order.bucket);
+    o->why[0] = 0;
+    if (o->order == ORDER_TENANT)
+        rc = ring_limits_judge(&ring, &o->limits, &arena, o->why);
+    else if (o->order == ORDER_INDEX)
+        rc = index_edit_judge(&e, &o->index);
+    else
+        rc = partitions_judge_bucket(&e, &o->bucket);
     arena_deinit(&arena);
-    snprintf(r->order.why, sizeof(r->order.why), "%s", e.why);
-    return rc == BUCKETS_TO_CHANGE && !is_index && switch_lacks_member(r) ? -ERR_REFUSED : rc;
+    if (e.why[0])
+        snprintf(o->why, sizeof(o->why), "%s", e.why);
+    if (rc == BUCKETS_TO_CHANGE && o->order == ORDER_BUCKET && switch_lacks_member(r))
+        return -ERR_REFUSED;
+    return rc;
 }
 
 static void change_definitions(struct rebalancer *r)
@@ -460,6 +481,8 @@ void orders_recv(struct rebalancer *r, const struct rebalancer_event *in)
         rc = begin_bucket(o, &in->u.order.bucket);
     else if (o->order == ORDER_INDEX)
         rc = begin_index(o, &in->u.order.index);
+    else if (o->order == ORDER_TENANT)
+        rc = begin_tenant(o, in->u.order.limits);
     if (rc < 0)
         finish(r, rc, o->why[0] ? o->why : NULL);
     else

@@ -14,6 +14,7 @@
 #include "proto/level.h"
 #include "server/core/value/indexes.h"
 #include "server/core/value/policies.h"
+#include "server/core/value/ring_limits.h"
 #include "server/core/value/switches.h"
 
 /* ---- rules --------------------------------------------------------------------------------- */
@@ -300,6 +301,8 @@ int buckets_change(struct wire_ring *ring, const struct wire_bucket_request *ord
     size_t n = 0;
 
     if (!list || !ids || !dropped || !policy)
+        return -ERR_NO_MEMORY;
+    if (order->order == BUCKET_DROP && ring_limits_end(ring, id, (struct slice){0}, arena) < 0)
         return -ERR_NO_MEMORY;
     for (size_t i = 0; i < ring->n_buckets; i++)
         if (order->order != BUCKET_DROP || ring->buckets[i] != id)

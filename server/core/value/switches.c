@@ -5,6 +5,11 @@
 #include "proto/number.h"
 #include "server/core/value/buckets.h"
 #include "server/core/value/indexes.h"
+#include "server/core/value/ring_limits.h"
+
+#define SWITCHES_LIMITED                                                                           \
+    "limits follow the name, and those of first parts need a list bucket, which only one of the "  \
+    "two is: remove them with `quoit admin limit remove`, and switch again"
 
 static size_t n_defined(const struct wire_ring *ring)
 {
@@ -169,6 +174,8 @@ int switches_judge(const struct wire_ring *ring, const struct wire_bucket_reques
                 "copy it, and give them the copy's name";
     else if (!old || !copy)
         return -ERR_UNKNOWN_BUCKET;
+    else if (!ring_limits_can_exchange(ring, old->id, copy->id))
+        fault = SWITCHES_LIMITED;
     else if (order->order == BUCKET_SWITCH)
         fault = switch_fault(old, order);
     else if (old->pause.copy == copy->id)
@@ -213,6 +220,8 @@ int switches_change(struct wire_ring *ring, const struct wire_bucket_request *or
     old = &list[buckets_find(ring, order->bucket.id)];
     if (order->order == BUCKET_SWITCH) {
         exchange(ring, old, &list[buckets_find(ring, order->copy)]);
+        if (ring_limits_exchange(ring, order->bucket.id, order->copy, arena) < 0)
+            return -ERR_NO_MEMORY;
         return indexes_rename(ring, list, arena);
     }
     old->pause =

@@ -6,9 +6,10 @@
  *     OP_BUCKET, to look     --> answered at once, unless the name is unknown here
  *     OP_MAP                 --> maps.c --> answered at once
  *     OP_INDEX, to look      --> index_list.c --> answered at once
+ *     OP_LIMITS, to look     --> limit_list.c --> answered at once
  *     OP_ACCESS, OP_JOIN     --> access_orders.c
  *     OP_PLAN, to commit     --> planner.c --+
- *     change a bucket or an index -----------+
+ *     change a bucket, an index or a limit --+
  *     pause, cancel ..., raise the level ----+--> the rebalancer --> the register --> admin_ordered
  *
  * A plan is made again when it is committed. It equals what the operator saw unless another plan
@@ -41,6 +42,7 @@
 #include "server/edge/control/control.h"
 #include "server/edge/control/index_list.h"
 #include "server/edge/control/levels.h"
+#include "server/edge/control/limit_list.h"
 #include "server/edge/control/maps.h"
 #include "server/edge/control/planner.h"
 
@@ -72,7 +74,7 @@ struct admin_order {
     struct letter *letter;
     struct planned *planned; /* OP_PLAN */
     admin_answer answer;     /* any other */
-    uint32_t level;          /* BUCKET, INDEX: the level that the order needs */
+    uint32_t level;          /* BUCKET, INDEX, TENANT: the level that the order needs */
     bool done;               /* the next three fields are set */
     int error;
     char why[LIMIT_ERROR_TEXT_BYTES];
@@ -251,17 +253,19 @@ static void answer_buckets(struct control *c, struct letter *letter)
     question_answer(c, letter, &res);
 }
 
-static void answer_indexes(struct control *c, struct letter *letter)
+static void answer_list(struct control *c, struct letter *letter)
 {
     struct slice body = blob_slice(letter->u.question.request);
     struct wire_request req;
     struct arena arena;
 
     arena_init(&arena, WIRE_ARENA_BUDGET(body.len));
-    if (wire_request_unpack(body, &arena, &req) == 0)
-        index_list_answer(c, letter, &req, NULL);
-    else
+    if (wire_request_unpack(body, &arena, &req) < 0)
         question_refuse(c, letter, ERR_UNKNOWN_OUTCOME, (struct slice){0});
+    else if (req.op == OP_LIMITS)
+        limit_list_answer(c, letter, &req);
+    else
+        index_list_answer(c, letter, &req, NULL);
     arena_deinit(&arena);
 }
 
@@ -338,9 +342,9 @@ static void order(struct control *c, const struct asked *asked, struct rebalance
                               .letter = asked->letter,
                               .planned = planned,
                               .answer = then,
-                              .level = event->u.order.order == ORDER_INDEX
-                                           ? LEVEL_QUERIES
-                                           : buckets_order_level(&event->u.order.bucket)};
+                              .level = event->u.order.order == ORDER_BUCKET
+                                           ? buckets_order_level(&event->u.order.bucket)
+                                           : op_table[asked->req.op].since};
     a->orders = o;
     event->u.order.id = o->id;
     event->u.order.until_ms = asked->until_ms;
@@ -568,11 +572,24 @@ static void take_index(struct control *c, const struct asked *asked)
     if (!c->serving)
         question_refuse(c, asked->letter, ERR_NOT_READY, (struct slice){0});
     else if (asked->req.u.index->order != INDEX_LIST)
-        order(c, asked, &event, NULL, answer_indexes);
+        order(c, asked, &event, NULL, answer_list);
     else if (!asked->sizes && index_list_needs_sizes(c, asked->letter, &asked->req))
         await_sizes(c, asked, (struct wire_sizes){.indexes = true});
     else
         index_list_answer(c, asked->letter, &asked->req, asked->sizes);
+}
+
+static void take_limits(struct control *c, const struct asked *asked)
+{
+    struct rebalancer_event event = {
+        .u.order = {.order = ORDER_TENANT, .limits = asked->req.u.limits}};
+
+    if (!c->serving)
+        question_refuse(c, asked->letter, ERR_NOT_READY, (struct slice){0});
+    else if (asked->req.u.limits->order != LIMITS_LIST)
+        order(c, asked, &event, NULL, answer_list);
+    else
+        limit_list_answer(c, asked->letter, &asked->req);
 }
 
 static void take_access(struct control *c, const struct asked *asked)
@@ -596,6 +613,7 @@ static void (*const handlers[OP_TABLE_LINES])(struct control *c, const struct as
     [OP_PLAN] = take_plan,     [OP_JOB] = take_job,           [OP_UPGRADE] = take_upgrade,
     [OP_BUCKET] = take_bucket, [OP_ACCESS] = take_access,     [OP_JOIN] = take_access,
     [OP_MAP] = take_map,       [OP_ACTIVITY] = take_activity, [OP_INDEX] = take_index,
+    [OP_LIMITS] = take_limits,
 };
 
 /* Waits at most half of the request's time-out, because the plan needs time too. */

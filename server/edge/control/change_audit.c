@@ -191,6 +191,28 @@ static void say_index(struct words *w, const struct control *c,
         say_word(w, " path ", slice_str(path_print(req->path, true, path)));
 }
 
+static void say_limit(struct words *w, const struct control *c,
+                      const struct wire_limits_request *req)
+{
+    const struct wire_limit *l = &req->limit;
+    const struct bucket *b = c->decided ? switches_bucket(ring_wire(c->decided), l->bucket) : NULL;
+
+    if (b)
+        say_word(w, "limit set ", b->name);
+    else if (l->bucket)
+        say(w, "limit set bucket %u", l->bucket);
+    else
+        say_word(w, "limit set user ", l->user);
+    if (l->first_part.len > 0)
+        say_word(w, " first part ", l->first_part);
+    if (req->sets & SETS_QUOTA)
+        say(w, " quota %" PRIu64, l->quota_bytes);
+    if (req->sets & SETS_RATE)
+        say(w, " rate %" PRIu64, l->rate);
+    if (req->sets & SETS_BYTE_RATE)
+        say(w, " byte-rate %" PRIu64, l->byte_rate);
+}
+
 /* ---- the access value ---------------------------------------------------------------------- */
 
 static void say_user(struct words *w, enum wire_access_order order, const struct wire_user *user)
@@ -282,6 +304,8 @@ static void say_change(struct words *w, const struct control *c, const struct wi
         say_bucket(w, &req->u.bucket);
     else if (req->op == OP_INDEX)
         say_index(w, c, req->u.index);
+    else if (req->op == OP_LIMITS)
+        say_limit(w, c, req->u.limits);
     else if (req->op == OP_ACCESS)
         say_access(w, req->u.access);
     else if (req->op == OP_JOIN)

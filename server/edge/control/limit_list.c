@@ -1,0 +1,97 @@
+/* limit_list: see limit_list.h. */
+#include "server/edge/control/limit_list.h"
+
+#include "server/core/access/rights.h"
+#include "server/core/value/buckets.h"
+#include "server/edge/control/answers.h"
+#include "server/edge/control/control.h"
+
+/* A list while it is being made. */
+struct work {
+    struct control *control;
+    const struct wire_ring *ring;
+    const struct wire_limits_request *req;
+    const struct access_user *user;
+    bool is_free; /* nobody is logged in, and nobody has to */
+    struct arena arena;
+};
+
+static bool is_asked_for(const struct wire_limits_request *req, const struct wire_limit *l)
+{
+    const struct wire_limit *named = &req->limit;
+    bool is_exact = req->order != LIMITS_LIST;
+
+    return (!named->bucket || named->bucket == l->bucket) &&
+           (!named->user.len || slice_equal(named->user, l->user)) &&
+           ((!named->first_part.len && !is_exact) || slice_equal(named->first_part, l->first_part));
+}
+
+static enum limit_sight sight_of(const struct work *w, const struct wire_limit *l)
+{
+    if (!is_asked_for(w->req, l))
+        return SIGHT_NONE;
+    if (w->is_free)
+        return SIGHT_USE;
+    return w->user ? rights_limit_sight(w->user, l) : SIGHT_NONE;
+}
+
+static int tell_use(struct work *w, struct wire_limit_status *ret)
+{
+    ret->use = arena_alloc(&w->arena, sizeof(*ret->use));
+    if (ret->use)
+        *(struct wire_limit_use *)ret->use = (struct wire_limit_use){0};
+    return ret->use ? 0 : -ERR_NO_MEMORY;
+}
+
+static int make(struct work *w, struct wire_limits_result *ret)
+{
+    const struct wire_ring *ring = w->ring;
+    struct wire_limit_status *list = arena_alloc(&w->arena, (ring->n_limits + 1) * sizeof(*list));
+    int rc = list ? 0 : -ERR_NO_MEMORY;
+
+    *ret = (struct wire_limits_result){.epoch = ring->epoch, .limits = list};
+    for (size_t i = 0; rc == 0 && i < ring->n_limits; i++) {
+        const struct wire_limit *l = &ring->limits[i];
+        enum limit_sight sight = sight_of(w, l);
+        struct wire_limit_status *s;
+
+        if (sight == SIGHT_NONE)
+            continue;
+        s = &list[ret->n_limits++];
+        *s = (struct wire_limit_status){.limit = *l};
+        if (l->bucket)
+            s->bucket_name = wire_ring_bucket(ring, (size_t)buckets_find(ring, l->bucket)).name;
+        if (w->req->order == LIMITS_LIST && w->req->details && sight == SIGHT_USE)
+            rc = tell_use(w, s);
+    }
+    return rc;
+}
+
+void limit_list_answer(struct control *c, struct letter *letter, const struct wire_request *req)
+{
+    struct slice name = slice_str(letter->u.question.asker.user);
+    uint64_t generation;
+    struct access *access = access_shelf_take(&c->node->access, &generation);
+    struct work w = {.control = c,
+                     .ring = ring_wire(c->decided),
+                     .req = req->u.limits,
+                     .user = access && name.len ? access_find_user(access, name) : NULL,
+                     .is_free = name.len == 0};
+    struct wire_response res = {.type = RESULT_LIMITS};
+    bool lists = w.req->order == LIMITS_LIST;
+    int rc;
+
+    arena_init(&w.arena, LIMIT_LIST_ARENA_BYTES);
+    if (lists && req->ring_epoch > w.ring->epoch)
+        rc = -ERR_NOT_YET;
+    else if (lists && w.req->limit.bucket && !ring_has_bucket(c->decided, w.req->limit.bucket))
+        rc = -ERR_UNKNOWN_BUCKET;
+    else
+        rc = make(&w, &res.u.limits);
+    if (rc < 0)
+        question_refuse(c, letter, rc, (struct slice){0});
+    else
+        question_answer(c, letter, &res);
+    access_unref(access);
+    arena_deinit(&w.arena);
+}
