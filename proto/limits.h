@@ -168,6 +168,8 @@
 #define LIMIT_ACTIVITY_ENTRIES 1000u
 /* Connections in it: at 300 bytes each they fit one frame. */
 #define LIMIT_ACTIVITY_CLIENTS 16384u
+/* Requests in one answer to a recording: 2.5 MB with the longest keys and bounds. */
+#define LIMIT_ACTIVITY_SAMPLE 2048u
 /* Causes of skew that are told at one time; curing the first changes the others. */
 #define LIMIT_FINDINGS_MAX 8u
 /* Columns and lines of the heat map: each cell has some pixels, also on a phone. */
