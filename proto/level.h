@@ -23,6 +23,8 @@
 #define LEVEL_FEED LEVEL_PARTITIONS
 /* And queries: match pages, indexes in the ring, and derived keys in the store. */
 #define LEVEL_QUERIES LEVEL_PARTITIONS
+/* Balance by load or size: the ring's `placed` and `auto_balance`. */
+#define LEVEL_BALANCE LEVEL_PARTITIONS
 /* And limits for tenants, in the ring. */
 #define LEVEL_LIMITS LEVEL_PARTITIONS
 

@@ -140,6 +140,8 @@
 /* Deeds of the steward that the ring remembers, and each text of one. Every ring carries them. */
 #define LIMIT_DEEDS_MAX 128u
 #define LIMIT_DEED_TEXT_BYTES 256u
+/* Slots and primaries that balances have placed. Every ring carries them, in 28 bytes each. */
+#define LIMIT_PLACED_MAX 8192u
 /* The requester of a job, as user@host; the client truncates longer ones. */
 #define LIMIT_JOB_BY_BYTES 64u
 /* Weights that members had before a job: an id and a number for each. */

@@ -266,6 +266,15 @@ void pb_read_change(const Quoit__Change *pb, struct pb_reader *r, struct wire_ch
 {
     pb_read_change_fields(pb, r, ret);
     pb_need(r, ret->kind != CHANGE_NONE, WIRE_MALFORMED "a change has no kind");
+    if (ret->kind >= CHANGE_BALANCE) {
+        if (pb->base.n_unknown_fields || (pb->balance && pb->balance->base.n_unknown_fields))
+            pb_fail(r, -ERR_UNSUPPORTED);
+        pb_need(r, ret->keys.bucket == 0 && pb->node.len + pb->by.len == 0,
+                WIRE_MALFORMED "a balance has no keys and no node");
+        pb_need(r, ret->kind != CHANGE_BALANCE || ret->balance.by != BALANCE_BY_NONE,
+                WIRE_MALFORMED "a balance is by load or by size");
+        return;
+    }
     if (ret->kind >= CHANGE_PIN) { /* a field that was passed over might have named fewer keys */
         if (pb->base.n_unknown_fields || (pb->keys && pb->keys->base.n_unknown_fields))
             pb_fail(r, -ERR_UNSUPPORTED);

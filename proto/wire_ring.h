@@ -56,6 +56,12 @@ bool wire_member_has_tag(const struct wire_member *member, struct slice tag);
 /* NULL if the subject and the figures are possible, else a static sentence. */
 const char *wire_limit_fault(const struct wire_limit *limit);
 
+/* Rises along a ring's `placed`. A partition has one mark for each slot, and one for its role. */
+static inline uint64_t wire_placed_order(const struct wire_placed *mark)
+{
+    return (uint64_t)mark->partition << 32 | (mark->is_primary ? LIMIT_SLOTS_MAX : mark->slot);
+}
+
 static inline bool wire_job_has_ended(const struct wire_job *job)
 {
     return job->state == JOB_DONE || job->state == JOB_CANCELLED;

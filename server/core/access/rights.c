@@ -115,7 +115,7 @@ static struct need of_plan(const struct wire_plan_request *plan)
     if (plan->commit_epoch)
         return of_cluster(RIGHT_ADMIN, "committing a plan");
     for (size_t i = 0; i < plan->n_changes; i++)
-        if (plan->changes[i].kind >= CHANGE_PIN)
+        if (plan->changes[i].kind >= CHANGE_PIN && plan->changes[i].kind <= CHANGE_MERGE)
             return of_cluster(RIGHT_ADMIN, "a plan for the keys of a bucket");
     return of_cluster(RIGHT_MONITOR, "making a plan");
 }

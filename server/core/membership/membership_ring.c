@@ -270,6 +270,7 @@ static uint64_t bytes_of(const struct wire_ring *wire)
         n += 40 + wire->bounds[i].low.len; /* with its row */
     for (size_t i = 0; i < wire->n_deeds; i++)
         n += 48 + wire->deeds[i].what.len + wire->deeds[i].why.len;
+    n += wire->n_placed * 28;
     return n + (uint64_t)wire->n_partitions * (2 + 6 * wire->n_slots);
 }
 

@@ -33,6 +33,7 @@
 #ifndef QUOIT_CORE_PLAN_H
 #define QUOIT_CORE_PLAN_H
 
+#include "server/core/placement/balance.h"
 #include "server/core/value/ring.h"
 
 #define PLAN_NONE UINT32_MAX
@@ -75,8 +76,9 @@ struct plan_input {
     size_t n_states;
     const uint64_t *partition_bytes; /* [n_partitions], of one replica; NULL: not known */
     const struct wire_size
-        *sizes;       /* [n_rows], with bounds for a split; fence 0 or NULL: not told */
-    uint64_t wall_ms; /* since 1970 */
+        *sizes;                /* [n_rows], with bounds for a split; fence 0 or NULL: not told */
+    uint64_t wall_ms;          /* since 1970 */
+    const struct loads *loads; /* for CHANGE_BALANCE; NULL: not told */
 };
 
 enum plan_step_kind {
@@ -166,6 +168,7 @@ struct plan {
     const bool *is_named; /* per partition of `shown`: an edit names it; NULL: there is no edit */
     const char *why, *warning; /* sentences about the edits; NULL: none */
     bool at_once;
+    struct balance balance; /* of CHANGE_BALANCE; else its `told.by` is NONE */
 };
 
 /* Fills *ret with arrays in arena; the members' strings are borrowed from the input. Returns 0, or

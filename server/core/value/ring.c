@@ -106,6 +106,9 @@ static size_t strings_bytes(const struct wire_ring *w)
         n += d->verb.len + d->bucket.len + d->what.len + d->why.len + d->extra.len;
     for (size_t i = 0; i < w->n_limits; i++)
         n += w->limits[i].first_part.len + w->limits[i].user.len + w->limits[i].extra.len;
+    for (size_t i = 0; i < w->n_placed; i++)
+        n += w->placed[i].extra.len;
+    n += w->auto_balance.extra.len;
     /* A row has two store keys, and a bound stands in two of them. */
     for (size_t i = 0; i < w->n_rows; i++)
         n += w->rows[i].tag.len + w->rows[i].extra.len + 2 * (size_t)STORE_AREA_BYTES;
@@ -132,6 +135,16 @@ static void copy_jobs(struct wire_job *to, const struct wire_ring *w, uint8_t **
         to[i].weights = slice_keep(text, w->jobs[i].weights);
         to[i].extra = slice_keep(text, w->jobs[i].extra);
     }
+}
+
+static void copy_balance(struct wire_ring *w, struct wire_placed *to, uint8_t **text)
+{
+    for (size_t i = 0; i < w->n_placed; i++) {
+        to[i] = w->placed[i];
+        to[i].extra = slice_keep(text, to[i].extra);
+    }
+    w->placed = to;
+    w->auto_balance.extra = slice_keep(text, w->auto_balance.extra);
 }
 
 static void copy_deeds(struct wire_ring *w, struct wire_deed *to, uint8_t **text)
@@ -283,6 +296,7 @@ static struct ring *ring_copy(const struct wire_ring *w)
     size_t indexes = reserve(&l, indexes_count(w), sizeof(struct bucket_index));
     size_t deeds = reserve(&l, w->n_deeds, sizeof(struct wire_deed));
     size_t limits = reserve(&l, w->n_limits, sizeof(struct wire_limit));
+    size_t placed = reserve(&l, w->n_placed, sizeof(struct wire_placed));
     size_t dropped = reserve(&l, 2 * w->dropped.n, sizeof(uint32_t));
     size_t members = reserve(&l, w->n_members, sizeof(struct wire_member));
     size_t steps = reserve(&l, w->n_steps, sizeof(struct wire_step));
@@ -322,6 +336,7 @@ static struct ring *ring_copy(const struct wire_ring *w)
                  (struct bucket_index *)(base + indexes), &strings);
     copy_deeds(&ring->wire, (struct wire_deed *)(base + deeds), &strings);
     copy_limits(&ring->wire, (struct wire_limit *)(base + limits), &strings);
+    copy_balance(&ring->wire, (struct wire_placed *)(base + placed), &strings);
     copy_members((struct wire_member *)(base + members), w, &strings);
     ring->wire.members = (const struct wire_member *)(base + members);
     copy_jobs((struct wire_job *)(base + jobs), w, &strings);

@@ -76,6 +76,15 @@ static bool slot_ok(const struct wire_ring *w, size_t first, uint32_t slot)
     return true;
 }
 
+static bool placed_ok(const struct wire_ring *w)
+{
+    for (size_t i = 0; i < w->n_placed; i++)
+        if (w->placed[i].partition >= w->n_partitions || w->placed[i].slot >= w->n_slots ||
+            (i > 0 && wire_placed_order(&w->placed[i - 1]) >= wire_placed_order(&w->placed[i])))
+            return false;
+    return w->n_placed <= LIMIT_PLACED_MAX;
+}
+
 static bool jobs_ok(const struct wire_ring *w)
 {
     for (size_t i = 0; i < w->n_jobs; i++)
@@ -143,5 +152,5 @@ bool ring_check_entry(const struct wire_ring *w, uint32_t partition)
 bool ring_check_whole(const struct wire_ring *w)
 {
     return counts_ok(w) && members_ok(w) && voters_ok(w) && buckets_are_sound(w) && jobs_ok(w) &&
-           rows_are_sound(w) && ring_limits_are_sound(w);
+           placed_ok(w) && rows_are_sound(w) && ring_limits_are_sound(w);
 }

@@ -190,6 +190,9 @@ static enum plan_change_kind kind_of(enum wire_change_kind kind)
     case CHANGE_DROP:
     case CHANGE_SPLIT:
     case CHANGE_MERGE:
+    case CHANGE_BALANCE:
+    case CHANGE_AUTO_BALANCE:
+    case CHANGE_FORGET_BALANCE:
     case CHANGE_ADD:
         return PLAN_CHANGE_ADD;
     case CHANGE_DRAIN:

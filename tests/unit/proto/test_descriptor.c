@@ -53,7 +53,7 @@ static void no_message_is_recursive(void **state)
     assert_true(n_request >= 7);
     assert_true(n_response >= 7);
     assert_true(n_peer >= 10);
-    assert_int_equal(n_ring, 8);
+    assert_int_equal(n_ring, 10);
 }
 
 /* The walk finds a cycle where there is one: a message of our own making that holds itself. */
@@ -82,7 +82,7 @@ static size_t count_repeated(const ProtobufCMessageDescriptor *type)
 
 static void repeated_fields_are_the_known_ones(void **state)
 {
-    assert_int_equal(count_repeated(&quoit__ring__descriptor), 19);
+    assert_int_equal(count_repeated(&quoit__ring__descriptor), 20);
     assert_int_equal(count_repeated(&quoit__access__descriptor), 5);
     assert_int_equal(count_repeated(&quoit__user__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__role__descriptor), 1);
@@ -188,7 +188,7 @@ static void field_numbers_never_change(void **state)
                    {"step_slot", 19}, {"step_member", 20}, {"step_incarnation", 21}, {"jobs", 22},
                    {"level", 23}, {"definitions", 24}, {"next_bucket", 25}, {"dropped", 26},
                    {"access", 27}, {"rows", 28}, {"bounds", 29}, {"next_area", 30}, {"deeds", 31},
-                   {"next_index", 32});
+                   {"next_index", 32}, {"placed", 33}, {"auto_balance", 34});
     ASSERT_NUMBERS(quoit__row__descriptor, {"band", 1}, {"area", 2}, {"n_replicas", 3}, {"tag", 4},
                    {"waits_for", 5}, {"born_hlc", 6}, {"open_epoch", 7}, {"cut_epoch", 8},
                    {"obstacle", 9}, {"is_warm", 10});
@@ -197,10 +197,19 @@ static void field_numbers_never_change(void **state)
     ASSERT_NUMBERS(quoit__job__descriptor, {"number", 1}, {"state", 2}, {"text", 3},
                    {"begun_ms", 4}, {"ended_ms", 5}, {"n_steps", 6}, {"n_bytes", 7}, {"limit", 8},
                    {"epoch", 9}, {"replaced_by", 10}, {"by", 11}, {"least", 12}, {"slots", 13},
-                   {"weights", 14});
+                   {"weights", 14}, {"is_balance", 15});
     ASSERT_NUMBERS(quoit__change__descriptor, {"kind", 1}, {"node", 2}, {"by", 3}, {"weight", 4},
                    {"tags", 5}, {"only", 6}, {"keys", 7}, {"tag", 8}, {"replicas", 9},
-                   {"parts", 10}, {"at", 11}, {"index_on", 12});
+                   {"parts", 10}, {"at", 11}, {"index_on", 12}, {"balance", 13});
+    ASSERT_NUMBERS(quoit__balance__descriptor, {"by", 1}, {"budget_bytes", 2}, {"has_shown", 3},
+                   {"shown_steps", 4}, {"shown_bytes", 5});
+    ASSERT_NUMBERS(quoit__balance_result__descriptor, {"by", 1}, {"permille_before", 2},
+                   {"permille_after", 3}, {"n_primaries", 4}, {"end", 5}, {"partition", 6},
+                   {"text", 7});
+    ASSERT_NUMBERS(quoit__placed__descriptor, {"partition", 1}, {"is_primary", 2}, {"slot", 3},
+                   {"holder", 4}, {"home", 5}, {"at_ms", 6});
+    ASSERT_NUMBERS(quoit__auto_balance__descriptor, {"by", 1}, {"budget_bytes", 2},
+                   {"spent_bytes", 3}, {"spent_epoch", 4});
     ASSERT_NUMBERS(quoit__index__descriptor, {"id", 1}, {"name", 2}, {"path", 3}, {"entries", 4},
                    {"on", 5});
     ASSERT_NUMBERS(quoit__index_request__descriptor, {"order", 1}, {"bucket", 2}, {"name", 3},
@@ -218,11 +227,13 @@ static void field_numbers_never_change(void **state)
                    {"n_replicas_after", 7}, {"zone_member", 8}, {"zone_permille", 9}, {"rate", 10},
                    {"job", 11}, {"step_kind", 12}, {"step_partition", 13}, {"step_slot", 14},
                    {"step_from", 15}, {"step_to", 16}, {"replaces", 17}, {"replaces_moved", 18},
-                   {"left_moves", 19}, {"intervals", 20}, {"warnings", 21}, {"at_once", 22});
+                   {"left_moves", 19}, {"intervals", 20}, {"warnings", 21}, {"at_once", 22},
+                   {"balance", 23}, {"n_placed", 24}, {"auto_balance", 25});
     ASSERT_NUMBERS(quoit__plan_share__descriptor, {"member", 1}, {"joins", 2}, {"up", 3},
                    {"slots_before", 4}, {"slots_after", 5}, {"bytes_before", 6}, {"bytes_after", 7},
                    {"n_in", 8}, {"n_out", 9}, {"disk_bytes", 10}, {"disk_used_bytes", 11},
-                   {"disk_peak_bytes", 12}, {"leaving", 13});
+                   {"disk_peak_bytes", 12}, {"leaving", 13}, {"load_before", 14},
+                   {"load_after", 15}, {"permille_before", 16}, {"permille_after", 17});
     ASSERT_NUMBERS(quoit__job_request__descriptor, {"order", 1}, {"number", 2}, {"value", 3});
     ASSERT_NUMBERS(quoit__job_result__descriptor, {"epoch", 1}, {"jobs", 2}, {"n_left", 3},
                    {"n_begun", 4}, {"steps", 5}, {"pause_us", 6}, {"why", 7}, {"n_left_most", 8},

@@ -1,0 +1,58 @@
+/* balance: the fewest changes that bring the node with the most load, or bytes, near its share.
+ * Pure. The shared ring and the buckets' own partitions count together.
+ *
+ * A node's share goes by its weight. What only some nodes may hold is shared among those.
+ *
+ * A write reaches all slots of its partition. A read asks the primary's slot and as many others as
+ * its level needs, and the primary leads a strong partition. So what the primary's slot serves
+ * beyond the mean of the others goes with the role, and the rest goes with the slot.
+ *
+ * Primaries change first, because that copies nothing. Slots move only if a node is then still
+ * above BALANCE_NEAR_PERMILLE, and never to a worse zone, against a pin, or onto a full disk.
+ *
+ * plan.h makes a plan of the result, for the operator and for the steward. placed.h remembers it.
+ */
+#ifndef QUOIT_CORE_BALANCE_H
+#define QUOIT_CORE_BALANCE_H
+
+#include "proto/wire.h"
+
+struct loads;
+
+/* In thousandths of a node's share. Nothing is done while no node is above NEAR. What is done aims
+ * at AIM, so that a little noise does not call for the next balance. */
+#define BALANCE_NEAR_PERMILLE 1150u
+#define BALANCE_AIM_PERMILLE 1080u
+
+/* With only the first three fields set, all is allowed. */
+struct balance_input {
+    const struct wire_ring *ring; /* a partition with a slot that is being filled stays */
+    enum wire_balance_by by;
+    const struct loads *loads;  /* of this ring */
+    const bool *stays;          /* per partition: neither its primary nor a slot may change */
+    const bool *keeps_primary;  /* per partition: its slots may move, but not its role */
+    const bool *is_unfit;       /* per member: it is to get nothing */
+    const uint64_t *room_bytes; /* per member. Records take up to twice their bytes of it */
+    bool has_budget;            /* the next two hold */
+    uint64_t max_bytes;         /* to copy */
+    uint32_t max_moves;         /* 0: only primaries change */
+};
+
+struct balance {
+    struct wire_balance_result told; /* its text lies in the arena */
+    uint32_t *table;                 /* [n_partitions * n_slots]: members, or UINT32_MAX */
+    uint32_t *primary;               /* [n_partitions]: slots */
+    uint32_t n_moves;                /* slots with another member than in the ring */
+    uint64_t n_bytes;                /* in them */
+    struct balance_share {
+        uint64_t before, after; /* bytes, or requests per minute */
+        uint32_t permille_before, permille_after;
+    } * shares; /* per member */
+};
+
+/* Both fill *ret with arrays in the arena, and return 0 or -ERR_NO_MEMORY. balance_measure changes
+ * nothing: it gives only the figures, and BALANCE_END_IDLE if they say too little. */
+int balance_make(const struct balance_input *in, struct arena *arena, struct balance *ret);
+int balance_measure(const struct balance_input *in, struct arena *arena, struct balance *ret);
+
+#endif
