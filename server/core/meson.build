@@ -39,7 +39,7 @@ core_lib = static_library('core', [
   'request/hedge.c', 'request/op.c', 'request/op_space.c', 'request/share.c',
   'request/delay.c', 'request/own.c', 'request/write_back.c',
   'request/scan_aim.c', 'request/scan_patch.c', 'replica/replica_promise.c',
-  'report/gauge.c', 'report/report.c', 'report/sample.c', 'report/weighing.c',
+  'report/gauge.c', 'report/report.c', 'report/sample.c', 'report/served.c', 'report/weighing.c',
   'steward/steward.c', 'steward/steward_cuts.c', 'steward/steward_moves.c',
   'steward/steward_periods.c', 'rebalancer/rebalancer_steward.c', 'membership/trouble_steward.c',
   'seam/emit.c', 'seam/settle.c',
@@ -62,7 +62,7 @@ core_lib = static_library('core', [
   'value/decision.c', 'value/intent.c', 'value/rule.c',
   'value/switches.c', 'request/pause.c', 'rebalancer/rebalancer_switch.c',
   'membership/trouble_pause.c', 'value/indexes.c', 'placement/index_edit.c',
-  'membership/trouble_index.c', 'report/index_sum.c',
+  'membership/trouble_index.c', 'report/index_sum.c', 'value/loads.c',
   ],
   dependencies: [base_dep, proto_dep, storage_pure_dep], include_directories: root_inc)
 core_dep = declare_dependency(link_with: core_lib,

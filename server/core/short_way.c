@@ -184,6 +184,7 @@ bool worker_step_short(struct worker *w, const struct event *in, const struct gl
     if (g->error || g->lsn > w->durable_lsn || g->state.intent || !lives(w, &g->state, &ttl_ms))
         return false;
     replica_note_shown(w, &g->replica, g->token, &g->state, w->now_ms + g->left_ms);
+    w->n_served[g->replica.partition]++;
     if (bucket_is_own(g->key->bucket))
         gauge_note(w, g->replica.partition, g->token, g->key, NULL);
     if (in->type == EVENT_REQUEST)

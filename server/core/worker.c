@@ -466,6 +466,7 @@ static void recv_ring(struct worker *w, const struct event *in)
     antientropy_recv_ring(w);
     purge_recv_ring(w);
     gauges_recv_ring(w);
+    served_recv_ring(w, held);
     (void)fill_recv_ring(w); /* no memory: retried with the next ring */
     tidy_recv_ring(w, held);
     birth_recv_ring(w, held);

@@ -19,6 +19,7 @@ edge_lib = static_library('edge', [
   'control/levels.c', 'control/levels_survey.c', 'control/load.c', 'control/membership_driver.c',
   'control/holdings.c', 'control/lineage_driver.c', 'control/maps.c', 'control/sizes.c',
   'control/limit_list.c',
+  'control/slot_loads.c',
   'control/index_list.c', 'control/index_shares.c', 'monitor/metrics_indexes.c',
   'control/pauses.c', 'control/planner.c', 'control/rebalancer_driver.c',
   'control/register_driver.c', 'control/ring_keeper.c', 'control/ring_shelf.c',

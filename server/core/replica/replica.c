@@ -361,6 +361,7 @@ static void recv_get(struct worker *w, struct addr from, const struct wire_peer 
         replica_refuse(w, from, msg, ERR_OVERLOADED, out);
         return;
     }
+    w->n_served[msg->replica.partition]++;
     if (bucket_is_own(key->bucket))
         gauge_note(w, msg->replica.partition, token, key, NULL);
     p->token = token;
@@ -401,6 +402,7 @@ void replica_store(struct worker *w, struct addr from, const struct wire_peer *m
         return;
     }
     antientropy_note_put(w, msg->replica.partition);
+    w->n_served[msg->replica.partition]++;
     if (bucket_is_own(msg->u.put.key.bucket))
         gauge_note(w, msg->replica.partition, token, &msg->u.put.key, state);
     p->token = token;

@@ -211,6 +211,7 @@ void replica_scan(struct worker *w, struct addr from, const struct wire_peer *ms
         pending_refuse(w, p, err, out);
         return;
     }
+    w->n_served[msg->replica.partition]++;
     if (ring_row(w->ring, msg->replica.partition))
         count_request(w, msg, token, &key);
     p->token = token;

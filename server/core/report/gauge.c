@@ -17,6 +17,7 @@ int gauges_init(struct worker *w, uint32_t round_ms)
     w->gauges->window_ms = round_ms ? (uint32_t)min_u64(max_u64(round_ms / 2, GAUGE_WINDOW_MIN_MS),
                                                         GAUGE_WINDOW_MAX_MS)
                                     : GAUGE_WINDOW_MAX_MS;
+    served_init(&w->gauges->served, round_ms);
     return 0;
 }
 
@@ -49,6 +50,7 @@ void gauges_deinit(struct worker *w)
         return;
     for (uint32_t i = 0; i < all->n_rows; i++)
         end_gauge(all, i);
+    served_deinit(&all->served);
     free(all->rows);
     free(all->weighing);
     free(all);

@@ -11,6 +11,7 @@
 #ifndef QUOIT_CORE_GAUGE_H
 #define QUOIT_CORE_GAUGE_H
 
+#include "server/core/report/served.h"
 #include "server/core/report/weighing.h"
 #include "server/core/seam/core.h"
 
@@ -46,6 +47,7 @@ struct gauges {
     uint32_t n_left;           /* rows that the last report has yet to look at */
     struct gauge *weighed;     /* its weighing is under way; NULL: none is */
     struct weighing *weighing; /* NULL: none has been needed yet */
+    struct served served;
 };
 
 int gauges_init(struct worker *w, uint32_t round_ms); /* 0 or -ERR_NO_MEMORY */

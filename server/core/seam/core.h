@@ -202,6 +202,8 @@ struct worker {
     bool has_switch;      /* the ring has a paused or retired bucket */
     uint32_t outcome_ms;  /* for which a transaction's outcome is kept */
     struct worker_stats stats;
+    /* By partition: requests that have reached its slot since served_turn (../report/served.h). */
+    uint32_t n_served[LIMIT_PARTITIONS_MAX];
 };
 
 /* ---- emit.c ------------------------------------------------------------------------------ */

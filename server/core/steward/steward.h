@@ -17,6 +17,7 @@
 #ifndef QUOIT_CORE_STEWARD_H
 #define QUOIT_CORE_STEWARD_H
 
+#include "server/core/value/loads.h"
 #include "server/core/value/ring.h"
 
 #define STEWARD_EVERY_MS 10000u
@@ -44,6 +45,7 @@ struct steward_report {
     const uint64_t *room_bytes; /* per member, up to STEWARD_DISK_PERMILLE; NULL: no limit */
     uint64_t time_ms;           /* this node's clock_expiry_ms (../value/clock.h); 0: it has none */
     bool is_steady; /* clock_is_steady held at that time, for the time of --clock-trust */
+    const struct loads *loads; /* NULL: they were not asked for */
 };
 
 /* Zeroed: it remembers nothing. */

@@ -80,7 +80,7 @@ static void carry_out(struct rebalancer_driver *j)
             sizes_ask_workers(c);
             break;
         case REBALANCER_ASK_SIZES:
-            sizes_ask_round(c);
+            sizes_ask_round(c, false);
             break;
         case REBALANCER_DONE:
             j->on_done(c, e);
@@ -202,6 +202,7 @@ void rebalancer_driver_sizes(struct rebalancer_driver *j, const struct sizes *si
     struct rebalancer_event event = {.type = REBALANCER_SIZES,
                                      .u.sizes = {.rows = sizes->rows,
                                                  .n_rows = sizes->n_rows,
+                                                 .loads = sizes->loads,
                                                  .is_unfit = is_unfit,
                                                  .room_bytes = room_bytes,
                                                  .time_ms = sizes->agreed_ms,

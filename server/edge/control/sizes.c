@@ -8,7 +8,8 @@
  * them. What a node tells, and how the answers are merged, is in core/report.
  *
  * The same tour, without the counting, tells the rebalancer which ring all workers have, or finds
- * out how far they have fed the global indexes. A list of indexes takes this way too.
+ * out how far they have fed the global indexes. A list of indexes takes this way too,
+ * and so do the figures of all slots that a balance needs.
  */
 #include "server/edge/control/sizes.h"
 
@@ -18,6 +19,7 @@
 #include "server/edge/control/change_audit.h"
 #include "server/edge/control/control.h"
 #include "server/edge/control/index_shares.h"
+#include "server/edge/control/slot_loads.h"
 #include "server/edge/worker/tour.h"
 #include "server/edge/worker/worker_loop.h"
 
@@ -32,10 +34,9 @@ static void send_round(struct control *c, struct letter *letter)
 
 static bool count(struct control *c, uint32_t node, const struct wire_peer *msg)
 {
-    struct letter *letter =
-        c->serving && !c->stopping && c->sizes.n_tours < SIZES_TOURS_MAX
-            ? tour_new(c->loop.index, &msg->u.sizes, (uint32_t)ring_wire(c->decided)->n_rows)
-            : NULL;
+    struct letter *letter = c->serving && !c->stopping && c->sizes.n_tours < SIZES_TOURS_MAX
+                                ? tour_new(c->loop.index, &msg->u.sizes, ring_wire(c->decided))
+                                : NULL;
 
     if (!letter)
         return false;
@@ -50,7 +51,7 @@ static bool count(struct control *c, uint32_t node, const struct wire_peer *msg)
 void sizes_ask_workers(struct control *c)
 {
     struct letter *letter =
-        c->sizes.is_reaching || c->stopping ? NULL : tour_new(c->loop.index, NULL, 0);
+        c->sizes.is_reaching || c->stopping ? NULL : tour_new(c->loop.index, NULL, NULL);
 
     if (!letter)
         return;
@@ -91,6 +92,11 @@ static void answer(struct control *c, const struct tour *t, uint64_t id)
                                                 .n_sizes = report_end(t->report),
                                                 .tidy_epoch = t->is_untidy ? 0 : t->workers.epoch}};
 
+    if (t->served) {
+        reply.u.sizes_reply.served = t->served;
+        reply.u.sizes_reply.n_served = slot_loads_end(c, t->served, t->n_served);
+        reply.u.sizes_reply.window_ms = t->window_ms;
+    }
     if (t->node != 0) {
         control_links_send(&c->links, t->node, &reply);
         return;
@@ -127,6 +133,7 @@ static void on_sizes_timer(uv_timer_t *timer);
 static void sizes_free(struct sizes *s)
 {
     arena_deinit(&s->arena);
+    free(s->loads);
     free(s);
 }
 
@@ -219,7 +226,8 @@ bool sizes_ask(struct control *c, struct letter *letter, const struct wire_sizes
                         .n_shared = wire_ring_n_shared(ring),
                         .n_rows = (uint32_t)ring->n_rows};
     arena_init(&s->arena, SIZES_BOUNDS_BYTES);
-    if (question->indexes && !await_indexes(s, ring)) {
+    if ((question->indexes && !await_indexes(s, ring)) ||
+        (question->loads && !(s->loads = loads_new(ring)))) {
         sizes_free(s);
         return false;
     }
@@ -244,13 +252,14 @@ bool sizes_ask(struct control *c, struct letter *letter, const struct wire_sizes
     return true;
 }
 
-void sizes_ask_round(struct control *c)
+void sizes_ask_round(struct control *c, bool with_loads)
 {
     for (const struct sizes *s = c->sizes.asked; s; s = s->next)
         if (!s->letter)
             return;
     if (c->serving && !c->stopping)
-        (void)sizes_ask(c, NULL, &(struct wire_sizes){.is_round = true}, UINT64_MAX, 0);
+        (void)sizes_ask(c, NULL, &(struct wire_sizes){.is_round = true, .loads = with_loads},
+                        UINT64_MAX, 0);
 }
 
 static void take_reply(struct sizes *s, uint32_t node, const struct wire_sizes_reply *reply)
@@ -263,6 +272,8 @@ static void take_reply(struct sizes *s, uint32_t node, const struct wire_sizes_r
         if (i < s->n_rows)
             report_merge(&s->rows[i], z, &s->arena);
     }
+    if (s->loads)
+        loads_add(s->loads, reply);
     for (size_t i = 0; i < reply->n_indexes; i++) {
         struct index_sum *sum = find_index(s, reply->indexes[i].id);
 

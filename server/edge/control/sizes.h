@@ -6,6 +6,7 @@
 #include "server/core/placement/cuts.h"
 #include "server/core/report/index_sum.h"
 #include "server/core/seam/feeding.h"
+#include "server/core/value/loads.h"
 #include "server/core/value/ring.h"
 #include "server/edge/worker/counts.h"
 
@@ -41,6 +42,7 @@ struct sizes {
     struct arena arena;        /* of the bounds in `rows`, and of `indexes` */
     struct index_sum *indexes; /* if they are asked about: one for each of the ring's */
     size_t n_indexes;
+    struct loads *loads; /* if the question has `loads`; else NULL */
     uint32_t n_awaited;
     uint8_t nodes[LIMIT_NODES_MAX]; /* enum sizes_node, by handle */
     uint32_t n_shared, n_rows;
@@ -68,7 +70,7 @@ struct sizes_driver {
 bool sizes_ask(struct control *c, struct letter *letter, const struct wire_sizes *question,
                uint64_t until_ms, uint64_t newcomer_ms);
 /* Carries out REBALANCER_ASK_SIZES, unless the last round is still under way. */
-void sizes_ask_round(struct control *c);
+void sizes_ask_round(struct control *c, bool with_loads);
 /* The size of a partition of this ring; NULL if it is not known. `sizes` may be NULL. */
 const struct wire_size *sizes_of(const struct sizes *sizes, const struct wire_ring *ring,
                                  uint32_t partition);

@@ -19,6 +19,7 @@
 #include "proto/err.h"
 #include "proto/number.h"
 #include "server/core/membership/verdict.h"
+#include "server/core/report/served.h"
 #include "server/core/value/floor_facts.h"
 #include "server/core/value/ring.h"
 #include "server/edge/loop/conn.h"
@@ -351,8 +352,10 @@ static void take_letter(struct worker_loop *wl, struct letter *letter)
     case LETTER_LOOK:
         take_look(wl);
         stock_look(wl);
-        if (letter->u.look.ends_second)
+        if (letter->u.look.ends_second) {
             end_second(wl);
+            served_turn(wl->core, loop_now_ms(&wl->loop));
+        }
         break;
     case LETTER_CLIENTS: /* sent back, not freed */
         letter->u.clients.list = client_list(wl);

@@ -93,7 +93,7 @@ static void repeated_fields_are_the_known_ones(void **state)
     assert_int_equal(count_repeated(&quoit__layout__descriptor), 3);
     assert_int_equal(count_repeated(&quoit__interval__descriptor), 2);
     assert_int_equal(count_repeated(&quoit__map_result__descriptor), 4);
-    assert_int_equal(count_repeated(&quoit__peer__sizes_reply__descriptor), 2);
+    assert_int_equal(count_repeated(&quoit__peer__sizes_reply__descriptor), 3);
     assert_int_equal(count_repeated(&quoit__index_result__descriptor), 2);
     assert_int_equal(count_repeated(&quoit__job_result__descriptor), 3);
     assert_int_equal(count_repeated(&quoit__peer__size__descriptor), 1);
@@ -398,13 +398,16 @@ static void field_numbers_of_partitions_never_change(void **state)
     ASSERT_NUMBERS(quoit__peer__reach__descriptor, {"epoch", 1});
     ASSERT_NUMBERS(quoit__peer__reached__descriptor, {"epoch", 1}, {"hlc", 2}, {"high", 3});
     ASSERT_NUMBERS(quoit__peer__sizes__descriptor, {"bucket", 1}, {"parts", 2}, {"is_round", 3},
-                   {"named_bucket", 4}, {"low", 5}, {"high", 6}, {"indexes", 7});
+                   {"named_bucket", 4}, {"low", 5}, {"high", 6}, {"indexes", 7}, {"loads", 8});
+    ASSERT_NUMBERS(quoit__peer__served__descriptor, {"partition", 1}, {"fence", 2}, {"has_slot", 3},
+                   {"slot", 4}, {"requests", 5}, {"is_weighed", 6}, {"n_bytes", 7}, {"asked", 8},
+                   {"key_asked", 9});
     ASSERT_NUMBERS(quoit__peer__size__descriptor, {"partition", 1}, {"fence", 2}, {"n_records", 3},
                    {"n_bytes", 4}, {"requests", 5}, {"bounds", 6}, {"hot_bound", 7},
                    {"obstacle", 8}, {"has_named", 9}, {"n_named_records", 10},
                    {"n_named_bytes", 11});
     ASSERT_NUMBERS(quoit__peer__sizes_reply__descriptor, {"sizes", 1}, {"tidy_epoch", 2},
-                   {"indexes", 3});
+                   {"indexes", 3}, {"served", 4}, {"window_ms", 5});
 }
 
 static void field_numbers_of_strong_buckets_never_change(void **state)

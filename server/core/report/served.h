@@ -1,0 +1,37 @@
+/* served: the requests that each slot of a worker serves, on the shared ring too.
+ *
+ * A request costs one increment of w->n_served. About once a second these counts are added to
+ * averages in which older seconds fade. That needs no windows, whose ends would differ from node to
+ * node, and a load that has just begun weighs the same everywhere.
+ *
+ * The averages begin anew when any partition gets another holder, primary or interval. All nodes
+ * see that ring, so a slot that has moved is never compared with one that remembers more.
+ */
+#ifndef QUOIT_CORE_SERVED_H
+#define QUOIT_CORE_SERVED_H
+
+#include "server/core/seam/worker.h"
+
+/* A request fades to a third in this many rounds of the steward, within these limits: many
+ * requests even of a quiet partition, and a load that has ended is soon forgotten. */
+#define SERVED_FADE_ROUNDS 3u
+#define SERVED_FADE_MIN_MS 3000u
+#define SERVED_FADE_MAX_MS 30000u
+
+struct served {
+    uint64_t fade_ms, turned_ms;
+    double ms;        /* the time that the sums cover, faded like them */
+    double *requests; /* [n_partitions]; NULL: the next turn makes it */
+};
+
+void served_init(struct served *s, uint32_t round_ms);
+void served_deinit(struct served *s);
+/* Call when the worker has a new ring. held: the one before, or NULL. */
+void served_recv_ring(struct worker *w, const struct ring *held);
+/* Adds what was counted since the last turn to the averages. now_ms: as in the worker's events. */
+void served_turn(struct worker *w, uint64_t now_ms);
+/* Fills in all[p] for each partition p below n of which the worker has a READY slot. Returns the
+ * time that these figures cover. */
+uint64_t served_tell(struct worker *w, uint64_t now_ms, struct wire_served *all, uint32_t n);
+
+#endif
