@@ -5,6 +5,7 @@ topic_headers = files(
   'quoit_api/buckets.h', 'quoit_api/cluster.h', 'quoit_api/codes.h', 'quoit_api/handle.h',
   'quoit_api/leases.h', 'quoit_api/login.h', 'quoit_api/many.h', 'quoit_api/partitions.h',
   'quoit_api/indexes.h',
+  'quoit_api/tenants.h',
   'quoit_api/requests.h', 'quoit_api/scans.h', 'quoit_api/status.h', 'quoit_api/users.h')
 install_headers(topic_headers, subdir: 'quoit_api')
 
@@ -36,6 +37,7 @@ libquoit_sources = files(
   'library/watcher.c', 'library/watcher_catch_up.c', 'library/watcher_drop.c',
   'library/watcher_follow.c',
   'library/indexes.c',
+  'library/tenants.c',
   'library/activity.c', 'library/jobs.c', 'library/ticket.c', 'library/transact.c', 'library/txn.c',
   'library/lease.c', 'library/lease_keep.c', 'library/stop.c', 'library/trace.c')
 # Everything, hidden symbols included: for the command and for unit tests.

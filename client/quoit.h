@@ -104,6 +104,7 @@ extern "C" {
 #include "quoit_api/cluster.h"
 #include "quoit_api/partitions.h"
 #include "quoit_api/indexes.h"
+#include "quoit_api/tenants.h"
 #include "quoit_api/activity.h"
 /* clang-format on */
 

@@ -28,6 +28,7 @@ verbs = {
   'admin_clients': 'admin/cmd_clients.c',
   'admin_bucket': 'admin/cmd_bucket.c',
   'admin_index': 'index/cmd_index.c',
+  'admin_limit': 'limit/cmd_limit.c',
   'admin_partitions': 'admin/cmd_partitions.c',
   'admin_add': 'admin/cmd_change.c',
   'admin_drain': 'admin/cmd_change.c',
@@ -70,6 +71,7 @@ quoit_sources = files(
   'watch/event_line.c', 'watch/state_file.c',
   'copy/cmd_copy.c', 'copy/compare.c', 'copy/copy.c', 'copy/follow.c', 'copy/handover.c',
   'copy/indexes.c', 'copy/mend.c', 'index/build.c', 'index/view.c', 'restore/indexes.c',
+  'limit/view.c', 'restore/limits.c',
   'restore/fill.c', 'restore/needs.c', 'restore/outcome.c', 'restore/people.c',
   'keys/update_parse.c', 'txn/script.c', 'txn/script_file.c', 'txn/txn_verbs.c', 'txn/txn_view.c')
 
@@ -108,7 +110,7 @@ import_dep = declare_dependency(link_with: import_lib, dependencies: [cli_dep, z
 # The files of a backup.
 backup_lib = static_library('quoitbackup', [
     'backup/archive.c', 'backup/archive_links.c', 'backup/checksum.c', 'backup/manifest.c',
-    'backup/definition.c', 'backup/members.c', 'backup/users.c',
+    'backup/definition.c', 'backup/limit.c', 'backup/members.c', 'backup/users.c',
     'backup/replay.c'],
   dependencies: import_dep, include_directories: root_inc)
 backup_dep = declare_dependency(link_with: backup_lib, dependencies: import_dep)

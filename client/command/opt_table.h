@@ -64,6 +64,9 @@
     X(OPT_COLD_AFTER, 0, "cold-after", "TIME", NULL, "a period is old TIME after its end")         \
     X(OPT_GLOBAL, 0, "global", NULL, NULL, "one partition for each value, with a lag")             \
     X(OPT_INDEX_ON, 0, "index-on", "TAG", NULL, "where global indexes may lie; or any")            \
+    X(OPT_OF_USER, 0, "of-user", "NAME", NULL, "the limit is that of this user")                   \
+    X(OPT_QUOTA, 0, "quota", "BYTES|none", NULL, "most bytes of keys and values")                  \
+    X(OPT_BYTE_RATE, 0, "byte-rate", "BYTES|none", NULL, "most bytes a second")                    \
     X(OPT_ONLY, 0, "only", NULL, NULL, "hold only what is pinned to its tags")                     \
     X(OPT_PARTITION, 0, "partition", "N", NULL, "the partition with this number")                  \
     X(OPT_SORT, 0, "sort", "SORT", NULL, "the record's sort key; import: its column")              \

@@ -34,6 +34,7 @@ const char *verb_hint(const char *word)
         "keys; one made with --by range gives them in order.";
     static const char buckets[] = "`quoit admin bucket` lists, creates and drops buckets, and "
                                   "--bucket NAME chooses one.";
+    static const char limits[] = "`quoit admin limit` lists and sets quotas and rates.";
     static const char indexes[] = "`quoit admin index` lists, creates and drops indexes.";
     static const char counters[] = "`quoit add KEY N` adds to a counter, in a strong bucket; N may "
                                    "be negative.";
@@ -70,6 +71,10 @@ const char *verb_hint(const char *word)
         {"admin buckets", buckets},
         {"index", indexes},
         {"indexes", indexes},
+        {"limit", limits},
+        {"quota", limits},
+        {"admin limits", limits},
+        {"admin quota", limits},
         {"admin indexes", indexes},
         {"user", users},
         {"users", users},

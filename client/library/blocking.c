@@ -279,6 +279,22 @@ int quoit_map(struct quoit *q, uint32_t bucket, bool details, struct quoit_map *
         q, quoit_map_async(q, bucket, details, told, options, handle_on_waited, NULL), ret);
 }
 
+int quoit_limit_list(struct quoit *q, const struct quoit_limit *of, bool details,
+                     struct quoit_limits *told, const struct quoit_options *options,
+                     struct quoit_result *ret)
+{
+    return handle_wait_for(
+        q, quoit_limit_list_async(q, of, details, told, options, handle_on_waited, NULL), ret);
+}
+
+int quoit_limit_set(struct quoit *q, const struct quoit_limit *limit, uint32_t fields,
+                    struct quoit_limits *told, const struct quoit_options *options,
+                    struct quoit_result *ret)
+{
+    return handle_wait_for(
+        q, quoit_limit_set_async(q, limit, fields, told, options, handle_on_waited, NULL), ret);
+}
+
 int quoit_index_list(struct quoit *q, uint32_t bucket, bool details, struct quoit_indexes *told,
                      const struct quoit_options *options, struct quoit_result *ret)
 {

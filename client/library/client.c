@@ -15,6 +15,7 @@
 #include "client/library/partitions.h"
 #include "client/library/sized.h"
 #include "client/library/status.h"
+#include "client/library/tenants.h"
 #include "client/library/txn.h"
 #include "client/library/update.h"
 #include "client/library/users.h"
@@ -158,7 +159,7 @@ static int fill_success(struct quoit *q, const struct session_done *done, struct
     case RESULT_INDEX:
         return told ? indexes_fill(&res->u.index, handle_arena_for(q, res), told) : 0;
     case RESULT_LIMITS:
-        return 0;
+        return told ? tenants_fill(&res->u.limits, handle_arena_for(q, res), told) : 0;
     case RESULT_ACTIVITY:
         return told ? activity_fill(res->u.activity, handle_arena_for(q, res), told) : 0;
     case RESULT_LOGIN:

@@ -404,6 +404,8 @@ static int answer_ok(struct session *s, uint64_t now_ms, struct session_slot *r,
         note_buckets(s, &res->u.bucket);
     if (r->wire.op == OP_INDEX && res->u.index.epoch > s->epoch_seen)
         s->epoch_seen = res->u.index.epoch;
+    if (r->wire.op == OP_LIMITS && res->u.limits.epoch > s->epoch_seen)
+        s->epoch_seen = res->u.limits.epoch;
     if (r->wire.op == OP_ACCESS)
         note_access(s, now_ms, r, &res->u.access);
     if (r->is_strong)

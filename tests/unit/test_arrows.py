@@ -118,21 +118,24 @@ ROOMS = {
     "client/command/text": ("client", "proto/tls/base64.h"),
     # The frame. It knows the verbs, which lie in the rooms below, by name only.
     "client/command": ("client", "client/json", "client/command/text"),
-    "client/command/admin": COMMAND + ("client/command/index/view.h",),
+    "client/command/admin": COMMAND + ("client/command/index/view.h",
+                                       "client/command/limit/view.h",),
     "client/command/backup": COMMAND + (
         "client/command/import", "client/command/users/rights.h", "proto/tls/secret_file.h"),
     "client/command/bench": COMMAND,
     "client/command/cert": COMMAND + ("proto/tls",),
-    "client/command/copy": COMMAND + ("client/command/import/sender.h", "client/command/index"),
+    "client/command/copy": COMMAND + ("client/command/import/sender.h", "client/command/index",
+                                      "client/command/limit/view.h"),
     "client/command/import": COMMAND,
     "client/command/index": COMMAND,
+    "client/command/limit": COMMAND,
     "client/command/keys": COMMAND,
     "client/command/lock": COMMAND,
     "client/command/many": COMMAND + ("client/command/import", "client/command/keys/kv_view.h"),
     "client/command/query": COMMAND + ("client/command/import/whole.h", "client/command/range"),
     "client/command/range": COMMAND,
     "client/command/restore": COMMAND + (
-        "client/command/index",
+        "client/command/index", "client/command/limit/view.h",
         "client/command/backup", "client/command/cert/cluster.h", "client/command/import/sender.h",
         "proto/tls/secret_file.h"),
     "client/command/shell": COMMAND,
@@ -142,7 +145,7 @@ ROOMS = {
     "client/command/txn": COMMAND + (
         "client/command/import/whole.h", "client/command/keys/update_parse.h",
         "client/command/shell/line.h"),
-    "client/command/users": COMMAND,
+    "client/command/users": COMMAND + ("client/command/limit/view.h",),
     "client/command/watch": COMMAND + ("client/command/range/selection.h",
                                        "proto/tls/secret_file.h"),
 

@@ -7,6 +7,7 @@
 #include "client/command/admin/layout.h"
 #include "client/command/ask.h"
 #include "client/command/index/view.h"
+#include "client/command/limit/view.h"
 #include "client/command/login.h"
 #include "client/command/text/life.h"
 #include "client/command/text/text.h"
@@ -37,6 +38,7 @@ struct task {
     struct quoit_map map;
     struct quoit_activity activity; /* the bytes on disk; empty without them */
     struct quoit_indexes indexes;
+    struct quoit_limits limits;
 };
 
 /* ---- requests ---------------------------------------------------------------------------- */
@@ -242,6 +244,7 @@ static json_t *listed_json(const struct task *t, const struct bucket_view *v)
         field_known("disk_bytes", w.is_counted, w.disk_bytes),
         field_json("may_have_expired", mark),
         field_json("indexes", index_names_json(&t->indexes, v->bucket.id)),
+        limit_field(limit_only(t->limits, v->bucket.id)),
     });
 }
 
@@ -250,6 +253,7 @@ static int list_json(struct task *t)
     json_t *list = json_array();
 
     fetch_indexes(t, 0, false);
+    t->limits = limit_fetch(t->cli, NULL);
     for (size_t i = 0; i < t->told.n_buckets; i++) {
         struct bucket_view v = view(t, &t->told.buckets[i], t->told.policies[i], t->told.states[i]);
 
@@ -282,6 +286,8 @@ static int show(struct task *t)
         return code;
     count(t, &bucket, 1);
     fetch_indexes(t, bucket.id, !cli_is_json(t->cli));
+    t->limits = limit_fetch(
+        t->cli, &(struct quoit_limit){.size = sizeof(struct quoit_limit), .bucket = bucket.id});
     v = view(t, &bucket, t->policy, t->state);
     if (cli_is_json(t->cli))
         return cli_json_print(t->cli, listed_json(t, &v));
@@ -294,6 +300,7 @@ static int show(struct task *t)
         putchar('\n');
         index_print_table(&t->indexes);
     }
+    limit_print_apart(t->cli, t->limits);
     return CLI_OK;
 }
 

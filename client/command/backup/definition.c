@@ -1,6 +1,7 @@
 /* definition: see definition.h. */
 #include "client/command/backup/definition.h"
 
+#include "client/command/backup/limit.h"
 #include "client/command/backup/members.h"
 #include "client/command/login.h"
 #include "client/command/text/life.h"
@@ -70,6 +71,15 @@ static json_t *indexes_json(const struct quoit_indexes *told)
     return list;
 }
 
+static json_t *limits_json(const struct quoit_limits *told)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; list && i < told->n_limits; i++)
+        json_array_append_new(list, limit_saved_json(told->limits[i]));
+    return list;
+}
+
 int definition_fetch(struct quoit *q, const struct quoit_buckets *told, size_t index, json_t **ret,
                      struct quoit_result *ret_result)
 {
@@ -78,6 +88,8 @@ int definition_fetch(struct quoit *q, const struct quoit_buckets *told, size_t i
     struct bucket_view view = {.bucket = *bucket};
     struct quoit_map map = {.size = sizeof(map)};
     struct quoit_indexes indexes = {.size = sizeof(indexes)};
+    struct quoit_limit subject = {.size = sizeof(subject), .bucket = bucket->id};
+    struct quoit_limits limits;
     uint32_t n_shared = policy ? shared_replicas(q) : 0;
     json_t *json;
 
@@ -85,6 +97,8 @@ int definition_fetch(struct quoit *q, const struct quoit_buckets *told, size_t i
         return ret_result->code;
     if (quoit_index_list(q, bucket->id, false, &indexes, NULL, ret_result) < 0 &&
         ret_result->code != -QUOIT_ERR_UNSUPPORTED)
+        return ret_result->code;
+    if (limit_saved_fetch(q, &subject, &limits, ret_result) < 0)
         return ret_result->code;
     json = FIELDS({
         field_text("name", bucket->name),
@@ -95,9 +109,11 @@ int definition_fetch(struct quoit *q, const struct quoit_buckets *told, size_t i
         FIELD_IF(policy, field_json("policy", bucket_policy_json(policy))),
         FIELD_IF(policy, field_json("intervals", intervals_json(&map, n_shared))),
         FIELD_IF(indexes.n_indexes > 0, field_json("indexes", indexes_json(&indexes))),
+        FIELD_IF(limits.n_limits > 0, field_json("limits", limits_json(&limits))),
     });
     if (json && json_array_size(json_object_get(json, "intervals")) == map.n_intervals &&
-        json_array_size(json_object_get(json, "indexes")) == indexes.n_indexes) {
+        json_array_size(json_object_get(json, "indexes")) == indexes.n_indexes &&
+        json_array_size(json_object_get(json, "limits")) == limits.n_limits) {
         *ret = json;
         return 0;
     }
@@ -177,6 +193,17 @@ static bool read_indexes(const json_t *list, struct definition *d)
     return d->n_indexes == n;
 }
 
+static bool read_limits(const json_t *list, struct definition *d)
+{
+    size_t n = json_array_size(list);
+
+    d->limits = arena_alloc(&d->arena, (n + 1) * sizeof(*d->limits));
+    while (d->limits && d->n_limits < n &&
+           limit_saved_read(json_array_get(list, d->n_limits), &d->arena, &d->limits[d->n_limits]))
+        d->n_limits++;
+    return d->n_limits == n;
+}
+
 static const char *kind_word(const struct definition *d)
 {
     return bucket_view_kind(&(struct bucket_view){.bucket.kind = d->kind});
@@ -203,7 +230,8 @@ bool definition_read(json_t *json, struct definition *d)
         d->scheme++;
     return !strcmp(kind, kind_word(d)) && !strcmp(scheme, scheme_word(d)) &&
            read_intervals(json_object_get(json, "intervals"), d) &&
-           read_indexes(json_object_get(json, "indexes"), d);
+           read_indexes(json_object_get(json, "indexes"), d) &&
+           read_limits(json_object_get(json, "limits"), d);
 }
 
 void definition_deinit(struct definition *d)
@@ -265,7 +293,7 @@ bool definition_open_hashes(struct definition *d)
 
 uint32_t definition_level(const struct definition *d)
 {
-    if (d->scheme || d->feed_ms || d->n_indexes > 0)
+    if (d->scheme || d->feed_ms || d->n_indexes > 0 || d->n_limits > 0)
         return LEVEL_PARTITIONS;
     return d->kind == QUOIT_BUCKET_STRONG ? LEVEL_STRONG : LEVEL_BUCKETS;
 }

@@ -3,7 +3,8 @@
  *     {"name": "sales", "kind": "lww", "scheme": "range", "ttl_ms": 0, "feed_ms": 172800000,
  *      "policy": {"steward": true, "split_bytes": 536870912, ...},
  *      "intervals": [{"low": "", "tag": "eu", "replicas": 5}, {"low": "n", "closed": true}],
- *      "indexes": [{"name": "by_mail", "path": ".email", "global": true, "tag": "eu"}]}
+ *      "indexes": [{"name": "by_mail", "path": ".email", "global": true, "tag": "eu"}],
+ *      "limits": [{"first_part": "", "quota_bytes": 1000000, "rate": 0, "byte_rate": 0}]}
  *
  * A bucket on the shared ring has neither policy nor intervals. A definition names no node and no
  * id. Bounds by hash hold in any cluster: another secret only sends other keys between them. An
@@ -15,8 +16,8 @@
 #include "client/command/cli.h"
 
 /* The definition of told->buckets[index], which the caller releases. `told` stays valid; the last
- * map, status and list of indexes do not. For a bucket on the shared ring any release will do. 0,
- * or -QUOIT_ERR_x with *ret_result for report_request. */
+ * map, status and lists of indexes and limits do not. For a bucket on the shared ring any release
+ * will do. 0, or -QUOIT_ERR_x with *ret_result for report_request. */
 int definition_fetch(struct quoit *q, const struct quoit_buckets *told, size_t index, json_t **ret,
                      struct quoit_result *ret_result);
 
@@ -31,6 +32,8 @@ struct definition {
     size_t n_intervals;
     struct quoit_index indexes[QUOIT_INDEXES_MAX]; /* without `bucket` */
     size_t n_indexes;
+    struct quoit_limit *limits; /* without `bucket`; ascending by first part */
+    size_t n_limits;
     struct arena arena;
 };
 

@@ -1,6 +1,7 @@
 /* users: see users.h. */
 #include "client/command/backup/users.h"
 
+#include "client/command/backup/limit.h"
 #include "client/command/backup/members.h"
 #include "client/command/login.h"
 #include "client/command/users/rights.h"
@@ -17,7 +18,16 @@ static json_t *hash_json(const struct quoit_password_hash *h)
                    field_text("hash", text_hex(h->hash, sizeof(h->hash)).s)});
 }
 
-static json_t *users_json(const struct quoit_access *a)
+/* No row if the user has none. */
+static struct field field_limit(const struct quoit_limits *told, const char *user)
+{
+    for (size_t i = 0; i < told->n_limits && *told->limits[i]->user; i++)
+        if (!strcmp(told->limits[i]->user, user))
+            return field_json("limit", limit_saved_json(told->limits[i]));
+    return (struct field){0};
+}
+
+static json_t *users_json(const struct quoit_access *a, const struct quoit_limits *limits)
 {
     json_t *list = json_array();
 
@@ -29,6 +39,7 @@ static json_t *users_json(const struct quoit_access *a)
             field_int("connections", u->connections),
             field_bool("password", u->has_password),
             FIELD_IF(u->has_password && a->hashes, field_json("scrypt", hash_json(&a->hashes[i]))),
+            field_limit(limits, u->name),
         });
 
         json_array_append_new(list, user);
@@ -94,11 +105,11 @@ static int append_text(const char *text, size_t len, void *out)
 
 /* It counts, because fields leave out what they have no memory for. */
 static bool write_text(const struct quoit_access *a, const struct quoit_buckets *told,
-                       struct users_text *ret)
+                       const struct quoit_limits *limits, struct users_text *ret)
 {
     json_t *json =
-        FIELDS({field_json("users", users_json(a)), field_json("roles", roles_json(a, told)),
-                field_json("revoked", revoked_json(a))});
+        FIELDS({field_json("users", users_json(a, limits)),
+                field_json("roles", roles_json(a, told)), field_json("revoked", revoked_json(a))});
     bool is_written = json_dump_callback(json, append_text, &ret->bytes, JSON_INDENT(1)) == 0 &&
                       append_text("\n", 1, &ret->bytes) == 0;
 
@@ -133,6 +144,7 @@ int users_fetch(struct quoit *q, struct users_text *ret, struct quoit_result *r)
     struct quoit_whoami who = {.size = sizeof(who)};
     struct quoit_access access = {.size = sizeof(access)};
     struct quoit_buckets told = {.size = sizeof(told)};
+    struct quoit_limits limits;
 
     if (quoit_whoami(q, &who, NULL, r) < 0)
         return r->code == -QUOIT_ERR_UNSUPPORTED ? 0 : r->code;
@@ -149,7 +161,9 @@ int users_fetch(struct quoit *q, struct users_text *ret, struct quoit_result *r)
                                 "them only over TLS: add --tls with an administrator's folder.");
         return 0;
     }
-    if (write_text(&access, &told, ret))
+    if (limit_saved_fetch(q, NULL, &limits, r) < 0)
+        return r->code;
+    if (write_text(&access, &told, &limits, ret))
         return 0;
     *r = (struct quoit_result){
         .code = -QUOIT_ERR_NO_MEMORY, .text = quoit_error_text(QUOIT_ERR_NO_MEMORY), .node = ""};
@@ -161,6 +175,7 @@ int users_fetch(struct quoit *q, struct users_text *ret, struct quoit_result *r)
 static bool read_user(const json_t *json, struct arena *arena, struct saved_user *to)
 {
     const json_t *list = json_object_get(json, "roles"), *hash = json_object_get(json, "scrypt");
+    const json_t *limit = json_object_get(json, "limit");
     size_t n = json_array_size(list);
     const char **roles = arena_alloc(arena, (n + 1) * sizeof(const char *));
 
@@ -178,6 +193,9 @@ static bool read_user(const json_t *json, struct arena *arena, struct saved_user
         if (!roles[i] || !access_name_is_valid(slice_str(roles[i])))
             return false;
     }
+    if (limit && !limit_saved_read(limit, arena, &to->limit))
+        return false;
+    to->limit.user = to->user.name;
     return !hash || (member_hex(hash, "salt", to->hash.salt, sizeof(to->hash.salt)) &&
                      member_hex(hash, "hash", to->hash.hash, sizeof(to->hash.hash)));
 }
@@ -226,6 +244,8 @@ bool users_read(struct slice text, struct users *u)
     is_sound = users && roles && revoked && u->users && u->roles && u->revoked;
     for (size_t i = 0; is_sound && i < json_array_size(users); i++)
         is_sound = read_user(json_array_get(users, i), &u->arena, &u->users[u->n_users++]);
+    for (size_t i = 0; is_sound && i < u->n_users; i++)
+        u->has_limits |= u->users[i].limit.size > 0;
     for (size_t i = 0; is_sound && i < json_array_size(roles); i++)
         is_sound = read_role(json_array_get(roles, i), &u->arena, &u->roles[u->n_roles++]);
     for (size_t i = 0; is_sound && i < json_array_size(revoked); i++)

@@ -2,7 +2,7 @@
  * as the text of a file. Whoever stores that text gives it the mode 0600.
  *
  *     {"users": [{"user": "ann", "roles": ["shop"], "connections": 0, "password": true,
- *                 "scrypt": {"cost": 14, "salt": "9c..", "hash": "e1.."}}],
+ *                 "scrypt": {"cost": 14, "salt": "9c..", "hash": "e1.."}, "limit": {...}}],
  *      "roles": [{"role": "shop",
  *                 "grants": [{"rights": "read", "bucket": "orders", "prefix": ""}]}],
  *      "revoked": [{"fingerprint": "5b..", "of": "user bob", "expires_ms": 1830000000000}]}
@@ -34,6 +34,8 @@ bool users_role_is_built_in(const char *role);
 struct saved_user {
     struct quoit_user user;
     struct quoit_password_hash hash; /* cost 0 although it has a password: that is not known */
+    struct quoit_limit limit;        /* size 0: it has none */
+    bool is_restored;                /* the cluster has the user as it was */
 };
 
 struct saved_role {
@@ -51,6 +53,7 @@ struct users {
     struct saved_role *roles;
     struct quoit_revoked *revoked;
     size_t n_users, n_roles, n_revoked;
+    bool has_limits;
 };
 
 /* Fills the zeroed *ret, which is to be ended also after a failure. False: the text is of a later

@@ -4,8 +4,10 @@
 
 #include "client/command/ask.h"
 #include "client/command/copy/copy.h"
+#include "client/command/limit/view.h"
 #include "client/command/text/life.h"
 #include "proto/bucket.h"
+#include "proto/order.h"
 
 /* Without --timeout. A write that stays unanswered ends the copy, so a node may restart in this. */
 #define COPY_TIMEOUT_MS 30000u
@@ -165,6 +167,28 @@ static int check_target_is_free(struct task *t)
     return code;
 }
 
+/* The nodes would refuse only after the copying. */
+static int check_limits(struct task *t)
+{
+    const struct copy *c = &t->copy;
+    uint32_t from = c->source.bucket.id, to = c->target.bucket.id;
+    bool is_from_list = bucket_scheme(from) == SCHEME_LIST;
+    bool is_to_list =
+        to ? bucket_scheme(to) == SCHEME_LIST : t->asked->layout->scheme == QUOIT_SCHEME_LIST;
+    struct quoit_limits told;
+
+    if (is_from_list == is_to_list || (is_to_list && !to))
+        return CLI_OK;
+    told = limit_only(limit_fetch(c->cli, NULL), is_from_list ? from : to);
+    if (told.n_limits == 0 || !*told.limits[told.n_limits - 1]->first_part)
+        return CLI_OK;
+    return report_exit(CLI_SAFETY,
+                       "%s: refused: first parts of %s have limits, which the switch would pass to "
+                       "a bucket without first parts. Copy into one with --by list, or remove them "
+                       "with `quoit admin limit remove`.",
+                       c->what.s, told.limits[0]->bucket_name);
+}
+
 static int check(struct task *t)
 {
     int code = find(t);
@@ -177,6 +201,8 @@ static int check(struct task *t)
         code = copy_check_rights(&t->copy);
     if (code == CLI_OK && t->switches)
         code = copy_check_members(&t->copy);
+    if (code == CLI_OK && t->switches)
+        code = check_limits(t);
     return code == CLI_OK ? check_target_is_free(t) : code;
 }
 

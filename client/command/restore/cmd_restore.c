@@ -176,6 +176,8 @@ static int change(struct restore *r)
     }
     if (code == CLI_OK)
         code = people_put(r);
+    if (code == CLI_OK)
+        code = limits_put(r);
     return code == CLI_OK && !is_whole ? CLI_PARTIAL : code;
 }
 
@@ -239,6 +241,7 @@ const struct verb verb_restore = {
              "Records get new versions, and keep their expiry times. A time bucket gets all\n"
              "its periods, and no --keep. Users are always those of the newest run.\n"
              "Indexes come back too; the nodes build global ones after the restore has ended.\n"
+             "Limits of buckets and users are set last, so that they refuse no record.\n"
              "A bucket that has records or another definition needs --overwrite. It then keeps\n"
              "its definition, and the keys of which the backup knows nothing. Users and roles\n"
              "that differ are replaced too, but never your own. For the backup's records and\n"

@@ -65,6 +65,7 @@ static void compare(struct restore *r, struct target *t, struct definition *ther
     if (t->definition.feed_ms && !there->feed_ms && !is_admin)
         outcome_note(r, "the bucket %s gets no feed, since you lack the right admin", t->name);
     indexes_compare(r, t, there);
+    limits_compare(r, t, there);
     difference = definition_difference(&t->definition, there);
     if (t->has_records && !r->overwrites)
         outcome_lack(r,
@@ -258,8 +259,11 @@ static void check_level(struct restore *r, const struct quoit_status *s)
     uint64_t level = r->users_run ? LEVEL_ACCESS : LEVEL_FIRST,
              held = max_u64(s->level, LEVEL_FIRST);
 
+    if (r->users.has_limits)
+        level = LEVEL_LIMITS;
     for (const struct target *t = r->targets; t < r->targets + r->n_targets; t++) {
-        if (!t->existed || t->gets_ttl || t->gets_feed || t->definition.n_indexes > 0)
+        if (!t->existed || t->gets_ttl || t->gets_feed || t->definition.n_indexes > 0 ||
+            t->definition.n_limits > 0)
             level = max_u64(level, definition_level(&t->definition));
     }
     if (level > held)

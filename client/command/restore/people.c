@@ -243,7 +243,7 @@ static int replace_user(struct restore *r, const struct quoit_user *held,
     return wanted.n_roles > 0 ? order(r, QUOIT_ACCESS_USER_GRANT, wanted, ret) : 0;
 }
 
-static int put_user(struct restore *r, const struct saved_user *saved, struct quoit_result *ret)
+static int put_user(struct restore *r, struct saved_user *saved, struct quoit_result *ret)
 {
     const struct quoit_user *user = &saved->user, *held = find_user(&r->access, user->name);
     bool is_lost = user->has_password && saved->hash.cost == 0;
@@ -264,6 +264,7 @@ static int put_user(struct restore *r, const struct saved_user *saved, struct qu
         code = replace_user(r, held, change, ret);
     }
     r->n_users += code == 0;
+    saved->is_restored = code == 0;
     return code;
 }
 
@@ -282,7 +283,7 @@ int people_put(struct restore *r)
         if (interrupted() || put_role(r, role, &told, &result) < 0)
             return outcome_failed(r, text_format("the role %s", role->name).s, &result);
     }
-    for (const struct saved_user *user = u->users; user < u->users + u->n_users; user++) {
+    for (struct saved_user *user = u->users; user < u->users + u->n_users; user++) {
         if (interrupted() || put_user(r, user, &result) < 0)
             return outcome_failed(r, text_format("the user %s", user->user.name).s, &result);
     }

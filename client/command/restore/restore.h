@@ -74,6 +74,13 @@ void indexes_compare(struct restore *r, struct target *t, const struct definitio
 int indexes_make_first(struct restore *r, struct target *t);
 int indexes_make_last(struct restore *r, struct target *t);
 
+/* ---- limits.c ---- */
+
+/* Leaves in the target's definition only those limits that the bucket `there` can get. */
+void limits_compare(struct restore *r, struct target *t, const struct definition *there);
+/* Sets those of the buckets, and of the users that people_put has restored. */
+int limits_put(struct restore *r);
+
 /* ---- people.c: they do nothing without r->users_run ---- */
 
 /* `status` may be NULL if the user is no administrator. */

@@ -36,11 +36,23 @@ int text_duration_ms(const char *text, uint64_t *ret)
 
 int text_size(const char *text, uint64_t *ret)
 {
-    static const struct unit units[] = {{"", 1},        {"k", 1000},       {"K", 1000},
-                                        {"M", 1000000}, {"G", 1000000000}, {"kB", 1000},
-                                        {"KB", 1000},   {"MB", 1000000},   {"GB", 1000000000},
-                                        {"KiB", 1024},  {"MiB", 1048576},  {"GiB", 1073741824},
-                                        {"B", 1},       {NULL, 0}};
+    static const struct unit units[] = {{"", 1},
+                                        {"k", 1000},
+                                        {"K", 1000},
+                                        {"M", 1000000},
+                                        {"G", 1000000000},
+                                        {"kB", 1000},
+                                        {"KB", 1000},
+                                        {"MB", 1000000},
+                                        {"GB", 1000000000},
+                                        {"KiB", 1024},
+                                        {"MiB", 1048576},
+                                        {"GiB", 1073741824},
+                                        {"T", 1000000000000},
+                                        {"TB", 1000000000000},
+                                        {"TiB", 1ull << 40},
+                                        {"B", 1},
+                                        {NULL, 0}};
 
     return unit_parse(text, units, UNIT_FRACTIONS, UINT64_MAX, ret);
 }

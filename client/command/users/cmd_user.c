@@ -2,6 +2,7 @@
  * limits. */
 #include <limits.h>
 
+#include "client/command/limit/view.h"
 #include "client/command/login.h"
 #include "client/command/text/text.h"
 #include "client/command/users/order.h"
@@ -203,12 +204,16 @@ static int set_password(struct order *o)
 static int list(struct order *o)
 {
     int code = order_list(o);
+    struct quoit_limits limits;
 
-    if (code == CLI_OK && cli_is_json(o->cli))
-        return cli_json_print(o->cli, view_users_json(&o->list));
-    if (code == CLI_OK)
-        view_users(&o->list);
-    return code;
+    if (code != CLI_OK)
+        return code;
+    limits = limit_only(limit_fetch(o->cli, NULL), 0);
+    if (cli_is_json(o->cli))
+        return cli_json_print(o->cli, fields_add(view_users_json(&o->list), limit_field(limits)));
+    view_users(&o->list);
+    limit_print_apart(o->cli, limits);
+    return CLI_OK;
 }
 
 static int add(struct order *o)
@@ -327,6 +332,6 @@ const struct verb verb_admin_user = {
     .common = ORDER_OPTIONS,
     .exits = ORDER_EXITS,
     .max_args = INT_MAX,
-    .see_also = "quoit admin role, quoit whoami, quoit cert user",
+    .see_also = "quoit admin role, quoit admin limit, quoit whoami, quoit cert user",
     .run = cmd_admin_user,
 };

@@ -1,6 +1,8 @@
 /* cmd_whoami: `quoit whoami` tells who is logged in, how, and with which rights. */
+#include "client/command/limit/view.h"
 #include "client/command/text/text.h"
 #include "client/command/users/view.h"
+#include "proto/wire_access.h"
 
 static const char *by_word(enum quoit_login_by by)
 {
@@ -13,12 +15,17 @@ static int print(const struct cli *cli, const struct quoit_whoami *who,
                  const struct quoit_buckets *buckets)
 {
     bool is_nobody = who->by == QUOIT_LOGIN_BY_NOTHING;
+    struct quoit_limit self = {.size = sizeof(self), .user = who->user};
+    struct quoit_limits limits = {0};
 
+    if (!is_nobody && strcmp(who->user, ACCESS_ROOT) != 0)
+        limits = limit_fetch(cli, &self);
     if (cli_is_json(cli)) {
         json_t *object = FIELDS({
             field_text("user", is_nobody ? NULL : who->user),
             field_text("by", is_nobody ? NULL : by_word(who->by)),
             field_json("roles", view_roles_json(who->roles, who->n_roles, buckets)),
+            limit_field(limits),
         });
 
         return cli_json_print(cli, object);
@@ -36,6 +43,7 @@ static int print(const struct cli *cli, const struct quoit_whoami *who,
     }
     putchar('\n');
     view_roles(who->roles, who->n_roles, buckets);
+    limit_print_apart(cli, limits);
     return CLI_OK;
 }
 

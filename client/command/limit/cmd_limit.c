@@ -1,0 +1,272 @@
+/* cmd_limit: `quoit admin limit` lists, sets and removes the limits for tenants. */
+#include "client/command/limit/view.h"
+#include "client/command/login.h"
+#include "proto/order.h"
+
+struct task {
+    struct cli *cli;
+    struct text what;         /* "admin limit set", for messages */
+    struct quoit_limit limit; /* the subject, with its bucket's name; all "": none is named */
+    uint32_t fields;          /* the figures that are given */
+    struct buf first_part;
+    struct quoit_limits told;
+};
+
+static bool has_subject(const struct task *t)
+{
+    return *t->limit.user || *t->limit.bucket_name;
+}
+
+/* ---- requests ------------------------------------------------------------------------------ */
+
+static int fetch(struct task *t, bool details)
+{
+    struct quoit_result r;
+
+    if (quoit_limit_list(t->cli->q, has_subject(t) ? &t->limit : NULL, details, &t->told,
+                         &cli_at_once, &r) == 0)
+        return CLI_OK;
+    return r.code == -QUOIT_ERR_UNSUPPORTED ? report_too_old(t->what.s, &r)
+                                            : report_request(t->cli, t->what.s, &r);
+}
+
+static int give(struct task *t, uint32_t fields)
+{
+    struct quoit_result r;
+
+    if (quoit_limit_set(t->cli->q, &t->limit, fields, &t->told, &cli_at_once, &r) == 0)
+        return CLI_OK;
+    if (r.code == -QUOIT_ERR_UNKNOWN_OUTCOME)
+        return report_unknown_change(t->what.s, text_safe(r.text).s, NULL);
+    return r.code == -QUOIT_ERR_UNSUPPORTED ? report_too_old(t->what.s, &r)
+                                            : report_change(t->cli, t->what.s, &r);
+}
+
+/* ---- actions ------------------------------------------------------------------------------- */
+
+static int list(struct task *t)
+{
+    int code = fetch(t, true);
+    struct quoit_names unheard = t->told.unheard;
+
+    if (code != CLI_OK)
+        return code;
+    if (cli_is_json(t->cli))
+        return cli_json_print(t->cli, FIELDS({
+                                          field_int("epoch", t->told.epoch),
+                                          t->told.n_limits > 0 ? limit_field(t->told)
+                                                               : field_json("limits", json_array()),
+                                          field_texts("unheard", unheard.names, unheard.n),
+                                      }));
+    if (t->told.n_limits > 0)
+        limit_print_table(t->cli, t->told);
+    else if (!t->cli->quiet)
+        report("there is no limit%s%s%s. `quoit admin limit set` makes one.",
+               has_subject(t) ? " for the " : "", has_subject(t) ? limit_subject(&t->limit).s : "",
+               cli_logs_in(t->cli) ? " that you may see" : "");
+    return CLI_OK;
+}
+
+/* Prints what the subject has after a change. */
+static int tell(const struct task *t)
+{
+    const struct quoit_limit *l = t->told.n_limits > 0 ? t->told.limits[0] : NULL;
+    struct text figures = {""};
+
+    if (cli_is_json(t->cli))
+        return cli_json_print(t->cli,
+                              FIELDS({field_int("epoch", t->told.epoch),
+                                      field_json("limit", l ? limit_json(l) : json_null())}));
+    if (l && l->quota_bytes)
+        text_append(&figures, ", %s stored", text_bytes(l->quota_bytes).s);
+    if (l && l->rate)
+        text_append(&figures, ", %s a second", text_counted(l->rate, "request").s);
+    if (l && l->byte_rate)
+        text_append(&figures, ", %s a second", text_bytes(l->byte_rate).s);
+    if (cli_talks(t->cli))
+        screen_words("", 0, "The %s %s%s.", limit_subject(&t->limit).s,
+                     l ? "is limited to" : "has no limit now", l ? figures.s + 1 : "");
+    return CLI_OK;
+}
+
+static int set(struct task *t)
+{
+    int code = give(t, t->fields);
+
+    return code == CLI_OK ? tell(t) : code;
+}
+
+/* The order is given even if this node knows of no limit: it may be behind. */
+static int remove_limit(struct task *t)
+{
+    int code = fetch(t, false);
+    uint64_t epoch = t->told.epoch;
+    bool was_there =
+        t->told.n_limits > 0 && !strcmp(t->told.limits[0]->first_part, t->limit.first_part);
+
+    if (code == CLI_OK)
+        code = give(t, QUOIT_LIMIT_ALL);
+    if (code == CLI_OK && !was_there && t->told.epoch == epoch)
+        return report_exit(CLI_NOT_FOUND,
+                           "%s: the %s has no limit; `quoit admin limit list` shows the limits.",
+                           t->what.s, limit_subject(&t->limit).s);
+    return code == CLI_OK ? tell(t) : code;
+}
+
+/* ---- the verb ------------------------------------------------------------------------------ */
+
+static const struct action {
+    const char *word;
+    int (*run)(struct task *t);
+    const enum opt_id *options;
+} actions[] = {
+    {"list", list, OPTIONS(OPT_OF_USER, OPT_HEX)},
+    {"set", set, OPTIONS(OPT_OF_USER, OPT_HEX, OPT_QUOTA, OPT_RATE, OPT_BYTE_RATE)},
+    {"remove", remove_limit, OPTIONS(OPT_OF_USER, OPT_HEX)},
+};
+
+/* 0 is refused: it would read as "nothing is allowed", and mean "no limit". */
+static int read_figures(struct task *t)
+{
+    const struct {
+        enum opt_id id;
+        enum quoit_limit_field field;
+        uint64_t *to, max;
+        const char *like;
+    } rows[] = {{OPT_QUOTA, QUOIT_LIMIT_QUOTA, &t->limit.quota_bytes, LIMIT_QUOTA_BYTES,
+                 "a size above 0, like 10GiB"},
+                {OPT_RATE, QUOIT_LIMIT_RATE, &t->limit.rate, LIMIT_RATE_MAX,
+                 "the requests of one second, from 1 to 1G, like 500"},
+                {OPT_BYTE_RATE, QUOIT_LIMIT_BYTE_RATE, &t->limit.byte_rate, LIMIT_BYTE_RATE_MAX,
+                 "the bytes of one second, from 1 to 1TiB, like 5MB"}};
+
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        const char *text = t->cli->opt.of[rows[i].id];
+
+        t->fields |= text ? rows[i].field : 0;
+        if (text && strcmp(text, "none") != 0 &&
+            (text_size(text, rows[i].to) < 0 || *rows[i].to == 0 || *rows[i].to > rows[i].max))
+            return report_usage(t->cli, "--%s %s: write %s; or none", opt_find(rows[i].id)->name,
+                                text_safe(text).s, rows[i].like);
+    }
+    return CLI_OK;
+}
+
+static int read_first_part(struct task *t, const char *arg)
+{
+    struct buf *part = &t->first_part;
+
+    if (cli_key(t->cli, arg, part) != CLI_OK)
+        return CLI_USAGE;
+    if (part->len == 0 || part->len > LIMIT_FIRST_PART_BYTES ||
+        memchr(part->data, ORDER_PART_END, part->len) || memchr(part->data, 0, part->len))
+        return report_usage(t->cli,
+                            "%s: a FIRST-PART is what stands before the ':' of its keys, like eu "
+                            "for eu:ada: 1 to 64 bytes, without ':' and zero bytes",
+                            t->what.s);
+    if (buf_append(part, "", 1) < 0)
+        return report_exit(CLI_ERROR, "%s: out of memory.", t->what.s);
+    t->limit.first_part = (const char *)part->data;
+    return CLI_OK;
+}
+
+static int read_subject(struct task *t, bool is_needed)
+{
+    const struct opt_values *o = &t->cli->opt;
+    const char *user = o->of[OPT_OF_USER];
+
+    if (opt_is_typed(o, OPT_BUCKET))
+        return report_usage(t->cli, "%s does not take --bucket; the BUCKET is an argument",
+                            t->what.s);
+    if (user && o->n_args > 2)
+        return report_usage(t->cli,
+                            "%s takes a BUCKET or --of-user, not both: a user's limit "
+                            "holds in all buckets",
+                            t->what.s);
+    if (user) {
+        t->limit.user = user;
+        return login_check_name(t->cli, "user", user);
+    }
+    if (o->n_args <= 2 && is_needed)
+        return report_usage(t->cli, "%s needs a BUCKET, or --of-user NAME%s", t->what.s,
+                            opt_is_typed(o, OPT_USER) ? "; --user is who logs in" : "");
+    if (o->n_args <= 2)
+        return CLI_OK;
+    t->limit.bucket_name = o->args[2];
+    if (cli_bucket_name(t->cli, o->args[2]) != CLI_OK)
+        return CLI_USAGE;
+    return o->n_args > 3 ? read_first_part(t, o->args[3]) : CLI_OK;
+}
+
+static int run(struct task *t, const struct action *action)
+{
+    struct quoit_limit *l = &t->limit;
+    int code = cli_check_options(t->cli, t->what.s, action->options);
+
+    if (code == CLI_OK)
+        code = read_subject(t, action->run != list);
+    if (code == CLI_OK)
+        code = read_figures(t);
+    if (code == CLI_OK && action->run == set && !t->fields)
+        code = report_usage(t->cli, "%s needs --quota, --rate or --byte-rate", t->what.s);
+    if (code == CLI_OK)
+        code = cli_connect(t->cli);
+    if (code == CLI_OK && *l->bucket_name)
+        code = cli_admin_bucket(t->cli, t->what.s, l->bucket_name, &l->bucket);
+    if (code == CLI_OK && *l->first_part && bucket_scheme(l->bucket) != SCHEME_LIST)
+        return report_exit(CLI_SAFETY,
+                           "%s: refused: only a bucket made with --by list has first parts. Limit "
+                           "the whole bucket %s, or the tenant's user with --of-user.",
+                           t->what.s, l->bucket_name);
+    return code == CLI_OK ? action->run(t) : code;
+}
+
+static int cmd_admin_limit(struct cli *cli)
+{
+    const char *word = cli->opt.n_args > 1 ? cli->opt.args[1] : "list";
+    struct task t = {
+        .cli = cli,
+        .what = text_format("admin limit %s", word),
+        .limit = {.size = sizeof(t.limit), .user = "", .first_part = "", .bucket_name = ""},
+        .told.size = sizeof(t.told)};
+
+    for (size_t i = 0; i < sizeof(actions) / sizeof(actions[0]); i++) {
+        int code;
+
+        if (strcmp(actions[i].word, word) != 0)
+            continue;
+        code = run(&t, &actions[i]);
+        buf_deinit(&t.first_part);
+        return code;
+    }
+    return report_usage(cli, "%s: choose list, set or remove", t.what.s);
+}
+
+const struct verb verb_admin_limit = {
+    .name = "admin limit",
+    .usage = "[list|set|remove] [BUCKET [FIRST-PART]]",
+    .summary = "Give a bucket, a first part or a user a quota and rates.",
+    .about = "A limit is for a bucket, for one first part of a list bucket, or with --of-user\n"
+             "for a user. It holds for the whole cluster, and all that match a request apply.\n"
+             "Beyond a rate, requests wait. Above a quota, writes are refused, and reads and\n"
+             "deletes work. `set` changes only the figures that it is given; `none` ends one.\n"
+             "`list` shows each limit with its use. Without the right monitor it shows your\n"
+             "own, and those for keys that you have a right for. Changes need the right admin\n"
+             "for the cluster. A limit ends when its bucket or user is dropped.",
+    .examples = "  quoit admin limit set orders --quota 10GiB --rate 500\n"
+                "  quoit admin limit set tenants acme --byte-rate 5MB\n"
+                "  quoit admin limit set --of-user ann --rate 100\n"
+                "  quoit admin limit set orders --rate none\n"
+                "  quoit admin limit list tenants -o json\n"
+                "  quoit admin limit remove tenants acme\n",
+    .outputs = "table|json|jsonl",
+    .options = OPTIONS(OPT_OF_USER, OPT_QUOTA, OPT_RATE, OPT_BYTE_RATE, OPT_HEX),
+    .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),
+    .wordings = WORDINGS({OPT_RATE, "N|none", "most requests a second"},
+                         {OPT_HEX, NULL, "FIRST-PART is hexadecimal"}),
+    .exits = "0 done, 3 no such bucket or limit, 5 no node reachable, 6 outcome unknown\n"
+             "      (run it again), 7 a right is missing, 8 no quorum, 9 refused",
+    .see_also = "quoit admin bucket, quoit admin user, quoit admin hot",
+    .max_args = 3,
+    .run = cmd_admin_limit,
+};

@@ -1,0 +1,12 @@
+/* tenants: the limits for tenants, between the wire and quoit.h. */
+#ifndef QUOIT_CLIENT_TENANTS_H
+#define QUOIT_CLIENT_TENANTS_H
+
+#include "client/quoit.h"
+#include "proto/wire.h"
+
+/* Fills the program's struct, with lists and texts in the arena. 0 or -ERR_NO_MEMORY. */
+int tenants_fill(const struct wire_limits_result *from, struct arena *arena,
+                 struct quoit_limits *theirs);
+
+#endif
