@@ -67,6 +67,8 @@ enum peer_role {
     X(REACH_REPLY, CONTROL, REPLY, NONE)                                                           \
     X(ACTIVITY, CONTROL, REQUEST, ACTIVITY_REPLY)                                                  \
     X(ACTIVITY_REPLY, CONTROL, REPLY, NONE)                                                        \
+    X(RATES, CONTROL, REQUEST, RATES_REPLY)                                                        \
+    X(RATES_REPLY, CONTROL, REPLY, NONE)                                                           \
     X(SIZES, CONTROL, REQUEST, SIZES_REPLY)                                                        \
     X(SIZES_REPLY, CONTROL, REPLY, NONE)
 

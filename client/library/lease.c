@@ -5,7 +5,6 @@
  */
 #include "client/library/lease.h"
 
-#include <inttypes.h>
 #include <poll.h>
 #include <pwd.h>
 #include <stdio.h>
@@ -34,8 +33,8 @@ static void name_holder(struct quoit_lease *l)
     getpwuid_r(geteuid(), &entry, buffer, sizeof(buffer), &user);
     gethostname(host, sizeof(host) - 1);
     snprintf(uid, sizeof(uid), "%u", (unsigned)geteuid());
-    snprintf(l->holder, sizeof(l->holder), "%.64s@%s pid %d %016" PRIx64,
-             user ? user->pw_name : uid, host, (int)getpid(), l->random);
+    snprintf(l->holder, sizeof(l->holder), HOLDER_FORMAT, user ? user->pw_name : uid, host,
+             (int)getpid(), l->random);
 }
 
 int quoit_lease_new(struct quoit *q, const void *key, size_t key_len, uint64_t ttl_ms,

@@ -53,7 +53,7 @@ groups:
       - alert: QuoitRequestsFail
         expr: >-
           sum by (job) (rate(quoit_requests_total{outcome!~
-            "ok|not_found|conflict|new_term|bad_request|denied"}[5m]))
+            "ok|not_found|conflict|new_term|limited|bad_request|denied"}[5m]))
           / sum by (job) (rate(quoit_requests_total[5m])) > 0.01
         for: 5m
         labels: {severity: critical}

@@ -27,6 +27,7 @@ edge_lib = static_library('edge', [
   'control/ring_transfer.c', 'control/scrub.c', 'control/status.c', 'control/tls_watch.c',
   'control/mark.c', 'control/traffic.c',
   'front/cursor_seal.c', 'front/door.c', 'front/door_admit.c', 'front/door_login.c',
+  'front/door_limits.c', 'process/gates.c', 'control/rate_driver.c',
   'loop/conn.c', 'loop/conn_gap.c', 'loop/conn_large.c', 'loop/conn_life.c', 'loop/conn_shake.c',
   'loop/conn_tls.c', 'loop/frame_room.c', 'loop/listener.c', 'loop/loop.c', 'loop/loop_resolve.c',
   'loop/mailbox.c', 'loop/shaker.c', 'loop/turnstile.c',

@@ -547,6 +547,7 @@ static void finish(struct daemon *d)
     user_expiry_deinit(&n->user_expiry);
     slow_shelf_deinit(&n->slow);
     access_shelf_deinit(&n->access);
+    gate_shelf_deinit(&n->gates);
     disk_close(&n->disk);
     log_info(&n->log, "stopped", "node=%s", LOG_STR(n->disk.name));
     log_deinit(&n->log);
@@ -563,6 +564,7 @@ static struct daemon *daemon_new(const struct config *config)
     d->node.control_loop = &d->control.loop;
     d->control.node = &d->node;
     access_shelf_init(&d->node.access);
+    gate_shelf_init(&d->node.gates);
     seats_init(&d->node.seats);
     user_expiry_init(&d->node.user_expiry);
     slow_shelf_init(&d->node.slow);

@@ -157,6 +157,9 @@ static void spread(struct control *c)
     int rc;
 
     lineage_driver_set_ring(&c->lineage, c);
+    if (c->serving && gate_shelf_put(&c->node->gates, c->ring) < 0)
+        log_die("out of memory.");
+    rate_driver_set_ring(c);
     if (c->serving)
         publish(c, c->ring);
     if (membership_driver_set_ring(&c->membership, c) < 0)
@@ -311,6 +314,7 @@ static void on_woken(struct loop *l)
         letter_free(letter);
     }
     reap(c);
+    rate_driver_woken(c);
     scrub_woken(&c->scrub);
     question_next(c);
     access_orders_go_on(&c->access_orders, c);

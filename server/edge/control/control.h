@@ -16,6 +16,7 @@
 #include "server/edge/control/lineage_driver.h"
 #include "server/edge/control/load.h"
 #include "server/edge/control/membership_driver.h"
+#include "server/edge/control/rate_driver.h"
 #include "server/edge/control/rebalancer_driver.h"
 #include "server/edge/control/register_driver.h"
 #include "server/edge/control/ring_keeper.h"
@@ -67,6 +68,7 @@ struct control {
     struct load load;
     struct holdings holdings;
     struct traffic traffic;
+    struct rate_driver rates;
     struct control_counts counts;
     struct full_nodes full_nodes;
     struct list questions; /* letters from workers, oldest first */

@@ -38,6 +38,11 @@ void dispatch_message(struct control *c, struct conn *conn, uint32_t node,
         if (from)
             sizes_recv(c, node, msg);
         break;
+    case PEER_RATES:
+    case PEER_RATES_REPLY:
+        if (from)
+            rate_driver_recv(c, node, msg);
+        break;
     case PEER_ACTIVITY:
     case PEER_ACTIVITY_REPLY:
         if (from)

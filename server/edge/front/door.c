@@ -9,6 +9,7 @@
 #include "server/edge/security/audit.h"
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 /* ---- the doorway --------------------------------------------------------------------------- */
 
@@ -21,6 +22,7 @@ void doorway_init(struct doorway *way, struct node *node)
 void doorway_deinit(struct doorway *way)
 {
     access_unref(way->access);
+    gates_unref(way->gates);
     buf_deinit(&way->prefixes);
 }
 
@@ -59,6 +61,7 @@ void door_leave(struct door *d, enum door_state state, enum door_fault fault)
 void door_deinit(struct door *d)
 {
     door_leave(d, DOOR_NOBODY, DOOR_NO_LOGIN);
+    free(d->bills);
 }
 
 /* At the first frame: by then a connection with TLS has completed its handshake. */

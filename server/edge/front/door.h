@@ -14,6 +14,8 @@
  *
  * FREE may do everything: a node takes plain text only where everybody is trusted. No state leads
  * back to FREE or CERTIFICATE, so a failed login never leaves the rights of the one before.
+ *
+ * A request for records that has its rights is then held to the limits for tenants.
  */
 #ifndef QUOIT_EDGE_DOOR_H
 #define QUOIT_EDGE_DOOR_H
@@ -26,12 +28,21 @@
  * kept so that one program which leaks connections does not lock the others out. */
 #define DOOR_KEPT_SHARE 8u
 
+/* The sentence about a rate: a first part, a name and a figure. */
+#define DOOR_RATE_WHY_BYTES (LIMIT_FIRST_PART_BYTES + LIMIT_NAME_BYTES + 192)
+
 /* What the doors of one worker share. */
 struct doorway {
     struct node *node;
     struct access *access; /* NULL: the node has not read its ring yet */
     uint64_t access_generation, tls_generation;
-    uint64_t look; /* grows when either generation does; from 1 */
+    uint64_t look;             /* grows when either generation does; from 1 */
+    struct gates *gates;       /* NULL: the worker's ring has no limits */
+    const uint64_t *rate_told; /* the figure of a limit in `gates` that rate_why is about */
+    char rate_why[DOOR_RATE_WHY_BYTES];
+    /* Set with the refusal for a limit, and cleared by doorway_error. */
+    uint32_t retry_after_ms;
+    uint64_t limit, actual;
     /* These six hold until the next call of any door. */
     char why[LIMIT_ERROR_TEXT_BYTES]; /* the sentence of a refusal */
     uint32_t item;                  /* 1 + the index of the refused item of a transaction; else 0 */
@@ -74,6 +85,8 @@ struct door {
     const struct access_user *user; /* NULL if there is a fault */
     struct seat *seat;              /* NULL: not counted as a connection of its user */
     uint64_t note_ms;               /* when its certificate is next noted as in use */
+    struct door_bill *bills;        /* of unanswered requests that are under a limit */
+    size_t n_bills, bills_cap;
     char name[LIMIT_NAME_BYTES + 1];
     uint8_t hash[ACCESS_SECRET_BYTES]; /* CHECKING, PASSWORD: the user's, when the login began */
 };
@@ -96,7 +109,7 @@ void door_asker(const struct door *d, struct asker *ret);
  * way->why, and way->item. ring: the worker's, or NULL. */
 int door_admit(struct door *d, struct wire_request *req, const struct ring *ring);
 /* The error with which door_admit has just returned rc. */
-struct wire_error doorway_error(const struct doorway *way, int rc);
+struct wire_error doorway_error(struct doorway *way, int rc);
 /* For a large frame that is still arriving: 0 if somebody is logged in, else as door_admit. */
 int door_admit_large(struct door *d);
 /* Returns the response as the client may see it: `res` itself, or a changed copy in *room.
@@ -107,6 +120,15 @@ const struct wire_response *door_screen(struct door *d, const struct wire_respon
 const struct wire_response *door_screen_txn(struct door *d, const struct wire_response *res,
                                             const struct wire_txn_request *txn,
                                             struct wire_response *room);
+
+/* ---- door_limits.c --------------------------------------------------------------------------- */
+
+/* Takes the node's present limits. Call with each new ring. */
+void doorway_follow(struct doorway *way);
+/* Call with each response while d->n_bills > 0, before it is screened. Pays for the `bytes` of its
+ * keys and values, and returns as door_screen does. */
+const struct wire_response *door_settle(struct door *d, const struct wire_response *res,
+                                        size_t bytes, struct wire_response *room);
 
 /* ---- door_login.c ---------------------------------------------------------------------------- */
 

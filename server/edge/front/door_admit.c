@@ -284,13 +284,11 @@ static int check_shown(struct door *d, const struct wire_request *req, const str
     return door_refuse(d, ERR_UNKNOWN_BUCKET, INDEXES_HIDDEN);
 }
 
-int door_admit(struct door *d, struct wire_request *req, const struct ring *ring)
+static int check_rights(struct door *d, struct wire_request *req, const struct ring *ring)
 {
     struct need need;
     int rc, switched;
 
-    if (d->state == DOOR_FREE && op_has_key(req->op))
-        return check_shown(d, req, ring);
     door_look(d);
     d->way->item = 0;
     need = rights_needed(req);
@@ -308,13 +306,31 @@ int door_admit(struct door *d, struct wire_request *req, const struct ring *ring
     return may_pass_soon(d, rc) && door_is_behind(req, ring) ? -ERR_NOT_YET : rc;
 }
 
-struct wire_error doorway_error(const struct doorway *way, int rc)
+int door_admit(struct door *d, struct wire_request *req, const struct ring *ring)
+{
+    bool is_plain = d->state == DOOR_FREE && op_has_key(req->op);
+    int rc = is_plain ? check_shown(d, req, ring) : check_rights(d, req, ring), limited;
+    const struct gates *g = d->way->gates;
+
+    if (!g || rc < 0 || (is_plain && !g->marks[req->key.bucket % GATES_MARKS]))
+        return rc;
+    limited = door_limit(d, req);
+    return limited < 0 ? limited : rc;
+}
+
+struct wire_error doorway_error(struct doorway *way, int rc)
 {
     struct wire_error error = switches_error(rc == -ERR_SWITCHED ? way->successor : NULL);
 
     error.code = rc;
     error.text = slice_str(way->why);
     error.item = way->item;
+    if (way->limit) {
+        error.retry_after_ms = way->retry_after_ms;
+        error.limit = way->limit;
+        error.actual = way->actual;
+    }
+    way->limit = way->actual = way->retry_after_ms = 0;
     return error;
 }
 

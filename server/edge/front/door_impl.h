@@ -27,6 +27,11 @@ static inline bool door_is_behind(const struct wire_request *req, const struct r
     return ring && req->ring_epoch > ring_epoch(ring);
 }
 
+/* ---- door_limits.c */
+
+/* Needs way->gates. 0: the request is within its limits, and has paid. Else as door_enter. */
+int door_limit(struct door *d, const struct wire_request *req);
+
 /* ---- door_login.c */
 
 /* 0 if the proof opens a join token; else as door_enter. */

@@ -64,6 +64,7 @@ static const char *const outcome_names[METER_OUTCOMES] = {[METER_OK] = "ok",
                                                           [METER_NOT_FOUND] = "not_found",
                                                           [METER_CONFLICT] = "conflict",
                                                           [METER_NEW_TERM] = "new_term",
+                                                          [METER_LIMITED] = "limited",
                                                           [METER_NO_QUORUM] = "no_quorum",
                                                           [METER_UNKNOWN] = "unknown_outcome",
                                                           [METER_DEADLINE] = "deadline",
@@ -77,13 +78,13 @@ static const char *const outcome_names[METER_OUTCOMES] = {[METER_OK] = "ok",
                                                           [METER_ERROR] = "error"};
 
 /* Series for operations on data exist from the start, so that a rate shows the first error. Other
- * series appear once they have counted something. */
+ * series, and those of limits, appear once they have counted something. */
 static void write_outcomes(struct prometheus *p, const struct node *n, uint32_t verb)
 {
     for (uint32_t o = 0; o < METER_OUTCOMES; o++) {
         uint64_t count = WORKERS_SUM(n, answers[verb][o]);
 
-        if (count > 0 || op_touches_records((enum wire_op)verb))
+        if (count > 0 || (op_touches_records((enum wire_op)verb) && o != METER_LIMITED))
             prom_series(p, "{verb=\"%s\",outcome=\"%s\"} %" PRIu64, op_table[verb].label,
                         outcome_names[o], count);
     }

@@ -8,6 +8,7 @@
 #include "server/edge/process/config.h"
 #include "server/edge/process/directory.h"
 #include "server/edge/process/disk.h"
+#include "server/edge/process/gates.h"
 #include "server/edge/process/log.h"
 #include "server/edge/process/machine.h"
 #include "server/edge/process/seats.h"
@@ -33,6 +34,7 @@ struct node {
     struct tls_files *tls;                       /* thread-safe; NULL: this node has no TLS */
     struct wire_id certified_cluster;            /* named by its certificate; zero without TLS */
     struct access_shelf access;                  /* thread-safe */
+    struct gate_shelf gates;                     /* thread-safe */
     struct seats seats;                          /* thread-safe */
     struct user_expiry user_expiry;              /* thread-safe */
     struct slow_shelf slow;                      /* thread-safe */

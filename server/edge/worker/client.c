@@ -156,13 +156,15 @@ void client_password_checked(struct worker_loop *wl, const struct letter *letter
     conn_release(&cl->conn, HOLD_LOGIN);
 }
 
-const struct wire_response *client_screen(struct conn *c, const struct effect *e,
+const struct wire_response *client_screen(struct conn *c, const struct effect *e, size_t bytes,
                                           struct wire_response *room)
 {
     struct door *door = &((struct client *)c)->door;
     const struct wire_response *res = &e->u.reply.response;
     bool is_blind = e->u.reply.tag & CLIENT_TAG_BLIND;
 
+    if (door->n_bills > 0)
+        res = door_settle(door, res, bytes, room);
     if (door->state == DOOR_FREE)
         return res;
     if (is_blind && res->type == RESULT_TXN)
@@ -227,7 +229,8 @@ static enum conn_verdict on_frame(struct conn *c, struct slice body)
     cl->wl->has_read_large = false;
     rc = door_admit(&cl->door, &req, cl->wl->ring);
     if (rc < 0) {
-        meter_refused(&cl->wl->meters, req.op, meter_outcome_of(rc));
+        meter_refused(&cl->wl->meters, req.op,
+                      cl->wl->doorway.limit ? METER_LIMITED : meter_outcome_of(rc));
         send_error(c, req.id, doorway_error(&cl->wl->doorway, rc));
     } else {
         hand_on(cl, &req, body, rc == DOOR_BLIND);

@@ -44,8 +44,8 @@ void client_send_error(struct conn *c, uint64_t id, int error, uint64_t limit, u
 
 /* Takes a LETTER_LOGIN. */
 void client_password_checked(struct worker_loop *wl, const struct letter *letter);
-/* As door_screen, for an EFFECT_REPLY. */
-const struct wire_response *client_screen(struct conn *c, const struct effect *e,
+/* As door_settle and door_screen, for an EFFECT_REPLY. */
+const struct wire_response *client_screen(struct conn *c, const struct effect *e, size_t bytes,
                                           struct wire_response *room);
 void client_asker(const struct conn *c, struct asker *ret);
 /* Empty if nobody is logged in. */

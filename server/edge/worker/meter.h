@@ -20,6 +20,7 @@ enum meter_outcome {
     METER_NOT_FOUND,
     METER_CONFLICT, /* an update or transaction whose condition does not hold */
     METER_NEW_TERM, /* TERM: the client sends the write again at once */
+    METER_LIMITED,  /* refused by a limit for a tenant */
     METER_NO_QUORUM,
     METER_UNKNOWN, /* UNKNOWN_OUTCOME: a write that may be stored */
     METER_DEADLINE,

@@ -107,7 +107,7 @@ static void run_reply(struct worker_loop *wl, const struct effect *e)
     if (c) {
         c->n_idle -= meter_tag_op(e->u.reply.tag) == OP_CHANGES;
         conn_answered(c, size);
-        res = client_screen(c, e, &room);
+        res = client_screen(c, e, size, &room);
     }
     outcome = meter_outcome_of(c ? pack_reply(c, res, size) : res->error.code);
     if (outcome == METER_OK && res->type == RESULT_GET && !res->u.get.found)

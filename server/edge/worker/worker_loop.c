@@ -194,6 +194,7 @@ static void take_ring(struct worker_loop *wl, struct ring *ring)
         log_die("the purge floors in %s cannot be read: %s.", wl->node->disk.dir, err_text(-rc));
     ring_unref(wl->ring);
     wl->ring = ring_ref(ring);
+    doorway_follow(&wl->doorway);
     event.u.ring.facts = facts.list;
     event.u.ring.n_facts = facts.n;
     worker_loop_feed(wl, &event);

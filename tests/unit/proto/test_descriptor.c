@@ -253,14 +253,14 @@ static void field_numbers_never_change(void **state)
         quoit__peer__message__descriptor, {"id", 1}, {"deadline_ms", 2}, {"hlc", 3},
         {"ring_epoch", 4}, {"replica", 5}, {"error", 6}, {"hello", 8}, {"hello_reply", 9},
         {"scan", 14}, {"scan_reply", 15}, {"form", 16}, {"gossip", 17}, {"compare", 18},
-        {"compare_reply", 19}, {"pass", 51}, {"journal", 66}, {"journal_reply", 67}, {"pull", 20},
-        {"pull_reply", 21}, {"purge", 22}, {"purge_reply", 23}, {"ring_ask", 24},
-        {"ring_reply", 25}, {"register_prepare", 26}, {"register_prepare_reply", 27},
-        {"register_accept", 28}, {"register_accept_reply", 29}, {"fill", 30}, {"fill_reply", 31},
-        {"report", 32}, {"report_reply", 33}, {"missed", 34}, {"ring_patch", 35}, {"mark", 36},
-        {"mark_reply", 37}, {"range", 38}, {"promise", 39}, {"promise_reply", 40}, {"position", 41},
-        {"select", 50}, {"reach", 60}, {"reach_reply", 61}, {"sizes", 62}, {"sizes_reply", 63},
-        {"activity", 64}, {"activity_reply", 65});
+        {"compare_reply", 19}, {"pass", 51}, {"journal", 66}, {"journal_reply", 67}, {"rates", 68},
+        {"rates_reply", 69}, {"pull", 20}, {"pull_reply", 21}, {"purge", 22}, {"purge_reply", 23},
+        {"ring_ask", 24}, {"ring_reply", 25}, {"register_prepare", 26},
+        {"register_prepare_reply", 27}, {"register_accept", 28}, {"register_accept_reply", 29},
+        {"fill", 30}, {"fill_reply", 31}, {"report", 32}, {"report_reply", 33}, {"missed", 34},
+        {"ring_patch", 35}, {"mark", 36}, {"mark_reply", 37}, {"range", 38}, {"promise", 39},
+        {"promise_reply", 40}, {"position", 41}, {"select", 50}, {"reach", 60}, {"reach_reply", 61},
+        {"sizes", 62}, {"sizes_reply", 63}, {"activity", 64}, {"activity_reply", 65});
     ASSERT_NUMBERS(quoit__peer__position__descriptor, {"boot", 1}, {"start", 2}, {"count", 3});
     ASSERT_NUMBERS(quoit__peer__ballot__descriptor, {"counter", 1}, {"node", 2}, {"attempt", 3});
     ASSERT_NUMBERS(quoit__peer__register_prepare__descriptor, {"ballot", 1}, {"known", 2});
@@ -395,6 +395,12 @@ static void field_numbers_of_partitions_never_change(void **state)
     ASSERT_NUMBERS(quoit__map_request__descriptor, {"bucket", 1}, {"details", 2});
     ASSERT_NUMBERS(quoit__map_result__descriptor, {"epoch", 1}, {"members", 2}, {"intervals", 3},
                    {"unheard", 4}, {"untidy", 5});
+    ASSERT_NUMBERS(quoit__peer__rate_ask__descriptor, {"limit", 1}, {"measure", 2}, {"owed", 3},
+                   {"wants", 4}, {"least", 5});
+    ASSERT_NUMBERS(quoit__peer__rates__descriptor, {"asks", 1});
+    ASSERT_NUMBERS(quoit__peer__rate_grant__descriptor, {"limit", 1}, {"measure", 2}, {"tokens", 3},
+                   {"is_open", 4}, {"debt_ms", 5});
+    ASSERT_NUMBERS(quoit__peer__rates_reply__descriptor, {"grants", 1});
     ASSERT_NUMBERS(quoit__peer__reach__descriptor, {"epoch", 1});
     ASSERT_NUMBERS(quoit__peer__reached__descriptor, {"epoch", 1}, {"hlc", 2}, {"high", 3});
     ASSERT_NUMBERS(quoit__peer__sizes__descriptor, {"bucket", 1}, {"parts", 2}, {"is_round", 3},

@@ -826,6 +826,8 @@ static void assert_peer_body(const struct wire_peer *a, const struct wire_peer *
     case PEER_POSITION:
         assert_memory_equal(&a->u.position, &b->u.position, sizeof(a->u.position));
         break;
+    case PEER_RATES: /* these two: test_rate.c */
+    case PEER_RATES_REPLY:
     case PEER_PROMISE:
     case PEER_REACH: /* these four: test_wire_map.c */
     case PEER_REACH_REPLY:

@@ -1,0 +1,60 @@
+/* gates: what this node knows of the use of each limit for tenants. All threads share it.
+ *
+ * A *gate* belongs to one limit and lives as long as that. With each ring, control makes a table of
+ * the gates and puts it on the node's shelf, from which the doors of the workers take it.
+ */
+#ifndef QUOIT_EDGE_GATES_H
+#define QUOIT_EDGE_GATES_H
+
+#include "server/core/limits/rate.h"
+#include "server/core/value/ring.h"
+#include <pthread.h>
+#include <stdatomic.h>
+
+/* More than a cluster has buckets, so that few of them share a mark. */
+#define GATES_MARKS 4096u
+
+struct gate {
+    uint64_t id; /* of its limit */
+    atomic_uint n_tables;
+    pthread_mutex_t lock;
+    struct rate rate; /* under the lock */
+};
+
+/* Immutable. */
+struct gates {
+    atomic_uint n_refs;
+    struct ring *ring;
+    size_t n;                /* at least 1 */
+    struct gate **list;      /* [n] in the order of the ring's limits */
+    struct gate **by_id;     /* [n] ascending */
+    bool has_rates;          /* some limit has more than a quota */
+    bool has_users;          /* some user has a limit */
+    bool marks[GATES_MARKS]; /* by bucket % GATES_MARKS: it, or a first part, may have a limit */
+};
+
+struct gate_shelf {
+    pthread_mutex_t lock;
+    struct gates *gates;   /* NULL: the ring has no limits. Control reads it without the lock */
+    atomic_bool is_urgent; /* a gate wants the keeper asked at once; control has been woken */
+};
+
+/* The use of a limit through this node. The counts are since its start. */
+struct gate_use {
+    uint64_t n_requests, n_bytes; /* that have passed */
+    uint64_t n_refused;           /* for a rate */
+};
+
+void gate_shelf_init(struct gate_shelf *s);
+void gate_shelf_deinit(struct gate_shelf *s);
+/* Makes the table for this ring the present one. Control thread. 0 or -ERR_NO_MEMORY. */
+int gate_shelf_put(struct gate_shelf *s, struct ring *ring);
+/* A reference to the present table, or NULL. */
+struct gates *gate_shelf_take(struct gate_shelf *s);
+void gates_unref(struct gates *g); /* accepts NULL */
+
+/* The gate of the limit with this id, or NULL. g may be NULL. */
+struct gate *gates_find(const struct gates *g, uint64_t id);
+struct gate_use gate_use(struct gate *gate);
+
+#endif
