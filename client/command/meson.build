@@ -58,7 +58,7 @@ verbs = {
 
 # All of the command that is neither a verb's file nor in one of the libraries below.
 quoit_sources = files(
-  'admin/activity.c',
+  'admin/activity.c', 'admin/record.c',
   'admin/change.c', 'admin/endpoints.c', 'admin/job.c', 'admin/layout.c', 'admin/plan_view.c',
   'admin/member_view.c', 'admin/policy.c',
   'backup/inspect.c', 'backup/packer.c', 'backup/pass.c', 'backup/share.c', 'backup/stage.c',
@@ -90,7 +90,7 @@ cli_lib = static_library('quoitcli', [
     'condition.c', 'histogram.c', 'intervals.c',
     'keys/kv_view.c', 'login.c', 'opt.c', 'password.c',
     'progress.c', 'report.c', 'screen.c', 'text/life.c', 'text/lines.c', 'text/magic.c',
-    'admin/activity_view.c', 'text/bounds.c', 'text/typed.c'],
+    'admin/activity_view.c', 'text/bounds.c', 'text/sampled.c', 'text/typed.c'],
   dependencies: [json_dep, tls_dep, math_dep], include_directories: root_inc)
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: [json_dep, tls_dep, math_dep],
   include_directories: root_inc)

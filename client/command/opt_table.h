@@ -132,6 +132,10 @@
     X(OPT_FORCE, 0, "force", NULL, NULL, "even a key that is needed")                              \
     X(OPT_CHECK, 0, "check", NULL, NULL, "exit 11 unless it is HEALTHY, for monitors")             \
     X(OPT_INTERVAL, 0, "interval", "TIME", NULL, "between two looks at the cluster [1s]")          \
+    X(OPT_RECORD, 0, "record", "FILE", NULL, "write a sample of the requests to FILE")             \
+    X(OPT_NODES, 0, "nodes", "N", NULL, "nodes of the cluster [5]")                                \
+    X(OPT_COUNTS, 0, "counts", "COLUMN", NULL, "column or member with a key's requests")           \
+    X(OPT_REQUESTS, 0, "requests", "FILE", NULL, "take the load from this recorded sample")        \
     X(OPT_VNODES, 0, "vnodes", NULL, NULL, "with -o json: who holds each partition")               \
     X(OPT_SWITCH, 0, "switch", NULL, NULL, "copy: give the copy the bucket's name")                \
     X(OPT_BACK, 0, "back", NULL, NULL, "copy: switch back to the old bucket")                      \

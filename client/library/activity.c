@@ -11,7 +11,7 @@
 #include "client/library/status.h"
 
 static_assert((int)QUOIT_ACTIVITY_HISTORY == ACTIVITY_HISTORY &&
-                  (int)QUOIT_RANK_BYTES == RANK_BYTES &&
+                  (int)QUOIT_RANK_BYTES == RANK_BYTES && (int)QUOIT_SAMPLED_SCAN == SAMPLED_SCAN &&
                   (int)QUOIT_FINDING_ONE_NODE == FINDING_ONE_NODE,
               "the enums of quoit.h are those of the wire");
 
@@ -233,6 +233,19 @@ static struct quoit_connection connection(struct fill *f, const struct wire_conn
                                      .unsent_bytes = from->unsent_bytes};
 }
 
+static struct quoit_sampled sampled(struct fill *f, const struct wire_sampled *from)
+{
+    return (struct quoit_sampled){.kind = (enum quoit_sampled_kind)from->kind,
+                                  .bucket = from->bucket,
+                                  .bucket_name = bucket_name(f, from->bucket),
+                                  .key = bytes(f, from->key),
+                                  .start = bytes(f, from->start),
+                                  .end = bytes(f, from->end),
+                                  .is_hidden = from->hidden,
+                                  .n_bytes = from->n_bytes,
+                                  .weight = from->weight};
+}
+
 static struct quoit_history_step step(const struct fill *f, const struct wire_history_step *from)
 {
     (void)f;
@@ -304,6 +317,8 @@ int activity_fill(const struct wire_activity_result *from, struct arena *arena,
     FILL_PART(&f, quoit_hot_user, users, user);
     FILL_PART(&f, quoit_slow, slow, slow);
     FILL_PART(&f, quoit_connection, clients, connection);
+    FILL_PART(&f, quoit_sampled, sample, sampled);
+    f.to.is_crowded = from->crowded;
     if (from->history)
         f.to.history = history(&f, from->history);
     if (!f.ok)

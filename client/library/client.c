@@ -598,7 +598,9 @@ int quoit_activity_async(struct quoit *q, const struct quoit_activity_query *que
                                                     .ranking = (enum wire_ranking)ours.ranking,
                                                     .limit = ours.limit,
                                                     .bucket = bucket_plain_id(ours.bucket),
-                                                    .hour = ours.is_hour};
+                                                    .hour = ours.is_hour,
+                                                    .recording = ours.recording,
+                                                    .ends_recording = ours.ends_recording};
     return handle_submit_admin(q, &req, told, 0, options, callback, ctx);
 }
 

@@ -31,6 +31,11 @@ struct quoit_activity_query {
     uint32_t limit;             /* most entries of each list; 0: 20 */
     uint32_t bucket; /* only its keys, partitions, findings, slow requests and heat; 0: all */
     bool is_hour;    /* the history of the last hour, not of the last five minutes */
+    /* A random number that names a recording; 0: none. The first query with it lets the nodes begin
+     * to sample requests, of `bucket` or of all. Each later one takes the sample of the time since
+     * the one before. It ends with `ends_recording`, or ten seconds after its last query. */
+    uint64_t recording;
+    bool ends_recording;
 };
 
 /* Requests of clients for records, in the last two seconds. A page of a scan is one read. */
@@ -174,6 +179,25 @@ struct quoit_history {
     size_t n_lines;
 };
 
+enum quoit_sampled_kind {
+    QUOIT_SAMPLED_OTHER = 0, /* a kind of a newer version */
+    QUOIT_SAMPLED_READ = 1,  /* of one key: a get, a page of its records, a transaction's item */
+    QUOIT_SAMPLED_WRITE = 2,
+    QUOIT_SAMPLED_SCAN = 3 /* across keys, with all its pages */
+};
+
+/* One request of a recording. */
+struct quoit_sampled {
+    enum quoit_sampled_kind kind;
+    uint32_t bucket;
+    const char *bucket_name;
+    struct quoit_bytes key;        /* of a scan: its prefix */
+    struct quoit_bytes start, end; /* of the keys of a scan; empty: no bound */
+    bool is_hidden;
+    uint32_t n_bytes; /* of its values */
+    uint64_t weight;  /* the number of requests that it stands for */
+};
+
 /* Its lists are valid until the next quoit_activity. Later versions add fields at the end of their
  * entries, so they hold pointers. A list that was not asked for is empty. */
 struct quoit_activity {
@@ -197,7 +221,10 @@ struct quoit_activity {
     size_t n_slow;
     const struct quoit_connection *const *clients; /* most requests first */
     size_t n_clients;
-    const struct quoit_history *history; /* NULL unless asked for */
+    const struct quoit_history *history;       /* NULL unless asked for */
+    const struct quoit_sampled *const *sample; /* of the recording: at most 2048 */
+    size_t n_sample;
+    bool is_crowded; /* a node has too many other recordings, and the sample lacks its share */
 };
 
 /* Asks any endpoint, which asks all members and adds their figures up. It needs the right

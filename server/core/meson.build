@@ -5,7 +5,7 @@ core_lib = static_library('core', [
   'access/access.c', 'access/excerpt.c', 'access/rights.c',
   'activity/findings.c', 'activity/screen.c', 'activity/sum.c', 'activity/sum_end.c',
   'activity/history.c', 'activity/recent.c', 'activity/sketch.c', 'activity/tally.c',
-  'activity/usage.c',
+  'activity/usage.c', 'activity/recorder.c',
   'short_way.c', 'worker.c', 'worker_life.c',
   'feed/changes.c', 'feed/feed.c', 'feed/listen.c', 'request/catch_up.c', 'request/feed_read.c',
   'request/inside.c', 'request/entry.c', 'request/match.c', 'request/scan_lookup.c',

@@ -3,6 +3,7 @@
  * The nodes rank, and find the causes of skew; this only lays them out.
  */
 #include "client/command/admin/activity.h"
+#include "client/command/admin/record.h"
 #include "proto/chars.h"
 #include "proto/limits.h"
 
@@ -151,6 +152,10 @@ static int cmd_admin_hot(struct cli *cli)
     struct quoit_activity a;
     int code;
 
+    if (cli->opt.of[OPT_RECORD])
+        return record_requests(cli);
+    if (cli->opt.of[OPT_DURATION])
+        return report_usage(cli, "--duration goes with --record FILE");
     if (word && list < 0)
         return report_usage(cli, "admin hot %s: there are keys, partitions, buckets and users",
                             word);
@@ -194,17 +199,21 @@ const struct verb verb_admin_hot = {
              "partition that can be split; a partition that is movable to another node; one\n"
              "user; or one node to which clients send most. BYTE/S counts values. MEAN is the\n"
              "time of a request. SIZE is the bytes of one replica, and NODE the primary.\n"
-             "It needs the right `monitor`, and shows only keys and bounds that you may read.",
+             "It needs the right `monitor`, and shows only keys and bounds that you may read.\n"
+             "--record shows nothing, but writes a fair sample of the requests of all nodes\n"
+             "for `quoit simulate`, until --duration has passed or Ctrl-C. FILE may be -.",
     .examples = "  quoit admin hot\n"
                 "  quoit admin hot keys --by writes --limit 5\n"
                 "  quoit admin hot partitions --bucket orders\n"
-                "  quoit admin hot users --by bytes -o json\n",
+                "  quoit admin hot users --by bytes -o json\n"
+                "  quoit admin hot --record orders.sample --bucket orders --duration 1m\n",
     .outputs = ACTIVITY_OUTPUTS,
-    .options = OPTIONS(OPT_BY, OPT_LIMIT),
+    .options = OPTIONS(OPT_BY, OPT_LIMIT, OPT_RECORD, OPT_DURATION),
     .common = OPTIONS(OPT_BUCKET, OPTS_OF_REQUEST),
-    .wordings = WORDINGS({OPT_BY, "requests|reads|writes|bytes", "what to rank by [requests]"},
-                         {OPT_LIMIT, "N", "rows of a list [20; without a word 5]"},
-                         ACTIVITY_BUCKET_WORDING),
+    .wordings =
+        WORDINGS({OPT_BY, "requests|reads|writes|bytes", "what to rank by [requests]"},
+                 {OPT_LIMIT, "N", "rows of a list [20; without a word 5]"},
+                 {OPT_DURATION, "30s", "how long to record [30s]"}, ACTIVITY_BUCKET_WORDING),
     .exits = ACTIVITY_EXITS,
     .see_also = "quoit admin slow, quoit admin clients, quoit admin partitions",
     .max_args = 1,

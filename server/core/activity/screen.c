@@ -85,6 +85,19 @@ static void screen_bounds(const struct viewer *v, struct wire_activity_result *r
     }
 }
 
+static void screen_sample(const struct viewer *v, struct wire_activity_result *r)
+{
+    for (size_t i = 0; i < r->n_sample; i++) {
+        struct wire_sampled *s = (struct wire_sampled *)&r->sample[i];
+        struct slice *texts[] = {&s->key, &s->start, &s->end};
+
+        for (size_t k = 0; k < 3; k++)
+            s->hidden |= texts[k]->len && !shows_key(v, r, s->bucket, *texts[k]);
+        for (size_t k = 0; k < 3; k++)
+            hide(s->hidden, texts[k]);
+    }
+}
+
 static void hide_users(struct wire_activity_result *r)
 {
     for (size_t i = 0; i < r->n_users; i++)
@@ -105,6 +118,7 @@ void screen_activity(const struct viewer *v, struct wire_activity_result *result
 {
     screen_keys(v, result);
     screen_bounds(v, result);
+    screen_sample(v, result);
     if (!viewer_sees_users(v))
         hide_users(result);
 }

@@ -42,6 +42,7 @@ void sum_deinit(struct sum *s)
     buf_deinit(&s->users);
     buf_deinit(&s->slow);
     buf_deinit(&s->clients);
+    buf_deinit(&s->sample);
     arena_deinit(&s->arena);
     ring_unref(s->ring);
 }
@@ -137,6 +138,19 @@ static void add_events(struct sum *s, struct slice node, const struct wire_activ
     }
 }
 
+static void add_sample(struct sum *s, const struct wire_activity_result *share)
+{
+    s->is_crowded |= share->crowded;
+    for (size_t i = 0; i < share->n_sample; i++) {
+        struct wire_sampled e = share->sample[i];
+
+        e.key = sum_keep(s, e.key);
+        e.start = sum_keep(s, e.start);
+        e.end = sum_keep(s, e.end);
+        append(s, &s->sample, &e, sizeof(e));
+    }
+}
+
 /* ---- the history --------------------------------------------------------------------------- */
 
 static void begin_history(struct sum *s, const struct wire_history *h)
@@ -223,6 +237,7 @@ void sum_add(struct sum *s, uint32_t member, const struct wire_activity_result *
         }
     }
     add_names(s, share);
+    add_sample(s, share);
     add_events(s, ring->members[member].name, share);
     if (share->history)
         add_history(s, share->history);

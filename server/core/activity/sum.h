@@ -17,6 +17,8 @@
  * answering node's work stays the same as the cluster grows. The quietest are left out. */
 #define SUM_PARTITIONS_ALL (8u * LIMIT_PARTITIONS_MAX)
 #define SUM_PARTITIONS_EACH 1024u
+/* Entries of a sample that all members together tell, for the same reason. */
+#define SUM_SAMPLE_ALL (4u * LIMIT_ACTIVITY_SAMPLE)
 /* Memory for the keys and names of one sum: a few hundred of each of the most members. */
 #define SUM_ARENA_BYTES (64u << 20)
 
@@ -25,6 +27,7 @@ struct sum {
     struct wire_activity_request req;
     struct arena arena;
     bool has_failed; /* memory has run out */
+    uint64_t seed;   /* for thinning the sample; the caller may set it */
 
     struct wire_traffic total;
     struct wire_node_activity *nodes;      /* by member */
@@ -32,6 +35,8 @@ struct sum {
     struct wire_hot_bucket *buckets;       /* in the order of the ring */
     uint32_t n_sized[LIMIT_BUCKETS_MAX];   /* members that have told a size of each */
     struct buf keys, users, slow, clients; /* arrays of the wire's structs, as they came */
+    struct buf sample;                     /* likewise */
+    bool is_crowded;                       /* a worker has no room for the recording */
     struct wire_history history;           /* n_steps 0: none has come */
 };
 

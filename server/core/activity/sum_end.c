@@ -4,6 +4,7 @@
 #include "proto/err.h"
 #include "proto/number.h"
 #include "server/core/activity/findings.h"
+#include "server/core/activity/recorder.h"
 #include "server/core/placement/cuts.h"
 
 #include <stddef.h>
@@ -199,12 +200,23 @@ static void thin_partitions(struct sum *s, struct wire_activity_result *r)
     }
 }
 
+static void thin_sample(struct sum *s, size_t n_max, struct wire_activity_result *r)
+{
+    struct wire_sampled *list = (void *)s->sample.data;
+
+    r->sample = list;
+    r->n_sample = recorder_thin(list, s->sample.len / sizeof(*list),
+                                min_u64(n_max, LIMIT_ACTIVITY_SAMPLE), s->seed);
+    r->crowded = s->is_crowded;
+}
+
 int sum_end_share(struct sum *s, uint32_t member, struct wire_activity_result *ret)
 {
     if (s->has_failed)
         return -ERR_NO_MEMORY;
     gather(s, ret);
     thin_partitions(s, ret);
+    thin_sample(s, SUM_SAMPLE_ALL / ring_wire(s->ring)->n_members, ret);
     if (ret->n_keys > LIMIT_ACTIVITY_ENTRIES)
         ret->keys = rank(s, keys_of(ret), LIMIT_ACTIVITY_ENTRIES, &ret->n_keys);
     if (ret->n_users > LIMIT_ACTIVITY_ENTRIES)
@@ -278,6 +290,7 @@ int sum_end(struct sum *s, uint32_t parts, struct wire_activity_result *ret)
         return -ERR_NO_MEMORY;
     gather(s, ret);
     describe(s, ret);
+    thin_sample(s, LIMIT_ACTIVITY_SAMPLE, ret);
     if (parts & ACTIVITY_FINDINGS && !s->has_failed)
         findings_make(s, ret);
     keep_partitions(s, ret, s->req.bucket);

@@ -100,6 +100,13 @@ static inline bool tally_count(struct tally *t, const struct tally_tab *tab,
     return --t->until_timed == 0;
 }
 
+/* Makes the next tally_count true. While somebody records, that leads every request past the
+ * recorder, which so costs nothing at other times. */
+static inline void tally_time_next(struct tally *t)
+{
+    t->until_timed = 1;
+}
+
 /* The request that was just counted began at this time, and lasts until tally_end_times. */
 void tally_time(struct tally *t, const struct tally_tab *tab, const struct subject *s,
                 uint64_t began_us);

@@ -131,16 +131,21 @@ static void add_own(struct control *c, struct activity_ask *a)
     arena_deinit(&arena);
 }
 
-static void ask_workers(struct control *c, struct activity_ask *a)
+static void ask_workers(struct control *c, struct activity_ask *a, enum letter_type type)
 {
     for (uint32_t i = 0; i < c->node->n_workers; i++) {
-        struct letter *letter = letter_new(LETTER_CLIENTS, c->loop.index);
+        struct letter *letter = letter_new(type, c->loop.index);
 
         if (!letter) {
             a->sum.has_failed = true;
             return;
         }
-        letter->u.clients.id = a->id;
+        if (type == LETTER_CLIENTS) {
+            letter->u.clients.id = a->id;
+        } else {
+            letter->u.sample.id = a->id;
+            letter->u.sample.request = a->sum.req;
+        }
         loop_post_one(&c->node->workers[i]->loop, letter);
         a->n_awaited++;
     }
@@ -177,6 +182,21 @@ void activity_recv_clients(struct control *c, const struct letter *letter)
     set_timer(c);
 }
 
+void activity_recv_sample(struct control *c, const struct letter *letter)
+{
+    struct activity_ask *a = ask_with_id(c, letter->u.sample.id);
+    struct wire_activity_result share = {.crowded = letter->u.sample.rc == -ERR_OVERLOADED};
+
+    if (!a)
+        return;
+    if (letter->u.sample.taken)
+        share.sample = recorder_entries(letter->u.sample.taken, &share.n_sample);
+    a->sum.has_failed |= letter->u.sample.rc == -ERR_NO_MEMORY;
+    sum_add(&a->sum, a->self, &share);
+    a->n_awaited--;
+    set_timer(c);
+}
+
 /* Begins a question with this node's share, and puts it last in line. */
 static int begin(struct control *c, const struct wire_activity_request *req, activity_done *done,
                  struct activity_ask **ret)
@@ -198,9 +218,12 @@ static int begin(struct control *c, const struct wire_activity_request *req, act
     a->done = done;
     a->parts = req->parts;
     sum_init(&a->sum, c->decided, req);
+    a->sum.seed = prng_next(&c->loop.prng);
     add_own(c, a);
     if (req->parts & ACTIVITY_CLIENTS)
-        ask_workers(c, a);
+        ask_workers(c, a, LETTER_CLIENTS);
+    if (req->recording)
+        ask_workers(c, a, LETTER_SAMPLE);
     if (!c->activity.has_timer)
         uv_timer_init(&c->loop.uv, &c->activity.timer);
     c->activity.has_timer = true;

@@ -1,7 +1,8 @@
 /* activity: asks all members what they are doing, for a client or for the page. Control thread.
  *
  *     activity_ask --> ACTIVITY, to each member that is up --> its counts, sizes and slow requests;
- *                                                              its workers list their connections
+ *                                                              its workers list their connections,
+ *                                                              and give the sample of a recording
  *     done         <-- ACTIVITY_REPLY from all, or ACTIVITY_WAIT_MS have passed
  *
  * How the shares are added up, and who sees which key, is in core/activity.
@@ -53,6 +54,8 @@ void activity_answer(struct control *c, struct letter *letter, const struct wire
 void activity_recv(struct control *c, uint32_t node, const struct wire_peer *msg);
 /* A LETTER_CLIENTS has come back. */
 void activity_recv_clients(struct control *c, const struct letter *letter);
+/* A LETTER_SAMPLE has come back. */
+void activity_recv_sample(struct control *c, const struct letter *letter);
 void activity_deinit(struct control *c);
 
 #endif

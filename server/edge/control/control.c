@@ -306,6 +306,8 @@ static void on_woken(struct loop *l)
             take_filling(c, letter);
         if (letter->type == LETTER_CLIENTS)
             activity_recv_clients(c, letter);
+        if (letter->type == LETTER_SAMPLE)
+            activity_recv_sample(c, letter);
         if (letter->type == LETTER_STOCK)
             holdings_take(&c->holdings, letter);
         if (letter->type == LETTER_SHEET)

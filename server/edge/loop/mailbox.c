@@ -109,6 +109,8 @@ void letter_free(struct letter *l)
         blob_unref(l->u.event.owner);
     } else if (l->type == LETTER_CLIENTS) {
         blob_unref(l->u.clients.list);
+    } else if (l->type == LETTER_SAMPLE) {
+        blob_unref(l->u.sample.taken);
     } else if (l->type == LETTER_STOCK) {
         blob_unref(l->u.stock);
     } else if (l->type == LETTER_SHEET) {

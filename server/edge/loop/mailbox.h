@@ -32,6 +32,7 @@ enum letter_type {
     LETTER_CLOSE,    /* control -> workers: close everything and return */
     LETTER_LOOK,     /* control -> workers: bring your meters up to date */
     LETTER_CLIENTS,  /* control -> worker -> control: list your connections */
+    LETTER_SAMPLE,   /* control -> worker -> control: take the sample of a recording */
     LETTER_STOCK,    /* worker -> control: what it holds */
     LETTER_SHEET,    /* worker -> control: the requests of its last second */
     LETTER_LOGIN,    /* the passwords' thread -> worker: a password was checked */
@@ -113,6 +114,12 @@ struct letter {
             uint64_t id;       /* of control's question */
             struct blob *list; /* on the way back: struct client_entry each, or NULL: no memory */
         } clients;
+        struct {
+            uint64_t id; /* of control's question */
+            struct wire_activity_request request;
+            int rc; /* these two on the way back, as of recorder_take */
+            struct blob *taken;
+        } sample;
         struct {
             struct wire_filling filling;
             uint64_t pause_us;

@@ -235,9 +235,11 @@ static enum conn_verdict on_frame(struct conn *c, struct slice body)
     } else {
         hand_on(cl, &req, body, rc == DOOR_BLIND);
     }
-    if (cl->wl->has_read_large)
-        return CONN_NEXT;
-    return req.op == OP_GET || req.op == OP_PUT ? CONN_QUICK : CONN_NEXT;
+    if (req.op == OP_GET || req.op == OP_PUT)
+        return cl->wl->has_read_large ? CONN_NEXT : CONN_QUICK;
+    if (req.op == OP_SCAN && rc >= 0 && cl->wl->recorder.n > 0)
+        recorder_note_scan(&cl->wl->recorder, &req);
+    return CONN_NEXT;
 }
 
 static bool on_large(struct conn *c, struct slice head)

@@ -74,6 +74,19 @@ static int pack_reply(struct conn *c, const struct wire_response *res, size_t si
     return rc;
 }
 
+static void record_reply(struct worker_loop *wl, const struct effect *e, size_t size)
+{
+    const struct subject *s = &e->u.reply.subject;
+
+    if (wl->recorder.n == 0)
+        return;
+    if (s->bucket == SUBJECT_TXN)
+        recorder_note_txn(&wl->recorder, e->u.reply.txn);
+    else
+        recorder_note(&wl->recorder, s, size + s->n_written);
+    tally_time_next(&wl->tally);
+}
+
 /* c: NULL if the client is gone. size: the response's payload. */
 static void count_reply(struct worker_loop *wl, struct conn *c, const struct effect *e, size_t size)
 {
@@ -86,12 +99,15 @@ static void count_reply(struct worker_loop *wl, struct conn *c, const struct eff
         if (s->bucket == SUBJECT_TXN) { /* no tab fits it */
             tally_count_txn(&wl->tally, wl->ring, e->u.reply.txn, &e->u.reply.response, user,
                             meter_tag_us(e->u.reply.tag & ~CLIENT_TAG_BLIND));
+            record_reply(wl, e, size);
             return;
         }
         tally_tab_open(&wl->tally, tab, s, user);
     }
-    if (tally_count(&wl->tally, tab, s, size + s->n_written))
+    if (tally_count(&wl->tally, tab, s, size + s->n_written)) {
         tally_time(&wl->tally, tab, s, meter_tag_us(e->u.reply.tag & ~CLIENT_TAG_BLIND));
+        record_reply(wl, e, size);
+    }
 }
 
 static void run_reply(struct worker_loop *wl, const struct effect *e)

@@ -297,6 +297,7 @@ static void end_second(struct worker_loop *wl)
     struct letter *letter = NULL;
     struct blob *sheet;
 
+    recorder_sweep(&wl->recorder, now_ms);
     if (now_ms < wl->tally.begin_ms + SHEET_MIN_MS)
         return;
     end_times(wl);
@@ -360,6 +361,13 @@ static void take_letter(struct worker_loop *wl, struct letter *letter)
         break;
     case LETTER_CLIENTS: /* sent back, not freed */
         letter->u.clients.list = client_list(wl);
+        loop_post_one(wl->node->control_loop, letter);
+        return;
+    case LETTER_SAMPLE: /* likewise */
+        letter->u.sample.rc =
+            recorder_take(&wl->recorder, &letter->u.sample.request, prng_next(&wl->loop.prng),
+                          loop_now_ms(&wl->loop), &letter->u.sample.taken);
+        tally_time_next(&wl->tally);
         loop_post_one(wl->node->control_loop, letter);
         return;
     case LETTER_LOGIN:
@@ -596,6 +604,7 @@ void worker_loop_free(struct worker_loop *wl)
     counts_deinit(&wl->counts);
     stock_deinit(&wl->stocktaker);
     tally_deinit(&wl->tally);
+    recorder_sweep(&wl->recorder, UINT64_MAX);
     doorway_deinit(&wl->doorway);
     ring_unref(wl->ring);
     for (uint32_t i = 0; wl->outboxes && i < wl->node->n_workers; i++)

@@ -4,6 +4,7 @@
 #define QUOIT_EDGE_WORKER_LOOP_H
 
 #include "server/core/activity/recent.h"
+#include "server/core/activity/recorder.h"
 #include "server/core/seam/worker.h"
 #include "server/edge/front/door.h"
 #include "server/edge/loop/listener.h"
@@ -95,8 +96,9 @@ struct worker_loop {
     struct meters meters;
     struct tally tally;
     struct tally_tab gone_tab; /* of requests whose client has not waited for the answer */
-    uint32_t n_idle_sheets;    /* sent since the last one with requests */
-    bool has_read_large;       /* during this frame of a client, which is then not a quick one */
+    struct recorder recorder;
+    uint32_t n_idle_sheets; /* sent since the last one with requests */
+    bool has_read_large;    /* during this frame of a client, which is then not a quick one */
     bool owes_step; /* the core has had events of a batch, and not its last step (event.h) */
     bool stepping, read, stopping, finishing, idle_told, closing;
     uv_thread_t thread;
