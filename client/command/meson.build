@@ -21,6 +21,7 @@ verbs = {
   'where': 'admin/cmd_where.c',
   'ping': 'admin/cmd_ping.c',
   'bench': 'bench/cmd_bench.c',
+  'simulate': 'simulate/cmd_simulate.c',
   'top': 'top/cmd_top.c',
   'admin_status': 'admin/cmd_status.c',
   'admin_hot': 'admin/cmd_hot.c',
@@ -68,6 +69,7 @@ quoit_sources = files(
   'range/ending.c', 'range/explain.c', 'range/meter.c', 'range/rows.c', 'range/selection.c',
   'range/stream.c', 'users/order.c', 'verbs.c',
   'query/grid.c', 'query/printer.c', 'query/sql_text.c',
+  'simulate/intake.c', 'simulate/view.c',
   'watch/event_line.c', 'watch/state_file.c',
   'copy/cmd_copy.c', 'copy/compare.c', 'copy/copy.c', 'copy/follow.c', 'copy/handover.c',
   'copy/indexes.c', 'copy/mend.c', 'index/build.c', 'index/view.c', 'restore/indexes.c',
@@ -99,13 +101,20 @@ cli_dep = declare_dependency(link_with: cli_lib, dependencies: [json_dep, tls_de
 zlib_dep = dependency('zlib')
 import_lib = static_library('quoitimport', [
     'import/columns.c', 'import/csv.c', 'import/format.c', 'import/json_record.c',
-    'import/json_text.c', 'import/look.c', 'import/mistakes.c', 'import/reader.c',
+    'import/inlet.c', 'import/json_text.c', 'import/look.c', 'import/mistakes.c',
+    'import/reader.c',
     'import/remarks.c', 'import/repeats.c', 'import/sender.c', 'import/source.c',
     'import/summary.c', 'import/unpack.c', 'import/whole.c',
     'import/numeral.c', 'import/types.c', 'import/types_view.c'],
   dependencies: [cli_dep, zlib_dep, zstd_dep], include_directories: root_inc)
 import_dep = declare_dependency(link_with: import_lib, dependencies: [cli_dep, zlib_dep, zstd_dep],
   include_directories: root_inc)
+
+# The pure part of the verb simulate. It runs the nodes' own placement, which only the command links.
+simulate_lib = static_library('quoitsimulate', [
+    'simulate/census.c', 'simulate/forecast.c', 'simulate/model.c'],
+  dependencies: [import_dep, core_dep], include_directories: root_inc)
+simulate_dep = declare_dependency(link_with: simulate_lib, dependencies: [import_dep, core_dep])
 
 # The files of a backup.
 backup_lib = static_library('quoitbackup', [

@@ -218,6 +218,7 @@ int opt_parse(int argc, char **argv, struct opt_values *ret, char *message, size
 static const char *instead_of(const char *verb, enum opt_id id)
 {
     static const char nodes[] = "nodes are added with `quoit admin add NODE...`";
+    static const char scheme[] = "a scheme is one argument in quotes, like 'range --at g,n'";
     static const char keys[] = "--from and --to bound the sort keys of KEY; `quoit ls --start A "
                                "--end B --values` prints a range of keys";
     static const struct {
@@ -237,6 +238,12 @@ static const char *instead_of(const char *verb, enum opt_id id)
         {"query", OPT_LIMIT, "write LIMIT N at the end of the query"},
         {"query", OPT_FORMAT, "-o chooses the format, as in -o csv"},
         {"query", OPT_FILE, "`quoit query @FILE` reads the query from a file"},
+        {"simulate", OPT_BY, scheme},
+        {"simulate", OPT_AT, scheme},
+        {"simulate", OPT_LISTED, scheme},
+        {"simulate", OPT_PARTS, scheme},
+        {"simulate", OPT_EVERY, scheme},
+        {"simulate", OPT_SPLIT_SIZE, scheme},
         {"export", OPT_FROM, "--start and --end bound the keys"},
         {"export", OPT_TO, "--start and --end bound the keys"},
         {"get", OPT_FROM, "`quoit scan KEY --from SORT` reads a range of records"},

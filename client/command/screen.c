@@ -223,7 +223,7 @@ void table_print_apart(struct table *t)
 
 /* ---- sentences --------------------------------------------------------------------------- */
 
-void screen_words_to(FILE *to, const char *label, int indent, const char *text)
+void screen_words_in(FILE *to, int columns, const char *label, int indent, const char *text)
 {
     int column = indent;
 
@@ -231,7 +231,7 @@ void screen_words_to(FILE *to, const char *label, int indent, const char *text)
     while (*text) {
         int len = (int)strcspn(text, " ");
 
-        if (column > indent && column + 1 + len > SCREEN_COLUMNS) {
+        if (column > indent && column + 1 + len > columns) {
             fprintf(to, "\n%*s", indent, "");
             column = indent;
         } else if (column > indent) {
@@ -243,6 +243,11 @@ void screen_words_to(FILE *to, const char *label, int indent, const char *text)
         text += len + (text[len] == ' ');
     }
     fputc('\n', to);
+}
+
+void screen_words_to(FILE *to, const char *label, int indent, const char *text)
+{
+    screen_words_in(to, SCREEN_COLUMNS, label, indent, text);
 }
 
 void screen_words(const char *label, int indent, const char *format, ...)

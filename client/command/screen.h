@@ -63,5 +63,7 @@ void screen_words(const char *label, int indent, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* The same for a text that is ready, on any stream. */
 void screen_words_to(FILE *to, const char *label, int indent, const char *text);
+/* And for a screen of another width. */
+void screen_words_in(FILE *to, int columns, const char *label, int indent, const char *text);
 
 #endif

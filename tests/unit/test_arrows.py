@@ -141,6 +141,11 @@ ROOMS = {
         "client/command/backup", "client/command/cert/cluster.h", "client/command/import/sender.h",
         "proto/tls/secret_file.h"),
     "client/command/shell": COMMAND,
+    # The one room of the client that runs pure code of the nodes. libquoit never links that.
+    "client/command/simulate": COMMAND + (
+        "client/command/import", "client/command/admin/layout.h", "client/command/shell/words.h",
+        "server/base/prng.h", "server/core/placement", "server/core/value",
+        "server/core/steward/steward.h", "server/core/report/sample.h"),
     "client/command/top": COMMAND + (
         "client/command/admin/activity_view.h", "client/command/admin/job.h",
         "client/command/admin/member_view.h", "client/command/shell/input.h"),

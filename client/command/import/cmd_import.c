@@ -13,9 +13,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "client/command/import/look.h"
+#include "client/command/import/inlet.h"
 #include "client/command/import/reader.h"
-#include "client/command/import/source.h"
 #include "client/command/import/summary.h"
 #include "client/command/login.h"
 #include "client/command/progress.h"
@@ -29,16 +28,7 @@
 
 struct import {
     struct cli *cli;
-    struct format_wish wish;
-    const char *name; /* of the input, for people */
-    int fd;
-    uint64_t file_bytes; /* 0: not known */
-    bool is_file;        /* a regular file, which can be read twice */
-    struct source source;
-    struct buf text;
-    bool is_end;
-    struct look look;
-    struct types types;
+    struct inlet in;
     struct reader reader;
     struct mistakes mistakes;
     uint64_t stop_after; /* the number of mistakes that ends the import; 0: none does */
@@ -70,9 +60,10 @@ static bool goes_on(const struct import *im)
 /* ---- input ------------------------------------------------------------------------------- */
 
 /* Waits for input, reading answers meanwhile. False: nothing more is to be read. */
-static bool wait_input(struct import *im)
+static bool wait_input(void *ctx)
 {
-    struct pollfd fds[2] = {{.fd = im->fd, .events = POLLIN},
+    struct import *im = ctx;
+    struct pollfd fds[2] = {{.fd = im->in.fd, .events = POLLIN},
                             {.fd = is_trial(im) ? -1 : quoit_fd(im->sender.q), .events = POLLIN}};
 
     for (;;) {
@@ -94,30 +85,13 @@ static bool wait_input(struct import *im)
     }
 }
 
-/* Reads the next piece of text. False if the import is to end; a read error is reported. */
-static bool read_more(struct import *im, int *code)
-{
-    int r;
-
-    if (source_waits(&im->source) && !wait_input(im))
-        return false;
-    r = source_read(&im->source, &im->text);
-    im->is_end = r == 0;
-    if (r >= 0)
-        return true;
-    progress_clear(&im->progress);
-    report("import: cannot read%s%s: %s", im->wish.file ? " " : "", im->wish.file ? im->name : "",
-           im->source.why);
-    *code = CLI_ERROR;
-    return false;
-}
-
 static void show_progress(struct import *im)
 {
     double seconds = (double)(clock_ns() - im->start_ns) / 1e9;
 
     progress_show(&im->progress,
-                  im->file_bytes ? (double)im->source.bytes_read / (double)im->file_bytes : -1.0,
+                  im->in.file_bytes ? (double)im->in.source.bytes_read / (double)im->in.file_bytes
+                                    : -1.0,
                   im->sender.stored, seconds > 0 ? (double)im->sender.stored / seconds : 0);
 }
 
@@ -128,11 +102,11 @@ static int read_all(struct import *im)
     do {
         if (!goes_on(im))
             break;
-        buf_consume(&im->text, reader_take(&im->reader, buf_slice(&im->text), im->is_end));
-        if (!goes_on(im) || im->reader.lost || im->is_end)
+        buf_consume(&im->in.text, reader_take(&im->reader, buf_slice(&im->in.text), im->in.is_end));
+        if (!goes_on(im) || im->reader.lost || im->in.is_end)
             break;
         show_progress(im);
-    } while (read_more(im, &code));
+    } while (inlet_read(&im->in, &code));
     if (!is_trial(im))
         sender_finish(&im->sender);
     progress_clear(&im->progress);
@@ -195,14 +169,8 @@ static void show_record(const struct import *im, const struct line_record *r)
 static bool on_trial(void *ctx, uint64_t line, const struct line_record *r, struct slice source)
 {
     struct import *im = ctx;
-    const char *why = NULL;
+    const char *why = inlet_fault(r);
 
-    if (r->key.len == 0)
-        why = quoit_error_text(QUOIT_ERR_KEY_EMPTY);
-    else if (r->key.len + r->sort_key.len > QUOIT_KEY_BYTES_MAX)
-        why = quoit_error_text(QUOIT_ERR_KEY_TOO_LARGE);
-    else if (r->value.len > QUOIT_VALUE_BYTES_MAX)
-        why = quoit_error_text(QUOIT_ERR_VALUE_TOO_LARGE);
     if (why)
         return on_mistake(ctx, line, why, source);
     repeats_add(&im->repeats, line, r);
@@ -212,84 +180,7 @@ static bool on_trial(void *ctx, uint64_t line, const struct line_record *r, stru
     return goes_on(im);
 }
 
-/* ---- the beginning ------------------------------------------------------------------------- */
-
-/* Scans the whole file in an extra pass: a CR before a newline is data unless every line has
- * one. */
-static bool each_line_has_cr(const struct import *im)
-{
-    struct source source;
-    CLEANUP(buf_deinit) struct buf text = {0};
-    bool each = true;
-    int r = 1, fd = open(im->wish.file, O_RDONLY | O_CLOEXEC);
-
-    source_init(&source, fd, im->wish.file, im->cli->opt.of[OPT_ENCODING], false);
-    while (fd >= 0 && each && r == 1 && !interrupted()) {
-        const uint8_t *newline;
-
-        r = source_read(&source, &text);
-        newline = text.len ? memrchr(text.data, '\n', text.len) : NULL;
-        if (!newline)
-            continue;
-        each = format_lines_end_with_cr(buf_slice(&text));
-        buf_consume(&text, (size_t)(newline - text.data) + 1);
-    }
-    source_deinit(&source);
-    if (fd >= 0)
-        close(fd);
-    return each;
-}
-
-static bool look_needs_more(const struct import *im, struct json_end *first)
-{
-    if (im->text.len >= LOOK_BYTES)
-        return look_is_within_first(&im->wish, buf_slice(&im->text), first);
-    return im->is_file || !look_is_enough(&im->wish, buf_slice(&im->text));
-}
-
-/* NULL, or why the file is refused. */
-static const char *bind_types(struct import *im)
-{
-    struct columns *c = &im->look.format.columns;
-
-    if (!im->types.option || im->text.len == 0)
-        return NULL;
-    if (im->look.format.kind == FORMAT_JSON)
-        return "JSON has its own types, and is stored as it is written: leave --types out";
-    if (c->value != COLUMNS_ROW)
-        return "--types is for rows that are stored as JSON: it needs a table with a header, and "
-               "--key without --value";
-    if (types_bind(&im->types, c->names, c->n_columns) < 0)
-        return im->types.why.s;
-    c->types = &im->types;
-    return NULL;
-}
-
-static int read_beginning(struct import *im)
-{
-    struct json_end first = {0};
-    const char *why = im->look.why;
-    int code = CLI_OK;
-
-    while (!im->is_end && look_needs_more(im, &first)) {
-        if (!read_more(im, &code))
-            return code;
-        im->wish.is_utf16 = im->source.is_utf16;
-    }
-    im->wish.cr_is_data = im->is_file && im->wish.file && !im->is_end &&
-                          im->wish.kind != FORMAT_EXPORT &&
-                          format_kind_of(&im->wish, buf_slice(&im->text)) == FORMAT_EXPORT &&
-                          format_lines_end_with_cr(buf_slice(&im->text)) && !each_line_has_cr(im);
-    if (look_at(&im->look, &im->wish, buf_slice(&im->text), im->is_end, im->source.had_mark) == 0)
-        why = bind_types(im);
-    if (why)
-        return report_exit(CLI_ERROR, "import: %s: %s. Nothing was stored.", im->name, why);
-    for (uint64_t i = 0; i < im->look.n_notes; i++) {
-        if (!im->cli->quiet || im->look.is_warning[i])
-            report("import: %s: %s.", im->name, im->look.notes[i]);
-    }
-    return CLI_OK;
-}
+/* ---- the whole ----------------------------------------------------------------------------- */
 
 static int empty_rejects(struct import *im)
 {
@@ -311,34 +202,37 @@ static int run(struct import *im)
                               .mistakes = &im->mistakes,
                               .repeats = &im->repeats,
                               .remarks = &im->reader.remarks,
-                              .columns = &im->look.format.columns};
+                              .columns = &im->in.look.format.columns};
     int code, said;
 
     interrupt_catch();
     progress_init(&im->progress, im->cli, "import");
     im->start_ns = clock_ns();
-    code = read_beginning(im);
+    code = inlet_begin(&im->in);
+    if (code == CLI_OK && im->in.has_begun)
+        code = inlet_look(&im->in, " Nothing was stored.");
     if (code == CLI_OK)
         code = empty_rejects(im);
     if (code != CLI_OK) {
-        im->mistakes.n_refused = im->look.n_bad > 0 ? im->look.n_bad : 1;
+        im->mistakes.n_refused = im->in.look.n_bad > 0 ? im->in.look.n_bad : 1;
         summary_print_nothing(&summary);
         return code;
     }
-    reader_init(&im->reader, &im->look.format, &to);
+    reader_init(&im->reader, &im->in.look.format, &to);
     code = read_all(im);
     summary.seconds = (double)(clock_ns() - im->start_ns) / 1e9;
     summary.line = im->reader.line;
     summary.n_skipped = im->n_skipped;
-    summary.has_columns = im->look.format.kind != FORMAT_EXPORT;
-    summary.is_json = im->look.format.kind == FORMAT_JSON;
-    summary.is_by_lines = !im->source.unpack && !im->source.decodes &&
-                          (im->look.format.kind == FORMAT_EXPORT ||
-                           (im->look.format.kind == FORMAT_JSON && !im->look.format.is_document));
+    summary.has_columns = im->in.look.format.kind != FORMAT_EXPORT;
+    summary.is_json = im->in.look.format.kind == FORMAT_JSON;
+    summary.is_by_lines =
+        !im->in.source.unpack && !im->in.source.decodes &&
+        (im->in.look.format.kind == FORMAT_EXPORT ||
+         (im->in.look.format.kind == FORMAT_JSON && !im->in.look.format.is_document));
     summary.is_lost = im->reader.lost || code != CLI_OK;
     summary.had_enough = had_enough(im);
-    summary.rejects_how = format_how(&im->look.format, &im->wish);
-    summary.is_decoded = im->source.decodes && im->source.encoding;
+    summary.rejects_how = format_how(&im->in.look.format, &im->in.wish);
+    summary.is_decoded = im->in.source.decodes && im->in.source.encoding;
     said = is_trial(im) ? summary_print_trial(&summary, im->n_tried, im->n_tried_expired)
                         : summary_print(&summary);
     return code == CLI_OK || im->sender.stored > 0 ? said : code;
@@ -346,61 +240,12 @@ static int run(struct import *im)
 
 /* ---- set-up ------------------------------------------------------------------------------ */
 
-static int open_input(struct import *im, const char *arg)
-{
-    struct stat st;
-
-    im->name = "standard input";
-    if (!strcmp(arg, "-")) {
-        im->fd = STDIN_FILENO;
-    } else {
-        im->wish.at_file = arg[0] == '@' && !im->cli->opt.of[OPT_ENCODING];
-        im->name = im->wish.file = arg[0] == '@' ? arg + 1 : arg;
-        im->fd = open(im->name, O_RDONLY | O_CLOEXEC);
-        if (im->fd < 0)
-            return report_exit(CLI_ERROR, "import: %s: %s", im->name, strerror(errno));
-    }
-    im->is_file = fstat(im->fd, &st) == 0 && S_ISREG(st.st_mode);
-    im->wish.is_stream = !im->is_file;
-    if (im->is_file)
-        im->file_bytes = (uint64_t)st.st_size;
-    source_init(&im->source, im->fd, im->wish.file, im->cli->opt.of[OPT_ENCODING],
-                im->wish.kind == FORMAT_EXPORT);
-    return CLI_OK;
-}
-
-static int take_wish(struct import *im)
-{
-    const struct opt_values *opt = &im->cli->opt;
-    const char *format = opt->of[OPT_FORMAT], *separator = opt->of[OPT_SEPARATOR];
-
-    im->wish.columns = (struct columns_wish){.key = opt->of[OPT_KEY],
-                                             .sort = opt->of[OPT_SORT],
-                                             .value = opt->of[OPT_VALUE],
-                                             .no_header = opt->of[OPT_NO_HEADER] != NULL};
-    if (opt->of[OPT_JSONL])
-        im->wish.kind = FORMAT_JSONL;
-    if (format) {
-        im->wish.kind = format_named(format);
-        if (im->wish.kind == FORMAT_UNKNOWN)
-            return report_usage(im->cli, "--format %s: it is one of export, csv, tsv, json",
-                                format);
-    }
-    if (separator && strlen(separator) != 1 && strcmp(separator, "\\t") != 0)
-        return report_usage(im->cli, "--separator %s: one character, or \\t for TAB", separator);
-    if (separator)
-        im->wish.columns.separator = separator[1] ? '\t' : separator[0];
-    if (opt->of[OPT_TYPES] && types_init(&im->types, opt->of[OPT_TYPES]) < 0)
-        return report_usage(im->cli, "--types %s: %s", opt->of[OPT_TYPES], im->types.why.s);
-    return CLI_OK;
-}
-
 static int check_rejects(const struct import *im)
 {
     const char *path = im->cli->opt.of[OPT_REJECTS];
     struct stat in, out;
 
-    if (path && fstat(im->fd, &in) == 0 && stat(path, &out) == 0 && in.st_dev == out.st_dev &&
+    if (path && fstat(im->in.fd, &in) == 0 && stat(path, &out) == 0 && in.st_dev == out.st_dev &&
         in.st_ino == out.st_ino)
         return report_usage(im->cli, "--rejects %s: that is the file to import", path);
     return CLI_OK;
@@ -529,14 +374,13 @@ static int numbers(struct import *im, uint64_t *in_flight, uint64_t *max_errors)
 
 static int cmd_import(struct cli *cli)
 {
-    struct import im = {.cli = cli, .fd = -1};
+    struct import im = {
+        .cli = cli, .in = {.cli = cli, .progress = &im.progress, .wait = wait_input, .ctx = &im}};
     uint64_t in_flight = SENDER_IN_FLIGHT_DEFAULT, max_errors = IMPORT_ERRORS_DEFAULT;
     int code = numbers(&im, &in_flight, &max_errors);
 
     if (code == CLI_OK)
-        code = take_wish(&im);
-    if (code == CLI_OK)
-        code = open_input(&im, cli->opt.args[1]);
+        code = inlet_open(&im.in, cli->opt.args[1]);
     if (code == CLI_OK &&
         (mistakes_init(&im.mistakes, max_errors) < 0 || repeats_init(&im.repeats) < 0 ||
          sender_init(&im.sender, in_flight, cli->config.timeout_ms, &im.mistakes) < 0)) {
@@ -547,13 +391,8 @@ static int cmd_import(struct cli *cli)
         code = check_rejects(&im);
     if (code == CLI_OK)
         code = connect_and_run(&im);
-    if (im.fd > STDIN_FILENO)
-        close(im.fd);
     reader_deinit(&im.reader);
-    types_deinit(&im.types);
-    look_deinit(&im.look);
-    source_deinit(&im.source);
-    buf_deinit(&im.text);
+    inlet_deinit(&im.in);
     sender_deinit(&im.sender);
     repeats_deinit(&im.repeats);
     mistakes_deinit(&im.mistakes);
@@ -601,9 +440,8 @@ const struct verb verb_import = {
                 "  quoit export | quoit -e other:7400 import -\n"
                 "  quoit import --format json -o json - < people\n",
     .outputs = "json|jsonl|raw",
-    .options = OPTIONS(OPT_FORMAT, OPT_KEY, OPT_SORT, OPT_VALUE, OPT_TYPES, OPT_NO_HEADER,
-                       OPT_SEPARATOR, OPT_ENCODING, OPT_DRY_RUN, OPT_STOP_AFTER, OPT_REJECTS,
-                       OPT_JSONL, OPT_TTL, OPT_IN_FLIGHT, OPT_MAX_ERRORS),
+    .options = OPTIONS(OPTS_OF_INLET, OPT_DRY_RUN, OPT_STOP_AFTER, OPT_REJECTS, OPT_JSONL, OPT_TTL,
+                       OPT_IN_FLIGHT, OPT_MAX_ERRORS),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .exits = "0 all stored, 10 some stored, 1 none stored, 5 no node reachable,\n"
              "      6 outcome unknown, 8 no quorum (none stored), 9 the keys are closed\n"

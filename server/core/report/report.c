@@ -11,10 +11,6 @@
 
 #include <stdlib.h>
 
-/* The steward splits by size only if each half gets one part in this many. Cutting less off a large
- * key would use up rows, and leave it as large as it was. */
-#define HALF_PARTS 8u
-
 void report_init(struct report *r, uint32_t n_rows, const struct wire_sizes *question)
 {
     r->question = *question;
@@ -210,8 +206,8 @@ static void weigh_row(struct worker *w, struct store *store)
     g->is_marked = result->is_marked;
     blob_unref(g->middle);
     g->middle = NULL;
-    if (sample_cut(&result->marks, bucket_scheme(result->bucket), 2, SAMPLE_KEYS / HALF_PARTS,
-                   &middle) > 0) {
+    if (sample_cut(&result->marks, bucket_scheme(result->bucket), 2, SAMPLE_KEYS_OF_HALF, &middle) >
+        0) {
         g->middle = blob_copy(middle);
         g->is_marked = g->middle != NULL;
     }

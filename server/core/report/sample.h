@@ -18,6 +18,9 @@
 
 /* Four keys for each part of the finest split. The middle of random ones is off by some 4 %. */
 #define SAMPLE_KEYS (4u * LIMIT_SPLIT_PARTS_MAX)
+/* The steward splits by size only if each half gets this many of the keys. Cutting less off a large
+ * key would use up rows, and leave it as large as it was. */
+#define SAMPLE_KEYS_OF_HALF (SAMPLE_KEYS / 8)
 /* Fewer requests than this suggest nothing. */
 #define SAMPLE_KEYS_MIN 32u
 

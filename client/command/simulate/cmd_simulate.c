@@ -1,0 +1,174 @@
+/* cmd_simulate: `quoit simulate` tries schemes on keys or recorded requests, without a cluster.
+ *
+ * A scheme is one argument with the words of `admin bucket create`, and is read by that verb's own
+ * code. All schemes are judged before the file is read, which may take minutes.
+ */
+#include <stdlib.h>
+
+#include "client/command/admin/layout.h"
+#include "client/command/import/inlet.h"
+#include "client/command/shell/words.h"
+#include "client/command/simulate/view.h"
+#include "proto/err.h"
+
+#define NODES_DEFAULT 5u
+#define REPLICAS_DEFAULT 3u
+
+struct scheme_words {
+    struct words words;
+    char **argv;
+    struct layout layout; /* points into the two above */
+};
+
+struct simulation {
+    struct comparison c;
+    struct scheme_words schemes[COMPARISON_SCHEMES_MAX];
+};
+
+static void note_left_out(const struct cli *cli, const char *name)
+{
+    static const enum opt_id ids[] = {OPT_ON, OPT_SPLIT_RATE, OPT_KEEP, OPT_COLD};
+
+    for (size_t i = 0; i < sizeof(ids) / sizeof(ids[0]) && !cli->quiet; i++)
+        if (cli->opt.of[ids[i]])
+            report("simulate: %s: --%s is left out: a simulation has no tags and no clock.", name,
+                   opt_find(ids[i])->name);
+}
+
+/* "range --at g" stands for `--by range --at g`, and "shared" for no option at all. */
+static int read_scheme(const struct cli *cli, const char *text, const char *name,
+                       struct scheme_words *s)
+{
+    struct cli own = {.verb = cli->verb, .quiet = cli->quiet};
+    char why[256];
+
+    if (words_split(slice_str(text), &s->words) != WORDS_OK)
+        return report_usage(cli, "%s: %s", name, s->words.open ? "a quote is open" : s->words.why);
+    if (!(s->argv = calloc(s->words.n + 2, sizeof(*s->argv))))
+        return report_exit(CLI_ERROR, "simulate: out of memory");
+    for (size_t i = 0; i < s->words.n; i++)
+        s->argv[i + 1] = (char *)words_text(&s->words, i);
+    if (opt_parse((int)s->words.n + 1, s->argv, &own.opt, why, sizeof(why)) < 0 ||
+        opt_check(&own.opt, "simulate", OPTIONS(OPTS_OF_LAYOUT, OPT_KIND, OPT_TTL, OPT_FEED), why,
+                  sizeof(why)) < 0 ||
+        own.opt.n_args + (own.opt.of[OPT_BY] != NULL) != 1 ||
+        (own.opt.n_args == 1 &&
+         !strstr(" shared hash range list time ", text_format(" %s ", own.opt.args[0]).s)))
+        return report_usage(
+            cli,
+            "`%s` is no scheme: write shared, hash, range, list or time, and in the "
+            "same quotes options of `admin bucket create`: 'range --at g,n'",
+            name);
+    if (own.opt.n_args == 1 && strcmp(own.opt.args[0], "shared") != 0)
+        own.opt.of[OPT_BY] = own.opt.args[0];
+    note_left_out(&own, name);
+    return layout_read(&own, &s->layout);
+}
+
+static int try_all(const struct cli *cli, struct simulation *s, const struct workload *w)
+{
+    for (size_t i = 0; i < s->c.n; i++) {
+        int r = forecast_make(w, &s->schemes[i].layout.asked, &s->c.forecasts[i]);
+
+        if (r == -ERR_REFUSED)
+            return report_usage(cli, "%s: %s", s->c.names[i].s, s->c.forecasts[i].why.s);
+        if (r < 0)
+            return report_exit(CLI_ERROR, "simulate: %s: %s", s->c.names[i].s, err_text(r));
+    }
+    return CLI_OK;
+}
+
+static int read_cluster(const struct cli *cli, struct workload *w)
+{
+    uint64_t n_nodes = NODES_DEFAULT, n_replicas = REPLICAS_DEFAULT;
+
+    w->seed = 1;
+    if (cli_number(cli, OPT_NODES, 1, LIMIT_MEMBERS_MAX - 1, &n_nodes) != CLI_OK ||
+        cli_number(cli, OPT_REPLICAS, 1, LIMIT_REPLICAS_MAX, &n_replicas) != CLI_OK ||
+        cli_number(cli, OPT_SEED, 0, UINT32_MAX, &w->seed) != CLI_OK)
+        return CLI_USAGE;
+    w->n_nodes = (uint32_t)n_nodes;
+    w->n_replicas = (uint32_t)n_replicas;
+    w->level = cli->config.level;
+    return CLI_OK;
+}
+
+static int run(const struct cli *cli, struct simulation *s)
+{
+    static const char *const usual[] = {"shared", "range", "list"};
+    struct comparison *c = &s->c;
+    bool are_named = cli->opt.n_args > 2;
+    const char *const *texts = are_named ? cli->opt.args + 2 : usual;
+    int code = read_cluster(cli, &c->workload);
+
+    c->n = are_named ? (size_t)cli->opt.n_args - 2 : sizeof(usual) / sizeof(usual[0]);
+    for (size_t i = 0; i < c->n && code == CLI_OK; i++) {
+        c->names[i] = text_safe(texts[i]);
+        code = read_scheme(cli, texts[i], c->names[i].s, &s->schemes[i]);
+    }
+    if (code == CLI_OK) /* without keys, for what the nodes would refuse */
+        code = try_all(cli, s, &c->workload);
+    if (code == CLI_OK)
+        code = intake_read(cli, &c->workload, &c->intake);
+    if (code == CLI_OK)
+        code = try_all(cli, s, &c->workload);
+    if (code == CLI_OK && cli_is_json(cli))
+        code = cli_json_print(cli, comparison_json(c));
+    else if (code == CLI_OK)
+        comparison_print(cli, c);
+    return code == CLI_OK && c->intake.n_bad > 0 ? CLI_PARTIAL : code;
+}
+
+static int cmd_simulate(struct cli *cli)
+{
+    struct simulation *s = calloc(1, sizeof(*s));
+    int code;
+
+    if (!s)
+        return report_exit(CLI_ERROR, "simulate: out of memory");
+    code = run(cli, s);
+    for (size_t i = 0; i < s->c.n; i++) {
+        layout_deinit(&s->schemes[i].layout);
+        words_deinit(&s->schemes[i].words);
+        free(s->schemes[i].argv);
+    }
+    census_deinit(&s->c.workload.keys);
+    census_deinit(&s->c.workload.scans);
+    free(s);
+    return code;
+}
+
+const struct verb verb_simulate = {
+    .name = "simulate",
+    .usage = "FILE|- [SCHEME...]",
+    .summary = "Compare schemes for your keys, without a cluster.",
+    .about = "FILE is any that `quoit import` reads, with the same options, or a sample of\n"
+             "`quoit admin hot --record`. Each record counts as one write, unless --counts or\n"
+             "--requests gives the load. A SCHEME is shared, hash, range, list or time, with\n"
+             "options of `quoit admin bucket create` in the same quotes. Without one it tries\n"
+             "shared, range and list. Partitions above --split-size are split and moved as\n"
+             "the steward would, and a time bucket gets the periods that its keys name.\n"
+             "It shows the skew of size and of load, the hottest partition, the partitions\n"
+             "that a scan reads, and the bytes that move when a node is added. A cluster's\n"
+             "hash and the ids of its nodes are random, so it models several and shows the\n"
+             "mean, the lowest and the highest.",
+    .examples = "  quoit simulate orders.csv --key id shared 'range --at g,n,t' --nodes 6\n"
+                "  quoit simulate pages.csv --key url --counts hits 'hash --parts 64'\n"
+                "  quoit simulate events.sample 'time --every day --parts 8' -o json\n"
+                "  quoit export -b shop | quoit simulate - --requests shop.sample\n",
+    .outputs = "table|json|jsonl",
+    .options = OPTIONS(OPT_NODES, OPT_REPLICAS, OPT_COUNTS, OPT_READS, OPT_REQUESTS, OPT_SEED,
+                       OPTS_OF_INLET, OPT_JSONL),
+    .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_OUTPUT, OPT_QUIET),
+    .wordings = WORDINGS({OPT_REPLICAS, "N", "replicas of the cluster [3]"},
+                         {OPT_READS, "PERCENT", "share of reads in --counts [50]"},
+                         {OPT_SORT, "COLUMN", "column or member that is the sort key"},
+                         {OPT_VALUE, "COLUMN", "column or member that is the value"},
+                         {OPT_BUCKET, "NAME", "the bucket, if a sample has several"}),
+    .exits = "0 compared, 10 compared without some bad lines, 1 nothing to read",
+    .see_also = "quoit import, quoit admin hot, quoit admin bucket",
+    .min_args = 1,
+    .max_args = 1 + COMPARISON_SCHEMES_MAX,
+    .too_many = "simulate compares at most 12 schemes; quote the words of each",
+    .run = cmd_simulate,
+};

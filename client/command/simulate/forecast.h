@@ -1,0 +1,58 @@
+/* forecast: what one scheme would do with some keys and requests. Pure.
+ *
+ * A cluster draws the secret of its hash and the ids of its nodes at random. So a forecast models
+ * several clusters (model.h), and gives each figure's mean, lowest and highest value.
+ *
+ * A node's *load* is the requests that its replicas serve. A write goes to all replicas. A read goes
+ * to the primary, and to further ones at random until the consistency level is met.
+ */
+#ifndef QUOIT_CLIENT_FORECAST_H
+#define QUOIT_CLIENT_FORECAST_H
+
+#include "client/command/simulate/census.h"
+#include "client/command/text/text.h"
+#include "client/quoit.h"
+#include "proto/limits.h"
+
+/* What all schemes are tried on. */
+struct workload {
+    struct census keys;
+    struct census scans; /* each name is a list (proto/range.h) of prefix, start and end */
+    bool scans_are_load; /* they were recorded, and not made up */
+    uint32_t n_nodes, n_replicas;
+    enum quoit_level level;
+    uint64_t seed;
+};
+
+enum figure {
+    FIGURE_SIZE,    /* the bytes of the fullest node, over the mean */
+    FIGURE_LOAD,    /* the same for load */
+    FIGURE_HOTTEST, /* the share of the requests that the busiest partition gets */
+    FIGURE_SCAN,    /* partitions that a scan reads, on average */
+    FIGURE_MOVED,   /* bytes that are copied when a node is added */
+    FIGURE_PARTITIONS,
+    N_FIGURES
+};
+
+struct forecast {
+    uint32_t n_clusters;
+    struct {
+        double mean, low, high;
+    } figures[N_FIGURES];
+    double node_bytes[LIMIT_MEMBERS_MAX], node_load[LIMIT_MEMBERS_MAX]; /* each descending */
+    /* The rest is of the last cluster. */
+    struct text hottest; /* the keys of that partition; "" if they are chosen by hash alone */
+    uint32_t n_empty_nodes;
+    bool is_growing; /* the newest keys lie together, apart from the older ones */
+    uint64_t n_refused;
+    struct slice refused; /* the first such key, in the census */
+    const char *refusal;  /* why */
+    struct text why;      /* the scheme is refused */
+};
+
+/* 0, -ERR_NO_MEMORY, or -ERR_REFUSED with a sentence in ret->why. With zeroed censuses it only
+ * judges the layout. */
+int forecast_make(const struct workload *w, const struct quoit_layout *layout,
+                  struct forecast *ret);
+
+#endif
