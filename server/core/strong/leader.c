@@ -27,6 +27,27 @@
     "the write was done, but its answer was lost, and the value for that answer is gone"
 #define TEXT_NOT_ALL "the write was done, but only a majority of the replicas has confirmed it"
 
+/* True if `op` is a read that its front has sent again, and the first one still waits here. */
+static bool is_second_copy(const struct worker *w, const struct strong_key *key,
+                           const struct op *op)
+{
+    const struct addr *from = &op->strong.from;
+
+    if (op->strong.asker != ASKER_PEER || op->strong.update.kind != UPDATE_GET)
+        return false;
+    for (const struct list *at = key->queue.next; at != &key->queue; at = at->next) {
+        const struct op *old = list_entry(at, struct op, strong.in_key);
+        const struct addr *was = &old->strong.from;
+
+        if (w->now_ms - old->begun_ms < COORDINATOR_RESEND_MS / 2)
+            return false; /* too young to have been sent again, as are those behind it */
+        if (old->id == op->id && old->strong.asker == ASKER_PEER && was->kind == from->kind &&
+            was->node == from->node && was->worker == from->worker && was->link == from->link)
+            return true;
+    }
+    return false;
+}
+
 void leader_enqueue(struct worker *w, struct op *op, struct effects *out)
 {
     struct strong *all = w->strong;
@@ -35,6 +56,10 @@ void leader_enqueue(struct worker *w, struct op *op, struct effects *out)
 
     if (key && strong_is_step(op) && hold_takes_sign(w, key, op)) {
         answer_result(w, op, &(struct wire_update_result){0}, out);
+        return;
+    }
+    if (key && is_second_copy(w, key, op)) { /* the answer to the first one serves both */
+        op_free(w, op);
         return;
     }
     /* One key gets half of the worker's admission at most: its queue must not shut others out. */

@@ -318,6 +318,29 @@ static void a_front_names_the_leader_for_which_it_waits(void **state)
     assert_int_equal(strong_stats_of(s, s->a).waits.n_waiting[STRONG_WAIT_TERM], 1);
 }
 
+static void a_read_that_is_sent_again_waits_once(void **state)
+{
+    struct strong_scene *s = *state;
+    struct worker_stats stats;
+    uint32_t n_waiting = 0;
+
+    lose_read(s);
+    strong_mend(s);
+    strong_lose(s, PEER_NONE, s->a, ANY);
+    strong_count(s);
+    cluster_pass(s->c, 1200);
+    assert_non_null(strstr(strong_cost(s), "lead 2"));
+    cluster_step(s->c, s->a, &(struct event){.type = EVENT_TICK});
+    stats = strong_stats_of(s, s->a);
+    for (uint32_t i = 0; i < STRONG_WAITS; i++)
+        n_waiting += stats.waits.n_waiting[i];
+    assert_int_equal(n_waiting, 1);
+
+    strong_mend(s);
+    cluster_await_answer(s->c);
+    assert_string_equal(s->c->answer.value, "one");
+}
+
 static void a_leader_names_the_slot_that_holds_up_a_queue(void **state)
 {
     struct strong_scene *s = *state;
@@ -366,6 +389,7 @@ int main(void)
         STRONG_TEST(a_leader_that_knows_of_the_drop_refuses_the_bucket),
         STRONG_TEST(an_idle_worker_says_that_nothing_waits),
         STRONG_TEST(a_front_names_the_leader_for_which_it_waits),
+        STRONG_TEST(a_read_that_is_sent_again_waits_once),
         STRONG_TEST(a_leader_names_the_slot_that_holds_up_a_queue),
     };
 
