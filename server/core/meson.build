@@ -25,6 +25,8 @@ core_lib = static_library('core', [
   'placement/partitions_cut.c', 'placement/partitions_table.c', 'placement/periods.c',
   'placement/plan_edits.c', 'placement/plan_split.c', 'placement/plan_rows.c',
   'placement/plan.c', 'placement/plan_settle.c', 'placement/plan_steps.c',
+  'placement/balance.c', 'placement/balance_figures.c', 'placement/placed.c',
+  'placement/plan_balance.c', 'placement/plan_placed.c',
   'placement/plan_target.c', 'placement/refusal.c', 'placement/ring_form.c',
   'rebalancer/rebalancer_access.c',
   'rebalancer/rebalancer.c', 'rebalancer/rebalancer_address.c', 'rebalancer/rebalancer_drive.c',

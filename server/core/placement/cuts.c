@@ -150,11 +150,29 @@ static void show_number(struct cuts_text *t, const char *option, uint32_t number
         chars_append(t->s, sizeof(t->s), "%s%u", option, number);
 }
 
+static struct cuts_text show_balance(const struct wire_change *change)
+{
+    const struct wire_balance *b = &change->balance;
+    struct cuts_text t = {""};
+
+    if (change->kind == CHANGE_FORGET_BALANCE)
+        return cuts_show(slice_str("--forget"));
+    if (change->kind == CHANGE_AUTO_BALANCE)
+        chars_append(t.s, sizeof(t.s), "--auto %s", b->by ? "on " : "off");
+    if (b->by)
+        chars_append(t.s, sizeof(t.s), "--by %s", b->by == BALANCE_BY_SIZE ? "size" : "load");
+    if (b->budget_bytes)
+        chars_append(t.s, sizeof(t.s), " --budget %llu", (unsigned long long)b->budget_bytes);
+    return t;
+}
+
 struct cuts_text cuts_show_change(const struct wire_ring *ring, const struct wire_change *change)
 {
     const struct wire_keys *keys = &change->keys;
     struct cuts_text t = cuts_show(change->node);
 
+    if (change->kind >= CHANGE_BALANCE)
+        return show_balance(change);
     if (ring && buckets_find(ring, keys->bucket) >= 0)
         t = name_of(ring, keys->bucket);
     else

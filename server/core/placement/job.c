@@ -16,6 +16,7 @@
 
 #include "server/core/placement/claim.h"
 #include "server/core/placement/partitions.h"
+#include "server/core/placement/placed.h"
 #include "server/core/placement/spread.h"
 
 #include <assert.h>
@@ -244,7 +245,7 @@ int job_commit(struct job_edit *e, const struct plan *plan, struct slice text, s
     assert(plan->epoch == ring_epoch(e->ring));
     if (plan->at_once)
         return commit_at_once(e, plan);
-    if (plan->is_named && job_reopen(e, &plan->edited) < 0)
+    if ((plan->is_named || plan->edited.n_placed > 0) && job_reopen(e, &plan->edited) < 0)
         return -ERR_NO_MEMORY;
     before = replace_job(e, plan, wall_ms);
     if (take_members(e, plan, number) < 0 || job_note_weights(e, before.weights, &weights) < 0 ||
@@ -260,6 +261,7 @@ int job_commit(struct job_edit *e, const struct plan *plan, struct slice text, s
     job->n_bytes = before.n_bytes + plan->bytes;
     job->bounds = before.bounds;
     job->weights = weights;
+    job->is_balance = plan->balance.told.by != BALANCE_BY_NONE;
     e->is_edited = true;
     return 0;
 }
@@ -291,30 +293,36 @@ void job_cancel(struct job_edit *e, const bool *up)
             drop(e, i);
 }
 
-/* Balances the primaries (claim.h) over the final table. If that fails, they stay as they are. */
+/* Balances the primaries (claim.h) over the final table. If that fails, they stay as they are. So do
+ * those of placed partitions, which count at their homes. */
 static void share_roles(struct job_edit *e)
 {
-    size_t n_flat = (size_t)e->next.n_partitions * e->next.n_slots;
+    size_t q = e->next.n_partitions, n_flat = q * e->next.n_slots;
     uint32_t *table = arena_alloc(e->arena, n_flat * sizeof(uint32_t));
+    uint32_t *roles = copy(e->arena, e->primary, q, q, sizeof(uint32_t));
     struct claim_input in = {.members = claim_sharers(e->members, e->next.n_members, e->arena),
                              .n_members = e->next.n_members,
                              .n_partitions = wire_ring_n_shared(&e->next),
                              .replicas = e->next.n_replicas,
                              .table = table,
-                             .primary = e->primary,
+                             .primary = roles,
                              .n_slots = e->next.n_slots};
     struct spread own = {.ring = &e->next, .table = table, .n_slots = e->next.n_slots};
     uint32_t *primary;
 
-    if (!table || !in.members)
+    if (!table || !roles || !in.members)
         return;
     for (size_t k = 0; k < n_flat; k++)
         table[k] = e->slot_state[k] == SLOT_READY ? e->slot_member[k] : CLAIM_NONE;
+    placed_send_home(&e->next, e->members, e->next.n_members, table, e->next.n_slots, roles);
     if (claim_primaries(&in, e->arena, &primary) == 0)
-        memcpy(e->primary, primary, in.n_partitions * sizeof(uint32_t));
+        memcpy(roles, primary, in.n_partitions * sizeof(uint32_t));
     for (size_t i = 0; i < e->next.n_buckets; i++)
         if (bucket_is_own(e->next.buckets[i]))
-            spread_primaries(&own, e->next.buckets[i], 0, e->primary);
+            spread_primaries(&own, e->next.buckets[i], 0, roles);
+    for (uint32_t p = 0; p < q; p++)
+        if (!placed_has(&e->next, p))
+            e->primary[p] = roles[p];
 }
 
 /* Without memory the partitions stay apart, until the next job ends. */
@@ -331,14 +339,18 @@ static void merge_aligned(struct job_edit *e)
 void job_end(struct job_edit *e, uint64_t wall_ms)
 {
     struct wire_job *job = job_of(e);
+    bool is_balance;
 
     assert(job && e->n_left == 0);
+    is_balance = job->is_balance;
     job->state = job->state == JOB_CANCELLING ? JOB_CANCELLED : JOB_DONE;
     job->ended_ms = wall_ms;
     job->weights = (struct slice){0};
     if (e->next.n_rows > 0)
         merge_aligned(e);
-    share_roles(e);
+    if (!is_balance)
+        share_roles(e);
+    (void)placed_prune(&e->next, e->arena); /* without memory they wait for the next job */
     e->is_edited = true;
 }
 

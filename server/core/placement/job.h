@@ -79,7 +79,7 @@ void job_vote(struct job_edit *e, struct voters_step change);
  * Returns the number of members that stay only for that reason. */
 uint32_t job_drop_leavers(struct job_edit *e);
 /* Ends the job, which must have no step left, merges what it has aligned, and balances the
- * primaries. */
+ * primaries, unless the job is a balance by load or size. */
 void job_end(struct job_edit *e, uint64_t wall_ms);
 
 /* ---- job_weights.c: weights from before a job ---------------------------------------------- */

@@ -1,6 +1,8 @@
 /* partitions_table: see partitions_impl.h. */
 #include "server/core/placement/partitions_impl.h"
 
+#include "server/core/placement/placed.h"
+
 void *table_zeroed(struct arena *arena, size_t n, size_t size)
 {
     void *array = arena_alloc(arena, (n + 1) * size);
@@ -61,7 +63,7 @@ int table_end_steps(struct partitions_edit *e)
     }
     w->steps = steps;
     w->n_steps = n;
-    return 0;
+    return placed_prune(w, e->arena);
 }
 
 uint32_t table_take_row(struct wire_ring *w, struct table *t, uint32_t band,

@@ -24,15 +24,22 @@ bool placed_is_step(const struct wire_ring *ring, const struct wire_step *step);
 uint32_t placed_count(const struct wire_ring *ring);
 
 /* Gives the ring, for which the balance was made, its primaries and its marks. The caller adds the
- * steps to b->table. Returns 0 or -ERR_NO_MEMORY, like the next one. */
+ * steps to b->table. Returns 0 or -ERR_NO_MEMORY, like the next two. */
 int placed_note(struct wire_ring *ring, const struct balance *b, uint64_t wall_ms,
                 struct arena *arena);
 /* Removes the marks that do not hold, unless a step of the ring is to make them hold. */
 int placed_prune(struct wire_ring *ring, struct arena *arena);
 
-/* The member at which even shares count a slot that `holder` has: its home, if that is still one of
- * the members and has a weight; else `holder`. With is_primary the same for the role. */
+/* A newcomer takes the place of a lost member in all marks. */
+int placed_replace(struct wire_ring *ring, const struct wire_id *lost, const struct wire_id *by,
+                   struct arena *arena);
+
+/* The member at which even shares count a slot that `holder` has: its home, if both may stay
+ * holders of the partition; else `holder`. Both are indices into `members`. */
 uint32_t placed_home(const struct wire_ring *ring, const struct wire_member *members,
-                     size_t n_members, struct wire_placed slot, uint32_t holder);
+                     size_t n_members, uint32_t partition, uint32_t slot, uint32_t holder);
+/* Enters the homes in a table of those members, and in the primaries, which may be NULL. */
+void placed_send_home(const struct wire_ring *ring, const struct wire_member *members,
+                      size_t n_members, uint32_t *table, uint32_t n_slots, uint32_t *primary);
 
 #endif

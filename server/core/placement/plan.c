@@ -2,6 +2,8 @@
  *
  *   target   the new members, and the table that they should have       plan_target.c
  *   edits    tags and pins; open and drop                                plan_edits.c
+ *   balance  in place of all else: by load or size                       plan_balance.c
+ *   placed   what such balances have placed is kept                      plan_placed.c
  *   rows     the table's part for the partitions that belong to buckets  plan_rows.c
  *   settle   which steps of a job under way are kept                    plan_settle.c
  *   steps    which slots change, in which order, and whether they can   plan_steps.c
@@ -82,7 +84,8 @@ static int make(struct plan_work *w)
     r = w->plan.at_once ? 0 : plan_steps(w);
     if (r < 0)
         return r;
-    if (w->in->n_edits > 0 && w->in->n_changes + w->plan.n_steps == 0 && !ring_job(w->in->ring))
+    if (w->in->n_edits > 0 && w->in->n_changes + w->plan.n_steps == 0 && !ring_job(w->in->ring) &&
+        w->plan.balance.told.n_primaries == 0)
         w->plan.at_once = true;
     check_voters(w);
     check_zones(w);

@@ -13,7 +13,7 @@
  * replicas first, then drains, then the rest. The steps of one partition run one at a time, in list
  * order. After each step the partition's replicas are on distinct nodes, and each zone's number of
  * replicas lies between its current and its final number. A plan may therefore be stopped at any
- * point. Primaries are not part of a plan; the job chooses them.
+ * point. The job chooses the primaries, unless the plan is a balance by load or size (balance.h).
  *
  * A plan made while a job is under way replaces that job. It starts from the table as it will be
  * when the job's begun steps have ended, so its figures are accurate. Steps that have not begun are
@@ -167,8 +167,11 @@ struct plan {
         shown;            /* the same, but it still has the partitions that are dropped or merged */
     const bool *is_named; /* per partition of `shown`: an edit names it; NULL: there is no edit */
     const char *why, *warning; /* sentences about the edits; NULL: none */
+    const char *undoes;        /* says that it moves what balances have placed; NULL: it does not */
     bool at_once;
-    struct balance balance; /* of CHANGE_BALANCE; else its `told.by` is NONE */
+    bool is_early; /* it is refused only because the loads are not known yet */
+    struct balance
+        balance; /* of CHANGE_BALANCE; else its `told.by` is NONE. It numbers members as the ring does */
 };
 
 /* Fills *ret with arrays in arena; the members' strings are borrowed from the input. Returns 0, or

@@ -338,6 +338,9 @@ int plan_edits(struct plan_work *w)
 
     if (w->in->n_edits == 0)
         return 0;
+    for (size_t i = 0; i < w->in->n_edits; i++)
+        if (w->in->edits[i].kind >= CHANGE_BALANCE)
+            return plan_balance(w, &w->in->edits[i]);
     x.is_named = arena_alloc(w->arena, LIMIT_PARTITIONS_MAX);
     if (!x.is_named)
         return -ERR_NO_MEMORY;

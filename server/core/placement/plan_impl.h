@@ -20,6 +20,7 @@ struct plan_work {
     /* [n_partitions * n_slots]: the slot holds no copy, because the step that was to rebuild it has
      * been given up. */
     bool *hollow;
+    bool *is_placed; /* per partition: by a balance (placed.h) */
     /* Tables with plan.n_slots columns of members or PLAN_NONE: the current table, the final one,
      * and the one after the steps checked up to now. */
     uint32_t *before, *after, *now;
@@ -52,6 +53,20 @@ int plan_edits(struct plan_work *w);
 int plan_split(struct partitions_edit *e, struct cut cut, const struct wire_change *change,
                const struct plan_input *in);
 
+/* ---- plan_balance.c: a balance by load or size --------------------------------------------- */
+
+/* Carries out an edit of kind CHANGE_BALANCE or above. Returns as plan_target. */
+int plan_balance(struct plan_work *w, const struct wire_change *change);
+
+/* ---- plan_placed.c: what balances have placed ---------------------------------------------- */
+
+/* Fills is_placed, and passes the marks of replaced members on. 0 or -ERR_NO_MEMORY. */
+int plan_placed_begin(struct plan_work *w);
+/* Corrects `after`, which was claimed from `homes`. real: `before` with the replacements. */
+void plan_placed_keep(struct plan_work *w, uint32_t *real, uint32_t *homes);
+/* Sets plan.undoes. 0 or -ERR_NO_MEMORY. */
+int plan_placed_warn(struct plan_work *w, uint32_t *real);
+
 /* ---- plan_rows.c: the partitions that belong to buckets ----------------------------------- */
 
 /* The columns that the table needs for them. */
@@ -59,6 +74,8 @@ uint32_t plan_rows_width(const struct plan_work *w);
 /* Places them in `after`, which has their present holders, or the newcomers that replace those.
  * Returns 0, 1 if too few members fit, or -ERR_NO_MEMORY. */
 int plan_rows(struct plan_work *w);
+/* A member may have left one slot and been chosen for another. It gets its own back. */
+void plan_seat(const struct plan_work *w, uint32_t partition);
 
 /* The tag that the partition is to be pinned to; empty: none. */
 static inline struct slice plan_tag(const struct plan_work *w, uint32_t partition)

@@ -171,8 +171,7 @@ static void align(struct rows *r, size_t index)
     }
 }
 
-/* A member may have left one slot and been chosen for another. It gets its own back. */
-static void seat(const struct plan_work *w, uint32_t partition)
+void plan_seat(const struct plan_work *w, uint32_t partition)
 {
     const uint32_t *before = plan_row(w, w->before, partition);
     uint32_t *after = plan_row(w, w->after, partition);
@@ -229,6 +228,6 @@ int plan_rows(struct plan_work *w)
     for (size_t i = 0; i < ring->n_bounds; i++)
         align(r, i);
     for (uint32_t p = wire_ring_n_shared(ring); p < ring->n_partitions; p++)
-        seat(w, p);
+        plan_seat(w, p);
     return 0;
 }

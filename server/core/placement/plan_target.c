@@ -12,6 +12,7 @@
  * out of; plan_rows.c places the other partitions.
  */
 #include "proto/number.h"
+#include "server/core/placement/placed.h"
 #include "server/core/placement/plan_impl.h"
 
 #include <assert.h>
@@ -462,10 +463,39 @@ static int claim_shared(struct plan_work *w, const uint32_t *today, const uint32
     return 0;
 }
 
+/* Widens the tables to plan.n_slots. */
+static int take_tables(struct plan_work *w, const uint32_t *today, const uint32_t *next)
+{
+    w->hollow = find_hollow(w);
+    w->before = copy_table(w, today, w->ring->n_slots);
+    w->after = copy_table(w, next, w->ring->n_slots);
+    w->now = copy_table(w, today, w->ring->n_slots);
+    return w->hollow && w->before && w->after && w->now ? 0 : -ERR_NO_MEMORY;
+}
+
+/* Copies of both tables, with the placed slots at their homes. */
+static int send_home(struct plan_work *w, const uint32_t *today, const uint32_t *next,
+                     uint32_t **ret_today, uint32_t **ret_next)
+{
+    uint32_t *present = copy_table(w, today, w->plan.n_slots);
+    uint32_t *homes = copy_table(w, next, w->plan.n_slots);
+
+    if (!present || !homes || plan_placed_begin(w) < 0)
+        return -ERR_NO_MEMORY;
+    placed_send_home(&w->plan.edited, w->plan.members, w->plan.n_members, homes, w->plan.n_slots,
+                     NULL);
+    for (size_t k = 0; k < (size_t)w->ring->n_partitions * w->plan.n_slots; k++)
+        if (homes[k] != next[k])
+            present[k] = homes[k];
+    *ret_today = present;
+    *ret_next = homes;
+    return 0;
+}
+
 static int make_tables(struct plan_work *w)
 {
     uint32_t n_columns = w->ring->n_slots;
-    uint32_t *today = read_ring(w), *next = NULL;
+    uint32_t *today = read_ring(w), *next = NULL, *present, *homes;
     struct claim claim;
     int r;
 
@@ -473,32 +503,53 @@ static int make_tables(struct plan_work *w)
     if (!today || !(next = copy_table(w, today, n_columns)))
         return -ERR_NO_MEMORY;
     w->balances = replace_in(w, next, n_columns) || edits_claim(w, next);
-    r = claim_shared(w, today, next, &claim);
+    r = send_home(w, today, next, &present, &homes);
+    if (r == 0)
+        r = claim_shared(w, present, homes, &claim);
     if (r != 0)
         return r;
     w->plan.n_slots =
         (uint32_t)max_u64(w->balances ? claim.n_slots : n_columns, plan_rows_width(w));
-    w->hollow = find_hollow(w);
-    w->before = copy_table(w, today, n_columns);
-    w->after = copy_table(w, next, n_columns);
-    w->now = copy_table(w, today, n_columns);
-    if (!w->hollow || !w->before || !w->after || !w->now)
+    if (take_tables(w, today, next) < 0 || !(next = copy_table(w, next, n_columns)) ||
+        !(homes = copy_table(w, homes, n_columns)))
         return -ERR_NO_MEMORY;
     for (uint32_t p = 0; w->balances && p < wire_ring_n_shared(w->ring); p++)
         memcpy(plan_row(w, w->after, p), &claim.table[(size_t)p * claim.n_slots],
                claim.n_slots * sizeof(uint32_t));
+    if (w->balances)
+        plan_placed_keep(w, next, homes);
     r = plan_rows(w);
     if (r != 0)
         return r;
     count_shares(w);
-    return count_violations_now(w);
+    return plan_placed_warn(w, next) < 0 ? -ERR_NO_MEMORY : count_violations_now(w);
+}
+
+/* The tables of a balance by load or size, which makes no zones worse. */
+static int take_balance(struct plan_work *w)
+{
+    uint32_t *today = read_ring(w);
+    const uint32_t *table = w->plan.balance.table;
+    int r;
+
+    w->plan.n_slots = w->ring->n_slots;
+    if (!today || take_tables(w, today, today) < 0)
+        return -ERR_NO_MEMORY;
+    for (size_t k = 0; k < (size_t)w->ring->n_partitions * w->ring->n_slots; k++)
+        if (table[k] != PLAN_NONE && table[k] != w->ring->slot_member[k])
+            w->after[k] = plan_member_of(w, &w->ring->members[table[k]].id);
+    count_shares(w);
+    r = count_violations_now(w);
+    w->plan.violations_after = w->plan.violations_before;
+    return r;
 }
 
 /* Counts the slots of the ring before and after edits that take effect at once. */
 static void count_at_once(struct plan_work *w)
 {
     const struct wire_ring *rings[] = {ring_wire(w->in->ring), &w->plan.edited};
-    const uint64_t *all_bytes[] = {w->in->partition_bytes, w->bytes};
+    const uint64_t *all_bytes[] = {w->plan.balance.table ? w->bytes : w->in->partition_bytes,
+                                   w->bytes};
 
     for (size_t i = 0; i < 2; i++)
         for (size_t k = 0; k < (size_t)rings[i]->n_partitions * rings[i]->n_slots; k++) {
@@ -534,5 +585,7 @@ int plan_target(struct plan_work *w)
         count_at_once(w);
     if (r != 0 || w->plan.at_once)
         return r;
+    if (w->plan.balance.table)
+        return take_balance(w);
     return plan_settle(w) < 0 ? -ERR_NO_MEMORY : make_tables(w);
 }

@@ -8,6 +8,7 @@
 
 #include "proto/array.h"
 #include "proto/number.h"
+#include "server/core/placement/placed.h"
 
 /* A pass moves at most one slot of each partition, so LIMIT_SLOTS_MAX passes do nearly all that can
  * be done. The bound keeps the largest plan short. */
@@ -34,6 +35,39 @@ uint32_t spread_n_needed(const struct wire_member *members, size_t n_members, ui
     for (size_t i = 0; i < n_members; i++)
         n += members[i].weight > 0;
     return min_u32(n, n_replicas);
+}
+
+uint32_t spread_n_pairs(const struct wire_member *members, const uint32_t *row, uint32_t n_slots)
+{
+    uint32_t n = 0;
+
+    for (uint32_t a = 0; a < n_slots; a++)
+        for (uint32_t b = 0; b < a && row[a] != SPREAD_NONE; b++)
+            n += row[b] != SPREAD_NONE && slice_equal(members[row[a]].zone, members[row[b]].zone);
+    return n;
+}
+
+bool spread_has_twice(const uint32_t *row, uint32_t n_slots)
+{
+    for (uint32_t slot = 0; slot < n_slots; slot++)
+        if (row[slot] != SPREAD_NONE && array_has_u32(row, slot, row[slot]))
+            return true;
+    return false;
+}
+
+bool spread_suits(const struct wire_member *members, const uint32_t *row, uint32_t n_slots,
+                  uint32_t slot, uint32_t member)
+{
+    int n_more = 0;
+
+    for (uint32_t k = 0; k < n_slots; k++) {
+        if (row[k] == member)
+            return false;
+        if (k != slot && row[k] != SPREAD_NONE)
+            n_more += slice_equal(members[row[k]].zone, members[member].zone) -
+                      slice_equal(members[row[k]].zone, members[row[slot]].zone);
+    }
+    return n_more <= 0;
 }
 
 /* ---- counting ------------------------------------------------------------------------------ */
@@ -66,6 +100,13 @@ static const struct wire_bound *bounds_of(const struct spread *s, uint32_t bucke
     return first;
 }
 
+/* Where the slot counts. It has a holder. */
+static struct spread_load *home_of(struct spread *s, uint32_t partition, uint32_t slot)
+{
+    return &s->loads[placed_home(s->ring, s->members, s->n_members, partition, slot,
+                                 s->table[(size_t)partition * s->n_slots + slot])];
+}
+
 static void count_bucket(struct spread *s, uint32_t bucket)
 {
     const struct wire_bound *end;
@@ -78,7 +119,7 @@ static void count_bucket(struct spread *s, uint32_t bucket)
     for (const struct wire_bound *b = bounds_of(s, bucket, &end); b < end; b++)
         for (uint32_t slot = 0; b->partition && slot < s->n_slots; slot++)
             if (row_of(s, b)[slot] != SPREAD_NONE)
-                s->loads[row_of(s, b)[slot]].n_in_bucket++;
+                home_of(s, b->partition, slot)->n_in_bucket++;
 }
 
 void spread_begin(struct spread *s)
@@ -93,7 +134,7 @@ void spread_begin(struct spread *s)
          k < (size_t)s->ring->n_partitions * s->n_slots; k++) {
         if (s->table[k] == SPREAD_NONE)
             continue;
-        s->loads[s->table[k]].n_in_all++;
+        home_of(s, (uint32_t)(k / s->n_slots), (uint32_t)(k % s->n_slots))->n_in_all++;
         s->loads[s->table[k]].bytes += s->bytes ? s->bytes[k / s->n_slots] : 0;
     }
 }
@@ -105,14 +146,14 @@ void spread_set(struct spread *s, const struct wire_bound *bound, uint32_t slot,
 
     count_bucket(s, bound->bucket);
     if (*holder != SPREAD_NONE) {
-        s->loads[*holder].n_in_bucket--;
-        s->loads[*holder].n_in_all--;
+        home_of(s, bound->partition, slot)->n_in_bucket--;
+        home_of(s, bound->partition, slot)->n_in_all--;
         s->loads[*holder].bytes -= bytes;
     }
     *holder = member;
     if (member != SPREAD_NONE) {
-        s->loads[member].n_in_bucket++;
-        s->loads[member].n_in_all++;
+        home_of(s, bound->partition, slot)->n_in_bucket++;
+        home_of(s, bound->partition, slot)->n_in_all++;
         s->loads[member].bytes += bytes;
     }
 }
@@ -228,7 +269,9 @@ static bool try_slot(struct spread *s, const struct wire_bound *bound, uint32_t 
         return false;
     spread_set(s, bound, slot, SPREAD_NONE);
     to = pick(s, bound, false);
-    is_better = is_up(s, to) && compare_members(s, row, to, from, false) < 0;
+    is_better =
+        is_up(s, to) && compare_members(s, row, to, from, false) < 0 &&
+        (n_in_zone(s, row, to) < n_in_zone(s, row, from) || !placed_has(s->ring, bound->partition));
     spread_set(s, bound, slot, is_better ? to : from);
     return is_better;
 }
@@ -261,13 +304,9 @@ void spread_balance(struct spread *s)
 bool spread_may_take(const struct spread *s, const struct wire_bound *bound, uint32_t slot,
                      uint32_t member)
 {
-    const uint32_t *row = row_of(s, bound);
-
     return is_up(s, member) && s->members[member].weight > 0 &&
            spread_fits(&s->members[member], tag_of(s, bound)) &&
-           !array_has_u32(row, s->n_slots, member) &&
-           (s->loads[member].zone == s->loads[row[slot]].zone ||
-            n_in_zone(s, row, member) < n_in_zone(s, row, row[slot]));
+           spread_suits(s->members, row_of(s, bound), s->n_slots, slot, member);
 }
 
 static bool has_fewer(const struct spread *s, uint32_t a, uint32_t n_more, uint32_t b)
@@ -295,7 +334,7 @@ static bool even_slot(struct spread *s, const struct wire_bound *bound, uint32_t
     uint64_t bytes = s->bytes[bound->partition], busy = holds.busy[bound->partition];
 
     if (from == SPREAD_NONE || !s->members[from].weight || !has_fewer(s, least, 0, from) ||
-        !spread_fits(&s->members[from], tag_of(s, bound)))
+        !spread_fits(&s->members[from], tag_of(s, bound)) || placed_has(s->ring, bound->partition))
         return false;
     for (uint32_t i = 0; i < s->n_members; i++)
         if (has_fewer(s, i, 0, from) &&

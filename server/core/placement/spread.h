@@ -10,6 +10,8 @@
  *   4. with the fewest bytes of all such partitions, by weight, and then the fewest slots.
  *
  * Balancing counts slots and never bytes, so that a balanced table stays so while its data grows.
+ * A slot that a balance by load or size has placed counts at its home (placed.h), and its partition
+ * is moved only for a better zone.
  */
 #ifndef QUOIT_CORE_SPREAD_H
 #define QUOIT_CORE_SPREAD_H
@@ -44,6 +46,13 @@ uint32_t spread_n_fit(const struct wire_member *members, size_t n_members, struc
 /* The number of such members that a new pin needs: one for each replica, as far as the cluster has
  * members. */
 uint32_t spread_n_needed(const struct wire_member *members, size_t n_members, uint32_t n_replicas);
+
+/* Of a row of members and SPREAD_NONE: the pairs of holders that share a zone; whether a member has
+ * two slots; and whether `member` has none, and would make no more such pairs in `slot`. */
+uint32_t spread_n_pairs(const struct wire_member *members, const uint32_t *row, uint32_t n_slots);
+bool spread_has_twice(const uint32_t *row, uint32_t n_slots);
+bool spread_suits(const struct wire_member *members, const uint32_t *row, uint32_t n_slots,
+                  uint32_t slot, uint32_t member);
 
 void spread_begin(struct spread *s);
 /* Gives a slot of the bound's partition to `member`, or empties it with SPREAD_NONE. */

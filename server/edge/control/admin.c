@@ -12,11 +12,11 @@
  *     change a bucket, an index or a limit --+
  *     pause, cancel ..., raise the level ----+--> the rebalancer --> the register --> admin_ordered
  *
- * A plan is made again when it is committed. It equals what the operator saw unless another plan
- * was committed in between; then it is refused as stale. Steps of a running job do not make it
- * stale: they go on while the operator reads, and the plan replaces the job's remaining steps. If
- * such a step reaches the register first, the plan is made again from the newer ring, until the
- * deadline.
+ * A plan is made again when it is committed. A balance by load or size measures anew, within the
+ * bounds of the plan that was shown. Any other equals what the operator saw unless another plan was
+ * committed in between; then it is refused as stale. Steps of a running job do not make it stale:
+ * they go on while the operator reads, and the plan replaces the job's remaining steps. If such a
+ * step reaches the register first, the plan is made again from the newer ring, until the deadline.
  *
  * If buckets have partitions of their own, a plan, and a map with details, first wait for their
  * sizes (sizes.c). So does a list of indexes with details.
@@ -456,6 +456,8 @@ static void make_plan(struct control *c, const struct asked *asked)
         question_refuse(c, letter, ERR_NOT_YET, (struct slice){0});
     } else if (rival) {
         refuse_stale(c, letter, commit, rival);
+    } else if (planned->plan.is_early) {
+        question_refuse(c, letter, ERR_NOT_YET, slice_str(planned->plan.why));
     } else if (touches_unseen(planned, plan)) {
         question_refuse(
             c, letter, ERR_STALE_PLAN,
@@ -481,14 +483,19 @@ static void make_plan(struct control *c, const struct asked *asked)
 
 static void take_plan(struct control *c, const struct asked *asked)
 {
+    struct wire_sizes question;
     struct arena arena;
 
-    if (!c->serving || asked->sizes || ring_wire(c->decided)->n_bounds == 0) {
+    if (!c->serving || asked->sizes) {
         make_plan(c, asked);
         return;
     }
     arena_init(&arena, PLANNER_ARENA_BYTES);
-    await_sizes(c, asked, planner_question(ring_wire(c->decided), &asked->req.u.plan, &arena));
+    question = planner_question(ring_wire(c->decided), &asked->req.u.plan, &arena);
+    if (question.loads || ring_wire(c->decided)->n_bounds > 0)
+        await_sizes(c, asked, question);
+    else
+        make_plan(c, asked);
     arena_deinit(&arena);
 }
 

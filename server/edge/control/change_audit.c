@@ -58,7 +58,10 @@ static void say_plan(struct words *w, const struct control *c, const struct wire
                                         [CHANGE_OPEN] = " partitions open ",
                                         [CHANGE_DROP] = " partitions drop ",
                                         [CHANGE_SPLIT] = " partitions split ",
-                                        [CHANGE_MERGE] = " partitions merge "};
+                                        [CHANGE_MERGE] = " partitions merge ",
+                                        [CHANGE_BALANCE] = " balance ",
+                                        [CHANGE_AUTO_BALANCE] = " balance ",
+                                        [CHANGE_FORGET_BALANCE] = " balance "};
 
     say(w, "commit");
     for (size_t i = 0; i < plan->n_changes; i++) {

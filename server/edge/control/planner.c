@@ -16,10 +16,12 @@
 
 #include "proto/chars.h"
 #include "proto/err.h"
+#include "proto/level.h"
 #include "proto/number.h"
 #include "proto/wire_copy.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/placement/cuts.h"
+#include "server/core/placement/placed.h"
 #include "server/core/placement/refusal.h"
 #include "server/core/value/buckets.h"
 #include "server/core/value/ring.h"
@@ -248,6 +250,8 @@ struct wire_sizes planner_question(const struct wire_ring *ring,
     size_t n_edits = 0;
     struct cut cut;
 
+    if (request->n_changes == 1 && request->changes[0].kind == CHANGE_BALANCE)
+        return (struct wire_sizes){.loads = ring->level >= LEVEL_BALANCE};
     for (size_t i = 0; i < request->n_changes; i++)
         if (request->changes[i].kind >= CHANGE_PIN) {
             edit = &request->changes[i];
@@ -309,9 +313,9 @@ static void say(char *text, size_t *len, const char *word, struct slice name)
 /* "add n4 n5, drain n2". */
 static int describe(struct work *w)
 {
-    static const char *const verbs[] = {"",        "add",   "drain", "remove", "weight",
-                                        "replace", "tag",   "untag", "pin",    "open",
-                                        "drop",    "split", "merge"};
+    static const char *const verbs[] = {
+        "",    "add",  "drain", "remove", "weight", "replace", "tag",     "untag",
+        "pin", "open", "drop",  "split",  "merge",  "balance", "balance", "balance"};
     const struct wire_plan_request *r = w->request;
     char *text = arena_alloc(&w->out->arena, LIMIT_JOB_TEXT_BYTES + 1);
     char weight[16];
@@ -386,6 +390,21 @@ static int refuse_suspects(struct work *w)
     return rc;
 }
 
+static void tell_balance(const struct work *w, struct wire_plan_share *to)
+{
+    const struct balance *b = &w->out->plan.balance;
+    int member = ring_member_of(w->out->ring, &to->member.id);
+
+    if (!b->shares || member < 0)
+        return;
+    to->permille_before = b->shares[member].permille_before;
+    to->permille_after = b->shares[member].permille_after;
+    if (b->told.by == BALANCE_BY_LOAD) {
+        to->load_before = (b->shares[member].before + 30) / 60;
+        to->load_after = (b->shares[member].after + 30) / 60;
+    }
+}
+
 static int tell_shares(struct work *w)
 {
     const struct plan *plan = &w->out->plan;
@@ -410,6 +429,7 @@ static int tell_shares(struct work *w)
                                              .disk_bytes = s->disk_bytes,
                                              .disk_used_bytes = s->disk_used_bytes,
                                              .disk_peak_bytes = s->disk_peak_bytes};
+        tell_balance(w, &shares[i]);
     }
     w->out->told.shares = shares;
     w->out->told.n_shares = plan->n_members;
@@ -544,9 +564,14 @@ static int tell(struct work *w)
     told->zone_permille = plan->zone_cost_permille;
     told->left_moves = plan->left_moves;
     told->at_once = plan->at_once;
-    w->out->warning = slice_str(plan->warning ? plan->warning : "");
-    told->warnings = &w->out->warning;
-    told->n_warnings = plan->warning && !plan->why;
+    told->balance = plan->balance.told;
+    told->n_placed = placed_count(wire_of(w));
+    told->auto_balance = plan->edited.auto_balance;
+    told->warnings = w->out->warnings;
+    if (plan->warning && !plan->why)
+        w->out->warnings[told->n_warnings++] = slice_str(plan->warning);
+    if (plan->undoes)
+        w->out->warnings[told->n_warnings++] = slice_str(plan->undoes);
     tell_replaced(w);
     if (rc == 0)
         rc = tell_intervals(w);
@@ -598,6 +623,7 @@ static int prepare(struct work *w)
                                 .states = w->states,
                                 .partition_bytes = w->partition_bytes,
                                 .sizes = w->row_sizes,
+                                .loads = w->sizes ? w->sizes->loads : NULL,
                                 .wall_ms = loop_wall_ms(&w->c->loop)};
     w->out->told.epoch = ring->epoch;
     w->out->told.refusals = w->refusals;

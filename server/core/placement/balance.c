@@ -1,0 +1,283 @@
+/* balance: see balance.h.
+ *
+ * A *piece* is what a node can hand over: a role, or a slot. In one *pass* the nodes that are too
+ * far above their shares go through their pieces of one kind, largest first, so that few suffice.
+ * Each piece goes to the node that has least afterwards. Of the pieces that would do the rest
+ * alone, the smallest goes.
+ *
+ * A piece may lift its taker above the aim, if the taker stays clearly below where the giver was.
+ * It then hands smaller pieces on in the next pass. Where a smaller piece might have done, that is
+ * tried only after all else.
+ *
+ * A *giant* is a slot that is too much for any node. Moving it only moves the trouble, and emptying
+ * its node would copy a whole disk for a small gain. So a node's largest giant stays, and only what
+ * the node has besides is compared with its share.
+ *
+ * Each role and each slot changes hands at most once, so the passes end.
+ */
+#include "server/core/placement/balance_impl.h"
+
+#include "proto/array.h"
+#include "proto/err.h"
+
+#include <stdlib.h>
+
+/* Each pass but the first few only hands on what the one before has given in excess. */
+#define PASSES_MAX 24u
+/* A slot is not worth a move if it has less than this part of a mean slot on a fair node. */
+#define WORTH_PARTS 8u
+
+#define AIM (BALANCE_AIM_PERMILLE / 1000.0)
+#define NEAR (BALANCE_NEAR_PERMILLE / 1000.0)
+
+struct piece {
+    double rank; /* of its giver */
+    double amount;
+    uint64_t bytes; /* that it copies */
+    uint32_t giver, partition, slot;
+};
+
+struct pass {
+    struct balance_work *w;
+    struct piece *pieces;
+    bool of_roles;
+    bool is_last_resort;
+};
+
+static uint32_t *row_in(const struct balance_work *w, uint32_t *table, uint32_t partition)
+{
+    return &table[(size_t)partition * w->ring->n_slots];
+}
+
+static double excess_of(const struct balance_node *n)
+{
+    return n->amount - n->giant - AIM * n->share;
+}
+
+/* ---- takers -------------------------------------------------------------------------------- */
+
+/* The steps of a partition run in any order, so a move must suit the row before and after the
+ * others. */
+static bool may_hold(const struct balance_work *w, const struct piece *x, uint32_t member)
+{
+    const struct wire_ring *ring = w->ring;
+
+    return spread_fits(&ring->members[member], balance_tag(w, x->partition)) &&
+           (!w->in->room_bytes ||
+            2 * (w->nodes[member].bytes_in + x->bytes) <= w->in->room_bytes[member]) &&
+           spread_suits(ring->members, row_in(w, w->before, x->partition), ring->n_slots, x->slot,
+                        member) &&
+           spread_suits(ring->members, row_in(w, w->out.table, x->partition), ring->n_slots,
+                        x->slot, member);
+}
+
+/* The member that has least with the piece, if that is little enough; else SPREAD_NONE. */
+static uint32_t find_taker(const struct pass *pass, const struct piece *x)
+{
+    const struct balance_work *w = pass->w;
+    const struct balance_node *giver = &w->nodes[x->giver];
+    const uint32_t *row = row_in(w, w->out.table, x->partition);
+    bool is_giant = balance_giant(w, x->partition, balance_amount(w, x->partition, x->slot)) > 0;
+    double limit = (giver->amount - (is_giant ? 0 : giver->giant)) / giver->share - (NEAR - AIM);
+    size_t n = pass->of_roles ? w->ring->n_slots : w->ring->n_members;
+    uint32_t best = SPREAD_NONE;
+
+    if (limit < AIM || !(is_giant || pass->is_last_resort || x->amount <= excess_of(giver)))
+        limit = AIM;
+    for (uint32_t k = 0; k < n; k++) {
+        uint32_t i = pass->of_roles ? row[k] : k;
+
+        if (i == SPREAD_NONE || i == x->giver || !w->ring->members[i].weight ||
+            w->nodes[i].amount + x->amount >= limit * w->nodes[i].share ||
+            (w->in->is_unfit && w->in->is_unfit[i]) || !(pass->of_roles || may_hold(w, x, i)))
+            continue;
+        limit = (w->nodes[i].amount + x->amount) / w->nodes[i].share;
+        best = i;
+    }
+    return best;
+}
+
+static bool is_affordable(const struct pass *pass, const struct piece *x)
+{
+    const struct balance_work *w = pass->w;
+
+    return w->n_marks < LIMIT_PLACED_MAX &&
+           (pass->of_roles || !w->in->has_budget ||
+            (w->out.n_moves < w->in->max_moves && w->out.n_bytes + x->bytes <= w->in->max_bytes));
+}
+
+static void hand_over(const struct pass *pass, const struct piece *x, uint32_t member)
+{
+    struct balance_work *w = pass->w;
+    struct balance_node *taker = &w->nodes[member];
+    uint32_t *row = row_in(w, w->out.table, x->partition), slot = 0;
+
+    if (pass->of_roles) {
+        while (row[slot] != member)
+            slot++;
+        w->out.primary[x->partition] = slot;
+        w->out.told.n_primaries++;
+    } else {
+        row[x->slot] = member;
+        w->out.n_moves++;
+    }
+    w->n_marks++;
+    w->out.n_bytes += x->bytes;
+    w->nodes[x->giver].amount -= x->amount;
+    taker->bytes_in += x->bytes;
+    taker->amount += x->amount;
+    taker->gives |= excess_of(taker) > 0;
+}
+
+/* ---- givers -------------------------------------------------------------------------------- */
+
+static int compare_pieces(const void *a, const void *b)
+{
+    const struct piece *x = a, *y = b;
+
+    if (x->giver != y->giver)
+        return x->rank > y->rank ? -1 : x->rank < y->rank ? 1 : x->giver < y->giver ? -1 : 1;
+    if (x->amount > y->amount || x->amount < y->amount)
+        return x->amount > y->amount ? -1 : 1;
+    if (x->bytes != y->bytes)
+        return x->bytes < y->bytes ? -1 : 1;
+    return (x->partition > y->partition) - (x->partition < y->partition);
+}
+
+/* The amount that the slot's holder can hand over in this pass; 0: none. */
+static double offer_of(const struct pass *pass, uint32_t partition, uint32_t slot)
+{
+    const struct balance_work *w = pass->w;
+    uint32_t member = row_in(w, w->out.table, partition)[slot];
+    double amount = balance_amount(w, partition, slot);
+
+    if (member == SPREAD_NONE || !w->nodes[member].gives || w->partitions[partition].stays)
+        return 0;
+    if (!pass->of_roles)
+        return member == row_in(w, w->before, partition)[slot] &&
+                       amount * WORTH_PARTS * w->nodes[member].n_slots >= w->nodes[member].share
+                   ? amount
+                   : 0;
+    return slot == w->out.primary[partition] && slot == w->ring->primary[partition] &&
+                   !(w->in->keeps_primary && w->in->keeps_primary[partition])
+               ? w->partitions[partition].role
+               : 0;
+}
+
+static size_t list_pieces(const struct pass *pass)
+{
+    const struct balance_work *w = pass->w;
+    size_t n = 0;
+
+    for (uint32_t p = 0; p < w->ring->n_partitions; p++)
+        for (uint32_t slot = 0; slot < w->ring->n_slots; slot++) {
+            uint32_t giver = row_in(w, w->out.table, p)[slot];
+            double amount = offer_of(pass, p, slot);
+
+            if (amount > 0)
+                pass->pieces[n++] = (struct piece){
+                    .rank = w->nodes[giver].amount / w->nodes[giver].share,
+                    .amount = amount,
+                    .bytes = pass->of_roles ? 0 : w->in->loads->partitions[p].n_bytes,
+                    .giver = giver,
+                    .partition = p,
+                    .slot = slot};
+        }
+    qsort(pass->pieces, n, sizeof(*pass->pieces), compare_pieces);
+    return n;
+}
+
+/* Goes through the pieces of one giver. */
+static void give(const struct pass *pass, const struct piece *x, const struct piece *end)
+{
+    struct balance_work *w = pass->w;
+    const struct balance_node *giver = &w->nodes[x->giver];
+    const struct piece *enough = NULL;
+    bool has_kept_giant = giver->giant <= 0;
+
+    for (; x < end && excess_of(giver) > 0; x++) {
+        uint32_t taker;
+
+        if (!has_kept_giant && balance_amount(w, x->partition, x->slot) >= giver->giant) {
+            has_kept_giant = true;
+            continue;
+        }
+        if (enough && x->amount < excess_of(giver))
+            break;
+        taker = find_taker(pass, x);
+        if (taker == SPREAD_NONE)
+            continue;
+        if (!is_affordable(pass, x))
+            w->is_spent = true;
+        else if (x->amount < excess_of(giver))
+            hand_over(pass, x, taker);
+        else if (!enough || x->amount < enough->amount)
+            enough = x;
+    }
+    if (enough)
+        hand_over(pass, enough, find_taker(pass, enough));
+}
+
+/* True if anything has changed hands. */
+static bool run_pass(struct pass *pass, bool of_roles)
+{
+    struct balance_work *w = pass->w;
+    uint32_t n_marks = w->n_marks;
+    size_t n;
+
+    pass->of_roles = of_roles;
+    balance_count(w);
+    for (struct balance_node *node = w->nodes; node < w->nodes + w->ring->n_members; node++)
+        node->gives = node->share >= 1 && node->amount >= w->least &&
+                      excess_of(node) > (node->gives ? 0 : (NEAR - AIM) * node->share);
+    n = list_pieces(pass);
+    for (size_t first = 0, end = 0; first < n; first = end) {
+        while (end < n && pass->pieces[end].giver == pass->pieces[first].giver)
+            end++;
+        give(pass, &pass->pieces[first], &pass->pieces[end]);
+    }
+    return w->n_marks > n_marks;
+}
+
+static void run_passes(struct pass *pass, bool with_slots)
+{
+    struct balance_work *w = pass->w;
+    bool has_changed = true;
+
+    for (size_t i = 0; i < w->ring->n_members; i++)
+        w->nodes[i].gives = false;
+    for (uint32_t k = 0; k < PASSES_MAX && (has_changed || !pass->is_last_resort); k++) {
+        pass->is_last_resort = !has_changed;
+        has_changed = run_pass(pass, true);
+        has_changed |= with_slots && run_pass(pass, false);
+    }
+}
+
+int balance_make(const struct balance_input *in, struct arena *arena, struct balance *ret)
+{
+    const struct wire_ring *ring = in->ring;
+    struct balance_work w = {
+        .in = in, .ring = ring, .arena = arena, .n_marks = (uint32_t)ring->n_placed};
+    struct pass pass = {.w = &w};
+
+    pass.pieces =
+        arena_alloc(arena, (size_t)ring->n_partitions * ring->n_slots * sizeof(*pass.pieces));
+    if (!pass.pieces || balance_begin(&w) < 0)
+        return -ERR_NO_MEMORY;
+    run_passes(&pass, false);
+    run_passes(&pass, true);
+    if (balance_end(&w) < 0)
+        return -ERR_NO_MEMORY;
+    *ret = w.out;
+    return 0;
+}
+
+int balance_measure(const struct balance_input *in, struct arena *arena, struct balance *ret)
+{
+    struct balance_work w = {.in = in, .ring = in->ring, .arena = arena};
+
+    if (balance_begin(&w) < 0 || balance_end(&w) < 0)
+        return -ERR_NO_MEMORY;
+    *ret = w.out;
+    return 0;
+}
