@@ -102,7 +102,7 @@ enum quoit_switch_step {
      * buckets until that state is_quiet: then no further write will be acknowledged, and the copy
      * can be completed. */
     QUOIT_SWITCH_PAUSE = 0,
-    /* The two exchange their names and grants, if `pause` is still in force and quiet. Both take
+    /* The two exchange their names, grants and limits, if `pause` is in force and quiet. Both take
      * writes again as soon as all nodes know of it; their states then have no pause. */
     QUOIT_SWITCH_EXCHANGE = 1,
     /* Ends the bucket's pause, also while a node is down; unless `pause` is 0, only that one.

@@ -57,7 +57,8 @@ enum quoit_limit_field {
 
 /* Sets the figures that `fields` names, a sum of enum quoit_limit_field; the others stay. A limit
  * whose three figures are 0 afterwards is removed. `told` may be NULL; it gets the limit that the
- * subject has now, if any. Needs the right admin for the cluster, and level 5.
+ * subject has now, if any. Needs the right admin for the cluster, and level 5. An id from before a
+ * switch names the retired bucket, not its successor.
  *
  * -QUOIT_ERR_REFUSED: there is no such user, or the cluster has 4096 limits.
  * -QUOIT_ERR_UNKNOWN_OUTCOME: it is safe to repeat the call.

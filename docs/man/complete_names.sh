@@ -43,6 +43,8 @@ while [ $# -gt 0 ]; do
                 admin:partitions:split | admin:partitions:merge) verb=bucket-named ;;
                 admin:partitions:open | admin:partitions:drop) verb=bucket-named ;;
                 admin:partitions:*) exit 0 ;;
+                admin:limit:list | admin:limit:set | admin:limit:remove) verb=bucket-named ;;
+                admin:limit:*) exit 0 ;;
                 admin:index:show | admin:index:rebuild | admin:index:drop) verb=index-named ;;
                 admin:index:* | admin:index-named:*) exit 0 ;;
                 admin:user:grant | admin:user:revoke) verb=user-roles ;;
@@ -91,6 +93,7 @@ case $group:$verb:$((n_args % 2)) in
     admin:bucket-named:*) ask bucket buckets bucket ;;
     admin:index:*) printf '%s\n' list create show rebuild drop ;;
     admin:index-named:*) ask index indexes index ;;
+    admin:limit:*) printf '%s\n' list set remove ;;
     admin:user:*) printf '%s\n' list add drop password grant revoke limit ;;
     admin:role:*) printf '%s\n' list add drop grant revoke ;;
     admin:user-named:* | admin:user-roles:*) ask user users user ;;

@@ -488,6 +488,25 @@ INDEXES = [
 ]
 
 
+def limit(order, sets=0, **fields):
+    return {"limits": {"order": "LIMITS_" + order, "sets": sets, "limit": fields,
+                       "details": order == "LIST"}}
+
+
+def limit_of_a_first_part(root):
+    number = of_a_list_bucket("PIN", False, {})(root)["plan"]["changes"][0]["keys"]["bucket"]
+    return limit("SET", 7, bucket=number, first_part=b"unused", quota_bytes=1 << 40, rate=10**6,
+                 byte_rate=1 << 30)
+
+
+LIMITS = [
+    Row("limits, list", LOGGED_IN, limit("LIST")),
+    Row("limits, remove that of a bucket", ADMINS, limit("SET", 7, bucket=STRONG)),
+    Row("limits, remove that of a user", ADMINS, limit("SET", 7, user=b"both")),
+    Row("limits, set that of a first part", ADMINS, limit_of_a_first_part),
+]
+
+
 def access(order, **fields):
     return {"access": {"order": "ACCESS_" + order, **fields}}
 
@@ -561,7 +580,7 @@ ACCESS = [
         {"join": {"proof": b"x" * 32, "by": b"m" * 16}}, LOGIN),
 ]
 
-TABLE = RECORDS + FEEDS + TRANSACTIONS + CLUSTER + PARTITIONS_OF_BUCKETS + INDEXES + ACCESS
+TABLE = RECORDS + FEEDS + TRANSACTIONS + CLUSTER + PARTITIONS_OF_BUCKETS + INDEXES + LIMITS + ACCESS
 # Rows that are sent by those in `who` alone: wrong guesses block the address.
 ONLY_BY_THEM = {"join, with a wrong proof"}
 # What no row has, and why that is no gap.
@@ -577,7 +596,7 @@ LEFT_OUT = {
     **{name: "no order reads it" for name in (
         "Bucket.feed", "Bucket.pause", "Bucket.formers", "Bucket.switched", "Pause.epoch",
         "Pause.copy", "Pause.is_reached", "Pause.since_ms", "Bucket.indexes", "Bucket.base_bucket",
-        "Index.id", "Index.name", "Index.path", "Index.entries", "Index.on")},
+        "Index.id", "Index.name", "Index.path", "Index.entries", "Index.on", "Limit.id")},
     "JoinToken.expires_ms": "no request may have it",
     "JoinToken.used_by": "no request may have it",
 }

@@ -245,7 +245,8 @@ def nodes_and_jobs_are_completed_as_text():
             "admin partitions drop def": ["default"], "admin partitions sp": ["split"],
             "admin partitions merge def": ["default"], "admin hot pa": ["partitions"],
             "admin clients n": ["n0"], "admin hot --by w": ["writes"],
-            "admin index re": ["rebuild"],
+            "admin index re": ["rebuild"], "admin limit se": ["set"],
+            "admin limit set def": ["default"],
         }.items():
             for shell in "bash", "fish":
                 # fish offers any word that contains what was typed when none begins with it.

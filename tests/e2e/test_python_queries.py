@@ -119,6 +119,25 @@ def indexes_are_created_used_listed_and_dropped(_, db):
     raises(quoit.Invalid, "by_name", list, db.query(asked, "Änn"))
 
 
+@both
+def limits_are_set_listed_and_removed(_, db):
+    db.create_bucket("tenants", by="list")
+    db.set_limit("tenants", quota=1, byte_rate=2)
+    db.set_limit("tenants", quota=2**40)
+    db.set_limit("tenants", b"\xff", rate=500, byte_rate=7)
+    equal([(x.bucket, x.first_part, x.user, x.quota, x.rate, x.byte_rate, x.use.refused)
+           for x in db.limits()], [("tenants", None, None, 2**40, None, None, 0),
+                                   ("tenants", b"\xff", None, None, 500, 7, 0)])
+    raises(quoit.Invalid, "either", db.set_limit, "tenants", user="ann")
+    raises(quoit.Invalid, "rate must be from 1", db.set_limit, "tenants", rate=0)
+    raises(quoit.Invalid, "list bucket", db.set_limit, "users", "eu", rate=1)
+    raises(quoit.Invalid, "no user ann", db.set_limit, user="ann", rate=1)
+    raises(quoit.NoSuchBucket, "no such bucket", db.set_limit, "nowhere", rate=1)
+    db.set_limit("tenants")
+    db.set_limit("tenants", b"\xff")
+    equal(db.limits(), [])
+
+
 @TESTS.append
 def a_cancelled_query_goes_on(c):
     async def run():

@@ -27,7 +27,7 @@ if cc.get_id() == 'clang' and get_option('b_sanitize').contains('address')
     link_args: '-fsanitize=fuzzer')
   executable('fuzz_corpus', 'fuzz_corpus.c', '../unit/proto/wire_sample.c',
     '../unit/proto/wire_sample_feed.c',
-    '../unit/proto/wire_sample_match.c',
+    '../unit/proto/wire_sample_match.c', '../unit/proto/wire_sample_limits.c',
     '../unit/proto/wire_sample_strong.c', '../unit/proto/wire_sample_access.c',
     dependencies: [storage_pure_dep, core_dep], include_directories: root_inc)
 endif

@@ -7,7 +7,7 @@ wrap_malloc_dep = declare_dependency(
 rigs = {}
 foreach name, r : {
   'wire_sample': [['proto/wire_sample.c', 'proto/wire_sample_strong.c',
-    'proto/wire_sample_feed.c', 'proto/wire_sample_match.c',
+    'proto/wire_sample_feed.c', 'proto/wire_sample_match.c', 'proto/wire_sample_limits.c',
                    'proto/wire_sample_access.c'], '', proto_dep],
   'query': ['proto/query_rig.c', '', proto_dep],
   'tls': ['proto/tls_rig.c', '', tls_dep],
@@ -152,6 +152,7 @@ unit_tests = {
     'rebalancer_access': rigs['job'],
     'rebalancer_bucket': rigs['job'],
     'rebalancer_index': rigs['job'],
+    'rebalancer_limits': rigs['job'],
     'index_state': rigs['job'],
     'rebalancer_level': rigs['job'],
     'rebalancer_open': rigs['job'],

@@ -627,7 +627,7 @@ const struct verb verb_admin_bucket = {
              "`copy` fills the bucket NEW with all records, while clients go on writing. With\n"
              "options of `create` it makes NEW; kind, --ttl and --feed are as they were unless\n"
              "given. With --switch, writes then wait for up to 3 s, and the two exchange their\n"
-             "names and rights: the bucket has another kind, scheme or number of replicas.\n"
+             "names, rights and limits: the bucket has another kind, scheme or replica count.\n"
              "It needs all members up. To run it again after a failure, add --overwrite. Its\n"
              "--timeout is that of one request, and 30s unless given. NEW gets the indexes\n"
              "too, and a switch waits until they are ready.\n"

@@ -246,7 +246,7 @@ static void print_plan(const struct task *t)
         text_append(&plan, " The feed of %s is turned on for that time.", from);
     if (t->switches)
         text_append(&plan, " Then writes wait for up to 3 s, and the two buckets exchange their "
-                           "names and rights.");
+                           "names, rights and limits.");
     screen_words("", 0, "%s", plan.s);
     fflush(stdout);
     if (t->switches && c->source.bucket.kind == QUOIT_BUCKET_STRONG &&

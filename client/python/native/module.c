@@ -46,6 +46,7 @@ static PyMethodDef handle_methods[] = {
     {"select_begin", native_select_begin, METH_VARARGS},
     {"select_next", native_select_next, METH_NOARGS},
     {"index", native_index, METH_VARARGS},
+    {"limit", native_limit, METH_VARARGS},
     {"lease_take", native_lease_take, METH_VARARGS},
     {"lease_is_held", native_lease_is_held, METH_NOARGS},
     {"lease_release", native_lease_release, METH_NOARGS},

@@ -117,11 +117,12 @@ PyObject *native_scan_begin(PyObject *self, PyObject *args);
 PyObject *native_scan_next(PyObject *self, PyObject *unused);
 PyObject *native_scan_end(PyObject *self, PyObject *unused);
 
-/* ---- select.c, indexes.c ---- */
+/* ---- select.c, indexes.c, tenants.c ---- */
 
 PyObject *native_select_begin(PyObject *self, PyObject *args);
 PyObject *native_select_next(PyObject *self, PyObject *unused);
 PyObject *native_index(PyObject *self, PyObject *args);
+PyObject *native_limit(PyObject *self, PyObject *args);
 
 /* ---- txn.c ---- */
 

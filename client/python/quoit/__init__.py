@@ -23,6 +23,7 @@ from ._errors import (Aborted, Conflict, Denied, Error, Incomplete, Invalid, Loc
                       Unavailable)
 from ._events import Delete, Drop, Event, Idle, Put, Ready
 from ._indexes import IndexInfo
+from ._limits import Limit, LimitUse
 from ._query import QueryPlan, Row
 from ._results import (BucketInfo, Explanation, Item, Node, Partition, Policy, Problem, Record,
                        Status)
@@ -34,10 +35,11 @@ __all__ = [
     "FOREVER", "Aborted", "Activity", "Bucket", "BucketInfo", "Client", "Codec", "Conflict",
     "Connection", "Data", "Delete", "Denied", "Drop", "Error", "Event", "Explanation", "Finding",
     "HotBucket", "HotKey", "HotPartition", "Idle", "Incomplete", "IndexInfo", "Invalid", "Item",
-    "Lease", "LockLost", "LockTimeout", "NoSuchBucket", "Node", "OutcomeUnknown", "Partition",
-    "Policy", "Problem", "Put", "Query", "QueryPlan", "Ready", "Record", "Refused", "ResultsLost",
-    "Row", "Scan", "SlowRequest", "Status", "Switched", "TooOld", "Traffic", "Transaction", "Tx",
-    "Unavailable", "Watch", "connect", "ticket_of", "trace",
+    "Lease", "Limit", "LimitUse", "LockLost", "LockTimeout", "NoSuchBucket", "Node",
+    "OutcomeUnknown", "Partition", "Policy", "Problem", "Put", "Query", "QueryPlan", "Ready",
+    "Record", "Refused", "ResultsLost", "Row", "Scan", "SlowRequest", "Status", "Switched",
+    "TooOld", "Traffic", "Transaction", "Tx", "Unavailable", "Watch", "connect", "ticket_of",
+    "trace",
 ]
 
 # Tracebacks and pickles use the public names.

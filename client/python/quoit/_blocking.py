@@ -7,7 +7,7 @@ from contextlib import suppress
 from threading import RLock
 from typing import Any, Literal, TypeAlias, TypeVar, overload
 
-from . import _arguments, _codecs, _handle, _indexes, _native, _query, _results, _txn
+from . import (_arguments, _codecs, _handle, _indexes, _limits, _native, _query, _results, _txn)
 from ._activity import Activity, activity
 from ._arguments import (UNSET, By, Consistency, Data, Folder, IfVersion, Kind, Place, Seconds, Ttl,
                          Unset, bucket_order, layout, options, query)
@@ -16,6 +16,7 @@ from ._codecs import Codec
 from ._events import Event
 from ._indexes import IndexInfo, IndexKind
 from ._lease import BaseLease
+from ._limits import Limit
 from ._pool import SIZE_DEFAULT, Pool
 from ._query import BaseQuery, Parameter, QueryPlan, Row
 from ._results import BucketInfo, Explanation, Policy, Record, Status
@@ -612,6 +613,22 @@ class Client(Bucket[bytes, Data]):
     def drop_index(self, bucket: str, name: str, *, timeout: Seconds | None = None) -> None:
         """Drops an index. Raises Invalid if the bucket has none of this name."""
         self._pool.run(bucket, _indexes.drop, _indexes.removal(timeout, bucket, name))
+
+    def limits(self, *, timeout: Seconds | None = None) -> list[Limit]:
+        """Lists the limits for tenants, with their use. Without the right `monitor` you get your
+        own, and those for keys that you have a right for."""
+        return self._pool.run(_handle.DEFAULT, _limits.send, ((), options(None, timeout)))
+
+    def set_limit(self, bucket: str | None = None, first_part: Data | None = None, *,
+                  user: str | None = None, quota: int | None = None, rate: int | None = None,
+                  byte_rate: int | None = None, timeout: Seconds | None = None) -> None:
+        """Replaces the limit of a bucket, of a first part of a list bucket, or of a user. Without
+        any figure it removes the limit. Needs the right `admin` for the cluster.
+
+        quota: most bytes of keys and values.
+        rate, byte_rate: most requests, and most bytes, in a second."""
+        self._pool.run(_handle.DEFAULT, _limits.send, _limits.setting(
+            timeout, bucket, first_part, user, quota=quota, rate=rate, byte_rate=byte_rate))
 
     def was_done(self, ticket: str, *, timeout: Seconds | None = None) -> bool:
         """Tells whether the transaction of a ticket was done. After False it never will be, so it

@@ -179,6 +179,12 @@ class Handle:
         with 0 all. Returns the code, and the failure's sentence or a list of (bucket, name, path,
         is_global, tag, state, permille, lag_ms)."""
 
+    def limit(self, options: Options, bucket: str = ..., first_part: bytes = ..., user: str = ...,
+              quota: int = ..., rate: int = ..., byte_rate: int = ..., /) -> tuple[int, Any]:
+        """Sets a limit; without a bucket lists all. Returns the code, and the failure's sentence or
+        a list of (bucket, first_part, user, (quota, rate, byte_rate), (has_use, has_bytes, is_full,
+        bytes, rate, byte_rate, refused))."""
+
     def lease_take(self, bucket: int, options: Options, key: bytes, ttl_ms: int, wait_ms: int,
                    /) -> Answer:
         """On success a thread renews the lease, and has the handle until lease_release."""

@@ -14,7 +14,7 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping
 from threading import Event
 from typing import Any, Literal, TypeAlias, TypeVar, overload
 
-from . import (_arguments, _blocking, _codecs, _events, _handle, _indexes, _native, _query,
+from . import (_arguments, _blocking, _codecs, _events, _handle, _indexes, _limits, _native, _query,
                _results, _txn)
 from ._activity import Activity, activity
 from ._arguments import (UNSET, By, Consistency, Data, Folder, IfVersion, Kind, Place, Seconds, Ttl,
@@ -23,6 +23,7 @@ from ._base import BaseBucket, In, Out
 from ._codecs import Codec
 from ._indexes import IndexInfo, IndexKind
 from ._lease import BaseLease
+from ._limits import Limit
 from ._loop import Drivers, readable, to_its_end
 from ._pool import SIZE_DEFAULT, Pool
 from ._query import BaseQuery, Parameter, QueryPlan, Row
@@ -446,6 +447,15 @@ class Client(Bucket[bytes, Data]):
 
     async def drop_index(self, bucket: str, name: str, *, timeout: Seconds | None = None) -> None:
         await self._run_in(bucket, _indexes.drop, _indexes.removal(timeout, bucket, name))
+
+    async def limits(self, *, timeout: Seconds | None = None) -> list[Limit]:
+        return await self._run_in(_handle.DEFAULT, _limits.send, ((), options(None, timeout)))
+
+    async def set_limit(self, bucket: str | None = None, first_part: Data | None = None, *,
+                        user: str | None = None, quota: int | None = None, rate: int | None = None,
+                        byte_rate: int | None = None, timeout: Seconds | None = None) -> None:
+        await self._run_in(_handle.DEFAULT, _limits.send, _limits.setting(
+            timeout, bucket, first_part, user, quota=quota, rate=rate, byte_rate=byte_rate))
 
     async def was_done(self, ticket: str, *, timeout: Seconds | None = None) -> bool:
         with _txn.asking_about(ticket):

@@ -15,6 +15,7 @@ foreach name : [
   '_fixture.py',
   '_handle.py',
   '_indexes.py',
+  '_limits.py',
   '_lease.py',
   '_loop.py',
   '_native.pyi',

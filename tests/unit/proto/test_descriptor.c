@@ -53,7 +53,7 @@ static void no_message_is_recursive(void **state)
     assert_true(n_request >= 7);
     assert_true(n_response >= 7);
     assert_true(n_peer >= 10);
-    assert_int_equal(n_ring, 10);
+    assert_int_equal(n_ring, 11);
 }
 
 /* The walk finds a cycle where there is one: a message of our own making that holds itself. */
@@ -163,15 +163,15 @@ static void field_numbers_never_change(void **state)
                    {"bucket_scan", 20}, {"bucket", 21}, {"range", 22}, {"stamped_delete", 23},
                    {"update", 24}, {"login", 25}, {"access", 26}, {"join", 27}, {"map", 28},
                    {"select", 30}, {"trace_id", 7}, {"activity", 31}, {"txn", 32}, {"retired", 40},
-                   {"catch_up", 33}, {"changes", 34}, {"match", 35}, {"index", 36});
+                   {"catch_up", 33}, {"changes", 34}, {"match", 35}, {"index", 36}, {"limits", 37});
     ASSERT_NUMBERS(quoit__response__descriptor, {"id", 1}, {"ring_epoch", 2}, {"hlc", 3},
                    {"error", 4}, {"now", 5}, {"hello", 8}, {"ping", 9}, {"get", 10}, {"write", 11},
                    {"scan", 12}, {"ring", 13}, {"status", 14}, {"plan", 15}, {"job", 16},
                    {"upgrade", 17}, {"bucket", 18}, {"update", 19}, {"login", 20}, {"access", 21},
                    {"join", 22}, {"map", 23}, {"activity", 24}, {"txn", 25}, {"changes", 26},
-                   {"index", 27});
+                   {"index", 27}, {"limits", 28});
     ASSERT_NUMBERS(quoit__error__descriptor, {"code", 1}, {"text", 2}, {"retryable", 3},
-                   {"limit", 4}, {"actual", 5}, {"item", 6});
+                   {"limit", 4}, {"actual", 5}, {"item", 6}, {"retry_after_ms", 7});
     ASSERT_NUMBERS(quoit__key__descriptor, {"bucket", 1}, {"partition_key", 2}, {"sort_key", 3});
     ASSERT_NUMBERS(quoit__put_request__descriptor, {"key", 1}, {"level", 2}, {"value", 3});
     ASSERT_NUMBERS(quoit__get_result__descriptor, {"found", 1}, {"value", 2}, {"version", 3},
@@ -188,7 +188,7 @@ static void field_numbers_never_change(void **state)
                    {"step_slot", 19}, {"step_member", 20}, {"step_incarnation", 21}, {"jobs", 22},
                    {"level", 23}, {"definitions", 24}, {"next_bucket", 25}, {"dropped", 26},
                    {"access", 27}, {"rows", 28}, {"bounds", 29}, {"next_area", 30}, {"deeds", 31},
-                   {"next_index", 32}, {"placed", 33}, {"auto_balance", 34});
+                   {"next_index", 32}, {"placed", 33}, {"auto_balance", 34}, {"limits", 35});
     ASSERT_NUMBERS(quoit__row__descriptor, {"band", 1}, {"area", 2}, {"n_replicas", 3}, {"tag", 4},
                    {"waits_for", 5}, {"born_hlc", 6}, {"open_epoch", 7}, {"cut_epoch", 8},
                    {"obstacle", 9}, {"is_warm", 10});
@@ -210,6 +210,15 @@ static void field_numbers_never_change(void **state)
                    {"holder", 4}, {"home", 5}, {"at_ms", 6});
     ASSERT_NUMBERS(quoit__auto_balance__descriptor, {"by", 1}, {"budget_bytes", 2},
                    {"spent_bytes", 3}, {"spent_epoch", 4});
+    ASSERT_NUMBERS(quoit__limit__descriptor, {"id", 1}, {"bucket", 2}, {"first_part", 3},
+                   {"user", 4}, {"quota_bytes", 5}, {"rate", 6}, {"byte_rate", 7});
+    ASSERT_NUMBERS(quoit__limits_request__descriptor, {"order", 1}, {"limit", 2}, {"sets", 3},
+                   {"details", 4});
+    ASSERT_NUMBERS(quoit__limit_use__descriptor, {"n_bytes", 1}, {"rate", 2}, {"byte_rate", 3},
+                   {"n_over_rate", 4}, {"n_over_quota", 5}, {"has_bytes", 6}, {"is_full", 7},
+                   {"why", 8});
+    ASSERT_NUMBERS(quoit__limit_status__descriptor, {"limit", 1}, {"bucket_name", 2}, {"use", 3});
+    ASSERT_NUMBERS(quoit__limits_result__descriptor, {"epoch", 1}, {"limits", 2}, {"unheard", 3});
     ASSERT_NUMBERS(quoit__index__descriptor, {"id", 1}, {"name", 2}, {"path", 3}, {"entries", 4},
                    {"on", 5});
     ASSERT_NUMBERS(quoit__index_request__descriptor, {"order", 1}, {"bucket", 2}, {"name", 3},

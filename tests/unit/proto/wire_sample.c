@@ -167,6 +167,7 @@ void sample_requests(struct wire_request out[SAMPLE_REQUESTS])
     sample_select(&out[24]);
     sample_strong_requests(&out[25]);
     sample_access_requests(&out[25 + SAMPLE_STRONG_REQUESTS]);
+    sample_limits_request(&out[25 + SAMPLE_STRONG_REQUESTS + SAMPLE_ACCESS_REQUESTS]);
     sample_match_requests(&out[SAMPLE_REQUESTS - SAMPLE_FEED_REQUESTS - SAMPLE_MATCH_REQUESTS]);
     sample_feed_requests(&out[SAMPLE_REQUESTS - SAMPLE_FEED_REQUESTS]);
 }
@@ -466,6 +467,7 @@ void sample_responses(struct wire_response out[SAMPLE_RESPONSES])
     out[19].u.scan = (struct wire_scan_result){.count = 4096, .unheard = SLICE("n2, n3")};
     sample_strong_responses(&out[20]);
     sample_access_responses(&out[20 + SAMPLE_STRONG_RESPONSES]);
+    sample_limits_response(&out[20 + SAMPLE_STRONG_RESPONSES + SAMPLE_ACCESS_RESPONSES]);
     sample_match_responses(&out[SAMPLE_RESPONSES - SAMPLE_FEED_RESPONSES - SAMPLE_MATCH_RESPONSES]);
     sample_feed_responses(&out[SAMPLE_RESPONSES - SAMPLE_FEED_RESPONSES]);
 }

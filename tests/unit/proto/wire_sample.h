@@ -19,10 +19,10 @@
 #define SAMPLE_ACCESS_RESPONSES 5
 
 #define SAMPLE_REQUESTS                                                                            \
-    (25 + SAMPLE_STRONG_REQUESTS + SAMPLE_ACCESS_REQUESTS + SAMPLE_MATCH_REQUESTS +                \
+    (26 + SAMPLE_STRONG_REQUESTS + SAMPLE_ACCESS_REQUESTS + SAMPLE_MATCH_REQUESTS +                \
      SAMPLE_FEED_REQUESTS)
 #define SAMPLE_RESPONSES                                                                           \
-    (20 + SAMPLE_STRONG_RESPONSES + SAMPLE_ACCESS_RESPONSES + SAMPLE_MATCH_RESPONSES +             \
+    (21 + SAMPLE_STRONG_RESPONSES + SAMPLE_ACCESS_RESPONSES + SAMPLE_MATCH_RESPONSES +             \
      SAMPLE_FEED_RESPONSES)
 #define SAMPLE_PEERS (64 + SAMPLE_STRONG_PEERS + SAMPLE_MATCH_PEERS + SAMPLE_FEED_PEERS)
 
@@ -35,6 +35,8 @@ void sample_peers(struct wire_peer out[SAMPLE_PEERS]);
 void sample_strong_requests(struct wire_request out[SAMPLE_STRONG_REQUESTS]);
 void sample_strong_responses(struct wire_response out[SAMPLE_STRONG_RESPONSES]);
 void sample_strong_peers(struct wire_peer out[SAMPLE_STRONG_PEERS]);
+void sample_limits_request(struct wire_request *out);
+void sample_limits_response(struct wire_response *out);
 void sample_match_requests(struct wire_request out[SAMPLE_MATCH_REQUESTS]);
 void sample_feed_requests(struct wire_request out[SAMPLE_FEED_REQUESTS]);
 void sample_match_responses(struct wire_response out[SAMPLE_MATCH_RESPONSES]);
