@@ -140,7 +140,7 @@ def limits_follow_the_name_through_a_switch(c):
 def a_restore_sets_the_limits_after_the_records(_):
     """The tenant is far above its quota."""
     folder = Path(SCRATCH.name) / "backup"
-    with Site(PROGRAMS, SCRATCH.name, PB, 1, more=["--partitions", "64"]) as c:
+    with Site(PROGRAMS, SCRATCH.name, PB, 1) as c:
         c.bucket("kept --by list")
         c.fill("kept", "eu:", 40, 1000)
         c.run("admin user add ann --role writer")
@@ -175,5 +175,5 @@ TESTS = [a_limit_is_set_changed_shown_and_removed, mistakes_are_refused_with_the
 
 if __name__ == "__main__":
     with Site(PROGRAMS, SCRATCH.name, PB, 1,
-              more=["--audit-log", str(AUDIT), "--partitions", "64"]) as site:
+              more=["--audit-log", str(AUDIT)]) as site:
         sys.exit(run_all(chosen(TESTS, sys.argv[4:]), site))

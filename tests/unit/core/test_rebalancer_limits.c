@@ -37,7 +37,7 @@ static struct wire_limit held(uint32_t bucket, const char *first_part)
 
 static uint32_t create_in(const char *name, enum scheme scheme)
 {
-    struct wire_layout layout = {.scheme = (enum wire_scheme)scheme};
+    struct wire_layout layout = {.scheme = scheme};
     struct wire_bucket_request order = {
         .order = BUCKET_CREATE_OWN, .bucket.name = slice_str(name), .layout = &layout};
 
