@@ -16,6 +16,8 @@
 /* Most periods ahead, and most parts of each: all are opened by one ring. */
 #define POLICY_AHEAD_MAX 100u
 #define POLICY_PARTS_MAX 256u
+/* Bytes that the automatic balance copies in an hour: two partitions of the default size. */
+#define POLICY_BUDGET_DEFAULT (1ull << 30)
 
 /* Never NULL. */
 static inline const struct wire_policy *policy_of(const struct bucket *bucket)
@@ -40,6 +42,11 @@ static inline uint32_t policy_ahead(const struct wire_policy *p)
     if (p->ahead)
         return p->ahead;
     return p->every == PERIOD_HOUR ? POLICY_AHEAD_HOURS : POLICY_AHEAD_DEFAULT;
+}
+
+static inline uint64_t balance_budget_bytes(const struct wire_auto_balance *a)
+{
+    return a->budget_bytes ? a->budget_bytes : POLICY_BUDGET_DEFAULT;
 }
 
 #endif

@@ -36,7 +36,7 @@ verbs = {
   'admin_remove': 'admin/cmd_change.c',
   'admin_replace': 'admin/cmd_change.c',
   'admin_weight': 'admin/cmd_change.c',
-  'admin_balance': 'admin/cmd_change.c',
+  'admin_balance': 'admin/cmd_balance.c',
   'admin_tag': 'admin/cmd_change.c',
   'admin_untag': 'admin/cmd_change.c',
   'admin_job': 'admin/cmd_job.c',
@@ -61,6 +61,7 @@ verbs = {
 quoit_sources = files(
   'admin/activity.c', 'admin/record.c',
   'admin/change.c', 'admin/endpoints.c', 'admin/job.c', 'admin/layout.c', 'admin/plan_view.c',
+  'admin/balance_view.c',
   'admin/member_view.c', 'admin/policy.c',
   'backup/inspect.c', 'backup/packer.c', 'backup/pass.c', 'backup/share.c', 'backup/stage.c',
   'backup/scope.c',

@@ -68,6 +68,9 @@
     X(OPT_QUOTA, 0, "quota", "BYTES|none", NULL, "most bytes of keys and values")                  \
     X(OPT_BYTE_RATE, 0, "byte-rate", "BYTES|none", NULL, "most bytes a second")                    \
     X(OPT_ONLY, 0, "only", NULL, NULL, "hold only what is pinned to its tags")                     \
+    X(OPT_AUTO, 0, "auto", "on|off", NULL, "balance by itself, when skew lasts [off]")             \
+    X(OPT_BUDGET, 0, "budget", "BYTES", NULL, "most that --auto copies in an hour [1GiB]")         \
+    X(OPT_FORGET, 0, "forget", NULL, NULL, "let plans move what balances have placed")             \
     X(OPT_PARTITION, 0, "partition", "N", NULL, "the partition with this number")                  \
     X(OPT_SORT, 0, "sort", "SORT", NULL, "the record's sort key; import: its column")              \
     X(OPT_FROM, 0, "from", "SORT", NULL, "only sort keys at or above SORT")                        \

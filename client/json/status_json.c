@@ -16,6 +16,21 @@ static const char *const problem_words[] = {
     "no_period", "next_period", "overdue",      "no_cold",     "unsplit",   "skew",
     "paused",    "index_lag",   "index_paused"};
 
+const char *status_balance_word(enum quoit_balance_by by)
+{
+    return by == QUOIT_BALANCE_BY_SIZE ? "size" : "load";
+}
+
+json_t *status_auto_balance_json(const struct quoit_auto_balance *a)
+{
+    if (!a->by)
+        return json_null();
+    return FIELDS({
+        field_text("by", status_balance_word(a->by)),
+        field_int("budget_bytes", a->budget_bytes),
+    });
+}
+
 const char *status_verdict_word(enum quoit_verdict verdict)
 {
     static const char *const words[] = {"?", "HEALTHY", "DEGRADED", "UNAVAILABLE"};
@@ -309,6 +324,7 @@ json_t *status_json(const struct quoit_status *s, const struct quoit_map *map,
         field_int("epoch", s->epoch),
         field_int("partitions", s->n_partitions),
         field_int("own_partitions", s->n_own_partitions),
+        field_json("auto_balance", status_auto_balance_json(&s->auto_balance)),
         field_int("replicas", s->n_replicas),
         field_int("nodes_up", s->n_up),
         field_json("partitions_by_live", by_live),

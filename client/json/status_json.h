@@ -27,6 +27,8 @@ static inline bool status_is_up(const struct quoit_member *m)
 }
 
 const char *status_verdict_word(enum quoit_verdict verdict);
+const char *status_balance_word(enum quoit_balance_by by);
+json_t *status_auto_balance_json(const struct quoit_auto_balance *a); /* null if it is off */
 const char *status_state_word(enum quoit_state state);
 /* True if `m` is `only`, the member asked for, or if `only` is NULL. */
 bool status_concerns(const struct quoit_member *m, const struct quoit_member *only);

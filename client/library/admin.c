@@ -16,7 +16,10 @@
 static_assert((int)QUOIT_CHANGE_REPLACE == CHANGE_REPLACE && (int)QUOIT_STEP_GROW == STEP_GROW &&
                   (int)QUOIT_JOB_SLOTS == JOB_SLOTS &&
                   (int)QUOIT_JOB_CANCELLING == JOB_CANCELLING &&
-                  (int)QUOIT_BUCKET_DROP == BUCKET_DROP && (int)QUOIT_BUCKET_LWW == BUCKET_LWW,
+                  (int)QUOIT_BUCKET_DROP == BUCKET_DROP && (int)QUOIT_BUCKET_LWW == BUCKET_LWW &&
+                  (int)QUOIT_CHANGE_FORGET_BALANCE == CHANGE_FORGET_BALANCE &&
+                  (int)QUOIT_BALANCE_BY_SIZE == BALANCE_BY_SIZE &&
+                  (int)QUOIT_BALANCE_BUDGET == BALANCE_END_BUDGET,
               "kinds, orders and states");
 
 /* ---- asking ------------------------------------------------------------------------------ */
@@ -106,6 +109,41 @@ static void fill_steps(const struct wire_plan_result *from, const struct quoit_s
     }
 }
 
+/* NULL if the plan is of another kind. */
+static const struct quoit_balance *keep_balance(const struct wire_plan_result *from,
+                                                struct arena *arena, bool *ok)
+{
+    const struct wire_balance_result *b = &from->balance;
+    const struct quoit_balance_share **list;
+    struct quoit_balance_share *shares;
+    struct quoit_balance *to;
+
+    if (!b->by)
+        return NULL;
+    to = arena_alloc(arena, sizeof(*to));
+    list = arena_alloc(arena, (from->n_shares + 1) * sizeof(*list));
+    shares = arena_alloc(arena, (from->n_shares + 1) * sizeof(*shares));
+    *ok &= to && list && shares;
+    if (!to || !list || !shares)
+        return NULL;
+    for (size_t i = 0; i < from->n_shares; i++) {
+        const struct wire_plan_share *s = &from->shares[i];
+
+        shares[i] = (struct quoit_balance_share){s->load_before, s->load_after, s->permille_before,
+                                                 s->permille_after};
+        list[i] = &shares[i];
+    }
+    *to = (struct quoit_balance){.by = (enum quoit_balance_by)b->by,
+                                 .shares = list,
+                                 .permille_before = b->permille_before,
+                                 .permille_after = b->permille_after,
+                                 .n_primaries = b->n_primaries,
+                                 .end = (enum quoit_balance_end)b->end,
+                                 .partition = b->partition,
+                                 .text = status_text(arena, b->text, ok)};
+    return to;
+}
+
 int admin_fill_plan(const struct wire_plan_result *from, struct arena *arena,
                     const struct quoit_plan **ret)
 {
@@ -147,7 +185,10 @@ int admin_fill_plan(const struct wire_plan_result *from, struct arena *arena,
         .warnings = status_texts(arena, from->warnings, from->n_warnings, &ok),
         .n_intervals = from->n_intervals,
         .n_warnings = from->n_warnings,
-        .is_at_once = from->at_once};
+        .is_at_once = from->at_once,
+        .balance = keep_balance(from, arena, &ok),
+        .n_placed = from->n_placed,
+        .auto_balance = status_auto_balance(&from->auto_balance)};
     if (!ok)
         return -ERR_NO_MEMORY;
     *ret = to;

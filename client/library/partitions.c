@@ -155,7 +155,12 @@ static int read_edit(const struct quoit_edit *e, struct arena *arena, struct wir
                                 .replicas = e->n_replicas,
                                 .parts = e->n_parts,
                                 .at = read_bounds(e->at, e->n_at, arena),
-                                .n_at = e->n_at};
+                                .n_at = e->n_at,
+                                .balance = {.by = (enum wire_balance_by)e->balance_by,
+                                            .budget_bytes = e->budget_bytes,
+                                            .has_shown = e->has_shown,
+                                            .shown_steps = e->shown_steps,
+                                            .shown_bytes = e->shown_bytes}};
     return ret->at ? 0 : -ERR_NO_MEMORY;
 }
 

@@ -276,6 +276,11 @@ static int fill_tags(const struct wire_status_result *from, struct arena *arena,
     return ok ? 0 : -ERR_NO_MEMORY;
 }
 
+struct quoit_auto_balance status_auto_balance(const struct wire_auto_balance *from)
+{
+    return (struct quoit_auto_balance){(enum quoit_balance_by)from->by, balance_budget_bytes(from)};
+}
+
 static void fill_numbers(const struct wire_status_result *from, struct quoit_status *to)
 {
     *to = (struct quoit_status){.verdict = (enum quoit_verdict)from->verdict,
@@ -290,7 +295,8 @@ static void fill_numbers(const struct wire_status_result *from, struct quoit_sta
                                 .n_candidates = from->n_candidates,
                                 .level = from->level,
                                 .level_possible = from->level_possible,
-                                .n_own_partitions = from->n_own_partitions};
+                                .n_own_partitions = from->n_own_partitions,
+                                .auto_balance = status_auto_balance(&from->auto_balance)};
     memcpy(to->node_id, from->node_id.b, WIRE_ID_BYTES);
     memcpy(to->cluster_id, from->cluster_id.b, WIRE_ID_BYTES);
     for (uint32_t i = 0; i <= LIMIT_SLOTS_MAX; i++)

@@ -15,6 +15,8 @@ const char *status_text(struct arena *arena, struct slice from, bool *ok);
 struct quoit_bytes status_bytes(struct arena *arena, struct slice from, bool *ok);
 const char *const *status_texts(struct arena *arena, const struct slice *from, size_t n, bool *ok);
 struct quoit_bucket status_bucket(struct arena *arena, const struct bucket *from, bool *ok);
+/* With the default in the place of a budget of 0. */
+struct quoit_auto_balance status_auto_balance(const struct wire_auto_balance *from);
 /* NULL for a bucket on the shared ring. */
 const struct quoit_policy *status_policy(struct arena *arena, const struct bucket *from, bool *ok);
 /* The id that a program gets for a bucket's name. */

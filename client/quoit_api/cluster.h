@@ -18,7 +18,11 @@ enum quoit_change_kind {
     QUOIT_CHANGE_OPEN = 9,  /* closed keys get empty partitions */
     QUOIT_CHANGE_DROP = 10, /* keys are closed, and their records destroyed */
     QUOIT_CHANGE_SPLIT = 11,
-    QUOIT_CHANGE_MERGE = 12 /* the partitions within some keys become one, as far as they can */
+    QUOIT_CHANGE_MERGE = 12, /* the partitions within some keys become one, as far as they can */
+    /* Each of these stands alone in its plan. */
+    QUOIT_CHANGE_BALANCE = 13,       /* primaries, then slots, leave the busiest or fullest nodes */
+    QUOIT_CHANGE_AUTO_BALANCE = 14,  /* the cluster does that by itself, or no longer */
+    QUOIT_CHANGE_FORGET_BALANCE = 15 /* later plans may move what balances have placed */
 };
 
 struct quoit_change {
@@ -54,6 +58,32 @@ struct quoit_step {
     const struct quoit_share *from, *to; /* GROW: from is NULL */
 };
 
+/* Why a balance by load or size does no more than it does. This list may get further values. */
+enum quoit_balance_end {
+    QUOIT_BALANCE_EVEN = 0,          /* every node is near its share, or will be */
+    QUOIT_BALANCE_IDLE = 1,          /* there are too few requests or bytes to go by */
+    QUOIT_BALANCE_ONE_KEY = 2,       /* one key of `partition` is more than a node's share */
+    QUOIT_BALANCE_ONE_PARTITION = 3, /* so is `partition` */
+    QUOIT_BALANCE_RULES = 4,         /* zones, pins, disks or sizes allow no better move */
+    QUOIT_BALANCE_BUDGET = 5         /* it may copy no more */
+};
+
+/* What a balance expects for one node. */
+struct quoit_balance_share {
+    uint64_t requests_before, requests_after; /* by load: per second, that its replicas serve */
+    uint32_t permille_before, permille_after; /* its load or bytes, in thousandths of its share */
+};
+
+struct quoit_balance {
+    enum quoit_balance_by by;
+    const struct quoit_balance_share *const *shares; /* in the order of the plan's shares */
+    uint32_t permille_before, permille_after;        /* the highest of them */
+    uint32_t n_primaries; /* partitions that get another primary, which copies nothing */
+    enum quoit_balance_end end;
+    uint32_t partition;
+    const char *text; /* `end` as a sentence; "": the plan makes all even */
+};
+
 struct quoit_interval;
 
 struct quoit_plan {
@@ -82,6 +112,9 @@ struct quoit_plan {
     const char *const *warnings; /* sentences */
     size_t n_intervals, n_warnings;
     bool is_at_once; /* it moves nothing, and takes effect with the commit: it makes no job */
+    const struct quoit_balance *balance; /* of QUOIT_CHANGE_BALANCE; else NULL */
+    uint32_t n_placed; /* partitions that balances have placed, before this plan */
+    struct quoit_auto_balance auto_balance; /* after this plan */
 };
 
 /* With commit_epoch 0, returns the plan for the changes and changes nothing. With the epoch of that

@@ -190,6 +190,14 @@ struct quoit_edit {
     /* PIN, also without tag and n_replicas: the new tag of the bucket's global indexes, as in
      * struct quoit_index. NULL: they keep theirs. */
     const char *index_tag;
+    /* The three kinds of balance take no field above but `kind`. */
+    enum quoit_balance_by balance_by; /* BALANCE; AUTO_BALANCE, which NONE turns off */
+    uint64_t budget_bytes;            /* AUTO_BALANCE: of an hour; 0: as it is */
+    /* The commit of a BALANCE plans anew, by the figures of that moment. With has_shown it copies
+     * at most a quarter more than the n_steps and n_bytes of the plan that was agreed to. */
+    bool has_shown;
+    uint32_t shown_steps;
+    uint64_t shown_bytes;
 };
 
 /* Like quoit_plan, for changes of all kinds. */

@@ -106,6 +106,18 @@ struct quoit_member_tags {
 struct quoit_policy;
 
 /* The cluster as the answering node sees it. */
+enum quoit_balance_by {
+    QUOIT_BALANCE_BY_NONE = 0,
+    QUOIT_BALANCE_BY_LOAD = 1, /* the requests that a node's replicas serve */
+    QUOIT_BALANCE_BY_SIZE = 2  /* the bytes in them */
+};
+
+/* The balance that the cluster makes by itself. */
+struct quoit_auto_balance {
+    enum quoit_balance_by by; /* NONE: it is off */
+    uint64_t budget_bytes;    /* most bytes that it copies in an hour */
+};
+
 struct quoit_status {
     enum quoit_verdict verdict;
     const char *text; /* the verdict in a sentence */
@@ -134,6 +146,7 @@ struct quoit_status {
      * QUOIT_WAIT_REPLICAS, since programs index tables by it. This list may get further values. */
     const enum quoit_wait *waits;
     const struct quoit_bucket_state *const *states; /* [n_buckets] */
+    struct quoit_auto_balance auto_balance;
 };
 
 /* Asks any endpoint. With `partitions`, the reply lists each partition's replicas too (some hundred

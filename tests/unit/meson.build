@@ -138,6 +138,7 @@ unit_tests = {
     'split_requests': rigs['cluster'],
     'own_rings': rigs['cluster'],
     'report': rigs['cluster'],
+    'served': rigs['cluster'],
     'sample': core_dep,
     'subject': rigs['cluster'],
     'traffic': rigs['cluster'],

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <poll.h>
 
+#include "client/command/admin/balance_view.h"
 #include "client/command/admin/job.h"
 #include "client/command/admin/plan_view.h"
 #include "client/command/ask.h"
@@ -38,7 +39,7 @@ static int report_refused(const struct change *c, const struct quoit_plan *plan)
 
 static int report_unplanned(const struct change *c, const struct quoit_result *r)
 {
-    bool is_new = count_tags(c) > 0 || (c->n > 0 && c->edits[0].bucket);
+    bool is_new = count_tags(c) > 0 || (c->n > 0 && c->edits[0].kind >= QUOIT_CHANGE_PIN);
 
     if (r->code == -QUOIT_ERR_UNSUPPORTED && is_new)
         return report_too_old(c->asked.s, r);
@@ -77,7 +78,7 @@ static void report_committed(const struct change *c, const struct quoit_plan *pl
            detach            ? ""
            : c->cli->err_tty ? " Ctrl-C leaves it running."
                              : "");
-    if (plan->n_steps == n_seen)
+    if (plan->n_steps == n_seen || plan->balance) /* a balance has a warning for that */
         return;
     printf("Job %u made progress meanwhile, so the plan now has %zu slot%s, %s.\n",
            plan->replaces ? plan->replaces->number : plan->job - 1, plan->n_steps,
@@ -115,17 +116,46 @@ static int end_at_once(const struct change *c, const struct quoit_plan *plan)
     bool opens = count_kind(c, QUOIT_CHANGE_OPEN) > 0 && plan->n_intervals > 0;
     int code = opens ? await_open(c, plan->epoch) : CLI_OK;
 
-    if (code == CLI_OK && cli_talks(c->cli))
+    if (code != CLI_OK || !cli_talks(c->cli))
+        return code;
+    if (count_kind(c, QUOIT_CHANGE_AUTO_BALANCE) > 0 && plan->auto_balance.by)
+        printf("Done: the cluster balances itself %s.\n", balance_show_auto(&plan->auto_balance).s);
+    else if (plan->balance)
+        printf("Nothing was changed: by the newest figures no change helps.\n");
+    else
         printf("Done: %s.\n", c->asked.s);
     return code;
 }
 
-static int commit(const struct change *c, uint64_t epoch, size_t n_seen)
+static void report_warnings(const struct quoit_plan *plan)
+{
+    for (size_t i = 0; i < plan->n_warnings; i++)
+        report("warning: %s.", plan->warnings[i]);
+}
+
+/* A balance is planned anew, and must not copy much more than was shown. `seen` ends here. */
+static int ask_commit(const struct change *c, const struct quoit_plan *seen,
+                      struct quoit_result *ret)
+{
+    struct quoit_edit balance;
+
+    if (!seen->balance || c->n != 1)
+        return quoit_plan_edits(c->cli->q, c->edits, c->n, seen->epoch, NULL, ret);
+    balance = c->edits[0];
+    balance.has_shown = true;
+    balance.shown_steps = (uint32_t)seen->n_steps;
+    balance.shown_bytes = seen->n_bytes;
+    return quoit_plan_edits(c->cli->q, &balance, 1, seen->epoch, NULL, ret);
+}
+
+static int commit(const struct change *c, const struct quoit_plan *seen)
 {
     bool detach = c->cli->opt.of[OPT_DETACH] != NULL;
+    uint64_t epoch = seen->epoch;
+    size_t n_seen = seen->n_steps;
     struct quoit_result r;
     uint32_t job;
-    int code = quoit_plan_edits(c->cli->q, c->edits, c->n, epoch, NULL, &r);
+    int code = ask_commit(c, seen, &r);
 
     if (code == -QUOIT_ERR_STALE_PLAN)
         return report_stale(c, epoch);
@@ -134,6 +164,8 @@ static int commit(const struct change *c, uint64_t epoch, size_t n_seen)
     if (r.plan->n_refusals > 0 || (r.plan->job == 0 && !r.plan->is_at_once))
         return report_refused(c, r.plan);
     job = r.plan->job;
+    if (r.plan->balance)
+        report_warnings(r.plan);
     if (cli_is_json(c->cli))
         cli_json_print(c->cli, plan_json(r.plan, c->asked.s, true));
     if (job == 0)
@@ -202,7 +234,7 @@ static int show_and_ask(const struct change *c, const struct quoit_plan *plan)
 
     if (code == CLI_OK && cli_talks(c->cli))
         code = plan_print(plan, c->asked.s, c->n > 0 ? c->edits[0].kind : QUOIT_CHANGE_WEIGHT);
-    if (code != CLI_OK || c->cli->opt.of[OPT_DRY_RUN])
+    if (code != CLI_OK || c->cli->opt.of[OPT_DRY_RUN] || balance_is_empty(plan))
         return code;
     code = plan->is_at_once ? CLI_OK : refuse_unnamed(c, plan);
     return code == CLI_OK ? ask(c->cli, drops ? "Drop these records?" : "Commit this plan?") : code;
@@ -211,10 +243,11 @@ static int show_and_ask(const struct change *c, const struct quoit_plan *plan)
 int change_run(const struct change *c)
 {
     bool is_dry = c->cli->opt.of[OPT_DRY_RUN] != NULL;
-    bool only_tags = c->n > 0 && count_tags(c) == c->n; /* these ask only if data moves */
+    /* These ask only if data moves. */
+    bool is_setting = c->n > 0 && count_tags(c) + count_kind(c, QUOIT_CHANGE_AUTO_BALANCE) == c->n;
     bool is_shown;
     struct quoit_result r;
-    int code = only_tags ? CLI_OK : can_ask(c);
+    int code = is_setting ? CLI_OK : can_ask(c);
 
     if (code == CLI_OK)
         code = cli_connect(c->cli);
@@ -224,14 +257,15 @@ int change_run(const struct change *c)
         return report_unplanned(c, &r);
     if (refuse_node_as_tag(c, r.plan) != CLI_OK)
         return CLI_USAGE;
+    is_dry |= balance_is_empty(r.plan);
     if (cli_is_json(c->cli) && (is_dry || r.plan->n_refusals > 0))
         cli_json_print(c->cli, plan_json(r.plan, c->asked.s, false));
     if (r.plan->n_refusals > 0)
         return report_refused(c, r.plan);
-    is_shown = is_dry || !only_tags || !r.plan->is_at_once;
-    for (size_t i = 0; i < r.plan->n_warnings && !(is_shown && cli_talks(c->cli)); i++)
-        report("warning: %s.", r.plan->warnings[i]);
+    is_shown = is_dry || !is_setting || !r.plan->is_at_once;
+    if (!is_shown || !cli_talks(c->cli))
+        report_warnings(r.plan);
     if (is_shown)
         code = show_and_ask(c, r.plan);
-    return code != CLI_OK || is_dry ? code : commit(c, r.plan->epoch, r.plan->n_steps);
+    return code != CLI_OK || is_dry ? code : commit(c, r.plan);
 }

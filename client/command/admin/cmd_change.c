@@ -1,5 +1,5 @@
-/* cmd_change: `quoit admin add`, drain, remove, replace, weight, balance, tag and untag: changes of
- * the cluster's nodes.
+/* cmd_change: `quoit admin add`, drain, remove, replace, weight, tag and untag: changes of the
+ * cluster's nodes.
  *
  * All share one implementation: the arguments are read as a sentence, "add n4 n5 drain n1", and
  * give one plan. Two plans in a row would move some slots twice. A node whose name is one of these
@@ -122,7 +122,7 @@ static int read_sentence(struct sentence *c)
 /* Words the request as nodes word the resulting job: "add n4 n5, drain n1". */
 static struct text describe(const struct sentence *c)
 {
-    struct text t = text_format("%s", c->n ? "" : "balance");
+    struct text t = {""};
 
     for (size_t i = 0; i < c->n; i++) {
         const struct quoit_edit *change = &c->list[i];
@@ -237,19 +237,6 @@ const struct verb verb_admin_weight = {
     .see_also = "quoit admin add, quoit admin balance",
     .min_args = 2,
     .max_args = CHANGES_MAX,
-};
-
-const struct verb verb_admin_balance = {
-    .name = "admin balance",
-    .usage = "",
-    .summary = "Even out the data across the nodes.",
-    .about = "Seldom needed, since every other change balances too. Use it after a\n"
-             "replacement or a cancelled job, or to reach the wanted number of replicas once\n"
-             "there are enough nodes.\n" ABOUT_CHANGE,
-    .examples = "  quoit admin balance --dry-run\n"
-                "  quoit admin balance\n",
-    CHANGE_TAKES,
-    .see_also = "quoit admin weight, quoit admin status",
 };
 
 const struct verb verb_admin_tag = {

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/command/admin/balance_view.h"
 #include "client/command/admin/endpoints.h"
 #include "client/command/admin/job.h"
 #include "client/command/admin/member_view.h"
@@ -89,6 +90,8 @@ static void print_cluster(const struct quoit_status *s)
     if (s->n_own_partitions > 0)
         printf("buckets have %s of their own: see quoit admin partitions\n",
                text_counted(s->n_own_partitions, "partition").s);
+    if (s->auto_balance.by)
+        printf("the cluster balances itself %s\n", balance_show_auto(&s->auto_balance).s);
 }
 
 /* A line for each set of tags, with the members that have it: "eu ssd: n4 n5". */

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/command/admin/balance_view.h"
 #include "client/command/admin/job.h"
 #include "client/command/intervals.h"
 #include "client/json/status_json.h"
@@ -79,10 +80,14 @@ static int print_shares(const struct quoit_plan *p)
     for (size_t i = 0; i < p->n_shares; i++)
         sorted[i] = &p->shares[i];
     qsort(sorted, p->n_shares, sizeof(*sorted), compare_shares);
-    for (size_t i = 0; i < p->n_shares; i++)
-        add_share(&t, sorted[i]);
-    putchar('\n');
-    table_print(&t);
+    if (p->balance)
+        balance_print_shares(p, sorted);
+    if (!p->balance || p->n_steps > 0) {
+        for (size_t i = 0; i < p->n_shares; i++)
+            add_share(&t, sorted[i]);
+        putchar('\n');
+        table_print(&t);
+    }
     free(sorted);
     return CLI_OK;
 }
@@ -130,10 +135,11 @@ static void print_moves(const struct quoit_plan *p)
 
     if (p->n_steps == 0)
         screen_words("Moves", LABEL_COLUMNS, "none: the data stays where it is");
-    else if (p->n_steps <= p->lower_bound && p->n_intervals == 0)
+    else if (p->n_steps <= p->lower_bound && p->n_intervals == 0 && !p->balance)
         screen_words("Moves", LABEL_COLUMNS, "%s, %s: the fewest that balance the ring", slots.s,
                      data.s);
-    else if (p->n_intervals > 0) /* pins and the spread of each bucket also cost moves */
+    else if (p->n_intervals > 0 ||
+             p->balance) /* pins and the spread of each bucket also cost moves */
         screen_words("Moves", LABEL_COLUMNS, "%s, %s", slots.s, data.s);
     else
         screen_words("Moves", LABEL_COLUMNS,
@@ -328,7 +334,7 @@ int plan_print(const struct quoit_plan *p, const char *asked, enum quoit_change_
     int code;
 
     print_head(p, asked);
-    code = p->is_at_once ? CLI_OK : print_shares(p);
+    code = p->is_at_once && !p->balance ? CLI_OK : print_shares(p);
     print_partitions(p);
     putchar('\n');
     if (kind == QUOIT_CHANGE_DROP)
@@ -339,7 +345,21 @@ int plan_print(const struct quoit_plan *p, const char *asked, enum quoit_change_
     if (kind == QUOIT_CHANGE_MERGE && p->n_intervals > 1)
         screen_words("Merges", LABEL_COLUMNS, "the partitions above%s",
                      p->n_steps > 0 ? ", once they lie on the same nodes" : "");
+    if (kind == QUOIT_CHANGE_AUTO_BALANCE)
+        screen_words("Auto", LABEL_COLUMNS, "the cluster balances itself %s",
+                     p->auto_balance.by ? balance_show_auto(&p->auto_balance).s : "no longer");
+    if (kind == QUOIT_CHANGE_FORGET_BALANCE)
+        screen_words("Forgets", LABEL_COLUMNS,
+                     "that balances have placed %s: later plans may move them back without a "
+                     "warning",
+                     text_counted(p->n_placed, "partition").s);
+    if (p->balance)
+        balance_print_outcome(p, LABEL_COLUMNS);
     print_warnings(p);
+    if (balance_is_empty(p)) {
+        screen_words("Moves", LABEL_COLUMNS, "none: there is nothing to commit");
+        return code;
+    }
     if (p->is_at_once) {
         screen_words("Moves", LABEL_COLUMNS, "none: it takes effect at once");
         return code;
@@ -433,6 +453,9 @@ json_t *plan_json(const struct quoit_plan *p, const char *asked, bool is_committ
         field_int("zone_permille", p->zone_permille),
         field_int("bytes_per_s", p->bytes_per_s),
         field_int("seconds", plan_seconds(p)),
+        field_json("balance", balance_json(p)),
+        field_int("placed", p->n_placed),
+        field_json("auto_balance", status_auto_balance_json(&p->auto_balance)),
         field_json("nodes", nodes),
         field_json("steps", steps),
         field_json("partitions", intervals_json(p->intervals, p->n_intervals)),

@@ -198,6 +198,9 @@ static void find_crowds(struct search *f)
 
 /* ---- a partition that another node could take ---------------------------------------------- */
 
+/* A member is busy from this many times its share. */
+#define BUSY_TIMES 1.25
+
 /* Requests that the member would hold, for each unit of its weight. */
 static double weighed(const struct search *f, uint32_t member, uint64_t more)
 {
@@ -226,7 +229,7 @@ static int busy_member(const struct search *f, double *ret_times)
     if (busy < 0 || f->held[busy] < FINDING_RATE_MIN)
         return -1;
     *ret_times = weighed(f, (uint32_t)busy, 0) / (requests / weights);
-    return *ret_times >= 1.25 ? busy : -1;
+    return *ret_times >= BUSY_TIMES ? busy : -1;
 }
 
 /* The quietest member that may hold the partition, and would then still be quieter than `busy` is
@@ -251,35 +254,23 @@ static int taker(const struct search *f, const struct wire_hot_partition *p, uin
     return best;
 }
 
-/* The tag is the partition's own, and all its nodes are named. One tag for all such pins would lead
- * the next partition to the nodes that the last one has made busy. */
-static void advise_move(struct search *f, const struct wire_hot_partition *p, uint32_t busy,
-                        uint32_t quiet)
+/* The requests that a partition of the busy member needs for a finding. If neither the earlier
+ * findings nor chance explain why it is busy, many small partitions do as well as a large one. */
+static uint64_t movable_from(const struct search *f, uint32_t busy, double times)
 {
-    size_t len;
+    uint64_t crowd = f->held[busy];
 
-    if (!p->bucket) {
-        SAY(f->advice,
-            "the shared ring is dealt out by weight, not by load: give %s more of it with quoit "
-            "admin weight, or add a node",
-            node_name(f, quiet).s);
-        return;
-    }
-    SAY(f->advice, "quoit admin");
-    for (size_t i = 0; i < p->n_holders; i++) {
-        len = strlen(f->advice);
-        snprintf(f->advice + len, sizeof(f->advice) - len, " tag %s p%u",
-                 node_name(f, p->holders[i] == busy ? quiet : p->holders[i]).s, p->partition);
-    }
-    len = strlen(f->advice);
-    snprintf(f->advice + len, sizeof(f->advice) - len,
-             " && quoit admin partitions pin %s --partition %u --on p%u",
-             bucket_name(f, p->bucket).s, p->partition, p->partition);
+    for (size_t i = 0; i < f->n; i++)
+        crowd = minus_u64(crowd, f->all * f->findings[i].permille / 1000);
+    if (crowd >= FINDING_CROWD_MIN && times * (double)crowd >= BUSY_TIMES * (double)f->held[busy])
+        return 1;
+    return max_u64(FINDING_RATE_MIN, f->held[busy] / 20);
 }
 
 static void find_movable(struct search *f)
 {
     const struct wire_hot_partition *best = NULL;
+    char size[40] = "";
     double times;
     int busy = busy_member(f, &times), quiet = -1;
 
@@ -288,9 +279,8 @@ static void find_movable(struct search *f)
         uint64_t n = traffic_requests(&p->traffic);
         int to;
 
-        if (n < max_u64(FINDING_RATE_MIN, f->held[busy] / 20) || !is_asked_about(f, p) ||
-            ring_hides(f->sum->ring, p->bucket) ||            /* it cannot be pinned by itself */
-            (!p->bucket && without_hot_keys(f, p) < n / 2) || /* weights cannot aim at one key */
+        if (n < movable_from(f, (uint32_t)busy, times) || !is_asked_about(f, p) ||
+            (!p->bucket && without_hot_keys(f, p) < n / 2) || /* the key has its own finding */
             !array_has_u32(p->holders, p->n_holders, (uint32_t)busy) ||
             (best && n <= traffic_requests(&best->traffic)) ||
             (to = taker(f, p, (uint32_t)busy)) < 0)
@@ -300,13 +290,13 @@ static void find_movable(struct search *f)
     }
     if (!best)
         return;
-    SAY(f->text,
-        "%s holds %.1f x its share of the requests; %s could take partition %u of %s, which has "
-        "%u %% of them all",
+    if (permille(traffic_requests(&best->traffic), f->all) >= 10)
+        SAY(size, ", which has %u %% of them all",
+            percent(traffic_requests(&best->traffic), f->all));
+    SAY(f->text, "%s holds %.1f x its share of the requests; %s could take partition %u of %s%s",
         node_name(f, (uint32_t)busy).s, times, node_name(f, (uint32_t)quiet).s, best->partition,
-        best->bucket ? bucket_name(f, best->bucket).s : "the shared ring",
-        percent(traffic_requests(&best->traffic), f->all));
-    advise_move(f, best, (uint32_t)busy, (uint32_t)quiet);
+        best->bucket ? bucket_name(f, best->bucket).s : "the shared ring", size);
+    SAY(f->advice, "quoit admin balance --by load");
     add(f,
         (struct wire_finding){
             .kind = FINDING_MOVABLE, .bucket = best->bucket, .partition = best->partition},

@@ -21,7 +21,9 @@
 /* Requests per minute below which nothing is hot: 50 a second trouble no node, and fewer in two
  * seconds are chance. */
 #define FINDING_RATE_MIN 3000u
-/* The same for bytes per minute: a tenth of a gigabit link. */
+/* Requests per minute from which a quarter too many on one node is no chance, in two seconds. */
+#define FINDING_CROWD_MIN 30000u
+/* Bytes per minute below which nothing is hot: a tenth of a gigabit link. */
 #define FINDING_BYTES_MIN 750000000u
 /* Twenty keys that are used evenly stay below it; the first of a Zipf load lies above it. */
 #define FINDING_KEY_PERMILLE 60u

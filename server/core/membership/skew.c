@@ -12,6 +12,8 @@
 /* The most that one look counts for: nothing is known of a time in which this node stood still. */
 #define LOOK_MS_MAX 2000u
 
+#define ADVICE "quoit admin hot says why, and whether quoit admin balance --by load helps"
+
 struct scene {
     const struct ring *ring;
     const struct skew_member *members, *end;
@@ -100,8 +102,7 @@ static bool tell_hot(const struct scene *s, struct skew *ret)
              " %% of all, %" PRIu64 " a second",
              is_key ? "one key in " : "", h.partition, bucket.len ? " of " : "",
              cuts_show(bucket).s, rate * 100 / max_u64(s->total, 1), rate);
-    ret->advice = is_key ? "quoit admin hot names the key, and says what helps"
-                         : "quoit admin hot says why, and what helps";
+    ret->advice = is_key ? "quoit admin hot names the key, and says what helps" : ADVICE;
     return true;
 }
 
@@ -136,7 +137,7 @@ static bool tell_member(const struct scene *s, struct skew *ret)
                  "requests have been uneven for over a minute: clients send %" PRIu64
                  " %% of all to %s, %" PRIu64 " a second",
                  rate * 100 / max_u64(s->total, 1), cuts_show(wire->members[i].name).s, rate);
-        ret->advice = "quoit admin hot says why, and what helps";
+        ret->advice = ADVICE;
         return true;
     }
     return false;

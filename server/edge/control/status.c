@@ -162,6 +162,8 @@ static int judge(const struct control *c, struct arena *arena,
     ret->text = slice_of(text, verdict_text(&v, text, LIMIT_ERROR_TEXT_BYTES));
     ret->n_partitions = wire_ring_n_shared(ring_wire(c->ring));
     ret->n_own_partitions = v.n_partitions - ret->n_partitions;
+    ret->auto_balance.by = ring_wire(c->ring)->auto_balance.by;
+    ret->auto_balance.budget_bytes = ring_wire(c->ring)->auto_balance.budget_bytes;
     ret->n_replicas = v.n_replicas;
     ret->n_up = v.n_up;
     memcpy(ret->n_by_live, v.n_by_live, sizeof(ret->n_by_live));

@@ -1,6 +1,7 @@
 /* Shares of nodes are added up, ranked, explained and screened. The ring has six members, and the
  * range bucket `orders` with the partitions `.. g`, `g .. n` and `n ..` on the first three. */
 #include "own_ring.h"
+#include "proto/array.h"
 #include "server/core/activity/findings.h"
 #include "server/core/activity/screen.h"
 #include "server/core/placement/cuts.h"
@@ -286,20 +287,27 @@ static void busy_partitions_on_the_same_nodes_can_be_moved(void **state)
         add_partition(Q + i, 290000 + 10000 * i);
     assert_non_null(strstr(findings(), "holds 1.4 x its share of the requests; n4 could take "
                                        "partition 2050 of orders"));
+    assert_non_null(strstr(text, " of them all: quoit admin balance --by load]"));
     assert_int_equal(r.n_findings, 1);
     assert_int_equal(r.findings[0].kind, FINDING_MOVABLE);
 }
 
-static void a_move_names_all_nodes_and_a_tag_of_its_own(void **state)
+static void many_small_partitions_of_one_node_call_for_a_balance(void **state)
 {
-    load(900000);
-    for (uint32_t i = 0; i < 3; i++)
-        add_partition(Q + i, 290000 + 10000 * i);
-    assert_non_null(strstr(findings(), " tag n4 p2050 "));
-    assert_non_null(strstr(text, " p2050 && quoit admin partitions pin orders --partition 2050 "
-                                 "--on p2050]"));
-    for (char node[] = "tag n1", busy = text[2]; node[5] <= '3'; node[5]++)
-        assert_int_equal(strstr(text, node) == NULL, node[5] == busy);
+    uint32_t holders[LIMIT_SLOTS_MAX];
+    uint64_t all = 0;
+
+    for (uint32_t p = 0; p < Q; p++) {
+        size_t n = cuts_holders(ring_wire(ring), p, holders);
+        uint64_t requests = array_has_u32(holders, n, 0) ? 1000 : 100;
+
+        add_partition(p, requests);
+        all += requests;
+    }
+    for (uint32_t m = 0; m < N; m++)
+        hear(m, all / N);
+    assert_non_null(strstr(findings(), "[n1 holds 1."));
+    assert_non_null(strstr(text, "of the shared ring: quoit admin balance --by load]"));
 }
 
 static void writes_alone_may_be_a_sorted_import(void **state)
@@ -449,7 +457,7 @@ int main(void)
         TEST(a_large_value_is_hot_by_its_bytes),
         TEST(many_keys_of_one_partition_can_be_split),
         TEST(busy_partitions_on_the_same_nodes_can_be_moved),
-        TEST(a_move_names_all_nodes_and_a_tag_of_its_own),
+        TEST(many_small_partitions_of_one_node_call_for_a_balance),
         TEST(writes_alone_may_be_a_sorted_import),
         TEST(clients_that_know_one_node_are_told),
         TEST(a_holder_that_stands_in_for_a_dead_primary_is_no_finding),

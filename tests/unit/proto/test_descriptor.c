@@ -320,7 +320,7 @@ static void field_numbers_never_change(void **state)
                    {"members", 12}, {"problems", 13}, {"ring", 14}, {"vnode_records", 15},
                    {"vnode_tombstones", 16}, {"vnode_digests", 17}, {"candidates", 18},
                    {"level", 19}, {"level_possible", 20}, {"buckets", 21}, {"n_counted", 22},
-                   {"n_own_partitions", 23});
+                   {"n_own_partitions", 23}, {"auto_balance", 24});
     ASSERT_NUMBERS(quoit__member_status__descriptor, {"member", 1}, {"state", 2}, {"state_ms", 3},
                    {"heard_ms", 4}, {"voter", 5}, {"n_slots", 6}, {"n_joining", 7}, {"boot", 8},
                    {"software", 9}, {"load", 10});

@@ -1,0 +1,91 @@
+/* cmd_balance: `quoit admin balance`. Without an option it evens out the numbers of slots; --by,
+ * --auto and --forget are one change each. */
+#include "client/command/admin/change.h"
+#include "client/json/status_json.h"
+
+static int read_budget(const struct cli *cli, uint64_t *ret)
+{
+    const char *text = cli->opt.of[OPT_BUDGET];
+
+    if (text && (text_size(text, ret) < 0 || *ret == 0 || *ret > INT64_MAX))
+        return report_usage(cli, "--budget %s: write the bytes of an hour, like 500MiB or 10G",
+                            text_shown(slice_str(text), CLI_REASON_BYTES).s);
+    return CLI_OK;
+}
+
+/* Leaves ret->kind 0 if no option names a change. */
+static int read_edit(const struct cli *cli, struct quoit_edit *ret)
+{
+    const char *const *of = cli->opt.of;
+    unsigned is_by_size = 0, is_off = 0;
+
+    if (cli_choice(cli, OPT_BY, &is_by_size) != CLI_OK ||
+        cli_choice(cli, OPT_AUTO, &is_off) != CLI_OK ||
+        read_budget(cli, &ret->budget_bytes) != CLI_OK)
+        return CLI_USAGE;
+    if (of[OPT_FORGET] && (of[OPT_BY] || of[OPT_AUTO]))
+        return report_usage(cli, "--forget goes with neither --by nor --auto: run it by itself");
+    if (of[OPT_BUDGET] && (!of[OPT_AUTO] || is_off))
+        return report_usage(cli, "--budget goes with --auto on; `quoit admin job limit` slows a "
+                                 "balance that you have asked for");
+    if (of[OPT_BY] && is_off)
+        return report_usage(cli, "--auto off takes no --by: it ends both kinds");
+    if (of[OPT_FORGET]) {
+        ret->kind = QUOIT_CHANGE_FORGET_BALANCE;
+    } else if (of[OPT_AUTO] || of[OPT_BY]) {
+        ret->kind = of[OPT_AUTO] ? QUOIT_CHANGE_AUTO_BALANCE : QUOIT_CHANGE_BALANCE;
+        if (!is_off)
+            ret->balance_by = is_by_size ? QUOIT_BALANCE_BY_SIZE : QUOIT_BALANCE_BY_LOAD;
+    }
+    return CLI_OK;
+}
+
+static struct text describe(const struct quoit_edit *e)
+{
+    struct text t = {"balance"};
+
+    if (e->kind == QUOIT_CHANGE_FORGET_BALANCE)
+        text_append(&t, " --forget");
+    if (e->kind == QUOIT_CHANGE_AUTO_BALANCE)
+        text_append(&t, " --auto %s", e->balance_by ? "on" : "off");
+    if (e->balance_by)
+        text_append(&t, " --by %s", status_balance_word(e->balance_by));
+    return t;
+}
+
+static int cmd_admin_balance(struct cli *cli)
+{
+    struct quoit_edit edit = {.size = sizeof(edit)};
+    int code = read_edit(cli, &edit);
+
+    if (code != CLI_OK)
+        return code;
+    return change_run(&(struct change){
+        .cli = cli, .edits = &edit, .n = edit.kind != 0, .asked = describe(&edit)});
+}
+
+const struct verb verb_admin_balance = {
+    .name = "admin balance",
+    .usage = "",
+    .summary = "Even out the nodes' slots, their requests or their bytes.",
+    .about = "With --by it plans the fewest changes that bring the busiest or fullest node\n"
+             "near its share: other primaries first, which copies nothing, then moves. Zones\n"
+             "and pins are kept. Run --by load while the load is there. Later plans leave what\n"
+             "it has placed, or warn. With --auto on the cluster does the same by itself.\n"
+             "Without an option it evens out the numbers of slots, as every other change does.\n"
+             "Use that after a replacement or a cancelled job, or to reach the wanted number\n"
+             "of replicas once there are enough nodes.\n"
+             "The command first shows the plan. Nothing changes until you confirm. Keys can be\n"
+             "read and written throughout. Ctrl-C leaves the job running.",
+    .examples = "  quoit admin balance --by load --dry-run    each node before and after\n"
+                "  quoit admin balance --by size\n"
+                "  quoit admin balance --auto on --budget 10GiB\n"
+                "  quoit admin balance\n",
+    .outputs = "table|json|jsonl",
+    .options = OPTIONS(OPT_BY, OPT_AUTO, OPT_BUDGET, OPT_FORGET, OPT_YES, OPT_DRY_RUN, OPT_DETACH),
+    .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),
+    .wordings = WORDINGS({OPT_BY, "load|size", "even out the requests, or the bytes"}),
+    .exits = CHANGE_EXITS,
+    .see_also = "quoit admin hot, quoit admin weight, quoit admin status",
+    .run = cmd_admin_balance,
+};
