@@ -148,6 +148,8 @@ unit_tests = {
     'membership_clock': core_dep,
     'membership_ring': core_dep,
     'plan': core_dep,
+    'balance': core_dep,
+    'placed': core_dep,
     'job': rigs['job'],
     'rebalancer': rigs['job'],
     'rebalancer_access': rigs['job'],

@@ -9,6 +9,10 @@
  * It then hands smaller pieces on in the next pass. Where a smaller piece might have done, that is
  * tried only after all else.
  *
+ * That can end with a node that has only large slots, and no taker with room for one. Then all is
+ * planned a second time, *boldly*: a taker is judged without its small slots, which it has to hand
+ * on. It may be unable to, so that plan is taken only if it ends better.
+ *
  * A *giant* is a slot that is too much for any node. Moving it only moves the trouble, and emptying
  * its node would copy a whole disk for a small gain. So a node's largest giant stays, and only what
  * the node has besides is compared with its share.
@@ -27,6 +31,11 @@
 /* A slot is not worth a move if it has less than this part of a mean slot on a fair node. */
 #define WORTH_PARTS 8u
 
+/* A slot is small if it has less than this part of its holder's share. */
+#define SMALL_PARTS 8u
+/* The bold plan moves more, and must gain more than this for it, in thousandths of a share. */
+#define BOLD_GAIN_PERMILLE 20u
+
 #define AIM (BALANCE_AIM_PERMILLE / 1000.0)
 #define NEAR (BALANCE_NEAR_PERMILLE / 1000.0)
 
@@ -42,6 +51,7 @@ struct pass {
     struct piece *pieces;
     bool of_roles;
     bool is_last_resort;
+    bool is_bold;
 };
 
 static uint32_t *row_in(const struct balance_work *w, uint32_t *table, uint32_t partition)
@@ -80,18 +90,24 @@ static uint32_t find_taker(const struct pass *pass, const struct piece *x)
     bool is_giant = balance_giant(w, x->partition, balance_amount(w, x->partition, x->slot)) > 0;
     double limit = (giver->amount - (is_giant ? 0 : giver->giant)) / giver->share - (NEAR - AIM);
     size_t n = pass->of_roles ? w->ring->n_slots : w->ring->n_members;
+    bool makes_room = pass->is_bold && pass->is_last_resort && !pass->of_roles && !is_giant &&
+                      x->amount * SMALL_PARTS >= giver->share;
     uint32_t best = SPREAD_NONE;
 
-    if (limit < AIM || !(is_giant || pass->is_last_resort || x->amount <= excess_of(giver)))
+    if (limit < AIM || makes_room ||
+        !(is_giant || pass->is_last_resort || x->amount <= excess_of(giver)))
         limit = AIM;
     for (uint32_t k = 0; k < n; k++) {
         uint32_t i = pass->of_roles ? row[k] : k;
+        double after;
 
-        if (i == SPREAD_NONE || i == x->giver || !w->ring->members[i].weight ||
-            w->nodes[i].amount + x->amount >= limit * w->nodes[i].share ||
-            (w->in->is_unfit && w->in->is_unfit[i]) || !(pass->of_roles || may_hold(w, x, i)))
+        if (i == SPREAD_NONE || i == x->giver || !w->ring->members[i].weight)
             continue;
-        limit = (w->nodes[i].amount + x->amount) / w->nodes[i].share;
+        after = w->nodes[i].amount + x->amount - (makes_room ? w->nodes[i].small : 0);
+        if (after >= limit * w->nodes[i].share || (w->in->is_unfit && w->in->is_unfit[i]) ||
+            !(pass->of_roles || may_hold(w, x, i)))
+            continue;
+        limit = after / w->nodes[i].share;
         best = i;
     }
     return best;
@@ -151,7 +167,7 @@ static double offer_of(const struct pass *pass, uint32_t partition, uint32_t slo
     uint32_t member = row_in(w, w->out.table, partition)[slot];
     double amount = balance_amount(w, partition, slot);
 
-    if (member == SPREAD_NONE || !w->nodes[member].gives || w->partitions[partition].stays)
+    if (member == SPREAD_NONE || w->partitions[partition].stays)
         return 0;
     if (!pass->of_roles)
         return member == row_in(w, w->before, partition)[slot] &&
@@ -164,17 +180,24 @@ static double offer_of(const struct pass *pass, uint32_t partition, uint32_t slo
                : 0;
 }
 
+/* Lists the pieces of the nodes that give, and sums the small ones of all. */
 static size_t list_pieces(const struct pass *pass)
 {
     const struct balance_work *w = pass->w;
     size_t n = 0;
 
+    for (size_t i = 0; i < w->ring->n_members; i++)
+        w->nodes[i].small = 0;
     for (uint32_t p = 0; p < w->ring->n_partitions; p++)
         for (uint32_t slot = 0; slot < w->ring->n_slots; slot++) {
             uint32_t giver = row_in(w, w->out.table, p)[slot];
             double amount = offer_of(pass, p, slot);
 
-            if (amount > 0)
+            if (amount <= 0)
+                continue;
+            if (amount * SMALL_PARTS < w->nodes[giver].share)
+                w->nodes[giver].small += amount;
+            if (w->nodes[giver].gives)
                 pass->pieces[n++] = (struct piece){
                     .rank = w->nodes[giver].amount / w->nodes[giver].share,
                     .amount = amount,
@@ -253,12 +276,13 @@ static void run_passes(struct pass *pass, bool with_slots)
     }
 }
 
-int balance_make(const struct balance_input *in, struct arena *arena, struct balance *ret)
+static int attempt(const struct balance_input *in, bool is_bold, struct arena *arena,
+                   struct balance *ret)
 {
     const struct wire_ring *ring = in->ring;
     struct balance_work w = {
         .in = in, .ring = ring, .arena = arena, .n_marks = (uint32_t)ring->n_placed};
-    struct pass pass = {.w = &w};
+    struct pass pass = {.w = &w, .is_bold = is_bold};
 
     pass.pieces =
         arena_alloc(arena, (size_t)ring->n_partitions * ring->n_slots * sizeof(*pass.pieces));
@@ -269,6 +293,22 @@ int balance_make(const struct balance_input *in, struct arena *arena, struct bal
     if (balance_end(&w) < 0)
         return -ERR_NO_MEMORY;
     *ret = w.out;
+    return 0;
+}
+
+int balance_make(const struct balance_input *in, struct arena *arena, struct balance *ret)
+{
+    struct balance plain, bold;
+
+    if (attempt(in, false, arena, &plain) < 0)
+        return -ERR_NO_MEMORY;
+    bold = plain;
+    if (plain.told.end == BALANCE_END_RULES && attempt(in, true, arena, &bold) < 0)
+        return -ERR_NO_MEMORY;
+    *ret = bold.told.end == BALANCE_END_EVEN ||
+                   bold.told.permille_after + BOLD_GAIN_PERMILLE < plain.told.permille_after
+               ? bold
+               : plain;
     return 0;
 }
 

@@ -22,6 +22,7 @@ struct balance_work {
     struct balance_node {
         double amount, share;
         double giant; /* its largest slot, if that is too much for any node; else 0 */
+        double small; /* of its amount: in small slots that may move */
         uint32_t n_slots;
         uint64_t bytes_in;
         bool gives; /* it has been far above its share, or has been given too much */

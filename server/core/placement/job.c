@@ -315,6 +315,14 @@ static void share_roles(struct job_edit *e)
     for (size_t k = 0; k < n_flat; k++)
         table[k] = e->slot_state[k] == SLOT_READY ? e->slot_member[k] : CLAIM_NONE;
     placed_send_home(&e->next, e->members, e->next.n_members, table, e->next.n_slots, roles);
+    for (uint32_t p = 0; p < q; p++) {
+        uint32_t *row = &table[(size_t)p * in.n_slots];
+
+        if (!placed_has(&e->next, p) || !in.members[row[roles[p]]].weight)
+            continue;
+        for (uint32_t slot = 0; slot < in.n_slots; slot++) /* there is no other choice */
+            row[slot] = slot == roles[p] ? row[slot] : CLAIM_NONE;
+    }
     if (claim_primaries(&in, e->arena, &primary) == 0)
         memcpy(roles, primary, in.n_partitions * sizeof(uint32_t));
     for (size_t i = 0; i < e->next.n_buckets; i++)
