@@ -36,6 +36,8 @@
  *     NOT_READY, NOT_YET, SHUTTING_DOWN, TOO_MANY_CONNECTIONS, CLOCK or NO_MEMORY; and a few times
  *     only after NO_QUORUM;
  *   - retries a put or del in the same way if it was certainly not sent, or got such a refusal;
+ *   - waits as long as the node says when a limit of the tenant is reached, and asks again; if that
+ *     would outlast the timeout, the call ends at once with OVERLOADED;
  *   - resends a transaction, or a write to a strong bucket, whose answer was lost, so that it is
  *     done once at most;
  *   - NEVER resends another put or del that may have been received: the call ends with

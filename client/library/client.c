@@ -262,7 +262,7 @@ const char *handle_why_wrong(const struct quoit *q, const struct quoit_options *
         return WIRE_MALFORMED "options: no such consistency";
     if (o->timeout_ms > LIMIT_DEADLINE_MAX_MS)
         return WIRE_MALFORMED "options: timeout_ms is above 60000";
-    if (o->flags & ~(uint32_t)(QUOIT_REPEAT | QUOIT_FAIL_FAST))
+    if (o->flags & ~(uint32_t)(QUOIT_REPEAT | QUOIT_FAIL_FAST | QUOIT_BULK))
         return WIRE_MALFORMED "options: unknown flags";
     return NULL;
 }

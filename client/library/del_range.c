@@ -172,7 +172,8 @@ static bool delete_next(struct deletion *d)
 {
     struct reader *r = d->reader;
     const struct session *s = &r->q->session;
-    struct session_request req = {.wire.op = OP_DELETE, .take = take_delete, .told = d};
+    struct session_request req = {
+        .wire.op = OP_DELETE, .flags = SESSION_BULK, .take = take_delete, .told = d};
     uint64_t page_now = walk_lane(&r->walk, 0)->first->now;
     struct quoit_record record;
     enum sweep_fate fate;

@@ -318,11 +318,15 @@ int quoit_lease_take(struct quoit_lease *l, uint64_t wait_ms, quoit_lease_callba
         session_ring_want(&l->q->session, client_uv_clock());
     handle_begin_wait(l->q);
     while (try_to_take(l, r) != 0) {
+        bool is_limited = r->code == -ERR_OVERLOADED && r->limit;
+
         now_ms = lease_now_ms();
+        had_answer |= is_limited;
         if (!l->q->stop.has_said && (!may_pass(r->code, had_answer) || now_ms >= last_ms))
             break;
         had_answer |= r->code == QUOIT_CONFLICT;
         next_ms = now_ms + pause_ms / 2 + (l->random ^ now_ms) % (pause_ms / 2);
+        next_ms += is_limited ? r->actual : 0;
         if (l->q->stop.has_said || (tell && !tell(r, ctx)) ||
             !pause_until(l->q, next_ms < last_ms ? next_ms : last_ms) || (tell && !tell(r, ctx)))
             return conclude(l->may_hold ? -ERR_UNKNOWN_OUTCOME : -ERR_CLOSED, SESSION_STOPPED, ret);

@@ -149,12 +149,15 @@ static void keep_value(struct call *c, struct quoit_result *result)
 static void note_failure(struct call *c, const struct part *part, const struct quoit_result *result)
 {
     uint32_t timeout_ms = c->options.timeout_ms ? c->options.timeout_ms : c->q->config.timeout_ms;
+    bool is_limited = result->code == -ERR_OVERLOADED && result->limit;
 
     /* DENIED is about one key: the user may have the right for others. */
     if (result->code == -ERR_UNREACHABLE || result->code == -ERR_LOGIN || result->code == -ERR_TLS)
         stop(c, result->code, result->text);
     else if (part->after_failure && client_uv_clock() - c->success_ms >= timeout_ms)
-        stop(c, -ERR_DEADLINE, "not sent, because no key has succeeded for a whole time-out");
+        stop(c, is_limited ? result->code : -ERR_DEADLINE,
+             is_limited ? result->text
+                        : "not sent, because no key has succeeded for a whole time-out");
 }
 
 static void on_part(struct quoit *q, const struct quoit_result *r, void *ctx)
@@ -217,6 +220,7 @@ static int queue(struct call *c, const struct quoit_record *r, struct part *part
 {
     struct quoit_options o = c->options;
 
+    o.flags |= QUOIT_BULK;
     o.sort_key = r->sort_key;
     o.sort_key_len = r->sort_key_len;
     if (c->op == OP_GET)
@@ -283,6 +287,7 @@ static int run(struct call *c)
     int n_failed = 0;
 
     c->success_ms = began_ms;
+    c->q->session.bulk_ms = 0;
     handle_begin_wait(c->q);
     for (size_t i = 0; i < c->n_records; i++) {
         while (!begin(c, i))

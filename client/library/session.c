@@ -285,7 +285,8 @@ static void slot_route(struct session *s, struct session_slot *r, uint64_t now_m
  * through. Nor for a strong write, which gives up a doubt only at its deadline. */
 static bool slot_is_spent(const struct session_slot *r)
 {
-    return r->attempts >= SESSION_ATTEMPTS_MAX && !r->needs && !(r->is_strong && slot_is_write(r));
+    return slot_n_tries(r) >= SESSION_ATTEMPTS_MAX && !r->needs &&
+           !(r->is_strong && slot_is_write(r));
 }
 
 void slot_retry(struct session *s, struct session_slot *r, uint64_t now_ms, uint32_t delay_ms)

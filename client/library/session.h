@@ -67,6 +67,11 @@
 #define SESSION_REPEAT_PER_SUCCESSES 5u
 #define SESSION_REPEAT_BURST 100u
 #define SESSION_OVERLOADED_MS 1000u
+/* After a refusal by a limit for a tenant, the pause that the node names is lengthened by chance,
+ * by up to one part in JITTER_SHARE. No attempt follows within the last part in LAST_SHARE of the
+ * time-out. */
+#define SESSION_LIMITED_JITTER_SHARE 8u
+#define SESSION_LIMITED_LAST_SHARE 16u
 /* A request's "share" is its time-out divided by this number. After one share without a reply, a
  * read tries another node. */
 #define SESSION_ATTEMPT_SHARE 3u
@@ -145,6 +150,7 @@ struct session_config {
 enum session_flag {
     SESSION_REPEAT = QUOIT_REPEAT,
     SESSION_FAIL_FAST = QUOIT_FAIL_FAST,
+    SESSION_BULK = QUOIT_BULK,      /* SESSION_PAGE implies it */
     SESSION_INTERNAL = 1 << 16,     /* the handle's own fetch of the ring or of a map */
     SESSION_PAGE = 1 << 17,         /* a query's page: it is no reason to refuse a large request */
     SESSION_HASTY = 1 << 18,        /* NO_QUORUM: SESSION_HASTY_ATTEMPTS only */
@@ -238,7 +244,8 @@ struct session {
     uint64_t id_state; /* of the generator of ids */
     uint64_t n_submitted;
     uint32_t repeat_credit; /* retry budget after OVERLOADED, counted in successes */
-    uint64_t ring_next_ms;  /* the ring is not fetched before this time */
+    uint64_t bulk_ms; /* of the last success with SESSION_BULK; 0: none since such a call began */
+    uint64_t ring_next_ms; /* the ring is not fetched before this time */
     bool ring_fetching, ring_wanted, closed;
     uint32_t rotor;
     struct hot hot;

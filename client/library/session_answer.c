@@ -7,6 +7,7 @@
 #include "client/library/session_slot.h"
 #include "proto/chars.h"
 #include "proto/level.h"
+#include "proto/number.h"
 
 /* ---- connections ------------------------------------------------------------------------- */
 
@@ -238,7 +239,7 @@ static void repeat_earn(struct session *s)
 
 uint32_t slot_pause_ms(struct session *s, const struct session_slot *r)
 {
-    uint32_t shift = r->attempts < 8 ? r->attempts : 8;
+    uint32_t shift = min_u32(slot_n_tries(r), 8);
     uint32_t pause = SESSION_BACKOFF_FIRST_MS << shift;
 
     if (pause > SESSION_BACKOFF_MAX_MS)
@@ -293,6 +294,25 @@ void slot_note_refusal(struct session_slot *r, const struct wire_error *e)
     chars_copy(r->text, sizeof(r->text), e->text);
 }
 
+/* A limit of the tenant has refused the request. The node is fine, and keeps a token for it. */
+static void recv_limited(struct session *s, uint64_t now_ms, struct session_slot *r,
+                         const struct wire_error *e)
+{
+    uint32_t pause_ms = min_u32(e->retry_after_ms, LIMIT_DEADLINE_MAX_MS);
+
+    pause_ms += pool_random(&s->pool, pause_ms / SESSION_LIMITED_JITTER_SHARE + 1);
+    slot_note_refusal(r, e);
+    r->actual = e->retry_after_ms;
+    r->n_limited++;
+    if (r->flags & (SESSION_BULK | SESSION_PAGE) && !r->lost && s->bulk_ms &&
+        now_ms < s->bulk_ms + r->timeout_ms)
+        r->deadline_ms = now_ms + pause_ms + r->timeout_ms;
+    /* A write that is sent at the last moment would end in doubt. */
+    if (now_ms + pause_ms + r->timeout_ms / SESSION_LIMITED_LAST_SHARE >= r->deadline_ms)
+        pause_ms += r->timeout_ms;
+    slot_retry(s, r, now_ms, pause_ms);
+}
+
 static void answer_refused(struct session *s, uint64_t now_ms, struct session_slot *r,
                            const struct wire_error *e)
 {
@@ -343,7 +363,7 @@ static void answer_refused(struct session *s, uint64_t now_ms, struct session_sl
      * nodes. */
     if (!other && (e->code == ERR_NOT_READY || e->code == ERR_CLOCK))
         session_ring_want(s, now_ms);
-    if (repeats == 0 && other && r->attempts - r->n_terms < s->pool.n_targets) {
+    if (repeats == 0 && other && slot_n_tries(r) - r->n_terms < s->pool.n_targets) {
         slot_again(s, r, now_ms, 0);
         return;
     }
@@ -420,6 +440,8 @@ static int answer_ok(struct session *s, uint64_t now_ms, struct session_slot *r,
         return 0;
     }
     repeat_earn(s);
+    if (r->flags & (SESSION_BULK | SESSION_PAGE))
+        s->bulk_ms = now_ms;
     if (slot_is_write(r) && now_ms < r->sent_ms + (r->until_ms - r->sent_ms) / 2)
         pool_unease(&s->pool, r->conn, r->size);
     slot_finish(s, r, ret);
@@ -462,6 +484,10 @@ int session_answer(struct session *s, uint64_t now_ms, uint32_t conn,
     c->answer_ms = now_ms - r->sent_ms;
     if (res->error.code == ERR_SWITCHED) {
         switch_refused(s, now_ms, r, res);
+        return 0;
+    }
+    if (res->error.code == ERR_OVERLOADED && res->error.retry_after_ms) {
+        recv_limited(s, now_ms, r, &res->error);
         return 0;
     }
     if (res->error.code) {

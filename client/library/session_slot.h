@@ -28,6 +28,7 @@ struct session_slot {
     uint32_t flags, lane;
     uint32_t attempts, no_quorum;
     uint32_t n_terms, n_unknown; /* answers TERM and UNKNOWN_OUTCOME */
+    uint32_t n_limited;          /* refusals by a limit for a tenant */
     uint32_t conn;  /* QUEUED, FLIGHT: its connection; else its last one, or POOL_NONE */
     uint32_t avoid; /* target of the last failed attempt, or POOL_NONE */
     uint32_t timeout_ms;
@@ -93,6 +94,12 @@ static inline bool slot_may_move(const struct session_slot *r)
 static inline bool slot_is_watched(const struct session_slot *r)
 {
     return r->is_strong || r->wire.op == OP_CHANGES;
+}
+
+/* The attempts that tell of trouble: those that a limit has refused do not. */
+static inline uint32_t slot_n_tries(const struct session_slot *r)
+{
+    return r->attempts - r->n_limited;
 }
 
 /* The request's share: how long one attempt may take before another node is tried. */

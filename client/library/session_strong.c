@@ -26,6 +26,7 @@
 
 #include "client/library/session_slot.h"
 #include "proto/bytes.h"
+#include "proto/chars.h"
 #include "proto/number.h"
 
 static uint32_t target_of(const struct session *s, const struct session_slot *r)
@@ -315,7 +316,10 @@ void strong_answered(struct session *s, uint64_t now_ms, const struct session_sl
 void strong_tell_doubt(struct session_slot *r, int code)
 {
     const char *why = err_text(code); /* behind a semicolon it may say that nothing was written */
+    char limit[SESSION_TEXT_BYTES / 2];
 
+    if (code == ERR_OVERLOADED && r->limit) /* of a tenant; the advice follows a colon */
+        why = chars_copy(limit, sizeof(limit), slice_of(r->text, strcspn(r->text, ":")));
     snprintf(r->text, sizeof(r->text),
              "the write was not confirmed, and asking again has failed with %s: %.*s",
              err_name(code), (int)strcspn(why, ";"), why);

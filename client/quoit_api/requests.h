@@ -6,8 +6,12 @@
 /* ---- requests ------------------------------------------------------------------------------ */
 
 enum quoit_flag {
-    QUOIT_REPEAT = 1,   /* put, del: may be resent after a loss; writing twice is harmless */
-    QUOIT_FAIL_FAST = 2 /* UNREACHABLE as soon as every node has failed once, not at the timeout */
+    QUOIT_REPEAT = 1,    /* put, del: may be resent after a loss; writing twice is harmless */
+    QUOIT_FAIL_FAST = 2, /* UNREACHABLE as soon as every node has failed once, not at the timeout */
+    /* One of many requests that a limit may slow down: its timeout begins anew after each pause for
+     * a limit, as long as such requests of the handle succeed at least once a timeout. Scans,
+     * queries, watches, range deletes and calls with many keys always behave so. */
+    QUOIT_BULK = 4
 };
 
 /* NULL, or all zero, for the defaults. */
@@ -24,7 +28,7 @@ struct quoit_options {
 /* Each call copies its arguments, queues the request and returns 0, or fails and never runs the
  * callback: -QUOIT_ERR_FULL, -QUOIT_ERR_NO_MEMORY, -QUOIT_ERR_KEY_EMPTY,
  * -QUOIT_ERR_KEY_TOO_LARGE, -QUOIT_ERR_VALUE_TOO_LARGE, -QUOIT_ERR_BAD_REQUEST. Otherwise the
- * callback (may be NULL) runs exactly once, at the timeout at the latest. */
+ * callback (may be NULL) runs exactly once, at the timeout at the latest (but see QUOIT_BULK). */
 QUOIT_API int quoit_get_async(struct quoit *q, const void *key, size_t key_len,
                               const struct quoit_options *options, quoit_callback callback,
                               void *ctx);

@@ -35,7 +35,7 @@ int select_submit(struct quoit_select *s, struct session_request *req)
     req->wire.trace_id = s->trace_id;
     req->timeout_ms = s->options.timeout_ms;
     req->lane = s->options.lane;
-    req->flags = s->options.flags;
+    req->flags = s->options.flags | SESSION_BULK;
     req->told = s;
     return session_submit(&s->q->session, client_uv_clock(), req);
 }

@@ -36,6 +36,7 @@ class QuoitError(Exception):
         self.limit = error.limit
         self.actual = error.actual
         self.item = error.item
+        self.retry_after_ms = error.retry_after_ms
 
 
 def load_schemas(schemas, scratch):

@@ -40,6 +40,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'status': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     'splits': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     'hot': [1, [quoitd, quoit_exe, proto_dir, meson.project_source_root()]],
+    'rates': [2, [quoitd, quoit_exe, proto_dir]],
     'steward': [1, [quoitd, quoit_exe]],
     'watching': [1, [quoitd, quoit_exe]],
     'watch': [2, [quoitd, quoit_exe]],

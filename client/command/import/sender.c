@@ -182,7 +182,7 @@ static int put(struct sender *s, struct flight *f)
 {
     const uint8_t *bytes = f->bytes.data;
     size_t value_at = f->key_len + f->sort_key_len;
-    struct quoit_options options = {.flags = QUOIT_REPEAT,
+    struct quoit_options options = {.flags = QUOIT_REPEAT | QUOIT_BULK,
                                     .bucket = s->bucket,
                                     .sort_key = bytes + f->key_len,
                                     .sort_key_len = f->sort_key_len};
@@ -194,8 +194,12 @@ static int put(struct sender *s, struct flight *f)
                                  f->expires_ms ? &own : &s->life, &options, on_outcome, f);
 }
 
-static bool put_again(struct sender *s, struct flight *f, int code)
+static bool put_again(struct sender *s, struct flight *f, const struct quoit_result *r)
 {
+    int code = r->code;
+
+    if (code == -QUOIT_ERR_OVERLOADED && r->limit) /* the library has waited while any was stored */
+        return false;
     if (s->stopped || cli_fails_every_key(code) || code == -QUOIT_ERR_NO_SPACE)
         return false;
     if (code != -QUOIT_ERR_NO_QUORUM)
@@ -277,7 +281,7 @@ static void on_outcome(struct quoit *q, const struct quoit_result *r, void *ctx)
         s->n_denied += r->code == -QUOIT_ERR_DENIED;
         s->n_closed += r->code == -QUOIT_ERR_REFUSED;
         count_mistake(s, f, r->code == -QUOIT_ERR_DENIED ? denied : r->text);
-    } else if (put_again(s, f, r->code)) {
+    } else if (put_again(s, f, r)) {
         return;
     } else {
         stop(s, r);

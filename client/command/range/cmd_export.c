@@ -61,7 +61,7 @@ static void on_page(struct quoit *q, const struct quoit_result *r, void *ctx);
 static void ask(struct reader *rd)
 {
     struct export *ex = rd->export;
-    struct quoit_options options = {.bucket = ex->cli->bucket};
+    struct quoit_options options = {.flags = QUOIT_BULK, .bucket = ex->cli->bucket};
     int r = quoit_scan_async(ex->cli->q, rd->partition, rd->cursor.data, rd->cursor.len, 0,
                              &options, on_page, rd);
 

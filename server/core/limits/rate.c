@@ -78,11 +78,12 @@ bool rate_take(struct rate *r, uint64_t now_ms, struct rate_cost cost, struct ra
     bool has_requests, has_bytes;
 
     requests->usual = 1;
-    requests->asked++;
     bytes->usual = max_u64(1, cost.bytes + (cost.reads ? r->read_bytes : 0));
-    bytes->asked += bytes->usual;
     has_requests = can_pay(requests, now_ms, 0, cost.is_repeat);
     has_bytes = can_pay(bytes, now_ms, r->n_reading * r->read_bytes, cost.is_repeat);
+    /* A purse that could pay does not stock up for what the other one refuses. */
+    requests->asked += has_bytes || !has_requests;
+    bytes->asked += has_requests || !has_bytes ? bytes->usual : 0;
     if (has_requests && has_bytes) {
         pay(r, RATE_REQUESTS, 1);
         pay(r, RATE_BYTES, (int64_t)cost.bytes);
@@ -106,6 +107,8 @@ void rate_give_back(struct rate *r, struct rate_cost cost)
     pay(r, RATE_REQUESTS, -1);
     pay(r, RATE_BYTES, -(int64_t)cost.bytes);
     r->n_reading -= cost.reads && r->n_reading > 0;
+    for (struct purse *p = r->purses; p < r->purses + RATE_MEASURES; p++)
+        p->asked = minus_u64(p->asked, p->usual);
 }
 
 void rate_answered(struct rate *r, struct rate_cost cost, uint64_t bytes)
@@ -121,14 +124,14 @@ void rate_answered(struct rate *r, struct rate_cost cost, uint64_t bytes)
 
 /* ---- settling with the keeper -------------------------------------------------------------- */
 
-/* A purse wants twice what this round has asked for. It keeps that for one more round, because
- * refused requests may come back late. False: there is nothing to tell. */
+/* A purse wants twice what this round has asked for, but no more than a full pool. It keeps that
+ * for one more round, because refused requests may come back late. False: there is nothing to tell. */
 static bool purse_ask(struct purse *p, uint64_t now_ms, struct wire_rate_ask *ret)
 {
-    uint64_t least = min_u64(p->usual, max_u64(1, p->per_s * RATE_POOL_MS / 1000));
-    uint64_t wants = max_u64(minus_u64(2 * p->asked, (uint64_t)p->overdraft),
+    uint64_t most = max_u64(1, p->per_s * RATE_POOL_MS / 1000), least = min_u64(p->usual, most);
+    uint64_t wants = max_u64(minus_u64(min_u64(2 * p->asked, most), (uint64_t)p->overdraft),
                              now_ms < p->held_ms && p->overdraft == 0 ? least : 0);
-    int64_t keeps = (int64_t)max_u64(wants, 2 * p->asked_before);
+    int64_t keeps = (int64_t)max_u64(wants, min_u64(2 * p->asked_before, most));
     int64_t owed = p->credit < 0 ? -p->credit : p->credit > keeps ? keeps - p->credit : 0;
 
     p->credit += owed;
@@ -136,18 +139,21 @@ static bool purse_ask(struct purse *p, uint64_t now_ms, struct wire_rate_ask *re
         p->overdraft = (int64_t)minus_u64((uint64_t)p->overdraft, (uint64_t)owed);
     *ret = (struct wire_rate_ask){
         .owed = owed,
-        .wants = min_u64(minus_u64(wants, (uint64_t)p->credit), p->per_s + least),
+        .wants = minus_u64(wants, (uint64_t)p->credit),
         .least = least};
     return p->per_s && (owed || ret->wants || p->is_closed || p->overdraft < p->share);
 }
 
 static void end_round(struct rate *r)
 {
-    r->haste = r->purses[RATE_REQUESTS].asked ? RATE_WAITS : RATE_MAY_HURRY;
+    bool is_in_use = false;
+
     for (struct purse *p = r->purses; p < r->purses + RATE_MEASURES; p++) {
+        is_in_use |= p->asked || p->asked_before;
         p->asked_before = p->asked;
         p->asked = 0;
     }
+    r->haste = is_in_use ? RATE_WAITS : RATE_MAY_HURRY;
     r->n_reading = 0; /* the answer to a client that has gone is never told */
 }
 
@@ -221,6 +227,6 @@ void rate_granted(struct rate *r, uint64_t now_ms, const struct wire_rate_grant 
     p->dry_ms = grant->debt_ms ? now_ms + grant->debt_ms : 0;
     if (r->haste != RATE_HURRIES && grant->is_open && !other->is_closed)
         r->haste = RATE_MAY_HURRY;
-    else if (r->haste == RATE_HAS_ASKED || r->purses[RATE_REQUESTS].asked_before)
+    else if (r->haste == RATE_HAS_ASKED)
         r->haste = RATE_WAITS;
 }

@@ -17,7 +17,8 @@
  * known only afterwards.
  *
  * No token is spent twice. Over any time, the error is what the pool and the purses held or owed at
- * its ends: at most the tokens of 1.5 s, or else one request for each node.
+ * its ends. Over ten seconds that is within 15 %, or one request for each node if that is more
+ * (tests/unit/core/test_rate.c).
  */
 #ifndef QUOIT_CORE_RATE_H
 #define QUOIT_CORE_RATE_H
