@@ -21,14 +21,13 @@
  */
 #include "server/core/placement/balance_impl.h"
 
-#include "proto/array.h"
 #include "proto/err.h"
 
 #include <stdlib.h>
 
 /* Each pass but the first few only hands on what the one before has given in excess. */
 #define PASSES_MAX 24u
-/* A slot is not worth a move if it has less than this part of a mean slot on a fair node. */
+/* A piece is not worth a change if it has less than this part of a mean slot on a fair node. */
 #define WORTH_PARTS 8u
 
 /* A slot is small if it has less than this part of its holder's share. */
@@ -113,12 +112,16 @@ static uint32_t find_taker(const struct pass *pass, const struct piece *x)
     return best;
 }
 
+/* Roles get at most half of the free marks, so that many small ones leave some for slots. */
 static bool is_affordable(const struct pass *pass, const struct piece *x)
 {
     const struct balance_work *w = pass->w;
 
+    if (pass->of_roles)
+        return w->n_marks < LIMIT_PLACED_MAX &&
+               2 * w->out.told.n_primaries + w->ring->n_placed < LIMIT_PLACED_MAX;
     return w->n_marks < LIMIT_PLACED_MAX &&
-           (pass->of_roles || !w->in->has_budget ||
+           (!w->in->has_budget ||
             (w->out.n_moves < w->in->max_moves && w->out.n_bytes + x->bytes <= w->in->max_bytes));
 }
 
@@ -165,19 +168,17 @@ static double offer_of(const struct pass *pass, uint32_t partition, uint32_t slo
 {
     const struct balance_work *w = pass->w;
     uint32_t member = row_in(w, w->out.table, partition)[slot];
-    double amount = balance_amount(w, partition, slot);
+    double amount =
+        pass->of_roles ? w->partitions[partition].role : balance_amount(w, partition, slot);
 
-    if (member == SPREAD_NONE || w->partitions[partition].stays)
+    if (member == SPREAD_NONE || w->partitions[partition].stays ||
+        amount * WORTH_PARTS * w->nodes[member].n_slots < w->nodes[member].share)
         return 0;
     if (!pass->of_roles)
-        return member == row_in(w, w->before, partition)[slot] &&
-                       amount * WORTH_PARTS * w->nodes[member].n_slots >= w->nodes[member].share
-                   ? amount
-                   : 0;
-    return slot == w->out.primary[partition] && slot == w->ring->primary[partition] &&
-                   !(w->in->keeps_primary && w->in->keeps_primary[partition])
-               ? w->partitions[partition].role
-               : 0;
+        return member == row_in(w, w->before, partition)[slot] ? amount : 0;
+    if (w->in->keeps_primary && w->in->keeps_primary[partition])
+        return 0;
+    return slot == w->out.primary[partition] && slot == w->ring->primary[partition] ? amount : 0;
 }
 
 /* Lists the pieces of the nodes that give, and sums the small ones of all. */

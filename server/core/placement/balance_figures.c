@@ -239,8 +239,9 @@ static void blame_giant(struct balance_work *w, uint32_t member, char text[CUTS_
     w->out.told.end = is_key ? BALANCE_END_KEY : BALANCE_END_PARTITION;
     w->out.told.partition = p;
     cuts_refuse(text,
-                "%spartition %u is the cause, and no move helps: that partition alone gives %s "
+                "%s%spartition %u is the cause, and no move helps: that partition alone gives %s "
                 "%.1f times its share of the %s. %s",
+                w->out.n_moves + w->out.told.n_primaries ? "of what remains, " : "",
                 is_key ? "one key of " : "", p, cuts_show(w->ring->members[member].name).s,
                 permille_of(w->nodes[member].giant, w->nodes[member].share) / 1000.0,
                 by_size ? "bytes" : "requests", cure);
