@@ -8,6 +8,7 @@
  * A page omits deleted and expired records, and has the versions that clients see. So in a bucket
  * of either kind each record reads as a last-writer-wins state with a value.
  */
+#include "proto/wire_direct.h"
 #include "proto/wire_pb.h"
 #include "proto/wire_ways.h"
 
@@ -70,11 +71,46 @@ int wire_general_pack_response(const struct wire_response *res, struct buf *out)
     return pb_pack_frame(&pb.base, &w, out);
 }
 
+/* The first byte of a field with a number below 16. */
+#define NUMBER_TAG(number) ((number) << 3)
+#define BYTES_TAG(number) ((number) << 3 | 2)
+
+/* Refusals for a rate come in floods, and protobuf-c needs longer for one than a node for a get. So
+ * their fields are written here. test_wire_direct.c compares the bytes. */
+static int pack_refusal(const struct wire_response *res, struct buf *out)
+{
+    const struct wire_error *e = &res->error;
+    size_t len;
+    uint8_t *to;
+    int rc;
+
+    if (!e->retry_after_ms || !e->code || !e->retryable || !e->limit || !e->text.len || !res->id ||
+        e->actual || e->item || res->ring_epoch || res->hlc || res->now)
+        return wire_general_pack_response(res, out);
+    len = direct_size_varint(NUMBER_TAG(1), (uint64_t)e->code) +
+          direct_size_message(BYTES_TAG(2), e->text.len) + direct_size_varint(NUMBER_TAG(3), 1) +
+          direct_size_varint(NUMBER_TAG(4), e->limit) +
+          direct_size_varint(NUMBER_TAG(7), e->retry_after_ms);
+    rc = put_frame(
+        out, direct_size_varint(NUMBER_TAG(1), res->id) + direct_size_message(BYTES_TAG(4), len),
+        &to);
+    if (rc < 0)
+        return rc;
+    to = direct_put_varint(to, NUMBER_TAG(1), res->id);
+    to = direct_put_varint(to, BYTES_TAG(4), len);
+    to = direct_put_varint(to, NUMBER_TAG(1), (uint64_t)e->code);
+    to = direct_put_bytes(to, BYTES_TAG(2), pb_bytes(e->text));
+    to = direct_put_varint(to, NUMBER_TAG(3), 1);
+    to = direct_put_varint(to, NUMBER_TAG(4), e->limit);
+    direct_put_varint(to, NUMBER_TAG(7), e->retry_after_ms);
+    return 0;
+}
+
 int wire_response_pack(const struct wire_response *res, struct buf *out)
 {
     int r = wire_direct_pack_response(res, out);
 
-    return r == WIRE_NOT_DIRECT ? wire_general_pack_response(res, out) : r;
+    return r == WIRE_NOT_DIRECT ? pack_refusal(res, out) : r;
 }
 
 int wire_general_unpack_response(struct slice body, struct arena *arena, struct wire_response *ret)

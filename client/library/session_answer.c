@@ -440,7 +440,7 @@ static int answer_ok(struct session *s, uint64_t now_ms, struct session_slot *r,
         return 0;
     }
     repeat_earn(s);
-    if (r->flags & (SESSION_BULK | SESSION_PAGE))
+    if (r->flags & (SESSION_BULK | SESSION_PAGE) && op_touches_records(r->wire.op))
         s->bulk_ms = now_ms;
     if (slot_is_write(r) && now_ms < r->sent_ms + (r->until_ms - r->sent_ms) / 2)
         pool_unease(&s->pool, r->conn, r->size);

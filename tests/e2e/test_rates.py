@@ -68,7 +68,8 @@ def each_kind_of_request_is_refused_and_nothing_else(s):
                    {"update": {"key": key, "kind": "UPDATE_ADD"}}, {"range": keys},
                    {"select": {"keys": {}, "range": {"bucket": shop}}},
                    {"catch_up": {"range": keys, "since": {"feed": 1}}},
-                   {"changes": {**keys, "feed": 1, "node": b"n" * 16, "partitions": [0]}}):
+                   {"changes": {**keys, "feed": 1, "node": b"n" * 16, "partitions": [0],
+                                "bounds": [b"", b""]}}):
             error = refusal(c.call, **op)
             check(error, f"{op} has passed")
             has(error.text, "bucket shop has reached its limit of 1 byte")
@@ -126,15 +127,18 @@ def a_transaction_pays_all_its_limits_or_none(s):
 
 def a_lock_is_renewed_and_released_but_reads_nothing(s):
     locks = s.bucket("locks --kind strong")
+    holder = "ann@desk pid 1 " + "0" * 16
     s.run("put -b locks secret value")
+    s.run("put -b locks held", holder)
     s.limit("locks --byte-rate 1")
-    # Its holder's name alone is a debt of half a minute.
-    s.run("lock -b locks --ttl 15s door -- sleep 6")
+    s.run("lock -b locks --ttl 10m door -- true")  # its holder's name is a debt of half a minute
     renew = {"kind": "UPDATE_EXPIRE", "condition": "IF_VALUE", "ttl_ms": 60000}
     with s.enter() as c:
+        wait_until("the limit refuses", lambda: refusal(c.put, b"large", HOURS, bucket=locks))
+        check(c.update(b"held", locks, if_value=holder.encode(), **renew).done, "not renewed")
         check(refusal(c.update, b"secret", locks, if_value=b"guess", **renew),
               "what is no lock has passed")
-        told = c.update(b"secret", locks, if_value=b"ann@desk pid 1 " + b"0" * 16, **renew)
+        told = c.update(b"secret", locks, if_value=holder.encode(), **renew)
         equal((told.done, told.existed, told.value), (False, True, b""))
     s.run("admin limit remove locks")
     s.run("get -b locks door", ok=NOT_FOUND)
@@ -148,14 +152,14 @@ def commands_with_many_records_wait_and_lose_none(s):
     began = time.monotonic()
     s.run("import -b bulk -", stdin=lines)
     equal(s.run("export -b bulk"), lines)
-    equal(s.run("get -b bulk -", stdin="".join(f"k{i:03}\n" for i in range(n))), lines)
+    equal(s.run("get -b bulk", *(f"k{i:03}" for i in range(n))), lines)
     s.run("del -b bulk --prefix k --yes")
     check(time.monotonic() - began > 3 * n / rate / 2, "the limit has not slowed them")
     equal(s.count("bulk", "k"), 0)
 
 
 def nodes_share_a_debt_and_outlive_their_keeper(_):
-    with Site(PROGRAMS, SCRATCH.name, PB, 3, more=["--partitions", "64"]) as s:
+    with Site(PROGRAMS, SCRATCH.name, PB, 3) as s:
         shop = s.bucket("shop")
         s.limit("shop --byte-rate 1")
         with s.enter() as c:
@@ -186,5 +190,5 @@ TESTS = [each_kind_of_request_is_refused_and_nothing_else,
 
 if __name__ == "__main__":
     with Site(PROGRAMS, SCRATCH.name, PB, 1,
-              more=["--partitions", "64", "--workers", "2", "--audit-log", str(AUDIT)]) as site:
+              more=["--workers", "2", "--audit-log", str(AUDIT)]) as site:
         sys.exit(run_all(chosen(TESTS, sys.argv[4:]), site))

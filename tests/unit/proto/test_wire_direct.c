@@ -88,6 +88,27 @@ static void their_results_go_directly(void **state)
     }
 }
 
+static void a_refusal_for_a_rate_has_the_bytes_of_protobuf_c(void **state)
+{
+    struct buf general = {0};
+
+    for (unsigned bits = 0; bits < 64; bits++) {
+        struct wire_response res = {.id = 1ull << bits,
+                                    .error = {.code = ERR_OVERLOADED,
+                                              .text = slice_of(zeros, 1 + 5 * (size_t)bits),
+                                              .retryable = true,
+                                              .limit = UINT64_MAX >> bits,
+                                              .actual = bits % 8 == 7,
+                                              .retry_after_ms = 1u << bits / 2}};
+
+        general.len = 0;
+        assert_int_equal(wire_response_pack(&res, fresh()), 0);
+        assert_int_equal(wire_general_pack_response(&res, &general), 0);
+        assert_true(slice_equal(buf_slice(&out), buf_slice(&general)));
+    }
+    buf_deinit(&general);
+}
+
 static void fields_may_come_in_any_order(void **state)
 {
     assert_true(is_taken(BYTES("\x52\x09\x10\x01\x0a\x05\x12\x01k\x08\x02\x10\x05\x08\x07")));
@@ -202,6 +223,7 @@ int main(void)
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(requests_for_a_key_go_directly),
         cmocka_unit_test(their_results_go_directly),
+        cmocka_unit_test(a_refusal_for_a_rate_has_the_bytes_of_protobuf_c),
         cmocka_unit_test(fields_may_come_in_any_order),
         cmocka_unit_test(what_is_unusual_is_left_to_protobuf_c),
         cmocka_unit_test(an_unknown_kind_is_not_cut_to_a_known_one),
