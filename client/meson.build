@@ -6,6 +6,7 @@ topic_headers = files(
   'quoit_api/leases.h', 'quoit_api/login.h', 'quoit_api/many.h', 'quoit_api/partitions.h',
   'quoit_api/indexes.h',
   'quoit_api/tenants.h',
+  'quoit_api/spread.h',
   'quoit_api/requests.h', 'quoit_api/scans.h', 'quoit_api/status.h', 'quoit_api/users.h')
 install_headers(topic_headers, subdir: 'quoit_api')
 
@@ -36,6 +37,7 @@ libquoit_sources = files(
   'library/seen.c', 'library/stretch.c', 'library/watch.c', 'library/watch_token.c',
   'library/watcher.c', 'library/watcher_catch_up.c', 'library/watcher_drop.c',
   'library/watcher_follow.c',
+  'library/merge.c', 'library/spread.c',
   'library/indexes.c',
   'library/tenants.c',
   'library/activity.c', 'library/jobs.c', 'library/ticket.c', 'library/transact.c', 'library/txn.c',

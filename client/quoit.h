@@ -100,6 +100,7 @@ extern "C" {
 #include "quoit_api/leases.h"
 #include "quoit_api/many.h"
 #include "quoit_api/scans.h"
+#include "quoit_api/spread.h"
 #include "quoit_api/select.h"
 #include "quoit_api/watch.h"
 #include "quoit_api/status.h"

@@ -114,10 +114,13 @@ static int set_sort(struct cli *cli, const char *text)
 int cli_setup_record(struct cli *cli)
 {
     const char *const *of = cli->opt.of;
-    int r;
+    uint64_t spread = 0;
+    int r = cli_number(cli, OPT_SPREAD, 2, QUOIT_SPREAD_MAX, &spread);
 
+    cli->spread = (uint32_t)spread;
     cli->life = (struct quoit_life){.size = sizeof(cli->life)};
-    r = of[OPT_TTL] ? set_life(cli, of[OPT_TTL]) : CLI_OK;
+    if (r == CLI_OK && of[OPT_TTL])
+        r = set_life(cli, of[OPT_TTL]);
     return r == CLI_OK && of[OPT_SORT] ? set_sort(cli, of[OPT_SORT]) : r;
 }
 
@@ -339,6 +342,8 @@ struct text cli_show_key(const struct cli *cli, struct slice key)
 
     if (key.len > 0 && cli->sort_len > 0)
         text_append(&t, " --sort %s", text_shown(slice_of(cli->sort, cli->sort_len), 100).s);
+    if (key.len > 0 && cli->spread)
+        text_append(&t, " --spread %u", cli->spread);
     return t;
 }
 
@@ -351,6 +356,8 @@ struct quoit_options cli_key_options(const struct cli *cli)
 
     if (cli->opt.of[OPT_REPEAT])
         o.flags |= QUOIT_REPEAT;
+    if (cli->spread)
+        o.flags |= QUOIT_SPREAD(cli->spread);
     return o;
 }
 

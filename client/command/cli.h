@@ -60,6 +60,7 @@ struct cli {
     uint32_t bucket;        /* id of --bucket, set by cli_connect_bucket; 0: the default */
     uint8_t sort[QUOIT_KEY_BYTES_MAX]; /* of --sort */
     size_t sort_len;
+    uint32_t spread;           /* of --spread; 0: none */
     struct password *password; /* of --user; shared by the copies of this struct */
     int password_fd;           /* of --password-fd */
     enum cli_output output;
@@ -95,6 +96,12 @@ static inline bool cli_talks(const struct cli *cli)
 static inline bool cli_is_dash_alone(const struct cli *cli)
 {
     return cli->opt.n_args == 2 && cli->opt.n_plain == 2 && !strcmp(cli->opt.args[1], "-");
+}
+
+/* True if the verb's key is a counter that spreads, unless the verb means a range. */
+static inline bool cli_is_spread_counter(const struct cli *cli)
+{
+    return cli->spread && cli->sort_len == 0;
 }
 
 /* True if the nodes will know a user: by a certificate, or by a password. */
@@ -172,7 +179,7 @@ int exit_of_result(const struct cli *cli, const char *what, int code);
 
 /* Fills the fields of `cli` from its options. CLI_OK, or an exit code after a message. */
 int cli_setup(struct cli *cli);
-/* The part of cli_setup that reads --ttl and --sort. */
+/* The part of cli_setup that reads --ttl, --sort and --spread. */
 int cli_setup_record(struct cli *cli);
 /* Refuses the options that are neither common nor in `allowed`. `what` names the verb, with its
  * action if it has one. CLI_OK, or CLI_USAGE after a message. */
@@ -209,7 +216,7 @@ int cli_duration_us(const struct cli *cli, enum opt_id id, uint64_t *ret);
 int cli_choice(const struct cli *cli, enum opt_id id, unsigned *ret);
 /* Appends the key given as an argument (hexadecimal with --hex). */
 int cli_key(const struct cli *cli, const char *arg, struct buf *out);
-/* A key for a message, with the sort key of --sort as it is typed: "room:7 --sort 10:00". */
+/* A key for a message, with --sort and --spread as they are typed: "room:7 --sort 10:00". */
 struct text cli_show_key(const struct cli *cli, struct slice key);
 /* The options of a get, put or del. They point into `cli`. */
 struct quoit_options cli_key_options(const struct cli *cli);

@@ -76,6 +76,7 @@ quoit_sources = files(
   'copy/indexes.c', 'copy/mend.c', 'index/build.c', 'index/view.c', 'restore/indexes.c',
   'limit/view.c', 'restore/limits.c',
   'restore/fill.c', 'restore/needs.c', 'restore/outcome.c', 'restore/people.c',
+  'keys/spread.c',
   'keys/update_parse.c', 'txn/script.c', 'txn/script_file.c', 'txn/txn_verbs.c', 'txn/txn_view.c')
 
 verb_names = []

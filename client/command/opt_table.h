@@ -73,6 +73,7 @@
     X(OPT_FORGET, 0, "forget", NULL, NULL, "let plans move what balances have placed")             \
     X(OPT_PARTITION, 0, "partition", "N", NULL, "the partition with this number")                  \
     X(OPT_SORT, 0, "sort", "SORT", NULL, "the record's sort key; import: its column")              \
+    X(OPT_SPREAD, 0, "spread", "N", NULL, "KEY is spread over N keys, 2 to 100")                   \
     X(OPT_FROM, 0, "from", "SORT", NULL, "only sort keys at or above SORT")                        \
     X(OPT_TO, 0, "to", "SORT", NULL, "only sort keys below SORT")                                  \
     X(OPT_START_KEY, 0, "start", "KEY", NULL, "only keys at or above KEY")                         \

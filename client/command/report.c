@@ -148,7 +148,8 @@ static void report_limit(const struct cli *cli, const char *head, const struct q
     const char *keys = cli->sort_len ? "key with its sort key" : "key";
     const char *values = cli->opt.of[OPT_IF_VALUE] ? "value with its --if-value" : "value";
 
-    report("%s: %s is %s, the limit is %s.%s", head, key ? keys : values, text_bytes(r->actual).s,
+    report("%s: %s%s is %s, the limit is %s.%s", head, key ? keys : values,
+           key && cli->spread ? ", and with what --spread appends," : "", text_bytes(r->actual).s,
            text_bytes(r->limit).s, key ? "" : " Split it.");
 }
 
@@ -193,6 +194,8 @@ void report_not_strong(const struct cli *cli, const char *what)
     bool is_lock = !strcmp(verb, "lock");
     const char *name = is_lock ? "locks" : "NAME";
 
+    if (cli_is_spread_counter(cli) && strcmp(verb, "add") != 0)
+        in_lww = "\nWithout --sort, --spread means a counter; records are named by --sort.";
     if (!strcmp(verb, "expire"))
         in_lww = "\nHere a new time comes with the value: `quoit put --ttl 10m KEY VALUE`. That "
                  "also brings back a key that was deleted meanwhile, as by a logout.";
@@ -275,6 +278,10 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
         report_not_strong(cli, head);
         break;
     case QUOIT_ERR_NOT_NUMBER:
+        if (!cli->verb->writes) { /* the sum of a counter that spreads */
+            report("%s: %s.", head, text);
+            break;
+        }
         report("%s: refused, nothing was written: the key's value is no whole number of 64 bits. "
                "A blank or a newline beside the digits is enough; `quoit get -o json` shows them.",
                head);

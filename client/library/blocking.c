@@ -6,6 +6,7 @@
  * request is refused when it is submitted, so a handle has one such call at a time.
  */
 #include "client/library/handle.h"
+#include "client/library/spread.h"
 #include "client/library/status.h"
 #include "client/library/update.h"
 #include "proto/chars.h"
@@ -168,6 +169,11 @@ int quoit_add(struct quoit *q, const void *key, size_t key_len, int64_t amount, 
     struct quoit_update add = {.size = sizeof(add), .kind = QUOIT_UPDATE_ADD, .amount = amount};
     struct quoit_result result;
 
+    if (ret_sum && options && options->flags & SPREAD_FLAG && options->sort_key_len == 0) {
+        q->wrong = "an add to a counter that spreads learns no sum: pass NULL for ret_sum, and ask "
+                   "quoit_spread_sum";
+        return handle_refuse(q, -ERR_BAD_REQUEST, ret);
+    }
     if (quoit_update(q, key, key_len, &add, options, &result) == 0 && ret_sum &&
         !update_read_sum(slice_of(result.value, result.value_len), ret_sum))
         lose_value(&result);

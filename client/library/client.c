@@ -14,6 +14,7 @@
 #include "client/library/jobs.h"
 #include "client/library/partitions.h"
 #include "client/library/sized.h"
+#include "client/library/spread.h"
 #include "client/library/status.h"
 #include "client/library/tenants.h"
 #include "client/library/txn.h"
@@ -194,7 +195,9 @@ void handle_on_done(void *ctx, const struct session_done *done)
     q->filled = RESULT_NONE;
     q->expiry = (struct quoit_expiry){0};
     q->existed = out.code == 0 ? update_existed(done) : QUOIT_EXISTED_NOT_KNOWN;
-    if (done->op == OP_TXN)
+    if (done->told == q->sum)
+        spread_tell(q, done, &out);
+    else if (done->op == OP_TXN)
         txn_tell(q, done, &out);
     else if (out.code == 0)
         out.code = fill_success(q, done, &out);
@@ -263,7 +266,8 @@ const char *handle_why_wrong(const struct quoit *q, const struct quoit_options *
     if (o->timeout_ms > LIMIT_DEADLINE_MAX_MS)
         return WIRE_MALFORMED "options: timeout_ms is above 60000";
     if (o->flags & ~(uint32_t)(QUOIT_REPEAT | QUOIT_FAIL_FAST | QUOIT_BULK))
-        return WIRE_MALFORMED "options: unknown flags";
+        return o->flags & SPREAD_FLAG ? SPREAD_ONLY_SINGLE
+                                      : WIRE_MALFORMED "options: unknown flags";
     return NULL;
 }
 
@@ -299,7 +303,7 @@ int handle_submit(struct quoit *q, struct session_request *req, const struct quo
         o = &none;
     why = handle_why_wrong(q, o);
     if (why)
-        return wrong(q, why);
+        return o->flags & SPREAD_FLAG ? spread_submit(q, req, o, callback, ctx) : wrong(q, why);
     req->wire.level = (enum wire_level)(o->level ? o->level : q->config.level);
     req->timeout_ms = o->timeout_ms ? o->timeout_ms : q->config.timeout_ms;
     req->flags |= o->flags;

@@ -3,7 +3,8 @@
  * It is two walks of one reader. The first probes each partition for the stamp; a partition that
  * fails there is a gap of the second, since the stamp may lie below its records. The second lists
  * the keys that any replica holds, and each gets a delete of its own. The listing waits while
- * DEL_RANGE_WINDOW deletes are in flight.
+ * DEL_RANGE_WINDOW deletes are in flight. For a key that spreads, each of the two is repeated for
+ * one derived key after the other, until one fails.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -141,22 +142,37 @@ static void finish_deletes(struct deletion *d)
 
 /* ---- the two walks ------------------------------------------------------------------------- */
 
+/* Begins the walk of the key with this index. False if none is to follow, or *ret_code is set. */
+static bool begin_walk(struct reader *r, const struct walk_config *config, uint32_t index,
+                       int *ret_code)
+{
+    struct patience patience = r->walk.patience;
+
+    if ((index > 0 && reader_outcome(r) < 0) || !query_aim(&r->query, index))
+        return false;
+    *ret_code = reader_start(r, config);
+    if (patience.timeout_ms > 0) /* of the walk before */
+        r->walk.patience = patience;
+    return *ret_code == 0;
+}
+
 static int probe(struct deletion *d, struct walk_config config)
 {
     struct reader *r = d->reader;
     struct quoit_record record;
     enum walk_step step;
-    int e;
+    int e = 0;
 
     config.gives = GIVES_COUNT;
     config.probes = true;
     r->on_page = on_probe;
-    e = reader_start(r, &config);
-    while (e == 0 && (step = advance(d)) != WALK_END) {
-        if (step == WALK_WAIT)
-            reader_poll(r, READER_TELL_MS);
-        else
-            walk_take(&r->walk, &record);
+    for (uint32_t i = 0; begin_walk(r, &config, i, &e); i++) {
+        while ((step = advance(d)) != WALK_END) {
+            if (step == WALK_WAIT)
+                reader_poll(r, READER_TELL_MS);
+            else
+                walk_take(&r->walk, &record);
+        }
     }
     if (e < 0)
         return e;
@@ -203,20 +219,19 @@ static bool delete_next(struct deletion *d)
 static int delete_all(struct deletion *d, struct walk_config config)
 {
     struct reader *r = d->reader;
-    struct patience patience = r->walk.patience;
     enum walk_step step;
-    int e;
+    int e = 0;
 
     d->unprobed = r->walk.gaps;
     r->walk.gaps = (struct gaps){0};
     config.gives = GIVES_KEYS;
     config.lost = &d->unprobed;
     r->on_page = on_keys;
-    e = reader_start(r, &config);
-    r->walk.patience = patience;
-    while (e == 0 && (step = advance(d)) != WALK_END) {
-        if (step == WALK_WAIT || !delete_next(d))
-            reader_poll(r, READER_TELL_MS);
+    for (uint32_t i = 0; begin_walk(r, &config, i, &e); i++) {
+        while ((step = advance(d)) != WALK_END) {
+            if (step == WALK_WAIT || !delete_next(d))
+                reader_poll(r, READER_TELL_MS);
+        }
     }
     finish_deletes(d);
     r->walk.config.lost = NULL;

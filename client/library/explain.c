@@ -75,6 +75,10 @@ int quoit_explain(struct quoit *q, const struct quoit_query *query, struct quoit
         why = WIRE_MALFORMED "the size of struct quoit_reach was not set";
         e = -ERR_BAD_REQUEST;
     }
+    if (e == 0 && checked.n_spread) {
+        why = "a query with `spread` is not explained: it reads one partition for each derived key";
+        e = -ERR_BAD_REQUEST;
+    }
     if (e < 0) {
         q->wrong = why;
         q->actual = 0;

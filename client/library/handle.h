@@ -57,6 +57,7 @@ struct quoit {
     struct quoit_expiry expiry, kept_expiry;
     enum quoit_existed existed, kept_existed;
     char text[SESSION_TEXT_BYTES];
+    char sum[UPDATE_NUMBER_BYTES + 1]; /* of a counter that spreads; the `told` of its requests */
     char name[LIMIT_NAME_BYTES + 1], software[LIMIT_NAME_BYTES + 1];
     struct quoit_result waited; /* of the blocking call, of which there is one at a time */
     bool is_waiting;

@@ -1,9 +1,10 @@
-/* iter: the iterator of quoit.h, and quoit_count. Both are one walk of a reader.
+/* iter: the iterator of quoit.h, and quoit_count. Both are one walk of a reader, or for a key that
+ * spreads a merge of several.
  *
  * Within a page, quoit_iter_next makes no system call and allocates nothing. Before it gives the
  * first record of a page, it sends the requests for the following ones.
  */
-#include "client/library/reader.h"
+#include "client/library/merge.h"
 #include "client/library/sized.h"
 
 /* struct quoit_iter is the public name of a reader. */
@@ -17,7 +18,38 @@ static int start(struct reader *r, enum wire_gives gives)
     struct walk_config config = reader_config(r);
 
     config.gives = gives;
-    return reader_start(r, &config);
+    if (!r->query.n_spread)
+        return reader_start(r, &config);
+    if (gives == GIVES_COUNT) /* a token needs the order */
+        config.gives = GIVES_KEYS;
+    return merge_start(r, &config);
+}
+
+static void end_merge(struct reader *r)
+{
+    merge_free(r->merge);
+    r->merge = NULL;
+}
+
+static enum walk_step advance(struct reader *r)
+{
+    return r->merge ? merge_advance(r->merge) : reader_advance(r);
+}
+
+static void wait_for_page(struct reader *r, uint64_t wait_ms)
+{
+    if (r->merge)
+        merge_poll(r->merge, wait_ms);
+    else
+        reader_poll(r, wait_ms);
+}
+
+static void take(struct reader *r, struct quoit_record *ret)
+{
+    if (r->merge)
+        merge_take(r->merge, ret);
+    else
+        walk_take(&r->walk, ret);
 }
 
 static int outcome(const struct reader *r)
@@ -36,6 +68,7 @@ int quoit_iter_new(struct quoit *q, const struct quoit_query *query,
         return e;
     e = start(r, r->query.keys_only ? GIVES_KEYS : GIVES_VALUES);
     if (e < 0) {
+        end_merge(r);
         reader_free(r);
         return e;
     }
@@ -56,16 +89,17 @@ int quoit_iter_next(struct quoit_iter *it, struct quoit_record *ret)
     if (handle_why_wrong(r->q, &r->options))
         return -ERR_BAD_REQUEST;
     handle_begin_wait(r->q);
-    while ((step = reader_advance(r)) == WALK_WAIT) {
+    while ((step = advance(r)) == WALK_WAIT) {
         if (handle_is_to_stop(r->q))
             reader_stop(r);
         else
-            reader_poll(r, r->options.timeout_ms);
+            wait_for_page(r, r->options.timeout_ms);
     }
     if (step == WALK_END)
         return outcome(r) < 0 ? outcome(r) : QUOIT_END;
-    reader_poll(r, 0);
-    walk_take(&r->walk, ret);
+    if (!r->merge)
+        reader_poll(r, 0);
+    take(r, ret);
     return 0;
 }
 
@@ -90,6 +124,8 @@ int quoit_iter_progress(struct quoit_iter *it, struct quoit_progress *ret)
 
 void quoit_iter_free(struct quoit_iter *it)
 {
+    if (it)
+        end_merge(reader_of(it));
     reader_free(reader_of(it));
 }
 
@@ -101,16 +137,16 @@ static int count(struct reader *r, quoit_progress_callback tell, void *ctx)
     enum walk_step step;
 
     handle_begin_wait(r->q);
-    while ((step = reader_advance(r)) != WALK_END) {
-        if (step == WALK_RECORD) { /* no node sends records for a count, but they would count */
-            walk_take(&r->walk, &record);
+    while ((step = advance(r)) != WALK_END) {
+        if (step == WALK_RECORD) { /* only a merge has records for a count */
+            take(r, &record);
         } else if (handle_is_to_stop(r->q)) {
             reader_stop(r);
         } else if (tell && reader_is_to_tell(r)) {
             reader_progress(r, &progress);
             reader_tell(r, tell, ctx, &progress);
         } else {
-            reader_poll(r, READER_TELL_MS);
+            wait_for_page(r, READER_TELL_MS);
         }
     }
     return outcome(r);
@@ -133,9 +169,12 @@ int quoit_count(struct quoit *q, const struct quoit_query *query,
     if (r->query.limit)
         return reader_refuse(r, -ERR_BAD_REQUEST, WIRE_MALFORMED "a count has no limit", ret);
     e = start(r, GIVES_COUNT);
-    if (e < 0)
+    if (e < 0) {
+        end_merge(r);
         return reader_refuse(r, e, err_text(e), ret);
+    }
     e = count(r, tell, ctx);
+    end_merge(r);
     reader_progress(r, &progress);
     if (reader_token(r, &progress) < 0) /* without a token, the rest would look like nothing */
         return reader_refuse(r, -ERR_NO_MEMORY, err_text(-ERR_NO_MEMORY), ret);

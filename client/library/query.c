@@ -60,6 +60,55 @@ static int read_range(struct query *query, const struct quoit_query *asked)
     return 0;
 }
 
+const char *query_spread_fault(uint32_t bucket, size_t n)
+{
+    if (n < SPREAD_KEYS_MIN || n > SPREAD_KEYS_MAX)
+        return "a key spreads over 2 to 100 keys, since the sum of a counter is one transaction";
+    if (bucket_scheme(bucket) == SCHEME_RANGE)
+        return "a key cannot spread in a range bucket, where its derived keys would be neighbours "
+               "in one partition: keep it in a bucket that was made without --by range";
+    return NULL;
+}
+
+/* Turns *asked into the query of the first derived key, which is written to `key`. */
+static int read_spread(struct query *query, struct quoit_query *asked, uint8_t *key,
+                       const char **ret_why)
+{
+    const char *why = query_spread_fault(query->bucket, asked->spread);
+    uint32_t n = (uint32_t)asked->spread;
+
+    if (why || asked->key_len == 0)
+        return wrong(ret_why, why ? why : "only the query of one key can spread: give the key");
+    *ret_why = err_text(-ERR_KEY_TOO_LARGE);
+    if (asked->key_len > LIMIT_KEY_BYTES - spread_key_suffix_bytes(n))
+        return -ERR_KEY_TOO_LARGE;
+    query->n_spread = n;
+    asked->key_len = spread_key_derive(slice_of(asked->key, asked->key_len), 0, n, key).len;
+    asked->key = key;
+    if (asked->from_len == 0) {
+        asked->from = "\0"; /* the lowest sort key */
+        asked->from_len = 1;
+    }
+    return 0;
+}
+
+bool query_aim(struct query *query, uint32_t index)
+{
+    if (index >= query->n_spread)
+        return index == 0;
+    /* The key is the first part of the range that was copied. */
+    spread_key_suffix(index, query->n_spread, query->bytes + query_spread_key(query).len);
+    return true;
+}
+
+/* The position of a key that spreads is a record, whose sort key must fit each derived key. */
+static bool has_spread_position(const struct query *query)
+{
+    const struct position *at = &query->token.spans.list[0].position;
+
+    return at->len == 0 || at->key_len == query->range.key.len;
+}
+
 static int read_token(struct query *query, const char *text, const char **ret_why)
 {
     uint32_t hash = query->token.query_hash, n_points = query_n_points(query);
@@ -74,7 +123,7 @@ static int read_token(struct query *query, const char *text, const char **ret_wh
     query->has_token =
         query->token.query_hash == hash && (query->token.pieces.n > 0) == query_has_pieces(query) &&
         (n_points ? query->token.n_partitions == n_points : query->token.n_partitions != 1);
-    if (query->has_token)
+    if (query->has_token && (!query->n_spread || has_spread_position(query)))
         return 0;
     return wrong(ret_why, query->match ? QUERY_OTHER_SELECT
                                        : "the page token belongs to another query: bucket, key, "
@@ -102,6 +151,7 @@ int query_init_match(struct query *query, const struct quoit_query *theirs, uint
                      const struct query_match *match, const char **ret_why)
 {
     struct quoit_query asked;
+    uint8_t derived[LIMIT_KEY_BYTES];
     int r;
 
     *query =
@@ -114,6 +164,9 @@ int query_init_match(struct query *query, const struct quoit_query *theirs, uint
     if (asked.key_len > 0 && (asked.start_len > 0 || asked.end_len > 0))
         return wrong(ret_why, WIRE_MALFORMED "query: start and end bound keys, so they do not go "
                                              "with a key; its sort keys have from and to");
+    r = asked.spread ? read_spread(query, &asked, derived, ret_why) : 0;
+    if (r < 0)
+        return r;
     r = read_range(query, &asked);
     if (r == -ERR_BAD_REQUEST)
         return wrong(ret_why, WIRE_MALFORMED "query: reverse needs a key, or a range bucket: the "
@@ -134,7 +187,8 @@ int query_init_match(struct query *query, const struct quoit_query *theirs, uint
 
 int query_move(struct query *query, uint32_t bucket)
 {
-    if (query->has_token || query->match || range_check_in(bucket, &query->range) < 0)
+    if (query->has_token || query->match || range_check_in(bucket, &query->range) < 0 ||
+        (query->n_spread && query_spread_fault(bucket, query->n_spread)))
         return -ERR_SWITCHED;
     query->bucket = bucket;
     find_span(query);

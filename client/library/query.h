@@ -1,6 +1,7 @@
 /* query: a program's struct quoit_query, checked and copied. Pure.
  *
  * The prefix of sort keys becomes a pair of bounds here, so nodes see only `from` and `to`.
+ * The query of a key that spreads becomes that of its first derived key, without the counter.
  */
 #ifndef QUOIT_CLIENT_QUERY_H
 #define QUOIT_CLIENT_QUERY_H
@@ -8,6 +9,7 @@
 #include "client/library/page_token.h"
 #include "client/quoit.h"
 #include "proto/range.h"
+#include "proto/spread_key.h"
 #include "proto/wire.h"
 
 #define QUERY_OTHER_SELECT                                                                         \
@@ -32,6 +34,7 @@ struct query {
     struct order_span span; /* the order keys in which its keys lie */
     bool is_empty;          /* no key, or no sort key, lies within the bounds */
     bool keys_only, has_token;
+    uint32_t n_spread; /* derived keys; 0: the key is an ordinary one */
     uint64_t limit, deadline_ms;
     /* The program's token, or one of the whole query. Its query_hash is this query's. */
     struct page_token token;
@@ -50,6 +53,19 @@ static inline bool query_has_pieces(const struct query *query)
 {
     return bucket_is_own(query->bucket) && query_n_points(query) == 0;
 }
+
+/* With n_spread: the key that the program has named. */
+static inline struct slice query_spread_key(const struct query *query)
+{
+    return slice_of(query->range.key.data,
+                    query->range.key.len - spread_key_suffix_bytes(query->n_spread));
+}
+
+/* Why no key of the bucket can spread over n keys, in a static sentence; or NULL. */
+const char *query_spread_fault(uint32_t bucket, size_t n);
+/* Makes it the query of the derived key with this index. False if there is none. An ordinary query
+ * has only the index 0. */
+bool query_aim(struct query *query, uint32_t index);
 
 /* 0, -ERR_NO_MEMORY, -ERR_KEY_TOO_LARGE or -ERR_BAD_REQUEST. On failure *ret_why is a static
  * sentence. query_deinit accepts a query that has failed. */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "client/library/sized.h"
+#include "proto/number.h"
 
 #define OTHER_CLUSTER "the page token belongs to another cluster"
 
@@ -277,21 +278,35 @@ bool reader_ask(struct reader *r, uint64_t now_ms)
     return false;
 }
 
+void reader_poll_all(struct reader *const *readers, size_t n, uint64_t wait_ms)
+{
+    uint64_t now_ms = client_uv_clock();
+    struct quoit *q = readers[0]->q;
+    bool is_due = wait_ms > 0;
+
+    for (size_t i = 0; i < n; i++) {
+        struct reader *r = readers[i];
+
+        if (!reader_ask(r, now_ms))
+            return;
+        is_due |= r->walk.n_asked > 0 || r->ring == READER_RING_ASKED;
+        wait_ms = min_u64(wait_ms, walk_wake_ms(&r->walk, now_ms) - now_ms);
+        if (now_ms >= r->walk.config.deadline_ms && !r->walk.stop_code)
+            wait_ms = 0; /* it has passed since reader_advance */
+    }
+    if (!is_due)
+        return;
+    for (size_t i = 0; i < n; i++)
+        patience_poll(&readers[i]->walk.patience, now_ms, true);
+    handle_turn(q, handle_wait_ms(q, wait_ms));
+    now_ms = client_uv_clock();
+    for (size_t i = 0; i < n; i++)
+        patience_poll(&readers[i]->walk.patience, now_ms, false);
+}
+
 void reader_poll(struct reader *r, uint64_t wait_ms)
 {
-    uint64_t now_ms = client_uv_clock(), wake_ms;
-
-    if (!reader_ask(r, now_ms) ||
-        (wait_ms == 0 && r->walk.n_asked == 0 && r->ring != READER_RING_ASKED))
-        return;
-    wake_ms = walk_wake_ms(&r->walk, now_ms);
-    if (wake_ms - now_ms < wait_ms)
-        wait_ms = wake_ms - now_ms;
-    if (now_ms >= r->walk.config.deadline_ms && !r->walk.stop_code)
-        wait_ms = 0; /* it has passed since reader_advance */
-    patience_poll(&r->walk.patience, now_ms, true);
-    handle_turn(r->q, handle_wait_ms(r->q, wait_ms));
-    patience_poll(&r->walk.patience, client_uv_clock(), false);
+    reader_poll_all(&r, 1, wait_ms);
 }
 
 /* After SWITCHED a query begins anew in the successor, unless it has given or deleted anything:

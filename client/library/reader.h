@@ -25,6 +25,8 @@ enum reader_ring {
     READER_RING_SETTLED /* it is there, or not needed */
 };
 
+struct merge;
+
 struct reader {
     struct quoit *q;
     struct quoit_options options; /* with the handle's defaults filled in */
@@ -32,6 +34,7 @@ struct reader {
     struct query query;
     struct pieces pieces; /* those of the query's token, as they are read; none: not cut yet */
     struct walk walk;
+    struct merge *merge; /* for a key that spreads, else NULL; iter.c owns it */
     enum reader_ring ring;
     const char *refusal; /* why the token does not fit the cluster; static, or NULL */
     uint64_t full_ms;    /* since when the handle has had no room; 0: it has */
@@ -66,6 +69,8 @@ bool reader_ask(struct reader *r, uint64_t now_ms);
 /* Sends what the walk asks for, and runs one turn of the handle, which waits for at most wait_ms.
  * Without a wait, a reader that has no request pending runs no turn. */
 void reader_poll(struct reader *r, uint64_t wait_ms);
+/* The same for n >= 1 readers of one handle. */
+void reader_poll_all(struct reader *const *readers, size_t n, uint64_t wait_ms);
 /* Fills in the options, and submits a request whose `take` is set. As session_submit. */
 int reader_submit(struct reader *r, struct session_request *req);
 /* After WALK_END: 0 or the first failure. */

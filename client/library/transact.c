@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "client/library/sized.h"
+#include "client/library/spread.h"
 #include "client/library/txn.h"
 #include "client/library/update.h"
 #include "proto/chars.h"
@@ -121,6 +122,8 @@ static int read_item(struct quoit_tx *tx, struct quoit_item item, const struct q
 
     if (r < 0)
         return r;
+    if (o && o->flags & SPREAD_FLAG)
+        return end_with_code(tx, -ERR_BAD_REQUEST, SPREAD_ONLY_SINGLE);
     if (o) {
         item.bucket = o->bucket;
         item.sort_key = o->sort_key;

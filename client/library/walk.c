@@ -186,6 +186,19 @@ void walk_look_ahead(const struct walk *w,
     }
 }
 
+void walk_note_given(struct walk *w, const struct quoit_record *record, uint64_t expires_ms)
+{
+    position_after(&walk_lane(w, 0)->given, w->config.range.key,
+                   slice_of(record->sort_key, record->sort_key_len));
+    w->taken_expires_ms = expires_ms;
+    w->n_records++;
+}
+
+void walk_note_end(struct walk *w)
+{
+    walk_lane(w, 0)->state = LANE_DONE;
+}
+
 /* ---- the end ------------------------------------------------------------------------------- */
 
 void walk_stop(struct walk *w, int code, struct slice text)

@@ -45,10 +45,11 @@ struct walk_config {
     enum scheme scheme;
     enum wire_gives gives;
     bool every_replica;
-    bool probes;          /* asks each partition for its smallest first page only */
-    uint64_t limit;       /* of records; 0: none */
-    uint64_t deadline_ms; /* a time, or WALK_NEVER */
-    uint32_t timeout_ms;  /* of one page */
+    bool probes;           /* asks each partition for its smallest first page only */
+    uint64_t limit;        /* of records; 0: none */
+    uint64_t page_records; /* of one request; 0: as many as the limit leaves */
+    uint64_t deadline_ms;  /* a time, or WALK_NEVER */
+    uint32_t timeout_ms;   /* of one page */
     size_t bytes_max;
     const struct gaps *lost; /* partitions that are gaps without being asked; borrowed, or NULL */
     uint32_t window;         /* partitions that are read at a time; 0: WALK_WINDOW */
@@ -141,6 +142,10 @@ void walk_discount(struct walk *w);
 /* Shows the records that have come and are not taken, in their order, while `see` returns true. */
 void walk_look_ahead(const struct walk *w,
                      bool (*see)(void *ctx, const struct quoit_record *record), void *ctx);
+/* For the walk of one key that asks for nothing, since its records come from elsewhere (merge.h):
+ * one more has been given, or the last. */
+void walk_note_given(struct walk *w, const struct quoit_record *record, uint64_t expires_ms);
+void walk_note_end(struct walk *w);
 /* Asks for nothing more. The pages that are there are still given; the rest becomes gaps. */
 void walk_stop(struct walk *w, int code, struct slice text);
 /* Like walk_stop, but the records that have not been taken become gaps too. */

@@ -4,6 +4,7 @@
 #include "client/library/walk.h"
 #include "proto/chars.h"
 #include "proto/cursor.h"
+#include "proto/number.h"
 #include "proto/order_words.h"
 
 /* Factor by which the limit of a request grows after a short page: a node counts deleted records
@@ -44,7 +45,8 @@ static struct wire_scan_request request_of(const struct walk *w, const struct la
                                            uint64_t n_wanted)
 {
     const struct position *at = &lane->next;
-    uint64_t limit = n_wanted > lane->limit_least ? n_wanted : lane->limit_least;
+    uint64_t most = w->config.page_records ? w->config.page_records : UINT64_MAX;
+    uint64_t limit = max_u64(min_u64(n_wanted, most), lane->limit_least);
     struct wire_scan_request scan = {.is_range = true,
                                      .range = w->config.range,
                                      .gives = w->config.gives,

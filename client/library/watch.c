@@ -239,6 +239,9 @@ static int read_query(struct quoit_watch *w, const struct quoit_query *theirs,
         return handle_tell(
             w->q, -ERR_BAD_REQUEST,
             WIRE_MALFORMED "the query of a watch has no reverse, limit, deadline or page", ret);
+    if (e == 0 && query->n_spread)
+        return handle_tell(w->q, -ERR_BAD_REQUEST,
+                           "a watch takes no `spread`: watch the prefix KEY:~ instead", ret);
     return handle_tell(w->q, e, why, ret);
 }
 

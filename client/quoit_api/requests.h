@@ -18,7 +18,7 @@ enum quoit_flag {
 struct quoit_options {
     enum quoit_level level;
     uint32_t timeout_ms; /* 0: the handle's; at most QUOIT_TIMEOUT_MS_MAX */
-    uint32_t flags;      /* enum quoit_flag */
+    uint32_t flags;      /* enum quoit_flag, and QUOIT_SPREAD */
     uint32_t lane;       /* which of the connections to a node to use, from 1; 0: any */
     uint32_t bucket;     /* from quoit_bucket_id; 0: the default bucket */
     const void *sort_key;

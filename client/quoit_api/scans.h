@@ -41,6 +41,7 @@ struct quoit_query {
     size_t start_len;
     const void *end; /* keys below it; end_len 0: no end; not with a key */
     size_t end_len;
+    size_t spread; /* the N of a key that spreads (QUOIT_SPREAD); 0: an ordinary key */
 };
 
 /* Partitions first .. last, which a query could not read to their end. The query of one key counts

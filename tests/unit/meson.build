@@ -46,6 +46,7 @@ unit_tests = {
     'range': proto_dep,
     'select': proto_dep,
     'slice': [proto_dep, threads_dep],
+    'spread_key': proto_dep,
     'tables': [proto_dep, pb_dep],
     'tls_files': rigs['tls'],
     'tls_session': rigs['tls'],

@@ -180,7 +180,8 @@ ROOMS = {
 THIRD_PARTY = {
     "uv.h": r"(server/edge/.*|client/library/client_link\.h|tests/.*)",
     "lmdb.h": r"(storage/lmdb/.*|tests/.*)",
-    "murmurhash.h": r"(proto/token\.c|client/library/seen\.c|tests/unit/proto/test_token\.c)",
+    "murmurhash.h": r"(proto/(token|spread_key)\.c|client/library/seen\.c"
+                    r"|tests/unit/proto/test_token\.c)",
     "protobuf-c/protobuf-c.h": r"(proto/wire.*|tests/unit/proto/test_descriptor\.c)",
     "isa-l.h": r"storage/.*",
     "isa-l/crc.h": r"storage/.*",

@@ -6,6 +6,7 @@
 
 #include "client/command/condition.h"
 #include "client/command/keys/kv_view.h"
+#include "client/command/keys/spread.h"
 #include "client/command/keys/update.h"
 #include "client/command/keys/update_parse.h"
 #include "client/command/login.h"
@@ -142,17 +143,25 @@ static int many(struct cli *cli, bool from_input)
 {
     int code = update_refuse_many(cli, from_input ? "the lines of standard input" : "several");
 
+    if (code == CLI_OK && cli->spread)
+        return report_usage(cli, "%s takes --spread for one key: run it once for each record",
+                            cli->verb->name);
     return code == CLI_OK ? cmd_many(cli, from_input) : code;
+}
+
+static int one(struct cli *cli, int (*run)(struct cli *cli, struct slice key))
+{
+    return cli_is_spread_counter(cli) ? spread_run_counter(cli, NULL) : cli_with_key(cli, run);
 }
 
 static int cmd_get(struct cli *cli)
 {
-    return cli->opt.n_args > 2 ? many(cli, false) : cli_with_key(cli, get);
+    return cli->opt.n_args > 2 ? many(cli, false) : one(cli, get);
 }
 
 static int cmd_ttl(struct cli *cli)
 {
-    return cli_with_key(cli, get);
+    return one(cli, get);
 }
 
 /* Prints the result of a put or del: JSON if asked for, else a line on a terminal or with
@@ -175,13 +184,16 @@ static int put(struct cli *cli, struct slice key, const struct buf *value)
 {
     struct quoit_options options = cli_key_options(cli);
     struct quoit_result r;
+    int code;
 
     interrupt_in_write(true);
     quoit_put_timed(cli->q, key.data, key.len, value->data, value->len, &cli->life, &options, &r);
     interrupt_in_write(false);
     if (r.code < 0)
         return report_result(cli, "put", key, &r);
-    return print_written(cli, key, &r);
+    code = print_written(cli, key, &r);
+    spread_hint_split(cli, key);
+    return code;
 }
 
 static int del(struct cli *cli, struct slice key)
@@ -207,6 +219,8 @@ static int cmd_put(struct cli *cli)
 
     if (cli_is_dash_alone(cli) && !cli->opt.of[OPT_VALUE])
         return many(cli, true);
+    if (cli_is_spread_counter(cli))
+        return spread_run_counter(cli, NULL);
     if (condition_option(&cli->opt))
         return update_run(cli);
     code = cli_key(cli, cli->opt.args[1], &key);
@@ -252,7 +266,7 @@ static int cmd_del(struct cli *cli)
         return many(cli, false);
     if (condition_option(&cli->opt))
         return update_run(cli);
-    return cli_with_key(cli, del);
+    return one(cli, del);
 }
 
 const struct verb verb_get = {
@@ -264,7 +278,8 @@ const struct verb verb_get = {
              "With several keys, each that is found gives one line, in the order of the keys:\n"
              "key, TAB, value, as `quoit export` writes them. A script whose list may have\n"
              "just one key uses -o jsonl, which prints one line for each key in any case.\n"
-             "Without --sort, get reads only the record that has no sort key.",
+             "Without --sort, get reads only the record that has no sort key. With\n"
+             "--spread that is the sum of the counter, which `quoit add --spread` writes.",
     .examples = "  quoit get user:42\n"
                 "  quoit get photo:7 > photo.jpg\n"
                 "  quoit get user:42 user:43 user:44\n"
@@ -274,7 +289,7 @@ const struct verb verb_get = {
                 "  quoit get --with-version user:42    a line with the version, then the value\n"
                 "  quoit get -- --odd                  a key that starts with a dash\n",
     .outputs = "raw|json|jsonl|table",
-    .options = OPTIONS(OPT_SORT, OPT_HEX, OPT_WITH_VERSION),
+    .options = OPTIONS(OPT_SORT, OPT_SPREAD, OPT_HEX, OPT_WITH_VERSION),
     .common = OPTIONS(OPTS_OF_RECORDS),
     .exits = "0 found, 3 not found, 5 no node reachable, 6 timed out, 8 no quorum,\n"
              "      10 some keys were answered and some failed",
@@ -292,7 +307,8 @@ const struct verb verb_put = {
     .about = "Success means that the replicas required by --consistency have synced the value\n"
              "to disk. A key has at most 400 bytes, a value at most 8 MiB.\n"
              "With --sort a key has many records, which `quoit scan` reads in order. The\n"
-             "sort key counts towards the 400 bytes.\n"
+             "sort key counts towards the 400 bytes. --spread N shares these records out\n"
+             "among N keys, if too many write them; give the same N to every command for KEY.\n"
              "`quoit put -` stores the lines of standard input: key, TAB, value, as\n"
              "`quoit export` writes them. Each is stored or fails alone; of lines with the\n"
              "same key, the last wins. `quoit set` is another name for put.\n"
@@ -315,8 +331,9 @@ const struct verb verb_put = {
                 "  quoit put -b seats 14C Bob --if-value Ada         compare and set\n"
                 "  quoit put -b seats 14C Eve --get                  prints Bob\n",
     .outputs = "raw|json|jsonl",
-    .options = OPTIONS(OPT_SORT, OPT_TTL, OPT_HEX, OPT_VALUE, OPT_HEX_VALUE, OPT_IF_ABSENT,
-                       OPTS_OF_CONDITION, OPT_GET, OPT_KEEP_TTL, OPT_WITH_VERSION, OPT_REPEAT),
+    .options =
+        OPTIONS(OPT_SORT, OPT_SPREAD, OPT_TTL, OPT_HEX, OPT_VALUE, OPT_HEX_VALUE, OPT_IF_ABSENT,
+                OPTS_OF_CONDITION, OPT_GET, OPT_KEEP_TTL, OPT_WITH_VERSION, OPT_REPEAT),
     .common = OPTIONS(OPTS_OF_RECORDS),
     .exits = "0 stored, 5 no node reachable (not stored), 6 outcome unknown,\n"
              "      8 no quorum (not stored), 1 other refusals (not stored), 10 some stored,\n"
@@ -361,9 +378,10 @@ const struct verb verb_del = {
                 "  quoit del -- -                      the key that is a dash\n"
                 "  quoit del --hex 00ff10              a key that is not text\n",
     .outputs = "raw|json|jsonl",
-    .options = OPTIONS(OPT_SORT, OPT_FROM, OPT_TO, OPT_PREFIX, OPT_START_KEY, OPT_END_KEY, OPT_ALL,
-                       OPT_YES, OPT_DRY_RUN, OPT_EXPLAIN, OPT_HEX, OPT_IF_ABSENT, OPTS_OF_CONDITION,
-                       OPT_HEX_VALUE, OPT_GET, OPT_WITH_VERSION, OPT_REPEAT),
+    .options =
+        OPTIONS(OPT_SORT, OPT_SPREAD, OPT_FROM, OPT_TO, OPT_PREFIX, OPT_START_KEY, OPT_END_KEY,
+                OPT_ALL, OPT_YES, OPT_DRY_RUN, OPT_EXPLAIN, OPT_HEX, OPT_IF_ABSENT,
+                OPTS_OF_CONDITION, OPT_HEX_VALUE, OPT_GET, OPT_WITH_VERSION, OPT_REPEAT),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .exits = "0 deleted, 5 no node reachable (not deleted), 6 outcome unknown,\n"
              "      8 no quorum (not deleted), 1 not confirmed, 10 some deleted, or a node\n"
@@ -384,7 +402,7 @@ const struct verb verb_ttl = {
     .examples = "  quoit ttl code:ann\n"
                 "  quoit ttl code:ann -o json          milliseconds left, and the expiry time\n",
     .outputs = "raw|json|jsonl",
-    .options = OPTIONS(OPT_SORT, OPT_HEX),
+    .options = OPTIONS(OPT_SORT, OPT_SPREAD, OPT_HEX),
     .common = OPTIONS(OPTS_OF_RECORDS),
     .exits = "0 found, 3 not found or expired, 5 no node reachable, 6 timed out,\n"
              "      8 no quorum",

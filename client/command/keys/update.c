@@ -3,6 +3,7 @@
 
 #include "client/command/condition.h"
 #include "client/command/keys/kv_view.h"
+#include "client/command/keys/spread.h"
 #include "client/command/keys/update_parse.h"
 #include "client/command/progress.h"
 #include "client/command/text/text.h"
@@ -142,6 +143,8 @@ int update_run(struct cli *cli)
         .cli = cli, .what = cli->verb->name, .update = &update.u, .expiry.size = sizeof(o.expiry)};
     int code = update_parse(cli, &update);
 
+    if (code == CLI_OK && cli_is_spread_counter(cli))
+        return spread_run_counter(cli, &update.u);
     if (code == CLI_OK && cli->opt.of[OPT_REPEAT])
         code = report_usage(cli,
                             "--repeat does not go with --%s: such a write is sent again by "
@@ -156,6 +159,8 @@ int update_run(struct cli *cli)
         code = send_update(&o);
     if (code == CLI_OK && update.u.kind == QUOIT_UPDATE_DEL)
         hint_sort_keys(cli);
+    else if (code == CLI_OK)
+        spread_hint_split(cli, o.key);
     return code;
 }
 
@@ -175,7 +180,8 @@ const struct verb verb_expire = {
     .examples = "  quoit expire -b seats 14C 10m\n"
                 "  quoit expire -b seats 14C 10m --if-value Ada      only if it is Ada's\n",
     .outputs = "raw|json|jsonl",
-    .options = OPTIONS(OPT_SORT, OPT_HEX, OPTS_OF_CONDITION, OPT_HEX_VALUE, OPT_WITH_VERSION),
+    .options =
+        OPTIONS(OPT_SORT, OPT_SPREAD, OPT_HEX, OPTS_OF_CONDITION, OPT_HEX_VALUE, OPT_WITH_VERSION),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .exits = EXITS_OF_EXPIRE,
     .see_also = "quoit persist, quoit ttl, quoit put",
@@ -195,7 +201,8 @@ const struct verb verb_persist = {
     .examples = "  quoit persist -b seats 14C\n"
                 "  quoit persist -b seats 14C --if-value Ada         only if it is Ada's\n",
     .outputs = "raw|json|jsonl",
-    .options = OPTIONS(OPT_SORT, OPT_HEX, OPTS_OF_CONDITION, OPT_HEX_VALUE, OPT_WITH_VERSION),
+    .options =
+        OPTIONS(OPT_SORT, OPT_SPREAD, OPT_HEX, OPTS_OF_CONDITION, OPT_HEX_VALUE, OPT_WITH_VERSION),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .exits = EXITS_OF_EXPIRE,
     .see_also = "quoit expire, quoit ttl, quoit put",
@@ -215,13 +222,16 @@ const struct verb verb_add = {
              "counter keeps its time to live, and a new one gets that of its bucket. --ttl\n"
              "sets the time anew, and with --keep-ttl it is for a new counter only.\n"
              "A request that is lost is sent again, and never counts twice.\n"
+             "With --spread N, for a counter that too many add to, it adds to one of N keys\n"
+             "and prints nothing; `quoit get KEY --spread N` prints the sum. Such a counter\n"
+             "takes no condition, and N never changes.\n"
              "Nodes are added to the cluster with `quoit admin add`.",
     .examples = "  quoit add -b counters visits 1\n"
                 "  quoit add -b counters stock -5 --if-at-least 5            never below 0\n"
                 "  quoit add -b counters calls:ann 1 --ttl 1m --keep-ttl     calls in a minute\n",
     .outputs = "raw|json|jsonl",
-    .options = OPTIONS(OPT_SORT, OPT_TTL, OPT_KEEP_TTL, OPT_HEX, OPT_IF_ABSENT, OPTS_OF_CONDITION,
-                       OPT_WITH_VERSION),
+    .options = OPTIONS(OPT_SORT, OPT_SPREAD, OPT_TTL, OPT_KEEP_TTL, OPT_HEX, OPT_IF_ABSENT,
+                       OPTS_OF_CONDITION, OPT_WITH_VERSION),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .exits = "0 added, 4 the condition does not hold, 6 outcome unknown; not added:\n"
              "      5 no node reachable, 8 no quorum, 1 no number, overflow, other refusals",

@@ -47,6 +47,7 @@ const struct verb verb_scan = {
              "Sort keys compare byte by byte. --from is the lower bound and is included, --to\n"
              "is the upper bound and is not, also with --reverse. All records of a key lie in\n"
              "one partition, so a scan is cheap however large the cluster is.\n"
+             "--spread N merges the N keys that `quoit put --spread N` has written.\n"
              "A scan is no snapshot: records that are written meanwhile may be in it or not.\n"
              "When --limit or a failure ends it early, stderr tells a token for --page, which\n"
              "does not expire. With -o json the token is in a last line of its own instead;\n"
@@ -62,7 +63,7 @@ const struct verb verb_scan = {
                 "  quoit scan room:7 --limit 100 -o json             records, then the token\n",
     .outputs = "raw|json|jsonl|table",
     .options = OPTIONS(OPT_FROM, OPT_TO, OPT_PREFIX, OPT_REVERSE, OPT_LIMIT, OPT_KEYS_ONLY,
-                       OPT_COUNT_ONLY, OPT_PAGE, OPT_DEADLINE, OPT_HEX),
+                       OPT_COUNT_ONLY, OPT_SPREAD, OPT_PAGE, OPT_DEADLINE, OPT_HEX),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .exits = ENDING_EXITS,
     .see_also = "quoit put, quoit ls, quoit del",

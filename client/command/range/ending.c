@@ -44,7 +44,10 @@ static void report_too_long(const struct selection *s)
         len = s->prefix.len;
         name = "--prefix";
     }
-    if (s->start.len > QUOIT_KEY_BYTES_MAX || s->end.len > QUOIT_KEY_BYTES_MAX)
+    if (s->asked.spread)
+        report("%s: key and %s have at most %u bytes, with the 7 to 9 that --spread appends.",
+               s->what, len ? name : "sort key", QUOIT_KEY_BYTES_MAX);
+    else if (s->start.len > QUOIT_KEY_BYTES_MAX || s->end.len > QUOIT_KEY_BYTES_MAX)
         report("%s: %s is too long: like a key it has at most %u bytes.", s->what,
                s->start.len > s->end.len ? "--start" : "--end", QUOIT_KEY_BYTES_MAX);
     else if (len == 0 || key_len > QUOIT_KEY_BYTES_MAX)
@@ -59,19 +62,21 @@ static int report_refusal(const struct ending *e)
 {
     const char *what = e->selection->what, *text = e->progress.text;
 
-    if (e->code == -QUOIT_ERR_BAD_REQUEST && e->selection->asked.page)
+    if (e->cli->spread && quoit_bucket_scheme(e->cli->bucket) == QUOIT_SCHEME_RANGE)
+        text = quoit_query_fault(&e->selection->asked, e->cli->bucket);
+    else if (e->code == -QUOIT_ERR_BAD_REQUEST && e->selection->asked.page)
         return report_usage(
             e->cli,
             "%s: the token of --page is damaged, or belongs to another query. "
             "Give it with the same cluster, bucket, key or prefix, --start, --end, --from, --to "
-            "and --reverse as the command that printed it",
-            what);
+            "and --reverse%s as the command that printed it",
+            what, e->cli->spread ? ", and the same --spread," : "");
     if (exit_of_code(e->code) == CLI_DENIED && e->progress.n_gaps > 0)
         text = e->progress.gaps[0].text; /* it is about the user, not about partitions */
     if (e->code == -QUOIT_ERR_KEY_TOO_LARGE)
         report_too_long(e->selection);
     else
-        report("%s: %s.", what, *text ? text : quoit_error_text(e->code));
+        report("%s: %s.", what, text && *text ? text : quoit_error_text(e->code));
     report_access_advice(e->cli, e->code);
     return exit_of_code(e->code);
 }
@@ -117,7 +122,9 @@ static void report_gaps(const struct ending *e)
 
     if (e->selection->key.len > 0) {
         report("%s: INCOMPLETE: could not read to the end of the key%s: %s.", e->selection->what,
-               is_shared ? text_format(", in partition %u", e->selection->partition).s : "",
+               is_shared && !e->cli->spread
+                   ? text_format(", in partition %u", e->selection->partition).s
+                   : "",
                p->gaps[0].text);
         return;
     }

@@ -85,6 +85,8 @@ int selection_read(struct selection *selection, const struct cli *cli, const cha
         code = cli_number(cli, OPT_LIMIT, 1, 1000000000000ull, &limit);
     if (code == CLI_OK)
         code = selection_deadline(cli, &deadline_ms);
+    if (code == CLI_OK && cli->spread && (!key || of[OPT_EXPLAIN]))
+        code = report_usage(cli, "--spread is for the records of one KEY, and takes no --explain");
     if (code != CLI_OK)
         return code;
     selection->asked = (struct quoit_query){
@@ -104,6 +106,7 @@ int selection_read(struct selection *selection, const struct cli *cli, const cha
         .reverse = of[OPT_REVERSE] != NULL,
         .limit = limit,
         .deadline_ms = deadline_ms,
+        .spread = cli->spread,
         .page = of[OPT_PAGE] && *of[OPT_PAGE] ? of[OPT_PAGE] : NULL,
     };
     text_show(buf_slice(key ? &selection->key : &selection->prefix), shown, sizeof(shown));
@@ -131,7 +134,7 @@ int selection_connect(struct selection *selection, struct cli *cli)
     if (quoit_ring(cli->q, &cli_at_once, &r) < 0)
         return report_request(cli, selection->what, &r);
     selection->n_shared = r.n_partitions;
-    if (selection_is_shared(selection) &&
+    if (selection_is_shared(selection) && !cli->spread &&
         quoit_locate(cli->q, selection->key.data, selection->key.len, &selection->options,
                      &place) == 0)
         selection->partition = place.partition;

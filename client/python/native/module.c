@@ -30,6 +30,7 @@ static const struct {
     NUMBER(VALUE_NULL), NUMBER(VALUE_BOOL), NUMBER(VALUE_INTEGER), NUMBER(VALUE_DOUBLE),
     NUMBER(VALUE_STRING), NUMBER(SELECT_PARALLEL_MAX), NUMBER(ERR_REFUSED),
     NUMBER(MANY_MAX), NUMBER(TIMEOUT_MS_MAX), NUMBER(TTL_MS_MAX), NUMBER(LEASE_TTL_MS_MIN),
+    NUMBER(SPREAD_MAX),
 };
 /* clang-format on */
 
@@ -87,6 +88,13 @@ static PyObject *is_trace(PyObject *module, PyObject *args)
                                               : NULL;
 }
 
+static PyObject *spread_flags(PyObject *module, PyObject *args)
+{
+    unsigned int n;
+
+    return PyArg_ParseTuple(args, "I", &n) ? PyLong_FromUnsignedLong(QUOIT_SPREAD(n)) : NULL;
+}
+
 /* Takes the reference to `value`, which may be NULL. */
 static int add(PyObject *module, const char *name, PyObject *value)
 {
@@ -109,11 +117,9 @@ static int fill_module(PyObject *module)
 }
 
 static PyMethodDef functions[] = {
-    {"drops", native_drops, METH_VARARGS},
-    {"error_name", error_name, METH_VARARGS},
-    {"is_trace", is_trace, METH_VARARGS},
-    {"pid", native_pid, METH_NOARGS},
-    {NULL},
+    {"drops", native_drops, METH_VARARGS},        {"error_name", error_name, METH_VARARGS},
+    {"is_trace", is_trace, METH_VARARGS},         {"pid", native_pid, METH_NOARGS},
+    {"spread_flags", spread_flags, METH_VARARGS}, {NULL},
 };
 static PyModuleDef_Slot module_slots[] = {{Py_mod_exec, fill_module}, {0}};
 static PyModuleDef definition = {.m_base = PyModuleDef_HEAD_INIT,

@@ -32,10 +32,10 @@ int native_read_query(PyObject *tuple, void *ret)
     struct quoit_query *query = ret;
     int reverse, keys_only;
 
-    if (!PyArg_ParseTuple(tuple, "y#y#y#y#y#y#pp", &query->key, &query->key_len, &query->prefix,
+    if (!PyArg_ParseTuple(tuple, "y#y#y#y#y#y#ppn", &query->key, &query->key_len, &query->prefix,
                           &query->prefix_len, &query->start, &query->start_len, &query->end,
                           &query->end_len, &query->from, &query->from_len, &query->to,
-                          &query->to_len, &reverse, &keys_only))
+                          &query->to_len, &reverse, &keys_only, &query->spread))
         return 0;
     query->reverse = reverse;
     query->keys_only = keys_only;

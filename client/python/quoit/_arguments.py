@@ -125,15 +125,20 @@ def to_ms(time: Seconds, what: str, max_ms: int) -> int:
     return max(1, round(seconds * 1000))
 
 
+def n_spread(spread: int) -> int:
+    return whole(spread, "spread", 2, _native.SPREAD_MAX)
+
+
 def options(consistency: Consistency | None, timeout: Seconds | None,
-            repeat: bool = False) -> "_native.Options":
-    if consistency is None and timeout is None and not repeat:
+            repeat: bool = False, spread: int | None = None) -> "_native.Options":
+    if consistency is None and timeout is None and not repeat and spread is None:
         return 0, 0, 0, TRACE.get()
     if consistency is not None and consistency not in _LEVELS:
         raise invalid(f"consistency is 'one', 'quorum' or 'all', not {consistency!r}")
+    flags = 0 if spread is None else _native.spread_flags(n_spread(spread))
     return (0 if consistency is None else _LEVELS[consistency],
             0 if timeout is None else to_ms(timeout, "timeout", _native.TIMEOUT_MS_MAX),
-            _native.REPEAT if repeat else 0, TRACE.get())
+            flags | (_native.REPEAT if repeat else 0), TRACE.get())
 
 
 def life(ttl: Ttl | None) -> "_native.Life":
@@ -183,7 +188,7 @@ def places(keys: Iterable[Place]) -> "list[_native.Item]":
 
 def query(key: Data | None, prefix: Data | None, start: Data | None, end: Data | None,
           sort_from: Data | None = None, sort_to: Data | None = None, reverse: bool = False,
-          keys_only: bool = False) -> "_native.Query":
+          keys_only: bool = False, spread: int | None = None) -> "_native.Query":
     def part(data: Data | None, name: str, may_be_empty: bool = True) -> bytes:
         if data is None:
             return b""
@@ -197,7 +202,7 @@ def query(key: Data | None, prefix: Data | None, start: Data | None, end: Data |
                       "sort_to bound its sort keys")
     return (part(key, "key", False), part(prefix, "prefix"), part(start, "start"),
             part(end, "end", False), part(sort_from, "sort_from"), part(sort_to, "sort_to", False),
-            bool(reverse), keys_only)
+            bool(reverse), keys_only, 0 if spread is None else n_spread(spread))
 
 
 def page_token(page: str | None) -> str | None:

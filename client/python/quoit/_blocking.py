@@ -191,6 +191,9 @@ class Bucket(BaseBucket[Out, In]):
     have at most 400 bytes, a value at most 8 MiB. Arguments that many methods share:
 
     sort: the sort key. A key has a record for each sort key, and `scan` reads them in order.
+    spread: stores the key as this many keys, 2 to 100, because too many write it. Give the same
+        number to every call for the key. Records need a sort key then. Without one the key is a
+        counter, for add, sum, get and delete; it takes no condition, and scans leave it out.
     consistency: "one", "quorum" or "all" replicas must answer. None: that of the client.
     timeout: seconds or a timedelta, at most a minute. None: that of the client.
     ttl: seconds or a timedelta from now, a datetime with a time zone, or quoit.FOREVER. None: the
@@ -218,72 +221,104 @@ class Bucket(BaseBucket[Out, In]):
     def _call_many(self, task: _handle.Many) -> list[Any]:
         return self._results(task, self._pool.run(self._name, _handle.many, task))
 
-    def get(self, key: Data, *, sort: Data = b"", consistency: Consistency | None = None,
-            timeout: Seconds | None = None) -> Out | None:
+    def get(self, key: Data, *, sort: Data = b"", spread: int | None = None,
+            consistency: Consistency | None = None, timeout: Seconds | None = None) -> Out | None:
         """Returns the value, or None if the key is absent."""
-        request = self._get(key, sort, options(consistency, timeout))
+        how = options(consistency, timeout, False, spread)
+        request = self._get(key, sort, how)
         return self._value(self._pool.run(self._name, _handle.call, request))
 
-    def get_record(self, key: Data, *, sort: Data = b"", consistency: Consistency | None = None,
+    def get_record(self, key: Data, *, sort: Data = b"", spread: int | None = None,
+                   consistency: Consistency | None = None,
                    timeout: Seconds | None = None) -> Record[Out] | None:
         """Returns the value with its version and expiry time, or None if the key is absent."""
-        request = self._get(key, sort, options(consistency, timeout))
+        how = options(consistency, timeout, False, spread)
+        request = self._get(key, sort, how)
         return self._record(request[2], request[3], self._call(request))
 
     def put(self, key: Data, value: In, *, sort: Data = b"", ttl: Ttl | None = None,
             keep_ttl: bool = False, if_absent: bool = False, if_present: bool = False,
             if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
-            if_at_least: int | None = None, repeat: bool = False,
+            if_at_least: int | None = None, repeat: bool = False, spread: int | None = None,
             consistency: Consistency | None = None, timeout: Seconds | None = None) -> str:
         """Stores the value, on the disks of the replicas that must answer. Returns its version."""
-        request = self._put(key, sort, options(consistency, timeout, repeat), value, ttl, keep_ttl,
+        how = options(consistency, timeout, repeat, spread)
+        request = self._put(key, sort, how, value, ttl, keep_ttl,
                             self._condition(if_absent, if_present, if_version, if_value,
                                             if_at_least))
         return _results.version(*self._call(request)[2:4])
 
     def delete(self, key: Data, *, sort: Data = b"", if_present: bool = False,
                if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
-               if_at_least: int | None = None, repeat: bool = False,
+               if_at_least: int | None = None, repeat: bool = False, spread: int | None = None,
                consistency: Consistency | None = None,
                timeout: Seconds | None = None) -> bool | None:
         """Deletes one record, which need not exist. Returns whether it existed, or None if that is
         not known: only a strong bucket tells."""
-        request = self._delete(key, sort, options(consistency, timeout, repeat),
+        how = options(consistency, timeout, repeat, spread)
+        request = self._delete(key, sort, how,
                                self._condition(False, if_present, if_version, if_value,
                                                if_at_least))
         return self._call(request)[6]
 
     def swap(self, key: Data, value: In, *, sort: Data = b"", ttl: Ttl | None = None,
-             keep_ttl: bool = False, consistency: Consistency | None = None,
-             timeout: Seconds | None = None) -> Out | None:
+             keep_ttl: bool = False, spread: int | None = None,
+             consistency: Consistency | None = None, timeout: Seconds | None = None) -> Out | None:
         """Stores the value and returns the one before it, or None, in one step."""
-        request = self._put(key, sort, options(consistency, timeout), value, ttl, keep_ttl,
-                            gives_old=True)
+        how = options(consistency, timeout, False, spread)
+        request = self._put(key, sort, how, value, ttl, keep_ttl, gives_old=True)
         return self._old_value(self._call(request))
 
-    def pop(self, key: Data, *, sort: Data = b"", consistency: Consistency | None = None,
-            timeout: Seconds | None = None) -> Out | None:
+    def pop(self, key: Data, *, sort: Data = b"", spread: int | None = None,
+            consistency: Consistency | None = None, timeout: Seconds | None = None) -> Out | None:
         """Deletes a record and returns its value, or None, in one step."""
-        request = self._delete(key, sort, options(consistency, timeout), gives_old=True)
+        how = options(consistency, timeout, False, spread)
+        request = self._delete(key, sort, how, gives_old=True)
         return self._old_value(self._call(request))
+
+    @overload
+    def add(self, key: Data, amount: int = 1, *, sort: Data = b"", ttl: Ttl | None = None,
+            keep_ttl: bool = False, if_absent: bool = False, if_present: bool = False,
+            if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
+            if_at_least: int | None = None, spread: None = None,
+            consistency: Consistency | None = None, timeout: Seconds | None = None) -> int: ...
+
+    @overload
+    def add(self, key: Data, amount: int = 1, *, sort: Data = b"", ttl: Ttl | None = None,
+            keep_ttl: bool = False, if_absent: bool = False, if_present: bool = False,
+            if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
+            if_at_least: int | None = None, spread: int | None,
+            consistency: Consistency | None = None,
+            timeout: Seconds | None = None) -> int | None: ...
 
     def add(self, key: Data, amount: int = 1, *, sort: Data = b"", ttl: Ttl | None = None,
             keep_ttl: bool = False, if_absent: bool = False, if_present: bool = False,
             if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
-            if_at_least: int | None = None, consistency: Consistency | None = None,
-            timeout: Seconds | None = None) -> int:
+            if_at_least: int | None = None, spread: int | None = None,
+            consistency: Consistency | None = None, timeout: Seconds | None = None) -> int | None:
         """Adds to a counter and returns the sum. A counter is stored as decimal text of 64 bits
-        with a sign; an absent one counts as 0. Without `ttl` it keeps its expiry time."""
-        request = self._add(key, sort, options(consistency, timeout), amount, ttl, keep_ttl,
+        with a sign; an absent one counts as 0. Without `ttl` it keeps its expiry time.
+        With `spread` and no sort key it returns None, and `sum` tells the sum."""
+        how = options(consistency, timeout, False, spread)
+        request = self._add(key, sort, how, amount, ttl, keep_ttl,
                             self._condition(if_absent, if_present, if_version, if_value,
                                             if_at_least))
-        return int(self._call(request)[1])
+        total = self._call(request)[1]
+        return int(total) if total else None
+
+    def sum(self, key: Data, *, spread: int, timeout: Seconds | None = None) -> int:
+        """Returns the sum of a counter that `add` has spread, at one instant; 0 if it is absent.
+        It is one transaction, which needs level 5 of the cluster."""
+        request = self._get(key, b"", options(None, timeout, False, _arguments.n_spread(spread)))
+        return int(self._call(request)[1] or 0)
 
     def expire(self, key: Data, ttl: Ttl, *, sort: Data = b"", if_version: IfVersion = UNSET,
                if_value: In | None | Unset = UNSET, if_at_least: int | None = None,
-               consistency: Consistency | None = None, timeout: Seconds | None = None) -> bool:
+               spread: int | None = None, consistency: Consistency | None = None,
+               timeout: Seconds | None = None) -> bool:
         """Gives the value a new expiry time and version. Returns False if the key is absent."""
-        request = self._expire(key, sort, options(consistency, timeout), ttl,
+        how = options(consistency, timeout, False, spread)
+        request = self._expire(key, sort, how, ttl,
                                self._condition(False, False, if_version, if_value, if_at_least))
         return self._call(request)[0] == 0
 
@@ -319,7 +354,7 @@ class Bucket(BaseBucket[Out, In]):
     def scan(self, key: Data | None = None, *, prefix: Data | None = None,
              start: Data | None = None, end: Data | None = None, sort_from: Data | None = None,
              sort_to: Data | None = None, reverse: bool = False, limit: int | None = None,
-             page: str | None = None, deadline: Seconds | None = None,
+             page: str | None = None, deadline: Seconds | None = None, spread: int | None = None,
              consistency: Consistency | None = None, timeout: Seconds | None = None) -> Scan[Out]:
         """Iterates over the records of a key, in the order of their sort keys. Without a key it
         gives those of all keys. A bucket that was created with by="range" gives them in order, and
@@ -336,7 +371,7 @@ class Bucket(BaseBucket[Out, In]):
 
         A scan is no snapshot, but gives each record that is there throughout exactly once. If some
         cannot be read, it gives the others and then raises Incomplete."""
-        asked = query(key, prefix, start, end, sort_from, sort_to, reverse)
+        asked = query(key, prefix, start, end, sort_from, sort_to, reverse, False, spread)
         return Scan(self._pool,
                     self._scan(asked, limit, page, deadline, options(consistency, timeout)))
 
@@ -344,10 +379,10 @@ class Bucket(BaseBucket[Out, In]):
                   start: Data | None = None, end: Data | None = None, sort_from: Data | None = None,
                   sort_to: Data | None = None, reverse: bool = False, limit: int | None = None,
                   page: str | None = None, deadline: Seconds | None = None,
-                  consistency: Consistency | None = None,
+                  spread: int | None = None, consistency: Consistency | None = None,
                   timeout: Seconds | None = None) -> Scan[None]:
         """Like scan, but the values stay on the nodes, and each record has None for its value."""
-        asked = query(key, prefix, start, end, sort_from, sort_to, reverse, True)
+        asked = query(key, prefix, start, end, sort_from, sort_to, reverse, True, spread)
         return Scan(self._pool,
                     self._scan(asked, limit, page, deadline, options(consistency, timeout)))
 
@@ -394,25 +429,27 @@ class Bucket(BaseBucket[Out, In]):
     def count(self, key: Data | None = None, *, prefix: Data | None = None,
               start: Data | None = None, end: Data | None = None, sort_from: Data | None = None,
               sort_to: Data | None = None, page: str | None = None, deadline: Seconds | None = None,
-              consistency: Consistency | None = None, timeout: Seconds | None = None) -> int:
+              spread: int | None = None, consistency: Consistency | None = None,
+              timeout: Seconds | None = None) -> int:
         """Returns the number of records that scan would give, or raises Incomplete."""
-        task = self._count(query(key, prefix, start, end, sort_from, sort_to), page, deadline,
-                           options(consistency, timeout))
+        asked = query(key, prefix, start, end, sort_from, sort_to, spread=spread)
+        task = self._count(asked, page, deadline, options(consistency, timeout))
         return self._pool.run(self._name, _handle.sweep, task)
 
     def delete_range(self, key: Data | None = None, *, prefix: Data | None = None,
                      start: Data | None = None, end: Data | None = None,
                      sort_from: Data | None = None, sort_to: Data | None = None,
-                     deadline: Seconds | None = None, consistency: Consistency | None = None,
-                     timeout: Seconds | None = None) -> int:
+                     deadline: Seconds | None = None, spread: int | None = None,
+                     consistency: Consistency | None = None, timeout: Seconds | None = None) -> int:
         """Deletes the records that scan would give, and returns their number. Needs a key, a
         prefix, a start or an end. This is no transaction: records go one by one, and those written
         meanwhile stay.
 
         Raises Incomplete if some are left, or if a replica was away, with which some may come back.
         It is safe to call it again."""
-        task = self._delete_range(query(key, prefix, start, end, sort_from, sort_to),
-                                  prefix is not None, deadline, options(consistency, timeout))
+        asked = query(key, prefix, start, end, sort_from, sort_to, spread=spread)
+        task = self._delete_range(asked, prefix is not None, deadline,
+                                  options(consistency, timeout))
         return self._pool.run(self._name, _handle.sweep, task)
 
     def explain(self, key: Data | None = None, *, prefix: Data | None = None,

@@ -28,8 +28,8 @@ Request: TypeAlias = tuple[int, Options, bytes, bytes, tuple[Any, ...]]
 # item that has failed or None, ticket).
 Answer: TypeAlias = tuple[int, Any, int, int, int, int, bool | None]
 Item: TypeAlias = str | tuple[bytes, ...]  # a key; or key, sort key, and for a put the value
-# Key, prefix, start, end, from, to, reverse, keys_only, as in struct quoit_query.
-Query: TypeAlias = tuple[bytes, bytes, bytes, bytes, bytes, bytes, bool, bool]
+# Key, prefix, start, end, from, to, reverse, keys_only, spread, as in struct quoit_query.
+Query: TypeAlias = tuple[bytes, bytes, bytes, bytes, bytes, bytes, bool, bool, int]
 # SCHEME_x, the bounds and then the listed parts, the number of bounds, only_listed, parts,
 # replicas, tag.
 Layout: TypeAlias = tuple[int, tuple[bytes, ...], int, bool, int, int, str | None]
@@ -112,6 +112,7 @@ MANY_MAX: int
 TIMEOUT_MS_MAX: int
 TTL_MS_MAX: int
 LEASE_TTL_MS_MIN: int
+SPREAD_MAX: int
 
 
 def drops(start: bytes, end: bytes, by_first_part: bool, key: bytes, /) -> bool: ...
@@ -121,6 +122,9 @@ def error_name(code: int, /) -> str: ...
 
 
 def is_trace(text: str, /) -> bool: ...
+
+
+def spread_flags(n: int, /) -> int: ...
 
 
 def pid() -> int:

@@ -201,23 +201,27 @@ class Bucket(BaseBucket[Out, In]):
     async def _call_many(self, task: _handle.Many) -> list[Any]:
         return self._results(task, await self._run(_handle.many, task))
 
-    async def get(self, key: Data, *, sort: Data = b"", consistency: Consistency | None = None,
+    async def get(self, key: Data, *, sort: Data = b"", spread: int | None = None,
+                  consistency: Consistency | None = None,
                   timeout: Seconds | None = None) -> Out | None:
-        request = self._get(key, sort, options(consistency, timeout))
+        how = options(consistency, timeout, False, spread)
+        request = self._get(key, sort, how)
         return self._value(await self._drivers.get().call(self._name, request))
 
-    async def get_record(self, key: Data, *, sort: Data = b"",
+    async def get_record(self, key: Data, *, sort: Data = b"", spread: int | None = None,
                          consistency: Consistency | None = None,
                          timeout: Seconds | None = None) -> Record[Out] | None:
-        request = self._get(key, sort, options(consistency, timeout))
+        how = options(consistency, timeout, False, spread)
+        request = self._get(key, sort, how)
         return self._record(request[2], request[3], await self._call(request))
 
     async def put(self, key: Data, value: In, *, sort: Data = b"", ttl: Ttl | None = None,
                   keep_ttl: bool = False, if_absent: bool = False, if_present: bool = False,
                   if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
-                  if_at_least: int | None = None, repeat: bool = False,
+                  if_at_least: int | None = None, repeat: bool = False, spread: int | None = None,
                   consistency: Consistency | None = None, timeout: Seconds | None = None) -> str:
-        request = self._put(key, sort, options(consistency, timeout, repeat), value, ttl, keep_ttl,
+        how = options(consistency, timeout, repeat, spread)
+        request = self._put(key, sort, how, value, ttl, keep_ttl,
                             self._condition(if_absent, if_present, if_version, if_value,
                                             if_at_least))
         return _results.version(*(await self._call(request))[2:4])
@@ -225,40 +229,68 @@ class Bucket(BaseBucket[Out, In]):
     async def delete(self, key: Data, *, sort: Data = b"", if_present: bool = False,
                      if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
                      if_at_least: int | None = None, repeat: bool = False,
-                     consistency: Consistency | None = None,
+                     spread: int | None = None, consistency: Consistency | None = None,
                      timeout: Seconds | None = None) -> bool | None:
-        request = self._delete(key, sort, options(consistency, timeout, repeat),
+        how = options(consistency, timeout, repeat, spread)
+        request = self._delete(key, sort, how,
                                self._condition(False, if_present, if_version, if_value,
                                                if_at_least))
         return (await self._call(request))[6]
 
     async def swap(self, key: Data, value: In, *, sort: Data = b"", ttl: Ttl | None = None,
-                   keep_ttl: bool = False, consistency: Consistency | None = None,
+                   keep_ttl: bool = False, spread: int | None = None,
+                   consistency: Consistency | None = None,
                    timeout: Seconds | None = None) -> Out | None:
-        request = self._put(key, sort, options(consistency, timeout), value, ttl, keep_ttl,
-                            gives_old=True)
+        how = options(consistency, timeout, False, spread)
+        request = self._put(key, sort, how, value, ttl, keep_ttl, gives_old=True)
         return self._old_value(await self._call(request))
 
-    async def pop(self, key: Data, *, sort: Data = b"", consistency: Consistency | None = None,
+    async def pop(self, key: Data, *, sort: Data = b"", spread: int | None = None,
+                  consistency: Consistency | None = None,
                   timeout: Seconds | None = None) -> Out | None:
-        request = self._delete(key, sort, options(consistency, timeout), gives_old=True)
+        how = options(consistency, timeout, False, spread)
+        request = self._delete(key, sort, how, gives_old=True)
         return self._old_value(await self._call(request))
+
+    @overload
+    async def add(self, key: Data, amount: int = 1, *, sort: Data = b"", ttl: Ttl | None = None,
+                  keep_ttl: bool = False, if_absent: bool = False, if_present: bool = False,
+                  if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
+                  if_at_least: int | None = None, spread: None = None,
+                  consistency: Consistency | None = None,
+                  timeout: Seconds | None = None) -> int: ...
+
+    @overload
+    async def add(self, key: Data, amount: int = 1, *, sort: Data = b"", ttl: Ttl | None = None,
+                  keep_ttl: bool = False, if_absent: bool = False, if_present: bool = False,
+                  if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
+                  if_at_least: int | None = None, spread: int | None,
+                  consistency: Consistency | None = None,
+                  timeout: Seconds | None = None) -> int | None: ...
 
     async def add(self, key: Data, amount: int = 1, *, sort: Data = b"", ttl: Ttl | None = None,
                   keep_ttl: bool = False, if_absent: bool = False, if_present: bool = False,
                   if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
-                  if_at_least: int | None = None, consistency: Consistency | None = None,
-                  timeout: Seconds | None = None) -> int:
-        request = self._add(key, sort, options(consistency, timeout), amount, ttl, keep_ttl,
+                  if_at_least: int | None = None, spread: int | None = None,
+                  consistency: Consistency | None = None,
+                  timeout: Seconds | None = None) -> int | None:
+        how = options(consistency, timeout, False, spread)
+        request = self._add(key, sort, how, amount, ttl, keep_ttl,
                             self._condition(if_absent, if_present, if_version, if_value,
                                             if_at_least))
-        return int((await self._call(request))[1])
+        total = (await self._call(request))[1]
+        return int(total) if total else None
+
+    async def sum(self, key: Data, *, spread: int, timeout: Seconds | None = None) -> int:
+        request = self._get(key, b"", options(None, timeout, False, _arguments.n_spread(spread)))
+        return int((await self._call(request))[1] or 0)
 
     async def expire(self, key: Data, ttl: Ttl, *, sort: Data = b"", if_version: IfVersion = UNSET,
                      if_value: In | None | Unset = UNSET, if_at_least: int | None = None,
-                     consistency: Consistency | None = None,
+                     spread: int | None = None, consistency: Consistency | None = None,
                      timeout: Seconds | None = None) -> bool:
-        request = self._expire(key, sort, options(consistency, timeout), ttl,
+        how = options(consistency, timeout, False, spread)
+        request = self._expire(key, sort, how, ttl,
                                self._condition(False, False, if_version, if_value, if_at_least))
         return (await self._call(request))[0] == 0
 
@@ -285,9 +317,9 @@ class Bucket(BaseBucket[Out, In]):
     def scan(self, key: Data | None = None, *, prefix: Data | None = None,
              start: Data | None = None, end: Data | None = None, sort_from: Data | None = None,
              sort_to: Data | None = None, reverse: bool = False, limit: int | None = None,
-             page: str | None = None, deadline: Seconds | None = None,
+             page: str | None = None, deadline: Seconds | None = None, spread: int | None = None,
              consistency: Consistency | None = None, timeout: Seconds | None = None) -> Scan[Out]:
-        asked = query(key, prefix, start, end, sort_from, sort_to, reverse)
+        asked = query(key, prefix, start, end, sort_from, sort_to, reverse, False, spread)
         return Scan(self._drivers,
                     self._scan(asked, limit, page, deadline, options(consistency, timeout)))
 
@@ -295,9 +327,9 @@ class Bucket(BaseBucket[Out, In]):
                   start: Data | None = None, end: Data | None = None, sort_from: Data | None = None,
                   sort_to: Data | None = None, reverse: bool = False, limit: int | None = None,
                   page: str | None = None, deadline: Seconds | None = None,
-                  consistency: Consistency | None = None,
+                  spread: int | None = None, consistency: Consistency | None = None,
                   timeout: Seconds | None = None) -> Scan[None]:
-        asked = query(key, prefix, start, end, sort_from, sort_to, reverse, True)
+        asked = query(key, prefix, start, end, sort_from, sort_to, reverse, True, spread)
         return Scan(self._drivers,
                     self._scan(asked, limit, page, deadline, options(consistency, timeout)))
 
@@ -325,18 +357,21 @@ class Bucket(BaseBucket[Out, In]):
                     start: Data | None = None, end: Data | None = None,
                     sort_from: Data | None = None, sort_to: Data | None = None,
                     page: str | None = None, deadline: Seconds | None = None,
-                    consistency: Consistency | None = None, timeout: Seconds | None = None) -> int:
-        task = self._count(query(key, prefix, start, end, sort_from, sort_to), page, deadline,
-                           options(consistency, timeout))
+                    spread: int | None = None, consistency: Consistency | None = None,
+                    timeout: Seconds | None = None) -> int:
+        asked = query(key, prefix, start, end, sort_from, sort_to, spread=spread)
+        task = self._count(asked, page, deadline, options(consistency, timeout))
         return await self._run(_handle.sweep, task)
 
     async def delete_range(self, key: Data | None = None, *, prefix: Data | None = None,
                            start: Data | None = None, end: Data | None = None,
                            sort_from: Data | None = None, sort_to: Data | None = None,
-                           deadline: Seconds | None = None, consistency: Consistency | None = None,
+                           deadline: Seconds | None = None, spread: int | None = None,
+                           consistency: Consistency | None = None,
                            timeout: Seconds | None = None) -> int:
-        task = self._delete_range(query(key, prefix, start, end, sort_from, sort_to),
-                                  prefix is not None, deadline, options(consistency, timeout))
+        asked = query(key, prefix, start, end, sort_from, sort_to, spread=spread)
+        task = self._delete_range(asked, prefix is not None, deadline,
+                                  options(consistency, timeout))
         return await self._run(_handle.sweep, task)
 
     async def explain(self, key: Data | None = None, *, prefix: Data | None = None,

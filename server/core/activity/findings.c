@@ -2,7 +2,10 @@
 #include "server/core/activity/findings.h"
 
 #include "proto/array.h"
+#include "proto/chars.h"
 #include "proto/number.h"
+#include "proto/order_span.h"
+#include "proto/spread_key.h"
 #include "server/core/placement/cuts.h"
 #include "server/core/value/buckets.h"
 
@@ -100,6 +103,49 @@ static const struct wire_hot_key *next_key(const struct search *f)
     return best;
 }
 
+/* Enough derived keys that each has two thirds at most of what makes a key hot. */
+static uint32_t fitting_spread(const struct search *f, const struct wire_hot_key *k)
+{
+    uint64_t hot = min_u64(f->all * FINDING_KEY_PERMILLE / 1000, f->share / 2);
+    uint32_t n = FINDING_SPREAD_MIN;
+
+    while (n < SPREAD_KEYS_MAX && traffic_requests(&k->traffic) / n > hot / 3 * 2)
+        n *= 2;
+    return min_u32(n, SPREAD_KEYS_MAX);
+}
+
+/* True if all keys with this key's first part lie in one partition of its own bucket. */
+static bool needs_split(const struct search *f, const struct wire_hot_key *k)
+{
+    uint8_t prefix[ORDER_KEY_BYTES], *end;
+    struct slice part = order_first_part(k->bucket, k->key);
+    struct order_room room;
+    struct order_span span;
+    size_t first, n;
+
+    if (!bucket_is_own(k->bucket) || part.len > LIMIT_FIRST_PART_BYTES)
+        return false;
+    end = slice_put(prefix, part);
+    *end = ORDER_PART_END;
+    span = order_span_of(k->bucket, slice_of(prefix, part.len + 1), (struct order_span){0}, &room);
+    n = cuts_find(f->ring, (struct cut){k->bucket, span.low, span.high}, &first);
+    return n - first == 1;
+}
+
+static void advise_spread(struct search *f, const struct wire_hot_key *k)
+{
+    SAY(f->advice, "if it %shas many sort keys, write and read it with --spread %u",
+        ring_bucket_is_strong(f->sum->ring, k->bucket) ? "is a counter or " : "",
+        fitting_spread(f, k));
+    if (needs_split(f, k))
+        chars_append(
+            f->advice, sizeof(f->advice), ", after quoit admin partitions split %s%s --parts %u",
+            bucket_name(f, k->bucket).s,
+            bucket_scheme(k->bucket) == SCHEME_LIST ? " FIRST_PART" : "", SPREAD_SPLIT_PARTS);
+    chars_append(f->advice, sizeof(f->advice), "; otherwise write it less often");
+}
+
+/* NULL: the key should spread. */
 static const char *key_advice(const struct search *f, const struct wire_hot_key *k)
 {
     if (ring_hides(f->sum->ring, k->bucket))
@@ -107,9 +153,14 @@ static const char *key_advice(const struct search *f, const struct wire_hot_key 
                "clients for a moment";
     if (!has_many_requests(f, &k->traffic))
         return "store its value in smaller pieces under several keys, and use only those needed";
+    if (k->traffic.writes > k->traffic.reads && spread_key_is_derived(k->key))
+        return "it is one of the keys of a key that spreads: write its busiest record less often, "
+               "or move to a larger --spread";
+    if (k->traffic.writes > k->traffic.reads && bucket_scheme(k->bucket) == SCHEME_RANGE)
+        return "write it less often, or keep it in a bucket without --by range, where a key can "
+               "spread";
     if (k->traffic.writes > k->traffic.reads)
-        return "share its writes out among several keys, such as KEY:0 to KEY:7, or write it less "
-               "often";
+        return NULL;
     if (ring_bucket_is_strong(f->sum->ring, k->bucket))
         return "keep its value in the clients for a moment";
     return "keep its value in the clients for a moment, or read it at `one` so that each replica "
@@ -123,13 +174,17 @@ static void find_keys(struct search *f)
     while (f->n_hot < FINDING_KEYS_MAX && (k = next_key(f))) {
         const struct wire_traffic *t = &k->traffic;
         bool by_requests = has_many_requests(f, t);
+        const char *advice = key_advice(f, k);
 
         SAY(f->text, "one key of %s has %u %% of all %s, mostly %s; a split would not help",
             bucket_name(f, k->bucket).s,
             by_requests ? percent(traffic_requests(t), f->all)
                         : percent(traffic_bytes(t), traffic_bytes(&f->r->total)),
             by_requests ? "requests" : "bytes", t->writes > t->reads ? "writes" : "reads");
-        SAY(f->advice, "%s", key_advice(f, k));
+        if (advice)
+            SAY(f->advice, "%s", advice);
+        else
+            advise_spread(f, k);
         add(f,
             (struct wire_finding){.kind = FINDING_ONE_KEY,
                                   .bucket = k->bucket,

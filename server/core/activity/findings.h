@@ -30,6 +30,8 @@
 #define FINDING_BYTES_PERMILLE 250u
 /* Keys that get a finding each; the list of keys has the rest. */
 #define FINDING_KEYS_MAX 3u
+/* The least N that is proposed for a key that spreads: N never changes, and the load may grow. */
+#define FINDING_SPREAD_MIN 8u
 /* With fewer users, a program and its helpers are more likely than tenants. */
 #define FINDING_USERS_MIN 4u
 

@@ -86,6 +86,15 @@ static bool is_hot(const struct scene *s, uint64_t rate)
     return reaches(s, rate, SKEW_RATE_MIN) && reaches(s, rate * 1000, s->total * SKEW_PERMILLE);
 }
 
+static bool can_spread(const struct ring *ring, uint32_t partition)
+{
+    const struct wire_bound *bound =
+        partition < wire_ring_n_shared(ring_wire(ring)) ? NULL : ring_bound(ring, partition);
+
+    return !bound ||
+           (bucket_scheme(bound->bucket) != SCHEME_RANGE && !ring_hides(ring, bound->bucket));
+}
+
 static bool tell_hot(const struct scene *s, struct skew *ret)
 {
     struct hot h = find_hottest(s);
@@ -102,7 +111,12 @@ static bool tell_hot(const struct scene *s, struct skew *ret)
              " %% of all, %" PRIu64 " a second",
              is_key ? "one key in " : "", h.partition, bucket.len ? " of " : "",
              cuts_show(bucket).s, rate * 100 / max_u64(s->total, 1), rate);
-    ret->advice = is_key ? "quoit admin hot names the key, and says what helps" : ADVICE;
+    ret->advice = ADVICE;
+    if (is_key)
+        ret->advice = can_spread(s->ring, h.partition)
+                          ? "quoit admin hot names the key, and says what helps: against writes, "
+                            "--spread"
+                          : "quoit admin hot names the key, and says what helps";
     return true;
 }
 

@@ -129,6 +129,10 @@ static bool tell_unsplit(const struct seen *b, struct words *w)
                 ? "it belongs to a global index, and very many records have one value there: a "
                   "local index suits such a field better"
                 : obstacles[row->obstacle].advice);
+        if (row->obstacle == OBSTACLE_HOT_KEY && bucket_scheme(b->id) != SCHEME_RANGE &&
+            !indexes_base_of(b->ring, b->id))
+            chars_append(w->advice, sizeof(w->advice),
+                         " with --spread N; quoit admin hot proposes N");
         return true;
     }
     return false;

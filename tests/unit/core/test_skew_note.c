@@ -96,6 +96,7 @@ static void a_hot_key_is_noted_after_a_minute(void **state)
     assert_false(pass(LASTING_S - 1));
     assert_true(pass(1));
     assert_noted("one key in partition 7 gets 40 % of all, 1600 a second");
+    assert_non_null(strstr(skew.advice, "--spread"));
 }
 
 static void a_hot_partition_with_many_keys_is_noted(void **state)
@@ -149,6 +150,7 @@ static void one_key_is_noted_in_such_a_bucket_too(void **state)
     own_ring_create(&ring, (struct own_bucket){.name = "one"});
     members[0] = (struct skew_member){true, 9000, N_SHARED, 1000, 500};
     assert_noted("one key in partition 64 of one");
+    assert_null(strstr(skew.advice, "--spread")); /* it is a range bucket */
 }
 
 static void a_time_bucket_may_be_written_in_its_present_period(void **state)

@@ -254,9 +254,49 @@ static void a_hot_key_is_not_told_to_be_split(void **state)
     add_key(0, Q, "a", (struct wire_traffic){.reads = 1, .writes = 999999});
     assert_string_equal(findings(),
                         "[one key of orders has 45 % of all requests, mostly writes; a split "
-                        "would not help: share its writes out among several keys, such as KEY:0 "
-                        "to KEY:7, or write it less often]");
+                        "would not help: write it less often, or keep it in a bucket without --by "
+                        "range, where a key can spread]");
     assert_true(slice_equal(r.findings[0].name, slice_str("a")));
+}
+
+static const char *advice_for(uint32_t bucket, uint32_t partition, const char *key,
+                              struct wire_traffic t)
+{
+    struct wire_hot_key k = {
+        .bucket = bucket, .key = slice_str(key), .partition = partition, .traffic = t};
+
+    ask((struct wire_activity_request){.parts = ALL});
+    load(traffic_requests(&t));
+    ADD(0, .keys = &k, .n_keys = 1);
+    assert_non_null(strstr(findings(), "would not help: "));
+    return strstr(text, "would not help: ") + strlen("would not help: ");
+}
+
+static void a_key_with_many_writes_is_told_to_spread_until_it_is_cool(void **state)
+{
+    assert_string_equal(
+        advice_for(BUCKET_DEFAULT, 1, "a", (struct wire_traffic){.writes = 100000}),
+        "if it has many sort keys, write and read it with --spread 8; otherwise write it less "
+        "often]");
+    assert_non_null(
+        strstr(advice_for(BUCKET_DEFAULT, 1, "a", (struct wire_traffic){.writes = 1000000}),
+               "spread 16;"));
+    assert_null(strstr(advice_for(BUCKET_DEFAULT, 1, "a", (struct wire_traffic){.reads = 1000000}),
+                       "spread"));
+    assert_non_null(
+        strstr(advice_for(BUCKET_DEFAULT, 1, "a:~01of2", (struct wire_traffic){.writes = 1000000}),
+               "a larger --spread"));
+}
+
+static void a_first_part_in_one_partition_is_to_be_split_before_a_key_spreads(void **state)
+{
+    uint32_t users = own_ring_create(
+        &ring, (struct own_bucket){.name = "users", .scheme = SCHEME_LIST, .kind = BUCKET_STRONG});
+
+    assert_string_equal(advice_for(users, Q + 3, "eu", (struct wire_traffic){.writes = 1000000}),
+                        "if it is a counter or has many sort keys, write and read it with --spread "
+                        "16, after quoit admin partitions split users FIRST_PART --parts 8; "
+                        "otherwise write it less often]");
 }
 
 static void a_large_value_is_hot_by_its_bytes(void **state)
@@ -454,6 +494,8 @@ int main(void)
         TEST(an_even_load_has_no_finding),
         TEST(a_few_requests_for_one_key_are_no_finding),
         TEST(a_hot_key_is_not_told_to_be_split),
+        TEST(a_key_with_many_writes_is_told_to_spread_until_it_is_cool),
+        TEST(a_first_part_in_one_partition_is_to_be_split_before_a_key_spreads),
         TEST(a_large_value_is_hot_by_its_bytes),
         TEST(many_keys_of_one_partition_can_be_split),
         TEST(busy_partitions_on_the_same_nodes_can_be_moved),

@@ -1,0 +1,15 @@
+/* spread: what --spread changes for the verbs of one key. Records need only the library's flag;
+ * this is the counter, and the hint at a split. */
+#ifndef QUOIT_CLIENT_KEYS_SPREAD_H
+#define QUOIT_CLIENT_KEYS_SPREAD_H
+
+#include "client/command/cli.h"
+
+/* Runs the verb if cli_is_spread_counter. `add`: the update of that verb, else NULL. Returns the
+ * exit code. */
+int spread_run_counter(struct cli *cli, const struct quoit_update *add);
+/* After a write: tells how to split the partition, if all derived keys must lie in one. Makes a
+ * request, which ends the life of the last result. */
+void spread_hint_split(const struct cli *cli, struct slice key);
+
+#endif
