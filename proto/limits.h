@@ -98,6 +98,9 @@
 #define LIMIT_QUOTA_BYTES (1ull << 60)
 #define LIMIT_RATE_MAX 1000000000ull
 #define LIMIT_BYTE_RATE_MAX (1ull << 40)
+/* Pieces that are measured for quotas: 256 buckets on 1024 shared partitions, and each own
+ * partition four times. Their figures fit one frame. */
+#define LIMIT_PIECES_MAX (20u << 14)
 
 /* The first part of a key in a list bucket: a tenant's or a region's name. It is stored twice. */
 #define LIMIT_FIRST_PART_BYTES 64u

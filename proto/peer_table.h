@@ -69,6 +69,8 @@ enum peer_role {
     X(ACTIVITY_REPLY, CONTROL, REPLY, NONE)                                                        \
     X(RATES, CONTROL, REQUEST, RATES_REPLY)                                                        \
     X(RATES_REPLY, CONTROL, REPLY, NONE)                                                           \
+    X(CENSUS, CONTROL, NOTICE, NONE)                                                               \
+    X(USES, CONTROL, NOTICE, NONE)                                                                 \
     X(SIZES, CONTROL, REQUEST, SIZES_REPLY)                                                        \
     X(SIZES_REPLY, CONTROL, REPLY, NONE)
 

@@ -303,8 +303,11 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
         report_limit(cli, head, r);
         break;
     case QUOIT_ERR_NO_SPACE:
-        report("%s: %s%s%s. `quoit admin status` says what helps.", head, r->node,
-               *r->node ? ": " : "", text);
+        if (r->limit) /* a quota: it is the same on all nodes, and the text has the cure */
+            report("%s: %s.", head, text);
+        else
+            report("%s: %s%s%s. `quoit admin status` says what helps.", head, r->node,
+                   *r->node ? ": " : "", text);
         break;
     case QUOIT_ERR_NOT_READY:
         report("%s: %s is up and serves nothing yet: %s. Try again in a moment, or see its log.",

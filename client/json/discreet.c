@@ -5,8 +5,7 @@
 
 #include <assert.h>
 
-static_assert(PROBLEM_LAST == PROBLEM_INDEX_PAUSED,
-              "if the new problem names a bound, it needs a row");
+static_assert(PROBLEM_LAST == PROBLEM_QUOTA, "if the new problem names a bound, it needs a row");
 
 /* In place of the sentences that name a bound. A period is a bound too. */
 static const char *const without_bounds[PROBLEM_LAST + 1] = {
@@ -18,6 +17,7 @@ static const char *const without_bounds[PROBLEM_LAST + 1] = {
     [PROBLEM_NEXT_PERIOD] = "the next period of a time bucket is not open",
     [PROBLEM_OVERDUE] = "periods of a time bucket are older than they are to be kept",
     [PROBLEM_UNSPLIT] = "a partition is too large or too busy, and cannot be split",
+    [PROBLEM_QUOTA] = "a quota is full: writes that store bytes are refused",
 };
 
 struct quoit_problem discreet_problem(const struct quoit_problem *p, bool reads_all)

@@ -77,6 +77,18 @@ groups:
         annotations:
           summary: One key, partition or node of {{ $labels.job }} has far more than its share
           description: "`quoit admin hot` says which, and what helps."
+      - alert: QuoitQuotaNearlyFull
+        expr: >-
+          max by (job, limit, bucket, first_part, user)
+          (quoit_limit_used_bytes / quoit_limit_quota_bytes) >= 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The quota of {{ $labels.bucket }} {{ $labels.first_part }}{{ $labels.user }} is
+            {{ $value | humanizePercentage }} full
+          description: >-
+            At 100 % writes are refused. Delete records, or raise it with `quoit admin limit set`.
       - alert: QuoitIndexLags
         expr: max by (job, bucket, index) (quoit_index_lag_seconds) > 60
         for: 5m

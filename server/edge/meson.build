@@ -47,6 +47,8 @@ edge_lib = static_library('edge', [
   'worker/meter.c', 'worker/parked.c', 'worker/peers.c', 'worker/question.c', 'worker/tour.c',
   'worker/slow_note.c', 'worker/worker_effects.c', 'worker/worker_loop.c',
   'worker/stock.c',
+  'worker/census_taker.c', 'control/quotas.c', 'control/uses.c', 'front/door_quota.c',
+  'monitor/metrics_limits.c',
   ],
   dependencies: [core_dep, storage_dep, uv_dep, yaml_dep, json_dep, microhttpd_dep,
     zstd_dep, tls_dep, threads_dep],

@@ -59,7 +59,8 @@ START_S = 120
 PING_FUNCTION = "quoit__ping_request__init"  # called once for each ping, and for nothing else
 # What goes by the clock, and so would count more on a slower machine: the thread of control, and a
 # worker's search for replicas to compare, and its count of what it holds.
-UNCOUNTED = ("main", "pair_next", "store_log_leaves", "antientropy_n_behind", "on_stock_timer")
+UNCOUNTED = ("main", "pair_next", "store_log_leaves", "antientropy_n_behind", "on_stock_timer",
+             "on_census_timer")
 
 
 class Nodes:

@@ -177,7 +177,7 @@ static json_t *cluster_json(struct ring *ring)
                                    .n_left = (uint32_t)wire->n_steps,
                                    .n_begun = STEPS_BEGUN};
     struct pace pace = {0};
-    struct page_facts facts = {"n1", NULL, clock_wall_ms(), &status, &jobs, &pace};
+    struct page_facts facts = {"n1", NULL, clock_wall_ms(), &status, &jobs, &pace, NULL, 0};
     struct verdict_member seen[NODES];
     char text[LIMIT_ERROR_TEXT_BYTES];
     struct verdict verdict;

@@ -253,6 +253,25 @@ def keys_stay_text(b, c):
         b.shows(FIRST_KEY, r"a\u202eb\u001b")
 
 
+def limits_come_with_their_use_and_go(b, c):
+    limit = ("admin", "limit")
+    b.open(c.page(0))
+    b.shows("#nodes")
+    equal(b.text("#limits"), "", "a card without limits")
+    c.do("admin", "bucket", "create", "tenants", "--by", "list")
+    c.do(*limit, "set", "tenants", "--quota", "10MiB", "--rate", "5000", "--byte-rate", "1MiB")
+    c.do("put", "-b", "tenants", f"{NASTY[1]}:1", "v" * 2048)
+    c.do(*limit, "set", "tenants", NASTY[1], "--quota", "1KiB")
+    b.shows("#limits tbody tr:first-child", NASTY[1], "full", "2.0 KiB", "of 1.0 KiB")
+    b.shows("#limits", "of 10.0 MiB", "of 5,000", "of 1.0 MiB")
+    b.shows("#todo", "is full", "quoit admin limit set tenants")
+    equal(b.run("return document.querySelectorAll('main img').length"), 0)
+    is_sound(b)
+    c.do("admin", "bucket", "drop", "tenants", "--yes")
+    wait_until("the card is gone", lambda: not b.text("#limits"))
+    b.is_quiet(but=["404"])
+
+
 def a_slow_request_names_the_replica_that_it_waited_for(b, c):
     trace = "4bf92f3577b34da6a3ce929d0e0e4736"
     b.open(c.page(0))
@@ -447,6 +466,7 @@ TESTS = [
     the_keyboard_is_enough_and_keeps_its_place,
     selected_text_outlasts_a_change_of_rank,
     keys_stay_text,
+    limits_come_with_their_use_and_go,
     a_slow_request_names_the_replica_that_it_waited_for,
     a_hundred_nodes_and_16384_partitions,
     it_asks_nothing_while_paused_hidden_or_waiting,

@@ -46,6 +46,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'watching': [1, [quoitd, quoit_exe]],
     'watch': [2, [quoitd, quoit_exe]],
     'skew': [1, [quoitd, quoit_exe]],
+    'quota': [2, [quoitd, quoit_exe, proto_dir]],
     'alerts': [1, []],
     'residency': [1, [quoitd, quoit_exe]],
     'sweeper': [1, [quoitd, quoit_exe, proto_dir]],

@@ -102,6 +102,9 @@ SCENES = {
          requests(ok=1, not_found=9, conflict=9, new_term=9, bad_request=9, denied=9, error=0)]),
     "QuoitRequestsSlow": ([slow(100, 1000)], [slow(10, 1000), slow(1, 1)]),
     "QuoitSkew": lasts("quoit_cluster_skewed", 15),
+    "QuoitQuotaNearlyFull": tuple(
+        [{**scene, "quoit_limit_quota_bytes": stays(100)} for scene in scenes]
+        for scenes in lasts("quoit_limit_used_bytes", 5, value=90, fine=89)),
     "QuoitIndexLags": lasts("quoit_index_lag_seconds", 5, value=61, fine=59),
     "QuoitIndexPaused": lasts("quoit_index_paused", 15),
     "QuoitConnectionsRefused": ([{"quoit_client_connections_refused_total": becomes(0, 1, 1)}],

@@ -132,6 +132,8 @@ unit_tests = {
     'latency': core_dep,
     'lineage': rigs['own_ring'],
     'skew_note': rigs['own_ring'],
+    'quota': core_dep,
+    'census': [rigs['own_ring'], storage_dep],
     'feed': rigs['cluster'],
     'match': rigs['cluster'],
     'feeder': rigs['index'],

@@ -39,7 +39,7 @@ class Error(Exception):
 
 class Refused(Error):
     """The call has failed, and has certainly written nothing. Causes without a subclass need an
-    operator (a full disk, a cluster level that is too low), or the client is closed."""
+    operator (a full disk or quota, a cluster level that is too low), or the client is closed."""
 
 
 class Unavailable(Refused):

@@ -26,6 +26,13 @@ const struct wire_limit *ring_limits_find(const struct wire_ring *ring,
     return bsearch(subject, ring->limits, ring->n_limits, sizeof(*subject), compare_subjects);
 }
 
+struct slice ring_limits_bucket_name(const struct wire_ring *ring, const struct wire_limit *limit)
+{
+    int at = buckets_find(ring, limit->bucket);
+
+    return at < 0 ? slice_of(NULL, 0) : wire_ring_bucket(ring, (size_t)at).name;
+}
+
 bool ring_limits_are_sound(const struct wire_ring *ring)
 {
     if (ring->n_limits > (ring->level < LEVEL_LIMITS ? 0 : LIMIT_LIMITS_MAX))

@@ -16,6 +16,8 @@
 const struct wire_limit *ring_limits_find(const struct wire_ring *ring,
                                           const struct wire_limit *subject);
 bool ring_limits_are_sound(const struct wire_ring *ring);
+/* Of a limit of this ring; empty for a user's. */
+struct slice ring_limits_bucket_name(const struct wire_ring *ring, const struct wire_limit *limit);
 
 /* As buckets_judge, for a SET whose limit has no wire_limit_fault. */
 int ring_limits_judge(const struct wire_ring *ring, const struct wire_limits_request *order,

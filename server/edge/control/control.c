@@ -213,6 +213,7 @@ void control_set_ring(struct control *c, const struct wire_ring *wire)
     if (store_indexes_define(n->store, wire) < 0)
         log_die("out of memory while taking over the indexes of the ring.");
     spread(c);
+    quotas_set_ring(c);
     if (named)
         log_serving(n, wire, first);
     else
@@ -310,6 +311,8 @@ static void on_woken(struct loop *l)
             activity_recv_sample(c, letter);
         if (letter->type == LETTER_STOCK)
             holdings_take(&c->holdings, letter);
+        if (letter->type == LETTER_CENSUS)
+            quotas_counted(c, letter);
         if (letter->type == LETTER_SHEET)
             traffic_take(c, letter->from, letter->u.sheet);
         c->n_idle += letter->type == LETTER_IDLE;
@@ -498,6 +501,8 @@ void control_deinit(struct control *c)
     sizes_deinit(c);
     activity_deinit(c);
     holdings_deinit(&c->holdings);
+    quotas_deinit(&c->quotas);
+    uses_deinit(&c->uses);
     access_orders_deinit(&c->access_orders, c);
     traffic_deinit(&c->traffic);
     letters_free(&c->questions);

@@ -16,6 +16,7 @@
 #include "server/edge/control/lineage_driver.h"
 #include "server/edge/control/load.h"
 #include "server/edge/control/membership_driver.h"
+#include "server/edge/control/quotas.h"
 #include "server/edge/control/rate_driver.h"
 #include "server/edge/control/rebalancer_driver.h"
 #include "server/edge/control/register_driver.h"
@@ -25,6 +26,7 @@
 #include "server/edge/control/sizes.h"
 #include "server/edge/control/tls_watch.h"
 #include "server/edge/control/traffic.h"
+#include "server/edge/control/uses.h"
 #include "server/edge/loop/listener.h"
 #include "server/edge/process/node.h"
 #include "server/edge/worker/link_guard.h"
@@ -67,6 +69,8 @@ struct control {
     struct link_guard guard;
     struct load load;
     struct holdings holdings;
+    struct quotas quotas;
+    struct uses uses;
     struct traffic traffic;
     struct rate_driver rates;
     struct control_counts counts;

@@ -43,6 +43,14 @@ void dispatch_message(struct control *c, struct conn *conn, uint32_t node,
         if (from)
             rate_driver_recv(c, node, msg);
         break;
+    case PEER_CENSUS:
+        if (from)
+            quotas_recv(c, node, &msg->u.census);
+        break;
+    case PEER_USES:
+        if (from)
+            uses_take(c, node, &msg->u.uses);
+        break;
     case PEER_ACTIVITY:
     case PEER_ACTIVITY_REPLY:
         if (from)

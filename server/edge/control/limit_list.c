@@ -39,8 +39,19 @@ static int tell_use(struct work *w, struct wire_limit_status *ret)
 {
     ret->use = arena_alloc(&w->arena, sizeof(*ret->use));
     if (ret->use)
-        *(struct wire_limit_use *)ret->use = (struct wire_limit_use){0};
+        *(struct wire_limit_use *)ret->use = uses_of(w->control, &ret->limit);
     return ret->use ? 0 : -ERR_NO_MEMORY;
+}
+
+static int tell_unheard(struct work *w, struct wire_limits_result *ret)
+{
+    struct slice *names = arena_alloc(&w->arena, w->ring->n_members * sizeof(*names));
+
+    ret->unheard = names;
+    for (uint32_t i = 0; names && i < w->ring->n_members; i++)
+        if (!quotas_hears(w->control, i))
+            names[ret->n_unheard++] = w->ring->members[i].name;
+    return names ? 0 : -ERR_NO_MEMORY;
 }
 
 static int make(struct work *w, struct wire_limits_result *ret)
@@ -64,7 +75,7 @@ static int make(struct work *w, struct wire_limits_result *ret)
         if (w->req->order == LIMITS_LIST && w->req->details && sight == SIGHT_USE)
             rc = tell_use(w, s);
     }
-    return rc;
+    return rc == 0 && w->req->details ? tell_unheard(w, ret) : rc;
 }
 
 void limit_list_answer(struct control *c, struct letter *letter, const struct wire_request *req)

@@ -388,6 +388,7 @@ void load_look(struct load *l)
 static void on_load_timer(uv_timer_t *timer)
 {
     measure(timer->data, true);
+    uses_tick(((struct load *)timer->data)->control);
 }
 
 void load_start(struct load *l, struct control *c)

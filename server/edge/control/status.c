@@ -209,6 +209,8 @@ int status_look(struct control *c, struct arena *arena, struct wire_status_resul
     ret->n_problems = (size_t)n;
     if (ret->n_problems < LIMIT_PROBLEMS_MAX)
         ret->n_problems += skew_note(&c->load.skew, &problems[n]);
+    if (ret->n_problems < LIMIT_PROBLEMS_MAX)
+        ret->n_problems += uses_note(c, arena, &problems[ret->n_problems]);
     ret->verdict = verdict_beside(ret->verdict, trouble_count_faults(problems, ret->n_problems));
     return 0;
 }

@@ -29,8 +29,32 @@ static inline bool door_is_behind(const struct wire_request *req, const struct r
 
 /* ---- door_limits.c */
 
+/* The user, and the bucket and first part of each item of a transaction. */
+#define BILLS_OF_REQUEST_MAX (1 + 2 * LIMIT_TXN_ITEMS)
+
+struct door_bill {
+    uint64_t request; /* its id */
+    uint64_t limit;   /* its id; 0: none is paid, because the request is a lock's */
+    uint32_t index;   /* of the limit, in the table of gates that admitted the request */
+    struct rate_cost cost;
+    uint8_t items[(LIMIT_TXN_ITEMS + 7) / 8]; /* bits: those of a transaction under the limit */
+};
+
+struct bills {
+    size_t n;
+    struct door_bill list[BILLS_OF_REQUEST_MAX];
+};
+
 /* Needs way->gates. 0: the request is within its limits, and has paid. Else as door_enter. */
 int door_limit(struct door *d, const struct wire_request *req);
+
+/* ---- door_quota.c */
+
+/* 0: the request is within the quotas of its bills. Else as door_enter. */
+int door_check_quotas(struct door *d, const struct wire_request *req, const struct bills *b);
+/* For a write that has passed all limits: what is refused must not use up the room of others. */
+void door_charge_quotas(const struct door *d, const struct wire_request *req,
+                        const struct bills *b);
 
 /* ---- door_login.c */
 

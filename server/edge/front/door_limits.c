@@ -17,22 +17,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* The user, and the bucket and first part of each item of a transaction. */
-#define BILLS_OF_REQUEST_MAX (1 + 2 * LIMIT_TXN_ITEMS)
-
-struct door_bill {
-    uint64_t request; /* its id */
-    uint64_t limit;   /* its id; 0: none is paid, because the request is a lock's */
-    uint32_t index;   /* of the limit, in the table of gates that admitted the request */
-    struct rate_cost cost;
-    uint8_t items[(LIMIT_TXN_ITEMS + 7) / 8]; /* bits: those of a transaction under the limit */
-};
-
-struct bills {
-    size_t n;
-    struct door_bill list[BILLS_OF_REQUEST_MAX];
-};
-
 /* ---- which limits apply -------------------------------------------------------------------- */
 
 static void add_bill(struct bills *b, const struct gates *g, const struct wire_limit *limit,
@@ -231,6 +215,7 @@ int door_limit(struct door *d, const struct wire_request *req)
     const struct door_bill *refused;
     struct door_bill *kept;
     struct bills b;
+    int rc;
 
     if (!op_touches_records(req->op))
         return 0;
@@ -238,6 +223,9 @@ int door_limit(struct door *d, const struct wire_request *req)
     if (b.n == 0)
         return 0;
     d->way->item = 0;
+    rc = op_writes(req->op) ? door_check_quotas(d, req, &b) : 0;
+    if (rc < 0)
+        return rc;
     for (size_t i = 0; i < b.n; i++) {
         b.list[i].request = req->id;
         b.list[i].cost.is_repeat = op_writes(req->op) && req->attempt.doubt_last;
@@ -249,6 +237,8 @@ int door_limit(struct door *d, const struct wire_request *req)
     refused = pay_bills(d, &b, is_lock ? NULL : &refusal);
     if (refused && !is_lock)
         return refuse_rate(d, refused, refusal);
+    if (op_writes(req->op))
+        door_charge_quotas(d, req, &b);
     if (refused) {
         kept[d->n_bills++] = (struct door_bill){.request = req->id};
     } else if (req->attempt.id || (req->op != OP_PUT && req->op != OP_DELETE)) {

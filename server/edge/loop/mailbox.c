@@ -113,6 +113,8 @@ void letter_free(struct letter *l)
         blob_unref(l->u.sample.taken);
     } else if (l->type == LETTER_STOCK) {
         blob_unref(l->u.stock);
+    } else if (l->type == LETTER_CENSUS) {
+        blob_unref(l->u.census.figures);
     } else if (l->type == LETTER_SHEET) {
         blob_unref(l->u.sheet);
     } else if (l->type == LETTER_RING) {

@@ -34,6 +34,7 @@ enum letter_type {
     LETTER_CLIENTS,  /* control -> worker -> control: list your connections */
     LETTER_SAMPLE,   /* control -> worker -> control: take the sample of a recording */
     LETTER_STOCK,    /* worker -> control: what it holds */
+    LETTER_CENSUS,   /* control -> worker -> control: count what quotas cover */
     LETTER_SHEET,    /* worker -> control: the requests of its last second */
     LETTER_LOGIN,    /* the passwords' thread -> worker: a password was checked */
     LETTER_QUESTION, /* worker (-> workers) -> control: a client's request for control */
@@ -57,6 +58,7 @@ struct asker {
 typedef int response_encoder(const struct wire_response *res, struct buf *out);
 
 struct conn_tls;
+struct quota_map;
 
 struct letter {
     struct list link;
@@ -84,6 +86,11 @@ struct letter {
         struct {
             uint32_t node;
         } dial;
+        struct {
+            const struct quota_map *map; /* control keeps it until all workers have answered */
+            struct blob *figures;        /* on the way back: struct wire_figure each, or NULL */
+            uint64_t work_ns;
+        } census;
         struct blob *stock; /* a reference: worker/stock.h */
         struct {
             bool ends_second; /* the worker is to send its sheet */

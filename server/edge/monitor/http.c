@@ -102,13 +102,26 @@ static enum MHD_Result turn_down(struct http *h, const struct http_seat *seat, u
     return reply(seat, status, HTTP_TEXT_TYPE, slice_str(line), true);
 }
 
+static struct sockaddr_storage address_of(struct MHD_Connection *conn)
+{
+    const struct sockaddr *from =
+        MHD_get_connection_info(conn, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr;
+    struct sockaddr_storage copy = {.ss_family = from->sa_family};
+
+    memcpy(&copy, from, address_sockaddr_len(&copy));
+    return copy;
+}
+
+/* Over HTTPS a user with the right `monitor` has logged in. */
 static enum MHD_Result get_metrics(struct http *h, const struct http_seat *seat)
 {
+    struct sockaddr_storage from = address_of(seat->conn);
+    bool shows_names = seat->keys || page_plain_viewer(&h->page, &from).rights.is_free;
     enum MHD_Result r;
     struct buf page;
 
     buf_init(&page);
-    if (metrics_write(h, &page) < 0)
+    if (metrics_write(h, shows_names, &page) < 0)
         r = say(seat, MHD_HTTP_INTERNAL_SERVER_ERROR, "out of memory\n");
     else
         r = reply(seat, MHD_HTTP_OK, METRICS_CONTENT_TYPE, buf_slice(&page), false);
@@ -295,16 +308,6 @@ static const struct {
     bool is_open; /* over HTTPS too, it needs no user */
 } paths[] = {
     {"/metrics", get_metrics, false}, {"/healthz", get_health, true}, {"/readyz", get_ready, true}};
-
-static struct sockaddr_storage address_of(struct MHD_Connection *conn)
-{
-    const struct sockaddr *from =
-        MHD_get_connection_info(conn, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr;
-    struct sockaddr_storage copy = {.ss_family = from->sa_family};
-
-    memcpy(&copy, from, address_sockaddr_len(&copy));
-    return copy;
-}
 
 static enum MHD_Result turn_down_plain(struct http *h, const struct http_seat *seat)
 {

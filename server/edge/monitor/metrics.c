@@ -21,6 +21,7 @@
 #include "server/edge/monitor/http.h"
 #include "server/edge/monitor/metrics_buckets.h"
 #include "server/edge/monitor/metrics_indexes.h"
+#include "server/edge/monitor/metrics_limits.h"
 #include "server/edge/monitor/prometheus.h"
 #include "server/edge/security/audit.h"
 #include "server/edge/security/passwords.h"
@@ -424,7 +425,7 @@ static void write_gossip(struct prometheus *p, const struct control *c)
                "0 while this node is quick enough to judge others; up to 8.", gossip.health);
 }
 
-int metrics_write(const struct http *h, struct buf *out)
+int metrics_write(const struct http *h, bool shows_names, struct buf *out)
 {
     struct control *c = h->control;
     struct prometheus p = {.out = out};
@@ -444,6 +445,7 @@ int metrics_write(const struct http *h, struct buf *out)
     arena_init(&arena, STATUS_ARENA_BYTES);
     metrics_write_buckets(&p, c, &arena);
     metrics_write_indexes(&p, c);
+    metrics_write_limits(&p, c, shows_names);
     write_status(&p, status_look(c, &arena, &status) == 0 ? &status : NULL);
     arena_deinit(&arena);
     write_gossip(&p, c);

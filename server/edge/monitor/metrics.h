@@ -8,7 +8,8 @@
 
 struct http;
 
-/* Appends the page. 0 or -ERR_NO_MEMORY. Control thread. */
-int metrics_write(const struct http *h, struct buf *out);
+/* Appends the page. shows_names: the first parts and users that have limits. 0 or -ERR_NO_MEMORY.
+ * Control thread. */
+int metrics_write(const struct http *h, bool shows_names, struct buf *out);
 
 #endif

@@ -1,7 +1,8 @@
 /* page: the answers to a browser.
  *
  *   /, /NAME                the files of page/
- *   /api/status             the viewer, the cluster's status, the newest job, the steward's deeds
+ *   /api/status             the viewer, the cluster's status, the newest job, the steward's deeds,
+ *                           the limits for tenants
  *   /api/ring?bucket=ID     holders, bounds and moves of partitions; for each new epoch
  *   /api/activity?parts=keys,slow&by=reads&limit=N&bucket=ID&hour=1      asks all members
  *
@@ -16,6 +17,7 @@
 #include "proto/err.h"
 #include "proto/number.h"
 #include "proto/os/clocks.h"
+#include "server/core/value/ring_limits.h"
 #include "server/edge/control/control.h"
 #include "server/edge/control/status.h"
 #include "server/edge/monitor/http.h"
@@ -178,6 +180,24 @@ static void follow_job(struct page *p, const struct wire_job_result *jobs)
     pace_look(&p->pace, now_ms, jobs->n_left);
 }
 
+/* False: no memory. */
+static bool look_at_limits(const struct control *c, struct arena *arena, struct page_facts *ret)
+{
+    const struct wire_ring *ring = ring_wire(c->ring);
+    struct wire_limit_use *uses = arena_alloc(arena, (ring->n_limits + 1) * sizeof(*uses));
+
+    ret->limits = arena_alloc(arena, (ring->n_limits + 1) * sizeof(*ret->limits));
+    ret->n_limits = ring->n_limits;
+    for (size_t i = 0; uses && ret->limits && i < ring->n_limits; i++) {
+        const struct wire_limit *l = &ring->limits[i];
+
+        uses[i] = uses_of(c, l);
+        ret->limits[i] = (struct wire_limit_status){
+            .limit = *l, .bucket_name = ring_limits_bucket_name(ring, l), .use = &uses[i]};
+    }
+    return uses && ret->limits;
+}
+
 static json_t *look_at_cluster(struct page *p, const struct page_viewer *viewer,
                                struct arena *arena)
 {
@@ -194,7 +214,7 @@ static json_t *look_at_cluster(struct page *p, const struct page_viewer *viewer,
     if (c->serving) {
         if (status_look(c, arena, &status) < 0 ||
             status_list_buckets(c, NULL, arena, &status) < 0 ||
-            admin_look_at_jobs(c, arena, &jobs) < 0)
+            admin_look_at_jobs(c, arena, &jobs) < 0 || !look_at_limits(c, arena, &facts))
             return NULL;
         follow_job(p, &jobs);
         facts.status = &status;

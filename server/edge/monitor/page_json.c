@@ -10,7 +10,14 @@
 #include "proto/order_words.h"
 #include "server/core/placement/cuts.h"
 
+#include <stdlib.h>
+
 /* ---- sentences ----------------------------------------------------------------------------- */
+
+static json_t *shown_json(struct slice bytes)
+{
+    return bytes.len ? json_string(text_shown(bytes, TEXT_BYTES).s) : json_null();
+}
 
 static bool reads_all(const struct viewer *viewer)
 {
@@ -84,6 +91,73 @@ static json_t *steward_json(const struct quoit_jobs *all, const struct viewer *v
     return list;
 }
 
+static double share_of(uint64_t used, uint64_t limit)
+{
+    return limit ? (double)used / (double)limit : 0;
+}
+
+/* In tenths of its nearest limit, so that rows do not change places all the time. */
+static unsigned pressure_of(const struct wire_limit_status *s)
+{
+    double shares[] = {share_of(s->use->n_bytes, s->limit.quota_bytes),
+                       share_of(s->use->rate, s->limit.rate),
+                       share_of(s->use->byte_rate, s->limit.byte_rate)};
+    unsigned tenths = 0;
+
+    for (size_t i = 0; i < sizeof(shares) / sizeof(shares[0]); i++)
+        while (tenths < 10 && shares[i] * 10 >= tenths + 1)
+            tenths++;
+    return tenths + s->use->is_full;
+}
+
+static int compare_limits(const void *a, const void *b)
+{
+    const struct wire_limit_status *x = a, *y = b;
+    unsigned of_x = pressure_of(x), of_y = pressure_of(y);
+
+    if (of_x != of_y)
+        return of_x > of_y ? -1 : 1;
+    return (x->limit.id > y->limit.id) - (x->limit.id < y->limit.id);
+}
+
+/* Whoever has logged in has the right `monitor`, and so may list all limits. */
+static json_t *limit_json(const struct wire_limit_status *s, const struct viewer *viewer)
+{
+    const struct wire_limit *l = &s->limit;
+    bool shows_names = viewer_sees_users(viewer);
+
+    return FIELDS({
+        field_int("id", l->id),
+        field_text("kind", l->first_part.len ? "first_part"
+                           : l->bucket       ? "bucket"
+                                             : "user"),
+        field_json("bucket", shown_json(s->bucket_name)),
+        field_bool("hidden", !shows_names),
+        FIELD_IF(shows_names, field_json("first_part", shown_json(l->first_part))),
+        FIELD_IF(shows_names, field_json("user", shown_json(l->user))),
+        field_int("quota_bytes", l->quota_bytes),
+        field_int("rate", l->rate),
+        field_int("byte_rate", l->byte_rate),
+        field_known("bytes", s->use->has_bytes, s->use->n_bytes),
+        field_int("requests_per_s", s->use->rate),
+        field_int("bytes_per_s", s->use->byte_rate),
+        field_int("refused", s->use->n_over_rate + s->use->n_over_quota),
+        field_bool("full", s->use->is_full),
+        field_json("why", shown_json(s->use->why)),
+    });
+}
+
+static json_t *limits_json(const struct page_facts *facts, const struct viewer *viewer)
+{
+    json_t *list = json_array();
+
+    if (facts->n_limits > 0)
+        qsort(facts->limits, facts->n_limits, sizeof(*facts->limits), compare_limits);
+    for (size_t i = 0; i < facts->n_limits && i < PAGE_LIMITS_MAX; i++)
+        json_array_append_new(list, limit_json(&facts->limits[i], viewer));
+    return FIELDS({field_int("count", facts->n_limits), field_json("list", list)});
+}
+
 static json_t *viewer_json(const struct page_viewer *viewer)
 {
     static const char *const logins[] = {"none", "offered", "elsewhere", "user"};
@@ -115,6 +189,7 @@ json_t *page_json_status(const struct page_facts *facts, const struct page_viewe
         field_json("status", status ? cluster_json(status, rights) : json_null()),
         field_json("job", jobs ? newest_job_json(jobs, facts->pace, rights) : json_null()),
         field_json("steward", jobs ? steward_json(jobs, rights) : json_array()),
+        field_json("limits", limits_json(facts, rights)),
     });
 }
 
@@ -137,11 +212,6 @@ static void add_holders(struct columns *c, uint32_t partition)
         json_array_append_new(holders, json_integer(members[i]));
     json_array_append_new(c->holders, holders);
     c->positions[partition] = (uint32_t)json_array_size(c->holders);
-}
-
-static json_t *shown_json(struct slice bytes)
-{
-    return bytes.len ? json_string(text_shown(bytes, TEXT_BYTES).s) : json_null();
 }
 
 static void add_interval(struct columns *c, size_t index, const struct viewer *viewer)

@@ -10,6 +10,9 @@
 /* For json_dump: six digits are more than any figure of the page is good for. */
 #define PAGE_JSON_FORM (JSON_COMPACT | JSON_REAL_PRECISION(6))
 
+/* The limits for tenants that the page gets: those most in use. */
+#define PAGE_LIMITS_MAX 200u
+
 /* Whether a viewer can log in, or has. */
 enum page_login {
     PAGE_LOGIN_NONE,      /* there is no need: everything is shown */
@@ -32,7 +35,9 @@ struct page_facts {
     /* Both NULL while the node is no member of a cluster. */
     const struct wire_status_result *status;
     const struct wire_job_result *jobs;
-    const struct pace *pace; /* of the job under way; may be NULL */
+    const struct pace *pace;          /* of the job under way; may be NULL */
+    struct wire_limit_status *limits; /* each with its use; page_json_status reorders them */
+    size_t n_limits;
 };
 
 /* Both return NULL without memory. */

@@ -35,6 +35,7 @@ struct gate_use gate_use(struct gate *gate)
     use.n_requests = gate->rate.spent[RATE_REQUESTS];
     use.n_bytes = gate->rate.spent[RATE_BYTES];
     use.n_refused = gate->rate.n_refused;
+    use.n_over_quota = gate->n_over_quota;
     pthread_mutex_unlock(&gate->lock);
     return use;
 }

@@ -6,6 +6,7 @@
 #ifndef QUOIT_EDGE_GATES_H
 #define QUOIT_EDGE_GATES_H
 
+#include "server/core/limits/quota.h"
 #include "server/core/limits/rate.h"
 #include "server/core/value/ring.h"
 #include <pthread.h>
@@ -14,11 +15,21 @@
 /* More than a cluster has buckets, so that few of them share a mark. */
 #define GATES_MARKS 4096u
 
+/* The use of a limit through this node. The counts are since its start. */
+struct gate_use {
+    uint64_t n_requests, n_bytes; /* that have passed */
+    uint64_t n_refused;           /* for a rate */
+    uint64_t n_over_quota;        /* refused for a full quota */
+};
+
 struct gate {
     uint64_t id; /* of its limit */
     atomic_uint n_tables;
-    pthread_mutex_t lock;
-    struct rate rate; /* under the lock */
+    struct gate_use shown; /* control's: when it has last told the others of the use */
+    pthread_mutex_t lock;  /* for all below */
+    struct rate rate;
+    struct quota quota;
+    uint64_t n_over_quota;
 };
 
 /* Immutable. */
@@ -37,12 +48,6 @@ struct gate_shelf {
     pthread_mutex_t lock;
     struct gates *gates;   /* NULL: the ring has no limits. Control reads it without the lock */
     atomic_bool is_urgent; /* a gate wants the keeper asked at once; control has been woken */
-};
-
-/* The use of a limit through this node. The counts are since its start. */
-struct gate_use {
-    uint64_t n_requests, n_bytes; /* that have passed */
-    uint64_t n_refused;           /* for a rate */
 };
 
 void gate_shelf_init(struct gate_shelf *s);

@@ -229,8 +229,7 @@ static bool begin(struct worker_loop *wl)
     return true;
 }
 
-/* Changes with each write of this worker, and with what loads, wipes and purges do. */
-static uint64_t signature_of(const struct worker_loop *wl, const struct store_stats *s)
+uint64_t stock_signature(const struct worker_loop *wl, const struct store_stats *s)
 {
     const uint64_t figures[] = {ring_epoch(wl->ring), wl->given,   s->n_records,
                                 s->n_tombstones,      s->n_purged, s->used_bytes};
@@ -250,8 +249,8 @@ void stock_look(struct worker_loop *wl)
     if (!wl->ring || wl->closing || t->count || loop_now_ms(&wl->loop) < t->rest_until_ms ||
         s->ops->stats(s, wl->index, &stats) < 0)
         return;
-    if (signature_of(wl, &stats) != t->signature && begin(wl))
-        t->signature = signature_of(wl, &stats);
+    if (stock_signature(wl, &stats) != t->signature && begin(wl))
+        t->signature = stock_signature(wl, &stats);
 }
 
 void stock_start(struct worker_loop *wl)

@@ -56,5 +56,7 @@ void stock_start(struct worker_loop *wl);
 void stock_deinit(struct stocktaker *t);
 /* Begins a count if the worker has rested, and its ring or the store has changed. */
 void stock_look(struct worker_loop *wl);
+/* Changes with each write of this worker, and with what loads, wipes and purges do. */
+uint64_t stock_signature(const struct worker_loop *wl, const struct store_stats *s);
 
 #endif

@@ -359,6 +359,9 @@ static void take_letter(struct worker_loop *wl, struct letter *letter)
             served_turn(wl->core, loop_now_ms(&wl->loop));
         }
         break;
+    case LETTER_CENSUS: /* sent back, not freed */
+        census_taker_begin(wl, letter);
+        return;
     case LETTER_CLIENTS: /* sent back, not freed */
         letter->u.clients.list = client_list(wl);
         loop_post_one(wl->node->control_loop, letter);
@@ -568,6 +571,7 @@ int worker_loop_new(struct node *node, uint32_t index, struct listener_fds *fds,
     peers_init(&wl->peers, wl);
     counts_start(wl);
     stock_start(wl);
+    census_taker_start(wl);
     uv_timer_init(&wl->loop.uv, &wl->timer);
     uv_timer_init(&wl->loop.uv, &wl->tick);
     wl->timer.data = wl->tick.data = wl;
@@ -603,6 +607,7 @@ void worker_loop_free(struct worker_loop *wl)
     worker_effects_deinit(wl);
     counts_deinit(&wl->counts);
     stock_deinit(&wl->stocktaker);
+    census_taker_deinit(&wl->census);
     tally_deinit(&wl->tally);
     recorder_sweep(&wl->recorder, UINT64_MAX);
     doorway_deinit(&wl->doorway);

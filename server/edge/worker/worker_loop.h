@@ -9,6 +9,7 @@
 #include "server/edge/front/door.h"
 #include "server/edge/loop/listener.h"
 #include "server/edge/process/node.h"
+#include "server/edge/worker/census_taker.h"
 #include "server/edge/worker/counts.h"
 #include "server/edge/worker/dones.h"
 #include "server/edge/worker/meter.h"
@@ -93,6 +94,7 @@ struct worker_loop {
     uint32_t n_questions; /* asked of control and not answered yet */
     struct counts counts;
     struct stocktaker stocktaker;
+    struct census_taker census;
     struct meters meters;
     struct tally tally;
     struct tally_tab gone_tab; /* of requests whose client has not waited for the answer */

@@ -269,7 +269,14 @@ static void field_numbers_never_change(void **state)
         {"fill", 30}, {"fill_reply", 31}, {"report", 32}, {"report_reply", 33}, {"missed", 34},
         {"ring_patch", 35}, {"mark", 36}, {"mark_reply", 37}, {"range", 38}, {"promise", 39},
         {"promise_reply", 40}, {"position", 41}, {"select", 50}, {"reach", 60}, {"reach_reply", 61},
-        {"sizes", 62}, {"sizes_reply", 63}, {"activity", 64}, {"activity_reply", 65});
+        {"sizes", 62}, {"sizes_reply", 63}, {"census", 74}, {"uses", 75}, {"activity", 64},
+        {"activity_reply", 65});
+    ASSERT_NUMBERS(quoit__peer__figure__descriptor, {"piece", 1}, {"n_bytes", 2});
+    ASSERT_NUMBERS(quoit__peer__census__descriptor, {"figures", 1}, {"age_ms", 2}, {"lacks", 3},
+                   {"hurries", 4});
+    ASSERT_NUMBERS(quoit__peer__use__descriptor, {"id", 1}, {"rate", 2}, {"byte_rate", 3},
+                   {"n_over_rate", 4}, {"n_over_quota", 5});
+    ASSERT_NUMBERS(quoit__peer__uses__descriptor, {"uses", 1});
     ASSERT_NUMBERS(quoit__peer__position__descriptor, {"boot", 1}, {"start", 2}, {"count", 3});
     ASSERT_NUMBERS(quoit__peer__ballot__descriptor, {"counter", 1}, {"node", 2}, {"attempt", 3});
     ASSERT_NUMBERS(quoit__peer__register_prepare__descriptor, {"ballot", 1}, {"known", 2});

@@ -5,6 +5,7 @@ import { Feed } from './feed.js';
 import { showHeat } from './heat.js';
 import { showHot } from './hot.js';
 import { showJob } from './job.js';
+import { showLimits } from './limits.js';
 import { showNodes } from './nodes.js';
 import { DARK } from './paint.js';
 import { showRing } from './ring.js';
@@ -15,7 +16,8 @@ import { showTodo } from './todo.js';
 import { showVerdict } from './verdict.js';
 
 const CARDS = [
-  showTodo, showJob, showNodes, showStrips, showRing, showHeat, showCharts, showHot, showSlow];
+  showTodo, showJob, showNodes, showStrips, showRing, showHeat, showCharts, showHot, showLimits,
+  showSlow];
 
 const state = {
   told: null, // the last answer of api/status

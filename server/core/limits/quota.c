@@ -1,0 +1,58 @@
+/* quota: see quota.h. */
+#include "server/core/limits/quota.h"
+
+#include "proto/number.h"
+
+/* The longest value that an add writes: "-9223372036854775808". */
+#define SUM_BYTES 20u
+
+uint64_t quota_cost(const struct key *key, struct slice value, const struct wire_update *update)
+{
+    uint64_t key_bytes = key->partition.len + key->sort.len;
+
+    if (update->kind == UPDATE_ADD)
+        return key_bytes + SUM_BYTES;
+    if (update->kind != UPDATE_PUT)
+        return 0;
+    /* A program may renew its lock by writing the same value again. */
+    if (update->condition == IF_VALUE)
+        return minus_u64(value.len, update->if_value.len);
+    return key_bytes + value.len;
+}
+
+static uint64_t slack_of(uint64_t quota_bytes)
+{
+    return max_u64(quota_bytes / QUOTA_SLACK_PARTS, QUOTA_SLACK_MIN_BYTES);
+}
+
+static uint64_t share_of(const struct quota *q, uint64_t quota_bytes)
+{
+    uint64_t left = minus_u64(quota_bytes + slack_of(quota_bytes), q->used_bytes);
+
+    return q->is_known ? left / 2 / q->n_nodes : 0;
+}
+
+enum quota_verdict quota_judge(const struct quota *q, uint64_t quota_bytes, bool is_repeat)
+{
+    if (is_repeat)
+        quota_bytes += 2 * slack_of(quota_bytes);
+    if (quota_is_full(q, quota_bytes))
+        return QUOTA_FULL;
+    return q->older_bytes + q->newer_bytes < share_of(q, quota_bytes) ? QUOTA_PASS : QUOTA_WAIT;
+}
+
+bool quota_hurries(const struct quota *q, uint64_t quota_bytes)
+{
+    return q->older_bytes + q->newer_bytes > share_of(q, quota_bytes) / 4;
+}
+
+void quota_set(struct quota *q, struct quota_count count, uint32_t n_nodes, bool marks)
+{
+    q->n_nodes = n_nodes;
+    q->used_bytes = count.is_whole ? count.n_bytes : max_u64(count.n_bytes, q->used_bytes);
+    q->is_known |= count.is_whole;
+    if (!marks)
+        return;
+    q->older_bytes = q->newer_bytes + (count.is_whole ? 0 : q->older_bytes);
+    q->newer_bytes = 0;
+}

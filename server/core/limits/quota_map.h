@@ -1,0 +1,59 @@
+/* quota_map: what has to be measured for the quotas of a ring. Immutable; threads share it. Pure.
+ *
+ *     quota --covers--> regions --lie in--> pieces
+ *
+ * A *region* is a whole bucket, or the keys with one prefix where those lie side by side: in a
+ * range bucket, and whole first parts of a list bucket. A user's quota covers what its roles let it
+ * write. A *piece* is what one partition has of a region.
+ *
+ * The id of a piece is a hash of where its records lie. So it stays when the partition moves, and
+ * changes when the partition is split, merged, dropped or opened, and nodes whose rings differ can
+ * still use each other's figures.
+ */
+#ifndef QUOIT_CORE_QUOTA_MAP_H
+#define QUOIT_CORE_QUOTA_MAP_H
+
+#include "server/core/access/access.h"
+#include "server/core/placement/cuts.h"
+#include "server/core/value/ring.h"
+
+struct quota_region {
+    struct cut cut;
+    uint32_t first, n; /* its pieces; on the shared ring one for each partition, in their order */
+};
+
+struct quota_piece {
+    uint64_t id;
+    uint32_t partition, region;
+};
+
+struct quota_cover {
+    uint32_t first, n; /* in map.covered */
+    const char *why;   /* a static sentence about what is left out; NULL: nothing is */
+};
+
+struct quota_map {
+    atomic_uint n_refs;
+    struct ring *ring;
+    struct quota_cover *covers;   /* for each limit of the ring; empty without a quota */
+    uint32_t *covered;            /* indices of regions */
+    struct quota_region *regions; /* ascending, so those of the shared ring come first */
+    struct quota_piece *pieces;
+    const struct quota_piece **by_id; /* ascending */
+    uint32_t n_regions, n_pieces;
+    uint32_t n_shared_regions;
+    struct arena arena;
+};
+
+/* access: that of the ring; may be NULL if no user has a quota. NULL: no memory. */
+struct quota_map *quota_map_new(struct ring *ring, const struct access *access);
+struct quota_map *quota_map_ref(struct quota_map *m);
+void quota_map_unref(struct quota_map *m); /* accepts NULL */
+
+/* The index of the piece, or -1. */
+int quota_map_find(const struct quota_map *m, uint64_t id);
+/* The interval of a piece of an own partition. It borrows from `low` and `high`. */
+struct store_range quota_map_range(const struct quota_map *m, const struct quota_piece *piece,
+                                   struct store_bound *low, struct store_bound *high);
+
+#endif

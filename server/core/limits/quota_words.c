@@ -1,0 +1,42 @@
+/* quota_words: the sentences about a full quota. See quota.h. */
+#include "server/core/limits/quota.h"
+
+#include "proto/chars.h"
+#include "server/core/placement/cuts.h"
+#include "server/core/value/amount.h"
+#include "server/core/value/ring_limits.h"
+
+#include <stdio.h>
+
+static struct cuts_text bucket_of(const struct wire_ring *ring, const struct wire_limit *limit)
+{
+    return cuts_show(ring_limits_bucket_name(ring, limit));
+}
+
+void quota_tell_full(const struct wire_ring *ring, const struct wire_limit *limit,
+                     uint64_t used_bytes, bool shows_use, char *ret, size_t size)
+{
+    snprintf(ret, size, "the quota of ");
+    if (limit->first_part.len > 0)
+        chars_append(ret, size, "first part %s in ", cuts_show(limit->first_part).s);
+    if (limit->bucket)
+        chars_append(ret, size, "bucket %s is full", bucket_of(ring, limit).s);
+    else
+        chars_append(ret, size, "user %s is full", cuts_show(limit->user).s);
+    if (shows_use)
+        chars_append(ret, size, " (%s of %s)", amount_of_bytes(used_bytes).s,
+                     amount_of_bytes(limit->quota_bytes).s);
+}
+
+void quota_tell_cure(const struct wire_ring *ring, const struct wire_limit *limit, char *ret,
+                     size_t size)
+{
+    chars_append(ret, size, "quoit admin limit set ");
+    if (limit->bucket)
+        chars_append(ret, size, "%s ", bucket_of(ring, limit).s);
+    else
+        chars_append(ret, size, "--of-user %s ", cuts_show(limit->user).s);
+    if (limit->first_part.len > 0)
+        chars_append(ret, size, "%s ", cuts_show(limit->first_part).s);
+    chars_append(ret, size, "--quota SIZE");
+}

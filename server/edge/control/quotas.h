@@ -1,0 +1,53 @@
+/* quotas: driver of core/limits/ledger.h. Has the workers count, tells all members, and sets the
+ * use of each quota in its gate. Control thread. It does nothing while the ring has no quota.
+ *
+ *     rest --> LETTER_CENSUS to each worker --> all are back --> CENSUS to all members --> rest
+ */
+#ifndef QUOIT_EDGE_QUOTAS_H
+#define QUOIT_EDGE_QUOTAS_H
+
+#include "server/core/limits/ledger.h"
+#include <uv.h>
+
+struct control;
+struct letter;
+
+/* How often new figures reach the gates. */
+#define QUOTAS_TICK_MS 100u
+/* Least time between two censuses, and between two messages that are sent without one. */
+#define QUOTAS_REST_MIN_MS 500u
+#define QUOTAS_REST_MAX_MS 20000u
+/* The workers rest this many times as long as the busiest has worked: half a percent of its time,
+ * and five while writes may have to wait. */
+#define QUOTAS_REST_FACTOR 200u
+#define QUOTAS_HURRY_FACTOR 20u
+/* All figures are sent this often, because a message may be lost or come before its ring. */
+#define QUOTAS_TELL_ALL_MS 10000u
+
+/* All zero at first. */
+struct quotas {
+    struct ledger ledger;
+    struct quota_map *counted; /* of the census under way; or NULL */
+    uint32_t n_awaited;        /* workers */
+    uint64_t begun_ms, ended_ms, work_ms;
+    struct buf figures; /* that have changed since the last message */
+    uint64_t told_ms, tell_all_ms;
+    bool is_hurried; /* some node has asked for it since the last census began */
+    bool has_news;   /* for the ledger to add up */
+    bool has_timer;
+    uv_timer_t timer;
+};
+
+/* Call when c->ring and the gates have changed. */
+void quotas_set_ring(struct control *c);
+/* A LETTER_CENSUS is back. */
+void quotas_counted(struct control *c, const struct letter *letter);
+void quotas_recv(struct control *c, uint32_t node, const struct wire_census *told);
+/* True if that member of c->ring is up and reached, so that its figures count. */
+bool quotas_hears(const struct control *c, uint32_t member);
+/* A static sentence about what the use of a limit of c->ring leaves out, or NULL. */
+const char *quotas_why(const struct control *c, const struct wire_limit *limit);
+/* After the workers have ended. */
+void quotas_deinit(struct quotas *q);
+
+#endif

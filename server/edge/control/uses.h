@@ -1,0 +1,33 @@
+/* uses: what the tenants make of their limits in the whole cluster, to be shown. Control thread.
+ *
+ * While the ring has limits, each node tells all members its own rates and refusals every other
+ * second. So a list of limits, the page and the status are answered without asking anybody.
+ */
+#ifndef QUOIT_EDGE_USES_H
+#define QUOIT_EDGE_USES_H
+
+#include "proto/wire.h"
+
+struct control;
+
+/* Least time between two messages: a bit less than two ticks. Rates are means over it. */
+#define USES_TELL_MS 1500u
+
+/* All zero at first. */
+struct uses {
+    struct blob *told[LIMIT_NODES_MAX]; /* by handle: struct wire_use each, ascending; or NULL */
+    uint64_t told_ms;
+};
+
+/* Call every second. */
+void uses_tick(struct control *c);
+void uses_take(struct control *c, uint32_t node, const struct wire_uses *told);
+void uses_deinit(struct uses *u);
+
+/* Of a limit of c->ring: only what its quota has, which is cheap; and all. */
+struct wire_limit_use uses_of_quota(const struct control *c, const struct wire_limit *limit);
+struct wire_limit_use uses_of(const struct control *c, const struct wire_limit *limit);
+/* The note for the status. False: no quota is full, or there is no memory. */
+bool uses_note(const struct control *c, struct arena *arena, struct wire_problem *ret);
+
+#endif

@@ -1,0 +1,77 @@
+/* metrics_limits: see metrics_limits.h. The label `limit` is the id, so that series stay apart
+ * where names are hidden or cut. */
+#include "server/edge/monitor/metrics_limits.h"
+
+#include "client/command/text/text.h"
+#include "server/core/value/ring_limits.h"
+#include "server/edge/control/control.h"
+
+#include <inttypes.h>
+
+/* X(name, kind, help, whether the limit `l` has the series, its value). `quota` is the use of its
+ * quota, `here` that through this node. */
+#define LIMIT_METRICS(X)                                                                           \
+    X("quoit_limit_quota_bytes", GAUGE, "The quota.", l->quota_bytes, l->quota_bytes)              \
+    X("quoit_limit_used_bytes", GAUGE, "What the quota covers in the whole cluster, one replica.", \
+      quota.has_bytes, quota.n_bytes)                                                              \
+    X("quoit_limit_requests_per_second", GAUGE, "The rate of requests that is allowed.", l->rate,  \
+      l->rate)                                                                                     \
+    X("quoit_limit_bytes_per_second", GAUGE, "The rate of bytes that is allowed.", l->byte_rate,   \
+      l->byte_rate)                                                                                \
+    X("quoit_limit_requests_total", COUNTER, "Requests that this node has let pass.", true,        \
+      here.n_requests)                                                                             \
+    X("quoit_limit_bytes_total", COUNTER, "Bytes of those requests and their answers.", true,      \
+      here.n_bytes)                                                                                \
+    X("quoit_limit_over_rate_total", COUNTER, "Requests that this node has refused for a rate.",   \
+      l->rate || l->byte_rate, here.n_refused)                                                     \
+    X("quoit_limit_over_quota_total", COUNTER,                                                     \
+      "Writes that this node has refused for a full quota.", l->quota_bytes, here.n_over_quota)
+
+static const struct {
+    const char *name, *help;
+    enum metric_kind kind;
+} heads[] = {
+#define LIMIT_HEAD(name, kind, help, ...) {name, help, METRIC_##kind},
+    LIMIT_METRICS(LIMIT_HEAD)
+#undef LIMIT_HEAD
+};
+
+static struct prom_text label_of(struct slice name, bool is_shown)
+{
+    return prom_escape(slice_str(is_shown ? text_shown(name, LIMIT_NAME_BYTES + 1).s : ""));
+}
+
+static void write_series(struct prometheus *p, const struct control *c, size_t index, size_t metric,
+                         bool shows_names)
+{
+    const struct wire_ring *ring = ring_wire(c->ring);
+    const struct wire_limit *l = &ring->limits[index];
+    struct wire_limit_use quota = uses_of_quota(c, l);
+    struct gate_use here = gate_use(c->node->gates.gates->list[index]);
+    struct slice bucket = ring_limits_bucket_name(ring, l);
+    const struct {
+        bool exists;
+        uint64_t value;
+    } series[] = {
+#define LIMIT_SERIES(name, kind, help, exists, value) {(exists) != 0, value},
+        LIMIT_METRICS(LIMIT_SERIES)
+#undef LIMIT_SERIES
+    };
+
+    if (series[metric].exists)
+        prom_series(p,
+                    "{limit=\"%" PRIu64 "\",bucket=\"%s\",first_part=\"%s\",user=\"%s\"} %" PRIu64,
+                    l->id, prom_escape(bucket).s, label_of(l->first_part, shows_names).s,
+                    label_of(l->user, shows_names).s, series[metric].value);
+}
+
+void metrics_write_limits(struct prometheus *p, const struct control *c, bool shows_names)
+{
+    const struct gates *g = c->node->gates.gates;
+
+    for (size_t metric = 0; metric < sizeof(heads) / sizeof(heads[0]); metric++) {
+        prom_head(p, heads[metric].kind, heads[metric].name, heads[metric].help);
+        for (size_t i = 0; g && c->serving && i < g->n; i++)
+            write_series(p, c, i, metric, shows_names);
+    }
+}
