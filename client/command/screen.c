@@ -91,7 +91,11 @@ static int width_of(const struct column *c)
 
 static int gap_before(const struct table *t, size_t i)
 {
-    return i == 0 ? 0 : t->columns[i].flags & COLUMN_CLOSE ? 1 : 2;
+    size_t first = 0;
+
+    while (first < i && is_left_out(t, first))
+        first++;
+    return i == first ? 0 : t->columns[i].flags & COLUMN_CLOSE ? 1 : 2;
 }
 
 /* *owed are the blanks in front of the next text. A line ends without them. */

@@ -119,6 +119,7 @@ def a_tenant_sees_its_own_limits_and_no_names_of_others(c):
     has(c.said("keeper", "admin limit remove many", DENIED), "admin")
     has(c.said("acme", "whoami"), "of 100,000")
     equal(figures(c.told("admin user list")), {"acme": (None, 100000, None)})
+    has(c.run("admin user list"), "\n\nUSER ")
     with c.client(0, "acme") as tenant:
         equal(list(tenant.ring().limits), [], "limits in a client's ring")
     c.run("admin user drop acme --yes")

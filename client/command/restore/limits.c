@@ -75,10 +75,17 @@ int limits_put(struct restore *r)
 
             l.bucket = bucket_plain_id(t->id);
             l.bucket_name = t->name;
+            progress_text(&r->progress, (double)i / (double)t->definition.n_limits,
+                          "setting the limits");
             code = put(r, &held, &l);
         }
-    for (size_t i = 0; i < r->users.n_users && code == CLI_OK; i++)
-        if (r->users.users[i].is_restored && r->users.users[i].limit.size)
-            code = put(r, &held, &r->users.users[i].limit);
+    for (size_t i = 0; i < r->users.n_users && code == CLI_OK; i++) {
+        const struct saved_user *u = &r->users.users[i];
+
+        if (!u->is_restored || !u->limit.size)
+            continue;
+        progress_text(&r->progress, (double)i / (double)r->users.n_users, "setting the limits");
+        code = put(r, &held, &u->limit);
+    }
     return code;
 }
