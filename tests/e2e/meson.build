@@ -43,6 +43,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'hot': [1, [quoitd, quoit_exe, proto_dir, meson.project_source_root()]],
     'rates': [2, [quoitd, quoit_exe, proto_dir]],
     'steward': [1, [quoitd, quoit_exe]],
+    'balance': [4, [quoitd, quoit_exe, proto_dir]],
     'watching': [1, [quoitd, quoit_exe]],
     'watch': [2, [quoitd, quoit_exe]],
     'skew': [1, [quoitd, quoit_exe]],

@@ -1,0 +1,250 @@
+#!/usr/bin/python3
+"""`quoit admin balance --by load|size` on real nodes. A load is a list of keys that is asked for
+again and again, so its shares do not depend on the speed of the machine.
+
+    test_balance.py QUOITD QUOIT PROTO [PART/4 | NAME...]       prints TAP
+"""
+
+import collections
+import json
+import signal
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+from client import Client, load_schemas, owners_of, partition_of
+from harness import check, chosen, equal, has, run_all, wait_until
+from partition_nodes import REFUSED, USAGE, Cluster, Repeating, row
+
+PROGRAMS = [Path(a).resolve() for a in sys.argv[1:3]]
+SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-balance-")
+PB = load_schemas(Path(sys.argv[3]), Path(SCRATCH.name))
+KEYS = [f"k{i}" for i in range(900)]
+GOAL = 1250  # thousandths of a node's share
+PACE_S = 0.1  # between two rounds of a load, which would otherwise take all processors
+
+
+class Site(Cluster):
+    size, replicas = 5, 1
+
+    def __init__(self):
+        super().__init__(PROGRAMS, SCRATCH.name, self.size)
+
+    def options(self, i):
+        return ["--replicas", str(self.replicas)]
+
+    def keys_by_node(self, keys):
+        """Keys of the shared ring, by their primary."""
+        found = collections.defaultdict(list)
+        with Client(PB, (self.host, self.clients[0])) as client:
+            ring = client.ring()
+        for key in keys:
+            found[owners_of(ring, partition_of(ring, key.encode()))[0].name.decode()].append(key)
+        return found
+
+    def store(self, keys, options="", value="v"):
+        self.run(f"put {options} -", stdin="".join(f"{key}\t{value}{key}\n" for key in keys))
+
+    def assert_stored(self, keys, options="", value="v"):
+        equal(self.run(f"get {options}", *keys), "".join(f"{key}\t{value}{key}\n" for key in keys))
+
+    def plan(self, by="load"):
+        return self.told(f"admin balance --by {by} --dry-run")
+
+    def await_plan(self, what, condition, by="load"):
+        plans = []
+        wait_until(what, lambda: plans.append(self.plan(by)) or condition(plans[-1]["balance"]))
+        return plans[-1]
+
+    def await_skew(self, permille):
+        return self.await_plan("a node is far above its share",
+                               lambda b: b["permille_before"] >= permille)
+
+    def await_even(self, by="load"):
+        """By what is measured, not by what a plan expects."""
+        return self.await_plan("all nodes are near their shares",
+                               lambda b: 0 < b["permille_before"] <= GOAL, by)
+
+    def n_jobs(self):
+        return len(self.told("admin history")["jobs"])
+
+
+class Lone(Site):
+    size = 1
+
+
+class Zoned(Site):
+    size, replicas = 6, 3
+
+    def options(self, i):
+        return [*super().options(i), "--zone", "abc"[i % 3]]
+
+
+def paced(work):
+    return Repeating(lambda n: (work(n), time.sleep(PACE_S)))
+
+
+# ---- the command -------------------------------------------------------------------------------
+
+
+def wrong_lines_change_nothing(c):
+    c.refuses([("admin balance " + line, USAGE, sentence) for line, sentence in [
+        ("--by range --yes", "it is load or size"),
+        ("--auto yes", "it is on or off"),
+        ("--auto on --budget 0", "the bytes of an hour"),
+        ("--auto on --budget much", "the bytes of an hour"),
+        ("--by load --budget 1G --yes", "goes with --auto on"),
+        ("--auto off --by load", "takes no --by"),
+        ("--forget --by load --yes", "by itself"),
+        ("--by load", "--yes")]])
+
+
+def an_idle_cluster_is_left_as_it_is(c):
+    has(c.run("admin balance --by load --yes"), "too few requests")
+    plan = c.told("admin balance --by size --yes")
+    equal((plan["committed"], plan["steps"], plan["balance"]["end"]), (False, [], "idle"))
+    equal(c.n_jobs(), 0)
+
+
+def status_tells_whether_the_cluster_balances_itself(c):
+    has(c.run("admin balance --auto on --dry-run"), "by load, and copies at most 1 GiB an hour")
+    equal(c.status(0)["auto_balance"], None)
+    c.run("admin balance --auto on --by size --budget 3MiB")
+    wait_until("status has it", lambda: c.status(0)["auto_balance"])
+    equal(c.status(0)["auto_balance"], {"by": "size", "budget_bytes": 3 << 20})
+    has(c.run("admin status"), "balances itself by size, and copies at most 3 MiB an hour")
+    c.run("admin balance --auto off")
+    wait_until("status has it no more", lambda: "balances itself" not in c.run("admin status"))
+    equal(c.told("admin balance --auto on")["auto_balance"],
+          {"by": "load", "budget_bytes": 3 << 20})
+
+
+# ---- the shared ring, with one replica ---------------------------------------------------------
+
+
+def many_keys_on_one_node_are_spread_and_later_plans_respect_that(c):
+    by_node = c.keys_by_node(KEYS)
+    keys = [k for node, own in by_node.items() for k in own[:120 if node == "n1" else 20]]
+    c.store(keys)
+    with paced(lambda _: c.assert_stored(keys)):
+        plan = c.await_skew(2800)
+        equal({step["from"] for step in plan["steps"]}, {"n1"})
+        check(plan["balance"]["permille_after"] <= GOAL, plan["balance"])
+        equal(c.n_jobs(), 0)
+        screen = c.run("admin balance --by load --yes")
+        row(screen, "n1", r"[\d,]+ -> [\d,]+", r"[23]\.\d\d -> [01]\.\d\d x")
+        has(screen, "Job 1 is committed")
+        n_placed = c.await_even()["placed"]
+    check(n_placed >= 40, f"{n_placed} partitions are placed")
+    equal(c.told("admin balance --dry-run")["steps"], [])
+    has(" ".join(c.told("admin drain n2 --dry-run")["warnings"]), "balance")
+    has(c.run("admin balance --forget --yes"), f"have placed {n_placed} partitions")
+    equal({step["to"] for step in c.told("admin balance --dry-run")["steps"]}, {"n1"})
+    c.assert_stored(keys)
+
+
+def one_key_is_named_as_the_cause_but_not_shown(c):
+    with Repeating(lambda _: c.run("bench --prefix secret --keys 1 --reads 0 --rate 300 "
+                                   "--clients 1 --duration 1s --warmup 0s")):
+        plan = c.await_plan("one key is the cause", lambda b: b["end"] == "one_key")
+    key, = c.run("ls secret").split()
+    equal(plan["balance"]["partition"], c.told("where", key)["partition"])
+    has(plan["balance"]["text"], "no move helps")
+    check("secret" not in json.dumps(plan), plan)
+    equal(plan["steps"], [])
+
+
+def bytes_are_evened_out(c):
+    keys, value = c.keys_by_node(KEYS[:400])["n3"], "v" * 20000
+    c.store(keys, value=value)
+    wait_until("all are counted", lambda: sum(
+        n["bytes_before"] for n in c.plan("size")["nodes"]) >= len(keys) * len(value))
+    check(c.told("admin balance --by size --yes")["committed"], "it was not committed")
+    c.await_even("size")
+    c.assert_stored(keys, value=value)
+
+
+def a_dead_node_is_named_and_nothing_moves(c):
+    n_jobs = c.n_jobs()
+    c.stop([4], signal.SIGKILL)
+    wait_until("n4 is down", lambda: c.status(0)["nodes_up"] == 4)
+    has(c.run("admin balance --by load --yes", ok=REFUSED), "n4 is down")
+    equal(c.n_jobs(), n_jobs)
+
+
+# ---- three replicas in three zones -------------------------------------------------------------
+
+
+def reads_at_one_are_evened_out_by_primaries_alone(c):
+    def read(_):
+        """As a program does that has its connections; a command would use the first."""
+        for node, own in c.keys_by_node(keys).items():
+            equal(c.quoit(int(node[1:]), "get", "--direct", "-c", "one", *own).returncode, 0)
+
+    by_node = c.keys_by_node(KEYS)
+    keys = [k for node, own in by_node.items() for k in own[:100 if node == "n1" else 20]]
+    c.store(keys, "-c all")
+    with paced(read):
+        c.await_skew(2500)
+        plan = c.told("admin balance --by load --yes")
+        equal(plan["steps"], [])
+        check(plan["balance"]["primaries"] >= 40, plan["balance"])
+        c.await_even()
+
+
+def own_partitions_move_within_zones_and_pins_and_lose_no_write(c):
+    def on_n0(bucket):
+        return [p["keys"].split()[0] for p in c.partitions(bucket).values()
+                if "n0" in p["nodes"] and p["keys"][0] != "."]
+
+    def write(n):
+        for bucket, keys in busy.items():
+            c.store(keys, f"-b {bucket}", f"{n}.")
+            written[bucket] = f"{n}."
+
+    bounds, written = ",".join("bcdefghijklmnop"), {}
+    c.run("admin tag n0 eu tag n1 eu tag n2 eu tag n4 eu")
+    for line in ("plain", "locks --kind strong", "pinned --on eu"):
+        c.create(f"{line} --by range --at {bounds} --steward off")
+    busy = {bucket: [f"{low}{i}" for low in on_n0(bucket) for i in range(n)]
+            for bucket, n in (("plain", 8), ("locks", 8), ("pinned", 1))}
+    with paced(write) as load:
+        c.await_plan("only the writes count", lambda b: [
+            n for n in b["nodes"] if n["node"] == "n0" and n["permille_before"] >= 1500 and
+            n["permille_before"] == b["permille_before"]])
+        plan = c.told("admin balance --by load --yes")
+        check({p["bucket"] for p in plan["partitions"]} >= {"plain", "locks"}, plan["partitions"])
+        c.await_even()
+        load.wait_round()
+    for bucket, keys in busy.items():
+        c.assert_stored(keys, f"-b {bucket}", written[bucket])
+        for p in c.partitions(bucket).values():
+            equal(sorted(int(node[1:]) % 3 for node in p["nodes"]), [0, 1, 2], f"zones of {p}")
+            check(bucket != "pinned" or set(p["nodes"]) <= {"n0", "n1", "n2", "n4"}, p)
+
+
+# Each part has a cluster of its own. The first runs at every commit, and the others take turns.
+PARTS = [(Lone, [wrong_lines_change_nothing, an_idle_cluster_is_left_as_it_is,
+                 status_tells_whether_the_cluster_balances_itself]),
+         (Site, [many_keys_on_one_node_are_spread_and_later_plans_respect_that]),
+         (Site, [one_key_is_named_as_the_cause_but_not_shown, bytes_are_evened_out,
+                 a_dead_node_is_named_and_nothing_moves]),
+         (Zoned, [reads_at_one_are_evened_out_by_primaries_alone,
+                  own_partitions_move_within_zones_and_pins_and_lose_no_write])]
+
+
+def main():
+    names, failed = sys.argv[4:], 0
+    parts = chosen(PARTS, names) if names and "/" in names[0] else \
+        [(site, chosen(tests, names)) for site, tests in PARTS]
+    for site, tests in parts:
+        if tests:
+            with site() as c:
+                c.settle()
+                failed |= run_all(tests, c)
+    return failed
+
+
+if __name__ == "__main__":
+    sys.exit(main())
