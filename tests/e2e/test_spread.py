@@ -147,7 +147,7 @@ def what_has_no_meaning_is_refused(c):
     equal(c.run(f"scan {'k' * 391} --spread 10"), "s\tv\n")
 
 
-def the_library_keeps_its_bounds_and_refuses_the_flag_elsewhere(c):
+def the_library_reads_small_pages_and_refuses_the_flag_elsewhere(c):
     done = subprocess.run([Path(sys.argv[4]).resolve(), f"{c.host}:{c.clients[0]}"],
                           capture_output=True, text=True, timeout=4 * START_S)
     equal(done.returncode, 0, done.stderr)
@@ -259,7 +259,7 @@ TESTS = [records_lie_where_the_manual_says_and_come_back_in_order,
          pins_hold_and_one_partition_is_told_to_be_split,
          what_has_no_meaning_is_refused,
          a_scan_follows_a_switch,
-         the_library_keeps_its_bounds_and_refuses_the_flag_elsewhere,
+         the_library_reads_small_pages_and_refuses_the_flag_elsewhere,
          rights_hold]
 
 if __name__ == "__main__":

@@ -91,8 +91,10 @@ static int send_request(const struct cli *cli, struct slice key, const struct qu
     interrupt_in_write(cli->verb->writes);
     if (add)
         quoit_update(cli->q, key.data, key.len, add, &options, &r);
+    else if (cli->verb->writes)
+        quoit_del(cli->q, key.data, key.len, &options, &r);
     else
-        (cli->verb->writes ? quoit_del : quoit_get)(cli->q, key.data, key.len, &options, &r);
+        quoit_get(cli->q, key.data, key.len, &options, &r);
     interrupt_in_write(false);
     if (r.code < 0)
         return report_result(cli, cli->verb->name, key, &r);
