@@ -293,8 +293,8 @@ void job_cancel(struct job_edit *e, const bool *up)
             drop(e, i);
 }
 
-/* Balances the primaries (claim.h) over the final table. If that fails, they stay as they are. So do
- * those of placed partitions, which count at their homes. */
+/* Balances the primaries (claim.h) over the final table. If that fails, they stay as they are. So
+ * do those of placed partitions, which count at their homes. */
 static void share_roles(struct job_edit *e)
 {
     size_t q = e->next.n_partitions, n_flat = q * e->next.n_slots;

@@ -170,8 +170,8 @@ struct plan {
     const char *undoes;        /* says that it moves what balances have placed; NULL: it does not */
     bool at_once;
     bool is_early; /* it is refused only because the loads are not known yet */
-    struct balance
-        balance; /* of CHANGE_BALANCE; else its `told.by` is NONE. It numbers members as the ring does */
+    /* Of CHANGE_BALANCE; else its `told.by` is NONE. It numbers members as the ring does. */
+    struct balance balance;
 };
 
 /* Fills *ret with arrays in arena; the members' strings are borrowed from the input. Returns 0, or

@@ -1,5 +1,5 @@
-/* balancing: a cluster of any size with made-up loads, whose plans are carried out at once. Gets are
- * at quorum: they ask the primary, and the other slots by turns. */
+/* balancing: a cluster of any size with made-up loads, whose plans are carried out at once. Gets
+ * are at quorum: they ask the primary, and the other slots by turns. */
 #ifndef QUOIT_TESTS_UNIT_BALANCING_H
 #define QUOIT_TESTS_UNIT_BALANCING_H
 

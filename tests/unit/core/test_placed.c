@@ -137,6 +137,38 @@ static void own_partitions_keep_their_marks_through_split_and_merge_but_not_a_dr
     assert_int_equal(world.w->n_placed, n - 1);
 }
 
+/* The moves that the steward would make for even shares of the bucket. */
+static uint32_t n_evening(uint32_t bucket)
+{
+    static const bool stays[LIMIT_PARTITIONS_MAX];
+    static const uint64_t none[LIMIT_PARTITIONS_MAX];
+    uint64_t requests[LIMIT_MEMBERS_MAX] = {0};
+    uint32_t table[64 + 25];
+    struct spread s = {.ring = world.w,
+                       .members = world.w->members,
+                       .n_members = world.w->n_members,
+                       .table = memcpy(table, world.w->slot_member, sizeof(table)),
+                       .n_slots = 1,
+                       .bytes = none};
+
+    spread_begin(&s);
+    return spread_even(&s, bucket, (struct spread_holds){stays, none, requests}, 100);
+}
+
+static void the_steward_evens_nothing_back(void **state)
+{
+    uint32_t bucket;
+
+    begin(5, 1, 64, 1);
+    bucket = create_own(25);
+    for (uint32_t p = 64; p < 64 + 25; p++)
+        world.gets[p] = holds(0, p) ? 30000 : 0;
+    carry_out(plan_by(BALANCE_BY_LOAD));
+    assert_int_equal(n_evening(bucket), 0);
+    carry_out(plan_with(NULL, &(struct wire_change){.kind = CHANGE_FORGET_BALANCE}));
+    assert_true(n_evening(bucket) >= 4);
+}
+
 static struct plan plan_any(uint32_t *n_known)
 {
     struct plan_change change = {PLAN_CHANGE_WEIGHT, world.members[draw(*n_known)].id, NULL,
@@ -188,6 +220,7 @@ int main(void)
         cmocka_unit_test_teardown(a_cancel_leaves_the_marks_of_what_has_moved, end),
         cmocka_unit_test_teardown(
             own_partitions_keep_their_marks_through_split_and_merge_but_not_a_drop, end),
+        cmocka_unit_test_teardown(the_steward_evens_nothing_back, end),
         cmocka_unit_test_teardown(whatever_follows_a_balance_keeps_it_or_says_so, end),
     };
 
