@@ -188,8 +188,7 @@ static bool delete_next(struct deletion *d)
 {
     struct reader *r = d->reader;
     const struct session *s = &r->q->session;
-    struct session_request req = {
-        .wire.op = OP_DELETE, .flags = SESSION_BULK, .take = take_delete, .told = d};
+    struct session_request req = {.wire.op = OP_DELETE, .take = take_delete, .told = d};
     uint64_t page_now = walk_lane(&r->walk, 0)->first->now;
     struct quoit_record record;
     enum sweep_fate fate;
@@ -207,7 +206,8 @@ static bool delete_next(struct deletion *d)
     req.wire.key.sort = slice_of(record.sort_key, record.sort_key_len);
     req.wire.u.stamp = fate == SWEEP_STAMPED ? d->sweep.stamp : 0;
     /* outlasts a restart, but only until one delete has waited in vain */
-    req.flags = SESSION_REPEAT | (d->sweep.n_failed ? SESSION_HASTY : SESSION_PATIENT);
+    req.flags =
+        SESSION_REPEAT | SESSION_BULK | (d->sweep.n_failed ? SESSION_HASTY : SESSION_PATIENT);
     e = reader_submit(r, &req);
     if (e < 0)
         note_failure(d, e, (struct slice){0});

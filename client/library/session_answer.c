@@ -298,15 +298,17 @@ void slot_note_refusal(struct session_slot *r, const struct wire_error *e)
 static void recv_limited(struct session *s, uint64_t now_ms, struct session_slot *r,
                          const struct wire_error *e)
 {
+    bool is_bulk = r->flags & (SESSION_BULK | SESSION_PAGE) && !r->lost;
     uint32_t pause_ms = min_u32(e->retry_after_ms, LIMIT_DEADLINE_MAX_MS);
 
     pause_ms += pool_random(&s->pool, pause_ms / SESSION_LIMITED_JITTER_SHARE + 1);
     slot_note_refusal(r, e);
     r->actual = e->retry_after_ms;
     r->n_limited++;
-    if (r->flags & (SESSION_BULK | SESSION_PAGE) && !r->lost && s->bulk_ms &&
-        now_ms < s->bulk_ms + r->timeout_ms)
+    if (is_bulk && s->bulk_ms && now_ms < s->bulk_ms + r->timeout_ms)
         r->deadline_ms = now_ms + pause_ms + r->timeout_ms;
+    else if (is_bulk && s->n_pending > 1) /* refusals come before the first success does */
+        pause_ms = (uint32_t)min_u64(pause_ms, minus_u64(r->deadline_ms, now_ms) / 2 + 1);
     /* A write that is sent at the last moment would end in doubt. */
     if (now_ms + pause_ms + r->timeout_ms / SESSION_LIMITED_LAST_SHARE >= r->deadline_ms)
         pause_ms += r->timeout_ms;

@@ -105,6 +105,21 @@ static void test_only_bulk_waits_beyond_its_time_out_and_only_while_some_succeed
     end(&t);
 }
 
+static void test_bulk_that_is_refused_before_the_first_success_asks_again_in_time(void **state)
+{
+    struct story t;
+
+    begin_strong(&t);
+    ask(&t, OP_PUT, "passes", SESSION_BULK);
+    ask(&t, OP_PUT, "k", SESSION_BULK);
+    limit(&t, "k", TIMEOUT_MS);
+    answer(&t, "passes", 0);
+    EXPECT(&t, "passes=OK");
+    assert_int_equal(await(&t), TIMEOUT_MS / 2 + 1);
+    EXPECT(&t, "send a k");
+    end(&t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -112,6 +127,7 @@ int main(void)
         cmocka_unit_test(test_a_pause_that_leaves_no_time_ends_the_call_at_once_with_the_limit),
         cmocka_unit_test(test_a_write_in_doubt_stays_in_doubt),
         cmocka_unit_test(test_only_bulk_waits_beyond_its_time_out_and_only_while_some_succeeds),
+        cmocka_unit_test(test_bulk_that_is_refused_before_the_first_success_asks_again_in_time),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
