@@ -299,13 +299,16 @@ static void recv_limited(struct session *s, uint64_t now_ms, struct session_slot
                          const struct wire_error *e)
 {
     bool is_bulk = r->flags & (SESSION_BULK | SESSION_PAGE) && !r->lost;
+    bool goes_on = s->bulk_ms && (now_ms < s->bulk_ms + r->timeout_ms ||
+                                  (r->n_limited > 0 && s->bulk_ms > r->limited_ms));
     uint32_t pause_ms = min_u32(e->retry_after_ms, LIMIT_DEADLINE_MAX_MS);
 
     pause_ms += pool_random(&s->pool, pause_ms / SESSION_LIMITED_JITTER_SHARE + 1);
     slot_note_refusal(r, e);
     r->actual = e->retry_after_ms;
     r->n_limited++;
-    if (is_bulk && s->bulk_ms && now_ms < s->bulk_ms + r->timeout_ms)
+    r->limited_ms = now_ms;
+    if (is_bulk && goes_on)
         r->deadline_ms = now_ms + pause_ms + r->timeout_ms;
     else if (is_bulk && s->n_pending > 1) /* refusals come before the first success does */
         pause_ms = (uint32_t)min_u64(pause_ms, minus_u64(r->deadline_ms, now_ms) / 2 + 1);

@@ -34,6 +34,7 @@ struct session_slot {
     uint32_t timeout_ms;
     uint64_t token;
     uint64_t deadline_ms, sent_ms;
+    uint64_t limited_ms; /* with n_limited: of the last such refusal */
     uint64_t attempt_ms; /* WAIT: when to choose again; else: when this attempt's share ends */
     uint64_t until;      /* write, FLIGHT: highest hlc that this attempt may get; 0: not known */
     uint64_t until_ms;   /* `until` on the client's clock */

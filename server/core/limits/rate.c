@@ -200,6 +200,7 @@ struct wire_rate_grant rate_grant(struct rate *r, uint64_t now_ms, const struct 
     struct pool_of_rate *pool = &r->pools[ask->measure];
     uint64_t per_s = r->purses[ask->measure].per_s;
     uint64_t least = max_u64(1, min_u64(ask->least, per_s / 2));
+    int64_t debt_ms;
 
     if (!per_s) /* the rings of the two nodes differ */
         return grant;
@@ -209,8 +210,8 @@ struct wire_rate_grant rate_grant(struct rate *r, uint64_t now_ms, const struct 
             max_u64(1, min_u64(ask->wants, (uint64_t)pool->millis / 1000) / least) * least;
     pool->millis -= (int64_t)grant.tokens * 1000;
     grant.is_open = pool->millis >= (int64_t)(per_s * RATE_POOL_MS / 2);
-    if (pool->millis < 0)
-        grant.debt_ms = (uint32_t)min_u64((uint64_t)-pool->millis / per_s, WAIT_MS_MAX);
+    debt_ms = -pool->millis / (int64_t)per_s;
+    grant.debt_ms = debt_ms > 0 ? (uint32_t)min_u64((uint64_t)debt_ms, WAIT_MS_MAX) : 0;
     return grant;
 }
 

@@ -98,7 +98,14 @@ static void test_only_bulk_waits_beyond_its_time_out_and_only_while_some_succeed
     limit(&t, "single", 2 * TIMEOUT_MS);
     limit(&t, "k", 2 * TIMEOUT_MS);
     EXPECT(&t, "passes=OK; single=OVERLOADED");
-    assert_true(await(&t) >= (uint64_t)2 * TIMEOUT_MS);
+    pass(&t, 1);
+    ask(&t, OP_GET, "meanwhile", SESSION_BULK);
+    answer(&t, "meanwhile", 0);
+    EXPECT(&t, "meanwhile=OK");
+    assert_true(await(&t) >= (uint64_t)2 * TIMEOUT_MS - 1);
+    EXPECT(&t, "send a k");
+    limit(&t, "k", TIMEOUT_MS);
+    assert_true(await(&t) >= TIMEOUT_MS);
     EXPECT(&t, "send a k");
     limit(&t, "k", TIMEOUT_MS);
     EXPECT(&t, "k=OVERLOADED");
