@@ -46,6 +46,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'balance': [4, [quoitd, quoit_exe, proto_dir]],
     'watching': [1, [quoitd, quoit_exe]],
     'watch': [2, [quoitd, quoit_exe]],
+    'simulate': [1, [quoit_exe, meson.project_source_root()]],
+    'forecast': [4, [quoitd, quoit_exe]],
     'skew': [1, [quoitd, quoit_exe]],
     'quota': [2, [quoitd, quoit_exe, proto_dir]],
     'alerts': [1, []],

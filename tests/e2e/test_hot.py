@@ -5,9 +5,13 @@ with TLS. A rate is only waited for: how high it gets depends on the machine.
     test_hot.py QUOITD QUOIT PROTO_DIR ROOT [NAME...]       prints TAP
 """
 
+import base64
+import collections
 import contextlib
+import json
 import os
 import re
+import resource
 import signal
 import subprocess
 import sys
@@ -266,6 +270,71 @@ def a_dead_node_is_named(c):
     c.settle()
 
 
+@contextlib.contextmanager
+def recording(c, file, *more, user="root", **how):
+    """It has begun, and goes on until Ctrl-C."""
+    with subprocess.Popen(
+            [QUOIT, "-e", f"{c.host}:{c.clients[1]}", "--tls", c.folder_of(user), "-t", "60s",
+             "admin", "hot", "--record", file, "--duration", "1h", *more],
+            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env={}, **how) as p:
+        try:
+            wait_until("the recording has begun", lambda: file.exists() and file.stat().st_size)
+            yield p
+        finally:
+            p.kill()
+
+
+def recorded(p, file):
+    """Ends it. Returns stderr, and the number of requests by what they were."""
+    p.send_signal(signal.SIGINT)
+    said = words(p.communicate()[1])
+    equal(p.returncode, 0, said)
+    counts = collections.Counter()
+    for line in map(json.loads, file.read_text().splitlines()[1:]):
+        counts[tuple(v for k, v in line.items() if k != "count")] += line["count"]
+    return said, counts
+
+
+def a_recording_has_cold_keys_and_scans_as_far_as_its_user_may_read(c):
+    c.create("taped --by range --at g,n --kind strong")
+    c.add_user("taper", grant(READ, c.told("admin bucket show taped")["id"], b"h"),
+               roles=["monitor"])
+    whole, part = c.root / "whole.sample", c.root / "part.sample"
+    with recording(c, whole, "-b", "taped") as one, recording(c, part, user="taper") as other:
+        c.run("put -b taped --hex", HOSTILE.hex(), "v")
+        c.run("txn -b taped", stdin="put hal 123\nput zoe 1\n")
+        c.run("get -q -b taped", *(f"cold{i}" for i in range(300)), ok=NOT_FOUND)
+        c.run("ls -b taped --start b --end p")
+        c.run("count -b taped ha")
+        c.run("put elsewhere v")
+        said, counts = recorded(one, whole)
+        said_part, counts_part = recorded(other, part)
+    wanted = {("write", "taped", base64.b64encode(HOSTILE).decode(), 1),
+              ("write", "taped", "hal", 3), ("write", "taped", "zoe", 1),
+              ("scan", "taped", "b", "p"), ("scan", "taped", "ha")}
+    wanted |= {("read", "taped", f"cold{i}", 0) for i in range(300)}
+    check(all(line[2].startswith("h") for line in counts_part), counts_part)
+    check(set(counts) <= wanted, set(counts) - wanted)
+    if "no answer" not in said + said_part:  # a busy machine may hold a node up
+        equal(wanted - set(counts), set(), "missing")
+        equal(len(counts_part), 2, counts_part)
+        has(said_part, "for keys that you may not read")
+        equal(c.told("simulate", whole, "range")["requests"], counts.total())
+    equal(whole.stat().st_mode & 0o777, 0o600)
+
+
+def a_recording_that_fills_its_disk_keeps_whole_lines(c):
+    def limit():
+        signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
+        resource.setrlimit(resource.RLIMIT_FSIZE, (1000, 1000))
+    file = c.root / "cut.sample"
+    with recording(c, file, "-b", "default", preexec_fn=limit, restore_signals=False) as p, \
+            c.load("--keys", "50"):
+        has(words(p.communicate()[1]), "What it has so far can be used")
+        equal(p.returncode, ERROR)
+    check(c.told("simulate", file, "range")["requests"] > 0, file.read_text())
+
+
 def an_older_node_is_told_of_in_a_sentence(c):
     with FakeNode(c.pb, {}) as node:
         for verb in "hot", "slow", "clients":
@@ -282,6 +351,9 @@ def a_wrong_input_is_told_what_to_type(c):
         ("admin hot --limit 0", USAGE, "1000"),
         ("admin hot users -b bank", USAGE, "--bucket goes with keys and partitions"),
         ("admin hot -o raw", USAGE, "json"),
+        ("admin hot keys --record x", USAGE, "--record shows no list"),
+        ("admin hot --duration 1s", USAGE, "goes with --record"),
+        ("admin hot --record /", ERROR, "cannot write /: Is a directory"),
         ("admin slow --by reads", USAGE, "does not take --by"),
         ("admin slow --trace 4bf9", USAGE, "32 hexadecimal digits"),
         ("admin clients -b bank", USAGE, "a connection has none"),
@@ -299,6 +371,8 @@ def main():
              a_request_counts_for_who_is_logged_in_and_a_refused_one_for_nobody,
              stored_bytes_stay_text_and_long_ones_are_cut,
              connections_are_listed_for_all_nodes_or_one, a_wrong_input_is_told_what_to_type,
+             a_recording_has_cold_keys_and_scans_as_far_as_its_user_may_read,
+             a_recording_that_fills_its_disk_keeps_whole_lines,
              an_older_node_is_told_of_in_a_sentence,
              a_stopped_node_is_named_and_so_is_the_request_that_waited_for_it, a_dead_node_is_named]
     with tempfile.TemporaryDirectory(prefix="quoit-hot-") as scratch, \

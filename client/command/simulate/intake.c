@@ -5,6 +5,7 @@
  */
 #include "client/command/simulate/intake.h"
 
+#include <math.h>
 #include <stdlib.h>
 #include <strings.h>
 
@@ -22,7 +23,7 @@
 #define INTAKE_SCANS (1u << 12)
 #define INTAKE_SCANS_MADE_UP 256u
 #define INTAKE_MISTAKES_NAMED 20u
-#define INTAKE_COUNT_DIGITS 15u /* a double holds such a number exactly */
+#define INTAKE_COUNT_MAX 1e12 /* millions of such counts add up within 63 bits */
 
 struct reading {
     const struct cli *cli;
@@ -135,18 +136,24 @@ static struct slice count_text(const struct reading *r, const struct line_record
     return slice_str("");
 }
 
-/* Digits only: 1,500 and 1.500 mean different numbers in different countries. Negative: none. */
+/* Digits, also as programs write whole numbers: 1500.0 and 1.5e3. But 1,500 and 1.000 mean
+ * different numbers in different countries. Negative: there is none. */
 static double count_of(struct slice text)
 {
-    double n = 0;
+    char digits[32], *end;
+    const char *point;
+    double n;
 
     text = csv_trimmed(text);
-    for (size_t i = 0; i < text.len; i++) {
-        if (text.data[i] < '0' || text.data[i] > '9')
-            return -1;
-        n = n * 10 + (text.data[i] - '0');
-    }
-    return text.len > 0 && text.len <= INTAKE_COUNT_DIGITS ? n : -1;
+    if (text.len == 0 || text.len >= sizeof(digits))
+        return -1;
+    *slice_put((uint8_t *)digits, text) = 0;
+    point = strchr(digits, '.');
+    if (strspn(digits, "0123456789.eE+") != text.len ||
+        (point && strlen(point) == strlen(".000") && !strpbrk(point, "eE")))
+        return -1;
+    n = strtod(digits, &end);
+    return !*end && n <= INTAKE_COUNT_MAX && n == floor(n) ? n : -1;
 }
 
 static bool on_record(void *ctx, uint64_t line, const struct line_record *record,
@@ -157,8 +164,8 @@ static bool on_record(void *ctx, uint64_t line, const struct line_record *record
     double n = r->cli->opt.of[OPT_COUNTS] ? count_of(count_text(r, record, source)) : 1;
 
     if (fault || n < 0)
-        return on_mistake(r, line, fault ? fault : "its count is missing, or not plain digits",
-                          source);
+        return on_mistake(
+            r, line, fault ? fault : "its count is missing, or no whole number like 1500", source);
     add_key(r, line, record, record->value.len, n * r->read_share, n * (1 - r->read_share));
     return true;
 }
@@ -240,7 +247,7 @@ static int begin_file(struct reading *r, bool is_sample)
     if (is_sample)
         return CLI_OK;
     code = inlet_look(&r->in, "");
-    if (code == CLI_OK && of[OPT_COUNTS])
+    if (code == CLI_OK && of[OPT_COUNTS] && r->in.text.len > 0)
         code = find_counts(r, of[OPT_COUNTS]);
     reader_init(&r->reader, &r->in.look.format, &to);
     return code;
@@ -268,7 +275,7 @@ static void read_text(struct reading *r)
     r->told->n_bad += mistakes_all(&r->mistakes);
     if (r->code == CLI_OK && r->n_taken == 0)
         r->code = report_exit(CLI_ERROR, "simulate: %s has no %s%s.", in->name,
-                              !is_sample     ? "record"
+                              !is_sample     ? "record that can be used"
                               : *r->bucket.s ? "request for the bucket "
                                              : "request",
                               is_sample ? r->bucket.s : "");

@@ -199,6 +199,8 @@ static struct text remark(const struct forecast *f, enum figure k)
 {
     struct text low = show(k, f->figures[k].low), high = show(k, f->figures[k].high);
 
+    if (f->n_refused)
+        return text_safe("refuses keys");
     if (k == FIGURE_HOTTEST && *f->hottest.s)
         return f->hottest;
     return strcmp(low.s, high.s) ? text_format("(%s to %s)", low.s, high.s) : text_safe("");
