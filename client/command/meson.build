@@ -112,7 +112,7 @@ import_lib = static_library('quoitimport', [
 import_dep = declare_dependency(link_with: import_lib, dependencies: [cli_dep, zlib_dep, zstd_dep],
   include_directories: root_inc)
 
-# The pure part of the verb simulate. It runs the nodes' own placement, which only the command links.
+# The pure part of the verb simulate. It runs the nodes' placement, which libquoit never links.
 simulate_lib = static_library('quoitsimulate', [
     'simulate/census.c', 'simulate/forecast.c', 'simulate/model.c'],
   dependencies: [import_dep, core_dep], include_directories: root_inc)

@@ -149,6 +149,10 @@ def a_key_spreads(reader):
     reader.follow("docs/hot-spots.md", "Keys that spread")
 
 
+def schemes_are_tried(reader):
+    reader.follow("docs/hot-spots.md", "Try a scheme first")
+
+
 def strong_buckets_compare_count_and_lock(reader):
     for heading in "Conditions", "Read, change, write", "Counters", "A new time to live", \
             "Sessions", "Locks":
@@ -238,6 +242,7 @@ def main():
              records_are_scanned_listed_and_deleted_in_ranges,
              the_models_of_data_answer_their_questions, strong_buckets_compare_count_and_lock,
              a_key_spreads,
+             schemes_are_tried,
              the_iterator_of_the_library_goes_on_from_its_token,
              the_select_of_the_library_counts,
              the_watch_of_the_library_goes_on_from_its_token,

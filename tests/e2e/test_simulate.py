@@ -59,12 +59,19 @@ def each_format_gives_the_same_counts(scratch):
     objects = '{"id":"a","hits":90,"v":"xx"}\n{"id":"z","v":"y","hits":"10"}\n'
     named = "--key id --value v --counts hits"
     for text, file, how in [("", scratch / "t.csv.gz", named), (objects, "-", named),
-                            ("a,90.0,xx\nz,1e+01,y\n", "-", "--no-header --key 1 --value 3 --counts 2")]:
+                            ("a,90.0,xx\nz,1e+01,y\n", "-",
+                             "--no-header --key 1 --value 3 --counts 2")]:
         t = told(text, file, *how.split(), "range --at m", "--nodes", "2", "--replicas", "1")
         equal((t["records"], t["bytes"], t["requests"]), (2, 5, 100), how)
         s = t["schemes"][0]
         equal((s["node_bytes"], s["node_load"], s["hottest_keys"]), ([3, 2], [90, 10], ".. m"))
         equal(round(s["load_skew"]["mean"], 6), 1.8)
+
+
+def a_list_of_keys_is_taken_with_a_note(_):
+    p = simulate("a\r\n\nbc\na", "-", "hash", "-o", "json")
+    has(p.stderr, "has no TAB")
+    equal([json.loads(p.stdout)[name] for name in ("keys", "bytes", "requests")], [2, 3, 3])
 
 
 def a_read_loads_the_replicas_that_its_level_needs(_):
@@ -141,7 +148,8 @@ def a_wrong_input_is_told_what_to_type(scratch):
 
 
 def main():
-    tests = [each_format_gives_the_same_counts, a_read_loads_the_replicas_that_its_level_needs,
+    tests = [each_format_gives_the_same_counts, a_list_of_keys_is_taken_with_a_note,
+             a_read_loads_the_replicas_that_its_level_needs,
              a_sample_gives_load_and_scans_and_an_export_the_sizes,
              the_steward_splits_and_spreads_unless_it_is_off,
              growing_few_and_refused_keys_are_warned_of, bars_fit_any_terminal_and_keys_stay_text,

@@ -142,12 +142,13 @@ const struct verb verb_simulate = {
     .name = "simulate",
     .usage = "FILE|- [SCHEME...]",
     .summary = "Compare schemes for your keys, without a cluster.",
-    .about = "FILE is any that `quoit import` reads, with the same options, or a sample of\n"
-             "`quoit admin hot --record`. Each record counts as one write, unless --counts or\n"
-             "--requests gives the load. A SCHEME is shared, hash, range, list or time, with\n"
-             "options of `quoit admin bucket create` in the same quotes. Without one it tries\n"
-             "shared, range and list. Partitions above --split-size are split and moved as\n"
-             "the steward would, and a time bucket gets the periods that its keys name.\n"
+    .about = "FILE is any that `quoit import` reads, with the same options; or a list of keys,\n"
+             "one in each line; or a sample of `quoit admin hot --record`.\n"
+             "Each record counts as one write, unless --counts or --requests gives the load.\n"
+             "A SCHEME is shared, hash, range, list or time, with options of `quoit admin\n"
+             "bucket create` in the same quotes. Without one it tries shared, range and list.\n"
+             "Partitions above --split-size are split and moved as the steward would, and a\n"
+             "time bucket gets the periods that its keys name.\n"
              "It shows the skew of size and of load, the hottest partition, the partitions\n"
              "that a scan reads, and the bytes that move when a node is added. A cluster's\n"
              "hash and the ids of its nodes are random, so it models several and shows the\n"

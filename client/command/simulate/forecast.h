@@ -3,8 +3,8 @@
  * A cluster draws the secret of its hash and the ids of its nodes at random. So a forecast models
  * several clusters (model.h), and gives each figure's mean, lowest and highest value.
  *
- * A node's *load* is the requests that its replicas serve. A write goes to all replicas. A read goes
- * to the primary, and to further ones at random until the consistency level is met.
+ * A node's *load* is the requests that its replicas serve. A write goes to all replicas. A read
+ * goes to the primary, and to further ones at random until the consistency level is met.
  */
 #ifndef QUOIT_CLIENT_FORECAST_H
 #define QUOIT_CLIENT_FORECAST_H

@@ -1,7 +1,8 @@
 /* intake: see intake.h.
  *
- * A file is a sample if it begins with the mark of one; any other goes through the readers of
- * `import`. A record that repeats an earlier key and sort key adds requests, but no bytes.
+ * A file is a sample if it begins with the mark of one; a list of keys is taken line by line;
+ * any other goes through the readers of `import`. A record that repeats an earlier key and sort
+ * key adds requests, but no bytes.
  */
 #include "client/command/simulate/intake.h"
 
@@ -39,6 +40,7 @@ struct reading {
     struct reader reader;
     struct mistakes mistakes;
     struct progress progress;
+    void (*take_line)(struct reading *r, struct slice line); /* NULL: the reader takes the text */
     size_t count_column;
     uint64_t n_taken;
     int code;
@@ -206,8 +208,29 @@ static void take_sampled(struct reading *r, struct slice text)
     }
 }
 
+/* ---- files --------------------------------------------------------------------------------- */
+
+static void take_bare_key(struct reading *r, struct slice line)
+{
+    while (line.len > 0 && (line.data[line.len - 1] == '\n' || line.data[line.len - 1] == '\r'))
+        line.len--;
+    r->reader.line++;
+    if (line.len > 0)
+        on_record(r, r->reader.line, &(struct line_record){.key = line}, line);
+}
+
+/* True for text that would be an export if it had a TAB. */
+static bool has_bare_keys(const struct reading *r)
+{
+    struct slice text = buf_slice(&r->in.text);
+
+    return text.len > 0 && !memchr(text.data, '\t', text.len) && !r->cli->opt.of[OPT_COUNTS] &&
+           r->in.wish.kind == FORMAT_UNKNOWN &&
+           format_kind_of(&r->in.wish, text) == FORMAT_EXPORT && !format_binary(text);
+}
+
 /* As reader_take. */
-static size_t take_sample(struct reading *r, struct slice text, bool is_end)
+static size_t take_lines(struct reading *r, struct slice text, bool is_end)
 {
     struct slice rest = text;
 
@@ -217,13 +240,11 @@ static size_t take_sample(struct reading *r, struct slice text, bool is_end)
 
         if (!newline && !is_end && len < READER_RECORD_BYTES_MAX)
             break;
-        take_sampled(r, slice_of(rest.data, len));
+        r->take_line(r, slice_of(rest.data, len));
         rest = slice_from(rest, len);
     }
     return text.len - rest.len;
 }
-
-/* ---- files --------------------------------------------------------------------------------- */
 
 static bool always(void *unused)
 {
@@ -244,7 +265,12 @@ static int begin_file(struct reading *r, bool is_sample)
         return report_usage(r->cli, "%s is a sample already: leave --requests out", r->in.name);
     if (of[OPT_COUNTS] && (is_sample || !r->takes_load))
         return report_usage(r->cli, "a sample has its own counts: leave --counts out");
-    if (is_sample)
+    r->take_line = is_sample ? take_sampled : has_bare_keys(r) ? take_bare_key : NULL;
+    if (r->take_line == take_bare_key)
+        report("simulate: %s has no TAB, so each line counts as one key without a value. For a "
+               "table, name a column with --key.",
+               r->in.name);
+    if (r->take_line)
         return CLI_OK;
     code = inlet_look(&r->in, "");
     if (code == CLI_OK && of[OPT_COUNTS] && r->in.text.len > 0)
@@ -260,8 +286,8 @@ static void read_text(struct reading *r)
 
     r->code = begin_file(r, is_sample);
     while (r->code == CLI_OK) {
-        buf_consume(&in->text, is_sample
-                                   ? take_sample(r, buf_slice(&in->text), in->is_end)
+        buf_consume(&in->text, r->take_line
+                                   ? take_lines(r, buf_slice(&in->text), in->is_end)
                                    : reader_take(&r->reader, buf_slice(&in->text), in->is_end));
         if (r->code != CLI_OK || in->is_end || r->reader.lost)
             break;

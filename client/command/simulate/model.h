@@ -21,8 +21,8 @@ struct model {
 };
 
 /* Makes the cluster, and opens the periods that the keys name. Tags, and the ages of periods, are
- * left out. 0, -ERR_NO_MEMORY, or -ERR_REFUSED with the nodes' sentence in m->why. Call model_deinit
- * after a failure too. */
+ * left out. 0, -ERR_NO_MEMORY, or -ERR_REFUSED with the nodes' sentence in m->why. Call
+ * model_deinit after a failure too. */
 int model_init(struct model *m, uint32_t n_nodes, uint32_t n_replicas,
                const struct quoit_layout *layout, const struct census *keys, uint64_t seed);
 void model_deinit(struct model *m);

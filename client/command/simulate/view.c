@@ -13,6 +13,7 @@
 #define COLUMNS_MIN 30 /* for a letter, a short bar and the widest figure */
 #define BAR_COLUMNS_MAX 30
 #define VALUE_COLUMNS 10
+#define KEYS_COLUMNS_MIN 16 /* less of two bounds says nothing */
 #define LABEL_COLUMNS 5
 #define KEY_SHOWN_BYTES 120
 /* With this many keys for each node, chance alone puts some 15 % too much on one. */
@@ -221,12 +222,13 @@ static void print_chart(struct page p, const struct comparison *c, enum figure k
         double value = c->forecasts[i].figures[k].mean;
         int n = value > 0 ? (int)fmax(1, round(width * value / most)) : 0;
         struct text more = remark(&c->forecasts[i], k);
+        bool may_be_cut = !strcmp(more.s, c->forecasts[i].hottest.s) && n_left >= KEYS_COLUMNS_MIN;
 
         printf("%-*s", LABEL_COLUMNS, letter_of(i).s);
         for (int at = 0; at < width; at++)
             fputs(at < n ? p.block : " ", stdout);
         printf(" %*s", VALUE_COLUMNS, show(k, value).s);
-        if (*more.s && (*more.s != '(' || screen_columns(slice_str(more.s)) <= n_left))
+        if (*more.s && (may_be_cut || screen_columns(slice_str(more.s)) <= n_left))
             printf("  %s", screen_fit(more.s, n_left).s);
         putchar('\n');
     }

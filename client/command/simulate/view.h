@@ -1,4 +1,4 @@
-/* view: the forecasts of `quoit simulate` side by side, with their warnings: as bars, or as JSON. */
+/* view: the forecasts of `quoit simulate` side by side, with warnings: as bars, or as JSON. */
 #ifndef QUOIT_CLIENT_SIMULATE_VIEW_H
 #define QUOIT_CLIENT_SIMULATE_VIEW_H
 
