@@ -72,6 +72,9 @@
  * time-out. */
 #define SESSION_LIMITED_JITTER_SHARE 8u
 #define SESSION_LIMITED_LAST_SHARE 16u
+/* Pauses beyond its time-out that a request of bulk work takes while none of that work succeeds.
+ * The debt for large pages becomes known in steps, so one pause may not cover it. */
+#define SESSION_OVERDUE_MAX 2u
 /* A request's "share" is its time-out divided by this number. After one share without a reply, a
  * read tries another node. */
 #define SESSION_ATTEMPT_SHARE 3u

@@ -294,28 +294,43 @@ void slot_note_refusal(struct session_slot *r, const struct wire_error *e)
     chars_copy(r->text, sizeof(r->text), e->text);
 }
 
+/* A write that is sent at the last moment would end in doubt. */
+static bool pause_fits(const struct session_slot *r, uint64_t now_ms, uint32_t pause_ms)
+{
+    return now_ms + pause_ms + r->timeout_ms / SESSION_LIMITED_LAST_SHARE < r->deadline_ms;
+}
+
+/* Gives a request of bulk work a new time-out while that work goes on. Returns the pause. */
+static uint32_t pace_bulk(const struct session *s, struct session_slot *r, uint64_t now_ms,
+                          uint32_t pause_ms)
+{
+    bool goes_on =
+        now_ms < s->bulk_ms + r->timeout_ms || (r->n_limited > 0 && s->bulk_ms > r->limited_ms);
+
+    if (!s->bulk_ms && s->n_pending > 1) /* refusals come before the first success does */
+        return (uint32_t)min_u64(pause_ms, minus_u64(r->deadline_ms, now_ms) / 2 + 1);
+    if (goes_on)
+        r->n_overdue = 0;
+    if (s->bulk_ms &&
+        (goes_on || (!pause_fits(r, now_ms, pause_ms) && r->n_overdue++ < SESSION_OVERDUE_MAX)))
+        r->deadline_ms = now_ms + pause_ms + r->timeout_ms;
+    return pause_ms;
+}
+
 /* A limit of the tenant has refused the request. The node is fine, and keeps a token for it. */
 static void recv_limited(struct session *s, uint64_t now_ms, struct session_slot *r,
                          const struct wire_error *e)
 {
-    bool is_bulk = r->flags & (SESSION_BULK | SESSION_PAGE) && !r->lost;
-    bool goes_on = s->bulk_ms && (now_ms < s->bulk_ms + r->timeout_ms ||
-                                  (r->n_limited > 0 && s->bulk_ms > r->limited_ms));
     uint32_t pause_ms = min_u32(e->retry_after_ms, LIMIT_DEADLINE_MAX_MS);
 
     pause_ms += pool_random(&s->pool, pause_ms / SESSION_LIMITED_JITTER_SHARE + 1);
+    if (r->flags & (SESSION_BULK | SESSION_PAGE) && !r->lost)
+        pause_ms = pace_bulk(s, r, now_ms, pause_ms);
     slot_note_refusal(r, e);
     r->actual = e->retry_after_ms;
     r->n_limited++;
     r->limited_ms = now_ms;
-    if (is_bulk && goes_on)
-        r->deadline_ms = now_ms + pause_ms + r->timeout_ms;
-    else if (is_bulk && s->n_pending > 1) /* refusals come before the first success does */
-        pause_ms = (uint32_t)min_u64(pause_ms, minus_u64(r->deadline_ms, now_ms) / 2 + 1);
-    /* A write that is sent at the last moment would end in doubt. */
-    if (now_ms + pause_ms + r->timeout_ms / SESSION_LIMITED_LAST_SHARE >= r->deadline_ms)
-        pause_ms += r->timeout_ms;
-    slot_retry(s, r, now_ms, pause_ms);
+    slot_retry(s, r, now_ms, pause_fits(r, now_ms, pause_ms) ? pause_ms : pause_ms + r->timeout_ms);
 }
 
 static void answer_refused(struct session *s, uint64_t now_ms, struct session_slot *r,

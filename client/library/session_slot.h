@@ -29,6 +29,7 @@ struct session_slot {
     uint32_t attempts, no_quorum;
     uint32_t n_terms, n_unknown; /* answers TERM and UNKNOWN_OUTCOME */
     uint32_t n_limited;          /* refusals by a limit for a tenant */
+    uint32_t n_overdue;          /* see SESSION_OVERDUE_MAX */
     uint32_t conn;  /* QUEUED, FLIGHT: its connection; else its last one, or POOL_NONE */
     uint32_t avoid; /* target of the last failed attempt, or POOL_NONE */
     uint32_t timeout_ms;

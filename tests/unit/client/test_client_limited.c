@@ -104,9 +104,11 @@ static void test_only_bulk_waits_beyond_its_time_out_and_only_while_some_succeed
     EXPECT(&t, "meanwhile=OK");
     assert_true(await(&t) >= (uint64_t)2 * TIMEOUT_MS - 1);
     EXPECT(&t, "send a k");
-    limit(&t, "k", TIMEOUT_MS);
-    assert_true(await(&t) >= TIMEOUT_MS);
-    EXPECT(&t, "send a k");
+    for (uint32_t i = 0; i < 1 + SESSION_OVERDUE_MAX; i++) {
+        limit(&t, "k", TIMEOUT_MS);
+        assert_true(await(&t) >= TIMEOUT_MS);
+        EXPECT(&t, "send a k");
+    }
     limit(&t, "k", TIMEOUT_MS);
     EXPECT(&t, "k=OVERLOADED");
     end(&t);
