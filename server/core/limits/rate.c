@@ -125,7 +125,7 @@ void rate_answered(struct rate *r, struct rate_cost cost, uint64_t bytes)
 /* ---- settling with the keeper -------------------------------------------------------------- */
 
 /* A purse wants twice what this round has asked for, but no more than a full pool. It keeps that
- * for one more round, because refused requests may come back late. False: there is nothing to tell. */
+ * for one more round, because refused requests may come back late. False: nothing to tell. */
 static bool purse_ask(struct purse *p, uint64_t now_ms, struct wire_rate_ask *ret)
 {
     uint64_t most = max_u64(1, p->per_s * RATE_POOL_MS / 1000), least = min_u64(p->usual, most);

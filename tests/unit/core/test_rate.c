@@ -158,7 +158,7 @@ static void offer(struct world *w, uint64_t per_s, struct mix mix, uint32_t ms)
     }
 }
 
-/* Each ten seconds between the two times, in steps of a tenth, have passed `expected` tokens: within
+/* Any ten seconds between the two times, by steps of 0.1 s, have passed `expected` tokens: within
  * 15 %, or within `slack` if that is more. */
 static void assert_holds(const struct world *w, uint32_t from_s, uint32_t to_s, uint64_t expected,
                          uint64_t slack)
