@@ -35,7 +35,8 @@ static int fail_write(struct record *r, struct slice lines, off_t before)
 {
     int error = errno;
     off_t n_written = lseek(r->fd, 0, SEEK_CUR) - before;
-    const uint8_t *last = n_written > 0 ? memrchr(lines.data, '\n', (size_t)n_written) : NULL;
+    const uint8_t *last =
+        lines.data && n_written > 0 ? memrchr(lines.data, '\n', (size_t)n_written) : NULL;
     bool is_whole =
         before >= 0 && ftruncate(r->fd, before + (last ? last + 1 - lines.data : 0)) == 0;
 

@@ -99,10 +99,11 @@ static int run(const struct cli *cli, struct simulation *s)
     struct comparison *c = &s->c;
     bool are_named = cli->opt.n_args > 2;
     const char *const *texts = are_named ? cli->opt.args + 2 : usual;
+    size_t n = are_named ? (size_t)cli->opt.n_args - 2 : sizeof(usual) / sizeof(usual[0]);
     int code = read_cluster(cli, &c->workload);
 
-    c->n = are_named ? (size_t)cli->opt.n_args - 2 : sizeof(usual) / sizeof(usual[0]);
-    for (size_t i = 0; i < c->n && code == CLI_OK; i++) {
+    c->n = n;
+    for (size_t i = 0; i < n && code == CLI_OK; i++) {
         c->names[i] = text_safe(texts[i]);
         code = read_scheme(cli, texts[i], c->names[i].s, &s->schemes[i]);
     }

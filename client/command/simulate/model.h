@@ -28,9 +28,9 @@ int model_init(struct model *m, uint32_t n_nodes, uint32_t n_replicas,
 void model_deinit(struct model *m);
 
 /* RING_CLOSED: the bucket refuses the key. */
-uint32_t model_partition(const struct model *m, const struct census_entry *key);
+uint32_t model_partition(const struct model *m, const struct census_entry *e);
 /* Why it does. A static sentence. */
-const char *model_refusal(const struct model *m, const struct census_entry *key);
+const char *model_refusal(const struct model *m, const struct census_entry *e);
 /* The key's order key (proto/order.h), which may lie in `room`. Not on the shared ring. */
 struct slice model_order(const struct model *m, struct slice key, uint8_t room[ORDER_KEY_BYTES]);
 
