@@ -15,7 +15,7 @@ static PyObject *limit_list(const struct quoit_limits *told)
                                                  (number)l->byte_rate, l->has_use, l->has_bytes,
                                                  l->is_full, (number)l->used_bytes,
                                                  (number)l->used_rate, (number)l->used_byte_rate,
-                                                 (number)(l->n_over_rate + l->n_over_quota)));
+                                                 (number)l->n_over_rate + l->n_over_quota));
     }
     return list;
 }
