@@ -4,6 +4,7 @@
     test_quota.py QUOITD QUOIT PROTO_DIR [CASE...]       prints TAP
 """
 
+import base64
 import json
 import re
 import signal
@@ -14,7 +15,7 @@ import urllib.request
 from pathlib import Path
 
 from client import QuoitError, load_schemas
-from doors import READ, WRITE, TlsNodes, grant
+from doors import MONITOR, READ, WRITE, TlsNodes, grant
 from harness import START_S, check, chosen, equal, free_ports, has, run_all, wait_until
 
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-quota-")
@@ -63,9 +64,11 @@ class Cluster(TlsNodes):
                     return use.has_bytes and use.n_bytes == n_bytes
                 wait_until(f"n{i} counts {n_bytes} bytes for {subject}", counts)
 
-    def fetch(self, path):
-        with urllib.request.urlopen(f"http://{self.host}:{self.monitors[0]}{path}",
-                                    timeout=START_S) as answer:
+    def fetch(self, path, login=None):
+        asked = urllib.request.Request(f"http://{self.host}:{self.monitors[0]}{path}")
+        if login:
+            asked.add_header("Authorization", "Basic " + base64.b64encode(login).decode())
+        with urllib.request.urlopen(asked, timeout=START_S) as answer:
             return answer.read().decode()
 
 
@@ -179,6 +182,8 @@ def first_parts_and_users_have_quotas_of_their_own(c):
             has(shown, '"tenants"')
             check(not re.search(r"private|\bann\b|\beu\b", shown), f"{path} has names:\n{shown}")
         check(json.loads(shown)["limits"]["list"][0]["full"], "full quotas come first")
+        c.add_user("max", grant(MONITOR), password="password 2")
+        has(c.fetch("/api/status", b"max:password 2"), '"first_part":"private"')
 
         c.set_quota(0, user=b"ann")
         c.all_count(c.set_quota(KIB, bucket=bucket), KIB + 220)

@@ -136,6 +136,22 @@ def a_dropped_bucket_has_no_series(c):
     wait_until("they are gone", lambda: 'bucket="metered"' not in c.scrape(0))
 
 
+def limits_have_series_whose_labels_stay_text(c):
+    part = 'ü"}\\\n'
+    c.create("tenants --by list")
+    c.run("admin limit set tenants", part, "--rate", "1000")
+    c.settle()
+
+    def has_rate():
+        c.run("put -b tenants", f"{part}:1", "v")
+        return c.told("admin limit list tenants")["limits"][0]["use"]["rate"] > 0
+    wait_until("the use is told", has_rate)
+    has(c.scrape(0), r'bucket="tenants",first_part="ü\"}\\\\x0a",user=""} 1000')
+    check("quoit_limit_used_bytes{" not in c.scrape(0), "a use without a quota")
+    c.run("admin bucket drop tenants --yes")
+    wait_until("they are gone", lambda: 'limit="' not in c.scrape(0))
+
+
 def main():
     tests = [a_node_has_the_metrics_and_labels_that_rules_and_dashboard_name,
              records_are_counted_by_bucket_as_they_come_and_go,
@@ -145,7 +161,8 @@ def main():
              only_buckets_with_expired_records_are_marked,
              requests_and_their_bytes_are_counted_by_bucket,
              the_hottest_ratios_tell_one_key_from_one_partition_and_fall_when_idle,
-             a_dropped_bucket_has_no_series]
+             a_dropped_bucket_has_no_series,
+             limits_have_series_whose_labels_stay_text]
     with tempfile.TemporaryDirectory(prefix="quoit-watching-") as scratch, \
             Watched((QUOITD, QUOIT), scratch, 4) as c:
         return run_all(chosen(tests, sys.argv[3:]), c)

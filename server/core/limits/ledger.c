@@ -41,12 +41,14 @@ int ledger_set_map(struct ledger *l, struct quota_map *map, uint64_t now_ms)
 
 /* ---- figures ------------------------------------------------------------------------------- */
 
-/* The figure of the node's READY slot; NULL: it has none. */
-static uint64_t *figure_of(const struct ledger *l, size_t piece, uint32_t node)
+/* The node's READY slot of a piece; -1: it has none, or the piece is -1. */
+static int slot_of(const struct ledger *l, int piece, uint32_t node)
 {
-    struct ring_home home = ring_home(l->map->ring, l->map->pieces[piece].partition, node);
+    struct ring_home home = {0};
 
-    return home.stay == STAY_READY ? &l->pieces[piece].slots[home.slot] : NULL;
+    if (piece >= 0)
+        home = ring_home(l->map->ring, l->map->pieces[piece].partition, node);
+    return home.stay == STAY_READY ? (int)home.slot : -1;
 }
 
 /* A node that is no holder passes a figure on, or has counted it before a move. */
@@ -54,11 +56,10 @@ void ledger_take(struct ledger *l, uint32_t node, const struct wire_census *told
 {
     l->begun_ms[node] = minus_u64(now_ms, told->age_ms);
     for (const struct wire_figure *f = told->figures; f < told->figures + told->n_figures; f++) {
-        int at = quota_map_find(l->map, f->piece);
-        uint64_t *figure = at >= 0 ? figure_of(l, (size_t)at, node) : NULL;
+        int at = quota_map_find(l->map, f->piece), slot = slot_of(l, at, node);
 
-        if (figure) {
-            *figure = 1 + f->n_bytes;
+        if (slot >= 0) {
+            l->pieces[at].slots[slot] = 1 + f->n_bytes;
         } else if (at >= 0 && (!l->pieces[at].is_sure || l->pieces[at].is_passed_on)) {
             l->pieces[at].n_bytes = max_u64(l->pieces[at].n_bytes, f->n_bytes);
             l->pieces[at].is_sure = true;
@@ -71,12 +72,11 @@ size_t ledger_take_own(struct ledger *l, struct wire_figure *figures, size_t n)
     size_t n_told = 0;
 
     for (size_t i = 0; i < n; i++) {
-        int at = quota_map_find(l->map, figures[i].piece);
-        uint64_t *figure = at >= 0 ? figure_of(l, (size_t)at, 0) : NULL;
+        int at = quota_map_find(l->map, figures[i].piece), slot = slot_of(l, at, 0);
 
-        if (!figure || *figure == 1 + figures[i].n_bytes)
+        if (slot < 0 || l->pieces[at].slots[slot] == 1 + figures[i].n_bytes)
             continue;
-        *figure = 1 + figures[i].n_bytes;
+        l->pieces[at].slots[slot] = 1 + figures[i].n_bytes;
         figures[n_told++] = figures[i];
     }
     return n_told;
@@ -88,10 +88,12 @@ size_t ledger_tell_all(const struct ledger *l, struct wire_figure *ret)
 
     for (uint32_t i = 0; i < l->map->n_pieces; i++) {
         const struct ledger_piece *p = &l->pieces[i];
-        const uint64_t *own = figure_of(l, i, 0);
+        int slot = slot_of(l, (int)i, 0);
 
-        if (own ? *own > 0 : p->is_passed_on)
-            ret[n++] = (struct wire_figure){l->map->pieces[i].id, own ? *own - 1 : p->n_bytes};
+        if (slot >= 0 && p->slots[slot] > 0)
+            ret[n++] = (struct wire_figure){l->map->pieces[i].id, p->slots[slot] - 1};
+        else if (slot < 0 && p->is_passed_on)
+            ret[n++] = (struct wire_figure){l->map->pieces[i].id, p->n_bytes};
     }
     return n;
 }
