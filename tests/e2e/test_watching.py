@@ -28,6 +28,14 @@ class Watched(Scraped):
 
 
 def a_node_has_the_metrics_and_labels_that_rules_and_dashboard_name(c):
+    def is_limited():  # the series comes with the node's first refusal
+        c.quoit(0, "import", "-b", "capped", "-", stdin="".join(f"{i}\tv\n" for i in range(40)))
+        return 'outcome="limited"' in c.scrape(0)
+    c.create("capped")
+    c.run("admin limit set capped --quota 1")
+    wait_until("a request is limited", is_limited)
+    c.run("admin bucket drop capped --yes")
+    c.settle()
     page = c.scrape(0)
     told = set(re.findall(r"^# HELP (\S+) ", page, re.M) + re.findall(r"^\w+", page, re.M))
     named = set(re.findall(r"\b(?:quoit|process)_\w+", ALERTS.read_text() + DASHBOARD.read_text()))
