@@ -77,8 +77,6 @@ static struct text show_use(struct text (*show)(uint64_t), bool is_known, uint64
 {
     if (!bound)
         return is_known ? show(used) : text_format("-");
-    if (is_known && show == text_bytes)
-        return text_bytes_pair(used, " of ", bound);
     return text_format("%s of %s", is_known ? show(used).s : "?", show(bound).s);
 }
 
