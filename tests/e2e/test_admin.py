@@ -44,7 +44,7 @@ class Cluster:
         self.epoch, self.n_steps, self.left = epoch, n_steps, 0
         self.jobs, self.held, self.refusals, self.why = [], False, [], b""
         self.replaces, self.pace = [], 1
-        self.commits = []
+        self.commits, self.more = [], {}
 
     def share(self, i, n_in):
         new = i == 4
@@ -64,7 +64,7 @@ class Cluster:
             refusals=self.refusals, n_bytes=36 * GIB, lower_bound=n, n_replicas_before=3,
             n_replicas_after=3, rate=100 << 20, step_kind=[1] * n, step_partition=range(n),
             step_slot=[0] * n, step_from=[i % 3 for i in range(n)], step_to=[3] * n,
-            replaces=self.replaces, replaces_moved=212 if self.replaces else 0)
+            replaces=self.replaces, replaces_moved=212 if self.replaces else 0, **self.more)
         if request.commit_epoch:
             self.commits.append(request.commit_epoch)
             if request.commit_epoch != self.epoch:
@@ -790,6 +790,7 @@ def the_json_is_what_the_page_says():
 
     cluster = Cluster()
     cluster.refusals = [b"no"]
+    cluster.more = {"balance": {"by": 1, "end": 2, "partition": 7}, "auto_balance": {"by": 2}}
     with cluster.node() as node:
         cluster.begin(b"add n4")
         cluster.replaces = cluster.jobs[-1:]

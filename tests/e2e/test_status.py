@@ -244,8 +244,9 @@ def the_json_is_what_the_page_says(c):
             walk(item, prefix + name)
 
     walk_fields(status(c.nodes[0], "--vnodes"), "")
-    # problems are walked while there are some, below
-    equal({r for r in rows if not r.startswith("problems[]")} - seen, set(), "on the page only")
+    # problems and the automatic balance are walked while there are some, below
+    equal({r for r in rows if not r.startswith(("problems[]", "auto_balance."))} - seen, set(),
+          "on the page only")
     c.rows_walked = walk_fields, rows, seen
 
 
@@ -688,13 +689,24 @@ def leaders_and_what_waits_for_them_are_told(_):
                 writer.kill()
 
 
+def the_json_of_the_automatic_balance_is_what_the_page_says(c):
+    walk_fields, rows, seen = c.rows_walked
+    quoit("admin", "balance", "--auto", "on", e=c.nodes[0])
+    wait_until("status has it", lambda: status(c.nodes[0])["auto_balance"])
+    walk_fields(status(c.nodes[0]), "")
+    equal({r for r in rows if r.startswith("auto_balance.")} - seen, set(), "on the page only")
+    quoit("admin", "balance", "--auto", "off", e=c.nodes[0])
+    for node in c.nodes:
+        wait_until(f"{node.name} has it", lambda n=node: status(n)["auto_balance"] is None)
+
+
 TESTS = [each_node_says_that_all_is_well, loads_travel_by_gossip, the_json_is_what_the_page_says,
          a_vnode_is_told_with_its_owners, a_replicas_records_are_counted,
          replicas_that_hold_the_same_have_one_digest, one_node_is_told_alone,
          metrics_count_what_is_asked,
          metrics_are_as_many_whatever_the_ring, the_metrics_that_the_manual_names_are_there,
          promtool_finds_nothing, monitors_are_answered,
-         a_busy_port_is_a_sentence,
+         a_busy_port_is_a_sentence, the_json_of_the_automatic_balance_is_what_the_page_says,
          a_node_that_is_killed_is_told_as_down, two_away_are_too_many,
          they_come_back_and_all_is_well, who_starts_slowly_has_time_to_find_what_it_lacks,
          a_node_that_stops_says_so,

@@ -1,4 +1,4 @@
-/* test_served: what the slots of three nodes serve, as the members tell it and as it is added up. */
+/* test_served: what the slots of three nodes serve, as they tell it and as it is added up. */
 #include "server/core/report/served.h"
 #include "server/core/value/loads.h"
 #include "tests/unit/core/own_scene.h"
