@@ -44,6 +44,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'rates': [2, [quoitd, quoit_exe, proto_dir]],
     'steward': [1, [quoitd, quoit_exe]],
     'balance': [4, [quoitd, quoit_exe, proto_dir]],
+    'auto_balance': [1, [quoitd, quoit_exe]],
     'watching': [1, [quoitd, quoit_exe]],
     'watch': [2, [quoitd, quoit_exe]],
     'simulate': [1, [quoit_exe, meson.project_source_root()]],

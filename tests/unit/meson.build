@@ -167,6 +167,7 @@ unit_tests = {
     'pause': rigs['txn'],
     'plan_rows': rigs['job'],
     'plan_split': rigs['job'],
+    'steward_balance': rigs['job'],
     'steward_cuts': rigs['job'],
     'steward_periods': rigs['job'],
     'cuts': core_dep,

@@ -126,8 +126,8 @@ static void print_deeds(const struct quoit_jobs *all)
     for (size_t i = 0; i < all->n_deeds; i++) {
         const struct quoit_deed *d = all->deeds[i];
 
-        screen_words(show_time(d->at_ms).s, WHEN_COLUMNS, "%s %s %s: %s", d->verb, d->bucket,
-                     d->what, d->why);
+        screen_words(show_time(d->at_ms).s, WHEN_COLUMNS, "%s %s%s%s: %s", d->verb, d->bucket,
+                     d->bucket[0] ? " " : "", d->what, d->why);
     }
 }
 

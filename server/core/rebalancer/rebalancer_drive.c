@@ -18,6 +18,7 @@
 #include "server/core/rebalancer/rebalancer_impl.h"
 
 #include "server/core/placement/cuts.h"
+#include "server/core/placement/placed.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -264,6 +265,24 @@ static bool restores_voters(struct drive *d)
     return job_of(&d->edit)->weights.len > 0 && d->r->n_silent == 0;
 }
 
+static bool are_all_there(const struct drive *d)
+{
+    return !memchr(d->is_there, false, d->edit.next.n_members);
+}
+
+/* False once the steward is turned off for the step. Those of a balance begin only while all
+ * members are there. */
+static bool is_wanted(const struct drive *d, const struct wire_step *step)
+{
+    const struct wire_ring *w = &d->edit.next;
+    const struct wire_bound *bound = ring_bound(d->r->ring, step->partition);
+
+    if (bound && cuts_policy(w, bound->bucket)->is_manual)
+        return false;
+    return !placed_is_step(w, step) ||
+           (w->auto_balance.by != BALANCE_BY_NONE && (step->incarnation || are_all_there(d)));
+}
+
 static void drive_steward(struct drive *d)
 {
     struct job_edit *e = &d->edit;
@@ -273,13 +292,12 @@ static void drive_steward(struct drive *d)
     settle(d, true);
     for (size_t i = 0; i < e->next.n_steps; i++) {
         const struct wire_step *step = &e->steps[i];
-        uint32_t bucket = ring_bound(r->ring, step->partition)->bucket;
 
         if (step->kind == STEP_NONE) {
             if (e->slot_member[(size_t)step->partition * e->next.n_slots + step->slot] !=
                 step->member)
                 r->rounds.steward.n_resting = STEWARD_REST_ROUNDS;
-        } else if (cuts_policy(&e->next, bucket)->is_manual ||
+        } else if (!is_wanted(d, step) ||
                    (!step->incarnation &&
                     (r->cut[step->member] ||
                      job_waits(&e->next, step, d->is_there, &member) != JOB_WAIT_NOT))) {

@@ -40,9 +40,10 @@ int round_tell(struct round *r, const char *verb, uint32_t bucket, const char *w
     list[n] = (struct wire_deed){.number = n ? list[n - 1].number + 1 : 1,
                                  .at_ms = r->e.wall_ms,
                                  .verb = slice_str(verb),
-                                 .bucket = w->definitions[buckets_find(w, bucket)].name,
                                  .what = slice_str(texts[0]),
                                  .why = slice_str(texts[1])};
+    if (bucket != ROUND_NO_BUCKET)
+        list[n].bucket = w->definitions[buckets_find(w, bucket)].name;
     w->deeds = list;
     w->n_deeds = n + 1;
     r->n_deeds++;
@@ -59,7 +60,7 @@ bool steward_has_work(const struct ring *ring)
     for (size_t i = 0; i < w->n_buckets; i++)
         if (bucket_is_own(w->buckets[i]) && !policy_of(&w->definitions[i])->is_manual)
             return true;
-    return false;
+    return w->auto_balance.by != BALANCE_BY_NONE;
 }
 
 int steward_round(struct steward *s, const struct ring *ring, const struct steward_report *report,
@@ -72,6 +73,7 @@ int steward_round(struct steward *s, const struct ring *ring, const struct stewa
                       .up = up,
                       .is_idle = !ring_job(ring) && w->n_steps == 0 && s->n_resting == 0,
                       .are_all_up = true,
+                      .has_job = ring_job(ring) != NULL,
                       .joins = arena_alloc(arena, LIMIT_PARTITIONS_MAX * sizeof(*r.joins))};
     bool can_take[LIMIT_MEMBERS_MAX];
     int rc = 0;
@@ -94,6 +96,8 @@ int steward_round(struct steward *s, const struct ring *ring, const struct stewa
             rc = round_periods(&r, w->buckets[i]);
     if (rc == 0)
         rc = round_cuts(&r);
+    if (rc == 0)
+        rc = round_balance(&r);
     if (rc == 0 && r.is_idle)
         rc = round_moves(&r);
     if (rc < 0 || !r.is_edited)

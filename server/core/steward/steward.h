@@ -1,4 +1,4 @@
-/* steward: what a cluster does by itself with the partitions that belong to buckets. Pure.
+/* steward: what a cluster does by itself with its partitions. Pure.
  *
  * The driver of jobs has a *round* every few seconds. It asks the members about their partitions,
  * and gives their report to steward_round, which makes one ring with all that is due, and mostly
@@ -6,13 +6,17 @@
  *
  *     periods   a time bucket's are opened ahead, pinned to cold nodes, dropped   steward_periods.c
  *     cuts      what is too large or too busy is split; what is small is merged   steward_cuts.c
+ *     balance   if it is on: a member that is long above its share is relieved    steward_balance.c
  *     moves     slots go to cold nodes, away from busy ones, and to even shares   steward_moves.c
+ *
+ * Only the balance touches the shared ring. What it has placed, the others leave alone.
  *
  * Each deed stands in the ring, with its reason. Moves are steps without a job: they are made only
  * while the ring has no step and no job, and any plan replaces them.
  *
- * The steward remembers only for how many rounds a partition has been busy or small. So a new
- * driver needs nothing from the old one, and merely waits a little longer.
+ * The steward remembers only for how long a partition has been busy or small, a member above its
+ * share, and the budget untouched. So a new driver needs nothing from the old one, and merely waits
+ * a little longer.
  */
 #ifndef QUOIT_CORE_STEWARD_H
 #define QUOIT_CORE_STEWARD_H
@@ -25,6 +29,13 @@
 #define STEWARD_HOT_ROUNDS 6u
 /* Rounds in a row for which neighbours are small and idle before they are merged: ten minutes. */
 #define STEWARD_SMALL_ROUNDS 60u
+/* A member is skewed above this many thousandths of its share. A balance aims well below. */
+#define STEWARD_SKEW_PERMILLE 1200u
+/* And only from this many requests a second, or bytes, on: less is no burden for any node. */
+#define STEWARD_SKEW_RATE 500u
+#define STEWARD_SKEW_BYTES (1ull << 30)
+/* Rounds in a row for which a member is skewed before it is relieved: five minutes. */
+#define STEWARD_SKEW_ROUNDS 30u
 /* Rounds without moves after some were given up, because the next would probably fail too. */
 #define STEWARD_REST_ROUNDS 6u
 /* Highest fill of a disk that its moves may cause, in thousandths of the space open to writes.
@@ -46,6 +57,7 @@ struct steward_report {
     uint64_t time_ms;           /* this node's clock_expiry_ms (../value/clock.h); 0: it has none */
     bool is_steady; /* clock_is_steady held at that time, for the time of --clock-trust */
     const struct loads *loads; /* NULL: they were not asked for */
+    uint64_t now_ms;           /* monotonic */
 };
 
 /* Zeroed: it remembers nothing. */
@@ -57,11 +69,14 @@ struct steward {
         uint8_t n_differ;         /* rounds in a row with another obstacle than the ring has */
     } rows[LIMIT_PARTITIONS_MAX]; /* by partition */
     uint32_t n_resting;           /* rounds in which no move is to begin */
+    uint8_t n_skewed[LIMIT_MEMBERS_MAX]; /* by member: rounds in a row */
+    uint64_t spent_epoch, spent_seen_ms; /* of the ring's auto_balance; when a round first saw it */
 };
 
-/* False if there is no bucket for rounds to look after, or while a lone voter waits for a second.
- * That is so after a recovery, which may have started from an old ring: a split, open or drop would
- * then keep this node from ever following the newer one (../register/register_recover.c). */
+/* False if rounds have neither a bucket nor the balance to look after, or while a lone voter waits
+ * for a second. That is so after a recovery, which may have started from an old ring: a split, open
+ * or drop would then keep this node from ever following the newer one
+ * (../register/register_recover.c). */
 bool steward_has_work(const struct ring *ring);
 /* up: per member. wall_ms: dates the deeds if the report has no time. Returns 1 with the next ring,
  * which lies in the arena and borrows from `ring` and the report; 0 if nothing is due; or

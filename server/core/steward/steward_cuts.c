@@ -3,7 +3,8 @@
  * A split by size happens at once. One by load waits STEWARD_HOT_ROUNDS, and needs a member that
  * could take a half: the split itself relieves nobody. Neighbours are merged only below a quarter
  * of both limits, so no merge calls for a split. Only the steward's own bounds go, and none while a
- * member is down: a cluster in trouble looks idle.
+ * member is down: a cluster in trouble looks idle. A partition that a balance has placed is not
+ * merged into its left neighbour, because that would undo the balance.
  */
 #include "server/core/steward/steward_impl.h"
 
@@ -24,11 +25,6 @@ static bool is_small(const struct wire_policy *p, uint64_t n_bytes, uint64_t req
     return n_bytes < policy_split_bytes(p) / 4 && requests * 4 < policy_split_rate(p);
 }
 
-static uint8_t count_on(uint8_t n, bool is_so)
-{
-    return is_so ? (uint8_t)min_u32(n + 1u, UINT8_MAX) : 0;
-}
-
 static void remember(struct round *r, const struct wire_bound *b, const struct wire_policy *p)
 {
     const struct wire_size *size = round_size(r, b->partition);
@@ -36,10 +32,10 @@ static void remember(struct round *r, const struct wire_bound *b, const struct w
 
     if (m->fence != r->next.fence[b->partition])
         *m = (struct steward_row){.fence = r->next.fence[b->partition]};
-    m->n_small = count_on(m->n_small, r->are_all_up && size && !p->is_manual &&
-                                          is_small(p, size->n_bytes, size->requests));
+    m->n_small = round_count_on(m->n_small, r->are_all_up && size && !p->is_manual &&
+                                                is_small(p, size->n_bytes, size->requests));
     if (size)
-        m->n_hot = count_on(m->n_hot, size->requests > policy_split_rate(p));
+        m->n_hot = round_count_on(m->n_hot, size->requests > policy_split_rate(p));
 }
 
 /* ---- splits -------------------------------------------------------------------------------- */
@@ -136,7 +132,7 @@ static int note_obstacles(struct round *r, const struct splits *s)
     for (uint32_t i = 0, p = wire_ring_n_shared(w); i < w->n_rows; i++, p++) {
         struct steward_row *m = memory_of(r, p);
 
-        m->n_differ = count_on(m->n_differ, s->obstacles[p] != w->rows[i].obstacle);
+        m->n_differ = round_count_on(m->n_differ, s->obstacles[p] != w->rows[i].obstacle);
         if (m->n_differ < STEWARD_HOT_ROUNDS)
             continue;
         if (!rows) {
@@ -191,6 +187,7 @@ static struct run find_run(const struct round *r, const bool *is_busy, size_t fi
         if (!size || is_busy[b->partition] ||
             memory_of(r, b->partition)->n_small < STEWARD_SMALL_ROUNDS ||
             (run.end > first && (!b->is_auto || partitions_apart(w, run.end))) ||
+            (run.end > first && placed_has(w, b->partition)) ||
             !is_small(cuts_policy(w, b->bucket), run.n_bytes + size->n_bytes,
                       run.requests + size->requests))
             break;

@@ -2,7 +2,9 @@
 #ifndef QUOIT_CORE_STEWARD_IMPL_H
 #define QUOIT_CORE_STEWARD_IMPL_H
 
+#include "proto/number.h"
 #include "server/core/placement/partitions.h"
+#include "server/core/placement/placed.h"
 #include "server/core/steward/steward.h"
 #include "server/core/value/amount.h"
 
@@ -13,7 +15,7 @@ struct round {
     struct partitions_edit e; /* of `next` */
     bool is_idle;             /* the ring has no job and no step: moves may begin */
     const bool *up;           /* per member. Those of `e` also have room, and are well */
-    bool are_all_up;
+    bool are_all_up, has_job;
     bool is_edited;
     uint32_t n_deeds; /* of this round */
     /* Per partition: the partition on whose members it must lie to be merged with it; 0: none. */
@@ -29,6 +31,20 @@ static inline bool round_has_room(const struct round *r)
     return r->n_deeds < STEWARD_DEEDS_MAX && r->e.arena->used < r->e.arena->budget / 2;
 }
 
+static inline uint8_t round_count_on(uint8_t n_rounds, bool is_so)
+{
+    return is_so ? (uint8_t)min_u32(n_rounds + 1u, UINT8_MAX) : 0;
+}
+
+/* Only a busy partition moves for its load. rate: at which it is split. */
+static inline bool round_is_busy(uint64_t requests, uint32_t rate)
+{
+    return requests * 8 >= rate;
+}
+
+/* The bucket of a deed that concerns the whole cluster. */
+#define ROUND_NO_BUCKET 0u
+
 /* Adds a deed to the ring's list; `what` and the reason are cut to fit. 0 or -ERR_NO_MEMORY. */
 __attribute__((format(printf, 5, 6))) int round_tell(struct round *r, const char *verb,
                                                      uint32_t bucket, const char *what,
@@ -41,6 +57,7 @@ int round_can_relieve(struct round *r, const struct wire_bound *b, uint64_t requ
 /* Each returns 0 or -ERR_NO_MEMORY. What the ring refuses is left undone: status tells of it. */
 int round_periods(struct round *r, uint32_t bucket);
 int round_cuts(struct round *r);
+int round_balance(struct round *r);
 int round_moves(struct round *r);
 
 #endif

@@ -10,6 +10,10 @@
  * too, so it never undoes the second. Since it makes only moves that `balance` would make too, the
  * two do not work against each other.
  *
+ * Only the first moves what a balance has placed. While the steward balances by load, the second
+ * and the last also count what members serve of the shared ring, and the last takes any partition
+ * with requests for busy. So they make no move that the balance would have to take back.
+ *
  * Only partitions whose members are all up move, and never to a worse zone.
  */
 #include "server/core/steward/steward_impl.h"
@@ -61,10 +65,17 @@ static uint64_t requests_of(const struct round *r, uint32_t partition)
     return size ? size->requests : 0;
 }
 
-/* Only a busy partition moves for its load. */
-static bool is_busy(uint64_t requests, uint32_t rate)
+static bool balances_load(const struct round *r)
 {
-    return requests * 8 >= rate;
+    return r->next.auto_balance.by == BALANCE_BY_LOAD && r->report->loads;
+}
+
+/* Per second. */
+static uint64_t served_by(const struct round *r, uint32_t partition, size_t slot)
+{
+    return partition < wire_ring_n_shared(&r->next) && balances_load(r)
+               ? r->report->loads->partitions[partition].requests[slot] / 60
+               : requests_of(r, partition);
 }
 
 /* The table of r->next as it is now. NULL: no memory. */
@@ -92,7 +103,7 @@ static struct moves *moves_new(const struct round *r)
         if (table[k] == SPREAD_NONE)
             continue;
         m->stays[p] |= w->slot_state[k] != SLOT_READY || !r->up[table[k]] || is_just_cut(r, p);
-        m->requests[table[k]] += requests_of(r, p);
+        m->requests[table[k]] += served_by(r, p, k % w->n_slots);
     }
     spread_begin(&m->spread);
     return m;
@@ -134,8 +145,9 @@ static uint32_t part_hot(const struct round *r, struct moves *m, const struct wi
     uint64_t right = requests_of(r, b->partition), left = requests_of(r, b[-1].partition);
     uint32_t n = 0;
 
-    if (!is_busy(min_u64(left, right), rate) || (left + right) * 4 < rate * 3ull ||
-        m->stays[b[-1].partition] || !partitions_are_aligned(w, b[-1].partition, b->partition))
+    if (!round_is_busy(min_u64(left, right), rate) || (left + right) * 4 < rate * 3ull ||
+        placed_has(w, b->partition) || m->stays[b[-1].partition] ||
+        !partitions_are_aligned(w, b[-1].partition, b->partition))
         return 0;
     for (uint32_t k = 0; k < w->n_slots; k++) {
         uint32_t slot = (w->primary[b->partition] + k) % w->n_slots;
@@ -264,7 +276,9 @@ static int move_bucket(struct round *r, struct moves *m, uint32_t bucket)
 
         m->bytes[b->partition] = size ? size->n_bytes : 0;
         m->busy[b->partition] =
-            size && is_busy(size->requests, policy_split_rate(p)) ? size->requests : 0;
+            size && (balances_load(r) || round_is_busy(size->requests, policy_split_rate(p)))
+                ? size->requests
+                : 0;
         is_all_told &= size || !b->partition || m->stays[b->partition];
     }
     spread_begin(&m->spread);

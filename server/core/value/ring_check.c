@@ -1,6 +1,7 @@
 /* ring_check: see ring_check.h. */
 #include "server/core/value/ring_check.h"
 
+#include "proto/level.h"
 #include "server/core/value/buckets.h"
 #include "server/core/value/ring_limits.h"
 #include "server/core/value/rows.h"
@@ -96,7 +97,8 @@ static bool jobs_ok(const struct wire_ring *w)
     if (w->n_jobs > 0 && !wire_job_has_ended(&w->jobs[w->n_jobs - 1]))
         return true;
     for (size_t i = 0; i < w->n_steps; i++) /* the steward's */
-        if (w->steps[i].kind != STEP_MOVE || w->steps[i].partition < wire_ring_n_shared(w))
+        if (w->steps[i].kind != STEP_MOVE ||
+            (w->steps[i].partition < wire_ring_n_shared(w) && w->level < LEVEL_PARTITIONS))
             return false;
     return true;
 }

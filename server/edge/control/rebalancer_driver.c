@@ -80,7 +80,7 @@ static void carry_out(struct rebalancer_driver *j)
             sizes_ask_workers(c);
             break;
         case REBALANCER_ASK_SIZES:
-            sizes_ask_round(c, false);
+            sizes_ask_round(c, ring_wire(c->decided)->auto_balance.by != BALANCE_BY_NONE);
             break;
         case REBALANCER_DONE:
             j->on_done(c, e);
@@ -203,6 +203,7 @@ void rebalancer_driver_sizes(struct rebalancer_driver *j, const struct sizes *si
                                      .u.sizes = {.rows = sizes->rows,
                                                  .n_rows = sizes->n_rows,
                                                  .loads = sizes->loads,
+                                                 .now_ms = loop_now_ms(&j->control->loop),
                                                  .is_unfit = is_unfit,
                                                  .room_bytes = room_bytes,
                                                  .time_ms = sizes->agreed_ms,
