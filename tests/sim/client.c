@@ -20,6 +20,8 @@ struct key client_key(const struct world *w, uint32_t key, char text[16])
 {
     if (w->scans)
         return scans_key(w, key);
+    if (w->options.skew)
+        return balance_key(w, key, text);
     if (strong_has(w, key))
         return strong_key(w, key);
     if (w->parts) /* two keys for each first part */
@@ -36,6 +38,8 @@ int client_key_index(const struct world *w, const struct key *key)
 
     if (w->scans)
         return scans_key_index(w, key);
+    if (w->options.skew)
+        return balance_key_index(w, key);
     if (w->strong && strong_key_index(w, key) >= 0)
         return strong_key_index(w, key);
     if (key->partition.len != 5 || key->sort.len != 0)

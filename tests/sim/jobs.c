@@ -4,6 +4,7 @@
  *   jobs --seeds 1..400 [--trace]     a range; exit 1 at the first that fails
  *   jobs --twice --seeds 1..20        each must be the same run again
  *   jobs --partitions --seeds 1..100  with buckets that have partitions of their own: jobs_parts.c
+ *   jobs --balance --seeds 1..100     the same, and the steward balances by load: jobs_balance.c
  *
  * The seed is the run. One to five of up to eight nodes are members at first. Operators ask any
  * node to add, drain, remove and replace nodes, to change weights, also while a job is under way,
@@ -66,12 +67,18 @@ static struct wire_member newcomer(struct world *w, uint32_t index)
 {
     static const char *const names[] = {"n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8"};
 
-    return (struct wire_member){.id = id_of(index),
-                                .name = slice_str(names[index]),
-                                .client_address = slice_str("c:1"),
-                                .peer_address = node_address(&w->nodes[index]),
-                                .zone = slice_str(index % 2 ? "a" : "b"),
-                                .weight = (uint32_t)draw(w, 1, 2)};
+    struct wire_member member = {.id = id_of(index),
+                                 .name = slice_str(names[index]),
+                                 .client_address = slice_str("c:1"),
+                                 .peer_address = node_address(&w->nodes[index]),
+                                 .zone = slice_str(index % 2 ? "a" : "b"),
+                                 .weight = (uint32_t)draw(w, 1, 2)};
+
+    if (w->balance.is_plain) {
+        member.zone = (struct slice){0};
+        member.weight = 1;
+    }
+    return member;
 }
 
 /* What may be wished of a node: it is no member, or it is one, up or down. */
@@ -221,7 +228,8 @@ static void raise_level(struct world *w, struct sim_node *n)
 
 static void edit_partitions(struct world *w, struct sim_node *n)
 {
-    struct wire_change edit = parts_wish(w, n);
+    struct wire_change edit =
+        w->totals->has_balance && chance(w, 50) ? balances_wish(w) : parts_wish(w, n);
 
     if (chance(w, 10))
         parts_order_bucket(w, n);
@@ -235,7 +243,7 @@ static void operate(struct world *w)
     uint32_t what = (uint32_t)draw(w, 0, 99);
     const struct wire_job *job = n->r ? ring_job(n->ring) : NULL;
 
-    if (w->healed)
+    if (w->healed || w->balance.is_plain)
         return;
     later(w, draw(w, 1000, 2000 * w->operate_ms), (struct item){.type = ITEM_OPERATE});
     if (!n->r || n->ordered)
@@ -311,7 +319,9 @@ static void handle(struct world *w, const struct item *item)
     enum item_type type = (enum item_type)item->type;
 
     w->totals->n_events++;
-    if (type == ITEM_FAULT)
+    if (type == ITEM_STRIKE && !w->healed)
+        crash_within_bounds(w, n);
+    else if (type == ITEM_FAULT)
         fault(w);
     else if (type == ITEM_GOSSIP)
         gossip(w);
@@ -359,6 +369,11 @@ static void run(struct world *w, uint64_t ms, bool until)
     w->now_us = end_us;
 }
 
+void run_for(struct world *w, uint64_t ms)
+{
+    run(w, ms, false);
+}
+
 static void form(struct world *w, struct buf *out)
 {
     struct wire_member members[NODES_MAX];
@@ -370,6 +385,8 @@ static void form(struct world *w, struct buf *out)
     struct wire_ring ring;
     struct arena arena;
 
+    if (w->totals->has_balance)
+        in.n_members = w->balance.is_plain ? w->n : w->n - 1;
     for (uint32_t i = 0; i < in.n_members; i++)
         members[i] = newcomer(w, i);
     arena_init(&arena, WIRE_ARENA_BUDGET_RING);
@@ -377,6 +394,7 @@ static void form(struct world *w, struct buf *out)
         abort();
     if (w->has_parts)
         parts_form(w, &ring, &arena);
+    balances_form(w, &ring);
     if (wire_ring_pack(&ring, out) < 0 || ring_new(&ring, NULL, NULL, &w->ring) < 0)
         abort();
     levels_note(w, &ring, buf_slice(out));
@@ -421,6 +439,7 @@ static void world_init(struct world *w, uint64_t seed, bool trace, struct totals
         abort();
     draw_faults(w);
     stewards_init(w);
+    balances_init(w);
     buf_init(&ring);
     form(w, &ring);
     for (uint32_t i = 0; i < w->n; i++) {
@@ -433,7 +452,7 @@ static void world_init(struct world *w, uint64_t seed, bool trace, struct totals
     later(w, draw(w, 0, 1000000), (struct item){.type = ITEM_FAULT});
     later(w, 0, (struct item){.type = ITEM_GOSSIP});
     later(w, draw(w, 0, 1000000), (struct item){.type = ITEM_OPERATE});
-    for (uint32_t k = 0; k < 2 && chance(w, 20); k++)
+    for (uint32_t k = 0; k < 2 && !w->balance.is_plain && chance(w, 20); k++)
         later(w, draw(w, 1000000, 1000 * FAULTS_MS), (struct item){.type = ITEM_RECOVER});
     buf_deinit(&ring);
 }
@@ -448,6 +467,7 @@ static void world_deinit(struct world *w)
     arena_deinit(&w->arena);
     buf_deinit(&w->recovered);
     ring_unref(w->ring);
+    free(w->balance.loads);
     free(w->plans);
     free(w->filled);
     free(w->decided);
@@ -611,6 +631,7 @@ static void check_liveness(struct world *w)
     expect_end(w, "the job");
     start_all(w, w->n);
     run(w, 2 * ORDER_MS, false);
+    balances_await_rest(w);
     await_rest(w);
     check_last_job(w);
     await_rest(w);
@@ -669,11 +690,23 @@ static void print_totals(const struct totals *t)
                (unsigned long long)t->n_opened, (unsigned long long)t->n_cut);
     for (size_t i = 0; t->has_parts && i < STEWARDS_VERBS; i++)
         printf(" %llu", (unsigned long long)t->n_deeds[i]);
+    if (t->has_balance)
+        printf("; balances under steady, shifting and alternating loads: %llu %llu %llu, of %llu "
+               "primaries and %llu moves, %llu by a new driver",
+               (unsigned long long)t->n_balances[SHAPE_STEADY],
+               (unsigned long long)t->n_balances[SHAPE_SHIFTING],
+               (unsigned long long)t->n_balances[SHAPE_ALTERNATING],
+               (unsigned long long)t->n_balance_primaries, (unsigned long long)t->n_balance_moves,
+               (unsigned long long)t->n_new_drivers);
     printf("\n");
 }
 
 static bool has_seen_all(const struct totals *t)
 {
+    if (t->has_balance)
+        return t->n_balances[SHAPE_STEADY] && t->n_balances[SHAPE_SHIFTING] &&
+               t->n_balances[SHAPE_ALTERNATING] && t->n_balance_primaries && t->n_balance_moves &&
+               t->n_new_drivers;
     for (size_t i = 0; i < STEWARDS_VERBS; i++)
         if (t->n_deeds[i] == 0)
             return false;
@@ -682,8 +715,9 @@ static bool has_seen_all(const struct totals *t)
 
 int main(int argc, char **argv)
 {
-    struct totals totals = {.has_parts = argc > 1 && strcmp(argv[1], "--partitions") == 0};
+    struct totals totals = {.has_balance = argc > 1 && strcmp(argv[1], "--balance") == 0};
 
+    totals.has_parts = totals.has_balance || (argc > 1 && strcmp(argv[1], "--partitions") == 0);
     if (!seeds_run(argc - totals.has_parts, argv + totals.has_parts, "jobs", run_seed, &totals))
         return 2;
     print_totals(&totals);

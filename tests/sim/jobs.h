@@ -26,6 +26,8 @@
 /* Made-up keys: the number of their sets, and the keys in one. */
 #define STEWARDS_BUCKETS 4u
 #define STEWARDS_KEYS 16u
+/* Moves of the balance that are remembered: more than any budget has in an hour. */
+#define MOVES_NOTED 128u
 /* Kinds of deeds. */
 #define STEWARDS_VERBS 6u
 
@@ -50,7 +52,8 @@ enum item_type {
     ITEM_RECOVER,
     ITEM_DRIFT, /* sizes and rates change */
     ITEM_JUMP,  /* clocks jump, or are set right */
-    ITEM_FAULT
+    ITEM_FAULT,
+    ITEM_STRIKE /* the node crashes */
 };
 
 struct sim_fill {
@@ -119,8 +122,33 @@ struct sim_decided {
     uint32_t level;
 };
 
+/* Of the load in runs with --balance. From SHAPE_FAINT on it must cause no deed. */
+enum load_shape {
+    SHAPE_STEADY,
+    SHAPE_SHIFTING,
+    SHAPE_ALTERNATING,
+    SHAPE_FAINT,
+    SHAPE_BRIEF,
+    N_SHAPES
+};
+
+struct sim_balance {
+    enum load_shape shape;
+    bool is_plain;
+    uint32_t reads_percent;
+    uint64_t phase_us, budget_bytes;
+    uint32_t first_holders[Q]; /* bits: nodes */
+    struct loads *loads;       /* of the last report */
+    struct sim_placed {        /* by the balance */
+        bool has_primary, is_moving, has_moved;
+    } placed[ROWS_MAX];
+    uint64_t moved_us[MOVES_NOTED]; /* when its last moves were decided */
+    uint32_t n_moved, n_deeds;
+    uint32_t driver; /* stands for the node and the life that wanted the last deed; 0: none has */
+};
+
 struct totals {
-    bool has_parts; /* all runs have */
+    bool has_parts, has_balance; /* all runs have */
     uint64_t n_seeds, n_events, n_epochs, n_crashes, n_reads, n_anew;
     uint64_t n_plans, n_jobs, n_done, n_cancelled, n_replaced, n_steps[STEP_GROW + 1];
     uint64_t n_errors[64]; /* of orders */
@@ -130,6 +158,8 @@ struct totals {
     uint64_t n_recovered;
     uint64_t n_pinned, n_dropped, n_opened;  /* plans; rows; rows whose wait has ended */
     uint64_t n_cut, n_deeds[STEWARDS_VERBS]; /* rows that were born with records; by verb */
+    uint64_t n_balances[N_SHAPES], n_balance_primaries, n_balance_moves;
+    uint64_t n_new_drivers; /* deeds of the balance by another driver than the last */
 };
 
 struct world {
@@ -151,6 +181,7 @@ struct world {
     uint32_t jumped;   /* bits: whose clock is ahead by jump_ms; UINT32_MAX: all */
     uint64_t jump_ms, healed_us;
     struct sim_key keys[STEWARDS_BUCKETS][STEWARDS_KEYS];
+    struct sim_balance balance;
     /* By whoever sees everything. */
     struct ring *ring; /* the newest that is decided */
     /* By node, as of the last ring with no job under way; 0: it was no member, or was to leave. */
@@ -170,6 +201,7 @@ bool chance(struct world *w, uint32_t percent);
 struct wire_id id_of(uint32_t index);
 void later(struct world *w, uint64_t us, struct item item);
 bool is_cut(const struct world *w, uint32_t a, uint32_t b);
+void run_for(struct world *w, uint64_t ms);
 /* A place in `filled`: numbers jump when a node is recovered. */
 static inline uint64_t filled_at(uint64_t incarnation)
 {
@@ -240,8 +272,21 @@ void stewards_jump(struct world *w);
 void stewards_drift(struct world *w);
 /* Lives until the next call. */
 struct steward_report stewards_report(struct world *w, struct sim_node *n);
+uint64_t stewards_last_deed(const struct wire_ring *ring);
 void stewards_check_ring(struct world *w, const struct wire_ring *next);
 void stewards_check_rest(const struct world *w);
+
+/* ---- jobs_balance.c: the automatic balance. These do nothing, and draw nothing, in other runs. */
+void balances_init(struct world *w);
+void balances_form(struct world *w, struct wire_ring *ring);
+/* Adds the loads, which live until the next call. */
+void balances_report(struct world *w, const struct sim_node *n, struct steward_report *report);
+/* The node has proposed n->wanted. */
+void balances_check_wanted(struct world *w, const struct sim_node *n);
+void balances_check_ring(struct world *w, const struct ring *decided);
+void balances_await_rest(struct world *w);
+/* Only for those runs: an edit that turns it on or off. */
+struct wire_change balances_wish(struct world *w);
 
 /* ---- jobs_recover.c */
 void recover(struct world *w);

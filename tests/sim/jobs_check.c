@@ -13,7 +13,7 @@
  *   - an operator who was told that nothing has come of an order finds nothing of it, ever.
  *
  * jobs_parts.c adds the rules of buckets with partitions of their own, jobs_steward.c those of the
- * steward.
+ * steward, and jobs_balance.c those of its balance.
  */
 #include "tests/sim/jobs.h"
 
@@ -216,6 +216,7 @@ void check_decided(struct world *w, struct slice packed)
             check_entry(w, next, p);
     parts_check_undo(w, next);
     stewards_check_ring(w, ring_wire(next));
+    balances_check_ring(w, next);
     check_targets(ring_wire(next));
     check_job(w, ring_wire(w->ring), ring_wire(next));
     note_weights(w, next);

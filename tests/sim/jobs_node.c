@@ -182,8 +182,10 @@ static void ask(struct world *w, struct sim_node *n, const struct rebalancer_eff
     n->is_read = e->type == REBALANCER_READ;
     n->ask_until_ms = e->until_ms;
     keep(&n->wanted, e->ring);
-    if (!n->is_read)
+    if (!n->is_read) {
+        balances_check_wanted(w, n);
         levels_sign(n, &n->wanted);
+    }
     w->totals->n_reads += n->is_read;
     later(w, 0, item_of(n, ITEM_ASK));
 }

@@ -22,6 +22,7 @@
 
 #include "proto/period.h"
 #include "server/core/placement/partitions.h"
+#include "server/core/placement/placed.h"
 #include "server/core/placement/spread.h"
 
 #define BEGIN_MS 1700000000000u
@@ -84,7 +85,7 @@ void stewards_jump(struct world *w)
 
 void stewards_init(struct world *w)
 {
-    if (!w->has_parts || chance(w, 25))
+    if (!w->has_parts || (chance(w, 25) && !w->totals->has_balance))
         return;
     w->round_ms = (uint32_t)draw(w, 20, 100);
     later(w, 0, (struct item){.type = ITEM_DRIFT});
@@ -146,8 +147,9 @@ void stewards_drift(struct world *w)
         if (is_emptied && chance(w, 90))
             *k = (struct sim_key){0};
         else if (!is_emptied && chance(w, 20))
-            *k = (struct sim_key){.n_bytes = draw(w, 0, SPLIT_BYTES * 9 / 8),
-                                  .rate = chance(w, 30) ? draw(w, 0, SPLIT_RATE * 9 / 8) : 0};
+            *k = (struct sim_key){
+                .n_bytes = draw(w, 0, SPLIT_BYTES * 9 / 8),
+                .rate = chance(w, 30) && !w->balance.is_plain ? draw(w, 0, SPLIT_RATE * 9 / 8) : 0};
     }
     later(w, draw(w, 1000, 1500000), (struct item){.type = ITEM_DRIFT});
 }
@@ -263,12 +265,13 @@ struct steward_report stewards_report(struct world *w, struct sim_node *n)
         report.is_steady = clock_is_steady(&n->clock, mono_ms(w), TRUST_MS);
     else
         report.time_ms = 0;
+    balances_report(w, n, &report);
     return report;
 }
 
 /* ---- what must hold ------------------------------------------------------------------------ */
 
-static uint64_t last_deed(const struct wire_ring *ring)
+uint64_t stewards_last_deed(const struct wire_ring *ring)
 {
     return ring->n_deeds ? ring->deeds[ring->n_deeds - 1].number : 0;
 }
@@ -279,11 +282,12 @@ static void count_deeds(struct world *w, const struct wire_ring *next)
                                                       "open",  "pin",   "drop"};
 
     for (const struct wire_deed *d = next->deeds; d < next->deeds + next->n_deeds; d++) {
-        if (d->number <= last_deed(ring_wire(w->ring)))
+        if (d->number <= stewards_last_deed(ring_wire(w->ring)))
             continue;
         for (size_t i = 0; i < STEWARDS_VERBS; i++)
             w->totals->n_deeds[i] += slice_equal(d->verb, slice_str(verbs[i]));
-        if (policy_of(&next->definitions[wire_ring_find_bucket(next, d->bucket)])->is_manual)
+        if (d->bucket.len > 0 &&
+            policy_of(&next->definitions[wire_ring_find_bucket(next, d->bucket)])->is_manual)
             failed("the steward changes a manual bucket");
         if (w->trace)
             printf("          the steward: %.*s %.*s %.*s, for %.*s\n", (int)d->verb.len,
@@ -336,7 +340,7 @@ void stewards_check_ring(struct world *w, const struct wire_ring *next)
     const struct wire_ring *before = ring_wire(w->ring);
     uint32_t n_dropped = 0, dropped = 0;
 
-    if (last_deed(next) == last_deed(before))
+    if (stewards_last_deed(next) == stewards_last_deed(before))
         return;
     count_deeds(w, next);
     if (w->trace && before->n_steps == 0 && next->n_steps > 0)
@@ -373,7 +377,7 @@ static void check_bound_at_rest(const struct world *w, const struct wire_ring *r
     if (size.obstacle != wire_ring_row(ring, size.partition)->obstacle)
         failed("the steward rests, and the ring lacks the obstacle of partition %u",
                size.partition);
-    if (!ring->bounds[i].is_auto || partitions_apart(ring, i))
+    if (!ring->bounds[i].is_auto || partitions_apart(ring, i) || placed_has(ring, size.partition))
         return;
     left = weigh(w, ring, i - 1, &room);
     if (left.n_bytes + size.n_bytes == 0 && left.requests + size.requests == 0)

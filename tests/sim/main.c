@@ -13,6 +13,8 @@
  *   --partitions                  with any of these: most buckets have partitions of their own
  *   --feed                        with any of these too: readers keep copies of buckets
  *   --queries                     with any of these too: queries, and indexes
+ *   --balance                     with any of these too: balances change primaries and move slots
+ *   --skew                        alone: one balance must even out twelve nodes
  *   --twice                       each seed twice; the event hashes must agree
  *   --quiet                       no table
  *   --first                       stop at the first failure
@@ -176,7 +178,9 @@ static const char *const cover_text[COVER_TRACE] = {"writes acknowledged",
                                                     "stories of an entry that is put again",
                                                     "stories of a feeder that crashes",
                                                     "strong keys that a query has read",
-                                                    "stories of a write that is never chosen"};
+                                                    "stories of a write that is never chosen",
+                                                    "primaries changed by a balance",
+                                                    "moves of a balance"};
 static const char *const trace_text[TRACE_NO_ROOM + 1] = {
     "",
     "remote clocks not adopted",
@@ -270,6 +274,7 @@ static void run_minutes(struct report *r, double minutes)
 #define COVERS_PARTITIONS 60
 #define COVERS_FEED 12
 #define COVERS_QUERIES 8
+#define COVERS_BALANCE 8
 
 enum mode {
     MODE_PLAIN,
@@ -315,19 +320,22 @@ static bool is_of_feeds(uint32_t cover)
 
 static bool is_of_queries(uint32_t cover)
 {
-    return cover >= COVER_QUERY_ROW && cover < COVER_TRACE;
+    return cover >= COVER_QUERY_ROW && cover < COVER_BALANCE_PRIMARY;
 }
 
-/* With --queries, --feed or --partitions, only its own lines count. A dozen fresh seeds may miss
- * some. */
+/* With --balance, --queries, --feed or --partitions, only its own lines count. A dozen fresh seeds
+ * may miss some. */
 static int count_unseen(const struct report *r)
 {
     const uint64_t *covers = r->stats.covers;
     int zeros = 0;
 
+    if (r->options.balance)
+        return r->n_seeds >= COVERS_BALANCE &&
+               !(covers[COVER_BALANCE_PRIMARY] && covers[COVER_BALANCE_MOVE]);
     if (r->options.queries) {
         for (uint32_t i = COVER_QUERY_ROW;
-             i < (r->options.strong ? COVER_TRACE : COVER_QUERY_STRONG); i++)
+             i < (r->options.strong ? COVER_BALANCE_PRIMARY : COVER_QUERY_STRONG); i++)
             zeros += covers[i] == 0;
         return r->n_seeds >= COVERS_QUERIES && !r->is_fresh ? zeros : 0;
     }
@@ -361,6 +369,7 @@ static int summary(const struct report *r)
         if (!text || !text[0] || mode_of_cover(i) > mode_of(r) ||
             (is_of_partitions(i) && !r->options.partitions) ||
             (is_of_feeds(i) && !r->options.feed) || (is_of_queries(i) && !r->options.queries) ||
+            (i >= COVER_BALANCE_PRIMARY && i < COVER_TRACE && !r->options.balance) ||
             (mode_of_cover(i) == MODE_COPIES && !r->options.copies) ||
             (mode_of_cover(i) == MODE_SCANS && !r->options.scans))
             continue;
@@ -388,7 +397,7 @@ static int usage(void)
     fputs("usage: sim --seed N | --seeds A..B | --file PATH | --minutes M\n"
           "           [--nodes N] [--trace] [--twice] [--quiet] [--first] [--purge] [--moves]\n"
           "           [--expiry] [--scans | --strong | --copies | --txn] [--partitions] [--feed]\n"
-          "           [--queries]\n",
+          "           [--queries] [--balance] [--skew]\n",
           stderr);
     return 2;
 }
@@ -418,6 +427,10 @@ static int setting(struct report *r, char **argv, int left)
         return r->options.feed = true;
     if (strcmp(argv[0], "--queries") == 0)
         return r->options.queries = true;
+    if (strcmp(argv[0], "--balance") == 0)
+        return r->options.balance = true;
+    if (strcmp(argv[0], "--skew") == 0)
+        return r->options.skew = true;
     if (strcmp(argv[0], "--twice") == 0)
         return r->twice = true;
     if (strcmp(argv[0], "--quiet") == 0)
@@ -459,6 +472,13 @@ static int run_choice(struct report *r, const char *option, const char *value)
     return usage();
 }
 
+static bool is_skew_mixed(const struct report *r)
+{
+    const struct sim_options *o = &r->options;
+
+    return o->skew && (mode_of(r) != MODE_PLAIN || o->partitions || o->feed || o->queries);
+}
+
 int main(int argc, char **argv)
 {
     struct report r = {.began = clock()};
@@ -481,13 +501,13 @@ int main(int argc, char **argv)
         }
         i += taken;
     }
-    if (!option || (r.options.scans && r.options.strong))
+    if (!option || (r.options.scans && r.options.strong) || is_skew_mixed(&r))
         return usage();
     result = run_choice(&r, option, value);
     if (result)
         return result;
     zeros = summary(&r);
-    if (r.options.partitions || r.options.feed || r.options.queries
+    if (r.options.partitions || r.options.feed || r.options.queries || r.options.balance
             ? count_unseen(&r) > 0
             : r.n_seeds >= covers_of_mode[mode_of(&r)] && zeros > 0) {
         printf("something that should have happened never did: see the zeros\n");

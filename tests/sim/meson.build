@@ -1,6 +1,7 @@
 # A few hundred fixed seeds and all that ever failed; fresh ones: sim --minutes. See README.md.
-sim_sources = files('ambush.c', 'check.c', 'client.c', 'copies.c', 'disk.c', 'expiry.c',
-  'fault.c', 'heap.c', 'linear.c', 'main.c', 'members.c', 'net.c', 'node.c', 'orders.c', 'rings.c',
+sim_sources = files('ambush.c', 'balance.c', 'check.c', 'client.c', 'copies.c', 'disk.c',
+  'expiry.c', 'fault.c',
+  'heap.c', 'linear.c', 'main.c', 'members.c', 'net.c', 'node.c', 'orders.c', 'rings.c',
   'edits.c', 'parts.c', 'parts_check.c', 'parts_cuts.c', 'parts_orders.c', 'parts_slots.c',
   'scans.c', 'scans_check.c', 'scans_delete.c', 'scans_keys.c', 'search.c', 'stages.c',
   'strong.c', 'strong_ambush.c', 'strong_batches.c', 'strong_check.c', 'strong_client.c',
@@ -66,6 +67,13 @@ foreach name, run : {'repeats itself': [['--partitions', '--twice'], '2'],
   test('sim queries ' + name, env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
     args: [sim_link[0], '--quiet', '--queries', run[0], '--seeds', sim_plain ? run[1] : '2'])
 endforeach
+# Balances by load. From 8 seeds on, they change primaries and move slots (COVERS_BALANCE).
+foreach name, run : {'skew': [['--skew'], '1..5'], 'seeds': [['--balance'], '1..40'],
+    'strong': [['--balance', '--strong', '--partitions'], '1..15'],
+    'txn': [['--balance', '--txn'], '1..8']}
+  test('sim balance ' + name, env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
+    args: [sim_link[0], '--quiet', run[0], '--seeds', sim_plain ? run[1] : '2'])
+endforeach
 test('sim kept seeds', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
   args: [sim_link[0], '--quiet', '--file', files('kept_seeds.txt')])
 test('sim repeats itself', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
@@ -107,7 +115,8 @@ test('sim registers repeats itself', env_exe, suite: 'sim', env: sim_env,
   timeout: sim_timeout, args: [registers_link[0], '--twice', '--seeds', '1001..1010'])
 
 # What changes the cluster: registers and rebalancers. See jobs.c.
-exe = executable('jobs', ['edits.c', 'heap.c', 'jobs.c', 'jobs_check.c', 'jobs_levels.c',
+exe = executable('jobs', ['edits.c', 'heap.c', 'jobs.c', 'jobs_balance.c', 'jobs_check.c',
+  'jobs_levels.c',
   'jobs_node.c', 'jobs_parts.c', 'jobs_recover.c', 'jobs_steward.c', 'seeds.c'],
   dependencies: core_dep, kwargs: for_tests)
 jobs_link = custom_target(input: exe, kwargs: as_link)
@@ -115,6 +124,8 @@ test('sim jobs', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
   args: [jobs_link[0], '--seeds', sim_plain ? '1..100' : '1..10'])
 test('sim jobs with partitions', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
   args: [jobs_link[0], '--partitions', '--seeds', sim_plain ? '1..30' : '1..3'])
+test('sim jobs with balance', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
+  args: [jobs_link[0], '--balance', '--seeds', sim_plain ? '1..25' : '1..2'])
 test('sim jobs repeats itself', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
   args: [jobs_link[0], '--twice', '--seeds', '1001..1005'])
 test_targets += [sim_link, search_link, gossip_link, registers_link, jobs_link]

@@ -20,6 +20,7 @@
 #include "server/core/placement/partitions.h"
 #include "tests/sim/edits.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #define BEGUN_MAX 12u /* steps at a time */
@@ -100,12 +101,12 @@ void rings_init(struct world *w)
     struct wire_ring wire;
     struct arena arena;
 
-    if (w->moves && sim_chance(w, 300)) /* there are to be more */
+    if (w->moves && !w->options.skew && sim_chance(w, 300)) /* there are to be more */
         in.replicas = 1 + (uint32_t)sim_below(w, w->replicas);
     qsort(w->nodes, w->n_nodes, sizeof(w->nodes[0]), compare_nodes);
     for (uint32_t i = 0; i < w->n_nodes; i++) {
         w->nodes[i].index = i;
-        w->nodes[i].name[1] = (char)('0' + i);
+        snprintf(w->nodes[i].name, sizeof(w->nodes[i].name), "n%u", (uint8_t)i);
     }
     in.n_members = members_first(w, w->replicas, members);
     arena_init(&arena, 4u << 20);
@@ -113,6 +114,7 @@ void rings_init(struct world *w)
         abort();
     expiry_init(w, &wire, &arena);
     strong_add_bucket(w, &wire, &arena);
+    balance_form(w, &wire);
     add_first(w, wire);
     arena_deinit(&arena);
 }
@@ -145,7 +147,7 @@ static struct row row_of(const struct world *w, const struct job_edit *e, uint32
     return row;
 }
 
-/* The step of the partition that has begun or waits, or -1: the driver has one of each. */
+/* The step of the partition that has begun or waits, or -1. Only the plan of --skew has more. */
 static int step_of(const struct job_edit *e, uint32_t partition)
 {
     for (size_t i = 0; i < e->next.n_steps; i++)
@@ -380,7 +382,7 @@ static void settle(struct world *w, struct job_edit *e)
             continue;
         if (e->steps[i].incarnation != 0)
             settle_step(w, e, i);
-        else if (orders_state(e) == JOB_RUNNING)
+        else if (orders_state(e) == JOB_RUNNING && step_of(e, e->steps[i].partition) == (int)i)
             begin_step(w, e, i);
     }
 }

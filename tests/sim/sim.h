@@ -12,6 +12,7 @@
  *   copies   a disk goes back to an earlier state   txn      transactions (txn.h)
  *   parts    buckets with partitions of their own (parts.h)       feed     readers (feed.h)
  *   queries  queries and indexes (queries.h)        rests    keys rest, and disks refuse them
+ *   balance  balances by load, beside any mode or as a story on twelve nodes
  *   disk     store_mem behind delays, and a shadow of what is durable
  *
  * Everything that happens is an item on one heap, ordered by (time, sequence number); everything
@@ -28,7 +29,7 @@
 #include "storage/model/store_mem.h"
 #include "tests/sim/heap.h"
 
-#define SIM_NODES_MAX 7u
+#define SIM_NODES_MAX 12u
 #define SIM_WORKERS_MAX 3u
 #define SIM_CLIENTS_MAX 6u
 #define SIM_CLIENT_SCANS SIM_CLIENTS_MAX         /* one more client sends all that scanners ask */
@@ -244,6 +245,8 @@ enum cover {
     COVER_STORY_TOKEN,
     COVER_QUERY_STRONG, /* these two only with strong keys */
     COVER_STORY_UNCHOSEN,
+    COVER_BALANCE_PRIMARY, /* these two only in runs with --balance */
+    COVER_BALANCE_MOVE,
     COVER_TRACE, /* + enum trace_type */
     N_COVERS = COVER_TRACE + TRACE_NO_ROOM + 1
 };
@@ -307,6 +310,7 @@ enum item_type {
     ITEM_READER,   /* a = reader */
     ITEM_FEED,     /* a = key: the feed of its bucket is turned on or off */
     ITEM_QUERIER,  /* a = querier */
+    ITEM_BALANCE,  /* see balance.c */
     ITEM_INDEXER   /* an index is created, dropped or rebuilt */
 };
 
@@ -513,6 +517,8 @@ struct sim_options {
     bool partitions; /* most keys lie in buckets with partitions of their own */
     bool feed;       /* buckets have feeds, and readers keep copies */
     bool queries;    /* values have fields, and buckets have indexes and are queried */
+    bool balance;    /* balances by load change primaries and move slots */
+    bool skew;       /* the run begins with the story of a skewed cluster */
 };
 
 /* See rests.c. */
@@ -559,10 +565,11 @@ struct world {
     struct feed_run *feed;     /* the same */
     struct queries *queries;   /* the same */
     struct rests rests;
-    uint32_t n_strong_keys; /* the last of n_keys */
-    bool is_calm;           /* the run has no fault */
-    bool is_dense;          /* it has few faults but those of strong_ambush.c, and many tasks */
-    bool is_duel;           /* it has hardly any fault but slow steps: see txn.c */
+    uint32_t salts[SIM_KEYS_MAX]; /* with --skew: they put each key into its partition */
+    uint32_t n_strong_keys;       /* the last of n_keys */
+    bool is_calm;                 /* the run has no fault */
+    bool is_dense; /* it has few faults but those of strong_ambush.c, and many tasks */
+    bool is_duel;  /* it has hardly any fault but slow steps: see txn.c */
     struct history history;
     struct linear linear;
     bool one_clock;     /* all nodes have the same time */
@@ -923,6 +930,17 @@ void parts_check_landed(struct world *w, const struct node *n, uint64_t cookie, 
 uint64_t parts_delays(struct world *w, uint32_t to, const struct wire_peer *msg);
 /* A worker is about to go from one ring to another. held: may be NULL. */
 void parts_check_skip(struct world *w, const struct ring *held, const struct ring *next);
+
+/* Only for runs with --skew; the last for those with --balance. */
+struct key balance_key(const struct world *w, uint32_t key, char text[16]);
+int balance_key_index(const struct world *w, const struct key *key);
+void balance_tell_skew(struct world *w);
+void balance_act(struct world *w);
+/* These do nothing, and draw nothing, in other runs. They are in the order of a start. */
+void balance_choose(struct world *w);
+void balance_draw_cluster(struct world *w);
+void balance_form(const struct world *w, struct wire_ring *first);
+void balance_init(struct world *w);
 
 /* Draws whether keys rest and disks jam. Without this call they do not. */
 void rests_init(struct world *w);

@@ -192,6 +192,9 @@ static void dispatch_world(struct world *w, struct item *item)
     case ITEM_INDEXER:
         queries_order_index(w);
         return;
+    case ITEM_BALANCE:
+        balance_act(w);
+        return;
     case ITEM_FEED:
         feed_turn(w, (uint32_t)item->a);
         return;
@@ -262,6 +265,7 @@ static void build(struct world *w)
     parts_choose(w);
     feed_choose(w);
     queries_choose(w);
+    balance_choose(w);
     fault_draw(w);
     w->n_nodes = w->options.n_nodes ? w->options.n_nodes : 1 + (uint32_t)sim_below(w, 6);
     w->replicas = sim_chance(w, 600) ? 3 : 1 + (uint32_t)sim_below(w, 5);
@@ -287,6 +291,7 @@ static void build(struct world *w)
         w->n_clients = SIM_CLIENTS_MAX;
     }
     strong_draw_cluster(w);
+    balance_draw_cluster(w);
     for (uint32_t i = 0; i < w->n_nodes; i++)
         node_init(w, i);
     rings_init(w);
@@ -296,11 +301,16 @@ static void build(struct world *w)
     feed_init(w);
     queries_init(w);
     parts_init(w);
+    balance_init(w);
     fault_init(w);
     verdict_init(w);
     net_init(w);
     for (uint32_t i = 0; i < w->n_nodes; i++)
         sim_push(w, sim_below(w, 500 * MS), (struct item){.type = ITEM_START, .node = (uint16_t)i});
+    if (w->options.skew) {
+        balance_tell_skew(w);
+        return;
+    }
     client_init(w);
     if (w->moves)
         sim_push(w, SECOND, (struct item){.type = ITEM_DRIVE});
@@ -416,7 +426,7 @@ static bool is_tidy_awaited(struct world *w)
 /* Replicas compare in 12 seconds, or in 20 after a node was silent for long. */
 static void run(struct world *w)
 {
-    run_until(w, w->storm ? 5 * SECOND : 6 * SECOND + sim_below(w, 12 * SECOND));
+    sim_run_for(w, w->storm ? 5 * SECOND : 6 * SECOND + sim_below(w, 12 * SECOND));
     sim_trace(w, "healing");
     if (w->compare_ms) /* what requests repair shows nothing */
         set_clients(w, false);
