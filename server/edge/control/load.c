@@ -51,13 +51,14 @@ uint32_t load_slots_filling(const struct control *c)
     return n;
 }
 
-/* The map and the file system each have a limit. True if the map has less room left. */
+/* The map and the file system each have a limit. True if the map has less room left, or hardly
+ * more: the figures are read one after the other, while writes go on. */
 static bool is_room_of_map(const struct store_stats *s)
 {
     uint64_t used = s->used_bytes + s->in_memory_bytes;
     uint64_t most = s->map_bytes / 100 * STORE_SPACE_PERCENT;
 
-    return s->map_low || s->fs_bytes == 0 || used + s->room_bytes >= most;
+    return s->map_low || s->fs_bytes == 0 || used + s->room_bytes + s->room_bytes / 16 >= most;
 }
 
 static const char *limit_of(const struct load *l)
