@@ -2,6 +2,7 @@
 """What `quoit simulate` foretells for Unicode's characters is within 5 % of a real cluster: the
 bytes and the load of each node, and the bytes that one more node gets. A real cluster's hash and
 ids are random, so nodes are compared by their rank; chance moves these figures by about 1 %.
+Reads are tried with one replica only: among several they avoid whichever node is slow just then.
 
     test_forecast.py QUOITD QUOIT [NAME...]       prints TAP
 """
@@ -118,7 +119,7 @@ def is_foretold(scratch, scheme, reads):
 
 
 def the_shared_ring(scratch):
-    is_foretold(scratch, "shared", reads=True)
+    is_foretold(scratch, "shared", reads=False)
 
 
 def a_range_bucket(scratch):
