@@ -15,6 +15,27 @@ void ledger_deinit(struct ledger *l)
     l->regions = NULL;
 }
 
+/* The new pieces of a region share the bytes of those that it has lost. */
+static void inherit(const struct ledger *l, const struct quota_map *map,
+                    const struct quota_region *region, struct ledger_piece *pieces)
+{
+    const struct quota_region *old = quota_map_region(l->map, region->cut);
+    uint64_t lost_bytes = 0, n_new = 0;
+
+    for (uint32_t i = region->first; i < region->first + region->n; i++)
+        n_new += quota_map_find(l->map, map->pieces[i].id) < 0;
+    if (!old || n_new == 0)
+        return;
+    for (uint32_t i = old->first; i < old->first + old->n; i++)
+        if (quota_map_find(map, l->map->pieces[i].id) < 0)
+            lost_bytes += l->pieces[i].n_bytes;
+    for (uint32_t i = region->first; n_new > 0; i++)
+        if (quota_map_find(l->map, map->pieces[i].id) < 0) {
+            pieces[i].n_bytes = lost_bytes / n_new--;
+            lost_bytes -= pieces[i].n_bytes;
+        }
+}
+
 int ledger_set_map(struct ledger *l, struct quota_map *map, uint64_t now_ms)
 {
     struct ledger_piece *pieces = calloc(map->n_pieces + 1, sizeof(*pieces));
@@ -32,6 +53,8 @@ int ledger_set_map(struct ledger *l, struct quota_map *map, uint64_t now_ms)
         if (old >= 0)
             pieces[i] = l->pieces[old];
     }
+    for (uint32_t r = map->n_shared_regions; l->map && r < map->n_regions; r++)
+        inherit(l, map, &map->regions[r], pieces);
     ledger_deinit(l);
     l->map = quota_map_ref(map);
     l->pieces = pieces;
@@ -124,7 +147,7 @@ static void settle_piece(const struct ledger *l, struct ledger_piece *p, uint32_
         p->n_bytes = told[n_told / 2] - 1;
     p->is_sure |= 2 * n_told > entry.n_ready ||
                   now_ms - p->born_ms >= (n_told == n_up ? LEDGER_ALONE_MS : LEDGER_SILENT_MS);
-    p->is_passed_on = p->is_sure && 2 * n_up <= entry.n_ready;
+    p->is_passed_on = (p->is_sure || p->n_bytes > 0) && 2 * n_up <= entry.n_ready;
 }
 
 static bool passes_mark(const struct ledger *l, uint64_t now_ms)

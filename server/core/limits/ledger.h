@@ -6,7 +6,8 @@
  *
  * A new piece, as after a start or a split, is *sure* once a majority of its holders has told.
  * Where no majority is up, other nodes pass on what they remember. Until then its quotas are not
- * whole, and their use does not fall (quota.h).
+ * whole, and their use does not fall (quota.h). The pieces of a split or merge begin with the bytes
+ * of those that they replace, in case their holders go down before they have counted.
  */
 #ifndef QUOIT_CORE_LEDGER_H
 #define QUOIT_CORE_LEDGER_H
@@ -27,7 +28,7 @@ struct ledger_piece {
     uint64_t slots[LIMIT_SLOTS_MAX]; /* 1 + the bytes that the slot has told; 0: it has not */
     uint64_t born_ms;
     bool is_sure;
-    bool is_passed_on; /* it is sure, and most of its holders are down */
+    bool is_passed_on; /* it has a figure, and most of its holders are down */
 };
 
 /* All zero at first. Nodes are handles, and 0 is this one. */

@@ -112,6 +112,11 @@ static struct quota_cover cover_of(struct work *w, const struct wire_limit *limi
     return cover;
 }
 
+const struct quota_region *quota_map_region(const struct quota_map *m, struct cut cut)
+{
+    return bsearch(&cut, m->regions, m->n_regions, sizeof(*m->regions), compare_cuts);
+}
+
 /* Quotas that cover the same keys share a region. */
 static void make_regions(struct work *w)
 {
@@ -127,12 +132,8 @@ static void make_regions(struct work *w)
     for (size_t i = 0; i < w->n_cuts; i++)
         if (i == 0 || compare_cuts(&m->regions[i], &m->regions[m->n_regions - 1]) != 0)
             m->regions[m->n_regions++] = m->regions[i];
-    for (size_t i = 0; i < w->n_cuts; i++) {
-        const struct quota_region *r =
-            bsearch(&w->cuts[i], m->regions, m->n_regions, sizeof(*r), compare_cuts);
-
-        m->covered[i] = (uint32_t)(r - m->regions);
-    }
+    for (size_t i = 0; i < w->n_cuts; i++)
+        m->covered[i] = (uint32_t)(quota_map_region(m, w->cuts[i]) - m->regions);
 }
 
 /* ---- pieces -------------------------------------------------------------------------------- */

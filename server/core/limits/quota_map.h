@@ -18,7 +18,7 @@
 #include "server/core/value/ring.h"
 
 struct quota_region {
-    struct cut cut;
+    struct cut cut;    /* first: regions are compared as cuts */
     uint32_t first, n; /* its pieces; on the shared ring one for each partition, in their order */
 };
 
@@ -50,6 +50,8 @@ struct quota_map *quota_map_new(struct ring *ring, const struct access *access);
 struct quota_map *quota_map_ref(struct quota_map *m);
 void quota_map_unref(struct quota_map *m); /* accepts NULL */
 
+/* NULL: the map has no such region. */
+const struct quota_region *quota_map_region(const struct quota_map *m, struct cut cut);
 /* The index of the piece, or -1. */
 int quota_map_find(const struct quota_map *m, uint64_t id);
 /* The interval of a piece of an own partition. It borrows from `low` and `high`. */

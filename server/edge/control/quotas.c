@@ -67,6 +67,9 @@ static bool set_gates(struct control *c, uint64_t now_ms)
     bool marks = q->has_news && ledger_settle(&q->ledger, now_ms), hurries = false;
 
     q->has_news = false;
+    if (n_up > q->n_up) /* it has missed messages */
+        q->tell_all_ms = 0;
+    q->n_up = n_up;
     for (size_t i = 0; i < ring->n_limits; i++) {
         struct gate *gate = c->node->gates.gates->list[i];
         struct quota_count count = ledger_count(&q->ledger, i);

@@ -32,6 +32,7 @@ struct quotas {
     uint64_t begun_ms, ended_ms, work_ms;
     struct buf figures; /* that have changed since the last message */
     uint64_t told_ms, tell_all_ms;
+    uint32_t n_up;   /* members, at the last look */
     bool is_hurried; /* some node has asked for it since the last census began */
     bool has_news;   /* for the ledger to add up */
     bool has_timer;

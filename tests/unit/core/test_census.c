@@ -414,8 +414,9 @@ static void a_split_or_merge_doubles_nothing_and_a_drop_frees_at_once(void **sta
     put(ranges, "h", 20);
     put(ranges, "z", 3);
     count();
+    assert_int_equal(use_of(ranges, ""), 123);
     own_ring_split(&ring, ranges, "g");
-    assert_int_equal(count_in(&ledger, ranges, "").n_bytes, 3);
+    assert_int_equal(count_in(&ledger, ranges, "").n_bytes, 123);
     assert_false(count_in(&ledger, ranges, "").is_whole);
     count();
     assert_int_equal(use_of(ranges, ""), 123);
@@ -426,6 +427,19 @@ static void a_split_or_merge_doubles_nothing_and_a_drop_frees_at_once(void **sta
     count();
     own_ring_drop(&ring, right);
     assert_int_equal(use_of(ranges, ""), 103);
+}
+
+static void a_split_loses_nothing_if_its_holders_go_down_before_they_count(void **state)
+{
+    set_quota(ranges, "");
+    put(ranges, "a", 101);
+    count();
+    assert_int_equal(use_of(ranges, ""), 101);
+    own_ring_split(&ring, ranges, "g");
+    follow(&ledger);
+    memset(ledger.is_up, 0, sizeof(ledger.is_up));
+    now_ms += LEDGER_ALONE_MS;
+    assert_int_equal(use_of(ranges, ""), 101);
 }
 
 static void only_changed_figures_are_told(void **state)
@@ -474,6 +488,7 @@ int main(void)
         CASE(a_node_that_starts_does_not_trust_its_own_replica_alone),
         CASE(writes_do_not_wait_for_ever_for_holders_that_tell_nothing),
         CASE(a_split_or_merge_doubles_nothing_and_a_drop_frees_at_once),
+        CASE(a_split_loses_nothing_if_its_holders_go_down_before_they_count),
         CASE(only_changed_figures_are_told),
         CASE(a_mark_needs_a_later_count_of_each_member_that_is_up),
     };
