@@ -333,6 +333,15 @@ def a_recording_that_fills_its_disk_keeps_whole_lines(c):
         has(words(p.communicate()[1]), "What it has so far can be used")
         equal(p.returncode, ERROR)
     check(c.told("simulate", file, "range")["requests"] > 0, file.read_text())
+    older = file.read_bytes().ljust(1000, b"\n")
+    file.write_bytes(older)
+    appending = os.open(file, os.O_WRONLY | os.O_APPEND)  # as a shell opens it for >>
+    done = subprocess.run(
+        [QUOIT, "-e", f"{c.host}:{c.clients[1]}", "--tls", c.folder_of("root"), "-t", "60s",
+         "admin", "hot", "--record", "-"], stdout=appending, stderr=subprocess.PIPE, env={},
+        preexec_fn=limit, restore_signals=False)
+    os.close(appending)
+    equal((done.returncode, file.read_bytes()), (ERROR, older))
 
 
 def an_older_node_is_told_of_in_a_sentence(c):

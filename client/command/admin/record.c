@@ -35,10 +35,10 @@ static int fail_write(struct record *r, struct slice lines, off_t before)
 {
     int error = errno;
     off_t n_written = lseek(r->fd, 0, SEEK_CUR) - before;
+    bool is_ours = before >= 0 && n_written >= 0 && (size_t)n_written <= lines.len;
     const uint8_t *last =
-        lines.data && n_written > 0 ? memrchr(lines.data, '\n', (size_t)n_written) : NULL;
-    bool is_whole =
-        before >= 0 && ftruncate(r->fd, before + (last ? last + 1 - lines.data : 0)) == 0;
+        is_ours && lines.data ? memrchr(lines.data, '\n', (size_t)n_written) : NULL;
+    bool is_whole = is_ours && ftruncate(r->fd, before + (last ? last + 1 - lines.data : 0)) == 0;
 
     return report_exit(CLI_ERROR, "admin hot: cannot write %s: %s.%s", r->path, strerror(error),
                        is_whole && before > 0 ? " What it has so far can be used." : "");
@@ -46,7 +46,7 @@ static int fail_write(struct record *r, struct slice lines, off_t before)
 
 static int write_lines(struct record *r, struct slice lines)
 {
-    off_t before = lseek(r->fd, 0, SEEK_CUR);
+    off_t before = lseek(r->fd, 0, SEEK_END); /* behind `>>` the offset is 0 at first */
 
     return file_write_all(r->fd, lines) == 0 ? CLI_OK : fail_write(r, lines, before);
 }
