@@ -105,7 +105,6 @@ struct quoit_member_tags {
 
 struct quoit_policy;
 
-/* The cluster as the answering node sees it. */
 enum quoit_balance_by {
     QUOIT_BALANCE_BY_NONE = 0,
     QUOIT_BALANCE_BY_LOAD = 1, /* the requests that a node's replicas serve */
@@ -118,6 +117,7 @@ struct quoit_auto_balance {
     uint64_t budget_bytes;    /* most bytes that it copies in an hour */
 };
 
+/* The cluster as the answering node sees it. */
 struct quoit_status {
     enum quoit_verdict verdict;
     const char *text; /* the verdict in a sentence */

@@ -138,8 +138,7 @@ static void print_moves(const struct quoit_plan *p)
     else if (p->n_steps <= p->lower_bound && p->n_intervals == 0 && !p->balance)
         screen_words("Moves", LABEL_COLUMNS, "%s, %s: the fewest that balance the ring", slots.s,
                      data.s);
-    else if (p->n_intervals > 0 ||
-             p->balance) /* pins and the spread of each bucket also cost moves */
+    else if (p->n_intervals > 0 || p->balance) /* pins and each bucket's spread cost moves too */
         screen_words("Moves", LABEL_COLUMNS, "%s, %s", slots.s, data.s);
     else
         screen_words("Moves", LABEL_COLUMNS,
