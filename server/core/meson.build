@@ -65,7 +65,7 @@ core_lib = static_library('core', [
   'value/policies.c', 'value/ring_limits.c', 'value/ring_check.c', 'value/voters.c',
   'value/decision.c', 'value/intent.c', 'value/rule.c',
   'limits/census.c', 'limits/ledger.c', 'limits/quota.c', 'limits/quota_map.c',
-  'limits/quota_words.c',
+  'limits/quota_words.c', 'limits/rate_words.c',
   'value/switches.c', 'request/pause.c', 'rebalancer/rebalancer_switch.c',
   'membership/trouble_pause.c', 'value/indexes.c', 'placement/index_edit.c',
   'membership/trouble_index.c', 'report/index_sum.c', 'value/loads.c',

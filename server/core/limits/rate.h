@@ -104,4 +104,8 @@ size_t rate_ask(struct rate *r, uint64_t now_ms, bool is_hasty,
 struct wire_rate_grant rate_grant(struct rate *r, uint64_t now_ms, const struct wire_rate_ask *ask);
 void rate_granted(struct rate *r, uint64_t now_ms, const struct wire_rate_grant *grant);
 
+/* Writes the sentence of a refusal, in printable ASCII. */
+void rate_tell_reached(const struct wire_ring *ring, const struct wire_limit *limit,
+                       enum rate_measure measure, char *ret, size_t size);
+
 #endif

@@ -11,11 +11,7 @@
 
 #include "proto/array.h"
 #include "proto/holder.h"
-#include "server/core/value/amount.h"
-#include "server/core/value/buckets.h"
 #include "server/core/value/ring_limits.h"
-#include <inttypes.h>
-#include <stdio.h>
 
 /* ---- which limits apply -------------------------------------------------------------------- */
 
@@ -132,27 +128,6 @@ static void find_bills(const struct door *d, const struct wire_request *req, str
 
 /* ---- refusing ------------------------------------------------------------------------------ */
 
-static void word_refusal(struct doorway *way, const struct wire_limit *limit, bool of_bytes)
-{
-    const struct wire_ring *ring = ring_wire(way->gates->ring);
-    struct slice name = limit->user, part = limit->first_part;
-    char rate[sizeof(struct amount)];
-
-    if (limit->bucket)
-        name = wire_ring_bucket(ring, (size_t)buckets_find(ring, limit->bucket)).name;
-    if (of_bytes)
-        snprintf(rate, sizeof(rate), "%s", amount_of_bytes(limit->byte_rate).s);
-    else
-        snprintf(rate, sizeof(rate), "%" PRIu64 " request%s", limit->rate,
-                 limit->rate == 1 ? "" : "s");
-    snprintf(way->rate_why, sizeof(way->rate_why),
-             "%s%.*s%s%s %.*s has reached its limit of %s a second: ask more slowly, or have it "
-             "raised with `quoit admin limit set`",
-             part.len ? "first part " : "", (int)part.len, part.len ? (const char *)part.data : "",
-             part.len ? " of " : "", limit->bucket ? "bucket" : "user", (int)name.len,
-             (const char *)name.data, rate);
-}
-
 /* Refusals come in floods, so the last sentence is kept. */
 static int refuse_rate(struct door *d, const struct door_bill *bill, struct rate_refusal refusal)
 {
@@ -163,7 +138,8 @@ static int refuse_rate(struct door *d, const struct door_bill *bill, struct rate
     if (refusal.hurries && !atomic_exchange(&way->node->gates.is_urgent, true))
         loop_wake(way->node->control_loop);
     if (way->rate_told != figure)
-        word_refusal(way, limit, refusal.measure == RATE_BYTES);
+        rate_tell_reached(ring_wire(way->gates->ring), limit, refusal.measure, way->rate_why,
+                          sizeof(way->rate_why));
     way->rate_told = figure;
     memcpy(way->why, way->rate_why, sizeof(way->rate_why));
     way->retry_after_ms = refusal.wait_ms;
