@@ -287,7 +287,7 @@ static int run(struct call *c)
     int n_failed = 0;
 
     c->success_ms = began_ms;
-    c->q->session.bulk_ms = 0;
+    session_begin_bulk(&c->q->session, c->options.flags);
     handle_begin_wait(c->q);
     for (size_t i = 0; i < c->n_records; i++) {
         while (!begin(c, i))

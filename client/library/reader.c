@@ -55,7 +55,7 @@ int reader_new_match(struct quoit *q, const struct quoit_query *query,
     if (!r)
         return -ERR_NO_MEMORY;
     r->q = q;
-    q->session.bulk_ms = 0;
+    session_begin_bulk(&q->session, o.flags);
     r->options = o;
     r->trace_id = q->trace_id;
     r->options.level = o.level ? o.level : q->config.level;

@@ -321,4 +321,12 @@ bool session_has_to_send(const struct session *s);
 /* Time in ms at which session_tick is due, or SESSION_WAIT_FOREVER. */
 uint64_t session_deadline(const struct session *s);
 
+/* A call with many requests begins. Earlier successes give it no patience with a limit, unless the
+ * program's flags say that it goes on with that work. */
+static inline void session_begin_bulk(struct session *s, uint32_t flags)
+{
+    if (!(flags & SESSION_BULK))
+        s->bulk_ms = 0;
+}
+
 #endif

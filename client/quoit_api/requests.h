@@ -10,7 +10,8 @@ enum quoit_flag {
     QUOIT_FAIL_FAST = 2, /* UNREACHABLE as soon as every node has failed once, not at the timeout */
     /* One of many requests that a limit may slow down: its timeout begins anew after each pause for
      * a limit, as long as such requests of the handle go on succeeding. Scans, queries,
-     * watches, range deletes and calls with many keys always behave so. */
+     * watches, range deletes and calls with many keys always behave so after their own first
+     * success; with the flag, the successes of earlier calls count too. */
     QUOIT_BULK = 4
 };
 

@@ -110,6 +110,9 @@ def a_first_part_and_a_user_are_limited_alone(s):
         ann.get(b"europe:1", bucket=parts)  # its bytes are paid afterwards
         has(refusal(ann.get, b"us:1", bucket=parts).text, "user ann has reached")
         equal(code_of(root.get, b"us:1", bucket=parts), 0)
+        s.limit("parts --hex ff1b --byte-rate 1")
+        run_into_debt(root, b"\xff\x1b:1", parts)
+        has(refusal(root.get, b"\xff\x1b:2", bucket=parts).text, r"first part \xff\x1b of bucket")
 
 
 def a_transaction_pays_all_its_limits_or_none(s):
@@ -158,6 +161,18 @@ def commands_with_many_records_wait_and_lose_none(s):
     equal(s.count("bulk", "k"), 0)
 
 
+def a_backup_waits_for_the_debt_of_its_earlier_bucket(_):
+    """Either value is a debt of more than a time-out, which the scan of the other one finds."""
+    with Site(PROGRAMS, SCRATCH.name, PB, 1) as s:
+        for name in "first", "second":
+            s.bucket(f"{name} --by range")
+            s.run(f"put -b {name} k", "v" * 8000)
+        s.add_user("bea", grant(READ, 0), roles=["monitor"])
+        s.limit("--of-user bea --byte-rate 1000")
+        said = s.quoit(0, "-t", "5s", "backup", Path(SCRATCH.name) / "backup", user="bea")
+        equal(said.returncode, 0, said.stderr)
+
+
 def nodes_share_a_debt_and_outlive_their_keeper(_):
     with Site(PROGRAMS, SCRATCH.name, PB, 3) as s:
         shop = s.bucket("shop")
@@ -186,6 +201,7 @@ def nodes_share_a_debt_and_outlive_their_keeper(_):
 TESTS = [each_kind_of_request_is_refused_and_nothing_else,
          commands_with_many_records_wait_and_lose_none, a_first_part_and_a_user_are_limited_alone,
          a_lock_is_renewed_and_released_but_reads_nothing,
+         a_backup_waits_for_the_debt_of_its_earlier_bucket,
          a_transaction_pays_all_its_limits_or_none, nodes_share_a_debt_and_outlive_their_keeper]
 
 if __name__ == "__main__":

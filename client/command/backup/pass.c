@@ -139,7 +139,7 @@ static int look_at_scan(struct pass *p, struct quoit_iter *it, int code)
 int pass_scan(struct pass *p)
 {
     struct quoit_query query = {.size = sizeof(query), .keys_only = !p->summer};
-    struct quoit_options options = {.bucket = p->request_id};
+    struct quoit_options options = {.flags = QUOIT_BULK, .bucket = p->request_id};
     struct quoit_record record;
     struct quoit_iter *it;
     int r = quoit_iter_new(p->cli->q, &query, &options, &it), code;

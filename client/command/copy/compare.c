@@ -67,8 +67,8 @@ static int read_bucket(struct comparison *m)
 {
     struct copy *c = m->copy;
     struct quoit_query all = {.size = sizeof(all), .keys_only = !folds(m)};
-    struct quoit_options options = {.bucket =
-                                        (m->pass % 2 ? &c->target : &c->source)->state.request_id};
+    struct quoit_options options = {
+        .flags = QUOIT_BULK, .bucket = (m->pass % 2 ? &c->target : &c->source)->state.request_id};
     struct quoit_record record;
     struct quoit_iter *it;
     int code = CLI_OK, r = quoit_iter_new(c->cli->q, &all, &options, &it);

@@ -138,7 +138,7 @@ static int get_suspects(struct copy *c, const struct copy_side *side, size_t n,
                         struct quoit_many *ret)
 {
     struct quoit_record keys[COPY_BATCH_KEYS];
-    struct quoit_options options = {.bucket = side->state.request_id};
+    struct quoit_options options = {.flags = QUOIT_BULK, .bucket = side->state.request_id};
     int r;
 
     if (n == 0)

@@ -26,6 +26,7 @@ static int call(struct batch *b, size_t from, size_t n, struct quoit_many *ret)
     const struct cli *cli = b->outcomes->cli;
     struct quoit_options options = cli_key_options(cli);
 
+    options.flags |= QUOIT_BULK;
     options.sort_key = NULL; /* the records have it */
     options.sort_key_len = 0;
     if (b->outcomes->op == MANY_GET)

@@ -29,7 +29,7 @@ static int find_record(struct restore *r, struct target *t)
 {
     struct quoit_query query = {.size = sizeof(query), .keys_only = true, .limit = 1};
     struct quoit_progress progress = {.size = sizeof(progress), .text = ""};
-    struct quoit_options options = {.bucket = t->id};
+    struct quoit_options options = {.flags = QUOIT_BULK, .bucket = t->id};
     struct quoit_record record;
     struct quoit_iter *it = NULL;
     int found = quoit_iter_new(r->cli->q, &query, &options, &it), code = CLI_OK;
