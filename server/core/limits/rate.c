@@ -35,6 +35,9 @@ void rate_set(struct rate *r, const struct wire_limit *limit, size_t n_nodes)
 {
     purse_set(&r->purses[RATE_REQUESTS], limit->rate, n_nodes);
     purse_set(&r->purses[RATE_BYTES], limit->byte_rate, n_nodes);
+    for (enum rate_measure m = 0; m < RATE_MEASURES; m++)
+        if (!r->purses[m].per_s)
+            r->pools[m] = (struct pool_of_rate){0};
     if (r->spent[RATE_REQUESTS] == 0)
         r->read_bytes = FIRST_READ_BYTES;
 }
@@ -138,9 +141,7 @@ static bool purse_ask(struct purse *p, uint64_t now_ms, struct wire_rate_ask *re
     if (owed > 0) /* until the answer, which may never come */
         p->overdraft = (int64_t)minus_u64((uint64_t)p->overdraft, (uint64_t)owed);
     *ret = (struct wire_rate_ask){
-        .owed = owed,
-        .wants = minus_u64(wants, (uint64_t)p->credit),
-        .least = least};
+        .owed = owed, .wants = minus_u64(wants, (uint64_t)p->credit), .least = least};
     return p->per_s && (owed || ret->wants || p->is_closed || p->overdraft < p->share);
 }
 

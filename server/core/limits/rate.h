@@ -86,7 +86,8 @@ struct rate_refusal {
     bool hurries;     /* call rate_ask soon, with is_hasty */
 };
 
-/* Takes the figures of the limit, and the number of the cluster's members. Debts stay. */
+/* Takes the figures of the limit, and the number of the cluster's members. A debt stays while
+ * its rate does. */
 void rate_set(struct rate *r, const struct wire_limit *limit, size_t n_nodes);
 
 /* True: the request passes, and is paid for. ret NULL: a failure does not count as a refusal. */

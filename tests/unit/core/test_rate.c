@@ -403,6 +403,23 @@ static void test_a_changed_rate_holds_at_once(void **state)
     free(w);
 }
 
+static void test_a_rate_that_has_ended_leaves_no_debt_to_the_next(void **state)
+{
+    struct world *w = world_new(1, 0, 1);
+    struct rate *r = &w->nodes[0].rate;
+
+    w->cost.bytes = 1 << 20;
+    offer(w, 1000, (struct mix){.n_asked = 1}, 500);
+    assert_int_equal(w->through[0], 1);
+    rate_set(r, &(struct wire_limit){.quota_bytes = 1}, 1);
+    rate_set(r, &(struct wire_limit){.byte_rate = 1000}, 1);
+    w->cost.bytes = 10;
+    w->n_refused = 0;
+    offer(w, 20, (struct mix){.n_asked = 1}, 5000);
+    assert_int_equal(w->n_refused, 0);
+    free(w);
+}
+
 static void test_the_highest_figures_overflow_nothing(void **state)
 {
     struct world *w = world_new(1, LIMIT_RATE_MAX, LIMIT_BYTE_RATE_MAX);
@@ -468,6 +485,7 @@ int main(void)
         cmocka_unit_test(test_the_rate_holds_when_the_keeper_falls_silent_and_returns),
         cmocka_unit_test(test_each_side_of_a_cut_gets_the_whole_rate),
         cmocka_unit_test(test_a_changed_rate_holds_at_once),
+        cmocka_unit_test(test_a_rate_that_has_ended_leaves_no_debt_to_the_next),
         cmocka_unit_test(test_the_highest_figures_overflow_nothing),
         cmocka_unit_test(test_asks_and_grants_cross_the_wire),
     };
