@@ -270,6 +270,8 @@ static uint64_t bytes_of(const struct wire_ring *wire)
         n += 40 + wire->bounds[i].low.len; /* with its row */
     for (size_t i = 0; i < wire->n_deeds; i++)
         n += 48 + wire->deeds[i].what.len + wire->deeds[i].why.len;
+    for (size_t i = 0; i < wire->n_limits; i++)
+        n += 32 + wire->limits[i].first_part.len + wire->limits[i].user.len;
     n += wire->n_placed * 28;
     return n + (uint64_t)wire->n_partitions * (2 + 6 * wire->n_slots);
 }

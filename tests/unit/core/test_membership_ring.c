@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "proto/level.h"
 #include "server/core/membership/membership.h"
 
 #define N 6u /* nodes, this one included: handle 0 */
@@ -425,6 +426,30 @@ static void a_new_ring_is_news(void **state)
 
 /* ---- telling ------------------------------------------------------------------------------- */
 
+static void limits_count_towards_the_bytes_that_are_told(void **state)
+{
+    static struct wire_limit limits[LIMIT_LIMITS_MAX];
+    static char names[LIMIT_LIMITS_MAX][32];
+    struct rig rig;
+    uint32_t n;
+
+    set_up(&rig);
+    for (uint32_t i = 0; i < LIMIT_LIMITS_MAX; i++) {
+        snprintf(names[i], sizeof(names[i]), "tenant-%024u", i);
+        limits[i] = (struct wire_limit){.id = 1 + i, .user = slice_str(names[i]), .rate = 1};
+    }
+    rig.wire.level = LEVEL_LIMITS;
+    rig.wire.limits = limits;
+    rig.wire.n_limits = LIMIT_LIMITS_MAX;
+    serve(&rig, EPOCH + 1);
+    for (n = 0; strcmp(rig.trace, "3: OVERLOADED. ") != 0; n++) {
+        rig.trace[0] = 0;
+        asked(&rig, 3, EPOCH);
+    }
+    assert_in_range(n, 2, MEMBERSHIP_RING_BYTES / sizeof(names));
+    tear_down(&rig);
+}
+
 static void who_asks_is_told_but_not_all_at_once(void **state)
 {
     struct rig rig;
@@ -731,6 +756,7 @@ int main(void)
         cmocka_unit_test(who_stops_asks_nobody),
         cmocka_unit_test(a_new_ring_is_news),
         cmocka_unit_test(who_asks_is_told_but_not_all_at_once),
+        cmocka_unit_test(limits_count_towards_the_bytes_that_are_told),
         cmocka_unit_test(candidates_are_told_of_while_they_are_there),
         cmocka_unit_test(what_is_bad_is_refused_and_not_asked_for_again),
         cmocka_unit_test(who_had_a_bad_one_may_have_a_good_one_later),
