@@ -304,6 +304,9 @@ static void drive_steward(struct drive *d)
             job_give_up(e, i);
         }
     }
+    /* A mark left behind would make is_wanted take a later move of its slot for a balance's. */
+    if (e->is_edited)
+        (void)placed_prune(&e->next, e->arena);
     begin_steps(d);
 }
 

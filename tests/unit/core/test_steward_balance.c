@@ -313,7 +313,7 @@ static void turning_it_off_gives_up_its_moves_and_leaves_no_marks(void **state)
     turn(BALANCE_BY_NONE, 0);
     pass(&rig, ROUND_MS);
     assert_int_equal(ring_wire(rig.ring)->n_steps, 0);
-    assert_int_equal(placed_count(ring_wire(rig.ring)), 0);
+    assert_int_equal(ring_wire(rig.ring)->n_placed, 0);
 }
 
 static void no_further_move_begins_while_a_member_is_down(void **state)
