@@ -354,6 +354,8 @@ void job_end(struct job_edit *e, uint64_t wall_ms)
     job->state = job->state == JOB_CANCELLING ? JOB_CANCELLED : JOB_DONE;
     job->ended_ms = wall_ms;
     job->weights = (struct slice){0};
+    if (is_balance)
+        (void)placed_fall_back(&e->next, e->arena);
     if (e->next.n_rows > 0)
         merge_aligned(e);
     if (!is_balance)

@@ -151,17 +151,42 @@ int placed_note(struct wire_ring *ring, const struct balance *b, uint64_t wall_m
     return 0;
 }
 
+/* Gives the ring a copy of its marks. NULL: no memory. */
+static struct wire_placed *open_marks(struct wire_ring *ring, struct arena *arena)
+{
+    struct wire_placed *marks = arena_alloc(arena, (ring->n_placed + 1) * sizeof(*marks));
+
+    if (marks && ring->n_placed > 0)
+        ring->placed = memcpy(marks, ring->placed, ring->n_placed * sizeof(*marks));
+    return marks;
+}
+
+int placed_fall_back(struct wire_ring *ring, struct arena *arena)
+{
+    struct wire_placed *marks = open_marks(ring, arena);
+
+    if (!marks)
+        return -ERR_NO_MEMORY;
+    for (struct wire_placed *m = marks; m < marks + ring->n_placed; m++) {
+        size_t at = (size_t)m->partition * ring->n_slots + m->slot;
+        uint32_t holder;
+
+        if (m->is_primary || ring->slot_state[at] == SLOT_NONE)
+            continue;
+        holder = hash_of(&ring->members[ring->slot_member[at]].id);
+        if (holder != m->home)
+            m->holder = holder;
+    }
+    return 0;
+}
+
 int placed_replace(struct wire_ring *ring, const struct wire_id *lost, const struct wire_id *by,
                    struct arena *arena)
 {
-    struct wire_placed *marks;
+    struct wire_placed *marks = open_marks(ring, arena);
 
-    if (ring->n_placed == 0)
-        return 0;
-    marks = arena_alloc(arena, ring->n_placed * sizeof(*marks));
     if (!marks)
         return -ERR_NO_MEMORY;
-    ring->placed = memcpy(marks, ring->placed, ring->n_placed * sizeof(*marks));
     for (struct wire_placed *m = marks; m < marks + ring->n_placed; m++) {
         if (!m->is_primary && m->holder == hash_of(lost))
             m->holder = hash_of(by);

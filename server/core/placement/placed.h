@@ -24,11 +24,13 @@ bool placed_is_step(const struct wire_ring *ring, const struct wire_step *step);
 uint32_t placed_count(const struct wire_ring *ring);
 
 /* Gives the ring, for which the balance was made, its primaries and its marks. The caller adds the
- * steps to b->table. Returns 0 or -ERR_NO_MEMORY, like the next two. */
+ * steps to b->table. Returns 0 or -ERR_NO_MEMORY, like the next three. */
 int placed_note(struct wire_ring *ring, const struct balance *b, uint64_t wall_ms,
                 struct arena *arena);
 /* Removes the marks that do not hold, unless a step of the ring is to make them hold. */
 int placed_prune(struct wire_ring *ring, struct arena *arena);
+/* At the end of a balance: a slot that it has not moved gets an earlier balance's mark back. */
+int placed_fall_back(struct wire_ring *ring, struct arena *arena);
 
 /* A newcomer takes the place of a lost member in all marks. */
 int placed_replace(struct wire_ring *ring, const struct wire_id *lost, const struct wire_id *by,

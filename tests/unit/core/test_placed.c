@@ -109,6 +109,26 @@ static void a_cancel_leaves_the_marks_of_what_has_moved(void **state)
     assert_at_rest();
 }
 
+static void a_cancel_leaves_the_marks_of_what_an_earlier_balance_has_placed(void **state)
+{
+    uint32_t n_placed, n_again = 0, taker;
+    struct plan plan;
+
+    begin_balanced(5, 1, 1);
+    n_placed = placed_count(world.w);
+    taker = holder(world.w->placed[0].partition, 0);
+    for (uint32_t p = 0; p < world.w->n_partitions; p++)
+        world.gets[p] *= placed_has(world.w, p) && holds(taker, p) ? 3 : 1;
+    plan = plan_by(BALANCE_BY_LOAD);
+    for (size_t i = 0; i < plan.n_steps; i++)
+        n_again += placed_has(world.w, plan.steps[i].partition);
+    assert_true(n_again > 0);
+    commit(&plan);
+    finish(0);
+    assert_int_equal(placed_count(world.w), n_placed);
+    assert_at_rest();
+}
+
 static void own_partitions_keep_their_marks_through_split_and_merge_but_not_a_drop(void **state)
 {
     struct wire_change change = {CHANGE_SPLIT};
@@ -218,6 +238,8 @@ int main(void)
         cmocka_unit_test_teardown(a_drain_says_that_it_moves_what_was_placed, end),
         cmocka_unit_test_teardown(a_replacement_inherits_the_marks, end),
         cmocka_unit_test_teardown(a_cancel_leaves_the_marks_of_what_has_moved, end),
+        cmocka_unit_test_teardown(a_cancel_leaves_the_marks_of_what_an_earlier_balance_has_placed,
+                                  end),
         cmocka_unit_test_teardown(
             own_partitions_keep_their_marks_through_split_and_merge_but_not_a_drop, end),
         cmocka_unit_test_teardown(the_steward_evens_nothing_back, end),
