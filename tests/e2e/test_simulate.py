@@ -90,6 +90,8 @@ def a_sample_gives_load_and_scans_and_an_export_the_sizes(scratch):
                 "shop", ok=PARTIAL)
     equal((both["records"], both["bytes"], both["requests"], both["bad_lines"]), (2, 4, 100, 1))
     has(simulate("", scratch / "s", "hash", ok=USAGE).stderr, "--bucket")
+    huge = SAMPLE + json.dumps({"op": "read", "bucket": "shop", "key": "k", "count": 2**63 - 1})
+    equal(told(huge, "-", "hash", ok=PARTIAL)["requests"], 100)
 
 
 def the_steward_splits_and_spreads_unless_it_is_off(_):

@@ -186,9 +186,11 @@ static void take_sampled(struct reading *r, struct slice text)
     uint64_t line = ++r->reader.line;
     double n = (double)s.weight;
 
+    if (n > INTAKE_COUNT_MAX)
+        why = "its count is larger than any recording has";
     if (why)
         on_mistake(r, line, why, text);
-    if (s.kind == QUOIT_SAMPLED_OTHER)
+    if (why || s.kind == QUOIT_SAMPLED_OTHER)
         return;
     if (!*r->bucket.s)
         r->bucket = text_safe(s.bucket_name);
