@@ -16,6 +16,7 @@
 
 static atomic_bool got_signal, ends_at_once, catches_all;
 static atomic_int second_exit_code; /* 0: none was set */
+static atomic_ullong signal_ns;
 
 void progress_init(struct progress *p, const struct cli *cli, const char *what)
 {
@@ -87,6 +88,8 @@ static void on_signal(int number)
         _exit(CLI_INTERRUPTED);
     if (got_signal && second_exit_code)
         _exit(second_exit_code);
+    if (!got_signal)
+        signal_ns = clock_ns();
     got_signal = true;
     if (catches_all)
         return;
@@ -133,6 +136,11 @@ bool interrupt_stops(void *unused)
 {
     (void)unused;
     return interrupted();
+}
+
+bool interrupt_is_older(uint64_t ns)
+{
+    return got_signal && clock_ns() - signal_ns > ns;
 }
 
 bool interrupt_ends_process(bool at_once)

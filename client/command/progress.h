@@ -33,6 +33,9 @@ void interrupt_catch_hangup(void);
 bool interrupted(void);
 /* The same, for quoit_stop_when. */
 bool interrupt_stops(void *unused);
+/* True once this time has passed since the first signal. Requests under way get a time-out to end
+ * in; a limit for a tenant would keep them far longer. */
+bool interrupt_is_older(uint64_t ns);
 /* While `all` is set, a second signal does not end the process either: for a call that stops soon
  * and whose result must be told. timeout(1) sends its signal twice. */
 void interrupt_catch_all(bool all);

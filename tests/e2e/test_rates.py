@@ -9,6 +9,7 @@ second. So they do not depend on the machine's speed. tests/unit/core/test_rate.
 
 import json
 import signal
+import subprocess
 import sys
 import tempfile
 import time
@@ -173,6 +174,25 @@ def a_backup_waits_for_the_debt_of_its_earlier_bucket(_):
         equal(said.returncode, 0, said.stderr)
 
 
+def ctrl_c_does_not_wait_for_all_that_a_rate_holds_back(s):
+    """At the rate, the records under way would take minutes."""
+    file = Path(SCRATCH.name) / "lines"
+    file.write_text("".join(f"k{i}\tv\n" for i in range(1000)))
+    for verb in "put", "import":
+        s.bucket(f"{verb} --by range")
+        s.limit(f"{verb} --rate 2")
+        with file.open() as lines, subprocess.Popen(
+                [PROGRAMS[1], "-e", f"{s.host}:{s.clients[0]}", "--tls", s.folder_of("root"), "-t",
+                 "5s", verb, "-b", verb, "-"], stdin=lines, stderr=subprocess.PIPE, env={}) as p:
+            try:
+                wait_until("records are held back", lambda: s.told(
+                    f"admin limit list {verb}")["limits"][0]["use"]["over_rate"] > 500)
+                p.send_signal(signal.SIGINT)
+                has(p.communicate(timeout=60)[1].decode(), "interrupted")
+            finally:
+                p.kill()
+
+
 def nodes_share_a_debt_and_outlive_their_keeper(_):
     with Site(PROGRAMS, SCRATCH.name, PB, 3) as s:
         shop = s.bucket("shop")
@@ -200,9 +220,10 @@ def nodes_share_a_debt_and_outlive_their_keeper(_):
 
 TESTS = [each_kind_of_request_is_refused_and_nothing_else,
          commands_with_many_records_wait_and_lose_none, a_first_part_and_a_user_are_limited_alone,
-         a_lock_is_renewed_and_released_but_reads_nothing,
          a_backup_waits_for_the_debt_of_its_earlier_bucket,
-         a_transaction_pays_all_its_limits_or_none, nodes_share_a_debt_and_outlive_their_keeper]
+         a_transaction_pays_all_its_limits_or_none, nodes_share_a_debt_and_outlive_their_keeper,
+         a_lock_is_renewed_and_released_but_reads_nothing,
+         ctrl_c_does_not_wait_for_all_that_a_rate_holds_back]
 
 if __name__ == "__main__":
     with Site(PROGRAMS, SCRATCH.name, PB, 1,

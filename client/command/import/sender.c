@@ -9,6 +9,7 @@
 #include "client/command/text/text.h"
 #include "proto/err.h"
 
+#define SENDER_WAIT_MS 1000           /* of one poll, which no signal ends */
 #define SENDER_KEEP_BYTES (16u << 10) /* a larger buffer is freed when its flight ends */
 
 struct flight {
@@ -277,6 +278,8 @@ static void on_outcome(struct quoit *q, const struct quoit_result *r, void *ctx)
         count_stored(s, f);
         count_life(s, f, r);
         window_widen(s);
+    } else if (r->code == -QUOIT_ERR_CLOSED && interrupted() && !f->maybe_stored) {
+        /* like the records that were never sent */
     } else if (interrupted() || !may_succeed_later(s, f, r->code)) {
         s->n_denied += r->code == -QUOIT_ERR_DENIED;
         s->n_closed += r->code == -QUOIT_ERR_REFUSED;
@@ -330,7 +333,9 @@ static void put_ready(struct sender *s)
 
 void sender_poll(struct sender *s, int timeout_ms)
 {
-    quoit_poll(s->q, timeout_ms);
+    if (interrupt_is_older(s->timeout_ns))
+        quoit_cancel(s->q, on_outcome, NULL);
+    quoit_poll(s->q, timeout_ms < 0 ? SENDER_WAIT_MS : timeout_ms);
     put_ready(s);
 }
 

@@ -91,6 +91,13 @@ static enum many_op op_of(const struct cli *cli)
     return cli_is_verb(cli, "get") ? MANY_GET : cli_is_verb(cli, "put") ? MANY_PUT : MANY_DEL;
 }
 
+static bool is_to_stop(void *ctx)
+{
+    const struct cli *cli = ctx;
+
+    return interrupt_is_older(cli->config.timeout_ms * 1000000ull);
+}
+
 int cmd_many(struct cli *cli, bool from_input)
 {
     CLEANUP(outcomes_deinit)
@@ -104,7 +111,9 @@ int cmd_many(struct cli *cli, bool from_input)
     code = cli_connect_bucket(cli);
     if (code == CLI_OK) {
         interrupt_catch();
+        quoit_stop_when(cli->q, is_to_stop, cli);
         code = from_input ? run_input(cli, b) : run_arguments(cli, b);
+        quoit_stop_when(cli->q, NULL, NULL);
         if (code == CLI_OK && !from_input && outcomes.op == MANY_DEL)
             hint_sort_keys(cli);
     }
