@@ -27,6 +27,8 @@ static void purse_set(struct purse *p, uint64_t per_s, size_t n_nodes)
         *p = (struct purse){0};
     if (!p->is_closed && share != p->share)
         p->overdraft = share;
+    if (per_s > p->per_s) /* the debt is paid sooner; the keeper's next answer says when */
+        p->dry_ms = 0;
     p->per_s = per_s;
     p->share = share;
 }

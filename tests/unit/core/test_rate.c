@@ -420,6 +420,19 @@ static void test_a_rate_that_has_ended_leaves_no_debt_to_the_next(void **state)
     free(w);
 }
 
+static void test_a_raised_rate_tells_no_pause_of_the_old_one(void **state)
+{
+    struct world *w = world_new(3, 0, 1000);
+
+    w->cost.bytes = 2000000;
+    obey(w, 1, 1000);
+    assert_true(request(w, 1) > 30000);
+    for (uint32_t i = 0; i < 3; i++)
+        rate_set(&w->nodes[i].rate, &(struct wire_limit){.byte_rate = 10000000}, 3);
+    assert_in_range(request(w, 1), 1, RATE_ROUND_MS + RATE_SPREAD_MS);
+    free(w);
+}
+
 static void test_the_highest_figures_overflow_nothing(void **state)
 {
     struct world *w = world_new(1, LIMIT_RATE_MAX, LIMIT_BYTE_RATE_MAX);
@@ -486,6 +499,7 @@ int main(void)
         cmocka_unit_test(test_each_side_of_a_cut_gets_the_whole_rate),
         cmocka_unit_test(test_a_changed_rate_holds_at_once),
         cmocka_unit_test(test_a_rate_that_has_ended_leaves_no_debt_to_the_next),
+        cmocka_unit_test(test_a_raised_rate_tells_no_pause_of_the_old_one),
         cmocka_unit_test(test_the_highest_figures_overflow_nothing),
         cmocka_unit_test(test_asks_and_grants_cross_the_wire),
     };
