@@ -268,6 +268,9 @@ static const char *instead_of(const char *verb, enum opt_id id)
          "a kind cannot be changed; make a new bucket, and copy with export and import"},
     };
 
+    if ((id == OPT_QUOTA || id == OPT_RATE || id == OPT_BYTE_RATE) &&
+        (!strcmp(verb, "admin bucket") || !strcmp(verb, "admin user")))
+        return "`quoit admin limit set` gives a bucket or a user a quota and rates";
     for (size_t i = 0; i < sizeof(hints) / sizeof(hints[0]); i++) {
         if (hints[i].id == id && !strcmp(hints[i].verb, verb))
             return hints[i].text;

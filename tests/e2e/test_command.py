@@ -231,6 +231,7 @@ def usage_errors_teach(n):
         (["put", "k"], "needs a value"),
         (["put", "k", "v", "--value", "w"], "not both"),
         (["get", "k", "--jsonl"], "does not take --jsonl"),
+        (["admin", "bucket", "set", "b", "--quota", "1G"], "`quoit admin limit set`"),
         (["get", "k", "-c", "most"], "one, quorum or all"),
         (["get", "k", "-t", "soon"], "--timeout soon"),
         (["get", "k", "-t", "2h"], "1ms to 60s"),

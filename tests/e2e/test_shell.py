@@ -225,6 +225,7 @@ def tab_completes(c):
         t.until(rb"one quorum all\s+\S+> get k -c ")
         has(t.enter("q\t"), "not found")
         has(t.enter("admin bucket show defa\t"), "BUCKET")
+        has(t.enter("admin limit remove defa\t"), "default has no limit")
         equal(t.enter("USE defa\t"), "")
 
 

@@ -115,6 +115,9 @@ def growing_few_and_refused_keys_are_warned_of(_):
     t = told(export(["eu:a", "us:\x1b[2J"]), "-", "list --listed eu --only-listed")
     equal((kinds(t), kinds(t["schemes"][0])),
           (["few_keys", "hot_key", "large_key"], ["refused_keys", "empty_nodes"]))
+    for reads, cure in ("10", "--spread"), ("90", "in the clients"):
+        hot = told("k\t60\n", "-", "hash", "--counts", "value", "--reads", reads)["warnings"][1]
+        has(hot["text"], cure)
     page = (ROOT / "docs/json.md").read_text().split("\n## Simulations\n")[1].split("\n## ")[0]
     equal({name.replace("schemes[].warnings[]", "warnings[]") for name in names_in(t)},
           set(re.findall(r"^\| `([^`]+)` \|", page, re.M)))

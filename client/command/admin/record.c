@@ -128,9 +128,13 @@ static int tell(const struct record *r)
             FIELDS({field_bytes("file", slice_str(r->path)), field_int("requests", r->n_requests),
                     field_int("lines", r->n_lines), field_int("hidden", r->n_hidden),
                     field_bool("complete", !*r->unheard.s)}));
-    screen_words("", 0, "Recorded %s%s, in %s. `quoit simulate %s` tries schemes on them.",
-                 text_counted(r->n_requests, "request").s, activity_where(r->cli).s,
-                 text_counted(r->n_lines, "line").s, text_safe(r->path).s);
+    if (r->n_lines == 0)
+        screen_words("", 0, "Recorded no request%s. Record while the load is there.",
+                     activity_where(r->cli).s);
+    else
+        screen_words("", 0, "Recorded %s%s, in %s. `quoit simulate %s` tries schemes on them.",
+                     text_counted(r->n_requests, "request").s, activity_where(r->cli).s,
+                     text_counted(r->n_lines, "line").s, text_safe(r->path).s);
     return CLI_OK;
 }
 

@@ -112,13 +112,17 @@ static void offer_values(struct offers *o, const struct opt *option, const struc
         offer_items(o, verb_option(verb, option->id).arg);
 }
 
-/* True behind `use`, and behind the actions of `admin bucket` on a bucket that exists. */
+/* True behind `use`, the actions of `admin limit`, and those of `admin bucket` on a bucket that
+ * exists. */
 static bool needs_bucket(const struct context *c, const struct verb *verb)
 {
     if (c->n_args == 1)
         return !strcmp(c->args[0], "use");
-    return c->n_args == 3 && verb && !strcmp(verb->name, "admin bucket") &&
-           strcmp(c->args[2], "create") != 0 && strcmp(c->args[2], "list") != 0;
+    if (c->n_args != 3 || !verb)
+        return false;
+    return !strcmp(verb->name, "admin limit") ||
+           (!strcmp(verb->name, "admin bucket") && strcmp(c->args[2], "create") != 0 &&
+            strcmp(c->args[2], "list") != 0);
 }
 
 static void offer_arguments(struct offers *o, const struct context *c)

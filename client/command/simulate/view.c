@@ -59,10 +59,12 @@ static json_t *key_warnings(const struct comparison *c)
     }
     if (census_requests(hot) > c->intake.n_requests * share_max)
         warn(list, "hot_key", hot->name,
-             text_format("the key %s has %.0f %% of the requests, and no scheme parts them: "
-                         "spread the key.",
+             text_format("the key %s has %.0f %% of the requests, and no scheme parts them: %s.",
                          text_shown(hot->name, KEY_SHOWN_BYTES).s,
-                         100 * census_requests(hot) / c->intake.n_requests));
+                         100 * census_requests(hot) / c->intake.n_requests,
+                         hot->n_reads > hot->n_writes
+                             ? "most are reads, so keep its value in the clients for a moment"
+                             : "spread the key with --spread"));
     if (large->n_bytes > (double)c->intake.n_bytes * share_max)
         warn(list, "large_key", large->name,
              text_format("the key %s has %.0f %% of the bytes, and no scheme parts them.",
