@@ -267,7 +267,7 @@ static bool restores_voters(struct drive *d)
 
 static bool are_all_there(const struct drive *d)
 {
-    return !memchr(d->is_there, false, d->edit.next.n_members);
+    return !memchr(d->is_there, 0, d->edit.next.n_members);
 }
 
 /* False once the steward is turned off for the step. Those of a balance begin only while all
