@@ -52,9 +52,9 @@ def refuses_transactions(c, level):
         for request in ({"txn": {"id": b"i" * 16, "items": [{"key": key}]}},
                         {"update": {"key": key, "condition": "IF_AT_LEAST"}}):
             equal(refused(LEVEL_LOW, client.call, **request, attempt={"id": 1, "mark": 1}),
-                  "feeds, schemes, indexes, transactions and the condition `at least` need level "
-                  f"5, and the cluster has level {level}. The command `quoit admin upgrade 5` "
-                  "raises it")
+                  "feeds, schemes, indexes, limits, transactions and the condition `at least` "
+                  f"need level 5, and the cluster has level {level}. The command "
+                  "`quoit admin upgrade 5` raises it")
 
 
 def raise_level(c, level):

@@ -51,7 +51,7 @@ static int refuse_early(struct door *d, const struct wire_limit *limit)
     d->way->retry_after_ms = QUOTA_WAIT_MS;
     return door_refuse(d, ERR_OVERLOADED,
                        "the write may fill a quota of %s, whose use is being measured: send it "
-                       "again in a moment",
+                       "again in a moment, and if that happens often, have the quota raised",
                        amount_of_bytes(limit->quota_bytes).s);
 }
 
