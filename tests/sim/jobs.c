@@ -292,6 +292,17 @@ static void fault(struct world *w)
         crash_within_bounds(w, &w->nodes[draw(w, 0, w->n - 1)]);
 }
 
+/* Once all is healed the node is back at once, and only its memory is gone. */
+static void strike(struct world *w, struct sim_node *n)
+{
+    if (!w->healed) {
+        crash_within_bounds(w, n);
+    } else if (n->r && w->balance.awaits_rest) {
+        node_crash(w, n);
+        node_start(w, n);
+    }
+}
+
 static void gossip(struct world *w)
 {
     struct sim_node *from = &w->nodes[draw(w, 0, w->n - 1)];
@@ -319,8 +330,8 @@ static void handle(struct world *w, const struct item *item)
     enum item_type type = (enum item_type)item->type;
 
     w->totals->n_events++;
-    if (type == ITEM_STRIKE && !w->healed)
-        crash_within_bounds(w, n);
+    if (type == ITEM_STRIKE)
+        strike(w, n);
     else if (type == ITEM_FAULT)
         fault(w);
     else if (type == ITEM_GOSSIP)

@@ -134,7 +134,7 @@ enum load_shape {
 
 struct sim_balance {
     enum load_shape shape;
-    bool is_plain;
+    bool is_plain, awaits_rest;
     uint32_t reads_percent;
     uint64_t phase_us, budget_bytes;
     uint32_t first_holders[Q]; /* bits: nodes */

@@ -53,7 +53,7 @@ void balances_init(struct world *w)
     if (!w->totals->has_balance)
         return;
     b->shape = (enum load_shape)draw(w, 0, N_SHAPES - 1);
-    b->is_plain = b->shape >= SHAPE_FAINT || chance(w, 50);
+    b->is_plain = b->shape >= SHAPE_FAINT || chance(w, b->shape == SHAPE_STEADY ? 80 : 40);
     b->reads_percent = (uint32_t)draw(w, 0, 4) * 25;
     b->phase_us = b->shape == SHAPE_BRIEF
                       ? rounds_us(draw(w, 5, STEWARD_SKEW_ROUNDS / 2))
@@ -73,7 +73,8 @@ void balances_form(struct world *w, struct wire_ring *ring)
     ring->auto_balance =
         (struct wire_auto_balance){.by = BALANCE_BY_LOAD, .budget_bytes = w->balance.budget_bytes};
     for (size_t at = 0; at < Q * ring->n_slots; at++)
-        w->balance.first_holders[at / ring->n_slots] |= 1u << ring->slot_member[at];
+        if (ring->slot_state[at] != SLOT_NONE)
+            w->balance.first_holders[at / ring->n_slots] |= 1u << ring->slot_member[at];
 }
 
 struct wire_change balances_wish(struct world *w)
@@ -281,6 +282,8 @@ static void check_even(const struct world *w)
 
         fill_load(w, ring, p, NULL, &load);
         for (uint32_t slot = 0; slot < ring->n_slots; slot++) {
+            if (ring->slot_state[p * ring->n_slots + slot] == SLOT_NONE)
+                continue;
             loads[ring->slot_member[p * ring->n_slots + slot]] += load.requests[slot];
             sum += load.requests[slot];
         }
@@ -300,12 +303,14 @@ void balances_await_rest(struct world *w)
 
     if (!w->totals->has_balance)
         return;
+    b->awaits_rest = true;
     for (uint32_t k = 0, n_deeds = UINT32_MAX; n_deeds != b->n_deeds; k++) {
         if (k == RESTLESS_MAX)
             failed("the balance does not come to rest");
         n_deeds = b->n_deeds;
         run_for(w, us / 1000);
     }
+    b->awaits_rest = false;
     if (b->is_plain && b->shape == SHAPE_STEADY)
         check_even(w);
     w->totals->n_balances[b->shape] += b->n_deeds;

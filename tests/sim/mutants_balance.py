@@ -18,37 +18,36 @@ BALANCE_MUTANTS = {
     ],
     "jobs --balance": [
         ("the steward balances skew that has not lasted", STEWARD,
-         "r->s->n_skewed[member] >= STEWARD_SKEW_ROUNDS", "r->s->n_skewed[member] >= 2", 1),
+         "r->s->n_skewed[member] >= STEWARD_SKEW_ROUNDS", "r->s->n_skewed[member] >= 2", 3),
         ("the steward balances a faint load", STEWARD,
-         "STEWARD_SKEW_RATE * 60ull", "0", 1),
+         "STEWARD_SKEW_RATE * 60ull", "0", 2),
         ("the steward balances while a node is down", STEWARD,
-         IS_CALM, "in.by == BALANCE_BY_NONE || r->has_job", 1),
-        ("the steward balances although that is off", STEWARD,
-         IS_CALM, "!r->are_all_up || r->has_job", 1),
+         IS_CALM, "in.by == BALANCE_BY_NONE || r->has_job", 26),
         ("the steward balances without a budget", STEWARD,
-         "in->has_budget = true;", "", 1),
+         "in->has_budget = true;", "", 4),
         ("the budget is free again after half an hour", STEWARD,
-         "r->s->spent_seen_ms < HOUR_MS", "r->s->spent_seen_ms < HOUR_MS / 2", 1),
+         "r->s->spent_seen_ms < HOUR_MS", "r->s->spent_seen_ms < HOUR_MS / 2", 6),
         ("a new driver has a new budget", STEWARD,
          "    r->s->spent_epoch = r->next.auto_balance.spent_epoch;\n"
          "    r->s->spent_seen_ms = r->report->now_ms;",
-         "    r->s->spent_seen_ms = r->report->now_ms -\n"
-         "        (!r->s->spent_epoch && r->s->n_skewed[LIMIT_MEMBERS_MAX - 1]++ == 0 &&\n"
-         "         r->next.epoch > r->next.auto_balance.spent_epoch + 2 ? HOUR_MS : 0);\n"
-         "    r->s->spent_epoch = r->next.auto_balance.spent_epoch;", 1),
+         "    bool is_new = !r->s->spent_epoch && r->next.n_steps == 0;\n"
+         "    r->s->spent_seen_ms = r->report->now_ms - (is_new ? HOUR_MS : 0);\n"
+         "    r->s->spent_epoch = r->next.auto_balance.spent_epoch;", 25),
         ("the steward moves a partition back", STEWARD,
-         "placed_has_kind(w, p, false) || !could_relieve(r, p)", "!could_relieve(r, p)", 1),
+         "placed_has_kind(w, p, false) || !could_relieve(r, p)", "!could_relieve(r, p)", 4),
         ("the steward changes a primary back", STEWARD,
-         "in->keeps_primary = keeps_primary;", "", 1),
+         "in->keeps_primary = keeps_primary;", "", 4),
         ("the steward's balance is not marked", STEWARD,
-         "rc = placed_note(w, &b, r->e.wall_ms, r->e.arena);", "w->primary = b.primary;", 1),
+         "rc = placed_note(w, &b, r->e.wall_ms, r->e.arena);", "w->primary = b.primary;", 4),
         ("the budget is never free again", STEWARD,
-         "r->report->now_ms - r->s->spent_seen_ms < HOUR_MS ?", "true ?", 1),
+         "r->report->now_ms - r->s->spent_seen_ms < HOUR_MS ?", "true ?", 19),
     ],
 }
 
 BALANCE_STORY_MUTANTS = {
     "unit/test_steward_balance": [
+        ("the steward balances although that is off", STEWARD,
+         IS_CALM, "!r->are_all_up || r->has_job"),
         ("rounds before a job count as lasting skew", STEWARD,
          IS_CALM, "in.by == BALANCE_BY_NONE || !r->are_all_up"),
         ("the steward balances beside other steps", STEWARD,
