@@ -36,7 +36,7 @@
 #define HOT_REQUESTS 9000u
 #define FAINT_DIVISOR 20u
 #define REST_PERMILLE 1250u
-/* Waits for rest, each of which had a deed. Marks run out long before. */
+/* Waits for rest, each of which had a deed or a restart. Marks run out long before. */
 #define RESTLESS_MAX 40u
 
 /* ---- loads --------------------------------------------------------------------------------- */
@@ -294,7 +294,8 @@ static void check_even(const struct world *w)
                    node_of(ring, i), (unsigned long long)(loads[i] * ring->n_members * 1000 / sum));
 }
 
-/* Until there was no deed while the budget became free, and both hot nodes had their turn. */
+/* Until there was no deed while the budget became free, and both hot nodes had their turn. A
+ * driver that restarts begins the hour anew. */
 void balances_await_rest(struct world *w)
 {
     struct sim_balance *b = &w->balance;
@@ -304,10 +305,10 @@ void balances_await_rest(struct world *w)
     if (!w->totals->has_balance)
         return;
     b->awaits_rest = true;
-    for (uint32_t k = 0, n_deeds = UINT32_MAX; n_deeds != b->n_deeds; k++) {
+    for (uint64_t k = 0, n = UINT64_MAX; n != b->n_deeds + w->totals->n_crashes; k++) {
         if (k == RESTLESS_MAX)
             failed("the balance does not come to rest");
-        n_deeds = b->n_deeds;
+        n = b->n_deeds + w->totals->n_crashes;
         run_for(w, us / 1000);
     }
     b->awaits_rest = false;
