@@ -276,7 +276,8 @@ void comparison_print(const struct cli *cli, const struct comparison *c)
         text_format("%s, %s, %s; on %s with %s", text_counted(c->intake.n_records, "record").s,
                     text_bytes(c->intake.n_bytes).s,
                     text_counted((uint64_t)llround(c->intake.n_requests), "request").s,
-                    text_counted(w->n_nodes, "node").s, text_counted(w->n_replicas, "replica").s)
+                    text_counted(w->n_nodes, "node").s,
+                    text_counted(min_u64(w->n_replicas, w->n_nodes), "replica").s)
             .s);
     putchar('\n');
     for (size_t i = 0; i < c->n; i++) {

@@ -36,7 +36,9 @@ void quota_tell_cure(const struct wire_ring *ring, const struct wire_limit *limi
         chars_append(ret, size, "%s ", bucket_of(ring, limit).s);
     else
         chars_append(ret, size, "--of-user %s ", cuts_show(limit->user).s);
-    if (limit->first_part.len > 0)
+    if (bucket_name_is_valid(limit->first_part))
         chars_append(ret, size, "%s ", cuts_show(limit->first_part).s);
+    else if (limit->first_part.len > 0) /* it may be unsafe in a shell */
+        chars_append(ret, size, "FIRST-PART ");
     chars_append(ret, size, "--quota SIZE");
 }

@@ -1,6 +1,8 @@
 /* gates: see gates.h. */
 #include "server/edge/process/gates.h"
 
+#include "proto/number.h"
+
 #include <stdlib.h>
 
 static int compare_ids(const void *a, const void *b)
@@ -32,10 +34,11 @@ struct gate_use gate_use(struct gate *gate)
     struct gate_use use;
 
     pthread_mutex_lock(&gate->lock);
-    use.n_requests = gate->rate.spent[RATE_REQUESTS];
-    use.n_bytes = gate->rate.spent[RATE_BYTES];
+    use.n_requests = max_u64(gate->told.n_requests, gate->rate.spent[RATE_REQUESTS]);
+    use.n_bytes = max_u64(gate->told.n_bytes, gate->rate.spent[RATE_BYTES]);
     use.n_refused = gate->rate.n_refused;
     use.n_over_quota = gate->n_over_quota;
+    gate->told = use;
     pthread_mutex_unlock(&gate->lock);
     return use;
 }

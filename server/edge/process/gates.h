@@ -30,6 +30,7 @@ struct gate {
     struct rate rate;
     struct quota quota;
     uint64_t n_over_quota;
+    struct gate_use told; /* by gate_use, whose counts never fall, though tokens are given back */
 };
 
 /* Immutable. */
