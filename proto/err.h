@@ -25,7 +25,8 @@
     X(VALUE_TOO_LARGE, 6, false, "the value is larger than the limit")                             \
     X(FRAME_TOO_LARGE, 7, false, "the message is larger than the limit")                           \
     X(UNKNOWN_BUCKET, 8, false, "there is no such bucket")                                         \
-    X(OVERLOADED, 9, true, "the node has reached its limit of requests in flight")                 \
+    X(OVERLOADED, 9, true,                                                                         \
+      "the node has reached its limit of requests in flight, or a tenant its rate")                \
     X(TOO_MANY_CONNECTIONS, 10, true, "the node has reached its limit of connections")             \
     X(DEADLINE, 11, true, "the deadline passed; nothing was written")                              \
     X(UNKNOWN_OUTCOME, 12, false, "too few answers came: the write may have been stored")          \
