@@ -251,6 +251,13 @@ def commit(root):
     return {"plan": {"changes": [change], "commit_epoch": root.plan(change).epoch, "by": b"me"}}
 
 
+def of_balance(kind, commits, **balance):
+    def make(root):
+        change = {"kind": "CHANGE_" + kind, "balance": balance}
+        return {"plan": {"changes": [change], "commit_epoch": root.ring().epoch if commits else 0}}
+    return make
+
+
 def bucket(order, **definition):
     return {"bucket": {"order": "BUCKET_" + order, "bucket": definition}}
 
@@ -306,6 +313,7 @@ CLUSTER = [
     *(Row(f"activity, by {by}", MONITORS, {"activity": {
         "parts": 255, "ranking": "RANK_" + by, "limit": 1, "bucket": STRONG, "hour": True}})
       for by in ("REQUESTS", "READS", "WRITES", "BYTES")),
+    Row("activity, recording", MONITORS, {"activity": {"recording": 1, "ends_recording": True}}),
     Row("plan", MONITORS, {"plan": {}}),
     Row("plan, changes", MONITORS, {"plan": {"changes": [
         {"kind": "CHANGE_WEIGHT", "node": b"n0", "weight": 2}], "by": b"me"}}),
@@ -313,6 +321,15 @@ CLUSTER = [
           {"plan": {"changes": [{"kind": "CHANGE_" + kind, "node": b"n0", **more}]}})
       for kind, more in (("ADD", {}), ("DRAIN", {}), ("REMOVE", {}), ("REPLACE", {"by": b"n1"}))),
     Row("plan, commit", ADMINS, commit),
+    *(Row(f"plan, {name}{', commit' * commits}", ADMINS if commits else MONITORS,
+          of_balance(kind, commits, **balance))
+      for name, kind, balance in (
+          ("balance", "BALANCE",
+           {"by": "BALANCE_BY_SIZE", "has_shown": True, "shown_steps": 1, "shown_bytes": 1}),
+          ("auto on", "AUTO_BALANCE", {"by": "BALANCE_BY_LOAD", "budget_bytes": 1 << 30}),
+          ("auto off", "AUTO_BALANCE", {"by": "BALANCE_BY_NONE"}),
+          ("forget", "FORGET_BALANCE", {}))
+      for commits in (False, True)),
     Row("job, look", MONITORS, {"job": {"order": "JOB_LOOK"}}),
     # A single node has nothing to move. That there is no such job is told only behind the door.
     *(Row(f"job, {order}", ADMINS, {"job": {"order": "JOB_" + order, "number": 999}}, NO_JOB)
