@@ -306,16 +306,24 @@ static int check_rights(struct door *d, struct wire_request *req, const struct r
     return may_pass_soon(d, rc) && door_is_behind(req, ring) ? -ERR_NOT_YET : rc;
 }
 
+/* Not inlined, so that a request without a limit saves no registers for it. */
+static __attribute__((noinline)) int check_all(struct door *d, struct wire_request *req,
+                                               const struct ring *ring, bool is_plain)
+{
+    int rc = is_plain ? check_shown(d, req, ring) : check_rights(d, req, ring);
+    int limited = d->way->gates && rc >= 0 ? door_limit(d, req) : 0;
+
+    return limited < 0 ? limited : rc;
+}
+
 int door_admit(struct door *d, struct wire_request *req, const struct ring *ring)
 {
     bool is_plain = d->state == DOOR_FREE && op_has_key(req->op);
-    int rc = is_plain ? check_shown(d, req, ring) : check_rights(d, req, ring), limited;
     const struct gates *g = d->way->gates;
 
-    if (!g || rc < 0 || (is_plain && !g->marks[req->key.bucket % GATES_MARKS]))
-        return rc;
-    limited = door_limit(d, req);
-    return limited < 0 ? limited : rc;
+    if (is_plain && (!g || !g->marks[req->key.bucket % GATES_MARKS]))
+        return check_shown(d, req, ring);
+    return check_all(d, req, ring, is_plain);
 }
 
 struct wire_error doorway_error(struct doorway *way, int rc)
