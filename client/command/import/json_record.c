@@ -97,9 +97,11 @@ static int take_part(const struct member *object, const char *name, struct buf *
     struct member plain = find(object, name);
     const json_t *b64;
     char name_b64[32];
+    size_t len = strnlen(name, sizeof(name_b64) - sizeof("_b64"));
     int r;
 
-    snprintf(name_b64, sizeof(name_b64), "%s_b64", name);
+    memcpy(name_b64, name, len);
+    memcpy(name_b64 + len, "_b64", sizeof("_b64"));
     b64 = json_object_get(object->value, name_b64);
     if (!plain.value && (!b64 || json_is_null(b64)))
         return b64 ? PART_NULL : PART_NONE;
