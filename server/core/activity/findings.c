@@ -389,7 +389,8 @@ static void find_user(struct search *f)
         SAY(f->text, "one of %zu users sends %u %% of all requests", f->r->n_users,
             percent(n, f->all));
         SAY(f->advice,
-            "if that is too much, slow its program down: quoit admin clients shows where it runs");
+            "if that is too much: quoit admin limit set --of-user NAME --rate N; quoit admin "
+            "clients shows where it runs");
         add(f, (struct wire_finding){.kind = FINDING_ONE_USER, .name = u->name}, n);
     }
 }
