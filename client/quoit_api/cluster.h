@@ -175,10 +175,10 @@ struct quoit_job_step {
 
 /* One thing that the steward has done with partitions. */
 struct quoit_deed {
-    uint64_t number;  /* from 1 */
-    uint64_t at_ms;   /* since 1970 */
-    const char *verb; /* "split", "merge", "move", "open", "pin", "drop" or "balance" */
-    const char *bucket; /* empty for a balance */
+    uint64_t number;        /* from 1 */
+    uint64_t at_ms;         /* since 1970 */
+    const char *verb;       /* "split", "merge", "move", "open", "pin", "drop" or "balance" */
+    const char *bucket;     /* empty for a balance */
     const char *what, *why; /* "g .. n at k", "it has 530 MiB, more than 512 MiB" */
 };
 

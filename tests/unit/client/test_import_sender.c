@@ -68,6 +68,14 @@ int quoit_poll(struct quoit *q, int timeout_ms)
     return 0;
 }
 
+void quoit_cancel(struct quoit *q, quoit_callback callback, const void *ctx)
+{
+    (void)q;
+    (void)callback;
+    (void)ctx;
+    fail_msg("puts were cancelled without an interrupt");
+}
+
 int quoit_expiry(const struct quoit *q, struct quoit_expiry *ret)
 {
     (void)q;
