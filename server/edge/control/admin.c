@@ -557,6 +557,14 @@ static bool shows_bucket(const struct ring *ring, struct slice name)
     return at >= 0 && !ring_hides(ring, ring_wire(ring)->buckets[at]);
 }
 
+/* The client has seen a newer ring than ours, and plans its queries by the answer. */
+static bool may_lack_index(const struct control *c, const struct asked *asked)
+{
+    const struct wire_ring *ring = ring_wire(c->decided);
+
+    return ring->level >= LEVEL_QUERIES && asked->req.ring_epoch > ring->epoch;
+}
+
 static void take_bucket(struct control *c, const struct asked *asked)
 {
     const struct wire_bucket_request *req = &asked->req.u.bucket;
@@ -565,7 +573,8 @@ static void take_bucket(struct control *c, const struct asked *asked)
     if (!c->serving)
         question_refuse(c, asked->letter, ERR_NOT_READY, (struct slice){0});
     else if (req->order == BUCKET_LIST ||
-             (req->order == BUCKET_FIND && shows_bucket(c->decided, req->bucket.name)))
+             (req->order == BUCKET_FIND && shows_bucket(c->decided, req->bucket.name) &&
+              !may_lack_index(c, asked)))
         answer_buckets(c, asked->letter);
     else
         order(c, asked, &event, NULL, answer_buckets);
