@@ -47,6 +47,9 @@ REPEATS_MAX = 10      # a load whose writes are still refused after so many batc
 LOAD_AFTER_KILL_S = 3
 WITHOUT_S = 5
 ROUND_S = 0.2         # of the steward, whose default of 10 s suits larger buckets
+# Less than most disks have free, so that a node's fill is that of its map. The steward moves
+# nothing to a node that is 80 % full, as many a user's disk is.
+MAP_SIZE = "4GiB"
 SPLIT_KIB = 384       # the data set then needs about eight partitions
 SPLIT_BATCH = 2000    # records per round of the steward, so that it works during the import
 COLUMNS = ["code", "name", "category", "combining"]   # the first fields of the data set
@@ -138,7 +141,7 @@ class Node:
     def start(self, keep, join=None):
         command = [QUOITD, "--data", self.data, "--name", self.name, "--listen", self.client,
                    "--peer-listen", self.peer, "--http-listen", self.http,
-                   "--steward-every", f"{ROUND_S * 1000:.0f}ms"]
+                   "--steward-every", f"{ROUND_S * 1000:.0f}ms", "--map-size", MAP_SIZE]
         command += ["--join", join.peer] if join else []
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(
