@@ -456,7 +456,7 @@ static void make_plan(struct control *c, const struct asked *asked)
         question_refuse(c, letter, ERR_NOT_YET, (struct slice){0});
     } else if (rival) {
         refuse_stale(c, letter, commit, rival);
-    } else if (planned->plan.is_early) {
+    } else if (planned->plan.why && planned->plan.is_early) {
         question_refuse(c, letter, ERR_NOT_YET, slice_str(planned->plan.why));
     } else if (touches_unseen(planned, plan)) {
         question_refuse(
