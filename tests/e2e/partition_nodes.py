@@ -45,7 +45,10 @@ class Cluster(Nodes):
             told = self.status(0)
             return told.get("verdict") == "HEALTHY" and all(
                 self.epoch(int(n["node"][1:])) == told["epoch"] for n in told["nodes"])
-        wait_until("the cluster has settled", is_settled)
+        try:
+            wait_until("the cluster has settled", is_settled)
+        except AssertionError as error:
+            raise AssertionError(f"{error}: {self.status(0).get('problems')}") from error
 
     def create(self, line, *more):
         self.run("admin bucket create " + line, *more)

@@ -22,6 +22,7 @@ SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-balance-")
 PB = load_schemas(Path(sys.argv[3]), Path(SCRATCH.name))
 KEYS = [f"k{i}" for i in range(900)]
 GOAL = 1250  # thousandths of a node's share
+FAIR_ROUNDS = 15  # buckets are written in turn, so few rounds give them unequal figures
 PACE_S = 0.1  # between two rounds of a load, which would otherwise take all processors
 
 
@@ -54,7 +55,10 @@ class Site(Cluster):
 
     def await_plan(self, what, condition, by="load"):
         plans = []
-        wait_until(what, lambda: plans.append(self.plan(by)) or condition(plans[-1]["balance"]))
+        try:
+            wait_until(what, lambda: plans.append(self.plan(by)) or condition(plans[-1]["balance"]))
+        except AssertionError as error:
+            raise AssertionError(f"{error}: {[p['balance'] for p in plans[-1:]]}") from error
         return plans[-1]
 
     def await_skew(self, permille):
@@ -213,6 +217,8 @@ def own_partitions_move_within_zones_and_pins_and_lose_no_write(c):
         c.await_plan("only the writes count", lambda b: [
             n for n in b["nodes"] if n["node"] == "n0" and n["permille_before"] >= 1500 and
             n["permille_before"] == b["permille_before"]])
+        for _ in range(FAIR_ROUNDS):
+            load.wait_round()
         plan = c.told("admin balance --by load --yes")
         check({p["bucket"] for p in plan["partitions"]} >= {"plain", "locks"}, plan["partitions"])
         c.await_even()
