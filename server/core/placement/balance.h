@@ -3,8 +3,8 @@
  *
  * A node's share goes by its weight. What only some nodes may hold is shared among those.
  *
- * A write reaches all slots of its partition. A read asks the primary's slot and as many others as
- * its level needs, and the primary leads a strong partition. So what the primary's slot serves
+ * A write reaches all slots of its partition. A read at quorum asks two slots of three, the
+ * primary's first, and the primary leads a strong partition. So what the primary's slot serves
  * beyond the mean of the others goes with the role, and the rest goes with the slot.
  *
  * Primaries change first, because that copies nothing. Slots move only if a node is then still
