@@ -73,7 +73,9 @@ enum conn_hold {
     HOLD_LARGE = 4,   /* struct frame_room */
     HOLD_TURN = 8,    /* CONN_TURN_NS; until the next flush */
     HOLD_LOGIN = 16,  /* a password is being checked */
-    HOLD_SHAKE = 32   /* the shaker computes a step of the TLS handshake */
+    HOLD_SHAKE = 32,  /* the shaker computes a step of the TLS handshake */
+    HOLD_QUEUE = 64,  /* the owner keeps as many requests as it may */
+    HOLD_END = 128    /* the owner will finish it when its requests are answered */
 };
 
 enum conn_verdict {
@@ -200,8 +202,8 @@ struct letter *conn_move_out(struct conn *c, struct slice unread);
 int conn_move_in(struct conn *c, struct loop *l, const struct conn_handler *handler,
                  struct letter *letter);
 
-/* Add or remove a reason not to read c; owners use HOLD_LOGIN. After a hold in on_frame no further
- * frame is handled. When no reason is left, the next flush goes on. */
+/* Add or remove a reason not to read c; owners use HOLD_LOGIN, HOLD_QUEUE and HOLD_END. After a
+ * hold in on_frame no further frame is handled. With no reason left, the next flush goes on. */
 void conn_hold(struct conn *c, enum conn_hold why);
 void conn_release(struct conn *c, enum conn_hold why);
 

@@ -494,7 +494,7 @@ static bool make_room(struct worker_loop *wl, int fd)
     return true;
 }
 
-void client_accept(void *worker_loop, int fd)
+void client_accept_frames(void *worker_loop, int fd)
 {
     struct worker_loop *wl = worker_loop;
 

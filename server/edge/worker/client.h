@@ -31,7 +31,7 @@ struct client_entry {
 struct blob *client_list(struct worker_loop *wl);
 
 /* A new connection (counted against the limit here). */
-void client_accept(void *worker_loop, int fd);
+void client_accept_frames(void *worker_loop, int fd);
 /* Takes a connection that another worker has handed over (already counted). */
 void client_take(struct worker_loop *wl, struct letter *letter);
 

@@ -575,7 +575,7 @@ int worker_loop_new(struct node *node, uint32_t index, struct listener_fds *fds,
     uv_timer_init(&wl->loop.uv, &wl->timer);
     uv_timer_init(&wl->loop.uv, &wl->tick);
     wl->timer.data = wl->tick.data = wl;
-    return listener_start(&wl->listener, &wl->loop, fds, client_accept, wl);
+    return listener_start(&wl->listener, &wl->loop, fds, client_accept_frames, wl);
 }
 
 static void thread_main(void *arg)

@@ -1,0 +1,61 @@
+/* client_base: what a client's connection is in every protocol. See client.c.
+ *
+ * A protocol embeds struct client, finds requests in the bytes, and words the responses. Everything
+ * between the two is here: the limit of connections, the door, the way to the core and to control.
+ */
+#ifndef QUOIT_EDGE_CLIENT_BASE_H
+#define QUOIT_EDGE_CLIENT_BASE_H
+
+#include "server/edge/worker/client.h"
+#include "server/edge/worker/worker_loop.h"
+
+struct client;
+
+struct client_protocol {
+    struct conn_handler handler; /* first; its on_closed ends with client_closed */
+    size_t bytes;                /* of the struct that begins with struct client */
+    /* The rest of that struct is zero. No callback: that is all it needs. */
+    void (*init)(struct client *cl);
+    /* A settled and screened response, borrowed for the call, which may come inside a step of the
+     * core. Id 0: an error that ends the connection. No callback: conn_respond sends it. */
+    void (*on_response)(struct client *cl, const struct wire_response *res);
+    /* The time of client_wake has come. Never inside a step of the core. */
+    void (*on_wake)(struct client *cl);
+};
+
+struct client {
+    struct conn conn; /* first */
+    struct tally_tab tab;
+    struct worker_loop *wl;
+    struct door door;
+    struct list waking; /* in a list of wl->wakes */
+    uint64_t wake_ms;
+    uint64_t begun_ms;
+    uint64_t n_requests;                            /* that have passed the door */
+    uint32_t move_to;                               /* with CONN_MOVE_WITH: the worker asked for */
+    bool counted;                                   /* in node.n_clients */
+    bool refused;                                   /* in wl->n_refused */
+    bool known;                                     /* the core has seen a request of it */
+    uint8_t n_software, software[LIMIT_NAME_BYTES]; /* as the client has named it */
+};
+_Static_assert(offsetof(struct client, tab) == sizeof(struct conn), "client_tab finds it there");
+
+/* A new connection, which is counted against the limit here. */
+void client_accept(struct worker_loop *wl, const struct client_protocol *protocol, int fd);
+/* As client_accept, for one that another worker has counted and handed over. */
+void client_move_in(struct worker_loop *wl, const struct client_protocol *protocol,
+                    struct letter *letter);
+/* Frees the client. */
+void client_closed(struct conn *c);
+
+/* Passes a request through the door, and on to whoever answers it. Exactly one response with its id
+ * follows, perhaps inside this call, unless the connection closes first. The request is borrowed
+ * for the call, may be changed, and must be one that wire_request_unpack would accept. body: the
+ * packed request, or empty. Not from inside a step of the core. False: the door has refused it. */
+bool client_ask(struct client *cl, struct wire_request *req, struct slice body);
+
+/* Has on_wake called at due_ms, by loop_now_ms. 0: in this wake-up, before the store gets its
+ * operations. Of several times the earliest holds, and the others are forgotten. */
+void client_wake(struct client *cl, uint64_t due_ms);
+
+#endif
