@@ -39,7 +39,7 @@ wire_headers = [wire_generated[0], wire_generated[1], wire_generated[2], wire_ge
 
 proto_lib = static_library('proto',
   ['address.c', 'bucket.c', 'err.c', 'level.c', 'slice.c', 'state.c', 'tables.c', 'token.c',
-   'spread_key.c',
+   'spread_key.c', 'collection.c',
    'chars.c', 'unit.c', 'frame.c', 'identity.c', 'lookup.c', 'order.c',
    'order_span.c', 'order_words.c', 'period.c', 'cursor.c', 'range.c', 'resolve.c',
    'utf8.c', 'query/aggregate.c', 'query/datum.c', 'query/decimal.c', 'query/document.c',

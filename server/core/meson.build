@@ -13,6 +13,7 @@ core_lib = static_library('core', [
   'index/feeder.c', 'index/follow.c', 'index/index.c', 'index/pass.c', 'index/token.c',
   'index/tokens.c',
   'limits/keeper.c', 'limits/rate.c',
+  'redis/command.c', 'redis/glob.c', 'redis/resp.c',
   'membership/belonging.c', 'membership/form.c', 'membership/form_peers.c',
   'membership/lineage.c', 'membership/skew.c',
   'membership/membership.c', 'membership/membership_clock.c', 'membership/membership_probe.c',

@@ -40,7 +40,8 @@ ROOMS = {
 
     "server/base": (),
 
-    "server/core/value": ("storage/store.h",),
+    "server/core/redis": (),
+    "server/core/value": ("storage/store.h", "server/core/redis"),
     "server/core/access": (),
     "server/core/seam": ("server/core/value", "storage/store.h"),
     "server/core/request": ("server/core/seam", "server/core/value", "storage/merge.h"),

@@ -1,0 +1,148 @@
+/* command: see command.h. */
+#include "server/core/redis/command.h"
+
+#include "proto/limits.h"
+
+#include <stdio.h>
+
+/* An error repeats this many bytes of an unknown name, and again of its arguments. */
+#define ECHO_BYTES 128u
+
+const struct redis_command redis_commands[REDIS_N_COMMANDS] = {
+#define ROW(id, name, arity, keys, flags, by, difference)                                          \
+    {name, REDIS_##id, arity, REDIS_KEYS_##keys, flags, REDIS_BY_##by},
+    REDIS_TABLE(ROW)
+#undef ROW
+};
+
+static const struct absent {
+    const char *what, *names, *advice;
+} absents[] = {
+#define ROW(what, names, advice) {what, names, advice},
+    REDIS_ABSENT_TABLE(ROW)
+#undef ROW
+};
+
+static int compare(struct slice name, const char *word)
+{
+    for (size_t i = 0; i < name.len; i++) {
+        int order = word[i] ? resp_lower(name.data[i]) - word[i] : 1;
+
+        if (order)
+            return order;
+    }
+    return -word[name.len];
+}
+
+const struct redis_command *redis_find(struct slice name)
+{
+    size_t low = 0, high = REDIS_N_COMMANDS;
+
+    while (low < high) {
+        size_t mid = (low + high) / 2;
+        int order = compare(name, redis_commands[mid].name);
+
+        if (order == 0)
+            return &redis_commands[mid];
+        if (order > 0)
+            low = mid + 1;
+        else
+            high = mid;
+    }
+    return NULL;
+}
+
+static const struct absent *find_absent(struct slice name)
+{
+    for (size_t i = 0; i < sizeof absents / sizeof *absents; i++)
+        for (const char *at = absents[i].names; *at; at += *at == ' ') {
+            size_t len = strcspn(at, " "), n = 0;
+
+            while (len == name.len && n < len && resp_lower(name.data[n]) == at[n])
+                n++;
+            if (n == len)
+                return &absents[i];
+            at += len;
+        }
+    return NULL;
+}
+
+/* Clients look for "unknown command" before they fall back to another, so both errors begin so. */
+static void refuse_name(const struct redis_call *call, struct resp *out)
+{
+    const struct absent *absent = find_absent(call->args[0]);
+    char args[ECHO_BYTES + sizeof "'' "] = "";
+    size_t len = 0;
+
+    if (absent) {
+        resp_error(out, "ERR unknown command '%.*s': quoit has no %s; %s",
+                   RESP_SHOWN(call->args[0], ECHO_BYTES), absent->what, absent->advice);
+        return;
+    }
+    for (size_t i = 1; i < call->n_args && len < ECHO_BYTES; i++)
+        len += (size_t)snprintf(args + len, sizeof args - len, "'%.*s' ",
+                                RESP_SHOWN(call->args[i], ECHO_BYTES - len));
+    resp_error(out, "ERR unknown command '%.*s', with args beginning with: %s",
+               RESP_SHOWN(call->args[0], ECHO_BYTES), args);
+}
+
+void redis_refuse_arity(struct resp *out, const char *name)
+{
+    resp_error(out, "ERR wrong number of arguments for '%s' command", name);
+}
+
+static bool check_keys(const struct redis_call *call, struct resp *out)
+{
+    for (size_t i = 0, n = redis_count_keys(call); i < n; i++) {
+        size_t len = redis_key_at(call, i).len;
+
+        if (len == 0 || len > LIMIT_KEY_BYTES) {
+            resp_error(out, "ERR the key has %zu bytes, and quoit takes keys of 1 to %u bytes", len,
+                       LIMIT_KEY_BYTES);
+            return false;
+        }
+    }
+    return true;
+}
+
+bool redis_check(const struct redis_call *call, struct resp *out)
+{
+    const struct redis_command *command = call->command;
+
+    if (!command) {
+        refuse_name(call, out);
+        return false;
+    }
+    if (command->arity > 0 ? call->n_args != (size_t)command->arity
+                           : call->n_args < (size_t)-command->arity) {
+        redis_refuse_arity(out, command->name);
+        return false;
+    }
+    for (size_t i = 1; i < call->n_args; i++)
+        if (call->args[i].len > LIMIT_VALUE_BYTES) {
+            redis_refuse_length(out);
+            return false;
+        }
+    return check_keys(call, out);
+}
+
+void redis_refuse_length(struct resp *out)
+{
+    resp_error(out,
+               "ERR the value is larger than quoit's limit of %u MiB: split it over several keys",
+               LIMIT_VALUE_BYTES >> 20);
+}
+
+size_t redis_count_keys(const struct redis_call *call)
+{
+    enum redis_keys keys = call->command->keys;
+
+    if (keys == REDIS_KEYS_PAIRS)
+        return call->n_args / 2;
+    return keys == REDIS_KEYS_ALL ? call->n_args - 1 : keys == REDIS_KEYS_ONE;
+}
+
+struct slice redis_key_at(const struct redis_call *call, size_t i)
+{
+    return call->args[1 + (call->command->keys == REDIS_KEYS_PAIRS ? 2 * i : i)];
+}

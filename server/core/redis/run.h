@@ -1,0 +1,84 @@
+/* run: runs commands of Redis on the states of their keys. Pure.
+ *
+ * The same function serves the connection (commands that only read), a key's leader (those that
+ * write one key) and the coordinator of a transaction. Commands travel to the last two as bytes:
+ *
+ *     head     u8 RESP version, u64 seed for SPOP
+ *     command  u32 number of words; for each word u32 length, bytes
+ *
+ * The error of a command (WRONGTYPE, syntax, a limit) is just its reply. That command changes
+ * nothing, and the others run. The same input always gives the same output.
+ */
+#ifndef QUOIT_CORE_REDIS_RUN_H
+#define QUOIT_CORE_REDIS_RUN_H
+
+#include "proto/state.h"
+#include "proto/wire.h"
+#include "server/core/redis/command.h"
+
+#define REDIS_HEAD_BYTES 9u
+/* Length of the encoded commands, and of the replies, of one run: the largest value with its key
+ * and some small commands. Both fit a frame. */
+#define REDIS_RUN_BYTES_MAX (LIMIT_VALUE_BYTES + (64u << 10))
+
+/* Each returns the end of what it has written. Only calls of REDIS_BY_RUN are encoded. */
+uint8_t *redis_write_head(uint8_t resp_version, uint64_t seed, uint8_t *to);
+size_t redis_call_bytes(const struct redis_call *call);
+uint8_t *redis_write_call(const struct redis_call *call, uint8_t *to);
+
+struct redis_needs {
+    bool write; /* a command may write */
+    bool space; /* one may add data */
+    bool time;  /* one names a time, or asks for one. With `space`, a bucket's ttl needs it too */
+    /* A reply may tell something of a value. False for plain SET, MSET, DEL and the EXPIRE family,
+     * which tell only whether the key is there. */
+    bool read;
+    uint32_t n_commands;
+};
+
+/* False: the bytes are malformed, or hold no command, or one that is not run here. */
+bool redis_survey(struct slice commands, struct redis_needs *ret);
+
+/* One key of a run. The caller fills the first two fields, and the run the others. */
+struct redis_key {
+    struct slice name;
+    /* Its value, type and moment; NULL: it is absent, or has expired. Never an intent. */
+    const struct state *present;
+    bool changed; /* a command has written it, as WATCH understands that */
+    /* If it has changed: STATE_STRONG, a value or a tombstone, without version, origin and request
+     * id. The value borrows from the commands, from the `present` of any key, or from `owned`. */
+    struct state next;
+    struct blob *owned; /* the caller's to unref; may be NULL */
+};
+
+struct redis_input {
+    struct redis_key *keys; /* each key that the commands name, once; others do no harm */
+    size_t n_keys;
+    uint64_t time_ms;       /* by which records expire */
+    uint64_t bucket_ttl_ms; /* for a value that is stored without a time; 0: none */
+};
+
+/* Appends one reply for each command. Safe on any bytes, in the commands and in the values.
+ *
+ * 0, or -ERR_BAD_REQUEST (malformed, or a key is not in the input), -ERR_FRAME_TOO_LARGE (the
+ * replies would pass REDIS_RUN_BYTES_MAX), -ERR_NO_MEMORY. After a failure no key has changed or
+ * owns anything, and `replies` has its old length. */
+int redis_run(struct slice commands, const struct redis_input *in, struct buf *replies);
+/* The same for one call that is not encoded and has no SPOP: the short way of a read. */
+int redis_run_call(const struct redis_call *call, uint8_t resp_version,
+                   const struct redis_input *in, struct buf *replies);
+
+/* True for a SET, SETEX or PSETEX that a plain put does, after which the reply is OK. False for any
+ * other call, and for one with an error, which a run then words. */
+bool redis_is_put(const struct redis_call *call, struct slice *ret_value,
+                  struct wire_life *ret_life);
+
+enum {
+    REDIS_REPLY_LOST = 1
+};
+
+/* Appends the reply of commands that are known to have written this record, which may have expired
+ * since. 0, -ERR_NO_MEMORY, or REDIS_REPLY_LOST: the reply does not follow from the record. */
+int redis_recall(struct slice commands, const struct state *written, struct buf *replies);
+
+#endif
