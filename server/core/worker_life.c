@@ -170,6 +170,11 @@ uint64_t worker_clock(const struct worker *w)
     return clock_is_trusted(&w->clock) ? clock_next(&w->clock, w->wall_ms) : w->clock.last;
 }
 
+uint64_t worker_told_hlc(const struct worker *w, uint64_t wall_ms)
+{
+    return clock_told(&w->clock, wall_ms);
+}
+
 uint64_t worker_agreed_ms(const struct worker *w, uint64_t now_ms, bool *ret_is_steady)
 {
     uint64_t time_ms;

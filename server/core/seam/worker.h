@@ -134,6 +134,8 @@ void worker_floors(const struct worker *w, uint32_t partition, struct purge_floo
 bool worker_clock_is_off(const struct worker *w, uint64_t wall_ms);
 /* An hlc that no stamp of this worker's clock lies above, as of its last step. */
 uint64_t worker_clock(const struct worker *w);
+/* The hlc that a response at wall_ms would tell as `now`: the mark of an attempt. */
+uint64_t worker_told_hlc(const struct worker *w, uint64_t wall_ms);
 /* An hlc: no slot of a bucket's own partition that this worker has ever had has taken a strong
  * record with a later stamp. */
 uint64_t worker_own_high(const struct worker *w);

@@ -1,59 +1,68 @@
-/* job: a command of a Redis client from its turn to its reply, and the requests that it makes.
+/* job: a command of a Redis client from its arrival to its reply, and the requests that it makes.
  *
- * A job is a chain of calls. The queue makes the first one. Each call may write to the reply, send
- * requests and fail the job; each request leads to one more call, with its result. The job ends
- * when a call returns and no request is left.
+ * A job is a chain of calls. The queue (ask.c) makes the first one at the job's turn. Each call may
+ * write to the reply, make requests and fail the job; each request leads to one more call, with its
+ * result. The job ends when a call returns and no request is left.
  *
  * Requests pass the door like those of any client, and are repeated as the library repeats them
- * (ask.c), so a call sees only the last word on a request.
+ * (repeat.c), so a call sees only the last word on a request.
  */
 #ifndef QUOIT_EDGE_REDIS_JOB_H
 #define QUOIT_EDGE_REDIS_JOB_H
 
 #include "proto/wire.h"
 #include "server/base/list.h"
+#include "server/core/redis/command.h"
 
-struct redis_command;
-struct redis_queue;
+struct redis_conn;
 
 enum redis_job_stage {
-    JOB_WAITING = 0, /* for earlier commands, or for the client to read */
+    JOB_WAITING = 0, /* for earlier commands, or for room for its reply */
     JOB_RUNNING,
     JOB_DONE /* its reply waits for earlier ones */
 };
 
 struct redis_job {
-    struct redis_queue *queue;
-    const struct redis_command *command;
-    const struct slice *args; /* the command's name first; they live as long as the job */
-    size_t n_args;
-    uint32_t bucket; /* its id when the job began */
-    void *state;     /* the command's own, or NULL */
-    /* Frees `state` when the job ends, however it does. NULL: free() does. */
+    struct redis_conn *rc;
+    struct redis_call call; /* its words live as long as the job */
+    struct resp out;        /* takes the reply; an error of it fails the job */
+    uint32_t bucket;        /* the id that its first request went to; 0: none yet */
+    void *state;            /* the command's own, or NULL */
+    /* Frees `state` when the job ends, also by a close of the connection. NULL: free() does. */
     void (*release)(void *state);
-    struct buf reply; /* RESP. A job that ends with none has run out of memory */
     bool has_failed;
 
     /* The rest is the queue's. */
-    uint8_t stage; /* enum redis_job_stage */
-    uint32_t n_asks;
+    bool is_barrier; /* it runs alone */
+    bool is_blocked; /* an earlier command on its key is not done */
+    bool is_kept;    /* after its reply it goes to the MULTI */
+    enum redis_job_stage stage;
+    uint32_t n_requests;
+    uint64_t key_hash;          /* 0: it has no single key */
+    struct redis_job *follower; /* the next command on that key, or NULL */
+    struct buf reply;           /* out.buf, unless that is the connection's */
+    size_t begin;               /* of the reply in out.buf */
+    size_t own_bytes;           /* of this struct with the words */
+    size_t counted_bytes;       /* what it adds to the bytes of the queue */
+    size_t owed_bytes;          /* the expected size of its reply */
     struct list link;
+    struct slice words[];
 };
 
 /* Takes the result of a request, or the error with which it was given up. res is borrowed for the
  * call. `tag` is the one that was given with the request. Not called once the job has failed. */
 typedef void redis_then(struct redis_job *job, size_t tag, const struct wire_response *res);
 
-/* Sends a request that a worker answers: a get, write, scan or transaction. *req is copied, but
+/* Makes a request that a worker answers: a get, write, scan or transaction. *req is copied, but
  * what it points to must stay until `then` is called, which is never before the present call has
- * returned. Its id, deadline, attempt and bucket are filled in here; no check of unpacking is made.
+ * returned. Its id, deadline, attempt and bucket are filled in here; its limits are not checked.
  * Requests run side by side, each with a deadline of its own, so the caller bounds their number.
- * A scan is not repeated in another bucket than job->bucket: it ends with SWITCHED. */
+ * A scan, and what belongs to a WATCH, goes to job->bucket only: else it ends with SWITCHED. */
 void redis_job_ask(struct redis_job *job, const struct wire_request *req, redis_then *then,
                    size_t tag);
 
-/* Replaces the reply by the error, with its prefix. `before`: words to put in front of the
- * sentence, such as what was done already; or NULL. Requests that are not sent yet are dropped. */
+/* Replaces the reply by the error, with its prefix. `before`: what the job has done already, as
+ * words to put in front of the sentence; or NULL. Requests that are not sent yet are dropped. */
 void redis_job_fail(struct redis_job *job, const struct wire_error *error, const char *before);
 /* The same with a whole text, such as "ERR syntax error". */
 void redis_job_refuse(struct redis_job *job, const char *text);
