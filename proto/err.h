@@ -63,7 +63,8 @@
     X(DENIED, 43, false, "the user lacks the right to do this")                                    \
     X(TLS, 44, false, "no encrypted connection could be made")                                     \
     X(TOO_OLD, 45, false, "the token is too old, or of another feed: begin anew")                  \
-    X(SWITCHED, 46, false, "the bucket's name has passed to a copy of it: look the name up again")
+    X(SWITCHED, 46, false, "the bucket's name has passed to a copy of it: look the name up again") \
+    X(WRONG_TYPE, 47, false, "the key holds a hash or set: use a Redis client, or scan the key")
 
 enum err {
     ERR_OK = 0,

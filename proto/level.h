@@ -27,6 +27,8 @@
 #define LEVEL_BALANCE LEVEL_PARTITIONS
 /* And limits for tenants, in the ring. */
 #define LEVEL_LIMITS LEVEL_PARTITIONS
+/* And Redis: hashes and sets, and commands for leaders and in transactions. */
+#define LEVEL_TYPES LEVEL_PARTITIONS
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

@@ -10,6 +10,12 @@
 /* One value. Split larger objects: a value is held in memory whole while in transit. */
 #define LIMIT_VALUE_BYTES (8u << 20)
 
+/* The value of a hash or set. Each write to it stores it whole. */
+#define LIMIT_COLLECTION_BYTES (1u << 20)
+/* Redis commands on their way to a key's leader, and again their replies: the largest value, with
+ * room for keys, options and further commands. They fit a frame. */
+#define LIMIT_COMMANDS_BYTES (LIMIT_VALUE_BYTES + (512u << 10))
+
 /* Items of one transaction. After a conflict its keys are taken one after the other, each with a
  * sync, and that must fit a time-out. */
 #define LIMIT_TXN_ITEMS 100u

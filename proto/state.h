@@ -7,6 +7,7 @@
 #ifndef QUOIT_PROTO_STATE_H
 #define QUOIT_PROTO_STATE_H
 
+#include "proto/enums.wire.h"
 #include "proto/limits.h"
 #include "proto/slice.h"
 #include "proto/version.h"
@@ -43,6 +44,9 @@ struct state {
     /* STATE_STRONG only: a transaction holds the key. The value is a head of STATE_INTENT_BYTES and
      * the key's old and new value (server/core/value/intent.h). It has no moment. */
     bool intent;
+    /* enum value_type; proto/collection.h has the form of a hash or set. A hollow record keeps its
+     * type. A tombstone and an intent are TYPE_STRING. */
+    uint8_t type;
     struct version version;
     uint64_t expires_ms; /* its moment: from then on it is absent. Since 1970; 0: never */
     struct slice value;  /* borrowed */
@@ -159,10 +163,12 @@ static inline bool promise_covers(struct promise promise, struct promise other)
     return promise.term >= other.term && promise.high >= other.high;
 }
 
-/* True if flags, moment and length of the value fit together, and the moment is within its limit.
- * Does not look at the kind or at the limit of values. */
+/* True if flags, type, moment and length of the value fit together, and the moment is within its
+ * limit. Does not look at the kind, or at the limit or form of values. */
 static inline bool state_is_sound(const struct state *state)
 {
+    if (state->type && (state->type > TYPE_SET || state->intent || state->deleted))
+        return false;
     if (state->intent)
         return state->kind == STATE_STRONG && !state_is_gone(state) && !state->expires_ms &&
                state->value.len >= STATE_INTENT_BYTES;

@@ -47,7 +47,7 @@ static inline size_t wire_request_value_bytes(const struct wire_request *req)
 /* Bytes of the transaction that count towards LIMIT_TXN_BYTES. */
 static inline size_t wire_txn_bytes(const struct wire_txn_request *txn)
 {
-    size_t n = 0;
+    size_t n = txn->commands.len;
 
     for (size_t i = 0; i < txn->n_items; i++)
         n += txn->items[i].value.len + txn->items[i].update.if_value.len;
@@ -58,7 +58,7 @@ static inline size_t wire_txn_bytes(const struct wire_txn_request *txn)
 static inline bool wire_txn_writes(const struct wire_txn_request *txn)
 {
     for (size_t i = 0; i < txn->n_items; i++)
-        if (txn->items[i].update.kind < UPDATE_GET)
+        if (update_kind_writes(txn->items[i].update.kind))
             return true;
     return false;
 }

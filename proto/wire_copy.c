@@ -4,6 +4,8 @@
 void wire_request_copy(struct copier *c, struct wire_request *req)
 {
     wire_request_copy_fields(c, req);
+    if (req->op == OP_TXN)
+        copier_slice(c, &req->u.txn.commands);
     if (req->op != OP_SCAN)
         return;
     copier_slice(c, &req->u.scan.after_key);

@@ -8,7 +8,7 @@
  *     1  u8   which of them: enum form
  *     2  u8   GET: brief; else: deleted, first_hand, needed, hollow; bits 4 to 6 the kind of
  *             state; 128 intent
- *     3  u8   GET_REPLY: found; PUT: source; PUT_REPLY: outcome
+ *     3  u8   GET_REPLY: found; PUT: source; PUT_REPLY: outcome. Bits 6 and 7: the state's type
  *     4  u32  partition, slot, fence
  *    16  u64  incarnation, id, hlc, ring_epoch
  *    48  u32  deadline_ms, error
@@ -25,7 +25,7 @@
  *
  * The timed forms belong to level 2, and are sent only if there is a moment: the record's, or for
  * an absent key that of the floor. The strong forms belong to level 3, and are sent only for a term
- * or a strong state. An intent belongs to level 5; to an older node its flag is an unknown kind. A
+ * or a strong state. Intents and types belong to level 5, and are malformed to an older node. A
  * brief reply has no value, except an intent's head.
  *
  * A value takes the rest of the frame, so no field can be appended. A later version must define
@@ -134,7 +134,8 @@ static void put_get_reply(uint8_t *to, const struct wire_peer *msg, bool strong,
     const struct state *state = found == FOUND_ABSENT ? &nothing : &msg->u.get_reply.state;
     enum form form = moment ? FORM_TIMED_GET_REPLY : FORM_GET_REPLY;
 
-    to = put_head(to, msg, strong ? FORM_STRONG_GET_REPLY : form, state_flags(state), found);
+    to = put_head(to, msg, strong ? FORM_STRONG_GET_REPLY : form, state_flags(state),
+                  found | type_bits(state->type));
     to = put_version(put_prefix(to, msg, state, strong, moment), state->version);
     to = put_u64(to, msg->u.get_reply.floor.hlc);
     put_bytes(to, reply_value(msg));
@@ -147,7 +148,8 @@ static void put_put(uint8_t *to, const struct wire_peer *msg, bool strong, uint6
                      (msg->u.put.needed ? PUT_NEEDED : 0);
     enum form form = moment ? FORM_TIMED_PUT : FORM_PUT;
 
-    to = put_head(to, msg, strong ? FORM_STRONG_PUT : form, flags, msg->u.put.source);
+    to = put_head(to, msg, strong ? FORM_STRONG_PUT : form, flags,
+                  msg->u.put.source | type_bits(state->type));
     to = put_version(put_prefix(to, msg, state, strong, moment), state->version);
     to = put_key(to, &msg->u.put.key);
     put_bytes(to, state->value);
@@ -184,9 +186,10 @@ int wire_data_pack(const struct wire_peer *msg, struct buf *out)
 
 /* ---- unpacking ----------------------------------------------------------------------------- */
 
-/* What a timed or strong form says about its state before the body. */
+/* What the head, and a timed or strong form, say about the state before the body. */
 struct prefix {
     bool strong;
+    uint8_t type;
     uint64_t moment;
     struct version origin;
     uint64_t request_id;
@@ -200,13 +203,14 @@ static int take_header(struct version version, unsigned flags, const struct pref
                           .deleted = flags & STATE_DELETED,
                           .hollow = flags & STATE_HOLLOW,
                           .intent = flags & STATE_INTENT,
+                          .type = prefix->type,
                           .version = version,
                           .expires_ms = prefix->moment,
                           .origin = prefix->origin,
                           .request_id = prefix->request_id};
     if (prefix->strong ? !state_kind_is_sound(ret) : ret->kind != STATE_LWW)
         return -ERR_BAD_REQUEST;
-    if (prefix->moment > LIMIT_EXPIRES_MS)
+    if (prefix->moment > LIMIT_EXPIRES_MS || ret->type > TYPE_SET)
         return -ERR_BAD_REQUEST;
     return (prefix->moment ? ret->deleted : ret->hollow) ? -ERR_BAD_REQUEST : 0;
 }
@@ -327,7 +331,8 @@ int wire_data_unpack(struct slice body, struct wire_peer *ret)
     if (take_head(&from, ret) < 0 || take_prefix(&from, end, body.data[1], &prefix, ret) < 0)
         return -ERR_BAD_REQUEST;
     flags = body.data[2];
-    small = body.data[3];
+    prefix.type = type_of_bits(body.data[3]);
+    small = body.data[3] ^ type_bits(prefix.type);
     switch (body.data[1]) {
     case FORM_GET:
     case FORM_STRONG_GET:
@@ -342,9 +347,9 @@ int wire_data_unpack(struct slice body, struct wire_peer *ret)
         return take_put(from, end, flags, small, &prefix, ret);
     case FORM_PUT_REPLY:
     case FORM_STRONG_PUT_REPLY:
-        return take_put_reply(from, end, small, ret);
+        return take_put_reply(from, end, body.data[3], ret);
     case FORM_LEAD:
-        return wire_lead_take(from, end, flags, small, ret);
+        return wire_lead_take(from, end, flags, body.data[3], ret);
     case FORM_LEAD_REPLY:
         return wire_lead_take_reply(from, end, flags, ret);
     default:

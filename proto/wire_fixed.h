@@ -31,6 +31,19 @@ enum form {
 _Static_assert(LIMIT_KEY_BYTES <= UINT16_MAX && LIMIT_SLOTS_MAX <= UINT8_MAX,
                "lengths of keys and numbers of slots fit their fields");
 
+/* A type stands in the two highest bits of one of the head's bytes. */
+#define TYPE_SHIFT 6u
+
+static inline unsigned type_bits(uint8_t type)
+{
+    return (unsigned)type << TYPE_SHIFT;
+}
+
+static inline uint8_t type_of_bits(unsigned byte)
+{
+    return (uint8_t)(byte >> TYPE_SHIFT);
+}
+
 /* ---- numbers ------------------------------------------------------------------------------- */
 
 static inline uint8_t *put_u16(uint8_t *to, size_t v)

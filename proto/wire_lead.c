@@ -5,7 +5,8 @@
  *
  * LEAD                                         LEAD_REPLY
  *     2  u8   1 gives_old, 2 keeps_life,           2  u8   1 done, 2 existed, 4 failed,
- *             4 forever, 8 waits, 16 vouched               8 retryable, 16 of a step
+ *             4 forever, 8 waits, 16 vouched,              8 retryable, 16 of a step;
+ *             32 any_type; bits 6, 7 the type              bits 6, 7 the type
  *     3  u8   level                               56  u32  replicas
  *    56  u8   kind, condition                     60  u64  hlc, actor, expires_ms, ttl_ms
  *    58  u32  length of if_value                  92       value
@@ -34,6 +35,7 @@
 #define LEAD_FOREVER 4u
 #define LEAD_WAITS 8u
 #define LEAD_VOUCHED 16u
+#define LEAD_ANY_TYPE 32u
 
 #define REPLY_DONE 1u
 #define REPLY_EXISTED 2u
@@ -49,7 +51,8 @@ int wire_lead_pack(const struct wire_peer *msg, struct buf *out)
     const struct wire_update *u = &lead->update;
     unsigned flags = (u->gives_old ? LEAD_GIVES_OLD : 0) | (u->keeps_life ? LEAD_KEEPS_LIFE : 0) |
                      (u->life.forever ? LEAD_FOREVER : 0) | (u->waits ? LEAD_WAITS : 0) |
-                     (u->is_vouched ? LEAD_VOUCHED : 0);
+                     (u->is_vouched ? LEAD_VOUCHED : 0) | (u->any_type ? LEAD_ANY_TYPE : 0) |
+                     type_bits(u->type);
     size_t len =
         HEAD_BYTES + LEAD_BYTES + key_bytes(&lead->key) + u->if_value.len + lead->value.len;
     uint8_t *to;
@@ -101,7 +104,7 @@ int wire_lead_pack_reply(const struct wire_peer *msg, struct buf *out)
         return r;
     to = put_head(to, msg, FORM_LEAD_REPLY,
                   (result->done ? REPLY_DONE : 0) | (result->existed ? REPLY_EXISTED : 0) |
-                      (is_of_step ? REPLY_OF_STEP : 0),
+                      (is_of_step ? REPLY_OF_STEP : 0) | type_bits(result->type),
                   0);
     to = put_version(put_u32(to, result->replicas), result->version);
     to = put_u64(put_u64(to, result->expires_ms), result->ttl_ms);
@@ -121,10 +124,13 @@ static struct slice bytes_between(const uint8_t *from, const uint8_t *end)
 static bool lead_is_sound(const struct wire_lead *lead)
 {
     const struct wire_update *u = &lead->update;
+    bool is_long = u->kind == UPDATE_COMMANDS || u->kind == UPDATE_AMEND;
 
-    return u->kind <= UPDATE_CLOSE && u->kind != UPDATE_CHECK && u->condition <= IF_AT_LEAST &&
-           u->life.ttl_ms <= LIMIT_TTL_MS && u->life.expires_ms <= LIMIT_EXPIRES_MS &&
-           u->if_value.len + lead->value.len <= LIMIT_VALUE_BYTES &&
+    return u->kind <= UPDATE_CLOSE && u->kind != UPDATE_CHECK && u->condition <= IF_UNCHANGED &&
+           u->type <= TYPE_SET && u->life.ttl_ms <= LIMIT_TTL_MS &&
+           u->life.expires_ms <= LIMIT_EXPIRES_MS &&
+           u->if_value.len + lead->value.len <=
+               (is_long ? LIMIT_COMMANDS_BYTES : LIMIT_VALUE_BYTES) &&
            lead->attempt.doubt_first <= lead->attempt.doubt_last;
 }
 
@@ -144,6 +150,8 @@ int wire_lead_take(const uint8_t *from, const uint8_t *end, unsigned flags, unsi
     u->life.forever = flags & LEAD_FOREVER;
     u->waits = flags & LEAD_WAITS;
     u->is_vouched = flags & LEAD_VOUCHED;
+    u->any_type = flags & LEAD_ANY_TYPE;
+    u->type = type_of_bits(flags);
     u->kind = *from++;
     u->condition = *from++;
     if_len = take_u32(&from);
@@ -198,6 +206,7 @@ int wire_lead_take_reply(const uint8_t *from, const uint8_t *end, unsigned flags
         return -ERR_BAD_REQUEST;
     result->done = flags & REPLY_DONE;
     result->existed = flags & REPLY_EXISTED;
+    result->type = type_of_bits(flags);
     result->replicas = take_u32(&from);
     result->version = take_version(&from);
     result->expires_ms = take_u64(&from);
@@ -207,5 +216,6 @@ int wire_lead_take_reply(const uint8_t *from, const uint8_t *end, unsigned flags
         result->time_ms = take_u64(&from);
     }
     result->value = bytes_between(from, end);
-    return result->value.len <= LIMIT_VALUE_BYTES ? 0 : -ERR_BAD_REQUEST;
+    return result->value.len <= LIMIT_COMMANDS_BYTES && result->type <= TYPE_SET ? 0
+                                                                                 : -ERR_BAD_REQUEST;
 }

@@ -5,7 +5,7 @@
  * a page of a range has a fixed layout, like wire_data.c. Each record, little-endian:
  *
  *     0  u8   1 deleted, 2 hollow, 4 has a moment; bits 4 to 6 the kind of state; 128 intent
- *     1  u8   0
+ *     1  u8   the type
  *     2  u16  length of the partition key; 0: bucket and partition key of the record before
  *     4  u16  length of the sort key
  *     6  u32  length of the value
@@ -111,7 +111,7 @@ static uint8_t *put_client_record(uint8_t *to, const struct key *key, const stru
     size_t version_size = (version.hlc ? 9u : 0) + (version.actor ? 9u : 0);
     size_t size = head_size(key_size) + key_size + head_size(version_size) + version_size +
                   bytes_size(state->value) + varint_size(state->expires_ms) +
-                  varint_size(state->deleted);
+                  varint_size(state->deleted) + varint_size(state->type);
 
     to = put_head(to, TAG_BYTES(1), size);
     to = put_head(to, TAG_BYTES(1), key_size);
@@ -123,7 +123,8 @@ static uint8_t *put_client_record(uint8_t *to, const struct key *key, const stru
     to = put_fixed_field(to, TAG_FIXED(2), version.actor);
     to = put_bytes_field(to, TAG_BYTES(3), state->value);
     to = put_varint_field(to, TAG_VARINT(4), state->expires_ms);
-    return put_varint_field(to, TAG_VARINT(5), state->deleted);
+    to = put_varint_field(to, TAG_VARINT(5), state->deleted);
+    return put_varint_field(to, TAG_VARINT(6), state->type);
 }
 
 struct slice pb_write_client_page(const struct wire_record *records, size_t n, struct pb_writer *w)
@@ -148,7 +149,7 @@ static uint8_t *put_peer_record(uint8_t *to, const struct wire_record *r, const 
                      (state->expires_ms ? FLAG_MOMENT : 0) | (state->intent ? FLAG_INTENT : 0) |
                      (unsigned)state->kind << KIND_BITS;
 
-    to = put_number(to, flags, 2);
+    to = put_number(put_number(to, flags, 1), state->type, 1);
     to = put_number(to, same ? 0 : r->key.partition.len, 2);
     to = put_number(to, r->key.sort.len, 2);
     to = put_number(to, state->value.len, 4);
@@ -195,12 +196,13 @@ static struct slice take_bytes(const uint8_t **from, size_t len)
 /* Reads one record into *r, whose key is that of the record before. False: it is not valid. */
 static bool take_peer_record(const uint8_t **from, const uint8_t *end, struct wire_record *r)
 {
-    uint64_t flags, kind, key_len, sort_len, value_len;
+    uint64_t flags, type, kind, key_len, sort_len, value_len;
     bool strong;
 
     if ((size_t)(end - *from) < HEAD_BYTES)
         return false;
-    flags = take_number(from, 2);
+    flags = take_number(from, 1);
+    type = take_number(from, 1);
     key_len = take_number(from, 2);
     sort_len = take_number(from, 2);
     value_len = take_number(from, 4);
@@ -209,7 +211,8 @@ static bool take_peer_record(const uint8_t **from, const uint8_t *end, struct wi
     r->state = (struct state){.kind = strong ? STATE_STRONG : STATE_LWW,
                               .deleted = flags & FLAG_DELETED,
                               .hollow = flags & FLAG_HOLLOW,
-                              .intent = flags & FLAG_INTENT};
+                              .intent = flags & FLAG_INTENT,
+                              .type = (uint8_t)type};
     r->state.version.hlc = take_number(from, 8);
     r->state.version.actor = take_number(from, 8);
     if ((uint64_t)(end - *from) < (flags & FLAG_MOMENT ? 8 : 0) + (strong ? STRONG_BYTES : 0) +

@@ -88,12 +88,20 @@ struct wire_update {
     bool keeps_life;   /* PUT, ADD: a key that exists keeps its moment; `life` is for a new one */
     bool waits;        /* LOOK, TAKE: for the end of another transaction that holds the key */
     bool is_vouched;   /* a step: its mark stands in a record already, however far ahead it is */
+    uint8_t type;      /* PUT: enum value_type of its value */
+    bool any_type;     /* the result may show a hash or set */
     int64_t amount;    /* ADD */
     int64_t at_least;
     struct version if_version;
     struct slice if_value;
     struct wire_life life; /* PUT, ADD, EXPIRE */
 };
+
+/* False for a get, a check, and the requests of upkeep and of transactions. */
+static inline bool update_kind_writes(unsigned kind)
+{
+    return kind < UPDATE_GET || kind == UPDATE_COMMANDS;
+}
 
 /* Longest decimal text of 64 bits with a sign. */
 #define UPDATE_NUMBER_BYTES 20u

@@ -6,6 +6,10 @@
  */
 #include "proto/wire_pb.h"
 
+#define WRONG_LIVES WIRE_MALFORMED "set at most one of ttl_ms, expires_ms and forever"
+
+_Static_assert(LIMIT_COLLECTION_BYTES == 1u << 20, "check_typed's sentence names the limit");
+
 static int count_lives(const struct wire_life *life)
 {
     return (life->ttl_ms != 0) + (life->expires_ms != 0) + life->forever;
@@ -25,6 +29,19 @@ void pb_rules_timed_put(struct pb_reader *r, struct wire_request *ret)
     check_life(&ret->u.life, r);
 }
 
+static void check_typed(uint8_t type, struct slice value, struct pb_reader *r)
+{
+    pb_need(r, !type || value.len <= LIMIT_COLLECTION_BYTES, "a hash or set has at most 1 MiB");
+}
+
+void pb_rules_typed_put(struct pb_reader *r, struct wire_request *ret)
+{
+    pb_rules_put(r, ret);
+    pb_need(r, count_lives(&ret->u.life) <= 1, WRONG_LIVES);
+    check_life(&ret->u.life, r);
+    check_typed(ret->type, ret->value, r);
+}
+
 /* Why the fields do not go together, or NULL. */
 static const char *update_wrong(const struct wire_update *u, struct slice value)
 {
@@ -32,6 +49,8 @@ static const char *update_wrong(const struct wire_update *u, struct slice value)
 
     if (value.len && u->kind != UPDATE_PUT)
         return WIRE_MALFORMED "value is only for UPDATE_PUT";
+    if (u->type && u->kind != UPDATE_PUT)
+        return WIRE_MALFORMED "type is only for UPDATE_PUT";
     if (u->amount && u->kind != UPDATE_ADD)
         return WIRE_MALFORMED "amount is only for UPDATE_ADD";
     if (u->gives_old && u->kind != UPDATE_PUT && u->kind != UPDATE_DELETE)
@@ -48,7 +67,7 @@ static const char *update_wrong(const struct wire_update *u, struct slice value)
         return WIRE_MALFORMED
             "UPDATE_GET and UPDATE_CHECK take none of ttl_ms, expires_ms and forever";
     if (n_lives > 1)
-        return WIRE_MALFORMED "set at most one of ttl_ms, expires_ms and forever";
+        return WRONG_LIVES;
     if (n_lives == 1 && u->kind == UPDATE_DELETE)
         return WIRE_MALFORMED "UPDATE_DELETE takes none of ttl_ms, expires_ms and forever";
     if (n_lives == 0 && u->kind == UPDATE_EXPIRE)
@@ -65,6 +84,7 @@ static void check_update(const struct wire_update *u, struct slice value, struct
     pb_fail(r, value.len + u->if_value.len > LIMIT_VALUE_BYTES ? -ERR_VALUE_TOO_LARGE : 0);
     pb_need(r, !wrong, wrong);
     check_life(&u->life, r);
+    check_typed(u->type, value, r);
 }
 
 void pb_rules_update(struct pb_reader *r, struct wire_request *ret)

@@ -63,7 +63,8 @@ enum quoit_error {
     QUOIT_ERR_DENIED = 43,     /* the user lacks a right; nothing was done */
     QUOIT_ERR_TLS = 44,        /* one side has no TLS, or refuses the other's certificate */
     QUOIT_ERR_TOO_OLD = 45,    /* watch: the token is too old, or of another feed or cluster */
-    QUOIT_ERR_SWITCHED = 46    /* the bucket's name has passed to a copy: look it up again */
+    QUOIT_ERR_SWITCHED = 46,   /* the bucket's name has passed to a copy: look it up again */
+    QUOIT_ERR_WRONG_TYPE = 47  /* the key holds a hash or set, and the call needs a string */
 };
 
 /* Name ("NO_QUORUM", "NOT_FOUND") and description of a return code, in static storage. The positive

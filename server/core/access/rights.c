@@ -184,7 +184,7 @@ struct need rights_of_item(const struct wire_txn_item *item)
     const struct wire_update *u = &item->update;
     struct need need = {NEED_KEY, RIGHT_WRITE, item->key.bucket, item->key.partition, NULL};
 
-    if (u->kind >= UPDATE_GET) {
+    if (!update_kind_writes(u->kind)) {
         need.rights = RIGHT_READ;
         need.what = u->kind == UPDATE_GET ? "a transaction's get" : "a transaction's check";
     } else if (is_plain(u, UPDATE_PUT)) {

@@ -70,7 +70,7 @@ void recorder_note_txn(struct recorder *r, const struct wire_txn_request *txn)
     for (const struct wire_txn_item *item = txn->items; item < txn->items + txn->n_items; item++) {
         struct subject s = {.bucket = item->key.bucket,
                             .key = item->key.partition,
-                            .is_write = item->update.kind < UPDATE_GET};
+                            .is_write = update_kind_writes(item->update.kind)};
 
         recorder_note(r, &s, item->value.len);
     }

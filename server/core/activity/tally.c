@@ -147,7 +147,7 @@ static struct subject subject_of_item(const struct ring *ring, const struct wire
                             .key = item->key.partition,
                             .token = place.token,
                             .n_written = (uint32_t)(item->value.len + read_bytes),
-                            .is_write = item->update.kind < UPDATE_GET};
+                            .is_write = update_kind_writes(item->update.kind)};
 }
 
 static bool share_row(enum sheet_list list, const struct subject *a, const struct subject *b)

@@ -26,7 +26,8 @@ bool hold_stops(const struct op *op, const struct state *record)
 {
     const struct wire_update *update = &op->strong.update;
 
-    return update->kind <= UPDATE_GET || (update->waits && !hold_is_own(op, record));
+    return update_kind_writes(update->kind) || update->kind == UPDATE_GET ||
+           (update->waits && !hold_is_own(op, record));
 }
 
 static struct op *first_of(const struct strong_key *key)

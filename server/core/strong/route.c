@@ -286,7 +286,7 @@ static struct wire_request request_of(const struct worker *w, const struct wire_
         .ring_epoch = msg->ring_epoch,
         .until = lead->until,
         .attempt = lead->attempt,
-        .op = lead->update.kind < UPDATE_GET ? OP_UPDATE : OP_GET,
+        .op = update_kind_writes(lead->update.kind) ? OP_UPDATE : OP_GET,
         .level = lead->level,
         .key = lead->key,
         .value = lead->value,

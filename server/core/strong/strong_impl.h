@@ -52,7 +52,7 @@ static inline bool strong_frees(const struct wire_update *update)
 /* False for a step: it may be sent again and judged anew, like a read. */
 static inline bool strong_writes(const struct op *op)
 {
-    return op->strong.update.kind < UPDATE_GET;
+    return update_kind_writes(op->strong.update.kind);
 }
 
 static inline bool strong_writes_to_all(const struct op *op)

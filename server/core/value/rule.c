@@ -73,6 +73,8 @@ static bool holds(const struct wire_update *update, const struct state *present)
         return number_of(present, &n) && n >= update->at_least;
     case IF_NOT_AFTER:
         return shown.hlc <= update->if_version.hlc;
+    case IF_UNCHANGED:
+        break;
     }
     return false;
 }

@@ -163,7 +163,8 @@ static void field_numbers_never_change(void **state)
                    {"bucket_scan", 20}, {"bucket", 21}, {"range", 22}, {"stamped_delete", 23},
                    {"update", 24}, {"login", 25}, {"access", 26}, {"join", 27}, {"map", 28},
                    {"select", 30}, {"trace_id", 7}, {"activity", 31}, {"txn", 32}, {"retired", 40},
-                   {"catch_up", 33}, {"changes", 34}, {"match", 35}, {"index", 36}, {"limits", 37});
+                   {"catch_up", 33}, {"changes", 34}, {"match", 35}, {"index", 36}, {"limits", 37},
+                   {"typed_put", 38}, {"typed_update", 39});
     ASSERT_NUMBERS(quoit__response__descriptor, {"id", 1}, {"ring_epoch", 2}, {"hlc", 3},
                    {"error", 4}, {"now", 5}, {"hello", 8}, {"ping", 9}, {"get", 10}, {"write", 11},
                    {"scan", 12}, {"ring", 13}, {"status", 14}, {"plan", 15}, {"job", 16},
@@ -175,7 +176,7 @@ static void field_numbers_never_change(void **state)
     ASSERT_NUMBERS(quoit__key__descriptor, {"bucket", 1}, {"partition_key", 2}, {"sort_key", 3});
     ASSERT_NUMBERS(quoit__put_request__descriptor, {"key", 1}, {"level", 2}, {"value", 3});
     ASSERT_NUMBERS(quoit__get_result__descriptor, {"found", 1}, {"value", 2}, {"version", 3},
-                   {"replicas", 4}, {"expires_ms", 5}, {"ttl_ms", 6});
+                   {"replicas", 4}, {"expires_ms", 5}, {"ttl_ms", 6}, {"type", 7});
     ASSERT_NUMBERS(quoit__write_result__descriptor, {"version", 1}, {"replicas", 2},
                    {"expires_ms", 3}, {"existed", 4});
     ASSERT_NUMBERS(quoit__scan_request__descriptor, {"partition", 1}, {"n_partitions", 2},

@@ -61,6 +61,7 @@ static const struct {
     {"TLS", 44, false},
     {"TOO_OLD", 45, false},
     {"SWITCHED", 46, false},
+    {"WRONG_TYPE", 47, false},
 };
 
 static void golden_list_holds(void **state)
