@@ -286,6 +286,7 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
                "A blank or a newline beside the digits is enough; `quoit get -o json` shows them.",
                head);
         break;
+    case QUOIT_ERR_WRONG_TYPE:
     case QUOIT_ERR_OVERFLOW:
     case QUOIT_ERR_NO_QUORUM:
     case QUOIT_ERR_LEVEL_LOW:

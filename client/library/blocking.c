@@ -53,20 +53,20 @@ static int keep_bytes(struct quoit *q, const struct quoit_result *r, struct quoi
         return 0;
     if (buf_reserve(&q->kept, total) < 0)
         return -ERR_NO_MEMORY;
-    if (handle_reserve_records(&q->kept_records, &q->kept_moments, &q->kept_records_cap,
-                               r->n_records) < 0)
+    if (handle_reserve_page(&q->kept_page, r->n_records) < 0)
         return -ERR_NO_MEMORY;
     out->value = keep(q, r->value, r->value_len);
     out->cursor = keep(q, r->cursor, r->cursor_len);
     for (i = 0; i < r->n_records; i++) {
-        to = &q->kept_records[i];
+        to = &q->kept_page.records[i];
         *to = r->records[i];
         to->key = keep(q, to->key, to->key_len);
         to->sort_key = keep(q, to->sort_key, to->sort_key_len);
         to->value = keep(q, to->value, to->value_len);
-        q->kept_moments[i] = q->moments[i];
+        q->kept_page.moments[i] = q->page.moments[i];
+        q->kept_page.types[i] = q->page.types[i];
     }
-    out->records = r->n_records ? q->kept_records : NULL;
+    out->records = r->n_records ? q->kept_page.records : NULL;
     return 0;
 }
 
@@ -102,7 +102,9 @@ void handle_on_waited(struct quoit *q, const struct quoit_result *r, void *ctx)
     } else {
         q->kept_existed = q->existed;
         q->kept_expiry = q->expiry;
-        q->kept_expiry.records_expires_ms = r->n_records ? q->kept_moments : NULL;
+        q->kept_expiry.records_expires_ms = r->n_records ? q->kept_page.moments : NULL;
+        q->kept_types = q->types;
+        q->kept_types.records_types = r->n_records ? q->kept_page.types : NULL;
     }
     out->text = chars_copy(q->kept_text, sizeof(q->kept_text), slice_str(out->text));
     out->node = chars_copy(q->kept_node, sizeof(q->kept_node), slice_str(r->node));

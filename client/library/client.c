@@ -23,6 +23,9 @@
 #include "proto/chars.h"
 #include "proto/tls/secret.h"
 
+#define AS_FLAGS (QUOIT_AS_HASH | QUOIT_AS_SET)
+#define TYPE_FLAGS (AS_FLAGS | QUOIT_ANY_TYPE)
+
 #define CHECK_CODE(name, number, retry, text)                                                      \
     static_assert((int)QUOIT_ERR_##name == (int)ERR_##name, "quoit.h and the table differ");
 ERR_TABLE(CHECK_CODE)
@@ -38,6 +41,7 @@ static_assert(QUOIT_TTL_MS_MAX == LIMIT_TTL_MS && QUOIT_EXPIRES_MS_MAX == LIMIT_
 static_assert((int)QUOIT_ONE == LEVEL_ONE && (int)QUOIT_QUORUM == LEVEL_QUORUM &&
                   (int)QUOIT_ALL == LEVEL_ALL,
               "levels");
+static_assert((int)QUOIT_TYPE_HASH == TYPE_HASH && (int)QUOIT_TYPE_SET == TYPE_SET, "types");
 static_assert(QUOIT_OWNERS_MAX >= LIMIT_SLOTS_MAX, "owners");
 static_assert((int)QUOIT_UNAVAILABLE == VERDICT_UNAVAILABLE && (int)QUOIT_STOPPED == MEMBER_STOPPED,
               "verdicts and states");
@@ -54,21 +58,20 @@ static struct quoit_version version_out(struct version v)
     return (struct quoit_version){.hlc = v.hlc, .actor = v.actor};
 }
 
-int handle_reserve_records(struct quoit_record **records, uint64_t **moments, size_t *cap, size_t n)
+int handle_reserve_page(struct handle_page *page, size_t n)
 {
-    void *grown;
+    struct quoit_record *room;
 
-    if (n <= *cap)
+    if (n <= page->cap)
         return 0;
-    grown = realloc(*records, n * sizeof(**records));
-    if (!grown)
+    room = realloc(page->records,
+                   n * (sizeof(*page->records) + sizeof(*page->moments) + sizeof(*page->types)));
+    if (!room)
         return -ERR_NO_MEMORY;
-    *records = grown;
-    grown = realloc(*moments, n * sizeof(**moments));
-    if (!grown)
-        return -ERR_NO_MEMORY;
-    *moments = grown;
-    *cap = n;
+    page->records = room;
+    page->moments = (void *)(page->records + n);
+    page->types = (void *)(page->moments + n);
+    page->cap = n;
     return 0;
 }
 
@@ -78,21 +81,23 @@ static int fill_records(struct quoit *q, const struct wire_scan_result *scan,
     const struct wire_record *from;
     size_t i;
 
-    if (handle_reserve_records(&q->records, &q->moments, &q->records_cap, scan->n_records) < 0)
+    if (handle_reserve_page(&q->page, scan->n_records) < 0)
         return -ERR_NO_MEMORY;
     for (i = 0; i < scan->n_records; i++) {
         from = &scan->records[i];
-        q->records[i] = (struct quoit_record){.key = from->key.partition.data,
-                                              .key_len = from->key.partition.len,
-                                              .sort_key = from->key.sort.data,
-                                              .sort_key_len = from->key.sort.len,
-                                              .value = from->state.value.data,
-                                              .value_len = from->state.value.len,
-                                              .version = version_out(from->state.version)};
-        q->moments[i] = from->state.expires_ms;
+        q->page.records[i] = (struct quoit_record){.key = from->key.partition.data,
+                                                   .key_len = from->key.partition.len,
+                                                   .sort_key = from->key.sort.data,
+                                                   .sort_key_len = from->key.sort.len,
+                                                   .value = from->state.value.data,
+                                                   .value_len = from->state.value.len,
+                                                   .version = version_out(from->state.version)};
+        q->page.moments[i] = from->state.expires_ms;
+        q->page.types[i] = from->state.type;
     }
-    q->expiry.records_expires_ms = q->moments;
-    out->records = q->records;
+    q->expiry.records_expires_ms = q->page.moments;
+    q->types.records_types = q->page.types;
+    out->records = q->page.records;
     out->n_records = scan->n_records;
     out->cursor = scan->cursor.data;
     out->cursor_len = scan->cursor.len;
@@ -119,6 +124,7 @@ static int fill_success(struct quoit *q, const struct session_done *done, struct
         out->replicas = res->u.get.replicas;
         q->expiry.expires_ms = res->u.get.expires_ms;
         q->expiry.ttl_ms = res->u.get.ttl_ms;
+        q->types.type = (enum quoit_type)res->u.get.type;
         return res->u.get.found ? 0 : QUOIT_NOT_FOUND;
     case RESULT_WRITE:
         out->version = version_out(res->u.write.version);
@@ -132,6 +138,7 @@ static int fill_success(struct quoit *q, const struct session_done *done, struct
         out->replicas = res->u.update.replicas;
         q->expiry.expires_ms = res->u.update.expires_ms;
         q->expiry.ttl_ms = res->u.update.ttl_ms;
+        q->types.type = (enum quoit_type)res->u.update.type;
         return update_outcome(done);
     case RESULT_PING:
         memcpy(out->node_id, res->u.ping.node_id.b, WIRE_ID_BYTES);
@@ -194,6 +201,7 @@ void handle_on_done(void *ctx, const struct session_done *done)
     q->op = done->op;
     q->filled = RESULT_NONE;
     q->expiry = (struct quoit_expiry){0};
+    q->types = (struct quoit_types){0};
     q->existed = out.code == 0 ? update_existed(done) : QUOIT_EXISTED_NOT_KNOWN;
     if (done->told == q->sum)
         spread_tell(q, done, &out);
@@ -217,6 +225,14 @@ int quoit_expiry(const struct quoit *q, struct quoit_expiry *ret)
     return 0;
 }
 
+int quoit_types(const struct quoit *q, struct quoit_types *ret)
+{
+    if (!ret || !sized_valid(ret))
+        return -ERR_BAD_REQUEST;
+    sized_write(ret, q->in_turn ? &q->types : &q->kept_types, sizeof(q->types));
+    return 0;
+}
+
 enum quoit_existed quoit_existed(const struct quoit *q)
 {
     return q->in_turn ? q->existed : q->kept_existed;
@@ -225,6 +241,7 @@ enum quoit_existed quoit_existed(const struct quoit *q)
 void handle_forget(struct quoit *q)
 {
     q->kept_expiry = (struct quoit_expiry){0};
+    q->kept_types = (struct quoit_types){0};
     q->kept_existed = QUOIT_EXISTED_NOT_KNOWN;
 }
 
@@ -265,7 +282,7 @@ const char *handle_why_wrong(const struct quoit *q, const struct quoit_options *
         return WIRE_MALFORMED "options: no such consistency";
     if (o->timeout_ms > LIMIT_DEADLINE_MAX_MS)
         return WIRE_MALFORMED "options: timeout_ms is above 60000";
-    if (o->flags & ~(uint32_t)(QUOIT_REPEAT | QUOIT_FAIL_FAST | QUOIT_BULK))
+    if (o->flags & ~(uint32_t)(QUOIT_REPEAT | QUOIT_FAIL_FAST | QUOIT_BULK | TYPE_FLAGS))
         return o->flags & SPREAD_FLAG ? SPREAD_ONLY_SINGLE
                                       : WIRE_MALFORMED "options: unknown flags";
     return NULL;
@@ -290,6 +307,15 @@ const char *handle_read_life(const struct quoit_life *theirs, struct wire_life *
     return NULL;
 }
 
+/* False if the flags say something of types that the request would not honour. */
+static bool read_type(uint32_t flags, struct wire_request *req)
+{
+    req->any_type = flags & QUOIT_ANY_TYPE;
+    req->type = flags & QUOIT_AS_HASH ? TYPE_HASH : flags & QUOIT_AS_SET ? TYPE_SET : TYPE_STRING;
+    return (!req->any_type || req->op == OP_GET) && (!req->type || req->op == OP_PUT) &&
+           (flags & AS_FLAGS) != AS_FLAGS;
+}
+
 int handle_submit(struct quoit *q, struct session_request *req, const struct quoit_options *o,
                   quoit_callback callback, void *ctx)
 {
@@ -304,6 +330,9 @@ int handle_submit(struct quoit *q, struct session_request *req, const struct quo
     why = handle_why_wrong(q, o);
     if (why)
         return o->flags & SPREAD_FLAG ? spread_submit(q, req, o, callback, ctx) : wrong(q, why);
+    if (o->flags & TYPE_FLAGS && !read_type(o->flags, &req->wire))
+        return wrong(q, WIRE_MALFORMED "options: QUOIT_ANY_TYPE is for a get, and one of "
+                                       "QUOIT_AS_HASH and QUOIT_AS_SET for a put");
     req->wire.level = (enum wire_level)(o->level ? o->level : q->config.level);
     req->timeout_ms = o->timeout_ms ? o->timeout_ms : q->config.timeout_ms;
     req->flags |= o->flags;

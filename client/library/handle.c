@@ -223,10 +223,8 @@ void quoit_free(struct quoit *q)
         arena_deinit(&q->results[i]);
         arena_deinit(&q->kept_results[i]);
     }
-    free(q->kept_records);
-    free(q->kept_moments);
-    free(q->records);
-    free(q->moments);
+    free(q->kept_page.records);
+    free(q->page.records);
     free(q->client);
     if (q->is_parent)
         munmap(q->is_parent, sizeof(*q->is_parent));

@@ -19,6 +19,14 @@
 
 struct reader;
 
+/* The records of one page of a scan, with the moment and the type of each. */
+struct handle_page {
+    struct quoit_record *records;
+    uint64_t *moments;
+    uint8_t *types;
+    size_t cap;
+};
+
 /* How the program stops a blocking call. */
 struct handle_stop {
     quoit_stop_callback is_to_stop; /* may be NULL */
@@ -50,11 +58,10 @@ struct quoit {
     const char *wrong;       /* why the library itself refused the last request */
     size_t actual;           /* bytes of that request's key or value, if it was too large */
     struct handle_refusal refusal;
-    struct quoit_record *records; /* of the page handed to a callback */
-    uint64_t *moments;            /* of these records */
-    size_t records_cap;
     /* Of the result handed to a callback, and of the last blocking one. */
+    struct handle_page page, kept_page;
     struct quoit_expiry expiry, kept_expiry;
+    struct quoit_types types, kept_types;
     enum quoit_existed existed, kept_existed;
     char text[SESSION_TEXT_BYTES];
     char sum[UPDATE_NUMBER_BYTES + 1]; /* of a counter that spreads; the `told` of its requests */
@@ -62,9 +69,6 @@ struct quoit {
     struct quoit_result waited; /* of the blocking call, of which there is one at a time */
     bool is_waiting;
     struct buf kept; /* bytes of the last blocking result */
-    struct quoit_record *kept_records;
-    uint64_t *kept_moments;
-    size_t kept_records_cap;
     char kept_text[SESSION_TEXT_BYTES], kept_node[LIMIT_ADDRESS_BYTES + 1];
     char kept_name[LIMIT_NAME_BYTES + 1], kept_software[LIMIT_NAME_BYTES + 1];
     struct arena place; /* strings of quoit_locate */
@@ -117,12 +121,12 @@ int handle_tell(struct quoit *q, int code, const char *text, struct quoit_result
 /* The handle's ring if it may be trusted with names, else NULL. One that is known to be old is not:
  * its bucket may have been dropped, and the name given to another. */
 const struct wire_ring *handle_fresh_ring(const struct quoit *q);
-/* Forgets what belongs to the last blocking result: its expiry, and whether its key existed. */
+/* Forgets what belongs to the last blocking result: expiry, types, whether its key existed. */
 void handle_forget(struct quoit *q);
 /* Converts a life (may be NULL) for the wire. Returns why it is not valid, or NULL. Static. */
 const char *handle_read_life(const struct quoit_life *theirs, struct wire_life *ret);
-/* Grows a list of records and the list of their moments to at least n. 0 or -ERR_NO_MEMORY. */
-int handle_reserve_records(struct quoit_record **records, uint64_t **moments, size_t *cap,
-                           size_t n);
+/* Makes room for n records, and forgets those that were there. 0 or -ERR_NO_MEMORY. Freeing
+ * `records` frees all three lists. */
+int handle_reserve_page(struct handle_page *page, size_t n);
 
 #endif

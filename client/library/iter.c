@@ -108,6 +108,11 @@ uint64_t quoit_iter_expires_ms(const struct quoit_iter *it)
     return ((const struct reader *)it)->walk.taken_expires_ms;
 }
 
+enum quoit_type quoit_iter_type(const struct quoit_iter *it)
+{
+    return (enum quoit_type)((const struct reader *)it)->walk.taken_type;
+}
+
 int quoit_iter_progress(struct quoit_iter *it, struct quoit_progress *ret)
 {
     struct quoit_progress progress;

@@ -46,7 +46,7 @@ struct call {
     struct part *parts;
     struct quoit_result *results;
     uint64_t *expires_ms, *ttl_ms; /* of the results */
-    uint8_t *existed;
+    uint8_t *existed, *types;
     size_t n_in_flight, in_flight_bytes;
     size_t expected_bytes;      /* of the next value that a get brings: the largest of late */
     size_t kept_bytes;          /* of the values in the results */
@@ -190,6 +190,7 @@ static void on_part(struct quoit *q, const struct quoit_result *r, void *ctx)
         c->expires_ms[part - c->parts] = q->expiry.expires_ms;
         c->ttl_ms[part - c->parts] = q->expiry.ttl_ms;
         c->existed[part - c->parts] = (uint8_t)q->existed;
+        c->types[part - c->parts] = (uint8_t)q->types.type;
     }
 }
 
@@ -269,13 +270,15 @@ static int prepare(struct call *c)
     c->results = arena_alloc(&c->arena, c->n_records * sizeof(*c->results));
     c->expires_ms = arena_alloc(&c->arena, c->n_records * sizeof(*c->expires_ms));
     c->ttl_ms = arena_alloc(&c->arena, c->n_records * sizeof(*c->ttl_ms));
-    c->existed = arena_alloc(&c->arena, c->n_records);
+    c->existed = arena_alloc(&c->arena, 2 * c->n_records);
     if (!c->parts || !c->results || !c->expires_ms || !c->ttl_ms || !c->existed)
         return -ERR_NO_MEMORY;
+    c->types = c->existed + c->n_records;
     for (size_t i = 0; i < c->n_records; i++) {
         c->parts[i] = (struct part){.call = c, .sent_as = i};
         c->expires_ms[i] = c->ttl_ms[i] = 0;
         c->existed[i] = QUOIT_EXISTED_NOT_KNOWN;
+        c->types[i] = QUOIT_TYPE_STRING;
     }
     return c->op == OP_PUT && c->n_records > 1 ? keep_last_of_each_key(c) : 0;
 }
@@ -344,7 +347,8 @@ static int call_many(struct quoit *q, enum wire_op op, const struct quoit_record
                                    .text = "",
                                    .expires_ms = c.expires_ms,
                                    .ttl_ms = c.ttl_ms,
-                                   .existed = c.existed};
+                                   .existed = c.existed,
+                                   .types = c.types};
         /* Only now: the records may point into the results of the call before. */
         arena_deinit(&q->kept_many);
         q->kept_many = c.arena;

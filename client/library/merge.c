@@ -204,7 +204,7 @@ void merge_take(struct merge *m, struct quoit_record *ret)
     const struct walk *from = &m->parts[m->next]->walk;
 
     m->has_record[m->next] = false;
-    walk_note_given(&m->whole->walk, &from->taken, from->taken_expires_ms);
+    walk_note_given(&m->whole->walk, from);
     *ret = from->taken;
     ret->key_len = query_spread_key(&m->whole->query).len;
 }

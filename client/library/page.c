@@ -8,7 +8,7 @@
 struct head {
     struct quoit_version version;
     uint64_t expires_ms;
-    uint32_t value_len : 31, deleted : 1;
+    uint32_t value_len : 29, deleted : 1, type : 2;
     uint16_t key_len, sort_len;
 };
 
@@ -39,8 +39,9 @@ struct page *page_new(const struct wire_scan_result *scan, uint64_t now)
         const struct wire_record *r = &scan->records[i];
         struct head head = {.version = {r->state.version.hlc, r->state.version.actor},
                             .expires_ms = r->state.expires_ms,
-                            .value_len = r->state.value.len & INT32_MAX,
+                            .value_len = r->state.value.len & (UINT32_MAX >> 3),
                             .deleted = r->state.deleted,
+                            .type = r->state.type & 3u,
                             .key_len = (uint16_t)r->key.partition.len,
                             .sort_len = (uint16_t)r->key.sort.len};
 
@@ -72,5 +73,6 @@ void page_take(struct page *page, struct quoit_record *ret, uint64_t *ret_expire
     *ret_expires_ms = head.expires_ms;
     page->at = value + head.value_len;
     page->was_deleted = head.deleted;
+    page->taken_type = head.type;
     page->n_left--;
 }

@@ -15,6 +15,7 @@ struct page {
     uint32_t count;      /* records that were only counted */
     uint32_t n_left;     /* records that have not been taken */
     bool was_deleted;    /* the record that was taken last has no value; only feeds give such */
+    uint8_t taken_type;  /* enum value_type of that record */
     const uint8_t *at;   /* the next of them */
     struct slice cursor; /* empty: the partition ends with this page */
     uint8_t data[];

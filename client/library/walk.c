@@ -154,6 +154,7 @@ bool walk_take(struct walk *w, struct quoit_record *ret)
     if (!head || !head->first || head->first->n_left == 0 || is_at_limit(w))
         return false;
     page_take(head->first, &w->taken, &w->taken_expires_ms);
+    w->taken_type = head->first->taken_type;
     head->n_records--;
     w->n_records++;
     *ret = w->taken;
@@ -186,11 +187,12 @@ void walk_look_ahead(const struct walk *w,
     }
 }
 
-void walk_note_given(struct walk *w, const struct quoit_record *record, uint64_t expires_ms)
+void walk_note_given(struct walk *w, const struct walk *from)
 {
     position_after(&walk_lane(w, 0)->given, w->config.range.key,
-                   slice_of(record->sort_key, record->sort_key_len));
-    w->taken_expires_ms = expires_ms;
+                   slice_of(from->taken.sort_key, from->taken.sort_key_len));
+    w->taken_expires_ms = from->taken_expires_ms;
+    w->taken_type = from->taken_type;
     w->n_records++;
 }
 

@@ -97,6 +97,7 @@ struct walk {
     uint64_t n_records;           /* taken or counted */
     struct quoit_record taken;    /* the last record of the head's first page; key_len 0: none */
     uint64_t taken_expires_ms;
+    uint8_t taken_type; /* enum value_type */
     struct gaps gaps;
     int stop_code; /* why nothing more is asked for; 0: not stopped */
     char stop_text[WALK_TEXT_BYTES];
@@ -143,8 +144,8 @@ void walk_discount(struct walk *w);
 void walk_look_ahead(const struct walk *w,
                      bool (*see)(void *ctx, const struct quoit_record *record), void *ctx);
 /* For the walk of one key that asks for nothing, since its records come from elsewhere (merge.h):
- * one more has been given, or the last. */
-void walk_note_given(struct walk *w, const struct quoit_record *record, uint64_t expires_ms);
+ * the record that `from` took last has been given, or there are no more. */
+void walk_note_given(struct walk *w, const struct walk *from);
 void walk_note_end(struct walk *w);
 /* Asks for nothing more. The pages that are there are still given; the rest becomes gaps. */
 void walk_stop(struct walk *w, int code, struct slice text);

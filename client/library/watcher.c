@@ -385,6 +385,7 @@ static bool take_event(struct watcher *w, uint64_t now_ms, struct quoit_event *r
             *ret = (struct quoit_event){.size = sizeof(*ret)};
             page_take(page, &ret->record, &ret->expires_ms);
             ret->kind = page->was_deleted ? QUOIT_EVENT_DEL : QUOIT_EVENT_PUT;
+            ret->type = (enum quoit_type)page->taken_type;
             has_one = !is_repeat(w, w->first, ret);
         }
         if (page->n_left == 0) {

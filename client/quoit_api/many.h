@@ -14,6 +14,7 @@ struct quoit_many {
     const char *text;                    /* why the call as a whole was refused; else "" */
     const uint64_t *expires_ms, *ttl_ms; /* for each result, as in struct quoit_expiry */
     const uint8_t *existed;              /* for each result of a delete: enum quoit_existed */
+    const uint8_t *types; /* for each result of a get: enum quoit_type; since 0.3.0 */
 };
 
 /* Get, put or delete up to QUOIT_MANY_MAX keys, and wait for all. A record gives key and sort key,

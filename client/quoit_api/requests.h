@@ -12,7 +12,12 @@ enum quoit_flag {
      * a limit, as long as such requests of the handle go on succeeding. Scans, queries,
      * watches, range deletes and calls with many keys always behave so after their own first
      * success; with the flag, the successes of earlier calls count too. */
-    QUOIT_BULK = 4
+    QUOIT_BULK = 4,
+    /* Only for a get, also of many keys: gives a hash or set too, instead of WRONG_TYPE. */
+    QUOIT_ANY_TYPE = 8,
+    /* Only for a put, also timed or of many keys: the value is a hash or set. Needs level 5. */
+    QUOIT_AS_HASH = 16,
+    QUOIT_AS_SET = 32
 };
 
 /* NULL, or all zero, for the defaults. */
@@ -112,3 +117,28 @@ struct quoit_expiry {
  * that of the last blocking call with a struct quoit_result. Sends no request. Returns 0, or
  * -QUOIT_ERR_BAD_REQUEST if the size was not set. */
 QUOIT_API int quoit_expiry(const struct quoit *q, struct quoit_expiry *ret);
+
+/* ---- types --------------------------------------------------------------------------------- */
+
+/* Redis clients store hashes and sets. Such a value is netstrings, as in "4:name,3:ada,": each
+ * field and its value, or each member. Fields and members ascend by their bytes; there is at least
+ * one, and the value has at most 1 MiB. A node refuses a put of any other form.
+ *
+ * Scans and watches give these values as they give strings, and tell the type. A put without
+ * QUOIT_AS_HASH or QUOIT_AS_SET makes the key a string. A get, an add, a condition on the value and
+ * gives_old end with -QUOIT_ERR_WRONG_TYPE on a hash or set. */
+enum quoit_type {
+    QUOIT_TYPE_STRING = 0,
+    QUOIT_TYPE_HASH = 1,
+    QUOIT_TYPE_SET = 2
+};
+
+struct quoit_types {
+    size_t size;          /* sizeof(struct quoit_types), set by the program */
+    enum quoit_type type; /* get, update: of the result's value */
+    /* scan: the enum quoit_type of each of the result's records; borrowed like them */
+    const uint8_t *records_types;
+};
+
+/* Tells the types of a result, as quoit_expiry tells its expiry times. */
+QUOIT_API int quoit_types(const struct quoit *q, struct quoit_types *ret);

@@ -102,6 +102,9 @@ QUOIT_API int quoit_iter_next(struct quoit_iter *it, struct quoit_record *ret);
 /* Tells the expiry time of the record that was given last; 0: it never expires. */
 QUOIT_API uint64_t quoit_iter_expires_ms(const struct quoit_iter *it);
 
+/* Tells the type of the record that was given last, also with keys_only. */
+QUOIT_API enum quoit_type quoit_iter_type(const struct quoit_iter *it);
+
 /* Sends no request. Returns 0, -QUOIT_ERR_NO_MEMORY, or -QUOIT_ERR_BAD_REQUEST if the size was not
  * set. */
 QUOIT_API int quoit_iter_progress(struct quoit_iter *it, struct quoit_progress *ret);

@@ -31,6 +31,7 @@ struct quoit_event {
     const void *end;
     size_t end_len;
     bool by_first_part;
+    enum quoit_type type; /* PUT: of the value, also with keys_only */
 };
 
 /* Where a watch begins and ends. Zeroed: it begins now, and has no end. */

@@ -113,6 +113,7 @@ static json_t *part_json(const struct part *part)
         field_text("why_full", part->why_full),
         field_int("puts", part->n_puts),
         field_int("deletes", part->n_deletes),
+        FIELD_IF(part->has_types, field_bool("types", true)),
         field_json("drops", drops_json(part)),
         field_int("newest_ms", part->newest_ms),
         field_stored("lines", &part->lines),
@@ -123,11 +124,14 @@ static json_t *part_json(const struct part *part)
 static json_t *manifest_json(const struct manifest *m)
 {
     json_t *parts = json_array();
+    bool has_types = false;
 
-    for (size_t i = 0; i < m->n_parts; i++)
+    for (size_t i = 0; i < m->n_parts; i++) {
         json_array_append_new(parts, part_json(&m->parts[i]));
+        has_types |= m->parts[i].has_types;
+    }
     return FIELDS({
-        field_int("format", MANIFEST_FORMAT),
+        field_int("format", has_types ? MANIFEST_FORMAT : MANIFEST_FORMAT_STRINGS),
         field_text("software", "quoit " QUOIT_VERSION),
         field_int("run", m->run),
         field_text("cluster", m->cluster),
@@ -283,6 +287,7 @@ static void take_part(int *r, const json_t *object, uint32_t run, struct part *r
         ret->why_full = take_copy(r, object, "why_full");
     ret->n_puts = take_number(r, object, "puts", INT64_MAX);
     ret->n_deletes = take_number(r, object, "deletes", INT64_MAX);
+    ret->has_types = json_is_true(json_object_get(object, "types"));
     take_drops(r, json_object_get(object, "drops"), ret);
     ret->newest_ms = take_number(r, object, "newest_ms", INT64_MAX);
     take_stored(r, object, "lines", &ret->lines);

@@ -12,7 +12,9 @@
 #include "client/command/cli.h"
 
 #define MANIFEST_NAME "manifest.json"
-#define MANIFEST_FORMAT 1u
+/* A run gets the lowest format that fits. A reader of the first would take hashes for strings. */
+#define MANIFEST_FORMAT_STRINGS 1u
+#define MANIFEST_FORMAT 2u
 #define MANIFEST_LATER 1 /* an outcome of manifest_parse */
 
 /* A file in the run's folder. */
@@ -38,6 +40,7 @@ struct part {
     struct checksum parent_sum;
     char *why_full; /* "it has no feed"; NULL: it is not full */
     uint64_t n_puts, n_deletes;
+    bool has_types;     /* a line is a hash or set */
     uint64_t newest_ms; /* no version of its lines is later than this millisecond since 1970 */
     struct stored lines;
     struct stored token; /* from which the next run goes on; none without a feed */

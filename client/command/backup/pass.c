@@ -83,12 +83,9 @@ static uint64_t hash_bytes(uint64_t hash, struct slice bytes)
 }
 
 static int take_record(struct pass *p, const struct quoit_record *from, uint64_t expires_ms,
-                       bool is_delete)
+                       enum quoit_type type, bool is_delete)
 {
-    struct line_record record = {.key = slice_of(from->key, from->key_len),
-                                 .sort_key = slice_of(from->sort_key, from->sort_key_len),
-                                 .value = slice_of(from->value, from->value_len),
-                                 .expires_ms = expires_ms};
+    struct line_record record = line_record_of(from, expires_ms, type);
     struct part *part = p->part;
 
     p->n_records++;
@@ -100,6 +97,7 @@ static int take_record(struct pass *p, const struct quoit_record *from, uint64_t
     if (!p->packer)
         return CLI_OK;
     *(is_delete ? &part->n_deletes : &part->n_puts) += 1;
+    part->has_types |= type != QUOIT_TYPE_STRING;
     part->newest_ms = max_u64(part->newest_ms, from->version.hlc >> HLC_COUNTER_BITS);
     return packer_add(p->packer, &record, is_delete) < 0 ? cannot_write(p) : CLI_OK;
 }
@@ -149,7 +147,7 @@ int pass_scan(struct pass *p)
     code = begin(p);
     while (code == CLI_OK && (r = quoit_iter_next(it, &record)) != QUOIT_END) {
         if (r == 0)
-            code = take_record(p, &record, quoit_iter_expires_ms(it), false);
+            code = take_record(p, &record, quoit_iter_expires_ms(it), quoit_iter_type(it), false);
         if (r < 0 || (code == CLI_OK && p->n_records % PASS_TICK_RECORDS == 0 && is_tick(p)))
             code = look_at_scan(p, it, r);
     }
@@ -164,7 +162,7 @@ static int take_event(struct pass *p, const struct quoit_event *e)
     struct slice start = slice_of(e->start, e->start_len), stop = slice_of(e->end, e->end_len);
 
     if (e->kind != QUOIT_EVENT_DROP)
-        return take_record(p, &e->record, e->expires_ms, e->kind == QUOIT_EVENT_DEL);
+        return take_record(p, &e->record, e->expires_ms, e->type, e->kind == QUOIT_EVENT_DEL);
     p->digest += hash_bytes(hash_bytes(0, start), stop);
     return p->packer && part_add_drop(p->part, start, stop, e->by_first_part) < 0 ? out_of_memory()
                                                                                   : CLI_OK;

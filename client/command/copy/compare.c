@@ -30,19 +30,20 @@ static bool folds(const struct comparison *m)
     return m->pass < COMPARE_PASSES / 2;
 }
 
-static int visit(struct comparison *m, const struct quoit_record *record, uint64_t expires_ms)
+static int visit(struct comparison *m, const struct quoit_iter *it, const struct quoit_record *from)
 {
-    struct quoit_record key = *record;
+    struct line_record record =
+        line_record_of(from, quoit_iter_expires_ms(it), quoit_iter_type(it));
+    struct line_record key = {.key = record.key, .sort_key = record.sort_key};
     uint64_t *cell;
 
     if (m->pass == 0)
-        m->copy->newest_hlc = max_u64(m->copy->newest_hlc, record->version.hlc);
-    key.value_len = 0;
-    cell = &m->cells[mend_digest(&key, 0) % COMPARE_CELLS];
+        m->copy->newest_hlc = max_u64(m->copy->newest_hlc, from->version.hlc);
+    cell = &m->cells[mend_digest(&key) % COMPARE_CELLS];
     if (!folds(m))
-        return *cell ? mend_suspect(m->copy, record) : CLI_OK;
+        return *cell ? mend_suspect(m->copy, &key) : CLI_OK;
     m->n_unequal -= *cell != 0;
-    *cell ^= mend_digest(record, expires_ms);
+    *cell ^= mend_digest(&record);
     m->n_unequal += *cell != 0;
     return CLI_OK;
 }
@@ -76,7 +77,7 @@ static int read_bucket(struct comparison *m)
     if (r < 0)
         return copy_failed(c, r, "");
     for (uint64_t n = 1; code == CLI_OK && (r = quoit_iter_next(it, &record)) == 0; n++) {
-        code = visit(m, &record, quoit_iter_expires_ms(it));
+        code = visit(m, it, &record);
         if (code == CLI_OK && n % COPY_BATCH_KEYS == 0) {
             show(m, it);
             code = follow_some(c);

@@ -72,14 +72,14 @@ int copy_check_rights(struct copy *c);
 
 /* ---- mend.c: writing the target ---- */
 
-/* A hash of key, sort key, value and moment; never 0. */
-uint64_t mend_digest(const struct quoit_record *record, uint64_t expires_ms);
+/* A hash of key, sort key, value, type and moment; never 0. */
+uint64_t mend_digest(const struct line_record *record);
 /* True if a write was refused because another copy has put the target in use. */
 bool mend_is_overtaken(const struct copy *c);
 /* Begins to put a record. */
-int mend_put(struct copy *c, const struct quoit_record *record, uint64_t expires_ms);
+int mend_put(struct copy *c, const struct line_record *record);
 /* Notes a key that may differ. There must be room; a batch that is full now is mended. */
-int mend_suspect(struct copy *c, const struct quoit_record *record);
+int mend_suspect(struct copy *c, const struct line_record *record);
 /* Gives each noted key the state that it has in the source, and waits for all writes. */
 int mend_all(struct copy *c);
 

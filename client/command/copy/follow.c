@@ -34,6 +34,7 @@ static int take(struct copy *c, uint32_t i, bool puts, bool *ret_has_come)
     struct quoit_event event = {.size = sizeof(event)};
     struct quoit_result r;
     int outcome = quoit_watch_next(c->watches[i], 0, &event, &r);
+    struct line_record record = line_record_of(&event.record, event.expires_ms, event.type);
 
     *ret_has_come = outcome == 0;
     if (outcome != 0)
@@ -44,9 +45,9 @@ static int take(struct copy *c, uint32_t i, bool puts, bool *ret_has_come)
         return CLI_OK;
     c->newest_hlc = max_u64(c->newest_hlc, event.record.version.hlc);
     if (!puts || event.kind == QUOIT_EVENT_DEL)
-        return mend_suspect(c, &event.record);
+        return mend_suspect(c, &record);
     c->n_copied++;
-    return mend_put(c, &event.record, event.expires_ms);
+    return mend_put(c, &record);
 }
 
 /* Takes up to a batch of events, from the watches in turn. */

@@ -13,12 +13,12 @@
 #include "client/command/copy/copy.h"
 #include "proto/number.h"
 
-uint64_t mend_digest(const struct quoit_record *record, uint64_t expires_ms)
+uint64_t mend_digest(const struct line_record *record)
 {
-    uint64_t h = XXH3_64bits_withSeed(record->key, record->key_len, expires_ms);
+    uint64_t h = XXH3_64bits_withSeed(record->key.data, record->key.len, record->expires_ms);
 
-    h = XXH3_64bits_withSeed(record->sort_key, record->sort_key_len, h);
-    h = XXH3_64bits_withSeed(record->value, record->value_len, h);
+    h = XXH3_64bits_withSeed(record->sort_key.data, record->sort_key.len, h);
+    h = XXH3_64bits_withSeed(record->value.data, record->value.len, h + record->type);
     return h ? h : 1;
 }
 
@@ -75,25 +75,20 @@ static int wait_for_writes(struct copy *c, uint64_t n)
     return code;
 }
 
-static int write_record(struct copy *c, const struct quoit_record *record, uint64_t expires_ms,
-                        bool is_deleted)
+static int write_record(struct copy *c, const struct line_record *record, bool is_deleted)
 {
-    struct line_record line = {.key = slice_of(record->key, record->key_len),
-                               .sort_key = slice_of(record->sort_key, record->sort_key_len),
-                               .value = slice_of(record->value, record->value_len),
-                               .expires_ms = expires_ms};
     int code = wait_for_writes(c, c->sender.window - 1);
 
     if (code == CLI_OK && is_deleted)
-        sender_del(&c->sender, 0, &line);
+        sender_del(&c->sender, 0, record);
     else if (code == CLI_OK)
-        sender_add(&c->sender, 0, &line, slice_of(NULL, 0));
+        sender_add(&c->sender, 0, record, slice_of(NULL, 0));
     return code;
 }
 
-int mend_put(struct copy *c, const struct quoit_record *record, uint64_t expires_ms)
+int mend_put(struct copy *c, const struct line_record *record)
 {
-    return write_record(c, record, expires_ms, false);
+    return write_record(c, record, false);
 }
 
 /* ---- the batch ----------------------------------------------------------------------------- */
@@ -138,7 +133,8 @@ static int get_suspects(struct copy *c, const struct copy_side *side, size_t n,
                         struct quoit_many *ret)
 {
     struct quoit_record keys[COPY_BATCH_KEYS];
-    struct quoit_options options = {.flags = QUOIT_BULK, .bucket = side->state.request_id};
+    struct quoit_options options = {.flags = QUOIT_BULK | QUOIT_ANY_TYPE,
+                                    .bucket = side->state.request_id};
     int r;
 
     if (n == 0)
@@ -159,20 +155,20 @@ static int get_suspects(struct copy *c, const struct copy_side *side, size_t n,
 }
 
 /* Suspect i with the value that was found. */
-static struct quoit_record found(const struct copy *c, const struct quoit_many *got, size_t i)
+static struct line_record found(const struct copy *c, const struct quoit_many *got, size_t i)
 {
     struct quoit_record record = record_of(&c->suspects[i]);
 
     record.value = got->results[i].value;
     record.value_len = got->results[i].value_len;
-    return record;
+    return line_record_of(&record, got->expires_ms[i], got->types[i]);
 }
 
 static uint64_t digest_found(const struct copy *c, const struct quoit_many *got, size_t i)
 {
-    struct quoit_record record = found(c, got, i);
+    struct line_record record = found(c, got, i);
 
-    return got->results[i].code == 0 ? mend_digest(&record, got->expires_ms[i]) : 0;
+    return got->results[i].code == 0 ? mend_digest(&record) : 0;
 }
 
 /* The number of results before the first that did not fit. */
@@ -203,12 +199,12 @@ static int mend_first(struct copy *c)
         return code;
     n = min_u64(n, count_answered(&got));
     for (size_t i = 0; i < n; i++) {
-        struct quoit_record record = found(c, &got, i);
+        struct line_record record = found(c, &got, i);
 
         c->newest_hlc = max_u64(c->newest_hlc, got.results[i].version.hlc);
         if (digest_found(c, &got, i) == digests[i])
             continue;
-        code = write_record(c, &record, got.expires_ms[i], got.results[i].code != 0);
+        code = write_record(c, &record, got.results[i].code != 0);
         if (code != CLI_OK)
             return code;
         c->n_mended++;
@@ -232,13 +228,12 @@ int mend_all(struct copy *c)
     return code;
 }
 
-int mend_suspect(struct copy *c, const struct quoit_record *record)
+int mend_suspect(struct copy *c, const struct line_record *record)
 {
     struct copy_suspect *s = &c->suspects[c->n_suspects++];
 
-    s->key_len = (uint16_t)record->key_len;
-    s->sort_key_len = (uint16_t)record->sort_key_len;
-    slice_put(slice_put(s->bytes, slice_of(record->key, record->key_len)),
-              slice_of(record->sort_key, record->sort_key_len));
+    s->key_len = (uint16_t)record->key.len;
+    s->sort_key_len = (uint16_t)record->sort_key.len;
+    slice_put(slice_put(s->bytes, record->key), record->sort_key);
     return c->n_suspects == COPY_BATCH_KEYS ? mend_all(c) : CLI_OK;
 }

@@ -160,10 +160,10 @@ static void show_record(const struct import *im, const struct line_record *r)
         buf_deinit(&line);
         return;
     }
-    printf("%s%s%s = %s%s%s\n", text_shown(r->key, IMPORT_SHOWN_BYTES).s,
+    printf("%s%s%s = %s%s%s%s\n", text_shown(r->key, IMPORT_SHOWN_BYTES).s,
            r->sort_key.len ? " --sort " : "", text_shown(r->sort_key, IMPORT_SHOWN_BYTES).s,
-           text_shown(r->value, IMPORT_SHOWN_BYTES).s, r->expires_ms ? "   expires " : "",
-           r->expires_ms ? text_moment(r->expires_ms).s : "");
+           line_type_label(r->type), text_shown(r->value, IMPORT_SHOWN_BYTES).s,
+           r->expires_ms ? "   expires " : "", r->expires_ms ? text_moment(r->expires_ms).s : "");
 }
 
 static bool on_trial(void *ctx, uint64_t line, const struct line_record *r, struct slice source)

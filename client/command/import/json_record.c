@@ -8,6 +8,7 @@
 #include "client/command/import/json_text.h"
 #include "client/command/text/text.h"
 #include "client/quoit.h"
+#include "proto/collection.h"
 #include "proto/err.h"
 
 /* JSON_DECODE_INT_AS_REAL: numbers of more than 64 bits are JSON, too, and we take their text. */
@@ -239,9 +240,34 @@ static int take_moment(const json_t *member, uint64_t *ret, const char **ret_why
     return 0;
 }
 
+/* False if the member names no type. Files of other programs have a `type` of their own. */
+static bool take_type(const json_t *member, enum value_type *ret)
+{
+    struct slice name = slice_of(json_string_value(member), json_string_length(member));
+
+    for (enum value_type type = TYPE_STRING; type <= TYPE_SET; type++) {
+        if (slice_equal(name, line_type_name(type))) {
+            *ret = type;
+            return true;
+        }
+    }
+    return false;
+}
+
+static int check_form(enum value_type type, struct slice value, const char **ret_why)
+{
+    if (type == TYPE_STRING || collection_is_sound(value, type == TYPE_HASH))
+        return 0;
+    return missing(type == TYPE_HASH ? "type is hash, but the value is not its fields, ascending, "
+                                       "as in 4:name,3:ada, or is above 1 MiB"
+                                     : "type is set, but the value is not its members, ascending, "
+                                       "as in 3:ada,3:bob, or is above 1 MiB",
+                   ret_why);
+}
+
 /* The members that make up a record. Those of an object within share their first `at` bytes. */
 struct used {
-    const char *paths[4];
+    const char *paths[5];
     size_t n, at;
     bool has_b64; /* each may end in _b64 */
 };
@@ -288,7 +314,8 @@ static bool name_left_out(json_t *object, const struct used *used, struct remark
     return any;
 }
 
-static void remark_left_out(json_t *object, const struct json_names *names, struct remarks *remarks)
+static void remark_left_out(json_t *object, const struct json_names *names, bool has_type,
+                            struct remarks *remarks)
 {
     struct used used = {
         .paths = {names->key ? names->key : "key", names->value ? names->value : "value"},
@@ -301,6 +328,8 @@ static void remark_left_out(json_t *object, const struct json_names *names, stru
         used.paths[used.n++] = names->sort ? names->sort : "sort_key";
     if (!names->key)
         used.paths[used.n++] = "expires_ms";
+    if (has_type)
+        used.paths[used.n++] = "type";
     if (name_left_out(object, &used, remarks))
         remarks_add(remarks, REMARK_LEFT_OUT);
 }
@@ -311,6 +340,9 @@ int json_record(struct slice text, const struct json_names *names, struct buf *s
     json_t *value = json_loadb(text.len ? (const char *)text.data : "", text.len, JSON_FLAGS, NULL);
     struct member object = {.value = value, .text = text};
     struct parts parts = {0};
+    enum value_type type = TYPE_STRING;
+    bool has_type = !names->key && !names->value && !names->origin &&
+                    take_type(json_object_get(value, "type"), &type);
     uint64_t expires_ms = 0;
     size_t value_at;
     int r;
@@ -329,15 +361,18 @@ int json_record(struct slice text, const struct json_names *names, struct buf *s
         r = take_exported(&object, names, scratch, &parts, ret_why);
     if (r == 0 && !names->key)
         r = take_moment(json_object_get(value, "expires_ms"), &expires_ms, ret_why);
+    value_at = parts.key_len + parts.sort_len;
     if (r == 0)
-        remark_left_out(value, names, remarks);
+        r = check_form(type, slice_from(buf_slice(scratch), value_at), ret_why);
+    if (r == 0)
+        remark_left_out(value, names, has_type, remarks);
     json_decref(value);
     if (r < 0)
         return r;
     if (parts.lacks_value)
         remarks_add(remarks, REMARK_NO_VALUE);
-    value_at = parts.key_len + parts.sort_len;
     ret->expires_ms = expires_ms;
+    ret->type = type;
     ret->key = slice_of(scratch->data, parts.key_len);
     ret->sort_key = slice_of(scratch->data + parts.key_len, parts.sort_len);
     ret->value = slice_of(scratch->data + value_at, scratch->len - value_at);

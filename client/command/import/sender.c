@@ -21,6 +21,7 @@ struct flight {
     struct buf bytes; /* key, sort key, value, source: for putting it again, and for --rejects */
     size_t key_len, sort_key_len, value_len;
     uint64_t expires_ms; /* the record's own moment, or 0 */
+    enum value_type type;
     bool is_delete;
     bool maybe_stored; /* an attempt had an unknown outcome */
 };
@@ -191,6 +192,8 @@ static int put(struct sender *s, struct flight *f)
 
     if (f->is_delete)
         return quoit_del_async(s->q, bytes, f->key_len, &options, on_outcome, f);
+    if (f->type)
+        options.flags |= f->type == TYPE_HASH ? QUOIT_AS_HASH : QUOIT_AS_SET;
     return quoit_put_timed_async(s->q, bytes, f->key_len, bytes + value_at, f->value_len,
                                  f->expires_ms ? &own : &s->life, &options, on_outcome, f);
 }
@@ -361,6 +364,7 @@ static int fill(struct flight *f, const struct line_record *record, struct slice
     f->sort_key_len = record->sort_key.len;
     f->value_len = record->value.len;
     f->expires_ms = record->expires_ms;
+    f->type = record->type;
     f->maybe_stored = false;
     return 0;
 }

@@ -21,7 +21,7 @@
  * none has, the sender stops as well.
  *
  * A record with a moment of expiry is stored with exactly that moment, also if it has passed. Other
- * records get `life`.
+ * records get `life`. A hash or set is stored as one.
  *
  * Memory: the library's limits on bytes and requests bound the records under way; SENDER_HELD_MAX
  * and SENDER_HELD_BYTES_MAX bound the held ones.

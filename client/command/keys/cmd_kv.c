@@ -123,6 +123,8 @@ static int get(struct cli *cli, struct slice key)
     struct quoit_expiry e;
     int code;
 
+    if (cli_is_verb(cli, "ttl"))
+        options.flags |= QUOIT_ANY_TYPE;
     quoit_get(cli->q, key.data, key.len, &options, &r);
     if (r.code < 0)
         return report_result(cli, cli->verb->name, key, &r);

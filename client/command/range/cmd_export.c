@@ -87,17 +87,6 @@ static void write_out(struct export *ex, struct buf *b)
     b->len = 0;
 }
 
-static int add_record(struct export *ex, struct buf *out, const struct quoit_record *from,
-                      uint64_t expires_ms)
-{
-    struct line_record record = {.key = slice_of(from->key, from->key_len),
-                                 .sort_key = slice_of(from->sort_key, from->sort_key_len),
-                                 .value = slice_of(from->value, from->value_len),
-                                 .expires_ms = expires_ms};
-
-    return rows_export_line(ex->rows, &record, out);
-}
-
 static void page_failed(struct reader *rd, const struct quoit_result *r)
 {
     struct export *ex = rd->export;
@@ -121,9 +110,11 @@ static void on_page(struct quoit *q, const struct quoit_result *r, void *ctx)
 {
     struct reader *rd = ctx;
     struct quoit_expiry expiry = {.size = sizeof(expiry)};
+    struct quoit_types types = {.size = sizeof(types)};
     size_t i;
 
     quoit_expiry(q, &expiry);
+    quoit_types(q, &types);
     rd->asking = false;
     if (r->code == -QUOIT_ERR_CLOSED)
         return; /* we are leaving */
@@ -132,9 +123,11 @@ static void on_page(struct quoit *q, const struct quoit_result *r, void *ctx)
         return;
     }
     for (i = 0; i < r->n_records; i++) {
+        struct line_record record =
+            line_record_of(&r->records[i], expiry.records_expires_ms[i], types.records_types[i]);
         size_t whole = rd->ahead.len;
 
-        if (add_record(rd->export, &rd->ahead, &r->records[i], expiry.records_expires_ms[i]) < 0) {
+        if (rows_export_line(rd->export->rows, &record, &rd->ahead) < 0) {
             struct quoit_result full = {.code = -QUOIT_ERR_NO_MEMORY,
                                         .text = quoit_error_text(QUOIT_ERR_NO_MEMORY),
                                         .node = ""};
@@ -261,6 +254,11 @@ static void report_losses(const struct rows *rows)
                rows->n_left_out == 1 ? "record has a sort key and was"
                                      : "records have a sort key and were",
                rows->n_left_out == 1 ? "it" : "them");
+    if (rows->n_typed > 0)
+        report("export: %" PRIu64 " %s left out; --jsonl has %s", rows->n_typed,
+               rows->n_typed == 1 ? "record is a hash or set and was"
+                                  : "records are hashes or sets and were",
+               rows->n_typed == 1 ? "it" : "them");
     if (rows->n_moments_lost > 0 && !rows->cli->quiet)
         report("export: this format has no place for the expiry time, which %" PRIu64 " record%s; "
                "an import would not restore it. --jsonl keeps it.",
@@ -288,7 +286,7 @@ static int export(struct cli *cli, const struct selection *selection)
     report_losses(&rows);
     if (!cli->opt.of[OPT_BUCKET] && cli_connect(cli) == CLI_OK)
         report_other_buckets(cli);
-    return rows.n_left_out > 0 ? CLI_PARTIAL : code;
+    return rows.n_left_out + rows.n_typed > 0 ? CLI_PARTIAL : code;
 }
 
 static int cmd_export(struct cli *cli)
@@ -310,10 +308,11 @@ const struct verb verb_export = {
     .about = "Reads partition by partition, each at --consistency. Records written during the\n"
              "export may or may not be in it. Two exports of one cluster have the same\n"
              "order. -o json prints the same as -o jsonl: one object per line.\n"
-             "Only --jsonl keeps sort keys, and the times at which records expire. Without\n"
-             "it, records that have a sort key are left out, and the exit code is 10. One\n"
-             "export has one bucket: the default one, unless --bucket names another. Without\n"
-             "--bucket it names the buckets that it leaves out.\n"
+             "Only --jsonl keeps sort keys, types, and the times at which records expire.\n"
+             "Without it, records that have a sort key are left out, and so are the hashes\n"
+             "and sets of Redis clients; the exit code is 10 then.\n"
+             "One export has one bucket: the default one, unless --bucket names another.\n"
+             "Without --bucket it names the buckets that it leaves out.\n"
              "--start (included) and --end (excluded) bound the keys. A bucket that was made\n"
              "with --by range comes out in the order of its keys. If an export with bounds, or\n"
              "of a bucket made with --by, is incomplete, stderr tells a token for --page.",

@@ -15,7 +15,7 @@ void rows_deinit(struct rows *rows)
 
 static int add_raw(struct rows *rows, const struct line_record *record)
 {
-    struct slice cells[3];
+    struct slice cells[4];
     size_t n = 0;
     int r = 0;
 
@@ -25,6 +25,8 @@ static int add_raw(struct rows *rows, const struct line_record *record)
         cells[n++] = record->sort_key;
     if (rows->has_values)
         cells[n++] = record->value;
+    if (rows->has_values && record->type)
+        cells[n++] = line_type_name(record->type);
     if (rows->has_keys && rows->n_rows == 0 && line_misleads(record->key))
         r = buf_append(&rows->lines, "\n", 1);
     for (size_t i = 0; i < n && r == 0; i++) {
@@ -56,6 +58,8 @@ static int add_cells(struct rows *rows, const struct line_record *record, const 
         r = add_cell(&rows->lines, record->sort_key);
     if (r == 0 && rows->has_values)
         r = add_cell(&rows->lines, slice_str(expires));
+    if (r == 0 && rows->has_values)
+        r = buf_append_slice(&rows->lines, slice_str(line_type_label(record->type)));
     text_show(rows->has_values ? record->value : slice_str(expires), last, sizeof(last));
     if (r == 0)
         r = buf_append_slice(&rows->lines, slice_str(last));
@@ -81,13 +85,18 @@ int rows_export_line(struct rows *rows, const struct line_record *record, struct
         rows->n_left_out++;
         return 0;
     }
+    if (record->type) {
+        rows->n_typed++;
+        return 0;
+    }
     rows->n_moments_lost += record->expires_ms > 0;
     return line_write_raw(record, out);
 }
 
 static int add_export(struct rows *rows, const struct line_record *record)
 {
-    bool is_first = rows->n_rows == rows->n_left_out && record->sort_key.len == 0;
+    bool is_first = rows->n_rows == rows->n_left_out + rows->n_typed && record->sort_key.len == 0 &&
+                    !record->type;
     int r = is_first && line_misleads(record->key) ? buf_append(&rows->lines, "\n", 1) : 0;
 
     return r < 0 ? r : rows_export_line(rows, record, &rows->lines);

@@ -2,7 +2,9 @@
  *
  *   raw of scan     sort key TAB value; or the sort key alone
  *   raw of ls       key, and TAB sort key if there is one; with values: key TAB sort key TAB value
- *   raw of export   key TAB value; a record with a sort key is left out
+ *   raw of export   key TAB value; a record with a sort key, a hash and a set are left out
+ *
+ * In scan and ls, the value of a hash or set is followed by TAB and its type.
  *
  * Lines are collected, and written out together. So stdout ends with a whole line whenever no
  * function of this file is running, and the process may end at any such time.
@@ -19,7 +21,8 @@ struct rows {
     bool has_values;
     bool is_export;
     uint64_t n_rows;
-    uint64_t n_left_out;     /* of a raw export: records with a sort key */
+    uint64_t n_left_out; /* of a raw export: records with a sort key */
+    uint64_t n_typed;    /* of a raw export: the other hashes and sets, which are left out too */
     uint64_t n_moments_lost; /* of a raw export: records printed without their expiry time */
     struct buf lines;        /* not written yet */
 };

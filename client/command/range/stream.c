@@ -35,6 +35,7 @@ static int tick(struct stream *s)
 static int print_records(struct stream *s)
 {
     struct quoit_record from;
+    struct line_record record;
     int r = 0;
 
     while (r == 0 && interrupt_ends_process(true)) {
@@ -45,11 +46,8 @@ static int print_records(struct stream *s)
             s->ending.code = code < 0 ? code : 0;
             break;
         }
-        r = rows_add(s->rows,
-                     &(struct line_record){.key = slice_of(from.key, from.key_len),
-                                           .sort_key = slice_of(from.sort_key, from.sort_key_len),
-                                           .value = slice_of(from.value, from.value_len),
-                                           .expires_ms = quoit_iter_expires_ms(s->it)});
+        record = line_record_of(&from, quoit_iter_expires_ms(s->it), quoit_iter_type(s->it));
+        r = rows_add(s->rows, &record);
         if (r == 0)
             r = tick(s);
     }

@@ -42,6 +42,7 @@ static bool choose_target(struct restore *r, struct link last, struct target *t)
         return false;
     for (const struct link *link = t->chain.at; link < t->chain.at + t->chain.n; link++) {
         t->n_lines += link->part->n_puts + link->part->n_deletes;
+        t->has_types |= link->part->has_types;
         t->newest_ms = max_u64(t->newest_ms, link->part->newest_ms);
     }
     r->n_lines += t->n_lines;

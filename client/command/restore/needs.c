@@ -265,6 +265,8 @@ static void check_level(struct restore *r, const struct quoit_status *s)
         if (!t->existed || t->gets_ttl || t->gets_feed || t->definition.n_indexes > 0 ||
             t->definition.n_limits > 0)
             level = max_u64(level, definition_level(&t->definition));
+        if (t->has_types)
+            level = max_u64(level, LEVEL_TYPES);
     }
     if (level > held)
         outcome_lack(r,

@@ -15,6 +15,7 @@ struct target {
     struct links chain;
     struct definition definition;
     uint64_t n_lines, newest_ms; /* of the whole chain */
+    bool has_types;              /* the chain has a hash or set */
     /* What the cluster has. */
     uint32_t id; /* for requests; 0: the bucket is yet to be made */
     bool existed, has_records, has_ttl;

@@ -9,6 +9,26 @@
 #include "proto/chars.h"
 #include "proto/err.h"
 
+struct line_record line_record_of(const struct quoit_record *record, uint64_t expires_ms,
+                                  enum quoit_type type)
+{
+    return (struct line_record){.key = slice_of(record->key, record->key_len),
+                                .sort_key = slice_of(record->sort_key, record->sort_key_len),
+                                .value = slice_of(record->value, record->value_len),
+                                .expires_ms = expires_ms,
+                                .type = (enum value_type)type};
+}
+
+struct slice line_type_name(enum value_type type)
+{
+    return slice_str(type == TYPE_HASH ? "hash" : type == TYPE_SET ? "set" : "string");
+}
+
+const char *line_type_label(enum value_type type)
+{
+    return type == TYPE_HASH ? "(hash) " : type == TYPE_SET ? "(set) " : "";
+}
+
 /* ---- raw --------------------------------------------------------------------------------- */
 
 int line_write_raw(const struct line_record *record, struct buf *out)
@@ -142,6 +162,8 @@ static int write_json(const struct line_record *record, bool has_value, struct b
 {
     int r = json_keys(record, out);
 
+    if (r == 0 && record->type)
+        r = json_part("type", line_type_name(record->type), ',', out);
     if (r == 0 && has_value)
         r = json_part("value", record->value, ',', out);
     if (r == 0 && record->expires_ms)

@@ -3,14 +3,16 @@
  *   raw     key TAB value NEWLINE, with TAB, newline, CR and backslash inside written \t \n \r \\ ;
  *           every other byte stands for itself, NUL and bytes that are not text included
  *   jsonl   {"key":"...","value":"..."} NEWLINE; a part that is not UTF-8 is given as key_b64 or
- *           value_b64. A sort key travels as sort_key, a moment of expiry as the number expires_ms;
- *           raw has no place for either.
+ *           value_b64. A sort key travels as sort_key, a moment of expiry as the number expires_ms,
+ *           and "hash" or "set" as type; raw has no place for these.
  *
  * Any bytes survive a round trip through either.
  */
 #ifndef QUOIT_CLIENT_LINES_H
 #define QUOIT_CLIENT_LINES_H
 
+#include "client/quoit.h"
+#include "proto/enums.wire.h"
 #include "proto/slice.h"
 
 #define LINE_BAD_ESCAPE "a backslash that is not \\t, \\n, \\r or \\\\"
@@ -19,9 +21,18 @@
 struct line_record {
     struct slice key, sort_key, value;
     uint64_t expires_ms; /* since 1970; 0: the record has no moment */
+    enum value_type type;
 };
 
-/* Appends one line. 0 or -ERR_NO_MEMORY. For raw, the record must have no sort key. */
+/* A record of the library, whose bytes it borrows. */
+struct line_record line_record_of(const struct quoit_record *record, uint64_t expires_ms,
+                                  enum quoit_type type);
+/* "string", "hash" or "set". */
+struct slice line_type_name(enum value_type type);
+/* What stands before a value that is shown to people: "(hash) ", "(set) ", or "". */
+const char *line_type_label(enum value_type type);
+
+/* Appends one line. 0 or -ERR_NO_MEMORY. For raw, the record must be a string without a sort key. */
 int line_write_raw(const struct line_record *record, struct buf *out);
 int line_write_json(const struct line_record *record, struct buf *out);
 /* Like line_write_json, without the member for the value. */

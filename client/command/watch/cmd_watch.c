@@ -257,7 +257,7 @@ const struct verb verb_watch = {
              "may be skipped, and a line may come again. No change is lost, and the lines of\n"
              "one key never go back. Expiry makes no line. It reads at quorum or at all.\n"
              "Lines have TABs, and are escaped as `quoit export` does it:\n"
-             "  put   key    sort key  value\n"
+             "  put   key    sort key  value, and then hash or set if it is one\n"
              "  del   key    and the sort key, if it has one\n"
              "  drop  start  end       key or first-part\n"
              "A drop says that partitions were dropped: forget the keys, or first parts, from\n"

@@ -10,21 +10,16 @@ static const char *const kinds[] = {
 
 static struct line_record record_of(const struct quoit_event *event)
 {
-    const struct quoit_record *r = &event->record;
-
-    return (struct line_record){.key = slice_of(r->key, r->key_len),
-                                .sort_key = slice_of(r->sort_key, r->sort_key_len),
-                                .value = slice_of(r->value, r->value_len),
-                                .expires_ms =
-                                    event->kind == QUOIT_EVENT_PUT ? event->expires_ms : 0};
+    return line_record_of(&event->record, event->kind == QUOIT_EVENT_PUT ? event->expires_ms : 0,
+                          event->type);
 }
 
 int event_line_raw(const struct quoit_event *event, bool has_values, struct buf *out)
 {
     struct line_record record = record_of(event);
     struct slice cells[] = {slice_str(kinds[event->kind]), record.key, record.sort_key,
-                            record.value};
-    size_t whole = out->len, n = 4;
+                            record.value, line_type_name(record.type)};
+    size_t whole = out->len, n = record.type ? 5 : 4;
     int r = 0;
 
     if (event->kind == QUOIT_EVENT_DROP) {

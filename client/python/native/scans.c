@@ -25,6 +25,7 @@ struct row {
     size_t len[PARTS];
     struct quoit_version version;
     uint64_t expires_ms;
+    enum quoit_type type;
 };
 
 int native_read_query(PyObject *tuple, void *ret)
@@ -142,7 +143,8 @@ static size_t copy_row(struct quoit_iter *it, const struct quoit_record *r, stru
     struct row row = {.len = {r->key_len, r->sort_key_len, r->value_len,
                               parts[PART_PAGE] ? strlen(progress.page) : 0},
                       .version = r->version,
-                      .expires_ms = quoit_iter_expires_ms(it)};
+                      .expires_ms = quoit_iter_expires_ms(it),
+                      .type = quoit_iter_type(it)};
     size_t at = 0;
 
     row.bytes =
@@ -186,12 +188,13 @@ static PyObject *row_list(const struct row *rows, size_t n)
         const char *value = sort_key + r->len[PART_SORT_KEY];
         const char *page = r->len[PART_PAGE] ? value + r->len[PART_VALUE] : NULL;
 
-        list = native_append(
-            list,
-            Py_BuildValue("y#y#y#KKKz#", r->bytes, r->len[PART_KEY], sort_key,
-                          r->len[PART_SORT_KEY], value, r->len[PART_VALUE],
-                          (unsigned long long)r->version.hlc, (unsigned long long)r->version.actor,
-                          (unsigned long long)r->expires_ms, page, r->len[PART_PAGE]));
+        list =
+            native_append(list, Py_BuildValue("y#y#y#KKKiz#", r->bytes, r->len[PART_KEY], sort_key,
+                                              r->len[PART_SORT_KEY], value, r->len[PART_VALUE],
+                                              (unsigned long long)r->version.hlc,
+                                              (unsigned long long)r->version.actor,
+                                              (unsigned long long)r->expires_ms, (int)r->type, page,
+                                              r->len[PART_PAGE]));
     }
     return list;
 }

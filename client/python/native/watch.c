@@ -51,10 +51,10 @@ static PyObject *event_tuple(const struct quoit_event *e)
     if (e->kind == QUOIT_EVENT_DROP)
         return Py_BuildValue("iy#y#N", (int)e->kind, BYTES(e->start, e->start_len),
                              BYTES(e->end, e->end_len), PyBool_FromLong(e->by_first_part));
-    return Py_BuildValue("iy#y#y#KKK", (int)e->kind, BYTES(r->key, r->key_len),
+    return Py_BuildValue("iy#y#y#KKKi", (int)e->kind, BYTES(r->key, r->key_len),
                          BYTES(r->sort_key, r->sort_key_len), BYTES(r->value, r->value_len),
                          (unsigned long long)r->version.hlc, (unsigned long long)r->version.actor,
-                         (unsigned long long)e->expires_ms);
+                         (unsigned long long)e->expires_ms, (int)e->type);
 }
 
 PyObject *native_watch_next(PyObject *self, PyObject *events)

@@ -20,7 +20,7 @@ from ._blocking import Bucket, Client, Lease, Query, Scan, Transaction, Tx, Watc
 from ._codecs import Codec
 from ._errors import (Aborted, Conflict, Denied, Error, Incomplete, Invalid, LockLost, LockTimeout,
                       NoSuchBucket, OutcomeUnknown, Refused, ResultsLost, Switched, TooOld,
-                      Unavailable)
+                      Unavailable, WrongType)
 from ._events import Delete, Drop, Event, Idle, Put, Ready
 from ._indexes import IndexInfo
 from ._limits import Limit, LimitUse
@@ -29,17 +29,18 @@ from ._results import (BucketInfo, Explanation, Item, Node, Partition, Policy, P
                        Status)
 from ._trace import trace
 from ._txn import ticket_of
+from ._types import Hash, Set
 
 __version__ = _native.VERSION
 __all__ = [
     "FOREVER", "Aborted", "Activity", "Bucket", "BucketInfo", "Client", "Codec", "Conflict",
     "Connection", "Data", "Delete", "Denied", "Drop", "Error", "Event", "Explanation", "Finding",
-    "HotBucket", "HotKey", "HotPartition", "Idle", "Incomplete", "IndexInfo", "Invalid", "Item",
-    "Lease", "Limit", "LimitUse", "LockLost", "LockTimeout", "NoSuchBucket", "Node",
+    "Hash", "HotBucket", "HotKey", "HotPartition", "Idle", "Incomplete", "IndexInfo", "Invalid",
+    "Item", "Lease", "Limit", "LimitUse", "LockLost", "LockTimeout", "NoSuchBucket", "Node",
     "OutcomeUnknown", "Partition", "Policy", "Problem", "Put", "Query", "QueryPlan", "Ready",
-    "Record", "Refused", "ResultsLost", "Row", "Scan", "SlowRequest", "Status", "Switched",
-    "TooOld", "Traffic", "Transaction", "Tx", "Unavailable", "Watch", "connect", "ticket_of",
-    "trace",
+    "Record", "Refused", "ResultsLost", "Row", "Scan", "Set", "SlowRequest", "Status", "Switched",
+    "TooOld", "Traffic", "Transaction", "Tx", "Unavailable", "Watch", "WrongType", "connect",
+    "ticket_of", "trace",
 ]
 
 # Tracebacks and pickles use the public names.

@@ -7,7 +7,7 @@ import math
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Generic, TypeVar
 
-from . import _arguments, _native, _results, _watch
+from . import _arguments, _native, _results, _types, _watch
 from ._arguments import (NO_CONDITION, NO_LIFE, UNSET, Data, IfVersion, Seconds, Ttl, life,
                          to_bytes)
 from ._codecs import Codec, encode
@@ -67,8 +67,13 @@ class BaseBucket(Generic[Out, In]):
     def _put(self, key: Data, sort: Data, how: "_native.Options", value: Any, ttl: Ttl | None,
              keep_ttl: bool, condition: "_native.Condition" = NO_CONDITION,
              gives_old: bool = False) -> "_native.Request":
-        data = encode(self._codec, value)
-        if condition is NO_CONDITION and not keep_ttl and not gives_old:
+        is_plain = condition is NO_CONDITION and not keep_ttl and not gives_old
+        if is_plain and isinstance(value, (_types.Hash, _types.Set)):
+            data, flag = _types.encode(value, to_bytes)
+            how = how[0], how[1], how[2] | flag, how[3]
+        else:
+            data = encode(self._codec, value)
+        if is_plain:
             return _request(_native.PUT, key, sort, how, data, life(ttl))
         return _request(_native.UPDATE, key, sort, how, _native.UPDATE_PUT, condition, data, 0,
                         life(ttl), keep_ttl, gives_old)

@@ -21,6 +21,7 @@ from ._pool import SIZE_DEFAULT, Pool
 from ._query import BaseQuery, Parameter, QueryPlan, Row
 from ._results import BucketInfo, Explanation, Policy, Record, Status
 from ._scan import BaseScan
+from ._types import Hash, Set
 from ._watch import BaseWatch, Task
 
 V = TypeVar("V")
@@ -236,12 +237,13 @@ class Bucket(BaseBucket[Out, In]):
         request = self._get(key, sort, how)
         return self._record(request[2], request[3], self._call(request))
 
-    def put(self, key: Data, value: In, *, sort: Data = b"", ttl: Ttl | None = None,
+    def put(self, key: Data, value: In | Hash | Set, *, sort: Data = b"", ttl: Ttl | None = None,
             keep_ttl: bool = False, if_absent: bool = False, if_present: bool = False,
             if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
             if_at_least: int | None = None, repeat: bool = False, spread: int | None = None,
             consistency: Consistency | None = None, timeout: Seconds | None = None) -> str:
-        """Stores the value, on the disks of the replicas that must answer. Returns its version."""
+        """Stores the value, on the disks of the replicas that must answer. Returns its version.
+        A Hash or Set is stored as one, and takes no condition and no keep_ttl."""
         how = options(consistency, timeout, repeat, spread)
         request = self._put(key, sort, how, value, ttl, keep_ttl,
                             self._condition(if_absent, if_present, if_version, if_value,

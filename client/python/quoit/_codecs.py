@@ -5,6 +5,7 @@ from typing import Any, Protocol, TypeVar
 
 from ._arguments import Data, to_bytes
 from ._errors import invalid
+from ._types import Hash, Set
 
 V = TypeVar("V")
 
@@ -55,6 +56,9 @@ def find(codec: str | Codec[Any] | None) -> Codec[Any] | None:
 
 
 def encode(codec: Codec[Any] | None, value: Any) -> bytes:
+    if isinstance(value, (Hash, Set)):
+        raise TypeError(f"a {type(value).__name__} goes only into a put of one key, without a "
+                        "condition or keep_ttl, and outside a transaction")
     if codec is None:
         return to_bytes(value, "without a codec such as 'json', a value")
     return to_bytes(codec.dumps(value), "the result of the codec's dumps")

@@ -8,6 +8,7 @@
         NoSuchBucket      create the bucket
         Denied            correct the certificate, the password or the rights
         Invalid           correct the call
+          WrongType       the key holds a hash or set
         TooOld            forget what the watch has told, and begin anew
         Switched          begin the scan anew, without its page token
       OutcomeUnknown      the write may have been done, or may still be
@@ -71,6 +72,11 @@ class Invalid(Refused, ValueError):
     value is no counter."""
 
 
+class WrongType(Invalid):
+    """The key holds a hash or set of a Redis client, and the call needs a string. A scan of the key
+    gives it."""
+
+
 class TooOld(Refused):
     """A watch cannot go on from its token: deletes since then are forgotten, or the token is of
     another cluster, bucket or feed, as after a switch to a copy. Forget what you have, and begin
@@ -123,6 +129,7 @@ _CLASSES: dict[str, type[Error]] = {
     "UNKNOWN_OUTCOME": OutcomeUnknown,
     "UNKNOWN_BUCKET": NoSuchBucket,
     "TOO_OLD": TooOld,
+    "WRONG_TYPE": WrongType,
     "SWITCHED": Switched,
     **dict.fromkeys(("TLS", "LOGIN", "DENIED"), Denied),
     **dict.fromkeys(("BAD_REQUEST", "CONFIG", "KEY_EMPTY", "KEY_TOO_LARGE", "VALUE_TOO_LARGE",

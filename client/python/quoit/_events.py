@@ -6,7 +6,7 @@ from datetime import datetime
 from functools import cached_property
 from typing import Any, Generic, TypeAlias, TypeVar
 
-from . import _native, _results
+from . import _native, _results, _types
 from ._arguments import Data, to_bytes
 
 V = TypeVar("V", covariant=True)
@@ -22,13 +22,14 @@ class Put(Generic[V]):
     data: bytes
     version: str
     expires: datetime | None = None
+    type: _types.Type = field(default="string", repr=False)
     _decode: Callable[[bytes], Any] = field(default=bytes, repr=False, compare=False)
 
     @cached_property
     def value(self) -> V:
-        """The value, by the bucket's codec. One that cannot be decoded raises here, and does not
-        hold up the watch."""
-        value: V = self._decode(self.data)
+        """The value, by the bucket's codec; or a Hash or Set. One that cannot be decoded raises
+        here, and does not hold up the watch."""
+        value: V = _types.decode(self.type, self.data, self._decode)
         return value
 
 
@@ -78,9 +79,9 @@ def event(told: "_native.Event", decode: Callable[[bytes], V]) -> Event[V]:
         return Ready()
     if told[0] == _native.EVENT_DROP:
         return Drop(told[1] or None, told[2] or None, told[3])
-    kind, key, sort, data, hlc, actor, expires_ms = told
+    kind, key, sort, data, hlc, actor, expires_ms, number = told
     version = _results.version(hlc, actor)
     if kind == _native.EVENT_DEL:
         return Delete(key, sort, version if hlc else None)
     return Put(key, sort, data, version, _results.moment(expires_ms) if expires_ms else None,
-               decode)
+               _types.TYPES[number], decode)

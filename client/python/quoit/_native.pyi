@@ -40,12 +40,12 @@ Interval: TypeAlias = tuple[int, int, bytes, bytes, str, list[str], int, int, in
 Reach: TypeAlias = tuple[int, int, int, list[Interval]]  # needed, of all, ordered, intervals
 # Code, sentence, records, partitions that are finished, page token, deletes that failed.
 Progress: TypeAlias = tuple[int, str, int, int, str | None, int]
-# Key, sort key, value, hlc, actor, expires_ms, the page token for all after this record.
-Row: TypeAlias = tuple[bytes, bytes, bytes, int, int, int, str | None]
+# Key, sort key, value, hlc, actor, expires_ms, type, the page token for all after this record.
+Row: TypeAlias = tuple[bytes, bytes, bytes, int, int, int, int, str | None]
 Parameter: TypeAlias = tuple[int, int, float, bytes]  # VALUE_x, integer, number, text
 How: TypeAlias = tuple[str | None, bool, bool]  # token, initial, once
 # EVENT_x, and of a drop: start, end, by_first_part; else key, sort key, value, hlc, actor,
-# expires_ms.
+# expires_ms, type.
 Event: TypeAlias = tuple[Any, ...]
 
 VERSION: str
@@ -75,6 +75,8 @@ ONE: int
 QUORUM: int
 ALL: int
 REPEAT: int
+AS_HASH: int
+AS_SET: int
 UPDATE_PUT: int
 UPDATE_DEL: int
 UPDATE_ADD: int

@@ -5,6 +5,7 @@ from datetime import datetime, timedelta, timezone
 from typing import Any, Generic, NamedTuple, TypeVar
 
 from . import _native
+from ._types import Type
 
 V = TypeVar("V", covariant=True)
 
@@ -25,6 +26,8 @@ class Record(Generic[V]):
     version: for `if_version`; the same text that the command shows. A later one compares higher.
     expires, ttl: when the value expires, in UTC, and the time that was left; None: never. The
         node's clock tells the time left, but in a scan that of this machine does.
+    type: "string". A scan also gives "hash" and "set", whose value is a Hash or a Set whatever the
+        codec is.
     """
 
     key: bytes
@@ -33,6 +36,7 @@ class Record(Generic[V]):
     version: str
     expires: datetime | None = None
     ttl: timedelta | None = field(default=None, compare=False)
+    type: Type = field(default="string", repr=False)
 
 
 class Item(NamedTuple):
@@ -170,12 +174,12 @@ def moment(expires_ms: int) -> datetime:
 
 
 def record(key: bytes, sort: bytes, value: Any, hlc: int, actor: int, expires_ms: int,
-           ttl_ms: int) -> Record[Any]:
+           ttl_ms: int, type: Type = "string") -> Record[Any]:
     if not expires_ms:
-        return Record(key, sort, value, version(hlc, actor))
+        return Record(key, sort, value, version(hlc, actor), None, None, type)
     expires = moment(expires_ms)
     ttl = ttl_ms * _MS if ttl_ms else max(expires - datetime.now(timezone.utc), _MS)
-    return Record(key, sort, value, version(hlc, actor), expires, ttl)
+    return Record(key, sort, value, version(hlc, actor), expires, ttl, type)
 
 
 def _policy(told: "_native.Policy") -> Policy:

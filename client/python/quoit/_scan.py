@@ -11,7 +11,7 @@ from collections.abc import Callable
 from threading import Event
 from typing import Any, Generic, TypeAlias, TypeVar
 
-from . import _native
+from . import _native, _types
 from ._errors import partial
 from ._handle import Handle
 from ._pool import Pool
@@ -65,9 +65,11 @@ class BaseScan(Generic[V]):
     def _take(self) -> Record[V] | None:
         """The next record; None at the end."""
         if self._rows:
-            key, sort, value, hlc, actor, expires_ms, self._page = self._rows.popleft()
+            key, sort, value, hlc, actor, expires_ms, number, self._page = self._rows.popleft()
             self._n_given += 1
-            return record(key, sort, self._decode(value), hlc, actor, expires_ms, 0)
+            type = _types.TYPES[number]
+            return record(key, sort, _types.decode(type, value, self._decode), hlc, actor,
+                          expires_ms, 0, type)
         assert self._ending
         if self._ending[0] == _native.END:
             self._page = self._ending[4]

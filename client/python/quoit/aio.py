@@ -29,6 +29,7 @@ from ._pool import SIZE_DEFAULT, Pool
 from ._query import BaseQuery, Parameter, QueryPlan, Row
 from ._results import BucketInfo, Explanation, Policy, Record, Status
 from ._scan import BaseScan, Task
+from ._types import Hash, Set
 from ._watch import BaseWatch
 
 __all__ = ["Bucket", "Client", "Lease", "Query", "Scan", "Transaction", "Tx", "Watch", "connect"]
@@ -215,10 +216,11 @@ class Bucket(BaseBucket[Out, In]):
         request = self._get(key, sort, how)
         return self._record(request[2], request[3], await self._call(request))
 
-    async def put(self, key: Data, value: In, *, sort: Data = b"", ttl: Ttl | None = None,
-                  keep_ttl: bool = False, if_absent: bool = False, if_present: bool = False,
-                  if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
-                  if_at_least: int | None = None, repeat: bool = False, spread: int | None = None,
+    async def put(self, key: Data, value: In | Hash | Set, *, sort: Data = b"",
+                  ttl: Ttl | None = None, keep_ttl: bool = False, if_absent: bool = False,
+                  if_present: bool = False, if_version: IfVersion = UNSET,
+                  if_value: In | None | Unset = UNSET, if_at_least: int | None = None,
+                  repeat: bool = False, spread: int | None = None,
                   consistency: Consistency | None = None, timeout: Seconds | None = None) -> str:
         how = options(consistency, timeout, repeat, spread)
         request = self._put(key, sort, how, value, ttl, keep_ttl,

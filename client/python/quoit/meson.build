@@ -25,6 +25,7 @@ foreach name : [
   '_scan.py',
   '_trace.py',
   '_txn.py',
+  '_types.py',
   '_watch.py',
   'aio.py',
   'py.typed',
