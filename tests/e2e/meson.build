@@ -10,7 +10,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   foreach source : ['library.c', 'library_order.c', 'library_strong.c', 'library_doors.c',
       'library_select.c', 'library_txn.c', 'library_switch.c',
       'library_indexes.c', 'library_sql.c',
-      'library_spread.c',
+      'library_spread.c', 'library_types.c',
       'library_lease.c', 'library_stop.c', '../chaos/strong_client.c']
     exe = executable(fs.stem(source), source, link_with: libquoit,
       dependencies: source == 'library_sql.c' ? jansson_dep : [],
@@ -120,6 +120,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
         'python_ranges': [1, [quoitd, quoit_exe, python_folder]],
         'slow': [1, [quoitd, quoit_exe, proto_dir, python_folder]],
         'spread': [2, [quoitd, quoit_exe, python_folder, programs['library_spread']]],
+        'types': [1, [quoitd, quoit_exe, python_folder, programs['library_types']]],
         'python_testing': [1, [quoitd, quoit_exe]],
         'python_txn': [1, [quoitd, quoit_exe, python_folder, proto_dir]],
         'python_waits': [1, [quoitd, quoit_exe, python_folder]],

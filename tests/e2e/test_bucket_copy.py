@@ -316,6 +316,25 @@ def the_comparison_mends_a_copy_that_is_wrong(c):
     equal(c.count("right", ""), 20)
 
 
+def hashes_and_sets_are_copied_compared_and_mended_with_their_type(c):
+    """All values have the same bytes."""
+    values = {"h": quoit.Hash({"a": "b"}), "s": quoit.Set({"a", "b"}), "t": "1:a,1:b,"}
+    c.run("admin bucket create typed --kind strong --by hash --parts 2")
+    with c.connect() as db:
+        for key, value in values.items():
+            db.bucket("typed").put(key, value, ttl=3600)
+        c.copy("typed typed1")
+        equal(c.records("typed1"), c.records("typed"))
+        with Relay(c, "typed typed2 --switch", after(is_put, is_comparison)) as copy:
+            for record, other in zip(sorted(db.bucket("typed").scan(), key=lambda r: r.key), "sth"):
+                db.bucket("typed2").put(record.key, values[other], ttl=record.expires)
+            db.bucket("typed2").put("extra", values["h"])
+            has(copy.ends(OK), "what differed is mended")
+        equal([(r.key, r.type) for r in sorted(db.bucket("typed").scan(), key=lambda r: r.key)],
+              [(b"h", "hash"), (b"s", "set"), (b"t", "string")])
+    equal(c.records("typed"), c.records("typed1"))
+
+
 def the_pause_takes_the_last_writes_from_each_replica_and_reads_no_bucket(c):
     c.create_small("last")
     c.fill("last", "k", 20)
@@ -544,7 +563,8 @@ TESTS = [a_hashed_bucket_becomes_a_range_bucket_while_clients_write,
          after_a_kill_at_any_step_one_command_mends_it, a_signal_in_the_pause_resumes_the_bucket,
          a_pause_that_another_has_ended_switches_nothing,
          a_node_that_dies_in_the_pause_ends_it_and_refuses_the_switch,
-         rights_follow_the_name_and_hidden_records_refuse_a_copy]
+         rights_follow_the_name_and_hidden_records_refuse_a_copy,
+         hashes_and_sets_are_copied_compared_and_mended_with_their_type]
 
 if __name__ == "__main__":
     with Small((QUOITD, QUOIT), SCRATCH.name) as shared:
