@@ -10,7 +10,7 @@ static bool take(struct slice *rest, struct slice *ret)
     size_t len = 0, at = 0;
 
     for (; at < rest->len && rest->data[at] >= '0' && rest->data[at] <= '9'; at++) {
-        if (len > COLLECTION_BYTES_MAX || (at > 0 && len == 0))
+        if (len > LIMIT_COLLECTION_BYTES || (at > 0 && len == 0))
             return false;
         len = len * 10 + (size_t)(rest->data[at] - '0');
     }
@@ -38,7 +38,7 @@ bool collection_is_sound(struct slice text, bool has_values)
 {
     struct collection_entry last, entry;
 
-    if (text.len > COLLECTION_BYTES_MAX || !collection_next(&text, has_values, &last))
+    if (text.len > LIMIT_COLLECTION_BYTES || !collection_next(&text, has_values, &last))
         return false;
     for (; collection_next(&text, has_values, &entry); last = entry)
         if (slice_compare(last.name, entry.name) >= 0)
@@ -110,7 +110,7 @@ int collection_build(struct collection_entry *entries, size_t n, bool has_values
     n = collection_sort(entries, n);
     for (size_t i = 0; i < n; i++)
         bytes += collection_entry_bytes(&entries[i], has_values);
-    if (bytes > COLLECTION_BYTES_MAX)
+    if (bytes > LIMIT_COLLECTION_BYTES)
         return -ERR_VALUE_TOO_LARGE;
     if (buf_reserve(out, bytes) < 0)
         return -ERR_NO_MEMORY;

@@ -13,10 +13,8 @@
 #ifndef QUOIT_PROTO_COLLECTION_H
 #define QUOIT_PROTO_COLLECTION_H
 
+#include "proto/limits.h"
 #include "proto/slice.h"
-
-/* Length of the whole text. Each change of one entry stores and sends all of it. */
-#define COLLECTION_BYTES_MAX (1u << 20)
 
 struct collection_entry {
     struct slice name;  /* a field or a member; may be empty */
@@ -27,7 +25,7 @@ struct collection_entry {
 /* Takes the first entry from *rest; the entry borrows from it. False, and *rest unchanged: the text
  * is at its end, or malformed. */
 bool collection_next(struct slice *rest, bool has_values, struct collection_entry *ret);
-/* True if the text is canonical and within its limit. */
+/* True if the text is canonical and within LIMIT_COLLECTION_BYTES. */
 bool collection_is_sound(struct slice text, bool has_values);
 
 /* Sorts by name. Of entries with one name only the last stays. Returns how many stay. */

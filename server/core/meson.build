@@ -14,6 +14,8 @@ core_lib = static_library('core', [
   'index/tokens.c',
   'limits/keeper.c', 'limits/rate.c',
   'redis/command.c', 'redis/glob.c', 'redis/resp.c',
+  'redis/hashes.c', 'redis/keys.c', 'redis/run.c', 'redis/setting.c', 'redis/strings.c',
+  'redis/turn.c',
   'membership/belonging.c', 'membership/form.c', 'membership/form_peers.c',
   'membership/lineage.c', 'membership/skew.c',
   'membership/membership.c', 'membership/membership_clock.c', 'membership/membership_probe.c',

@@ -1,7 +1,7 @@
 /* command: see command.h. */
 #include "server/core/redis/command.h"
 
-#include "proto/limits.h"
+#include "server/core/redis/turn.h"
 
 #include <stdio.h>
 
@@ -9,8 +9,8 @@
 #define ECHO_BYTES 128u
 
 const struct redis_command redis_commands[REDIS_N_COMMANDS] = {
-#define ROW(id, name, arity, keys, flags, by, difference)                                          \
-    {name, REDIS_##id, arity, REDIS_KEYS_##keys, flags, REDIS_BY_##by},
+#define ROW(id, name, arity, keys, flags, by, run, difference)                                     \
+    {name, REDIS_##id, arity, REDIS_KEYS_##keys, flags, REDIS_BY_##by, run},
     REDIS_TABLE(ROW)
 #undef ROW
 };
@@ -86,6 +86,13 @@ static void refuse_name(const struct redis_call *call, struct resp *out)
                RESP_SHOWN(call->args[0], ECHO_BYTES), args);
 }
 
+bool redis_fits_arity(const struct redis_call *call)
+{
+    int arity = call->command->arity;
+
+    return arity > 0 ? call->n_args == (size_t)arity : call->n_args >= (size_t)-arity;
+}
+
 void redis_refuse_arity(struct resp *out, const char *name)
 {
     resp_error(out, "ERR wrong number of arguments for '%s' command", name);
@@ -113,8 +120,7 @@ bool redis_check(const struct redis_call *call, struct resp *out)
         refuse_name(call, out);
         return false;
     }
-    if (command->arity > 0 ? call->n_args != (size_t)command->arity
-                           : call->n_args < (size_t)-command->arity) {
+    if (!redis_fits_arity(call)) {
         redis_refuse_arity(out, command->name);
         return false;
     }

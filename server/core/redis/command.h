@@ -6,7 +6,7 @@
 #include "server/core/redis/table.h"
 
 enum redis_id {
-#define REDIS_ENUM(id, name, arity, keys, flags, by, difference) REDIS_##id,
+#define REDIS_ENUM(id, name, arity, keys, flags, by, run, difference) REDIS_##id,
     REDIS_TABLE(REDIS_ENUM)
 #undef REDIS_ENUM
     REDIS_N_COMMANDS
@@ -26,6 +26,7 @@ enum redis_flag {
     REDIS_CLOCK = 8,  /* may need the time */
     REDIS_NO_MULTI = 16,
     REDIS_BEFORE_AUTH = 32,
+    REDIS_BLIND = 64, /* its reply tells nothing of a value */
     REDIS_STORES = REDIS_WRITES | REDIS_GROWS
 };
 
@@ -37,6 +38,8 @@ enum redis_by {
     REDIS_BY_WALK
 };
 
+struct redis_turn;
+
 struct redis_command {
     const char *name; /* in lower case */
     enum redis_id id;
@@ -44,6 +47,7 @@ struct redis_command {
     enum redis_keys keys;
     unsigned flags;
     enum redis_by by;
+    void (*run)(struct redis_turn *t);
 };
 
 /* By id. */
@@ -63,6 +67,7 @@ const struct redis_command *redis_find(struct slice name);
  * or names a key or has a word beyond the limits. Inside MULTI these are the errors that abort it.
  * Everything else here and in run.h takes only calls that have passed. */
 bool redis_check(const struct redis_call *call, struct resp *out);
+bool redis_fits_arity(const struct redis_call *call);
 /* Writes the error for a wrong number of words. name: "get", "client|setname". */
 void redis_refuse_arity(struct resp *out, const char *name);
 /* Writes the error for a value beyond LIMIT_VALUE_BYTES. */

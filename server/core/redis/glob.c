@@ -42,6 +42,8 @@ bool glob_matches_within(struct slice pattern, struct slice text, size_t *steps)
 {
     size_t at = 0, i = 0, behind_star = 0, star_end = 0;
 
+    if (text.len == 0) /* as in Redis, where two stars do not match it */
+        return pattern.len == 0 || slice_equal(pattern, slice_str("*"));
     while (*steps > 0) {
         size_t from = at;
         bool is_match;

@@ -58,6 +58,8 @@ void resp_error(struct resp *out, const char *format, ...)
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
+    for (size_t len = strlen(text); len > 0 && strchr("\r\n", text[len - 1]); len--)
+        text[len - 1] = 0;
     for (char *c = strpbrk(text, "\r\n"); c; c = strpbrk(c, "\r\n"))
         *c = ' ';
     write_line(out, "-", slice_str(text));

@@ -25,8 +25,8 @@ struct resp {
 void resp_raw(struct resp *out, struct slice bytes);
 /* "OK", "PONG". The text has no CR or LF. */
 void resp_status(struct resp *out, const char *text);
-/* The text begins with its prefix: "ERR ...". CR and LF become spaces, and it is cut at
- * LIMIT_ERROR_TEXT_BYTES. */
+/* The text begins with its prefix: "ERR ...". CR and LF become spaces, or go at its end. It is
+ * cut at LIMIT_ERROR_TEXT_BYTES. */
 void resp_error(struct resp *out, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void resp_integer(struct resp *out, int64_t number);
 void resp_bulk(struct resp *out, struct slice bytes);

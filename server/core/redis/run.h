@@ -17,11 +17,11 @@
 #include "server/core/redis/command.h"
 
 #define REDIS_HEAD_BYTES 9u
-/* Length of the encoded commands, and of the replies, of one run: the largest value with its key
- * and some small commands. Both fit a frame. */
-#define REDIS_RUN_BYTES_MAX (LIMIT_VALUE_BYTES + (64u << 10))
+/* Length of the values that a run has made, together: 100 SETRANGEs could make 800 MiB. */
+#define REDIS_OWNED_BYTES_MAX (2u * LIMIT_VALUE_BYTES)
 
-/* Each returns the end of what it has written. Only calls of REDIS_BY_RUN are encoded. */
+/* A run has at most LIMIT_TXN_ITEMS commands. Each returns the end of what it has written.
+ * Only calls of REDIS_BY_RUN are encoded. */
 uint8_t *redis_write_head(uint8_t resp_version, uint64_t seed, uint8_t *to);
 size_t redis_call_bytes(const struct redis_call *call);
 uint8_t *redis_write_call(const struct redis_call *call, uint8_t *to);
@@ -61,8 +61,8 @@ struct redis_input {
 /* Appends one reply for each command. Safe on any bytes, in the commands and in the values.
  *
  * 0, or -ERR_BAD_REQUEST (malformed, or a key is not in the input), -ERR_FRAME_TOO_LARGE (the
- * replies would pass REDIS_RUN_BYTES_MAX), -ERR_NO_MEMORY. After a failure no key has changed or
- * owns anything, and `replies` has its old length. */
+ * replies would pass LIMIT_COMMANDS_BYTES, or the values REDIS_OWNED_BYTES_MAX), -ERR_NO_MEMORY.
+ * After a failure no key has changed or owns anything, and `replies` has its old length. */
 int redis_run(struct slice commands, const struct redis_input *in, struct buf *replies);
 /* The same for one call that is not encoded and has no SPOP: the short way of a read. */
 int redis_run_call(const struct redis_call *call, uint8_t resp_version,

@@ -8,105 +8,112 @@
 
 /* clang-format off */
 
-/* X(ID, name, arity, keys, flags, by, difference), in the order of the names
+/* X(ID, name, arity, keys, flags, by, run, difference), in the order of the names
  *   arity       number of words with the name; negative: at least that many
  *   keys        which words are keys: enum redis_keys
  *   flags       enum redis_flag
  *   by          who answers: enum redis_by
+ *   run         its function (turn.h), if this room answers
  *   difference  to Redis, for the manual; empty: there is none */
 #define REDIS_TABLE(X)                                                                             \
-    X(APPEND, "append", 3, ONE, REDIS_STORES, RUN, "")                                             \
-    X(AUTH, "auth", -2, NONE, REDIS_BEFORE_AUTH | REDIS_NO_MULTI, CONNECTION,                      \
+    X(APPEND, "append", 3, ONE, REDIS_STORES, RUN, strings_append, "")                             \
+    X(AUTH, "auth", -2, NONE, REDIS_BEFORE_AUTH | REDIS_NO_MULTI, CONNECTION, NULL,                \
       "Users and passwords are those of quoit.")                                                   \
-    X(CLIENT, "client", -2, NONE, 0, CONNECTION,                                                   \
+    X(CLIENT, "client", -2, NONE, 0, CONNECTION, NULL,                                             \
       "Has only the subcommands that concern this connection.")                                    \
-    X(COMMAND, "command", -1, NONE, 0, CONNECTION, "Lists the commands of this page.")             \
-    X(CONFIG, "config", -2, NONE, 0, CONNECTION,                                                   \
+    X(COMMAND, "command", -1, NONE, 0, CONNECTION, NULL, "Lists the commands of this page.")       \
+    X(CONFIG, "config", -2, NONE, 0, CONNECTION, NULL,                                             \
       "Has only GET, for the few settings that clients ask for.")                                  \
-    X(DBSIZE, "dbsize", 1, NONE, REDIS_READS | REDIS_NO_MULTI, WALK, "")                           \
-    X(DECR, "decr", 2, ONE, REDIS_STORES, RUN, "")                                                 \
-    X(DECRBY, "decrby", 3, ONE, REDIS_STORES, RUN, "")                                             \
-    X(DEL, "del", -2, ALL, REDIS_WRITES, RUN, REDIS_IN_PARTS)                                      \
-    X(DELEX, "delex", -2, ONE, REDIS_WRITES, RUN,                                                  \
+    X(DBSIZE, "dbsize", 1, NONE, REDIS_READS | REDIS_NO_MULTI, WALK, NULL, "")                     \
+    X(DECR, "decr", 2, ONE, REDIS_STORES, RUN, strings_incr, "")                                   \
+    X(DECRBY, "decrby", 3, ONE, REDIS_STORES, RUN, strings_incr, "")                               \
+    X(DEL, "del", -2, ALL, REDIS_WRITES | REDIS_BLIND, RUN, keys_del, REDIS_IN_PARTS)              \
+    X(DELEX, "delex", -2, ONE, REDIS_WRITES, RUN, strings_delex,                                   \
       "As in Redis 8.4, with IFEQ and IFNE. There is no IFDEQ or IFDNE.")                          \
-    X(DELIFEQ, "delifeq", 3, ONE, REDIS_WRITES, RUN, "As in Valkey 9.")                            \
-    X(DISCARD, "discard", 1, NONE, 0, MULTI, "")                                                   \
-    X(ECHO, "echo", 2, NONE, 0, CONNECTION, "")                                                    \
-    X(EXEC, "exec", 1, NONE, 0, MULTI, "")                                                         \
-    X(EXISTS, "exists", -2, ALL, REDIS_READS, RUN, REDIS_IN_PARTS)                                 \
-    X(EXPIRE, "expire", -3, ONE, REDIS_WRITES | REDIS_CLOCK, RUN, REDIS_LATEST)                    \
-    X(EXPIREAT, "expireat", -3, ONE, REDIS_WRITES | REDIS_CLOCK, RUN, REDIS_LATEST)                \
-    X(EXPIRETIME, "expiretime", 2, ONE, REDIS_READS, RUN, "")                                      \
-    X(FLUSHALL, "flushall", -1, NONE, REDIS_WRITES | REDIS_NO_MULTI, WALK,                         \
+    X(DELIFEQ, "delifeq", 3, ONE, REDIS_WRITES, RUN, strings_delex, "As in Valkey 9.")             \
+    X(DISCARD, "discard", 1, NONE, 0, MULTI, NULL, "")                                             \
+    X(ECHO, "echo", 2, NONE, 0, CONNECTION, NULL, "")                                              \
+    X(EXEC, "exec", 1, NONE, 0, MULTI, NULL, "")                                                   \
+    X(EXISTS, "exists", -2, ALL, REDIS_READS, RUN, keys_exists, REDIS_IN_PARTS)                    \
+    X(EXPIRE, "expire", -3, ONE, REDIS_WRITES | REDIS_CLOCK | REDIS_BLIND, RUN, keys_expire,       \
+      REDIS_LATEST)                                                                                \
+    X(EXPIREAT, "expireat", -3, ONE, REDIS_WRITES | REDIS_CLOCK | REDIS_BLIND, RUN, keys_expire,   \
+      REDIS_LATEST)                                                                                \
+    X(EXPIRETIME, "expiretime", 2, ONE, REDIS_READS, RUN, keys_ttl, "")                            \
+    X(FLUSHALL, "flushall", -1, NONE, REDIS_WRITES | REDIS_NO_MULTI, WALK, NULL,                   \
       "The same as FLUSHDB: other buckets stay.")                                                  \
-    X(FLUSHDB, "flushdb", -1, NONE, REDIS_WRITES | REDIS_NO_MULTI, WALK, "Is not atomic.")         \
-    X(GET, "get", 2, ONE, REDIS_READS, RUN, "")                                                    \
-    X(GETDEL, "getdel", 2, ONE, REDIS_WRITES, RUN, "")                                             \
-    X(GETEX, "getex", -2, ONE, REDIS_WRITES | REDIS_CLOCK, RUN, REDIS_LATEST)                      \
-    X(GETRANGE, "getrange", 4, ONE, REDIS_READS, RUN, "")                                          \
-    X(GETSET, "getset", 3, ONE, REDIS_STORES, RUN, "")                                             \
-    X(HDEL, "hdel", -3, ONE, REDIS_WRITES, RUN, "")                                                \
-    X(HELLO, "hello", -1, NONE, REDIS_BEFORE_AUTH | REDIS_NO_MULTI, CONNECTION, "")                \
-    X(HEXISTS, "hexists", 3, ONE, REDIS_READS, RUN, "")                                            \
-    X(HGET, "hget", 3, ONE, REDIS_READS, RUN, "")                                                  \
-    X(HGETALL, "hgetall", 2, ONE, REDIS_READS, RUN, "")                                            \
-    X(HINCRBY, "hincrby", 4, ONE, REDIS_STORES, RUN, "")                                           \
-    X(HINCRBYFLOAT, "hincrbyfloat", 4, ONE, REDIS_STORES, RUN, "")                                 \
-    X(HKEYS, "hkeys", 2, ONE, REDIS_READS, RUN, "")                                                \
-    X(HLEN, "hlen", 2, ONE, REDIS_READS, RUN, "")                                                  \
-    X(HMGET, "hmget", -3, ONE, REDIS_READS, RUN, "")                                               \
-    X(HMSET, "hmset", -4, ONE, REDIS_STORES, RUN, "")                                              \
-    X(HSCAN, "hscan", -3, ONE, REDIS_READS, RUN, REDIS_AT_ONCE)                                    \
-    X(HSET, "hset", -4, ONE, REDIS_STORES, RUN, "")                                                \
-    X(HSETNX, "hsetnx", 4, ONE, REDIS_STORES, RUN, "")                                             \
-    X(HVALS, "hvals", 2, ONE, REDIS_READS, RUN, "")                                                \
-    X(INCR, "incr", 2, ONE, REDIS_STORES, RUN, "")                                                 \
-    X(INCRBY, "incrby", 3, ONE, REDIS_STORES, RUN, "")                                             \
-    X(INCRBYFLOAT, "incrbyfloat", 3, ONE, REDIS_STORES, RUN, "")                                   \
-    X(INFO, "info", -1, NONE, 0, CONNECTION, "Has only the fields that clients ask for.")          \
-    X(KEYS, "keys", 2, NONE, REDIS_READS | REDIS_NO_MULTI, WALK, "Is no snapshot.")                \
-    X(MGET, "mget", -2, ALL, REDIS_READS, RUN, REDIS_IN_PARTS)                                     \
-    X(MSET, "mset", -3, PAIRS, REDIS_STORES, RUN, REDIS_ONE_TXN)                                   \
-    X(MSETNX, "msetnx", -3, PAIRS, REDIS_STORES, RUN, REDIS_ONE_TXN)                               \
-    X(MULTI, "multi", 1, NONE, 0, MULTI,                                                           \
+    X(FLUSHDB, "flushdb", -1, NONE, REDIS_WRITES | REDIS_NO_MULTI, WALK, NULL, "Is not atomic.")   \
+    X(GET, "get", 2, ONE, REDIS_READS, RUN, strings_get, "")                                       \
+    X(GETDEL, "getdel", 2, ONE, REDIS_WRITES, RUN, strings_get, "")                                \
+    X(GETEX, "getex", -2, ONE, REDIS_WRITES | REDIS_CLOCK, RUN, setting_getex, REDIS_LATEST)       \
+    X(GETRANGE, "getrange", 4, ONE, REDIS_READS, RUN, strings_getrange, "")                        \
+    X(GETSET, "getset", 3, ONE, REDIS_STORES, RUN, setting_set, "")                                \
+    X(HDEL, "hdel", -3, ONE, REDIS_WRITES, RUN, hashes_remove, "")                                 \
+    X(HELLO, "hello", -1, NONE, REDIS_BEFORE_AUTH | REDIS_NO_MULTI, CONNECTION, NULL, "")          \
+    X(HEXISTS, "hexists", 3, ONE, REDIS_READS, RUN, hashes_get, "")                                \
+    X(HGET, "hget", 3, ONE, REDIS_READS, RUN, hashes_get, "")                                      \
+    X(HGETALL, "hgetall", 2, ONE, REDIS_READS, RUN, hashes_list, "")                               \
+    X(HINCRBY, "hincrby", 4, ONE, REDIS_STORES, RUN, hashes_incr, "")                              \
+    X(HINCRBYFLOAT, "hincrbyfloat", 4, ONE, REDIS_STORES, RUN, hashes_incrbyfloat, "")             \
+    X(HKEYS, "hkeys", 2, ONE, REDIS_READS, RUN, hashes_list, "")                                   \
+    X(HLEN, "hlen", 2, ONE, REDIS_READS, RUN, hashes_count, "")                                    \
+    X(HMGET, "hmget", -3, ONE, REDIS_READS, RUN, hashes_get, "")                                   \
+    X(HMSET, "hmset", -4, ONE, REDIS_STORES, RUN, hashes_put, "")                                  \
+    X(HSCAN, "hscan", -3, ONE, REDIS_READS, RUN, hashes_scan, REDIS_AT_ONCE)                       \
+    X(HSET, "hset", -4, ONE, REDIS_STORES, RUN, hashes_put, "")                                    \
+    X(HSETNX, "hsetnx", 4, ONE, REDIS_STORES, RUN, hashes_put, "")                                 \
+    X(HVALS, "hvals", 2, ONE, REDIS_READS, RUN, hashes_list, "")                                   \
+    X(INCR, "incr", 2, ONE, REDIS_STORES, RUN, strings_incr, "")                                   \
+    X(INCRBY, "incrby", 3, ONE, REDIS_STORES, RUN, strings_incr, "")                               \
+    X(INCRBYFLOAT, "incrbyfloat", 3, ONE, REDIS_STORES, RUN, strings_incrbyfloat, "")              \
+    X(INFO, "info", -1, NONE, 0, CONNECTION, NULL, "Has only the fields that clients ask for.")    \
+    X(KEYS, "keys", 2, NONE, REDIS_READS | REDIS_NO_MULTI, WALK, NULL, "Is no snapshot.")          \
+    X(MGET, "mget", -2, ALL, REDIS_READS, RUN, strings_mget, REDIS_IN_PARTS)                       \
+    X(MSET, "mset", -3, PAIRS, REDIS_STORES | REDIS_BLIND, RUN, strings_mset, REDIS_ONE_TXN)       \
+    X(MSETNX, "msetnx", -3, PAIRS, REDIS_STORES | REDIS_BLIND, RUN, strings_mset, REDIS_ONE_TXN)   \
+    X(MULTI, "multi", 1, NONE, 0, MULTI, NULL,                                                     \
       "Takes up to 100 keys, where each key of each command counts, and 4 MiB.")                   \
-    X(PERSIST, "persist", 2, ONE, REDIS_WRITES, RUN, "")                                           \
-    X(PEXPIRE, "pexpire", -3, ONE, REDIS_WRITES | REDIS_CLOCK, RUN, REDIS_LATEST)                  \
-    X(PEXPIREAT, "pexpireat", -3, ONE, REDIS_WRITES | REDIS_CLOCK, RUN, REDIS_LATEST)              \
-    X(PEXPIRETIME, "pexpiretime", 2, ONE, REDIS_READS, RUN, "")                                    \
-    X(PING, "ping", -1, NONE, 0, CONNECTION, "")                                                   \
-    X(PSETEX, "psetex", 4, ONE, REDIS_STORES | REDIS_CLOCK, RUN, REDIS_LATEST)                     \
-    X(PTTL, "pttl", 2, ONE, REDIS_READS | REDIS_CLOCK, RUN, "")                                    \
-    X(QUIT, "quit", -1, NONE, REDIS_BEFORE_AUTH, CONNECTION, "")                                   \
-    X(RENAME, "rename", 3, ALL, REDIS_STORES, RUN, REDIS_MOVES)                                    \
-    X(RENAMENX, "renamenx", 3, ALL, REDIS_STORES, RUN, REDIS_MOVES)                                \
-    X(RESET, "reset", 1, NONE, REDIS_BEFORE_AUTH, CONNECTION, "")                                  \
-    X(ROLE, "role", 1, NONE, 0, CONNECTION, "Every node is a master without replicas.")            \
-    X(SADD, "sadd", -3, ONE, REDIS_STORES, RUN, "")                                                \
-    X(SCAN, "scan", -2, NONE, REDIS_READS | REDIS_NO_MULTI, WALK,                                  \
+    X(PERSIST, "persist", 2, ONE, REDIS_WRITES | REDIS_BLIND, RUN, keys_persist, "")               \
+    X(PEXPIRE, "pexpire", -3, ONE, REDIS_WRITES | REDIS_CLOCK | REDIS_BLIND, RUN, keys_expire,     \
+      REDIS_LATEST)                                                                                \
+    X(PEXPIREAT, "pexpireat", -3, ONE, REDIS_WRITES | REDIS_CLOCK | REDIS_BLIND, RUN, keys_expire, \
+      REDIS_LATEST)                                                                                \
+    X(PEXPIRETIME, "pexpiretime", 2, ONE, REDIS_READS, RUN, keys_ttl, "")                          \
+    X(PING, "ping", -1, NONE, 0, CONNECTION, NULL, "")                                             \
+    X(PSETEX, "psetex", 4, ONE, REDIS_STORES | REDIS_CLOCK | REDIS_BLIND, RUN, setting_set,        \
+      REDIS_LATEST)                                                                                \
+    X(PTTL, "pttl", 2, ONE, REDIS_READS | REDIS_CLOCK, RUN, keys_ttl, "")                          \
+    X(QUIT, "quit", -1, NONE, REDIS_BEFORE_AUTH, CONNECTION, NULL, "")                             \
+    X(RENAME, "rename", 3, ALL, REDIS_STORES, RUN, keys_rename, REDIS_MOVES)                       \
+    X(RENAMENX, "renamenx", 3, ALL, REDIS_STORES, RUN, keys_rename, REDIS_MOVES)                   \
+    X(RESET, "reset", 1, NONE, REDIS_BEFORE_AUTH, CONNECTION, NULL, "")                            \
+    X(ROLE, "role", 1, NONE, 0, CONNECTION, NULL, "Every node is a master without replicas.")      \
+    X(SADD, "sadd", -3, ONE, REDIS_STORES, RUN, hashes_put, "")                                    \
+    X(SCAN, "scan", -2, NONE, REDIS_READS | REDIS_NO_MULTI, WALK, NULL,                            \
       "The cursor works on any node.")                                                             \
-    X(SCARD, "scard", 2, ONE, REDIS_READS, RUN, "")                                                \
-    X(SELECT, "select", 2, NONE, 0, CONNECTION, "There is only database 0.")                       \
-    X(SET, "set", -3, ONE, REDIS_STORES | REDIS_CLOCK, RUN,                                        \
+    X(SCARD, "scard", 2, ONE, REDIS_READS, RUN, hashes_count, "")                                  \
+    X(SELECT, "select", 2, NONE, 0, CONNECTION, NULL, "There is only database 0.")                 \
+    X(SET, "set", -3, ONE, REDIS_STORES | REDIS_CLOCK, RUN, setting_set,                           \
       "Also has IFEQ, as in Valkey 8.1. " REDIS_LATEST)                                            \
-    X(SETEX, "setex", 4, ONE, REDIS_STORES | REDIS_CLOCK, RUN, REDIS_LATEST)                       \
-    X(SETNX, "setnx", 3, ONE, REDIS_STORES, RUN, "")                                               \
-    X(SETRANGE, "setrange", 4, ONE, REDIS_STORES, RUN, "")                                         \
-    X(SISMEMBER, "sismember", 3, ONE, REDIS_READS, RUN, "")                                        \
-    X(SMEMBERS, "smembers", 2, ONE, REDIS_READS, RUN, "")                                          \
-    X(SMISMEMBER, "smismember", -3, ONE, REDIS_READS, RUN, "")                                     \
-    X(SPOP, "spop", -2, ONE, REDIS_WRITES, RUN, "")                                                \
-    X(SREM, "srem", -3, ONE, REDIS_WRITES, RUN, "")                                                \
-    X(SSCAN, "sscan", -3, ONE, REDIS_READS, RUN, REDIS_AT_ONCE)                                    \
-    X(STRLEN, "strlen", 2, ONE, REDIS_READS, RUN, "")                                              \
-    X(TIME, "time", 1, NONE, 0, CONNECTION, "")                                                    \
-    X(TTL, "ttl", 2, ONE, REDIS_READS | REDIS_CLOCK, RUN, "")                                      \
-    X(TYPE, "type", 2, ONE, REDIS_READS, RUN, "")                                                  \
-    X(UNLINK, "unlink", -2, ALL, REDIS_WRITES, RUN, REDIS_IN_PARTS)                                \
-    X(UNWATCH, "unwatch", 1, NONE, 0, MULTI, "")                                                   \
-    X(WAIT, "wait", 3, NONE, 0, CONNECTION,                                                        \
+    X(SETEX, "setex", 4, ONE, REDIS_STORES | REDIS_CLOCK | REDIS_BLIND, RUN, setting_set,          \
+      REDIS_LATEST)                                                                                \
+    X(SETNX, "setnx", 3, ONE, REDIS_STORES | REDIS_BLIND, RUN, setting_set, "")                    \
+    X(SETRANGE, "setrange", 4, ONE, REDIS_STORES, RUN, strings_setrange, "")                       \
+    X(SISMEMBER, "sismember", 3, ONE, REDIS_READS, RUN, hashes_get, "")                            \
+    X(SMEMBERS, "smembers", 2, ONE, REDIS_READS, RUN, hashes_list, "")                             \
+    X(SMISMEMBER, "smismember", -3, ONE, REDIS_READS, RUN, hashes_get, "")                         \
+    X(SPOP, "spop", -2, ONE, REDIS_WRITES, RUN, hashes_pop, "")                                    \
+    X(SREM, "srem", -3, ONE, REDIS_WRITES, RUN, hashes_remove, "")                                 \
+    X(SSCAN, "sscan", -3, ONE, REDIS_READS, RUN, hashes_scan, REDIS_AT_ONCE)                       \
+    X(STRLEN, "strlen", 2, ONE, REDIS_READS, RUN, strings_strlen, "")                              \
+    X(TIME, "time", 1, NONE, 0, CONNECTION, NULL, "")                                              \
+    X(TTL, "ttl", 2, ONE, REDIS_READS | REDIS_CLOCK, RUN, keys_ttl, "")                            \
+    X(TYPE, "type", 2, ONE, REDIS_READS, RUN, keys_type, "")                                       \
+    X(UNLINK, "unlink", -2, ALL, REDIS_WRITES | REDIS_BLIND, RUN, keys_del, REDIS_IN_PARTS)        \
+    X(UNWATCH, "unwatch", 1, NONE, 0, MULTI, NULL, "")                                             \
+    X(WAIT, "wait", 3, NONE, 0, CONNECTION, NULL,                                                  \
       "Never waits: a majority of replicas has every write that was answered.")                    \
-    X(WATCH, "watch", -2, ALL, 0, MULTI, "")
+    X(WATCH, "watch", -2, ALL, 0, MULTI, NULL, "")
 
 #define REDIS_IN_PARTS "Takes any number of keys, and is atomic up to 100."
 #define REDIS_ONE_TXN "Takes up to 100 keys and 4 MiB."

@@ -1,0 +1,387 @@
+/* hashes: the commands on hashes, and on sets, which are hashes without values.
+ *
+ * The text of both is sorted (proto/collection.h). So a change sorts its arguments and merges them
+ * in, and no command walks the text more than three times, however many arguments it has.
+ */
+#include "proto/collection.h"
+#include "proto/err.h"
+#include "server/base/prng.h"
+#include "server/core/redis/glob.h"
+#include "server/core/redis/turn.h"
+
+#include <ctype.h>
+#include <math.h>
+#include <stdlib.h>
+
+static bool is_hash(const struct redis_turn *t)
+{
+    return redis_commands[t->id].name[0] == 'h';
+}
+
+static uint8_t type_of(const struct redis_turn *t)
+{
+    return is_hash(t) ? TYPE_HASH : TYPE_SET;
+}
+
+static size_t count_entries(const struct redis_turn *t)
+{
+    struct slice rest = t->key->next.value;
+    struct collection_entry entry;
+    size_t n = 0;
+
+    for (bool has_values = is_hash(t); collection_next(&rest, has_values, &entry);)
+        n++;
+    return n;
+}
+
+/* NULL: no memory, and the run has failed. */
+static struct collection_entry *new_entries(struct redis_turn *t, size_t n)
+{
+    struct collection_entry *entries = calloc(n ? n : 1, sizeof *entries);
+
+    if (!entries)
+        t->out.error = -ERR_NO_MEMORY;
+    return entries;
+}
+
+/* Moves *rest to the first entry that is not below the name. True if that has the name; then
+ * *ret_value is set, and *ret_behind is the text behind it. */
+static bool seek(struct slice *rest, bool has_values, struct slice name, struct slice *ret_value,
+                 struct slice *ret_behind)
+{
+    struct collection_entry entry;
+
+    for (struct slice behind = *rest; collection_next(&behind, has_values, &entry);) {
+        int order = slice_compare(entry.name, name);
+
+        if (order == 0) {
+            *ret_value = entry.value;
+            *ret_behind = behind;
+        }
+        if (order >= 0)
+            return order == 0;
+        *rest = behind;
+    }
+    return false;
+}
+
+bool hashes_find(struct slice text, bool has_values, struct slice name, struct slice *ret_value)
+{
+    struct slice behind;
+
+    return seek(&text, has_values, name, ret_value, &behind);
+}
+
+/* Merges n sorted entries into the text, or takes them out. Returns how many of them were there. */
+static size_t merge(struct slice rest, bool has_values, const struct collection_entry *entries,
+                    size_t n, bool removes, struct blob *into)
+{
+    uint8_t *to = into->data;
+    size_t n_found = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        struct slice from = rest, value, behind;
+        bool is_found = seek(&rest, has_values, entries[i].name, &value, &behind);
+
+        to = slice_put(to, slice_of(from.data, from.len - rest.len));
+        if (is_found)
+            rest = behind;
+        if (!removes)
+            to = collection_put(to, &entries[i], has_values);
+        n_found += is_found;
+    }
+    into->len = (size_t)(slice_put(to, rest) - into->data);
+    return n_found;
+}
+
+/* Stores or removes the entries, which it sorts. Returns how many were added or removed; -1: the
+ * error is written. Storing a field again is a change, storing a member again is none. */
+static int64_t change(struct redis_turn *t, struct collection_entry *entries, size_t n,
+                      bool removes)
+{
+    size_t room = t->key->next.value.len, n_found, n_changed;
+    struct blob *text;
+
+    n = collection_sort(entries, n);
+    for (size_t i = 0; !removes && i < n; i++)
+        room += collection_entry_bytes(&entries[i], is_hash(t));
+    text = blob_new(room);
+    if (!text) {
+        t->out.error = -ERR_NO_MEMORY;
+        return -1;
+    }
+    n_found = merge(t->key->next.value, is_hash(t), entries, n, removes, text);
+    n_changed = removes ? n_found : n - n_found;
+    if (text->len > LIMIT_COLLECTION_BYTES) {
+        resp_error(&t->out,
+                   "ERR the %s would be larger than quoit's limit of %u MiB: split it over several "
+                   "keys",
+                   is_hash(t) ? "hash" : "set", LIMIT_COLLECTION_BYTES >> 20);
+        blob_unref(text);
+        return -1;
+    }
+    if (n_changed > 0 && text->len == 0)
+        turn_delete(t->key);
+    else if (n_changed > 0 || (is_hash(t) && !removes))
+        turn_store_blob(t, type_of(t), blob_ref(text));
+    blob_unref(text);
+    return (int64_t)n_changed;
+}
+
+/* The same for the words behind the key. */
+static int64_t change_by_args(struct redis_turn *t, bool removes)
+{
+    size_t step = is_hash(t) && !removes ? 2 : 1, n = (t->n_args - 2) / step;
+    struct collection_entry *entries = new_entries(t, n);
+    int64_t n_changed;
+
+    if (!entries)
+        return -1;
+    for (size_t i = 0; i < n; i++) {
+        entries[i].name = t->args[2 + i * step];
+        if (step == 2)
+            entries[i].value = t->args[3 + i * step];
+    }
+    n_changed = change(t, entries, n, removes);
+    free(entries);
+    return n_changed;
+}
+
+void hashes_put(struct redis_turn *t)
+{
+    struct slice value;
+    int64_t n = 0;
+
+    if ((is_hash(t) && !turn_has_pairs(t, 2)) || !turn_has_type(t, type_of(t)))
+        return;
+    if (t->id != REDIS_HSETNX || !hashes_find(t->key->next.value, true, t->args[2], &value))
+        n = change_by_args(t, false);
+    if (n >= 0 && t->id == REDIS_HMSET)
+        resp_status(&t->out, "OK");
+    else if (n >= 0)
+        resp_integer(&t->out, n);
+}
+
+void hashes_remove(struct redis_turn *t)
+{
+    int64_t n = turn_has_type(t, type_of(t)) ? change_by_args(t, true) : -1;
+
+    if (n >= 0)
+        resp_integer(&t->out, n);
+}
+
+void hashes_incr(struct redis_turn *t)
+{
+    struct collection_entry entry = {.name = t->args[2]};
+    uint8_t room[RESP_NUMBER_BYTES];
+    int64_t amount, n = 0;
+
+    if (!turn_integer(t, t->args[3], &amount) || !turn_has_type(t, TYPE_HASH))
+        return;
+    if (hashes_find(t->key->next.value, true, entry.name, &entry.value) &&
+        !resp_read_integer(entry.value, &n)) {
+        turn_refuse(t, "hash value is not an integer");
+        return;
+    }
+    if (!turn_add(t, n, amount, &n))
+        return;
+    entry.value = resp_decimal(n, room);
+    if (change(t, &entry, 1, false) >= 0)
+        resp_integer(&t->out, n);
+}
+
+void hashes_incrbyfloat(struct redis_turn *t)
+{
+    struct collection_entry entry = {.name = t->args[2]};
+    char room[TURN_FLOAT_BYTES];
+    long double amount = 0, n = 0;
+
+    if (!turn_float(t, t->args[3], TURN_NO_FLOAT, &amount))
+        return;
+    if (isinf(amount))
+        turn_refuse(t, "value is NaN or Infinity");
+    else if (turn_has_type(t, TYPE_HASH) &&
+             (!hashes_find(t->key->next.value, true, entry.name, &entry.value) ||
+              turn_float(t, entry.value, "hash value is not a float", &n)) &&
+             turn_float_text(t, n + amount, room, &entry.value) && change(t, &entry, 1, false) >= 0)
+        resp_bulk(&t->out, entry.value);
+}
+
+/* value: NULL if the name is not there. */
+static void write_found(struct redis_turn *t, const struct slice *value)
+{
+    if (t->id != REDIS_HGET && t->id != REDIS_HMGET)
+        resp_integer(&t->out, value != NULL);
+    else if (value)
+        resp_bulk(&t->out, *value);
+    else
+        resp_null(&t->out);
+}
+
+static int by_name(const void *name, const void *entry)
+{
+    return slice_compare(*(const struct slice *)name,
+                         ((const struct collection_entry *)entry)->name);
+}
+
+static void get_many(struct redis_turn *t)
+{
+    struct slice rest = t->key->next.value;
+    size_t n = count_entries(t);
+    struct collection_entry *entries = new_entries(t, n);
+
+    if (!entries)
+        return;
+    for (size_t i = 0; i < n; i++)
+        collection_next(&rest, is_hash(t), &entries[i]);
+    resp_array(&t->out, t->n_args - 2);
+    for (size_t i = 2; i < t->n_args; i++) {
+        const struct collection_entry *entry =
+            bsearch(&t->args[i], entries, n, sizeof *entries, by_name);
+
+        write_found(t, entry ? &entry->value : NULL);
+    }
+    free(entries);
+}
+
+void hashes_get(struct redis_turn *t)
+{
+    struct slice value;
+
+    if (!turn_has_type(t, type_of(t)))
+        return;
+    if (t->id == REDIS_HMGET || t->id == REDIS_SMISMEMBER)
+        get_many(t);
+    else
+        write_found(t, hashes_find(t->key->next.value, is_hash(t), t->args[2], &value) ? &value
+                                                                                       : NULL);
+}
+
+void hashes_count(struct redis_turn *t)
+{
+    if (turn_has_type(t, type_of(t)))
+        resp_integer(&t->out, (int64_t)count_entries(t));
+}
+
+static void write_entry(struct redis_turn *t, const struct collection_entry *entry)
+{
+    if (t->id != REDIS_HVALS)
+        resp_bulk(&t->out, entry->name);
+    if (is_hash(t) && t->id != REDIS_HKEYS)
+        resp_bulk(&t->out, entry->value);
+}
+
+void hashes_list(struct redis_turn *t)
+{
+    struct slice rest = t->key->next.value;
+    struct collection_entry entry;
+
+    if (!turn_has_type(t, type_of(t)))
+        return;
+    if (t->id == REDIS_HGETALL)
+        resp_map(&t->out, count_entries(t));
+    else if (t->id == REDIS_SMEMBERS)
+        resp_set(&t->out, count_entries(t));
+    else
+        resp_array(&t->out, count_entries(t));
+    while (collection_next(&rest, is_hash(t), &entry))
+        write_entry(t, &entry);
+}
+
+/* What strtoul takes whole: a sign, and digits that fit 64 bits; or nothing at all. */
+static bool is_cursor(struct slice text)
+{
+    size_t first = text.len > 1 && (text.data[0] == '+' || text.data[0] == '-');
+    uint64_t n = 0;
+
+    for (size_t i = first; i < text.len; i++)
+        if (!isdigit(text.data[i]) || __builtin_mul_overflow(n, 10, &n) ||
+            __builtin_add_overflow(n, text.data[i] - '0', &n))
+            return false;
+    return true;
+}
+
+static bool read_scan_options(struct redis_turn *t, struct slice *pattern)
+{
+    for (size_t i = 3; i < t->n_args; i += 2) {
+        bool is_match = resp_is_word(t->args[i], "match");
+        int64_t count = 1;
+
+        if (i + 1 == t->n_args || !(is_match || resp_is_word(t->args[i], "count")))
+            return turn_refuse(t, TURN_SYNTAX);
+        if (is_match)
+            *pattern = t->args[i + 1];
+        else if (!turn_integer(t, t->args[i + 1], &count))
+            return false;
+        if (count < 1)
+            return turn_refuse(t, TURN_SYNTAX);
+    }
+    return true;
+}
+
+void hashes_scan(struct redis_turn *t)
+{
+    struct slice rest = t->key->next.value, pattern = slice_str("*");
+    struct collection_entry *entries, entry;
+    size_t n = 0;
+
+    if (!is_cursor(t->args[2])) {
+        turn_refuse(t, "invalid cursor");
+        return;
+    }
+    if (!turn_has_type(t, type_of(t)) || (turn_exists(t->key) && !read_scan_options(t, &pattern)))
+        return;
+    entries = new_entries(t, count_entries(t));
+    if (!entries)
+        return;
+    while (collection_next(&rest, is_hash(t), &entry))
+        if (glob_matches_within(pattern, entry.name, &t->glob_steps))
+            entries[n++] = entry;
+    if (t->glob_steps == 0) {
+        turn_refuse(t, "the pattern takes too long to match: use a shorter one, or none");
+    } else {
+        resp_array(&t->out, 2);
+        resp_bulk(&t->out, slice_str("0"));
+        resp_array(&t->out, is_hash(t) ? 2 * n : n);
+        for (size_t i = 0; i < n; i++)
+            write_entry(t, &entries[i]);
+    }
+    free(entries);
+}
+
+/* Takes each member with the chance of those still wanted among those still to come, which makes
+ * every choice of n members equally likely. */
+static void pop(struct redis_turn *t, size_t n, size_t n_members)
+{
+    struct collection_entry *entries = new_entries(t, n);
+    struct slice rest = t->key->next.value;
+    struct prng prng;
+
+    if (!entries)
+        return;
+    prng_init(&prng, t->seed++);
+    for (size_t i = 0; i < n && collection_next(&rest, false, &entries[i]); n_members--)
+        if (prng_below(&prng, n_members) < n - i)
+            write_entry(t, &entries[i++]);
+    change(t, entries, n, true);
+    free(entries);
+}
+
+void hashes_pop(struct redis_turn *t)
+{
+    int64_t count = 1;
+
+    if (t->n_args > 3) {
+        turn_refuse(t, TURN_SYNTAX);
+    } else if (t->n_args == 3 && (!resp_read_integer(t->args[2], &count) || count < 0)) {
+        turn_refuse(t, "value is out of range, must be positive");
+    } else if (turn_has_type(t, TYPE_SET)) {
+        size_t n_members = count_entries(t), n = min_u64((uint64_t)count, n_members);
+
+        if (t->n_args == 3)
+            resp_set(&t->out, n);
+        else if (n == 0)
+            resp_null(&t->out);
+        pop(t, n, n_members);
+    }
+}

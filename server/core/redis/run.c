@@ -1,0 +1,270 @@
+/* run: see run.h. */
+#include "server/core/redis/run.h"
+
+#include "proto/bytes.h"
+#include "proto/err.h"
+#include "server/core/redis/turn.h"
+
+#include <stdlib.h>
+
+/* A command with up to this many words is decoded without an allocation. */
+#define FEW_ARGS 16u
+/* Steps for all patterns of one run, some tens of milliseconds: many times what a plain pattern
+ * takes on the largest collection. */
+#define GLOB_STEPS_MAX (16u << 20)
+
+uint8_t *redis_write_head(uint8_t resp_version, uint64_t seed, uint8_t *to)
+{
+    to[0] = resp_version;
+    bytes_put_le(to + 1, seed, 8);
+    return to + REDIS_HEAD_BYTES;
+}
+
+size_t redis_call_bytes(const struct redis_call *call)
+{
+    size_t bytes = 4;
+
+    for (size_t i = 0; i < call->n_args; i++)
+        bytes += 4 + call->args[i].len;
+    return bytes;
+}
+
+uint8_t *redis_write_call(const struct redis_call *call, uint8_t *to)
+{
+    bytes_put_le(to, call->n_args, 4);
+    to += 4;
+    for (size_t i = 0; i < call->n_args; i++) {
+        bytes_put_le(to, call->args[i].len, 4);
+        to = slice_put(to + 4, call->args[i]);
+    }
+    return to;
+}
+
+static bool take_head(struct slice *rest, struct redis_turn *t)
+{
+    struct slice head;
+
+    if (!slice_take(rest, REDIS_HEAD_BYTES, &head))
+        return false;
+    t->out.version = head.data[0];
+    t->seed = bytes_get_le(head.data + 1, 8);
+    return (t->out.version == 2 || t->out.version == 3) && rest->len > 0;
+}
+
+/* Only the first n_room words are put into `args`. False: the bytes are malformed, or no command
+ * that runs here with its arity. */
+static bool take_call(struct slice *rest, struct slice *args, size_t n_room, struct redis_call *ret)
+{
+    struct slice number, word;
+
+    if (!slice_take(rest, 4, &number))
+        return false;
+    *ret = (struct redis_call){.args = args, .n_args = bytes_get_le(number.data, 4)};
+    for (size_t i = 0; i < ret->n_args; i++) {
+        if (!slice_take(rest, 4, &number) || !slice_take(rest, bytes_get_le(number.data, 4), &word))
+            return false;
+        if (i == 0)
+            ret->command = redis_find(word);
+        if (i < n_room)
+            args[i] = word;
+    }
+    return ret->command && ret->command->run && redis_fits_arity(ret);
+}
+
+/* The table says what a command may need. Only for SET do its options matter enough to be read. */
+static void add_needs(const struct redis_call *call, struct redis_needs *needs)
+{
+    unsigned flags = call->command->flags;
+    struct setting_facts facts = {.names_time = flags & REDIS_CLOCK,
+                                  .gives_old = !(flags & REDIS_BLIND)};
+
+    if (call->command->id == REDIS_SET && call->n_args <= FEW_ARGS)
+        setting_survey(call, &facts);
+    needs->write |= (flags & REDIS_WRITES) != 0;
+    needs->space |= (flags & REDIS_GROWS) != 0;
+    needs->time |= facts.names_time;
+    needs->read |= facts.gives_old || facts.compares;
+    needs->n_commands++;
+}
+
+bool redis_survey(struct slice commands, struct redis_needs *ret)
+{
+    struct redis_needs needs = {0};
+    struct slice args[FEW_ARGS];
+    struct redis_call call;
+    struct redis_turn t;
+
+    if (!take_head(&commands, &t))
+        return false;
+    while (commands.len > 0) {
+        if (needs.n_commands == LIMIT_TXN_ITEMS || !take_call(&commands, args, FEW_ARGS, &call))
+            return false;
+        add_needs(&call, &needs);
+    }
+    *ret = needs;
+    return true;
+}
+
+static void begin(struct redis_turn *t, const struct redis_input *in, struct buf *replies)
+{
+    *t =
+        (struct redis_turn){.in = in,
+                            .out = {.buf = replies, .len_max = replies->len + LIMIT_COMMANDS_BYTES},
+                            .glob_steps = GLOB_STEPS_MAX};
+    for (struct redis_key *key = in->keys; key < in->keys + in->n_keys; key++) {
+        const struct state *present = key->present;
+
+        key->changed = false;
+        key->owned = NULL;
+        key->next = (struct state){.kind = STATE_STRONG, .deleted = true};
+        if (present && !state_is_gone(present))
+            key->next = (struct state){.kind = STATE_STRONG,
+                                       .type = present->type,
+                                       .expires_ms = present->expires_ms,
+                                       .value = present->value};
+    }
+}
+
+static int end(struct redis_turn *t)
+{
+    if (!t->out.error)
+        return 0;
+    for (size_t i = 0; i < t->in->n_keys; i++) {
+        turn_delete(&t->in->keys[i]);
+        t->in->keys[i].changed = false;
+    }
+    t->out.buf->len = t->out.len_max - LIMIT_COMMANDS_BYTES;
+    return t->out.error;
+}
+
+static void run_call(struct redis_turn *t, const struct redis_call *call)
+{
+    for (size_t i = 0, n = redis_count_keys(call); i < n; i++) {
+        struct redis_key *key = turn_find(t, redis_key_at(call, i));
+
+        if (!key) {
+            t->out.error = -ERR_BAD_REQUEST;
+            return;
+        }
+        if (i == 0)
+            t->key = key;
+    }
+    t->id = call->command->id;
+    t->args = call->args;
+    t->n_args = call->n_args;
+    call->command->run(t);
+}
+
+static void run_next(struct redis_turn *t, struct slice *rest)
+{
+    struct slice few[FEW_ARGS], *many = NULL, again = *rest;
+    struct redis_call call;
+
+    if (!take_call(rest, few, FEW_ARGS, &call)) {
+        t->out.error = -ERR_BAD_REQUEST;
+        return;
+    }
+    if (call.n_args > FEW_ARGS) {
+        many = malloc(call.n_args * sizeof *many);
+        if (!many || !take_call(&again, many, call.n_args, &call))
+            t->out.error = -ERR_NO_MEMORY;
+    }
+    if (!t->out.error && redis_check(&call, &t->out))
+        run_call(t, &call);
+    free(many);
+}
+
+static size_t owned_bytes(const struct redis_input *in)
+{
+    size_t bytes = 0;
+
+    for (size_t i = 0; i < in->n_keys; i++)
+        bytes += blob_slice(in->keys[i].owned).len;
+    return bytes;
+}
+
+int redis_run(struct slice commands, const struct redis_input *in, struct buf *replies)
+{
+    struct redis_turn t;
+
+    begin(&t, in, replies);
+    if (!take_head(&commands, &t))
+        t.out.error = -ERR_BAD_REQUEST;
+    for (uint32_t n = 0; commands.len > 0 && !t.out.error; n++) {
+        if (n == LIMIT_TXN_ITEMS)
+            t.out.error = -ERR_BAD_REQUEST;
+        else
+            run_next(&t, &commands);
+        if (!t.out.error && owned_bytes(in) > REDIS_OWNED_BYTES_MAX)
+            t.out.error = -ERR_FRAME_TOO_LARGE;
+    }
+    return end(&t);
+}
+
+int redis_run_call(const struct redis_call *call, uint8_t resp_version,
+                   const struct redis_input *in, struct buf *replies)
+{
+    struct redis_turn t;
+
+    begin(&t, in, replies);
+    t.out.version = resp_version;
+    run_call(&t, call);
+    return end(&t);
+}
+
+/* The replies that are the same whenever the command writes. False: this is none of them. */
+static bool recall_fixed(const struct redis_call *call, struct resp *out)
+{
+    enum redis_id id = call->command->id;
+    redis_run_fn *run = call->command->run;
+    struct setting_facts facts;
+
+    if (id == REDIS_SETNX || id == REDIS_MSETNX || id == REDIS_HSETNX || run == keys_expire ||
+        run == keys_persist || run == strings_delex || (run == keys_del && call->n_args == 2) ||
+        ((id == REDIS_SADD || run == hashes_remove) && call->n_args == 3))
+        resp_integer(out, 1);
+    else if (id == REDIS_MSET || id == REDIS_HMSET ||
+             (run == setting_set && call->n_args <= FEW_ARGS && setting_survey(call, &facts) &&
+              !facts.gives_old))
+        resp_status(out, "OK");
+    else
+        return false;
+    return true;
+}
+
+/* The replies that stand in the written value. */
+static bool recall_from_value(const struct redis_call *call, struct slice value, struct resp *out)
+{
+    redis_run_fn *run = call->command->run;
+    int64_t n;
+
+    if ((run == hashes_incr || run == hashes_incrbyfloat) &&
+        !hashes_find(value, true, call->args[2], &value))
+        return false;
+    if (run == strings_append || run == strings_setrange)
+        resp_integer(out, (int64_t)value.len);
+    else if ((run == strings_incr || run == hashes_incr) && resp_read_integer(value, &n))
+        resp_integer(out, n);
+    else if (run == strings_incrbyfloat || run == hashes_incrbyfloat || run == setting_getex)
+        resp_bulk(out, value);
+    else
+        return false;
+    return true;
+}
+
+int redis_recall(struct slice commands, const struct state *written, struct buf *replies)
+{
+    struct redis_turn t = {.out = {.buf = replies}};
+    size_t old_len = replies->len;
+    struct slice args[FEW_ARGS];
+    struct redis_call call;
+
+    if (!take_head(&commands, &t) || !take_call(&commands, args, FEW_ARGS, &call) || commands.len)
+        return REDIS_REPLY_LOST;
+    if (!recall_fixed(&call, &t.out) &&
+        (state_is_gone(written) || !recall_from_value(&call, written->value, &t.out)))
+        return REDIS_REPLY_LOST;
+    if (t.out.error)
+        replies->len = old_len;
+    return t.out.error;
+}
