@@ -4,6 +4,7 @@
  * that sets if_version and forgets the condition would otherwise overwrite what it wanted to
  * protect.
  */
+#include "proto/collection.h"
 #include "proto/wire_pb.h"
 
 #define WRONG_LIVES WIRE_MALFORMED "set at most one of ttl_ms, expires_ms and forever"
@@ -31,7 +32,12 @@ void pb_rules_timed_put(struct pb_reader *r, struct wire_request *ret)
 
 static void check_typed(uint8_t type, struct slice value, struct pb_reader *r)
 {
-    pb_need(r, !type || value.len <= LIMIT_COLLECTION_BYTES, "a hash or set has at most 1 MiB");
+    if (type == TYPE_STRING)
+        return;
+    pb_need(r, value.len <= LIMIT_COLLECTION_BYTES, "a hash or set has at most 1 MiB: split it");
+    pb_need(r, collection_is_sound(value, type == TYPE_HASH),
+            WIRE_MALFORMED "a hash or set is one or more netstrings, with its fields or members in "
+                           "ascending order and none twice");
 }
 
 void pb_rules_typed_put(struct pb_reader *r, struct wire_request *ret)

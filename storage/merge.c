@@ -8,6 +8,8 @@
  *   bucket u32 | partition length u16 | sort length u16 | kind u8 | deleted u8 | hlc u64
  *   | actor u64 | value length u32 | partition key | sort key | value     (numbers little-endian)
  *
+ * The type stands in the upper four bits of `kind`, so a string has the digest of every release.
+ *
  * In a record with a moment, 2 stands for `deleted`, and 16 bytes for the value: the moment, then
  * XXH3 of the value. So the digest stays the same when the value is dropped.
  *
@@ -28,6 +30,7 @@
 #define ENCODED_HEADER_BYTES 30u
 #define ENCODED_AT_ONCE_BYTES 2048u
 #define ENCODED_WITH_MOMENT 2u
+#define ENCODED_TYPE_SHIFT 4u
 /* Replaces a hash that happens to be 0, because a digest of 0 means absent. */
 #define DIGEST_FOR_ZERO 0x9e3779b97f4a7c15ull
 
@@ -63,7 +66,7 @@ static void encode_header(const struct key *key, const struct state *state,
     bytes_put_le(out, key->bucket, 4);
     bytes_put_le(out + 4, key->partition.len, 2);
     bytes_put_le(out + 6, key->sort.len, 2);
-    bytes_put_le(out + 8, state->kind, 1);
+    bytes_put_le(out + 8, state->kind | (unsigned)state->type << ENCODED_TYPE_SHIFT, 1);
     bytes_put_le(out + 9, state->expires_ms ? ENCODED_WITH_MOMENT : state->deleted, 1);
     bytes_put_le(out + 10, state->version.hlc, 8);
     bytes_put_le(out + 18, state->version.actor, 8);

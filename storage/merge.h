@@ -26,8 +26,8 @@ enum wire_outcome merge_states(const struct state *old, const struct state *new)
 enum wire_outcome merge_above(const struct state *old, const struct state *new,
                               const uint64_t *floor, struct version *ret);
 
-/* Hash of a record's key, kind, deleted flag, version, moment and value. 0 for STATE_NONE, never
- * 0 otherwise. A hollow record has the digest that it had with its value.
+/* Hash of a record's key, kind, type, deleted flag, version, moment and value. 0 for STATE_NONE,
+ * never 0 otherwise. A hollow record has the digest that it had with its value.
  * Equal digests are taken to mean equal states. The hash is not keyed: it is no defence
  * against a dishonest replica. */
 uint64_t merge_digest(const struct key *key, const struct state *state);

@@ -23,6 +23,8 @@
 #define RECORD_FLAG_ORIGIN 0x08u
 #define RECORD_FLAG_REQUEST_ID 0x10u
 #define RECORD_FLAG_INTENT 0x20u
+#define RECORD_TYPE_SHIFT 6u
+#define RECORD_FLAGS_TYPE (3u << RECORD_TYPE_SHIFT)
 #define RECORD_FLAGS_STRONG (RECORD_FLAG_ORIGIN | RECORD_FLAG_REQUEST_ID)
 #define RECORD_FLAGS_FIELDS (RECORD_FLAG_MOMENT | RECORD_FLAGS_STRONG)
 /* The longest header of any format, also of a newer one. */
@@ -172,12 +174,13 @@ static uint8_t flags_of(const struct state *state)
                      (state->hollow ? RECORD_FLAG_HOLLOW : 0) |
                      (record_has_origin(state) ? RECORD_FLAG_ORIGIN : 0) |
                      (state->request_id ? RECORD_FLAG_REQUEST_ID : 0) |
-                     (state->intent ? RECORD_FLAG_INTENT : 0));
+                     (state->intent ? RECORD_FLAG_INTENT : 0) |
+                     (unsigned)state->type << RECORD_TYPE_SHIFT);
 }
 
 static uint8_t format_of(uint8_t flags)
 {
-    if (flags & RECORD_FLAG_INTENT)
+    if (flags & (RECORD_FLAG_INTENT | RECORD_FLAGS_TYPE))
         return RECORD_FORMAT_INTENT;
     return flags & RECORD_FLAGS_FIELDS ? RECORD_FORMAT_FIELDS : RECORD_FORMAT_PLAIN;
 }
@@ -229,6 +232,7 @@ bool record_peek(struct slice record, struct state *ret)
         .deleted = h[2] & RECORD_FLAG_DELETED,
         .hollow = h[2] & RECORD_FLAG_HOLLOW,
         .intent = h[2] & RECORD_FLAG_INTENT,
+        .type = h[2] >> RECORD_TYPE_SHIFT,
         .version = get_version(h + CRC_END),
     };
     at = h + RECORD_HEADER_BYTES;
@@ -250,7 +254,9 @@ bool record_peek(struct slice record, struct state *ret)
 static bool is_newer(const uint8_t *h)
 {
     if (h[0] >= RECORD_FORMAT_INTENT)
-        return h[0] > RECORD_FORMAT_INTENT || h[1] != STATE_STRONG;
+        return h[0] > RECORD_FORMAT_INTENT || h[2] >> RECORD_TYPE_SHIFT > TYPE_SET ||
+               (h[1] != STATE_STRONG &&
+                (h[1] != STATE_LWW || (h[2] & (RECORD_FLAGS_STRONG | RECORD_FLAG_INTENT))));
     return h[1] != STATE_STRONG &&
            (h[1] > STATE_LWW || (h[0] == RECORD_FORMAT_FIELDS && (h[2] & RECORD_FLAGS_STRONG)));
 }

@@ -1,9 +1,10 @@
 /* record: the on-disk encoding of records, store keys and facts.
  *
- *   record   offset 0  u8   format: 3 for an intent; else 2 with an optional field, else 1
+ *   record   offset 0  u8   format: 3 for an intent, hash or set; else 2 with an optional field,
+ *                           else 1
  *                   1  u8   kind (enum state_kind)
  *                   2  u8   flags: 1 deleted. In format 2 also: 2 moment, 4 hollow, 8 origin,
- *                           16 request id. In format 3 also: 32 intent
+ *                           16 request id. In format 3 also: 32 intent; bits 6 and 7 the type
  *                   3  u8   0
  *                   4  u32  CRC-32C over the store key, then the record with these 4 bytes zero
  *                   8  u64  version.hlc
@@ -15,7 +16,7 @@
  *                      ...  value                              all little-endian
  *
  * Only strong records have an origin and a request id, or are intents. A record of another kind
- * with one of them reads as newer.
+ * with one of them reads as newer, and so does an unknown type.
  *
  *   key      offset 0  u64  token, big-endian: the order of keys is the order of the ring, so a
  *                           vnode, each half of it after a split and each leaf of its tree is one
@@ -49,7 +50,7 @@
 
 #define RECORD_FORMAT_PLAIN 1u /* of facts too */
 #define RECORD_FORMAT_FIELDS 2u
-#define RECORD_FORMAT_INTENT 3u
+#define RECORD_FORMAT_INTENT 3u /* of hashes and sets too */
 /* The header without optional fields, each of those, and the header with all of them. */
 #define RECORD_HEADER_BYTES 24u
 #define RECORD_MOMENT_BYTES 8u

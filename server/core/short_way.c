@@ -149,7 +149,8 @@ static void answer_client(struct worker *w, const struct event *in, const struct
                                           .version = state_shown_version(state),
                                           .replicas = 1,
                                           .expires_ms = state->expires_ms,
-                                          .ttl_ms = ttl_ms};
+                                          .ttl_ms = ttl_ms,
+                                          .type = state->type};
     *worker_reply_subject(res) = (struct subject){.bucket = req->key.bucket,
                                                   .partition = g->replica.partition,
                                                   .key = req->key.partition,
@@ -182,6 +183,8 @@ bool worker_step_short(struct worker *w, const struct event *in, const struct gl
 
     worker_begin_step(w, in, out);
     if (g->error || g->lsn > w->durable_lsn || g->state.intent || !lives(w, &g->state, &ttl_ms))
+        return false;
+    if (g->state.type && in->type == EVENT_REQUEST && !in->u.request.request->any_type)
         return false;
     replica_note_shown(w, &g->replica, g->token, &g->state, w->now_ms + g->left_ms);
     w->n_served[g->replica.partition]++;

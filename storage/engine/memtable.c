@@ -563,6 +563,7 @@ static struct memtable_entry *entry_new(struct memtable *m, struct slice key,
     e->deleted = state->deleted;
     e->hollow = state->hollow;
     e->intent = state->intent;
+    e->type = state->type & 3u;
     memcpy(e->key, key.data, key.len);
     entry_set_fields(e, state);
     if (by_reference) {

@@ -28,6 +28,7 @@ struct memtable_entry {
     uint16_t key_len;
     uint8_t kind; /* enum state_kind */
     bool deleted : 1, hollow : 1, intent : 1, has_moment : 1, has_origin : 1, has_request_id : 1;
+    uint8_t type : 2; /* enum value_type */
     /* The store key. Behind it moment, origin and request id, each if the entry has it, and then a
      * copied value. */
     uint8_t key[];
@@ -85,6 +86,7 @@ static inline struct state memtable_state(const struct memtable_entry *e)
                           .deleted = e->deleted,
                           .hollow = e->hollow,
                           .intent = e->intent,
+                          .type = e->type,
                           .version = e->version,
                           .value = slice_of(e->value, e->value_len)};
     const uint8_t *at = e->key + e->key_len;

@@ -184,8 +184,11 @@ void coordinator_begin(struct worker *w, struct op *op, struct effects *out)
         put_start(w, op, out);
 }
 
-static void take_life(const struct worker *w, struct op *op, const struct wire_life *life)
+static void take_put(const struct worker *w, struct op *op, const struct wire_request *req)
 {
+    const struct wire_life *life = &req->u.life;
+
+    op->state.type = req->type;
     op->state.expires_ms = life->expires_ms;
     op->ttl_ms =
         wire_life_is_set(life) ? life->ttl_ms : ring_bucket_ttl_ms(w->ring, op->key.bucket);
@@ -204,7 +207,7 @@ static void take_update(struct op *op, const struct wire_request *req)
     if (req->op == OP_UPDATE)
         *update = req->u.update;
     else if (req->op == OP_PUT)
-        *update = (struct wire_update){.kind = UPDATE_PUT, .life = req->u.life};
+        *update = (struct wire_update){.kind = UPDATE_PUT, .type = req->type, .life = req->u.life};
     else
         *update = (struct wire_update){.kind = UPDATE_DELETE,
                                        .condition = req->u.stamp ? IF_NOT_AFTER : IF_ANY,
@@ -237,6 +240,7 @@ int coordinator_admit(struct worker *w, const struct wire_request *req, uint64_t
     op->kind = (uint8_t)req->op;
     w->n_writes += op_writes(req->op);
     op->level = (uint8_t)req->level;
+    op->any_type = req->any_type || req->is_watch;
     op->id = req->id;
     op->begun_ms = w->now_ms;
     op->deadline_ms = w->now_ms + ms - waited_ms;
@@ -248,7 +252,7 @@ int coordinator_admit(struct worker *w, const struct wire_request *req, uint64_t
     if ((w->has_strong || req->is_handed) && ring_bucket_is_strong(w->ring, req->key.bucket))
         take_update(op, req);
     else if (req->op == OP_PUT)
-        take_life(w, op, &req->u.life);
+        take_put(w, op, req);
     op->entry.n_slots = 0;
     if ((req->op == OP_SCAN ? scan_take(w, op, req) : op_keep_bytes(w, op, req)) < 0) {
         op_free(w, op);

@@ -112,8 +112,10 @@ static void get_reply(struct worker *w, struct op *op, const struct state *state
         get->found = get->ttl_ms > 0;
         get->expires_ms = get->found ? state->expires_ms : 0;
     }
-    if (get->found)
+    if (get->found) {
         get->value = state->value;
+        get->type = state->type;
+    }
     op_reply(w, op, &res, out);
 }
 

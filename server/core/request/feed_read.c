@@ -77,6 +77,7 @@ struct state feed_read_state(const struct wire_get_result *got)
 {
     return (struct state){.kind = STATE_LWW,
                           .deleted = !got->found,
+                          .type = got->type,
                           .version = got->version,
                           .expires_ms = got->found ? got->expires_ms : 0,
                           .value = got->found ? got->value : (struct slice){0}};

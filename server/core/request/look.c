@@ -21,6 +21,7 @@ void look_reply(struct worker *w, struct op *op, const struct state *state, bool
         reply.result = (struct wire_update_result){.existed = !state->deleted,
                                                    .version = state_shown_version(state),
                                                    .value = state->value,
+                                                   .type = state->type,
                                                    .expires_ms = state->expires_ms,
                                                    .time_ms = state->expires_ms - left_ms};
     op_tell_inside(w, op, &reply, out);

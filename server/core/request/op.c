@@ -460,6 +460,13 @@ static struct subject subject_of(const struct op *op)
 static void answer(struct worker *w, const struct op *op, const struct op *asker,
                    struct wire_response *res, struct effects *out)
 {
+    struct wire_response refusal;
+
+    /* Here, since the gets that share a reply may differ in what they take. */
+    if (res->type == RESULT_GET && res->u.get.type && !op->any_type) {
+        refusal = (struct wire_response){.error = op_error(w, op, ERR_WRONG_TYPE)};
+        res = &refusal;
+    }
     res->id = op->id;
     latency_add(&w->front, w->now_ms, w->now_ms - op->begun_ms);
     note_end(w, op);

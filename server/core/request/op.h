@@ -220,6 +220,7 @@ struct op {
     bool is_strong; /* of a strong bucket: `strong` is set */
     bool is_inside; /* the worker has asked for itself: `tell` gets the reply */
     bool is_entry;  /* a write of an entry of a global index (entry.h) */
+    bool any_type;  /* get: its client takes a hash or set too */
     uint8_t kind;   /* enum wire_op */
     uint8_t level;
     uint8_t stage; /* enum op_stage */

@@ -106,6 +106,7 @@ static void recv_got(struct worker *w, uint64_t cookie, const struct wire_respon
         reply.result = (struct wire_update_result){.existed = res->u.get.found,
                                                    .version = res->u.get.version,
                                                    .value = res->u.get.value,
+                                                   .type = res->u.get.type,
                                                    .expires_ms = res->u.get.expires_ms};
     scan_patch_recv(w, cookie, &reply, out);
 }
@@ -202,6 +203,7 @@ static int fill_place(struct worker *w, struct op *op, struct patch_place *place
             return ERR_NO_MEMORY;
     }
     patch_of(op)->records[place->record].state = (struct state){.kind = STATE_STRONG,
+                                                                .type = found->type,
                                                                 .version = stored,
                                                                 .origin = stored,
                                                                 .expires_ms = found->expires_ms,

@@ -106,6 +106,11 @@ struct glance {
 struct worker *worker_new(const struct worker_config *config); /* NULL: out of memory */
 void worker_free(struct worker *w);
 
+static inline bool update_needs_types(const struct wire_update *update)
+{
+    return update->type || update->kind == UPDATE_COMMANDS || update->condition == IF_UNCHANGED;
+}
+
 /* 0, or STEP_MORE: carry the effects out and call again with EVENT_MORE. */
 int worker_step(struct worker *w, const struct event *in, struct effects *out);
 /* The short way of a plain read, which a caller may try before worker_step (short_way.c). True: the
@@ -151,8 +156,11 @@ bool worker_idle(const struct worker *w);
 static inline bool worker_lacks_level(const struct ring *ring, const struct wire_request *req)
 {
     if (req->op == OP_PUT)
-        return (req->u.life.ttl_ms || req->u.life.expires_ms) &&
-               ring_wire(ring)->level < LEVEL_BUCKETS;
+        return req->type ? ring_wire(ring)->level < LEVEL_TYPES
+                         : (req->u.life.ttl_ms || req->u.life.expires_ms) &&
+                               ring_wire(ring)->level < LEVEL_BUCKETS;
+    if (req->is_watch || (req->op == OP_UPDATE && update_needs_types(&req->u.update)))
+        return ring_wire(ring)->level < LEVEL_TYPES;
     if (req->op == OP_SCAN)
         return req->u.scan.question && ring_wire(ring)->level < LEVEL_QUERIES;
     return (req->op == OP_TXN ||

@@ -21,7 +21,8 @@ static void word_result(const struct op *op, const struct wire_update_result *r,
                                               .version = r->version,
                                               .replicas = r->replicas,
                                               .expires_ms = r->expires_ms,
-                                              .ttl_ms = r->ttl_ms};
+                                              .ttl_ms = r->ttl_ms,
+                                              .type = r->type};
     } else {
         res->u.write = (struct wire_write_result){.version = r->version, .replicas = r->replicas};
         if (op->kind == OP_PUT)

@@ -28,6 +28,7 @@ static void show(struct op *op, const struct state *state, uint64_t time_ms)
 
     result->existed = !state->deleted;
     result->version = state_shown_version(state);
+    result->type = state->type;
     result->expires_ms = state->expires_ms;
     result->time_ms = time_ms;
     if (op->strong.update.gives_old)

@@ -12,7 +12,7 @@
 
 struct verdict {
     struct ruling ruling;
-    int error;        /* ERR_NOT_NUMBER or ERR_OVERFLOW: the request writes nothing; else 0 */
+    int error;        /* of rule_apply: the request writes nothing; else 0 */
     bool has_expired; /* the record has a value, and the ruling takes it for absent */
 };
 

@@ -99,6 +99,7 @@ void reply_keep_results(struct worker *w, struct txn *txn, const struct txn_key 
 {
     struct state before = {.kind = STATE_STRONG,
                            .deleted = !shown->existed,
+                           .type = shown->type,
                            .expires_ms = shown->expires_ms,
                            .value = shown->value,
                            .origin = {.hlc = shown->version.actor, .actor = shown->version.hlc}};

@@ -18,7 +18,7 @@
  *   CLOSE   -> the record is no longer COMMITTED
  *
  * A mark that is far ahead gets CLOCK, unless it is_vouched.
- * A key's state is: existed, version, value, expires_ms, time_ms. ../strong/steps.c is the leader's
+ * A key's state is: existed, version, type, value, expires_ms, time_ms. ../strong/steps.c is the leader's
  * side.
  */
 #ifndef QUOIT_CORE_STEP_H

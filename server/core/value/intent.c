@@ -10,6 +10,9 @@
 #define CHANGES 2u
 #define DELETES 4u
 #define KEEPS_VALUE 8u
+#define TYPE_BEFORE_SHIFT 4u
+#define TYPE_AFTER_SHIFT 6u
+#define TYPE_MASK 3u
 
 static bool keeps_value(const struct intent *intent)
 {
@@ -38,17 +41,20 @@ void intent_write(const struct intent *intent, uint8_t *to)
     bytes_put_le(to + 72, before->value.len, 4);
     to[76] = (uint8_t)intent->place;
     to[77] = (uint8_t)((before->deleted ? 0 : HAD_VALUE) | (intent->changes ? CHANGES : 0) |
-                       (after->deleted ? DELETES : 0) | (keeps ? KEEPS_VALUE : 0));
+                       (after->deleted ? DELETES : 0) | (keeps ? KEEPS_VALUE : 0) |
+                       (unsigned)before->type << TYPE_BEFORE_SHIFT |
+                       (unsigned)after->type << TYPE_AFTER_SHIFT);
     to = slice_put(to + STATE_INTENT_BYTES, before->value);
     if (!keeps)
         slice_put(to, after->value);
 }
 
-static struct state state_of(bool is_live, struct slice value, const uint8_t *moment)
+static struct state state_of(bool is_live, unsigned type, struct slice value, const uint8_t *moment)
 {
     struct state state = {.kind = STATE_STRONG, .deleted = !is_live};
 
     if (is_live) {
+        state.type = (uint8_t)min_u64(type & TYPE_MASK, TYPE_SET);
         state.value = value;
         state.expires_ms = min_u64(bytes_get_le(moment, 8), LIMIT_EXPIRES_MS);
     }
@@ -69,8 +75,8 @@ struct intent intent_read(const struct state *record)
         .time_ms = bytes_get_le(head + 24, 8),
         .place = head[76],
         .changes = head[77] & CHANGES,
-        .before = state_of(head[77] & HAD_VALUE, old, head + 56),
-        .after = state_of(!(head[77] & DELETES),
+        .before = state_of(head[77] & HAD_VALUE, head[77] >> TYPE_BEFORE_SHIFT, old, head + 56),
+        .after = state_of(!(head[77] & DELETES), head[77] >> TYPE_AFTER_SHIFT,
                           head[77] & KEEPS_VALUE ? old : slice_from(values, old.len), head + 64)};
     memcpy(intent.id.b, head, WIRE_ID_BYTES);
     intent.before.origin = (struct version){bytes_get_le(head + 32, 8), bytes_get_le(head + 40, 8)};

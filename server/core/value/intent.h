@@ -8,7 +8,8 @@
  *     24  u64  time_ms                       72  u32  length of the value before
  *     32  u64  origin before: hlc, actor     76  u8   place
  *     48  u64  request id before             77  u8   1 had a value, 2 changes, 4 deletes,
- *     78       value before; value after              8 keeps the value, which then stands once
+ *     78       value before; value after              8 keeps the value, which then stands once;
+ *                                                   bits 4, 5 the type before, 6, 7 after
  *
  * Numbers are little-endian.
  */

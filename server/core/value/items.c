@@ -8,6 +8,8 @@
 #define GIVES_OLD 1u
 #define KEEPS_LIFE 2u
 #define FOREVER 4u
+#define ANY_TYPE 8u
+#define TYPE_SHIFT 4u
 
 /* ---- bytes --------------------------------------------------------------------------------- */
 
@@ -41,7 +43,8 @@ uint8_t *items_write(const struct wire_txn_item *item, uint32_t index, uint8_t *
     to[1] = u->kind;
     to[2] = u->condition;
     to[3] = (uint8_t)((u->gives_old ? GIVES_OLD : 0) | (u->keeps_life ? KEEPS_LIFE : 0) |
-                      (u->life.forever ? FOREVER : 0));
+                      (u->life.forever ? FOREVER : 0) | (u->any_type ? ANY_TYPE : 0) |
+                      (unsigned)u->type << TYPE_SHIFT);
     bytes_put_le(to + 4, (uint64_t)u->amount, 8);
     bytes_put_le(to + 12, (uint64_t)u->at_least, 8);
     bytes_put_le(to + 20, u->if_version.hlc, 8);
@@ -68,6 +71,8 @@ static bool take_item(struct slice *rest, struct wire_txn_item *ret, uint32_t *r
         .condition = at[2],
         .gives_old = at[3] & GIVES_OLD,
         .keeps_life = at[3] & KEEPS_LIFE,
+        .type = at[3] >> TYPE_SHIFT,
+        .any_type = at[3] & ANY_TYPE,
         .amount = (int64_t)bytes_get_le(at + 4, 8),
         .at_least = (int64_t)bytes_get_le(at + 12, 8),
         .if_version = {bytes_get_le(at + 20, 8), bytes_get_le(at + 28, 8)},
@@ -96,7 +101,7 @@ bool items_survey(struct slice items, struct items_needs *ret)
     bucket_ttl_ms = read_head(items).bucket_ttl_ms;
     for (items = slice_from(items, ITEMS_HEAD_BYTES); items.len > 0;) {
         if (!take_item(&items, &item, &index) || u->life.ttl_ms > LIMIT_TTL_MS ||
-            u->life.expires_ms > LIMIT_EXPIRES_MS)
+            u->life.expires_ms > LIMIT_EXPIRES_MS || u->type > TYPE_SET)
             return false;
         ret->value |= gives_value(u) || u->condition == IF_VALUE || u->condition == IF_AT_LEAST;
         ret->time |= rule_needs_time(u, bucket_ttl_ms);
@@ -151,6 +156,8 @@ bool items_next(struct items_walk *walk)
     in.value = item.value;
     in.present = has_value(walk) && rule_looks(&item.update) ? &walk->state : NULL;
     walk->error = -rule_apply(&in, &walk->ruling);
+    if (item.update.kind == UPDATE_GET && walk->ruling.result.type && !item.update.any_type)
+        walk->error = ERR_WRONG_TYPE;
     walk->ruling.writes = walk->ruling.writes && !walk->error;
     if (!gives_value(&item.update) || items_refuse(walk))
         walk->ruling.result.value = (struct slice){0};

@@ -7,6 +7,7 @@
  *     head   id (16), u64 the bucket's time to live, u8 place
  *     item   u8 index, kind, condition, flags; u64 amount, at_least, if_version's hlc and actor,
  *            ttl_ms, expires_ms; u32 lengths of if_value and value; if_value; value
+ *     flags  1 gives_old, 2 keeps_life, 4 forever, 8 any_type; bits 4 and up the type
  */
 #ifndef QUOIT_CORE_ITEMS_H
 #define QUOIT_CORE_ITEMS_H
@@ -44,7 +45,7 @@ struct items_walk {
     bool changes;         /* an item has written that state, which then has no origin */
     uint32_t index;       /* these three are of the present item */
     struct ruling ruling; /* its result has a value only if the client is to get one */
-    int error;            /* ERR_NOT_NUMBER or ERR_OVERFLOW; else 0 */
+    int error;            /* as of rule_apply, but positive */
     struct slice rest;
     uint64_t time_ms;
     char sum[UPDATE_NUMBER_BYTES];

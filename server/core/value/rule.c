@@ -113,6 +113,21 @@ static void tell_moment(uint64_t expires_ms, uint64_t time_ms, struct wire_updat
     result->ttl_ms = expires_ms > time_ms ? expires_ms - time_ms : expires_ms != 0;
 }
 
+/* True if the update would take the text of a hash or set for a string. */
+static bool needs_string(const struct wire_update *u)
+{
+    return u->kind == UPDATE_ADD || u->condition == IF_VALUE || u->condition == IF_AT_LEAST ||
+           (u->gives_old && !u->any_type);
+}
+
+/* The text of a hash or set is left out for a client that would take it for a string. */
+static void show(const struct rule_input *in, struct wire_update_result *result)
+{
+    result->type = in->present->type;
+    if (!result->type || in->update->any_type || !update_kind_writes(in->update->kind))
+        result->value = in->present->value;
+}
+
 /* The result of an update that writes nothing. A delete of nothing is done all the same. */
 static void leave(const struct rule_input *in, bool done, struct wire_update_result *result)
 {
@@ -121,7 +136,7 @@ static void leave(const struct rule_input *in, bool done, struct wire_update_res
         return;
     result->version = state_shown_version(in->present);
     if (in->update->condition != IF_NOT_AFTER)
-        result->value = in->present->value;
+        show(in, result);
     tell_moment(in->present->expires_ms, in->time_ms, result);
 }
 
@@ -132,6 +147,10 @@ int rule_apply(const struct rule_input *in, struct ruling *ret)
     int64_t n;
 
     ret->result = (struct wire_update_result){.done = true, .existed = in->present != NULL};
+    if (in->present && in->present->type && needs_string(u)) {
+        ret->writes = false;
+        return -ERR_WRONG_TYPE;
+    }
     ret->writes = is_met && (in->present ? u->kind < UPDATE_GET
                                          : u->kind == UPDATE_PUT || u->kind == UPDATE_ADD);
     if (!ret->writes) {
@@ -140,10 +159,11 @@ int rule_apply(const struct rule_input *in, struct ruling *ret)
     }
     ret->next = (struct state){.kind = STATE_STRONG, .deleted = u->kind == UPDATE_DELETE};
     if (in->present && u->gives_old)
-        ret->result.value = in->present->value;
+        show(in, &ret->result);
     if (u->kind == UPDATE_DELETE)
         return 0;
     ret->next.value = in->present && u->kind == UPDATE_EXPIRE ? in->present->value : in->value;
+    ret->next.type = in->present && u->kind == UPDATE_EXPIRE ? in->present->type : u->type;
     ret->next.expires_ms = moment_of(in);
     tell_moment(ret->next.expires_ms, in->time_ms, &ret->result);
     return u->kind == UPDATE_ADD ? add(in, ret) : 0;

@@ -27,7 +27,7 @@ bool rule_looks(const struct wire_update *update);
 bool rule_adds_data(const struct wire_update *update);
 /* True if the update gives the value a moment of its own or of its bucket. */
 bool rule_needs_time(const struct wire_update *update, uint64_t bucket_ttl_ms);
-/* 0, -ERR_NOT_NUMBER or -ERR_OVERFLOW. */
+/* 0, -ERR_NOT_NUMBER, -ERR_OVERFLOW or -ERR_WRONG_TYPE. A GET gives any type. */
 int rule_apply(const struct rule_input *in, struct ruling *ret);
 /* True if the result shows a value that only the replaced record has. */
 bool rule_shows_old(const struct wire_update *update);

@@ -107,6 +107,7 @@ enum meter_outcome meter_outcome_of(int code)
     case ERR_UNKNOWN_BUCKET:
     case ERR_NOT_STRONG:
     case ERR_REFUSED:
+    case ERR_WRONG_TYPE:
     case ERR_NOT_NUMBER:
     case ERR_OVERFLOW:
     case ERR_TOO_OLD:
