@@ -119,6 +119,7 @@ struct wire_scan_request {
     bool is_screened : 1; /* not sent: the partition may hold records hidden from the user */
     bool reads_part : 1;  /* not sent: the user may read only a part, so no index serves it */
     bool is_lookup : 1;   /* set by unpacking: question->entries is not 0 */
+    bool from_token : 1;  /* not sent: the cursor is the 8 bytes of a token, at which it begins */
     struct range range;
     struct slice after_key, after_sort;   /* instead of a cursor, if after_key is not empty */
     const struct wire_selection *select;  /* of a SelectRequest; else NULL */
