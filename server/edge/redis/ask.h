@@ -3,11 +3,47 @@
 #define QUOIT_EDGE_REDIS_ASK_H
 
 #include "proto/wire.h"
+#include "server/base/list.h"
+#include "server/edge/redis/bucket.h"
 
 struct redis_conn;
 
+/* The requests of a connection's jobs (repeat.c). */
+struct ask_requests {
+    struct list unsent, sent;
+    struct redis_request *spare; /* or NULL */
+    uint64_t last_id;
+    uint64_t served_ms; /* when one last succeeded */
+    bool lacks_quorum;  /* since then, one has waited for a majority until its deadline */
+};
+
+/* What MULTI has gathered, and what WATCH has seen (multi.c). */
+struct ask_multi {
+    struct list jobs;
+    size_t n_items; /* their keys; a command without any counts as one */
+    size_t bytes;   /* of their words, encoded */
+    bool is_open;
+    bool is_aborted;   /* a command was refused */
+    bool is_too_large; /* for that reason */
+    bool is_broken;    /* a WATCH has failed, so EXEC answers nil */
+    struct redis_watch *watches;
+    uint32_t n_watches;
+    uint32_t n_settled; /* those of them from before the present WATCH */
+    uint32_t bucket;    /* of the watches */
+};
+
 struct ask {
-    bool in_multi;
+    struct list jobs; /* in order of arrival, until their replies are appended */
+    uint32_t n_jobs, n_waiting;
+    size_t bytes;            /* of words and replies that are held, those of MULTI included */
+    size_t owed_bytes;       /* expected replies of the running jobs */
+    size_t read_bytes;       /* size of recent replies to reads: a decaying maximum */
+    struct redis_job *spare; /* or NULL */
+    bool is_running;         /* inside run() of ask.c, which goes on while has_news */
+    bool has_news;
+    struct redis_bucket bucket;
+    struct ask_requests requests;
+    struct ask_multi multi;
 };
 
 void ask_init(struct redis_conn *rc); /* rc->ask is zero, and the socket is not open yet */

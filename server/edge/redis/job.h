@@ -17,9 +17,9 @@
 struct redis_conn;
 
 enum redis_job_stage {
-    JOB_WAITING = 0, /* for earlier commands, or for room for its reply */
-    JOB_RUNNING,
-    JOB_DONE /* its reply waits for earlier ones */
+    REDIS_JOB_WAITING = 0, /* for earlier commands, or for room for its reply */
+    REDIS_JOB_RUNNING,
+    REDIS_JOB_DONE /* its reply waits for earlier ones */
 };
 
 struct redis_job {
@@ -33,12 +33,14 @@ struct redis_job {
     bool has_failed;
 
     /* The rest is the queue's. */
+    bool is_refused; /* it has its error from the start, and no words */
     bool is_barrier; /* it runs alone */
     bool is_blocked; /* an earlier command on its key is not done */
     bool is_kept;    /* after its reply it goes to the MULTI */
+    bool quits;      /* its reply is the last */
     enum redis_job_stage stage;
     uint32_t n_requests;
-    uint64_t key_hash;          /* 0: it has no single key */
+    uint64_t key_hash;          /* of its one key; 0: not needed yet */
     struct redis_job *follower; /* the next command on that key, or NULL */
     struct buf reply;           /* out.buf, unless that is the connection's */
     size_t begin;               /* of the reply in out.buf */

@@ -1,0 +1,418 @@
+/* ask: the queue of one connection's commands: which may begin, and when a reply goes out.
+ *
+ *                 its turn                no request is left          all before it have left
+ *     WAITING -------------> RUNNING -------------------------> DONE -------------------------> out
+ *        ^                      |
+ *        '----------------------' a read whose reply finds no room
+ *
+ * Commands on different keys run side by side, so that the writes of a pipeline share syncs. One
+ * waits for the command before it on the same key. Any other command is a *barrier*: it begins when
+ * it is the first, and nothing behind it begins until it is done. Only barriers change the user,
+ * the version of RESP or the state of MULTI, so each command looks at these when it begins.
+ *
+ * Memory: the connection is not read while the queue is full. A job begins only if there is room
+ * for the reply that it is expected to have. If that of a read turns out too large, it is dropped,
+ * and the read is made again later. A write cannot be, so one that may answer with a value is
+ * expected to answer with the largest.
+ *
+ * Responses come inside a step of the core, where nothing may be sent. So they only end jobs and
+ * append replies; run() begins jobs and sends requests.
+ */
+#include "server/edge/redis/ask_impl.h"
+#include "server/edge/redis/walk.h"
+#include <stdlib.h>
+
+/* Commands in the queue, and so writes of one connection that share a sync. At this number, or at
+ * half of ASK_BYTES_MAX, the connection is not read until half of the commands have left. */
+#define ASK_JOBS_MAX 512u
+/* Bytes of words, of replies that wait and of expected replies: four of the largest values. */
+#define ASK_BYTES_MAX (4 * (size_t)LIMIT_VALUE_BYTES + (1u << 20))
+/* The reply that a connection's first read is expected to have. */
+#define ASK_FIRST_READ_BYTES (256u << 10)
+/* Interval of the looks whether a client has read enough for the next large reply. */
+#define ASK_LOOK_MS 5u
+
+static struct redis_job *job_at(struct list *link)
+{
+    return list_entry(link, struct redis_job, link);
+}
+
+static bool is_first(const struct redis_job *job)
+{
+    return job->rc->ask.jobs.next == &job->link;
+}
+
+/* Of one key, so it may be made again. */
+static bool is_read(const struct redis_job *job)
+{
+    return !job->is_barrier && !job->is_refused && job->call.command->flags & REDIS_READS;
+}
+
+/* ---- room ---------------------------------------------------------------------------------- */
+
+static bool answers_with_value(const struct redis_call *call)
+{
+    enum redis_id id = call->command->id;
+
+    for (size_t i = 3; id == REDIS_SET && i < call->n_args; i++)
+        if (resp_is_word(call->args[i], "get"))
+            return true;
+    return id == REDIS_GETSET || id == REDIS_GETDEL || id == REDIS_GETEX || id == REDIS_SPOP;
+}
+
+static size_t expected_bytes(const struct redis_job *job)
+{
+    if (is_read(job))
+        return max_u64(job->owed_bytes, job->rc->ask.read_bytes);
+    if (job->is_barrier) /* it runs alone, so it only must not add to a full connection */
+        return CONN_ANSWER_SMALL_BYTES + 1;
+    return !job->is_refused && answers_with_value(&job->call) ? LIMIT_VALUE_BYTES : 0;
+}
+
+static bool has_room(const struct redis_job *job, size_t reply_bytes)
+{
+    const struct ask *ask = &job->rc->ask;
+
+    return conn_takes_answer(&job->rc->client.conn, reply_bytes) &&
+           (is_first(job) || ask->bytes + ask->owed_bytes + reply_bytes <= ASK_BYTES_MAX);
+}
+
+/* True if all connections of the worker together hold too much to take more large things. */
+static bool is_memory_short(const struct redis_conn *rc)
+{
+    const struct loop *loop = &rc->client.wl->loop;
+
+    return loop->kept_bytes > loop->bounds.unsent_bytes_refuse;
+}
+
+static bool is_full(const struct redis_conn *rc, uint32_t n_jobs_max)
+{
+    const struct ask *ask = &rc->ask;
+
+    return ask->n_jobs >= n_jobs_max ||
+           (ask->n_jobs > 0 && (ask->bytes >= ASK_BYTES_MAX / 2 || is_memory_short(rc)));
+}
+
+/* ---- the end of a job ---------------------------------------------------------------------- */
+
+void ask_job_replies(struct redis_job *job)
+{
+    struct buf *out = is_first(job) ? conn_out(&job->rc->client.conn) : NULL;
+
+    if (!out)
+        return;
+    job->out.buf = out;
+    job->out.len_max = 0;
+    job->begin = out->len;
+}
+
+/* False: the reply is dropped, and the job waits for room. */
+static bool keep_read(struct redis_job *job)
+{
+    struct ask *ask = &job->rc->ask;
+    size_t bytes = job->out.buf->len - job->begin;
+
+    ask->read_bytes = max_u64(bytes, ask->read_bytes - ask->read_bytes / 8);
+    if (bytes <= CONN_ANSWER_SMALL_BYTES || has_room(job, bytes))
+        return true;
+    job->out.buf->len = job->begin;
+    buf_deinit(&job->reply);
+    buf_init(&job->reply);
+    job->owed_bytes = bytes;
+    job->stage = REDIS_JOB_WAITING;
+    ask->n_waiting++;
+    return false;
+}
+
+void ask_job_called(struct redis_job *job)
+{
+    struct redis_conn *rc = job->rc;
+    bool gathers = job->n_requests > 0 && job->reply.len > CONN_ANSWER_SMALL_BYTES;
+
+    if (job->out.error && !job->has_failed && job->call.command->flags & REDIS_READS)
+        job_fail_with(job, job->out.error);
+    else if (gathers && is_memory_short(rc))
+        job_fail_with(job, ERR_NO_MEMORY);
+    if (job->n_requests == 0) {
+        rc->ask.owed_bytes -= job->owed_bytes;
+        job_release(job);
+        if (job->out.error) /* it may have written, so no error would be true */
+            conn_close(&rc->client.conn, job->out.error);
+        if (!is_read(job) || keep_read(job))
+            job->stage = REDIS_JOB_DONE;
+        if (job->stage == REDIS_JOB_DONE && job->follower)
+            job->follower->is_blocked = false;
+        job->out.buf = &job->reply;
+        job->begin = 0;
+    }
+    job_count(job);
+}
+
+/* Appends the replies that are next. True if there were any. */
+static bool deliver(struct redis_conn *rc)
+{
+    struct ask *ask = &rc->ask;
+    struct conn *c = &rc->client.conn;
+    uint32_t n_before = ask->n_jobs;
+
+    while (ask->n_jobs > 0 && job_at(ask->jobs.next)->stage == REDIS_JOB_DONE) {
+        struct redis_job *job = job_at(ask->jobs.next);
+        bool quits = job->quits;
+
+        if (job->reply.len > 0 && conn_out(c) &&
+            buf_append_slice(conn_out(c), buf_slice(&job->reply)) < 0)
+            conn_close(c, -ERR_NO_MEMORY);
+        ask->n_jobs--;
+        list_remove(&job->link);
+        if (job->is_kept)
+            list_append(&ask->multi.jobs, &job->link);
+        else
+            job_free(job);
+        if (quits)
+            conn_finish(c);
+    }
+    if (ask->n_jobs == n_before || c->state != CONN_OPEN)
+        return false;
+    conn_sent(c);
+    if (c->holds & HOLD_QUEUE && !is_full(rc, ASK_JOBS_MAX / 2))
+        conn_release(c, HOLD_QUEUE);
+    if (ask->n_jobs == 0 && c->is_busy)
+        redis_conn_busy(rc, false);
+    return true;
+}
+
+/* ---- the beginning of a job ---------------------------------------------------------------- */
+
+static void begin_greeting(struct redis_job *job)
+{
+    enum greeted greeted;
+
+    if (job->call.command->id == REDIS_RESET)
+        multi_end(job->rc);
+    greeted = redis_greet(job->rc, job->call.args, job->call.n_args, false, &job->reply);
+    job->n_requests = greeted == GREET_LATER;
+    job->quits = greeted == GREET_QUIT;
+}
+
+static void begin_walk(struct redis_job *job, size_t tag, const struct wire_response *res)
+{
+    if (res->error.code)
+        redis_job_fail(job, &res->error, NULL);
+    else
+        redis_walk_run(job);
+}
+
+static void dispatch(struct redis_job *job)
+{
+    const struct redis_command *command = job->call.command;
+
+    if (job->is_refused ||
+        (!(command->flags & REDIS_BEFORE_AUTH) && !redis_conn_is_in(job->rc, &job->reply)))
+        multi_refused(job);
+    else if (multi_takes(job))
+        return;
+    else if (command->by == REDIS_BY_RUN)
+        keys_begin(job);
+    else if (command->by == REDIS_BY_WALK) /* an empty request waits for the bucket */
+        redis_job_ask(job, &(struct wire_request){0}, begin_walk, 0);
+    else
+        begin_greeting(job);
+}
+
+/* False: there is no room for its reply. */
+static bool begin(struct redis_job *job)
+{
+    struct redis_conn *rc = job->rc;
+    size_t owed_bytes = expected_bytes(job);
+
+    if (!has_room(job, owed_bytes)) {
+        client_wake(&rc->client, loop_now_ms(&rc->client.wl->loop) + ASK_LOOK_MS);
+        return false;
+    }
+    job->stage = REDIS_JOB_RUNNING;
+    job->owed_bytes = owed_bytes;
+    job->out.version = rc->resp;
+    rc->ask.owed_bytes += owed_bytes;
+    rc->ask.n_waiting--;
+    dispatch(job);
+    ask_job_called(job);
+    return true;
+}
+
+/* Begins the jobs whose turn it is. No barrier stands before `at`. */
+static void begin_from(struct redis_conn *rc, struct list *at)
+{
+    for (; at != &rc->ask.jobs && rc->ask.n_waiting > 0; at = at->next) {
+        struct redis_job *job = job_at(at);
+        bool is_due = job->is_barrier ? is_first(job) : !job->is_blocked;
+
+        if ((job->stage == REDIS_JOB_WAITING && is_due && !begin(job)) || job->is_barrier)
+            return;
+    }
+}
+
+static void run(struct redis_conn *rc, struct list *from)
+{
+    struct ask *ask = &rc->ask;
+    uint64_t turn_ns = 0;
+
+    ask->is_running = true;
+    while (rc->client.conn.state == CONN_OPEN) {
+        begin_from(rc, from);
+        ask->has_news = deliver(rc) && ask->n_waiting > 0;
+        if (!repeat_send(rc, &turn_ns) || !ask->has_news)
+            break;
+        from = ask->jobs.next;
+    }
+    ask->is_running = false;
+}
+
+/* ---- arrivals ------------------------------------------------------------------------------ */
+
+static uint64_t key_hash(struct redis_job *job)
+{
+    static const struct token_space space;
+
+    if (!job->key_hash)
+        job->key_hash = token_of(&space, 0, job->call.args[1]);
+    return job->key_hash;
+}
+
+/* Two keys with one hash only wait for each other. */
+static void follow_key(struct redis_job *job)
+{
+    struct list *jobs = &job->rc->ask.jobs;
+
+    for (struct list *at = jobs->prev; at != jobs && !job_at(at)->is_barrier; at = at->prev) {
+        struct redis_job *before = job_at(at);
+
+        if (before->is_refused || key_hash(before) != key_hash(job))
+            continue;
+        job->is_blocked = before->stage != REDIS_JOB_DONE;
+        before->follower = job;
+        return;
+    }
+}
+
+static void enqueue(struct redis_conn *rc, struct redis_job *job)
+{
+    struct ask *ask = &rc->ask;
+    struct conn *c = &rc->client.conn;
+
+    if (!job || job->out.error) {
+        if (job)
+            job_free(job);
+        conn_close(c, -ERR_NO_MEMORY);
+        return;
+    }
+    if (!job->is_barrier && !job->is_refused)
+        follow_key(job);
+    list_append(&ask->jobs, &job->link);
+    ask->n_jobs++;
+    job_count(job);
+    if (++ask->n_waiting > 1)
+        client_wake(&rc->client, 0); /* one look serves all that arrive together */
+    else if (is_first(job) || !job_at(ask->jobs.next)->is_barrier)
+        run(rc, &job->link);
+    if (ask->n_jobs > 0 && !c->is_busy)
+        redis_conn_busy(rc, true);
+    if (is_full(rc, ASK_JOBS_MAX))
+        conn_hold(c, HOLD_QUEUE);
+}
+
+/* A job without words, whose error the caller writes. */
+static struct redis_job *new_refused(struct redis_conn *rc, const struct redis_command *command)
+{
+    struct redis_job *job = job_new(rc, &(struct redis_call){.command = command});
+
+    if (job) {
+        job->is_refused = job->has_failed = true;
+        job->is_barrier = command && command->id == REDIS_EXEC; /* it ends the MULTI */
+    }
+    return job;
+}
+
+void ask_refuse(struct redis_conn *rc, const char *error)
+{
+    struct redis_job *job = new_refused(rc, NULL);
+
+    if (job)
+        redis_job_refuse(job, error);
+    enqueue(rc, job);
+}
+
+void ask_command(struct redis_conn *rc, const struct slice *argv, size_t argc)
+{
+    struct redis_call call = {.command = redis_find(argv[0]), .args = argv, .n_args = argc};
+    struct buf error = {0};
+    struct resp out = {.buf = &error, .version = rc->resp};
+    struct redis_job *job;
+
+    if (is_memory_short(rc) && redis_call_bytes(&call) > CONN_ANSWER_SMALL_BYTES)
+        resp_error(&out, "OOM the node holds too many large commands and replies; nothing was "
+                         "written. Send the command again later");
+    else if (redis_check(&call, &out) && (job = job_new(rc, &call))) {
+        job->is_barrier = call.command->by != REDIS_BY_RUN || redis_count_keys(&call) != 1;
+        job_wipe(&call);
+        enqueue(rc, job);
+        return;
+    }
+    job_wipe(&call);
+    job = error.len > 0 ? new_refused(rc, call.command) : NULL;
+    if (job)
+        resp_raw(&job->out, buf_slice(&error));
+    buf_deinit(&error);
+    enqueue(rc, job);
+}
+
+/* ---- events -------------------------------------------------------------------------------- */
+
+void ask_response(struct redis_conn *rc, const struct wire_response *res)
+{
+    struct ask *ask = &rc->ask;
+
+    repeat_answered(rc, res);
+    deliver(rc);
+    if (ask->n_waiting == 0 && list_empty(&ask->requests.unsent))
+        return;
+    ask->has_news = true;
+    if (!ask->is_running)
+        client_wake(&rc->client, 0);
+}
+
+void ask_wake(struct redis_conn *rc)
+{
+    run(rc, rc->ask.jobs.next);
+}
+
+void ask_greeted(struct redis_conn *rc, struct slice reply)
+{
+    struct redis_job *job = job_at(rc->ask.jobs.next);
+
+    resp_raw(&job->out, reply);
+    job->n_requests = 0;
+    ask_job_called(job);
+    ask_wake(rc);
+}
+
+void ask_init(struct redis_conn *rc)
+{
+    struct ask *ask = &rc->ask;
+
+    list_init(&ask->jobs);
+    list_init(&ask->requests.unsent);
+    list_init(&ask->requests.sent);
+    list_init(&ask->multi.jobs);
+    ask->read_bytes = ASK_FIRST_READ_BYTES;
+}
+
+void ask_deinit(struct redis_conn *rc)
+{
+    struct ask *ask = &rc->ask;
+
+    repeat_deinit(&ask->requests);
+    while (!list_empty(&ask->jobs))
+        job_free(job_at(ask->jobs.next));
+    multi_end(rc);
+    free(ask->spare);
+}

@@ -1,0 +1,79 @@
+/* ask_impl: what the files behind ask.h share. */
+#ifndef QUOIT_EDGE_REDIS_ASK_IMPL_H
+#define QUOIT_EDGE_REDIS_ASK_IMPL_H
+
+#include "proto/err.h"
+#include "server/core/redis/run.h"
+#include "server/edge/redis/connection.h"
+#include "server/edge/redis/job.h"
+
+/* ---- ask.c ----------------------------------------------------------------------------------- */
+
+/* Call after each call of a job. Ends the job if it has no request left. */
+void ask_job_called(struct redis_job *job);
+/* The present call writes the whole reply: it may go straight to the connection. */
+void ask_job_replies(struct redis_job *job);
+
+/* ---- job.c ----------------------------------------------------------------------------------- */
+
+/* A job with a copy of the words, in no list. NULL: no memory. */
+struct redis_job *job_new(struct redis_conn *rc, const struct redis_call *call);
+void job_free(struct redis_job *job);
+/* Frees its state. */
+void job_release(struct redis_job *job);
+/* Brings its share of the bytes of the queue and of the loop up to date. */
+void job_count(struct redis_job *job);
+/* Overwrites the words of a command that may have a password. */
+void job_wipe(const struct redis_call *call);
+/* As redis_job_fail, for a code of either sign. */
+void job_fail_with(struct redis_job *job, int code);
+/* For a write that is known to be done, though not what it has answered. */
+void job_lose_reply(struct redis_job *job);
+
+/* ---- repeat.c -------------------------------------------------------------------------------- */
+
+/* Sends the requests that are due. *turn_ns: 0 at the first call of a wake-up. False: the
+ * connection's turn is over, and a later wake-up goes on. Not from inside a step of the core. */
+bool repeat_send(struct redis_conn *rc, uint64_t *turn_ns);
+void repeat_answered(struct redis_conn *rc, const struct wire_response *res);
+void repeat_deinit(struct ask_requests *requests);
+
+/* ---- keys.c, many.c -------------------------------------------------------------------------- */
+
+/* Commands that take effect at one instant. */
+struct redis_batch {
+    struct redis_conn *rc;
+    /* Takes the replies, or NULL if a condition has failed. */
+    void (*on_replies)(struct redis_job *job, const struct slice *replies);
+    struct slice commands; /* encoded (run.h) */
+    size_t n_items;
+    struct wire_txn_item items[]; /* one for each key; the commands follow them */
+};
+
+/* Begins a command of REDIS_BY_RUN. */
+void keys_begin(struct redis_job *job);
+/* Makes job->state a batch with room for this much. NULL: no memory, and the job has failed. */
+struct redis_batch *keys_batch_new(struct redis_job *job, size_t n_keys, size_t call_bytes);
+/* The item of a key, whose bytes must outlive the batch. A new one is a CHECK. */
+struct wire_txn_item *keys_batch_item(struct redis_batch *batch, struct slice key);
+/* Adds a call and its keys. Its words must outlive the batch. */
+void keys_batch_add(struct redis_batch *batch, const struct redis_call *call);
+void keys_batch_send(struct redis_job *job);
+
+/* Begin MGET, EXISTS, DEL or UNLINK of several keys, and MSET. */
+void many_begin(struct redis_job *job);
+void many_begin_mset(struct redis_job *job);
+
+/* ---- multi.c --------------------------------------------------------------------------------- */
+
+/* Takes the commands of REDIS_BY_MULTI, and those that an open MULTI gathers. False: the job is
+ * the caller's to begin. */
+bool multi_takes(struct redis_job *job);
+/* Call when a job's reply is an error with which it was refused before it began. */
+void multi_refused(struct redis_job *job);
+/* Forgets the gathered commands and the watches. */
+void multi_end(struct redis_conn *rc);
+/* Words the failure of an EXEC that has read or written more than a transaction may. */
+void multi_refuse_size(struct redis_job *job);
+
+#endif

@@ -1,0 +1,138 @@
+/* job: the memory of a job, and the words with which it fails. See job.h. */
+#include "proto/tls/secret.h"
+#include "server/edge/redis/ask_impl.h"
+#include <stdlib.h>
+
+/* Size of a job whose words are short, as those of a GET. A connection keeps one for the next. */
+#define JOB_SMALL_BYTES (sizeof(struct redis_job) + 256)
+/* Size of a reply that is gathered from many requests: eight of the largest values. */
+#define JOB_REPLY_BYTES_MAX (8 * (size_t)LIMIT_VALUE_BYTES + (1u << 20))
+
+/* ---- memory -------------------------------------------------------------------------------- */
+
+struct redis_job *job_new(struct redis_conn *rc, const struct redis_call *call)
+{
+    size_t bytes = sizeof(struct redis_job) + call->n_args * sizeof(struct slice);
+    struct redis_job *job = rc->ask.spare;
+    uint8_t *to;
+
+    for (size_t i = 0; i < call->n_args; i++)
+        bytes += call->args[i].len;
+    bytes = max_u64(bytes, JOB_SMALL_BYTES);
+    if (job && bytes == JOB_SMALL_BYTES)
+        rc->ask.spare = NULL;
+    else if (!(job = malloc(bytes)))
+        return NULL;
+    *job = (struct redis_job){
+        .rc = rc,
+        .call = {.command = call->command, .args = job->words, .n_args = call->n_args},
+        .out = {.buf = &job->reply, .version = rc->resp, .len_max = JOB_REPLY_BYTES_MAX},
+        .own_bytes = bytes};
+    list_init(&job->link);
+    to = (uint8_t *)&job->words[call->n_args];
+    for (size_t i = 0; i < call->n_args; i++)
+        job->words[i] = slice_keep(&to, call->args[i]);
+    return job;
+}
+
+void job_wipe(const struct redis_call *call)
+{
+    if (!call->command || (call->command->id != REDIS_AUTH && call->command->id != REDIS_HELLO))
+        return;
+    for (size_t i = 1; i < call->n_args; i++)
+        secret_wipe((void *)(uintptr_t)call->args[i].data, call->args[i].len);
+}
+
+void job_release(struct redis_job *job)
+{
+    if (job->state)
+        (job->release ? job->release : free)(job->state);
+    job->state = NULL;
+}
+
+void job_count(struct redis_job *job)
+{
+    size_t bytes = job->own_bytes + job->reply.len, more = bytes - job->counted_bytes;
+
+    job->rc->ask.bytes += more; /* it wraps if they are fewer */
+    job->rc->client.wl->loop.kept_bytes += more;
+    job->counted_bytes = bytes;
+}
+
+void job_free(struct redis_job *job)
+{
+    struct ask *ask = &job->rc->ask;
+    bool is_spare = !ask->spare && job->own_bytes == JOB_SMALL_BYTES;
+
+    list_remove(&job->link);
+    job_release(job);
+    job_wipe(&job->call);
+    if (job->reply.data)
+        buf_deinit(&job->reply);
+    job->own_bytes = job->reply.len = 0;
+    job_count(job);
+    if (is_spare)
+        ask->spare = job;
+    else
+        free(job);
+}
+
+/* ---- errors -------------------------------------------------------------------------------- */
+
+/* Clients act on the prefix. None of these makes one send the command again. */
+static const char *prefix_of(int code)
+{
+    switch (code) {
+    case ERR_UNKNOWN_OUTCOME:
+        return "UNKNOWN";
+    case ERR_NO_SPACE:
+    case ERR_NO_MEMORY:
+        return "OOM";
+    case ERR_LOGIN:
+        return "NOAUTH";
+    case ERR_DENIED:
+        return "NOPERM";
+    default:
+        return "ERR";
+    }
+}
+
+static void drop_reply(struct redis_job *job)
+{
+    job->out.buf->len = job->begin;
+    job->out.error = 0;
+    job->has_failed = true;
+}
+
+void redis_job_refuse(struct redis_job *job, const char *text)
+{
+    drop_reply(job);
+    resp_error(&job->out, "%s", text);
+}
+
+void redis_job_fail(struct redis_job *job, const struct wire_error *error, const char *before)
+{
+    struct slice why = error->text.len ? error->text : slice_str(err_text(error->code));
+    const uint8_t *end = before ? memchr(why.data, ';', why.len) : NULL;
+
+    if (end) /* what follows may say that nothing was written */
+        why.len = (size_t)(end - why.data);
+    drop_reply(job);
+    resp_error(&job->out, "%s %s%s%.*s", prefix_of(abs(error->code)), before ? before : "",
+               before ? ": " : "", RESP_SHOWN(why, LIMIT_ERROR_TEXT_BYTES));
+}
+
+void job_fail_with(struct redis_job *job, int code)
+{
+    if (abs(code) == ERR_FRAME_TOO_LARGE)
+        redis_job_refuse(job, "ERR the command or its reply is too large; nothing was written. "
+                              "Ask for fewer keys or fields at a time");
+    else
+        redis_job_fail(job, &(struct wire_error){.code = code}, NULL);
+}
+
+void job_lose_reply(struct redis_job *job)
+{
+    redis_job_refuse(job, "UNKNOWN the write was done, but its answer is lost. Do not send it "
+                          "again: read the keys");
+}

@@ -1,0 +1,300 @@
+/* multi: MULTI, EXEC, DISCARD, WATCH and UNWATCH.
+ *
+ * An open MULTI keeps the jobs of its commands, unrun. EXEC makes one batch of those on keys
+ * (keys.c). Those about the connection run here once the batch has succeeded, and their replies go
+ * between the others.
+ *
+ * WATCH reads a token for each key, which EXEC gives to the batch as a condition. So a watch holds
+ * nothing on any other node, and ending it sends nothing.
+ */
+#include "server/edge/redis/ask_impl.h"
+#include <stdlib.h>
+
+#define MULTI_ADVICE                                                                               \
+    "Send fewer commands at a time, or send them without MULTI: in Python, "                       \
+    "pipeline(transaction=False)"
+#define MULTI_TOO_LARGE "a MULTI takes up to 100 keys and 4 MiB; nothing was written. " MULTI_ADVICE
+#define MULTI_ABORTED "EXECABORT Transaction discarded because of"
+_Static_assert(LIMIT_TXN_ITEMS == 100 && LIMIT_TXN_BYTES == 4 << 20, "the sentences name both");
+
+struct redis_watch {
+    struct version token;
+    size_t key_len;
+    uint8_t key[LIMIT_KEY_BYTES];
+};
+
+static struct redis_job *job_at(const struct list *link)
+{
+    return list_entry(link, struct redis_job, link);
+}
+
+/* ---- watches ------------------------------------------------------------------------------- */
+
+static struct slice key_of(const struct redis_watch *watch)
+{
+    return slice_of(watch->key, watch->key_len);
+}
+
+static void unwatch(struct ask_multi *m)
+{
+    free(m->watches);
+    m->watches = NULL;
+    m->n_watches = m->bucket = 0;
+    m->is_broken = false;
+}
+
+static bool is_watched(const struct ask_multi *m, struct slice key)
+{
+    for (uint32_t i = 0; i < m->n_watches; i++)
+        if (slice_equal(key_of(&m->watches[i]), key))
+            return true;
+    return false;
+}
+
+/* A WATCH that has failed watches nothing new. But a client that has sent more commands already has
+ * not seen the error, and its EXEC must not run unguarded. Its state is the job itself. */
+static void end_watch(void *state)
+{
+    struct redis_job *job = state;
+    struct ask_multi *m = &job->rc->ask.multi;
+
+    if (job->has_failed) {
+        m->n_watches = m->n_settled;
+        m->is_broken |= job->rc->ask.n_jobs > 1;
+    } else {
+        resp_status(&job->out, "OK");
+    }
+    m->bucket = m->n_watches > 0 ? job->bucket : 0;
+}
+
+static void on_watched(struct redis_job *job, size_t index, const struct wire_response *res)
+{
+    struct ask_multi *m = &job->rc->ask.multi;
+
+    if (res->error.code == ERR_SWITCHED)
+        m->is_broken = true;
+    else if (res->error.code)
+        redis_job_fail(job, &res->error, NULL);
+    else
+        m->watches[index].token = res->u.get.version;
+}
+
+static void watch(struct redis_job *job)
+{
+    struct ask_multi *m = &job->rc->ask.multi;
+    size_t n_max = min_u64(m->n_watches + job->call.n_args - 1, LIMIT_TXN_ITEMS);
+    struct redis_watch *watches = realloc(m->watches, n_max * sizeof(*watches));
+
+    job->state = job;
+    job->release = end_watch;
+    job->bucket = m->bucket;
+    m->n_settled = m->n_watches;
+    if (watches)
+        m->watches = watches;
+    else
+        job_fail_with(job, ERR_NO_MEMORY);
+    for (size_t i = 1; i < job->call.n_args && !job->has_failed; i++) {
+        struct slice key = job->call.args[i];
+        struct wire_request req = {
+            .op = OP_GET, .key.partition = key, .level = LEVEL_QUORUM, .is_watch = true};
+
+        if (is_watched(m, key))
+            continue;
+        if (m->n_watches == n_max) {
+            redis_job_refuse(job, "ERR a connection watches up to 100 keys: watch fewer");
+            return;
+        }
+        m->watches[m->n_watches] = (struct redis_watch){.key_len = key.len};
+        slice_put(m->watches[m->n_watches].key, key);
+        redis_job_ask(job, &req, on_watched, m->n_watches++);
+    }
+}
+
+/* ---- gathering ----------------------------------------------------------------------------- */
+
+void multi_end(struct redis_conn *rc)
+{
+    struct ask_multi *m = &rc->ask.multi;
+
+    while (!list_empty(&m->jobs))
+        job_free(job_at(m->jobs.next));
+    unwatch(m);
+    *m = (struct ask_multi){0};
+    list_init(&m->jobs);
+}
+
+void multi_refused(struct redis_job *job)
+{
+    struct ask_multi *m = &job->rc->ask.multi;
+    struct buf error = job->reply;
+    struct slice why = buf_slice(&error);
+
+    m->is_aborted |= m->is_open;
+    if (!job->call.command || job->call.command->id != REDIS_EXEC || error.len < strlen("-\r\n"))
+        return;
+    why = slice_of(why.data + 1, why.len - strlen("-\r\n"));
+    slice_take_text(&why, "ERR ");
+    buf_init(&job->reply);
+    resp_error(&job->out, MULTI_ABORTED ": %.*s", RESP_SHOWN(why, LIMIT_ERROR_TEXT_BYTES));
+    buf_deinit(&error);
+    multi_end(job->rc);
+}
+
+/* The command that passes the limit is told so: python3-redis shows the first error of the queue,
+ * and other clients that of EXEC. Once the MULTI is lost, nothing more is kept. */
+static void gather(struct redis_job *job)
+{
+    struct ask_multi *m = &job->rc->ask.multi;
+
+    if (job->call.command->flags & REDIS_NO_MULTI) {
+        redis_job_refuse(job, "ERR Command not allowed inside a transaction");
+        m->is_aborted = true;
+        return;
+    }
+    if (!m->is_aborted) {
+        m->n_items += max_u64(redis_count_keys(&job->call), 1);
+        m->bytes += redis_call_bytes(&job->call);
+        if (m->n_items > LIMIT_TXN_ITEMS || REDIS_HEAD_BYTES + m->bytes > LIMIT_TXN_BYTES) {
+            redis_job_refuse(job, "ERR " MULTI_TOO_LARGE);
+            m->is_aborted = m->is_too_large = true;
+            return;
+        }
+        job->is_kept = true;
+    }
+    resp_status(&job->out, "QUEUED");
+}
+
+/* ---- EXEC ---------------------------------------------------------------------------------- */
+
+void multi_refuse_size(struct redis_job *job)
+{
+    redis_job_refuse(job, "ERR the values of a MULTI's keys may have 4 MiB together; nothing was "
+                          "written. " MULTI_ADVICE);
+}
+
+static void reply_exec(struct redis_job *job, const struct slice *replies)
+{
+    struct list *jobs = &job->rc->ask.multi.jobs;
+    struct slice rest, reply;
+    size_t n = 0;
+
+    if (!replies) {
+        resp_null_array(&job->out);
+        return;
+    }
+    for (struct list *at = jobs->next; at != jobs; at = at->next)
+        n++;
+    resp_array(&job->out, n);
+    rest = *replies;
+    for (struct list *at = jobs->next; at != jobs && !job->has_failed; at = at->next) {
+        const struct redis_call *call = &job_at(at)->call;
+
+        if (call->command->by == REDIS_BY_CONNECTION)
+            redis_greet(job->rc, call->args, call->n_args, true, job->out.buf);
+        else if (call->command->id == REDIS_UNWATCH)
+            resp_status(&job->out, "OK");
+        else if (slice_take(&rest, resp_reply_bytes(rest), &reply) && reply.len > 0)
+            resp_raw(&job->out, reply);
+        else
+            job_lose_reply(job);
+    }
+}
+
+static void end_exec(void *state)
+{
+    struct redis_batch *batch = state;
+
+    multi_end(batch->rc);
+    free(batch);
+}
+
+static void run_exec(struct redis_job *job, struct ask_multi *m)
+{
+    struct redis_batch *batch = keys_batch_new(job, m->n_watches + m->n_items, m->bytes);
+
+    if (!batch)
+        return;
+    job->release = end_exec;
+    job->bucket = m->bucket;
+    batch->on_replies = reply_exec;
+    for (uint32_t i = 0; i < m->n_watches; i++) {
+        struct wire_update *update = &keys_batch_item(batch, key_of(&m->watches[i]))->update;
+
+        update->condition = IF_UNCHANGED;
+        update->if_version = m->watches[i].token;
+    }
+    for (struct list *at = m->jobs.next; at != &m->jobs; at = at->next)
+        if (job_at(at)->call.command->by == REDIS_BY_RUN)
+            keys_batch_add(batch, &job_at(at)->call);
+    if (batch->n_items > LIMIT_TXN_ITEMS)
+        redis_job_refuse(job, MULTI_ABORTED ": with the watched ones, " MULTI_TOO_LARGE);
+    else if (batch->n_items == 0)
+        reply_exec(job, &(struct slice){0});
+    else
+        keys_batch_send(job);
+}
+
+static void exec(struct redis_job *job)
+{
+    struct ask_multi *m = &job->rc->ask.multi;
+
+    if (m->is_too_large)
+        redis_job_refuse(job, MULTI_ABORTED ": " MULTI_TOO_LARGE);
+    else if (m->is_aborted)
+        redis_job_refuse(job, MULTI_ABORTED " previous errors.");
+    else if (m->is_broken)
+        resp_null_array(&job->out);
+    else
+        run_exec(job, m);
+    if (!job->state)
+        multi_end(job->rc);
+}
+
+/* ---- dispatch ------------------------------------------------------------------------------ */
+
+static void take_inside(struct redis_job *job, enum redis_id id)
+{
+    if (id == REDIS_EXEC) {
+        exec(job);
+    } else if (id == REDIS_DISCARD) {
+        multi_end(job->rc);
+        resp_status(&job->out, "OK");
+    } else if (id == REDIS_MULTI) {
+        redis_job_refuse(job, "ERR MULTI calls can not be nested");
+    } else if (id == REDIS_WATCH) {
+        redis_job_refuse(job, "ERR WATCH inside MULTI is not allowed");
+    } else {
+        gather(job);
+    }
+}
+
+static void take_outside(struct redis_job *job, enum redis_id id)
+{
+    struct ask_multi *m = &job->rc->ask.multi;
+
+    if (id == REDIS_EXEC) {
+        redis_job_refuse(job, "ERR EXEC without MULTI");
+    } else if (id == REDIS_DISCARD) {
+        redis_job_refuse(job, "ERR DISCARD without MULTI");
+    } else if (id == REDIS_WATCH) {
+        watch(job);
+    } else {
+        if (id == REDIS_UNWATCH)
+            unwatch(m);
+        m->is_open = id == REDIS_MULTI;
+        resp_status(&job->out, "OK");
+    }
+}
+
+bool multi_takes(struct redis_job *job)
+{
+    const struct redis_command *command = job->call.command;
+
+    if (job->rc->ask.multi.is_open && command->id != REDIS_QUIT && command->id != REDIS_RESET)
+        take_inside(job, command->id);
+    else if (command->by == REDIS_BY_MULTI)
+        take_outside(job, command->id);
+    else
+        return false;
+    return true;
+}

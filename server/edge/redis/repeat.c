@@ -1,0 +1,321 @@
+/* repeat: sends the requests of jobs, and sends them again until they have an outcome.
+ *
+ * Writes follow the rules of attempts in proto/README.md, so none is done twice. The worker is in
+ * this thread and answers every attempt, so one is in doubt only if the answer says so. A request
+ * that is given up in doubt ends as UNKNOWN_OUTCOME, whatever its last error was. Each attempt
+ * carries the deadline as `until`, so one that lies in a paused node is not begun after its
+ * command was answered.
+ */
+#include "proto/bytes.h"
+#include "server/edge/loop/backoff.h"
+#include "server/edge/redis/ask_impl.h"
+#include <stdio.h>
+#include <stdlib.h>
+
+/* Time for all attempts of a request: that of any client which names none. */
+#define REPEAT_MS LIMIT_DEADLINE_DEFAULT_MS
+/* No attempt begins with less time than this: a write would end in doubt. */
+#define REPEAT_LAST_MS (REPEAT_MS / 8)
+/* Repeats without a pause: a change of the leader takes a doubt and a TERM or two. */
+#define REPEAT_QUICK 4u
+#define REPEAT_PAUSE_MIN_MS 4u
+#define REPEAT_PAUSE_MAX_MS 250u
+
+struct redis_request {
+    struct list link; /* in `unsent` or `sent` */
+    struct redis_job *job;
+    redis_then *then;
+    size_t tag;
+    uint64_t begun_ms, deadline_ms;
+    struct backoff pause;
+    uint32_t n_quick;
+    uint64_t named; /* the mark that TERM has asked for; or 0 */
+    struct wire_request wire;
+};
+
+static struct redis_request *request_at(struct list *link)
+{
+    return list_entry(link, struct redis_request, link);
+}
+
+static bool writes(const struct wire_request *req)
+{
+    return req->op == OP_TXN ? wire_txn_writes(&req->u.txn) : op_writes(req->op);
+}
+
+static bool is_in_doubt(const struct redis_request *r)
+{
+    return r->wire.attempt.doubt_last != 0;
+}
+
+void redis_job_ask(struct redis_job *job, const struct wire_request *req, redis_then *then,
+                   size_t tag)
+{
+    struct ask_requests *all = &job->rc->ask.requests;
+    struct redis_request *r = all->spare ? all->spare : malloc(sizeof(*r));
+    uint64_t now_ms = loop_now_ms(&job->rc->client.wl->loop);
+
+    if (!r) {
+        job_fail_with(job, ERR_NO_MEMORY);
+        return;
+    }
+    all->spare = NULL;
+    *r = (struct redis_request){.job = job,
+                                .then = then,
+                                .tag = tag,
+                                .begun_ms = now_ms,
+                                .deadline_ms = now_ms + REPEAT_MS,
+                                .wire = *req};
+    list_append(&all->unsent, &r->link);
+    job->n_requests++;
+}
+
+/* ---- answers ------------------------------------------------------------------------------- */
+
+/* r is in no list. */
+static void finish(struct redis_request *r, const struct wire_response *res)
+{
+    struct redis_job *job = r->job;
+    struct ask_requests *all = &job->rc->ask.requests;
+    redis_then *then = r->then;
+    size_t tag = r->tag;
+
+    if (all->spare)
+        free(r);
+    else
+        all->spare = r;
+    job->n_requests--;
+    if (!job->has_failed)
+        then(job, tag, res);
+    ask_job_called(job);
+}
+
+static void give_up(struct redis_request *r, const struct wire_error *error)
+{
+    struct wire_response res = {.error = *error};
+    char text[LIMIT_ERROR_TEXT_BYTES];
+    const char *why = err_text(error->code);
+
+    if (is_in_doubt(r)) { /* behind a semicolon `why` may say that nothing was written */
+        snprintf(text, sizeof(text),
+                 "the write may or may not have been done, so read the keys before you send it "
+                 "again (%.*s)",
+                 (int)strcspn(why, error->code == ERR_UNKNOWN_OUTCOME ? ":" : ";:"), why);
+        res.error = (struct wire_error){.code = ERR_UNKNOWN_OUTCOME, .text = slice_str(text)};
+    } else if (error->code == ERR_UNKNOWN_OUTCOME) { /* of a read */
+        res.error = (struct wire_error){.code = ERR_DEADLINE};
+    }
+    finish(r, &res);
+}
+
+static void note_doubt(struct redis_request *r, const struct wire_error *e)
+{
+    struct wire_attempt *a = &r->wire.attempt;
+    uint64_t first = e->retryable && e->limit && r->wire.op != OP_TXN ? e->limit : a->mark;
+
+    a->doubt_first = a->doubt_first ? min_u64(a->doubt_first, first) : first;
+    a->doubt_last = max_u64(max_u64(a->doubt_last, a->mark), a->doubt_first);
+}
+
+/* A connection that has waited for a majority in vain does not wait again with each command. */
+static bool may_pass(const struct redis_request *r, const struct wire_error *e)
+{
+    switch (e->code) {
+    case ERR_UNKNOWN_BUCKET:
+    case ERR_SWITCHED:
+        return true; /* the next ring has the bucket's name */
+    case ERR_NO_SPACE:
+        return is_in_doubt(r);
+    case ERR_NO_QUORUM:
+        return is_in_doubt(r) || !r->job->rc->ask.requests.lacks_quorum;
+    case ERR_UNKNOWN_OUTCOME:
+        return e->retryable || !writes(&r->wire);
+    default:
+        return e->retryable || err_retryable(e->code);
+    }
+}
+
+/* Sets the time of the next attempt. False: there is no time left for one. */
+static bool plan_repeat(struct redis_request *r, const struct wire_error *e)
+{
+    struct redis_conn *rc = r->job->rc;
+    struct loop *loop = &rc->client.wl->loop;
+    uint64_t now_ms = loop_now_ms(loop), wait_ms = min_u64(e->retry_after_ms, REPEAT_MS);
+
+    if (wait_ms > 0) {
+        r->pause.retry_ms = now_ms + wait_ms + prng_below(&loop->prng, (uint32_t)wait_ms / 8 + 1);
+        /* A rate slows a pipeline down, and fails it only if nothing gets through. */
+        if (!is_in_doubt(r) &&
+            now_ms < max_u64(r->begun_ms, rc->ask.requests.served_ms) + REPEAT_MS)
+            r->deadline_ms = r->pause.retry_ms + REPEAT_MS;
+        else if (!is_in_doubt(r))
+            return false;
+    } else if ((e->code == ERR_TERM || e->code == ERR_UNKNOWN_OUTCOME) &&
+               r->n_quick++ < REPEAT_QUICK) {
+        r->pause.retry_ms = now_ms;
+    } else {
+        backoff_failed(&r->pause, now_ms, &loop->prng, REPEAT_PAUSE_MIN_MS, REPEAT_PAUSE_MAX_MS);
+    }
+    return r->pause.retry_ms + REPEAT_LAST_MS <= r->deadline_ms;
+}
+
+static void take_error(struct redis_request *r, const struct wire_error *e)
+{
+    struct redis_conn *rc = r->job->rc;
+
+    if ((e->code == ERR_UNKNOWN_OUTCOME || e->code == ERR_INTERNAL) && writes(&r->wire))
+        note_doubt(r, e);
+    if (e->code == ERR_TERM)
+        r->named = e->limit;
+    if (may_pass(r, e) && !rc->client.wl->stopping && plan_repeat(r, e)) {
+        list_append(&rc->ask.requests.unsent, &r->link);
+        rc->ask.has_news = true;
+        return;
+    }
+    rc->ask.requests.lacks_quorum |= e->code == ERR_NO_QUORUM;
+    give_up(r, e);
+}
+
+void repeat_answered(struct redis_conn *rc, const struct wire_response *res)
+{
+    struct ask_requests *all = &rc->ask.requests;
+    struct list *at = all->sent.prev;
+
+    if (at != &all->sent && request_at(at)->wire.id != res->id) /* else it was answered at once */
+        for (at = all->sent.next; at != &all->sent && request_at(at)->wire.id != res->id;)
+            at = at->next;
+    if (at == &all->sent)
+        return;
+    list_remove(at);
+    if (res->error.code) {
+        struct wire_error error = res->error;
+
+        error.code = abs(error.code);
+        take_error(request_at(at), &error);
+        return;
+    }
+    all->served_ms = loop_now_ms(&rc->client.wl->loop);
+    all->lacks_quorum = false;
+    finish(request_at(at), res);
+}
+
+/* ---- attempts ------------------------------------------------------------------------------ */
+
+/* True if it means nothing in a copy of the bucket, or in a new one of that name. */
+static bool is_fixed(const struct wire_request *req)
+{
+    for (size_t i = 0; req->op == OP_TXN && i < req->u.txn.n_items; i++)
+        if (req->u.txn.items[i].update.condition == IF_UNCHANGED)
+            return true;
+    return req->op == OP_SCAN || req->is_watch ||
+           (req->op == OP_UPDATE && req->u.update.condition == IF_UNCHANGED);
+}
+
+/* False: the request cannot follow the bucket's name to this id. An attempt in doubt may lie in the
+ * old bucket, and so in its copy, where nobody could tell it from another write. */
+static bool aim(struct redis_request *r, uint32_t bucket)
+{
+    struct wire_request *req = &r->wire;
+
+    if (!r->job->bucket)
+        r->job->bucket = bucket;
+    if ((bucket != r->job->bucket && is_fixed(req)) ||
+        (bucket != req->key.bucket && is_in_doubt(r)))
+        return false;
+    req->key.bucket = bucket;
+    for (size_t i = 0; req->op == OP_TXN && i < req->u.txn.n_items; i++)
+        ((struct wire_txn_item *)(uintptr_t)req->u.txn.items)[i].key.bucket = bucket;
+    return true;
+}
+
+/* The id of a transaction chooses the partition of its decision, which may be down. So each attempt
+ * takes a new one, unless the answer before was about the old one. */
+static void mark(struct redis_request *r, struct worker_loop *wl)
+{
+    struct wire_request *req = &r->wire;
+    uint64_t now = worker_told_hlc(wl->core, loop_wall_ms(&wl->loop));
+
+    while (!req->attempt.id)
+        req->attempt.id = prng_next(&wl->loop.prng);
+    if (req->op == OP_TXN && !is_in_doubt(r) && !r->named) {
+        bytes_put_le(req->u.txn.id.b, prng_next(&wl->loop.prng), 8);
+        bytes_put_le(req->u.txn.id.b + 8, prng_next(&wl->loop.prng), 8);
+    }
+    req->attempt.mark = r->named ? r->named : now;
+    req->until = max_u64(now, r->named) + version_hlc_from_ms(req->deadline_ms);
+    r->named = 0;
+}
+
+/* r is in no list. */
+static void send_attempt(struct redis_conn *rc, struct redis_request *r, uint64_t now_ms)
+{
+    struct worker_loop *wl = rc->client.wl;
+    struct wire_request sent; /* the door changes it */
+    struct wire_error error;
+
+    if (r->job->has_failed) {
+        finish(r, NULL);
+    } else if (redis_bucket_find(&rc->ask.bucket, wl, &rc->client.door, &error) < 0) {
+        take_error(r, &error);
+    } else if (!aim(r, rc->ask.bucket.id)) {
+        give_up(r, &(struct wire_error){.code = ERR_SWITCHED});
+    } else if (!r->wire.op) {
+        finish(r, &(struct wire_response){0});
+    } else {
+        r->wire.id = ++rc->ask.requests.last_id;
+        r->wire.deadline_ms = (uint32_t)max_u64(minus_u64(r->deadline_ms, now_ms), REPEAT_LAST_MS);
+        if (r->wire.op != OP_GET && r->wire.op != OP_SCAN)
+            mark(r, wl);
+        list_append(&rc->ask.requests.sent, &r->link);
+        sent = r->wire;
+        client_ask(&rc->client, &sent, (struct slice){0});
+        return;
+    }
+    rc->ask.has_news = true;
+}
+
+/* The first request of a turn costs no look at the clock. */
+static bool is_turn_over(uint64_t *turn_ns)
+{
+    uint64_t now_ns = *turn_ns ? uv_hrtime() : 1;
+
+    if (*turn_ns <= 1)
+        *turn_ns = now_ns;
+    return now_ns - *turn_ns >= CONN_TURN_NS;
+}
+
+bool repeat_send(struct redis_conn *rc, uint64_t *turn_ns)
+{
+    struct list *unsent = &rc->ask.requests.unsent, batch;
+    uint64_t now_ms = loop_now_ms(&rc->client.wl->loop), next_ms = UINT64_MAX;
+    bool is_over = false;
+
+    list_init(&batch);
+    list_splice(&batch, unsent);
+    while (!list_empty(&batch)) {
+        struct redis_request *r = request_at(batch.next);
+        bool is_due = r->pause.retry_ms <= now_ms || r->job->has_failed;
+
+        list_remove(&r->link);
+        is_over = is_over || (is_due && is_turn_over(turn_ns));
+        if (is_due && !is_over) {
+            send_attempt(rc, r, now_ms);
+        } else {
+            list_append(unsent, &r->link);
+            next_ms = min_u64(next_ms, is_due ? now_ms : r->pause.retry_ms);
+        }
+    }
+    if (next_ms != UINT64_MAX)
+        client_wake(&rc->client, next_ms);
+    return !is_over;
+}
+
+void repeat_deinit(struct ask_requests *requests)
+{
+    list_splice(&requests->sent, &requests->unsent);
+    for (struct list *at = requests->sent.next, *next; at != &requests->sent; at = next) {
+        next = at->next;
+        free(request_at(at));
+    }
+    free(requests->spare);
+}
