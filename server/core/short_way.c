@@ -82,7 +82,7 @@ static bool find_slot(const struct worker *w, const struct key *key, struct glan
 static bool serves_client(const struct worker *w, const struct wire_request *req,
                           uint64_t waited_ms, struct glance *ret)
 {
-    if (req->op != OP_GET || waited_ms >= worker_patience_ms(req))
+    if (req->op != OP_GET || req->is_watch || waited_ms >= worker_patience_ms(req))
         return false;
     if (req->level != LEVEL_ONE && ring_wire(w->ring)->n_slots > 1)
         return false;

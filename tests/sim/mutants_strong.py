@@ -6,8 +6,7 @@ They are in the order of the rules that they break: server/core/strong/README.md
 CORE = "server/core"
 STRONG = "server/core/strong"
 
-UNWRITTEN = ("if (verdict.has_expired ||\n        "
-             "(s->attempt.doubt_last && copy_state(known)->version.hlc <= s->attempt.doubt_last))")
+UNWRITTEN = "if (verdict.has_expired || needs_restamp(w, op, term, copy_state(known)))"
 CONFIRMS = "        leader_restamp(w, op, term, known, verdict.has_expired, out);\n    else if ("
 
 # Caught by `sim --strong`. The last number is a seed that catches the mistake. If the code changes
@@ -102,8 +101,8 @@ STRONG_MUTANTS = [
      "if (strong_is_carried(op) && s->open.actor - 1 < before)", "if (false)", 62),
     # T8: no answer from memory
     ("a leader answers from memory", STRONG,
-     "doubt_last))\n" + CONFIRMS + "s->arrival > s->key->confirmed)",
-     "doubt_last))\n" + CONFIRMS + "false)", 30),
+     "(known)))\n" + CONFIRMS + "s->arrival > s->key->confirmed)",
+     "(known)))\n" + CONFIRMS + "false)", 30),
     # T9: one question
     ("a leader takes the newest of differing records for chosen", STRONG,
      "} else if (f.is_chosen) {", "} else if (true) {", 3),
@@ -227,7 +226,7 @@ STRONG_STORY_MUTANTS = {
         ("a batch says absent of a value that it writes", STRONG,
          "return !verdict->has_expired;", "return true;"),
         ("a delete takes a put along to full disks", STRONG,
-         "return rule_adds_data(&first->strong.update) ||", "return true ||"),
+         "return !first->strong.is_spared ||", "return true ||"),
         ("a write whose record was not copied stays in its batch", STRONG,
          "copy_new(&op->state) : blob_ref(before);",
          "copy_new(&op->state) ?: blob_ref(before) : blob_ref(before);"),

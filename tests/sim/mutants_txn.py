@@ -108,8 +108,8 @@ TXN_MUTANTS = {
          "known, true, out);\n    else if (s->arrival > s->key->confirmed)",
          "known, true, out);\n    else if (false)", 39),
         ("a take joins a batch of plain writes", CORE,
-         "op->strong.update.kind >= UPDATE_SETTLE;",
-         "(op->strong.update.kind >= UPDATE_SETTLE && op->strong.update.kind != UPDATE_TAKE);", 35),
+         "UPDATE_SETTLE || strong_is_step(op);",
+         "UPDATE_SETTLE || (strong_is_step(op) && op->strong.update.kind != UPDATE_TAKE);", 35),
     ],
 }
 

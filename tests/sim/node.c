@@ -305,6 +305,7 @@ static void recv_request(struct world *w, struct node *n, struct item *item)
         return;
     }
     queries_screen(w, item->a, &req);
+    strong_word_command(w, item->a, &req);
     in.u.request.conn = item->a;
     in.u.request.request = &req;
     node_step(w, n, item->worker, &in);

@@ -804,13 +804,15 @@ void strong_act(struct world *w);
 void strong_attempt(struct world *w, uint64_t name);
 void strong_strike(struct world *w, struct node *n);
 void strong_fill_request(const struct world *w, const struct call *c, struct wire_request *req);
+/* Turns the request of this call into a command of Redis, if its task is one. */
+void strong_word_command(const struct world *w, uint64_t id, struct wire_request *req);
 /* A disk is asked to keep the record. Returns a number that stands for its write. */
 uint64_t strong_note_stored(struct world *w, uint32_t key, const struct state *state);
 /* A node is about to answer. */
 void strong_check_reply(struct world *w, const struct node *n, uint64_t id,
                         const struct wire_response *res);
 /* A call of a task has ended. res NULL: without an answer. */
-void strong_answer(struct world *w, uint64_t id, const struct wire_response *res);
+void strong_answer(struct world *w, uint64_t id, const struct wire_response *answer);
 
 /* These do nothing, and draw nothing, in other runs. The first four are in the order of a start. */
 void strong_choose(struct world *w);

@@ -4,7 +4,7 @@
  *   strong          the keys, and the end of a run       strong_client  tasks and their attempts
  *   strong_ambush   faults that aim at leaders           strong_check   what must hold
  *   search          whether a history is linearizable    strong_terms   what must hold of terms
- *   strong_batches  writes that no disk sees
+ *   strong_batches  writes that no disk sees             strong_commands  adds that go as INCRBY
  *
  * The strong keys are the last keys of the world, so they are damaged, moved and compared like the
  * others. sim.h declares what the rest of the simulator calls. This file is private to strong*.c.
@@ -128,6 +128,13 @@ void strong_ambush_look(struct world *w, const struct node *n, const struct wire
 /* ---- strong_batches.c ---- */
 
 void strong_batches_init(struct world *w);
+
+/* ---- strong_commands.c ---- */
+
+/* The answer to the task as that of an add, in `room`, if it went as a command; else `res`. */
+const struct wire_response *strong_read_reply(struct world *w, const struct task *t,
+                                              const struct wire_response *res,
+                                              struct wire_response *room);
 
 /* ---- strong_check.c ---- */
 

@@ -390,9 +390,11 @@ static bool is_outrun(const struct world *w, const struct task *t, const struct 
            version_wall_ms(t->attempt.mark) + w->purge_age_ms <= verdict_true_ms(w) + SKEW_MS;
 }
 
-void strong_answer(struct world *w, uint64_t id, const struct wire_response *res)
+void strong_answer(struct world *w, uint64_t id, const struct wire_response *answer)
 {
     struct task *t = &w->strong->tasks[w->history.calls[id].task - 1];
+    struct wire_response room;
+    const struct wire_response *res = strong_read_reply(w, t, answer, &room);
     int code = res ? res->error.code : ERR_UNKNOWN_OUTCOME;
     bool is_result = code == 0 || code == ERR_NOT_NUMBER || code == ERR_OVERFLOW;
 

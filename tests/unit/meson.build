@@ -112,6 +112,8 @@ unit_tests = {
     'strong_leader': rigs['strong'],
     'strong_batch': [rigs['strong'],
       declare_dependency(link_args: ['-Wl,--wrap=copy_new', '-Wl,--wrap=blob_copy'])],
+    'strong_commands': rigs['txn'],
+    'strong_watch': rigs['txn'],
     'strong_rule': core_dep,
     'strong_keys': core_dep,
     'strong_promise': rigs['strong'],

@@ -205,6 +205,7 @@ void tally_count_txn(struct tally *t, const struct ring *ring, const struct wire
     for (size_t i = 0; i < txn->n_items; i++)
         items[i] =
             subject_of_item(ring, &txn->items[i], has_values ? res->u.txn.results[i].value.len : 0);
+    items[0].n_written += (uint32_t)(txn->commands.len + (has_values ? res->u.txn.replies.len : 0));
     for (size_t i = 0; i < txn->n_items; i++)
         for (enum sheet_list list = 0; list < SHEET_LISTS; list++) {
             struct usage *usage = count_row(t, list, items, txn->n_items, i, user);

@@ -2,6 +2,7 @@
 #include "server/core/limits/quota.h"
 
 #include "proto/number.h"
+#include "server/core/redis/run.h"
 
 /* The longest value that an add writes: "-9223372036854775808". */
 #define SUM_BYTES 20u
@@ -9,7 +10,10 @@
 uint64_t quota_cost(const struct key *key, struct slice value, const struct wire_update *update)
 {
     uint64_t key_bytes = key->partition.len + key->sort.len;
+    struct redis_needs needs;
 
+    if (update->kind == UPDATE_COMMANDS)
+        return redis_survey(value, &needs) && needs.space ? value.len + needs.gap_bytes : 0;
     if (update->kind == UPDATE_ADD)
         return key_bytes + SUM_BYTES;
     if (update->kind != UPDATE_PUT)

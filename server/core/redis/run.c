@@ -77,7 +77,11 @@ static void add_needs(const struct redis_call *call, struct redis_needs *needs)
     unsigned flags = call->command->flags;
     struct setting_facts facts = {.names_time = flags & REDIS_CLOCK,
                                   .gives_old = !(flags & REDIS_BLIND)};
+    int64_t offset;
 
+    if (call->command->id == REDIS_SETRANGE && resp_read_integer(call->args[2], &offset) &&
+        offset > 0 && offset <= LIMIT_VALUE_BYTES)
+        needs->gap_bytes += (uint64_t)offset;
     if (call->command->id == REDIS_SET && call->n_args <= FEW_ARGS)
         setting_survey(call, &facts);
     needs->write |= (flags & REDIS_WRITES) != 0;

@@ -34,6 +34,7 @@ struct redis_needs {
      * which tell only whether the key is there. */
     bool read;
     uint32_t n_commands;
+    uint64_t gap_bytes; /* that SETRANGE may store besides the bytes of its words */
 };
 
 /* False: the bytes are malformed, or hold no command, or one that is not run here. */

@@ -74,7 +74,7 @@ static inline int ring_refusal(const struct worker *w, const struct wire_request
                                                                         : ERR_UNKNOWN_BUCKET;
     if (worker_lacks_level(w->ring, req))
         return is_behind ? ERR_NOT_YET : ERR_LEVEL_LOW;
-    if (req->op == OP_UPDATE && !ring_bucket_is_strong(w->ring, req->key.bucket))
+    if ((req->op == OP_UPDATE || req->is_watch) && !ring_bucket_is_strong(w->ring, req->key.bucket))
         return ERR_NOT_STRONG;
     return 0;
 }
@@ -161,6 +161,12 @@ static bool awaits_links(const struct worker *w, const struct op *op)
     return n_up < op->need && n_up + n_unmet >= op->need;
 }
 
+/* Only the leader can answer it. */
+static bool is_watch(const struct op *op)
+{
+    return op->is_strong && op->strong.update.condition == IF_UNCHANGED;
+}
+
 void coordinator_begin(struct worker *w, struct op *op, struct effects *out)
 {
     if (bucket_is_own(op->key.bucket) &&
@@ -174,7 +180,7 @@ void coordinator_begin(struct worker *w, struct op *op, struct effects *out)
         return;
     }
     op_arm(w, op, op->deadline_ms);
-    if (op->kind == OP_GET)
+    if (op->kind == OP_GET && !is_watch(op))
         get_start(w, op, out);
     else if (op->kind == OP_SCAN)
         scan_start(w, op, out);
@@ -200,6 +206,8 @@ static void take_update(struct op *op, const struct wire_request *req)
     struct wire_update *update = &op->strong.update;
 
     op_make_strong(op);
+    if (req->is_watch)
+        update->condition = IF_UNCHANGED;
     if (req->op == OP_TXN || !op_writes(req->op))
         return;
     op->strong.attempt = req->attempt;
@@ -308,7 +316,7 @@ static void start_data(struct worker *w, uint64_t conn, const struct wire_reques
 {
     struct op *op = coordinator_take(w, conn, req, waited_ms, out);
 
-    if (op && !(op->kind == OP_GET && share_gathers(w, op)))
+    if (op && !(op->kind == OP_GET && !req->is_watch && share_gathers(w, op)))
         coordinator_begin(w, op, out);
 }
 

@@ -173,7 +173,7 @@ struct op_strong {
     uint8_t n_waits, waited_ms;  /* for the node that is asked to lead now */
     bool lacks_clock;            /* the last node that would not lead distrusts its clock */
     bool restamps;               /* ACCEPT: the record is not the client's write */
-    bool is_spared;              /* a step: full disks take its write, from their reserve */
+    bool is_spared;              /* full disks take its write, from their reserve */
     bool confirms;               /* QUESTION: the key is known, only the term is in question */
     bool wants_values;           /* QUESTION: of all slots, not only of our own */
     bool has_doubted;            /* QUESTION: a value lay below a floor; it was repeated */

@@ -27,7 +27,7 @@ static struct op *carried_behind(const struct op *op, struct version version)
 static bool goes_alone(const struct op *op)
 {
     return op->strong.attempt.doubt_last || strong_is_carried(op) || strong_writes_to_all(op) ||
-           op->strong.update.kind >= UPDATE_SETTLE;
+           op->strong.update.kind == UPDATE_SETTLE || strong_is_step(op);
 }
 
 /* False also for a request that is to be refused for its mark or its time. */
@@ -41,11 +41,11 @@ static bool may_join(const struct worker *w, const struct op *first, const struc
 /* False if the verdict needs a round of another kind. "Absent" is said of an expired value only
  * after its deletion is written. A delete or a renewal must succeed on full disks, so it takes no
  * write along that they would refuse. */
-static bool suits_round(const struct op *first, const struct op *op, const struct verdict *verdict)
+static bool suits_round(const struct op *first, const struct verdict *verdict)
 {
     if (!verdict->ruling.writes)
         return !verdict->has_expired;
-    return rule_adds_data(&first->strong.update) || !rule_adds_data(&op->strong.update);
+    return !first->strong.is_spared || !verdict->adds_data;
 }
 
 /* Judges the request on `before`. Returns a copy of the record after it; NULL: it does not join. */
@@ -53,11 +53,15 @@ static struct blob *join(struct worker *w, const struct op *first, struct op *op
                          struct blob *before)
 {
     struct verdict verdict;
+    bool joins;
 
     op->partition = first->partition; /* it may have been queued before a split or a merge */
     op->entry = first->entry;
-    if (!may_join(w, first, op) || !verdict_find(w, op, before, &verdict) ||
-        !suits_round(first, op, &verdict) || !verdict_keep(w, op, &verdict, before))
+    if (!may_join(w, first, op) || !verdict_find(w, op, before, &verdict))
+        return NULL;
+    joins = suits_round(first, &verdict) && verdict_keep(w, op, &verdict, before) == 0;
+    blob_unref(verdict.made);
+    if (!joins)
         return NULL;
     return op->strong.changes ? copy_new(&op->state) : blob_ref(before);
 }
@@ -80,6 +84,8 @@ struct blob *batch_fill(struct worker *w, struct op *first)
         if (!after)
             break;
         bytes += op->strong.changes ? copy_state(after)->value.len : 0;
+        if (op->strong.update.kind == UPDATE_COMMANDS) /* they have read the value, and replied */
+            bytes += copy_state(record)->value.len + op->strong.result.value.len;
         blob_unref(record);
         record = after;
         op = behind(op);

@@ -25,7 +25,7 @@
 /* Most requests in a batch. They are judged in one unit of work, which other keys wait for. */
 #define BATCH_REQUESTS_MAX 256u
 /* A batch ends when its values have this many bytes together. Each is copied, and a write that
- * large costs more than its round. */
+ * large costs more than its round. Commands also count the value before them, and their replies. */
 #define BATCH_BYTES_MAX (256u << 10)
 
 /* Lets requests join the first one of a queue, whose write is kept and not yet sent. Returns a copy

@@ -18,7 +18,7 @@
 
 #include "server/core/request/own.h"
 #include "server/core/strong/batch.h"
-#include "server/core/strong/verdict.h"
+#include "server/core/strong/commands.h"
 
 #include <assert.h>
 
@@ -26,6 +26,10 @@
 #define TEXT_VALUE_GONE                                                                            \
     "the write was done, but its answer was lost, and the value for that answer is gone"
 #define TEXT_NOT_ALL "the write was done, but only a majority of the replicas has confirmed it"
+
+/* WATCHes of an absent key share a tombstone for this long, so that a crowd of them costs one
+ * write. A WATCH ends that much earlier than the purge age. */
+#define WATCH_SHARE_MS 100u
 
 /* True if `op` is a read that its front has sent again, and the first one still waits here. */
 static bool is_second_copy(const struct worker *w, const struct strong_key *key,
@@ -127,7 +131,7 @@ void leader_restamp(struct worker *w, struct op *op, uint64_t term, struct blob 
 /* 0, or why the client's write is refused before it is sent. A write for which too few slots have
  * space would be stored on those and then fail, which ends the term. If no slot has space it is
  * sent all the same: their refusals say how many bytes are missing. */
-static int check_slots(const struct worker *w, const struct op *op)
+static int check_slots(const struct worker *w, const struct op *op, bool adds_data)
 {
     uint32_t n_up = 0, n_roomy = 0, n_filling = 0;
 
@@ -140,9 +144,7 @@ static int check_slots(const struct worker *w, const struct op *op)
     }
     if (n_up < op->need || (op->level == LEVEL_ALL && n_filling > 0))
         return ERR_NO_QUORUM;
-    if (op->strong.is_spared || !rule_adds_data(&op->strong.update))
-        return 0;
-    return n_roomy > 0 && n_roomy < op->need ? ERR_NO_SPACE : 0;
+    return adds_data && n_roomy > 0 && n_roomy < op->need ? ERR_NO_SPACE : 0;
 }
 
 /* Begins the client's write, and takes the requests behind it along. known: what the verdict is
@@ -154,9 +156,11 @@ static void write_verdict(struct worker *w, struct op *op, const struct verdict 
     int err;
 
     op->need = (uint8_t)quorum_need((enum wire_level)op->level, op->entry.n_counted);
-    err = op->until < term_now(w) ? ERR_DEADLINE : check_slots(w, op);
-    if (err || !verdict_keep(w, op, verdict, known)) {
-        answer_error(w, op, err ? err : ERR_NO_MEMORY, out);
+    err = op->until < term_now(w) ? ERR_DEADLINE : check_slots(w, op, verdict->adds_data);
+    if (!err)
+        err = verdict_keep(w, op, verdict, known);
+    if (err) {
+        answer_error(w, op, err, out);
         return;
     }
     op->strong.restamps = false;
@@ -169,7 +173,7 @@ static void write_verdict(struct worker *w, struct op *op, const struct verdict 
 
 void leader_write(struct worker *w, struct op *op, struct blob *holder, struct effects *out)
 {
-    int err = check_slots(w, op);
+    int err = check_slots(w, op, !op->strong.is_spared);
 
     op->strong.restamps = false;
     if (err)
@@ -263,10 +267,25 @@ static void settle(struct worker *w, struct op *op, uint64_t term, struct blob *
 static void confirm_by_all(struct worker *w, struct op *op, struct effects *out)
 {
     op->need = (uint8_t)op->entry.n_counted;
-    if (op_is_own(op) && !check_slots(w, op))
+    if (op_is_own(op) && !check_slots(w, op, rule_adds_data(&op->strong.update)))
         restamp(w, op, op->strong.key->term, op->strong.key->known, false, out);
     else
         answer_unknown(w, op, TEXT_NOT_ALL, out);
+}
+
+/* An earlier attempt of the commands has written the known record. */
+static void answer_recalled(struct worker *w, struct op *op, const struct state *written,
+                            struct effects *out)
+{
+    struct wire_update_result result = {.done = true,
+                                        .version = state_shown_version(written),
+                                        .expires_ms = written->expires_ms,
+                                        .replicas = n_holders(op)};
+
+    worker_bury(w, op->strong.shown);
+    op->strong.shown = commands_recall(op->strong.value, written);
+    result.value = blob_slice(op->strong.shown);
+    answer_result(w, op, &result, out);
 }
 
 /* Finds out what has become of the writes in doubt: our open one, and the client's earlier
@@ -287,6 +306,8 @@ static bool answer_doubt(struct worker *w, struct op *op, const struct state *ch
         confirm_by_all(w, op, out);
     } else if (is_open_write) {
         batch_answer(w, op, s->open, n_holders(op), out);
+    } else if (is_earlier_attempt && s->update.kind == UPDATE_COMMANDS) {
+        answer_recalled(w, op, chosen, out);
     } else if (is_earlier_attempt) {
         (void)clock_expiry_ms(&w->clock, w->now_ms, true, &time_ms);
         if (rule_recall(&s->update, chosen, time_ms ? time_ms : w->wall_ms, &result))
@@ -312,6 +333,21 @@ static void answer_unwritten(struct worker *w, struct op *op, const struct verdi
     verdict_answer(w, op, out);
 }
 
+/* True if the request must not be answered before the known record is written anew in this term. An
+ * attempt in doubt may lie on a minority, and come up in a later term, until the key has a record
+ * above it. So may anybody's write, which the WATCH of an absent key would miss (T17). */
+static bool needs_restamp(const struct worker *w, const struct op *op, uint64_t term,
+                          const struct state *known)
+{
+    const struct op_strong *s = &op->strong;
+
+    if (!strong_is_watch(op) || !known->deleted)
+        return s->attempt.doubt_last && known->version.hlc <= s->attempt.doubt_last;
+    return known->version.hlc != term ||
+           (!s->restamps &&
+            known->version.actor + version_hlc_from_ms(WATCH_SHARE_MS) < term_now(w));
+}
+
 /* known: the chosen record; NULL only for a request that does not look at it. */
 static void carry_out(struct worker *w, struct op *op, uint64_t term, struct blob *known,
                       struct effects *out)
@@ -323,20 +359,16 @@ static void carry_out(struct worker *w, struct op *op, uint64_t term, struct blo
         route_pass(w, op, ERR_CLOCK, out);
         return;
     }
-    if (verdict.ruling.writes) {
+    assert(known || verdict.ruling.writes);
+    if (verdict.ruling.writes)
         write_verdict(w, op, &verdict, known, out);
-        return;
-    }
-    assert(known);
-    /* An attempt in doubt may lie on a minority, and come up in a later term, until the key has a
-     * record above it. */
-    if (verdict.has_expired ||
-        (s->attempt.doubt_last && copy_state(known)->version.hlc <= s->attempt.doubt_last))
+    else if (verdict.has_expired || needs_restamp(w, op, term, copy_state(known)))
         leader_restamp(w, op, term, known, verdict.has_expired, out);
     else if (s->arrival > s->key->confirmed)
         question_start(w, op, term, true, out);
     else
         answer_unwritten(w, op, &verdict, known, out);
+    blob_unref(verdict.made);
 }
 
 /* Rules out our open write, which is not chosen: gives the key a chosen record above it. Then the

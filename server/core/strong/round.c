@@ -42,8 +42,7 @@ static void ask(struct worker *w, struct op *op, uint32_t slot, struct effects *
         msg.u.put.state = op->state;
         msg.u.put.first_hand = false;
         msg.u.put.source = 0;
-        msg.u.put.needed = s->restamps || s->update.kind == UPDATE_EXPIRE || /* neither adds data */
-                           s->is_spared;
+        msg.u.put.needed = s->restamps || (s->is_spared && s->update.kind != UPDATE_DELETE);
         op->slots[slot].maybe = true;
     } else if (op->stage == STAGE_QUESTION) {
         msg.type = PEER_GET;

@@ -313,6 +313,7 @@ void strong_recv_lead(struct worker *w, struct addr from, const struct wire_peer
     }
     if (req.op == OP_GET) {
         op->strong.update = (struct wire_update){.kind = req.u.update.kind,
+                                                 .condition = req.u.update.condition,
                                                  .gives_old = req.u.update.gives_old,
                                                  .waits = req.u.update.waits,
                                                  .is_vouched = req.u.update.is_vouched,

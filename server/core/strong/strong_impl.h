@@ -55,6 +55,11 @@ static inline bool strong_writes(const struct op *op)
     return update_kind_writes(op->strong.update.kind);
 }
 
+static inline bool strong_is_watch(const struct op *op)
+{
+    return op->strong.update.kind == UPDATE_GET && op->strong.update.condition == IF_UNCHANGED;
+}
+
 static inline bool strong_writes_to_all(const struct op *op)
 {
     return strong_writes(op) && op->level == LEVEL_ALL;

@@ -2,8 +2,12 @@
 #include "server/core/strong/verdict.h"
 
 #include "proto/number.h"
+#include "server/core/strong/commands.h"
 #include "server/core/strong/strong_impl.h"
 #include "server/core/upkeep/floor.h"
+
+#define TEXT_REPLIES_TOO_LARGE                                                                     \
+    "the replies have more than 8 MiB together; nothing was written. Send fewer commands at once"
 
 bool verdict_has_expired(const struct worker *w, const struct op *op, const struct state *state,
                          uint64_t time_ms)
@@ -19,37 +23,55 @@ bool verdict_find(struct worker *w, const struct op *op, const struct blob *befo
     const struct state *old = before && rule_looks(&s->update) ? copy_state(before) : NULL;
     struct rule_input in = {.update = &s->update,
                             .value = s->value,
+                            .record = old,
                             .bucket_ttl_ms = ring_bucket_ttl_ms(w->ring, op->key.bucket)};
+    bool has_commands = s->update.kind == UPDATE_COMMANDS, needs_time;
 
-    if (((old && old->expires_ms) || rule_needs_time(&s->update, in.bucket_ttl_ms)) &&
+    ret->made = NULL;
+    ret->adds_data = rule_adds_data(&s->update);
+    needs_time =
+        has_commands ? commands_survey(&in, ret) : rule_needs_time(&s->update, in.bucket_ttl_ms);
+    if (((old && old->expires_ms) || needs_time) &&
         !clock_expiry_ms(&w->clock, w->now_ms, strong_majority(op) == 1, &in.time_ms))
         return false;
     ret->has_expired = old && verdict_has_expired(w, op, old, in.time_ms);
     in.present = old && !old->deleted && !ret->has_expired ? old : NULL;
+    if (old && strong_is_watch(op)) {
+        ret->error = 0;
+        ret->ruling = (struct ruling){.result = rule_watch(&in)};
+        return true;
+    }
     ret->error = -rule_apply(&in, &ret->ruling);
+    if (has_commands && ret->ruling.result.done)
+        ret->error = -commands_run(&in, &op->key, ret);
     ret->ruling.writes = ret->ruling.writes && !ret->error;
     if (!ret->ruling.writes && old && old->deleted && !version_is_none(old->version))
         ret->ruling.result.version = state_shown_version(old);
     return true;
 }
 
-bool verdict_keep(struct worker *w, struct op *op, const struct verdict *verdict,
-                  struct blob *before)
+int verdict_keep(struct worker *w, struct op *op, const struct verdict *verdict,
+                 struct blob *before)
 {
     const struct ruling *ruling = &verdict->ruling;
     struct op_strong *s = &op->strong;
     bool is_sum = ruling->writes && s->update.kind == UPDATE_ADD;
     uint64_t above = before ? copy_state(before)->version.actor : 0;
 
+    /* A short command may make a long value. */
+    if (ruling->writes && verdict->made && !op_charge(w, op, verdict->made->len))
+        return ERR_OVERLOADED;
     blob_unref(s->shown); /* an effect that points there has a holder of its own: op.value */
-    s->shown = is_sum ? blob_copy(ruling->next.value) : blob_ref(before);
+    s->shown =
+        is_sum ? blob_copy(ruling->next.value) : blob_ref(verdict->made ? verdict->made : before);
     if (is_sum && !s->shown)
-        return false;
+        return ERR_NO_MEMORY;
+    s->is_spared = !verdict->adds_data;
     s->changes = ruling->writes;
     s->error = verdict->error;
     s->result = ruling->result;
     if (!ruling->writes)
-        return true;
+        return 0;
     op->state = ruling->next;
     if (is_sum)
         op->state.value = s->result.value = blob_slice(s->shown);
@@ -57,13 +79,20 @@ bool verdict_keep(struct worker *w, struct op *op, const struct verdict *verdict
     op->state.origin = op->state.version;
     op->state.request_id = s->attempt.id;
     s->result.version = state_shown_version(&op->state);
-    return true;
+    return 0;
 }
 
 void verdict_answer(struct worker *w, struct op *op, struct effects *out)
 {
     const struct op_strong *s = &op->strong;
 
+    if (s->error == ERR_FRAME_TOO_LARGE) {
+        struct wire_lead_reply reply = {
+            .error = {.code = ERR_VALUE_TOO_LARGE, .text = slice_str(TEXT_REPLIES_TOO_LARGE)}};
+
+        answer_with(w, op, &reply, out);
+        return;
+    }
     if (s->error) {
         answer_error(w, op, s->error, out);
         return;

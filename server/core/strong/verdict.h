@@ -12,8 +12,11 @@
 
 struct verdict {
     struct ruling ruling;
-    int error;        /* of rule_apply: the request writes nothing; else 0 */
+    int error;        /* of rule_apply or commands_run: the request writes nothing; else 0 */
+    bool adds_data;   /* full disks refuse its write */
     bool has_expired; /* the record has a value, and the ruling takes it for absent */
+    /* Of commands that were run: holds their replies and the new value. The caller unrefs it. */
+    struct blob *made;
 };
 
 /* True if the value has expired by the clock, or by our slot's opened purge floor. No slot removes
@@ -25,9 +28,9 @@ bool verdict_has_expired(const struct worker *w, const struct op *op, const stru
 bool verdict_find(struct worker *w, const struct op *op, const struct blob *before,
                   struct verdict *ret);
 /* Keeps the answer in the operation and, for a write, the stamped record in op.state. Buries
- * nothing, so one unit of work may keep many. False: no memory for a write. */
-bool verdict_keep(struct worker *w, struct op *op, const struct verdict *verdict,
-                  struct blob *before);
+ * nothing, so one unit of work may keep many. 0, or why there is no room for a write. */
+int verdict_keep(struct worker *w, struct op *op, const struct verdict *verdict,
+                 struct blob *before);
 /* Ends the operation with the answer that it keeps. */
 void verdict_answer(struct worker *w, struct op *op, struct effects *out);
 

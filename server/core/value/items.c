@@ -154,6 +154,7 @@ bool items_next(struct items_walk *walk)
     if (!take_item(&walk->rest, &item, &walk->index))
         return false;
     in.value = item.value;
+    in.record = walk->changes ? NULL : &walk->state;
     in.present = has_value(walk) && rule_looks(&item.update) ? &walk->state : NULL;
     walk->error = -rule_apply(&in, &walk->ruling);
     if (item.update.kind == UPDATE_GET && walk->ruling.result.type && !item.update.any_type)

@@ -50,8 +50,31 @@ static bool number_of(const struct state *present, int64_t *ret)
     return !present || read_number(present->value, ret);
 }
 
-static bool holds(const struct wire_update *update, const struct state *present)
+/* That of a value is its version, whose actor is a term and never 0. That of an absent key is the
+ * latest stamp of its tombstone, without an actor. */
+struct wire_update_result rule_watch(const struct rule_input *in)
 {
+    struct wire_update_result result = {
+        .done = true, .existed = in->present != NULL, .version.hlc = state_stamp(in->record)};
+
+    if (in->present)
+        result.version = state_shown_version(in->present);
+    return result;
+}
+
+static bool is_unchanged(const struct rule_input *in, struct version watched)
+{
+    if (!watched.hlc || (in->present != NULL) != (watched.actor != 0))
+        return false;
+    if (in->present)
+        return version_compare(state_shown_version(in->present), watched) == 0;
+    return in->record && state_shown_version(in->record).hlc <= watched.hlc;
+}
+
+static bool holds(const struct rule_input *in)
+{
+    const struct wire_update *update = in->update;
+    const struct state *present = in->present;
     struct version shown = {0};
     int64_t n;
 
@@ -74,7 +97,7 @@ static bool holds(const struct wire_update *update, const struct state *present)
     case IF_NOT_AFTER:
         return shown.hlc <= update->if_version.hlc;
     case IF_UNCHANGED:
-        break;
+        return is_unchanged(in, update->if_version);
     }
     return false;
 }
@@ -135,7 +158,7 @@ static void leave(const struct rule_input *in, bool done, struct wire_update_res
     if (!in->present)
         return;
     result->version = state_shown_version(in->present);
-    if (in->update->condition != IF_NOT_AFTER)
+    if (in->update->condition != IF_NOT_AFTER && in->update->kind != UPDATE_COMMANDS)
         show(in, result);
     tell_moment(in->present->expires_ms, in->time_ms, result);
 }
@@ -143,7 +166,7 @@ static void leave(const struct rule_input *in, bool done, struct wire_update_res
 int rule_apply(const struct rule_input *in, struct ruling *ret)
 {
     const struct wire_update *u = in->update;
-    bool is_met = holds(u, in->present);
+    bool is_met = holds(in);
     int64_t n;
 
     ret->result = (struct wire_update_result){.done = true, .existed = in->present != NULL};

@@ -11,6 +11,7 @@ struct rule_input {
         *present;     /* the key's value; NULL: it has none, or the update does not look */
     uint64_t time_ms; /* by which records expire; needed if rule_needs_time */
     uint64_t bucket_ttl_ms;
+    const struct state *record; /* with a value or without; IF_UNCHANGED needs it */
 };
 
 /* Its slices borrow from the input, or from `sum`. */
@@ -29,6 +30,8 @@ bool rule_adds_data(const struct wire_update *update);
 bool rule_needs_time(const struct wire_update *update, uint64_t bucket_ttl_ms);
 /* 0, -ERR_NOT_NUMBER, -ERR_OVERFLOW or -ERR_WRONG_TYPE. A GET gives any type. */
 int rule_apply(const struct rule_input *in, struct ruling *ret);
+/* The answer to a WATCH. Its version is the if_version of IF_UNCHANGED (T17 of ../strong/). */
+struct wire_update_result rule_watch(const struct rule_input *in);
 /* True if the result shows a value that only the replaced record has. */
 bool rule_shows_old(const struct wire_update *update);
 /* Makes the result of an update that was done earlier, from the record that it wrote. False: a

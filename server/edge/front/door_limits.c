@@ -124,6 +124,8 @@ static void find_bills(const struct door *d, const struct wire_request *req, str
                                   .reads = item->update.kind == UPDATE_GET};
         add_bills(ret, g, of_user, subject_of_key(&item->key), cost, i);
     }
+    for (size_t i = 0; i < ret->n; i++) /* commands and replies may concern any of the keys */
+        ret->list[i].cost.bytes += req->u.txn.commands.len;
 }
 
 /* ---- refusing ------------------------------------------------------------------------------ */
@@ -235,7 +237,7 @@ static void settle(const struct door *d, const struct door_bill *bill,
     if (!gate)
         return;
     if (!res->error.code && res->type == RESULT_TXN) {
-        bytes = 0;
+        bytes = res->u.txn.replies.len;
         for (size_t i = 0; i < res->u.txn.n_results; i++)
             if (bill->items[i / 8] >> i % 8 & 1)
                 bytes += res->u.txn.results[i].value.len;

@@ -14,6 +14,7 @@ static uint64_t cost_of(const struct door *d, const struct wire_request *req,
                         const struct door_bill *bill, uint32_t *ret_item)
 {
     static const struct wire_update put = {.kind = UPDATE_PUT};
+    struct slice commands = req->op == OP_TXN ? req->u.txn.commands : (struct slice){0};
     uint64_t sum = 0;
 
     if (!ring_wire(d->way->gates->ring)->limits[bill->index].quota_bytes)
@@ -23,8 +24,14 @@ static uint64_t cost_of(const struct door *d, const struct wire_request *req,
     for (uint32_t i = 0; req->op == OP_TXN && i < req->u.txn.n_items; i++) {
         const struct wire_txn_item *item = &req->u.txn.items[i];
 
-        if (bill->items[i / 8] >> i % 8 & 1)
+        if (!(bill->items[i / 8] >> i % 8 & 1))
+            continue;
+        if (item->update.kind != UPDATE_COMMANDS) {
             sum += quota_cost(&item->key, item->value, &item->update);
+        } else { /* once: the commands have all their keys in them */
+            sum += quota_cost(&item->key, commands, &item->update);
+            commands.len = 0;
+        }
         if (sum > 0 && *ret_item == 0)
             *ret_item = i + 1;
     }

@@ -45,6 +45,8 @@ static size_t payload_size(const struct wire_response *res)
         return res->u.get.value.len;
     if (res->type == RESULT_UPDATE)
         return res->u.update.value.len;
+    if (res->type == RESULT_TXN)
+        size = res->u.txn.replies.len;
     for (size_t i = 0; res->type == RESULT_TXN && i < res->u.txn.n_results; i++)
         size += res->u.txn.results[i].value.len;
     if (res->type == RESULT_SCAN)

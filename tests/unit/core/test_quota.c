@@ -1,5 +1,6 @@
 /* test_quota: which writes a node lets pass under a quota, and how far nodes overshoot it. */
 #include "server/core/limits/quota.h"
+#include "server/core/redis/run.h"
 
 #include "tests/unit/test.h"
 
@@ -35,6 +36,26 @@ static void only_updates_that_may_store_bytes_cost(void **state)
     assert_int_equal(cost_of(UPDATE_EXPIRE, IF_VALUE, "v"), 0);
     assert_int_equal(cost_of(UPDATE_GET, IF_ANY, ""), 0);
     assert_int_equal(cost_of(UPDATE_CHECK, IF_PRESENT, ""), 0);
+}
+
+/* Of the command with the key, `word` and "x". */
+static uint64_t cost_of_command(enum redis_id id, const char *word)
+{
+    struct key key = {.bucket = 1, .partition = slice_str("key")};
+    struct slice args[] = {slice_str(redis_commands[id].name), key.partition, slice_str(word),
+                           slice_str("x")};
+    struct redis_call call = {&redis_commands[id], args, 4};
+    uint8_t bytes[64], *end = redis_write_call(&call, redis_write_head(2, 0, bytes));
+
+    return quota_cost(&key, slice_of(bytes, (size_t)(end - bytes)),
+                      &(struct wire_update){.kind = UPDATE_COMMANDS});
+}
+
+static void only_commands_that_may_store_bytes_cost(void **state)
+{
+    assert_int_equal(cost_of_command(REDIS_HSET, "field"), 42);
+    assert_int_equal(cost_of_command(REDIS_HDEL, "field"), 0);
+    assert_int_equal(cost_of_command(REDIS_SETRANGE, "70000"), 70046);
 }
 
 static void writes_wait_until_the_use_is_known(void **state)
@@ -129,6 +150,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_updates_that_may_store_bytes_cost),
+        cmocka_unit_test(only_commands_that_may_store_bytes_cost),
         cmocka_unit_test(writes_wait_until_the_use_is_known),
         cmocka_unit_test(a_quota_is_full_from_its_last_byte_on),
         cmocka_unit_test(a_repeat_in_doubt_passes_a_full_quota_but_not_without_end),

@@ -86,10 +86,10 @@ static void read_and_write_may_come_from_two_grants(void **state)
 
 static void a_write_that_looks_needs_read(void **state)
 {
-    const struct wire_update looking[] = {{.condition = IF_ABSENT},  {.gives_old = true},
-                                          {.keeps_life = true},      {.kind = UPDATE_DELETE},
-                                          {.kind = UPDATE_ADD},      {.kind = UPDATE_EXPIRE},
-                                          {.condition = IF_AT_LEAST}};
+    const struct wire_update looking[] = {{.condition = IF_ABSENT},   {.gives_old = true},
+                                          {.keeps_life = true},       {.kind = UPDATE_DELETE},
+                                          {.kind = UPDATE_ADD},       {.kind = UPDATE_EXPIRE},
+                                          {.condition = IF_AT_LEAST}, {.kind = UPDATE_COMMANDS}};
     const struct access_user *u = ANN({.rights = RIGHT_WRITE});
     struct wire_request req = on_key(OP_UPDATE, ORDERS, "k");
 
@@ -120,6 +120,7 @@ static void an_item_needs_what_the_same_request_needs_alone(void **state)
                 {RIGHT_READ | RIGHT_WRITE, {UPDATE_DELETE, IF_PRESENT}},
                 {RIGHT_READ | RIGHT_WRITE, {UPDATE_DELETE, .gives_old = true}},
                 {RIGHT_READ | RIGHT_WRITE, {UPDATE_ADD}},
+                {RIGHT_READ | RIGHT_WRITE, {UPDATE_COMMANDS}},
                 {RIGHT_READ | RIGHT_WRITE, {UPDATE_EXPIRE}}};
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {

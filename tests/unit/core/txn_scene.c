@@ -67,6 +67,9 @@ static void read_option(const struct txn_scene *s, const char *word, struct wire
     } else if (word[0] == '@') {
         u->condition = IF_VERSION;
         u->if_version = s->version;
+    } else if (strcmp(word, "watched") == 0) {
+        u->condition = IF_UNCHANGED;
+        u->if_version = s->version;
     } else if (strcmp(word, "old") == 0) {
         u->gives_old = true;
     } else if (strcmp(word, "keep") == 0) {

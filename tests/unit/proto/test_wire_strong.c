@@ -262,6 +262,9 @@ static void no_item_is_a_step_or_has_a_condition_of_nodes(void **state)
     for (unsigned kind = UPDATE_LOOK; kind <= UPDATE_CLOSE + 1; kind++)
         assert_int_equal(send_item(.kind = (uint8_t)kind), -ERR_UNSUPPORTED);
     assert_int_equal(send_item(.kind = UPDATE_SETTLE), -ERR_UNSUPPORTED);
+    assert_int_equal(send_item(.kind = UPDATE_COMMANDS), -ERR_UNSUPPORTED);
+    assert_int_equal(send_update(.kind = UPDATE_COMMANDS), -ERR_UNSUPPORTED);
+    assert_int_equal(send_update(.condition = IF_UNCHANGED), -ERR_UNSUPPORTED);
     assert_int_equal(send_item(.condition = IF_NOT_AFTER), -ERR_UNSUPPORTED);
     assert_int_equal(send_item(.condition = IF_AT_LEAST + 1), -ERR_UNSUPPORTED);
 }
