@@ -46,7 +46,7 @@ edge_lib = static_library('edge', [
   'worker/client.c', 'worker/counts.c', 'worker/dones.c', 'worker/link.c', 'worker/link_guard.c',
   'worker/meter.c', 'worker/parked.c', 'worker/peers.c', 'worker/question.c', 'worker/tour.c',
   'worker/slow_note.c', 'worker/worker_effects.c', 'worker/worker_loop.c',
-  'worker/stock.c',
+  'worker/stock.c', 'worker/client_frames.c',
   'worker/census_taker.c', 'control/quotas.c', 'control/uses.c', 'front/door_quota.c',
   'monitor/metrics_limits.c',
   ],

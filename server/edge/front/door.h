@@ -110,8 +110,9 @@ void door_asker(const struct door *d, struct asker *ret);
 int door_admit(struct door *d, struct wire_request *req, const struct ring *ring);
 /* The error with which door_admit has just returned rc. */
 struct wire_error doorway_error(struct doorway *way, int rc);
-/* For a large frame that is still arriving: 0 if somebody is logged in, else as door_admit. */
-int door_admit_large(struct door *d);
+/* For what is no request, such as a large frame that is still arriving: 0 if somebody is logged in,
+ * else as door_admit. what: its name in the audit log. */
+int door_admit_user(struct door *d, const char *what);
 /* Returns the response as the client may see it: `res` itself, or a changed copy in *room.
  * is_blind: its request has passed as DOOR_BLIND. */
 const struct wire_response *door_screen(struct door *d, const struct wire_response *res,

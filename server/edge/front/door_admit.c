@@ -342,9 +342,9 @@ struct wire_error doorway_error(struct doorway *way, int rc)
     return error;
 }
 
-int door_admit_large(struct door *d)
+int door_admit_user(struct door *d, const char *what)
 {
-    static const struct need need = {.scope = NEED_USER, .what = "a large request"};
+    const struct need need = {.scope = NEED_USER, .what = what};
     int rc;
 
     door_look(d);

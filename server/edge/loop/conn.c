@@ -5,7 +5,7 @@
  * In: bytes are read into the loop's shared buffer and whole frames are handled where they lie;
  * only an incomplete frame makes the connection own memory: a small one is kept in `in` and put in
  * front of the next read, a large one gets a buffer of its final size, into which the kernel then
- * writes.
+ * writes. A frame begins with its length, unless the handler finds its end (find_end).
  *
  * Out: frames are appended to `out`; the loop's flush writes what a wake-up collected with one
  * call. What the kernel does not take moves into a write request and `out` starts anew behind it.
@@ -35,6 +35,7 @@
 #include "server/edge/loop/conn.h"
 #include "proto/err.h"
 #include "proto/frame.h"
+#include "proto/number.h"
 #include "server/edge/loop/conn_impl.h"
 #include <assert.h>
 #include <linux/sockios.h>
@@ -124,7 +125,8 @@ bool conn_takes_answer(const struct conn *c, size_t size)
     /* a connection that reads its replies is not to blame */
     if (all > c->loop->bounds.unsent_bytes)
         return c->unsent <= CONN_OUT_RESUME_BYTES;
-    return c->unsent <= CONN_OUT_REFUSE_BYTES;
+    return c->unsent <=
+           CONN_OUT_REFUSE_BYTES + (c->handler->reads_late ? CONN_OUT_UNREAD_BYTES : 0);
 }
 
 /* ---- turns --------------------------------------------------------------------------------- */
@@ -184,6 +186,19 @@ static void conn_break(struct conn *c, int rc, struct slice at)
     conn_finish(c);
 }
 
+/* As frame_next. */
+static int conn_next(struct conn *c, struct slice in, struct slice *ret_body, size_t *ret_used,
+                     size_t *ret_want)
+{
+    if (!c->handler->find_end)
+        return frame_next(in, ret_body, ret_used, ret_want);
+    if (!c->handler->find_end(c, in, ret_want))
+        return 0;
+    *ret_body = slice_of(in.data, *ret_want);
+    *ret_used = *ret_want;
+    return 1;
+}
+
 /* Handles the whole frames at the front of `in`; returns the bytes consumed. *ret_want: the size of
  * the incomplete frame that follows, 0 if unknown. */
 static size_t conn_drain(struct conn *c, struct slice in, size_t *ret_want)
@@ -194,7 +209,7 @@ static size_t conn_drain(struct conn *c, struct slice in, size_t *ret_want)
     while (c->state == CONN_OPEN && c->holds == 0 && at < in.len) {
         struct slice body, rest = slice_of(in.data + at, in.len - at);
         size_t used, want;
-        int rc = frame_next(rest, &body, &used, &want);
+        int rc = conn_next(c, rest, &body, &used, &want);
         if (rc < 0) {
             conn_break(c, rc, rest);
             break;
@@ -266,8 +281,7 @@ uv_buf_t conn_in_room(struct conn *c)
     size_t front = c->state == CONN_OPEN ? c->in.len : 0;
 
     if (c->state == CONN_OPEN && c->large)
-        return (uv_buf_t){.base = (char *)c->large->data + c->large_len,
-                          .len = c->large->len - c->large_len};
+        return (uv_buf_t){.base = (char *)c->large->data + c->large_len, .len = conn_large_room(c)};
     if (front > 0)
         memcpy(c->loop->receive, c->in.data, front);
     return (uv_buf_t){.base = (char *)c->loop->receive + front, .len = LOOP_RECEIVE_BYTES - front};
@@ -281,7 +295,7 @@ static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *ret)
     *ret = c->tls ? conn_tls_room(c) : conn_in_room(c);
     if (l->kept_bytes <= l->bounds.kept_bytes)
         return;
-    size_t most = CONN_READ_SCARCE_BYTES + (c->large ? c->large->len - c->large_len : 0);
+    size_t most = CONN_READ_SCARCE_BYTES + (c->large ? conn_large_room(c) : 0);
     if (ret->len > most)
         ret->len = most;
 }
@@ -292,7 +306,7 @@ void conn_eof(struct conn *c, ssize_t nread)
     if (nread != UV_EOF) {
         c->os_error = (int)nread;
         conn_close(c, -ERR_CLOSED);
-    } else if (c->state == CONN_FINISHING || (c->n_answers == 0 && conn_unsent(c) == 0)) {
+    } else if (c->state == CONN_FINISHING || (!conn_owes(c) && conn_unsent(c) == 0)) {
         conn_close(c, c->error);
     } else {
         uv_read_stop(&c->stream); /* half-closed: it still gets its answers */
@@ -304,10 +318,10 @@ void conn_received(struct conn *c, size_t n)
 {
     size_t want;
 
-    if (c->large) {
-        conn_large_received(c, n);
+    if (c->large)
+        n = conn_large_received(c, n);
+    if (n == 0)
         return;
-    }
     size_t skipped = n < c->skip ? n : c->skip;
     c->skip -= skipped;
     struct slice in = slice_of(c->loop->receive + skipped, c->in.len + n - skipped);
@@ -390,6 +404,9 @@ void conn_count_unsent(struct conn *c)
 static bool conn_unsent_too_much(const struct conn *c)
 {
     size_t unsent = conn_unsent(c);
+
+    if (c->handler->reads_late && c->loop->unsent_bytes < c->loop->bounds.unsent_bytes / 2)
+        return unsent > CONN_OUT_PAUSE_BYTES + CONN_OUT_UNREAD_BYTES;
     return unsent > CONN_OUT_PAUSE_BYTES ||
            (unsent > CONN_OUT_RESUME_BYTES && c->loop->unsent_bytes > c->loop->bounds.unsent_bytes);
 }
@@ -411,6 +428,10 @@ int conn_respond(struct conn *c, const struct wire_response *res, size_t size)
 {
     struct buf *out = conn_out(c);
 
+    if (c->handler->on_response) {
+        c->handler->on_response(c, res);
+        return 0;
+    }
     if (!out)
         return -ERR_CLOSED;
     if (!conn_takes_answer(c, size))
@@ -441,7 +462,7 @@ static void conn_drained(struct conn *c)
         c->shut = true;
         if (uv_shutdown(&c->shutdown, &c->stream, on_shutdown) < 0)
             conn_close(c, c->error);
-    } else if (c->state == CONN_OPEN && c->eof && c->n_answers == 0) {
+    } else if (c->state == CONN_OPEN && c->eof && !conn_owes(c)) {
         conn_close(c, 0);
     }
 }
@@ -557,6 +578,8 @@ static bool conn_stalled(struct conn *c, uint64_t now_ms)
         c->progress_ms = now_ms;
         return false;
     }
+    if (c->handler->reads_late) /* it is still writing */
+        c->progress_ms = max_u64(c->progress_ms, c->active_ms);
     return now_ms - c->progress_ms >= c->loop->limits.stall_ms;
 }
 
@@ -637,7 +660,7 @@ static bool conn_has_unread(const struct conn *c)
 
 bool conn_is_idle(const struct conn *c, uint64_t now_ms, uint64_t for_ms)
 {
-    return c->state == CONN_OPEN && !c->frame_ms && c->n_answers == 0 && !c->writing &&
+    return c->state == CONN_OPEN && !c->frame_ms && !conn_owes(c) && !c->writing &&
            now_ms - c->active_ms >= for_ms && !conn_has_unread(c);
 }
 

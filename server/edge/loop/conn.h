@@ -24,6 +24,10 @@
 #define CONN_OUT_PAUSE_BYTES (1u << 20)
 #define CONN_OUT_RESUME_BYTES (256u << 10)
 #define CONN_OUT_REFUSE_BYTES (32u << 20)
+/* PAUSE and REFUSE are higher by this much for clients that write all their requests before they
+ * read: on hold, both sides would wait for the other. It holds a million short replies. It is given
+ * while the loop has used less than half of its room for unsent bytes. */
+#define CONN_OUT_UNREAD_BYTES (32u << 20)
 /* Replies up to this size are always appended: a refusal would hardly be smaller. */
 #define CONN_ANSWER_SMALL_BYTES 4096u
 /* An empty out-buffer larger than this is freed. */
@@ -100,6 +104,12 @@ struct conn_handler {
     /* A dialled connection is established, its handshake included. If dialling fails, only
      * on_closed is called. */
     void (*on_open)(struct conn *c);
+    /* For a protocol whose frames do not begin with their length; no callback: proto/frame.h. True:
+     * `in` begins with a whole frame of *ret_len bytes, and on_frame gets them all. False: the frame
+     * has at least *ret_len >= in.len bytes, and the next call gets it again from its start. If
+     * on_large or on_crowded refuse it, these *ret_len bytes are discarded. on_large is asked
+     * whenever the frame needs more memory, and must refuse at LIMIT_FRAME_BYTES. */
+    bool (*find_end)(struct conn *c, struct slice in, size_t *ret_len);
     /* One frame; body is borrowed for the call. */
     enum conn_verdict (*on_frame)(struct conn *c, struct slice body);
     void (*on_move)(struct conn *c, struct slice unread);
@@ -120,6 +130,10 @@ struct conn_handler {
     response_encoder *encode;
     /* The same bytes, with a gap for a large value. No callback: `encode` copies the value. */
     int (*encode_gap)(const struct wire_response *res, struct buf *out, struct wire_gap *ret);
+    /* Takes the responses in place of these two, also while c is closing. A response is borrowed,
+     * and may come inside a step of the core. Id 0: an error that ends the connection. */
+    void (*on_response)(struct conn *c, const struct wire_response *res);
+    bool reads_late;  /* CONN_OUT_UNREAD_BYTES applies */
     bool idle_closes; /* idle_ms applies */
     bool pauses;      /* HOLD_OUT applies; not to dialled links, whose replies must be read */
     bool peer;        /* keep-alive and user time-out */
@@ -147,12 +161,14 @@ struct conn {
     int os_error; /* libuv's error code, or 0 */
     uint8_t holds;
     bool reading, eof, shut;
-    struct conn_write *writing;           /* the pending write, or NULL; freed by its callback */
+    bool is_busy;               /* set by the owner: it owes replies beyond those in n_answers */
+    struct conn_write *writing; /* the pending write, or NULL; freed by its callback */
     struct list all, dirty, resume, room; /* room: in the queue of a frame_room */
 
     struct buf in;      /* unparsed bytes: a partial small frame, or all input while on hold */
     struct blob *large; /* the large frame being received, or NULL */
     size_t large_len;
+    size_t want;      /* bytes that the large or waiting frame has at least, with its header */
     size_t skip;      /* bytes of a refused frame that are still to be discarded */
     uint64_t room_ms; /* when it entered the queue of a frame_room */
 
@@ -221,6 +237,11 @@ void conn_sent_gap(struct conn *c, struct wire_gap gap);
 int conn_respond(struct conn *c, const struct wire_response *res, size_t size);
 /* Bytes not yet taken by the kernel. */
 size_t conn_unsent(const struct conn *c);
+
+static inline bool conn_owes(const struct conn *c)
+{
+    return c->n_answers > 0 || c->is_busy;
+}
 
 /* Count a request as read, and as answered. size: bytes of the reply, even if it was refused. */
 void conn_owe_answer(struct conn *c);

@@ -85,8 +85,11 @@ void conn_in_drop(struct conn *c);
 /* The incomplete frame at the front of `rest` will have `want` bytes in all. Returns true if its
  * bytes have moved into a buffer of its own, or are refused. */
 bool conn_large_begin(struct conn *c, struct slice rest, size_t want);
-/* n more bytes of the large frame have arrived. */
-void conn_large_received(struct conn *c, size_t n);
+/* Bytes that the next read may add to the large frame. */
+size_t conn_large_room(const struct conn *c);
+/* n more bytes of the large frame have arrived. Returns how many of them lay beyond its end: they
+ * are now at the front of loop.receive. */
+size_t conn_large_received(struct conn *c, size_t n);
 /* Frees the large frame's buffer, if any, and passes its room on to waiting connections. */
 void conn_large_drop(struct conn *c);
 /* Call while c waits for room: refuses its frame if on_crowded decides so. */

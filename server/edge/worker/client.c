@@ -1,46 +1,25 @@
-/* client: a client's connection. Frames become requests for the core; replies become frames.
- *
- * Protocol violations are refused here, with an error code. After content beyond a limit the
- * connection goes on. After bytes that are not a request it is closed, because the client is out of
- * step.
+/* client: a client's connection, in any protocol: the way of its requests, and its place among the
+ * connections of the node. The protocols are client_frames.c and ../redis/.
  *
  * Every request passes the door (front/door.h) before the core or control sees it. A connection on
  * which nobody is logged in gets no memory for large frames, and is the first to make room.
- *
- * The kernel chooses which worker accepts a connection. If the first request is a hello that asks
- * for another worker, the socket moves there with all unhandled bytes, the hello included, and that
- * worker answers. A connection stays if the core has already seen a request from it, or if its
- * hello was received as a large frame.
  */
-#include "server/edge/worker/client.h"
 #include "proto/err.h"
 #include "proto/number.h"
 #include "server/edge/process/sockaddr.h"
 #include "server/edge/security/audit.h"
 #include "server/edge/security/guesses.h"
+#include "server/edge/worker/client_base.h"
 #include "server/edge/worker/question.h"
-#include "server/edge/worker/worker_loop.h"
-#include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-struct client {
-    struct conn conn; /* first */
-    struct tally_tab tab;
-    struct worker_loop *wl;
-    struct door door;
-    uint64_t begun_ms;
-    uint64_t n_requests;                            /* that have passed the door */
-    uint32_t move_to;                               /* with CONN_MOVE_WITH: the worker asked for */
-    bool counted;                                   /* in node.n_clients */
-    bool refused;                                   /* in wl->n_refused */
-    bool known;                                     /* the core has seen a request of it */
-    uint8_t n_software, software[LIMIT_NAME_BYTES]; /* from its hello */
-};
-_Static_assert(offsetof(struct client, tab) == sizeof(struct conn), "client_tab finds it there");
+static const struct client_protocol *protocol_of(const struct client *cl)
+{
+    return (const struct client_protocol *)cl->conn.handler;
+}
 
-/* Sets the error's `retryable`. Its code may have either sign. */
-static void send_error(struct conn *c, uint64_t id, struct wire_error error)
+void client_refuse(struct conn *c, uint64_t id, struct wire_error error)
 {
     struct wire_response res = {.id = id, .error = error};
 
@@ -51,17 +30,17 @@ static void send_error(struct conn *c, uint64_t id, struct wire_error error)
         conn_close(c, -ERR_NO_MEMORY);
 }
 
-static void send_refusal(struct conn *c, uint64_t id, int error, const char *text, uint64_t limit,
+void client_send_refusal(struct conn *c, uint64_t id, int error, const char *text, uint64_t limit,
                          uint64_t actual)
 {
-    send_error(c, id,
-               (struct wire_error){
-                   .code = error, .text = slice_str(text), .limit = limit, .actual = actual});
+    client_refuse(c, id,
+                  (struct wire_error){
+                      .code = error, .text = slice_str(text), .limit = limit, .actual = actual});
 }
 
 void client_send_error(struct conn *c, uint64_t id, int error, uint64_t limit, uint64_t actual)
 {
-    send_refusal(c, id, error, err_text(error), limit, actual);
+    client_send_refusal(c, id, error, err_text(error), limit, actual);
 }
 
 void client_goodbye(struct conn *c)
@@ -69,50 +48,6 @@ void client_goodbye(struct conn *c)
     if (c->n_answers == 0)
         client_send_error(c, 0, ERR_SHUTTING_DOWN, 0, 0);
     conn_finish(c);
-}
-
-/* The content of a request was refused by its checks. */
-static void refuse(struct conn *c, const struct wire_request *req, int rc)
-{
-    struct wire_error error = {.code = rc,
-                               .text = slice_str(req->wrong ? req->wrong : err_text(rc))};
-    const struct key *key = &req->key;
-    size_t value_bytes = wire_request_value_bytes(req);
-
-    if (req->op == OP_TXN && req->u.txn.n_items > 0) {
-        const struct wire_txn_item *wrong = &req->u.txn.items[req->u.txn.n_items - 1];
-
-        error.item = (uint32_t)req->u.txn.n_items;
-        key = &wrong->key;
-        value_bytes = wrong->value.len + wrong->update.if_value.len;
-    }
-    if (rc == -ERR_KEY_TOO_LARGE) {
-        error.limit = LIMIT_KEY_BYTES;
-        error.actual = key->partition.len + key->sort.len;
-    } else if (rc == -ERR_VALUE_TOO_LARGE) {
-        error.limit = req->op == OP_TXN ? LIMIT_TXN_BYTES : LIMIT_VALUE_BYTES;
-        error.actual = value_bytes;
-    }
-    meter_refused(&((struct client *)c)->wl->meters, req->op, meter_outcome_of(rc));
-    send_error(c, req->id, error);
-    if (req->id == 0 && (rc == -ERR_BAD_REQUEST || rc == -ERR_NO_MEMORY)) {
-        log_warn(c->loop->log, "closed a client whose request could not be parsed", "error=%s",
-                 err_name(rc));
-        conn_finish(c);
-    }
-}
-
-/* True if the hello asks for another worker, and this connection can still move there. */
-static bool take_hello(struct client *cl, const struct wire_hello_request *hello)
-{
-    uint32_t wanted = hello->worker;
-
-    cl->n_software = (uint8_t)min_u64(hello->client.len, sizeof(cl->software));
-    slice_put(cl->software, slice_of(hello->client.data, cl->n_software));
-    if (wanted == 0 || wanted > cl->wl->node->n_workers || wanted - 1 == cl->wl->index)
-        return false;
-    cl->move_to = wanted - 1;
-    return !cl->conn.large && !cl->known && conn_unsent(&cl->conn) == 0;
 }
 
 /* ---- logins -------------------------------------------------------------------------------- */
@@ -128,7 +63,7 @@ static void answer_login(struct client *cl, uint64_t id, uint64_t tag, int rc,
     conn_answered(c, 0);
     meter_answered(&cl->wl->meters, tag, meter_outcome_of(rc));
     if (rc < 0)
-        send_refusal(c, id, rc, cl->wl->doorway.why, 0, 0);
+        client_send_refusal(c, id, rc, cl->wl->doorway.why, 0, 0);
     else if (conn_respond(c, &res, 0) < 0)
         client_send_error(c, id, ERR_NO_MEMORY, 0, 0);
 }
@@ -152,8 +87,8 @@ void client_password_checked(struct worker_loop *wl, const struct letter *letter
     if (!cl)
         return;
     int rc = door_login_checked(&cl->door, letter->u.login.verdict, &who);
+    conn_release(&cl->conn, HOLD_LOGIN); /* first: the answer may begin the next login */
     answer_login(cl, letter->u.login.id, letter->u.login.tag, rc, &who);
-    conn_release(&cl->conn, HOLD_LOGIN);
 }
 
 const struct wire_response *client_screen(struct conn *c, const struct effect *e, size_t bytes,
@@ -184,7 +119,7 @@ struct slice client_user(const struct conn *c)
     return slice_str(door->seat ? door->name : "");
 }
 
-/* ---- frames -------------------------------------------------------------------------------- */
+/* ---- requests ------------------------------------------------------------------------------ */
 
 /* A request that has passed the door goes to whoever answers it. */
 static void hand_on(struct client *cl, const struct wire_request *req, struct slice body,
@@ -212,93 +147,81 @@ static void hand_on(struct client *cl, const struct wire_request *req, struct sl
     }
 }
 
-static enum conn_verdict on_frame(struct conn *c, struct slice body)
+bool client_ask(struct client *cl, struct wire_request *req, struct slice body)
 {
-    struct client *cl = (struct client *)c;
-    struct wire_request req;
+    struct worker_loop *wl = cl->wl;
+    int rc = door_admit(&cl->door, req, wl->ring);
 
-    arena_reset(&c->loop->arena, WIRE_ARENA_BUDGET(body.len));
-    int rc = wire_request_unpack(body, &c->loop->arena, &req);
     if (rc < 0) {
-        refuse(c, &req, rc);
-        return CONN_NEXT;
-    }
-    if (req.op == OP_HELLO && take_hello(cl, &req.u.hello))
-        return CONN_MOVE_WITH;
-    cl->known = true;
-    cl->wl->has_read_large = false;
-    rc = door_admit(&cl->door, &req, cl->wl->ring);
-    if (rc < 0) {
-        meter_refused(&cl->wl->meters, req.op,
-                      cl->wl->doorway.limit ? METER_LIMITED : meter_outcome_of(rc));
-        send_error(c, req.id, doorway_error(&cl->wl->doorway, rc));
-    } else {
-        hand_on(cl, &req, body, rc == DOOR_BLIND);
-    }
-    if (req.op == OP_GET || req.op == OP_PUT)
-        return cl->wl->has_read_large ? CONN_NEXT : CONN_QUICK;
-    if (req.op == OP_SCAN && rc >= 0 && cl->wl->recorder.n > 0)
-        recorder_note_scan(&cl->wl->recorder, &req);
-    return CONN_NEXT;
-}
-
-static bool on_large(struct conn *c, struct slice head)
-{
-    struct client *cl = (struct client *)c;
-    struct wire_request req;
-    int rc = door_admit_large(&cl->door);
-
-    if (rc == 0)
-        return true;
-    meter_refused(&cl->wl->meters, OP_PUT, meter_outcome_of(rc));
-    bool has_id = wire_request_peek(head, &req);
-    send_refusal(c, has_id ? req.id : 0, rc, cl->wl->doorway.why, 0, 0);
-    if (!has_id)
-        conn_finish(c);
-    return false;
-}
-
-static void on_move(struct conn *c, struct slice unread)
-{
-    struct client *cl = (struct client *)c;
-    struct letter *letter = conn_move_out(c, unread);
-
-    if (!letter) {
-        client_send_error(c, 0, ERR_NO_MEMORY, 0, 0);
-        conn_finish(c);
-        return;
-    }
-    letter->u.socket.kind = SOCKET_CLIENT;
-    cl->counted = false; /* the count moves along */
-    list_append(&cl->wl->outboxes[cl->move_to], &letter->link);
-}
-
-static void on_broken(struct conn *c, int error, uint64_t limit, uint64_t actual)
-{
-    const char *text = error == ERR_BAD_REQUEST ? WIRE_MALFORMED "a frame of length 0"
-                       : error == ERR_TLS       ? conn_why(c)
-                                                : err_text(error);
-
-    send_refusal(c, 0, error, text, limit, actual);
-    if (error != ERR_TLS) /* on_closed logs that, with its sentence */
-        log_warn(c->loop->log, "closed a client", "error=%s", err_name(error));
-}
-
-/* Refuses at the last sweep before the client gives up, so that it learns that nothing was
- * written. */
-static bool on_crowded(struct conn *c, struct slice head, uint64_t waited_ms)
-{
-    struct wire_request req;
-
-    if (!wire_request_peek(head, &req) || waited_ms + LOOP_SWEEP_MAX_MS < worker_patience_ms(&req))
+        meter_refused(&wl->meters, req->op,
+                      wl->doorway.limit ? METER_LIMITED : meter_outcome_of(rc));
+        client_refuse(&cl->conn, req->id, doorway_error(&wl->doorway, rc));
         return false;
-    client_send_error(c, req.id, ERR_OVERLOADED, 0, 0);
-    meter_refused(&((struct client *)c)->wl->meters, OP_PUT, meter_outcome_of(ERR_OVERLOADED));
-    log_warn(c->loop->log,
-             "refused a large put: slower ones occupy the memory for frames of its size",
-             "waited_ms=%" PRIu64, waited_ms);
+    }
+    hand_on(cl, req, body, rc == DOOR_BLIND);
+    if (req->op == OP_SCAN && wl->recorder.n > 0)
+        recorder_note_scan(&wl->recorder, req);
     return true;
 }
+
+/* ---- waking -------------------------------------------------------------------------------- */
+
+static void on_wake_timer(uv_timer_t *timer)
+{
+    struct worker_loop *wl = timer->data;
+    struct list later;
+
+    list_init(&later);
+    list_splice(&later, &wl->wakes.later);
+    wl->wakes.due_ms = UINT64_MAX;
+    while (!list_empty(&later)) {
+        struct client *cl = list_entry(later.next, struct client, waking);
+
+        list_remove(&cl->waking);
+        client_wake(cl, cl->wake_ms);
+    }
+}
+
+void client_wake(struct client *cl, uint64_t due_ms)
+{
+    struct worker_loop *wl = cl->wl;
+    bool is_due = due_ms <= loop_now_ms(&wl->loop);
+
+    if (!list_empty(&cl->waking) && cl->wake_ms <= due_ms)
+        return;
+    cl->wake_ms = due_ms;
+    list_remove(&cl->waking);
+    list_append(is_due ? &wl->wakes.now : &wl->wakes.later, &cl->waking);
+    if (is_due || due_ms >= wl->wakes.due_ms || wl->closing)
+        return;
+    wl->wakes.due_ms = due_ms;
+    loop_set_timer(&wl->wakes.timer, on_wake_timer, due_ms);
+}
+
+void client_wakes_init(struct worker_loop *wl)
+{
+    list_init(&wl->wakes.now);
+    list_init(&wl->wakes.later);
+    wl->wakes.due_ms = UINT64_MAX;
+    uv_timer_init(&wl->loop.uv, &wl->wakes.timer);
+    wl->wakes.timer.data = wl;
+}
+
+void client_wakes_run(struct worker_loop *wl)
+{
+    struct list now;
+
+    list_init(&now);
+    list_splice(&now, &wl->wakes.now);
+    while (!list_empty(&now)) {
+        struct client *cl = list_entry(now.next, struct client, waking);
+
+        list_remove(&cl->waking);
+        protocol_of(cl)->on_wake(cl);
+    }
+}
+
+/* ---- coming and going ---------------------------------------------------------------------- */
 
 /* The connection has ended for a reason of TLS. The client may know no more than an alert. */
 static void tell_tls(const struct client *cl)
@@ -319,7 +242,16 @@ static void tell_tls(const struct client *cl)
         audit_write(cl->wl->node->audit, &entry);
 }
 
-static void on_closed(struct conn *c)
+static void client_free(struct client *cl, const struct client_protocol *protocol)
+{
+    if (protocol->deinit)
+        protocol->deinit(cl);
+    list_remove(&cl->waking);
+    door_deinit(&cl->door);
+    free(cl);
+}
+
+void client_closed(struct conn *c)
 {
     struct client *cl = (struct client *)c;
     struct worker_loop *wl = cl->wl;
@@ -331,42 +263,46 @@ static void on_closed(struct conn *c)
         atomic_fetch_sub(&wl->node->n_clients, 1);
     if (cl->refused)
         wl->n_refused--;
-    door_deinit(&cl->door);
-    free(cl);
+    client_free(cl, protocol_of(cl));
 }
 
-static const struct conn_handler handler = {.on_frame = on_frame,
-                                            .on_move = on_move,
-                                            .on_broken = on_broken,
-                                            .on_large = on_large,
-                                            .on_crowded = on_crowded,
-                                            .on_closed = on_closed,
-                                            .encode = wire_response_pack,
-                                            .encode_gap = wire_response_pack_gap,
-                                            .idle_closes = true,
-                                            .pauses = true};
+static struct client *client_new(struct worker_loop *wl, const struct client_protocol *protocol,
+                                 bool counted)
+{
+    struct client *cl = calloc(1, protocol->bytes);
 
-static struct client *client_new(struct worker_loop *wl, int fd, bool counted)
+    if (!cl)
+        return NULL;
+    cl->wl = wl;
+    cl->counted = counted;
+    cl->begun_ms = loop_now_ms(&wl->loop);
+    list_init(&cl->waking);
+    door_init(&cl->door, &wl->doorway, &cl->conn);
+    if (protocol->init)
+        protocol->init(cl);
+    return cl;
+}
+
+static struct client *client_open(struct worker_loop *wl, const struct client_protocol *protocol,
+                                  int fd, bool counted)
 {
     struct conn_policy policy = {.tls = wl->node->tls,
                                  .plain_until_ms = wl->node->config.plain_until_ms};
-    struct client *cl = calloc(1, sizeof(*cl));
+    struct client *cl = client_new(wl, protocol, counted);
+
     if (!cl) {
         close(fd);
         return NULL;
     }
-    cl->wl = wl;
-    cl->counted = counted;
-    cl->begun_ms = loop_now_ms(&wl->loop);
-    door_init(&cl->door, &wl->doorway, &cl->conn);
-    if (conn_accept(&cl->conn, &wl->loop, &handler, fd, &policy) < 0) {
-        free(cl);
+    if (conn_accept(&cl->conn, &wl->loop, &protocol->handler, fd, &policy) < 0) {
+        client_free(cl, protocol);
         return NULL;
     }
     return cl;
 }
 
-static void refuse_connection(struct worker_loop *wl, int fd)
+static void refuse_connection(struct worker_loop *wl, const struct client_protocol *protocol,
+                              int fd)
 {
     log_warn(&wl->node->log, "too many connections", "limit=%u", wl->node->clients_max);
     meter_add(&wl->meters.conns_refused, 1);
@@ -374,7 +310,7 @@ static void refuse_connection(struct worker_loop *wl, int fd)
         close(fd);
         return;
     }
-    struct client *cl = client_new(wl, fd, false);
+    struct client *cl = client_open(wl, protocol, fd, false);
     if (!cl)
         return;
     cl->refused = true;
@@ -397,7 +333,9 @@ static struct client *counted_client(struct list *at)
 {
     struct conn *c = list_entry(at, struct conn, all);
 
-    return c->handler == &handler && ((struct client *)c)->counted ? (struct client *)c : NULL;
+    return c->handler->on_closed == client_closed && ((struct client *)c)->counted
+               ? (struct client *)c
+               : NULL;
 }
 
 struct blob *client_list(struct worker_loop *wl)
@@ -494,34 +432,28 @@ static bool make_room(struct worker_loop *wl, int fd)
     return true;
 }
 
-void client_accept_frames(void *worker_loop, int fd)
+void client_accept(struct worker_loop *wl, const struct client_protocol *protocol, int fd)
 {
-    struct worker_loop *wl = worker_loop;
-
     if (atomic_fetch_add(&wl->node->n_clients, 1) >= wl->node->clients_max) {
         /* undo the add, or count the evicted client out */
         atomic_fetch_sub(&wl->node->n_clients, 1);
         if (!make_room(wl, fd)) {
-            refuse_connection(wl, fd);
+            refuse_connection(wl, protocol, fd);
             return;
         }
     }
-    if (!client_new(wl, fd, true))
+    if (!client_open(wl, protocol, fd, true))
         atomic_fetch_sub(&wl->node->n_clients, 1);
 }
 
-void client_take(struct worker_loop *wl, struct letter *letter)
+void client_move_in(struct worker_loop *wl, const struct client_protocol *protocol,
+                    struct letter *letter)
 {
-    struct client *cl = calloc(1, sizeof(*cl));
+    struct client *cl = client_new(wl, protocol, true);
 
-    if (cl) {
-        cl->wl = wl;
-        cl->counted = true;
-        cl->begun_ms = loop_now_ms(&wl->loop);
-        door_init(&cl->door, &wl->doorway, &cl->conn);
-    }
-    if (!cl || conn_move_in(&cl->conn, &wl->loop, &handler, letter) < 0) {
-        free(cl);
-        atomic_fetch_sub(&wl->node->n_clients, 1);
-    }
+    if (cl && conn_move_in(&cl->conn, &wl->loop, &protocol->handler, letter) == 0)
+        return;
+    if (cl)
+        client_free(cl, protocol);
+    atomic_fetch_sub(&wl->node->n_clients, 1);
 }

@@ -30,7 +30,7 @@ struct client_entry {
 /* The entries of this worker's clients, one after the other. NULL: no memory. */
 struct blob *client_list(struct worker_loop *wl);
 
-/* A new connection (counted against the limit here). */
+/* A new connection that speaks protobuf. */
 void client_accept_frames(void *worker_loop, int fd);
 /* Takes a connection that another worker has handed over (already counted). */
 void client_take(struct worker_loop *wl, struct letter *letter);
@@ -41,6 +41,10 @@ void client_goodbye(struct conn *c);
 
 /* Appends an error response, or closes the connection if there is no memory for one. */
 void client_send_error(struct conn *c, uint64_t id, int error, uint64_t limit, uint64_t actual);
+
+void client_wakes_init(struct worker_loop *wl);
+/* Wakes the clients whose time has come. Not from inside a step of the core. */
+void client_wakes_run(struct worker_loop *wl);
 
 /* Takes a LETTER_LOGIN. */
 void client_password_checked(struct worker_loop *wl, const struct letter *letter);

@@ -12,13 +12,11 @@
 struct client;
 
 struct client_protocol {
-    struct conn_handler handler; /* first; its on_closed ends with client_closed */
+    struct conn_handler handler; /* first; its on_closed is client_closed */
     size_t bytes;                /* of the struct that begins with struct client */
-    /* The rest of that struct is zero. No callback: that is all it needs. */
+    /* Of the rest of that struct, which begins as zero. Both may be NULL. */
     void (*init)(struct client *cl);
-    /* A settled and screened response, borrowed for the call, which may come inside a step of the
-     * core. Id 0: an error that ends the connection. No callback: conn_respond sends it. */
-    void (*on_response)(struct client *cl, const struct wire_response *res);
+    void (*deinit)(struct client *cl);
     /* The time of client_wake has come. Never inside a step of the core. */
     void (*on_wake)(struct client *cl);
 };
@@ -45,7 +43,6 @@ void client_accept(struct worker_loop *wl, const struct client_protocol *protoco
 /* As client_accept, for one that another worker has counted and handed over. */
 void client_move_in(struct worker_loop *wl, const struct client_protocol *protocol,
                     struct letter *letter);
-/* Frees the client. */
 void client_closed(struct conn *c);
 
 /* Passes a request through the door, and on to whoever answers it. Exactly one response with its id
@@ -53,6 +50,11 @@ void client_closed(struct conn *c);
  * for the call, may be changed, and must be one that wire_request_unpack would accept. body: the
  * packed request, or empty. Not from inside a step of the core. False: the door has refused it. */
 bool client_ask(struct client *cl, struct wire_request *req, struct slice body);
+
+/* As client_send_error, with a whole error or a sentence. The code may have either sign. */
+void client_refuse(struct conn *c, uint64_t id, struct wire_error error);
+void client_send_refusal(struct conn *c, uint64_t id, int error, const char *text, uint64_t limit,
+                         uint64_t actual);
 
 /* Has on_wake called at due_ms, by loop_now_ms. 0: in this wake-up, before the store gets its
  * operations. Of several times the earliest holds, and the others are forgotten. */

@@ -60,6 +60,7 @@ struct meters {
     meter took[METER_VERBS][METER_BUCKETS]; /* latency histogram of the timed replies */
     meter took_us[METER_VERBS];
     METER_FIGURES(METER_FIELD)
+    meter redis_conns, redis_accepted, redis_commands, redis_broken;
 
     /* Copied when control asks (LETTER_LOOK), as are the gauges of METER_FIGURES. */
     WORKER_FIGURES(METER_FIELD)

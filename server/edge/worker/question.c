@@ -13,6 +13,7 @@
 #include "server/edge/worker/question.h"
 
 #include "proto/err.h"
+#include "proto/limits.h"
 #include "server/edge/worker/client.h"
 #include "server/edge/worker/worker_loop.h"
 
@@ -30,6 +31,21 @@ bool question_is(const struct worker_loop *wl, const struct wire_request *req)
 
 /* ---- workers ------------------------------------------------------------------------------- */
 
+/* For a connection that takes responses, not frames. */
+static void reply_unpacked(struct conn *conn, uint64_t id, const struct blob *frame)
+{
+    struct slice body = slice_from(blob_slice(frame), LIMIT_FRAME_HEADER_BYTES);
+    struct wire_response res;
+    struct arena arena;
+
+    arena_init(&arena, WIRE_ARENA_BUDGET_RING);
+    if (wire_response_unpack(body, &arena, &res) == 0)
+        conn_respond(conn, &res, 0);
+    else
+        client_send_error(conn, id, ERR_NO_MEMORY, 0, 0);
+    arena_deinit(&arena);
+}
+
 /* The answer goes out, or an error in its place. */
 static void reply(struct worker_loop *wl, struct conn *conn, uint64_t id, uint64_t tag,
                   const struct blob *frame, int error)
@@ -40,14 +56,30 @@ static void reply(struct worker_loop *wl, struct conn *conn, uint64_t id, uint64
     if (frame && !conn_takes_answer(conn, frame->len))
         error = ERR_OVERLOADED;
     meter_answered(&wl->meters, tag, meter_outcome_of(error));
-    if (!out)
-        return; /* the connection is closing */
     if (error || !frame)
         client_send_error(conn, id, error, 0, 0);
+    else if (conn->handler->on_response)
+        reply_unpacked(conn, id, frame);
+    else if (!out)
+        return; /* the connection is closing */
     else if (buf_append_slice(out, blob_slice(frame)) == 0)
         conn_sent(conn);
     else
         conn_close(conn, -ERR_NO_MEMORY);
+}
+
+/* NULL: no memory. */
+static struct blob *body_of(const struct wire_request *req, struct slice body)
+{
+    struct buf frame = {0};
+    struct blob *packed = NULL;
+
+    if (body.len > 0)
+        return blob_copy(body);
+    if (wire_request_pack(req, &frame) == 0)
+        packed = blob_copy(slice_from(buf_slice(&frame), LIMIT_FRAME_HEADER_BYTES));
+    buf_deinit(&frame);
+    return packed;
 }
 
 void question_ask(struct worker_loop *wl, struct conn *conn, const struct wire_request *req,
@@ -57,7 +89,7 @@ void question_ask(struct worker_loop *wl, struct conn *conn, const struct wire_r
         wl->n_questions < QUESTIONS_MAX ? letter_new(LETTER_QUESTION, wl->index) : NULL;
 
     if (letter && has_body(req->op)) {
-        letter->u.question.request = blob_copy(body);
+        letter->u.question.request = body_of(req, body);
         if (!letter->u.question.request) {
             letter_free(letter);
             letter = NULL;

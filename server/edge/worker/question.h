@@ -15,7 +15,7 @@ struct worker_loop;
 /* Whether control answers the request: by op_table.h, OP_RING while the worker has no ring, and a
  * put that the cluster's level does not allow. */
 bool question_is(const struct worker_loop *wl, const struct wire_request *req);
-/* Forwards a client's request to control; body is the packed request. */
+/* Forwards a client's request to control; body is the packed request, or empty. */
 void question_ask(struct worker_loop *wl, struct conn *conn, const struct wire_request *req,
                   struct slice body, uint64_t tag);
 /* Sends control's response to the client, if it is still connected. */

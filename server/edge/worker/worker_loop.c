@@ -235,6 +235,7 @@ static void take_stop(struct worker_loop *wl)
     wl->stopping_ms = wl->quiet_ms = loop_now_ms(&wl->loop);
     uv_timer_start(&wl->tick, on_stop_tick, STOP_TICK_MS, STOP_TICK_MS);
     listener_finish(&wl->listener);
+    listener_finish(&wl->redis_listener);
     worker_loop_feed(wl, &event);
 }
 
@@ -258,6 +259,7 @@ static void take_close(struct worker_loop *wl)
 {
     wl->closing = true;
     listener_stop(&wl->listener);
+    listener_stop(&wl->redis_listener);
     peers_stop(&wl->peers);
     loop_resolve_cancel(&wl->loop.uv);
     loop_close_all(&wl->loop);
@@ -443,12 +445,14 @@ static void on_flush(struct loop *l)
     bool again = true;
 
     for (unsigned round = 0; again && round < FLUSH_ROUNDS_MAX; round++) {
+        if (!list_empty(&wl->wakes.now))
+            client_wakes_run(wl);
         if (wl->owes_step)
             worker_loop_feed(wl, &(struct event){.type = EVENT_TICK});
         worker_effects_submit(wl);
         again = wl->dones.n > 0;
         feed_dones(wl);
-        again |= post_outboxes(wl) || wl->owes_step;
+        again |= post_outboxes(wl) || wl->owes_step || !list_empty(&wl->wakes.now);
     }
     if (again)
         loop_wake(l);
@@ -569,6 +573,7 @@ int worker_loop_new(struct node *node, uint32_t index, struct listener_fds *fds,
         return rc < 0 ? rc : -ERR_NO_MEMORY;
     }
     peers_init(&wl->peers, wl);
+    client_wakes_init(wl);
     counts_start(wl);
     stock_start(wl);
     census_taker_start(wl);

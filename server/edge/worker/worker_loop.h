@@ -64,6 +64,13 @@ struct store_batch {
 #define STOP_REFUSE_MS 1000u
 #define STOP_TICK_MS 10u
 
+/* Clients that wait for a time: see client_wake. */
+struct wakes {
+    struct list now, later;
+    uv_timer_t timer;
+    uint64_t due_ms; /* of the timer; UINT64_MAX: not set */
+};
+
 struct worker_loop {
     struct loop loop; /* first: hooks get this */
     struct node *node;
@@ -79,6 +86,8 @@ struct worker_loop {
     struct list *outboxes;    /* [n_workers] letters of this wake-up */
     struct peers peers;
     struct listener listener;
+    struct listener redis_listener; /* start.c starts it, or leaves it zero */
+    struct wakes wakes;
     struct doorway doorway;
     uv_timer_t timer;     /* of the core */
     uv_timer_t tick;      /* while stopping */
