@@ -27,6 +27,13 @@ data: /var/lib/quoit
 # browser (/), or off. Without TLS the page shows keys.
 #http-listen: 127.0.0.1:7402
 
+# Address for Redis clients, such as 127.0.0.1:6379, or off.
+#redis-listen: off
+
+# Bucket that holds the keys of Redis clients. It is made at its first use. Use the same name on
+# all nodes.
+#redis-bucket: redis
+
 # Address that clients are told to dial; by default that of listen. Needed when listen is 0.0.0.0
 # or [::]. Example:
 #advertise: 10.0.0.1:7400

@@ -21,8 +21,9 @@
 /* Abbreviations that the first release took, and that later options have made ambiguous. */
 static const struct {
     const char *given, *meant;
-} abbreviations[] = {{"cl", "cluster"}, {"j", "join"},      {"jo", "join"},     {"joi", "join"},
-                     {"m", "map-size"}, {"ma", "map-size"}, {"s", "scrub-rate"}};
+} abbreviations[] = {{"cl", "cluster"}, {"j", "join"},      {"jo", "join"},
+                     {"joi", "join"},   {"m", "map-size"},  {"ma", "map-size"},
+                     {"r", "replicas"}, {"re", "replicas"}, {"s", "scrub-rate"}};
 #define N_ABBREVIATIONS (sizeof(abbreviations) / sizeof(abbreviations[0]))
 
 /* ---- --help -------------------------------------------------------------------------------- */

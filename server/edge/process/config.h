@@ -29,6 +29,7 @@ struct config_addresses {
 #define CONFIG_FIELD_duration(f) uint32_t f /* milliseconds */
 #define CONFIG_FIELD_date(f) uint64_t f     /* milliseconds since 1970 */
 #define CONFIG_FIELD_name(f) char f[LIMIT_NAME_BYTES + 1]
+#define CONFIG_FIELD_bucket(f) CONFIG_FIELD_name(f)
 #define CONFIG_FIELD_path(f) char f[CONFIG_PATH_BYTES]
 #define CONFIG_FIELD_token_path(f) CONFIG_FIELD_path(f)
 #define CONFIG_FIELD_address(f) struct address f /* host "": none */
@@ -47,6 +48,7 @@ struct config {
     } given; /* for each field: it was set, and is not just the default */
 
     struct address_answers listen_at, peer_listen_at, http_listen_at; /* by config_check */
+    struct address_answers redis_listen_at;                           /* likewise */
 
     struct join_token token; /* see joining.h */
     bool has_token;

@@ -132,6 +132,8 @@ static int check_listens(struct config *c, char why[CONFIG_WHY_BYTES])
     rc = check_listen(c, &c->peer_listen, &c->peer_listen_at, "peer-listen", why);
     if (rc == 0 && c->http_listen.host[0])
         rc = check_listen(c, &c->http_listen, &c->http_listen_at, "http-listen", why);
+    if (rc == 0 && c->redis_listen.host[0])
+        rc = check_listen(c, &c->redis_listen, &c->redis_listen_at, "redis-listen", why);
     return rc;
 }
 
@@ -184,5 +186,6 @@ int config_open_tls(const struct config *c, struct tls_files **ret, char why[CON
 bool config_is_local(const struct config *c)
 {
     return address_all_loopback(&c->listen_at) && address_all_loopback(&c->peer_listen_at) &&
-           (!c->http_listen.host[0] || address_all_loopback(&c->http_listen_at));
+           (!c->http_listen.host[0] || address_all_loopback(&c->http_listen_at)) &&
+           (!c->redis_listen.host[0] || address_all_loopback(&c->redis_listen_at));
 }

@@ -2,6 +2,7 @@
  * config_table.h. Defaults, the file and the command line all go through it, so a text means the
  * same in each. A reader that refuses a text says what is needed, and leaves the field as it was.
  */
+#include "proto/bucket.h"
 #include "proto/chars.h"
 #include "proto/err.h"
 #include "server/edge/process/config.h"
@@ -111,6 +112,16 @@ static int read_name(const struct config_option *o, const char *text, void *ret,
                              text, LIMIT_NAME_BYTES);
     memcpy(ret, text, len + 1);
     return 0;
+}
+
+static int read_bucket(const struct config_option *o, const char *text, void *ret, char *why)
+{
+    if (!bucket_name_is_valid(slice_str(text)))
+        return config_refuse(why,
+                             "\"%.80s\": a bucket's name has 1 to %u letters, digits, '-', '_' "
+                             "and '.', and begins with a letter or a digit",
+                             text, LIMIT_NAME_BYTES);
+    return read_name(o, text, ret, why);
 }
 
 static int read_path(const struct config_option *o, const char *text, void *ret, char *why)

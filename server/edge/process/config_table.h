@@ -45,6 +45,11 @@
     OPTION("http-listen", address, http_listen, "HOST:PORT",                                       \
            "Where the page for browsers, /metrics, /healthz and /readyz are served, or off",       \
            .preset = "127.0.0.1:7402", .may_be_off = true)                                         \
+    OPTION("redis-listen", address, redis_listen, "HOST:PORT",                                     \
+           "Where Redis clients connect, as in 127.0.0.1:6379", .preset = "off",                   \
+           .may_be_off = true)                                                                     \
+    OPTION("redis-bucket", bucket, redis_bucket, "NAME",                                           \
+           "Bucket for the keys of Redis clients; made at its first use", .preset = "redis")       \
     OPTION("advertise", address, advertise, "HOST:PORT",                                           \
            "Address given to clients, if it differs from --listen")                                \
     OPTION("peer-advertise", address, peer_advertise, "HOST:PORT",                                 \
