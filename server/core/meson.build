@@ -13,6 +13,7 @@ core_lib = static_library('core', [
   'index/feeder.c', 'index/follow.c', 'index/index.c', 'index/pass.c', 'index/token.c',
   'index/tokens.c',
   'limits/keeper.c', 'limits/rate.c',
+  'redis/request.c',
   'redis/command.c', 'redis/glob.c', 'redis/resp.c',
   'redis/hashes.c', 'redis/keys.c', 'redis/run.c', 'redis/setting.c', 'redis/strings.c',
   'redis/turn.c',
