@@ -94,7 +94,7 @@ ROOMS = {
                            "storage/store.h"),
     "server/edge/redis": ("server/edge/worker", "server/edge/front", "server/edge/loop",
                           "server/edge/process", "server/core/value", "server/core/seam",
-                          "proto/tls"),
+                          "server/core/redis", "proto/tls"),
     "server/edge/control": ("server/edge/security", "server/edge/worker", "server/edge/loop",
                             "server/edge/process", "server/core/rebalancer",
                             "server/core/membership", "server/core/register",

@@ -222,6 +222,28 @@ static void write_encryption(struct prometheus *p, const struct http *h)
            h->n_refused + h->porch.n_turned_away);
 }
 
+/* A node without --redis-listen has no such series. */
+static void of_redis(struct prometheus *p, const struct node *n, enum metric_kind kind,
+                     const char *name, const char *help, uint64_t value)
+{
+    prom_head(p, kind, name, help);
+    if (n->config.redis_listen.host[0])
+        prom_series(p, " %" PRIu64, value);
+}
+
+static void write_redis(struct prometheus *p, const struct node *n)
+{
+    of_redis(p, n, METRIC_GAUGE, "quoit_redis_connections", "Open connections of Redis clients.",
+             WORKERS_SUM(n, redis_conns));
+    of_redis(p, n, METRIC_COUNTER, "quoit_redis_connections_total",
+             "Connections that Redis clients have made.", WORKERS_SUM(n, redis_accepted));
+    of_redis(p, n, METRIC_COUNTER, "quoit_redis_commands_total", "Commands of Redis clients.",
+             WORKERS_SUM(n, redis_commands));
+    of_redis(p, n, METRIC_COUNTER, "quoit_redis_protocol_errors_total",
+             "Connections of the Redis port that were closed for what they sent.",
+             WORKERS_SUM(n, redis_broken));
+}
+
 static void write_logins(struct prometheus *p, const struct node *n)
 {
     struct password_counts passwords;
@@ -437,6 +459,7 @@ int metrics_write(const struct http *h, bool shows_names, struct buf *out)
     write_certificates(&p, h);
     write_encryption(&p, h);
     write_logins(&p, c->node);
+    write_redis(&p, c->node);
     write_strong(&p, c->node, &c->load.waits);
     write_store(&p, c->node, &c->load);
     write_scrub(&p, &c->scrub);

@@ -2,13 +2,34 @@
 #ifndef QUOIT_EDGE_REDIS_CONNECTION_H
 #define QUOIT_EDGE_REDIS_CONNECTION_H
 
+#include "server/core/redis/request.h"
+#include "server/core/redis/resp.h"
 #include "server/edge/redis/ask.h"
 #include "server/edge/worker/client_base.h"
+
+enum redis_name {
+    REDIS_LIB_NAME,
+    REDIS_LIB_VERSION,
+    REDIS_NAME,
+    REDIS_NAMES
+};
+
+/* An AUTH or HELLO that is being answered. */
+struct redis_login {
+    struct resp *out;  /* for its reply; NULL once redis_greet has returned */
+    struct blob *name; /* of HELLO's SETNAME, or NULL */
+    uint8_t resp;      /* that HELLO asks for; 0: it is AUTH */
+};
 
 struct redis_conn {
     struct client client; /* first */
     struct ask ask;
     uint8_t resp; /* 2 or 3 */
+    uint64_t id;  /* of CLIENT ID: small enough for JavaScript */
+    struct request_reader reader;
+    const char *refusal;             /* the error of a command that the reader drops */
+    struct blob *names[REDIS_NAMES]; /* NULL: none */
+    struct redis_login login;
 };
 
 /* Of a listener: takes a new connection. */
