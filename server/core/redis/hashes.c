@@ -7,9 +7,9 @@
 #include "proto/err.h"
 #include "server/base/prng.h"
 #include "server/core/redis/glob.h"
+#include "server/core/redis/scan_words.h"
 #include "server/core/redis/turn.h"
 
-#include <ctype.h>
 #include <math.h>
 #include <stdlib.h>
 
@@ -288,57 +288,27 @@ void hashes_list(struct redis_turn *t)
         write_entry(t, &entry);
 }
 
-/* What strtoul takes whole: a sign, and digits that fit 64 bits; or nothing at all. */
-static bool is_cursor(struct slice text)
-{
-    size_t first = text.len > 1 && (text.data[0] == '+' || text.data[0] == '-');
-    uint64_t n = 0;
-
-    for (size_t i = first; i < text.len; i++)
-        if (!isdigit(text.data[i]) || __builtin_mul_overflow(n, 10, &n) ||
-            __builtin_add_overflow(n, text.data[i] - '0', &n))
-            return false;
-    return true;
-}
-
-static bool read_scan_options(struct redis_turn *t, struct slice *pattern)
-{
-    for (size_t i = 3; i < t->n_args; i += 2) {
-        bool is_match = resp_is_word(t->args[i], "match");
-        int64_t count = 1;
-
-        if (i + 1 == t->n_args || !(is_match || resp_is_word(t->args[i], "count")))
-            return turn_refuse(t, TURN_SYNTAX);
-        if (is_match)
-            *pattern = t->args[i + 1];
-        else if (!turn_integer(t, t->args[i + 1], &count))
-            return false;
-        if (count < 1)
-            return turn_refuse(t, TURN_SYNTAX);
-    }
-    return true;
-}
-
 void hashes_scan(struct redis_turn *t)
 {
-    struct slice rest = t->key->next.value, pattern = slice_str("*");
+    struct slice rest = t->key->next.value;
     struct collection_entry *entries, entry;
+    struct scan_words words;
+    uint64_t cursor;
     size_t n = 0;
 
-    if (!is_cursor(t->args[2])) {
-        turn_refuse(t, "invalid cursor");
-        return;
-    }
-    if (!turn_has_type(t, type_of(t)) || (turn_exists(t->key) && !read_scan_options(t, &pattern)))
+    /* As in Redis, the options of a key that is absent are not read. */
+    if (!scan_words_cursor(t->args[2], &t->out, &cursor) || !turn_has_type(t, type_of(t)) ||
+        !scan_words_options(t->args + 3, turn_exists(t->key) ? t->n_args - 3 : 0, false, &t->out,
+                            &words))
         return;
     entries = new_entries(t, count_entries(t));
     if (!entries)
         return;
     while (collection_next(&rest, is_hash(t), &entry))
-        if (glob_matches_within(pattern, entry.name, &t->glob_steps))
+        if (glob_matches_within(words.pattern, entry.name, &t->glob_steps))
             entries[n++] = entry;
     if (t->glob_steps == 0) {
-        turn_refuse(t, "the pattern takes too long to match: use a shorter one, or none");
+        turn_refuse(t, SCAN_WORDS_SLOW);
     } else {
         resp_array(&t->out, 2);
         resp_bulk(&t->out, slice_str("0"));

@@ -1,4 +1,5 @@
 /* keys: the commands that take a key of any type. */
+#include "server/core/redis/scan_words.h"
 #include "server/core/redis/turn.h"
 
 /* An error repeats this many bytes of an unknown option. */
@@ -31,7 +32,7 @@ void keys_exists(struct redis_turn *t)
 void keys_type(struct redis_turn *t)
 {
     uint8_t type = t->key->next.type;
-    const char *name = type == TYPE_HASH ? "hash" : type == TYPE_SET ? "set" : "string";
+    const char *name = scan_words_type_name(type);
 
     resp_status(&t->out, turn_exists(t->key) ? name : "none");
 }

@@ -52,6 +52,9 @@ static bool cursor_belongs(const struct worker *w, const struct wire_request *re
     uint64_t token;
     struct key key;
 
+    if (req->u.scan.from_token)
+        return token_partition(store_cursor_token(req->u.scan.cursor), req->u.scan.n_partitions) ==
+               req->u.scan.partition;
     return store_cursor_decode(req->u.scan.cursor, &token, &key) == 0 &&
            ring_token(w->ring, &key) == token && key_belongs(w, req, &key);
 }
@@ -105,7 +108,11 @@ static uint32_t at_most(uint32_t wanted, uint32_t limit)
 static struct slice keep_cursor(const struct worker *w, const struct wire_request *req, uint8_t *to)
 {
     struct key after = after_key_of(req);
+    struct key least = {.partition = slice_str("0")}; /* no bucket has the id 0 */
 
+    if (req->u.scan.from_token)
+        return slice_of(to,
+                        store_cursor_encode(store_cursor_token(req->u.scan.cursor), &least, to));
     if (after.partition.len > 0)
         return slice_of(to, store_cursor_encode(ring_token(w->ring, &after), &after, to));
     slice_put(to, req->u.scan.cursor);

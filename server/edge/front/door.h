@@ -113,6 +113,10 @@ struct wire_error doorway_error(struct doorway *way, int rc);
 /* For what is no request, such as a large frame that is still arriving: 0 if somebody is logged in,
  * else as door_admit. what: its name in the audit log. */
 int door_admit_user(struct door *d, const char *what);
+/* The same for what needs these rights (enum access_right) for a whole bucket, although each of its
+ * requests needs less. */
+int door_admit_bucket(struct door *d, const char *what, uint32_t rights, uint32_t bucket,
+                      const struct ring *ring);
 /* Returns the response as the client may see it: `res` itself, or a changed copy in *room.
  * is_blind: its request has passed as DOOR_BLIND. */
 const struct wire_response *door_screen(struct door *d, const struct wire_response *res,

@@ -352,6 +352,16 @@ int door_admit_user(struct door *d, const char *what)
     return rc < 0 ? door_audit_refusal(d, &need, rc) : 0;
 }
 
+int door_admit_bucket(struct door *d, const char *what, uint32_t rights, uint32_t bucket,
+                      const struct ring *ring)
+{
+    struct need need = {.scope = NEED_BUCKET, .rights = rights, .bucket = bucket, .what = what};
+    int rc = door_admit_user(d, what);
+    uint32_t lacking = rc == 0 && d->state != DOOR_FREE ? rights_lacking(d->user, &need) : 0;
+
+    return lacking ? door_audit_refusal(d, &need, refuse_right(d, &need, lacking, ring)) : rc;
+}
+
 /* ---- answers ------------------------------------------------------------------------------- */
 
 /* In a strong bucket a delete of nothing writes no version, which tells as much as `existed`. */

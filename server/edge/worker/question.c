@@ -16,6 +16,15 @@
 #include "proto/limits.h"
 #include "server/edge/worker/client.h"
 #include "server/edge/worker/worker_loop.h"
+#include <stdio.h>
+
+/* Who has asked, in the audit log, if it was the node. No user can have this name. */
+#define OWN_USER "(node)"
+
+static struct slice body_of(struct slice frame)
+{
+    return slice_of(frame.data + LIMIT_FRAME_HEADER_BYTES, frame.len - LIMIT_FRAME_HEADER_BYTES);
+}
 
 static bool has_body(enum wire_op op)
 {
@@ -113,12 +122,52 @@ void question_ask(struct worker_loop *wl, struct conn *conn, const struct wire_r
         loop_post_one(wl->node->control_loop, letter);
 }
 
+void question_ask_own(struct worker_loop *wl, const struct wire_request *req)
+{
+    struct letter *letter;
+    struct buf frame;
+
+    if (loop_now_ms(&wl->loop) < wl->own.next_ms ||
+        !(letter = letter_new(LETTER_QUESTION, wl->index)))
+        return;
+    buf_init(&frame);
+    if (wire_request_pack(req, &frame) == 0)
+        letter->u.question.request = blob_copy(body_of(buf_slice(&frame)));
+    buf_deinit(&frame);
+    if (!letter->u.question.request) {
+        letter_free(letter);
+        return;
+    }
+    letter->u.question.asker = (struct asker){.user = OWN_USER, .from = "-"};
+    letter->u.question.encode = wire_response_pack;
+    wl->own.next_ms = UINT64_MAX;
+    wl->n_questions++;
+    loop_post_one(wl->node->control_loop, letter);
+}
+
+static void own_answered(struct worker_loop *wl, const struct blob *frame)
+{
+    struct wire_response res;
+    struct slice why = slice_str(err_text(ERR_NO_MEMORY));
+    struct arena arena;
+
+    arena_init(&arena, WIRE_ARENA_BUDGET_ANY(frame ? frame->len : 0));
+    if (frame && wire_response_unpack(body_of(blob_slice(frame)), &arena, &res) == 0)
+        why = res.error.code ? res.error.text : slice_str("");
+    snprintf(wl->own.refusal, sizeof(wl->own.refusal), "%.*s", (int)why.len,
+             (const char *)why.data);
+    wl->own.next_ms = why.len > 0 ? loop_now_ms(&wl->loop) + QUESTION_OWN_PAUSE_MS : 0;
+    arena_deinit(&arena);
+}
+
 void question_answered(struct worker_loop *wl, const struct letter *letter)
 {
     struct conn *conn = loop_find_conn(&wl->loop, letter->u.question.conn);
 
     wl->n_questions--;
-    if (conn)
+    if (letter->u.question.conn == 0) /* no connection has this id */
+        own_answered(wl, letter->u.question.frame);
+    else if (conn)
         reply(wl, conn, letter->u.question.id, letter->u.question.tag, letter->u.question.frame,
               letter->u.question.frame ? 0 : ERR_NO_MEMORY);
 }

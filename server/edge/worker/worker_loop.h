@@ -15,6 +15,7 @@
 #include "server/edge/worker/meter.h"
 #include "server/edge/worker/parked.h"
 #include "server/edge/worker/peers.h"
+#include "server/edge/worker/question.h"
 #include "server/edge/worker/slow_note.h"
 #include "server/edge/worker/stock.h"
 
@@ -101,6 +102,7 @@ struct worker_loop {
     struct ring *ring;    /* last told to the core, or NULL */
     uint32_t n_refused;
     uint32_t n_questions; /* asked of control and not answered yet */
+    struct own_question own;
     struct counts counts;
     struct stocktaker stocktaker;
     struct census_taker census;

@@ -1,0 +1,30 @@
+/* bucket: the bucket in which Redis clients keep their data.
+ *
+ * It is found by the name in --redis-bucket, once for each connection and ring. So a `bucket copy`
+ * that passes the name on is followed. If no bucket has the name, the node orders one for itself,
+ * whatever the rights of the user who has come first. That is also so after a drop.
+ *
+ * Several workers and nodes may order it at once, and a node may order it because it does not know
+ * the newest ring yet. The register makes one bucket of all these orders.
+ */
+#ifndef QUOIT_EDGE_REDIS_BUCKET_H
+#define QUOIT_EDGE_REDIS_BUCKET_H
+
+#include "server/edge/worker/worker_loop.h"
+
+/* What a connection knows of the bucket. Zeroed: nothing. */
+struct redis_bucket {
+    uint64_t epoch; /* of the ring that gave the rest */
+    uint32_t id;
+    uint64_t ttl_ms; /* time to live of a write that names none; 0: for ever */
+};
+
+/* Brings *bucket up to date with the worker's ring. door: of the connection that wants data.
+ *
+ * 0, or the negative code of *ret, whose sentence holds until the next call of any door. If
+ * ret->retryable, as while the bucket is created, call again after a pause, and tell the sentence
+ * only at the deadline. Call again too after UNKNOWN_BUCKET and SWITCHED. */
+int redis_bucket_find(struct redis_bucket *bucket, struct worker_loop *wl, struct door *door,
+                      struct wire_error *ret);
+
+#endif
