@@ -65,6 +65,7 @@ struct cli {
     int password_fd;           /* of --password-fd */
     enum cli_output output;
     bool in_shell;
+    bool needs_strong;           /* this use of the verb does, although its row does not say so */
     const char *shell_bucket;    /* that the shell is in, also if the verb takes none; or NULL */
     const struct buf *txn_lines; /* that the shell has collected for txn; or NULL */
     bool only_checks_lines;      /* txn parses txn_lines, and sends nothing */

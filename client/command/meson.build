@@ -101,14 +101,15 @@ cli_dep = declare_dependency(link_with: cli_lib, dependencies: [json_dep, tls_de
 
 # What the verb import is made of, for its tests.
 zlib_dep = dependency('zlib')
+hiredis_dep = dependency('hiredis') # only the command links it
 import_lib = static_library('quoitimport', [
     'import/columns.c', 'import/csv.c', 'import/format.c', 'import/json_record.c',
     'import/inlet.c', 'import/json_text.c', 'import/look.c', 'import/mistakes.c',
-    'import/reader.c',
+    'import/reader.c', 'import/redis_keys.c', 'import/redis_link.c',
     'import/remarks.c', 'import/repeats.c', 'import/sender.c', 'import/source.c',
     'import/summary.c', 'import/unpack.c', 'import/whole.c',
     'import/numeral.c', 'import/types.c', 'import/types_view.c'],
-  dependencies: [cli_dep, zlib_dep, zstd_dep], include_directories: root_inc)
+  dependencies: [cli_dep, zlib_dep, zstd_dep, hiredis_dep], include_directories: root_inc)
 import_dep = declare_dependency(link_with: import_lib, dependencies: [cli_dep, zlib_dep, zstd_dep],
   include_directories: root_inc)
 

@@ -165,7 +165,7 @@ static void report_unreachable(const struct cli *cli, const struct quoit_result 
 
 static bool needs_strong(const struct cli *cli)
 {
-    return cli->verb->needs_strong || condition_option(&cli->opt);
+    return cli->verb->needs_strong || cli->needs_strong || condition_option(&cli->opt);
 }
 
 void report_no_bucket(const struct cli *cli, const char *name, const char *meant)

@@ -289,7 +289,8 @@ def the_environment_moves_the_file_or_does_without(c):
 def the_daemon_and_the_library_do_without_libedit_and_ncurses(c):
     for file in QUOIT, QUOITD, QUOIT.parent / "libquoit.so":
         needed = subprocess.run(["readelf", "-d", file], capture_output=True).stdout
-        equal([b"libedit" in needed, b"libncurses" in needed], [file == QUOIT] * 2, file.name)
+        equal([b"libedit" in needed, b"libncurses" in needed, b"libhiredis" in needed],
+              [file == QUOIT] * 3, file.name)
     check((QUOIT.parent / "libquoit.so").exists(), "the library was built")
 
 

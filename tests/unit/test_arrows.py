@@ -196,6 +196,7 @@ THIRD_PARTY = {
     "zstd.h": r"(server/edge/control/ring_shelf\.c|client/command/import/unpack\.c|"
               r"client/command/backup/packer\.c|tests/.*)",
     "zlib.h": r"(client/command/import/unpack\.c|tests/.*)",
+    "hiredis/": r"client/command/import/redis_link\.h",
     "histedit.h": r"client/command/shell/editor\.c",
     "curses.h": r"client/command/top/terminal\.c",
     "microhttpd.h": r"server/edge/monitor/http\.c",

@@ -2,6 +2,8 @@
  *
  *   source --> text --> look (once) --> reader --> sender --> summary
  *
+ * A running Redis takes the place of the stages before the sender (redis_keys.h).
+ *
  * Text arrives in pieces. The start of the file is checked (look.h) before anything is stored, and
  * then becomes the first piece. While the input is idle, replies are read; while the sender is
  * full, the input waits. So memory is bounded by the longest record plus the records under way.
@@ -15,21 +17,28 @@
 
 #include "client/command/import/inlet.h"
 #include "client/command/import/reader.h"
+#include "client/command/import/redis_keys.h"
 #include "client/command/import/summary.h"
 #include "client/command/login.h"
 #include "client/command/progress.h"
 #include "client/command/text/text.h"
+#include "proto/number.h"
 
 #define IMPORT_ERRORS_DEFAULT 20u
 #define IMPORT_ERRORS_MAX 10000u
-#define IMPORT_SHOWN 10u /* records that --dry-run prints */
+#define IMPORT_SHOWN 10u            /* records that --dry-run prints */
+#define IMPORT_REDIS_BUCKET "redis" /* the default of quoitd --redis-bucket */
 #define IMPORT_SHOWN_BYTES 60u
+#define IMPORT_LOOK_MS 50    /* between two looks at the time-out of a Redis */
 #define IMPORT_PEEK_MS 1000u /* a note is not worth a longer search for records in the bucket */
+
+#define OPTS_OF_ANY_INPUT OPT_DRY_RUN, OPT_STOP_AFTER, OPT_TTL, OPT_IN_FLIGHT, OPT_MAX_ERRORS
 
 struct import {
     struct cli *cli;
     struct inlet in;
     struct reader reader;
+    struct redis_keys *redis; /* NULL: the input is a file */
     struct mistakes mistakes;
     uint64_t stop_after; /* the number of mistakes that ends the import; 0: none does */
     struct sender sender;
@@ -59,40 +68,59 @@ static bool goes_on(const struct import *im)
 
 /* ---- input ------------------------------------------------------------------------------- */
 
-/* Waits for input, reading answers meanwhile. False: nothing more is to be read. */
-static bool wait_input(void *ctx)
+/* Waits for the input, reading answers meanwhile. until_ns 0: for ever. False: nothing more is to
+ * be read. */
+static bool wait_until(void *ctx, struct pollfd *input, uint64_t until_ns)
 {
     struct import *im = ctx;
-    struct pollfd fds[2] = {{.fd = im->in.fd, .events = POLLIN},
-                            {.fd = is_trial(im) ? -1 : quoit_fd(im->sender.q), .events = POLLIN}};
+    struct pollfd fds[2] = {*input,
+                            {.fd = im->sender.q ? quoit_fd(im->sender.q) : -1, .events = POLLIN}};
 
     for (;;) {
         uint64_t since_ns;
-        int r;
+        int r, wait_ms;
 
-        if (!is_trial(im))
+        if (im->sender.q)
             sender_poll(&im->sender, 0);
         if (!goes_on(im))
             return false;
         since_ns = clock_ns();
-        r = poll(fds, 2, is_trial(im) ? -1 : quoit_wait_ms(im->sender.q));
+        wait_ms = im->sender.q ? quoit_wait_ms(im->sender.q) : -1;
+        if (until_ns && (wait_ms < 0 || wait_ms > IMPORT_LOOK_MS))
+            wait_ms = IMPORT_LOOK_MS;
+        r = poll(fds, 2, wait_ms);
         if (im->sender.full_ns && im->sender.n_under_way == 0)
             im->sender.full_ns += clock_ns() - since_ns; /* nothing was tried meanwhile */
-        if (r < 0 && errno != EINTR)
-            return true;
-        if (fds[0].revents)
+        input->revents = fds[0].revents;
+        if ((r < 0 && errno != EINTR) || input->revents || (until_ns && since_ns >= until_ns))
             return true;
     }
+}
+
+static bool wait_input(void *ctx)
+{
+    const struct import *im = ctx;
+
+    return wait_until(ctx, &(struct pollfd){.fd = im->in.fd, .events = POLLIN}, 0);
 }
 
 static void show_progress(struct import *im)
 {
     double seconds = (double)(clock_ns() - im->start_ns) / 1e9;
+    uint64_t all = im->redis ? im->redis->n_expected : im->in.file_bytes;
+    uint64_t done = im->redis ? min_u64(im->redis->n_keys, all) : im->in.source.bytes_read;
 
-    progress_show(&im->progress,
-                  im->in.file_bytes ? (double)im->in.source.bytes_read / (double)im->in.file_bytes
-                                    : -1.0,
-                  im->sender.stored, seconds > 0 ? (double)im->sender.stored / seconds : 0);
+    progress_show(&im->progress, all ? (double)done / (double)all : -1.0, im->sender.stored,
+                  seconds > 0 ? (double)im->sender.stored / seconds : 0);
+}
+
+static bool wait_redis(void *ctx, struct pollfd *input, uint64_t until_ns)
+{
+    const struct import *im = ctx;
+
+    if (im->start_ns)
+        show_progress(ctx);
+    return wait_until(ctx, input, until_ns);
 }
 
 static int read_all(struct import *im)
@@ -127,7 +155,8 @@ static bool on_record(void *ctx, uint64_t line, const struct line_record *r, str
     if (im->is_strong && has_expired(r)) {
         im->n_skipped++; /* it would delete its key, which may be the lock of a later holder */
     } else {
-        repeats_add(&im->repeats, line, r);
+        if (!im->redis)
+            repeats_add(&im->repeats, line, r);
         sender_add(&im->sender, line, r, source);
     }
     return goes_on(im);
@@ -173,8 +202,10 @@ static bool on_trial(void *ctx, uint64_t line, const struct line_record *r, stru
 
     if (why)
         return on_mistake(ctx, line, why, source);
-    repeats_add(&im->repeats, line, r);
-    im->n_tried_expired += has_expired(r);
+    if (!im->redis) {
+        repeats_add(&im->repeats, line, r);
+        im->n_tried_expired += has_expired(r);
+    }
     if (im->n_tried++ < IMPORT_SHOWN)
         show_record(im, r);
     return goes_on(im);
@@ -189,6 +220,27 @@ static int empty_rejects(struct import *im)
     if (!f || ftruncate(fileno(f), 0) == 0 || errno == EINVAL) /* EINVAL: a pipe or a terminal */
         return CLI_OK;
     return report_exit(CLI_ERROR, "import: %s: %s", im->cli->opt.of[OPT_REJECTS], strerror(errno));
+}
+
+static int say(const struct import *im, struct summary *summary)
+{
+    summary->seconds = (double)(clock_ns() - im->start_ns) / 1e9;
+    summary->n_skipped = im->n_skipped;
+    summary->had_enough = had_enough(im);
+    return is_trial(im) ? summary_print_trial(summary, im->n_tried, im->n_tried_expired)
+                        : summary_print(summary);
+}
+
+static int run_redis(struct import *im, struct summary *summary)
+{
+    redis_keys_read(im->redis);
+    if (!is_trial(im))
+        sender_finish(&im->sender);
+    progress_clear(&im->progress);
+    summary->redis = im->redis;
+    summary->line = im->redis->n_keys;
+    summary->is_lost = im->redis->link.has_failed;
+    return say(im, summary);
 }
 
 static int run(struct import *im)
@@ -208,6 +260,10 @@ static int run(struct import *im)
     interrupt_catch();
     progress_init(&im->progress, im->cli, "import");
     im->start_ns = clock_ns();
+    if (im->redis) {
+        im->redis->to = to;
+        return run_redis(im, &summary);
+    }
     code = inlet_begin(&im->in);
     if (code == CLI_OK && im->in.has_begun)
         code = inlet_look(&im->in, " Nothing was stored.");
@@ -220,9 +276,7 @@ static int run(struct import *im)
     }
     reader_init(&im->reader, &im->in.look.format, &to);
     code = read_all(im);
-    summary.seconds = (double)(clock_ns() - im->start_ns) / 1e9;
     summary.line = im->reader.line;
-    summary.n_skipped = im->n_skipped;
     summary.has_columns = im->in.look.format.kind != FORMAT_EXPORT;
     summary.is_json = im->in.look.format.kind == FORMAT_JSON;
     summary.is_by_lines =
@@ -230,11 +284,9 @@ static int run(struct import *im)
         (im->in.look.format.kind == FORMAT_EXPORT ||
          (im->in.look.format.kind == FORMAT_JSON && !im->in.look.format.is_document));
     summary.is_lost = im->reader.lost || code != CLI_OK;
-    summary.had_enough = had_enough(im);
     summary.rejects_how = format_how(&im->in.look.format, &im->in.wish);
     summary.is_decoded = im->in.source.decodes && im->in.source.encoding;
-    said = is_trial(im) ? summary_print_trial(&summary, im->n_tried, im->n_tried_expired)
-                        : summary_print(&summary);
+    said = say(im, &summary);
     return code == CLI_OK || im->sender.stored > 0 ? said : code;
 }
 
@@ -316,7 +368,7 @@ static int look_at_bucket(struct import *im)
     struct quoit_buckets told = {.size = sizeof(told)};
     struct quoit_result r;
 
-    if (!bucket.name || !strcmp(bucket.name, "default"))
+    if (!im->redis && (!bucket.name || !strcmp(bucket.name, "default")))
         return CLI_OK;
     if (quoit_buckets(im->sender.q, QUOIT_BUCKET_FIND, &bucket, &told, &cli_at_once, &r) < 0)
         return report_request(im->cli, "import", &r);
@@ -324,6 +376,13 @@ static int look_at_bucket(struct import *im)
         if (told.states[i]->request_id == im->cli->bucket)
             im->is_strong = told.buckets[i].kind == QUOIT_BUCKET_STRONG;
     }
+    if (im->redis &&
+        (!im->is_strong || quoit_bucket_scheme(im->cli->bucket) != QUOIT_SCHEME_SHARED))
+        return report_exit(CLI_ERROR,
+                           "import: Redis clients need a strong bucket without --by, and %s is "
+                           "none. Name another with -b; `quoit admin bucket create NAME --kind "
+                           "strong` makes one. Nothing was stored.",
+                           bucket.name);
     if (im->is_strong && !im->cli->quiet && may_have_records(im))
         report(
             "import: the strong bucket %s may be in use. An import puts without conditions, so it "
@@ -372,25 +431,45 @@ static int numbers(struct import *im, uint64_t *in_flight, uint64_t *max_errors)
     return code;
 }
 
+static int open_redis(struct import *im, const char *url)
+{
+    static const enum opt_id allowed[] = {OPTS_OF_ANY_INPUT, OPT_END};
+    struct cli *cli = im->cli;
+    int code = cli_check_options(cli, "import from Redis", allowed);
+
+    if (!cli->opt.of[OPT_BUCKET])
+        cli->opt.of[OPT_BUCKET] = IMPORT_REDIS_BUCKET;
+    cli->needs_strong = true;
+    im->redis->link =
+        (struct redis_link){.cli = cli, .progress = &im->progress, .wait = wait_redis, .ctx = im};
+    return code == CLI_OK ? redis_keys_open(im->redis, url) : code;
+}
+
 static int cmd_import(struct cli *cli)
 {
     struct import im = {
         .cli = cli, .in = {.cli = cli, .progress = &im.progress, .wait = wait_input, .ctx = &im}};
     uint64_t in_flight = SENDER_IN_FLIGHT_DEFAULT, max_errors = IMPORT_ERRORS_DEFAULT;
+    const char *input = cli->opt.args[1];
+    struct redis_keys redis = {0};
     int code = numbers(&im, &in_flight, &max_errors);
 
+    if (redis_link_is_url(input))
+        im.redis = &redis;
     if (code == CLI_OK)
-        code = inlet_open(&im.in, cli->opt.args[1]);
+        code = im.redis ? open_redis(&im, input) : inlet_open(&im.in, input);
     if (code == CLI_OK &&
         (mistakes_init(&im.mistakes, max_errors) < 0 || repeats_init(&im.repeats) < 0 ||
          sender_init(&im.sender, in_flight, cli->config.timeout_ms, &im.mistakes) < 0)) {
         report("import: out of memory");
         code = CLI_ERROR;
     }
+    im.mistakes.is_by_key = im.redis != NULL;
     if (code == CLI_OK)
         code = check_rejects(&im);
     if (code == CLI_OK)
         code = connect_and_run(&im);
+    redis_link_close(&redis.link);
     reader_deinit(&im.reader);
     inlet_deinit(&im.in);
     sender_deinit(&im.sender);
@@ -402,7 +481,7 @@ static int cmd_import(struct cli *cli)
 const struct verb verb_import = {
     .name = "import",
     .usage = "FILE|-",
-    .summary = "Store many records, read from a file or standard input.",
+    .summary = "Store many records, from a file, standard input or a Redis.",
     .about = "The name of FILE, or --format, gives the format; .gz and .zst are unpacked.\n"
              "*.csv    columns named key and value, or those named by --key and --value; with\n"
              "         --key alone the row is stored as JSON. Separated by , ; or TAB; cells\n"
@@ -432,16 +511,20 @@ const struct verb verb_import = {
              "Columns and members that are not stored are named.\n"
              "A JSON record with expires_ms keeps that time; if it has passed, the key is\n"
              "deleted, but a strong bucket skips the record. Other records get --ttl, or else\n"
-             "the time to live of the bucket.",
+             "the time to live of the bucket.\n"
+             "redis://[USER:PASSWORD@]HOST[:PORT][/DB] in place of FILE copies the strings,\n"
+             "hashes and sets of a running Redis, with their expiry times, into the strong\n"
+             "bucket of -b [redis]. It counts what it cannot take, and is no snapshot. The\n"
+             "password may come from REDISCLI_AUTH, which ps does not show.",
     .examples = "  quoit import people.csv --key email --dry-run\n"
                 "  quoit import people.csv --key id --types auto,zip=text\n"
                 "  quoit import prices.csv --key symbol --sort date --value price\n"
                 "  quoit import backup.tsv.gz\n"
+                "  quoit import redis://cache:6379\n"
                 "  quoit export | quoit -e other:7400 import -\n"
                 "  quoit import --format json -o json - < people\n",
     .outputs = "json|jsonl|raw",
-    .options = OPTIONS(OPTS_OF_INLET, OPT_DRY_RUN, OPT_STOP_AFTER, OPT_REJECTS, OPT_JSONL, OPT_TTL,
-                       OPT_IN_FLIGHT, OPT_MAX_ERRORS),
+    .options = OPTIONS(OPTS_OF_INLET, OPT_REJECTS, OPT_JSONL, OPTS_OF_ANY_INPUT),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .exits = "0 all stored, 10 some stored, 1 none stored, 5 no node reachable,\n"
              "      6 outcome unknown, 8 no quorum (none stored), 9 the keys are closed\n"

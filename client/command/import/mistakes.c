@@ -9,6 +9,7 @@
 #include "proto/err.h"
 
 #define MISTAKES_COLUMNS 80u
+#define MISTAKES_KEY_BYTES 60u
 #define MISTAKES_INDENT 7u /* strlen("quoit: ") */
 
 int mistakes_init(struct mistakes *m, uint64_t max_named)
@@ -56,6 +57,11 @@ void mistakes_unknown(struct mistakes *m, uint64_t line, const char *why, struct
     add(m, line, text, source);
 }
 
+struct text mistakes_of_key(struct slice key, const char *why)
+{
+    return text_format("key \"%s\": %s", text_shown(key, MISTAKES_KEY_BYTES).s, why);
+}
+
 static bool is_long(const struct mistake *mistake)
 {
     return strlen(mistake->text) > MISTAKES_COLUMNS;
@@ -69,7 +75,8 @@ void mistakes_print(const struct mistakes *m)
         const struct mistake *at = &m->named[i];
         bool is_same = i > 0 && is_long(at) && !strcmp(at->text, at[-1].text);
         bool is_last = i + 1 == m->n_named && mistakes_all(m) == m->n_named;
-        struct text item = text_format("line %s: %s%s", text_count(at->line).s,
+        struct text line = text_format("line %s: ", text_count(at->line).s);
+        struct text item = text_format("%s%s%s", m->is_by_key ? "" : line.s,
                                        is_same ? "the same" : at->text, is_last ? "." : ";");
         size_t len = strlen(item.s);
 

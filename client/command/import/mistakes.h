@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-#include "proto/slice.h"
+#include "client/command/text/text.h"
 
 #define MISTAKE_TEXT_BYTES 512 /* a node's sentence may end with a command to type */
 
@@ -25,6 +25,7 @@ struct mistakes {
     uint64_t n_refused, n_unknown; /* totals, named or not */
     FILE *rejects;                 /* gets the text of each mistake; NULL without --rejects */
     bool rejects_lack;             /* a mistake had no text to write to `rejects` */
+    bool is_by_key;                /* the input has no lines: each reason names its key */
 };
 
 int mistakes_init(struct mistakes *m, uint64_t max_named); /* 0 or -ERR_NO_MEMORY */
@@ -33,6 +34,9 @@ void mistakes_deinit(struct mistakes *m);
 /* `source` is the record's text in the file; if empty, nothing is written to --rejects. */
 void mistakes_refused(struct mistakes *m, uint64_t line, const char *why, struct slice source);
 void mistakes_unknown(struct mistakes *m, uint64_t line, const char *why, struct slice source);
+
+/* A reason that names its key. */
+struct text mistakes_of_key(struct slice key, const char *why);
 
 static inline uint64_t mistakes_all(const struct mistakes *m)
 {

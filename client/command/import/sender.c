@@ -220,8 +220,13 @@ static struct slice source_of(const struct flight *f)
 
 static void count_mistake(struct sender *s, const struct flight *f, const char *why)
 {
+    struct slice key = slice_of(f->bytes.data, f->key_len);
+    struct text named = mistakes_of_key(key, why);
+
+    if (s->mistakes->is_by_key)
+        why = named.s;
     if (!*s->refused_key)
-        text_show(slice_of(f->bytes.data, f->key_len), s->refused_key, sizeof(s->refused_key));
+        text_show(key, s->refused_key, sizeof(s->refused_key));
     if (f->maybe_stored)
         mistakes_unknown(s->mistakes, f->line, why, source_of(f));
     else

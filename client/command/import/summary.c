@@ -3,21 +3,31 @@
 
 #include <inttypes.h>
 
+#include "client/command/import/redis_keys.h"
 #include "client/command/import/types_view.h"
 #include "client/command/progress.h"
 #include "client/command/text/text.h"
 
+/* What the input is counted in. */
+static const char *unit(const struct summary *s)
+{
+    return s->redis ? "key" : "line";
+}
+
 /* The warning that goes with any advice to import again. */
-#define AGAIN                                                                                      \
-    "importing a line twice does no harm, unless somebody has written its key since: that is "     \
-    "overwritten"
+static const char *again(const struct summary *s)
+{
+    return s->redis ? "that overwrites what others have written to the same keys since"
+                    : "importing a line twice does no harm, unless somebody has written its key "
+                      "since: that is overwritten";
+}
 
 static void report_mistakes(const struct summary *s)
 {
     const struct mistakes *m = s->mistakes;
 
     report("import: %s of %s stored, %s refused%s:", text_count(s->sender->stored).s,
-           text_counted(s->sender->stored + mistakes_all(m), "line").s, text_count(m->n_refused).s,
+           text_counted(s->sender->stored + mistakes_all(m), unit(s)).s, text_count(m->n_refused).s,
            m->n_unknown > 0 ? text_format(", %" PRIu64 " of unknown outcome", m->n_unknown).s : "");
     mistakes_print(m);
 }
@@ -25,9 +35,9 @@ static void report_mistakes(const struct summary *s)
 static void report_end(const struct summary *s)
 {
     if (s->is_lost)
-        report("From line %" PRIu64 " on nothing was read.", s->line + 1);
+        report("From %s %" PRIu64 " on nothing was read.", unit(s), s->line + 1);
     if (s->had_enough)
-        report("Ended at line %" PRIu64 ", because of --stop-after.", s->line);
+        report("Ended at %s %" PRIu64 ", because of --stop-after.", unit(s), s->line);
 }
 
 /* The --rejects file lacks lines that were not read, or whose text is not known. */
@@ -40,10 +50,11 @@ static void report_advice(const struct summary *s)
         report("Correct what --rejects has written, and import that%s%s.", s->rejects_how,
                s->is_decoded ? ", without --encoding: it is UTF-8" : "");
     else
-        report("Correct that%s and run it again: " AGAIN ".",
+        report("Correct that%s and run it again: %s.",
                s->mistakes->rejects
                    ? " in the file itself (--rejects lacks some of the missing lines)"
-                   : "");
+                   : "",
+               again(s));
 }
 
 static void report_stop(const struct summary *s)
@@ -51,13 +62,18 @@ static void report_stop(const struct summary *s)
     const struct sender *sender = s->sender;
     char from[80] = "Run it again";
 
+    if (s->redis) {
+        report("import stopped: %s. Run it again: %s.", sender->stop_text, again(s));
+        return;
+    }
     if (s->is_by_lines)
         snprintf(from, sizeof(from), "Go on from there (`tail -n +%" PRIu64 "`), or run it again",
                  sender->first_left);
-    report("import stopped: %s. What comes before line %" PRIu64 " is stored%s. %s%s: " AGAIN ".",
+    report("import stopped: %s. What comes before line %" PRIu64 " is stored%s. %s%s: %s.",
            sender->stop_text, sender->first_left,
            mistakes_all(s->mistakes) > 0 ? ", or named above" : "",
-           sender->n_left_unknown > 0 ? "Some lines after it may be stored, too. " : "", from);
+           sender->n_left_unknown > 0 ? "Some lines after it may be stored, too. " : "", from,
+           again(s));
 }
 
 /* Records that will vanish although neither the file nor --ttl says so are told of with -q too. */
@@ -151,6 +167,8 @@ static void report_types(const struct summary *s)
 {
     if (has_types(s))
         types_report(s->columns->types, s->columns->separator, s->cli->quiet);
+    if (s->redis)
+        redis_keys_report(s->redis);
 }
 
 /* A count that is left out while it is 0. */
@@ -172,6 +190,7 @@ static int summary_json(const struct summary *s)
         field_some("records_with_rows_inside", s->remarks->of[REMARK_SWALLOWED].n),
         field_some("records_with_bucket_ttl", sender->n_bucket_ttl),
         FIELD_IF(has_types(s), field_json("columns", types_json(s->columns->types))),
+        FIELD_IF(s->redis, field_json("redis", redis_keys_json(s->redis))),
         field_real("seconds", s->seconds),
         field_real("ops_per_s", (double)sender->stored / s->seconds),
         field_int("errors", mistakes_all(s->mistakes) + sender->n_left),
@@ -225,7 +244,7 @@ int summary_print(const struct summary *s)
     if (mistakes_all(s->mistakes) > 0)
         report_mistakes(s);
     report_end(s);
-    if (mistakes_all(s->mistakes) > 0)
+    if (mistakes_all(s->mistakes) > 0 && !s->redis)
         report_advice(s);
     if (s->sender->n_denied > 0)
         report(CLI_SEE_RIGHTS);
@@ -234,7 +253,7 @@ int summary_print(const struct summary *s)
         report_access_advice(s->cli, s->sender->stop_code);
     }
     if (interrupted()) {
-        report("interrupted at line %" PRIu64 ". Run it again: " AGAIN ".", s->line);
+        report("interrupted at %s %" PRIu64 ". Run it again: %s.", unit(s), s->line, again(s));
         return CLI_INTERRUPTED;
     }
     return exit_code(s);
@@ -274,10 +293,10 @@ int summary_print_trial(const struct summary *s, uint64_t n_records, uint64_t n_
         mistakes_print(s->mistakes);
     report_end(s);
     if (interrupted()) {
-        report("interrupted at line %" PRIu64 ": what follows was not looked at.", s->line);
+        report("interrupted at %s %" PRIu64 ": what follows was not looked at.", unit(s), s->line);
         return CLI_INTERRUPTED;
     }
-    if (s->mistakes->n_refused == 0)
+    if (s->mistakes->n_refused == 0 && !(s->redis && s->is_lost))
         return CLI_OK;
     return n_records > 0 ? CLI_PARTIAL : CLI_ERROR;
 }

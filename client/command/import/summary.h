@@ -8,16 +8,19 @@
 #include "client/command/import/repeats.h"
 #include "client/command/import/sender.h"
 
+struct redis_keys;
+
 struct summary {
     const struct cli *cli;
     const struct sender *sender;
     const struct mistakes *mistakes;
     const struct repeats *repeats;
     const struct remarks *remarks;
-    const struct columns *columns; /* for what --types made of them; may be NULL */
-    uint64_t n_skipped;            /* expired records that were not put into a strong bucket */
-    bool has_columns;              /* the format has columns or members that --sort can name */
-    bool is_json;                  /* the format has members */
+    const struct columns *columns;  /* for what --types made of them; may be NULL */
+    const struct redis_keys *redis; /* NULL: the input is a file */
+    uint64_t n_skipped;             /* expired records that were not put into a strong bucket */
+    bool has_columns;               /* the format has columns or members that --sort can name */
+    bool is_json;                   /* the format has members */
     double seconds;
     uint64_t line;    /* the last line that was read */
     bool is_by_lines; /* the file can be cut at any line */

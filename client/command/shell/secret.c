@@ -37,6 +37,8 @@ bool secret_may_be_in(const struct line *l)
         return true;
     if (l->opt.of[OPT_USER] && strchr(l->opt.of[OPT_USER], ':')) /* NAME:PASSWORD */
         return true;
+    if (n == 1 && strstr(l->opt.args[l->first], ":/") && strchr(l->opt.args[l->first], '@'))
+        return true; /* redis://USER:PASSWORD@HOST */
     if (!strcmp(verb->name, SQL_VERB))
         return n > 1 || (n == 1 && sql_may_hold_value(l->opt.args[l->first])) ||
                has_secret_option(l);

@@ -1,0 +1,59 @@
+/* redis_keys: reads the keys of a running Redis as records, for `import`.
+ *
+ * Each batch of SCAN passes through steps, and each step is one pipeline:
+ *
+ *     TYPE --> STRLEN, HLEN or SCARD --> MEMORY USAGE --> the value and PTTL
+ *
+ * A key leaves at the step which shows that it cannot be taken, so a huge value is never loaded. A
+ * key that has changed its type begins again. One that is gone is no mistake.
+ */
+#ifndef QUOIT_CLIENT_REDIS_KEYS_H
+#define QUOIT_CLIENT_REDIS_KEYS_H
+
+#include "client/command/import/reader.h"
+#include "client/command/import/redis_link.h"
+
+/* What has become of a key: X(ID, name in JSON, words for people). The first three are its type, in
+ * the order of enum value_type, and it was handed on. The next three are types too. */
+#define REDIS_FATES(X)                                                                             \
+    X(STRING, "string", "string")                                                                  \
+    X(HASH, "hash", "hash")                                                                        \
+    X(SET, "set", "set")                                                                           \
+    X(LIST, "list", "list")                                                                        \
+    X(ZSET, "zset", "sorted set")                                                                  \
+    X(STREAM, "stream", "stream")                                                                  \
+    X(OTHER, "other_type", "type of a module")                                                     \
+    X(EMPTY_KEY, "empty_key", "empty key")                                                         \
+    X(LONG_KEY, "key_too_long", "key over 400 bytes")                                              \
+    X(LARGE_STRING, "string_too_large", "string over 8 MiB")                                       \
+    X(LARGE_HASH, "hash_too_large", "hash over 1 MiB")                                             \
+    X(LARGE_SET, "set_too_large", "set over 1 MiB")                                                \
+    X(DENIED, "denied", "denied by Redis")                                                         \
+    X(CHANGING, "changing_type", "type keeps changing")                                            \
+    X(GONE, "gone", "gone or expired meanwhile")
+
+enum redis_fate {
+#define FATE_ENUM(id, name, words) FATE_##id,
+    REDIS_FATES(FATE_ENUM)
+#undef FATE_ENUM
+    FATE_COUNT
+};
+
+struct redis_keys {
+    struct redis_link link;
+    struct reader_to to; /* gets no source text, and the number of a key as its line */
+    uint64_t n_expected; /* keys of the database at the start; 0: none, or not known */
+    uint64_t n_keys, n_of[FATE_COUNT];
+    struct text others; /* the other databases that have keys */
+    bool is_unseen;     /* INFO was refused */
+};
+
+/* Opens the link, refuses a Redis Cluster, and selects the database. As redis_link_open. */
+int redis_keys_open(struct redis_keys *r, const char *url);
+/* Hands on all keys, or fewer if the link is over. A false from `to` ends the link. */
+void redis_keys_read(struct redis_keys *r);
+/* Tells the counts, and what was not looked at. */
+void redis_keys_report(const struct redis_keys *r);
+json_t *redis_keys_json(const struct redis_keys *r);
+
+#endif

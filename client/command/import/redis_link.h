@@ -1,0 +1,53 @@
+/* redis_link: the connection to a Redis that `import` copies. hiredis speaks the protocol.
+ *
+ * A link keeps its first failure, which it has reported, and then does nothing more. No message
+ * repeats the URL, the user or the answer to a login, since each may hold the password.
+ */
+#ifndef QUOIT_CLIENT_REDIS_LINK_H
+#define QUOIT_CLIENT_REDIS_LINK_H
+
+#include <hiredis/hiredis.h>
+#include <poll.h>
+
+#include "client/command/cli.h"
+#include "client/command/progress.h"
+#include "proto/address.h"
+
+/* The caller sets the first four, and zeroes the rest. */
+struct redis_link {
+    const struct cli *cli;
+    struct progress *progress; /* is cleared before a message */
+    /* Waits for fd->events, at most until that time of clock_ns. False: the import is to end. */
+    bool (*wait)(void *ctx, struct pollfd *fd, uint64_t until_ns);
+    void *ctx;
+
+    char name[ADDRESS_TEXT_BYTES]; /* HOST:PORT */
+    uint64_t database;
+    redisContext *context;
+    redisReply *reply;
+    bool is_over;    /* after a failure, or because `wait` said so */
+    bool has_failed; /* after a failure */
+};
+
+/* True if the argument of `import` is meant as a Redis, and no file has that name. */
+bool redis_link_is_url(const char *arg);
+/* Connects and logs in. CLI_OK, or an exit code after a message. */
+int redis_link_open(struct redis_link *l, const char *url);
+void redis_link_close(struct redis_link *l);
+
+/* Queues a command. The format is hiredis's: %s for a string, %b for bytes and their length. */
+void redis_link_send(struct redis_link *l, const char *format, ...);
+/* The next reply, which lasts until the next call. NULL: the link is over. */
+const redisReply *redis_link_read(struct redis_link *l);
+/* Ends the link with a sentence that follows "Redis at HOST:PORT". */
+void redis_link_fail(struct redis_link *l, const char *what);
+/* True if there is a reply, and it has this type. Any other reply ends the link. */
+bool redis_link_expects(struct redis_link *l, const redisReply *reply, int type);
+
+static inline bool redis_reply_is_error(const redisReply *reply, const char *prefix)
+{
+    return reply && reply->type == REDIS_REPLY_ERROR &&
+           !strncmp(reply->str, prefix, strlen(prefix));
+}
+
+#endif
