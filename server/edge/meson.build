@@ -41,6 +41,8 @@ edge_lib = static_library('edge', [
   'process/log.c', 'process/log_json.c', 'process/machine.c', 'process/owner.c', 'process/seats.c',
   'process/slow_shelf.c', 'process/user_expiry.c',
   'process/signals.c', 'process/sockaddr.c',
+  'redis/connection.c', 'redis/greet.c', 'redis/greet_node.c',
+  'redis/ask.c', 'redis/job.c', 'redis/keys.c', 'redis/many.c', 'redis/multi.c', 'redis/repeat.c',
   'security/audit.c', 'security/audit_file.c', 'security/audit_quota.c', 'security/guesses.c',
   'security/passwords.c',
   'worker/client.c', 'worker/counts.c', 'worker/dones.c', 'worker/link.c', 'worker/link_guard.c',

@@ -21,6 +21,7 @@
 #include "server/edge/monitor/http.h"
 #include "server/edge/process/certificate.h"
 #include "server/edge/process/owner.h"
+#include "server/edge/redis/connection.h"
 #include "server/edge/security/audit.h"
 #include "server/edge/security/passwords.h"
 #include "server/edge/worker/worker_loop.h"
@@ -43,6 +44,11 @@ struct daemon {
     struct directory directory;
     struct control control;
     struct http http;
+};
+
+/* The listening sockets, by worker. */
+struct worker_fds {
+    struct listener_fds clients[LIMIT_WORKERS_MAX], redis[LIMIT_WORKERS_MAX];
 };
 
 /* ---- start --------------------------------------------------------------------------------- */
@@ -85,19 +91,33 @@ static void settle_address(const struct address *advertise, const struct address
     address_text(ret, text);
 }
 
-/* Binds sockets for each worker to the client address. A first, unshared bind checks that no other
- * process listens there, and is closed before the shared ones are made. */
-static int bind_clients(struct node *n, struct listener_fds fds[LIMIT_WORKERS_MAX])
+/* Binds sockets for each worker to one address. A first, unshared bind checks that nothing else
+ * listens there, and is closed before the shared ones are made. */
+static int bind_workers(const struct node *n, const struct address *a, struct address_answers *at,
+                        const char *whom, const char *option, struct listener_fds *fds)
+{
+    if (listener_bind(at, false, &fds[0]) < 0)
+        return cannot_listen(a, at, &fds[0], whom, option);
+    listener_close_fds(&fds[0]); /* `at` now has the port */
+    for (uint32_t i = 0; i < n->n_workers; i++)
+        if (listener_bind(at, true, &fds[i]) < 0)
+            return cannot_listen(a, at, &fds[i], whom, option);
+    return 0;
+}
+
+static int bind_clients(struct node *n, struct worker_fds *ret)
 {
     struct config *k = &n->config;
 
-    if (listener_bind(&k->listen_at, false, &fds[0]) < 0)
-        return cannot_listen(&k->listen, &k->listen_at, &fds[0], "clients", "listen");
-    listener_close_fds(&fds[0]); /* listen_at now has the port */
-    for (uint32_t i = 0; i < n->n_workers; i++)
-        if (listener_bind(&k->listen_at, true, &fds[i]) < 0)
-            return cannot_listen(&k->listen, &k->listen_at, &fds[i], "clients", "listen");
+    if (bind_workers(n, &k->listen, &k->listen_at, "clients", "listen", ret->clients) < 0)
+        return -1;
     settle_address(&k->advertise, &k->listen, &k->listen_at, &n->client_address, n->client_text);
+    if (!k->redis_listen.host[0])
+        return 0;
+    if (bind_workers(n, &k->redis_listen, &k->redis_listen_at, "Redis clients", "redis-listen",
+                     ret->redis) < 0)
+        return -1;
+    k->redis_listen.port = address_sockaddr_port(&k->redis_listen_at.list[0]);
     return 0;
 }
 
@@ -290,13 +310,16 @@ static void settle_limits(struct node *n)
                  "clients=%u max_connections=%u", n->clients_max, n->config.connections_max);
 }
 
-static int start_workers(struct node *n, struct listener_fds fds[LIMIT_WORKERS_MAX])
+static int start_workers(struct node *n, struct worker_fds *fds)
 {
     uint64_t bound_ms = n->store->ops->clock_bound(n->store);
     int rc = 0;
 
     for (uint32_t i = 0; rc == 0 && i < n->n_workers; i++)
-        rc = worker_loop_new(n, i, &fds[i], bound_ms, &n->workers[i]);
+        rc = worker_loop_new(n, i, &fds->clients[i], bound_ms, &n->workers[i]);
+    for (uint32_t i = 0; rc == 0 && i < n->n_workers && fds->redis[i].n > 0; i++)
+        rc = listener_start(&n->workers[i]->redis_listener, &n->workers[i]->loop, &fds->redis[i],
+                            redis_accept, n->workers[i]);
     if (rc < 0)
         return cannot_watch(rc);
     atomic_store(&n->workers_ready, true);
@@ -461,6 +484,8 @@ static int start_control(struct daemon *d, struct listener_fds *peers, struct li
     tell_listening(n, "peers", &n->peer_address);
     if (http->n > 0)
         tell_listening(n, "monitors", &n->http_address);
+    if (n->config.redis_listen.host[0])
+        tell_listening(n, "redis", &n->config.redis_listen);
     return 0;
 }
 
@@ -495,7 +520,8 @@ static int start_passwords_and_audit(struct node *n)
 static int start(struct daemon *d)
 {
     struct node *n = &d->node;
-    struct listener_fds fds[LIMIT_WORKERS_MAX] = {0}, peers, monitors;
+    struct worker_fds fds = {0};
+    struct listener_fds peers, monitors;
     int rc;
 
     settle_machine(n);
@@ -519,13 +545,13 @@ static int start(struct daemon *d)
     if (start_passwords_and_audit(n) < 0)
         return -1;
     directory_init(n->directory, &n->disk.node_id, n->disk.boot, n->start);
-    if (bind_clients(n, fds) < 0 || bind_peers(n, &peers) < 0 || bind_monitors(n, &monitors) < 0 ||
+    if (bind_clients(n, &fds) < 0 || bind_peers(n, &peers) < 0 || bind_monitors(n, &monitors) < 0 ||
         open_store(n) < 0 || settle_name(&d->control) < 0)
         return -1;
     settle_past(&d->control);
     if (lineage_driver_load(&d->control) < 0)
         return log_give_up("out of memory");
-    if (start_workers(n, fds) < 0 || start_control(d, &peers, &monitors) < 0)
+    if (start_workers(n, &fds) < 0 || start_control(d, &peers, &monitors) < 0)
         return -1;
     return start_ring(&d->control) < 0 ? -1 : start_mark(n);
 }
