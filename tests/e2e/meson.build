@@ -64,6 +64,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'rights': [2, [quoitd, quoit_exe, proto_dir]],
     'index_protocol': [1, [quoitd, quoit_exe, proto_dir]],
     'limit_orders': [1, [quoitd, quoit_exe, proto_dir]],
+    'redis_port': [1, [quoitd, quoit_exe, proto_dir]],
     'unfriendly': [1, [quoitd, quoit_exe, proto_dir]],
     'switch': [1, [quoitd, quoit_exe, proto_dir, programs['strong_client']]],
     'strong': [1, [quoitd, quoit_exe, proto_dir]],

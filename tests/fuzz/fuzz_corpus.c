@@ -196,6 +196,12 @@ static void write_selects(void)
         write_file("sql", i, ' ', slice_str(texts[i]));
 }
 
+static void write_resp(void)
+{
+    write_file("resp", 0, 0, slice_str("*2\r\n$3\r\nGET\r\n$10\r\n0123456789\r\n*-1\r\n*0\r\n"));
+    write_file("resp", 1, 4, slice_str("SET \"a\\x41\\n\" 'b\\'c'\r\nPING\n"));
+}
+
 static void write_tls(void)
 {
     static const char edit[] = "\1\0\50\1";
@@ -293,6 +299,7 @@ int main(int argc, char **argv)
     write_tokens();
     write_queries();
     write_selects();
+    write_resp();
     write_tls();
     write_txn(requests);
     buf_deinit(&frame);

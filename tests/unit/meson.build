@@ -174,6 +174,7 @@ unit_tests = {
     'steward_periods': rigs['job'],
     'cuts': core_dep,
     'rate': core_dep,
+    'redis_request': core_dep,
     'refusal': core_dep,
     'rights': core_dep,
     'register': rigs['register'],

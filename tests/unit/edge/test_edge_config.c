@@ -391,6 +391,21 @@ static void a_scrub_has_a_rate_or_is_none(void **state)
     assert_int_equal(c.scrub_rate, 4096);
 }
 
+static void the_port_for_redis_is_off_and_guarded_like_the_others(void **state)
+{
+    assert_int_equal(load("--data=d", NULL), CONFIG_GO);
+    assert_string_equal(c.redis_listen.host, "");
+    assert_string_equal(c.redis_bucket, "redis");
+    assert_int_equal(load("--data=d", "--redis-listen=10.1.2.3:1", NULL), -ERR_CONFIG);
+    assert_non_null(strstr(why, "--redis-listen 10.1.2.3:1 can be reached"));
+    assert_int_equal(load("--data=d", "--redis-listen=10.1.2.3:1", "--insecure", NULL), CONFIG_GO);
+    assert_false(config_is_local(&c));
+    assert_int_equal(load("--data=d", "--redis-bucket=a/b", NULL), -ERR_CONFIG);
+    taken_file("redis-listen: 127.0.0.1:1\nredis-bucket: cache\n");
+    assert_int_equal(c.redis_listen.port, 1);
+    assert_string_equal(c.redis_bucket, "cache");
+}
+
 static void an_open_address_needs_insecure(void **state)
 {
     assert_int_equal(load("--data", "d", "--listen", "10.1.2.3:7400", NULL), -ERR_CONFIG);
@@ -718,6 +733,7 @@ int main(void)
         cmocka_unit_test(dates_are_those_of_rfc_3339),
         cmocka_unit_test(plain_text_is_taken_with_tls_and_for_thirty_days_at_most),
         cmocka_unit_test(abbreviations_of_the_first_release_keep_their_meaning),
+        cmocka_unit_test(the_port_for_redis_is_off_and_guarded_like_the_others),
         cmocka_unit_test(a_wildcard_address_needs_one_to_tell),
         cmocka_unit_test(what_the_machine_may_yet_bring_is_no_error_of_the_configuration),
         cmocka_unit_test(lists_of_peers_are_checked),
