@@ -198,6 +198,7 @@ unit_tests = {
   'edge': {
     'edge_config': edge_dep,
     'edge_conn': edge_dep,
+    'edge_conn_find': edge_dep,
     'edge_conn_tls': [edge_dep, rigs['tls']],
     'edge_control': edge_dep,
     'edge_counts': edge_dep,

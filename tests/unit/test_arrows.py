@@ -175,7 +175,7 @@ ROOMS = {
                   "client/library/watcher.h", "client/library/watcher_state.h",
                   "client/select/select_plan.h"),
     "tests/fuzz": ("tests/unit/proto", "proto/tls", "storage/*", "client/command/import",
-                   "client/library", "client/select", "server/core/value"),
+                   "client/library", "client/select", "server/core/value", "server/core/redis"),
     "tests/bench": ("server/core/*", "storage/*", "client"),
     "tests/browser": ("server/core/*", "server/edge/monitor", "client/json", "client/library"),
     "tests/e2e": ("client",),
