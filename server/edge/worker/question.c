@@ -43,7 +43,7 @@ bool question_is(const struct worker_loop *wl, const struct wire_request *req)
 /* For a connection that takes responses, not frames. */
 static void reply_unpacked(struct conn *conn, uint64_t id, const struct blob *frame)
 {
-    struct slice body = slice_from(blob_slice(frame), LIMIT_FRAME_HEADER_BYTES);
+    struct slice body = body_of(blob_slice(frame));
     struct wire_response res;
     struct arena arena;
 
@@ -78,7 +78,7 @@ static void reply(struct worker_loop *wl, struct conn *conn, uint64_t id, uint64
 }
 
 /* NULL: no memory. */
-static struct blob *body_of(const struct wire_request *req, struct slice body)
+static struct blob *keep_body(const struct wire_request *req, struct slice body)
 {
     struct buf frame = {0};
     struct blob *packed = NULL;
@@ -86,7 +86,7 @@ static struct blob *body_of(const struct wire_request *req, struct slice body)
     if (body.len > 0)
         return blob_copy(body);
     if (wire_request_pack(req, &frame) == 0)
-        packed = blob_copy(slice_from(buf_slice(&frame), LIMIT_FRAME_HEADER_BYTES));
+        packed = blob_copy(body_of(buf_slice(&frame)));
     buf_deinit(&frame);
     return packed;
 }
@@ -98,7 +98,7 @@ void question_ask(struct worker_loop *wl, struct conn *conn, const struct wire_r
         wl->n_questions < QUESTIONS_MAX ? letter_new(LETTER_QUESTION, wl->index) : NULL;
 
     if (letter && has_body(req->op)) {
-        letter->u.question.request = body_of(req, body);
+        letter->u.question.request = keep_body(req, body);
         if (!letter->u.question.request) {
             letter_free(letter);
             letter = NULL;
