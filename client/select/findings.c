@@ -15,6 +15,8 @@ void findings_add(struct findings *f, const struct wire_scan_result *page)
     const struct wire_tally *t = page->tally;
 
     f->n_matches += page->n_records + page->count;
+    for (size_t i = 0; i < page->n_records; i++)
+        f->n_typed += page->records[i].state.type != TYPE_STRING;
     if (!t)
         return;
     f->tally.n_read += t->n_read;
@@ -56,6 +58,10 @@ void findings_summarize(struct findings *f, const struct statement *s, const cha
         return;
     chars_append(f->summary, sizeof(f->summary), "%s %s read", count_text(t->n_read, count),
                  t->n_read == 1 ? "record" : "records");
+    if (f->n_typed > 0)
+        chars_append(f->summary, sizeof(f->summary), " (%s %s, read as text)",
+                     count_text(f->n_typed, count),
+                     f->n_typed == 1 ? "is a hash or set" : "are hashes or sets");
     if (t->is_sifted) {
         chars_append(f->summary, sizeof(f->summary), " through the index %s", index);
         return;

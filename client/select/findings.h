@@ -15,6 +15,7 @@
 struct findings {
     struct wire_tally tally; /* the sum of all pages */
     uint64_t n_matches;
+    uint64_t n_typed; /* rows that are made of a hash or set */
     char summary[FINDINGS_SUMMARY_BYTES];
     const char *remarks[LIMIT_PROGRAM_PATHS]; /* one for a path at most */
     size_t n_remarks;

@@ -37,7 +37,7 @@ TYPES = {b"blob": "hash", b"tags": "set", b"team": "set", b"text": "string", b"u
 
 class Site(Cluster):
     def options(self, _):
-        return ["--replicas", "1", "--partitions", "64"]
+        return ["--replicas", "1"]
 
     def connect(self, connect=quoit.connect):
         return connect(f"{self.host}:{self.clients[0]}", timeout=60)
