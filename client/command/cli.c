@@ -347,6 +347,15 @@ struct text cli_show_key(const struct cli *cli, struct slice key)
     return t;
 }
 
+struct text cli_show_present(const struct cli *cli, const struct quoit_result *r)
+{
+    struct quoit_types types = {.size = sizeof(types)};
+
+    if (quoit_types(cli->q, &types) == 0 && types.type)
+        return text_format("a %s", types.type == QUOIT_TYPE_HASH ? "hash" : "set");
+    return text_format("\"%s\"", text_shown(slice_of(r->value, r->value_len), 200).s);
+}
+
 struct quoit_options cli_key_options(const struct cli *cli)
 {
     struct quoit_options o = {.flags = QUOIT_FAIL_FAST,

@@ -219,6 +219,9 @@ int cli_choice(const struct cli *cli, enum opt_id id, unsigned *ret);
 int cli_key(const struct cli *cli, const char *arg, struct buf *out);
 /* A key for a message, with --sort and --spread as they are typed: "room:7 --sort 10:00". */
 struct text cli_show_key(const struct cli *cli, struct slice key);
+/* What the handle's last result, a conflict, has found, for a message: the value in quotes, "a
+ * hash" or "a set". */
+struct text cli_show_present(const struct cli *cli, const struct quoit_result *r);
 /* The options of a get, put or del. They point into `cli`. */
 struct quoit_options cli_key_options(const struct cli *cli);
 /* Parses the verb's first argument as a key, makes a handle and calls `run`. Returns the exit

@@ -280,10 +280,10 @@ bool strong_refused(struct session *s, uint64_t now_ms, struct session_slot *r,
         recv_unknown(s, now_ms, r, e);
         return true;
     }
-    /* The first two come from a leader that has ruled out the earlier attempts. The third holds for
-     * those as well. */
-    if (is_update(r) &&
-        (e->code == ERR_NOT_NUMBER || e->code == ERR_OVERFLOW || e->code == ERR_NOT_STRONG))
+    /* The first three come from a leader that has ruled out the earlier attempts. The last holds
+     * for those as well. */
+    if (is_update(r) && (e->code == ERR_NOT_NUMBER || e->code == ERR_OVERFLOW ||
+                         e->code == ERR_WRONG_TYPE || e->code == ERR_NOT_STRONG))
         r->lost = false;
     return false;
 }

@@ -177,9 +177,10 @@ struct quoit_update {
  *
  * 0: done. The result has the new version, and as its value the sum or the old value.
  * QUOIT_CONFLICT: the condition does not hold. The result has the present value and version, and
- * quoit_existed tells whether there is a value.
+ * quoit_existed tells whether there is a value. That of a hash or set is left out: see quoit_types.
  * QUOIT_NOT_FOUND: EXPIRE without a condition found no key.
- * -QUOIT_ERR_NOT_STRONG, -QUOIT_ERR_NOT_NUMBER, -QUOIT_ERR_OVERFLOW: nothing was written.
+ * -QUOIT_ERR_NOT_STRONG, -QUOIT_ERR_NOT_NUMBER, -QUOIT_ERR_OVERFLOW, -QUOIT_ERR_WRONG_TYPE: nothing
+ * was written.
  * -QUOIT_ERR_UNKNOWN_OUTCOME: as above; also if it was done, but the old value was lost on its way.
  * -QUOIT_ERR_UNSUPPORTED: the node is too old.
  * -QUOIT_ERR_BAD_REQUEST: the size was not set, a field does not go with the kind, or if_version,

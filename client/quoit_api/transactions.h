@@ -64,6 +64,7 @@ struct quoit_txn {
  * Any other failure means that nothing was written. If it is about one item, told->item and the
  * text name it; the text counts from 1.
  * -QUOIT_ERR_NOT_STRONG, -QUOIT_ERR_NOT_NUMBER, -QUOIT_ERR_OVERFLOW: as of quoit_update.
+ * -QUOIT_ERR_WRONG_TYPE: a GET has met a hash or set; or as of quoit_update.
  * -QUOIT_ERR_OVERLOADED: other transactions held its keys until the timeout.
  * -QUOIT_ERR_LEVEL_LOW, -QUOIT_ERR_UNSUPPORTED: the cluster or the node is too old; see the text.
  * -QUOIT_ERR_VALUE_TOO_LARGE: more than QUOIT_TXN_BYTES_MAX.

@@ -52,7 +52,8 @@ static void many_keys_and_pages_tell_each_type(void)
 
     CHECK(quoit_ring(q, NULL, &r) == 0 && quoit_locate(q, "k", 1, with(0), &place) == 0);
     CHECK(quoit_scan(q, place.partition, NULL, 0, 0, with(0), &r) == 0 && r.n_records == 3);
-    CHECK(quoit_types(q, &types) == 0 && !memcmp(types.records_types, "\0\1\2", 3));
+    CHECK(quoit_types(q, &types) == 0 && types.records_types &&
+          !memcmp(types.records_types, "\0\1\2", 3));
 }
 
 static void a_get_tells_the_type_of_its_own_result(void)

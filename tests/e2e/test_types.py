@@ -70,7 +70,7 @@ def a_malformed_value_is_a_mistake_of_its_line_and_a_foreign_type_is_left_out(c)
              ("d", "set", ""), ("e", "string", "1:a,"), ("f", "user", "Ada")]
     text = "".join(json.dumps({"key": k, "type": t, "value": v}) + "\n" for k, t, v in lines)
     said = c.ends(PARTIAL, "import -b mixed --jsonl -", text)[1]
-    for words in "line 2: type is hash", "line 3: type is set", "line 4: type is set":
+    for words in "line 2: type is hash", "line 3: type is set", "line 4: the same":
         has(said, words)
     equal(c.run("ls -b mixed --values"), "a\t\t1:a,\tset\ne\t\t1:a,\nf\t\tAda\n")
     c.run("import -b mixed --jsonl --key key --value value -", stdin=text)
@@ -87,7 +87,8 @@ def listings_and_watches_show_the_type(c):
     events = [json.loads(line) for line in c.run(watch + " -o jsonl").splitlines()]
     equal([{name: e[name] for name in e.keys() - {"kind", "version"}} for e in events],
           [json.loads(line) for line in LINES])
-    has(c.ends(0, "query -b ranged", "SELECT _value FROM ranged")[1], "4 are hashes or sets")
+    has(c.quoit(0, "-t", "60s", "query", "SELECT _value FROM ranged", "-o", "jsonl").stderr,
+        "5 records read (4 are hashes or sets, read as text)")
 
 
 def what_needs_a_string_is_refused_and_the_rest_works(c):
@@ -101,7 +102,9 @@ def what_needs_a_string_is_refused_and_the_rest_works(c):
     equal(out, "text\t3:age,3:old,\n")
     has(said, "holds a")
     told = json.loads(c.ends(CONFLICT, "put -b verbs user v --if-absent -o json")[0])
-    check("value" not in told, f"a conflict shows a hash as a string: {told}")
+    equal((told["type"], told.get("value")), ("hash", None))
+    has(c.ends(CONFLICT, "put -b verbs team v --if-absent")[1], "value a set")
+    has(c.ends(CONFLICT, "lock -b verbs user --no-wait -- true")[1], "held by a hash")
     equal(c.told("ttl -b verbs tags")["expires_ms"], LATER_MS)
     equal(c.records("verbs"), LINES)
     c.run("persist -b verbs tags")
@@ -127,8 +130,11 @@ def a_backup_with_a_hash_has_a_later_format_and_restores_it(c):
     equal([(m["format"], m["buckets"][0]["parent"]) for m in runs],
           [(1, 0), (2, 1), (1, 2), (2, 0)])
     for name, wanted in ("saved", c.records("saved")), ("shared", LINES):
-        c.run(f"restore {folder} -b {name} --as {name}2 --yes")
+        c.run(f"restore {folder} -b {name} --as {name}2")
         equal(c.records(name + "2"), wanted)
+    # What a reader of the first format meets: a run that it knows, on top of one that it does not.
+    backup_folder.rewrite_manifest(folder, 2, lambda m: m.update(format=3))
+    has(c.run(f"restore {folder} -b saved --as saved3", ok=ERROR), "format of a later version")
 
 
 def python_gives_and_takes_hashes_and_sets(c):
@@ -153,6 +159,8 @@ def python_gives_and_takes_hashes_and_sets(c):
             equal([(r.type, r.value) for r in coded.scan("wall", spread=3)],
                   [("set", {b"a", b"b"}), ("string", 1), ("hash", {b"f": b"v"})])
             equal(raises(quoit.WrongType, "holds a", copy.get, "user").code, "WRONG_TYPE")
+            met = raises(quoit.Conflict, "version", coded.put, "user", 1, if_absent=True).record
+            equal((met.type, met.value), ("hash", None))
             raises(TypeError, "without a condition", coded.put, "k", quoit.Hash({"f": "v"}),
                    if_absent=True)
             raises(TypeError, "put of one key", coded.put_many, {"k": quoit.Hash({"f": "v"})})

@@ -6,9 +6,8 @@
 #include "client/command/keys/spread.h"
 #include "client/command/keys/update_parse.h"
 #include "client/command/progress.h"
+#include "client/command/text/lines.h"
 #include "client/command/text/text.h"
-
-#define SHOWN_VALUE_BYTES 200
 
 struct outcome {
     struct cli *cli;
@@ -17,6 +16,7 @@ struct outcome {
     const struct quoit_update *update;
     struct quoit_result r;
     struct quoit_expiry expiry;
+    struct quoit_types types;  /* a conflict with a hash or set shows no value */
     enum quoit_existed before; /* after a lost answer it may not be known */
     bool existed;
 };
@@ -57,7 +57,9 @@ static json_t *outcome_json(const struct outcome *o)
     fields_add(object, field_bool("done", is_done));
     if (o->before != QUOIT_EXISTED_NOT_KNOWN)
         fields_add(object, field_bool("existed", o->existed));
-    if (is_done ? o->update->kind == QUOIT_UPDATE_ADD : o->existed)
+    if (!is_done && o->types.type)
+        fields_add(object, field_bytes("type", line_type_name((enum value_type)o->types.type)));
+    else if (is_done ? o->update->kind == QUOIT_UPDATE_ADD : o->existed)
         fields_add(object, field_bytes("value", value_of(o)));
     else if (is_done && o->existed && o->update->gives_old)
         fields_add(object, field_bytes("old_value", value_of(o)));
@@ -89,9 +91,8 @@ static void say_conflict(const struct outcome *o, const char *key)
         report("%s %s: refused, nothing was written: the key %s.", o->what, key, reason.s);
         return;
     }
-    report("%s %s: refused, nothing was written: the key %s.\nversion %s\nvalue   \"%s\"", o->what,
-           key, reason.s, condition_show_version(&o->r.version).s,
-           text_shown(value_of(o), SHOWN_VALUE_BYTES).s);
+    report("%s %s: refused, nothing was written: the key %s.\nversion %s\nvalue   %s", o->what, key,
+           reason.s, condition_show_version(&o->r.version).s, cli_show_present(o->cli, &o->r).s);
 }
 
 static int tell(const struct outcome *o)
@@ -130,6 +131,8 @@ static int send_update(struct outcome *o)
     if (o->r.code < 0)
         return report_result(o->cli, o->what, o->key, &o->r);
     quoit_expiry(o->cli->q, &o->expiry);
+    o->types.size = sizeof(o->types);
+    quoit_types(o->cli->q, &o->types);
     o->before = quoit_existed(o->cli->q);
     o->existed = o->before == QUOIT_EXISTED_YES;
     return tell(o);

@@ -93,7 +93,7 @@ static struct text show_holder(const struct lock *l, const struct quoit_result *
 
     quoit_expiry(l->cli->q, &expiry);
     return text_format(
-        "\"%s\"%s", text_shown(slice_of(r->value, r->value_len), 200).s,
+        "%s%s", cli_show_present(l->cli, r).s,
         expiry.expires_ms ? "" : " (the key never expires: it stays until it is deleted)");
 }
 

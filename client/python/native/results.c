@@ -124,6 +124,7 @@ PyObject *native_answer(const struct native_handle *h, const struct quoit_result
 PyObject *native_last_answer(struct native_handle *h, const struct quoit_result *r)
 {
     struct quoit_expiry expiry = {.size = sizeof(expiry)};
+    struct quoit_types types = {.size = sizeof(types)};
     size_t n_buckets = h->told.n_buckets;
     struct quoit_activity activity = h->activity;
 
@@ -133,5 +134,8 @@ PyObject *native_last_answer(struct native_handle *h, const struct quoit_result 
     if (r->code == 0 && n_buckets > 0) /* there is always the bucket "default" */
         return answer(r, bucket_list(&h->told, n_buckets), 0, 0, QUOIT_EXISTED_NOT_KNOWN);
     quoit_expiry(h->q, &expiry);
+    if (r->code == QUOIT_CONFLICT && quoit_types(h->q, &types) == 0 && types.type)
+        return answer(r, PyLong_FromLong(types.type), expiry.expires_ms, expiry.ttl_ms,
+                      QUOIT_EXISTED_YES);
     return native_answer(h, r, expiry.expires_ms, expiry.ttl_ms, quoit_existed(h->q));
 }

@@ -151,6 +151,9 @@ class BaseBucket(Generic[Out, In]):
     def _written(self, request: "_native.Request", answer: "_native.Answer") -> "_native.Answer":
         if answer[0] != _native.CONFLICT:
             return answer
+        if isinstance(answer[1], int):
+            raise _conflict(_results.record(request[2], request[3], None, *answer[2:6],
+                                            _types.TYPES[answer[1]]))
         raise _conflict(self._record(request[2], request[3], answer) if answer[6] else None)
 
     def _results(self, task: Many, outcome: tuple[bool, list[Any]]) -> list[Any]:

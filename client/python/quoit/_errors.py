@@ -49,7 +49,7 @@ class Unavailable(Refused):
 
 class Conflict(Refused):
     """The condition of a write does not hold. `record` is what the key has, or None. After a
-    transaction, the record's value is None."""
+    transaction, and for a hash or set, the record's value is None."""
 
     record: Record[Any] | None = None
 

@@ -343,7 +343,8 @@ static void only_answers_that_rule_out_all_attempts_say_not_written(void **state
         const char *trace;
     } cases[] = {{ERR_NOT_NUMBER, "k=NOT_NUMBER"},       {ERR_OVERFLOW, "k=OVERFLOW"},
                  {ERR_NOT_STRONG, "k=NOT_STRONG"},       {ERR_UNKNOWN_BUCKET, "k=UNKNOWN_OUTCOME"},
-                 {ERR_UNSUPPORTED, "k=UNKNOWN_OUTCOME"}, {ERR_CORRUPT, "k=UNKNOWN_OUTCOME"}};
+                 {ERR_UNSUPPORTED, "k=UNKNOWN_OUTCOME"}, {ERR_CORRUPT, "k=UNKNOWN_OUTCOME"},
+                 {ERR_WRONG_TYPE, "k=WRONG_TYPE"}};
     struct story t;
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {

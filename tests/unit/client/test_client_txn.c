@@ -230,6 +230,7 @@ static void only_an_answer_about_all_attempts_lifts_a_doubt(void **state)
         const char *trace;
     } cases[] = {{ERR_NOT_NUMBER, 2, "txn=NOT_NUMBER"},
                  {ERR_OVERFLOW, 2, "txn=OVERFLOW"},
+                 {ERR_WRONG_TYPE, 2, "txn=WRONG_TYPE"},
                  {ERR_NOT_STRONG, 2, "txn=NOT_STRONG"},
                  {ERR_DENIED, 0, "txn=UNKNOWN_OUTCOME"},
                  {ERR_REFUSED, 0, "txn=UNKNOWN_OUTCOME"},
