@@ -323,9 +323,9 @@ def hashes_and_sets_are_copied_compared_and_mended_with_their_type(c):
     with c.connect() as db:
         for key, value in values.items():
             db.bucket("typed").put(key, value, ttl=3600)
-        c.copy("typed typed1")
+        c.copy("typed typed1 --by range")
         equal(c.records("typed1"), c.records("typed"))
-        with Relay(c, "typed typed2 --switch", after(is_put, is_comparison)) as copy:
+        with Relay(c, "typed typed2 --by range --switch", after(is_put, is_comparison)) as copy:
             for record, other in zip(sorted(db.bucket("typed").scan(), key=lambda r: r.key), "sth"):
                 db.bucket("typed2").put(record.key, values[other], ttl=record.expires)
             db.bucket("typed2").put("extra", values["h"])
