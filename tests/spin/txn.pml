@@ -1,4 +1,4 @@
-/* txn: transactions are strictly serializable, and outlive their coordinators (rules X1 to X8 of
+/* txn: transactions are strictly serializable, and outlive their coordinators (rules X1 to X9 of
  * server/core/txn/README.md).
  *
  * Two or three keys and their decisions. Each is a register: strong.pml shows that for one key.
@@ -33,6 +33,8 @@
  * Bounds and parts: PLAIN operations of the client (at most 4), LATE messages, RESOLVERS.
  *   SWEEP  the sweeper runs, decisions expire, and one majority sees a floor that the next does not
  *   QUICK  there is no careful pass
+ *   AMEND  a TAKE only holds its key, and the second round amends the written ones. An AMEND may
+ *          lose its answer and be sent again, or come late
  *   LIVE   nobody crashes and there is no resolver: all transactions must be done
  *
  * Not modelled: terms and slots, moments of values, dropped buckets, the order of waiters, sizes.
@@ -59,7 +61,9 @@
  *   X7  BUG_ANSWER_EARLY       the client is answered before COMMIT
  *       BUG_REPEAT_NO_BAR      a repeat simply runs
  *       BUG_FORGOTTEN_IS_NO    a forgotten outcome is told as "not done"
- *   X8  BUG_ANY_ORDER          the careful pass keeps no order */
+ *   X8  BUG_ANY_ORDER          the careful pass keeps no order
+ *   X9  BUG_AMEND_ANY          an AMEND takes any intent of its pass for the one that was read
+ *       BUG_AMEND_FREE         it writes its intent on a key that nobody holds */
 #ifndef CASE
 #define CASE 1
 #endif
@@ -206,7 +210,9 @@ byte intent_value[KEYS];        /* 0: the key is only held */
 
 inline put_intent(pass, k) {
     high[k]++; intent[k] = high[k]; intent_pass[k] = pass;
+#ifndef AMEND
     intent_value[k] = (DOES(ID(OWNER(pass)), k) == READ -> 0 : value[k] + AMOUNT(ID(OWNER(pass))))
+#endif
 }
 
 inline drop_intent(k) {
@@ -334,6 +340,27 @@ inline answer(c, state) {
 #define UNCHANGED(k) (taken[AT(c, k)] -> STILL_TAKEN(k) : STILL_SEEN(k))
 #endif
 
+#ifdef AMEND
+byte amend_named[4 * KEYS], amend_value[4 * KEYS]; /* of each pass: the AMENDs that were sent */
+
+#define IS_OWN(pass, k) (intent[k] && intent_pass[k] == (pass))
+#if defined(BUG_AMEND_ANY)
+#define IS_NAMED(pass, k) (IS_OWN(pass, k) && !intent_value[k])
+#elif defined(BUG_AMEND_FREE)
+#define IS_NAMED(pass, k) (!intent[k] || intent[k] == amend_named[AT(pass, k)])
+#else
+#define IS_NAMED(pass, k) (IS_OWN(pass, k) && intent[k] == amend_named[AT(pass, k)])
+#endif
+
+inline amend(pass, k) {
+    if
+    :: IS_NAMED(pass, k) ->
+        put_intent(pass, k); intent_value[k] = amend_value[AT(pass, k)]
+    :: else
+    fi
+}
+#endif
+
 #define TO_DO(k) (to_do & BIT(k))
 #ifdef BUG_ANY_ORDER
 #define IS_FIRST(k) (to_do == BIT(k) || (k) == c)
@@ -399,7 +426,22 @@ first_round:
     do /* the second round */
     :: atomic { PICK(TO_DO); to_do = to_do & ~BIT(k);
         if
+#ifdef AMEND
+        :: DOES(ID(c), k) != READ ->
+            amend_named[AT(PASS(c, is_careful), k)] = taken[AT(c, k)];
+            amend_value[AT(PASS(c, is_careful), k)] = got[AT(c, k)] + AMOUNT(ID(c));
+            amend(PASS(c, is_careful), k);
+            if
+#ifndef LIVE
+            :: to_do = to_do | BIT(k)
+#endif
+            :: IS_OWN(PASS(c, is_careful), k) && intent_value[k] -> taken[AT(c, k)] = intent[k]
+            :: !(IS_OWN(PASS(c, is_careful), k) && intent_value[k]) -> trouble = CONFLICT; to_do = 0
+            fi
+        :: DOES(ID(c), k) == READ && UNCHANGED(k)
+#else
         :: UNCHANGED(k)
+#endif
         :: else -> trouble = CONFLICT; to_do = 0
         fi;
         k = 0 }
@@ -543,12 +585,16 @@ proctype expiry() {
 
 #define WAS_SENT(pass) (n_late < LATE && sent_takes & BIT(pass))
 #define CAN_TAKE(k) (TAKES(p, k) && !intent[k] && !IS_REFUSED(OWNER(p), k))
+#define CAN_AMEND(k) (amend_named[AT(p, k)] && IS_NAMED(p, k))
 proctype latecomer() {
     byte p, k, n_late;
     do
     :: atomic { PICK_PASS(WAS_SENT);
         if
         :: PICK(CAN_TAKE); put_intent(p, k); n_late++
+#ifdef AMEND
+        :: PICK(CAN_AMEND); amend(p, k); n_late++
+#endif
         :: sent_commits & BIT(OWNER(p)) ->
             decide(ID(OWNER(p)), MARK(OWNER(p)), true, OWNER(p)); n_late++
         :: skip
