@@ -124,6 +124,7 @@ unit_tests = {
     'strong_scan': rigs['strong'],
     'txn_records': core_dep,
     'txn_items': rigs['txn'],
+    'txn_commands': rigs['txn'],
     'txn_conflicts': rigs['txn'],
     'txn_outcomes': rigs['txn'],
     'txn_faults': rigs['txn'],

@@ -183,6 +183,7 @@ static void free_strong(struct worker *w, struct op *op)
 {
     list_remove(&op->strong.link);
     worker_bury(w, op->strong.shown);
+    worker_bury(w, op->strong.home);
     for (uint32_t s = 0; s < LIMIT_SLOTS_MAX; s++)
         worker_bury(w, op->strong.found[s]);
 }

@@ -148,6 +148,7 @@ struct op_inside {
     void (*recv)(struct worker *w, struct op_inside *asker, const struct op *op,
                  const struct wire_lead_reply *reply, struct effects *out);
     const struct wire_txn_request *items; /* of a client's transaction: keys and kinds */
+    struct blob *home;                    /* that it lies in, which its steps hold; or NULL */
 };
 
 /* Takes the reply to the worker's own request (inside.h). Its bytes last only for the call. */
@@ -167,6 +168,7 @@ struct op_strong {
     struct wire_attempt attempt;
     uint8_t asker;               /* enum op_asker */
     struct op_inside *inside;    /* ASKER_TXN; NULL: nobody. STAGE_TXN: the transaction */
+    struct blob *home;           /* ASKER_TXN: a reference to inside->home */
     struct addr from;            /* PEER */
     struct wire_replica replica; /* PEER: as it was addressed */
     uint8_t passed;              /* a bit for each slot whose node cannot lead */

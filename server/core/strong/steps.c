@@ -51,6 +51,23 @@ static void judge_held(struct worker *w, struct op *op, const struct state *reco
     op->strong.result.done = true;
 }
 
+static int hold_key(struct op *op, const struct intent *intent, struct step_verdict *ret)
+{
+    if (intent_bytes(intent) > LIMIT_VALUE_BYTES)
+        return ERR_VALUE_TOO_LARGE;
+    ret->holder = blob_new(intent_bytes(intent));
+    if (!ret->holder)
+        return ERR_NO_MEMORY;
+    intent_write(intent, ret->holder->data);
+    ret->next = (struct state){.kind = STATE_STRONG,
+                               .intent = true,
+                               .value = blob_slice(ret->holder),
+                               .request_id = op->strong.attempt.id};
+    op->strong.result.done = true;
+    op->strong.key->stays = true;
+    return 0;
+}
+
 /* Writes nothing if an item is refused. The coordinator finds out which. */
 static int take(struct op *op, const struct state *before, uint64_t time_ms,
                 struct step_verdict *ret)
@@ -69,19 +86,38 @@ static int take(struct op *op, const struct state *before, uint64_t time_ms,
                              .changes = walk.changes,
                              .before = *before,
                              .after = walk.state};
-    if (intent_bytes(&intent) > LIMIT_VALUE_BYTES)
-        return ERR_VALUE_TOO_LARGE;
-    ret->holder = blob_new(intent_bytes(&intent));
-    if (!ret->holder)
-        return ERR_NO_MEMORY;
-    intent_write(&intent, ret->holder->data);
-    ret->next = (struct state){.kind = STATE_STRONG,
-                               .intent = true,
-                               .value = blob_slice(ret->holder),
-                               .request_id = op->strong.attempt.id};
-    op->strong.result.done = true;
-    op->strong.key->stays = true;
-    return 0;
+    return hold_key(op, &intent, ret);
+}
+
+/* A smaller hash or set has lost members. */
+static bool adds_data(const struct intent *intent)
+{
+    const struct state *before = &intent->before, *after = &intent->after;
+
+    return !after->deleted && !slice_equal(before->value, after->value) &&
+           !(after->type != TYPE_STRING && after->value.len < before->value.len);
+}
+
+/* AMEND replaces only the intent that it names (X9). One of its pass that changes the key is what
+ * an earlier copy of this step has left. */
+static int judge_amend(struct op *op, const struct state *record, struct step_verdict *ret)
+{
+    struct state sent = {.intent = true, .value = op->strong.value};
+    struct intent intent;
+
+    if (sent.value.len < STATE_INTENT_BYTES)
+        return ERR_BAD_REQUEST;
+    if (!hold_is_own(op, record))
+        return 0;
+    intent = intent_read(record);
+    op->strong.result.intent = record->origin;
+    op->strong.result.done = intent.changes;
+    if (version_compare(record->origin, op->strong.update.if_version) != 0)
+        return 0;
+    intent.changes = true;
+    intent.after = intent_read(&sent).after;
+    op->strong.is_spared = !adds_data(&intent);
+    return hold_key(op, &intent, ret);
 }
 
 /* LOOK and TAKE. */
@@ -220,6 +256,8 @@ void steps_carry_out(struct worker *w, struct op *op, uint64_t term, struct blob
         s->error = judge_decision(w, op, copy_state(known), &verdict);
     else if (s->update.kind >= UPDATE_APPLY)
         judge_finish(op, known, &verdict);
+    else if (s->update.kind == UPDATE_AMEND)
+        s->error = judge_amend(op, copy_state(known), &verdict);
     else
         s->error = judge_key(w, op, copy_state(known), &verdict);
     if (s->update.kind == UPDATE_CLOSE || (s->update.kind == UPDATE_COMMIT && s->result.done))

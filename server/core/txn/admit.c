@@ -119,7 +119,7 @@ static void sort_items(const struct wire_txn_request *asked, uint8_t order[LIMIT
 /* Bytes of the blob if each item has a key of its own. */
 static size_t bytes_of(const struct wire_txn_request *asked)
 {
-    size_t n = sizeof(struct txn) + DECISION_HEAD_BYTES;
+    size_t n = sizeof(struct txn) + DECISION_HEAD_BYTES + asked->commands.len;
 
     for (uint32_t i = 0; i < asked->n_items; i++) {
         const struct key *key = &asked->items[i].key;
@@ -149,6 +149,19 @@ static uint8_t *add_key(const struct worker *w, struct txn *txn,
     return items_write_head(&head, to);
 }
 
+/* Round 1 only reads the keys of commands. */
+static const struct wire_txn_item *as_taken(const struct wire_txn_request *asked,
+                                            const struct wire_txn_item *item,
+                                            struct wire_txn_item *room)
+{
+    if (asked->commands.len == 0 || item->update.kind == UPDATE_CHECK)
+        return item;
+    *room = *item;
+    room->update.kind = UPDATE_GET;
+    room->update.any_type = true;
+    return room;
+}
+
 static void lay_out(const struct worker *w, struct txn *txn, const struct wire_txn_request *asked)
 {
     uint8_t order[LIMIT_TXN_ITEMS], *to;
@@ -158,25 +171,29 @@ static void lay_out(const struct worker *w, struct txn *txn, const struct wire_t
     shown = (struct wire_txn_item *)(void *)&txn->results[asked->n_items];
     txn->shown = (struct wire_txn_request){.items = shown, .n_items = asked->n_items};
     to = (uint8_t *)&shown[asked->n_items];
+    txn->shown.commands = slice_keep(&to, asked->commands);
     sort_items(asked, order);
     for (uint32_t i = 0; i < asked->n_items; i++) {
         const struct wire_txn_item *item = &asked->items[order[i]];
+        struct wire_txn_item read;
 
         if (i == 0 || key_order(&txn->keys[txn->n_keys - 1].key, &item->key) != 0)
             to = add_key(w, txn, asked, order[i], to);
-        to = items_write(item, order[i], to);
+        to = items_write(as_taken(asked, item, &read), order[i], to);
         txn->keys[txn->n_keys - 1].items.len += items_bytes(item);
         shown[order[i]] =
             (struct wire_txn_item){.key = txn->keys[txn->n_keys - 1].key,
                                    .value = slice_of(to - item->value.len, item->value.len),
                                    .update.kind = item->update.kind};
     }
-    for (uint32_t i = 0; i < txn->n_keys; i++)
-        (void)items_survey(txn->keys[i].items, &txn->keys[i].needs);
+    for (struct txn_key *key = txn->keys; key < txn->keys + txn->n_keys; key++) {
+        (void)items_survey(key->items, &key->needs);
+        key->needs.write |= asked->items[key->first_item].update.kind == UPDATE_COMMANDS;
+    }
     txn->decision = to;
 }
 
-/* 0, or why there is no room for the transaction. */
+/* 0, or why there is no room for the transaction. With commands, a key must have one item. */
 static int make_txn(struct worker *w, struct op *op, const struct wire_request *req)
 {
     const struct wire_txn_request *asked = &req->u.txn;
@@ -189,8 +206,7 @@ static int make_txn(struct worker *w, struct op *op, const struct wire_request *
     if (!op->value)
         return ERR_NO_MEMORY;
     txn = (struct txn *)(void *)op->value->data;
-    *txn = (struct txn){.blob = op->value,
-                        .op = op,
+    *txn = (struct txn){.op = op,
                         .attempt = req->attempt,
                         .deadline_ms = op->deadline_ms,
                         .writes = wire_txn_writes(asked),
@@ -198,8 +214,9 @@ static int make_txn(struct worker *w, struct op *op, const struct wire_request *
     txn->decision_key = decision_key(&asked->id, txn->decision_key_bytes);
     lay_out(w, txn, asked);
     txn->asker.items = &txn->shown;
+    txn->asker.home = op->value;
     op->strong.inside = &txn->asker;
-    return 0;
+    return asked->commands.len > 0 && txn->n_keys != txn->n_items ? ERR_BAD_REQUEST : 0;
 }
 
 /* The operation is admitted as a write of the first key, or of the decision. */

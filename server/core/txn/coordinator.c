@@ -32,13 +32,20 @@
 
 /* ---- asking -------------------------------------------------------------------------------- */
 
-static void ask(struct worker *w, struct txn *txn, const struct wire_lead *step, uint32_t place,
-                uint64_t deadline_ms)
+static void ask_from(struct worker *w, struct txn *txn, const struct wire_lead *step,
+                     struct blob *bytes, uint32_t place, uint64_t deadline_ms)
 {
-    if (step_begin(w, step, txn->blob, deadline_ms, &txn->asker, place))
+    if (step_begin(w, step, bytes, deadline_ms, &txn->asker, place))
         txn->n_asked++;
     else
         reply_keep_error(txn, &(struct wire_error){.code = ERR_OVERLOADED, .retryable = true}, 0);
+}
+
+/* For a step whose bytes lie in the transaction. */
+static void ask(struct worker *w, struct txn *txn, const struct wire_lead *step, uint32_t place,
+                uint64_t deadline_ms)
+{
+    ask_from(w, txn, step, txn->asker.home, place, deadline_ms);
 }
 
 /* Sends a step whose answer changes nothing. What it fails to do is left to those who meet the
@@ -47,7 +54,7 @@ static void tell(struct worker *w, const struct txn *txn, const struct key *key,
 {
     struct wire_lead step = {.key = *key, .update.kind = kind, .attempt.id = txn->pass_id};
 
-    (void)step_begin(w, &step, txn->blob, w->now_ms + STEP_MS, NULL, 0);
+    (void)step_begin(w, &step, txn->asker.home, w->now_ms + STEP_MS, NULL, 0);
 }
 
 static void tell_taken(struct worker *w, const struct txn *txn, uint8_t kind)
@@ -100,10 +107,24 @@ static void begin_pass(struct worker *w, struct txn *txn)
 
 static void begin_check(struct worker *w, struct txn *txn)
 {
+    struct blob *amendments[LIMIT_TXN_ITEMS] = {0};
+
     txn->stage = TXN_STAGE_CHECK;
-    for (uint32_t i = 0; i < txn->n_keys; i++)
-        ask(w, txn, &(struct wire_lead){.key = txn->keys[i].key, .update.kind = UPDATE_LOOK}, i,
-            txn->deadline_ms);
+    txn->commits = txn->writes && txn->shown.commands.len == 0;
+    if (txn->shown.commands.len > 0)
+        amend_prepare(w, txn, amendments);
+    for (uint32_t i = 0; i < txn->n_keys; i++) {
+        struct wire_lead step = {.key = txn->keys[i].key, .update.kind = UPDATE_LOOK};
+
+        if (amendments[i]) {
+            step = amend_step(txn, &txn->keys[i], amendments[i]);
+            txn->commits = txn->keys[i].sight.was_amended = true;
+        }
+        if (!txn->trouble)
+            ask_from(w, txn, &step, amendments[i] ? amendments[i] : txn->asker.home, i,
+                     txn->deadline_ms);
+        blob_unref(amendments[i]);
+    }
 }
 
 /* False if the key's partition has been dropped, and its intent with it. */
@@ -192,7 +213,7 @@ static void go_on(struct worker *w, struct txn *txn, struct effects *out)
         } else if (txn->stage == TXN_STAGE_UNDO) {
             reply_unknown(w, txn, false, out);
             txn->stage = TXN_STAGE_OVER;
-        } else if (txn->trouble || !txn->op || (txn->stage == TXN_STAGE_CHECK && !txn->writes)) {
+        } else if (txn->trouble || !txn->op || (txn->stage == TXN_STAGE_CHECK && !txn->commits)) {
             end_pass(w, txn, out);
         } else if (txn->stage == TXN_STAGE_BAR) {
             begin_pass(w, txn);
@@ -249,6 +270,16 @@ static bool is_unchanged(const struct txn_sight *sight, uint64_t token,
     if (sight->was_taken)
         return !version_is_none(shown->intent);
     return shown->existed == sight->existed && version_compare(shown->version, sight->version) == 0;
+}
+
+/* X9. The decision lists the amended intent. */
+static void recv_amended(struct txn *txn, struct txn_sight *sight, uint64_t token,
+                         const struct wire_update_result *shown)
+{
+    if (shown->done && token == sight->token)
+        sight->intent = shown->intent;
+    else
+        note_conflict(txn);
 }
 
 /* Answers the client by a decision that does not commit the present attempt. first_mark: of the
@@ -343,6 +374,8 @@ static void recv_answer(struct worker *w, struct op_inside *asker, const struct 
         recv_key_error(txn, key, reply->error);
     else if (txn->stage == TXN_STAGE_BAR)
         recv_bar(w, txn, reply->result.value, out);
+    else if (key->sight.was_amended)
+        recv_amended(txn, &key->sight, step->token, &reply->result);
     else if (txn->stage == TXN_STAGE_TAKE)
         recv_taken(w, txn, key, step->token, &reply->result);
     else if (!is_unchanged(&key->sight, step->token, &reply->result))

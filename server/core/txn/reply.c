@@ -32,7 +32,7 @@ void reply_keep_error(struct txn *txn, const struct wire_error *error, uint32_t 
     txn->trouble = TROUBLE_ERROR;
     if (!txn->op)
         return;
-    text = &txn->op->strong.found[0];
+    text = &txn->op->strong.found[TXN_FOUND_ERROR];
     *text = error->text.len ? blob_copy(error->text) : NULL;
     txn->error = *error;
     txn->error.text = *text ? blob_slice(*text) : slice_str(err_text(error->code));
@@ -150,7 +150,7 @@ static void reply(struct worker *w, struct txn *txn, struct wire_response *res, 
     show_items(txn, first, &out->list[out->n]);
 }
 
-static void place_values(struct txn *txn)
+void reply_place_values(struct txn *txn)
 {
     for (struct wire_update_result *r = txn->results; r < txn->results + txn->n_items; r++) {
         r->value.data = r->value.len ? txn->op->strong.shown->data + r->time_ms : NULL;
@@ -166,8 +166,9 @@ void reply_outcome(struct worker *w, struct txn *txn, enum wire_txn_outcome outc
     if (!txn->op)
         return;
     if (outcome == TXN_DONE) {
-        w->stats.n_txn_read += !txn->writes;
-        place_values(txn);
+        w->stats.n_txn_read += !txn->commits;
+        reply_place_values(txn);
+        res.u.txn.replies = blob_slice(txn->op->strong.found[TXN_FOUND_REPLIES]);
         res.u.txn.results = txn->results;
         res.u.txn.n_results = txn->n_items;
     } else if (outcome == TXN_REFUSED) {

@@ -18,6 +18,7 @@ bool step_begin(struct worker *w, const struct wire_lead *step, struct blob *byt
     op->partition = place.partition;
     op->strong.asker = ASKER_TXN;
     op->strong.inside = asker;
+    op->strong.home = asker ? blob_ref(asker->home) : NULL;
     op->strong.update = step->update;
     op->strong.value = step->value;
     op->strong.attempt = step->attempt;

@@ -8,6 +8,9 @@
  *           -> the key's state; or only `intent`: it is held
  *   TAKE    value: the items (../value/items.h). gives_old, waits. attempt: the pass's id, the mark
  *           -> done, `intent` and the state before. Else as LOOK: it is held, or an item is refused
+ *   AMEND   if_version: the intent's origin. attempt.id: of its pass. value: an intent, of which
+ *           only the state after counts
+ *           -> done, and `intent`: the one that has replaced it. Else it is gone
  *   APPLY   if_version: the intent's origin
  *   UNDO    the same, or attempt.id: of its pass
  *           -> that intent is gone. done: it was still there
@@ -31,7 +34,7 @@
 
 /* Begins the step in a later unit of work. `bytes` holds its key and value, and gets another
  * reference. The asker, which may be NULL, gets one answer with `number` in op.id, and must last
- * until then: it may lie in `bytes`. False: the table of operations is full, and no answer
+ * until then: it may lie in `bytes`, or in its `home`. False: the table of operations is full, and no answer
  * comes. */
 bool step_begin(struct worker *w, const struct wire_lead *step, struct blob *bytes,
                 uint64_t deadline_ms, struct op_inside *asker, uint32_t number);

@@ -31,9 +31,16 @@ enum txn_trouble {
     TROUBLE_REFUSED /* by an item, at an instant within the request */
 };
 
+/* What the client's operation holds in op.strong.found. */
+enum {
+    TXN_FOUND_ERROR,  /* the text of txn.error */
+    TXN_FOUND_REPLIES /* of its commands */
+};
+
 /* What the present pass has found at a key. */
 struct txn_sight {
     bool was_taken;        /* a TAKE was sent, whatever has come of it */
+    bool was_amended;      /* likewise an AMEND */
     struct version intent; /* none: the key was only looked at */
     bool existed;
     struct version version;
@@ -50,8 +57,7 @@ struct txn_key {
 
 struct txn {
     struct op_inside asker;
-    struct blob *blob; /* that it lies in */
-    struct op *op;     /* the client's; NULL once that is answered */
+    struct op *op; /* the client's; NULL once that is answered */
     struct wire_attempt attempt;
     uint64_t deadline_ms;
     enum txn_stage stage;
@@ -63,9 +69,10 @@ struct txn {
     uint32_t n_passes;
     uint64_t pass_id; /* random: names the intents of the present pass, and of no other */
     bool is_careful;
+    bool commits;     /* from round 2 on: the pass changes a key */
     uint32_t n_begun; /* keys that round 1 has asked for */
     enum txn_trouble trouble;
-    struct wire_error error; /* its text is static, or lies in op.strong.found[0] */
+    struct wire_error error; /* its text is static, or lies in op.strong.found */
     uint32_t refused;        /* the index of that item */
 
     struct wire_txn_request shown;      /* to the edge, which counts and screens by item */
@@ -88,6 +95,15 @@ static inline struct txn *txn_of(struct op_inside *asker)
 
 void txn_start(struct worker *w, struct txn *txn, struct effects *out);
 
+/* ---- amend.c ---- */
+
+/* Runs txn.shown.commands on what round 1 has shown, and keeps their replies, or notes an error.
+ * ret[i], which is NULL before, gets the bytes of an AMEND if key i changes: the caller's. */
+void amend_prepare(struct worker *w, struct txn *txn, struct blob *ret[LIMIT_TXN_ITEMS]);
+/* The step borrows from `amendment`. */
+struct wire_lead amend_step(const struct txn *txn, const struct txn_key *key,
+                            const struct blob *amendment);
+
 /* ---- reply.c ---- */
 
 /* Notes an error of the pass. item: 1 + the index of the item that it is about, or 0. */
@@ -95,6 +111,8 @@ void reply_keep_error(struct txn *txn, const struct wire_error *error, uint32_t 
 /* Judges the key's items on the state that its leader has shown, and keeps their results. */
 void reply_keep_results(struct worker *w, struct txn *txn, const struct txn_key *key,
                         const struct wire_update_result *shown);
+/* Lets the results point to their values. After round 1, and once for each value. */
+void reply_place_values(struct txn *txn);
 /* The rest answer the client, unless that has been done. */
 void reply_outcome(struct worker *w, struct txn *txn, enum wire_txn_outcome outcome,
                    struct effects *out);

@@ -6,6 +6,7 @@
 #include "tests/unit/core/txn_scene.h"
 
 #define ITEMS "add a 1; add b 1; add o7 1; get c"
+#define COMMANDS "run a; run b; run o7; get c | INCR a; INCR b; INCR o7; GET c"
 /* Pause between two runs. A term that ends sooner makes the next election wait. */
 #define REST_MS 500u
 
@@ -36,22 +37,22 @@ static void see_through(struct txn_scene *s, uint32_t client, const char *items)
 
 /* False: the transaction takes fewer messages. */
 static bool run(struct txn_scene *s, fault_fn *fault, uint32_t node, uint32_t n_messages,
-                bool has_rival)
+                bool has_rival, const char *items)
 {
     uint32_t n = 0;
 
     assert_string_equal(txn_ask(s, C, "put a 0; put b 0; put o7 0"), "done");
     s->is_by_hand = true;
-    txn_begin(s, 0, C, ITEMS);
+    txn_begin(s, 0, C, items);
     if (has_rival)
-        txn_begin(s, 1, C, ITEMS);
+        txn_begin(s, 1, C, items);
     while (n < n_messages && cluster_deliver(s->c))
         n++;
     s->is_by_hand = false;
     fault(s, node);
-    see_through(s, 0, ITEMS);
+    see_through(s, 0, items);
     if (has_rival)
-        see_through(s, 1, ITEMS);
+        see_through(s, 1, items);
     txn_resume(s);
     if (strcmp(txn_read(s, B, "a b o7"), has_rival ? "2 2 2" : "1 1 1") != 0)
         fail_msg("after %u messages, at node %u: %s", n, node, txn_read(s, B, "a b o7"));
@@ -64,9 +65,11 @@ static void at_each_moment(fault_fn *fault, uint32_t node)
 {
     struct txn_scene *s = txn_scene_new(&(struct cluster_options){.never_compares = true});
 
-    for (uint32_t n = 0; run(s, fault, node, n, false); n++)
+    for (uint32_t n = 0; run(s, fault, node, n, false, ITEMS); n++)
         ;
-    for (uint32_t n = 0; run(s, fault, node, n, true); n += 5)
+    for (uint32_t n = 0; run(s, fault, node, n, true, ITEMS); n += 5)
+        ;
+    for (uint32_t n = 0; run(s, fault, node, n, n % 5 == 0, COMMANDS); n++)
         ;
     txn_scene_free(s);
 }

@@ -2,13 +2,15 @@
 #include "tests/unit/core/txn_scene.h"
 
 #include "proto/chars.h"
+#include "server/core/redis/run.h"
 #include "server/core/upkeep/purge.h"
 #include "server/core/value/intent.h"
 
 #define ANSWER_MS 70000u /* longer than any deadline */
 #define SHOWN_BYTES 24u  /* a longer value is shown as its length */
 #define TERMS_MAX 4u     /* answers TERM in a row that a client follows */
-#define ID_BESIDE 2u     /* as in cluster.c */
+#define COMMAND_WORDS_MAX 8u
+#define ID_BESIDE 2u /* as in cluster.c */
 
 static struct txn_scene *scene_of(const struct cluster *c)
 {
@@ -81,11 +83,12 @@ static void read_option(const struct txn_scene *s, const char *word, struct wire
 }
 
 static const char *const verbs[] = {
-    [UPDATE_PUT] = "put",       [UPDATE_DELETE] = "del", [UPDATE_ADD] = "add",
-    [UPDATE_EXPIRE] = "expire", [UPDATE_GET] = "get",    [UPDATE_SETTLE] = "settle",
-    [UPDATE_CHECK] = "check",   [UPDATE_LOOK] = "look",  [UPDATE_TAKE] = "take",
-    [UPDATE_APPLY] = "apply",   [UPDATE_UNDO] = "undo",  [UPDATE_COMMIT] = "commit",
-    [UPDATE_BAR] = "bar",       [UPDATE_CLOSE] = "close"};
+    [UPDATE_PUT] = "put",       [UPDATE_DELETE] = "del",  [UPDATE_ADD] = "add",
+    [UPDATE_EXPIRE] = "expire", [UPDATE_GET] = "get",     [UPDATE_SETTLE] = "settle",
+    [UPDATE_CHECK] = "check",   [UPDATE_LOOK] = "look",   [UPDATE_TAKE] = "take",
+    [UPDATE_APPLY] = "apply",   [UPDATE_UNDO] = "undo",   [UPDATE_COMMIT] = "commit",
+    [UPDATE_BAR] = "bar",       [UPDATE_CLOSE] = "close", [UPDATE_COMMANDS] = "run",
+    [UPDATE_AMEND] = "amend"};
 
 static const char *next_word(char **rest)
 {
@@ -104,7 +107,7 @@ static struct wire_txn_item read_item(const struct txn_scene *s, char *text)
 
     u->life.forever = strcmp(verb, "persist") == 0;
     while (strcmp(verbs[u->kind], u->life.forever ? "expire" : verb) != 0)
-        assert_true(++u->kind <= UPDATE_CHECK);
+        assert_true(++u->kind <= UPDATE_COMMANDS);
     if (u->kind == UPDATE_PUT)
         item.value = value_of(next_word(&rest));
     else if (u->kind == UPDATE_ADD)
@@ -116,6 +119,28 @@ static struct wire_txn_item read_item(const struct txn_scene *s, char *text)
     return item;
 }
 
+/* Cuts the text into words. Those that are one of the letters a to c stand for these keys. */
+static struct slice write_commands(const struct txn_scene *s, char *text, uint8_t *room)
+{
+    uint8_t *to = redis_write_head(2, 0, room);
+    char *commands = NULL, *rest = NULL;
+
+    for (char *c = strtok_r(text, ";", &commands); c; c = strtok_r(NULL, ";", &commands)) {
+        struct slice words[COMMAND_WORDS_MAX];
+        struct redis_call call = {.args = words};
+
+        for (const char *word = strtok_r(c, " ", &rest); *word; word = next_word(&rest)) {
+            bool is_key = !word[1] && word[0] >= 'a' && word[0] <= 'c';
+
+            assert_true(call.n_args < COMMAND_WORDS_MAX);
+            words[call.n_args++] = is_key ? txn_key(s, word).partition : slice_str(word);
+        }
+        call.command = redis_find(words[0]);
+        to = redis_write_call(&call, to);
+    }
+    return slice_of(room, (size_t)(to - room));
+}
+
 /* ---- requests ------------------------------------------------------------------------------ */
 
 static void keep_result(struct txn_client *t, const struct wire_txn_result *r)
@@ -125,6 +150,10 @@ static void keep_result(struct txn_client *t, const struct wire_txn_result *r)
     test_note(t->text, sizeof t->text, "%s", words[r->outcome]);
     if (r->outcome == TXN_REFUSED)
         test_note(t->text, sizeof t->text, " %u", r->refused);
+    for (size_t i = 0; i + 2 < r->replies.len; i++) /* each line as a word */
+        if (r->replies.data[i] != '\r')
+            test_note(t->text, sizeof t->text, "%s%c", i == 0 ? " " : "",
+                      r->replies.data[i] == '\n' ? ' ' : r->replies.data[i]);
     t->n_results = r->n_results;
     for (size_t i = 0; i < r->n_results; i++) {
         const struct wire_update_result *result = &r->results[i];
@@ -182,17 +211,23 @@ void txn_send(struct txn_scene *s, uint32_t client, uint32_t node, const char *i
                              .deadline_ms = s->deadline_ms,
                              .attempt = t->attempt,
                              .u.txn = {.id = t->id, .items = list}};
-    char *words = strdup(items), *rest = NULL;
+    char *words = strdup(items), *rest = NULL, *bar;
+    uint8_t commands[TXN_TEXT_BYTES];
 
     assert_non_null(list);
     assert_non_null(words);
+    bar = strchr(words, '|');
+    if (bar) {
+        *bar = 0;
+        r.u.txn.commands = write_commands(s, bar + 1, commands);
+    }
     for (char *item = strtok_r(words, ";", &rest); item; item = strtok_r(NULL, ";", &rest)) {
         size_t i = r.u.txn.n_items++;
 
         assert_true(i < LIMIT_TXN_ITEMS);
         list[i] = read_item(s, item);
-        t->shows[i] = list[i].update.kind == UPDATE_GET || list[i].update.kind == UPDATE_ADD ||
-                      list[i].update.gives_old;
+        t->shows[i] = !bar && (list[i].update.kind == UPDATE_GET ||
+                               list[i].update.kind == UPDATE_ADD || list[i].update.gives_old);
     }
     t->text[0] = 0;
     cluster_request_beside(s->c, node, client, &r);

@@ -12,6 +12,10 @@
  *     o, p      in the strong bucket "own", in two partitions of its own that A leads
  *     w         in the default bucket, which is not strong
  *
+ * Commands of Redis follow the items after a `|`, and `run` is the item of a key that they write:
+ *
+ *     txn_ask(s, C, "run a; get b | INCR a; GET b")           gives "done :1 $-1"
+ *
  * B leads the decisions. So with C as the coordinator, every step for a key other than c is a
  * message between two nodes, and can meet a fault.
  */
