@@ -7,6 +7,7 @@
 #include "storage/log/log_group.h"
 #include "storage/log/log_record.h"
 #include "storage/record.h"
+#include "tests/unit/core/redis_rig.h"
 #include "tests/unit/proto/wire_sample.h"
 
 #include <stdio.h>
@@ -253,6 +254,30 @@ static void write_queries(void)
                      "\"\\ud83d\\ude00\\n\xc3\xa9\"]}, \"\\u0061\":[{},false]}"));
 }
 
+/* Each command of the table with its fewest words, on a key of its type; then the options. */
+static void write_commands(void)
+{
+    const char *options =
+        "SET a 1 XX GET PX 5;SET a 1 IFEQ 1 KEEPTTL;GETEX a PERSIST;EXPIRE a 9 GT;"
+        "HSCAN b 0 MATCH [^a-c]* COUNT 5;DELEX a IFNE 1;RENAME b d;SPOP c 2";
+    struct buf commands = {0};
+    char text[64];
+
+    for (size_t i = 0; i < REDIS_N_COMMANDS; i++) {
+        const struct redis_command *c = &redis_commands[i];
+
+        if (!c->run)
+            continue;
+        snprintf(text, sizeof(text), "%s %c%.*s", c->name, c->name[0] == 'h' ? 'b' : 'a',
+                 2 * (abs(c->arity) - 2), " 1 1");
+        write_file("commands", 3 + i, 2, slice_str(text));
+    }
+    write_file("commands", 0, 0, rig_encode(slice_str(options), 2, 1, &commands));
+    write_file("commands", 1, 1, slice_str("1:a,1:b,1:c,1:d,"));
+    write_file("commands", 2, 6, slice_str(options));
+    buf_deinit(&commands);
+}
+
 int main(int argc, char **argv)
 {
     struct wire_request requests[SAMPLE_REQUESTS];
@@ -301,6 +326,7 @@ int main(int argc, char **argv)
     write_selects();
     write_resp();
     write_tls();
+    write_commands();
     write_txn(requests);
     buf_deinit(&frame);
     buf_deinit(&stream);

@@ -32,6 +32,7 @@ unit_tests = {
   'proto': {
     'address': proto_dep,
     'bucket': proto_dep,
+    'collection': proto_dep,
     'common': tls_dep,
     'datum': [rigs['query'], openssl_dep],
     'descriptor': pb_dep,
@@ -114,6 +115,9 @@ unit_tests = {
       declare_dependency(link_args: ['-Wl,--wrap=copy_new', '-Wl,--wrap=blob_copy'])],
     'strong_commands': rigs['txn'],
     'strong_watch': rigs['txn'],
+    'redis_commands': core_dep,
+    'redis_run': [core_dep, wrap_malloc_dep],
+    'redis_table': core_dep,
     'strong_rule': core_dep,
     'strong_keys': core_dep,
     'strong_promise': rigs['strong'],
