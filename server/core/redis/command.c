@@ -58,7 +58,7 @@ static const struct absent *find_absent(struct slice name)
         for (const char *at = absents[i].names; *at; at += *at == ' ') {
             size_t len = strcspn(at, " "), n = 0;
 
-            while (len == name.len && n < len && resp_lower(name.data[n]) == at[n])
+            while (len == name.len && n < len && resp_lower(name.data[n]) == (uint8_t)at[n])
                 n++;
             if (n == len)
                 return &absents[i];

@@ -26,7 +26,6 @@ enum redis_flag {
     REDIS_CLOCK = 8,  /* may need the time */
     REDIS_NO_MULTI = 16,
     REDIS_BEFORE_AUTH = 32,
-    REDIS_BLIND = 64, /* its reply tells nothing of a value */
     REDIS_STORES = REDIS_WRITES | REDIS_GROWS
 };
 

@@ -75,8 +75,7 @@ static bool take_call(struct slice *rest, struct slice *args, size_t n_room, str
 static void add_needs(const struct redis_call *call, struct redis_needs *needs)
 {
     unsigned flags = call->command->flags;
-    struct setting_facts facts = {.names_time = flags & REDIS_CLOCK,
-                                  .gives_old = !(flags & REDIS_BLIND)};
+    struct setting_facts facts = {.names_time = flags & REDIS_CLOCK};
     int64_t offset;
 
     if (call->command->id == REDIS_SETRANGE && resp_read_integer(call->args[2], &offset) &&
@@ -87,7 +86,6 @@ static void add_needs(const struct redis_call *call, struct redis_needs *needs)
     needs->write |= (flags & REDIS_WRITES) != 0;
     needs->space |= (flags & REDIS_GROWS) != 0;
     needs->time |= facts.names_time;
-    needs->read |= facts.gives_old || facts.compares;
     needs->n_commands++;
 }
 

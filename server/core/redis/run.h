@@ -30,9 +30,6 @@ struct redis_needs {
     bool write; /* a command may write */
     bool space; /* one may add data */
     bool time;  /* one names a time, or asks for one. With `space`, a bucket's ttl needs it too */
-    /* A reply may tell something of a value. False for plain SET, MSET, DEL and the EXPIRE family,
-     * which tell only whether the key is there. */
-    bool read;
     uint32_t n_commands;
     uint64_t gap_bytes; /* that SETRANGE may store besides the bytes of its words */
 };

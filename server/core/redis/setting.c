@@ -164,8 +164,7 @@ bool setting_survey(const struct redis_call *call, struct setting_facts *ret)
 
     if (!read_setting(call->command->id, call->args, call->n_args, &s))
         return false;
-    *ret = (struct setting_facts){
-        .names_time = s.life >= LIFE_EX, .gives_old = s.gives_old, .compares = s.when == WHEN_IFEQ};
+    *ret = (struct setting_facts){.names_time = s.life >= LIFE_EX, .gives_old = s.gives_old};
     return true;
 }
 

@@ -27,7 +27,7 @@
     X(DBSIZE, "dbsize", 1, NONE, REDIS_READS | REDIS_NO_MULTI, WALK, NULL, "")                     \
     X(DECR, "decr", 2, ONE, REDIS_STORES, RUN, strings_incr, "")                                   \
     X(DECRBY, "decrby", 3, ONE, REDIS_STORES, RUN, strings_incr, "")                               \
-    X(DEL, "del", -2, ALL, REDIS_WRITES | REDIS_BLIND, RUN, keys_del, REDIS_IN_PARTS)              \
+    X(DEL, "del", -2, ALL, REDIS_WRITES, RUN, keys_del, REDIS_IN_PARTS)                            \
     X(DELEX, "delex", -2, ONE, REDIS_WRITES, RUN, strings_delex,                                   \
       "As in Redis 8.4, with IFEQ and IFNE. There is no IFDEQ or IFDNE.")                          \
     X(DELIFEQ, "delifeq", 3, ONE, REDIS_WRITES, RUN, strings_delex, "As in Valkey 9.")             \
@@ -35,10 +35,8 @@
     X(ECHO, "echo", 2, NONE, 0, CONNECTION, NULL, "")                                              \
     X(EXEC, "exec", 1, NONE, 0, MULTI, NULL, "")                                                   \
     X(EXISTS, "exists", -2, ALL, REDIS_READS, RUN, keys_exists, REDIS_IN_PARTS)                    \
-    X(EXPIRE, "expire", -3, ONE, REDIS_WRITES | REDIS_CLOCK | REDIS_BLIND, RUN, keys_expire,       \
-      REDIS_LATEST)                                                                                \
-    X(EXPIREAT, "expireat", -3, ONE, REDIS_WRITES | REDIS_CLOCK | REDIS_BLIND, RUN, keys_expire,   \
-      REDIS_LATEST)                                                                                \
+    X(EXPIRE, "expire", -3, ONE, REDIS_WRITES | REDIS_CLOCK, RUN, keys_expire, REDIS_LATEST)       \
+    X(EXPIREAT, "expireat", -3, ONE, REDIS_WRITES | REDIS_CLOCK, RUN, keys_expire, REDIS_LATEST)   \
     X(EXPIRETIME, "expiretime", 2, ONE, REDIS_READS, RUN, keys_ttl, "")                            \
     X(FLUSHALL, "flushall", -1, NONE, REDIS_WRITES | REDIS_NO_MULTI, WALK, NULL,                   \
       "The same as FLUSHDB: other buckets stay.")                                                  \
@@ -69,19 +67,16 @@
     X(INFO, "info", -1, NONE, 0, CONNECTION, NULL, "Has only the fields that clients ask for.")    \
     X(KEYS, "keys", 2, NONE, REDIS_READS | REDIS_NO_MULTI, WALK, NULL, "Is no snapshot.")          \
     X(MGET, "mget", -2, ALL, REDIS_READS, RUN, strings_mget, REDIS_IN_PARTS)                       \
-    X(MSET, "mset", -3, PAIRS, REDIS_STORES | REDIS_BLIND, RUN, strings_mset, REDIS_ONE_TXN)       \
-    X(MSETNX, "msetnx", -3, PAIRS, REDIS_STORES | REDIS_BLIND, RUN, strings_mset, REDIS_ONE_TXN)   \
+    X(MSET, "mset", -3, PAIRS, REDIS_STORES, RUN, strings_mset, REDIS_ONE_TXN)                     \
+    X(MSETNX, "msetnx", -3, PAIRS, REDIS_STORES, RUN, strings_mset, REDIS_ONE_TXN)                 \
     X(MULTI, "multi", 1, NONE, 0, MULTI, NULL,                                                     \
       "Takes up to 100 keys, where each key of each command counts, and 4 MiB.")                   \
-    X(PERSIST, "persist", 2, ONE, REDIS_WRITES | REDIS_BLIND, RUN, keys_persist, "")               \
-    X(PEXPIRE, "pexpire", -3, ONE, REDIS_WRITES | REDIS_CLOCK | REDIS_BLIND, RUN, keys_expire,     \
-      REDIS_LATEST)                                                                                \
-    X(PEXPIREAT, "pexpireat", -3, ONE, REDIS_WRITES | REDIS_CLOCK | REDIS_BLIND, RUN, keys_expire, \
-      REDIS_LATEST)                                                                                \
+    X(PERSIST, "persist", 2, ONE, REDIS_WRITES, RUN, keys_persist, "")                             \
+    X(PEXPIRE, "pexpire", -3, ONE, REDIS_WRITES | REDIS_CLOCK, RUN, keys_expire, REDIS_LATEST)     \
+    X(PEXPIREAT, "pexpireat", -3, ONE, REDIS_WRITES | REDIS_CLOCK, RUN, keys_expire, REDIS_LATEST) \
     X(PEXPIRETIME, "pexpiretime", 2, ONE, REDIS_READS, RUN, keys_ttl, "")                          \
     X(PING, "ping", -1, NONE, 0, CONNECTION, NULL, "")                                             \
-    X(PSETEX, "psetex", 4, ONE, REDIS_STORES | REDIS_CLOCK | REDIS_BLIND, RUN, setting_set,        \
-      REDIS_LATEST)                                                                                \
+    X(PSETEX, "psetex", 4, ONE, REDIS_STORES | REDIS_CLOCK, RUN, setting_set, REDIS_LATEST)        \
     X(PTTL, "pttl", 2, ONE, REDIS_READS | REDIS_CLOCK, RUN, keys_ttl, "")                          \
     X(QUIT, "quit", -1, NONE, REDIS_BEFORE_AUTH, CONNECTION, NULL, "")                             \
     X(RENAME, "rename", 3, ALL, REDIS_STORES, RUN, keys_rename, REDIS_MOVES)                       \
@@ -95,9 +90,8 @@
     X(SELECT, "select", 2, NONE, 0, CONNECTION, NULL, "There is only database 0.")                 \
     X(SET, "set", -3, ONE, REDIS_STORES | REDIS_CLOCK, RUN, setting_set,                           \
       "Also has IFEQ, as in Valkey 8.1. " REDIS_LATEST)                                            \
-    X(SETEX, "setex", 4, ONE, REDIS_STORES | REDIS_CLOCK | REDIS_BLIND, RUN, setting_set,          \
-      REDIS_LATEST)                                                                                \
-    X(SETNX, "setnx", 3, ONE, REDIS_STORES | REDIS_BLIND, RUN, setting_set, "")                    \
+    X(SETEX, "setex", 4, ONE, REDIS_STORES | REDIS_CLOCK, RUN, setting_set, REDIS_LATEST)          \
+    X(SETNX, "setnx", 3, ONE, REDIS_STORES, RUN, setting_set, "")                                  \
     X(SETRANGE, "setrange", 4, ONE, REDIS_STORES, RUN, strings_setrange, "")                       \
     X(SISMEMBER, "sismember", 3, ONE, REDIS_READS, RUN, hashes_get, "")                            \
     X(SMEMBERS, "smembers", 2, ONE, REDIS_READS, RUN, hashes_list, "")                             \
@@ -109,7 +103,7 @@
     X(TIME, "time", 1, NONE, 0, CONNECTION, NULL, "")                                              \
     X(TTL, "ttl", 2, ONE, REDIS_READS | REDIS_CLOCK, RUN, keys_ttl, "")                            \
     X(TYPE, "type", 2, ONE, REDIS_READS, RUN, keys_type, "")                                       \
-    X(UNLINK, "unlink", -2, ALL, REDIS_WRITES | REDIS_BLIND, RUN, keys_del, REDIS_IN_PARTS)        \
+    X(UNLINK, "unlink", -2, ALL, REDIS_WRITES, RUN, keys_del, REDIS_IN_PARTS)                      \
     X(UNWATCH, "unwatch", 1, NONE, 0, MULTI, NULL, "")                                             \
     X(WAIT, "wait", 3, NONE, 0, CONNECTION, NULL,                                                  \
       "Never waits: a majority of replicas has every write that was answered.")                    \
@@ -118,7 +112,7 @@
 #define REDIS_IN_PARTS "Takes any number of keys, and is atomic up to 100."
 #define REDIS_ONE_TXN "Takes up to 100 keys and 4 MiB."
 #define REDIS_MOVES "Takes a value of up to 4 MiB."
-#define REDIS_LATEST "A time after the year 10889 is stored as that year."
+#define REDIS_LATEST "A time beyond the limit, in the year 10889, is stored as the limit."
 #define REDIS_AT_ONCE "Gives everything in one reply, whatever the cursor and COUNT."
 
 /* X(what, names, advice): the error says that quoit has no `what`, and gives the advice. */
@@ -152,14 +146,15 @@
       "use a range bucket with geohashes as keys, through quoit's own clients")                    \
     X("commands on several sets",                                                                  \
       "sdiff sdiffstore sinter sintercard sinterstore smove sunion sunionstore",                   \
-      "use SMEMBERS, SADD and SREM inside MULTI")                                                  \
+      "use SMEMBERS, SADD and SREM, with WATCH and MULTI")                                         \
     X("random picks", "hrandfield randomkey srandmember",                                          \
       "use HKEYS, SCAN or SMEMBERS, and pick in the client")                                       \
     X("times for single fields",                                                                   \
       "hexpire hexpireat hexpiretime hgetex hpersist hpexpire hpexpireat hpexpiretime hpttl "      \
       "hsetex httl",                                                                               \
       "use EXPIRE on the hash, or a key for each field")                                           \
-    X("rare commands on values", "copy hgetdel hstrlen lcs sort sort_ro substr",                   \
+    X("shortcuts for other commands", "hgetdel hstrlen substr", "use HGET, HDEL or GETRANGE")      \
+    X("commands that copy, compare or sort values", "copy lcs sort sort_ro",                       \
       "read the value with GET, HGET or SMEMBERS, and do the rest in the client")                  \
     X("times of last use or encodings", "memory object touch", "use EXISTS, TYPE or STRLEN")       \
     X("dumps in the format of Redis", "dump migrate restore restore-asking",                       \

@@ -76,7 +76,7 @@ redis_run_fn hashes_count, hashes_get, hashes_incr, hashes_incrbyfloat, hashes_l
 bool hashes_find(struct slice text, bool has_values, struct slice name, struct slice *ret_value);
 
 struct setting_facts {
-    bool names_time, gives_old, compares;
+    bool names_time, gives_old;
 };
 
 /* The options of a command that setting_set runs. False: they have a syntax error. */

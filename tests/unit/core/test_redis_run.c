@@ -183,8 +183,8 @@ static const char *needs_of(const char *text)
     struct redis_needs needs;
 
     assert_true(redis_survey(encode(text), &needs));
-    snprintf(words, sizeof words, "%u%s%s%s%s", needs.n_commands, needs.write ? " write" : "",
-             needs.space ? " space" : "", needs.time ? " time" : "", needs.read ? " read" : "");
+    snprintf(words, sizeof words, "%u%s%s%s", needs.n_commands, needs.write ? " write" : "",
+             needs.space ? " space" : "", needs.time ? " time" : "");
     return words;
 }
 
@@ -192,14 +192,12 @@ static void a_survey_tells_what_commands_need(void **state)
 {
     struct redis_needs needs;
 
-    assert_string_equal(needs_of("GET a;HLEN a"), "2 read");
-    assert_string_equal(needs_of("TTL a"), "1 time read");
+    assert_string_equal(needs_of("GET a;HLEN a"), "2");
+    assert_string_equal(needs_of("TTL a"), "1 time");
     assert_string_equal(needs_of("DEL a;EXPIRE a 1"), "2 write time");
-    assert_string_equal(needs_of("HDEL a f;SREM a m;SPOP a;GETDEL a"), "4 write read");
+    assert_string_equal(needs_of("HDEL a f;SREM a m;SPOP a;GETDEL a"), "4 write");
     assert_string_equal(needs_of("SET a ex NX"), "1 write space");
     assert_string_equal(needs_of("SET a 1 PX 1"), "1 write space time");
-    assert_string_equal(needs_of("SET a 1 GET"), "1 write space read");
-    assert_string_equal(needs_of("SET a 1 IFEQ 1"), "1 write space read");
     assert_true(redis_survey(encode("SETRANGE a 7 x;SETRANGE a -1 x;SETRANGE b 90 x"), &needs));
     assert_int_equal(needs.gap_bytes, 97);
 }

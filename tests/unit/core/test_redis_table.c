@@ -9,7 +9,7 @@
 #define PAGE_COLUMNS 140u
 
 static const char *const differences[] = {
-#define ROW(id, name, arity, keys, flags, by, run, difference) difference,
+#define ROW(id, name, arity, keys, flags, by, run, difference) (difference),
     REDIS_TABLE(ROW)
 #undef ROW
 };
