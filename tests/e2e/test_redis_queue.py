@@ -1,0 +1,309 @@
+#!/usr/bin/python3
+"""The commands of a Redis connection: their order, MULTI and WATCH, their limits, and the errors
+with which they end.
+
+    test_redis_queue.py QUOITD QUOIT quick|long [CASE...]        prints TAP
+"""
+
+import signal
+import socket
+import struct
+import sys
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import redis
+
+from harness import check, chosen, equal, has, run_all, wait_until
+from redis_nodes import Error, RedisNodes, encode
+
+PROGRAMS = [Path(a).resolve() for a in sys.argv[1:3]]
+MIB = 1 << 20
+ADVICE = "transaction=False"
+
+
+def admin(c, words):
+    p = c.quoit(0, "admin", *words.split())
+    equal(p.returncode, 0, f"status of {words}: {p.stderr}")
+
+
+def refused(reply, prefix, part):
+    check(isinstance(reply, Error), f"{reply!r:.200} is no error")
+    equal(reply.prefix, prefix, f"the prefix of {reply!r}")
+    has(reply, part)
+
+
+def multi(r, *commands):
+    """The reply of EXEC."""
+    replies = r.pipeline([("MULTI",), *commands, ("EXEC",)])
+    equal(replies[:-1], ["OK"] + ["QUEUED"] * len(commands))
+    return replies[-1]
+
+
+# ---- order ---------------------------------------------------------------------------------------
+
+def a_pipeline_is_answered_in_order_and_each_key_sees_its_commands_in_order(c):
+    commands, expected, keys = [], [], [f"order{k}" for k in range(40)]
+    for n in range(1, 6):
+        for key in keys:
+            commands += [("INCR", key), ("NOSUCH",), ("GET", key)]
+            expected += [n, "ERR", b"%d" % n]
+        if n % 3 == 0:
+            commands += [("MGET", *keys), ("ECHO", n)]
+            expected += [[b"%d" % n] * len(keys), b"%d" % n]
+    with c.resp() as r:
+        equal([x.prefix if isinstance(x, Error) else x for x in r.pipeline(commands)], expected)
+
+
+def what_has_arrived_is_carried_out_after_the_client_has_gone(c):
+    """More than the queue holds, and on few keys: most wait when the first replies meet a reset."""
+    with c.resp() as r:
+        r.socket.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, MIB)
+        r.send(b"".join(encode("INCR", f"gone{i % 20}") for i in range(700)))
+        r.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    with c.resp() as r:
+        keys = [f"gone{k}" for k in range(20)]
+        wait_until("all have counted", lambda: r("MGET", *keys) == [b"35"] * 20)
+
+
+def quit_answers_what_came_before_and_runs_nothing_behind_it(c):
+    with c.resp() as r:
+        r.send(encode("SET", "quit", 1) + encode("QUIT") + encode("SET", "quit", 2))
+        equal(r.ended(), b"+OK\r\n+OK\r\n")
+    with c.resp() as r:
+        equal(r("GET", "quit"), b"1")
+
+
+def commands_on_many_keys_take_any_number_and_count_twins_as_redis_does(c):
+    keys = [f"many{k}" for k in range(130)]
+    with c.resp() as r:
+        refused(r("MSET", *[w for key in keys for w in (key, key)]), "ERR", "up to 100 keys")
+        equal(r("MSET", *[w for key in keys[40:] for w in (key, key)], "many129", "last"), "OK")
+        equal(r("HSET", "many0", "f", "v"), 1)
+        equal(r("MGET", *keys), [None] * 40 + [k.encode() for k in keys[40:-1]] + [b"last"])
+        equal(r("EXISTS", "many0", *keys, "many0"), 93)
+        equal(r.pipeline([("MSETNX", "many1", 1, "many40", 1), ("RENAME", "many0", "many2"),
+                          ("HGET", "many2", "f")]), [0, "OK", b"v"])
+        equal(r("DEL", "many2", *keys, "many40"), 91)
+        equal(r("EXISTS", *keys), 0)
+
+
+# ---- MULTI and WATCH -----------------------------------------------------------------------------
+
+def multi_follows_the_rules_of_redis(c):
+    aborted = "EXECABORT Transaction discarded because of"
+    story = [
+        ("EXEC", "ERR EXEC without MULTI"), ("DISCARD", "ERR DISCARD without MULTI"),
+        ("MULTI", "OK"), ("EXEC", []),
+        ("MULTI", "OK"), ("MULTI", "ERR MULTI calls can not be nested"),
+        ("WATCH m", "ERR WATCH inside MULTI is not allowed"), ("SET m x", "QUEUED"),
+        ("PING", "QUEUED"), ("INCR m", "QUEUED"), ("UNWATCH", "QUEUED"), ("MGET m m2", "QUEUED"),
+        ("EXEC", ["OK", "PONG", "ERR value is not an integer or out of range", "OK", [b"x", None]]),
+        ("MULTI", "OK"), ("SET m y", "QUEUED"),
+        ("GET", "ERR wrong number of arguments for 'get' command"), ("SET m z", "QUEUED"),
+        ("EXEC", aborted + " previous errors."),
+        ("MULTI", "OK"), ("DBSIZE", "ERR Command not allowed inside a transaction"),
+        ("EXEC", aborted + " previous errors."),
+        ("MULTI", "OK"), ("SET m y", "QUEUED"),
+        ("EXEC now", aborted + ": wrong number of arguments for 'exec' command"),
+        ("MULTI", "OK"), ("SET m y", "QUEUED"), ("DISCARD", "OK"),
+        ("MULTI", "OK"), ("SET m y", "QUEUED"), ("RESET", "RESET"),
+        ("MULTI", "OK"), ("GET m", "QUEUED"), ("TTL m", "QUEUED"), ("EXEC", [b"x", -1])]
+    with c.resp() as r:
+        equal(r.pipeline([words.split() for words, _ in story]), [reply for _, reply in story])
+
+
+def a_watch_breaks_every_kind_of_exec_and_ends_with_it(c):
+    kinds = [[], [("PING",)], [("GET", "w")], [("INCR", "w")], [("INCR", "w2"), ("GET", "w3")]]
+    with c.resp() as r, c.resp() as other:
+        for commands in kinds:
+            other("DEL", "w")
+            equal(r("WATCH", "w"), "OK")
+            equal(other.pipeline([("SET", "w", 1), ("DEL", "w")]), ["OK", 1])
+            equal(r("WATCH", "w", "w"), "OK")  # the first one holds
+            equal(multi(r, *commands), None, f"EXEC of {commands}")
+            equal(bytes(r.raw), b"*-1\r\n")
+            equal(len(multi(r, *commands)), len(commands))
+            equal(r("WATCH", "w"), "OK")
+            equal(len(multi(r, *commands)), len(commands))
+        for end in (["UNWATCH"], ["RESET"], ["MULTI", "DISCARD"]):
+            r.pipeline([("WATCH", "w"), ("SET", "w", 1), *[(word,) for word in end]])
+            equal(multi(r, ("GET", "w")), [b"1"], f"EXEC after {end}")
+
+
+def an_exec_that_was_sent_behind_a_failed_watch_does_not_run(c):
+    watch = ("WATCH", *range(101))
+    with c.resp() as r:
+        refused(r(*watch), "ERR", "up to 100 keys")
+        equal(multi(r, ("INCR", "unguarded")), [1])
+        # The write keeps the WATCH waiting until the rest has arrived.
+        replies = r.pipeline([("SET", "slow", 1), watch, ("MULTI",), ("INCR", "unguarded"),
+                              ("EXEC",), ("GET", "unguarded")])
+        equal(replies[-2:], [None, b"1"])
+
+
+def a_multi_beyond_the_limits_tells_python_what_to_do(c):
+    with redis.Redis(c.host, c.redis[0]) as client:
+        for n, value in ((101, "v"), (2, "v" * 2 * MIB)):
+            pipeline = client.pipeline()
+            for i in range(n):
+                pipeline.set(f"py{i}", value)
+            try:
+                check(False, f"it gave {pipeline.execute()}")
+            except redis.ResponseError as error:
+                has(str(error), ADVICE)
+        equal(client.exists("py0"), 0)
+    with c.resp() as r:
+        equal(multi(r, *[("INCR", "hundred")] * 100), list(range(1, 101)))
+        refused(r.pipeline([("MULTI",), ("MGET", *range(101)), ("EXEC",)])[2], "EXECABORT", ADVICE)
+        equal(r("WATCH", "one more"), "OK")
+        refused(multi(r, ("MGET", *range(100))), "EXECABORT", ADVICE)
+
+
+def a_watch_is_broken_by_a_bucket_that_was_made_anew(c):
+    with c.resp() as r:
+        equal(r.pipeline([("SET", "anew", 1), ("WATCH", "anew", "never")]), ["OK", "OK"])
+        admin(c, "bucket drop redis --yes")
+        wait_until("the key has gone", lambda: r("GET", "anew") is None)
+        equal(multi(r, ("INCR", "anew")), None)
+        equal(multi(r, ("INCR", "anew")), [1])
+
+
+# ---- long ----------------------------------------------------------------------------------------
+
+def incr_with_expire_on_one_key_from_64_clients_always_ends(c):
+    def count(i):
+        with c.resp(i % 3) as r:
+            return [multi(r, ("INCR", "hot"), ("EXPIRE", "hot", 1000)) for _ in range(10)]
+
+    with ThreadPoolExecutor(64) as pool:
+        replies = [reply for some in pool.map(count, range(64)) for reply in some]
+    equal(sorted(replies), [[n, 1] for n in range(1, 641)])
+
+
+def large_values_pass_in_pipelines_and_in_commands_on_many_keys(c):
+    values = {f"large{k}": bytes([65 + k]) * 8 * MIB for k in range(6)}
+    keys = list(values)
+    with c.resp() as r:
+        for key, value in values.items():
+            equal(r("SET", key, value), "OK")
+        check(r("MGET", "none", *keys[:3]) == [None, *[values[k] for k in keys[:3]]], "MGET")
+        refused(r("MGET", *keys, *keys), "ERR", "fewer keys")
+        equal(r("EXISTS", *keys), 6)
+        refused(multi(r, ("GET", keys[0]), ("GET", keys[1])), "ERR", ADVICE)
+        check(multi(r, ("GET", keys[0])) == [values[keys[0]]], "a MULTI on one key")
+        commands = [("GET", key) for key in keys * 4] + [("GETDEL", key) for key in keys[2:]]
+        r.send(b"".join(encode(*command) for command in commands))
+        for command in commands:
+            check(r.read() == values[command[1]], f"{command} gave {bytes(r.raw[:200])!r}")
+        equal(r("DEL", *keys), 2)
+
+
+def a_client_that_reads_nothing_gets_no_more_run_than_its_replies_have_room(c):
+    """The write behind the reads shows how far the queue has come."""
+    with c.resp() as r, c.resp() as other:
+        equal(r("SET", "unread", b"x" * 8 * MIB), "OK")
+        r.send(encode("GET", "unread") * 40 + encode("DEL", "unread"))
+        for _ in range(16):  # 192 MiB remain: more than all bounds and the kernel hold
+            equal(len(r.read()), 8 * MIB)
+            equal(other("EXISTS", "unread", "none"), 1)
+        equal([len(r.read()) for _ in range(24)] + [r.read()], [8 * MIB] * 24 + [1])
+
+
+def a_rate_slows_a_pipeline_down_and_fails_nothing(c):
+    def n_limited():
+        return sum(limit["refused"] for limit in c.limits())
+
+    admin(c, "limit set redis --rate 30")
+    try:
+        with c.resp() as r:
+            commands = [("INCR", f"rate{k}") for k in range(120)]
+            n = 0
+            while n == 0 or not n_limited():
+                n += 1
+                equal(r.pipeline(commands), [n] * len(commands))
+    finally:
+        admin(c, "limit set redis --rate none")
+
+
+def a_full_quota_refuses_writes_with_oom_and_lets_deletes_pass(c):
+    with c.resp() as r:
+        equal(r.pipeline([("SET", "fill", b"x" * 2 * MIB), ("SET", "spare", 1)]), ["OK", "OK"])
+        admin(c, "limit set redis --quota 1MiB")
+        try:
+            wait_until("the quota is full", lambda: r("SET", "more", 1).startswith("OOM"))
+            for reply in (r("INCR", "more"), r("MSET", "more", 1, "most", 2),
+                          multi(r, ("INCR", "more"), ("INCR", "most"))):
+                refused(reply, "OOM", "quota of bucket redis is full")
+            equal(r("GETDEL", "spare"), b"1")
+            equal(r("DEL", "fill", "most"), 1)
+        finally:
+            admin(c, "limit set redis --quota none")
+        wait_until("the quota has gone", lambda: r("SET", "more", 1) == "OK")
+
+
+def without_a_majority_errors_say_what_is_known_and_are_true(c):
+    keys = [f"lost{k}" for k in range(20)]
+    with c.resp() as r:
+        equal(r.pipeline([("INCR", key) for key in keys]), [1] * len(keys))
+        for i in (1, 2):  # they hang, so that writes are sent and not answered
+            c.processes[i].send_signal(signal.SIGSTOP)
+        errors = r.pipeline([("INCR", key) for key in keys])
+        c.stop([1, 2], signal.SIGKILL)
+        wait_until("it is certain", lambda: "nothing was written" in r("INCR", "certain"))
+        refused(r("INCR", "never"), "ERR", "nothing was written")
+        refused(r("GET", "never"), "ERR", "")
+        c.start([1, 2])
+        wait_until("it serves again", lambda: r("GET", "never") is None)
+        for key, error in zip(keys, errors):
+            is_unknown = error.startswith("UNKNOWN ")
+            refused(error, *(("UNKNOWN", "may or may not") if is_unknown else ("ERR", "nothing")))
+            check(not is_unknown or "nothing was" not in error, error)
+            wait_until(f"{key} is read", lambda: isinstance(r("GET", key), bytes))
+            check(r("GET", key) in ([b"1", b"2"] if is_unknown else [b"1"]), f"{key} after {error}")
+
+
+def a_node_that_stops_tells_the_truth_about_each_command_that_it_answers(c):
+    keys = [f"stop{k}" for k in range(10)]
+    with c.resp(2) as r:
+        wait_until("it serves", lambda: r("SET", "stop", 1) == "OK")
+        r.send(b"".join(encode("INCR", key) for key in keys * 40))
+        first = r.read()
+        c.stop([2])
+        lines = [b":%d" % first] + r.ended().splitlines()
+    equal(len(lines), 400, "replies")
+    with c.resp() as r:
+        for k, key in enumerate(keys):
+            n_done = sum(line.startswith(b":") for line in lines[k::len(keys)])
+            n_unknown = sum(line.startswith(b"-UNKNOWN") for line in lines[k::len(keys)])
+            check(n_done <= r("INCRBY", key, 0) <= n_done + n_unknown, f"{key} after {lines}")
+
+
+PARTS = {
+    "quick": (1, [a_pipeline_is_answered_in_order_and_each_key_sees_its_commands_in_order,
+                  what_has_arrived_is_carried_out_after_the_client_has_gone,
+                  quit_answers_what_came_before_and_runs_nothing_behind_it,
+                  commands_on_many_keys_take_any_number_and_count_twins_as_redis_does,
+                  multi_follows_the_rules_of_redis,
+                  a_watch_breaks_every_kind_of_exec_and_ends_with_it,
+                  an_exec_that_was_sent_behind_a_failed_watch_does_not_run,
+                  a_multi_beyond_the_limits_tells_python_what_to_do,
+                  a_watch_is_broken_by_a_bucket_that_was_made_anew]),
+    "long": (3, [incr_with_expire_on_one_key_from_64_clients_always_ends,
+                 a_rate_slows_a_pipeline_down_and_fails_nothing,
+                 a_full_quota_refuses_writes_with_oom_and_lets_deletes_pass,
+                 large_values_pass_in_pipelines_and_in_commands_on_many_keys,
+                 a_client_that_reads_nothing_gets_no_more_run_than_its_replies_have_room,
+                 without_a_majority_errors_say_what_is_known_and_are_true,
+                 a_node_that_stops_tells_the_truth_about_each_command_that_it_answers])}
+
+if __name__ == "__main__":
+    n_nodes, tests = PARTS[sys.argv[3]]
+    options = ["--replicas", str(n_nodes)]
+    with tempfile.TemporaryDirectory(prefix="quoit-redis-queue-") as scratch, \
+            RedisNodes(PROGRAMS, scratch, n_nodes, options) as nodes:
+        for node in range(n_nodes):
+            with nodes.resp(node) as first:
+                wait_until("the bucket serves", lambda: first("SET", "first", 1) == "OK")
+        sys.exit(run_all(chosen(tests, sys.argv[4:]), nodes))
