@@ -5,6 +5,7 @@ with which they end.
     test_redis_queue.py QUOITD QUOIT quick|long [CASE...]        prints TAP
 """
 
+import json
 import signal
 import socket
 import struct
@@ -26,6 +27,7 @@ ADVICE = "transaction=False"
 def admin(c, words):
     p = c.quoit(0, "admin", *words.split())
     equal(p.returncode, 0, f"status of {words}: {p.stderr}")
+    return p.stdout
 
 
 def refused(reply, prefix, part):
@@ -59,7 +61,7 @@ def a_pipeline_is_answered_in_order_and_each_key_sees_its_commands_in_order(c):
 def what_has_arrived_is_carried_out_after_the_client_has_gone(c):
     """More than the queue holds, and on few keys: most wait when the first replies meet a reset."""
     with c.resp() as r:
-        r.socket.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, MIB)
+        equal(r("PING"), "PONG")
         r.send(b"".join(encode("INCR", f"gone{i % 20}") for i in range(700)))
         r.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
     with c.resp() as r:
@@ -213,7 +215,8 @@ def a_client_that_reads_nothing_gets_no_more_run_than_its_replies_have_room(c):
 
 def a_rate_slows_a_pipeline_down_and_fails_nothing(c):
     def n_limited():
-        return sum(limit["refused"] for limit in c.limits())
+        told = json.loads(admin(c, "limit list -o json"))
+        return sum(limit["use"]["over_rate"] for limit in told["limits"])
 
     admin(c, "limit set redis --rate 30")
     try:

@@ -300,13 +300,22 @@ static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *ret)
         ret->len = most;
 }
 
+/* A read or write has failed. True if c is closed for that. */
+static bool conn_fails(struct conn *c, int os_error)
+{
+    c->os_error = os_error;
+    if (c->handler->outlives && c->state == CONN_OPEN && !conn_is_shaking(c))
+        return false;
+    conn_close(c, -ERR_CLOSED);
+    return true;
+}
+
 void conn_eof(struct conn *c, ssize_t nread)
 {
     c->eof = true;
-    if (nread != UV_EOF) {
-        c->os_error = (int)nread;
-        conn_close(c, -ERR_CLOSED);
-    } else if (c->state == CONN_FINISHING || (!conn_owes(c) && conn_unsent(c) == 0)) {
+    if (nread != UV_EOF && conn_fails(c, (int)nread))
+        return;
+    if (c->state == CONN_FINISHING || (!conn_owes(c) && conn_unsent(c) == 0)) {
         conn_close(c, c->error);
     } else {
         uv_read_stop(&c->stream); /* half-closed: it still gets its answers */
@@ -477,11 +486,8 @@ static void on_written(uv_write_t *req, int status)
     c->writing = NULL;
     if (uv_is_closing(&c->handle))
         return;
-    if (status < 0) {
-        c->os_error = status;
-        conn_close(c, -ERR_CLOSED);
+    if (status < 0 && conn_fails(c, status))
         return;
-    }
     c->progress_ms = loop_now_ms(c->loop);
     conn_flush_soon(c); /* also when out is empty: conn_drained is due */
 }
@@ -520,14 +526,12 @@ void conn_write(struct conn *c, struct buf *wire)
 {
     uv_buf_t all = {.base = (char *)wire->data, .len = wire->len};
     int n = uv_try_write(&c->stream, &all, 1);
+    bool has_failed = n < 0 && n != UV_EAGAIN;
 
-    if (n < 0 && n != UV_EAGAIN) {
-        c->os_error = n;
-        conn_close(c, -ERR_CLOSED);
+    if (has_failed && conn_fails(c, n))
         return;
-    }
     c->progress_ms = loop_now_ms(c->loop);
-    if (n >= 0 && (size_t)n == wire->len)
+    if (has_failed || (n >= 0 && (size_t)n == wire->len))
         wire->len = 0;
     else
         conn_queue(c, wire, n < 0 ? 0 : (size_t)n);

@@ -133,6 +133,9 @@ struct conn_handler {
     /* Takes the responses in place of these two, also while c is closing. A response is borrowed,
      * and may come inside a step of the core. Id 0: an error that ends the connection. */
     void (*on_response)(struct conn *c, const struct wire_response *res);
+    /* A reset counts as the end of the input: what has arrived is still handled, and what is sent
+     * is discarded. For clients that leave without waiting for their replies. */
+    bool outlives;
     bool reads_late;  /* CONN_OUT_UNREAD_BYTES applies */
     bool idle_closes; /* idle_ms applies */
     bool pauses;      /* HOLD_OUT applies; not to dialled links, whose replies must be read */
