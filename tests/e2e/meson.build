@@ -65,6 +65,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'index_protocol': [1, [quoitd, quoit_exe, proto_dir]],
     'limit_orders': [1, [quoitd, quoit_exe, proto_dir]],
     'redis_port': [1, [quoitd, quoit_exe, proto_dir]],
+    'redis_queue': [2, [quoitd, quoit_exe]],
     'unfriendly': [1, [quoitd, quoit_exe, proto_dir]],
     'switch': [1, [quoitd, quoit_exe, proto_dir, programs['strong_client']]],
     'strong': [1, [quoitd, quoit_exe, proto_dir]],

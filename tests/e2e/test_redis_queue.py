@@ -2,10 +2,13 @@
 """The commands of a Redis connection: their order, MULTI and WATCH, their limits, and the errors
 with which they end.
 
-    test_redis_queue.py QUOITD QUOIT quick|long [CASE...]        prints TAP
+    test_redis_queue.py QUOITD QUOIT 1/2|2/2 [CASE...]        prints TAP
+
+The first part has one node. The second has three, moves much data, and ends nodes.
 """
 
 import json
+import os
 import signal
 import socket
 import struct
@@ -252,6 +255,7 @@ def without_a_majority_errors_say_what_is_known_and_are_true(c):
         equal(r.pipeline([("INCR", key) for key in keys]), [1] * len(keys))
         for i in (1, 2):  # they hang, so that writes are sent and not answered
             c.processes[i].send_signal(signal.SIGSTOP)
+            os.waitid(os.P_PID, c.processes[i].pid, os.WSTOPPED)
         errors = r.pipeline([("INCR", key) for key in keys])
         c.stop([1, 2], signal.SIGKILL)
         wait_until("it is certain", lambda: "nothing was written" in r("INCR", "certain"))
@@ -284,22 +288,22 @@ def a_node_that_stops_tells_the_truth_about_each_command_that_it_answers(c):
 
 
 PARTS = {
-    "quick": (1, [a_pipeline_is_answered_in_order_and_each_key_sees_its_commands_in_order,
-                  what_has_arrived_is_carried_out_after_the_client_has_gone,
-                  quit_answers_what_came_before_and_runs_nothing_behind_it,
-                  commands_on_many_keys_take_any_number_and_count_twins_as_redis_does,
-                  multi_follows_the_rules_of_redis,
-                  a_watch_breaks_every_kind_of_exec_and_ends_with_it,
-                  an_exec_that_was_sent_behind_a_failed_watch_does_not_run,
-                  a_multi_beyond_the_limits_tells_python_what_to_do,
-                  a_watch_is_broken_by_a_bucket_that_was_made_anew]),
-    "long": (3, [incr_with_expire_on_one_key_from_64_clients_always_ends,
-                 a_rate_slows_a_pipeline_down_and_fails_nothing,
-                 a_full_quota_refuses_writes_with_oom_and_lets_deletes_pass,
-                 large_values_pass_in_pipelines_and_in_commands_on_many_keys,
-                 a_client_that_reads_nothing_gets_no_more_run_than_its_replies_have_room,
-                 without_a_majority_errors_say_what_is_known_and_are_true,
-                 a_node_that_stops_tells_the_truth_about_each_command_that_it_answers])}
+    "1/2": (1, [a_pipeline_is_answered_in_order_and_each_key_sees_its_commands_in_order,
+                what_has_arrived_is_carried_out_after_the_client_has_gone,
+                quit_answers_what_came_before_and_runs_nothing_behind_it,
+                commands_on_many_keys_take_any_number_and_count_twins_as_redis_does,
+                multi_follows_the_rules_of_redis,
+                a_watch_breaks_every_kind_of_exec_and_ends_with_it,
+                an_exec_that_was_sent_behind_a_failed_watch_does_not_run,
+                a_multi_beyond_the_limits_tells_python_what_to_do,
+                a_watch_is_broken_by_a_bucket_that_was_made_anew]),
+    "2/2": (3, [incr_with_expire_on_one_key_from_64_clients_always_ends,
+                a_rate_slows_a_pipeline_down_and_fails_nothing,
+                a_full_quota_refuses_writes_with_oom_and_lets_deletes_pass,
+                large_values_pass_in_pipelines_and_in_commands_on_many_keys,
+                a_client_that_reads_nothing_gets_no_more_run_than_its_replies_have_room,
+                without_a_majority_errors_say_what_is_known_and_are_true,
+                a_node_that_stops_tells_the_truth_about_each_command_that_it_answers])}
 
 if __name__ == "__main__":
     n_nodes, tests = PARTS[sys.argv[3]]

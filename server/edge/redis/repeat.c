@@ -7,6 +7,7 @@
  * command was answered.
  */
 #include "proto/bytes.h"
+#include "proto/chars.h"
 #include "server/edge/loop/backoff.h"
 #include "server/edge/redis/ask_impl.h"
 #include <stdio.h>
@@ -104,6 +105,11 @@ static void give_up(struct redis_request *r, const struct wire_error *error)
         res.error = (struct wire_error){.code = ERR_UNKNOWN_OUTCOME, .text = slice_str(text)};
     } else if (error->code == ERR_UNKNOWN_OUTCOME) { /* of a read */
         res.error = (struct wire_error){.code = ERR_DEADLINE};
+    } else if (writes(&r->wire) && error->text.len > 0) {
+        chars_copy(text, sizeof(text), error->text);
+        if (!strstr(text, "; nothing was"))
+            chars_append(text, sizeof(text), "; nothing was written");
+        res.error.text = slice_str(text);
     }
     finish(r, &res);
 }
@@ -294,7 +300,7 @@ bool repeat_send(struct redis_conn *rc, uint64_t *turn_ns)
     list_splice(&batch, unsent);
     while (!list_empty(&batch)) {
         struct redis_request *r = request_at(batch.next);
-        bool is_due = r->pause.retry_ms <= now_ms || r->job->has_failed;
+        bool is_due = r->pause.retry_ms <= now_ms || r->job->has_failed || rc->client.wl->stopping;
 
         list_remove(&r->link);
         is_over = is_over || (is_due && is_turn_over(turn_ns));

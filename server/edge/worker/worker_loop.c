@@ -236,6 +236,7 @@ static void take_stop(struct worker_loop *wl)
     uv_timer_start(&wl->tick, on_stop_tick, STOP_TICK_MS, STOP_TICK_MS);
     listener_finish(&wl->listener);
     listener_finish(&wl->redis_listener);
+    list_splice(&wl->wakes.now, &wl->wakes.later); /* requests that pause get their answer now */
     worker_loop_feed(wl, &event);
 }
 
