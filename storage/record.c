@@ -251,12 +251,17 @@ bool record_peek(struct slice record, struct state *ret)
     return true;
 }
 
+static bool is_typed_lww(const uint8_t *h)
+{
+    return h[1] == STATE_LWW && (h[2] & RECORD_FLAGS_TYPE) &&
+           !(h[2] & (RECORD_FLAGS_STRONG | RECORD_FLAG_INTENT));
+}
+
 static bool is_newer(const uint8_t *h)
 {
     if (h[0] >= RECORD_FORMAT_INTENT)
         return h[0] > RECORD_FORMAT_INTENT || h[2] >> RECORD_TYPE_SHIFT > TYPE_SET ||
-               (h[1] != STATE_STRONG &&
-                (h[1] != STATE_LWW || (h[2] & (RECORD_FLAGS_STRONG | RECORD_FLAG_INTENT))));
+               (h[1] != STATE_STRONG && !is_typed_lww(h));
     return h[1] != STATE_STRONG &&
            (h[1] > STATE_LWW || (h[0] == RECORD_FORMAT_FIELDS && (h[2] & RECORD_FLAGS_STRONG)));
 }
