@@ -69,6 +69,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'unfriendly': [1, [quoitd, quoit_exe, proto_dir]],
     'switch': [1, [quoitd, quoit_exe, proto_dir, programs['strong_client']]],
     'strong': [1, [quoitd, quoit_exe, proto_dir]],
+    'type_protocol': [1, [quoitd, quoit_exe, proto_dir]],
     'txn_protocol': [1, [quoitd, quoit_exe, proto_dir]],
     'many': [1, [quoitd, quoit_exe, proto_dir]],
     'key_ranges': [1, [quoitd, quoit_exe, proto_dir]],

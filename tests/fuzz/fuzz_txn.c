@@ -16,6 +16,7 @@ static bool lies_in(struct slice part, struct slice whole)
 static void check_same(struct state a, struct state b)
 {
     FUZZ_CHECK(a.deleted == b.deleted && a.expires_ms == b.expires_ms);
+    FUZZ_CHECK(a.type == b.type && a.type <= TYPE_SET);
     FUZZ_CHECK(slice_equal(a.value, b.value) && version_compare(a.origin, b.origin) == 0);
     FUZZ_CHECK(a.request_id == b.request_id && !a.intent && a.expires_ms <= LIMIT_EXPIRES_MS);
 }

@@ -61,6 +61,7 @@ static struct store_op op_of(unsigned shape, uint64_t stamp_ms)
     op.state.expires_ms = bits & EXPIRING ? 500 : 0;
     op.state.deleted = bits & DELETED;
     op.state.intent = shape >= INTENT;
+    op.state.type = shape < DELETED ? (uint8_t)(shape % (TYPE_SET + 1)) : TYPE_STRING;
     return op;
 }
 
@@ -85,6 +86,7 @@ static void assert_is_write(const struct state *found, const struct store_op *op
     assert_int_equal(found->request_id, op->state.request_id);
     assert_int_equal(found->hollow, hollow);
     assert_int_equal(found->intent, op->state.intent);
+    assert_int_equal(found->type, op->state.type);
 }
 
 /* Gets and a scan show all shapes, and a scrub finds no fault. hollow: those that expire are. */

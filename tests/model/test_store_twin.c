@@ -128,6 +128,7 @@ static struct store_op random_op(struct twins *t, uint64_t cookie)
         op.state.value = slice_of(t->values->data + at, len);
         op.state.value.len = (at * 2654435761u) % 4 ? at % 60 : at * 31 % VALUE_MAX;
         op.owner = below(t, 2) ? t->values : NULL;
+        op.state.type = at % 7 <= TYPE_SET ? (uint8_t)(at % 7) : TYPE_STRING;
         op.state.expires_ms = at % 5 < 3 ? 1 + at * 17 % MOMENT_MAX : 0;
         if (op.state.expires_ms && at % 11 == 0) {
             op.state = merge_hollow(&op.state, t->hashes[at]);
@@ -163,6 +164,7 @@ static void assert_same_state(const struct state *a, const struct state *b)
         return;
     assert_int_equal(a->deleted, b->deleted);
     assert_int_equal(a->hollow, b->hollow);
+    assert_int_equal(a->type, b->type);
     assert_int_equal(a->expires_ms, b->expires_ms);
     assert_int_equal(version_compare(a->version, b->version), 0);
     assert_int_equal(version_compare(a->origin, b->origin), 0);

@@ -228,6 +228,9 @@ void check_stored(struct world *w, uint32_t node, const struct store_op *op, boo
         return;
     }
     c = &w->history.calls[value];
+    if (op->state.type != c->type)
+        sim_fail(w, "n%u stores the value of call %llu with another type", node,
+                 (unsigned long long)value);
     parts_check_put(w, value);
     expiry_check_stored(w, c, &op->state);
     if (c->until && op->state.version.hlc > c->until)
@@ -466,6 +469,9 @@ static void check_get(struct world *w, uint64_t id, const struct call *c,
 
     w->stats.covers[get->found ? COVER_FOUND : COVER_NOT_FOUND]++;
     check_value(w, id, c->key, get->version, get->found, get->value);
+    if (get->found && x && x->value < w->history.n_calls &&
+        get->type != w->history.calls[x->value].type)
+        sim_fail(w, "call %llu returned a value with another type", (unsigned long long)id);
     if (get->found)
         scans_check_read(w, id, c->key, get->version);
     if (!at_quorum(c))

@@ -292,6 +292,19 @@ static void recv_mail(struct world *w, struct node *n, struct item *item)
     check_waited(w, n, &msg, in.u.peer.waited_ms, counters->n_dropped - n_dropped);
 }
 
+/* From level 5 on, two of three plain puts to lww buckets write a hash or a set. Their values are
+ * no netstrings, which only unpacking checks. */
+static void give_type(struct world *w, const struct ring *ring, uint64_t id,
+                      struct wire_request *req)
+{
+    struct call *c = &w->history.calls[id];
+
+    req->any_type = req->op == OP_GET;
+    if (req->op == OP_PUT && !c->kind && !strong_has(w, c->key) && ring &&
+        ring_wire(ring)->level >= LEVEL_TYPES)
+        req->type = c->type = (uint8_t)(id % (TYPE_SET + 1));
+}
+
 static void recv_request(struct world *w, struct node *n, struct item *item)
 {
     struct event in = {.type = EVENT_REQUEST};
@@ -306,6 +319,7 @@ static void recv_request(struct world *w, struct node *n, struct item *item)
     }
     queries_screen(w, item->a, &req);
     strong_word_command(w, item->a, &req);
+    give_type(w, worker_ring(n->workers[item->worker]), item->a, &req);
     in.u.request.conn = item->a;
     in.u.request.request = &req;
     node_step(w, n, item->worker, &in);

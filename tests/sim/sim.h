@@ -424,6 +424,7 @@ struct call {
     uint32_t span;         /* put: its place in linear.spans, once it was seen */
     uint32_t era;          /* of its key when it started: see parts.h */
     uint32_t stored_era;   /* put: the even era of the area that it is stored in */
+    uint8_t type;          /* put: enum value_type */
     bool is_stored;        /* put: some store was asked to keep it */
     bool whole;            /* scan: one page for the partition */
     bool must_succeed;

@@ -129,6 +129,7 @@ unit_tests = {
     'txn_records': core_dep,
     'txn_items': rigs['txn'],
     'txn_commands': rigs['txn'],
+    'value_types': rigs['txn'],
     'txn_conflicts': rigs['txn'],
     'txn_outcomes': rigs['txn'],
     'txn_faults': rigs['txn'],

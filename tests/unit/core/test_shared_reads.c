@@ -63,6 +63,26 @@ static void test_gets_of_a_batch_ask_once_and_each_is_answered(void **state)
     story_end(&s);
 }
 
+static void test_gets_that_share_a_hash_are_refused_one_by_one(void **state)
+{
+    struct state hash = story_state(5, "v");
+    struct story s;
+
+    start_hot(&s);
+    for (uint64_t id = 1; id <= 3; id++) {
+        struct wire_request get = {
+            .id = id, .op = OP_GET, .level = LEVEL_ONE, .key = story_key, .any_type = id == 2};
+
+        story_step(
+            &s, &(struct event){.type = EVENT_REQUEST, .u.request = {.conn = 1, .request = &get}});
+    }
+    story_pass(&s, 0);
+    hash.type = TYPE_HASH;
+    story_got(&s, 17, 0, &hash, 0);
+    story_expect(&s, "get 17\nreply 1 WRONG_TYPE\nreply 2 found \"v\"\nreply 3 WRONG_TYPE\n");
+    story_end(&s);
+}
+
 static void test_gets_of_other_keys_ask_at_once(void **state)
 {
     struct story s;
@@ -239,6 +259,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_gets_of_a_batch_ask_once_and_each_is_answered),
+        cmocka_unit_test(test_gets_that_share_a_hash_are_refused_one_by_one),
         cmocka_unit_test(test_gets_of_other_keys_ask_at_once),
         cmocka_unit_test(test_a_get_does_not_join_one_that_has_asked_a_slot),
         cmocka_unit_test(test_another_level_asks_by_itself),

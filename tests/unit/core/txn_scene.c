@@ -74,6 +74,10 @@ static void read_option(const struct txn_scene *s, const char *word, struct wire
         u->if_version = s->version;
     } else if (strcmp(word, "old") == 0) {
         u->gives_old = true;
+    } else if (strcmp(word, "hash") == 0 || strcmp(word, "set") == 0) {
+        u->type = word[0] == 'h' ? TYPE_HASH : TYPE_SET;
+    } else if (strcmp(word, "any") == 0) {
+        u->any_type = true;
     } else if (strcmp(word, "keep") == 0) {
         u->keeps_life = true;
     } else {

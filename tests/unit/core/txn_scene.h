@@ -4,8 +4,8 @@
  *
  * An item is `get`, `check`, `del`, `persist` and a key, or `put`, `add`, `expire`, a key and an
  * argument. Its options are `absent`, `present`, `=VALUE`, `>=NUMBER`, `@` (if it has s->version),
- * `watched` (if a WATCH gave that version), `old`, `keep` and `ttl=MS`. The value `#N` stands for
- * N bytes. A key's first letter places it:
+ * `watched` (if a WATCH gave that version), `old`, `keep`, `ttl=MS`, `hash`, `set` and `any`
+ * (type). The value `#N` stands for N bytes. A key's first letter places it:
  *
  *     a, b, c   in the strong bucket, led by node A, B or C. The whole name is the sort key
  *     d         in the strong bucket "other", led by B

@@ -342,7 +342,7 @@ static void field_numbers_of_buckets_and_moments_never_change(void **state)
                    {"ttl_ms", 4}, {"expires_ms", 5}, {"forever", 6});
     ASSERT_NUMBERS(quoit__bucket_scan_request__descriptor, {"bucket", 1}, {"scan", 2});
     ASSERT_NUMBERS(quoit__record__descriptor, {"key", 1}, {"version", 2}, {"value", 3},
-                   {"expires_ms", 4}, {"deleted", 5});
+                   {"expires_ms", 4}, {"deleted", 5}, {"type", 6});
     ASSERT_NUMBERS(quoit__bucket__descriptor, {"id", 1}, {"name", 2}, {"kind", 3}, {"ttl_ms", 4},
                    {"policy", 5}, {"feed", 6}, {"feed_ms", 7}, {"pause", 8}, {"formers", 9},
                    {"switched", 10}, {"indexes", 11}, {"base_bucket", 12});
@@ -355,7 +355,7 @@ static void field_numbers_of_buckets_and_moments_never_change(void **state)
                    {"n_bytes", 3});
     ASSERT_NUMBERS(quoit__peer__state__descriptor, {"kind", 1}, {"deleted", 2}, {"hlc", 3},
                    {"actor", 4}, {"value", 5}, {"expires_ms", 6}, {"hollow", 7}, {"origin_hlc", 8},
-                   {"origin_actor", 9}, {"request_id", 10}, {"intent", 11});
+                   {"origin_actor", 9}, {"request_id", 10}, {"intent", 11}, {"type", 12});
     ASSERT_NUMBERS(quoit__peer__scan__descriptor, {"cursor", 1}, {"page_bytes", 2}, {"bucket", 3},
                    {"partition_key", 4}, {"key_prefix", 5}, {"sort_from", 6}, {"sort_to", 7},
                    {"reverse", 8}, {"limit", 9}, {"brief", 10}, {"low", 11}, {"high", 12},
@@ -438,9 +438,13 @@ static void field_numbers_of_strong_buckets_never_change(void **state)
     ASSERT_NUMBERS(quoit__update_request__descriptor, {"key", 1}, {"level", 2}, {"kind", 3},
                    {"value", 4}, {"amount", 5}, {"condition", 6}, {"if_version", 7},
                    {"if_value", 8}, {"gives_old", 9}, {"ttl_ms", 10}, {"expires_ms", 11},
-                   {"forever", 12}, {"keeps_life", 13}, {"at_least", 14});
+                   {"forever", 12}, {"keeps_life", 13}, {"at_least", 14}, {"any_type", 15});
+    ASSERT_NUMBERS(quoit__typed_update_request__descriptor, {"update", 1}, {"type", 2});
+    ASSERT_NUMBERS(quoit__typed_put_request__descriptor, {"key", 1}, {"level", 2}, {"value", 3},
+                   {"ttl_ms", 4}, {"expires_ms", 5}, {"forever", 6}, {"type", 7});
+    ASSERT_NUMBERS(quoit__get_request__descriptor, {"key", 1}, {"level", 2}, {"any_type", 3});
     ASSERT_NUMBERS(quoit__update_result__descriptor, {"done", 1}, {"existed", 2}, {"version", 3},
-                   {"value", 4}, {"expires_ms", 5}, {"ttl_ms", 6}, {"replicas", 7});
+                   {"value", 4}, {"expires_ms", 5}, {"ttl_ms", 6}, {"replicas", 7}, {"type", 8});
     ASSERT_NUMBERS(quoit__attempt__descriptor, {"id", 1}, {"mark", 2}, {"doubt_first", 3},
                    {"doubt_last", 4});
     ASSERT_NUMBERS(quoit__strong_load__descriptor, {"n_led", 1}, {"n_terms", 2}, {"n_settled", 3},
@@ -468,7 +472,7 @@ static void field_numbers_of_transactions_never_change(void **state)
     ASSERT_NUMBERS(quoit__txn_item__descriptor, {"key", 1}, {"kind", 3}, {"value", 4},
                    {"amount", 5}, {"condition", 6}, {"if_version", 7}, {"if_value", 8},
                    {"gives_old", 9}, {"ttl_ms", 10}, {"expires_ms", 11}, {"forever", 12},
-                   {"keeps_life", 13}, {"at_least", 14});
+                   {"keeps_life", 13}, {"at_least", 14}, {"any_type", 15}, {"type", 16});
     ASSERT_NUMBERS(quoit__txn_request__descriptor, {"id", 1}, {"items", 2});
     ASSERT_NUMBERS(quoit__txn_result__descriptor, {"outcome", 1}, {"results", 2}, {"refused", 3});
     assert_int_equal(QUOIT__UPDATE_KIND__UPDATE_GET, 4);

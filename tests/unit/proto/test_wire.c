@@ -44,6 +44,7 @@ static void assert_state(const struct state *a, const struct state *b)
     assert_int_equal(a->deleted, b->deleted);
     assert_int_equal(a->hollow, b->hollow);
     assert_int_equal(a->intent, b->intent);
+    assert_int_equal(a->type, b->type);
     assert_int_equal(a->expires_ms, b->expires_ms);
     assert_version(a->version, b->version);
     assert_slice(a->value, b->value);
@@ -56,6 +57,7 @@ static void assert_update(const struct wire_update *a, const struct wire_update 
     assert_true(a->kind == b->kind && a->condition == b->condition && a->amount == b->amount);
     assert_true(a->gives_old == b->gives_old && a->keeps_life == b->keeps_life);
     assert_true(a->at_least == b->at_least && a->waits == b->waits);
+    assert_true(a->type == b->type && a->any_type == b->any_type);
     assert_version(a->if_version, b->if_version);
     assert_slice(a->if_value, b->if_value);
     assert_true(a->life.ttl_ms == b->life.ttl_ms && a->life.expires_ms == b->life.expires_ms);
@@ -70,7 +72,7 @@ static void assert_update_result(const struct wire_update_result *a,
     assert_slice(a->value, b->value);
     assert_true(a->expires_ms == b->expires_ms && a->ttl_ms == b->ttl_ms);
     assert_version(a->intent, b->intent);
-    assert_true(a->time_ms == b->time_ms);
+    assert_true(a->time_ms == b->time_ms && a->type == b->type);
 }
 
 static void assert_txn_request(const struct wire_txn_request *a, const struct wire_txn_request *b)
@@ -482,6 +484,7 @@ static void assert_result(const struct wire_response *a, const struct wire_respo
         assert_int_equal(a->u.get.replicas, b->u.get.replicas);
         assert_int_equal(a->u.get.expires_ms, b->u.get.expires_ms);
         assert_int_equal(a->u.get.ttl_ms, b->u.get.ttl_ms);
+        assert_int_equal(a->u.get.type, b->u.get.type);
         break;
     case RESULT_WRITE:
         assert_version(a->u.write.version, b->u.write.version);

@@ -14,7 +14,7 @@
 #define AT_FLAGS 2u
 #define AT_BODY 56u
 
-static const uint8_t zeros[LIMIT_VALUE_BYTES + 1];
+static const uint8_t zeros[LIMIT_COMMANDS_BYTES + 1];
 static struct buf out;
 static struct arena arena;
 static struct wire_request request;
@@ -157,6 +157,7 @@ static void kinds_and_conditions_of_nodes_are_unsupported_from_clients(void **st
     for (unsigned kind = UPDATE_SETTLE; kind <= UPDATE_CLOSE; kind++)
         assert_int_equal(send_update(.kind = (uint8_t)kind), -ERR_UNSUPPORTED);
     assert_int_equal(send_update(.condition = IF_NOT_AFTER), -ERR_UNSUPPORTED);
+    assert_int_equal(send_update(.condition = IF_UNCHANGED), -ERR_UNSUPPORTED);
     assert_int_equal(request.id, 9);
 }
 
@@ -259,7 +260,7 @@ static void a_get_or_check_has_only_a_key_and_a_condition(void **state)
 
 static void no_item_is_a_step_or_has_a_condition_of_nodes(void **state)
 {
-    for (unsigned kind = UPDATE_LOOK; kind <= UPDATE_CLOSE + 1; kind++)
+    for (unsigned kind = UPDATE_COMMANDS; kind <= UPDATE_CLOSE + 1; kind++)
         assert_int_equal(send_item(.kind = (uint8_t)kind), -ERR_UNSUPPORTED);
     assert_int_equal(send_item(.kind = UPDATE_SETTLE), -ERR_UNSUPPORTED);
     assert_int_equal(send_item(.kind = UPDATE_COMMANDS), -ERR_UNSUPPORTED);
@@ -365,6 +366,7 @@ static void a_result_holds_one_value_at_most(void **state)
         assert_int_equal(
             send_response((struct wire_response){.type = RESULT_UPDATE, .u.update = result}),
             expect);
+        result.value.len = LIMIT_COMMANDS_BYTES + more; /* it may hold the replies of commands */
         assert_int_equal(
             send_peer((struct wire_peer){.type = PEER_LEAD_REPLY, .u.lead_reply.result = result}),
             expect);
@@ -400,6 +402,7 @@ static void assert_state_reads(struct state state, int expect)
     for (size_t i = 0; i < ARRAY_LEN(carriers); i++) {
         assert_int_equal(send_peer(carriers[i]), expect);
         assert_true(expect || state_read()->intent == state.intent);
+        assert_true(expect || state_read()->type == state.type);
     }
 }
 
@@ -498,7 +501,7 @@ static void a_request_for_a_leader_is_checked(void **state)
 {
     assert_int_equal(send_lead(.update.kind = UPDATE_CHECK), -ERR_BAD_REQUEST);
     assert_int_equal(send_lead(.update.kind = UPDATE_CLOSE + 1), -ERR_BAD_REQUEST);
-    assert_int_equal(send_lead(.update.condition = IF_AT_LEAST + 1), -ERR_BAD_REQUEST);
+    assert_int_equal(send_lead(.update.condition = IF_UNCHANGED + 1), -ERR_BAD_REQUEST);
     assert_int_equal(send_lead(.level = (enum wire_level)(LEVEL_ALL + 1)), -ERR_BAD_REQUEST);
     assert_int_equal(send_lead(.update.life.ttl_ms = LIMIT_TTL_MS + 1), -ERR_BAD_REQUEST);
     assert_int_equal(send_lead(.update.life.expires_ms = LIMIT_EXPIRES_MS + 1), -ERR_BAD_REQUEST);
@@ -508,6 +511,83 @@ static void a_request_for_a_leader_is_checked(void **state)
     out.len--; /* if_value now ends behind the frame */
     assert_int_equal(read_peer(), -ERR_BAD_REQUEST);
 }
+
+/* ---- types --------------------------------------------------------------------------------- */
+
+static void a_state_of_either_kind_keeps_its_type(void **state)
+{
+    struct state strong = restamped, lww = {.kind = STATE_LWW, .value = BYTES("1:a,")};
+
+    for (unsigned type = TYPE_HASH; type <= TYPE_SET + 1; type++) {
+        strong.type = lww.type = (uint8_t)type;
+        assert_state_reads(strong, type > TYPE_SET ? -ERR_BAD_REQUEST : 0);
+        assert_state_reads(lww, type > TYPE_SET ? -ERR_BAD_REQUEST : 0);
+    }
+    strong = an_intent(STATE_INTENT_BYTES);
+    strong.type = TYPE_HASH;
+    assert_state_reads(strong, -ERR_BAD_REQUEST);
+}
+
+/* An older node would pass over a new field, and store a string. */
+static void a_typed_write_is_an_operation_of_its_own(void **state)
+{
+    struct wire_request put = {
+        .id = 9, .op = OP_PUT, .key = KEY, .value = BYTES("1:a,"), .type = TYPE_SET};
+
+    put.u.life.ttl_ms = 5;
+    assert_int_equal(send_request(put), 0);
+    assert_non_null(memmem(bytes(), body().len, "\xb2\x02", 2)); /* field 38 */
+    assert_true(request.op == OP_PUT && request.type == TYPE_SET && request.u.life.ttl_ms == 5);
+    put.u.life.forever = true;
+    assert_wrong(send_request(put), "at most one");
+    assert_int_equal(send_with_value(put.value, (struct wire_update){.type = TYPE_SET}), 0);
+    assert_non_null(memmem(bytes(), body().len, "\xba\x02", 2)); /* field 39 */
+    assert_true(request.op == OP_UPDATE && request.u.update.type == TYPE_SET);
+}
+
+static void a_typed_write_has_a_known_type_and_canonical_text(void **state)
+{
+    struct wire_txn_item item = {KEY, BYTES("1:a,"), {.type = TYPE_SET, .any_type = true}};
+    struct wire_request put = {.id = 9, .op = OP_PUT, .key = KEY, .value = item.value};
+
+    assert_int_equal(send_second(item), 0);
+    assert_true(request.u.txn.items[1].update.type == TYPE_SET &&
+                request.u.txn.items[1].update.any_type);
+    put.type = item.update.type = TYPE_HASH; /* the field has no value */
+    assert_wrong(send_request(put), "netstrings");
+    assert_wrong(send_with_value(item.value, item.update), "netstrings");
+    assert_wrong(send_second(item), "netstrings");
+    put.type = item.update.type = TYPE_SET + 1;
+    assert_int_equal(send_request(put), -ERR_UNSUPPORTED);
+    assert_int_equal(send_with_value(item.value, item.update), -ERR_UNSUPPORTED);
+    assert_int_equal(send_second(item), -ERR_UNSUPPORTED);
+    assert_wrong(send_update(.kind = UPDATE_DELETE, .type = TYPE_SET), "type is only");
+}
+
+static void a_leader_gets_and_gives_known_types(void **state)
+{
+    struct wire_peer reply = {.type = PEER_LEAD_REPLY, .u.lead_reply.result.type = TYPE_SET};
+
+    assert_int_equal(send_lead(.update = {.type = TYPE_HASH, .any_type = true}), 0);
+    assert_true(peer.u.lead.update.type == TYPE_HASH && peer.u.lead.update.any_type);
+    assert_int_equal(send_lead(.update.type = TYPE_SET + 1), -ERR_BAD_REQUEST);
+    assert_int_equal(send_peer(reply), 0);
+    assert_int_equal(peer.u.lead_reply.result.type, TYPE_SET);
+    reply.u.lead_reply.result.type++;
+    assert_int_equal(send_peer(reply), -ERR_BAD_REQUEST);
+}
+
+static void commands_may_be_longer_than_a_value(void **state)
+{
+    struct slice most = slice_of(zeros, LIMIT_COMMANDS_BYTES), more = slice_of(zeros, most.len + 1);
+
+    assert_int_equal(send_lead(.value = most, .update.kind = UPDATE_COMMANDS), 0);
+    assert_int_equal(send_lead(.value = most, .update.kind = UPDATE_AMEND), 0);
+    assert_int_equal(send_lead(.value = most, .update.kind = UPDATE_PUT), -ERR_BAD_REQUEST);
+    assert_int_equal(send_lead(.value = more, .update.kind = UPDATE_COMMANDS), -ERR_BAD_REQUEST);
+}
+
+/* ---- replies of leaders -------------------------------------------------------------------- */
 
 /* A node of level 4 would take the three numbers for the start of the value. */
 static void only_the_reply_of_a_step_is_longer_and_it_must_be_whole(void **state)
@@ -658,6 +738,11 @@ int main(void)
         cmocka_unit_test(only_a_term_or_a_strong_state_changes_the_form),
         cmocka_unit_test(a_leader_names_its_term),
         cmocka_unit_test(a_request_for_a_leader_is_checked),
+        cmocka_unit_test(a_state_of_either_kind_keeps_its_type),
+        cmocka_unit_test(a_typed_write_is_an_operation_of_its_own),
+        cmocka_unit_test(a_typed_write_has_a_known_type_and_canonical_text),
+        cmocka_unit_test(a_leader_gets_and_gives_known_types),
+        cmocka_unit_test(commands_may_be_longer_than_a_value),
         cmocka_unit_test(only_the_reply_of_a_step_is_longer_and_it_must_be_whole),
         cmocka_unit_test(a_failure_of_a_leader_has_a_code_and_a_bounded_text),
         cmocka_unit_test(the_fullest_pages_of_strong_records_fit_the_budgets_of_their_frames),

@@ -240,9 +240,25 @@ static void a_hollow_record_keeps_its_digest(void **state)
     }
 }
 
+static void the_type_is_in_the_digest_also_of_a_hollow_record(void **state)
+{
+    const struct key key = {.bucket = 1, .partition = slice_str("k")};
+    struct state s = {.kind = STATE_LWW, .expires_ms = 1, .value = slice_str("1:a,1:b,")}, hollow;
+    uint8_t hash[STATE_HASH_BYTES];
+    uint64_t digests[TYPE_SET + 1];
+
+    for (s.type = TYPE_STRING; s.type <= TYPE_SET; s.type++) {
+        hollow = merge_hollow(&s, hash);
+        digests[s.type] = merge_digest(&key, &s);
+        assert_int_equal(merge_digest(&key, &hollow), digests[s.type]);
+    }
+    assert_true(digests[0] != digests[1] && digests[0] != digests[2] && digests[1] != digests[2]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_type_is_in_the_digest_also_of_a_hollow_record),
         cmocka_unit_test(the_newer_version_wins_and_the_outcome_says_so),
         cmocka_unit_test(what_would_be_stored_at_or_below_a_floor_is_not),
         cmocka_unit_test(merging_is_a_semilattice),

@@ -430,6 +430,33 @@ static void an_intent_that_no_writer_makes_is_refused(void **state)
     assert_int_equal(decode_intent("\x04\x03\x20", len, &s), -ERR_FORMAT);
 }
 
+/* Releases read a format above 2 as newer. */
+static void a_hash_or_set_has_format_3_and_its_type_in_the_flags(void **state)
+{
+    static const char *const starts[] = {"\x03\x03\x40", "\x03\x03\x80", "\x03\x01\x40",
+                                         "\x03\x01\x82"};
+    uint8_t header[RECORD_HEADER_BYTES_MAX];
+    struct state s;
+
+    for (size_t i = 0; i < ARRAY_LEN(starts); i++) {
+        assert_int_equal(decode_intent(starts[i], 12, &s), 0);
+        assert_true(!s.intent && s.type == (i % 2 ? TYPE_SET : TYPE_HASH));
+        record_header_encode(slice_str("key"), &s, header);
+        assert_memory_equal(header, starts[i], 4);
+    }
+}
+
+static void a_type_that_no_writer_makes_is_refused(void **state)
+{
+    struct state s;
+
+    assert_int_equal(decode_intent("\x01\x03\x40", 4, &s), -ERR_CORRUPT);
+    assert_int_equal(decode_intent("\x03\x03\x41", 0, &s), -ERR_CORRUPT); /* deleted */
+    assert_int_equal(decode_intent("\x03\x03\x60", STATE_INTENT_BYTES, &s), -ERR_CORRUPT);
+    assert_int_equal(decode_intent("\x03\x03\xc0", 4, &s), -ERR_FORMAT);
+    assert_int_equal(decode_intent("\x03\x01\x50", 12, &s), -ERR_FORMAT); /* lww, request id */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -452,6 +479,8 @@ int main(void)
         cmocka_unit_test(a_strong_record_that_no_writer_makes_is_damaged),
         cmocka_unit_test(an_intent_has_format_3),
         cmocka_unit_test(an_intent_that_no_writer_makes_is_refused),
+        cmocka_unit_test(a_hash_or_set_has_format_3_and_its_type_in_the_flags),
+        cmocka_unit_test(a_type_that_no_writer_makes_is_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,169 @@
+#!/usr/bin/python3
+"""Hashes and sets in plain protobuf, on three nodes and a fourth that joins: what is refused, and
+that each replica has the type after a transaction, a repair, a move and a restart.
+
+    test_type_protocol.py QUOITD QUOIT PROTO_DIR [NAME...]       prints TAP
+"""
+
+import signal
+import sys
+import tempfile
+from pathlib import Path
+
+from client import Client, QuoitError, load_schemas
+from harness import check, chosen, equal, has, run_all, wait_until
+from nodes import Nodes
+
+PROGRAMS = [Path(a).resolve() for a in sys.argv[1:3]]
+SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-type-protocol-")
+PB = load_schemas(sys.argv[3], SCRATCH.name)
+BAD_REQUEST, UNSUPPORTED, WRONG_TYPE = 2, 3, 47
+LWW, STRONG = 1, 2  # ids of buckets
+STRING, HASH, SET = PB.TYPE_STRING, PB.TYPE_HASH, PB.TYPE_SET
+TEXT = b"4:name,5:value,"  # a string, a hash and a set alike: only the flag tells them apart
+COLLECTION_BYTES_MAX = 1 << 20
+DEADLINE_MS = 60_000  # for a busy machine
+
+
+class Cluster(Nodes):
+    def __init__(self):
+        super().__init__(PROGRAMS, SCRATCH.name)
+        self.client = None
+        self.written = {}  # (bucket, key): type
+
+    def connect(self, i):
+        return Client(PB, (self.host, self.clients[i]))
+
+    def are_up(self):
+        wait_until("all are up", lambda: all(
+            self.status(i).get("verdict") == "HEALTHY" for i in self.nodes(None)))
+
+    def furnish(self):
+        self.are_up()
+        self.client = self.connect(0)
+        equal(self.client.bucket("CREATE", b"strong", kind="BUCKET_KIND_STRONG")[b"strong"], STRONG)
+        self.all_have(self.client.ring_epoch)
+
+    def call(self, **op):
+        return self.client.call(DEADLINE_MS, **op)
+
+    def put(self, bucket, name, kind, value=TEXT, **more):
+        return self.call(typed_put={"key": key(bucket, name), "value": value, "type": kind, **more})
+
+    def write(self, prefix, **more):
+        for bucket in (LWW, STRONG):
+            for kind in (STRING, HASH, SET):
+                self.put(bucket, b"%s%d" % (prefix, kind), kind, **more)
+                self.written[bucket, b"%s%d" % (prefix, kind)] = kind
+
+    def holds_all(self, i):
+        """Waits until node i has all that was written. A get at `one` reads its own replica."""
+        def held():
+            try:
+                told = {k: client.call(DEADLINE_MS, get={
+                    "key": key(*k), "level": "LEVEL_ONE", "any_type": True}) for k in self.written}
+            except QuoitError as error:
+                check(error.retryable, str(error))
+                return None
+            return all(one.value == TEXT for one in told.values()) and told
+
+        with self.connect(i) as client:
+            wait_until(f"n{i} has all keys", held)
+            equal({k: one.type for k, one in held().items()}, self.written, f"types on n{i}")
+
+
+def key(bucket, name):
+    return {"bucket": bucket, "partition_key": name}
+
+
+def refused(code, words, call, *args, **options):
+    try:
+        told = call(*args, **options)
+    except QuoitError as error:
+        equal((error.code, error.retryable), (code, False), f"code of `{error}`")
+        has(str(error), words)
+        return
+    raise AssertionError(f"no error, but {str(told)[:500]}")
+
+
+def set_of(n_bytes):
+    return b"%d:%s," % (n_bytes - 9, b"x" * (n_bytes - 9))
+
+
+def a_typed_put_needs_a_known_type_and_canonical_text(c):
+    for kind, text in [(HASH, b""), (HASH, b"1:a,"), (SET, b"1:b,1:a,"), (SET, b"1:a,1:a,"),
+                       (SET, b"01:a,"), (SET, b"a")]:
+        refused(BAD_REQUEST, "netstrings", c.put, STRONG, b"bad", kind, text)
+    refused(UNSUPPORTED, "", c.put, STRONG, b"bad", SET + 1)
+    refused(BAD_REQUEST, "at most 1 MiB", c.put, STRONG, b"bad", SET,
+            set_of(COLLECTION_BYTES_MAX + 1))
+    check(not c.call(get={"key": key(STRONG, b"bad")}).found, "a refused put has written")
+    c.put(STRONG, b"large", SET, set_of(COLLECTION_BYTES_MAX))
+    equal(len(c.call(get={"key": key(STRONG, b"large"), "any_type": True}).value),
+          COLLECTION_BYTES_MAX)
+
+
+def what_needs_a_string_is_refused_in_a_sentence(c):
+    k = key(STRONG, b"ann")
+    check(c.call(typed_update={"type": HASH, "update": {
+        "key": k, "value": TEXT, "condition": "IF_ABSENT"}}).done, "the key was there")
+    refused(WRONG_TYPE, "the key holds a hash or set", c.call, get={"key": k})
+    refused(WRONG_TYPE, "Redis client", c.call, update={"key": k, "kind": "UPDATE_ADD"})
+    old = c.call(update={"key": k, "value": b"1", "gives_old": True, "any_type": True})
+    equal((old.type, old.value), (HASH, TEXT))
+    equal(c.call(get={"key": k}).value, b"1")
+
+
+def a_transaction_writes_types(c):
+    c.write(b"plain", level="LEVEL_ALL", ttl_ms=10**9)
+    told = c.client.txn(
+        {"key": key(STRONG, b"plain1"), "kind": "UPDATE_GET", "any_type": True},
+        {"key": key(STRONG, b"plain1"), "value": TEXT, "type": SET},
+        {"key": key(STRONG, b"plain2"), "kind": "UPDATE_EXPIRE", "forever": True},
+        deadline_ms=DEADLINE_MS)
+    equal((told.outcome, told.results[0].type), (PB.TXN_DONE, HASH))
+    c.written[STRONG, b"plain1"] = SET
+    for kind in (HASH, SET):  # a get at quorum waits for the intent's end
+        equal(c.call(get={"key": key(STRONG, b"plain%d" % kind), "any_type": True}).type, SET)
+
+
+def a_node_that_was_down_is_repaired_with_types(c):
+    c.stop([2])
+    c.write(b"missed")
+    c.start([2])
+    c.are_up()
+    wait_until("n2 is repaired", lambda: len({str(digests(c, i)) for i in range(3)}) == 1)
+    c.holds_all(2)
+
+
+def digests(c, i):
+    with c.connect(i) as client:
+        return client.digests()
+
+
+def moved_records_have_their_types_after_a_crash(c):
+    c.write(b"moved")
+    c.join(c.add(), 0)
+    c.wait_candidates(["n3"], [0])
+    told = c.quoit(0, "admin", "replace", "n2", "n3", "--yes")
+    equal(told.returncode, 0, told.stderr)
+    wait_until("n2 has left", lambda: b"n2" not in [m.name for m in c.client.ring().members])
+    c.stop([0, 1, 3], signal.SIGKILL)
+    c.join(3, 0)
+    wait_until("n3 serves", lambda: c.epoch(3) > 0)
+    c.holds_all(3)
+
+
+TESTS = [a_typed_put_needs_a_known_type_and_canonical_text,
+         what_needs_a_string_is_refused_in_a_sentence, a_transaction_writes_types,
+         a_node_that_was_down_is_repaired_with_types, moved_records_have_their_types_after_a_crash]
+
+
+def main():
+    with Cluster() as c:
+        c.furnish()
+        return run_all(chosen(TESTS, sys.argv[4:]), c)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
