@@ -17,7 +17,7 @@ from nodes import Nodes
 PROGRAMS = [Path(a).resolve() for a in sys.argv[1:3]]
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-type-protocol-")
 PB = load_schemas(sys.argv[3], SCRATCH.name)
-BAD_REQUEST, UNSUPPORTED, WRONG_TYPE = 2, 3, 47
+BAD_REQUEST, UNSUPPORTED, UNKNOWN_OUTCOME, WRONG_TYPE = 2, 3, 12, 47
 LWW, STRONG = 1, 2  # ids of buckets
 STRING, HASH, SET = PB.TYPE_STRING, PB.TYPE_HASH, PB.TYPE_SET
 TEXT = b"4:name,5:value,"  # a string, a hash and a set alike: only the flag tells them apart
@@ -51,25 +51,36 @@ class Cluster(Nodes):
         return self.call(typed_put={"key": key(bucket, name), "value": value, "type": kind, **more})
 
     def write(self, prefix, **more):
+        def is_put(bucket, name, kind):
+            try:
+                return self.put(bucket, name, kind, **more)
+            except QuoitError as error:  # a node that has just stopped may still be asked
+                check(error.retryable or error.code == UNKNOWN_OUTCOME, str(error))
+                return False
+
         for bucket in (LWW, STRONG):
             for kind in (STRING, HASH, SET):
-                self.put(bucket, b"%s%d" % (prefix, kind), kind, **more)
-                self.written[bucket, b"%s%d" % (prefix, kind)] = kind
+                name = b"%s%d" % (prefix, kind)
+                wait_until(f"{name} is written", lambda: is_put(bucket, name, kind))
+                self.written[bucket, name] = kind
 
     def holds_all(self, i):
         """Waits until node i has all that was written. A get at `one` reads its own replica."""
+        told = {}
+
         def held():
             try:
-                told = {k: client.call(DEADLINE_MS, get={
-                    "key": key(*k), "level": "LEVEL_ONE", "any_type": True}) for k in self.written}
+                for k in self.written:
+                    told[k] = client.call(DEADLINE_MS, get={
+                        "key": key(*k), "level": "LEVEL_ONE", "any_type": True})
             except QuoitError as error:
                 check(error.retryable, str(error))
-                return None
-            return all(one.value == TEXT for one in told.values()) and told
+                return False
+            return all(one.value == TEXT for one in told.values())
 
         with self.connect(i) as client:
             wait_until(f"n{i} has all keys", held)
-            equal({k: one.type for k, one in held().items()}, self.written, f"types on n{i}")
+            equal({k: one.type for k, one in told.items()}, self.written, f"types on n{i}")
 
 
 def key(bucket, name):
@@ -145,10 +156,11 @@ def moved_records_have_their_types_after_a_crash(c):
     c.write(b"moved")
     c.join(c.add(), 0)
     c.wait_candidates(["n3"], [0])
-    told = c.quoit(0, "admin", "replace", "n2", "n3", "--yes")
+    told = c.quoit(0, "admin", "add", "n3", "drain", "n2", "--yes")
     equal(told.returncode, 0, told.stderr)
-    wait_until("n2 has left", lambda: b"n2" not in [m.name for m in c.client.ring().members])
-    c.stop([0, 1, 3], signal.SIGKILL)
+    epoch = c.client.ring().epoch
+    wait_until("n3 has the ring that gives it every partition", lambda: c.epoch(3) >= epoch)
+    c.stop(None, signal.SIGKILL)
     c.join(3, 0)
     wait_until("n3 serves", lambda: c.epoch(3) > 0)
     c.holds_all(3)
