@@ -21,8 +21,8 @@
  *   CLOSE   -> the record is no longer COMMITTED
  *
  * A mark that is far ahead gets CLOCK, unless it is_vouched.
- * A key's state is: existed, version, type, value, expires_ms, time_ms. ../strong/steps.c is the leader's
- * side.
+ * A key's state is: existed, version, type, value, expires_ms, time_ms. ../strong/steps.c is the
+ * leader's side.
  */
 #ifndef QUOIT_CORE_STEP_H
 #define QUOIT_CORE_STEP_H
@@ -34,8 +34,8 @@
 
 /* Begins the step in a later unit of work. `bytes` holds its key and value, and gets another
  * reference. The asker, which may be NULL, gets one answer with `number` in op.id, and must last
- * until then: it may lie in `bytes`, or in its `home`. False: the table of operations is full, and no answer
- * comes. */
+ * until then: it may lie in `bytes`, or in its `home`. False: the table of operations is full,
+ * and no answer comes. */
 bool step_begin(struct worker *w, const struct wire_lead *step, struct blob *bytes,
                 uint64_t deadline_ms, struct op_inside *asker, uint32_t number);
 /* True if the answer to an APPLY or UNDO shows that the intent is gone, also with its bucket or its
