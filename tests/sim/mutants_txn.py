@@ -124,6 +124,13 @@ TXN_STORY_MUTANTS = {
         ("a reader waits for its keys in three passes, however long they take", TXN,
          "(w->now_ms - begun_ms) * TXN_READ_PARTS > txn->deadline_ms - begun_ms;", "false;"),
     ],
+    "unit/test_txn_commands": [
+        ("any intent of the pass is amended", CORE,
+         "if (version_compare(record->origin, op->strong.update.if_version) != 0)",
+         "if (intent.changes)"),
+        ("the decision lists the intent from before its amendment", TXN,
+         "        sight->intent = shown->intent;", "        return;"),
+    ],
     "unit/test_txn_outcomes": [
         ("an intent that was marked by clocks far ahead is never barred", CORE,
          "UPDATE_BAR, .is_vouched = true},\n                            .attempt.mark = intent",
