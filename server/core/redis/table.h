@@ -20,11 +20,12 @@
     X(AUTH, "auth", -2, NONE, REDIS_BEFORE_AUTH | REDIS_NO_MULTI, CONNECTION, NULL,                \
       "Users and passwords are those of quoit.")                                                   \
     X(CLIENT, "client", -2, NONE, 0, CONNECTION, NULL,                                             \
-      "Has only the subcommands that concern this connection.")                                    \
+      "Has only GETNAME, ID, INFO, SETINFO and SETNAME.")                                          \
     X(COMMAND, "command", -1, NONE, 0, CONNECTION, NULL, "Lists the commands of this page.")       \
     X(CONFIG, "config", -2, NONE, 0, CONNECTION, NULL,                                             \
       "Has only GET, for the few settings that clients ask for.")                                  \
-    X(DBSIZE, "dbsize", 1, NONE, REDIS_READS | REDIS_NO_MULTI, WALK, NULL, "")                     \
+    X(DBSIZE, "dbsize", 1, NONE, REDIS_READS | REDIS_NO_MULTI, WALK, NULL,                         \
+      "Counts by reading all keys, and is no snapshot.")                                           \
     X(DECR, "decr", 2, ONE, REDIS_STORES, RUN, strings_incr, "")                                   \
     X(DECRBY, "decrby", 3, ONE, REDIS_STORES, RUN, strings_incr, "")                               \
     X(DEL, "del", -2, ALL, REDIS_WRITES, RUN, keys_del, REDIS_IN_PARTS)                            \
@@ -65,8 +66,10 @@
     X(INCRBY, "incrby", 3, ONE, REDIS_STORES, RUN, strings_incr, "")                               \
     X(INCRBYFLOAT, "incrbyfloat", 3, ONE, REDIS_STORES, RUN, strings_incrbyfloat, "")              \
     X(INFO, "info", -1, NONE, 0, CONNECTION, NULL, "Has only the fields that clients ask for.")    \
-    X(KEYS, "keys", 2, NONE, REDIS_READS | REDIS_NO_MULTI, WALK, NULL, "Is no snapshot.")          \
-    X(MGET, "mget", -2, ALL, REDIS_READS, RUN, strings_mget, REDIS_IN_PARTS)                       \
+    X(KEYS, "keys", 2, NONE, REDIS_READS | REDIS_NO_MULTI, WALK, NULL,                             \
+      "Gives up to 16 MiB of keys, and is no snapshot.")                                           \
+    X(MGET, "mget", -2, ALL, REDIS_READS, RUN, strings_mget,                                       \
+      "Takes any number of keys, and is atomic up to 100 keys and 4 MiB.")                         \
     X(MSET, "mset", -3, PAIRS, REDIS_STORES, RUN, strings_mset, REDIS_ONE_TXN)                     \
     X(MSETNX, "msetnx", -3, PAIRS, REDIS_STORES, RUN, strings_mset, REDIS_ONE_TXN)                 \
     X(MULTI, "multi", 1, NONE, 0, MULTI, NULL,                                                     \
@@ -85,7 +88,7 @@
     X(ROLE, "role", 1, NONE, 0, CONNECTION, NULL, "Every node is a master without replicas.")      \
     X(SADD, "sadd", -3, ONE, REDIS_STORES, RUN, hashes_put, "")                                    \
     X(SCAN, "scan", -2, NONE, REDIS_READS | REDIS_NO_MULTI, WALK, NULL,                            \
-      "The cursor works on any node.")                                                             \
+      "The cursor works on any node. A COUNT above 10,000 is taken as 10,000.")                    \
     X(SCARD, "scard", 2, ONE, REDIS_READS, RUN, hashes_count, "")                                  \
     X(SELECT, "select", 2, NONE, 0, CONNECTION, NULL, "There is only database 0.")                 \
     X(SET, "set", -3, ONE, REDIS_STORES | REDIS_CLOCK, RUN, setting_set,                           \
@@ -107,10 +110,11 @@
     X(UNWATCH, "unwatch", 1, NONE, 0, MULTI, NULL, "")                                             \
     X(WAIT, "wait", 3, NONE, 0, CONNECTION, NULL,                                                  \
       "Never waits: a majority of replicas has every write that was answered.")                    \
-    X(WATCH, "watch", -2, ALL, 0, MULTI, NULL, "")
+    X(WATCH, "watch", -2, ALL, 0, MULTI, NULL,                                                     \
+      "Takes up to 100 keys. Watching an absent key costs a write, and lasts for the purge age.")
 
 #define REDIS_IN_PARTS "Takes any number of keys, and is atomic up to 100."
-#define REDIS_ONE_TXN "Takes up to 100 keys and 4 MiB."
+#define REDIS_ONE_TXN "Takes up to 100 keys and 4 MiB. Values that it replaces are limited too."
 #define REDIS_MOVES "Takes a value of up to 4 MiB."
 #define REDIS_LATEST "A time beyond the limit, in the year 10889, is stored as the limit."
 #define REDIS_AT_ONCE "Gives everything in one reply, whatever the cursor and COUNT."
