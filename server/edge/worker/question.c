@@ -47,7 +47,7 @@ static void reply_unpacked(struct conn *conn, uint64_t id, const struct blob *fr
     struct wire_response res;
     struct arena arena;
 
-    arena_init(&arena, WIRE_ARENA_BUDGET_RING);
+    arena_init(&arena, WIRE_ARENA_BUDGET_ANY(body.len));
     if (wire_response_unpack(body, &arena, &res) == 0)
         conn_respond(conn, &res, 0);
     else
@@ -125,15 +125,11 @@ void question_ask(struct worker_loop *wl, struct conn *conn, const struct wire_r
 void question_ask_own(struct worker_loop *wl, const struct wire_request *req)
 {
     struct letter *letter;
-    struct buf frame;
 
     if (loop_now_ms(&wl->loop) < wl->own.next_ms ||
         !(letter = letter_new(LETTER_QUESTION, wl->index)))
         return;
-    buf_init(&frame);
-    if (wire_request_pack(req, &frame) == 0)
-        letter->u.question.request = blob_copy(body_of(buf_slice(&frame)));
-    buf_deinit(&frame);
+    letter->u.question.request = keep_body(req, (struct slice){0});
     if (!letter->u.question.request) {
         letter_free(letter);
         return;
