@@ -125,8 +125,7 @@ bool conn_takes_answer(const struct conn *c, size_t size)
     /* a connection that reads its replies is not to blame */
     if (all > c->loop->bounds.unsent_bytes)
         return c->unsent <= CONN_OUT_RESUME_BYTES;
-    return c->unsent <=
-           CONN_OUT_REFUSE_BYTES + (c->handler->reads_late ? CONN_OUT_UNREAD_BYTES : 0);
+    return c->unsent <= CONN_OUT_REFUSE_BYTES + (c->reads_late ? CONN_OUT_UNREAD_BYTES : 0);
 }
 
 /* ---- turns --------------------------------------------------------------------------------- */
@@ -414,7 +413,7 @@ static bool conn_unsent_too_much(const struct conn *c)
 {
     size_t unsent = conn_unsent(c);
 
-    if (c->handler->reads_late && c->loop->unsent_bytes < c->loop->bounds.unsent_bytes / 2)
+    if (c->reads_late && c->loop->unsent_bytes < c->loop->bounds.unsent_bytes / 2)
         return unsent > CONN_OUT_PAUSE_BYTES + CONN_OUT_UNREAD_BYTES;
     return unsent > CONN_OUT_PAUSE_BYTES ||
            (unsent > CONN_OUT_RESUME_BYTES && c->loop->unsent_bytes > c->loop->bounds.unsent_bytes);
@@ -582,7 +581,7 @@ static bool conn_stalled(struct conn *c, uint64_t now_ms)
         c->progress_ms = now_ms;
         return false;
     }
-    if (c->handler->reads_late) /* it is still writing */
+    if (c->reads_late) /* it is still writing */
         c->progress_ms = max_u64(c->progress_ms, c->active_ms);
     return now_ms - c->progress_ms >= c->loop->limits.stall_ms;
 }

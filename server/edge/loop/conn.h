@@ -105,9 +105,9 @@ struct conn_handler {
      * on_closed is called. */
     void (*on_open)(struct conn *c);
     /* For a protocol whose frames do not begin with their length; no callback: proto/frame.h. True:
-     * `in` begins with a whole frame of *ret_len bytes, and on_frame gets them all. False: the frame
-     * has at least *ret_len >= in.len bytes, and the next call gets it again from its start. If
-     * on_large or on_crowded refuse it, these *ret_len bytes are discarded. on_large is asked
+     * `in` begins with a whole frame of *ret_len bytes, and on_frame gets them all. False: the
+     * frame has at least *ret_len >= in.len bytes, and the next call gets it again from its start.
+     * If on_large or on_crowded refuse it, these bytes (c->want) are discarded. on_large is asked
      * whenever the frame needs more memory, and must refuse at LIMIT_FRAME_BYTES. */
     bool (*find_end)(struct conn *c, struct slice in, size_t *ret_len);
     /* One frame; body is borrowed for the call. */
@@ -136,7 +136,6 @@ struct conn_handler {
     /* A reset counts as the end of the input: what has arrived is still handled, and what is sent
      * is discarded. For clients that leave without waiting for their replies. */
     bool outlives;
-    bool reads_late;  /* CONN_OUT_UNREAD_BYTES applies */
     bool idle_closes; /* idle_ms applies */
     bool pauses;      /* HOLD_OUT applies; not to dialled links, whose replies must be read */
     bool peer;        /* keep-alive and user time-out */
@@ -164,6 +163,7 @@ struct conn {
     int os_error; /* libuv's error code, or 0 */
     uint8_t holds;
     bool reading, eof, shut;
+    bool reads_late;            /* set by the owner: CONN_OUT_UNREAD_BYTES applies */
     bool is_busy;               /* set by the owner: it owes replies beyond those in n_answers */
     struct conn_write *writing; /* the pending write, or NULL; freed by its callback */
     struct list all, dirty, resume, room; /* room: in the queue of a frame_room */

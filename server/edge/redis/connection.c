@@ -9,7 +9,6 @@
  * sent out of turn, not even a goodbye.
  */
 #include "proto/err.h"
-#include "proto/tls/secret.h"
 #include "server/edge/redis/greet.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -22,7 +21,7 @@
  * deadline, and most give up after about this long. */
 #define ROOM_WAIT_MS 5000u
 
-_Static_assert(REQUEST_INLINE_BYTES_MAX <= CONN_LARGE_BYTES, "only arrays are dropped");
+_Static_assert(REQUEST_INLINE_BYTES_MAX < CONN_LARGE_BYTES + 1, "only arrays are dropped");
 
 #define PROTOCOL_ERROR "ERR Protocol error: "
 #define NO_LOGIN "NOAUTH Authentication required."
@@ -125,6 +124,7 @@ bool redis_conn_is_in(struct redis_conn *rc, struct buf *buf)
     int error = door->state == DOOR_FREE ? 0 : -door_admit_user(door, "a command of Redis");
     struct resp out = {.buf = buf};
 
+    rc->client.conn.reads_late = error == 0; /* a stranger gets no such memory */
     if (error == 0)
         return true;
     if (error == ERR_LOGIN && (door->fault == DOOR_NO_LOGIN || door->fault == DOOR_WRONG_PASSWORD))
@@ -177,7 +177,8 @@ static bool on_crowded(struct conn *c, struct slice head, uint64_t waited_ms)
 /* A page in a browser can make it post to this port, and the lines of the body would be run. */
 static bool is_http(struct slice name)
 {
-    return resp_is_word(name, "post") || resp_is_word(name, "host:");
+    return (name.len == 4 && resp_is_word(name, "post")) ||
+           (name.len == 5 && resp_is_word(name, "host:"));
 }
 
 static void take_command(struct redis_conn *rc, struct slice bytes, struct slice *words)
@@ -186,17 +187,12 @@ static void take_command(struct redis_conn *rc, struct slice bytes, struct slice
 
     if (n == 0)
         return;
-    bool may_be_special = words[0].len == 4 || words[0].len == 5;
-    if (may_be_special && is_http(words[0])) {
+    if (is_http(words[0])) {
         end(rc, "it speaks HTTP, perhaps because a page in a browser attacks this port");
         return;
     }
-    bool is_secret =
-        may_be_special && (resp_is_word(words[0], "auth") || resp_is_word(words[0], "hello"));
     meter_add(&rc->client.wl->meters.redis_commands, 1);
     ask_command(rc, words, n);
-    if (is_secret)
-        secret_wipe((void *)bytes.data, bytes.len);
 }
 
 static enum conn_verdict on_frame(struct conn *c, struct slice bytes)
@@ -271,7 +267,6 @@ static const struct client_protocol redis = {.handler = {.find_end = find_end,
                                                          .encode = wire_response_pack,
                                                          .on_response = on_response,
                                                          .outlives = true,
-                                                         .reads_late = true,
                                                          .idle_closes = true,
                                                          .pauses = true},
                                              .bytes = sizeof(struct redis_conn),

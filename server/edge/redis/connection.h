@@ -40,23 +40,23 @@ void redis_accept(void *worker_loop, int fd);
  * reply is appended. */
 void redis_conn_busy(struct redis_conn *rc, bool is_busy);
 
-/* True if the connection needs no login, or has one. Otherwise the error is appended to out. */
-bool redis_conn_is_in(struct redis_conn *rc, struct buf *out);
+/* True if the connection needs no login, or has one. Otherwise the error is appended to buf. */
+bool redis_conn_is_in(struct redis_conn *rc, struct buf *buf);
 
 /* ---- greet.c: commands about the connection and the node ------------------------------------- */
 
 enum greeted {
-    GREET_DONE = 0, /* the reply is appended to out */
+    GREET_DONE = 0, /* the reply is appended to buf */
     /* Nothing is appended: a password is being checked. Begin no command until ask_greeted. */
     GREET_LATER,
     GREET_QUIT /* the reply is appended: send it, drop the commands behind it, and conn_finish */
 };
 
 /* Answers such a command, whose number of arguments the table allows, once all commands before it
- * are answered. Wipes passwords in argv. With in_exec the outcome is GREET_DONE, and a command that
- * would log in gets an error. RESET leaves MULTI and WATCH to the caller. Not from inside a step of
+ * are answered. With in_exec the outcome is GREET_DONE, and a command that would log in gets an
+ * error. The caller wipes passwords, and ends MULTI and WATCH at a RESET. Not from inside a step of
  * the core, unless in_exec. Without memory it closes the connection. */
 enum greeted redis_greet(struct redis_conn *rc, const struct slice *argv, size_t argc, bool in_exec,
-                         struct buf *out);
+                         struct buf *buf);
 
 #endif

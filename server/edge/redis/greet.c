@@ -6,7 +6,6 @@
 #include "server/edge/redis/greet.h"
 #include "proto/chars.h"
 #include "proto/err.h"
-#include "proto/tls/secret.h"
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -357,8 +356,6 @@ enum greeted redis_greet(struct redis_conn *rc, const struct slice *argv, size_t
         resp_error(&out, "ERR Command not allowed inside a transaction");
     else
         outcome = run(rc, &call, &out);
-    for (size_t i = 1; call.command && call.command->flags & REDIS_BEFORE_AUTH && i < argc; i++)
-        secret_wipe((void *)argv[i].data, argv[i].len);
     if (out.error)
         conn_close(&rc->client.conn, -ERR_NO_MEMORY);
     return outcome;

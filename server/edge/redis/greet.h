@@ -5,8 +5,8 @@
 #include "server/core/redis/command.h"
 #include "server/edge/redis/connection.h"
 
-/* Clients choose their commands by this number. This version brought CLIENT SETINFO; the next has times
- * for the fields of a hash, which we lack. */
+/* Clients choose their commands by this number. This version brought CLIENT SETINFO; the next has
+ * times for the fields of a hash, which we lack. */
 #define REDIS_VERSION "7.2.0"
 
 /* Bytes of a client's word that an error repeats, as in Redis. */

@@ -47,7 +47,7 @@ static void write_info(const struct redis_command *c, struct resp *out)
 
 static void write_docs(const struct redis_command *c, struct resp *out)
 {
-#define DIFFERENCE(id, name, arity, keys, flags, by, run, difference) difference,
+#define DIFFERENCE(id, name, arity, keys, flags, by, run, difference) (difference),
     static const char *const differences[] = {REDIS_TABLE(DIFFERENCE)};
 #undef DIFFERENCE
 
