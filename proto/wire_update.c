@@ -9,7 +9,7 @@
 
 #define WRONG_LIVES WIRE_MALFORMED "set at most one of ttl_ms, expires_ms and forever"
 
-_Static_assert(LIMIT_COLLECTION_BYTES == 1u << 20, "check_typed's sentence names the limit");
+_Static_assert(LIMIT_COLLECTION_BYTES == 1048576, "check_typed's sentence names the limit");
 
 static int count_lives(const struct wire_life *life)
 {
