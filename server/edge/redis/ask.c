@@ -135,9 +135,6 @@ void ask_job_called(struct redis_job *job)
         job_fail_with(job, ERR_NO_MEMORY);
     if (job->n_requests == 0) {
         rc->ask.owed_bytes -= job->owed_bytes;
-        job_release(job);
-        if (job->out.error) /* it may have written, so no error would be true */
-            conn_close(&rc->client.conn, job->out.error);
         if (!is_read(job) || keep_read(job))
             job->stage = REDIS_JOB_DONE;
         if (job->stage == REDIS_JOB_DONE && job->follower)
@@ -148,7 +145,8 @@ void ask_job_called(struct redis_job *job)
     job_count(job);
 }
 
-/* Appends the replies that are next. True if there were any. */
+/* Appends the replies that are next, and frees their jobs. True if there were any. Not inside this
+ * connection's client_ask, whose request borrows from a job even after its response. */
 static bool deliver(struct redis_conn *rc)
 {
     struct ask *ask = &rc->ask;
@@ -159,9 +157,10 @@ static bool deliver(struct redis_conn *rc)
         struct redis_job *job = job_at(ask->jobs.next);
         bool quits = job->quits;
 
-        if (job->reply.len > 0 && conn_out(c) &&
-            buf_append_slice(conn_out(c), buf_slice(&job->reply)) < 0)
-            conn_close(c, -ERR_NO_MEMORY);
+        job_release(job);
+        if (job->out.error || (job->reply.len > 0 && conn_out(c) &&
+                               buf_append_slice(conn_out(c), buf_slice(&job->reply)) < 0))
+            conn_close(c, -ERR_NO_MEMORY); /* it may have written, so no error would be true */
         ask->n_jobs--;
         list_remove(&job->link);
         if (job->is_kept)
@@ -257,12 +256,13 @@ static void run(struct redis_conn *rc, struct list *from)
     uint64_t turn_ns = 0;
 
     ask->is_running = true;
-    while (rc->client.conn.state == CONN_OPEN) {
+    for (bool goes_on = true; goes_on && rc->client.conn.state == CONN_OPEN;
+         from = ask->jobs.next) {
         begin_from(rc, from);
-        ask->has_news = deliver(rc) && ask->n_waiting > 0;
-        if (!repeat_send(rc, &turn_ns) || !ask->has_news)
-            break;
-        from = ask->jobs.next;
+        ask->has_news = false;
+        goes_on = repeat_send(rc, &turn_ns);
+        ask->has_news |= deliver(rc) && ask->n_waiting > 0;
+        goes_on = goes_on && ask->has_news;
     }
     ask->is_running = false;
 }
@@ -372,11 +372,10 @@ void ask_response(struct redis_conn *rc, const struct wire_response *res)
     struct ask *ask = &rc->ask;
 
     repeat_answered(rc, res);
-    deliver(rc);
-    if (ask->n_waiting == 0 && list_empty(&ask->requests.unsent))
-        return;
-    ask->has_news = true;
     if (!ask->is_running)
+        deliver(rc);
+    ask->has_news |= ask->n_waiting > 0 || !list_empty(&ask->requests.unsent);
+    if (ask->has_news && !ask->is_running)
         client_wake(&rc->client, 0);
 }
 
