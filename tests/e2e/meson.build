@@ -76,6 +76,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'order': [1, [quoitd, quoit_exe, proto_dir]],
     'order_faults': [2, [quoitd, quoit_exe, proto_dir]],
     'backup': [4, [quoitd, quoit_exe, meson.project_source_root()]],
+    'redis_import': [1, [quoitd, quoit_exe]],
     'restore': [1, [quoitd, quoit_exe]],
     'certs': [1, [quoitd, quoit_exe]],
     'txn': [1, [quoitd, quoit_exe, proto_dir, meson.project_source_root()]],
@@ -99,6 +100,12 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     c_args: '-DLEVEL_MAX=6', dependencies: edge_dep, kwargs: for_tests)
   quoitd_next = custom_target(input: exe, kwargs: as_link)
   test_targets += quoitd_next
+  # And one that forms a cluster of level 4.
+  exe = executable('quoitd-4', '../../server/main.c', '../../proto/level.c',
+    c_args: '-DLEVEL_MAX=4', dependencies: edge_dep, kwargs: for_tests)
+  quoitd_4 = custom_target(input: exe, kwargs: as_link)
+  test_targets += quoitd_4
+  e2e_tests += {'redis_walk': [4, [quoitd, quoit_exe, quoitd_4[0]]]}
   # Programs of users cannot load a library that a sanitizer has changed.
   if get_option('b_sanitize') == 'none'
     e2e_tests += {

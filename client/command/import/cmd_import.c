@@ -32,7 +32,7 @@
 #define IMPORT_LOOK_MS 50    /* between two looks at the time-out of a Redis */
 #define IMPORT_PEEK_MS 1000u /* a note is not worth a longer search for records in the bucket */
 
-#define OPTS_OF_ANY_INPUT OPT_DRY_RUN, OPT_STOP_AFTER, OPT_TTL, OPT_IN_FLIGHT, OPT_MAX_ERRORS
+#define OPTS_OF_FILES OPTS_OF_INLET, OPT_REJECTS, OPT_JSONL
 
 struct import {
     struct cli *cli;
@@ -433,16 +433,19 @@ static int numbers(struct import *im, uint64_t *in_flight, uint64_t *max_errors)
 
 static int open_redis(struct import *im, const char *url)
 {
-    static const enum opt_id allowed[] = {OPTS_OF_ANY_INPUT, OPT_END};
+    static const enum opt_id of_files[] = {OPTS_OF_FILES, OPT_END};
     struct cli *cli = im->cli;
-    int code = cli_check_options(cli, "import from Redis", allowed);
 
+    for (const enum opt_id *id = of_files; *id != OPT_END; id++)
+        if (cli->opt.of[*id])
+            return report_usage(cli, "--%s is for a file: leave it out to import from Redis",
+                                opt_find(*id)->name);
     if (!cli->opt.of[OPT_BUCKET])
         cli->opt.of[OPT_BUCKET] = IMPORT_REDIS_BUCKET;
     cli->needs_strong = true;
     im->redis->link =
         (struct redis_link){.cli = cli, .progress = &im->progress, .wait = wait_redis, .ctx = im};
-    return code == CLI_OK ? redis_keys_open(im->redis, url) : code;
+    return redis_keys_open(im->redis, url);
 }
 
 static int cmd_import(struct cli *cli)
@@ -524,7 +527,8 @@ const struct verb verb_import = {
                 "  quoit export | quoit -e other:7400 import -\n"
                 "  quoit import --format json -o json - < people\n",
     .outputs = "json|jsonl|raw",
-    .options = OPTIONS(OPTS_OF_INLET, OPT_REJECTS, OPT_JSONL, OPTS_OF_ANY_INPUT),
+    .options =
+        OPTIONS(OPTS_OF_FILES, OPT_DRY_RUN, OPT_STOP_AFTER, OPT_TTL, OPT_IN_FLIGHT, OPT_MAX_ERRORS),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .exits = "0 all stored, 10 some stored, 1 none stored, 5 no node reachable,\n"
              "      6 outcome unknown, 8 no quorum (none stored), 9 the keys are closed\n"

@@ -13,7 +13,8 @@
 /* Bytes of the values of one pipeline, which Redis holds in its memory until they are read. */
 #define PIPELINE_BYTES (16u << 20)
 #define TRIES 3u /* for a key whose type changes */
-/* A hash or set that fits takes less of Redis's memory than this, with the second for each entry. */
+/* A hash or set that fits takes less memory in Redis than the first, plus the second for each of
+ * its entries. */
 #define MEMORY_BYTES_MAX (4ull * LIMIT_COLLECTION_BYTES)
 #define MEMORY_ENTRY_BYTES 256u
 #define ENTRY_BYTES_MIN 3u /* "0:," */
@@ -54,17 +55,16 @@ static struct slice text_of(const redisReply *reply)
 
 static void end_item(struct redis_keys *r, struct item *it, enum redis_fate fate)
 {
-    struct text why;
+    const char *words = fates[fate].words;
 
     it->step = STEP_DONE;
     r->n_keys++;
     r->n_of[fate]++;
-    if (fate <= FATE_SET) {
+    if (fate <= FATE_SET)
         r->link.is_over |= !r->to.record(r->to.ctx, r->n_keys, &it->record, (struct slice){0});
-    } else if (fate != FATE_GONE) {
-        why = mistakes_of_key(it->record.key, fates[fate].words);
-        r->link.is_over |= !r->to.mistake(r->to.ctx, r->n_keys, why.s, (struct slice){0});
-    }
+    else if (fate != FATE_GONE)
+        r->link.is_over |= !r->to.mistake(
+            r->to.ctx, r->n_keys, mistakes_of_key(it->record.key, words).s, (struct slice){0});
 }
 
 static void take_type(struct redis_keys *r, struct item *it, const char *name)
@@ -261,7 +261,8 @@ int redis_keys_open(struct redis_keys *r, const char *url)
         return code;
     redis_link_send(l, "INFO");
     reply = redis_link_read(l);
-    r->is_unseen = redis_reply_is_error(reply, "NOPERM") || redis_reply_is_error(reply, "ERR");
+    r->is_unseen =
+        redis_reply_is_error(reply, "NOPERM") || redis_reply_is_error(reply, "ERR unknown");
     if (!r->is_unseen && redis_link_expects(l, reply, REDIS_REPLY_STRING) && *reply->str)
         take_info(r, reply->str);
     if (l->database > 0) {

@@ -59,7 +59,7 @@ const redisReply *redis_link_read(struct redis_link *l)
         if (l->context->err == REDIS_ERR_PROTOCOL)
             redis_link_fail(l, "does not speak the protocol of Redis: check the port");
         else if (l->context->err)
-            redis_link_fail(l, text_format("cannot be read: %s", l->context->errstr).s);
+            redis_link_fail(l, text_format("cannot be reached: %s", l->context->errstr).s);
         else if (redisGetReplyFromReader(l->context, &reply) == REDIS_OK && !reply)
             exchange(l);
     }
@@ -157,9 +157,7 @@ int redis_link_open(struct redis_link *l, const char *url)
     l->context = redisConnectNonBlock(address.host, address.port);
     if (!login || !l->context)
         redis_link_fail(l, "cannot be asked: out of memory");
-    else if (l->context->err)
-        redis_link_fail(l, text_format("cannot be reached: %s", l->context->errstr).s);
-    else
+    else /* a failure to connect shows at the first reply */
         log_in(l, login);
     free(login);
     return l->is_over ? CLI_ERROR : CLI_OK;

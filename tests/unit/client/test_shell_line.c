@@ -201,6 +201,7 @@ static void only_lines_without_a_place_for_a_secret_are_kept(void **state)
         "del k --if-value s",
         "lock k -- mysql -ps",
         "get k --user ann:s",
+        "import redis://:s@host",
     };
     static const char *const plain[] = {"get put", "-b put get k", "scan k --prefix value",
                                         "quoit admin job 12 pause", "import f --format csv"};
