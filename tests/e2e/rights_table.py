@@ -60,6 +60,7 @@ Row = collections.namedtuple("Row", "name who request gives", defaults=[0])
 NUMBERS = itertools.count(1)
 KEY = {"bucket": STRONG, "partition_key": INSIDE + b"key"}
 LWW_KEY = {"partition_key": INSIDE + b"key", "sort_key": b"s"}
+SET_KEY = {"bucket": STRONG, "partition_key": INSIDE + b"set"}
 PAGE = {"partition": 1, "n_partitions": PARTITIONS}
 FAR_MS = 1 << 47
 
@@ -150,6 +151,17 @@ RECORDS = [
     Row("update, add", BOTH, update(kind="UPDATE_ADD", amount=1)),
     Row("update, expire", BOTH, update(kind="UPDATE_EXPIRE", ttl_ms=600_000)),
 
+    Row("get, of any type", READERS, {"get": {"key": SET_KEY, "any_type": True}}),
+    *(Row(f"typed_put, {name}", WRITERS, {"typed_put": {
+        "key": SET_KEY, "level": 2, "value": b"1:a,1:b,", "type": kind, name: value}})
+      for kind, name, value in (("TYPE_STRING", "ttl_ms", 600_000),
+                                ("TYPE_HASH", "expires_ms", FAR_MS),
+                                ("TYPE_SET", "forever", True))),
+    Row("typed_update", WRITERS, {"typed_update": {
+        "type": "TYPE_SET", "update": {"key": SET_KEY, "value": b"1:a,"}}}),
+    Row("typed_update, gives_old", BOTH, {"typed_update": {"type": "TYPE_SET", "update": {
+        "key": SET_KEY, "value": b"1:a,", "gives_old": True, "any_type": True}}}),
+
     Row("scan", READERS_OF_SOME, {"scan": {**PAGE, "level": 2, "page_bytes": 1}}),
     Row("bucket_scan", READERS_OF_SOME, {"bucket_scan": {"bucket": STRONG, "scan": PAGE}}),
     Row("range of a key", READERS, of_a_key(level=2, gives="GIVES_VALUES", limit=5, page_bytes=9)),
@@ -202,6 +214,9 @@ TRANSACTIONS = [
         ("del, if at least", {**DELETE, "condition": "IF_AT_LEAST"}),
         ("add", {"kind": "UPDATE_ADD", "amount": 1}),
         ("expire", {"kind": "UPDATE_EXPIRE", "forever": True}))),
+    Row("txn, put and get of a set", BOTH, txn(
+        {"key": SET_KEY, "value": b"1:a,", "type": "TYPE_SET"},
+        {**GET, "key": SET_KEY, "any_type": True})),
     Row("txn, put, and get elsewhere", EVERYWHERE | {"in_two_grants", "reads_elsewhere"},
         txn(PUT, {**GET, "key": KEY_ELSEWHERE})),
     Row("txn, put, and put elsewhere", EVERYWHERE, txn(PUT, {**PUT, "key": KEY_ELSEWHERE})),
