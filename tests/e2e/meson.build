@@ -58,6 +58,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'monitors': [1, [quoitd, quoit_exe, proto_dir]],
     'page_api': [1, [quoitd, quoit_exe, proto_dir]],
     'slow': [1, [quoitd, quoit_exe, proto_dir]],
+    'redis_twin': [3, [quoitd, quoit_exe]],
+    'redis_kills': [3, [quoitd, quoit_exe]],
     'volume': [1, [quoitd, proto_dir]],
     'client': [1, [quoitd, proto_dir]],
     'tls': [2, [quoitd, quoit_exe, proto_dir]],
