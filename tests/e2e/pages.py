@@ -7,7 +7,7 @@ In these, "..." alone stands for any lines, and within a line for any text; blan
 Every command must exit with 0.
 
 Commands run as they are written, except for two things that would collide with other users of the
-machine: ports 7400 to 7499 become free ports, and /tmp/ becomes a directory of the test.
+machine: ports 6379 and 7400 to 7499 become free ports, and /tmp/ a directory of the test.
 """
 
 import os
@@ -80,7 +80,8 @@ class Shell:
         self.bash.wait()
 
     def localized(self, text):
-        text = re.sub(r"(?<=127\.0\.0\.1:)74\d\d\b", lambda port: str(self.ports[port[0]]), text)
+        text = re.sub(r"(?<=127\.0\.0\.1:)(6379|74\d\d)\b",
+                      lambda port: str(self.ports[port[0]]), text)
         return text.replace("/tmp/", f"{self.root}/tmp/")
 
     def type(self, command):

@@ -7,6 +7,7 @@ page says in words what to do, or a reader would pause, the case does that betwe
     test_docs.py QUOITD QUOIT SOURCE       prints TAP
 """
 
+import contextlib
 import json
 import re
 import sys
@@ -50,6 +51,7 @@ class Reader(Shell):
         else:
             listen = re.search(r"--listen (\S+)", command)
             ping = "build/client/quoit ping -e " + (listen[1] if listen else "127.0.0.1:7400")
+            ping += " --tls quoit-certs/users/root" * ("--tls quoit-certs" in command)
             wait_until(f"{name} serves", lambda: self.succeeds(ping))
 
     def state(self, name, among="nodes"):
@@ -226,6 +228,15 @@ def a_lost_machine_is_replaced(reader):
     reader.follow("docs/operate.md", "Restart all nodes")
 
 
+def a_redis_client_is_served(first):
+    """In a shell of its own, whose redis-cli knows the port and prints as on a terminal."""
+    with contextlib.closing(Reader(first.root / "redis")) as reader:
+        reader.output("PATH=$PWD/build/client:$PWD/build/server:$PATH; redis-cli() { "
+                      'command redis-cli --no-raw -u redis://127.0.0.1:6379 "$@"; }')
+        for heading in blocks(SOURCE / "docs/redis.md", "console"):
+            reader.follow("docs/redis.md", heading)
+
+
 def no_example_of_these_pages_was_left_out(reader):
     pages = {page for page, _ in reader.followed}
     equal({(page, heading) for page in pages for heading in blocks(SOURCE / page, "console")},
@@ -249,7 +260,7 @@ def main():
              the_loop_of_the_library_loses_no_word, the_lock_of_the_library_is_taken,
              the_transfer_of_the_library_is_paid_once,
              a_snapshot_brings_back_its_moment,
-             a_node_is_added_and_taken_away, a_lost_machine_is_replaced,
+             a_node_is_added_and_taken_away, a_lost_machine_is_replaced, a_redis_client_is_served,
              no_example_of_these_pages_was_left_out]
     if not (PACKAGE / "quoit").exists():
         tests.remove(the_first_screen_shows_python)
