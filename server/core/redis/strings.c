@@ -104,6 +104,20 @@ void strings_getrange(struct redis_turn *t)
     resp_bulk(&t->out, part);
 }
 
+/* A blob that begins with the key's value, and has room for `len` bytes; NULL: no memory. One that
+ * the run has made is used again, and grows in steps, so a MULTI of APPENDs copies seldom. */
+static struct blob *room_for(const struct redis_key *key, size_t len)
+{
+    struct blob *room;
+
+    if (key->owned && len <= key->owned->len)
+        return blob_ref(key->owned);
+    room = blob_new(key->owned ? min_u64(len + len / 8, LIMIT_VALUE_BYTES) : len);
+    if (room)
+        slice_put(room->data, key->next.value);
+    return room;
+}
+
 /* Writes the bytes over the value from `at` on. A gap before them is filled with zeros. */
 static void overwrite(struct redis_turn *t, uint64_t at, struct slice bytes)
 {
@@ -115,13 +129,13 @@ static void overwrite(struct redis_turn *t, uint64_t at, struct slice bytes)
         redis_refuse_length(&t->out);
         return;
     }
-    value = blob_new(len);
-    if (value) {
-        memset(slice_put(value->data, old), 0, minus_u64(at, old.len));
-        slice_put(value->data + at, bytes);
-    }
-    if (turn_store_blob(t, TYPE_STRING, value))
-        resp_integer(&t->out, (int64_t)len);
+    value = room_for(t->key, len);
+    if (!turn_store_blob(t, TYPE_STRING, value))
+        return;
+    memset(value->data + old.len, 0, minus_u64(at, old.len));
+    slice_put(value->data + at, bytes);
+    t->key->next.value.len = len;
+    resp_integer(&t->out, (int64_t)len);
 }
 
 void strings_append(struct redis_turn *t)

@@ -70,6 +70,27 @@ static void a_string_ends_at_8_mib(void **state)
                  ERR_FRAME_TOO_LARGE);
 }
 
+/* A copy for each would hold the worker up for a second. */
+static void many_appends_copy_a_large_string_only_twice(void **state)
+{
+    char text[2048] = "";
+    struct slice commands;
+
+    expect("SETRANGE a 8000000 x", ":8000001", "a");
+    for (size_t i = 0; i < LIMIT_TXN_ITEMS; i++)
+        test_note(text, sizeof text, "APPEND a y;");
+    commands = encode(text);
+    assert_int_equal(buf_reserve(&scene.replies, sizeof text), 0);
+    allocations_left = 2;
+    assert_int_equal(redis_run(commands, &scene.in, &scene.replies), 0);
+    allocations_left = -1;
+    keep_changes();
+    expect("STRLEN a;GETRANGE a 8000000 8000001", ":8000101 $2 xy", "");
+    expect("SET b 0123456789abcdef;APPEND b g;APPEND b h;SETRANGE b 19 j;SETRANGE b 1 -;STRLEN b",
+           "+OK :17 :18 :20 :20 :20", "b");
+    assert_memory_equal(scene.states[1].value.data, "0-23456789abcdefgh\0j", 20);
+}
+
 static void a_collection_ends_at_1_mib(void **state)
 {
     size_t len = LIMIT_COLLECTION_BYTES - strlen("1:f,1048563:,");
@@ -269,6 +290,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         SCENE_TEST(a_bad_key_gets_its_limit_and_others_go_on),
         SCENE_TEST(a_string_ends_at_8_mib),
+        SCENE_TEST(many_appends_copy_a_large_string_only_twice),
         SCENE_TEST(a_collection_ends_at_1_mib),
         SCENE_TEST(a_costly_pattern_is_given_up),
         SCENE_TEST(many_words_on_a_large_set_end_soon),
