@@ -138,14 +138,15 @@ def a_watch_breaks_every_kind_of_exec_and_ends_with_it(c):
 
 
 def an_exec_that_was_sent_behind_a_failed_watch_does_not_run(c):
-    watch = ("WATCH", *range(101))
+    rest = [("MULTI",), ("INCR", "unguarded"), ("EXEC",), ("GETDEL", "unguarded")]
     with c.resp() as r:
-        refused(r(*watch), "ERR", "up to 100 keys")
-        equal(multi(r, ("INCR", "unguarded")), [1])
-        # The write keeps the WATCH waiting until the rest has arrived.
-        replies = r.pipeline([("SET", "slow", 1), watch, ("MULTI",), ("INCR", "unguarded"),
-                              ("EXEC",), ("GET", "unguarded")])
-        equal(replies[-2:], [None, b"1"])
+        for keys, why in ((range(101), "up to 100 keys"), (("a", "k" * 401), "401 bytes")):
+            watch = ("WATCH", *keys)
+            for before in ([], [("SET", "slow", 1)]):  # it fails at once, or when its turn comes
+                refused(r.pipeline([*before, watch])[-1], "ERR", why)
+                equal(r.pipeline(rest)[-2:], [[1], b"1"])
+                equal(r.pipeline([*before, watch, *rest])[-2:], [None, None], f"{why}, {before}")
+        equal(r.pipeline([("WATCH",), *rest])[-2:], [[1], b"1"])
 
 
 def a_multi_beyond_the_limits_tells_python_what_to_do(c):

@@ -327,7 +327,7 @@ static struct redis_job *new_refused(struct redis_conn *rc, const struct redis_c
 
     if (job) {
         job->is_refused = job->has_failed = true;
-        job->is_barrier = command && command->id == REDIS_EXEC; /* it ends the MULTI */
+        job->is_barrier = command && command->by == REDIS_BY_MULTI; /* see multi_refused */
     }
     return job;
 }
@@ -358,7 +358,8 @@ void ask_command(struct redis_conn *rc, const struct slice *argv, size_t argc)
         return;
     }
     job_wipe(&call);
-    job = error.len > 0 ? new_refused(rc, call.command) : NULL;
+    /* A WATCH without keys leaves nothing unguarded. */
+    job = error.len > 0 ? new_refused(rc, argc > 1 ? call.command : NULL) : NULL;
     if (job)
         resp_raw(&job->out, buf_slice(&error));
     buf_deinit(&error);

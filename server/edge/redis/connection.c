@@ -138,7 +138,11 @@ bool redis_conn_is_in(struct redis_conn *rc, struct buf *buf)
 
 static bool find_end(struct conn *c, struct slice in, size_t *ret_len)
 {
-    return request_find_end(&((struct redis_conn *)c)->reader, in, ret_len);
+    struct redis_conn *rc = (struct redis_conn *)c;
+    bool is_whole = request_find_end(&rc->reader, in, ret_len);
+
+    rc->has_more = !is_whole || in.len > *ret_len;
+    return is_whole;
 }
 
 /* The command that is arriving is read past, and then gets the first such error. */

@@ -24,8 +24,9 @@ struct redis_login {
 struct redis_conn {
     struct client client; /* first */
     struct ask ask;
-    uint8_t resp; /* 2 or 3 */
-    uint64_t id;  /* of CLIENT ID: small enough for JavaScript */
+    uint8_t resp;  /* 2 or 3 */
+    bool has_more; /* bytes have arrived behind the last command that was read */
+    uint64_t id;   /* of CLIENT ID: small enough for JavaScript */
     struct request_reader reader;
     const char *refusal;             /* the error of a command that the reader drops */
     struct blob *names[REDIS_NAMES]; /* NULL: none */

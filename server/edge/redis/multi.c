@@ -51,8 +51,14 @@ static bool is_watched(const struct ask_multi *m, struct slice key)
     return false;
 }
 
-/* A WATCH that has failed watches nothing new. But a client that has sent more commands already has
- * not seen the error, and its EXEC must not run unguarded. Its state is the job itself. */
+/* A client that has sent more commands already has not seen the error of its WATCH, and its EXEC
+ * must not run unguarded. */
+static void note_failed_watch(struct redis_conn *rc)
+{
+    rc->ask.multi.is_broken |= rc->ask.n_jobs > 1 || rc->has_more;
+}
+
+/* A WATCH that has failed watches nothing new. Its state is the job itself. */
 static void end_watch(void *state)
 {
     struct redis_job *job = state;
@@ -60,7 +66,7 @@ static void end_watch(void *state)
 
     if (job->has_failed) {
         m->n_watches = m->n_settled;
-        m->is_broken |= job->rc->ask.n_jobs > 1;
+        note_failed_watch(job->rc);
     } else {
         resp_status(&job->out, "OK");
     }
@@ -130,6 +136,8 @@ void multi_refused(struct redis_job *job)
     struct slice why = buf_slice(&error);
 
     m->is_aborted |= m->is_open;
+    if (job->call.command && job->call.command->id == REDIS_WATCH)
+        note_failed_watch(job->rc);
     if (!job->call.command || job->call.command->id != REDIS_EXEC || error.len < strlen("-\r\n"))
         return;
     why = slice_of(why.data + 1, why.len - strlen("-\r\n"));
