@@ -103,6 +103,9 @@ TXN_MUTANTS = {
          "key_order(&asked->items[order[at - 1]].key, &asked->items[i].key) > 0",
          "key_order(&asked->items[order[at - 1]].key, &asked->items[i].key) *\n"
          "(asked->id.b[3] & 1 ? 1 : -1) > 0", 5),
+        # T11, for commands of Redis
+        ("a repeat of commands that finds its own write runs them again", CORE,
+         "        answer_recalled(w, op, chosen, out);", "        return false;", 14),
         # T8 and T14, for steps
         ("a step is answered from memory", CORE,
          "known, true, out);\n    else if (s->arrival > s->key->confirmed)",
