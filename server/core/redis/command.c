@@ -7,6 +7,8 @@
 
 /* An error repeats this many bytes of an unknown name, and again of its arguments. */
 #define ECHO_BYTES 128u
+/* No command of the table has a longer name. */
+#define NAME_BYTES_MAX 16u
 
 const struct redis_command redis_commands[REDIS_N_COMMANDS] = {
 #define ROW(id, name, arity, keys, flags, by, run, difference)                                     \
@@ -23,32 +25,21 @@ static const struct absent {
 #undef ROW
 };
 
-static int compare(struct slice name, const char *word)
-{
-    for (size_t i = 0; i < name.len; i++) {
-        int order = word[i] ? resp_lower(name.data[i]) - word[i] : 1;
-
-        if (order)
-            return order;
-    }
-    return -word[name.len];
-}
-
+/* The compiler turns the rows into a few comparisons of numbers. */
 const struct redis_command *redis_find(struct slice name)
 {
-    size_t low = 0, high = REDIS_N_COMMANDS;
+    uint8_t lower[NAME_BYTES_MAX];
 
-    while (low < high) {
-        size_t mid = (low + high) / 2;
-        int order = compare(name, redis_commands[mid].name);
-
-        if (order == 0)
-            return &redis_commands[mid];
-        if (order > 0)
-            low = mid + 1;
-        else
-            high = mid;
-    }
+    if (name.len > sizeof lower)
+        return NULL;
+    for (size_t i = 0; i < name.len; i++)
+        lower[i] = resp_lower(name.data[i]);
+#define ROW(id, word, ...)                                                                         \
+    _Static_assert(sizeof word - 1 <= NAME_BYTES_MAX, "the name fits");                            \
+    if (name.len == sizeof word - 1 && memcmp(lower, word, sizeof word - 1) == 0)                  \
+        return &redis_commands[REDIS_##id];
+    REDIS_TABLE(ROW)
+#undef ROW
     return NULL;
 }
 

@@ -63,9 +63,31 @@ static bool take_of_number(struct request_reader *r, uint8_t c)
     return true;
 }
 
+/* The common case in one step: a whole line with a number of one to three digits, which is within
+ * every limit. False: the bytes have to be taken one by one. */
+static bool take_short_number(struct request_reader *r, struct slice in)
+{
+    size_t first = r->at + (r->stage == STRING), at = first;
+    uint32_t number = 0;
+
+    if (in.len - r->at < sizeof("$999\r\n") - 1 || in.data[first] == '0' ||
+        (r->stage == STRING ? in.data[r->at] != '$' : r->stage != FIRST_DIGIT))
+        return false;
+    for (; at < first + 3 && in.data[at] >= '0' && in.data[at] <= '9'; at++)
+        number = number * 10 + (uint8_t)(in.data[at] - '0');
+    if (at == first || in.data[at] != '\r' || in.data[at + 1] != '\n')
+        return false;
+    r->at = at + 2;
+    r->number = number;
+    end_number(r);
+    return true;
+}
+
 static bool find_end_of_array(struct request_reader *r, struct slice in)
 {
     while (r->at < in.len && (r->stage != STRING || r->n_left > 0)) {
+        if (take_short_number(r, in))
+            continue;
         uint8_t c = in.data[r->at++];
 
         if (r->stage == STRING && c == '$') {

@@ -30,7 +30,7 @@ void resp_raw(struct resp *out, struct slice bytes)
         slice_put(to, bytes);
 }
 
-static void write_line(struct resp *out, const char *head, struct slice text)
+static inline void write_line(struct resp *out, const char *head, struct slice text)
 {
     uint8_t *to = extend(out, strlen(head) + text.len + 2);
 
@@ -38,7 +38,7 @@ static void write_line(struct resp *out, const char *head, struct slice text)
         slice_put(slice_put(slice_put(to, slice_str(head)), text), slice_str("\r\n"));
 }
 
-static void write_number(struct resp *out, const char *head, int64_t number)
+static inline void write_number(struct resp *out, const char *head, int64_t number)
 {
     uint8_t room[RESP_NUMBER_BYTES];
 

@@ -112,7 +112,7 @@ static bool keep_read(struct redis_job *job)
     struct ask *ask = &job->rc->ask;
     size_t bytes = job->out.buf->len - job->begin;
 
-    ask->read_bytes = max_u64(bytes, ask->read_bytes - ask->read_bytes / 8);
+    ask_note_read(ask, bytes);
     if (bytes <= CONN_ANSWER_SMALL_BYTES || has_room(job, bytes))
         return true;
     job->out.buf->len = job->begin;
@@ -320,6 +320,22 @@ static void enqueue(struct redis_conn *rc, struct redis_job *job)
         conn_hold(c, HOLD_QUEUE);
 }
 
+struct redis_job *ask_job_running(struct redis_conn *rc, const struct redis_call *call)
+{
+    struct redis_job *job = job_new(rc, call);
+
+    if (!job)
+        return NULL;
+    job->stage = REDIS_JOB_RUNNING;
+    job->owed_bytes = expected_bytes(job);
+    rc->ask.owed_bytes += job->owed_bytes;
+    list_append(&rc->ask.jobs, &job->link);
+    rc->ask.n_jobs++;
+    job_count(job);
+    redis_conn_busy(rc, true);
+    return job;
+}
+
 /* A job without words, whose error the caller writes. */
 static struct redis_job *new_refused(struct redis_conn *rc, const struct redis_command *command)
 {
@@ -351,7 +367,9 @@ void ask_command(struct redis_conn *rc, const struct slice *argv, size_t argc)
     if (is_memory_short(rc) && redis_call_bytes(&call) > CONN_ANSWER_SMALL_BYTES)
         resp_error(&out, "OOM the node holds too many large commands and replies; nothing was "
                          "written. Send the command again later");
-    else if (redis_check(&call, &out) && (job = job_new(rc, &call))) {
+    else if (redis_check(&call, &out) && glance_takes(rc, &call))
+        return;
+    else if (!error.len && !out.error && (job = job_new(rc, &call))) {
         job->is_barrier = call.command->by != REDIS_BY_RUN || redis_count_keys(&call) != 1;
         job_wipe(&call);
         enqueue(rc, job);
@@ -372,6 +390,8 @@ void ask_response(struct redis_conn *rc, const struct wire_response *res)
 {
     struct ask *ask = &rc->ask;
 
+    if (ask->glance && glance_answered(rc, res))
+        return;
     repeat_answered(rc, res);
     if (!ask->is_running)
         deliver(rc);

@@ -6,6 +6,7 @@
 #include "server/base/list.h"
 #include "server/edge/redis/bucket.h"
 
+struct redis_call;
 struct redis_conn;
 
 /* The requests of a connection's jobs (repeat.c). */
@@ -41,6 +42,7 @@ struct ask {
     struct redis_job *spare; /* or NULL */
     bool is_running;         /* inside run() of ask.c, which goes on while has_news */
     bool has_news;
+    const struct redis_call *glance; /* the read whose get is being sent without a job; or NULL */
     struct redis_bucket bucket;
     struct ask_requests requests;
     struct ask_multi multi;

@@ -13,6 +13,20 @@
 void ask_job_called(struct redis_job *job);
 /* The present call writes the whole reply: it may go straight to the connection. */
 void ask_job_replies(struct redis_job *job);
+/* The job of a read that has begun, at the end of the queue. NULL: no memory. */
+struct redis_job *ask_job_running(struct redis_conn *rc, const struct redis_call *call);
+
+static inline void ask_note_read(struct ask *ask, size_t reply_bytes)
+{
+    ask->read_bytes = max_u64(reply_bytes, ask->read_bytes - ask->read_bytes / 8);
+}
+
+/* ---- glance.c -------------------------------------------------------------------------------- */
+
+/* False: the command needs a job from the start. */
+bool glance_takes(struct redis_conn *rc, const struct redis_call *call);
+/* For a response while ask.glance is set. False: it is for the job that the read has now. */
+bool glance_answered(struct redis_conn *rc, const struct wire_response *res);
 
 /* ---- job.c ----------------------------------------------------------------------------------- */
 
@@ -36,6 +50,10 @@ void job_lose_reply(struct redis_job *job);
  * connection's turn is over, and a later wake-up goes on. Not from inside a step of the core. */
 bool repeat_send(struct redis_conn *rc, uint64_t *turn_ns);
 void repeat_answered(struct redis_conn *rc, const struct wire_response *res);
+/* The job's one request has been sent for it, with the last id. */
+void repeat_note_sent(struct redis_job *job);
+/* A request has succeeded. */
+void repeat_note_served(struct redis_conn *rc);
 void repeat_deinit(struct ask_requests *requests);
 
 /* ---- keys.c, many.c -------------------------------------------------------------------------- */
@@ -52,6 +70,9 @@ struct redis_batch {
 
 /* Begins a command of REDIS_BY_RUN. */
 void keys_begin(struct redis_job *job);
+/* Appends the reply of a read of one key. 0, or the error of redis_run_call. */
+int keys_reply_read(const struct redis_call *call, uint8_t resp_version,
+                    const struct wire_get_result *got, struct buf *out);
 /* Makes job->state a batch with room for this much. NULL: no memory, and the job has failed. */
 struct redis_batch *keys_batch_new(struct redis_job *job, size_t n_keys, size_t call_bytes);
 /* The item of a key, whose bytes must outlive the batch. A new one is a CHECK. */

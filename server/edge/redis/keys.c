@@ -188,14 +188,15 @@ static void begin_batch(struct redis_job *job)
 
 /* ---- one key ------------------------------------------------------------------------------- */
 
-static void reply_read(struct redis_job *job, const struct wire_get_result *got)
+int keys_reply_read(const struct redis_call *call, uint8_t resp_version,
+                    const struct wire_get_result *got, struct buf *out)
 {
     struct state state = state_of(got->value, got->type, got->expires_ms);
     struct redis_key key;
     struct redis_input in = {.keys = &key};
 
-    add_key(&in, job->call.args[1], got->found ? &state : NULL, got->ttl_ms);
-    job->out.error = redis_run_call(&job->call, job->out.version, &in, job->out.buf);
+    add_key(&in, call->args[1], got->found ? &state : NULL, got->ttl_ms);
+    return redis_run_call(call, resp_version, &in, out);
 }
 
 static void on_plain(struct redis_job *job, size_t op, const struct wire_response *res)
@@ -204,7 +205,7 @@ static void on_plain(struct redis_job *job, size_t op, const struct wire_respons
     if (res->error.code)
         redis_job_fail(job, &res->error, NULL);
     else if (op == OP_GET)
-        reply_read(job, &res->u.get);
+        job->out.error = keys_reply_read(&job->call, job->out.version, &res->u.get, job->out.buf);
     else if (op == OP_PUT)
         resp_status(&job->out, "OK");
     else

@@ -182,6 +182,12 @@ static void take_error(struct redis_request *r, const struct wire_error *e)
     give_up(r, e);
 }
 
+void repeat_note_served(struct redis_conn *rc)
+{
+    rc->ask.requests.served_ms = loop_now_ms(&rc->client.wl->loop);
+    rc->ask.requests.lacks_quorum = false;
+}
+
 void repeat_answered(struct redis_conn *rc, const struct wire_response *res)
 {
     struct ask_requests *all = &rc->ask.requests;
@@ -200,8 +206,7 @@ void repeat_answered(struct redis_conn *rc, const struct wire_response *res)
         take_error(request_at(at), &error);
         return;
     }
-    all->served_ms = loop_now_ms(&rc->client.wl->loop);
-    all->lacks_quorum = false;
+    repeat_note_served(rc);
     finish(request_at(at), res);
 }
 
@@ -278,6 +283,17 @@ static void send_attempt(struct redis_conn *rc, struct redis_request *r, uint64_
         return;
     }
     rc->ask.has_news = true;
+}
+
+void repeat_note_sent(struct redis_job *job)
+{
+    struct ask *ask = &job->rc->ask;
+    struct redis_request *r = request_at(ask->requests.unsent.prev);
+
+    r->wire.id = ask->requests.last_id;
+    r->wire.key.bucket = job->bucket = ask->bucket.id;
+    list_remove(&r->link);
+    list_append(&ask->requests.sent, &r->link);
 }
 
 /* The first request of a turn costs no look at the clock. */

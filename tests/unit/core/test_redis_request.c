@@ -93,6 +93,11 @@ static void numbers_are_refused_at_their_first_wrong_byte(void **state)
     for (size_t i = 0; i < ARRAY_LEN(lengths); i++)
         has_flaw(lengths[i], REQUEST_BAD_LENGTH);
     reads_as("*1048576\r\n$536870912\r\n", "");
+    has_flaw("*01\r\n$1\r\na\r\n", REQUEST_BAD_COUNT); /* also where the whole line is there */
+    has_flaw("*1\r\n$01\r\na\r\n", REQUEST_BAD_LENGTH);
+    has_flaw("*1\r\n$\r\nabc\r\n", REQUEST_BAD_LENGTH);
+    has_flaw("*1\r\n$1\r\ra\r\n", REQUEST_BAD_LENGTH);
+    has_flaw("*1\r\n:1\r\na\r\n", REQUEST_NO_STRING);
 }
 
 static void other_bytes_have_their_own_flaws(void **state)

@@ -1,0 +1,72 @@
+/* glance: a read of one key on a connection that has nothing else under way. It needs no job.
+ *
+ * Its get is sent at once, and the worker often answers inside that call (../../core/short_way.c).
+ * The reply then goes straight to the connection. In every other case the command gets its job
+ * afterwards, as if that had sent the get: so no request passes the door twice.
+ */
+#include "server/edge/redis/ask_impl.h"
+
+/* With more words, a reply may be many times as long as the value. */
+#define GLANCE_WORDS_MAX 3u
+
+/* reads_late shows that an earlier job has passed redis_conn_is_in. */
+static bool suits(struct redis_conn *rc, const struct redis_call *call)
+{
+    struct ask *ask = &rc->ask;
+    struct client *cl = &rc->client;
+    struct wire_error error;
+
+    return ask->n_jobs == 0 && !ask->multi.is_open && call->command->flags & REDIS_READS &&
+           call->command->keys == REDIS_KEYS_ONE && call->n_args <= GLANCE_WORDS_MAX &&
+           cl->conn.state == CONN_OPEN && cl->conn.reads_late && door_is_in(&cl->door) &&
+           conn_takes_answer(&cl->conn, ask->read_bytes) &&
+           redis_bucket_find(&ask->bucket, cl->wl, &cl->door, &error) == 0;
+}
+
+static void give_job(struct redis_conn *rc)
+{
+    struct redis_job *job = ask_job_running(rc, rc->ask.glance);
+
+    rc->ask.glance = NULL;
+    if (job)
+        keys_begin(job);
+    if (job && job->n_requests > 0)
+        repeat_note_sent(job);
+    else
+        conn_close(&rc->client.conn, -ERR_NO_MEMORY);
+}
+
+bool glance_takes(struct redis_conn *rc, const struct redis_call *call)
+{
+    struct ask *ask = &rc->ask;
+
+    if (!suits(rc, call))
+        return false;
+    struct wire_request req = {.id = ++ask->requests.last_id,
+                               .op = OP_GET,
+                               .key = {.bucket = ask->bucket.id, .partition = call->args[1]},
+                               .level = LEVEL_QUORUM,
+                               .any_type = true};
+    ask->glance = call;
+    client_ask(&rc->client, &req, (struct slice){0});
+    if (ask->glance)
+        give_job(rc);
+    return true;
+}
+
+bool glance_answered(struct redis_conn *rc, const struct wire_response *res)
+{
+    struct ask *ask = &rc->ask;
+    struct buf *out = conn_out(&rc->client.conn);
+
+    if (res->error.code || res->u.get.value.len > CONN_ANSWER_SMALL_BYTES || !out ||
+        keys_reply_read(ask->glance, rc->resp, &res->u.get, out) < 0) {
+        give_job(rc);
+        return false;
+    }
+    ask->glance = NULL;
+    ask_note_read(ask, res->u.get.value.len);
+    repeat_note_served(rc);
+    conn_sent(&rc->client.conn);
+    return true;
+}
