@@ -64,17 +64,16 @@ def json_keeps_the_type_and_a_raw_export_leaves_it_out(c):
         has(said, "4 records are hashes or sets and were left out; --jsonl has them")
 
 
-def a_malformed_value_is_a_mistake_of_its_line_and_a_foreign_type_is_left_out(c):
+def a_type_of_another_program_is_left_out_and_its_value_is_a_string(c):
     c.run("admin bucket create mixed --kind strong --by range")
     lines = [("a", "set", "1:a,"), ("b", "hash", "1:a,"), ("c", "set", "1:b,1:a,"),
              ("d", "set", ""), ("e", "string", "1:a,"), ("f", "user", "Ada")]
     text = "".join(json.dumps({"key": k, "type": t, "value": v}) + "\n" for k, t, v in lines)
-    said = c.ends(PARTIAL, "import -b mixed --jsonl -", text)[1]
-    for words in "line 2: type is hash", "line 3: type is set", "line 4: the same":
-        has(said, words)
-    equal(c.run("ls -b mixed --values"), "a\t\t1:a,\tset\ne\t\t1:a,\nf\t\tAda\n")
-    c.run("import -b mixed --jsonl --key key --value value -", stdin=text)
-    equal(c.run("get -b mixed b"), "1:a,")
+    said = c.ends(0, "import -b mixed --jsonl -", text)[1]
+    has(said, "4 records")
+    has(said, "type")
+    equal(c.run("ls -b mixed --values"),
+          "a\t\t1:a,\tset\nb\t\t1:a,\nc\t\t1:b,1:a,\nd\t\t\ne\t\t1:a,\nf\t\tAda\n")
 
 
 def listings_and_watches_show_the_type(c):
@@ -175,7 +174,7 @@ def the_library_tells_types_and_refuses_the_flags_elsewhere(c):
 
 
 TESTS = [json_keeps_the_type_and_a_raw_export_leaves_it_out,
-         a_malformed_value_is_a_mistake_of_its_line_and_a_foreign_type_is_left_out,
+         a_type_of_another_program_is_left_out_and_its_value_is_a_string,
          listings_and_watches_show_the_type,
          what_needs_a_string_is_refused_and_the_rest_works,
          a_backup_with_a_hash_has_a_later_format_and_restores_it,

@@ -240,29 +240,20 @@ static int take_moment(const json_t *member, uint64_t *ret, const char **ret_why
     return 0;
 }
 
-/* False if the member names no type. Files of other programs have a `type` of their own. */
-static bool take_type(const json_t *member, enum value_type *ret)
+/* False unless the member names a type whose form the value has. Files of other programs have a
+ * `type` of their own, and their values are strings. */
+static bool take_type(const json_t *member, struct slice value, enum value_type *ret)
 {
     struct slice name = slice_of(json_string_value(member), json_string_length(member));
 
     for (enum value_type type = TYPE_STRING; type <= TYPE_SET; type++) {
-        if (slice_equal(name, line_type_name(type))) {
+        if (slice_equal(name, line_type_name(type)) &&
+            (type == TYPE_STRING || collection_is_sound(value, type == TYPE_HASH))) {
             *ret = type;
             return true;
         }
     }
     return false;
-}
-
-static int check_form(enum value_type type, struct slice value, const char **ret_why)
-{
-    if (type == TYPE_STRING || collection_is_sound(value, type == TYPE_HASH))
-        return 0;
-    return missing(type == TYPE_HASH ? "type is hash, but the value is not its fields, ascending, "
-                                       "as in 4:name,3:ada, or is above 1 MiB"
-                                     : "type is set, but the value is not its members, ascending, "
-                                       "as in 3:ada,3:bob, or is above 1 MiB",
-                   ret_why);
 }
 
 /* The members that make up a record. Those of an object within share their first `at` bytes. */
@@ -341,8 +332,7 @@ int json_record(struct slice text, const struct json_names *names, struct buf *s
     struct member object = {.value = value, .text = text};
     struct parts parts = {0};
     enum value_type type = TYPE_STRING;
-    bool has_type = !names->key && !names->value && !names->origin &&
-                    take_type(json_object_get(value, "type"), &type);
+    bool has_type = false;
     uint64_t expires_ms = 0;
     size_t value_at;
     int r;
@@ -362,8 +352,9 @@ int json_record(struct slice text, const struct json_names *names, struct buf *s
     if (r == 0 && !names->key)
         r = take_moment(json_object_get(value, "expires_ms"), &expires_ms, ret_why);
     value_at = parts.key_len + parts.sort_len;
-    if (r == 0)
-        r = check_form(type, slice_from(buf_slice(scratch), value_at), ret_why);
+    if (r == 0 && !names->key && !names->value && !names->origin)
+        has_type = take_type(json_object_get(value, "type"),
+                             slice_from(buf_slice(scratch), value_at), &type);
     if (r == 0)
         remark_left_out(value, names, has_type, remarks);
     json_decref(value);
