@@ -113,6 +113,15 @@ def a_long_pipeline_may_be_written_before_anything_is_read(c, _):
         check(r.pipeline([("ECHO", word)] * 500) == [word] * 500, "the replies differ")
 
 
+def the_replies_before_a_quit_wait_for_a_late_reader(c, _):
+    word = bytes(8 * MIB)
+    with c.resp() as r, c.resp() as witness:
+        r.send(encode("ECHO", word) * 2 + encode("QUIT"))
+        equal(witness("QUIT"), "OK")
+        wait_until("the node has closed the witness", lambda: metric("quoit_redis_connections") < 2)
+        check([r.read() for _ in range(3)] == [word, word, "OK"], "the replies differ")
+
+
 def a_client_names_itself_and_its_protocol(c, _):
     with c.resp() as r, c.resp() as other:
         equal([r("HELLO", 4).prefix, r("HELLO", 3, "SETNAME", "a b").prefix], ["NOPROTO", "ERR"])
@@ -244,6 +253,7 @@ TESTS = [commands_come_as_arrays_or_lines_in_any_pieces, a_client_that_half_clos
          bytes_that_are_no_command_end_it_after_the_replies_before_them,
          a_client_at_the_wrong_port_is_told_the_right_one, large_commands_are_taken_or_read_past,
          a_long_pipeline_may_be_written_before_anything_is_read,
+         the_replies_before_a_quit_wait_for_a_late_reader,
          a_client_names_itself_and_its_protocol, the_node_describes_itself,
          a_taken_port_is_a_sentence, both_ports_share_the_limits_of_connections,
          plain_text_is_told_to_use_tls, a_stranger_may_only_log_in,

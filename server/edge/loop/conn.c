@@ -671,6 +671,8 @@ void conn_sweep(struct conn *c, uint64_t now_ms)
 {
     if (c->state == CONN_CLOSING)
         return;
+    if (c->state == CONN_FINISHING && c->reads_late && c->writing)
+        c->must_ms = now_ms + CONN_LINGER_MS; /* the replies before a QUIT; conn_stalled applies */
     if (c->must_ms && now_ms >= c->must_ms) {
         conn_close(c, c->state == CONN_FINISHING ? c->error : -ERR_SLOW);
     } else if (conn_stalled(c, now_ms)) {

@@ -255,7 +255,8 @@ bool conn_takes_answer(const struct conn *c, size_t size);
 /* True if nothing has arrived for for_ms, no frame or write is under way, and no reply is owed. */
 bool conn_is_idle(const struct conn *c, uint64_t now_ms, uint64_t for_ms);
 
-/* Writes what is left, then closes politely within CONN_LINGER_MS. */
+/* Writes what is left, then closes politely within CONN_LINGER_MS. With reads_late that time
+ * begins when all is written. */
 void conn_finish(struct conn *c);
 void conn_close(struct conn *c, int error);
 /* Printable ASCII; valid until on_closed returns. */

@@ -111,6 +111,7 @@ void greet_logged_in(struct redis_conn *rc, const struct wire_error *error)
         take_hello(rc, out);
     else
         resp_status(out, "OK");
+    rc->client.conn.reads_late = !error->code;
     end_login(rc);
     if (out != &later)
         return;
