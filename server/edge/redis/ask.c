@@ -69,20 +69,22 @@ static size_t expected_bytes(const struct redis_job *job)
     return !job->is_refused && answers_with_value(&job->call) ? LIMIT_VALUE_BYTES : 0;
 }
 
-static bool has_room(const struct redis_job *job, size_t reply_bytes)
-{
-    const struct ask *ask = &job->rc->ask;
-
-    return conn_takes_answer(&job->rc->client.conn, reply_bytes) &&
-           (is_first(job) || ask->bytes + ask->owed_bytes + reply_bytes <= ASK_BYTES_MAX);
-}
-
 /* True if all connections of the worker together hold too much to take more large things. */
 static bool is_memory_short(const struct redis_conn *rc)
 {
     const struct loop *loop = &rc->client.wl->loop;
 
     return loop->kept_bytes > loop->bounds.unsent_bytes_refuse;
+}
+
+static bool has_room(const struct redis_job *job, size_t reply_bytes)
+{
+    const struct ask *ask = &job->rc->ask;
+
+    if (!conn_takes_answer(&job->rc->client.conn, reply_bytes))
+        return false;
+    return is_first(job) || (ask->bytes + ask->owed_bytes + reply_bytes <= ASK_BYTES_MAX &&
+                             (reply_bytes <= CONN_ANSWER_SMALL_BYTES || !is_memory_short(job->rc)));
 }
 
 static bool is_full(const struct redis_conn *rc, uint32_t n_jobs_max)
@@ -124,10 +126,26 @@ static bool keep_read(struct redis_job *job)
     return false;
 }
 
+/* Replaces a large reply by an error if the worker is full, and the command cannot be made again.
+ * Many connections may have begun while there was room. */
+static void shed_reply(struct redis_job *job)
+{
+    const struct loop *loop = &job->rc->client.wl->loop;
+
+    if (job->out.buf->len - job->begin <= CONN_OUT_RESUME_BYTES || is_read(job) ||
+        !(is_memory_short(job->rc) || loop->unsent_bytes > loop->bounds.unsent_bytes_refuse))
+        return;
+    if (job->call.command->flags & REDIS_WRITES || job->call.command->id == REDIS_EXEC)
+        job_lose_reply(job);
+    else
+        job_fail_with(job, ERR_NO_MEMORY);
+}
+
 void ask_job_called(struct redis_job *job)
 {
     struct redis_conn *rc = job->rc;
-    bool gathers = job->n_requests > 0 && job->reply.len > CONN_ANSWER_SMALL_BYTES;
+    bool gathers =
+        job->n_requests > 0 && job->reply.len + job->state_bytes > CONN_ANSWER_SMALL_BYTES;
 
     if (job->out.error && !job->has_failed && job->call.command->flags & REDIS_READS)
         job_fail_with(job, job->out.error);
@@ -135,6 +153,7 @@ void ask_job_called(struct redis_job *job)
         job_fail_with(job, ERR_NO_MEMORY);
     if (job->n_requests == 0) {
         rc->ask.owed_bytes -= job->owed_bytes;
+        shed_reply(job);
         if (!is_read(job) || keep_read(job))
             job->stage = REDIS_JOB_DONE;
         if (job->stage == REDIS_JOB_DONE && job->follower)

@@ -48,11 +48,13 @@ void job_release(struct redis_job *job)
     if (job->state)
         (job->release ? job->release : free)(job->state);
     job->state = NULL;
+    job->state_bytes = 0;
 }
 
 void job_count(struct redis_job *job)
 {
-    size_t bytes = job->own_bytes + job->reply.len, more = bytes - job->counted_bytes;
+    size_t bytes = job->own_bytes + job->state_bytes + job->reply.len;
+    size_t more = bytes - job->counted_bytes;
 
     job->rc->ask.bytes += more; /* it wraps if they are fewer */
     job->rc->client.wl->loop.kept_bytes += more;
@@ -100,6 +102,7 @@ static const char *prefix_of(int code)
 static void drop_reply(struct redis_job *job)
 {
     job->out.buf->len = job->begin;
+    buf_deinit(&job->reply);
     job->out.error = 0;
     job->has_failed = true;
 }

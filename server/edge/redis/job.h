@@ -28,6 +28,7 @@ struct redis_job {
     struct resp out;        /* takes the reply; an error of it fails the job */
     uint32_t bucket;        /* the id that its first request went to; 0: none yet */
     void *state;            /* the command's own, or NULL */
+    size_t state_bytes;     /* what that has gathered for the reply */
     /* Frees `state` when the reply leaves or the connection closes. NULL: free() does. */
     void (*release)(void *state);
     bool has_failed;

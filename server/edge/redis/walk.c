@@ -340,6 +340,7 @@ static void take_page(struct redis_job *job, size_t tag, const struct wire_respo
     lane->keys.len = 0;
     if (!keep_keys(job, res, is_flush(job) ? &lane->keys : &w->found))
         return;
+    job->state_bytes = w->found.len;
     lane->undeleted = buf_slice(&lane->keys);
     move_lane(job, lane, res);
     w->n_seen += res->u.scan.n_records + res->u.scan.count;
