@@ -234,6 +234,18 @@ def a_rate_slows_a_pipeline_down_and_fails_nothing(c):
         admin(c, "limit set redis --rate none")
 
 
+def the_commands_and_the_replies_of_a_transaction_pay_their_bytes(c):
+    """Either leaves a debt of many minutes."""
+    for large in (("APPEND", "paid", b"x" * MIB), ("GETDEL", "paid")):
+        admin(c, "limit set redis --byte-rate 1000")
+        try:
+            with c.resp() as r:
+                equal(len(multi(r, large, ("INCR", "payer"))), 2)
+            has(c.quoit(0, "get", "-b", "redis", "--timeout", "2s", "payer").stderr, "has reached")
+        finally:
+            admin(c, "limit set redis --byte-rate none")
+
+
 def a_full_quota_refuses_writes_with_oom_and_lets_deletes_pass(c):
     with c.resp() as r:
         equal(r.pipeline([("SET", "fill", b"x" * 2 * MIB), ("SET", "spare", 1)]), ["OK", "OK"])
@@ -297,6 +309,7 @@ PARTS = {
                 a_watch_breaks_every_kind_of_exec_and_ends_with_it,
                 an_exec_that_was_sent_behind_a_failed_watch_does_not_run,
                 a_multi_beyond_the_limits_tells_python_what_to_do,
+                the_commands_and_the_replies_of_a_transaction_pay_their_bytes,
                 a_watch_is_broken_by_a_bucket_that_was_made_anew]),
     "2/2": (3, [incr_with_expire_on_one_key_from_64_clients_always_ends,
                 a_rate_slows_a_pipeline_down_and_fails_nothing,
