@@ -105,6 +105,7 @@ def clients_use_tls_with_a_certificate_or_a_password(_):
 
 def python_keeps_strings_hashes_and_sets(c):
     r, other = python_clients(c)
+    equal(r.client_info()["name"], "app")
     equal((r.info()["loading"], r.client_getname(), r.role()[0]), (0, "app", b"master"))
     equal([k.set("page", b"\0\xff", nx=True, ex=DAY_S) for k in (r, other)], [True, None])
     equal(other.getex("page", persist=True), b"\0\xff")

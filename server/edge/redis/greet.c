@@ -247,15 +247,17 @@ static void client_id(struct redis_conn *rc, const struct redis_call *call, stru
     resp_integer(out, (int64_t)rc->id);
 }
 
+/* The sizes of buffers mean nothing here, but redis-py fails without them. */
 static void client_info(struct redis_conn *rc, const struct redis_call *call, struct resp *out)
 {
-    char text[REDIS_NAMES * NAME_BYTES_MAX + sizeof(struct asker) + 256];
+    char text[REDIS_NAMES * NAME_BYTES_MAX + sizeof(struct asker) + 320];
     struct asker who;
 
     door_asker(&rc->client.door, &who);
     snprintf(text, sizeof(text),
              "id=%" PRIu64 " addr=%s name=%.*s age=%" PRIu64 " idle=0 flags=N db=0 sub=0 psub=0 "
-             "multi=-1 cmd=client|info user=%s resp=%u lib-name=%.*s lib-ver=%.*s\n",
+             "multi=-1 qbuf=0 qbuf-free=0 argv-mem=0 obl=0 oll=0 omem=0 tot-mem=0 "
+             "cmd=client|info user=%s resp=%u lib-name=%.*s lib-ver=%.*s\n",
              rc->id, who.from, RESP_SHOWN(blob_slice(rc->names[REDIS_NAME]), NAME_BYTES_MAX),
              (loop_now_ms(rc->client.conn.loop) - rc->client.begun_ms) / 1000,
              who.user[0] ? who.user : DEFAULT_USER, rc->resp,
