@@ -15,11 +15,12 @@ import struct
 import sys
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from pathlib import Path
 
 import redis
 
-from harness import check, chosen, equal, has, run_all, wait_until
+from harness import START_S, check, chosen, equal, has, run_all, wait_until
 from redis_nodes import Error, RedisNodes, encode
 
 PROGRAMS = [Path(a).resolve() for a in sys.argv[1:3]]
@@ -300,6 +301,18 @@ def a_node_that_stops_tells_the_truth_about_each_command_that_it_answers(c):
             check(n_done <= r("INCRBY", key, 0) <= n_done + n_unknown, f"{key} after {lines}")
 
 
+def a_node_that_stops_ends_a_connection_rather_than_refuse_its_next_commands(c):
+    with c.resp() as r:
+        equal(r("PING"), "PONG")
+        c.processes[0].terminate()
+        errors = []
+        with suppress(ConnectionError):
+            while len(errors) < 2:  # the command that is under way may fail
+                errors += [reply for reply in [r("GET", "absent")] if reply is not None]
+    equal(c.processes[0].wait(START_S), 0, "the exit status")
+    check(len(errors) < 2, errors)
+
+
 PARTS = {
     "1/2": (1, [a_pipeline_is_answered_in_order_and_each_key_sees_its_commands_in_order,
                 what_has_arrived_is_carried_out_after_the_client_has_gone,
@@ -310,7 +323,8 @@ PARTS = {
                 an_exec_that_was_sent_behind_a_failed_watch_does_not_run,
                 a_multi_beyond_the_limits_tells_python_what_to_do,
                 the_commands_and_the_replies_of_a_transaction_pay_their_bytes,
-                a_watch_is_broken_by_a_bucket_that_was_made_anew]),
+                a_watch_is_broken_by_a_bucket_that_was_made_anew,
+                a_node_that_stops_ends_a_connection_rather_than_refuse_its_next_commands]),
     "2/2": (3, [incr_with_expire_on_one_key_from_64_clients_always_ends,
                 a_rate_slows_a_pipeline_down_and_fails_nothing,
                 a_full_quota_refuses_writes_with_oom_and_lets_deletes_pass,

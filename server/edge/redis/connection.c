@@ -78,6 +78,12 @@ void redis_conn_busy(struct redis_conn *rc, bool is_busy)
 }
 
 /* Reads no more, and finishes the connection when its commands are answered. */
+static void read_no_more(struct redis_conn *rc)
+{
+    conn_hold(&rc->client.conn, HOLD_END);
+    redis_conn_busy(rc, rc->client.conn.is_busy);
+}
+
 static void end(struct redis_conn *rc, const char *why)
 {
     struct client *cl = &rc->client;
@@ -87,8 +93,7 @@ static void end(struct redis_conn *rc, const char *why)
     log_warn(cl->conn.loop->log, "closed a client of the Redis port", "address=%s reason=%s",
              LOG_STR(who.from), log_sentence(why).s);
     meter_add(&cl->wl->meters.redis_broken, 1);
-    conn_hold(&cl->conn, HOLD_END);
-    redis_conn_busy(rc, cl->conn.is_busy);
+    read_no_more(rc);
 }
 
 /* The caller finishes the connection. */
@@ -205,6 +210,11 @@ static enum conn_verdict on_frame(struct conn *c, struct slice bytes)
     struct request_reader *r = &rc->reader;
     struct slice few[FEW_WORDS], *words = few;
 
+    /* No client of Redis repeats a refused command, but most connect anew and send it again. */
+    if (rc->client.wl->stopping && c->active_ms >= rc->client.wl->stopping_ms) {
+        read_no_more(rc);
+        return CONN_NEXT;
+    }
     rc->client.wl->has_read_large = false;
     if (!r->flaw && r->is_dropped)
         ask_refuse(rc, rc->refusal);
