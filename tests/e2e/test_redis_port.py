@@ -228,6 +228,22 @@ def passwords_and_certificates_give_the_rights_of_their_users(_, c):
     check(" secret" not in AUDIT.read_text() + c.log(0), "a password was written down")
 
 
+def a_user_who_may_only_write_learns_nothing_of_a_key(_, c):
+    c.add_user("wes", grant(WRITE), grant(READ, prefix=b"own"))
+    looking = ["GET x", "EXISTS x y", "MGET own x", "TTL x", "WATCH x", "GETSET x 1", "GETDEL x",
+               "SET x 1 GET", "SET x 1 NX", "SET x 1 KEEPTTL", "APPEND x 1", "HSET x f 1",
+               "EXPIRE x 9", "DELIFEQ x 1", "RENAME x own", "MSETNX own 1 x 1"]
+    with c.resp(0, "wes") as r:
+        equal(r("MSET", "x", 1, "y", 1, "own", 1), "OK")
+        for words in looking:
+            has(r(*words.split()), "NOPERM")
+        for words in ("GET x", "INCR x"):
+            has(r.pipeline([("MULTI",), ("INCR", "own"), words.split(), ("EXEC",)])[3], "NOPERM")
+        equal([r("DEL", "x"), r("DEL", "y", "own")], [0, 1])
+    with c.resp() as r:
+        equal(r("EXISTS", "x", "y", "own"), 0)
+
+
 def a_user_has_its_limit_of_connections(_, c):
     c.add_user("bob", grant(READ))
     equal(c.quoit(0, "admin", "user", "limit", "bob", "1").returncode, 0)
@@ -258,6 +274,7 @@ TESTS = [commands_come_as_arrays_or_lines_in_any_pieces, a_client_that_half_clos
          a_taken_port_is_a_sentence, both_ports_share_the_limits_of_connections,
          plain_text_is_told_to_use_tls, a_stranger_may_only_log_in,
          passwords_and_certificates_give_the_rights_of_their_users,
+         a_user_who_may_only_write_learns_nothing_of_a_key,
          a_user_has_its_limit_of_connections, guesses_are_cut_off]
 
 if __name__ == "__main__":
