@@ -5,6 +5,7 @@
 #include "proto/err.h"
 #include "server/core/redis/turn.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 
 /* A command with up to this many words is decoded without an allocation. */
@@ -71,6 +72,15 @@ static bool take_call(struct slice *rest, struct slice *args, size_t n_room, str
     return ret->command && ret->command->run && redis_fits_arity(ret);
 }
 
+/* True if a float may be far longer when it is written out, as 1e4900 and 0x1p16000 are. */
+static bool has_exponent(struct slice text)
+{
+    for (size_t i = 0; i < text.len; i++)
+        if (tolower(text.data[i]) == 'e' || tolower(text.data[i]) == 'p')
+            return true;
+    return false;
+}
+
 /* The table says what a command may need. Only for SET do its options matter enough to be read. */
 static void add_needs(const struct redis_call *call, struct redis_needs *needs)
 {
@@ -81,6 +91,9 @@ static void add_needs(const struct redis_call *call, struct redis_needs *needs)
     if (call->command->id == REDIS_SETRANGE && resp_read_integer(call->args[2], &offset) &&
         offset > 0 && offset <= LIMIT_VALUE_BYTES)
         needs->gap_bytes += (uint64_t)offset;
+    if ((call->command->id == REDIS_INCRBYFLOAT || call->command->id == REDIS_HINCRBYFLOAT) &&
+        has_exponent(call->args[call->n_args - 1]))
+        needs->gap_bytes += TURN_FLOAT_BYTES;
     if (call->command->id == REDIS_SET && call->n_args <= FEW_ARGS)
         setting_survey(call, &facts);
     needs->write |= (flags & REDIS_WRITES) != 0;

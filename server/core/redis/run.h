@@ -31,7 +31,7 @@ struct redis_needs {
     bool space; /* one may add data */
     bool time;  /* one names a time, or asks for one. With `space`, a bucket's ttl needs it too */
     uint32_t n_commands;
-    uint64_t gap_bytes; /* that SETRANGE may store besides the bytes of its words */
+    uint64_t gap_bytes; /* that SETRANGE and floats may store besides the bytes of their words */
 };
 
 /* False: the bytes are malformed, or hold no command, or one that is not run here. */

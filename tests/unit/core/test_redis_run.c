@@ -221,6 +221,10 @@ static void a_survey_tells_what_commands_need(void **state)
     assert_string_equal(needs_of("SET a 1 PX 1"), "1 write space time");
     assert_true(redis_survey(encode("SETRANGE a 7 x;SETRANGE a -1 x;SETRANGE b 90 x"), &needs));
     assert_int_equal(needs.gap_bytes, 97);
+    assert_true(redis_survey(encode("INCRBYFLOAT a 1.5;HINCRBYFLOAT b e -2"), &needs));
+    assert_int_equal(needs.gap_bytes, 0);
+    assert_true(redis_survey(encode("INCRBYFLOAT a 1e4900;HINCRBYFLOAT b f 0X1P16000"), &needs));
+    assert_true(needs.gap_bytes >= 4901 + 4817);
 }
 
 static const char *put_of(const char *words)
