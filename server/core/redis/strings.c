@@ -130,10 +130,12 @@ static void overwrite(struct redis_turn *t, uint64_t at, struct slice bytes)
         return;
     }
     value = room_for(t->key, len);
+    if (value) {
+        memset(value->data + old.len, 0, minus_u64(at, old.len));
+        slice_put(value->data + at, bytes);
+    }
     if (!turn_store_blob(t, TYPE_STRING, value))
         return;
-    memset(value->data + old.len, 0, minus_u64(at, old.len));
-    slice_put(value->data + at, bytes);
     t->key->next.value.len = len;
     resp_integer(&t->out, (int64_t)len);
 }
