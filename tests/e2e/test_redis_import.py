@@ -146,7 +146,7 @@ def logins_come_from_the_url_or_the_environment_and_are_never_shown(c):
 def wrong_urls_options_and_servers_get_a_sentence_and_a_file_keeps_its_name(c):
     nobody = url(free_port(), ":s3cr@")
     for wrong in f"redis://{HOST}:s3cr", f"{nobody}/x", f"{nobody}?password=s3cr", "redis://", \
-            nobody.replace("//", "/"):
+            nobody.replace("//", "/"), nobody.replace("redis", "valkey"):
         has(run(c, "import", wrong, code=USAGE)[1], "a Redis is named as")
     has(run(c, "import", nobody.replace("redis", "rediss"), code=USAGE)[1], "no TLS")
     for option in "--jsonl", "--key=id", "--format=csv", "--rejects=r", "--types=auto":

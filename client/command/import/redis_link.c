@@ -82,8 +82,10 @@ bool redis_link_expects(struct redis_link *l, const redisReply *reply, int type)
 bool redis_link_is_url(const char *arg)
 {
     size_t n = strcspn(arg, ":/");
+    /* Another scheme with a login counts too: "no such file" would repeat its password. */
+    bool is_meant = !strncasecmp(arg, "redis", 5) || strchr(arg + n, '@');
 
-    return !strncasecmp(arg, "redis", 5) && !strncmp(arg + n, ":/", 2) && access(arg, F_OK) != 0;
+    return is_meant && !strncmp(arg + n, ":/", 2) && access(arg, F_OK) != 0;
 }
 
 /* Turns each %HH into its byte, in place. */
