@@ -29,7 +29,7 @@ _Static_assert(REQUEST_INLINE_BYTES_MAX < CONN_LARGE_BYTES + 1, "only arrays are
 static const char *const flaw_texts[] = {
     [REQUEST_BAD_COUNT] = PROTOCOL_ERROR "invalid multibulk length",
     [REQUEST_BAD_LENGTH] = PROTOCOL_ERROR "invalid bulk length",
-    [REQUEST_NO_STRING] = PROTOCOL_ERROR "expected '$', got",
+    [REQUEST_NO_STRING] = PROTOCOL_ERROR "expected '$'",
     [REQUEST_NO_LINE_END] = PROTOCOL_ERROR "a string is longer than its length says",
     [REQUEST_LONG_LINE] = PROTOCOL_ERROR "too big inline request",
     [REQUEST_BAD_QUOTES] = PROTOCOL_ERROR "unbalanced quotes in request",
@@ -58,7 +58,7 @@ static void tell_flaw(struct redis_conn *rc, struct resp *out)
     if (r->flaw == REQUEST_IS_FRAME)
         out->error = wire_response_pack(&frame, out->buf);
     else if (r->flaw == REQUEST_NO_STRING)
-        resp_error(out, "%s '%c'", text, r->met >= ' ' && r->met <= '~' ? r->met : '?');
+        resp_error(out, "%s, got '%c'", text, r->met >= ' ' && r->met <= '~' ? r->met : '?');
     else
         resp_error(out, "%s", text);
     sent(rc, out);
