@@ -32,7 +32,7 @@ struct slice line_type_name(enum value_type type);
 /* What stands before a value that is shown to people: "(hash) ", "(set) ", or "". */
 const char *line_type_label(enum value_type type);
 
-/* Appends one line. 0 or -ERR_NO_MEMORY. For raw, the record must be a string without a sort key. */
+/* Appends one line. 0 or -ERR_NO_MEMORY. Raw takes only a string without a sort key. */
 int line_write_raw(const struct line_record *record, struct buf *out);
 int line_write_json(const struct line_record *record, struct buf *out);
 /* Like line_write_json, without the member for the value. */
