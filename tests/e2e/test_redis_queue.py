@@ -286,19 +286,17 @@ def without_a_majority_errors_say_what_is_known_and_are_true(c):
 
 
 def a_node_that_stops_tells_the_truth_about_each_command_that_it_answers(c):
-    keys = [f"stop{k}" for k in range(10)]
-    with c.resp(2) as r:
-        wait_until("it serves", lambda: r("SET", "stop", 1) == "OK")
-        r.send(b"".join(encode("INCR", key) for key in keys * 40))
-        first = r.read()
+    """The last command overtakes the others, and shows that the node has read them all."""
+    with c.resp(2) as r, c.resp(0) as other:
+        wait_until("it serves", lambda: r("SET", "stop", 0) == "OK")
+        r.send(encode("INCR", "stop") * 500 + encode("SET", "stop read", 1))
+        wait_until("all are read", lambda: other("GET", "stop read") == b"1")
         c.stop([2])
-        lines = [b":%d" % first] + r.ended().splitlines()
-    equal(len(lines), 400, "replies")
-    with c.resp() as r:
-        for k, key in enumerate(keys):
-            n_done = sum(line.startswith(b":") for line in lines[k::len(keys)])
-            n_unknown = sum(line.startswith(b"-UNKNOWN") for line in lines[k::len(keys)])
-            check(n_done <= r("INCRBY", key, 0) <= n_done + n_unknown, f"{key} after {lines}")
+        lines = r.ended().splitlines()
+        equal(len(lines), 501, "replies")
+        n_done = sum(line.startswith(b":") for line in lines[:-1])
+        n_unknown = sum(line.startswith(b"-UNKNOWN") for line in lines[:-1])
+        check(n_done <= other("INCRBY", "stop", 0) <= n_done + n_unknown, f"after {lines}")
 
 
 def a_node_that_stops_ends_a_connection_rather_than_refuse_its_next_commands(c):
