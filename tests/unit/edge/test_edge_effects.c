@@ -523,7 +523,7 @@ static int answer_without_memory(struct rig *r, const struct wire_response *res,
     int fds[2], code = -1;
 
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
-    client_accept(&r->wl, fds[1]);
+    client_accept_frames(&r->wl, fds[1]);
     struct conn *c = list_entry(r->wl.loop.conns.prev, struct conn, all);
     r->effects.n = 1;
     r->effects.list[0] = (struct effect){.type = EFFECT_REPLY, .u.reply.conn = c->id};
@@ -611,7 +611,7 @@ static void a_status_for_a_client_that_takes_nothing_is_refused(void **state)
     int fds[2];
 
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
-    client_accept(&r->wl, fds[1]);
+    client_accept_frames(&r->wl, fds[1]);
     struct conn *c = list_entry(r->wl.loop.conns.prev, struct conn, all);
     large = status_letter(c, 21, CONN_ANSWER_SMALL_BYTES);
     small = status_letter(c, 22, 100);
@@ -646,7 +646,7 @@ static void groups_for_a_client_that_takes_nothing_are_refused(void **state)
     int fds[2];
 
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
-    client_accept(&r->wl, fds[1]);
+    client_accept_frames(&r->wl, fds[1]);
     struct conn *c = list_entry(r->wl.loop.conns.prev, struct conn, all);
     assert_int_equal(buf_append(conn_out(c), unsent, len), 0);
     conn_sent(c);
@@ -670,7 +670,7 @@ static void a_status_that_comes_late_cuts_off_no_last_words(void **state)
     int fds[2];
 
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
-    client_accept(&r->wl, fds[1]);
+    client_accept_frames(&r->wl, fds[1]);
     struct conn *c = list_entry(r->wl.loop.conns.prev, struct conn, all);
     struct letter *letter = status_letter(c, 21, 100);
     r->wl.n_questions = 1;
@@ -687,7 +687,7 @@ static int connect_client(struct rig *r)
     int fds[2];
 
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
-    client_accept(&r->wl, fds[1]);
+    client_accept_frames(&r->wl, fds[1]);
     return fds[0];
 }
 
