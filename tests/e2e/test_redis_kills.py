@@ -27,8 +27,9 @@ PROGRAMS = tuple(Path(a).resolve() for a in sys.argv[1:3])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-redis-kills-")
 SEED = int(os.environ.get("QUOIT_TEST_SEED", 1))
 N_KILLS = 3 if os.environ.get("QUOIT_TEST_QUICK") else 6
-N_BETWEEN = 10  # rounds that each client completes between two faults
-PAUSE_S = 0.02  # after a round: the clients leave processor time to a node that starts
+N_BETWEEN = 5  # rounds that each client completes between two faults
+PAUSE_S = 0.02  # after a round, to leave processor time to others
+N_LOGS = 24  # keys of one pipeline: each node leads some of them
 DONE, UNKNOWN, NOT_DONE = "done", "unknown", "not done"
 ACCOUNTS = [f"account:{i}" for i in range(16)]
 BALANCE = 1000
@@ -52,7 +53,7 @@ class Client(threading.Thread):
         super().__init__(name=f"{work.__name__} {number}", daemon=True)
         self.c, self.work, self.random = c, work, random.Random(f"{SEED} {number}")
         self.tags = (f"{number}.{i}" for i in itertools.count())
-        self.resp, self.failure, self.stops = None, None, False
+        self.resp, self.failure, self.stops, self.hurries = None, None, False, False
         self.n_rounds = self.n_errors = 0
 
     def connect(self):
@@ -80,7 +81,7 @@ class Client(threading.Thread):
             while not self.stops:
                 if self.resp or self.connect():
                     self.n_rounds += self.work(self)
-                time.sleep(PAUSE_S)
+                time.sleep(0 if self.hurries else PAUSE_S)
         except Exception:
             self.failure = f"{self.name}: {traceback.format_exc()}"
 
@@ -100,7 +101,12 @@ def under_kills(c, works):
             wait(f"{k.name} goes on {when}", lambda: k.n_rounds >= n + N_BETWEEN)
 
     def kill(nodes):
+        for k in clients:
+            k.hurries = True  # so that the kill cuts writes short
+        all_go_on("with all nodes")
         c.stop(nodes, signal.SIGKILL)
+        for k in clients:
+            k.hurries = False
         for i in c.nodes(nodes):
             check(c.processes[i].returncode == -signal.SIGKILL, f"n{i} had ended:\n{c.log(i)}")
 
@@ -113,18 +119,15 @@ def under_kills(c, works):
     for k in clients:
         k.start()
     try:
-        all_go_on("at the start")
         for i in range(SEED, SEED + N_KILLS):
             kill([i % 3])
             all_go_on(f"without n{i % 3}")
             restart([i % 3])
-            all_go_on(f"with n{i % 3} again")
         kill([0, 1])
         n_errors = sum(k.n_errors for k in clients)
         wait("errors without a majority",
              lambda: sum(k.n_errors for k in clients) >= n_errors + len(clients) // 2)
         restart([0, 1])
-        all_go_on("with a majority again")
         kill(None)
     finally:
         for k in clients:
@@ -180,7 +183,7 @@ def tags_hold(outcomes, found):
 
 def counters_count_each_acknowledged_write_once():
     plain, field, window, moving = map(Count, ("INCR", "HINCRBY", "INCR with EXPIRE", "renamed"))
-    appended, renamed = {}, {}
+    logs, appended, renamed = [f"log:{i}" for i in range(N_LOGS)], {}, {}
 
     def incr(k):
         above, good = plain.highest(), False
@@ -200,9 +203,10 @@ def counters_count_each_acknowledged_write_once():
         return window.note(reply if isinstance(reply, Error) else reply[0], above)
 
     def append(k):
-        tag = next(k.tags)
-        appended[tag] = outcome_of(*k.ask(["APPEND", "log", tag + " "]))
-        return appended[tag] == DONE
+        tags = [next(k.tags) for _ in logs]
+        replies = k.ask(*(["APPEND", log, tag + " "] for log, tag in zip(logs, tags)))
+        appended.update(zip(tags, map(outcome_of, replies)))
+        return all(appended[tag] == DONE for tag in tags)
 
     def incr_what_moves(k):
         return moving.note(*k.ask(["INCR", "hits"]))
@@ -218,7 +222,7 @@ def counters_count_each_acknowledged_write_once():
         field.is_unique(int(read(c, "HGET", "hash", "n")))
         window.is_unique(int(read(c, "GET", "window")))
         check(0 < read(c, "TTL", "window") <= 86400, "the counter has its time to live")
-        tags_hold(appended, read(c, "GET", "log").split())
+        tags_hold(appended, b"".join(read(c, "MGET", *logs)).split())
         rest, *parts = read(c, "MGET", "hits", *renamed)
         tags_hold(renamed, [tag.encode() for tag, part in zip(renamed, parts) if part])
         moving.holds(sum(int(part or 0) for part in (rest, *parts)))
