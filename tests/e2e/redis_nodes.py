@@ -167,6 +167,12 @@ class RedisNodes(Door, Nodes):
     def resp(self, i=0, **options):
         return Resp(self.redis[i], host=self.host, **options)
 
+    def wait_bucket(self):
+        """Until each node has the bucket: making it may outlast a command on a busy machine."""
+        for i in self.nodes(None):
+            with self.resp(i) as r:
+                wait_until(f"n{i} has the bucket", lambda: r("EXISTS", "absent") == 0)
+
 
 class RedisTlsNodes(Door, TlsNodes):
     def __init__(self, *args, **options):

@@ -21,7 +21,9 @@ from redis_draws import NEWER, TABLE, Draws
 from redis_nodes import TOOLS, RedisNodes, RedisServer
 from redis_twin import Twin
 
+SEED = 1
 STEPS = 250  # of a round; a step is a command or a pipeline
+ROUNDS_WITH_ALL = 12  # have each command, whatever the seed
 N_CONNECTIONS = 3
 ENDS_OF_EXEC = {"EXEC", "EXEC: nil", "EXEC: EXECABORT"}
 
@@ -29,12 +31,12 @@ ENDS_OF_EXEC = {"EXEC", "EXEC: nil", "EXEC: EXECABORT"}
 def compare(n_nodes, n_rounds, newer=None, program=None):
     """Even seeds begin in RESP2, odd ones in RESP3."""
     seen = Counter()
-    first = ARGS.seed
-    seeds = range(first, first + (ARGS.rounds or n_rounds))
+    seeds = range(ARGS.seed, ARGS.seed + (ARGS.rounds or n_rounds))
     print(f"# seeds {seeds[0]} to {seeds[-1]}", flush=True)
     with tempfile.TemporaryDirectory(prefix="quoit-twin-") as scratch, \
             RedisServer(scratch, "--databases", 1, program=program) as server, \
             RedisNodes((ARGS.quoitd, ARGS.quoit), scratch, n=n_nodes) as c:
+        c.wait_bucket()
         ports = [c.redis[i % n_nodes] for i in range(N_CONNECTIONS)]
         for seed in seeds:
             draws = Draws(seed, N_CONNECTIONS, newer)
@@ -51,7 +53,8 @@ def compare(n_nodes, n_rounds, newer=None, program=None):
     print(f"# {seen.total()} answers that are no error", flush=True)
     # Redis without a password refuses every AUTH of one word.
     wanted = {newer} if newer else set(TABLE) - set(NEWER) - {"AUTH"}
-    if not ARGS.rounds:
+    # By chance, fewer rounds may lack a rare command. Those of the usual seed have all.
+    if len(seeds) >= ROUNDS_WITH_ALL or (ARGS.seed == SEED and not ARGS.rounds):
         equal(sorted((wanted | ENDS_OF_EXEC) - set(seen)), [], "what was never done")
 
 
@@ -78,11 +81,11 @@ def three_nodes_answer_as_redis():
 
 
 def ifeq_and_delifeq_answer_as_valkey():
-    compare(3, 6, "DELIFEQ", newer_server("valkey"))
+    compare(3, ROUNDS_WITH_ALL, "DELIFEQ", newer_server("valkey"))
 
 
 def ifeq_and_delex_answer_as_redis_8():
-    compare(3, 6, "DELEX", newer_server("redis"))
+    compare(1, ROUNDS_WITH_ALL, "DELEX", newer_server("redis"))
 
 
 if __name__ == "__main__":
@@ -90,7 +93,7 @@ if __name__ == "__main__":
     parser.add_argument("quoitd", type=Path)
     parser.add_argument("quoit", type=Path)
     parser.add_argument("cases", nargs="*")
-    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--seed", type=int, default=SEED)
     parser.add_argument("--rounds", type=int)
     parser.add_argument("--newer", action="store_true")
     ARGS = parser.parse_intermixed_args()

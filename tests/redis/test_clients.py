@@ -187,4 +187,5 @@ TESTS = [redis_cli_runs_commands_in_both_protocols, redis_cli_pipes_and_scans,
 
 if __name__ == "__main__":
     with RedisNodes(PROGRAMS, SCRATCH.name) as shared:
+        shared.wait_bucket()
         sys.exit(run_all(chosen(TESTS, sys.argv[3:]), shared))
