@@ -60,6 +60,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'slow': [1, [quoitd, quoit_exe, proto_dir]],
     'redis_twin': [3, [quoitd, quoit_exe]],
     'redis_kills': [3, [quoitd, quoit_exe]],
+    'redis_full': [1, [quoitd, quoit_exe]],
     'volume': [1, [quoitd, proto_dir]],
     'client': [1, [quoitd, proto_dir]],
     'tls': [2, [quoitd, quoit_exe, proto_dir]],

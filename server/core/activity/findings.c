@@ -371,8 +371,8 @@ static void find_node(struct search *f)
             continue;
         SAY(f->text, "clients send %u %% of all requests to %s, which passes most of them on",
             percent(n, f->all), node_name(f, m).s);
-        SAY(f->advice, "let them reach all nodes at the addresses that these advertise; quoit "
-                       "admin clients lists them");
+        SAY(f->advice, "let them reach all nodes at the addresses that these advertise, or "
+                       "spread Redis clients over the nodes; quoit admin clients lists them");
         add(f, (struct wire_finding){.kind = FINDING_ONE_NODE}, n);
         return;
     }

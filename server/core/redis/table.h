@@ -28,7 +28,7 @@
       "Counts by reading all keys, and is no snapshot.")                                           \
     X(DECR, "decr", 2, ONE, REDIS_STORES, RUN, strings_incr, "")                                   \
     X(DECRBY, "decrby", 3, ONE, REDIS_STORES, RUN, strings_incr, "")                               \
-    X(DEL, "del", -2, ALL, REDIS_WRITES, RUN, keys_del, REDIS_IN_PARTS)                            \
+    X(DEL, "del", -2, ALL, REDIS_WRITES, RUN, keys_del, REDIS_DELETES)                             \
     X(DELEX, "delex", -2, ONE, REDIS_WRITES, RUN, strings_delex,                                   \
       "As in Redis 8.4, with IFEQ and IFNE. There is no IFDEQ or IFDNE.")                          \
     X(DELIFEQ, "delifeq", 3, ONE, REDIS_WRITES, RUN, strings_delex, "As in Valkey 9.")             \
@@ -106,7 +106,7 @@
     X(TIME, "time", 1, NONE, 0, CONNECTION, NULL, "")                                              \
     X(TTL, "ttl", 2, ONE, REDIS_READS | REDIS_CLOCK, RUN, keys_ttl, "")                            \
     X(TYPE, "type", 2, ONE, REDIS_READS, RUN, keys_type, "")                                       \
-    X(UNLINK, "unlink", -2, ALL, REDIS_WRITES, RUN, keys_del, REDIS_IN_PARTS)                      \
+    X(UNLINK, "unlink", -2, ALL, REDIS_WRITES, RUN, keys_del, REDIS_DELETES)                       \
     X(UNWATCH, "unwatch", 1, NONE, 0, MULTI, NULL, "")                                             \
     X(WAIT, "wait", 3, NONE, 0, CONNECTION, NULL,                                                  \
       "Never waits: a majority of replicas has every write that was answered.")                    \
@@ -114,6 +114,7 @@
       "Takes up to 100 keys. Watching an absent key costs a write, and lasts for the purge age.")
 
 #define REDIS_IN_PARTS "Takes any number of keys, and is atomic up to 100."
+#define REDIS_DELETES "Takes any number of keys, and is atomic up to 100 unless a node is full."
 #define REDIS_ONE_TXN "Takes up to 100 keys and 4 MiB. Values that it replaces are limited too."
 #define REDIS_MOVES "Takes a value of up to 4 MiB."
 #define REDIS_LATEST "A time beyond the limit, in the year 10889, is stored as the limit."

@@ -2,7 +2,8 @@
  *
  * The keys go in parts of 100, one part after the other, each as a plain transaction. Items of one
  * key apply in order, so a key that is named twice counts as in Redis. A part whose values are too
- * large for a transaction goes key by key.
+ * large for a transaction goes key by key. So do deletes on a node that has no room for the intents
+ * of a transaction: a plain delete needs none.
  */
 #include "server/edge/redis/ask_impl.h"
 #include <stdio.h>
@@ -62,8 +63,10 @@ static void ask_part(struct redis_job *job);
 static void on_part(struct redis_job *job, size_t n_keys, const struct wire_response *res)
 {
     struct many *m = job->state;
+    bool may_go_singly =
+        res->error.code == ERR_VALUE_TOO_LARGE || (res->error.code == ERR_NO_SPACE && deletes(job));
 
-    if (res->error.code == ERR_VALUE_TOO_LARGE && m->n_done >= m->singly_end) {
+    if (may_go_singly && m->n_done >= m->singly_end) {
         m->singly_end = m->n_done + n_keys;
     } else if (res->error.code) {
         fail(job, &res->error);

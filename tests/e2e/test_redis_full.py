@@ -1,0 +1,70 @@
+#!/usr/bin/python3
+"""Redis clients of a node whose map is full.
+
+    test_redis_full.py QUOITD QUOIT        prints TAP
+"""
+
+import sys
+import tempfile
+from pathlib import Path
+
+from harness import equal, has, run_all, wait_until
+from redis_nodes import RedisNodes
+
+PROGRAMS = [Path(a).resolve() for a in sys.argv[1:3]]
+
+
+def fill(r, prefix, value):
+    """Sets keys until the node refuses one; returns those that it took."""
+    taken = []
+    while True:
+        keys = [f"{prefix}{len(taken) + i}" for i in range(50)]
+        replies = r.pipeline([("SET", key, value) for key in keys])
+        taken += [key for key, reply in zip(keys, replies) if reply == "OK"]
+        if any(reply.startswith("OOM out of space") for reply in replies):
+            return taken
+
+
+def a_full_node_serves_reads_and_deletes_and_takes_writes_again(scratch):
+    small, large = b"s" * 1000, b"l" * 200_000
+    with RedisNodes(PROGRAMS, scratch, 1, ["--replicas", "1", "--map-size", "4MiB"]) as c:
+        # The summaries of the zones do not fit into this map. So the node stays full, and has no
+        # room even for the intents of a transaction.
+        with c.resp() as r:
+            wait_until("the bucket serves", lambda: r("HSET", "h", "a", 1, "b", 2) in (0, 2))
+            keys = fill(r, "small", small)
+            wait_until("the node holds more than its map",
+                       lambda: c.status(0)["nodes"][0]["load"]["bytes"] > 4 << 20)
+            has(c.quoit(0, "txn", "-b", "redis", stdin=f"del {keys[0]}\ndel {keys[1]}\n").stderr,
+                "out of space")
+            equal(r("SET", "new", 1).prefix, "OOM")
+            equal([r("GET", keys[0]), r("MGET", *keys[:2])], [small, [small, small]])
+            equal([r("DEL", keys[0]), r("DEL", *keys[:3], keys[2], "absent"),
+                   r("UNLINK", *keys[:250]), r("EXISTS", *keys[:251])], [1, 2, 247, 1])
+            has(c.quoit(0, "admin", "status").stdout, "larger --map-size")
+
+        c.stop()
+        c.more += ["--map-size", "128MiB"]
+        c.start()
+        wait_until("the node serves", lambda: c.epoch(0))
+        with c.resp() as r:
+            wait_until("the door takes writes", lambda: r("SET", "large", large) == "OK")
+            fill(r, "large", large)
+            equal([r("EXISTS", *keys[:251]), r("GET", "large")], [1, large])
+
+            # Room comes back when the node finds that it has counted too much.
+            def while_full(*words):
+                fill(r, words[0], large)
+                return r(*words)
+            equal(while_full("HDEL", "h", "a"), 1)
+            equal(while_full("EXPIRE", "h", 10_000), 1)
+            equal(while_full("DEL", *keys[250:252]), 2)
+            equal([r("HGETALL", "h"), r("TTL", "h") > 0], [[b"b", b"2"], True])
+            equal([r("FLUSHDB"), r("DBSIZE")], ["OK", 0])
+            for i in range(100):  # more than a recount could give back
+                wait_until("writes work again", lambda: r("SET", f"new{i}", large) == "OK")
+
+
+if __name__ == "__main__":
+    with tempfile.TemporaryDirectory(prefix="quoit-redis-full-") as folder:
+        sys.exit(run_all([a_full_node_serves_reads_and_deletes_and_takes_writes_again], folder))
