@@ -10,10 +10,7 @@
  * it is the first, and nothing behind it begins until it is done. Only barriers change the user,
  * the version of RESP or the state of MULTI, so each command looks at these when it begins.
  *
- * Memory: the connection is not read while the queue is full. A job begins only if there is room
- * for the reply that it is expected to have. If that of a read turns out too large, it is dropped,
- * and the read is made again later. A write cannot be, so one that may answer with a value is
- * expected to answer with the largest.
+ * A job also waits for room for its reply (bounds.c).
  *
  * Responses come inside a step of the core, where nothing may be sent. So they only end jobs and
  * append replies; run() begins jobs and sends requests.
@@ -22,13 +19,6 @@
 #include "server/edge/redis/walk.h"
 #include <stdlib.h>
 
-/* Commands in the queue, and so writes of one connection that share a sync. At this number, or at
- * half of ASK_BYTES_MAX, the connection is not read until half of the commands have left. */
-#define ASK_JOBS_MAX 512u
-/* Bytes of words, of replies that wait and of expected replies: four of the largest values. */
-#define ASK_BYTES_MAX (4 * (size_t)LIMIT_VALUE_BYTES + (1u << 20))
-/* The reply that a connection's first read is expected to have. */
-#define ASK_FIRST_READ_BYTES (256u << 10)
 /* Interval of the looks whether a client has read enough for the next large reply. */
 #define ASK_LOOK_MS 5u
 
@@ -37,69 +27,11 @@ static struct redis_job *job_at(struct list *link)
     return list_entry(link, struct redis_job, link);
 }
 
-static bool is_first(const struct redis_job *job)
-{
-    return job->rc->ask.jobs.next == &job->link;
-}
-
-/* Of one key, so it may be made again. */
-static bool is_read(const struct redis_job *job)
-{
-    return !job->is_barrier && !job->is_refused && job->call.command->flags & REDIS_READS;
-}
-
-/* ---- room ---------------------------------------------------------------------------------- */
-
-static bool answers_with_value(const struct redis_call *call)
-{
-    enum redis_id id = call->command->id;
-
-    for (size_t i = 3; id == REDIS_SET && i < call->n_args; i++)
-        if (resp_is_word(call->args[i], "get"))
-            return true;
-    return id == REDIS_GETSET || id == REDIS_GETDEL || id == REDIS_GETEX || id == REDIS_SPOP;
-}
-
-static size_t expected_bytes(const struct redis_job *job)
-{
-    if (is_read(job))
-        return max_u64(job->owed_bytes, job->rc->ask.read_bytes);
-    if (job->is_barrier) /* it runs alone, so it only must not add to a full connection */
-        return CONN_ANSWER_SMALL_BYTES + 1;
-    return !job->is_refused && answers_with_value(&job->call) ? LIMIT_VALUE_BYTES : 0;
-}
-
-/* True if all connections of the worker together hold too much to take more large things. */
-static bool is_memory_short(const struct redis_conn *rc)
-{
-    const struct loop *loop = &rc->client.wl->loop;
-
-    return loop->kept_bytes > loop->bounds.unsent_bytes_refuse;
-}
-
-static bool has_room(const struct redis_job *job, size_t reply_bytes)
-{
-    const struct ask *ask = &job->rc->ask;
-
-    if (!conn_takes_answer(&job->rc->client.conn, reply_bytes))
-        return false;
-    return is_first(job) || (ask->bytes + ask->owed_bytes + reply_bytes <= ASK_BYTES_MAX &&
-                             (reply_bytes <= CONN_ANSWER_SMALL_BYTES || !is_memory_short(job->rc)));
-}
-
-static bool is_full(const struct redis_conn *rc, uint32_t n_jobs_max)
-{
-    const struct ask *ask = &rc->ask;
-
-    return ask->n_jobs >= n_jobs_max ||
-           (ask->n_jobs > 0 && (ask->bytes >= ASK_BYTES_MAX / 2 || is_memory_short(rc)));
-}
-
 /* ---- the end of a job ---------------------------------------------------------------------- */
 
 void ask_job_replies(struct redis_job *job)
 {
-    struct buf *out = is_first(job) ? conn_out(&job->rc->client.conn) : NULL;
+    struct buf *out = job_is_first(job) ? conn_out(&job->rc->client.conn) : NULL;
 
     if (!out)
         return;
@@ -115,7 +47,7 @@ static bool keep_read(struct redis_job *job)
     size_t bytes = job->out.buf->len - job->begin;
 
     ask_note_read(ask, bytes);
-    if (bytes <= CONN_ANSWER_SMALL_BYTES || has_room(job, bytes))
+    if (bytes <= CONN_ANSWER_SMALL_BYTES || bounds_has_room(job, bytes))
         return true;
     job->out.buf->len = job->begin;
     buf_deinit(&job->reply);
@@ -126,35 +58,23 @@ static bool keep_read(struct redis_job *job)
     return false;
 }
 
-/* Replaces a large reply by an error if the worker is full, and the command cannot be made again.
- * Many connections may have begun while there was room. */
-static void shed_reply(struct redis_job *job)
+static bool only_reads(const struct redis_job *job)
 {
-    const struct loop *loop = &job->rc->client.wl->loop;
+    const struct redis_command *command = job->call.command;
 
-    if (job->out.buf->len - job->begin <= CONN_OUT_RESUME_BYTES || is_read(job) ||
-        !(is_memory_short(job->rc) || loop->unsent_bytes > loop->bounds.unsent_bytes_refuse))
-        return;
-    if (job->call.command->flags & REDIS_WRITES || job->call.command->id == REDIS_EXEC)
-        job_lose_reply(job);
-    else
-        job_fail_with(job, ERR_NO_MEMORY);
+    return command->flags & REDIS_READS || (command->id == REDIS_EXEC && !job->has_writes);
 }
 
 void ask_job_called(struct redis_job *job)
 {
     struct redis_conn *rc = job->rc;
-    bool gathers =
-        job->n_requests > 0 && job->reply.len + job->state_bytes > CONN_ANSWER_SMALL_BYTES;
 
-    if (job->out.error && !job->has_failed && job->call.command->flags & REDIS_READS)
+    if (job->out.error && !job->has_failed && only_reads(job))
         job_fail_with(job, job->out.error);
-    else if (gathers && is_memory_short(rc))
-        job_fail_with(job, ERR_NO_MEMORY);
+    bounds_check_reply(job);
     if (job->n_requests == 0) {
         rc->ask.owed_bytes -= job->owed_bytes;
-        shed_reply(job);
-        if (!is_read(job) || keep_read(job))
+        if (!job_is_read(job) || keep_read(job))
             job->stage = REDIS_JOB_DONE;
         if (job->stage == REDIS_JOB_DONE && job->follower)
             job->follower->is_blocked = false;
@@ -192,7 +112,7 @@ static bool deliver(struct redis_conn *rc)
     if (ask->n_jobs == n_before || c->state != CONN_OPEN)
         return false;
     conn_sent(c);
-    if (c->holds & HOLD_QUEUE && !is_full(rc, ASK_JOBS_MAX / 2))
+    if (c->holds & HOLD_QUEUE && bounds_has_drained(rc))
         conn_release(c, HOLD_QUEUE);
     if (ask->n_jobs == 0 && c->is_busy)
         redis_conn_busy(rc, false);
@@ -241,9 +161,9 @@ static void dispatch(struct redis_job *job)
 static bool begin(struct redis_job *job)
 {
     struct redis_conn *rc = job->rc;
-    size_t owed_bytes = expected_bytes(job);
+    size_t owed_bytes = bounds_expected_bytes(job);
 
-    if (!has_room(job, owed_bytes)) {
+    if (!bounds_has_room(job, owed_bytes)) {
         client_wake(&rc->client, loop_now_ms(&rc->client.wl->loop) + ASK_LOOK_MS);
         return false;
     }
@@ -262,7 +182,7 @@ static void begin_from(struct redis_conn *rc, struct list *at)
 {
     for (; at != &rc->ask.jobs && rc->ask.n_waiting > 0; at = at->next) {
         struct redis_job *job = job_at(at);
-        bool is_due = job->is_barrier ? is_first(job) : !job->is_blocked;
+        bool is_due = job->is_barrier ? job_is_first(job) : !job->is_blocked;
 
         if ((job->stage == REDIS_JOB_WAITING && is_due && !begin(job)) || job->is_barrier)
             return;
@@ -331,11 +251,11 @@ static void enqueue(struct redis_conn *rc, struct redis_job *job)
     job_count(job);
     if (++ask->n_waiting > 1)
         client_wake(&rc->client, 0); /* one look serves all that arrive together */
-    else if (is_first(job) || !job_at(ask->jobs.next)->is_barrier)
+    else if (job_is_first(job) || !job_at(ask->jobs.next)->is_barrier)
         run(rc, &job->link);
     if (ask->n_jobs > 0 && !c->is_busy)
         redis_conn_busy(rc, true);
-    if (is_full(rc, ASK_JOBS_MAX))
+    if (bounds_is_full(rc))
         conn_hold(c, HOLD_QUEUE);
 }
 
@@ -346,7 +266,7 @@ struct redis_job *ask_job_running(struct redis_conn *rc, const struct redis_call
     if (!job)
         return NULL;
     job->stage = REDIS_JOB_RUNNING;
-    job->owed_bytes = expected_bytes(job);
+    job->owed_bytes = bounds_expected_bytes(job);
     rc->ask.owed_bytes += job->owed_bytes;
     list_append(&rc->ask.jobs, &job->link);
     rc->ask.n_jobs++;
@@ -383,7 +303,7 @@ void ask_command(struct redis_conn *rc, const struct slice *argv, size_t argc)
     struct resp out = {.buf = &error, .version = rc->resp};
     struct redis_job *job;
 
-    if (is_memory_short(rc) && redis_call_bytes(&call) > CONN_ANSWER_SMALL_BYTES)
+    if (bounds_is_memory_short(rc) && redis_call_bytes(&call) > CONN_ANSWER_SMALL_BYTES)
         resp_error(&out, "OOM the node holds too many large commands and replies; nothing was "
                          "written. Send the command again later");
     else if (redis_check(&call, &out) && glance_takes(rc, &call))
@@ -442,7 +362,7 @@ void ask_init(struct redis_conn *rc)
     list_init(&ask->requests.unsent);
     list_init(&ask->requests.sent);
     list_init(&ask->multi.jobs);
-    ask->read_bytes = ASK_FIRST_READ_BYTES;
+    bounds_init(ask);
 }
 
 void ask_deinit(struct redis_conn *rc)

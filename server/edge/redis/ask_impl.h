@@ -21,6 +21,28 @@ static inline void ask_note_read(struct ask *ask, size_t reply_bytes)
     ask->read_bytes = max_u64(reply_bytes, ask->read_bytes - ask->read_bytes / 8);
 }
 
+/* ---- bounds.c -------------------------------------------------------------------------------- */
+
+void bounds_init(struct ask *ask);
+/* True: the connection is not to be read, until bounds_has_drained. */
+bool bounds_is_full(const struct redis_conn *rc);
+bool bounds_has_drained(const struct redis_conn *rc);
+/* For a write: true if its reply may be as long as a value. */
+bool bounds_answers_with_value(const struct redis_call *call);
+size_t bounds_expected_bytes(const struct redis_job *job);
+bool bounds_has_room(const struct redis_job *job, size_t reply_bytes);
+/* Replaces a large reply, whole or in the making, by an error if the worker is full. That of a
+ * read which can be made again stays. */
+void bounds_check_reply(struct redis_job *job);
+
+/* True if all connections of the worker together hold too much to take more large things. */
+static inline bool bounds_is_memory_short(const struct redis_conn *rc)
+{
+    const struct loop *loop = &rc->client.wl->loop;
+
+    return loop->kept_bytes > loop->bounds.unsent_bytes_refuse;
+}
+
 /* ---- glance.c -------------------------------------------------------------------------------- */
 
 /* False: the command needs a job from the start. */
@@ -43,6 +65,17 @@ void job_wipe(const struct redis_call *call);
 void job_fail_with(struct redis_job *job, int code);
 /* For a write that is known to be done, though not what it has answered. */
 void job_lose_reply(struct redis_job *job);
+
+static inline bool job_is_first(const struct redis_job *job)
+{
+    return job->rc->ask.jobs.next == &job->link;
+}
+
+/* Of one key, so it may be made again. */
+static inline bool job_is_read(const struct redis_job *job)
+{
+    return !job->is_barrier && !job->is_refused && job->call.command->flags & REDIS_READS;
+}
 
 /* ---- repeat.c -------------------------------------------------------------------------------- */
 

@@ -38,6 +38,7 @@ struct redis_job {
     bool is_barrier; /* it runs alone */
     bool is_blocked; /* an earlier command on its key is not done */
     bool is_kept;    /* after its reply it goes to the MULTI */
+    bool has_writes; /* its batch has a command that may write */
     bool quits;      /* its reply is the last */
     enum redis_job_stage stage;
     uint32_t n_requests;

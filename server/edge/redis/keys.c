@@ -132,7 +132,7 @@ static void run_batch(struct redis_job *job, const struct wire_response *res)
     buf_deinit(&replies);
 }
 
-static void on_batch(struct redis_job *job, size_t writes, const struct wire_response *res)
+static void on_batch(struct redis_job *job, size_t tag, const struct wire_response *res)
 {
     struct redis_batch *batch = job->state;
     bool is_update = res->type == RESULT_UPDATE;
@@ -143,7 +143,7 @@ static void on_batch(struct redis_job *job, size_t writes, const struct wire_res
     else if (is_update ? !res->u.update.done
                        : res->type == RESULT_TXN && res->u.txn.outcome == TXN_REFUSED)
         batch->on_replies(job, NULL);
-    else if (!writes)
+    else if (!job->has_writes)
         run_batch(job, res);
     else if (replies->len == 0)
         job_lose_reply(job);
@@ -170,7 +170,8 @@ void keys_batch_send(struct redis_job *job)
         if (writes)
             req.u.txn.commands = batch->commands;
     }
-    redis_job_ask(job, &req, on_batch, writes);
+    job->has_writes = writes;
+    redis_job_ask(job, &req, on_batch, 0);
 }
 
 static void begin_batch(struct redis_job *job)
