@@ -239,9 +239,22 @@ def a_user_who_may_only_write_learns_nothing_of_a_key(_, c):
             has(r(*words.split()), "NOPERM")
         for words in ("GET x", "INCR x"):
             has(r.pipeline([("MULTI",), ("INCR", "own"), words.split(), ("EXEC",)])[3], "NOPERM")
+        replies = r.pipeline([("INCR", "x"), ("INCR", "x"), ("SET", "x", 2), ("SET", "x", 3)] * 3)
+        equal([reply.split()[0] for reply in replies], ["NOPERM", "NOPERM", "OK", "OK"] * 3)
         equal([r("DEL", "x"), r("DEL", "y", "own")], [0, 1])
     with c.resp() as r:
         equal(r("EXISTS", "x", "y", "own"), 0)
+
+
+def a_long_del_that_fails_half_way_tells_how_far_it_came(_, c):
+    c.add_user("del", grant(READ), grant(WRITE, prefix=b"mine"))
+    keys = [f"mine{k}" if k != 150 else "other" for k in range(250)]
+    with c.resp() as root, c.resp(0, "del") as r:
+        for at in range(0, 250, 50):
+            equal(root("MSET", *[w for key in keys[at:at + 50] for w in (key, 1)]), "OK")
+        has(r("DEL", *keys), "NOPERM only the first 100 of 250 keys are known to be deleted: ")
+        equal(r("MGET", *keys), [None] * 100 + [b"1"] * 150)
+        equal(root("DEL", *keys), 150)
 
 
 def a_user_has_its_limit_of_connections(_, c):
@@ -275,6 +288,7 @@ TESTS = [commands_come_as_arrays_or_lines_in_any_pieces, a_client_that_half_clos
          plain_text_is_told_to_use_tls, a_stranger_may_only_log_in,
          passwords_and_certificates_give_the_rights_of_their_users,
          a_user_who_may_only_write_learns_nothing_of_a_key,
+         a_long_del_that_fails_half_way_tells_how_far_it_came,
          a_user_has_its_limit_of_connections, guesses_are_cut_off]
 
 if __name__ == "__main__":

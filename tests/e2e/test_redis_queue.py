@@ -14,6 +14,7 @@ import socket
 import struct
 import sys
 import tempfile
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
@@ -47,6 +48,17 @@ def multi(r, *commands):
     return replies[-1]
 
 
+def with_requests(c, r, commands):
+    """The replies of a pipeline, and the number of requests that it became."""
+    def count():
+        clients = json.loads(admin(c, "clients -o json"))["clients"]
+        address = "%s:%d" % r.socket.getsockname()
+        return sum(client["requests"] for client in clients if client["address"] == address)
+
+    before = count()
+    return r.pipeline(commands), count() - before
+
+
 # ---- order ---------------------------------------------------------------------------------------
 
 def a_pipeline_is_answered_in_order_and_each_key_sees_its_commands_in_order(c):
@@ -60,6 +72,32 @@ def a_pipeline_is_answered_in_order_and_each_key_sees_its_commands_in_order(c):
             expected += [[b"%d" % n] * len(keys), b"%d" % n]
     with c.resp() as r:
         equal([x.prefix if isinstance(x, Error) else x for x in r.pipeline(commands)], expected)
+
+
+def writes_on_one_key_share_requests_and_each_gets_its_own_reply(c):
+    wrong = "WRONGTYPE Operation against a key holding the wrong kind of value"
+    story = [(("INCR", "j"), n) for n in range(1, 251)] + [
+        (("HSET", "j", "f", 1), wrong), (("APPEND", "j", 0), 4), (("GET", "j"), b"2500"),
+        (("DECR", "j"), 2499), (("GETDEL", "j"), b"2499"), (("SETNX", "j", 7), 1),
+        (("SET", "j", 8, "NX"), None), (("SET", "j", 9), "OK"), (("INCR", "j"), 10),
+        (("EXPIRE", "j", -1), 1), (("SADD", "j", "a", "b"), 2), (("SADD", "j", "a"), 0),
+        (("SREM", "j", "a", "b"), 2),
+        *[(("HSET", "j", n, "v" * 100000), 1) for n in range(6)], (("HLEN", "j"), 6)]
+    with c.resp() as r:
+        replies, n_requests = with_requests(c, r, [command for command, _ in story])
+        equal(replies, [reply for _, reply in story])
+        check(3 < n_requests < len(story) / 2, f"{n_requests} requests")
+
+
+def under_a_rate_each_command_is_a_request(c):
+    for rate in ("--rate", "--byte-rate"):
+        admin(c, f"limit set redis {rate} 1000000")
+        try:
+            with c.resp() as r:
+                wait_until("none has joined",
+                           lambda: with_requests(c, r, [("INCR", "rated")] * 20)[1] >= 20)
+        finally:
+            admin(c, f"limit set redis {rate} none")
 
 
 def what_has_arrived_is_carried_out_after_the_client_has_gone(c):
@@ -250,17 +288,52 @@ def the_commands_and_the_replies_of_a_transaction_pay_their_bytes(c):
 def a_full_quota_refuses_writes_with_oom_and_lets_deletes_pass(c):
     with c.resp() as r:
         equal(r.pipeline([("SET", "fill", b"x" * 2 * MIB), ("SET", "spare", 1)]), ["OK", "OK"])
+        equal(r("SADD", "shrinks", *range(20)), 20)
         admin(c, "limit set redis --quota 1MiB")
         try:
             wait_until("the quota is full", lambda: r("SET", "more", 1).startswith("OOM"))
             for reply in (r("INCR", "more"), r("MSET", "more", 1, "most", 2),
                           multi(r, ("INCR", "more"), ("INCR", "most"))):
                 refused(reply, "OOM", "quota of bucket redis is full")
+            replies = r.pipeline([(name, "shrinks", n) for n in range(20)
+                                  for name in ("SREM", "SADD")])
+            equal([x.prefix if isinstance(x, Error) else x for x in replies], [1, "OOM"] * 20)
             equal(r("GETDEL", "spare"), b"1")
             equal(r("DEL", "fill", "most"), 1)
         finally:
             admin(c, "limit set redis --quota none")
         wait_until("the quota has gone", lambda: r("SET", "more", 1) == "OK")
+
+
+def a_switch_of_the_bucket_under_load_loses_and_doubles_no_write(c):
+    """Each client has counters of its own, so it knows every reply beforehand."""
+    def count(i):
+        a, b, n = f"switch{i}a", f"switch{i}b", 0
+        with c.resp(i % 3) as r:
+            while not ends.is_set():
+                equal(r.pipeline([("INCR", a)] * 10), list(range(n + 1, n + 11)))
+                equal(multi(r, ("INCR", a), ("EXPIRE", a, 1000)), [n + 11, 1])
+                equal(multi(r, ("INCR", a), ("INCRBY", b, 12)), [n + 12] * 2)
+                n = counts[i] = n + 12
+            equal(r("MGET", a, b), [b"%d" % n] * 2)
+
+    def all_go_on():
+        before = list(counts)
+        wait_until("all count", lambda: any(client.done() for client in clients) or
+                   all(now > then for now, then in zip(counts, before)))
+
+    counts, ends = [0] * 3, threading.Event()
+    with ThreadPoolExecutor(len(counts)) as pool:
+        clients = [pool.submit(count, i) for i in range(len(counts))]
+        try:
+            all_go_on()
+            admin(c, "bucket copy redis former --kind strong --switch --yes")
+            all_go_on()
+        finally:
+            ends.set()
+    for client in clients:
+        client.result()
+    admin(c, "bucket drop former --yes")
 
 
 def without_a_majority_errors_say_what_is_known_and_are_true(c):
@@ -313,6 +386,7 @@ def a_node_that_stops_ends_a_connection_rather_than_refuse_its_next_commands(c):
 
 PARTS = {
     "1/2": (1, [a_pipeline_is_answered_in_order_and_each_key_sees_its_commands_in_order,
+                writes_on_one_key_share_requests_and_each_gets_its_own_reply,
                 what_has_arrived_is_carried_out_after_the_client_has_gone,
                 quit_answers_what_came_before_and_runs_nothing_behind_it,
                 commands_on_many_keys_take_any_number_and_count_twins_as_redis_does,
@@ -325,7 +399,9 @@ PARTS = {
                 a_node_that_stops_ends_a_connection_rather_than_refuse_its_next_commands]),
     "2/2": (3, [incr_with_expire_on_one_key_from_64_clients_always_ends,
                 a_rate_slows_a_pipeline_down_and_fails_nothing,
+                under_a_rate_each_command_is_a_request,
                 a_full_quota_refuses_writes_with_oom_and_lets_deletes_pass,
+                a_switch_of_the_bucket_under_load_loses_and_doubles_no_write,
                 large_values_pass_in_pipelines_and_in_commands_on_many_keys,
                 a_client_that_reads_nothing_gets_no_more_run_than_its_replies_have_room,
                 without_a_majority_errors_say_what_is_known_and_are_true,

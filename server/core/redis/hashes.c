@@ -13,6 +13,9 @@
 #include <math.h>
 #include <stdlib.h>
 
+/* Distance of marks when they are laid. */
+#define MARK_BYTES ((size_t)LIMIT_COLLECTION_BYTES / TURN_MARKS)
+
 static bool is_hash(const struct redis_turn *t)
 {
     return redis_commands[t->id].name[0] == 'h';
@@ -72,24 +75,85 @@ bool hashes_find(struct slice text, bool has_values, struct slice name, struct s
     return seek(&text, has_values, name, ret_value, &behind);
 }
 
-/* Merges n sorted entries into the text, or takes them out. Returns how many of them were there. */
-static size_t merge(struct slice rest, bool has_values, const struct collection_entry *entries,
-                    size_t n, bool removes, struct blob *into)
+/* The marks of the first key's text. Laying them takes a walk, so a first search has none. */
+static struct turn_marks marks_of(const struct redis_turn *t)
 {
+    struct slice text = t->key->next.value, rest = text;
+    struct turn_marks *marks = t->marks;
+    struct collection_entry entry;
+
+    if (marks->text != (uintptr_t)text.data) {
+        *marks = (struct turn_marks){.text = (uintptr_t)text.data};
+    } else if (!marks->are_laid && text.len > MARK_BYTES) {
+        for (bool has_values = is_hash(t);
+             marks->n < TURN_MARKS && collection_next(&rest, has_values, &entry);)
+            if (text.len - rest.len >= (marks->n + 1) * MARK_BYTES)
+                marks->at[marks->n++] = (uint32_t)(text.len - rest.len);
+        marks->are_laid = true;
+    }
+    return *marks;
+}
+
+/* Takes the marks from `first` on whose entries are not above the name, and moves *rest, which is
+ * an end of the first key's text, to the last of them. Returns the next mark. */
+static uint32_t leap(const struct redis_turn *t, const struct turn_marks *marks, uint32_t first,
+                     struct slice name, struct slice *rest)
+{
+    struct slice text = t->key->next.value;
+    struct collection_entry entry;
+
+    for (; first < marks->n && marks->at[first] < text.len; first++) {
+        struct slice marked = slice_from(text, marks->at[first]), behind = marked;
+
+        if (!collection_next(&behind, is_hash(t), &entry) || slice_compare(entry.name, name) > 0)
+            break;
+        if (marked.len < rest->len)
+            *rest = marked;
+    }
+    return first;
+}
+
+/* As hashes_find, in the first key. */
+static bool find(const struct redis_turn *t, struct slice name, struct slice *ret_value)
+{
+    struct slice rest = t->key->next.value;
+
+    if (t->marks) {
+        struct turn_marks marks = marks_of(t);
+
+        leap(t, &marks, 0, name, &rest);
+    }
+    return hashes_find(rest, is_hash(t), name, ret_value);
+}
+
+/* Merges n sorted entries into the first key's text, or takes them out, and makes the marks those
+ * of the new text. Returns how many of the entries were there. */
+static size_t merge(const struct redis_turn *t, const struct collection_entry *entries, size_t n,
+                    bool removes, struct turn_marks *marks, struct blob *into)
+{
+    struct slice text = t->key->next.value, rest = text;
+    uint32_t n_moved = 0, shift = 0; /* it wraps if the text has shrunk */
     uint8_t *to = into->data;
     size_t n_found = 0;
 
     for (size_t i = 0; i < n; i++) {
         struct slice from = rest, value, behind;
-        bool is_found = seek(&rest, has_values, entries[i].name, &value, &behind);
+        uint32_t n_passed = leap(t, marks, n_moved, entries[i].name, &rest);
+        bool is_found = seek(&rest, is_hash(t), entries[i].name, &value, &behind);
 
+        while (n_moved < n_passed)
+            marks->at[n_moved++] += shift;
         to = slice_put(to, slice_of(from.data, from.len - rest.len));
         if (is_found)
             rest = behind;
         if (!removes)
-            to = collection_put(to, &entries[i], has_values);
+            to = collection_put(to, &entries[i], is_hash(t));
         n_found += is_found;
+        shift = (uint32_t)((size_t)(to - into->data) + rest.len - text.len);
     }
+    while (n_moved < marks->n)
+        marks->at[n_moved++] += shift;
+    marks->text = (uintptr_t)into->data;
     into->len = (size_t)(slice_put(to, rest) - into->data);
     return n_found;
 }
@@ -100,6 +164,7 @@ static int64_t change(struct redis_turn *t, struct collection_entry *entries, si
                       bool removes)
 {
     size_t room = t->key->next.value.len, n_found, n_changed;
+    struct turn_marks marks = {0};
     struct blob *text;
 
     n = collection_sort(entries, n);
@@ -110,7 +175,9 @@ static int64_t change(struct redis_turn *t, struct collection_entry *entries, si
         t->out.error = -ERR_NO_MEMORY;
         return -1;
     }
-    n_found = merge(t->key->next.value, is_hash(t), entries, n, removes, text);
+    if (t->marks)
+        marks = marks_of(t);
+    n_found = merge(t, entries, n, removes, &marks, text);
     n_changed = removes ? n_found : n - n_found;
     if (text->len > LIMIT_COLLECTION_BYTES) {
         resp_error(&t->out,
@@ -124,6 +191,8 @@ static int64_t change(struct redis_turn *t, struct collection_entry *entries, si
         turn_delete(t->key);
     else if (n_changed > 0 || (is_hash(t) && !removes))
         turn_store_blob(t, type_of(t), blob_ref(text));
+    if (t->marks && t->key->owned == text)
+        *t->marks = marks;
     blob_unref(text);
     return (int64_t)n_changed;
 }
@@ -154,7 +223,7 @@ void hashes_put(struct redis_turn *t)
 
     if ((is_hash(t) && !turn_has_pairs(t, 2)) || !turn_has_type(t, type_of(t)))
         return;
-    if (t->id != REDIS_HSETNX || !hashes_find(t->key->next.value, true, t->args[2], &value))
+    if (t->id != REDIS_HSETNX || !find(t, t->args[2], &value))
         n = change_by_args(t, false);
     if (n >= 0 && t->id == REDIS_HMSET)
         resp_status(&t->out, "OK");
@@ -178,8 +247,7 @@ void hashes_incr(struct redis_turn *t)
 
     if (!turn_integer(t, t->args[3], &amount) || !turn_has_type(t, TYPE_HASH))
         return;
-    if (hashes_find(t->key->next.value, true, entry.name, &entry.value) &&
-        !resp_read_integer(entry.value, &n)) {
+    if (find(t, entry.name, &entry.value) && !resp_read_integer(entry.value, &n)) {
         turn_refuse(t, "hash value is not an integer");
         return;
     }
@@ -201,7 +269,7 @@ void hashes_incrbyfloat(struct redis_turn *t)
     if (isinf(amount))
         turn_refuse(t, "value is NaN or Infinity");
     else if (turn_has_type(t, TYPE_HASH) &&
-             (!hashes_find(t->key->next.value, true, entry.name, &entry.value) ||
+             (!find(t, entry.name, &entry.value) ||
               turn_float(t, entry.value, "hash value is not a float", &n)) &&
              turn_float_text(t, n + amount, room, &entry.value) && change(t, &entry, 1, false) >= 0)
         resp_bulk(&t->out, entry.value);
@@ -253,8 +321,7 @@ void hashes_get(struct redis_turn *t)
     if (t->id == REDIS_HMGET || t->id == REDIS_SMISMEMBER)
         get_many(t);
     else
-        write_found(t, hashes_find(t->key->next.value, is_hash(t), t->args[2], &value) ? &value
-                                                                                       : NULL);
+        write_found(t, find(t, t->args[2], &value) ? &value : NULL);
 }
 
 void hashes_count(struct redis_turn *t)

@@ -200,9 +200,11 @@ static size_t owned_bytes(const struct redis_input *in)
 
 int redis_run(struct slice commands, const struct redis_input *in, struct buf *replies)
 {
+    struct turn_marks marks = {0};
     struct redis_turn t;
 
     begin(&t, in, replies);
+    t.marks = &marks;
     if (!take_head(&commands, &t))
         t.out.error = -ERR_BAD_REQUEST;
     for (uint32_t n = 0; commands.len > 0 && !t.out.error; n++) {

@@ -12,12 +12,25 @@
 /* Length of the text of a float, and a zero: the largest long double has 4,933 digits. */
 #define TURN_FLOAT_BYTES 5120u
 
+/* Number of marks: one for each 4 KiB of the largest collection. */
+#define TURN_MARKS 256u
+
+/* Offsets of entries, in ascending order, in the collection that was last searched or made. A
+ * search starts at the nearest, so that a hundred commands do not walk a large one each. */
+struct turn_marks {
+    uintptr_t text; /* its address; it may have been freed */
+    bool are_laid;
+    uint32_t n;
+    uint32_t at[TURN_MARKS];
+};
+
 struct redis_turn {
     const struct redis_input *in;
     struct resp out;
     uint64_t seed;
-    size_t glob_steps; /* left for the patterns of this run */
-    enum redis_id id;  /* these four are of the present command */
+    size_t glob_steps;        /* left for the patterns of this run */
+    struct turn_marks *marks; /* NULL: the run has only one call */
+    enum redis_id id;         /* these four are of the present command */
     const struct slice *args;
     size_t n_args;
     struct redis_key *key; /* its first */

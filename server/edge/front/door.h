@@ -130,6 +130,8 @@ const struct wire_response *door_screen_txn(struct door *d, const struct wire_re
 
 /* Takes the node's present limits. Call with each new ring. */
 void doorway_follow(struct doorway *way);
+/* True if a request for this key would pay to a rate, of requests or of bytes. */
+bool door_has_rate(struct door *d, const struct key *key);
 /* Call with each response while d->n_bills > 0, before it is screened. Pays for the `bytes` of its
  * keys and values, and returns as door_screen does. */
 const struct wire_response *door_settle(struct door *d, const struct wire_response *res,

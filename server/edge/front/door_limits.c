@@ -128,6 +128,23 @@ static void find_bills(const struct door *d, const struct wire_request *req, str
         ret->list[i].cost.bytes += req->u.txn.commands.len;
 }
 
+bool door_has_rate(struct door *d, const struct key *key)
+{
+    struct bills b;
+
+    if (!d->way->gates)
+        return false;
+    door_look(d);
+    find_bills(d, &(struct wire_request){.op = OP_GET, .key = *key}, &b);
+    for (size_t i = 0; i < b.n; i++) {
+        const struct wire_limit *limit = &ring_wire(d->way->gates->ring)->limits[b.list[i].index];
+
+        if (limit->rate || limit->byte_rate)
+            return true;
+    }
+    return false;
+}
+
 /* ---- refusing ------------------------------------------------------------------------------ */
 
 /* Refusals come in floods, so the last sentence is kept. */

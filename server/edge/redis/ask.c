@@ -6,9 +6,10 @@
  *        '----------------------' a read whose reply finds no room
  *
  * Commands on different keys run side by side, so that the writes of a pipeline share syncs. One
- * waits for the command before it on the same key. Any other command is a *barrier*: it begins when
- * it is the first, and nothing behind it begins until it is done. Only barriers change the user,
- * the version of RESP or the state of MULTI, so each command looks at these when it begins.
+ * waits for the command before it on the same key, or joins it (join.c). Any other command is a
+ * *barrier*: it begins when it is the first, and nothing behind it begins until it is done. Only
+ * barriers change the user, the version of RESP or the state of MULTI, so each command looks at
+ * these when it begins.
  *
  * A job also waits for room for its reply (bounds.c).
  *
@@ -82,6 +83,12 @@ void ask_job_called(struct redis_job *job)
         job->begin = 0;
     }
     job_count(job);
+}
+
+void ask_job_joined(struct redis_job *job)
+{
+    job->rc->ask.n_waiting--;
+    ask_job_called(job);
 }
 
 /* Appends the replies that are next, and frees their jobs. True if there were any. Not inside this

@@ -11,6 +11,8 @@
 
 /* Call after each call of a job. Ends the job if it has no request left. */
 void ask_job_called(struct redis_job *job);
+/* Ends a job that has waited, and got its reply from the batch of an earlier one. */
+void ask_job_joined(struct redis_job *job);
 /* The present call writes the whole reply: it may go straight to the connection. */
 void ask_job_replies(struct redis_job *job);
 /* The job of a read that has begun, at the end of the queue. NULL: no memory. */
@@ -103,6 +105,8 @@ struct redis_batch {
 
 /* Begins a command of REDIS_BY_RUN. */
 void keys_begin(struct redis_job *job);
+/* For a call of one key: true if it goes as a plain put or delete. */
+bool keys_is_blind(const struct redis_call *call);
 /* Appends the reply of a read of one key. 0, or the error of redis_run_call. */
 int keys_reply_read(const struct redis_call *call, uint8_t resp_version,
                     const struct wire_get_result *got, struct buf *out);
@@ -117,6 +121,11 @@ void keys_batch_send(struct redis_job *job);
 /* Begin MGET, EXISTS, DEL or UNLINK of several keys, and MSET. */
 void many_begin(struct redis_job *job);
 void many_begin_mset(struct redis_job *job);
+
+/* ---- join.c ---------------------------------------------------------------------------------- */
+
+/* For a write of one key. True: it has begun, together with some of those behind it. */
+bool join_begins(struct redis_job *first);
 
 /* ---- multi.c --------------------------------------------------------------------------------- */
 

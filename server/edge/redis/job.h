@@ -37,6 +37,7 @@ struct redis_job {
     bool is_refused; /* it has its error from the start, and no words */
     bool is_barrier; /* it runs alone */
     bool is_blocked; /* an earlier command on its key is not done */
+    bool goes_alone; /* a batch that it had joined was refused */
     bool is_kept;    /* after its reply it goes to the MULTI */
     bool has_writes; /* its batch has a command that may write */
     bool quits;      /* its reply is the last */

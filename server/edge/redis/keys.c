@@ -213,6 +213,19 @@ static void on_plain(struct redis_job *job, size_t op, const struct wire_respons
         resp_integer(&job->out, res->u.write.existed == EXISTED_YES);
 }
 
+static bool deletes(const struct redis_command *command)
+{
+    return command->id == REDIS_DEL || command->id == REDIS_UNLINK;
+}
+
+bool keys_is_blind(const struct redis_call *call)
+{
+    struct wire_life life;
+    struct slice value;
+
+    return deletes(call->command) || redis_is_put(call, &value, &life);
+}
+
 static void begin_one(struct redis_job *job)
 {
     const struct redis_command *command = job->call.command;
@@ -221,12 +234,13 @@ static void begin_one(struct redis_job *job)
     if (command->flags & REDIS_READS) {
         req.op = OP_GET;
         req.any_type = true;
-    } else if (command->id == REDIS_DEL || command->id == REDIS_UNLINK) {
+    } else if (deletes(command)) {
         req.op = OP_DELETE;
     } else if (redis_is_put(&job->call, &req.value, &req.u.life)) {
         req.op = OP_PUT;
     } else {
-        begin_batch(job);
+        if (!job->follower || !join_begins(job))
+            begin_batch(job);
         return;
     }
     redis_job_ask(job, &req, on_plain, req.op);

@@ -1,5 +1,6 @@
 /* The function that runs commands of Redis: its limits and failures, and what it tells beforehand
  * and afterwards. */
+#include "server/base/prng.h"
 #include "tests/unit/core/redis_scene.h"
 
 #define TOO_LONG "-ERR the value is larger than quoit's limit of 8 MiB: split it over several keys"
@@ -135,6 +136,57 @@ static void many_words_on_a_large_set_end_soon(void **state)
         assert_memory_equal(scene.replies.data + 1, "80000\r\n", 7);
         assert_null(memchr(scene.replies.data + 8, '0', scene.replies.len - 8));
     }
+}
+
+/* Appends a command on a hash or set of 50 KB or so, with each # as one of 400 long names. */
+static void add_drawn(const char *form, uint64_t seed, char key, struct buf *text)
+{
+    struct prng prng;
+
+    prng_init(&prng, seed);
+    for (; *form; form++) {
+        char word[256] = {*form == '@' ? key : *form};
+
+        if (*form == '#')
+            snprintf(word, sizeof word, "%0200u", (unsigned)prng_below(&prng, 400));
+        assert_int_equal(buf_append_slice(text, slice_str(word)), 0);
+    }
+}
+
+/* Only the commands of one run search by marks. Key a gets them together, and key b one by one. */
+static void commands_on_a_large_collection_do_together_what_they_do_alone(void **state)
+{
+    static const char *const forms[2][6] = {{"HSET @ # 1 # 22 # 333;", "HSET @ # 4444;",
+                                             "HDEL @ # #;", "HINCRBY @ # 99;", "HSETNX @ # 5;",
+                                             "HGET @ #;"},
+                                            {"SADD @ # # #;", "SADD @ #;", "SADD @ # #;",
+                                             "SREM @ # # #;", "SREM @ #;", "SISMEMBER @ #;"}};
+    struct buf together = {0}, one = {0}, replies = {0};
+    struct prng prng;
+
+    prng_init(&prng, 1);
+    for (size_t round = 0; round < 30; round++) {
+        if (round == 15)
+            expect("DEL a b", ":2", "ab");
+        together.len = replies.len = 0;
+        for (size_t i = 0; i < LIMIT_TXN_ITEMS; i++) {
+            const char *form = forms[round / 15][prng_below(&prng, 6)];
+            uint64_t seed = prng_next(&prng);
+
+            one.len = 0;
+            add_drawn(form, seed, 'a', &together);
+            add_drawn(form, seed, 'b', &one);
+            assert_int_equal(try_run(rig_encode(buf_slice(&one), 2, 0, &scene.commands)), 0);
+            assert_int_equal(buf_append_slice(&replies, buf_slice(&scene.replies)), 0);
+        }
+        assert_int_equal(try_run(rig_encode(buf_slice(&together), 2, 0, &scene.commands)), 0);
+        assert_true(slice_equal(buf_slice(&scene.replies), buf_slice(&replies)));
+        assert_true(slice_equal(scene.states[0].value, scene.states[1].value));
+    }
+    assert_true(scene.states[0].value.len > 32000);
+    buf_deinit(&together);
+    buf_deinit(&one);
+    buf_deinit(&replies);
 }
 
 static void malformed_commands_change_nothing(void **state)
@@ -298,6 +350,7 @@ int main(void)
         SCENE_TEST(a_collection_ends_at_1_mib),
         SCENE_TEST(a_costly_pattern_is_given_up),
         SCENE_TEST(many_words_on_a_large_set_end_soon),
+        SCENE_TEST(commands_on_a_large_collection_do_together_what_they_do_alone),
         SCENE_TEST(malformed_commands_change_nothing),
         SCENE_TEST(each_failed_allocation_fails_the_whole_run),
         SCENE_TEST(a_call_runs_without_being_encoded),
