@@ -950,7 +950,7 @@ static void large_values_go_out_without_a_copy(void **state)
     int client[2], link[2];
 
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, client), 0);
-    client_accept(&r->wl, client[1]);
+    client_accept_frames(&r->wl, client[1]);
     assert_int_equal(conn_respond(last_conn(r), &res, value.len), 0);
     assert_int_equal(wire_response_pack(&res, &whole), 0);
     assert_sent_at_once(last_conn(r), client[0], &whole);

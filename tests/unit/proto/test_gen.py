@@ -200,7 +200,7 @@ def a_new_field_is_one_line_of_the_schema():
                 "message JobRequest {\n", "message JobRequest {\n  bytes note = 98; // @text(4)\n"
                 "  repeated bytes tags = 99; // @max(2)\n"
                 "  repeated bool bits = 97; // @max(2)\n").replace(
-                "  Level level = 2;\n}\nmessage GetResult", "  Level level = 2;\n"
+                "}\nmessage GetResult",
                 "  bytes hint = 99; // @text(4)\n  bytes owner = 9; // @id @optional\n"
                 "}\nmessage GetResult").replace(
                 "  oneof op {", "  fixed32 late = 2047;\n  oneof op {").replace(

@@ -33,7 +33,8 @@ static bool is_a_second_form(const char *name)
     return strcmp(name, "timed_put") == 0 || strcmp(name, "bucket_scan") == 0 ||
            strcmp(name, "range") == 0 || strcmp(name, "stamped_delete") == 0 ||
            strcmp(name, "select") == 0 || strcmp(name, "catch_up") == 0 ||
-           strcmp(name, "match") == 0;
+           strcmp(name, "match") == 0 || strcmp(name, "typed_put") == 0 ||
+           strcmp(name, "typed_update") == 0;
 }
 
 /* So the labels of metrics are as lasting as the protocol. */
