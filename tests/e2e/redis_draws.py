@@ -289,18 +289,18 @@ class Draws(Words):
         return command
 
     def on_one_key(self, connection):
-        """A whole MULTI that goes to the leader of a key, and is no transaction."""
+        """A MULTI or a pipeline whose commands go to the leader of a key together."""
         key = self.key()
         inner = [[key if w in KEYS and i == 1 else w for i, w in enumerate(self.fill(form))]
-                 for form in self.some(lambda: next(self.inside), 1, 6) if form[0] != "MULTI"]
-        return Step(connection, [[b"MULTI"], *inner, [b"EXEC"]], False)
+                 for form in self.some(lambda: next(self.inside), 1, 8) if form[0] != "MULTI"]
+        return Step(connection, self.one([[b"MULTI"], *inner, [b"EXEC"]], inner), False)
 
     def step(self):
         connection, chance = self.random.randrange(len(self.n_queued)), self.random.random()
         if self.n_queued[connection] is None and chance < 0.15:
             return Step(connection, [self.fill(next(self.alone if chance > 0.02 else self.rare))],
                         True)
-        if self.n_queued[connection] is None and chance < 0.22:
+        if self.n_queued[connection] is None and chance < 0.3:
             return self.on_one_key(connection)
         return Step(connection, self.some(lambda: self.draw(connection), 1, self.one(1, 1, 4, 24)),
                     False)
