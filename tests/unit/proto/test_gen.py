@@ -210,7 +210,8 @@ def a_new_field_is_one_line_of_the_schema():
         subprocess.run(["protoc", f"--proto_path={out}", f"--c_out={out}", *schemas], check=True)
         sources = [*out.glob("*.c"), *ROOT.glob("proto/wire*.c"),
                    *(ROOT / f"proto/{name}.c" for name in
-                     ("bucket", "err", "frame", "level", "range", "slice", "state", "tables"))]
+                     ("bucket", "collection", "err", "frame", "level", "range", "slice", "state",
+                      "tables"))]
         subprocess.run([*shlex.split(os.environ.get("CC", "cc")), "-D_GNU_SOURCE", "-I", folder,
                         "-I", ROOT, "-isystem", out, *sources, "-lprotobuf-c", "-o", out / "main"],
                        check=True)
