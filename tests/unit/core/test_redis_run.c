@@ -138,7 +138,8 @@ static void many_words_on_a_large_set_end_soon(void **state)
     }
 }
 
-/* Appends a command on a hash or set of 50 KB or so, with each # as one of 400 long names. */
+/* Appends a command on a hash or set of 50 KB or so, with each # as one of 400 long names.
+ * These look like entries inside, so that a search from a wrong place goes wrong. */
 static void add_drawn(const char *form, uint64_t seed, char key, struct buf *text)
 {
     struct prng prng;
@@ -147,8 +148,11 @@ static void add_drawn(const char *form, uint64_t seed, char key, struct buf *tex
     for (; *form; form++) {
         char word[256] = {*form == '@' ? key : *form};
 
-        if (*form == '#')
-            snprintf(word, sizeof word, "%0200u", (unsigned)prng_below(&prng, 400));
+        if (*form == '#') {
+            snprintf(word, sizeof word, "%u", (unsigned)prng_below(&prng, 400));
+            while (strlen(word) < 200)
+                test_note(word, sizeof word, "0:,");
+        }
         assert_int_equal(buf_append_slice(text, slice_str(word)), 0);
     }
 }
