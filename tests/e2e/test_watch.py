@@ -158,6 +158,10 @@ def json_has_versions_and_values_stay_text(c):
                       "version": done["version"]})
         done, event = told("del -b texts k --sort s")
         equal(event, {"kind": "del", "key": "k", "sort_key": "s", "version": done["version"]})
+        members = {"key": "h", "type": "set", "value": "1:a,"}
+        c.run("import -b texts --jsonl -", stdin=json.dumps(members) + "\n")
+        watch.until("it prints the set", lambda: len(watch.lines()) == 4)
+        equal({name: json.loads(watch.lines()[3])[name] for name in members}, members)
         equal(told("admin partitions drop texts --start m --yes")[1],
               {"kind": "drop", "start": "m", "end": "", "by_first_part": False})
         page = JSON_PAGE.read_text().split("\n## Watch\n")[1].split("\n## ")[0]
