@@ -115,10 +115,12 @@ def stepped(command, at_sync=None, inject="fsync:signal=STOP"):
                     steps.append("rename")
                 elif "stopped by SIGSTOP" in line and pid == syncing:
                     syncing, number = None, at_sync(steps[-1]) if at_sync else None
+                    if number == signal.SIGKILL:  # strace too: it may fail over dying threads
+                        os.killpg(p.pid, number)
+                        break
                     if number:
                         os.kill(pid, number)
-                    if number != signal.SIGKILL:
-                        os.kill(pid, signal.SIGCONT)
+                    os.kill(pid, signal.SIGCONT)
             out, err = p.communicate(timeout=START_S)
         except BaseException:
             os.killpg(p.pid, signal.SIGKILL)

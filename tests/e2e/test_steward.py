@@ -118,7 +118,7 @@ def status_tells_of_one_busy_key(c):
 
 def status_tells_of_a_growing_end_and_names_time_buckets(c):
     c.create("log --by range --split-rate 50")
-    with Repeating(lambda n: c.fill("log", f"{n:06}.", 10)):
+    with Repeating(lambda n: c.fill("log", f"{n:06}.", 100)):  # even if a command takes a second
         has(obstacle(c, "log", "growing_end"), "--by time")
 
 

@@ -130,7 +130,7 @@ static struct slice write_commands(const struct txn_scene *s, char *text, uint8_
     char *commands = NULL, *rest = NULL;
 
     for (char *c = strtok_r(text, ";", &commands); c; c = strtok_r(NULL, ";", &commands)) {
-        struct slice words[COMMAND_WORDS_MAX];
+        struct slice words[COMMAND_WORDS_MAX] = {0};
         struct redis_call call = {.args = words};
 
         for (const char *word = strtok_r(c, " ", &rest); *word; word = next_word(&rest)) {
