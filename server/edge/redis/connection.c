@@ -216,6 +216,7 @@ static enum conn_verdict on_frame(struct conn *c, struct slice bytes)
         return CONN_NEXT;
     }
     rc->client.wl->has_read_large = false;
+    c->waited_ms = 0; /* a command has no deadline of its own: its time begins with its turn */
     if (!r->flaw && r->is_dropped)
         ask_refuse(rc, rc->refusal);
     else if (!r->flaw && r->n_words > FEW_WORDS && !(words = malloc(r->n_words * sizeof(*words))))
