@@ -301,7 +301,8 @@ def a_job_names_its_partitions_and_status_a_pin_that_was_cancelled(c):
         """The job may be faster than this test."""
         c.run("admin partitions pin many --on any --yes")
         c.run("admin partitions pin many --on eu --yes --detach")
-        steps.extend(c.told("admin job")["steps"])
+        if not steps:  # later tries cancel one command sooner
+            steps.extend(c.told("admin job")["steps"])
         c.quoit(0, "admin", "job", "cancel")
         c.quoit(0, "admin", "job", "watch")
         return steps and any("n0" in p["nodes"] for p in c.partitions("many").values())
