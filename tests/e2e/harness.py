@@ -115,12 +115,21 @@ def run_one(number, test, *args):
     return True
 
 
+def timed(test):
+    """Marks a case that asserts a time or a rate, and so must have the machine to itself."""
+    test.is_timed = True
+    return test
+
+
 def chosen(tests, names):
-    """Those that are named, or all; 2/3 names every third from the second on."""
+    """Those that are named, or all. `timed` names the timed cases, and 2/3 every third of the
+    others from the second on."""
+    alone = [t for t in tests if getattr(t, "is_timed", False)]
     share = re.fullmatch(r"(\d+)/(\d+)", names[0]) if names else None
     if share:
-        return tests[int(share[1]) - 1::int(share[2])]
-    return [t for t in tests if not names or t.__name__ in names]
+        return [t for t in tests if t not in alone][int(share[1]) - 1::int(share[2])]
+    return [t for t in tests
+            if not names or t.__name__ in names or ("timed" in names and t in alone)]
 
 
 def run_all(tests, *args):
