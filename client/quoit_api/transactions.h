@@ -19,6 +19,8 @@
 #define QUOIT_TICKET_MS 600000u        /* time for which a ticket can be asked about */
 #define QUOIT_NO_ITEM SIZE_MAX
 
+/* Passed in arrays and without a size field, so its size and layout are fixed. New options of an
+ * item belong in struct quoit_update, which can grow. */
 struct quoit_item {
     uint32_t bucket; /* from quoit_bucket_id; 0: that of the options */
     const void *key;
@@ -28,7 +30,7 @@ struct quoit_item {
     const struct quoit_update *update; /* also QUOIT_UPDATE_GET or _CHECK; NULL: a plain get */
 };
 
-/* What quoit_update, or quoit_get, would have told about the item. */
+/* What quoit_update, or quoit_get, would have told about the item. Its size is fixed too. */
 struct quoit_item_result {
     const void *value; /* GET: the value; ADD: the sum; with gives_old: the old value */
     size_t value_len;
