@@ -258,6 +258,13 @@ STRONG_STORY_MUTANTS = {
          "            op->need -= op->slots[s].phase == PHASE_DONE && op->need > 1;\n"
          "            op->slots[s].phase = PHASE_IDLE;\n"),
     ],
+    "unit/test_strong_edges": [
+        ("a write at all on the shared ring is unknown after its term (found by sim)", STRONG,
+         "if (!check_slots(w, op, rule_adds_data(",
+         "if (op_is_own(op) && !check_slots(w, op, rule_adds_data("),
+        ("an interrupted write at all is acknowledged from a majority", STRONG,
+         "n_holders(op) < op->entry.n_counted) {", "false) {"),
+    ],
     "unit/test_strong_doubt": [
         ("a repeat's condition fails before the key is written in this term", STRONG,
          UNWRITTEN, "if (verdict.has_expired)"),

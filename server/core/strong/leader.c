@@ -262,12 +262,13 @@ static void settle(struct worker *w, struct op *op, uint64_t term, struct blob *
         answer_known(w, op, &result, out);
 }
 
-/* A write at `all` is chosen, but only a majority is known to have it. In a row a split may have
- * cut its round short, so it is written anew if all slots are up. */
+/* A write at `all` is chosen, but only a majority is known to have it. Its round can fail in a
+ * healthy cluster: after a split, at a purge floor, or at a slot that has promised the term of a
+ * failed election. So it is written again if all slots are up. */
 static void confirm_by_all(struct worker *w, struct op *op, struct effects *out)
 {
     op->need = (uint8_t)op->entry.n_counted;
-    if (op_is_own(op) && !check_slots(w, op, rule_adds_data(&op->strong.update)))
+    if (!check_slots(w, op, rule_adds_data(&op->strong.update)))
         restamp(w, op, op->strong.key->term, op->strong.key->known, false, out);
     else
         answer_unknown(w, op, TEXT_NOT_ALL, out);
