@@ -15,10 +15,4 @@ if cmocka_dep.found()
     endif
   endforeach
   alias_target('tests', test_targets)
-  # It looks at all tests of the folders above, and builds with a sanitizer lack some.
-  if get_option('b_sanitize') == 'none'
-    test('share', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
-      args: ['-B', files('unit/test_share.py'), meson.project_source_root(),
-             meson.project_build_root()])
-  endif
 endif

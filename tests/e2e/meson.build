@@ -142,19 +142,34 @@ if is_variable('quoitd') and is_variable('quoit_exe')
       }
     endif
   endif
+  # Left to scripts/check: a name means all its parts.
+  e2e_long = ['auto_balance', 'backup 2', 'backup 3', 'backup 4', 'balance 2', 'balance 3',
+    'balance 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4', 'chaos', 'containers', 'expiry',
+    'forecast', 'indexes 2', 'indexes 3', 'indexes 4', 'jobs', 'levels', 'order_faults',
+    'periods 2', 'python_queries', 'python_wheel', 'query_command 2', 'quota 2', 'rates 2',
+    'recover 1', 'redis_full', 'redis_kills', 'redis_queue 2', 'redis_twin 2', 'redis_twin 3',
+    'redis_walk 1', 'redis_walk 2', 'redis_walk 4', 'residency', 'rings', 'skew', 'spread 2',
+    'sql 2', 'sqlite', 'steward', 'type_protocol', 'volume', 'watch 2']
+  e2e_test = {'protocol': 'tap', 'timeout': 1200, 'priority': 2}
   foreach name, t : e2e_tests
+    file = 'test_' + name + '.py'
+    command = ['-B', files(file), t[1]]
     suites = name in ['chaos', 'jobs', 'daemon', 'status', 'client', 'leases', 'slow'] \
       ? ['e2e', 'nodes'] : ['e2e']
-    foreach part : ['1', '2', '3', '4']
-      if part.to_int() <= t[0]
-        test(t[0] > 1 ? name + ' ' + part : name, e2e_python, protocol: 'tap', timeout: 1200,
-          priority: 2, suite: t[0] > 1 ? suites + name : suites,
-          args: ['-B', files('test_' + name + '.py'), t[1], part + '/' + t[0].to_string()])
-      endif
+    suites += t[0] > 1 ? name : []
+    foreach part : range(1, t[0] + 1)
+      title = t[0] > 1 ? '@0@ @1@'.format(name, part) : name
+      test(title, e2e_python, args: [command, '@0@/@1@'.format(part, t[0])], kwargs: e2e_test,
+        suite: suites + (name in e2e_long or title in e2e_long ? ['long'] : []))
     endforeach
+    # Cases that assert a time or a rate run alone, and only in a build without a sanitizer.
+    if fs.read(file).contains('\n@timed') and get_option('b_sanitize') == 'none'
+      test(name + ' timed', e2e_python, args: [command, 'timed'], kwargs: e2e_test, suite: suites,
+        is_parallel: false)
+    endif
   endforeach
   # Replicas that differ come to agree; the same program measures it (tests/bench/README.md).
-  test('repair', e2e_python, suite: 'e2e', protocol: 'tap', timeout: 900, priority: 1,
+  test('repair', e2e_python, suite: ['e2e', 'long'], kwargs: e2e_test,
     args: ['-B', files('../bench/repair.py'), '--tap', '--build', meson.project_build_root(),
            '--tamper', store_tamper[0]],
     depends: [quoitd, quoit_exe])

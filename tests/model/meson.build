@@ -10,6 +10,9 @@ store_rig_dep = [rigs['store'], storage_dep]
 log_rig_dep = [rigs['log'], store_rig_dep]
 claim_exact_dep = declare_dependency(sources: files('claim_exact.c'),
   dependencies: [core_dep, cc.find_library('m', required: false)])
+# Left to scripts/check: each takes more than three seconds of CPU time.
+long_tests = ['claim', 'store_twin', 'log_crash', 'store_order', 'store_cells', 'store_log_io',
+  'store_log_full', 'store_log_power', 'store_scan', 'store_scrub', 'store_via']
 model_tests = {
   'claim': claim_exact_dep,
   'log': log_rig_dep,
@@ -31,8 +34,8 @@ foreach name, deps : model_tests
     dependencies: [deps, cmocka_dep], kwargs: for_tests)
   link = custom_target(input: exe, kwargs: as_link)
   test_targets += link
-  test('model_' + name, env_exe, args: link[0], protocol: 'tap', suite: 'model', env: unit_env,
-    timeout: 400)
+  test('model_' + name, env_exe, args: link[0], protocol: 'tap', env: unit_env, timeout: 400,
+    suite: name in long_tests ? ['model', 'long'] : 'model')
 endforeach
 
 # Claim under another rule of zones than its own.
@@ -41,8 +44,8 @@ test_claim_loose = executable('test_model_claim_loose', 'test_claim.c',
   link_args: '-Wl,--wrap=claim_spread', kwargs: for_tests)
 link = custom_target(input: test_claim_loose, kwargs: as_link)
 test_targets += link
-test('model_claim_loose', env_exe, args: link[0], protocol: 'tap', suite: 'model', env: unit_env,
-  timeout: 400)
+test('model_claim_loose', env_exe, args: link[0], protocol: 'tap', suite: ['model', 'long'],
+  env: unit_env, timeout: 400)
 
 # Disks that fail. log_shim stands between these programs and the kernel, so they export symbols.
 log_fault_dep = [rigs['disk'], log_rig_dep]
@@ -90,8 +93,6 @@ foreach name, t : fault_tests
     export_dynamic: true, kwargs: for_tests)
   link = custom_target(input: exe, kwargs: as_link)
   test_targets += link
-  # The longest, and it computes all the time: it begins first, and where the cores are busy with
-  # something else as well it takes ten minutes.
-  test(name, env_exe, args: link[0], protocol: 'tap', suite: 'fault', env: unit_env, timeout: 1800,
-    priority: name == 'log_crash' ? 3 : 0)
+  test(name, env_exe, args: link[0], protocol: 'tap', env: unit_env, timeout: 1200,
+    suite: name in long_tests ? ['fault', 'long'] : 'fault')
 endforeach

@@ -14,77 +14,6 @@ exe = executable('sim', sim_sources, dependencies: [core_dep, storage_dep, clien
   link_args: ['-Wl,--wrap=batch_fill', '-Wl,--wrap=keys_rest'], kwargs: for_tests)
 sim_link = custom_target(input: exe, kwargs: as_link)
 
-# Meson has malloc fill memory; a worker's tables are tens of MiB of untouched zeros.
-sim_env = environment({'MALLOC_PERTURB_': '0'})
-# For a machine that others use as well: seconds, where a free one needs two minutes.
-sim_timeout = 3600
-sim_plain = get_option('b_sanitize') == 'none'
-# With fewer some of what has to happen does not (COVERS_ALL in main.c).
-sim_per_test = sim_plain ? 600 : 20
-foreach part : [0, 1]
-  test('sim seeds ' + (part + 1).to_string(), env_exe, suite: 'sim', env: sim_env,
-    timeout: sim_timeout, args: [sim_link[0], '--quiet', '--seeds',
-      '@0@..@1@'.format(part * 1000 + 1, part * 1000 + sim_per_test)])
-endforeach
-test('sim expiry seeds', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
-  args: [sim_link[0], '--quiet', '--expiry', '--seeds', sim_plain ? '1..100' : '1..5'])
-test('sim scans seeds', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
-  args: [sim_link[0], '--quiet', '--scans', '--seeds', sim_plain ? '1..60' : '1..3'])
-test('sim strong seeds', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
-  args: [sim_link[0], '--quiet', '--strong', '--seeds', sim_plain ? '1..100' : '1..6'])
-test('sim copies seeds', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
-  args: [sim_link[0], '--quiet', '--copies', '--seeds', sim_plain ? '1..30' : '1..3'])
-foreach name, run : {'': [[], 40], ' partitions': [['--partitions'], 15]}
-  test('sim txn' + name + ' seeds', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
-    args: [sim_link[0], '--quiet', '--txn', run[0], '--seeds',
-      '1..@0@'.format(sim_plain ? run[1] : 3)])
-endforeach
-test('sim txn repeats itself', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
-  args: [sim_link[0], '--quiet', '--twice', '--txn', '--seeds', sim_plain ? '2001..2004' : '2001'])
-# Buckets with partitions of their own, in each mode. From 60 seeds on, all that has to happen does
-# (COVERS_PARTITIONS in main.c).
-foreach name, run : {'': [[], 30], ' expiry': [['--expiry'], 10], ' scans': [['--scans'], 60],
-    ' strong': [['--strong'], 15], ' copies': [['--copies'], 5]}
-  test('sim partitions' + name + ' seeds', env_exe, suite: 'sim', env: sim_env,
-    timeout: sim_timeout, args: [sim_link[0], '--quiet', '--partitions', run[0], '--seeds',
-      '1..@0@'.format(sim_plain ? run[1] : 2)])
-endforeach
-test('sim partitions repeats itself', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
-  args: [sim_link[0], '--quiet', '--twice', '--partitions', '--seed', '2001'])
-# Readers of feeds. From 12 seeds on, all that has to happen does (COVERS_FEED in main.c). A feed on
-# the shared ring has rounds in 64 partitions, and costs most.
-foreach name, run : {'partitions': [['--partitions'], '1..12'],
-    'repeats itself': [['--twice'], '3'], 'txn': [['--partitions', '--txn'], '2..3'],
-    'scans': [['--partitions', '--scans'], '2']}
-  test('sim feed ' + name, env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
-    args: [sim_link[0], '--quiet', '--feed', run[0], '--seeds', sim_plain ? run[1] : '3'])
-endforeach
-# Queries and indexes. From 8 seeds on, all that has to happen does (COVERS_QUERIES in main.c).
-foreach name, run : {'repeats itself': [['--partitions', '--twice'], '2'],
-    'partitions': [['--partitions', '--expiry'], '1..10'],
-    'scans': [['--partitions', '--scans'], '1..7'], 'shared ring': [['--scans'], '1..4'],
-    'strong': [['--partitions', '--strong'], '1..10'], 'txn': [['--partitions', '--txn'], '1..7'],
-    'feed': [['--partitions', '--feed'], '1..4']}
-  test('sim queries ' + name, env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
-    args: [sim_link[0], '--quiet', '--queries', run[0], '--seeds', sim_plain ? run[1] : '2'])
-endforeach
-# Balances by load. From 8 seeds on, they change primaries and move slots (COVERS_BALANCE).
-foreach name, run : {'skew': [['--skew'], '1..5'], 'seeds': [['--balance'], '1..40'],
-    'strong': [['--balance', '--strong', '--partitions'], '1..15'],
-    'txn': [['--balance', '--txn'], '1..8']}
-  test('sim balance ' + name, env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
-    args: [sim_link[0], '--quiet', run[0], '--seeds', sim_plain ? run[1] : '2'])
-endforeach
-test('sim kept seeds', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
-  args: [sim_link[0], '--quiet', '--file', files('kept_seeds.txt')])
-test('sim repeats itself', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
-  args: [sim_link[0], '--quiet', '--twice', '--seeds', sim_plain ? '2001..2010' : '2001..2003'])
-test('sim scans repeats itself', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
-  args: [sim_link[0], '--quiet', '--twice', '--scans', '--seeds',
-    sim_plain ? '2001..2003' : '2001'])
-test('sim strong repeats itself', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
-  args: [sim_link[0], '--quiet', '--twice', '--strong', '--seeds',
-    sim_plain ? '2001..2003' : '2001'])
 # The checker of strong keys, on histories that are made by hand.
 exe = executable('test_search', ['search.c', 'test_search.c'],
   dependencies: [cmocka_dep, proto_dep], kwargs: for_tests)
@@ -95,25 +24,12 @@ test('sim search', env_exe, args: search_link[0], suite: 'unit', protocol: 'tap'
 exe = executable('gossip', ['gossip.c', 'heap.c', 'quiet.c'], dependencies: core_dep,
   kwargs: for_tests)
 gossip_link = custom_target(input: exe, kwargs: as_link)
-test('sim gossip', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
-  args: [gossip_link[0], '--check'])
-test('sim many partitions stay quiet', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
-  args: [gossip_link[0], '--nodes', sim_plain ? '100' : '30',
-    '--partitions', sim_plain ? '10000' : '1000'])
 
 # What decides about rings: registers alone. See registers.c.
 exe = executable('registers', ['heap.c', 'registers.c', 'registers_check.c',
   'seeds.c'],
   dependencies: core_dep, kwargs: for_tests)
 registers_link = custom_target(input: exe, kwargs: as_link)
-foreach part : [0, 1]
-  n = sim_plain ? 200 : 15
-  test('sim registers seeds ' + (part + 1).to_string(), env_exe, suite: 'sim', env: sim_env,
-    timeout: sim_timeout,
-    args: [registers_link[0], '--seeds', '@0@..@1@'.format(part * n + 1, part * n + n)])
-endforeach
-test('sim registers repeats itself', env_exe, suite: 'sim', env: sim_env,
-  timeout: sim_timeout, args: [registers_link[0], '--twice', '--seeds', '1001..1010'])
 
 # What changes the cluster: registers and rebalancers. See jobs.c.
 exe = executable('jobs', ['edits.c', 'heap.c', 'jobs.c', 'jobs_balance.c', 'jobs_check.c',
@@ -121,23 +37,69 @@ exe = executable('jobs', ['edits.c', 'heap.c', 'jobs.c', 'jobs_balance.c', 'jobs
   'jobs_node.c', 'jobs_parts.c', 'jobs_recover.c', 'jobs_steward.c', 'seeds.c'],
   dependencies: core_dep, kwargs: for_tests)
 jobs_link = custom_target(input: exe, kwargs: as_link)
-test('sim jobs', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
-  args: [jobs_link[0], '--seeds', sim_plain ? '1..100' : '1..10'])
-test('sim jobs with partitions', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
-  args: [jobs_link[0], '--partitions', '--seeds', sim_plain ? '1..30' : '1..3'])
-test('sim jobs with balance', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
-  args: [jobs_link[0], '--balance', '--seeds', sim_plain ? '1..25' : '1..2'])
-test('sim jobs repeats itself', env_exe, suite: 'sim', env: sim_env, timeout: sim_timeout,
-  args: [jobs_link[0], '--twice', '--seeds', '1001..1005'])
 test_targets += [sim_link, search_link, gossip_link, registers_link, jobs_link]
+
+# Meson has malloc fill memory; a worker's tables are tens of MiB of untouched zeros.
+sim_test = {'env': {'MALLOC_PERTURB_': '0'}, 'timeout': 1200}
+sim_plain = get_option('b_sanitize') == 'none'
+sim_command = [sim_link[0], '--quiet']
+# Name: command, a few seeds, and the ranges of the long tests. Those are left out under a
+# sanitizer. They are long enough for all that has to happen to happen (COVERS_* in main.c).
+sim_runs = {
+  'seeds': [sim_command, '1..12', ['1..600', '1001..1600']],
+  'expiry seeds': [[sim_command, '--expiry'], '1..5', ['1..100']],
+  'scans seeds': [[sim_command, '--scans'], '1..3', ['1..60']],
+  'strong seeds': [[sim_command, '--strong'], '1..6', ['1..100']],
+  'copies seeds': [[sim_command, '--copies'], '1..3', ['1..30']],
+  'txn seeds': [[sim_command, '--txn'], '1..3', ['1..40']],
+  'txn partitions seeds': [[sim_command, '--txn', '--partitions'], '1..2', ['1..15']],
+  'partitions seeds': [[sim_command, '--partitions'], '1..2', ['1..30']],
+  'partitions expiry seeds': [[sim_command, '--partitions', '--expiry'], '1..2', ['1..10']],
+  'partitions scans seeds': [[sim_command, '--partitions', '--scans'], '1..2', ['1..60']],
+  'partitions strong seeds': [[sim_command, '--partitions', '--strong'], '1..2', ['1..15']],
+  'partitions copies seeds': [[sim_command, '--partitions', '--copies'], '1..2', ['1..5']],
+  'feed partitions': [[sim_command, '--feed', '--partitions'], '3', ['1..12']],
+  'feed txn': [[sim_command, '--feed', '--partitions', '--txn'], '3', ['2']],
+  'feed scans': [[sim_command, '--feed', '--partitions', '--scans'], '2', []],
+  'queries partitions': [[sim_command, '--queries', '--partitions', '--expiry'], '2', ['1..10']],
+  'queries scans': [[sim_command, '--queries', '--partitions', '--scans'], '2', ['1..7']],
+  'queries shared ring': [[sim_command, '--queries', '--scans'], '2', ['1..4']],
+  'queries strong': [[sim_command, '--queries', '--partitions', '--strong'], '2', ['1..10']],
+  'queries txn': [[sim_command, '--queries', '--partitions', '--txn'], '2', ['1..7']],
+  'queries feed': [[sim_command, '--queries', '--partitions', '--feed'], '2', ['1..4']],
+  'balance skew': [[sim_command, '--skew'], '2', ['1..5']],
+  'balance seeds': [[sim_command, '--balance'], '2', ['1..40']],
+  'balance strong': [[sim_command, '--balance', '--strong', '--partitions'], '2', ['1..15']],
+  'balance txn': [[sim_command, '--balance', '--txn'], '2', ['1..8']],
+  'repeats itself': [[sim_command, '--twice'], '2001..2002', ['2003..2010']],
+  'scans repeats itself': [[sim_command, '--twice', '--scans'], '2001', ['2002..2003']],
+  'strong repeats itself': [[sim_command, '--twice', '--strong'], '2001', ['2002..2003']],
+  'txn repeats itself': [[sim_command, '--twice', '--txn'], '2001', ['2002..2004']],
+  'partitions repeats itself': [[sim_command, '--twice', '--partitions'], '2001', []],
+  'feed repeats itself': [[sim_command, '--twice', '--feed'], '3', []],
+  'queries repeats itself': [[sim_command, '--twice', '--queries', '--partitions'], '2', []],
+  'registers seeds': [registers_link[0], '1..15', ['1..400']],
+  'registers repeats itself': [[registers_link[0], '--twice'], '1001..1010', []],
+  'jobs': [jobs_link[0], '1..10', ['1..100']],
+  'jobs with partitions': [[jobs_link[0], '--partitions'], '1..3', ['1..30']],
+  'jobs with balance': [[jobs_link[0], '--balance'], '1..2', ['1..25']],
+  'jobs repeats itself': [[jobs_link[0], '--twice'], '1001..1005', []],
+}
+foreach name, run : sim_runs
+  foreach seeds : [run[1]] + (sim_plain ? run[2] : [])
+    test('sim @0@ @1@'.format(name, seeds), env_exe, args: [run[0], '--seeds', seeds],
+      suite: seeds == run[1] ? 'sim' : ['sim', 'long'], kwargs: sim_test)
+  endforeach
+endforeach
+test('sim kept seeds', env_exe, args: [sim_command, '--file', files('kept_seeds.txt')],
+  suite: 'sim', kwargs: sim_test)
+test('sim gossip', env_exe, args: [gossip_link[0], '--check'], suite: ['sim', 'long'],
+  kwargs: sim_test)
+test('sim many partitions stay quiet', env_exe, suite: 'sim', kwargs: sim_test,
+  args: [gossip_link[0], '--nodes', sim_plain ? '100' : '30',
+    '--partitions', sim_plain ? '10000' : '1000'])
 
 # The list of planted mistakes has to follow the code: noticed with the change, and not only in the
 # long gate.
 test('mutant texts', find_program('mutants.py'), suite: 'unit', protocol: 'tap',
-  args: ['--texts', meson.project_source_root()])
-# The planted mistakes: minutes, so not among the tests. They are linked with the objects of the
-# tests: ninja tests && meson test --benchmark --suite mutation
-if sim_plain
-  benchmark('sim mutants', find_program('mutants.py'), suite: 'mutation', protocol: 'tap',
-    timeout: 3600, args: [meson.project_source_root(), meson.project_build_root()])
-endif
+  timeout: 400, args: ['--texts', meson.project_source_root()])

@@ -2,7 +2,8 @@
 """Checks the models of the protocols with Spin: what is right holds in every order of steps, and
 each mistake that a model knows is caught.
 
-    run.py [NAME ...]           prints TAP; NAME: a model, or a part of a line's name
+    run.py [NAME ...]           prints TAP; NAME: a model, a part of a line's name, or MODEL: NAME
+    run.py --list               a line of JSON for each run, for scripts/check
     run.py --large [NAME ...]   instead, strong buckets and transactions with larger bounds
 
 A model that is searched to its end without an error holds, within its bounds; one that is not
@@ -10,6 +11,7 @@ searched to its end within CPU_S has failed as well. A mistake must end in a fai
 model.
 """
 
+import json
 import resource
 import signal
 import subprocess
@@ -437,10 +439,13 @@ def search(model, switches, gcc_options, pan_options):
 
 
 def main():
+    if sys.argv[1:] == ["--list"]:
+        print("\n".join(json.dumps({"name": r[0], "model": r[1]}) for r in RUNS))
+        return 0
     is_large = "--large" in sys.argv
     names = [n for n in sys.argv[1:] if n != "--large"]
     runs = [r for r in (LARGE_RUNS if is_large else RUNS)
-            if not names or any(n == r[1] or n in r[0] for n in names)]
+            if not names or any(n in (r[1], f"{r[1]}: {r[0]}") or n in r[0] for n in names)]
     failed = 0
     print(f"1..{len(runs)}", flush=True)
     for number, (name, model, switches, holds) in enumerate(runs, 1):

@@ -302,26 +302,26 @@ foreach room, tests : unit_tests
 endforeach
 
 # Of scripts/test itself, in Debian's Python.
-test('tally', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
-  args: ['-B', files('test_tally.py'), meson.project_source_root() / 'scripts/tally.py'])
+test('runner', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap', timeout: 400,
+  args: ['-B', files('test_runner.py'), meson.project_source_root(), meson.project_build_root()])
 # The checker of scripts/chaos.
 test('history', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
-  args: ['-B', files('../chaos/test_history.py')])
+  timeout: 400, args: ['-B', files('../chaos/test_history.py')])
 test('chaos_strong_checks', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
-  args: ['-B', files('../chaos/test_strong_checks.py')])
+  timeout: 400, args: ['-B', files('../chaos/test_strong_checks.py')])
 test('chaos_bank_checks', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
-  args: ['-B', files('../chaos/test_bank_checks.py')])
+  timeout: 400, args: ['-B', files('../chaos/test_bank_checks.py')])
 test('chaos_summary', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
-  args: ['-B', files('../chaos/test_summary.py')])
+  timeout: 400, args: ['-B', files('../chaos/test_summary.py')])
 # Includes point down only.
 test('arrows', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
-  args: ['-B', files('test_arrows.py'), meson.project_source_root()])
+  timeout: 400, args: ['-B', files('test_arrows.py'), meson.project_source_root()])
 # The schemas serve other languages.
 test('schemas', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
-  args: ['-B', files('proto/test_schemas.py'), meson.project_source_root()])
+  timeout: 400, args: ['-B', files('proto/test_schemas.py'), meson.project_source_root()])
 # The generator of plain structs and their conversions.
 test('gen', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap', timeout: 120,
   args: ['-B', files('proto/test_gen.py'), meson.project_source_root()])
 # Links in the documentation resolve.
 test('pages', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
-  args: ['-B', files('test_pages.py'), meson.project_source_root()])
+  timeout: 400, args: ['-B', files('test_pages.py'), meson.project_source_root()])

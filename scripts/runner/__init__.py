@@ -1,0 +1,1 @@
+"""The test runner behind scripts/test, scripts/check and scripts/fuzz. See README.md."""

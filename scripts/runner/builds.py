@@ -1,0 +1,128 @@
+"""The build directories, and their tests as tasks. Meson is the one list of tests: their commands,
+environments, suites and time limits are read from its introspection files."""
+
+import functools
+import json
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+from . import inputs
+from .task import CORES, ROOT, Task
+
+BUILD_S_MAX = 3600  # all tests with a sanitizer, on one slow core
+# Any report of a sanitizer ends its process. The longer tests do less: the plain build has them at
+# full length.
+SANITIZER_ENV = {
+    "QUOIT_TEST_QUICK": "1",
+    "ASAN_OPTIONS": "detect_stack_use_after_return=1:strict_string_checks=1",
+    "UBSAN_OPTIONS": "halt_on_error=1:print_stacktrace=1",
+    # A process that a failing disk ends does not join its threads first.
+    "TSAN_OPTIONS": "halt_on_error=1:second_deadlock_stack=1:report_thread_leaks=0:"
+                    f"suppressions={ROOT}/tests/tsan.supp",
+}
+# -O1 is the sanitizers' own advice. Their reports need line numbers, and no more than that.
+SANITIZER_OPTIONS = ("-Doptimization=1", "-Ddebug=false")
+ADDRESS = "-Db_sanitize=address,undefined"
+WERROR = ("-Dwerror=true", "-Doptimization=2", "-Ddebug=false")
+# Of a test that has not run yet, by its meson priority: a higher one begins earlier.
+EXPECTED_S_PER_PRIORITY = 10
+
+
+@dataclass(frozen=True)
+class Test:
+    name: str
+    suites: frozenset[str]
+    fields: Mapping[str, Any]  # meson's
+
+    def is_in(self, *suites: str) -> bool:
+        return not self.suites.isdisjoint(suites)
+
+
+@dataclass(frozen=True, eq=False)
+class Build:
+    name: str  # of its directory, and of the task that builds it
+    options: Sequence[str] = ()
+    compiler: str = ""
+    test_env: Mapping[str, str] = field(default_factory=dict)
+    emulator: Sequence[str] = ()
+
+    @property
+    def path(self) -> Path:
+        return ROOT / self.name
+
+    def configure(self) -> Task:
+        script = 'source scripts/lib.sh && configure "$@" && ninja -C "$1" build.ninja'
+        return Task(f"configure {self.name}", ["bash", "-c", script, "-", self.name, *self.options],
+                    env={"CC": self.compiler} if self.compiler else {})
+
+    def make(self, targets: Iterable[str]) -> Task:
+        command = ["ninja", "-C", self.name, "-j", str(CORES), "-k", "0", *sorted(set(targets))]
+        return Task(self.name, command, alone=True, limit_s=BUILD_S_MAX, highlight="^$")
+
+    @functools.cache
+    def introspect(self, what: str) -> Any:
+        return json.loads((self.path / f"meson-info/intro-{what}.json").read_bytes())
+
+    @functools.cached_property
+    def outputs(self) -> dict[str, Path]:
+        """By the id of a target."""
+        return {target["id"]: Path(target["filename"][0]) for target in self.introspect("targets")}
+
+    def tests(self, is_wanted: Callable[[Test], bool]) -> list[Task]:
+        """Never empty: a suite that runs nothing must not look green."""
+        tests = [Test(fields["name"], frozenset(s.partition(":")[2] for s in fields["suite"]),
+                      fields) for fields in self.introspect("tests")]
+        tasks = [self.task(test) for test in tests if is_wanted(test)]
+        return tasks or [Task(f"tests of {self.name}", ["sh", "-c", "echo none found; exit 1"])]
+
+    def task(self, test: Test) -> Task:
+        fields = test.fields
+        command: list[str] = fields["cmd"]
+        programs = [self.outputs[target] for target in fields["depends"]]
+        is_script = any(word.endswith(".py") for word in command)
+        return Task(
+            test.name if self.name == "build" else f"{test.name} ({self.name[len('build-'):]})",
+            [command[0], *self.emulator, *command[1:]], cwd=self.path,
+            env={**self.test_env, **fields["env"]},
+            inputs=lambda: self.inputs(test, programs), needs=[self.name],
+            targets=["all"] * is_script + [str(p.relative_to(self.path)) for p in programs],
+            alone=not fields["is_parallel"], is_unit=test.is_in("unit"),
+            is_tap=fields["protocol"] == "tap", limit_s=fields["timeout"],
+            expected_s=EXPECTED_S_PER_PRIORITY * fields["priority"])
+
+    def inputs(self, test: Test, programs: Sequence[Path]) -> Iterable[Path]:
+        named = [path.resolve() for word in test.fields["cmd"][1:]
+                 if (path := self.path / word).is_file()]
+        scripts = [path for path in named if path.suffix == ".py"]
+        if test.fields["cmd"][0].endswith(".py") or (scripts and test.is_in("unit")):
+            return inputs.tree()  # these check the tree itself, and are quick
+        found = [path for program in programs for path in inputs.of_program(program)]
+        for script in scripts:
+            found += [*inputs.of_script(script), *self.product()]
+        return named + found
+
+    def product(self) -> list[Path]:
+        """All that a plain `ninja` makes for users: programs, libraries, the Python package."""
+        return [Path(name) for target in self.introspect("targets") if target["build_by_default"]
+                and target["type"] != "static library" for name in target["filename"]
+                if not name.endswith((".c", ".h"))]
+
+
+# scripts/test does without MALLOC_PERTURB_, which costs a quarter of the time.
+QUICK = Build("build")
+PLAIN = Build("build", test_env={"MALLOC_PERTURB_": "85"})
+GCC = Build("build-gcc", WERROR, "gcc")
+CLANG = Build("build-clang", WERROR, "clang")
+ASAN = Build("build-asan", [ADDRESS, *SANITIZER_OPTIONS, "-Dc_args=-g1"], "gcc", SANITIZER_ENV)
+TSAN = Build("build-tsan", ["-Db_sanitize=thread", *SANITIZER_OPTIONS, "-Dc_args=-g1"], "gcc",
+             SANITIZER_ENV)
+# At -O0 no allocation is optimised away before it is analysed. To gcc 12 a pointer to a member
+# looks leaked, so leaks are left to clang-tidy and LeakSanitizer.
+ANALYZER = Build("build-analyzer", ["-Dwerror=true", "-Doptimization=0",
+                                    "-Dc_args=-fanalyzer -Wno-analyzer-malloc-leak"], "gcc")
+# clang's sanitizers do not link with -z defs, hence b_lundef.
+FUZZ = Build("build-fuzz", [ADDRESS, *SANITIZER_OPTIONS, "-Db_lundef=false",
+                            "-Dc_args=-g1 -fsanitize=fuzzer-no-link"], "clang", SANITIZER_ENV)
+ARM64 = Build("build-arm64", ["--cross-file", "scripts/arm64.ini"], emulator=["qemu-aarch64"])
