@@ -18,7 +18,8 @@ def environment(path):
     if not found:
         raise Skip("there is no libfaketimeMT.so.1 (Debian package libfaketime)")
     return {"LD_PRELOAD": found[0], "FAKETIME_TIMESTAMP_FILE": str(path),
-            "FAKETIME_CACHE_DURATION": str(FILE_READ_S),
+            # It reads the file once more whole seconds than this have begun since its last read.
+            "FAKETIME_CACHE_DURATION": str(FILE_READ_S - 1),
             "FAKETIME_DONT_FAKE_MONOTONIC": "1", "NO_FAKE_STAT": "1",
             # Else timed waits on the monotonic clock last longer by the offset.
             "FAKETIME_FORCE_MONOTONIC_FIX": "0",
