@@ -14,6 +14,9 @@ from redis_nodes import Error, Map, Resp, encode
 
 N_TOLD = 40  # commands before a difference that a failure prints
 UNIT_MS = {"TTL": 1000, "PTTL": 1, "EXPIRETIME": 1000, "PEXPIRETIME": 1}
+# A node expires keys by its monotonic clock plus an offset, which it corrects once that is this far
+# from the wall clock (has_moved in membership_clock.c).
+EXPIRY_CLOCK_MS = 125
 
 
 class Nil(bytes):
@@ -113,7 +116,7 @@ class Twin:
         if min(ours, theirs) < 0 or FIXED_MS.start - 1000 <= theirs * unit_ms <= FIXED_MS.stop:
             return ours == theirs
         # The servers have set the time at different moments, and read it at different moments.
-        return abs(ours - theirs) <= 1 + (2 * self.slowest_ms + 2) / unit_ms
+        return abs(ours - theirs) <= 1 + (2 * self.slowest_ms + 2 + EXPIRY_CLOCK_MS) / unit_ms
 
     def is_same(self, name, ours, theirs):
         if type(ours) is not type(theirs):
