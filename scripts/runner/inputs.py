@@ -81,10 +81,11 @@ def content_hash(path: Path, *_version: int) -> bytes:
 
 
 def key(task: Task) -> str:
-    """Changes with the task's command, its environment, and the name or content of an input."""
+    """Changes with the task's command, environment and time limit, and with each input."""
     if task.inputs is None:
         return ""
-    digest = hashlib.sha256((task.shell_line() + task.definition).encode())
+    digest = hashlib.sha256(
+        repr((task.shell_line(), task.definition, task.limit_s, task.is_tap)).encode())
     try:
         for path in sorted(set(task.inputs()), key=str):
             status = path.stat()

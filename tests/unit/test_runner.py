@@ -102,7 +102,8 @@ def a_result_is_reused_until_something_changes():
     equal(c.run([task], replace(REUSE, reuse=False)), (0, ["t"]), "without reuse")
     c.input.write_text("other")
     equal(c.run([task]), (0, ["t"]), "another input")
-    for change in {"env": {"A": "b"}}, {"definition": "x"}, {"command": [*task.command, "more"]}:
+    for change in ({"env": {"A": "b"}}, {"definition": "x"}, {"limit_s": 500},
+                   {"command": [*task.command, "more"]}):
         task = replace(task, **change)
         equal(c.run([task]), (0, ["t"]), f"after {change}")
     always = replace(task, inputs=None)
