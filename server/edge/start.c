@@ -21,6 +21,7 @@
 #include "server/edge/monitor/http.h"
 #include "server/edge/process/certificate.h"
 #include "server/edge/process/owner.h"
+#include "server/edge/process/test_env.h"
 #include "server/edge/redis/connection.h"
 #include "server/edge/security/audit.h"
 #include "server/edge/security/passwords.h"
@@ -535,6 +536,7 @@ static int start(struct daemon *d)
              QUOIT_VERSION, LOG_STR(n->disk.name), LOG_ID(&n->disk.node_id), n->disk.boot,
              LOG_STR(n->disk.dir));
     tell_machine(n);
+    test_env_warn(&n->log);
     if (n->tls)
         certificate_tell(n, "TLS is on: users and nodes must prove who they are");
     else if (!config_is_local(&n->config))

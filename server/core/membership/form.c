@@ -452,6 +452,7 @@ struct form *form_new(const struct form_config *config)
     f->n = config->n_list;
     f->self_index = config->self_index;
     f->replicas = config->replicas;
+    f->n_partitions = config->n_partitions;
     f->cluster_id = config->cluster_id;
     f->space = config->space;
     f->peers = calloc(f->n, sizeof(f->peers[0]));

@@ -26,6 +26,7 @@ struct form_config {
     size_t n_list;           /* 1 .. FORM_NODES_MAX: the caller has refused longer lists */
     size_t self_index;
     uint32_t replicas;
+    uint32_t n_partitions; /* used only by the leader; 0: the default */
     /* Used only by the leader. Both are random, unless a certificate gives the cluster's id. */
     struct wire_id cluster_id;
     struct token_space space;

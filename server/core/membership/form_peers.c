@@ -159,6 +159,7 @@ bool form_propose(struct form *f)
 {
     struct ring_form_input in = {.n_members = f->n,
                                  .replicas = f->replicas,
+                                 .n_partitions = f->n_partitions,
                                  .cluster_id = f->cluster_id,
                                  .space = f->space,
                                  .level = common_level(f)};

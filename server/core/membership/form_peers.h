@@ -32,7 +32,7 @@ struct form_peer {
 struct form {
     enum form_state state;
     size_t n, self_index;
-    uint32_t replicas;
+    uint32_t replicas, n_partitions;
     struct wire_id cluster_id;
     struct token_space space;
     uint64_t list_hash;

@@ -18,6 +18,7 @@
 #include "server/core/access/excerpt.h"
 #include "server/edge/control/levels.h"
 #include "server/edge/loop/loop_resolve.h"
+#include "server/edge/process/test_env.h"
 
 #include <stdlib.h>
 #include <sys/random.h>
@@ -479,7 +480,7 @@ static int begin_joining(struct form_driver *f)
 int form_driver_start(struct form_driver *f, struct control *c)
 {
     const struct config *config = &c->node->config;
-    struct form_config fc = {.replicas = config->replicas};
+    struct form_config fc = {.replicas = config->replicas, .n_partitions = test_env_partitions()};
     const char *list[FORM_NODES_MAX];
     struct wire_ring proposal;
 
@@ -498,7 +499,7 @@ int form_driver_start(struct form_driver *f, struct control *c)
     fc.n_list = f->n;
     fc.self_index = f->self_index;
     if (getrandom(&fc.cluster_id, sizeof(fc.cluster_id), 0) != sizeof(fc.cluster_id) ||
-        getrandom(&fc.space, sizeof(fc.space), 0) != sizeof(fc.space))
+        test_env_random(TEST_ENV_HASH, sizeof(fc.space), &fc.space) < 0)
         return -ERR_IO;
     if (c->node->tls)
         fc.cluster_id = c->node->certified_cluster;

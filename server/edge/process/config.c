@@ -12,6 +12,7 @@
 #include "server/edge/process/config.h"
 #include "proto/err.h"
 #include "server/edge/process/joining.h"
+#include "server/edge/process/test_env.h"
 #include <argp.h>
 #include <stdio.h>
 
@@ -212,6 +213,8 @@ int config_load(struct config *c, int argc, char **argv, char why[CONFIG_WHY_BYT
         rc = joining_plan(c, why);
     if (rc == 0)
         rc = config_check(c, why);
+    if (rc == 0)
+        rc = test_env_check(why);
     if (rc < 0)
         return rc;
     return c->check_config ? tell_valid(c, why) : CONFIG_GO;

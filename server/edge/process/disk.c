@@ -25,6 +25,7 @@
 #include "proto/chars.h"
 #include "proto/err.h"
 #include "proto/os/file.h"
+#include "server/edge/process/test_env.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <jansson.h>
@@ -32,7 +33,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
-#include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -241,7 +241,7 @@ static int invent(struct disk *d, char why[DISK_WHY_BYTES])
             d->dir);
         return -ERR_CORRUPT;
     }
-    if (getrandom(d->node_id.b, WIRE_ID_BYTES, 0) != WIRE_ID_BYTES) {
+    if (test_env_random(TEST_ENV_NODE_ID, WIRE_ID_BYTES, d->node_id.b) < 0) {
         say(why, "no random numbers: %s", strerror(errno));
         return -ERR_IO;
     }
