@@ -33,7 +33,8 @@ from typing import Any
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/e2e"))
 from client import frame, load_schemas  # noqa: E402
-from doors import TlsNodes, context  # noqa: E402
+import rig  # noqa
+from doors import context  # noqa: E402
 from harness import wait_until  # noqa: E402
 from servers import cpu_seconds  # noqa: E402
 
@@ -50,16 +51,18 @@ CROWD_NICE = 5
 PATIENCE_S = 60
 
 
-class Cluster(TlsNodes):
+class Cluster(rig.Cluster):
     def __init__(self, options: argparse.Namespace, n: int, has_tls: bool, *more: str) -> None:
         programs = options.build / "server/quoitd", options.build / "client/quoit"
-        super().__init__(programs, options.scratch, n=n, more=["--workers", "1", *more])
+        super().__init__(n, programs=programs, tls=True, partitions=None,
+                         more=["--workers", "1", *more])
+        self.root = Path(tempfile.mkdtemp(dir=options.scratch))  # on the disk that is measured
         self.has_tls = has_tls
         self.keys = ["--keys", options.keys, "--value-size", 100]
         self.name = "TLS" if has_tls else "plain"
 
-    def options(self, i: int) -> list[str]:
-        return super().options(i) if self.has_tls else self.more
+    def tls_options(self, i: int) -> list[str]:
+        return super().tls_options(i) if self.has_tls else []
 
     def arguments(self, nodes: Any, *args: object) -> list[str]:
         ends = ",".join(f"{self.host}:{self.clients[i]}" for i in self.nodes(nodes))

@@ -82,7 +82,7 @@ def progress(b):
 def main(build, target):
     programs = (Path(build, "server/quoitd").resolve(), Path(build, "client/quoit").resolve())
     ended = threading.Event()
-    with tempfile.TemporaryDirectory() as scratch, Served(programs, scratch, 4) as cluster:
+    with tempfile.TemporaryDirectory() as scratch, Served(programs, 4) as cluster:
         pb = load_schemas(Path(__file__).resolve().parents[2] / "proto", scratch)
         open_shop(cluster)
         loader = threading.Thread(target=load, args=(cluster, pb, ended), daemon=True)

@@ -1,24 +1,15 @@
 """served: clusters whose nodes serve the page."""
 
-from doors import TlsNodes
-from harness import check, free_port
-from nodes import Nodes
+import rig
+from harness import check
 
 
-class Serving:
-    """What both kinds of cluster have."""
-
-    monitors_at = "127.0.0.1"
-
-    def port(self, i):
-        ports = vars(self).setdefault("monitors", {})
-        return ports.get(i) or ports.setdefault(i, free_port())
+class Served(rig.Cluster):
+    def __init__(self, programs, n=3, monitors=True, **options):
+        super().__init__(n, programs=programs, monitors=monitors, partitions=None, **options)
 
     def page(self, i):
-        return f"http://{self.host}:{self.port(i)}/"
-
-    def options(self, i):
-        return [*super().options(i), "--http-listen", f"{self.monitors_at}:{self.port(i)}"]
+        return f"http://{self.host}:{self.monitors[i]}/"
 
     def do(self, *words):
         """A command that must succeed. Returns what it prints."""
@@ -32,11 +23,3 @@ class Serving:
         self.join(i, 0)
         self.wait_candidates([f"n{i}"], range(i))
         return i
-
-
-class Served(Serving, Nodes):
-    pass
-
-
-class ServedTls(Serving, TlsNodes):
-    pass

@@ -24,7 +24,7 @@ from browser import PHONE, WIDE, Browser
 from client import Client, load_schemas
 from doors import MONITOR, OUTSIDE, READ, enter_namespace, grant
 from harness import START_S, Skip, check, chosen, comes_true, equal, has, run_all, wait_until
-from served import Served, ServedTls
+from served import Served
 from stand_in import StandIn
 from tmux import top_hottest_key
 
@@ -93,7 +93,7 @@ def asking_for(c, keys, bucket="default"):
 
 
 def stand_in(c):
-    return StandIn(BUILD / "tests/browser/made_up", (c.host, c.port(0)))
+    return StandIn(BUILD / "tests/browser/made_up", (c.host, c.monitors[0]))
 
 
 def refreshes(b):
@@ -344,14 +344,12 @@ def has_no_key(b):
 @contextlib.contextmanager
 def with_tls(monitors_at):
     """The port of a node on which a key is busy. ann may read it, and max may not."""
-    c = ServedTls(PROGRAMS, SCRATCH.name, PB, 1)
-    c.monitors_at = monitors_at
-    with c:
+    with Served(PROGRAMS, 1, monitors_at, tls=True) as c:
         c.add_user("ann", grant(MONITOR | READ), password="pässword: 1")
         c.add_user("max", grant(MONITOR), password="password 2")
         c.add_user("rex", grant(READ), password="password 3")
         with asking(c.client(0), ["secret-key"]):
-            yield c.port(0)
+            yield c.monitors[0]
 
 
 def over_https_figures_need_monitor_and_keys_need_read(b, _):
@@ -478,7 +476,7 @@ TESTS = [
 ]
 
 if __name__ == "__main__":
-    with Browser() as browser, Served(PROGRAMS, SCRATCH.name) as cluster:
+    with Browser() as browser, Served(PROGRAMS) as cluster:
         cluster.do("admin", "bucket", "create", "sales", "--by", "range", "--at", "g,n,t",
                    "--steward", "off")
         sys.exit(run_all(chosen(TESTS, sys.argv[2:]), browser, cluster))

@@ -52,9 +52,10 @@ def frame(body):
 
 
 class Client:
-    def __init__(self, pb, address, timeout_s=60.0, tls=None, source=None):
-        """tls: an ssl.SSLContext. source: the address of this machine to connect from."""
-        self.pb = pb
+    def __init__(self, pb, address, timeout_s=60.0, tls=None, source=None, deadline_ms=0):
+        """tls: an ssl.SSLContext. source: the address of this machine to connect from.
+        deadline_ms: of calls that name none; 0 leaves it to the node."""
+        self.pb, self.deadline_ms = pb, deadline_ms
         self.socket = socket.create_connection(address, timeout_s, source and (source, 0))
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if tls:
@@ -112,7 +113,7 @@ class Client:
     def call(self, deadline_ms=0, **op):
         """One request, its result; raises QuoitError."""
         request = self.request(**op)
-        request.deadline_ms = deadline_ms
+        request.deadline_ms = deadline_ms or self.deadline_ms
         self.send(request)
         response = self.receive()
         while response.id not in (request.id, 0):

@@ -5,15 +5,12 @@ Records are written and read in groups: {key: value}. What follows a slash in a 
 """
 
 import collections
-import os
 import re
 import time
-import urllib.request
 
-import faked_clock
-from client import Client, QuoitError
-from harness import check, equal, free_port, wait_until
-from nodes import WAIT_S, Nodes
+import rig
+from client import QuoitError
+from harness import START_S, check, equal, wait_until
 from promise_data import answers
 
 ONE, QUORUM, ALL = 1, 2, 3
@@ -47,37 +44,16 @@ def code_of(call, *args, **options):
         return error.code
 
 
-class Cluster(Nodes):
-    def __init__(self, tools, n=3, clocks=None, **settings):
-        """tools: quoitd, quoit, pb, scratch. clocks: {node: seconds ahead}; those can be set later.
-        settings: options of quoitd."""
-        super().__init__((tools.quoitd, tools.quoit), tools.scratch, n)
-        self.pb, self.clocks = tools.pb, dict(clocks or {})
-        self.settings = {"purge_age": "1s", "clock_trust": "1s", **settings}
+class Cluster(rig.Cluster):
+    def __init__(self, tools, n=3, **options):
+        """tools: quoitd, quoit."""
+        super().__init__(n, programs=(tools.quoitd, tools.quoit), monitors=True,
+                         **{"purge_age": "1s", "clock_trust": "1s", **options})
         self.bucket_epoch = 0  # of the last order about a bucket
-        self.http = collections.defaultdict(free_port)
-        for i, seconds in self.clocks.items():
-            faked_clock.set_offset(self.clock_file(i), seconds)
 
-    def __enter__(self):
-        try:
-            super().__enter__()
-            self.wait_all_up()
-        except BaseException:
-            self.__exit__()
-            raise
-        return self
-
-    def options(self, i):
-        return ["--http-listen", f"127.0.0.1:{self.http[i]}",
-                *(f"--{name.replace('_', '-')}={value}" for name, value in self.settings.items())]
-
-    def environment(self, i):
-        faked = faked_clock.environment(self.clock_file(i)) if i in self.clocks else {}
-        return {**os.environ, **faked}
-
-    def client(self, i):
-        return Client(self.pb, ("127.0.0.1", self.clients[i]), WAIT_S)
+    def form(self):
+        super().form()
+        self.wait_all_up()
 
     def run(self, i, *args, stdin="", code=0):
         """The command, through node i alone."""
@@ -96,14 +72,6 @@ class Cluster(Nodes):
                 return False
         for i in self.nodes(nodes):
             wait_until(f"n{i} sees who is up", lambda i=i: sees_all(i))
-
-    # ---- clocks
-
-    def clock_file(self, i):
-        return self.root / f"n{i}.clock"
-
-    def set_clock(self, i, seconds):
-        faked_clock.set_offset(self.clock_file(i), seconds)
 
     # ---- records
 
@@ -153,15 +121,13 @@ class Cluster(Nodes):
         return Held(records - headers, headers) if told.vnode_records else None
 
     def metric(self, i, name):
-        with urllib.request.urlopen(f"http://127.0.0.1:{self.http[i]}/metrics",
-                                    timeout=WAIT_S) as page:
-            return float(re.search(rf"^{name} (\S+)$", page.read().decode(), re.M)[1])
+        return float(re.search(rf"^{name} (\S+)$", self.scrape(i), re.M)[1])
 
     def wait_for(self, what, look, wanted):
         """Like wait_until, for a look that is not cheap; a failure shows the last one."""
-        until = time.monotonic() + WAIT_S
+        until = time.monotonic() + START_S
         while (seen := look()) != wanted:
-            check(time.monotonic() < until, f"{what}: {seen} after {WAIT_S} s, not {wanted}")
+            check(time.monotonic() < until, f"{what}: {seen} after {START_S} s, not {wanted}")
             time.sleep(0.1)
 
     def wait_held(self, values, headers=0, nodes=None):

@@ -1,8 +1,10 @@
 """harness: what tests of real processes share: checks that say what they saw, waiting for a
 condition, ports that are free, and TAP."""
 
+import os
 import random
 import re
+import shlex
 import socket
 import sys
 import time
@@ -15,6 +17,14 @@ HELD = []
 # A look at a condition often starts a program and asks a node. The pause after it is this many
 # times as long, within these bounds, so that waiting leaves the processors to other tests.
 PAUSE_PER_LOOK, PAUSE_S_MIN, PAUSE_S_MAX = 8, 0.01, 0.1
+STARTED_IN = os.getcwd()
+SEED_VARIABLE = "QUOIT_RIG_SEED"
+SEED = os.environ.get(SEED_VARIABLE, "1")
+# Functions that run_one calls after each case, in this order. One of CHECKS can fail the case.
+CHECKS, AFTER_FAILURE, AFTER_CASE = [], [], []
+
+case = ""  # the name of the case that runs
+selection = None  # the arguments that have chosen the cases; None: they cannot be chosen
 
 
 class Skip(Exception):
@@ -100,19 +110,46 @@ def free_port():
     return free_ports(1)[0]
 
 
+def repeat_line():
+    """A shell command that runs the current case again, or all if it cannot run alone."""
+    arguments = sys.argv[1:]
+    if case and selection is not None:
+        arguments = [a for a in arguments if a not in selection] + [case]
+    paths = [] if Path(sys.argv[0]).resolve().parent == Path(__file__).resolve().parent else [
+        f"PYTHONPATH={shlex.quote(str(Path(__file__).resolve().parent))}"]
+    command = shlex.join([sys.executable, "-B", sys.argv[0], *arguments])
+    return " ".join([f"(cd {shlex.quote(STARTED_IN)} &&", f"{SEED_VARIABLE}={shlex.quote(SEED)}",
+                     *paths, command + ")"])
+
+
+def report_failure():
+    for hook in AFTER_FAILURE:
+        hook()
+    print(f"to repeat: {repeat_line()}", file=sys.stderr, flush=True)
+
+
 def run_one(number, test, *args):
     """One line of TAP, and why it fails on stderr, which meson shows. Whether it is good."""
-    began = time.monotonic()
-    try:
-        test(*args)
-        print(f"ok {number} - {test.__name__}  # {time.monotonic() - began:.2f} s", flush=True)
-    except Skip as reason:
-        print(f"ok {number} - {test.__name__} # SKIP {reason}", flush=True)
-    except Exception:  # whatever it is, it is this test's failure
-        print(f"{test.__name__}:\n{traceback.format_exc()}", file=sys.stderr, flush=True)
-        print(f"not ok {number} - {test.__name__}", flush=True)
-        return False
-    return True
+    global case
+    case, began, remark, is_good = test.__name__, time.monotonic(), None, True
+    for step in (lambda: test(*args), *CHECKS):
+        try:
+            step()
+        except Skip as reason:
+            remark = f" # SKIP {reason}"
+        except Exception:  # whatever it is, it is this test's failure
+            print(f"{case}:\n{traceback.format_exc()}", file=sys.stderr, flush=True)
+            is_good = False
+    if is_good:
+        print(f"ok {number} - {case}{remark or f'  # {time.monotonic() - began:.2f} s'}",
+              flush=True)
+    else:
+        report_failure()
+        print(f"not ok {number} - {case}", flush=True)
+    for hook in AFTER_CASE:
+        hook()
+    case = ""
+    return is_good
 
 
 def timed(test):
@@ -124,6 +161,8 @@ def timed(test):
 def chosen(tests, names):
     """Those that are named, or all. `timed` names the timed cases, and 2/3 every third of the
     others from the second on."""
+    global selection
+    selection = list(names)
     alone = [t for t in tests if getattr(t, "is_timed", False)]
     share = re.fullmatch(r"(\d+)/(\d+)", names[0]) if names else None
     if share:

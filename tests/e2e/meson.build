@@ -168,6 +168,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
         is_parallel: false)
     endif
   endforeach
+  test('rig', e2e_python, suite: 'e2e', protocol: 'tap', timeout: 900, priority: 2,
+    args: ['-B', files('../rig/test_rig.py'), quoitd, quoit_exe])
   # Replicas that differ come to agree; the same program measures it (tests/bench/README.md).
   test('repair', e2e_python, suite: ['e2e', 'long'], kwargs: e2e_test,
     args: ['-B', files('../bench/repair.py'), '--tap', '--build', meson.project_build_root(),

@@ -89,23 +89,10 @@ def n_unread(port):
 class Cluster(Nodes):
     """With the strong bucket "bank"."""
 
-    def __enter__(self):
-        try:
-            super().__enter__()
-            self.wait_healthy()
-            self.run("admin", "bucket", "create", "bank", "--kind", "strong")
-        except BaseException:
-            self.__exit__()
-            raise
-        return self
-
-    @property
-    def endpoints(self):
-        return ",".join(f"{self.host}:{port}" for port in self.clients)
-
-    def wait_healthy(self):
-        for i in self.nodes(None):
-            wait_until(f"n{i} is healthy", lambda: self.status(i).get("verdict") == "HEALTHY")
+    def form(self):
+        super().form()
+        self.wait_healthy()
+        self.run("admin", "bucket", "create", "bank", "--kind", "strong")
 
     def run(self, *args):
         done = self.quoit(0, *args)

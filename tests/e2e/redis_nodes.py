@@ -1,187 +1,28 @@
-"""redis_nodes: nodes with a Redis door, a redis-server to compare them with, and a raw client.
+"""redis_nodes: a redis-server to compare nodes with.
 
-    with RedisNodes((quoitd, quoit), scratch, n=3) as c, c.resp(0) as r:
-        r("SET", "a", 1) == "OK"             a status is a str, a bulk string is bytes, nil is None
-        r("HGET", "a", "f").prefix           an error is returned as an Error, never raised
-        r.pipeline([("INCR", "a"), ("GET", "a")]) == [2, b"2"]
-        r.send(b"PING\\r\\n"); r.read()        any bytes; r.ended() waits for the node to close
-    with RedisTlsNodes((quoitd, quoit), scratch, pb, n=1) as c, c.resp(0, "ann") as r: ...
     with RedisServer(scratch) as s, s.resp(version=3) as r: ...
-
-The types of RESP3 are Map (a list of pairs), Set (a list), Verbatim, float and bool. `r.raw` holds
-the bytes of the last reply.
 """
 
 import shutil
-import socket
 import subprocess
 import tempfile
 from pathlib import Path
 
-from doors import TlsNodes, context
-from harness import START_S, check, equal, free_port, free_ports, wait_until
+from harness import check, free_port, wait_until
 from nodes import Nodes
+from rig.resp import HOST, Error, Map, Resp, encode, word  # noqa: F401
 
-HOST = "127.0.0.1"
 TOOLS = Path(__file__).resolve().parents[2] / "build/tools"  # scripts/setup fills it
 
 
-class Error(str):
-    """An error reply. It equals its text."""
-
-    @property
-    def prefix(self):
-        return self.split(" ", 1)[0]
-
-    def __repr__(self):
-        return f"Error({str(self)!r})"
-
-
-class Map(list):
-    pass
-
-
-class Set(list):
-    pass
-
-
-class Verbatim(bytes):
-    """With its format in front: b"txt:..."."""
-
-
-def word(value):
-    return value if isinstance(value, bytes) else str(value).encode()
-
-
-def encode(*words):
-    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%b\r\n" % (len(w), w)
-                                              for w in map(word, words))
-
-
-class Resp:
-    """One connection. It raises ConnectionError when the other side has closed."""
-
-    def __init__(self, port, version=2, tls=None, host=HOST, timeout=START_S):
-        self.socket = socket.create_connection((host, port), timeout)
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        if tls:
-            self.socket = tls.wrap_socket(self.socket, server_hostname=host)
-        self.input = self.socket.makefile("rb")
-        self.raw = bytearray()
-        if version != 2:
-            equal(dict(self("HELLO", version))[b"proto"], version, "the protocol after HELLO")
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.close()
-
-    def __call__(self, *words):
-        self.send(encode(*words))
-        return self.read()
-
-    def close(self):
-        self.input.close()
-        self.socket.close()
-
-    def send(self, data):
-        self.socket.sendall(data)
-
-    def pipeline(self, commands):
-        """Writes all commands before it reads a reply."""
-        self.send(b"".join(encode(*command) for command in commands))
-        return [self.read() for _ in commands]
-
-    def read(self):
-        self.raw = bytearray()
-        return self._value()
-
-    def ended(self):
-        """Waits until the other side closes; returns the bytes that came before that."""
-        rest = b""
-        try:
-            while more := self.input.read1():
-                rest += more
-        except ConnectionResetError:
-            pass
-        return rest
-
-    def _take(self, n=None):
-        """A line, or n bytes and their CR LF."""
-        data = self.input.readline() if n is None else self.input.read(n + 2)
-        if not data.endswith(b"\n") or len(data) < (n or 0) + 2:
-            raise ConnectionError(f"the connection has ended after {bytes(self.raw + data)!r:.200}")
-        check(data.endswith(b"\r\n") and (n is not None or data.count(b"\r") == 1),
-              f"this is not RESP: {data!r:.200}")
-        self.raw += data
-        return data[:-2]
-
-    def _value(self):
-        line = self._take()
-        kind, text = line[:1], line[1:].decode(errors="backslashreplace")
-        if line in (b"_", b"$-1", b"*-1"):
-            return None
-        if kind in b"$=":
-            return (bytes if kind == b"$" else Verbatim)(self._take(int(text)))
-        if kind in b"*~":
-            return (list if kind == b"*" else Set)([self._value() for _ in range(int(text))])
-        if kind == b"%":
-            return Map([(self._value(), self._value()) for _ in range(int(text))])
-        simple = {b"+": str, b"-": Error, b":": int, b",": float, b"#": lambda t: t == "t"}
-        check(kind in simple, f"this is not RESP: {line!r:.200}")
-        return simple[kind](text)
-
-
-class Door:
-    """What both kinds of cluster add: node i speaks RESP at the port redis[i]. Both take `more`:
-    further options of all nodes."""
-
-    def open_doors(self):
-        self.redis = free_ports(len(self.processes))
-
-    def add(self):
-        self.redis += free_ports(1)
-        return super().add()
-
-    def options(self, i):
-        return [*super().options(i), "--redis-listen", f"{self.host}:{self.redis[i]}"]
-
-
-class RedisNodes(Door, Nodes):
+class RedisNodes(Nodes):
     def __init__(self, programs, scratch, n=3, more=()):
-        super().__init__(programs, scratch, n)
-        self.more = list(more)
-        self.open_doors()
-
-    def __enter__(self):
-        try:
-            return super().__enter__()
-        except BaseException:
-            self.__exit__()
-            raise
-
-    def options(self, i):
-        return [*super().options(i), *self.more]
-
-    def resp(self, i=0, **options):
-        return Resp(self.redis[i], host=self.host, **options)
-
-    def wait_bucket(self):
-        """Until each node has the bucket: making it may outlast a command on a busy machine."""
-        for i in self.nodes(None):
-            with self.resp(i) as r:
-                wait_until(f"n{i} has the bucket", lambda: r("EXISTS", "absent") == 0)
+        super().__init__(programs, scratch, n, redis=True, more=more)
 
 
-class RedisTlsNodes(Door, TlsNodes):
-    def __init__(self, *args, **options):
-        super().__init__(*args, **options)
-        self.open_doors()
-
-    def resp(self, i=0, user="root", **options):
-        """With the user's certificate; None shows no certificate, and leaves AUTH to the caller."""
-        return Resp(self.redis[i], tls=context(self.folder_of(user)), host=self.host, **options)
+class RedisTlsNodes(Nodes):
+    def __init__(self, programs, scratch, pb=None, n=3, more=()):
+        super().__init__(programs, scratch, n, redis=True, tls=True, more=more)
 
 
 class RedisServer:

@@ -14,11 +14,11 @@ import threading
 import time
 from pathlib import Path
 
+import rig
 from client import Client, QuoitError, load_schemas
 from doors import (LOGIN, OUTSIDE, READ, TLS, WRITE, Authority, TlsNodes, add_user, code_of,
                    enter_namespace, grant, refused)
 from harness import START_S, Skip, check, equal, has, main, wait_until
-from nodes import Nodes
 
 NO_NETWORK = enter_namespace()
 from strong_load import ROUTED, Library  # noqa: E402  in reach since the line above
@@ -44,8 +44,8 @@ class Switching(TlsNodes):
         super().__init__(PROGRAMS, SCRATCH.name, PB, n, OUTSIDE)
         self.tls = {}
 
-    def options(self, i):
-        return [*super().options(i), *self.tls[i]] if i in self.tls else ["--insecure"]
+    def tls_options(self, i):
+        return [*super().tls_options(i), *self.tls[i]] if i in self.tls else ["--insecure"]
 
     def plain(self, i):
         return Client(PB, (self.host, self.clients[i]))
@@ -146,7 +146,9 @@ def no_password_is_taken_or_sent_in_plain_text_off_loopback():
             plain.put(b"a", b"1")
             refused(LOGIN, add_user, plain, "eve", roles=["admin"])
         (c.root / "password").write_text("secret\n")
-        done = Nodes.quoit(c, 0, "--user", "ann", "--password-file", c.root / "password", "whoami")
+        done = subprocess.run([QUOIT, "-e", c.address(0), "--user", "ann", "--password-file",
+                               c.root / "password", "whoami"], capture_output=True, text=True,
+                              timeout=START_S, env=rig.ENV)
         equal(done.returncode, 7, f"exit code of `{done.stderr}`")
         has(done.stderr, "--tls")
 

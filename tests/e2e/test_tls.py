@@ -39,8 +39,8 @@ class Cluster(TlsNodes):
         super().__init__(PROGRAMS, SCRATCH.name, PB, n, authority=authority)
         self.own = {}
 
-    def options(self, i):
-        return self.own[i] if i in self.own else super().options(i)
+    def tls_options(self, i):
+        return self.own[i] if i in self.own else super().tls_options(i)
 
     def says(self, i, *parts):
         """Until one line of the node's log has all parts."""
