@@ -18,6 +18,7 @@ import harness
 FEW_PARTITIONS = 64
 LOG_LINES_SHOWN = 30
 CRASHES = {-signal.SIGABRT, -signal.SIGBUS, -signal.SIGFPE, -signal.SIGILL, -signal.SIGSEGV}
+REMOVED = b"removed from the cluster; this node can be switched off"
 ENDING_SIGNALS = {signal.SIGKILL, signal.SIGTERM, signal.SIGINT}
 
 watched = []  # the processes that run, and those that have ended during the current case
@@ -45,8 +46,9 @@ def watchdog():
 
 
 class Process(subprocess.Popen):
-    """A test asks for its end by sending it a signal that ends it, or by waiting for it. Any other
-    end fails the case, and so does a crash."""
+    """A test asks for its end by sending it a signal that ends it, by waiting for it, by setting
+    may_end, or by removing the node from its cluster. Any other end fails the case, and so does a
+    crash."""
 
     def __init__(self, command, log, env=None, partitions=FEW_PARTITIONS, **popen):
         """log: the file to which its output is appended. partitions: None for the default."""
@@ -78,8 +80,9 @@ class Process(subprocess.Popen):
         self.wait()
 
     def has_failed(self):
-        return self.poll() is not None and (
-            not self.may_end or self.was_found_dead or self.returncode in CRASHES)
+        if self.poll() is None or self.returncode == 0 and REMOVED in self.log.read_bytes():
+            return False
+        return not self.may_end or self.was_found_dead or self.returncode in CRASHES
 
 
 def check_none_failed():
