@@ -265,10 +265,10 @@ PUBLIC int unlink(const char *path)
     int r;
 
     if (!slash || !is_clean_mark(slash + 1))
-        return (int)syscall(SYS_unlink, path);
+        return (int)syscall(SYS_unlinkat, AT_FDCWD, path, 0);
     snprintf(dir, sizeof(dir), "%.*s", (int)(slash - path), path);
     pthread_mutex_lock(&shim.lock);
-    r = (int)syscall(SYS_unlink, path);
+    r = (int)syscall(SYS_unlinkat, AT_FDCWD, path, 0);
     if (r == 0)
         record(LOG_SHIM_UNLINK, dir, slash + 1, 0, NULL, 0);
     pthread_mutex_unlock(&shim.lock);
