@@ -5,8 +5,11 @@
 #include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
+
+#define SHM_FREE_BYTES_MIN (2ull << 30)
 
 uint32_t rig_segment_bytes;
 uint32_t rig_slice_records;
@@ -65,9 +68,24 @@ void rig_dir_make(char dir[64])
     dir_make_in(getenv("TMPDIR"), dir);
 }
 
+/* A container's /dev/shm has 64 MB by default, which is too small for a store. */
+static bool shm_has_room(void)
+{
+    struct statvfs fs;
+
+    return access("/dev/shm", W_OK) == 0 && statvfs("/dev/shm", &fs) == 0 &&
+           (uint64_t)fs.f_bavail * fs.f_frsize >= SHM_FREE_BYTES_MIN;
+}
+
 void rig_dir_make_in_memory(char dir[64])
 {
-    dir_make_in(access("/dev/shm", W_OK) == 0 ? "/dev/shm" : getenv("TMPDIR"), dir);
+    dir_make_in(shm_has_room() ? "/dev/shm" : getenv("TMPDIR"), dir);
+}
+
+void rig_prefer_memory(void)
+{
+    if (shm_has_room())
+        setenv("TMPDIR", "/dev/shm", 1);
 }
 
 static int remove_one(const char *path, const struct stat *st, int type, struct FTW *at)

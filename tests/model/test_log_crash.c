@@ -400,7 +400,6 @@ int main(void)
     };
 
     /* A disk in memory: what matters is the order of calls, not where they end. */
-    if (access("/dev/shm", W_OK) == 0)
-        setenv("TMPDIR", "/dev/shm", 1);
+    rig_prefer_memory();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -18,6 +18,7 @@
 #include "proto/err.h"
 #include "tests/model/log_rig.h"
 #include "tests/model/log_shim.h"
+#include "tests/model/store_rig.h"
 
 #define N_PUTS 40u
 #define CALLS_MAX 400u
@@ -344,7 +345,6 @@ int main(void)
         cmocka_unit_test(what_comes_during_a_sync_is_the_next_group),
     };
 
-    if (access("/dev/shm", W_OK) == 0)
-        setenv("TMPDIR", "/dev/shm", 1);
+    rig_prefer_memory();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

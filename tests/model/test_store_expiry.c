@@ -684,8 +684,7 @@ int main(void)
     };
 
     /* Syncs are held here, not needed. */
-    if (access("/dev/shm", W_OK) == 0)
-        setenv("TMPDIR", "/dev/shm", 1);
+    rig_prefer_memory();
     for (size_t i = 0; i < sizeof(values); i++)
         values[i] = (uint8_t)(i % 251);
     rig_slice_records = SLICE_RECORDS;

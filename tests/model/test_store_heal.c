@@ -384,8 +384,7 @@ int main(void)
     };
 
     /* Nothing here is about syncs. */
-    if (access("/dev/shm", W_OK) == 0)
-        setenv("TMPDIR", "/dev/shm", 1);
+    rig_prefer_memory();
     rig_segment_bytes = SCRUB_SEGMENT_BYTES;
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

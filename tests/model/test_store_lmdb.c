@@ -474,8 +474,7 @@ int main(void)
     };
 
     /* Syncs fail here because we say so. */
-    if (access("/dev/shm", W_OK) == 0)
-        setenv("TMPDIR", "/dev/shm", 1);
+    rig_prefer_memory();
     rig_segment_bytes = 1u << 20;
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

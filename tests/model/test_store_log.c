@@ -1853,8 +1853,7 @@ int main(void)
     };
 
     /* Syncs are waited for or counted here, not needed. */
-    if (access("/dev/shm", W_OK) == 0)
-        setenv("TMPDIR", "/dev/shm", 1);
+    rig_prefer_memory();
     rig_segment_bytes = SEGMENT_BYTES;
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

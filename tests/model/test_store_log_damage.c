@@ -482,7 +482,6 @@ int main(int argc, char **argv)
     if (argc > 2)
         first_seed = strtoull(argv[2], NULL, 0);
     /* Files come and go by the hundred, and nothing here is about syncs. */
-    if (access("/dev/shm", W_OK) == 0)
-        setenv("TMPDIR", "/dev/shm", 1);
+    rig_prefer_memory();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

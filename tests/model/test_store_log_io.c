@@ -297,7 +297,6 @@ int main(int argc, char **argv)
                                          .log_bytes_max = 256u << 10,
                                          .slice_records = 6};
     /* Syncs fail here because we say so. */
-    if (access("/dev/shm", W_OK) == 0)
-        setenv("TMPDIR", "/dev/shm", 1);
+    rig_prefer_memory();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -534,8 +534,7 @@ int main(int argc, char **argv)
     };
 
     /* Syncs are counted here, not needed. */
-    if (access("/dev/shm", W_OK) == 0)
-        setenv("TMPDIR", "/dev/shm", 1);
+    rig_prefer_memory();
     rig_segment_bytes = SCRUB_SEGMENT_BYTES;
     steps = test_is_quick() ? STEPS_QUICK : STEPS;
     if (argc > 2)

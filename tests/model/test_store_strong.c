@@ -370,8 +370,7 @@ int main(void)
     };
 
     /* No case needs its syncs to reach a disk. */
-    if (access("/dev/shm", W_OK) == 0)
-        setenv("TMPDIR", "/dev/shm", 1);
+    rig_prefer_memory();
     for (size_t i = 0; i < sizeof(values); i++)
         values[i] = (uint8_t)(i % 251);
     rig_segment_bytes = SEGMENT_BYTES;
