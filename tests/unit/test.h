@@ -16,6 +16,9 @@
 
 #define ARRAY_LEN(a) (sizeof(a) / sizeof((a)[0]))
 
+/* Skips the case. cmocka's skip() alone gives no reason. */
+#define test_skip(reason) (print_message("# skipped: %s\n", reason), skip())
+
 /* A seeded generator (splitmix64): tests that vary their input print the seed when they fail. */
 struct test_random {
     uint64_t s;

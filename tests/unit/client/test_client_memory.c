@@ -390,7 +390,7 @@ static void a_blocking_get_is_one_write_one_wait_and_one_read(void **state)
         get_traced(*state);
     assert_int_equal(waitpid(child, &status, 0), child);
     if (WIFEXITED(status) && WEXITSTATUS(status) == NOT_TRACED)
-        skip();
+        test_skip("ptrace is not available");
     ptrace(PTRACE_SETOPTIONS, child, NULL, PTRACE_O_TRACESYSGOOD | PTRACE_O_EXITKILL);
     while (ptrace(PTRACE_SYSCALL, child, NULL, NULL) == 0 && waitpid(child, &status, 0) == child &&
            ptrace(PTRACE_GET_SYSCALL_INFO, child, sizeof(call), &call) > 0) {

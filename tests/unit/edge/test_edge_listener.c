@@ -105,11 +105,11 @@ static void all_of_ipv6_is_all_of_ipv4_too(void **state)
     struct listener_fds fds;
 
     if (!enter_empty_network())
-        skip();
+        test_skip("no permission to create a network namespace");
     add(&at, "::", 0);
     if (listener_bind(&at, false, &fds) < 0) {
         assert_int_equal(errno, EAFNOSUPPORT);
-        skip(); /* the kernel has no IPv6 */
+        test_skip("the kernel has no IPv6");
     }
     assert_true(can_reach("127.0.0.1", address_sockaddr_port(&at.list[0])));
     listener_close_fds(&fds);
