@@ -175,12 +175,24 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     args: ['-B', files('../bench/repair.py'), '--tap', '--build', meson.project_build_root(),
            '--tamper', store_tamper[0]],
     depends: [quoitd, quoit_exe])
-  # Not with a sanitizer either. A suite of its own: it builds each release first, and is not part
-  # of scripts/test but of what .ci/run does after it.
+  # Not with a sanitizer either. A suite of its own, since it builds each release first; a part that
+  # finds no build makes it, or waits for it.
   if get_option('b_sanitize') == 'none'
-    test('promise', e2e_python, suite: 'promise', protocol: 'tap', timeout: 900, priority: 2,
-      args: ['-B', files('test_promise.py'), meson.project_source_root(),
-             meson.project_build_root()],
-      depends: [quoitd, quoit_exe, libquoit])
+    roots = [meson.project_source_root(), meson.project_build_root()]
+    today = [quoitd, quoit_exe, libquoit] + get_variable('python_package', [])
+    # release: the number of its parts
+    foreach version, n_parts : {'0.1.0': 2, '0.2.0': 3, '0.3.0': 8}
+      name = 'promise ' + version
+      test(name + ' build', e2e_python, suite: 'promise', protocol: 'tap', timeout: 1200,
+        priority: 3, is_parallel: false, args: ['-B', files('releases.py'), roots, version])
+      script = ['-B', files('test_promise.py'), roots, version]
+      foreach part : range(1, n_parts + 1)
+        test('@0@ @1@'.format(name, part), e2e_python, suite: 'promise', protocol: 'tap',
+          timeout: 1200, priority: 2, depends: today,
+          args: script + '@0@/@1@'.format(part, n_parts))
+      endforeach
+      test(name + ' timed', e2e_python, suite: 'promise', protocol: 'tap', timeout: 1200,
+        is_parallel: false, depends: today, args: script + 'timed')
+    endforeach
   endif
 endif

@@ -9,7 +9,14 @@
  *     promise steady ENDPOINTS KEY BUCKET TLS
  *     promise counts ENDPOINTS KEY BUCKET TLS    adds 1 in place of each put; each must count once
  *
- * Both print a line for each stretch of time in which requests failed, and one at its end:
+ * From 0.3.0 on:
+ *
+ *     promise transfers ENDPOINTS KEY BUCKET TLS   like counts, in a transaction of two keys
+ *     promise ticket ENDPOINTS KEY BUCKET TLS      one such transaction; prints its ticket
+ *     promise page ENDPOINTS SQL BUCKET TLS        prints five rows, and the token for the rest
+ *
+ * steady, counts and transfers print a line for each stretch of time in which requests failed, and
+ * one at their end:
  *
  *     failed FROM_MS UNTIL_MS REQUESTS ERROR: SENTENCE    of the monotonic clock; the first error
  *     ended REQUESTS SLOWEST_MS                           of those that succeeded
@@ -38,13 +45,15 @@
         }                                                                                          \
     } while (0)
 
-static struct quoit *open_handle(const char *endpoints)
+/* timeout_ms 0: the default. */
+static struct quoit *open_handle(const char *endpoints, uint32_t timeout_ms)
 {
     struct quoit_config config;
     struct quoit *q;
 
     quoit_config_init(&config);
     config.endpoints = endpoints;
+    config.timeout_ms = timeout_ms ? timeout_ms : config.timeout_ms;
     CHECK(quoit_new(&config, &q) == 0);
     return q;
 }
@@ -78,9 +87,153 @@ static void calls_of_0_2(struct quoit *q)
 }
 #endif
 
+#if QUOIT_VERSION_NUMBER >= 300
+/* Waits for the request that an asynchronous call has queued, with `count` and `n`. */
+static void await(struct quoit *q, int queued, int *n)
+{
+    CHECK(queued == 0);
+    *n = 0;
+    while (quoit_pending(q) > 0)
+        quoit_poll(q, -1);
+    CHECK(*n == 1);
+}
+
+#define AWAIT(call, ...) await(q, call(q, __VA_ARGS__, NULL, count, &n), &n)
+
+/* A range bucket with a feed, in two partitions. */
+static struct quoit_bucket partition_calls(struct quoit *q)
+{
+    struct quoit_bucket bucket = {.name = "ranged"};
+    struct quoit_layout layout = {.size = sizeof(layout),
+                                  .scheme = QUOIT_SCHEME_RANGE,
+                                  .at = &(struct quoit_bytes){"m", 1},
+                                  .n_at = 1};
+    struct quoit_policy policy = {.size = sizeof(policy), .is_manual = true, .split_rate = 77};
+    struct quoit_edit tag = {.size = sizeof(tag),
+                             .kind = QUOIT_CHANGE_TAG,
+                             .node = "n1",
+                             .tags = {(const char *[]){"ssd"}, 1}};
+    struct quoit_buckets told = {.size = sizeof(told)};
+    struct quoit_map map = {.size = sizeof(map)};
+    int n;
+
+    AWAIT(quoit_bucket_create_async, &bucket, &layout, &told);
+    CHECK(told.n_buckets == 2 && quoit_bucket_scheme(told.buckets[1].id) == QUOIT_SCHEME_RANGE);
+    bucket.id = told.buckets[1].id;
+    CHECK(quoit_bucket_set_policy(q, &bucket, &policy, QUOIT_POLICY_IS_MANUAL, &told, NULL, NULL) ==
+          0);
+    AWAIT(quoit_bucket_set_policy_async, &bucket, &policy, QUOIT_POLICY_SPLIT_RATE, &told);
+    CHECK(told.policies[1]->is_manual && told.policies[1]->split_rate == 77);
+    CHECK(quoit_bucket_set_feed(q, &bucket, 60000, &told, NULL, NULL) == 0);
+    AWAIT(quoit_bucket_set_feed_async, &bucket, 3600000, &told);
+    CHECK(told.states[1]->feed && told.states[1]->feed_ms == 3600000);
+    AWAIT(quoit_bucket_switch_async, QUOIT_SWITCH_RESUME, &bucket, 0, 0, &told);
+    CHECK(told.states[1]->pause == 0);
+    CHECK(quoit_map(q, bucket.id, false, &map, NULL, NULL) == 0 && map.n_intervals == 2);
+    AWAIT(quoit_map_async, bucket.id, true, &map);
+    CHECK(map.intervals[1]->low.len == 1 && !memcmp(map.intervals[1]->low.data, "m", 1));
+    CHECK(map.intervals[1]->nodes.n == 1 && !strcmp(map.intervals[1]->nodes.names[0], "n1"));
+    AWAIT(quoit_plan_edits_async, &tag, 1, 0);
+    return bucket;
+}
+
+static void index_calls(struct quoit *q, uint32_t bucket)
+{
+    struct quoit_index index = {
+        .size = sizeof(index), .bucket = bucket, .name = "by_age", .path = "age"};
+    struct quoit_indexes told = {.size = sizeof(told)};
+    uint32_t id;
+    int n;
+
+    AWAIT(quoit_index_create_async, &index, &told);
+    CHECK(told.n_indexes == 1 && !strcmp(told.indexes[0]->name, "by_age"));
+    id = told.indexes[0]->id;
+    AWAIT(quoit_index_rebuild_async, &index, NULL);
+    AWAIT(quoit_index_list_async, bucket, false, &told);
+    CHECK(told.n_indexes == 1 && told.indexes[0]->id != id);
+    AWAIT(quoit_index_drop_async, &index, &told);
+    CHECK(told.n_indexes == 0);
+}
+
+static void limit_calls(struct quoit *q, uint32_t bucket)
+{
+    struct quoit_limit limit = {
+        .size = sizeof(limit), .bucket = bucket, .quota_bytes = 1u << 30, .rate = 5000};
+    struct quoit_limits told = {.size = sizeof(told)};
+    int n;
+
+    CHECK(quoit_limit_set(q, &limit, QUOIT_LIMIT_QUOTA, NULL, NULL, NULL) == 0);
+    CHECK(quoit_limit_list(q, NULL, false, &told, NULL, NULL) == 0 && told.n_limits == 1);
+    CHECK(told.limits[0]->quota_bytes == 1u << 30 && told.limits[0]->rate == 0);
+    AWAIT(quoit_limit_set_async, &limit, QUOIT_LIMIT_RATE, NULL);
+    AWAIT(quoit_limit_list_async, &limit, false, &told);
+    CHECK(told.limits[0]->rate == 5000 && !strcmp(told.limits[0]->bucket_name, "ranged"));
+}
+
+static void watch_calls(struct quoit *q, uint32_t bucket)
+{
+    struct quoit_options options = {.bucket = bucket};
+    struct quoit_event event = {.size = sizeof(event)};
+    struct quoit_progress progress = {.size = sizeof(progress)};
+    struct quoit_watch *watch;
+
+    CHECK(quoit_watch_open(q, NULL, NULL, &options, &watch, NULL) == 0);
+    CHECK(quoit_watch_next(watch, -1, &event, NULL) == 0 && event.kind == QUOIT_EVENT_READY);
+    CHECK(quoit_put(q, "key", 3, "value", 5, &options, NULL) == 0);
+    quoit_watch_sync(watch);
+    CHECK(quoit_watch_next(watch, -1, &event, NULL) == 0 && event.kind == QUOIT_EVENT_PUT);
+    CHECK(event.record.value_len == 5 && !memcmp(event.record.value, "value", 5));
+    CHECK(!quoit_event_drops(&event, "key", 3));
+    CHECK(quoit_watch_next(watch, -1, &event, NULL) == 0 && event.kind == QUOIT_EVENT_READY);
+    CHECK(quoit_watch_progress(watch, &progress) == 0 && progress.n_gaps == 0);
+    CHECK(*quoit_watch_token(watch) && !quoit_watch_has_failed(watch));
+    quoit_watch_close(watch);
+}
+
+static void strong_calls(struct quoit *q)
+{
+    struct quoit_bucket bucket = {.name = "bank", .kind = QUOIT_BUCKET_STRONG};
+    struct quoit_update put = {.size = sizeof(put), .value = "v", .value_len = 1};
+    struct quoit_item item = {.key = "key", .key_len = 3, .update = &put};
+    struct quoit_txn txn = {.size = sizeof(txn)};
+    struct quoit_query query = {.size = sizeof(query), .key = "key", .key_len = 3};
+    struct quoit_options options = {0};
+    struct quoit_record record;
+    struct quoit_iter *it;
+    int n;
+
+    CHECK(quoit_buckets(q, QUOIT_BUCKET_CREATE, &bucket, NULL, NULL, NULL) == 0);
+    CHECK(quoit_bucket_id(q, "bank", &options.bucket, NULL, NULL) == 0);
+    CHECK(quoit_txn(q, &item, 1, &txn, &options, NULL) == 0);
+    AWAIT(quoit_txn_outcome_async, txn.ticket);
+    CHECK(quoit_iter_new(q, &query, &options, &it) == 0);
+    CHECK(quoit_iter_next(it, &record) == 0 && quoit_iter_type(it) == QUOIT_TYPE_STRING);
+    quoit_iter_free(it);
+}
+
+static void calls_of_0_3(struct quoit *q)
+{
+    struct quoit_options options = {.bucket = partition_calls(q).id};
+    struct quoit_activity activity = {.size = sizeof(activity)};
+    int n;
+
+    index_calls(q, options.bucket);
+    limit_calls(q, options.bucket);
+    watch_calls(q, options.bucket);
+    strong_calls(q);
+    CHECK(quoit_trace(q, "4bf92f3577b34da6a3ce929d0e0e4736") == 0 && quoit_trace(q, "no id") < 0);
+    CHECK(quoit_activity(q, NULL, &activity, NULL, NULL) == 0 && activity.n_nodes == 1);
+    activity.n_nodes = 0;
+    AWAIT(quoit_activity_async, NULL, &activity);
+    CHECK(activity.n_nodes == 1);
+    CHECK(quoit_ping(q, NULL, NULL) == 0);
+    CHECK(llabs((long long)(quoit_time_ms(q) / 1000) - time(NULL)) < 600);
+}
+#endif
+
 static void calls(const char *endpoint)
 {
-    struct quoit *q = open_handle(endpoint);
+    struct quoit *q = open_handle(endpoint, QUOIT_TIMEOUT_MS_MAX);
     struct quoit_change heavier = {.kind = QUOIT_CHANGE_WEIGHT, .node = "n1", .weight = 2};
     struct quoit_result r;
     int n = 0;
@@ -103,6 +256,9 @@ static void calls(const char *endpoint)
 #ifdef QUOIT_VERSION_NUMBER
     calls_of_0_2(q);
 #endif
+#if QUOIT_VERSION_NUMBER >= 300
+    calls_of_0_3(q);
+#endif
     quoit_free(q);
 }
 
@@ -119,6 +275,9 @@ struct steady {
     unsigned long n_requests, n_failed;
     long long slowest_ms, failed_ms; /* when the first request of this stretch began */
     char error[200];
+#if QUOIT_VERSION_NUMBER >= 300
+    struct quoit_txn txn; /* the last one */
+#endif
 };
 
 static long long now_ms(void)
@@ -207,18 +366,82 @@ static int add_next(struct steady *s, struct quoit_result *r)
     return code;
 }
 
-static void steady_in_bucket(char **argv)
+static struct steady in_bucket(char **argv)
 {
-    struct steady s = {.key = argv[3], .write = strcmp(argv[1], "counts") ? put_next : add_next};
+    struct steady s = {.key = argv[3]};
     struct quoit_security security = {.size = sizeof(security), .tls_dir = argv[5]};
+    struct quoit_options patient = {.timeout_ms = QUOIT_TIMEOUT_MS_MAX};
     struct quoit_config config;
-    struct quoit_result r;
 
     quoit_config_init(&config);
     config.endpoints = argv[2];
     CHECK(quoit_new_secure(&config, &security, NULL, &s.q) == 0);
-    CHECK(quoit_bucket_id(s.q, argv[4], &s.options.bucket, NULL, &r) == 0);
+    CHECK(quoit_bucket_id(s.q, argv[4], &s.options.bucket, &patient, NULL) == 0);
+    s.write = strcmp(argv[1], "counts") ? put_next : add_next;
+    return s;
+}
+#endif
+
+#if QUOIT_VERSION_NUMBER >= 300
+/* Adds 1 to the key, and takes 1 from a key in another partition. */
+static int transfer_next(struct steady *s, struct quoit_result *r)
+{
+    struct quoit_update give = {.size = sizeof(give), .kind = QUOIT_UPDATE_ADD, .amount = 1};
+    struct quoit_update take = {.size = sizeof(take), .kind = QUOIT_UPDATE_ADD, .amount = -1};
+    char payer[100], sum[24];
+    size_t payer_len = (size_t)snprintf(payer, sizeof(payer), "a payer of %s", s->key);
+    size_t sum_len = (size_t)snprintf(sum, sizeof(sum), "-%lu", ++s->put);
+    struct quoit_item items[] = {{.key = payer, .key_len = payer_len, .update = &take},
+                                 {.key = s->key, .key_len = strlen(s->key), .update = &give}};
+    const struct quoit_item_result *got;
+    int code;
+
+    s->txn.size = sizeof(s->txn);
+    code = quoit_txn(s->q, items, 2, &s->txn, &s->options, r);
+    if (code < 0)
+        return code;
+    CHECK(code == 0 || code == QUOIT_DONE_BEFORE);
+    if (s->acknowledged + 1 < s->put) /* after a failure, which is reported, the sum is unknown */
+        return 0;
+    s->acknowledged = s->put;
+    got = s->txn.results;
+    if (code == 0) {
+        CHECK(got[0].value_len == sum_len && !memcmp(got[0].value, sum, sum_len));
+        CHECK(got[1].value_len == sum_len - 1 && !memcmp(got[1].value, sum + 1, sum_len - 1));
+    }
+    return 0;
+}
+
+static void transfers(struct steady s)
+{
+    s.write = transfer_next;
     steady(s);
+}
+
+static void print_ticket(struct steady s)
+{
+    s.options.timeout_ms = QUOIT_TIMEOUT_MS_MAX;
+    CHECK(transfer_next(&s, NULL) == 0);
+    puts(s.txn.ticket);
+    quoit_free(s.q);
+}
+
+static void print_page(struct steady s, const char *sql)
+{
+    struct quoit_select_progress progress = {.size = sizeof(progress)};
+    struct quoit_select *select;
+    const struct quoit_value *row;
+
+    s.options.timeout_ms = QUOIT_TIMEOUT_MS_MAX;
+    CHECK(quoit_select_open(s.q, sql, NULL, &s.options, &select, NULL) == 0);
+    for (int i = 0; i < 5; i++) {
+        CHECK(quoit_select_next(select, -1, &row, NULL) == 0);
+        printf("%.*s\n", (int)row->text_len, row->text);
+    }
+    CHECK(quoit_select_progress(select, &progress) == 0 && progress.page);
+    puts(progress.page);
+    quoit_select_close(select);
+    quoit_free(s.q);
 }
 #endif
 
@@ -227,10 +450,18 @@ int main(int argc, char **argv)
     if (argc == 3 && !strcmp(argv[1], "calls"))
         calls(argv[2]);
     else if (argc == 4 && !strcmp(argv[1], "steady"))
-        steady((struct steady){.q = open_handle(argv[2]), .key = argv[3], .write = put_next});
+        steady((struct steady){.q = open_handle(argv[2], 0), .key = argv[3], .write = put_next});
+#if QUOIT_VERSION_NUMBER >= 300
+    else if (argc == 6 && !strcmp(argv[1], "transfers"))
+        transfers(in_bucket(argv));
+    else if (argc == 6 && !strcmp(argv[1], "ticket"))
+        print_ticket(in_bucket(argv));
+    else if (argc == 6 && !strcmp(argv[1], "page"))
+        print_page(in_bucket(argv), argv[3]);
+#endif
 #ifdef QUOIT_VERSION_NUMBER
     else if (argc == 6)
-        steady_in_bucket(argv);
+        steady(in_bucket(argv));
 #endif
     else
         return 2;

@@ -8,14 +8,11 @@ values, versions, what was deleted, and who the node is.
 import json
 import random
 import signal
-import subprocess
-import tempfile
 import time
-from pathlib import Path
 
+import rig
 from client import Client, QuoitError
 from harness import START_S, check, equal, free_ports, has, wait_until
-from nodes import Nodes
 from promise_names import lost_in_json, nothing_lost
 
 ALL = 3
@@ -126,21 +123,19 @@ class One:
 
     def __init__(self, p):
         self.p, self.process = p, None
-        self.root, self.ports = Path(tempfile.mkdtemp(dir=p.scratch)), free_ports(3)
+        self.root, self.ports = rig.scratch(), free_ports(3)
         (self.root / "quoit.yaml").write_text(FILE.format(root=self.root, ports=self.ports))
 
     def __enter__(self):
         return self
 
     def __exit__(self, *_):
-        if self.process and self.process.poll() is None:
-            self.end(signal.SIGKILL)
+        if self.process:
+            self.process.end()
 
     def begin(self, programs):
-        with open(self.root / "stderr", "ab") as stderr:
-            self.process = subprocess.Popen(
-                [str(programs.quoitd), "--config", str(self.root / "quoit.yaml")],
-                stdin=subprocess.DEVNULL, stderr=stderr)
+        self.process = rig.Process([programs.quoitd, "--config", self.root / "quoit.yaml"],
+                                   self.root / "stderr", partitions=None)
 
     def start(self, programs):
         self.begin(programs)
@@ -235,7 +230,7 @@ def the_released_daemon_refuses_a_newer_format(p):
 
 def data_of_three_nodes_opens_whole(p):
     """One was stopped, two were killed. Their ring has changed since it was made."""
-    cluster = Nodes((p.old.quoitd, p.old.quoit), p.scratch)
+    cluster = rig.cluster(3, programs=(p.old.quoitd, p.old.quoit), partitions=None)
 
     def client(i):
         return Client(p.pb, ("127.0.0.1", cluster.clients[i]), 60)

@@ -19,9 +19,11 @@ STRUCT = re.compile(r"^struct (quoit_\w+) \{(.*?)^\};", re.M | re.S)
 ENUM = re.compile(r"^enum quoit_\w+ \{(.*?)^\};", re.M | re.S)
 # All constants but the version.
 DEFINE = re.compile(r"^#define (QUOIT_(?!VERSION)\w+) +[^_\s]", re.M)
+PROTOTYPE = re.compile(r"^(?:QUOIT_API|typedef) [^;]*;", re.M)
 # The library makes these, one at a time, so that they may grow at their end. So may those that
-# begin with their size. All others are made by programs, or stand in arrays.
-GROWING = ("quoit_status", "quoit_plan", "quoit_jobs")
+# begin with their size, and those in lists of pointers. All others are made by programs, or stand
+# in arrays.
+GROWING = ("quoit_status", "quoit_plan", "quoit_jobs", "quoit_balance", "quoit_history")
 
 
 def fields(body):
@@ -31,24 +33,40 @@ def fields(body):
             yield from re.findall(r"(\w+)\s*$", part)
 
 
-def layout(paths):
+def declarations(source):
+    """The public headers of a source tree, without comments."""
+    paths = [*sorted(source.glob("client/quoit*.h")), *sorted(source.glob("client/quoit_api/*.h"))]
+    return re.sub(r"/\*.*?\*/", "", "".join(path.read_text() for path in paths), flags=re.S)
+
+
+def structs(header):
+    """{name: its fields}"""
+    return {name: list(fields(body)) for name, body in STRUCT.findall(header)}
+
+
+def fixed_structs(header):
+    return {name: members for name, members in structs(header).items()
+            if name not in GROWING and members[0] != "size"
+            and f"struct {name} *const *" not in header}
+
+
+def layout(source):
     """A C program that prints where each field is, how large it is, and the value of each constant,
-    for the names of these headers and their topics, whichever version it is compiled with."""
-    texts = (path.read_text() for path in (*paths, *sorted(paths[0].parent.glob("quoit_api/*.h"))))
-    header = re.sub(r"/\*.*?\*/", "", "".join(texts), flags=re.S)
-    lines = []
-    for name, body in STRUCT.findall(header):
-        if name not in GROWING and next(fields(body)) != "size":
-            lines.append(f'printf("sizeof {name} %zu\\n", sizeof(struct {name}));')
-        lines += [f'printf("{name}.{f} %zu %zu\\n", offsetof(struct {name}, {f}), '
-                  f"sizeof(((struct {name} *)0)->{f}));" for f in fields(body)]
+    for the names in the headers of this source tree, whichever version it is compiled with. It
+    repeats their prototypes, so it does not compile if one has changed."""
+    header = declarations(source)
+    lines = [f'printf("sizeof {name} %zu\\n", sizeof(struct {name}));'
+             for name in fixed_structs(header)]
+    lines += [f'printf("{name}.{f} %zu %zu\\n", offsetof(struct {name}, {f}), '
+              f"sizeof(((struct {name} *)0)->{f}));"
+              for name, members in structs(header).items() for f in members]
     constants = DEFINE.findall(header)
     for body in ENUM.findall(header):
         constants += re.findall(r"\bQUOIT_\w+", body)
     lines += [f'printf("{c} %lld\\n", (long long){c});' for c in constants]
     return "\n".join(["#include <stddef.h>", "#include <stdio.h>",
-                      *(f"#include <{path.name}>" for path in paths),
-                      "int main(void) {", *lines, "return 0; }", ""])
+                      *(f"#include <{path.name}>" for path in source.glob("client/quoit*.h")),
+                      *PROTOTYPE.findall(header), "int main(void) {", *lines, "return 0; }", ""])
 
 
 # ---- the protocol ----------------------------------------------------------------------------

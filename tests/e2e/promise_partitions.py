@@ -17,9 +17,7 @@ admin bucket create sums --by hash --parts 4 --kind strong
 def order(p, c, lines):
     """With today's command."""
     c.command = p.new.quoit
-    for line in lines.strip().splitlines():
-        c.run(line)
-        c.all_have(max(c.epoch(i) for i in c.nodes(None)))
+    c.administer(lines)
     c.command = p.old.quoit
 
 

@@ -6,13 +6,13 @@ before and after, so whatever today's command adds to its output plays no part.
 """
 
 import json
+import shlex
 import signal
 import time
 
-from client import Client
-from doors import context, refused
-from harness import check, equal, has, wait_until
-from nodes import Nodes
+import rig
+from doors import refused
+from harness import equal, has, timed, wait_until
 from promise_names import lost_in_json, nothing_lost
 from promise_partitions import its_clients_get_and_put_in_the_new_buckets
 from promise_upgrade import Users, raise_level
@@ -57,50 +57,44 @@ cert token n9 127.0.0.1 --file {root}/token --dir {certs}
 """
 
 
-class Secure(Nodes):
-    """Nodes with TLS. The command is that of the release, as root unless told."""
+class Secure(rig.Cluster):
+    """Nodes with TLS. The command is that of the release, as root unless told, and has made the
+    certificates."""
 
     def __init__(self, p, quoitd, n=3):
-        super().__init__((quoitd, p.old.quoit), p.scratch, n)
+        super().__init__(n, programs=(quoitd, p.old.quoit), partitions=None,
+                         redis=p.release.level >= 5)
         self.certs = self.root / "certs"
         (self.root / "password").write_text("open sesame\n")
         for i in range(n):
-            done = super().quoit(i, "cert", "node" if i else "init", f"n{i}", self.host,
-                                 "--dir", self.certs)
-            equal(done.returncode, 0, f"{done.stderr}: exit code")
+            self.run(f"cert {'node' if i else 'init'} n{i} {self.host} --dir {{certs}}")
+        self.authority = self.certs
 
-    def __enter__(self):
-        try:
-            super().__enter__()
-            self.wait_healthy()
-        except BaseException:
-            self.__exit__()
-            raise
-        return self
+    def form(self):
+        super().form()
+        self.wait_healthy()
 
-    def options(self, i):
-        return ["--tls", self.certs / f"nodes/n{i}"]
+    def folder(self, i):
+        return self.certs / f"nodes/n{i}"
 
-    def quoit(self, i, *args, stdin=None, user="root"):
-        return super().quoit(i, "--tls", self.certs / "users" / user, *args, stdin=stdin)
+    def folder_of(self, user):
+        return self.certs / "users" / user
 
-    def run(self, line, code=0, user="root"):
-        done = self.quoit(0, *line.format(root=self.root, certs=self.certs).split(), user=user)
+    def run(self, line, code=0, user="root", stdin=None):
+        words = shlex.split(line.format(root=self.root, certs=self.certs))
+        done = self.quoit(self.asked, *words, user=user, stdin=stdin)
         equal(done.returncode, code, f"{line}: {done.stderr}: exit code")
         return done.stdout
 
-    def wait_healthy(self):
-        def is_healthy(i):
-            check(self.processes[i].poll() is None, f"n{i} has ended:\n{self.log(i)[-3000:]}")
-            return self.status(i).get("verdict") == "HEALTHY"
-        for i in self.nodes(None):
-            wait_until(f"n{i} says HEALTHY", lambda: is_healthy(i))
+    def administer(self, lines):
+        """Runs each line. After one that may change the ring, waits until all nodes have that."""
+        for line in map(str.strip, lines.strip().splitlines()):
+            self.run(line)
+            if line.startswith(("admin", "restore", "cert revoke", "cert token")):
+                self.all_reach(max(map(self.epoch, self.running())))
 
     def furnish(self):
-        for line in FURNITURE.strip().splitlines():
-            self.run(line)
-            if line.startswith(("admin", "cert revoke", "cert token")):
-                self.all_have(max(self.epoch(i) for i in self.nodes(None)))
+        self.administer(FURNITURE)
         wait_until("brief expires", lambda: self.quoit(0, "get", "brief").returncode == NOT_FOUND)
 
     def contents(self):
@@ -173,7 +167,7 @@ def a_backup_of_its_cluster_is_restored_but_for_the_passwords(p):
 
 def transfer(p, c, i):
     """A transaction in plain protobuf, at node i."""
-    with Client(p.pb, (c.host, c.clients[i]), tls=context(c.certs / "users/root")) as client:
+    with c.client(i) as client:
         bucket = client.bucket("LIST")[b"accounts"]
         return client.txn(*({"key": {"bucket": bucket, "partition_key": key}, "kind": "UPDATE_ADD",
                              "amount": amount} for key, amount in ((b"from", -5), (b"to", 5))))
@@ -193,8 +187,10 @@ def the_released_command_reads_what_a_transaction_wrote(p, c):
     equal([c.run(f"get -b accounts {key}") for key in ("from", "to")], ["-5", "5"])
 
 
+@timed
 def a_cluster_with_tls_is_upgraded_and_taken_back_without_a_failed_request(p):
-    """Up, back, and up again, as docs/upgrades.md tells; then the level is raised, and used."""
+    """Up, back, and up again, as docs/upgrades.md tells; then the level is raised, and used. Timed,
+    because each request has to succeed within the library's default timeout."""
     with Secure(p, p.old.quoitd) as c:
         c.furnish()
         contents = c.contents()

@@ -15,7 +15,7 @@ import sys
 import time
 from pathlib import Path
 
-from harness import START_S, check, equal, wait_until
+from harness import START_S, check, equal, timed, wait_until
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "chaos"))
 from trial import Tools, Trial  # noqa: E402
@@ -75,6 +75,7 @@ class Users:
         return total
 
 
+@timed
 def a_cluster_is_upgraded_node_by_node_under_load(p):
     with Trial(Tools(p.old.quoitd, p.old.quoit, p.pb), Path(p.scratch) / "upgrade", 3, "upgrade",
                rate=600, keys=300, clients=48) as t:
