@@ -125,6 +125,7 @@ ANALYZER = Build("build-analyzer", ["-Dwerror=true", "-Doptimization=0",
 # clang's sanitizers do not link with -z defs, hence b_lundef.
 FUZZ = Build("build-fuzz", [ADDRESS, *SANITIZER_OPTIONS, "-Db_lundef=false",
                             "-Dc_args=-g1 -fsanitize=fuzzer-no-link"], "clang", SANITIZER_ENV)
+ARM64_LIBRARIES = ROOT / "build/tools/arm64/usr/lib/aarch64-linux-gnu"  # scripts/setup arm64
 ARM64 = Build("build-arm64", ["--cross-file", "scripts/arm64.ini"], emulator=[
-    "qemu-aarch64", "-L", "/usr/aarch64-linux-gnu",
-    "-E", f"LD_LIBRARY_PATH={ROOT}/build/tools/arm64/usr/lib/aarch64-linux-gnu"])
+    "qemu-aarch64", "-L", "/usr/aarch64-linux-gnu", "-E", f"LD_LIBRARY_PATH={ARM64_LIBRARIES}",
+    "-E", f"GCONV_PATH={ARM64_LIBRARIES}/gconv"])

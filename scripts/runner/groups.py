@@ -39,6 +39,13 @@ def script(name: str, path: str, *arguments: str, alone: bool = False, is_tap: b
                 needs=[PLAIN.name], targets=["all", *targets], alone=alone, is_tap=is_tap)
 
 
+def promise() -> list[Task]:
+    """Each part, "promise VERSION PART", runs after "promise VERSION build"."""
+    return [task if task.name.endswith(" build")
+            else replace(task, needs=[*task.needs, f"{task.name.rpartition(' ')[0]} build"])
+            for task in PLAIN.tests(lambda test: test.is_in("promise"))]
+
+
 def redis() -> list[Task]:
     programs = ["build/server/quoitd", "build/client/quoit"]
     return [script("redis clients", "tests/redis/test_clients.py", *programs),
@@ -89,7 +96,7 @@ GATE = {
         script("instructions", "tests/bench/instructions.py", "--build", "build", alone=True,
                is_tap=False), highlight="^.*recorded.*")]),
     "plain": Group([PLAIN], lambda: PLAIN.tests(lambda test: not test.is_in("promise"))),
-    "promise": Group([PLAIN], lambda: PLAIN.tests(lambda test: test.is_in("promise"))),
+    "promise": Group([PLAIN], promise),
     "asan": Group([ASAN], lambda: ASAN.tests(lambda _: True)),
     "tsan": Group([TSAN], lambda: TSAN.tests(has_threads)),
     "arm64": Group([ARM64], lambda: ARM64.tests(

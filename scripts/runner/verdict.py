@@ -28,8 +28,10 @@ def read_permitted_skips(path: Path) -> list[str]:
 
 def count_cases(task: Task, output: str, permitted_skips: Sequence[str]) -> Verdict:
     verdict = Verdict()
-    cases = re.findall(r"^(not )?ok \d+(?: -)? ?(.*)$", output, re.M)
-    for has_failed, text in cases:
+    # A C test prints the reason for a skip on the line before: test_skip in tests/unit/test.h.
+    cases = re.findall(r"^(?:# skipped(: .*)\n)?(not )?ok \d+(?: -)? ?(.*)$", output, re.M)
+    for reason, has_failed, text in cases:
+        text += reason
         if "# SKIP" not in text:  # cmocka 1.1.5 prints a skip as "not ok"
             verdict.failures += [text] if has_failed else []
             verdict.n_passed += not has_failed

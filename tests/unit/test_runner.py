@@ -67,7 +67,7 @@ def each_way_to_go_wrong_counts_as_a_failure():
         ("ok 1 - no plan", "true", (1, 1, 0)),
         ("1..0", "true", (0, 1, 0)),
         ("1..1|ok 1 - a # SKIP no reason that is known", "true", (0, 1, 0)),
-        ("1..2|ok 1 - a # SKIP needs root|not ok 2 # SKIP as cmocka says root", "true", (0, 0, 2)),
+        ("1..2|ok 1 - a # SKIP needs root|# skipped: no root|not ok 2 # SKIP b", "true", (0, 0, 2)),
     ]
     for tap, then, counts in stories:
         c = Checkout()
