@@ -53,17 +53,22 @@ static void however_few_partitions_are_hot_a_quarter_above_the_mean_is_reached(v
     uint32_t n_too_hot = 0;
 
     for (uint32_t round = 0; round < 120; round++) {
+        /* One draw per statement: the order in which arguments are evaluated is unspecified. */
+        uint32_t n_zones = round % 2 ? 1 : 1 + draw(4), n_hot;
         struct plan plan;
+        bool is_led;
 
         if (round % 2)
-            begin(5, 1, 64 << draw(3), 1);
+            begin(5, 1, 64 << draw(3), n_zones);
         else
-            begin(12, 3, 64 << draw(3), 1 + draw(4));
+            begin(12, 3, 64 << draw(3), n_zones);
         for (uint32_t p = 0; p < world.w->n_partitions; p++) {
             world.gets[p] = 500 + draw(200);
             world.puts[p] = 50 + draw(20);
         }
-        heat(BALANCE_BY_LOAD, draw(2) ? world.gets : world.puts, 4 + draw(20), draw(2));
+        is_led = draw(2);
+        n_hot = 4 + draw(20);
+        heat(BALANCE_BY_LOAD, draw(2) ? world.gets : world.puts, n_hot, is_led);
         plan = plan_by(BALANCE_BY_LOAD);
         carry_out(plan);
         if (plan.balance.told.end == BALANCE_END_PARTITION)
