@@ -362,6 +362,8 @@ int tls_session_read(struct tls_session *s, struct slice *in, uint8_t *to, size_
 
 bool tls_session_has_unread(const struct tls_session *s)
 {
+    if (SSL_get_shutdown(s->ssl) & SSL_RECEIVED_SHUTDOWN)
+        return false; /* OpenSSL 3.5 reports the close_notify record as pending */
     /* "RB": it has read a header, and reads the body */
     return SSL_has_pending(s->ssl) || SSL_rstate_string(s->ssl)[1] == 'B';
 }

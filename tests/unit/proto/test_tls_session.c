@@ -314,6 +314,8 @@ static void records_arrive_in_any_pieces_across_a_new_key(void **state)
         n_got += n;
         if (n_got < 9)
             assert_true(tls_session_has_unread(t.acceptor.session));
+        else if (n_got == 9 && n > 0) /* the first record is complete */
+            assert_false(tls_session_has_unread(t.acceptor.session));
     }
     assert_int_equal(rc, -ERR_CLOSED);
     assert_false(tls_session_has_unread(t.acceptor.session));
