@@ -62,6 +62,15 @@ def data_of_every_scheme_opens_whole_and_goes_back(p: Any) -> None:
         dataset.check()
 
 
+def replicas_agree(cluster: Secure) -> bool:
+    """By their hash trees, which anti-entropy compares between versions."""
+    digests = []
+    for node in cluster.running():
+        with cluster.client(node) as client:
+            digests.append(client.digests())
+    return all(some and some == digests[0] for some in digests)
+
+
 def a_mixed_cluster_forms_quorums_repairs_and_moves(p: Any) -> None:
     """n0 runs today's version, and n1 the release. While n2 is down, each quorum needs both. n2
     then catches up from them, once with each version. Last, a partition moves there and back."""
@@ -88,6 +97,7 @@ def a_mixed_cluster_forms_quorums_repairs_and_moves(p: Any) -> None:
                 cluster.quoitd = version.quoitd
                 cluster.start([node])
             cluster.wait_healthy()
+        wait_until("both versions have the same digests", lambda: replicas_agree(cluster))
         cluster.administer("admin tag n1 hdd --yes")
         for tag, node in ("hdd", "n1"), ("ssd", "n0"):
             cluster.administer(f"admin partitions pin pinned --all --on {tag} --yes")
