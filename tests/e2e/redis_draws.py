@@ -224,7 +224,7 @@ class Words:
 
     def whole_scan(self):
         """With this COUNT Redis also gives everything in one reply."""
-        return [self.mostly([0], ["x", "1.5", " 0", 2**64]), "COUNT", 1000,
+        return [self.mostly([0], ["x", "1.5", "0 ", 2**64]), "COUNT", 1000,
                 self.options(1, "MATCH pattern", "TYPE known")]
 
     def flush_option(self):

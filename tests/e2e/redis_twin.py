@@ -49,8 +49,8 @@ def pairs_in_order(reply):
 
 
 def greeting(reply):
-    """Name, version and the number of the connection are the server's own."""
-    own = b"server", b"version", b"id"
+    """Name, version, modules and the number of the connection are the server's own."""
+    own = b"server", b"version", b"id", b"modules"
     return type(reply)((key, type(v).__name__ if key in own else v) for key, v in pairs(reply))
 
 

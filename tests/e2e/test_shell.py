@@ -211,7 +211,7 @@ def ctrl_z_gives_the_terminal_back_until_fg(c):
         t.type("--vers")
         t.until(b"--vers")
         t.type(CTRL_Z)
-        t.until(rb"\nstopped")
+        t.until(b"stopped\r\n")
         check(t.is_restored(), "the terminal is as it was")
         t.type("\r")
         t.until(b"> --vers")

@@ -195,6 +195,7 @@ static void scans_give_all_that_matches(void **state)
     expect("SSCAN b 17;SSCAN c 0 COUNT 0", "*2 $1 0 *2 $1 x $1 y *2 $1 0 *0", "");
     expect("SSCAN b 0 COUNT 0;SSCAN b 0 MATCH;SSCAN a 0", SYNTAX " " SYNTAX " " WRONGTYPE, "");
     expect("SSCAN b x;SSCAN b 18446744073709551616", "-ERR invalid cursor -ERR invalid cursor", "");
+    expect("SSCAN b \t0", "-ERR invalid cursor", ""); /* as in Redis 7.0; 8.0 skips white space */
 }
 
 static void resp3_has_its_own_nulls_maps_and_sets(void **state)
