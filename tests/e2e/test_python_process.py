@@ -35,7 +35,8 @@ SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-python-process-")
 EXITS = int(os.environ.get("EXITS", "2"))
 CALLS = int(os.environ.get("CALLS", "15000"))
 LONG_S = 60  # the timeout of calls that a test stops; a call that lasts to its end is Unavailable
-HANDLE_DESCRIPTORS = 6  # with one node
+# With one node. From 1.45 on, libuv also opens an io_uring for each loop.
+HANDLE_DESCRIPTORS = 6 + (ctypes.CDLL("libuv.so.1").uv_version() >= 0x012D00)
 SORTS = [b"%04d" % i for i in range(1200)]  # of the key "rows": more than two batches
 WAITS = [lambda db: db.get("k"), lambda db: db.put("k", "v"), lambda db: db.get_many(["a", "b"]),
          lambda db: db.count(), lambda db: db.delete_range("k"),
