@@ -10,6 +10,7 @@ import signal
 import subprocess
 
 from harness import START_S, equal
+from processes import need_strace
 from terminal import CLEAN
 
 SUM_HEAD = b',\n  "sha256": "'
@@ -96,6 +97,7 @@ def stepped(command, at_sync=None, inject="fsync:signal=STOP"):
     """Runs the command, and stops it after each sync, for at_sync(name of the file or folder). That
     may return a signal for the command. Returns the ended process with `steps`: the names that it
     has synced, and "rename"."""
+    need_strace()
     reading, writing = os.pipe()
     env = {**CLEAN, "ASAN_OPTIONS": "detect_leaks=0"}  # that check cannot run under a tracer
     steps = []

@@ -10,7 +10,6 @@ import shutil
 import sys
 from pathlib import Path
 
-import faked_clock
 from client import QuoitError
 from harness import equal
 from nodes import Nodes
@@ -61,26 +60,6 @@ def refused(code, call, *args, **options):
 class TlsNodes(Nodes):
     def __init__(self, programs, scratch, pb=None, n=3, host="127.0.0.1", authority=None, more=()):
         super().__init__(programs, scratch, n, tls=authority or True, host=host, more=more)
-
-
-class Hurried(TlsNodes):
-    """Both clocks of n0 can be put forward, so that a minute passes at once."""
-
-    @staticmethod
-    def works_with(quoitd):
-        """TSan and libfaketime do not go together."""
-        return b"__tsan_init" not in quoitd.read_bytes()
-
-    def environment(self, i):
-        if i > 0:
-            return os.environ
-        self.hurry(0)
-        return {**os.environ, **faked_clock.environment(self.root / "clock"),
-                "FAKETIME_DONT_FAKE_MONOTONIC": "0"}
-
-    def hurry(self, seconds):
-        """The node notices within faked_clock.FILE_READ_S."""
-        faked_clock.set_offset(self.root / "clock", seconds)
 
 
 def enter_namespace():

@@ -45,10 +45,8 @@ def code_of(call, *args, **options):
 
 
 class Cluster(rig.Cluster):
-    def __init__(self, tools, n=3, **options):
-        """tools: quoitd, quoit."""
-        super().__init__(n, programs=(tools.quoitd, tools.quoit), monitors=True,
-                         **{"purge_age": "1s", "clock_trust": "1s", **options})
+    def __init__(self, n=3, **options):
+        super().__init__(n, monitors=True, **{"purge_age": "1s", "clock_trust": "1s", **options})
         self.bucket_epoch = 0  # of the last order about a bucket
 
     def form(self):

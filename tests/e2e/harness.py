@@ -158,11 +158,12 @@ def timed(test):
     return test
 
 
-def chosen(tests, names):
+def chosen(tests, names, is_story=False):
     """Those that are named, or all. `timed` names the timed cases, and 2/3 every third of the
-    others from the second on."""
+    others from the second on. is_story: a case may need those before it, so a failure is repeated
+    with all of them."""
     global selection
-    selection = list(names)
+    selection = None if is_story else list(names)
     alone = [t for t in tests if getattr(t, "is_timed", False)]
     share = re.fullmatch(r"(\d+)/(\d+)", names[0]) if names else None
     if share:

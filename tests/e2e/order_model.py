@@ -5,30 +5,26 @@ Records are {(key, sort key): value}.
 
 import base64
 import json
-import os
 import re
 import subprocess
 import sys
-import tempfile
 from pathlib import Path
 from types import SimpleNamespace
 
-from client import load_schemas
+import rig
 from expiry_nodes import Cluster
 from harness import START_S, check, equal
 
-QUOITD, QUOIT, SCHEMAS = (Path(a).resolve() for a in sys.argv[1:4])
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-order-")
-TOOLS = SimpleNamespace(quoitd=QUOITD, quoit=QUOIT, scratch=SCRATCH.name,
-                        pb=load_schemas(SCHEMAS, SCRATCH.name))
+QUOIT = Path(sys.argv[2]).resolve()
+TOOLS = SimpleNamespace(pb=rig.schemas())
 OK, ERROR, USAGE, NOT_FOUND, UNREACHABLE, TIMED_OUT, NO_QUORUM = 0, 1, 2, 3, 5, 6, 8
 PARTIAL, INTERRUPTED = 10, 130
-CLEAN = {k: v for k, v in os.environ.items() if not k.startswith("QUOIT_")}
+CLEAN = rig.ENV
 
 
 def cluster(n, **settings):
     """Its tombstones stay."""
-    return Cluster(TOOLS, n, purge_age="10m", **settings)
+    return Cluster(n, purge_age="10m", **settings)
 
 
 def command(to, *args):

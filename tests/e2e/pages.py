@@ -17,6 +17,7 @@ import signal
 import subprocess
 from collections import defaultdict, namedtuple
 
+import rig
 from harness import START_S, check, equal, free_port, wait_until
 
 Example = namedtuple("Example", "command output")
@@ -67,7 +68,7 @@ class Shell:
             (root / name).symlink_to(source / name)
         (root / "build/client").symlink_to(quoit.parent)
         (root / "build/server/quoitd").symlink_to(quoitd)
-        env = {k: v for k, v in os.environ.items() if not k.startswith("QUOIT_")}
+        env = dict(rig.ENV)
         env["QUOIT_ENDPOINTS"] = self.localized("127.0.0.1:7400")
         self.bash = subprocess.Popen(["bash", "-o", "pipefail"], cwd=root, env=env, text=True,
                                      stdin=subprocess.PIPE, stdout=subprocess.DEVNULL,

@@ -1,7 +1,10 @@
-"""processes: stopping one so that it has stopped."""
+"""processes: suspending one, and tracing one."""
 import os
 import signal
+import subprocess
 from pathlib import Path
+
+from harness import Skip
 
 
 def suspend(pid, wait_until):
@@ -13,3 +16,19 @@ def suspend(pid, wait_until):
         stats = [(task / "stat").read_text() for task in tasks.iterdir()]
         return all(stat.rpartition(")")[2].split()[0] == "T" for stat in stats)
     wait_until("the process has stopped", stopped)
+
+
+def need_strace():
+    """Raises Skip where one process may not trace another."""
+    tried = subprocess.run(["strace", "-o", os.devnull, "true"], capture_output=True, text=True)
+    if tried.returncode != 0:
+        raise Skip(f"strace needs root or CAP_SYS_PTRACE here: {tried.stderr.strip()}")
+
+
+def with_slow_writes(delay_ms):
+    """The start of a command line that delays each write of a node's log. The node keeps the
+    process id. ASan's leak check cannot work while another process traces."""
+    need_strace()
+    return ["env", f"ASAN_OPTIONS={os.environ.get('ASAN_OPTIONS', '')}:detect_leaks=0",
+            "strace", "-D", "-f", "-qqq", "--seccomp-bpf", "-o", os.devnull, "-e", "trace=pwritev",
+            "-e", f"inject=pwritev:delay_enter={delay_ms * 1000}"]

@@ -5,7 +5,6 @@ import json
 import re
 import signal
 import subprocess
-from types import SimpleNamespace
 
 import promise_data as data
 from client import QuoitError
@@ -126,12 +125,11 @@ def released_command_works(p, c, exported):
 
 
 def an_upgraded_cluster_gets_buckets_and_expiry(p):
-    tools = SimpleNamespace(quoitd=p.old.quoitd, quoit=p.old.quoit, pb=p.pb, scratch=p.scratch)
     # Among 16 other records of its partition, an expired one is worth no round for minutes.
     records = {key: value for key, value in data.shapes(5, 80).items()
                if len(value or b"") <= 1 << 20 and (key[0] != b"sorted" or len(key[1]) == 1)}
     live = {key: value for key, value in records.items() if value is not None}
-    cluster = Cluster(tools)
+    cluster = Cluster(programs=(p.old.quoitd, p.old.quoit), partitions=None)
     cluster.settings = {}  # the release does not know them
     with cluster as c:
         with c.client(0) as client:

@@ -14,14 +14,15 @@ import signal
 import sys
 from pathlib import Path
 
-from harness import check, has, wait_until
-from nodes import Nodes
+import rig
+from harness import check, has
 
 
 def load(folder):
     """Makes the package importable, here and in the programs that a test starts."""
     sys.path.insert(0, str(Path(folder).resolve()))
-    os.environ.update(PYTHONPATH=sys.path[0], PYTHONDONTWRITEBYTECODE="1")
+    for env in os.environ, rig.ENV:
+        env.update(PYTHONPATH=sys.path[0], PYTHONDONTWRITEBYTECODE="1")
 
 
 class Waited:
@@ -86,7 +87,7 @@ def n_unread(port):
     return sum(by_peer.values())
 
 
-class Cluster(Nodes):
+class Cluster(rig.Cluster):
     """With the strong bucket "bank"."""
 
     def form(self):

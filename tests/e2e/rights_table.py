@@ -13,7 +13,7 @@ import time
 from doors import ADMIN, LOGIN, MONITOR, READ, WRITE, grant, hashed
 from harness import wait_until
 
-PARTITIONS = 1024
+PARTITIONS = 64
 DEFAULT, STRONG, OTHER = 1, 2, 3  # ids of the buckets
 INSIDE, ELSEWHERE = b"in/", b"out/"  # prefixes
 PASSWORD = "correct horse"

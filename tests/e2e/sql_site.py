@@ -5,8 +5,8 @@ import random
 import subprocess
 from collections import Counter
 
+import rig
 from harness import START_S, check, equal, wait_until
-from partition_nodes import Cluster
 from sql_queries import GLOBAL, LOCAL, OTHER, Query
 
 # How the buckets of the comparison are made.
@@ -57,7 +57,7 @@ class Handle:
             equal(len(answer["rows"]), limit, "rows before a token")
 
 
-class Site(Cluster):
+class Site(rig.Cluster):
     def load(self, bucket, records, layout=""):
         """records: key, sort key and value."""
         self.run(f"admin bucket create {bucket} {layout}")

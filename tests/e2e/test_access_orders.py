@@ -14,9 +14,9 @@ import sys
 import tempfile
 from pathlib import Path
 
+import rig
 from client import load_schemas
-from doors import (LOGIN, READ, WRITE, Authority, TlsNodes, add_user, code_of, grant, hashed,
-                   refused)
+from doors import LOGIN, READ, WRITE, Authority, add_user, code_of, grant, hashed, refused
 from harness import START_S, check, equal, has, main, wait_until
 
 PROGRAMS = Path(sys.argv[1]).resolve(), Path(sys.argv[2]).resolve()
@@ -30,9 +30,9 @@ PATIENCE_MS = 60000
 GUESSES_MAX = 10
 
 
-class Cluster(TlsNodes):
+class Cluster(rig.Cluster):
     def __init__(self, n):
-        super().__init__(PROGRAMS, SCRATCH.name, PB, n, authority=AUTHORITY)
+        super().__init__(n, tls=AUTHORITY)
 
     def options(self, i):
         return [*super().options(i), "--audit-log", str(self.root / f"audit{i}")]
@@ -200,8 +200,7 @@ def a_node_knows_the_users_only_as_a_member():
         equal(done.returncode, 0, done.stdout + done.stderr)
         return done.stdout
 
-    with TlsNodes(PROGRAMS, SCRATCH.name, PB, 1, authority=AUTHORITY,
-                  more=["--replicas", "1"]) as c:
+    with rig.cluster(1, tls=AUTHORITY, replicas=1) as c:
         c.add_user("annabelle", grant(READ), password="secret")
         new = c.add()
         for _ in range(2):  # the second time with the key of a node that has left

@@ -717,7 +717,7 @@ def a_raise_that_fails_says_how_things_are():
         def upgrade(request, levels=levels, code=code, text=text):
             return error(code, text) if request.level else levels.upgrade(request)
         with FakeNode(PB, {"upgrade": upgrade}) as node:
-            run = quoit(node, "-t", "1s", "upgrade", "2", "--yes", ok=exit_code)
+            run = quoit(node, "-t", "3s", "upgrade", "2", "--yes", ok=exit_code)
         has(run.stderr, said)
         check("level 2 now" not in run.stdout, run.stdout)
 
@@ -758,7 +758,7 @@ def names_of_nodes_stay_text():
     for name in "%s%n", "$(reboot) `x`; \\n", "100 %d":
         check(name in screen, screen)
     with Levels(**{"n1": (1, 1, ""), "\x1b[31mn2": (1, 1, "")}).node() as node:
-        run = quoit(node, "-t", "1s", "upgrade", ok=UNKNOWN)
+        run = quoit(node, "-t", "3s", "upgrade", ok=UNKNOWN)
     check("\x1b" not in run.stdout + run.stderr, "an escape reached the terminal")
 
 

@@ -14,29 +14,27 @@ import socket
 import struct
 import subprocess
 import sys
-import tempfile
 import threading
 import time
 from pathlib import Path
 
-from client import frame, load_schemas
-from doors import TlsNodes
+import rig
+from client import frame
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
-from partition_nodes import NOT_FOUND, OK, REFUSED, USAGE, Cluster, Repeating
+from partition_nodes import NOT_FOUND, OK, REFUSED, USAGE, Repeating
 from python_clients import load, raises
 
-QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
+QUOIT = Path(sys.argv[2]).resolve()
 load(sys.argv[3])
 import quoit  # noqa: E402
 
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-bucket-copy-")
-PB = load_schemas(sys.argv[4], SCRATCH.name)
+PB = rig.schemas()
 SMALL = ["--purge-age", "2s"]
 PREFIXES = "bpx"  # of the writers' keys
 UNKNOWN, DENIED, INTERRUPTED = 6, 7, 130
 
 
-class Small(Cluster):
+class Small(rig.Cluster):
     def options(self, _):
         return SMALL
 
@@ -44,7 +42,7 @@ class Small(Cluster):
         return quoit.connect([f"{self.host}:{port}" for port in self.clients], timeout=60)
 
     def create_small(self, name):
-        """With two partitions: a copy reads each many times, and the shared ring has 1024."""
+        """With two partitions: a copy reads each many times, and the shared ring has many."""
         self.run(f"admin bucket create {name} --by hash --parts 2")
 
     def bucket(self, name):
@@ -527,7 +525,7 @@ def a_node_that_dies_in_the_pause_ends_it_and_refuses_the_switch(c):
 
 
 def rights_follow_the_name_and_hidden_records_refuse_a_copy(_):
-    with TlsNodes((QUOITD, QUOIT), SCRATCH.name, n=1, more=SMALL) as c:
+    with rig.cluster(1, tls=True, more=SMALL) as c:
         def run(line, user="root", ok=OK):
             p = c.quoit(0, *line.split(), user=user)
             equal(p.returncode, ok, f"`{line}` said {p.stdout + p.stderr!r}; exit code")
@@ -567,6 +565,6 @@ TESTS = [a_hashed_bucket_becomes_a_range_bucket_while_clients_write,
          hashes_and_sets_are_copied_compared_and_mended_with_their_type]
 
 if __name__ == "__main__":
-    with Small((QUOITD, QUOIT), SCRATCH.name) as shared:
+    with Small(3) as shared:
         shared.settle()
         sys.exit(run_all(chosen(TESTS, sys.argv[5:]), shared))

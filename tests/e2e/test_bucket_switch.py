@@ -9,17 +9,15 @@ import json
 import signal
 import subprocess
 import sys
-import tempfile
 from pathlib import Path
 
-from client import Client, load_schemas
-from doors import DENIED, READ, WRITE, TlsNodes, code_of, grant
+import rig
+from client import Client
+from doors import DENIED, READ, WRITE, code_of, grant
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
-from nodes import Nodes
 
-QUOITD, QUOIT, SCHEMAS, LIBRARY = (Path(a).resolve() for a in sys.argv[1:5])
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-bucket-switch-")
-PB = load_schemas(SCHEMAS, SCRATCH.name)
+LIBRARY = Path(sys.argv[4]).resolve()
+PB = rig.schemas()
 USAGE, REFUSED = 2, 9  # exit codes
 BAD_REQUEST, REFUSED_CODE, SWITCHED = 2, 34, 46  # on the wire
 DAY_MS = 86_400_000
@@ -128,7 +126,7 @@ def the_retired_bucket_is_used_by_its_new_name(c):
 
 
 def rights_go_with_the_name(_):
-    with TlsNodes((QUOITD, QUOIT), SCRATCH.name, PB, 1) as c, c.client(0) as root:
+    with rig.cluster(1, tls=True) as c, c.client(0) as root:
         old, copy = (root.bucket("CREATE", name)[name] for name in (b"a", b"b"))
         c.add_user("app", grant(READ | WRITE, old))
         c.add_user("stranger", grant(READ, 1))
@@ -169,7 +167,7 @@ TESTS = [a_feed_is_turned_on_changed_and_turned_off, a_wrong_keep_time_is_refuse
          a_pause_that_lasts_is_told_and_ended_while_a_node_is_down]
 
 if __name__ == "__main__":
-    with Nodes((QUOITD, QUOIT), SCRATCH.name) as cluster:
+    with rig.cluster(3) as cluster:
         for node in range(3):
             wait_until("all are up", lambda i=node: cluster.status(i).get("verdict") == "HEALTHY")
         sys.exit(run_all(chosen(TESTS, sys.argv[5:]), cluster))

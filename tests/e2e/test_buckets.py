@@ -17,23 +17,23 @@ import tempfile
 import time
 from pathlib import Path
 
+import rig
 from client import load_schemas
 from fake_node import CUT, FakeNode
 from harness import START_S, check, chosen, equal, free_port, has, run_all, wait_until
-from nodes import Nodes
 
-QUOITD, QUOIT, ROOT = (Path(a).resolve() for a in sys.argv[1:4])
+QUOIT, ROOT = (Path(a).resolve() for a in sys.argv[2:4])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-buckets-")
 pb = load_schemas(ROOT / "proto", Path(SCRATCH.name))
 OK, ERROR, USAGE, NOT_FOUND, UNKNOWN, REFUSED, PARTIAL = 0, 1, 2, 3, 6, 9, 10
 IO_CODE, LEVEL_LOW_CODE = 24, 37  # on the wire
 HOUR_MS = 3600 * 1000
-CLEAN = {k: v for k, v in os.environ.items() if not k.startswith("QUOIT_")}
+CLEAN = rig.ENV
 
 
 def command(to, *args):
     """to: a cluster, a fake node or an address."""
-    if isinstance(to, Nodes):
+    if isinstance(to, rig.Cluster):
         where = ["-e", ",".join(f"127.0.0.1:{p}" for p in to.clients), "--timeout", "30s"]
     else:
         where = ["--direct", "-e", getattr(to, "address", to)]
@@ -344,6 +344,6 @@ TESTS = [buckets_are_separate_name_spaces, a_value_is_gone_after_its_time,
          everything_works_with_a_dead_node_and_it_learns_afterwards]
 
 if __name__ == "__main__":
-    with Nodes((QUOITD, QUOIT), SCRATCH.name, 1) as alone, \
-            Nodes((QUOITD, QUOIT), SCRATCH.name) as together:
+    with rig.cluster(1) as alone, \
+            rig.cluster(3) as together:
         sys.exit(run_all(chosen(TESTS, sys.argv[4:]), alone, together))

@@ -21,13 +21,14 @@ import threading
 import time
 from pathlib import Path
 
+import rig
 from doors import OUTSIDE, Authority, enter_namespace, fingerprint, openssl, replace_files
 from harness import START_S, Skip, check, equal, free_port, has, main, wait_until
 
 NO_NETWORK = enter_namespace()
 QUOITD, QUOIT = Path(sys.argv[1]).resolve(), Path(sys.argv[2]).resolve()
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-certs-")
-ENV = {k: v for k, v in os.environ.items() if not k.startswith("QUOIT_")}
+ENV = rig.ENV
 SMALL = ["--http-listen", "off", "--workers", "1", "--map-size", "1GiB"]
 BEGINNING = "quoit-join-1."
 HOUR_MS = 3600_000
@@ -38,7 +39,7 @@ class Desk:
     """An operator's folder, and the daemons that were started from it."""
 
     def __init__(self):
-        self.root = Path(tempfile.mkdtemp(dir=SCRATCH.name))
+        self.root = rig.scratch()
         self.certs = self.root / "quoit-certs"
         self.processes, self.addresses = {}, {}
 
@@ -47,8 +48,7 @@ class Desk:
 
     def __exit__(self, *_):
         for p in self.processes.values():
-            p.kill()
-            p.wait()
+            p.end()
 
     def run(self, program, args, code, **options):
         options.setdefault("input", "")
@@ -78,10 +78,8 @@ class Desk:
         return ["--listen", pair[0], "--peer-listen", pair[1]]
 
     def start(self, name, *options, stdin=subprocess.DEVNULL):
-        with open(self.root / f"{name}.log", "ab") as log:
-            self.processes[name] = subprocess.Popen(
-                [QUOITD, "--data", name, *SMALL, *map(str, options)], cwd=self.root, stdin=stdin,
-                stdout=log, stderr=log)
+        self.processes[name] = rig.Process([QUOITD, "--data", name, *SMALL, *options],
+                                           self.root / f"{name}.log", cwd=self.root, stdin=stdin)
 
     def stop(self, name):
         self.processes[name].terminate()

@@ -11,18 +11,14 @@ and DEADLINE by killing and stopping the other nodes of three.
 """
 
 import contextlib
-import os
 import re
-import signal
-import subprocess
+import os
 import sys
-import tempfile
-from pathlib import Path
 
-from client import (FRAME_BYTES_MAX, Client, QuoitError, frame, load_schemas, owners_of,
-                    partition_of, token_of)
-from harness import START_S, check, chosen, equal, free_ports, run_one, wait_until
-from processes import suspend
+import rig
+from client import FRAME_BYTES_MAX, QuoitError, frame, owners_of, partition_of, token_of
+from harness import START_S, check, chosen, equal, run_one, wait_until
+from processes import suspend, with_slow_writes
 
 # Of a slow disk: longer than what must happen during one sync, shorter than the second for which a
 # node leases its time in advance.
@@ -33,121 +29,31 @@ SLOW_SYNC_MS = 700
  NO_SPACE, CLOCK, NOT_OWNER, NOT_YET, CORRUPT, NOT_READY, SHUTTING_DOWN) = range(1, 21)
 SLOW, NOT_STRONG, TERM = 31, 38, 41
 
-QUOITD = Path(sys.argv[1]).resolve()
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-e2e-")
-PB = load_schemas(sys.argv[2], SCRATCH.name)
+PB = rig.schemas()
 
 
 # ---- nodes -----------------------------------------------------------------------------------
 
-class Node:
-    """A quoitd of its own, gone at the end of the with block."""
+@contextlib.contextmanager
+def one_node(*options, settings=None, slow_sync=False):
+    """It must stop cleanly at the end of the with block. settings: keys of its config file."""
+    c = rig.cluster(1, more=options)
+    if settings:
+        (c.root / "quoit.yaml").write_text("".join(f"{k}: {v}\n" for k, v in settings.items()))
+        c.more += ["--config", c.root / "quoit.yaml"]
+    with c:
+        node, = c.members
+        if slow_sync:  # its files are made while syncs are fast
+            node.stop()
+            c.program = lambda _: [*with_slow_writes(SLOW_SYNC_MS), c.quoitd]
+            start(node)
+        yield node
+        node.stop()
 
-    count = 0
 
-    def __init__(self, *options, settings=None, slow_sync=False, ports=None):
-        Node.count += 1
-        self.dir = Path(SCRATCH.name) / f"node-{Node.count}"
-        self.dir.mkdir()
-        client, peer = ports or free_ports(2)
-        self.address = ("127.0.0.1", client)
-        self.command = [str(QUOITD), "--data", str(self.dir / "data"), "--listen",
-                        f"127.0.0.1:{client}", "--peer-listen", f"127.0.0.1:{peer}",
-                        "--http-listen", "off", *options]
-        if settings:
-            (self.dir / "quoit.yaml").write_text(
-                "".join(f"{k}: {v}\n" for k, v in settings.items()))
-            self.command += ["--config", str(self.dir / "quoit.yaml")]
-        self.tracer = []
-        self.process = None
-        self.forms_alone = "--cluster" not in options
-        self.start()
-        if not slow_sync:
-            return
-        self.wait_for_start()  # its files are made while syncs are fast
-        check(self.stop(), f"the node did not stop cleanly:\n{self.log()}")
-        self.tracer = [
-            "strace", "-f", "-qqq", "--seccomp-bpf", "-o", str(self.dir / "strace"), "-e",
-            "trace=pwritev", "-e", f"inject=pwritev:delay_enter={SLOW_SYNC_MS * 1000}",
-        ]
-        self.start()
-
-    def start(self):
-        environment = dict(os.environ)
-        if self.tracer:  # the leak check cannot work while another traces
-            environment["ASAN_OPTIONS"] = environment.get("ASAN_OPTIONS", "") + ":detect_leaks=0"
-        with open(self.dir / "log", "ab") as log:
-            self.process = subprocess.Popen(self.tracer + self.command, stdin=subprocess.DEVNULL,
-                                            stdout=log, stderr=log, env=environment)
-
-    def wait_for_start(self):
-        wait_until("the node answers", self.answers)
-        if self.forms_alone:
-            wait_until("the node serves", self.serves)
-
-    def __enter__(self):
-        try:
-            self.wait_for_start()
-        except BaseException as e:
-            self.stop()
-            raise AssertionError(f"the node did not start:\n{self.log()}") from e
-        return self
-
-    def __exit__(self, kind, *_):
-        clean = self.stop()
-        if kind is None:
-            check(clean, f"the node did not stop cleanly:\n{self.log()}")
-
-    def answers(self):
-        check(self.process.poll() is None, f"the node ended by itself:\n{self.log()}")
-        try:
-            with self.client() as c:
-                c.ping()
-                return True
-        except OSError:
-            return False
-
-    def serves(self):
-        with self.client() as c:
-            return c.ping().serving
-
-    def client(self, **options):
-        return Client(PB, self.address, **options)
-
-    def log(self):
-        return (self.dir / "log").read_text(errors="replace")[-4000:]
-
-    def pid(self):
-        """Of quoitd, not of its tracer."""
-        if not self.tracer:
-            return self.process.pid
-        pid = self.process.pid
-        children = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
-        check(len(children) == 1, "the tracer has one child")
-        return int(children[0])
-
-    def signal(self, number):
-        os.kill(self.pid(), number)
-
-    def pause(self):
-        suspend(self.pid(), wait_until)
-
-    def stop(self):
-        """SIGTERM and, if that is not obeyed, SIGKILL. True after a clean end."""
-        if self.process.poll() is None:
-            self.signal(signal.SIGTERM)
-            try:
-                self.process.wait(START_S)
-            except subprocess.TimeoutExpired:
-                self.signal(signal.SIGKILL)
-                self.process.wait()
-                return False
-        return self.process.returncode == 0
-
-    def restart(self):
-        check(self.stop(), f"the node did not stop cleanly:\n{self.log()}")
-        self.start()
-        self.wait_for_start()
+def start(node):
+    node.start()
+    node.wait_serving()
 
 
 def refused(code, call, *args, **kwargs):
@@ -290,7 +196,7 @@ def ring_and_token(node):
             equal([m.id for m in owners_of(ring, partition)], [c.hello().node_id], "owners")
             found = [r for r in c.scan(partition, n) if r.key.partition_key == key]
             equal(len(found), 1, f"records of {key!r} in the partition that its token names")
-        port = node.address[1]
+        port = node.port
         equal(ring.members[0].client_address, b"127.0.0.1:%d" % port, "address")
 
 
@@ -345,7 +251,8 @@ def survives_a_restart(node):
     with node.client() as c:
         version = c.put(b"durable", b"yes").version
         before = c.hello().node_id
-    node.restart()
+    node.stop()
+    start(node)
     with node.client() as c:
         got = c.get(b"durable")
         equal((got.value, got.version), (b"yes", version))
@@ -354,7 +261,7 @@ def survives_a_restart(node):
 
 
 def moves_to_the_worker_asked_for():
-    with Node("--workers", "3") as node:
+    with one_node("--workers", "3") as node:
         for worker in (0, 1, 2, 1):
             with node.client() as c:
                 hello = c.hello(worker=1 + worker)
@@ -437,7 +344,7 @@ def broken_streams(node):
 # ---- errors: what a node can be ------------------------------------------------------------------
 
 def a_write_is_repeated_by_the_rules_of_attempts():
-    with Node() as node, node.client() as c:
+    with one_node() as node, node.client() as c:
         strong = c.bucket("CREATE", b"counters", kind="BUCKET_KIND_STRONG")[b"counters"]
 
         def send(attempt):
@@ -474,7 +381,7 @@ def a_write_is_repeated_by_the_rules_of_attempts():
 
 
 def too_many_connections():
-    with Node(settings={"max-connections": 2}) as node:
+    with one_node(settings={"max-connections": 2}) as node:
         def free_again():  # the connection of `answers` may not be forgotten yet
             try:
                 with node.client() as a, node.client() as b:
@@ -500,7 +407,7 @@ def too_many_connections():
 
 
 def slow_frames():
-    with Node(settings={"frame-timeout": "300ms"}) as node:
+    with one_node(settings={"frame-timeout": "300ms"}) as node:
         with node.client() as slow, node.client() as quiet:
             slow.send_bytes(b"\0\0\0\x20half")
             response = slow.receive()
@@ -511,7 +418,7 @@ def slow_frames():
 
 def slow_uploads():
     """They have all the room for frames of their size: others are told, before they give up."""
-    with Node("--workers", "1") as node, node.client() as c, contextlib.ExitStack() as stack:
+    with one_node("--workers", "1") as node, node.client() as c, contextlib.ExitStack() as stack:
         for _ in range(8):
             slow = stack.enter_context(node.client())
             ping = slow.request(ping=PB.PingRequest())
@@ -524,19 +431,21 @@ def slow_uploads():
 
 
 def not_ready():
-    ports = free_ports(4)
-    cluster = ",".join(f"127.0.0.1:{p}" for p in ports[1:])
-    with Node("--cluster", cluster, ports=ports[:2]) as node:
+    with contextlib.closing(rig.cluster(3)) as three:
+        node = three.members[0]
+        node.start()
+        wait_until("it listens", lambda: "for=peers" in node.log())
         with node.client() as c:
             check(not c.ping().serving, "not serving")
             equal(c.hello().cluster_id, b"", "cluster id")
             for call in (lambda: c.get(b"k"), lambda: c.put(b"k", b"v"), lambda: c.delete(b"k"),
                          c.ring, lambda: c.scan_page(0, 1024)):
                 check(refused(NOT_READY, call).retryable, "retryable")
+        node.stop()
 
 
 def no_space():
-    with Node("--map-size", "4MiB") as node:
+    with one_node("--map-size", "4MiB") as node:
         with node.client() as c:
             stored = []
             for i in range(200):
@@ -558,7 +467,7 @@ def no_space():
 def flip_value(node, marker):
     """Flips one bit of the value that holds the marker, wherever it lies on the disk."""
     n = 0
-    for path in (node.dir / "data").rglob("*"):
+    for path in node.cluster.data(0).rglob("*"):
         if not path.is_file():
             continue
         with open(path, "r+b") as f:
@@ -573,30 +482,28 @@ def flip_value(node, marker):
 
 
 def corrupt():
-    with Node() as node:
+    with one_node() as node:
         marker = b"marker of the record to be damaged"
         with node.client() as c:
             c.put(b"damaged", marker)
             c.put(b"sound", b"value")
-        check(node.stop(), "clean stop")
+        node.stop()
         check(flip_value(node, marker) > 0, "the value lies on the disk")
-        node.start()
-        node.wait_for_start()
+        start(node)
         with node.client() as c:
             check(not refused(CORRUPT, c.get, b"damaged").retryable, "not retryable")
             equal(c.get(b"sound").value, b"value")
             # What is newer than anything the store has seen there replaces it.
             c.put(b"damaged", b"new value")
             equal(c.get(b"damaged").value, b"new value")
-        check(node.stop(), "clean stop")
-        node.start()
-        node.wait_for_start()
+        node.stop()
+        start(node)
         with node.client() as c:
             equal(c.get(b"damaged").value, b"new value")
 
 
 def unknown_outcome():
-    with Node(slow_sync=True) as node:
+    with one_node(slow_sync=True) as node:
         with node.client() as c:
             c.put(b"before", b"v", deadline_ms=30000)
             e = refused(UNKNOWN_OUTCOME, c.put, b"slow", b"v", deadline_ms=SLOW_SYNC_MS // 7)
@@ -607,7 +514,7 @@ def unknown_outcome():
 
 def overloaded():
     """More requests than a worker takes at a time, while none can be finished."""
-    with Node("--workers", "1", slow_sync=True) as node:
+    with one_node("--workers", "1", slow_sync=True) as node:
         clients = [node.client(timeout_s=60) for _ in range(3)]
         for c in clients:
             puts = [c.request(put=PB.PutRequest(key=c.key(b"load %d" % i), value=b"v"),
@@ -628,11 +535,11 @@ def overloaded():
 
 
 def shutting_down():
-    with Node(slow_sync=True) as node:
+    with one_node(slow_sync=True) as node:
         with node.client() as c:
             pending = c.send(c.request(put=PB.PutRequest(key=c.key(b"pending"), value=b"v")))
             c.ping()  # answered: so the put before it has been taken
-            node.signal(signal.SIGTERM)
+            node.process.terminate()
             answers = {}
 
             def refused_by_now():
@@ -652,14 +559,8 @@ def shutting_down():
 
 
 def with_two_of_three_gone():
-    ports = free_ports(6)
-    cluster = ",".join(f"127.0.0.1:{p}" for p in ports[3:])
-    nodes = [Node("--cluster", cluster, "--name", f"n{i}", ports=(ports[i], ports[3 + i]))
-             for i in range(3)]
-    try:
-        for node in nodes:
-            wait_until("the node answers", node.answers)
-            wait_until("the cluster serves", node.serves)
+    with rig.cluster(3) as three:
+        nodes = three.members
         with nodes[0].client(timeout_s=60) as c:
             equal(len(c.ring().members), 3, "members")
             wait_until("all take part", lambda: put_ok(c, b"k", PB.LEVEL_ALL))
@@ -667,21 +568,15 @@ def with_two_of_three_gone():
             check(c.put(b"k", b"v").replicas >= 2, "replicas of QUORUM")
             # Stopped processes keep their connections: nobody answers, nobody is known to be gone.
             for node in nodes[1:]:
-                node.pause()
+                suspend(node.process.pid, wait_until)
             refused(DEADLINE, c.get, b"k", level=PB.LEVEL_ALL, deadline_ms=500)
             refused(UNKNOWN_OUTCOME, c.put, b"k", b"w", level=PB.LEVEL_ALL, deadline_ms=500)
             for node in nodes[1:]:
-                node.signal(signal.SIGKILL)
-                node.process.wait()
+                node.kill()
             wait_until("the loss is noticed", lambda: code_of(c.put, b"n", b"v") == NO_QUORUM)
             check(refused(NO_QUORUM, c.put, b"n", b"v").retryable, "retryable")
             refused(NO_QUORUM, c.get, b"k")
             equal(code_of(c.get, b"n", level=PB.LEVEL_ONE), 0, "code of a read at ONE")
-    finally:
-        for node in nodes:
-            if node.process.poll() is None:
-                node.process.kill()
-                node.process.wait()
 
 
 def code_of(call, *args, **kwargs):
@@ -713,7 +608,7 @@ def main():
     print(f"1..{len(shared) + len(alone)}", flush=True)
     good = True
     if shared:
-        with Node() as node:
+        with one_node() as node:
             for i, test in enumerate(shared):
                 good &= run_one(1 + i, test, node)
     for i, test in enumerate(alone):
@@ -722,5 +617,4 @@ def main():
 
 
 if __name__ == "__main__":
-    with SCRATCH:
-        sys.exit(main())
+    sys.exit(main())

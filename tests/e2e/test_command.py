@@ -28,55 +28,26 @@ import threading
 import time
 from pathlib import Path
 
-from harness import (START_S, check, chosen, equal, free_port, has, run_all,
-                     wait_until)
+import rig
+from harness import START_S, check, chosen, equal, free_port, has, run_all, timed, wait_until
 from processes import suspend
 
-QUOITD, QUOIT, LIBRARY = (Path(a).resolve() for a in sys.argv[1:4])
+QUOIT, LIBRARY = (Path(a).resolve() for a in sys.argv[2:4])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-command-")
 OK, ERROR, USAGE, NOT_FOUND, UNREACHABLE, UNKNOWN, NO_QUORUM = 0, 1, 2, 3, 5, 6, 8
 PARTIAL, ASSERTION, INTERRUPTED = 10, 11, 130
 UNKNOWN_CODE, NO_QUORUM_CODE, NO_SPACE_CODE = 12, 13, 14  # on the wire
 
 
-class Node:
-    def __init__(self, name="n1", ports=None, cluster=None, options=()):
-        self.port, self.peer_port = ports or (free_port(), free_port())
-        self.address = f"127.0.0.1:{self.port}"
-        self.dir = Path(SCRATCH.name) / f"node{self.port}"
-        self.dir.mkdir()
-        self.command = [str(QUOITD), "--data", str(self.dir / "data"), "--name", name,
-                        "--listen", self.address, "--peer-listen", f"127.0.0.1:{self.peer_port}",
-                        "--http-listen", "off", "--map-size", "1GiB", *options]
-        if cluster:
-            self.command += ["--cluster", ",".join(f"127.0.0.1:{p}" for p in cluster)]
-        self.process = None
-        self.start()
+class Cluster(rig.Cluster):
+    def node_name(self, i):
+        return f"n{i + 1}"
 
-    def start(self):
-        with open(self.dir / "log", "ab") as log:
-            self.process = subprocess.Popen(self.command, stdout=log, stderr=log,
-                                            stdin=subprocess.DEVNULL)
 
-    def wait_serving(self):
-        def serving():
-            check(self.process.poll() is None,
-                  "quoitd ended:\n" + (self.dir / "log").read_text(errors="replace"))
-            return quoit("ping", e=self, ok=None, q=True).code == OK
-        wait_until("serving", serving)
-        return self
-
-    def kill(self):
-        self.process.kill()
-        self.process.wait()
-
-    def __enter__(self):
-        return self.wait_serving()
-
-    def __exit__(self, *_):
-        if self.process.poll() is None:
-            self.process.send_signal(signal.SIGCONT)
-            self.kill()
+@contextlib.contextmanager
+def one_node():
+    with Cluster(1) as c:
+        yield c.members[0]
 
 
 class Run:
@@ -93,9 +64,8 @@ def quoit(*args, e=None, stdin=b"", ok=OK, env=None, q=False, timeout=START_S):
     if e is not None:
         command += ["-e", e if isinstance(e, str) else e.address]
     command += (["-q"] if q else []) + [a if isinstance(a, bytes) else str(a) for a in args]
-    clean = {k: v for k, v in os.environ.items() if not k.startswith("QUOIT_")}
     p = subprocess.run(command, input=stdin, capture_output=True, timeout=timeout,
-                       env={**clean, **(env or {})})
+                       env={**rig.ENV, **(env or {})})
     if ok is not None and p.returncode != ok:
         raise AssertionError(f"{args} exits {p.returncode}, expected {ok}:\n{p.stdout[:500]!r}\n"
                              f"{p.stderr.decode(errors='replace')}")
@@ -119,7 +89,7 @@ def put_get_del(n):
 def options_before_and_after_the_verb(n):
     quoit("put", "o", "1", e=n)
     equal(quoit("get", "o", "--endpoints", n.address).out, b"1")
-    equal(quoit("--timeout", "2s", "-c", "all", "get", "o", e=n).out, b"1")
+    equal(quoit("--timeout", "20s", "-c", "all", "get", "o", e=n).out, b"1")
     equal(quoit("get", "o", env={"QUOIT_ENDPOINTS": n.address, "QUOIT_OUTPUT": "json"}).json()
           ["value"], "1")
     quoit("get", "o", e=n, env={"QUOIT_ENDPOINTS": "127.0.0.1:1"})  # the option wins
@@ -203,7 +173,7 @@ def where_has_fixed_names(n):
     w = quoit("where", "user:42", "-o", "json", e=n).json()
     equal(list(w), ["key", "token", "partition", "epoch", "owners"])
     check(re.fullmatch(r"[0-9a-f]{16}", w["token"]), w["token"])
-    equal(w["partition"], int(w["token"], 16) >> 54, "top bits of 1024 partitions")
+    equal(w["partition"], int(w["token"], 16) >> 58, "top bits of 64 partitions")
     equal(w["epoch"], 1)
     owner, = w["owners"]
     equal(list(owner), ["node", "id", "slot", "client", "peer", "primary"])
@@ -301,7 +271,7 @@ def on_a_terminal(n, *args):
 
 def a_terminal_gets_text_and_a_pipe_the_bytes(_):
     value = "two\nlines \x1b]0;title\x07\x1b[2J\x9b2J"  # it sets the title and wipes the screen
-    with Node() as n:
+    with one_node() as n:
         quoit("put", "tty", "v", e=n)
         equal(on_a_terminal(n, "get", "tty"), b"v\r\n")
         quoit("put", "\x1b[2Jkey", value, e=n)
@@ -368,7 +338,7 @@ def raw_lines(run):
 
 def random_bytes_survive_import_and_export(_):
     records = random_records(7, 2000)
-    with Node() as a, Node() as b:
+    with one_node() as a, one_node() as b:
         summary = quoit("import", "-", "-o", "json", e=a,
                         stdin=b"\n".join([*lines_of(records), b""])).json()
         equal(sorted(summary), sorted(["records", "bytes", "seconds", "ops_per_s", "errors",
@@ -464,7 +434,7 @@ def files_as_people_have_them_simply_work(n):
 
 
 def an_export_that_begins_like_something_else_comes_back(_):
-    with Node() as node:
+    with one_node() as node:
         quoit("put", "\ufeffmark", "v\r", e=node)
         out = quoit("export", e=node).out
         quoit("del", "\ufeffmark", e=node)
@@ -599,11 +569,13 @@ def bench_counts_what_is_not_there(n):
     equal((b["errors"], b["not_found"]), (0, b["ops"]))
 
 
+@timed
 def bench_keeps_its_rate(n):
     b = quoit("bench", *BENCH, "--rate", "400", "--duration", "1s", "-o", "json", e=n).json()
     check(395 <= b["ops"] <= 405, f"{b['ops']} operations at 400/s in 1 s")
 
 
+@timed
 def bench_counts_latency_from_the_schedule(n):
     """A node that stops for a while delays everything due meanwhile, not one request per client."""
     p = subprocess.Popen([str(QUOIT), "-e", n.address, "bench", *BENCH, "--reads", "100", "--rate",
@@ -636,6 +608,7 @@ def bench_asserts(n):
     quoit("bench", *BENCH, "--assert", ",".join(f"{k}>=0" for k in names), e=n)
 
 
+@timed
 def failures_do_not_stretch_what_bench_measures(n):
     """The operations that hang end long after the window, by their timeout."""
     quoit("put", "bench:000000000000", "v", e=n)
@@ -682,9 +655,10 @@ def the_next_endpoint_is_tried(n):
     equal(quoit("get", "next", e=f"localhost:{n.port}").out, b"v", "a name")
 
 
+@timed
 def a_stopped_node_costs_the_timeout_and_no_more(_):
     """Accepted by the kernel, answered by nobody: certainly not sent, so not 'unknown'."""
-    with Node() as n:
+    with one_node() as n:
         quoit("put", "k", "v", e=n)
         suspend(n.process.pid, wait_until)
         for args in (["get", "k"], ["put", "k", "w"]):
@@ -717,6 +691,7 @@ class SlowLine:
                 time.sleep(len(data) / rate)
 
 
+@timed
 def an_import_over_a_slow_line_takes_its_time(n):
     """What is under way at once takes longer than the timeout."""
     lines = [b"slow%d\t%s\n" % (i, b"x" * 10_000) for i in range(400)]
@@ -726,6 +701,7 @@ def an_import_over_a_slow_line_takes_its_time(n):
     equal((out["records"], out["errors"]), (400, 0))
 
 
+@timed
 def an_interrupted_import_over_a_slow_line_ends(n):
     """What is under way ends with its timeout, and is not put again. All would take 40 s."""
     with tempfile.TemporaryFile() as lines:
@@ -831,11 +807,11 @@ def refused_to_the_end(*args, e):
 
 def messages_say_what_was_written(n):
     proxy = Refuse(n, 11, b"too late")
-    refused_to_the_end("put", "k", "v", e=proxy.address)
-    refused_to_the_end("del", "k", e=proxy.address)
-    run = quoit("--direct", "get", "k", e=proxy.address, ok=UNKNOWN)
+    refused_to_the_end("-t", "2s", "put", "k", "v", e=proxy.address)
+    refused_to_the_end("-t", "2s", "del", "k", e=proxy.address)
+    run = quoit("--direct", "-t", "2s", "get", "k", e=proxy.address, ok=UNKNOWN)
     check(b"written" not in run.err, run.err)
-    load = ["-t", "400ms", "bench", *BENCH]
+    load = ["-t", "1500ms", "bench", *BENCH]
     refused_to_the_end(*load, "--clients", "1", e=Refuse(n, 11, b"too late", after=1).address)
     run = quoit("--direct", *load, e=Swallow(n, after=1).address, ok=UNKNOWN)
     has(run.err, "OUTCOME UNKNOWN")
@@ -845,13 +821,13 @@ def messages_say_what_was_written(n):
 
 def a_write_without_an_answer_is_unknown(n):
     proxy = Swallow(n)
-    run = quoit("--direct", "-t", "400ms", "put", "unknown", "1", e=proxy.address, ok=UNKNOWN)
-    has(run.err, "no answer in 0.4 s. OUTCOME UNKNOWN: it may have been stored, or may still be. "
+    run = quoit("--direct", "-t", "1500ms", "put", "unknown", "1", e=proxy.address, ok=UNKNOWN)
+    has(run.err, "no answer in 1.5 s. OUTCOME UNKNOWN: it may have been stored, or may still be. "
         "Look first (`quoit get unknown`), then decide.")
     equal(quoit("get", "unknown", e=n).out, b"1", "as it happens")
-    has(quoit("--direct", "-t", "400ms", "del", "x", e=proxy.address, ok=UNKNOWN).err, "UNKNOWN")
-    run = quoit("--direct", "-t", "400ms", "get", "unknown", e=proxy.address, ok=UNKNOWN)
-    has(run.err, "get unknown: no answer in 0.4 s")
+    has(quoit("--direct", "-t", "1500ms", "del", "x", e=proxy.address, ok=UNKNOWN).err, "UNKNOWN")
+    run = quoit("--direct", "-t", "1500ms", "get", "unknown", e=proxy.address, ok=UNKNOWN)
+    has(run.err, "get unknown: no answer in 1.5 s")
     check(b"UNKNOWN" not in run.err, "a read has no outcome to doubt")
 
 
@@ -864,6 +840,7 @@ def a_lost_connection_repeats_reads_and_leaves_writes_open(n):
     equal(quoit("get", "lost", e=n).out, b"2")
 
 
+@timed
 def a_read_leaves_a_silent_node(n):
     proxy = Swallow(n)
     quoit("put", "silent", "v", e=n)
@@ -918,19 +895,19 @@ def an_import_passes_a_full_node_and_ends_when_all_are(n):
 
 def an_import_of_unknown_outcome_says_so(n):
     proxy = Refuse(n, NO_SPACE_CODE, b"out of space", after=1, first=UNKNOWN_CODE)
-    run = quoit("--direct", "-t", "500ms", "import", "-", stdin=b"k\tv\n", e=proxy.address,
+    run = quoit("--direct", "-t", "2s", "import", "-", stdin=b"k\tv\n", e=proxy.address,
                 ok=UNKNOWN)
     has(run.err.replace(b"\n       ", b" "), "0 refused, 1 of unknown outcome")
 
 
 def an_import_does_not_count_the_time_without_input(n):
     proxy = Refuse(n, NO_SPACE_CODE, b"out of space", after=1 + 1, times=2)
-    p = subprocess.Popen([str(QUOIT), "--direct", "-e", proxy.address, "-t", "700ms", "import",
+    p = subprocess.Popen([str(QUOIT), "--direct", "-e", proxy.address, "-t", "2s", "import",
                           "-", "-o", "json"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                          stderr=subprocess.PIPE)
     p.stdin.write(b"stored\tv\nrefused\tv\n")
     p.stdin.flush()
-    time.sleep(1.5)  # longer than an import goes on while nothing is stored
+    time.sleep(4)  # longer than an import goes on while nothing is stored
     out, err = p.communicate(b"refused, too\tv\nstored, too\tv\n", timeout=START_S)
     check(b"stopped" not in err, err)
     equal((json.loads(out)["records"], json.loads(out)["errors"]), (2, 2))
@@ -958,25 +935,20 @@ def what_is_no_node_is_told_apart(n):
 
 
 def a_node_that_waits_for_its_cluster_is_not_serving(_):
-    ports = [(free_port(), free_port()) for _ in range(2)]
-    n = Node(ports=ports[0], cluster=[p for _, p in ports])
-    try:
+    with contextlib.closing(Cluster(2)) as c:
+        n = c.members[0]
+        n.start()
         wait_until("it listens", lambda: b"false" in quoit("ping", "-o", "json", e=n, ok=None).out
                    and b"serving" in quoit("ping", "-o", "json", e=n, ok=None).out)
         equal(quoit("ping", "-o", "json", e=n, ok=UNREACHABLE).json()[0]["serving"], False)
-        has(quoit("-t", "400ms", "get", "k", e=n, ok=UNREACHABLE).err, "serves nothing yet")
-        has(quoit("-t", "400ms", "where", "k", e=n, ok=UNREACHABLE).err, "serves nothing yet")
-    finally:
-        n.kill()
+        has(quoit("-t", "2s", "get", "k", e=n, ok=UNREACHABLE).err, "serves nothing yet")
+        has(quoit("-t", "2s", "where", "k", e=n, ok=UNREACHABLE).err, "serves nothing yet")
 
 
 def three_nodes(_):
-    ports = [(free_port(), free_port()) for _ in range(3)]
-    nodes = [Node(f"n{i + 1}", p, [q for _, q in ports]) for i, p in enumerate(ports)]
-    everywhere = ",".join(n.address for n in nodes)
-    try:
-        for n in nodes:
-            n.wait_serving()
+    with Cluster(3) as c:
+        c.wait_healthy()
+        nodes, everywhere = c.members, c.endpoints
         quoit("import", "-", e=everywhere, q=True,
               stdin=b"".join(b"k%d\t%d\n" % (i, i) for i in range(3000)))
         exports = [quoit("--direct", "export", e=n).out for n in nodes]
@@ -992,43 +964,36 @@ def three_nodes(_):
         for i in range(20):
             quoit("put", f"k{i}", f"{i}", e=everywhere)
             equal(quoit("get", f"k{i}", e=everywhere).out, b"%d" % i)
-        has(quoit("put", "-t", "2s", "-c", "all", "k1", "1", e=nodes[0], ok=NO_QUORUM).err,
+        has(quoit("put", "-c", "all", "k1", "1", e=nodes[0], ok=NO_QUORUM).err,
             "refused, nothing was written")
         b = quoit("bench", *BENCH, "-o", "json", e=everywhere).json()
         equal((b["errors"], b["not_found"]), (0, 0), "bench without n2")
 
         nodes[2].kill()
-        run = quoit("put", "-t", "2s", "k1", "2", e=nodes[0], ok=NO_QUORUM)
+        run = quoit("put", "k1", "2", e=nodes[0], ok=NO_QUORUM)
         has(run.err, "put k1: refused, nothing was written")
         equal(quoit("-c", "one", "get", "k1", e=nodes[0]).out, b"1", "one replica is up")
-        quoit("get", "-t", "2s", "k1", e=nodes[0], ok=NO_QUORUM)
-        has(quoit("-t", "500ms", "export", e=nodes[0], ok=NO_QUORUM).err, "INCOMPLETE: given up")
+        quoit("get", "k1", e=nodes[0], ok=NO_QUORUM)
+        has(quoit("-t", "2s", "export", e=nodes[0], ok=NO_QUORUM).err, "INCOMPLETE: given up")
         nodes[1].start()
         nodes[1].wait_serving()
         quoit("put", "k1", "3", e=everywhere)
         equal(quoit("get", "k1", e=nodes[1]).out, b"3")
-    finally:
-        for n in nodes:
-            n.kill()
 
 
 def a_rolling_restart_gives_no_errors(_):
     """Each node in turn is told to stop and started again, under a load of reads and writes, when
     status says what docs/operate.md tells operators to wait for."""
-    ports = [(free_port(), free_port()) for _ in range(3)]
-    nodes = [Node(f"n{i + 1}", p, [q for _, q in ports]) for i, p in enumerate(ports)]
-    everywhere = ",".join(n.address for n in nodes)
-    try:
-        for n in nodes:
-            n.wait_serving()
+    with Cluster(3) as c:
+        c.wait_healthy()
+        nodes, everywhere = c.members, c.endpoints
         p = subprocess.Popen([str(QUOIT), "-e", everywhere, "bench", "--keys", "200", "--clients",
                               "4", "--warmup", "0s", "--duration", "5m", "-o", "json"],
                              stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         wait_until("the load has begun", lambda: quoit(
             "get", "bench:000000000199", e=everywhere, ok=None, q=True).code == OK)
         for n in nodes:
-            n.process.send_signal(signal.SIGTERM)
-            equal(n.process.wait(START_S), 0, "exit of quoitd")
+            n.stop()
             n.start()
             wait_until("healthy again", lambda: quoit(
                 "admin", "status", "--check", "-q", e=everywhere, ok=None).code == OK, 60)
@@ -1038,19 +1003,13 @@ def a_rolling_restart_gives_no_errors(_):
         equal((b["errors"], b["error_codes"]), (0, {}), err.decode())
         check(b["ops"] > 0, "something was done")
         print(f"# {b['ops']} operations while all were restarted, {b['errors']} errors", flush=True)
-    finally:
-        for n in nodes:
-            n.kill()
 
 
 def a_node_dies_under_import(_):
     """Repeats make the import whole although a node is killed in the middle of it."""
-    ports = [(free_port(), free_port()) for _ in range(3)]
-    nodes = [Node(f"n{i + 1}", p, [q for _, q in ports]) for i, p in enumerate(ports)]
-    everywhere = ",".join(n.address for n in nodes)
-    try:
-        for n in nodes:
-            n.wait_serving()
+    with Cluster(3) as c:
+        c.wait_healthy()
+        nodes, everywhere = c.members, c.endpoints
         p = subprocess.Popen([str(QUOIT), "-e", everywhere, "import", "-", "-o", "json"],
                              stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         lines = [b"d%d\tv%d\n" % (i, i) for i in range(20_000)]
@@ -1064,18 +1023,13 @@ def a_node_dies_under_import(_):
         equal(json.loads(out)["records"], 20_000)
         exported = quoit("--direct", "export", e=nodes[0]).out
         equal(set(exported.splitlines(True)), set(lines))
-    finally:
-        for n in nodes:
-            n.kill()
 
 
 def a_repeated_write_is_not_undone_by_its_lost_attempt(_):
     """The attempt lies in the socket of a stopped node. When it goes on, the key is deleted."""
-    ports = [(free_port(), free_port()) for _ in range(3)]
-    nodes = [Node(f"n{i + 1}", p, [q for _, q in ports]) for i, p in enumerate(ports)]
-    try:
-        for n in nodes:
-            n.wait_serving()
+    with Cluster(3) as c:
+        c.wait_healthy()
+        nodes = c.members
 
         def primary_is_n2(key):
             owners = quoit("where", key, "-o", "json", e=nodes[0]).json()["owners"]
@@ -1096,17 +1050,15 @@ def a_repeated_write_is_not_undone_by_its_lost_attempt(_):
         wait_until("n2 takes writes again", lambda: quoit(
             "--direct", "put", "other", "v", e=nodes[1], ok=None).code == OK)
         quoit("get", key, "-c", "all", e=nodes[0], ok=NOT_FOUND)
-    finally:
-        for n in nodes:
-            n.kill()
 
 
 # ---- the library -----------------------------------------------------------------------------
 
 
-def the_library_through_its_header(n):
-    p = subprocess.run([str(LIBRARY), n.address, f"127.0.0.1:{free_port()}"], capture_output=True,
-                       timeout=START_S)
+def the_library_through_its_header(_):
+    with Cluster(1, partitions=None) as c:
+        p = subprocess.run([str(LIBRARY), c.address(0), f"127.0.0.1:{free_port()}"],
+                           capture_output=True, timeout=START_S)
     equal(p.returncode, 0, p.stderr.decode() + p.stdout.decode())
 
 
@@ -1135,7 +1087,7 @@ def a_blocking_result_outlives_other_answers(n):
 
 
 def a_put_after_a_restart_is_no_unknown_outcome(_):
-    with Node() as n:
+    with one_node() as n:
         p = subprocess.Popen([str(LIBRARY), "again", n.address], stdin=subprocess.PIPE,
                              stdout=subprocess.PIPE)
         equal(p.stdout.readline(), b"stored\n")
@@ -1183,5 +1135,5 @@ if b"__tsan_init" in QUOIT.read_bytes():
     TESTS.remove(an_interrupted_export_ends_with_a_whole_line)
 
 if __name__ == "__main__":
-    with Node() as shared:
+    with one_node() as shared:
         sys.exit(run_all(chosen(TESTS, sys.argv[4:]), shared))

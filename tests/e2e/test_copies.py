@@ -16,12 +16,12 @@ import sys
 import tempfile
 from pathlib import Path
 
+import rig
 from client import frame, load_schemas
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
-from nodes import Nodes
 from processes import suspend
 
-PROGRAMS = QUOITD, QUOIT = tuple(Path(a).resolve() for a in sys.argv[1:3])
+QUOITD, QUOIT = tuple(Path(a).resolve() for a in sys.argv[1:3])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-copies-")
 load_schemas(sys.argv[3], SCRATCH.name)
 subprocess.run(["protoc", f"--proto_path={sys.argv[3]}", f"--python_out={SCRATCH.name}",
@@ -101,7 +101,7 @@ def accept_loss(data, *args):
 
 
 def a_majority_that_was_set_back_is_refused_until_the_loss_is_accepted():
-    with Nodes(PROGRAMS, SCRATCH.name) as c:
+    with rig.cluster(3) as c:
         begin(c)
         paths = image_of_running(c, [1, 2])
         last = add(c, 0)
@@ -130,7 +130,7 @@ def a_majority_that_was_set_back_is_refused_until_the_loss_is_accepted():
 
 
 def a_copy_that_was_started_unseen_is_refused_and_the_true_disk_is_not():
-    with Nodes(PROGRAMS, SCRATCH.name) as c:
+    with rig.cluster(3) as c:
         begin(c)
         c.stop([2])
         path = image(c, 2)
@@ -154,7 +154,7 @@ def a_copy_that_was_started_unseen_is_refused_and_the_true_disk_is_not():
 
 def a_process_that_hears_of_a_count_it_never_had_ends():
     """As one does that was set back together with its memory."""
-    with Nodes(PROGRAMS, SCRATCH.name) as c:
+    with rig.cluster(3) as c:
         begin(c)
         position = seen(c, 0, 2)
         check(hello(c, 2, 0, seen=position), "no reply to a count that it has told")
@@ -164,7 +164,7 @@ def a_process_that_hears_of_a_count_it_never_had_ends():
 
 
 def with_two_replicas_a_copy_serves_on():
-    with Nodes(PROGRAMS, SCRATCH.name, 2) as c:
+    with rig.cluster(2) as c:
         begin(c)
         (path,) = image_of_running(c, [1])
         last = add(c, 0)
@@ -175,13 +175,13 @@ def with_two_replicas_a_copy_serves_on():
         has(c.log(0), "has gone back to an earlier state")
 
 
-class WithLogDirs(Nodes):
+class WithLogDirs(rig.Cluster):
     def options(self, i):
         return ["--log-dir", str(self.root / f"log{i}")]
 
 
 def a_snapshot_is_restored_without_its_logs():
-    with WithLogDirs(PROGRAMS, SCRATCH.name) as c:
+    with WithLogDirs(3) as c:
         begin(c)
         c.stop()
         paths = [image(c, i) for i in range(3)]
@@ -197,7 +197,7 @@ def a_snapshot_is_restored_without_its_logs():
 
 
 def a_node_that_its_operator_marks_stays_out_of_strong_buckets():
-    with Nodes(PROGRAMS, SCRATCH.name) as c:
+    with rig.cluster(3) as c:
         begin(c)
         c.stop([2])
         (c.data(2) / "store" / "WAS_SUSPECT").touch()

@@ -25,6 +25,7 @@ import tempfile
 import time
 from pathlib import Path
 
+import rig
 from client import Client, QuoitError, frame, load_schemas
 from harness import (START_S, Skip, check, equal, flip_where, free_ports, has, main, n_accepted,
                      wait_until)
@@ -46,10 +47,7 @@ LINE = re.compile(r'time=\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z level=(error|war
 
 
 def fresh_dir():
-    fresh_dir.n = getattr(fresh_dir, "n", 0) + 1
-    path = Path(SCRATCH.name) / f"d{fresh_dir.n}"
-    path.mkdir()
-    return path
+    return rig.scratch(on_disk=True)
 
 
 def run(*args):
@@ -68,7 +66,8 @@ def usage_error(expect, *args):
 
 
 class Node:
-    """A quoitd that is expected to run; killed at the end of the with block if it still does."""
+    """A quoitd with a command line of the case's own, which is the subject here. It is killed at
+    the end of the with block if it still runs."""
 
     def __init__(self, *options, data=None, settings=None, wait="serving", **popen):
         self.dir = fresh_dir()
@@ -85,24 +84,19 @@ class Node:
                 "".join(f"{k}: {v}\n" for k, v in settings.items()))
             command += ["--config", str(self.dir / "quoit.yaml")]
         self.log_path = self.dir / "log"
-        with open(self.log_path, "wb") as log:
-            self.process = subprocess.Popen(command + [str(o) for o in options], stdout=log,
-                                            stderr=log, stdin=subprocess.DEVNULL, **popen)
+        self.process = rig.Process([*command, *options], self.log_path, **popen)
         try:
             if wait:
                 self.wait_line(wait)
         except Exception:
-            self.process.kill()
-            self.process.wait()
+            self.process.end()
             raise
 
     def __enter__(self):
         return self
 
     def __exit__(self, *_):
-        if self.process.poll() is None:
-            self.process.kill()
-        self.process.wait()
+        self.process.end()
 
     def log(self):
         return self.log_path.read_text(errors="replace")
@@ -205,7 +199,7 @@ def open_addresses_need_insecure():
 # ---- directory and addresses -----------------------------------------------------------------
 
 def the_log_may_be_json():
-    with Node("--log-format", "json", "--name", "n1", wait=None) as node:
+    with Node("--log-format", "json", "--name", "n1", wait=None, partitions=None) as node:
         wait_until("serving", lambda: '"quoitd: serving"' in node.log())
         node.stop()
     lines = [json.loads(line) for line in node.log().splitlines()]
@@ -812,6 +806,7 @@ def equal_names_do_not_form():
               wait=None) as one, \
          Node("--peer-listen", f"127.0.0.1:{ports[1]}", "--cluster", cluster, "--name", "same",
               wait=None) as two:
+        one.process.may_end = two.process.may_end = True
         wait_until("one of them gives up",
                    lambda: one.process.poll() == 1 or two.process.poll() == 1)
         has(one.log() + two.log(), 'both named "same"')
@@ -1305,7 +1300,7 @@ def data_that_is_not_in_memory_is_waited_for_by_others():
                 equal(response.error.code, 0)
                 check(response.get.value == value, "the value")
 
-    with Node("--workers", "1") as node:
+    with Node("--workers", "1", data=fresh_dir() / "data") as node:
         with node.client() as c:
             for i in range(n):
                 c.send(c.request(put=PB.PutRequest(key=c.key(b"k%d" % i), value=value)))

@@ -14,6 +14,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+import rig
 from harness import check, equal, run_all, wait_until
 from pages import Shell, blocks, examples, matches
 
@@ -264,7 +265,7 @@ def main():
              no_example_of_these_pages_was_left_out]
     if not (PACKAGE / "quoit").exists():
         tests.remove(the_first_screen_shows_python)
-    with tempfile.TemporaryDirectory(prefix="quoit-docs-") as scratch:
+    with tempfile.TemporaryDirectory(dir=rig.scratch()) as scratch:
         reader = Reader(Path(scratch))
         try:
             return run_all(tests, reader)

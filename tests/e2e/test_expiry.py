@@ -10,20 +10,14 @@ purge has spared the live records, a case waits until it has removed the expired
 import json
 import signal
 import sys
-import tempfile
 import time
 from pathlib import Path
-from types import SimpleNamespace
 
-from client import load_schemas
 from expiry_nodes import (ALL, CLOCK, HOUR_MS, NO_SPACE, NOT_YET, QUORUM, UNKNOWN_BUCKET,
                           UNKNOWN_OUTCOME, YEAR_S, Cluster, code_of, group, key_of, now_ms)
 from harness import check, equal, main, wait_until
 
-QUOITD, QUOIT, SCHEMAS = (Path(a).resolve() for a in sys.argv[1:4])
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-expiry-")
-TOOLS = SimpleNamespace(quoitd=QUOITD, quoit=QUOIT, scratch=SCRATCH.name,
-                        pb=load_schemas(SCHEMAS, SCRATCH.name))
+QUOITD = Path(sys.argv[1]).resolve()
 NOT_FOUND = 3  # exit code
 JOB_RUNNING, JOB_DONE = 1, 3
 SHORT_MS = 500
@@ -117,19 +111,19 @@ def ends_at_its_moment(c, offsets_ms):
 
 
 def one_node_has_buckets_and_expiry():
-    with Cluster(TOOLS, 1) as c:
+    with Cluster(1) as c:
         ends_at_its_moment(c, [0])
         use_buckets_and_many_keys(c)
 
 
 def three_nodes_have_them_with_clocks_400_ms_apart():
-    with Cluster(TOOLS, clocks={1: 0.4, 2: 0.2}) as c:
+    with Cluster(clocks={1: 0.4, 2: 0.2}) as c:
         ends_at_its_moment(c, [0, 400, 200])
         use_buckets_and_many_keys(c)
 
 
 def a_new_bucket_is_found_at_once_through_another_node():
-    with Cluster(TOOLS) as c:
+    with Cluster() as c:
         for n in range(12):
             name = b"b%d" % n
             with c.client((n + 1) % 3) as finder, c.client((n + 2) % 3) as writer:
@@ -176,7 +170,7 @@ def all_is_well_once_it_is_right(c, wrong):
 
 
 def a_clock_is_a_year_ahead_from_the_start():
-    with Cluster(TOOLS, clocks={2: YEAR_S}) as c:
+    with Cluster(clocks={2: YEAR_S}) as c:
         put_kept(c)
         purges_spare_the_live_ones(c, 2)
         with c.client(2) as client:
@@ -194,7 +188,7 @@ def a_clock_is_a_year_ahead_from_the_start():
 
 
 def a_clock_jumps_a_year_ahead():
-    with Cluster(TOOLS, clocks={2: 0}) as c:
+    with Cluster(clocks={2: 0}) as c:
         put_kept(c, 2)
         c.put(2, SHORT, ttl_ms=SHORT_MS)
         c.wait_held(len(KEPT))  # so its clock was trusted
@@ -228,7 +222,7 @@ def a_node_alone_destroys_nothing_within_the_time_of_trust():
         c.set_clock(0, 0)
         wait_until("it goes by the right clock", lambda: c.get(0, [A_LIVE_KEY]))
         c.has_only(KEPT, SHORT)
-    with Cluster(TOOLS, 1, clocks={0: 0}, clock_trust=f"{trust_s}s") as c:
+    with Cluster(1, clocks={0: 0}, clock_trust=f"{trust_s}s") as c:
         put_kept(c)
         c.put(0, SHORT, ttl_ms=SHORT_MS)
         c.wait_held(len(KEPT))  # so its clock was trusted
@@ -274,7 +268,7 @@ def records_expire_and_a_bucket_goes_while_slots_move():
     def held_by_all():
         held = [c.held(i) for i in c.nodes(None)]
         return None not in held and tuple(map(sum, zip(*held)))
-    with Cluster(TOOLS) as c:
+    with Cluster() as c:
         stays, goes = (c.bucket(0, "CREATE", name, ttl_ms=HOUR_MS) for name in (b"stays", b"goes"))
         put_kept(c)
         c.put(0, LIVE, bucket=stays)
@@ -308,7 +302,7 @@ def records_expire_and_a_bucket_goes_while_slots_move():
 def an_older_value_does_not_come_back_with_a_node_that_was_away():
     newer = group(b"k%d", value_bytes=2000)
     read_early = list(OLDER)[::2]  # the others are left to the comparison of replicas
-    with Cluster(TOOLS) as c:
+    with Cluster() as c:
         dropped = c.bucket(0, "CREATE", b"dropped")
         c.put(0, FOREVER, bucket=dropped)
         put_kept(c)
@@ -338,7 +332,7 @@ def survives_kills(n):
         c.stop(None, signal.SIGKILL)
         c.start()
         c.wait_all_up()
-    with Cluster(TOOLS, n) as c:
+    with Cluster(n) as c:
         timed = c.bucket(0, "CREATE", b"timed", ttl_ms=HOUR_MS)
         dropped = c.bucket(0, "CREATE", b"dropped")
         put_kept(c)
@@ -393,12 +387,12 @@ def is_emptied_by_expiry(c, nodes):
 
 
 def a_full_disk_is_emptied_by_expiry():
-    with Cluster(TOOLS, 1, purge_age="10m", map_size="8MiB") as c:
+    with Cluster(1, purge_age="10m", map_size="8MiB") as c:
         is_emptied_by_expiry(c, [0])
 
 
 def full_disks_are_emptied_while_a_node_is_away():
-    with Cluster(TOOLS, purge_age="10m", map_size="8MiB") as c:
+    with Cluster(purge_age="10m", map_size="8MiB") as c:
         c.stop([2])
         c.wait_all_up([0, 1])
         is_emptied_by_expiry(c, [0, 1])

@@ -12,6 +12,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+import rig
 from harness import check, equal, run_all, wait_until
 from pages import blocks
 from python_clients import load
@@ -150,7 +151,7 @@ def main():
     tests = [a_feed_is_turned_on_and_watched]
     if (PACKAGE / "quoit").exists():
         tests += [the_cache_comes_to_equal_its_bucket, the_relay_delivers_each_message]
-    with tempfile.TemporaryDirectory(prefix="quoit-docs-") as scratch:
+    with tempfile.TemporaryDirectory(dir=rig.scratch()) as scratch:
         reader = Reader(Path(scratch))
         try:
             return run_all(tests, reader)

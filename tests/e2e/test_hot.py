@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """An operator asks what is hot, what was slow and who is connected, while clients load three nodes
 with TLS. A rate is only waited for: how high it gets depends on the machine.
+The cases are one story: they run in their order.
 
     test_hot.py QUOITD QUOIT PROTO_DIR ROOT [NAME...]       prints TAP
 """
@@ -15,25 +16,24 @@ import resource
 import signal
 import subprocess
 import sys
-import tempfile
 import unicodedata
 from pathlib import Path
 
 import doors
-from client import load_schemas
-from doors import READ, WRITE, TlsNodes, grant, refused
+import rig
+from doors import READ, WRITE, grant, refused
 from fake_node import FakeNode
-from harness import check, chosen, equal, has, run_all, wait_until
-from partition_nodes import ERROR, NOT_FOUND, USAGE, Cluster, row
+from harness import START_S, check, chosen, equal, has, run_all, wait_until
+from partition_nodes import ERROR, NOT_FOUND, USAGE, row
 
-QUOITD, QUOIT, PROTO, ROOT = (Path(a).resolve() for a in sys.argv[1:5])
+QUOIT, PROTO, ROOT = (Path(a).resolve() for a in sys.argv[2:5])
 DENIED = 7
 HOSTILE = b"<script>\x1b[2J\t\n" + "\u202e".encode() + b"\xff"
 ESCAPED = r"<script>\x1b[2J\x09\x0a\xe2\x80\xae\xff"
 TRACE = "4bf92f3577b34da6a3ce929d0e0e4736"
 
 
-class Secure(TlsNodes, Cluster):
+class Secure(rig.Cluster):
     @contextlib.contextmanager
     def load(self, *options):
         """A `quoit bench` that goes on while the `with` lasts."""
@@ -42,7 +42,7 @@ class Secure(TlsNodes, Cluster):
                  "bench", "-t", "60s", "--rate", "300", "--clients", "4", "--duration", "10m",
                  "--reads", "95", *options],
                 stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-                env={k: v for k, v in os.environ.items() if not k.startswith("QUOIT_")}) as bench:
+                env=rig.ENV) as bench:
             try:
                 yield
             finally:
@@ -347,7 +347,8 @@ def a_recording_that_fills_its_disk_keeps_whole_lines(c):
 def an_older_node_is_told_of_in_a_sentence(c):
     with FakeNode(c.pb, {}) as node:
         for verb in "hot", "slow", "clients":
-            p = Cluster.quoit(c, 0, "admin", verb, "--direct", "-e", node.address)
+            p = subprocess.run([QUOIT, "admin", verb, "--direct", "-e", node.address], env=rig.ENV,
+                               capture_output=True, text=True, timeout=START_S)
             equal((p.returncode, p.stdout), (ERROR, ""))
             has(words(p.stderr), f"{node.address} runs an older quoitd, which cannot tell this")
 
@@ -384,10 +385,8 @@ def main():
              a_recording_that_fills_its_disk_keeps_whole_lines,
              an_older_node_is_told_of_in_a_sentence,
              a_stopped_node_is_named_and_so_is_the_request_that_waited_for_it, a_dead_node_is_named]
-    with tempfile.TemporaryDirectory(prefix="quoit-hot-") as scratch, \
-            Secure((QUOITD, QUOIT), scratch, load_schemas(PROTO, scratch),
-                   more=["--steward-every", "1h", "--slow-request", "200ms"]) as c:
-        return run_all(chosen(tests, sys.argv[5:]), c)
+    with Secure(3, tls=True, steward_every="1h", slow_request="200ms") as c:
+        return run_all(chosen(tests, sys.argv[5:], is_story=True), c)
 
 
 if __name__ == "__main__":

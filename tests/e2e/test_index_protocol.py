@@ -12,12 +12,12 @@ import tempfile
 import urllib.request
 from pathlib import Path
 
+import rig
 from client import load_schemas, partition_of
-from doors import ADMIN, DENIED, MONITOR, READ, TlsNodes, grant, refused
+from doors import ADMIN, DENIED, MONITOR, READ, grant, refused
 from harness import START_S, check, chosen, equal, free_ports, has, run_all, wait_until
 from rights_table import AGE, ALL_MATCH, PARTITIONS, index
 
-PROGRAMS = [Path(a).resolve() for a in sys.argv[1:3]]
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-index-protocol-")
 PB = load_schemas(sys.argv[3], SCRATCH.name)
 AUDIT = Path(SCRATCH.name) / "audit"
@@ -29,7 +29,7 @@ CONDITION = b"\1\1\0\6" + AGE + b"\1\5\0\0\1\x10\0"
 ROWS, COUNT = CONDITION + bytes(3) + b"\xff" * 8, CONDITION + b"\1\3\0\0\0" + b"\xff" * 8
 
 
-class Site(TlsNodes):
+class Site(rig.Cluster):
     """The bucket `people` has records under in/ and out/, and the indexes `near` and `far`."""
 
     def fill(self):
@@ -197,7 +197,7 @@ TESTS = [no_request_reaches_a_hidden_bucket,
          wrong_orders_are_refused_with_their_cause, logs_and_metrics_tell_of_indexes]
 
 if __name__ == "__main__":
-    with Site(PROGRAMS, SCRATCH.name, PB, 1, more=[
+    with Site(1, tls=True, more=[
             "--audit-log", str(AUDIT), "--http-listen", f"127.0.0.1:{MONITOR_PORT}"]) as site:
         site.fill()
         sys.exit(run_all(chosen(TESTS, sys.argv[4:]), site))

@@ -14,10 +14,11 @@ import tempfile
 import time
 from pathlib import Path
 
+import rig
 from backup_folder import manifest, part, rewrite_manifest
-from harness import START_S, check, chosen, equal, free_ports, has, run_all, wait_until
+from harness import START_S, check, chosen, equal, has, run_all, wait_until
 from pages import Shell, examples
-from partition_nodes import NOT_FOUND, OK, REFUSED, USAGE, Repeating, Scraped, row
+from partition_nodes import NOT_FOUND, OK, REFUSED, USAGE, Repeating, row
 from terminal import CLEAN, CTRL_C, Terminal
 
 QUOITD, QUOIT, SOURCE, LIBRARY = (Path(a).resolve() for a in sys.argv[1:5])
@@ -25,20 +26,16 @@ SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-indexes-")
 PARTIAL, INTERRUPTED = 10, 130
 CITIES = [f"c{i}" for i in range(30)]
 REPAIR_LOOK_S = 2  # a repair may take 45 s, and each look reads a whole bucket
-SMALL = "--by hash --parts 2"  # a query asks each partition, and the shared ring has 1024
+SMALL = "--by hash --parts 2"  # a query asks each partition, and the shared ring has many
 
 
 def person(rng):
     return json.dumps({"age": rng.randrange(100), "city": rng.choice(CITIES)})
 
 
-class Site(Scraped):
+class Site(rig.Cluster):
     def __init__(self, n=3):
-        super().__init__((QUOITD, QUOIT), SCRATCH.name, n)
-
-    def add(self):
-        self.monitors += free_ports(1)
-        return super().add()
+        super().__init__(n, monitors=True)
 
     def people(self, bucket, n):
         rng = random.Random(n)

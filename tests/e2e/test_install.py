@@ -19,9 +19,9 @@ import sys
 import tempfile
 from pathlib import Path
 
+import rig
 from doors import Authority
 from harness import START_S, check, chosen, equal, free_port, has, run_all, wait_until
-from nodes import Nodes
 
 QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
 SOURCE = Path(__file__).resolve().parents[2]
@@ -223,7 +223,7 @@ def verbs_and_options_are_completed():
 @contextlib.contextmanager
 def cluster():
     """The member n0, which has had one job, and the candidates n1 and ODD_NAME."""
-    with Nodes((QUOITD, QUOIT), SCRATCH, 1) as nodes:
+    with rig.cluster(1) as nodes:
         nodes.join(nodes.add(), 0)
         nodes.start([nodes.add()], ["--join", f"127.0.0.1:{nodes.peers[0]}", "--name", ODD_NAME])
         nodes.wait_candidates(["n1", ODD_NAME], [0])

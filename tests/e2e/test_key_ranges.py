@@ -12,11 +12,12 @@ import signal
 import subprocess
 import sys
 
-from doors import READ, WRITE, TlsNodes, grant
+import rig
+from doors import READ, WRITE, grant
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
-from order_model import (CLEAN, ERROR, INTERRUPTED, NO_QUORUM, NOT_FOUND, OK, PARTIAL, QUOIT,
-                         QUOITD, SCRATCH, TOOLS, USAGE, cluster, command, page, parsed, printed,
-                         quoit, raw, same, store, token_on_stderr, told)
+from order_model import (CLEAN, ERROR, INTERRUPTED, NOT_FOUND, NO_QUORUM, OK, PARTIAL, USAGE,
+                         cluster, command, page, parsed, printed, quoit, raw, same, store,
+                         token_on_stderr, told)
 
 HELD, DENIED, CLOSED = 4, 7, 9
 RANGE = "--by range --at g,n,t"
@@ -318,7 +319,7 @@ def ctrl_c_ends_an_export_with_a_whole_line(c):
 
 @case
 def a_user_gets_only_the_keys_and_bounds_of_its_prefix(_):
-    with TlsNodes((QUOITD, QUOIT), SCRATCH.name, TOOLS.pb, n=1, more=["--replicas=1"]) as c:
+    with rig.cluster(1, tls=True, replicas=1) as c:
         def run(line, user="ann", ok=OK, stdin=None):
             done = c.quoit(0, *line.split(), user=user, stdin=stdin)
             equal(done.returncode, ok, f"{line}: {done.stderr}")
@@ -341,8 +342,12 @@ def a_user_gets_only_the_keys_and_bounds_of_its_prefix(_):
 
 @case
 def a_dead_node_fails_only_what_needs_it_and_a_token_fetches_that_later(c):
-    safe, b = bucket(c, RANGE, WORDS), bucket(c, RANGE + " --replicas 1", WORDS)
-    holder = {key.decode(): told(c, "where", *b, key)["owners"][0]["node"] for key, _ in WORDS}
+    safe = bucket(c, RANGE, WORDS)
+    for _ in range(20):  # the partitions after hare's must be on other nodes
+        b = bucket(c, RANGE + " --replicas 1", WORDS)
+        holder = {key.decode(): told(c, "where", *b, key)["owners"][0]["node"] for key, _ in WORDS}
+        if holder["hare"] not in (holder["newt"], holder["zebra"]):
+            break
     lost = [key for key in holder if holder[key] == holder["hare"]]
     dead = int(holder["hare"][1:])
     c.stop([dead], signal.SIGKILL)
@@ -351,10 +356,10 @@ def a_dead_node_fails_only_what_needs_it_and_a_token_fetches_that_later(c):
         same(exported(c, *safe), list(WORDS.items()), "with three replicas")
         equal(keys_of(quoit(c, "ls", *b, "--start", "n", "--end", "t")), ["newt", "otter"])
         has(quoit(c, "ls", *b, "h", "--explain").stdout, holder["hare"])
-        quoit(c, "ls", *b, "h", "--timeout", "1s", ok=NO_QUORUM)
+        quoit(c, "ls", *b, "h", "--timeout", "3s", ok=NO_QUORUM)
         tokens = {}
         for args in ("export",), ("ls", "--reverse", "--start", "b"):
-            done = quoit(c, *args, *b, "--timeout", "1s", ok=PARTIAL)
+            done = quoit(c, *args, *b, "--timeout", "3s", ok=PARTIAL)
             has(done.said, "INCOMPLETE")
             has(done.said, holder["hare"])
             tokens[args] = token_on_stderr(done), set(keys_of(done))

@@ -9,15 +9,13 @@ The two programs have the checks. test_strong.py tests leases through `quoit loc
 import signal
 import subprocess
 import sys
-import tempfile
 from pathlib import Path
 
+import rig
 from harness import START_S, chosen, equal, run_all, wait_until
-from nodes import Nodes
 from processes import suspend
 
-QUOITD, QUOIT, LEASE, STOP = (Path(a).resolve() for a in sys.argv[1:5])
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-leases-")
+LEASE, STOP = (Path(a).resolve() for a in sys.argv[3:5])
 
 
 def run(c, case):
@@ -64,7 +62,7 @@ TESTS = [holders_take_turns_with_growing_tokens, mistakes_are_refused,
          every_blocking_call_can_be_stopped_and_the_handle_goes_on]
 
 if __name__ == "__main__":
-    with Nodes((QUOITD, QUOIT), SCRATCH.name, n=1) as shared:
+    with rig.cluster(1) as shared:
         made = shared.quoit(0, "admin", "bucket", "create", "locks", "--kind", "strong")
         equal(made.returncode, 0, made.stderr)
         sys.exit(run_all(chosen(TESTS, sys.argv[5:]), shared))

@@ -15,8 +15,8 @@ import time
 from pathlib import Path
 from types import SimpleNamespace
 
+import rig
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
-from nodes import WAIT_S, Nodes
 from promise_upgrade import Users
 
 QUOITD, NEXT, QUOIT, SOURCE = (Path(a).resolve() for a in sys.argv[1:5])
@@ -26,16 +26,16 @@ KEYS = 200
 NOW, NEW = 5, 6  # the highest levels of quoitd and of quoitd-next
 
 
-class Cluster(Nodes):
+class Cluster(rig.Cluster):
     def __init__(self, n=3, quoitd=QUOITD):
-        super().__init__((quoitd, QUOIT), SCRATCH.name, n)
+        super().__init__(n, programs=(quoitd, QUOIT))
 
     def restart(self, i, quoitd):
         """As another version, and waits until the cluster does not need it any less than before."""
         self.stop([i])
         self.quoitd = quoitd
         self.start([i])
-        wait_until(f"n{i} says HEALTHY", lambda: self.status(i).get("verdict") == "HEALTHY", WAIT_S)
+        wait_until(f"n{i} says HEALTHY", lambda: self.status(i).get("verdict") == "HEALTHY")
 
     def levels(self, i=0):
         """(the cluster's level, the highest possible one, {node: levels})."""
@@ -47,7 +47,7 @@ class Cluster(Nodes):
 
     def wait_levels(self, wanted):
         for i in self.nodes(None):
-            wait_until(f"n{i} knows of {wanted}", lambda i=i: self.levels(i) == wanted, WAIT_S)
+            wait_until(f"n{i} knows of {wanted}", lambda i=i: self.levels(i) == wanted)
 
     def fill(self):
         for k in range(0, KEYS, 50):
@@ -66,11 +66,11 @@ class Cluster(Nodes):
 class Mixed(Cluster):
     """The first node is of today's version, the others of the next."""
 
-    def start(self, nodes=None, how=None):
-        for i in self.nodes(nodes):
-            if nodes is None:
-                self.quoitd = NEXT if i else QUOITD
-            super().start([i], how)
+    def form(self):
+        self.start([0])
+        self.quoitd = NEXT
+        self.start(self.nodes(None)[1:])
+        self.all_have(1)
 
 
 def a_user():
@@ -146,11 +146,11 @@ def who_was_removed_hears_that_in_an_older_version_too():
     with Cluster(4) as c:
         c.stop([3])
         wait_until("n3 is removed", lambda: c.quoit(0, "admin", "remove", "n3",
-                                                    "--yes").returncode == 0, WAIT_S)
+                                                    "--yes").returncode == 0)
         for i in range(3):
             c.restart(i, NEXT)
         wait_until("the raise goes through", lambda: c.quoit(
-            0, "admin", "upgrade", str(NEW), "--yes").returncode == 0, WAIT_S)
+            0, "admin", "upgrade", str(NEW), "--yes").returncode == 0)
         refuses_to_start(c, 3, QUOITD, "this node was removed from cluster")
 
 
@@ -182,7 +182,7 @@ def a_raise_names_those_that_keep_it_from_being_done():
         c.restart(0, QUOITD)  # nothing was marked
         c.restart(0, NEXT)
         wait_until("the raise goes through", lambda: c.quoit(
-            0, "admin", "upgrade", str(NEW), "--yes").returncode == 0, WAIT_S)
+            0, "admin", "upgrade", str(NEW), "--yes").returncode == 0)
         c.wait_levels((NEW, NEW, {"n0": (1, NEW), "n1": (1, NEW), "n2": (1, NEW)}))
 
 

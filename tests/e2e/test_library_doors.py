@@ -10,19 +10,17 @@ import os
 import ssl
 import subprocess
 import sys
-import tempfile
 from pathlib import Path
 
-from client import Client, load_schemas
-from doors import (OUTSIDE, READ, TLS, WRITE, Authority, TlsNodes, enter_namespace, fingerprint,
-                   grant, refused, replace_files)
+import rig
+from client import Client
+from doors import (OUTSIDE, READ, TLS, WRITE, Authority, enter_namespace, fingerprint, grant,
+                   refused, replace_files)
 from harness import START_S, Skip, chosen, equal, has, run_all, wait_until
-from nodes import Nodes
 
 NO_NETWORK = enter_namespace()
-QUOITD, QUOIT, PROTO_DIR, PROGRAM = (Path(a).resolve() for a in sys.argv[1:5])
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-library-doors-")
-PB = load_schemas(PROTO_DIR, SCRATCH.name)
+PROGRAM = Path(sys.argv[4]).resolve()
+PB = rig.schemas()
 CROWD = os.environ.get("CROWD", "100")  # connections of one handle
 REFUSAL_S = 45  # less than the timeout of one of the program's calls
 
@@ -125,21 +123,14 @@ def endpoints_are_checked_by_host_and_members_by_name(c):
 
 
 def a_failed_login_does_not_become_nobody_on_a_plain_node(c):
-    with Nodes((QUOITD, QUOIT), SCRATCH.name, n=1) as plain:
+    with rig.cluster(1) as plain:
         run(plain, "plain", c.folder_of("root"), timeout=REFUSAL_S)
-
-
-class OpenNodes(Nodes):
-    host = OUTSIDE
-
-    def options(self, _):
-        return ["--insecure"]
 
 
 def no_password_goes_over_plain_text_off_loopback(_):
     if NO_NETWORK:
         raise Skip(NO_NETWORK)
-    with OpenNodes((QUOITD, QUOIT), SCRATCH.name, n=1) as plain:
+    with rig.cluster(1, host=OUTSIDE, more=["--insecure"]) as plain:
         run(plain, "in_the_open", timeout=REFUSAL_S)
         with Client(PB, (plain.host, plain.clients[0])) as client:
             has(refused(TLS, client.access, "LIST_HASHES"), "only on loopback")
@@ -164,6 +155,6 @@ TESTS = [mistakes_of_a_program_are_told_before_anything_is_sent, every_order_sho
          no_password_goes_over_plain_text_off_loopback, no_node_has_ended_meanwhile]
 
 if __name__ == "__main__":
-    with TlsNodes((QUOITD, QUOIT), SCRATCH.name, PB) as shared:
+    with rig.cluster(3, tls=True) as shared:
         shared.add_user("watch", roles=["monitor"], password="right")
         sys.exit(run_all(chosen(TESTS, sys.argv[5:]), shared))

@@ -9,12 +9,12 @@ import sys
 import tempfile
 from pathlib import Path
 
+import rig
 from client import load_schemas
-from doors import ADMIN, MONITOR, READ, WRITE, TlsNodes, grant, refused
+from doors import ADMIN, MONITOR, READ, WRITE, grant, refused
 from harness import check, chosen, equal, has, run_all, wait_until
-from partition_nodes import NOT_FOUND, OK, REFUSED, USAGE, Cluster
+from partition_nodes import NOT_FOUND, OK, REFUSED, USAGE
 
-PROGRAMS = [Path(a).resolve() for a in sys.argv[1:3]]
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-limit-orders-")
 PB = load_schemas(sys.argv[3], SCRATCH.name)
 AUDIT = Path(SCRATCH.name) / "audit"
@@ -22,7 +22,7 @@ DENIED = 7
 BAD_REQUEST, UNSUPPORTED, UNKNOWN_BUCKET = 2, 3, 8
 
 
-class Site(TlsNodes, Cluster):
+class Site(rig.Cluster):
     def said(self, user, line, ok=OK):
         p = self.quoit(0, "-t", "60s", *line.split(), user=user)
         equal(p.returncode, ok, f"`{line}` of {user} said {p.stdout + p.stderr!r}; exit code")
@@ -141,7 +141,7 @@ def limits_follow_the_name_through_a_switch(c):
 def a_restore_sets_the_limits_after_the_records(_):
     """The tenant is far above its quota."""
     folder = Path(SCRATCH.name) / "backup"
-    with Site(PROGRAMS, SCRATCH.name, PB, 1) as c:
+    with Site(1, tls=True) as c:
         c.bucket("kept --by list")
         c.fill("kept", "eu:", 40, 1000)
         c.run("admin user add ann --role writer")
@@ -175,6 +175,5 @@ TESTS = [a_limit_is_set_changed_shown_and_removed, mistakes_are_refused_with_the
          limits_follow_the_name_through_a_switch, a_restore_sets_the_limits_after_the_records]
 
 if __name__ == "__main__":
-    with Site(PROGRAMS, SCRATCH.name, PB, 1,
-              more=["--audit-log", str(AUDIT)]) as site:
+    with Site(1, tls=True, more=["--audit-log", str(AUDIT)]) as site:
         sys.exit(run_all(chosen(TESTS, sys.argv[4:]), site))

@@ -8,7 +8,6 @@ nodes, and on a fake node for failures that must hit one key and no other. Also 
 import codecs
 import gzip
 import json
-import os
 import random
 import select
 import signal
@@ -17,23 +16,23 @@ import sys
 import tempfile
 from pathlib import Path
 
+import rig
 from client import load_schemas
 from fake_node import CUT, FakeNode
 from harness import START_S, check, chosen, equal, free_port, has, run_all
-from nodes import Nodes
 
-QUOITD, QUOIT, PROTO = (Path(a).resolve() for a in sys.argv[1:4])
+QUOIT, PROTO = (Path(a).resolve() for a in sys.argv[2:4])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-many-")
 pb = load_schemas(PROTO, Path(SCRATCH.name))
 OK, ERROR, USAGE, NOT_FOUND, UNREACHABLE, UNKNOWN, NO_QUORUM = 0, 1, 2, 3, 5, 6, 8
 PARTIAL, INTERRUPTED = 10, 130
 NO_QUORUM_CODE, NO_SPACE_CODE, CORRUPT_CODE = 13, 14, 18  # on the wire
-CLEAN = {k: v for k, v in os.environ.items() if not k.startswith("QUOIT_")}
+CLEAN = rig.ENV
 
 
 def command(to, *args):
     """to: a cluster, a fake node or an address."""
-    if isinstance(to, Nodes):
+    if isinstance(to, rig.Cluster):
         where = ["-e", ",".join(f"127.0.0.1:{p}" for p in to.clients), "--timeout", "30s"]
     else:
         where = ["--direct", "-e", getattr(to, "address", to)]
@@ -183,7 +182,7 @@ def a_slow_pipe_is_answered_line_by_line_and_interrupted(c):
 
 def one_dead_node_fails_no_key_and_two_fail_all(_):
     keys = numbered("dead", 300)
-    with Nodes((QUOITD, QUOIT), SCRATCH.name) as c:
+    with rig.cluster(3) as c:
         c.stop([0])
         quoit(c, "put", "-", input=lines((k, k) for k in keys))
         check(quoit(c, "get", *keys).stdout == lines((k, k) for k in keys), "all are there")
@@ -230,7 +229,7 @@ def a_write_without_an_answer_is_unknown_and_not_sent_again(_):
 def a_long_list_ends_when_nothing_succeeds(_):
     keys = numbered("hopeless", 50_000)
     with FakeNode(pb, {"put": lambda _: refusal(NO_QUORUM_CODE)}) as node:
-        p = subprocess.run(command(node, "put", "-", "--timeout", "300ms", "-o", "jsonl"),
+        p = subprocess.run(command(node, "put", "-", "--timeout", "2s", "-o", "jsonl"),
                            input=lines((k, b"") for k in keys), capture_output=True, env=CLEAN,
                            timeout=START_S)
         told = [o["key"].encode() for o in objects(p)]
@@ -305,5 +304,5 @@ TESTS = [thousands_of_keys_take_one_process_each_way, each_key_has_its_line_of_j
          values_beyond_the_librarys_room_are_all_printed]
 
 if __name__ == "__main__":
-    with Nodes((QUOITD, QUOIT), SCRATCH.name) as shared:
+    with rig.cluster(3) as shared:
         sys.exit(run_all(chosen(TESTS, sys.argv[4:]), shared))

@@ -14,7 +14,7 @@ import sys
 
 from expiry_nodes import HOUR_MS, now_ms
 from harness import START_S, check, chosen, equal, free_port, has, run_all, wait_until
-from order_model import (CLEAN, ERROR, NOT_FOUND, OK, PARTIAL, TOOLS, UNREACHABLE, USAGE, bounds,
+from order_model import (CLEAN, ERROR, NOT_FOUND, OK, PARTIAL, UNREACHABLE, USAGE, bounds,
                          cluster, command, numbered, page, parsed, printed, quoit, raw, same,
                          select, spread, store, token_on_stderr, told)
 from promise_data import answers
@@ -217,7 +217,7 @@ def many_tombstones_hide_no_record_behind_them(*clusters):
     """Their sort keys are long, so that they fill more than a page on each side."""
     for c in clusters:
         with c.client(0) as client:
-            answers(client, [{"del": TOOLS.pb.DeleteRequest(
+            answers(client, [{"del": c.pb.DeleteRequest(
                 key=client.key(b"graves", (side + b"%d" % i).ljust(380, b".")), level=3)}
                 for side in (b"a", b"z") for i in range(800)])
         store(c, {(b"graves", b"m"): b"live"})

@@ -13,12 +13,11 @@ import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from client import Client
+import rig
 from doors import MONITOR, OUTSIDE, READ, WRITE, code_of, grant, hashed
 from harness import START_S, Skip, check, chosen, equal, free_ports, has, run_all, wait_until
-from nodes import Nodes
 from processes import suspend
-from watched import NO_NETWORK, PB, PROGRAMS, SCRATCH, SECRET, Watched, basic, says
+from watched import NO_NETWORK, SECRET, Watched, basic, says
 
 LOOPBACK = "127.0.0.1"
 ACTIVITY = "/api/activity?parts=keys,partitions,buckets,users,findings,slow,history"
@@ -31,19 +30,15 @@ STACK = contextlib.ExitStack()
 MADE = {}
 
 
-class Plain(Nodes):
+class Plain(rig.Cluster):
     def __init__(self, n=1, monitors_at=LOOPBACK, clients_at=LOOPBACK):
         if NO_NETWORK:
             raise Skip(NO_NETWORK)
-        super().__init__(PROGRAMS, SCRATCH.name, n)
+        super().__init__(n, host=clients_at)
         self.monitors = [(monitors_at, port) for port in free_ports(n + 1)]
-        self.host = clients_at
 
     def options(self, i):
         return ["--insecure", "--http-listen", "%s:%d" % self.monitors[i]]
-
-    def client(self, i, _=None):
-        return Client(PB, (self.host, self.clients[i]))
 
 
 def ask(conn, path, login=None, method="GET", **headers):
@@ -198,7 +193,7 @@ def without_tls_all_is_shown_as_the_command_tells_it():
            for p in json.loads(run(c, "admin partitions orders -o json"))["partitions"]])
     shared = told(plainly(c, "/api/ring?bucket=1"))
     equal((shared["bucket"], shared["keys"]), (0, None))
-    equal([sorted(holders) for holders in shared["holders"]], [[0, 1]] * 1024)
+    equal([sorted(holders) for holders in shared["holders"]], [[0, 1]] * 64)
 
 
 def many_browsers_at_once_are_all_answered():

@@ -9,6 +9,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+import rig
 from harness import equal, run_all
 from pages import blocks
 from test_docs import SOURCE, Reader
@@ -63,7 +64,7 @@ def main():
              the_records_of_a_region_are_pinned_to_its_nodes, a_partition_is_dropped_and_opened,
              a_tenant_gets_its_nodes, a_time_bucket_takes_the_writes_of_today,
              a_bucket_gets_another_scheme, no_example_was_left_out]
-    with tempfile.TemporaryDirectory(prefix="quoit-docs-") as scratch:
+    with tempfile.TemporaryDirectory(dir=rig.scratch()) as scratch:
         reader = Reader(Path(scratch))
         try:
             return run_all(tests, reader)

@@ -11,20 +11,16 @@ import itertools
 import pickle
 import signal
 import sys
-import tempfile
 import uuid
 from datetime import datetime, timedelta, timezone
-from pathlib import Path
 
-from doors import TlsNodes
+import rig
 from harness import check, chosen, equal, free_port, has, run_all, wait_until
 from python_clients import Cluster, connect_aio, load, raises
 
-QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
 load(sys.argv[3])
 import quoit  # noqa: E402
 
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-python-")
 CONNECTS = (quoit.connect, connect_aio)
 HOUR = timedelta(hours=1)
 TESTS = []
@@ -268,7 +264,7 @@ def without_a_node_calls_are_refused(c):
 
 @case
 def a_write_without_an_answer_is_not_refused(c):
-    with Cluster((QUOITD, QUOIT), SCRATCH.name, 1) as one:
+    with Cluster(1) as one:
         for connect, put in itertools.product(CONNECTS, ("put", "put_many")):
             with connect(one.endpoints, timeout=30) as db:
                 arguments = ("k", "v") if put == "put" else ({"a": "1", "b": "2"},)
@@ -279,7 +275,7 @@ def a_write_without_an_answer_is_not_refused(c):
 
 @case
 def a_gap_never_looks_like_the_end(_):
-    with Cluster((QUOITD, QUOIT), SCRATCH.name) as c, quoit.connect(c.endpoints) as blocking, \
+    with Cluster(3) as c, quoit.connect(c.endpoints) as blocking, \
             connect_aio(c.endpoints) as aio:
         sorts = [b"%04d" % i for i in range(1500)]
         blocking.put_many({("k", sort): bytes(2000) for sort in sorts}, timeout=30)
@@ -303,7 +299,7 @@ def a_gap_never_looks_like_the_end(_):
 
 @case
 def activity_names_a_key_and_a_connection(_):
-    with Cluster((QUOITD, QUOIT), SCRATCH.name, 1) as c, quoit.connect(c.endpoints) as blocking, \
+    with Cluster(1) as c, quoit.connect(c.endpoints) as blocking, \
             connect_aio(c.endpoints) as aio:
         for db, key in (blocking, b"\xff1"), (aio, b"\xff2"):
             def is_first():
@@ -323,7 +319,7 @@ def activity_names_a_key_and_a_connection(_):
 
 @case
 def certificates_and_passwords_log_in(_):
-    with TlsNodes((QUOITD, QUOIT), SCRATCH.name, n=1) as c:
+    with rig.cluster(1, tls=True) as c:
         def run(line):
             done = c.quoit(0, *line.split())
             equal(done.returncode, 0, done.stderr)
@@ -386,5 +382,5 @@ def both_clients_have_the_same_methods(_):
 
 
 if __name__ == "__main__":
-    with Cluster((QUOITD, QUOIT), SCRATCH.name) as shared:
+    with Cluster(3) as shared:
         sys.exit(run_all(chosen(TESTS, sys.argv[4:]), shared))

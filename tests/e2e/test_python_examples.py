@@ -21,7 +21,7 @@ from contextlib import ExitStack, chdir, redirect_stdout, suppress
 from pathlib import Path
 from unittest import mock
 
-from doors import TlsNodes
+import rig
 from harness import START_S, check, equal, has, main, wait_until
 
 QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
@@ -69,7 +69,7 @@ class Run:
 def the_examples_survive_the_death_of_a_node():
     first, *others = sorted(SOURCE.glob("client/python/examples/*.py"))
     equal(len(others), 2, "further examples")
-    with TlsNodes((QUOITD, QUOIT), SCRATCH) as c, ExitStack() as stack:
+    with rig.cluster(3, tls=True) as c, ExitStack() as stack:
         endpoints = ",".join(f"{c.host}:{port}" for port in c.clients)
         tls = str(c.folder_of("root"))
         runs = [Run(stack, first, QUOIT_ENDPOINTS=endpoints, QUOIT_TLS=tls),
@@ -142,7 +142,7 @@ def follow(page, addresses):
 
 def the_manual_prints_what_it_says():
     with (quoit.testing.TemporaryNode() as node, chdir(SCRATCH),
-          TlsNodes((QUOITD, QUOIT), SCRATCH, n=1) as c):
+          rig.cluster(1, tls=True) as c):
         c.authority.user("root", folder=SCRATCH / "quoit-certs/users/shop")
         names, text = follow("docs/python.md", {
             "127.0.0.1:7400": node.endpoints,

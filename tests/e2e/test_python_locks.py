@@ -12,20 +12,18 @@ import shlex
 import signal
 import subprocess
 import sys
-import tempfile
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from doors import TlsNodes
+import rig
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
 from python_clients import Cluster, load, n_descriptors, raises
 
-QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
+QUOIT = Path(sys.argv[2]).resolve()
 load(sys.argv[3])
 import quoit  # noqa: E402
 
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-python-locks-")
 LONG_S = 60  # a ttl, wait or timeout that no case reaches
 KEPT_S = 6  # a ttl that leaves a busy machine 2 s for a renewal
 
@@ -162,7 +160,7 @@ def renewals_end_before_the_exit_cleans_up_openssl(_):
                          args=[lease.__enter__()]).start()
         print("held", flush=True)
     """
-    with TlsNodes((QUOITD, QUOIT), SCRATCH.name, n=1) as c:
+    with rig.cluster(1, tls=True) as c:
         where = f"{c.host}:{c.clients[0]}", c.folder_of("root")
         with quoit.connect(where[0], tls=where[1], timeout=LONG_S) as db:
             bank = db.create_bucket("bank", kind="strong")
@@ -286,5 +284,5 @@ TESTS = [threads_and_tasks_take_turns_with_growing_tokens,
          a_lock_is_lost_when_no_node_answers]
 
 if __name__ == "__main__":
-    with Cluster((QUOITD, QUOIT), SCRATCH.name) as shared:
+    with Cluster(3) as shared:
         sys.exit(run_all(chosen(TESTS, sys.argv[4:]), shared))

@@ -17,21 +17,17 @@ import resource
 import signal
 import subprocess
 import sys
-import tempfile
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
-from doors import TlsNodes
+import rig
 from harness import START_S, check, chosen, equal, run_all, wait_until
 from python_clients import Cluster, load, n_descriptors, raises
 
-QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
 load(sys.argv[3])
 import quoit  # noqa: E402
 
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-python-process-")
 EXITS = int(os.environ.get("EXITS", "2"))
 CALLS = int(os.environ.get("CALLS", "15000"))
 LONG_S = 60  # the timeout of calls that a test stops; a call that lasts to its end is Unavailable
@@ -228,7 +224,7 @@ def a_program_may_end_in_the_middle_of_calls(_):
             print(asyncio.run(aio.count("k"), debug=False))
         threading.Thread(target=outlive).start()
     """
-    with TlsNodes((QUOITD, QUOIT), SCRATCH.name, n=1) as c:
+    with rig.cluster(1, tls=True) as c:
         for _ in range(EXITS):
             done = subprocess.run([sys.executable, "-X", "dev", "-c", program,
                                    f"{c.host}:{c.clients[0]}", c.folder_of("root")],
@@ -484,7 +480,7 @@ TESTS = [threads_share_a_few_handles_and_get_their_own_answers,
                         no_memory_grows_in_many_awaited_calls])]
 
 if __name__ == "__main__":
-    with Cluster((QUOITD, QUOIT), SCRATCH.name, 1) as shared:
+    with Cluster(1) as shared:
         with connect(shared) as client:
             client.put_many({("rows", sort): sort for sort in SORTS})
         sys.exit(run_all(chosen(TESTS, sys.argv[4:]), shared))

@@ -10,17 +10,13 @@ import itertools
 import pickle
 import signal
 import sys
-import tempfile
-from pathlib import Path
 
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
 from python_clients import Cluster, connect_aio, load, raises
 
-QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
 load(sys.argv[3])
 import quoit  # noqa: E402
 
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-python-")
 ANN = {"name": "Änn", "age": 41, "tall": 1.75, "admin": True, "tags": ["a", {"b": None}],
        "big": 2**63 - 1}
 N_ROWS = 1500  # several batches
@@ -186,6 +182,6 @@ def fill(c):
 
 
 if __name__ == "__main__":
-    with Cluster((QUOITD, QUOIT), SCRATCH.name) as shared:
+    with Cluster(3) as shared:
         fill(shared)
         sys.exit(run_all(chosen(TESTS, sys.argv[4:]), shared))

@@ -13,7 +13,6 @@ import os
 import random
 import signal
 import sys
-import tempfile
 import uuid
 from pathlib import Path
 
@@ -25,7 +24,6 @@ load(sys.argv[3])
 import quoit  # noqa: E402
 import quoit.testing  # noqa: E402
 
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-python-")
 RANGE = {"by": "range", "at": ["g", b"n", bytearray(b"t")]}
 LISTED = {"by": "list", "listed": ["eu", "us"]}
 LAYOUTS = [RANGE, {"by": "range", "at": [b"\x01", "eu:,", b"\xff"]}, LISTED, {**LISTED, "parts": 3},
@@ -215,5 +213,5 @@ def a_scan_without_its_node_is_incomplete_and_goes_on_later(c):
 
 
 if __name__ == "__main__":
-    with Cluster((QUOITD, QUOIT), SCRATCH.name) as shared:
+    with Cluster(3) as shared:
         sys.exit(run_all(chosen(TESTS, sys.argv[4:]), shared))

@@ -22,7 +22,6 @@ from fake_node import FakeNode
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
 from python_clients import Cluster, Waited, connect_aio, load, raises
 
-QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
 load(sys.argv[3])
 import quoit  # noqa: E402
 
@@ -469,5 +468,5 @@ TESTS = [each_item_has_its_result, a_refusal_names_its_item_and_writes_nothing,
          ctrl_c_keeps_the_ticket]
 
 if __name__ == "__main__":
-    with Cluster((QUOITD, QUOIT), SCRATCH.name) as shared:
+    with Cluster(3) as shared:
         sys.exit(run_all(chosen(TESTS, sys.argv[5:]), shared))

@@ -9,12 +9,10 @@ import sys
 import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 from harness import check, chosen, equal, run_all, wait_until
 from python_clients import Cluster, load, raises
 
-QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
 load(sys.argv[3])
 import quoit  # noqa: E402
 
@@ -59,7 +57,7 @@ TESTS = [a_get_sleeps_when_its_node_is_no_longer_quick,
 
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory(prefix="quoit-waits-") as scratch:
-        with Cluster((QUOITD, QUOIT), scratch, 1) as shared:
+        with Cluster(1) as shared:
             with quoit.connect(shared.endpoints) as client:
                 client.put_many({"small": "v", "large": bytes(20_000)})
             sys.exit(run_all(chosen(TESTS, sys.argv[4:]), shared))

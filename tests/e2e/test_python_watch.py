@@ -11,29 +11,21 @@ import json
 import os
 import signal
 import sys
-import tempfile
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from datetime import timedelta
-from pathlib import Path
 from unittest import mock
 
 from harness import START_S, check, chosen, equal, run_all, wait_until
 from python_clients import Cluster, connect_aio, load, n_descriptors, raises
 
-QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
 load(sys.argv[3])
 import quoit  # noqa: E402
 
 DAY = timedelta(days=1)
 TESTS = []
-
-
-class Fed(Cluster):
-    def options(self, _):
-        return ["--purge-age", "1s"]
 
 
 def case(test):
@@ -366,6 +358,5 @@ async def many_watches_keep_no_task_waiting(c, name):
 
 
 if __name__ == "__main__":
-    with tempfile.TemporaryDirectory(prefix="quoit-python-watch-") as scratch, \
-            Fed((QUOITD, QUOIT), scratch, n=1) as shared:
+    with Cluster(1, purge_age="1s") as shared:
         sys.exit(run_all(chosen(TESTS, sys.argv[4:]), shared))

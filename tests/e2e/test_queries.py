@@ -10,19 +10,17 @@ import contextlib
 import signal
 import subprocess
 import sys
-import tempfile
 from pathlib import Path
 
+import rig
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
-from nodes import Nodes
 from processes import suspend
 
-QUOITD, QUOIT, PROGRAM = (Path(a).resolve() for a in sys.argv[1:4])
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-queries-")
+PROGRAM = Path(sys.argv[3]).resolve()
 N_USERS, NO_QUORUM = 600, 8
 
 
-class Cluster(Nodes):
+class Cluster(rig.Cluster):
     def wait_all(self):
         """Until every node reaches all replicas."""
         for i in self.nodes(None):
@@ -74,7 +72,7 @@ def a_token_goes_on_in_another_process_of_the_same_cluster(c):
     *second, end = run(c, "second_process", token)
     equal(end, "END: ")
     equal(sorted(map(int, first + second)), list(range(N_USERS)))
-    with Cluster((QUOITD, QUOIT), SCRATCH.name, 1) as other:
+    with Cluster(1) as other:
         end, = run(other, "second_process", token)
         has(end, "BAD_REQUEST: the page token belongs to another cluster")
 
@@ -106,7 +104,7 @@ def a_scan_at_level_all_outlasts_a_restart(c):
 
 
 def a_scan_outlasts_a_restart_of_the_only_node(_):
-    with Cluster((QUOITD, QUOIT), SCRATCH.name, 1) as c:
+    with Cluster(1) as c:
         run(c, "fill_users")
         with paused(c, "restart") as go_on:
             c.stop()
@@ -127,7 +125,7 @@ TESTS = [the_records_of_a_key_come_in_order, moments_are_told_and_bad_queries_re
          a_scan_outlasts_a_restart_of_the_only_node, what_is_missing_is_named_and_fetched_later]
 
 if __name__ == "__main__":
-    with Cluster((QUOITD, QUOIT), SCRATCH.name) as shared:
+    with Cluster(3) as shared:
         shared.wait_all()
         run(shared, "fill_users")
         run(shared, "fill_room")

@@ -17,13 +17,12 @@ import sys
 import tempfile
 from pathlib import Path
 
-from doors import TlsNodes
+import rig
 from harness import START_S, check, chosen, equal, free_port, has, run_all, wait_until
-from nodes import Nodes
 from processes import suspend
 from terminal import CLEAN, CTRL_C, PROMPT, UP, Terminal
 
-QUOITD, QUOIT, SOURCE = (Path(a).resolve() for a in sys.argv[1:4])
+QUOIT, SOURCE = (Path(a).resolve() for a in sys.argv[2:4])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-query-")
 ERROR, USAGE, UNREACHABLE, DENIED, NO_QUORUM, REFUSED, PARTIAL, INTERRUPTED = (
     1, 2, 5, 7, 8, 9, 10, 130)
@@ -43,7 +42,7 @@ BY_AGE = "SELECT name, age, city FROM users ORDER BY age"
 TESTS, FAULTS = [], []  # the parts 1/2 and 2/2
 
 
-class Cluster(Nodes):
+class Cluster(rig.Cluster):
     def fill(self, name, values, *definition):
         self.run("admin", "bucket", "create", name, "--by", "hash", "--parts", "6", *definition)
         self.all_have(max(map(self.epoch, self.nodes(None))))
@@ -73,10 +72,6 @@ class Cluster(Nodes):
         t = Terminal(self.line(), **env)
         t.until(PROMPT)
         return t
-
-    def wait_healthy(self):
-        for i in self.nodes(None):
-            wait_until(f"n{i} is healthy", lambda: self.status(i).get("verdict") == "HEALTHY")
 
     @contextlib.contextmanager
     def frozen(self, i):
@@ -310,15 +305,15 @@ def a_dead_node_makes_a_result_partial(c):
         wait_until("n2 is down", lambda: all(
             {n["node"]: n["state"] for n in c.status(i)["nodes"]}["n2"] == "down" for i in (0, 1)))
         equal(c.rows("SELECT count(*) FROM users"), ["4"])
-        p = c.query("SELECT count(*) FROM default", "-c", "all", "-t", "1s", ok=NO_QUORUM)
-        has(p.stderr, "partitions 0-1023: ")
+        p = c.query("SELECT count(*) FROM default", "-c", "all", "-t", "3s", ok=NO_QUORUM)
+        has(p.stderr, "partitions 0-63: ")
         equal(p.stdout, b"")
-        p = c.query(asked, "-o", "json", "-t", "2s", ok=PARTIAL)
+        p = c.query(asked, "-o", "json", "-t", "3s", ok=PARTIAL)
         has(p.stderr, "computed from the other partitions alone")
         told = json.loads(p.stdout)
         check(not told["complete"] and told["rows"][0]["_partial"], told)
         has(told["missing"][0]["text"], "n2")
-        some = c.json("SELECT n FROM wide", "-t", "2s", ok=PARTIAL)
+        some = c.json("SELECT n FROM wide", "-t", "3s", ok=PARTIAL)
         equal(len(some["rows"]), told["rows"][0]["n"])
     finally:
         c.start([2])
@@ -334,7 +329,7 @@ def a_user_with_a_prefix_counts_only_those_keys(_):
         equal(p.returncode, ok, p.stderr)
         return p
 
-    with TlsNodes((QUOITD, QUOIT), SCRATCH.name, n=1) as c:
+    with rig.cluster(1, tls=True) as c:
         run("admin", "bucket", "create", "other")
         run("put", "-", stdin='eu:1\t{"age":40}\nus:1\t{"age":50}\nus:2\tsecret\nus:3\t{}\n')
         run("admin", "role", "add", "eu", "read", "--bucket", "default", "--prefix", "eu:")
@@ -346,7 +341,7 @@ def a_user_with_a_prefix_counts_only_those_keys(_):
 
 
 if __name__ == "__main__":
-    with Cluster((QUOITD, QUOIT), SCRATCH.name) as shared:
+    with Cluster(3) as shared:
         shared.wait_healthy()
         shared.fill("users", USERS)
         shared.fill("texts", {f"{n:02}": {"t": t, "n": -n} for n, t in enumerate(TEXTS)})

@@ -8,6 +8,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+import rig
 from harness import run_all
 from pages import blocks
 from test_docs import SOURCE, Reader
@@ -24,7 +25,7 @@ def questions_are_asked_of_a_table(reader):
 
 
 def main():
-    with tempfile.TemporaryDirectory(prefix="quoit-docs-") as scratch:
+    with tempfile.TemporaryDirectory(dir=rig.scratch()) as scratch:
         reader = Reader(Path(scratch))
         try:
             return run_all([questions_are_asked_of_a_table], reader)

@@ -9,32 +9,23 @@ import json
 import re
 import signal
 import sys
-import tempfile
 import time
 import urllib.request
-from pathlib import Path
 
-from client import QuoitError, load_schemas
-from doors import MONITOR, READ, WRITE, TlsNodes, grant
-from harness import START_S, check, chosen, equal, free_ports, has, run_all, wait_until
+import rig
+from client import QuoitError
+from doors import MONITOR, READ, WRITE, grant
+from harness import START_S, check, chosen, equal, has, run_all, wait_until
 
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-quota-")
-PB = load_schemas(Path(sys.argv[3]), Path(SCRATCH.name))
+PB = rig.schemas()
 NO_SPACE, JOB_DONE = 14, 3
 ALL = PB.LEVEL_ALL
 KIB, MIB = 1 << 10, 1 << 20
 
 
-class Cluster(TlsNodes):
+class Cluster(rig.Cluster):
     def __init__(self):
-        super().__init__(sys.argv[1:3], SCRATCH.name, PB)
-        self.monitors = free_ports(3)
-
-    def options(self, i):
-        return [*super().options(i), "--http-listen", f"{self.host}:{self.monitors[i]}"]
-
-    def up(self):
-        return [i for i, p in enumerate(self.processes) if p.poll() is None]
+        super().__init__(3, tls=True, monitors=True)
 
     def do(self, line, i=0):
         p = self.quoit(i, "--timeout", "60s", *line.split())
@@ -57,7 +48,7 @@ class Cluster(TlsNodes):
         return client.call(limits={"limit": subject, "details": True}).limits[0].use
 
     def all_count(self, subject, n_bytes):
-        for i in self.up():
+        for i in self.running():
             with self.client(i) as root:
                 def counts():
                     use = self.use(root, subject)
@@ -109,7 +100,7 @@ def a_full_bucket_refuses_puts_and_says_so_until_something_is_deleted(c):
         store(root, bucket, b"a", 4 * KIB)
         store(root, bucket, b"b", 8 * KIB)
         c.all_count(photos, 12 * KIB)
-        for i in c.up():
+        for i in c.running():
             with c.client(i) as other:
                 error = full(other.put, b"c", b"", bucket=bucket)
         equal((error.limit, error.actual), (10 * KIB, 12 * KIB))

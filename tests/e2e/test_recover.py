@@ -13,8 +13,8 @@ import sys
 import tempfile
 from pathlib import Path
 
+import rig
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
-from nodes import WAIT_S, Nodes
 
 QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-recover-")
@@ -32,13 +32,13 @@ def voters(c, i):
 
 
 def one_of_three_decides_and_the_others_follow():
-    with Nodes((QUOITD, QUOIT), SCRATCH.name) as c:
+    with rig.cluster(3) as c:
         equal(c.quoit(0, "put", "k", "v").returncode, 0, "put")
         wait_until("n0 has heard of all", lambda: "There is nothing to recover" in
-                   c.quoit(0, "admin", "recover").stdout, WAIT_S)
+                   c.quoit(0, "admin", "recover").stdout)
         c.stop([1, 2], signal.SIGKILL)
         wait_until("they are missed", lambda: "2 of 3 voters are not up" in
-                   c.quoit(0, "admin", "recover").stdout, WAIT_S)
+                   c.quoit(0, "admin", "recover").stdout)
         told = c.quoit(0, "admin", "recover").stdout
         has(told, "on n0, with its quoitd stopped")
         has(told, "Requests at quorum are refused")
@@ -66,18 +66,18 @@ def one_of_three_decides_and_the_others_follow():
         equal(voters(c, 0), ["n0"], "voters")
 
         c.start([1, 2])  # they were not lost for good, after all
-        wait_until("all are well", lambda: c.status(0).get("verdict") == "HEALTHY", WAIT_S)
+        wait_until("all are well", lambda: c.status(0).get("verdict") == "HEALTHY")
         for i in c.nodes(None):
             wait_until(f"n{i} sees that three decide again",
-                       lambda: voters(c, i) == ["n0", "n1", "n2"], WAIT_S)
+                       lambda: voters(c, i) == ["n0", "n1", "n2"])
         equal(c.quoit(2, "get", "k").stdout.strip(), "v", "the value")
 
 
 def those_who_were_lost_follow_whatever_they_had_decided():
-    with Nodes((QUOITD, QUOIT), SCRATCH.name) as c:
+    with rig.cluster(3) as c:
         c.stop([0], signal.SIGKILL)
         wait_until("n0 is missed", lambda: any(m["node"] == "n0" and m["state"] == "down"
-                                               for m in c.status(1)["nodes"]), WAIT_S)
+                                               for m in c.status(1)["nodes"]))
         for weight in "2", "3":  # jobs of which n0 has not heard
             done = c.quoit(1, "admin", "weight", "n1", weight, "--yes")
             equal(done.returncode, 0, done.stdout + done.stderr)
@@ -85,74 +85,66 @@ def those_who_were_lost_follow_whatever_they_had_decided():
         done = recover(c.data(0), "--yes")
         equal(done.returncode, 0, done.stderr)
         c.start([0])
-        wait_until("n0 decides alone", lambda: voters(c, 0) == ["n0"], WAIT_S)
+        wait_until("n0 decides alone", lambda: voters(c, 0) == ["n0"])
         has(c.quoit(0, "admin", "job").stdout, "recover")
         c.start([1, 2])
         for i in c.nodes(None):
-            wait_until(f"n{i} sees that three decide", lambda: voters(c, i) == ["n0", "n1", "n2"],
-                       WAIT_S)
-        wait_until("the job is over", lambda: "done" in c.quoit(1, "admin", "jobs").stdout, WAIT_S)
+            wait_until(f"n{i} sees that three decide", lambda: voters(c, i) == ["n0", "n1", "n2"])
+        wait_until("the job is over", lambda: "done" in c.quoit(1, "admin", "jobs").stdout)
         equal(len({c.epoch(i) for i in c.nodes(None)}), 1, "rings that are served")
 
 
 def a_recovery_that_was_cancelled_is_told_and_finished():
-    with Nodes((QUOITD, QUOIT), SCRATCH.name) as c:
+    with rig.cluster(3) as c:
         c.stop(None, signal.SIGKILL)
         equal(recover(c.data(0), "--yes").returncode, 0, "recover")
         c.start([0])
-        wait_until("a job chooses voters", lambda: "recover" in c.quoit(0, "admin", "job").stdout,
-                   WAIT_S)
+        wait_until("a job chooses voters", lambda: "recover" in c.quoit(0, "admin", "job").stdout)
         equal(c.quoit(0, "admin", "job", "cancel").returncode, 0, "cancel")
         c.start([1, 2])
         wait_until("only the voters are too few", lambda: [
-            p["kind"] for p in c.status(0).get("problems", [])] == ["voters"], WAIT_S)
+            p["kind"] for p in c.status(0).get("problems", [])] == ["voters"])
         equal(c.status(0)["verdict"], "DEGRADED")
         has(c.quoit(0, "admin", "status").stdout, "quoit admin balance chooses more voters")
         equal(c.quoit(0, "admin", "balance", "--yes").returncode, 0, "balance")
-        wait_until("three decide", lambda: len(voters(c, 0)) == 3, WAIT_S)
+        wait_until("three decide", lambda: len(voters(c, 0)) == 3)
         equal(c.status(0)["problems"], [], "problems")
-
-
-class OfOneReplica(Nodes):
-    def start(self, nodes=None, how=None):
-        how = how or ["--cluster", ",".join(f"127.0.0.1:{p}" for p in self.peers)]
-        super().start(nodes, [*how, "--replicas", "1"])
 
 
 def what_was_recovered_on_the_wrong_node_is_recovered_again():
     """n0 has not heard that slots have moved: whoever has keeps what it holds."""
-    with OfOneReplica((QUOITD, QUOIT), SCRATCH.name) as c:
+    with rig.cluster(3, replicas=1) as c:
         def moves_without_n0():
             """Planned before n0 is missed: else it would be refused."""
             c.stop([0], signal.SIGKILL)
             if c.quoit(1, "admin", "weight", "n1", "4", "--yes", "--detach").returncode == 0:
                 return True
             c.start([0])
-            return wait_until("n0 is back", lambda: c.status(1).get("verdict") == "HEALTHY", WAIT_S)
-        wait_until("a job begins", moves_without_n0, WAIT_S)
-        wait_until("n1 has more than a third", lambda: any(m["node"] == "n1" and m["slots"] > 342
-                                                           for m in c.status(2)["nodes"]), WAIT_S)
+            return wait_until("n0 is back", lambda: c.status(1).get("verdict") == "HEALTHY")
+        wait_until("a job begins", moves_without_n0)
+        wait_until("n1 has more than a third", lambda: any(m["node"] == "n1" and m["slots"] > 22
+                                                           for m in c.status(2)["nodes"]))
         keys = [k for k in (f"k{n}" for n in range(30))
-                if c.quoit(1, "put", "-t", "1s", k, "v").returncode == 0]
+                if c.quoit(1, "put", k, "v").returncode == 0]
         check(len(keys) > 5, "n1 and n2 serve what they have")
         c.stop([1, 2], signal.SIGKILL)
         equal(recover(c.data(0), "--yes").returncode, 0, "recover on n0")
         c.start()
         for i in 1, 2:
-            wait_until(f"n{i} refuses", lambda: "slots are with former holders" in c.log(i), WAIT_S)
+            wait_until(f"n{i} refuses", lambda: "slots are with former holders" in c.log(i))
         c.stop([1])
         equal(recover(c.data(1), "--yes").returncode, 0, "recover on n1")
         c.start([1])
         for i in c.nodes(None):
-            wait_until(f"n{i} follows n1, and three decide", lambda: len(voters(c, i)) == 3, WAIT_S)
+            wait_until(f"n{i} follows n1, and three decide", lambda: len(voters(c, i)) == 3)
             wait_until(f"n{i} knows that all are up again", lambda: all(
-                c.quoit(i, "get", k).returncode != NO_QUORUM for k in keys), WAIT_S)
+                c.quoit(i, "get", k).returncode != NO_QUORUM for k in keys))
             equal([k for k in keys if c.quoit(i, "get", k).stdout.strip() != "v"], [],
                   f"what is missing at n{i}")
 
 
 def a_node_with_an_empty_disk_takes_its_own_place():
-    with Nodes((QUOITD, QUOIT), SCRATCH.name) as c:
+    with rig.cluster(3) as c:
         for k in range(100):
             equal(c.quoit(0, "put", f"k{k}", "v").returncode, 0, "put")
         c.stop([2], signal.SIGKILL)
@@ -160,11 +152,11 @@ def a_node_with_an_empty_disk_takes_its_own_place():
         c.start([2])  # the same service file: it knows the cluster, not what was on the disk
         c.wait_candidates(["n2"], [0])
         wait_until("n2 is missed", lambda: any(m["node"] == "n2" and m["state"] == "down"
-                                               for m in c.status(0)["nodes"]), WAIT_S)
+                                               for m in c.status(0)["nodes"]))
         has(c.quoit(0, "admin", "status").stdout, "quoit admin replace n2 n2")
         done = c.quoit(0, "admin", "replace", "n2", "n2", "--yes")
         equal(done.returncode, 0, done.stdout + done.stderr)
-        wait_until("all are well", lambda: c.status(2).get("verdict") == "HEALTHY", WAIT_S)
+        wait_until("all are well", lambda: c.status(2).get("verdict") == "HEALTHY")
         equal(sorted(m["node"] for m in c.status(1)["nodes"]), ["n0", "n1", "n2"], "members")
         c.stop([0], signal.SIGKILL)
         for k in range(100):

@@ -5,13 +5,9 @@
 """
 
 import sys
-import tempfile
-from pathlib import Path
 
-from harness import equal, has, run_all, wait_until
-from redis_nodes import RedisNodes
-
-PROGRAMS = [Path(a).resolve() for a in sys.argv[1:3]]
+import rig
+from harness import equal, has, main, wait_until
 
 
 def fill(r, prefix, value):
@@ -25,9 +21,9 @@ def fill(r, prefix, value):
             return taken
 
 
-def a_full_node_serves_reads_and_deletes_and_takes_writes_again(scratch):
+def a_full_node_serves_reads_and_deletes_and_takes_writes_again():
     small, large = b"s" * 1000, b"l" * 200_000
-    with RedisNodes(PROGRAMS, scratch, 1, ["--replicas", "1", "--map-size", "4MiB"]) as c:
+    with rig.cluster(1, redis=True, more=["--replicas", "1", "--map-size", "4MiB"]) as c:
         # The summaries of the zones do not fit into this map. So the node stays full, and has no
         # room even for the intents of a transaction.
         with c.resp() as r:
@@ -66,5 +62,4 @@ def a_full_node_serves_reads_and_deletes_and_takes_writes_again(scratch):
 
 
 if __name__ == "__main__":
-    with tempfile.TemporaryDirectory(prefix="quoit-redis-full-") as folder:
-        sys.exit(run_all([a_full_node_serves_reads_and_deletes_and_takes_writes_again], folder))
+    main([a_full_node_serves_reads_and_deletes_and_takes_writes_again], sys.argv[3:])

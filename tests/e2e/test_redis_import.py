@@ -10,15 +10,15 @@ import signal
 import socket
 import subprocess
 import sys
-import tempfile
 import threading
 from contextlib import contextmanager
 from pathlib import Path
 
+import rig
 from harness import START_S, check, chosen, equal, free_port, has, run_all
-from redis_nodes import HOST, RedisNodes, RedisServer
+from redis_nodes import HOST, RedisServer
 
-PROGRAMS = QUOITD, QUOIT = [Path(a).resolve() for a in sys.argv[1:3]]
+QUOIT = Path(sys.argv[2]).resolve()
 ERROR, USAGE, PARTIAL, INTERRUPTED = 1, 2, 10, 130
 SECRET = "s3cr@t/:%"
 SECRET_IN_URL = "s3cr%40t%2F%3A%25"
@@ -206,6 +206,5 @@ TESTS = [values_types_and_times_arrive_and_the_rest_is_counted,
          a_lost_server_or_a_signal_ends_the_import_with_a_summary]
 
 if __name__ == "__main__":
-    with tempfile.TemporaryDirectory(prefix="quoit-redis-import-") as scratch, \
-            RedisNodes(PROGRAMS, scratch, 1, ["--replicas", "1"]) as site:
+    with rig.cluster(1, redis=True, replicas=1) as site:
         sys.exit(run_all(chosen(TESTS, sys.argv[3:]), site))

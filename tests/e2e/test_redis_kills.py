@@ -13,18 +13,15 @@ import os
 import random
 import signal
 import sys
-import tempfile
 import threading
 import time
 import traceback
 from collections import Counter
-from pathlib import Path
 
+import rig
 from harness import check, equal, main, wait_until
-from redis_nodes import Error, RedisNodes, encode
+from redis_nodes import Error, encode
 
-PROGRAMS = tuple(Path(a).resolve() for a in sys.argv[1:3])
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-redis-kills-")
 SEED = int(os.environ.get("QUOIT_TEST_SEED", 1))
 N_KILLS = 3 if os.environ.get("QUOIT_TEST_QUICK") else 6
 N_BETWEEN = 5  # rounds that each client completes between two faults
@@ -216,7 +213,7 @@ def counters_count_each_acknowledged_write_once():
         renamed[tag] = outcome_of(*k.ask(["RENAME", "hits", tag]))
         return renamed[tag] == DONE
 
-    with RedisNodes(PROGRAMS, SCRATCH.name) as c:
+    with rig.cluster(3, redis=True) as c:
         under_kills(c, [incr, hincrby, incr_with_expire, append, incr_what_moves] * 2 + [rename])
         plain.is_unique(int(read(c, "GET", "plain")))
         field.is_unique(int(read(c, "HGET", "hash", "n")))
@@ -267,7 +264,7 @@ def transfers_are_whole_and_readers_see_the_same_sum():
         return has_the_sum(k.ask(*multi(*(["GET", account] for account in ACCOUNTS)))[-1])
 
     works = [without_watch, with_watch] * 2 + [sum_by_mget, sum_by_multi]
-    with RedisNodes(PROGRAMS, SCRATCH.name) as c:
+    with rig.cluster(3, redis=True) as c:
         read(c, "MSET", *(w for account in ACCOUNTS for w in (account, BALANCE)))
         under_kills(c, works)
         found = b"".join(read(c, "MGET", *(f"log:{i}" for i in range(4)))).split()
@@ -282,7 +279,7 @@ def transfers_are_whole_and_readers_see_the_same_sum():
 def incr_with_expire_from_64_clients_always_ends():
     n_clients, n_rounds = 64, 20
     request = b"".join(encode(*c) for c in multi(["INCR", "rate"], ["EXPIRE", "rate", 86400]))
-    with RedisNodes(PROGRAMS, SCRATCH.name) as c:
+    with rig.cluster(3, redis=True) as c:
         read(c, "SET", "rate", 0)
         clients, answers = [c.resp(i % 3) for i in range(n_clients)], []
         for r in clients:

@@ -13,10 +13,11 @@ import time
 import urllib.request
 from pathlib import Path
 
+import rig
 from client import load_schemas
 from doors import READ, WRITE, context, grant
 from harness import START_S, check, chosen, equal, free_port, has, run_all, wait_until
-from redis_nodes import Map, RedisNodes, RedisTlsNodes, Resp, encode
+from redis_nodes import Map, Resp, encode
 
 PROGRAMS = [Path(a).resolve() for a in sys.argv[1:3]]
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-redis-port-")
@@ -176,7 +177,7 @@ def a_taken_port_is_a_sentence(c, _):
 def both_ports_share_the_limits_of_connections(*_):
     config = Path(SCRATCH.name) / "limits.yaml"
     config.write_text("max-connections: 2\nframe-timeout: 300ms\n")
-    with RedisNodes(PROGRAMS, SCRATCH.name, 1, ["--config", str(config)]) as c:
+    with rig.cluster(1, redis=True, more=["--config", str(config)]) as c:
         kept = []
 
         def is_full():
@@ -292,7 +293,7 @@ TESTS = [commands_come_as_arrays_or_lines_in_any_pieces, a_client_that_half_clos
          a_user_has_its_limit_of_connections, guesses_are_cut_off]
 
 if __name__ == "__main__":
-    with RedisNodes(PROGRAMS, SCRATCH.name, 1, ["--redis-bucket", "mine", "--workers", "2",
-                                                "--http-listen", f"127.0.0.1:{HTTP}"]) as plain, \
-            RedisTlsNodes(PROGRAMS, SCRATCH.name, PB, 1, more=["--audit-log", str(AUDIT)]) as tls:
+    with rig.cluster(1, redis=True, redis_bucket="mine", workers=2,
+                     http_listen=f"127.0.0.1:{HTTP}") as plain, \
+            rig.cluster(1, tls=True, redis=True, more=["--audit-log", str(AUDIT)]) as tls:
         sys.exit(run_all(chosen(TESTS, sys.argv[4:]), plain, tls))

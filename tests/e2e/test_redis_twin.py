@@ -16,9 +16,10 @@ import tempfile
 from collections import Counter
 from pathlib import Path
 
+import rig
 from harness import check, chosen, equal, run_all
 from redis_draws import NEWER, TABLE, Draws
-from redis_nodes import TOOLS, RedisNodes, RedisServer
+from redis_nodes import TOOLS, RedisServer
 from redis_twin import Twin
 
 SEED = 1
@@ -35,7 +36,7 @@ def compare(n_nodes, n_rounds, newer=None, program=None):
     print(f"# seeds {seeds[0]} to {seeds[-1]}", flush=True)
     with tempfile.TemporaryDirectory(prefix="quoit-twin-") as scratch, \
             RedisServer(scratch, "--databases", 1, program=program) as server, \
-            RedisNodes((ARGS.quoitd, ARGS.quoit), scratch, n=n_nodes) as c:
+            rig.cluster(n_nodes, redis=True, programs=(ARGS.quoitd, ARGS.quoit)) as c:
         c.wait_bucket()
         ports = [c.redis[i % n_nodes] for i in range(N_CONNECTIONS)]
         for seed in seeds:

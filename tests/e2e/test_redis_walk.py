@@ -11,10 +11,11 @@ import tempfile
 from contextlib import ExitStack
 from pathlib import Path
 
+import rig
 from harness import check, chosen, equal, has, run_all, wait_until
-from redis_nodes import RedisNodes, RedisServer, RedisTlsNodes, encode
+from redis_nodes import RedisServer, encode
 
-PROGRAMS = QUOITD, QUOIT = [Path(a).resolve() for a in sys.argv[1:3]]
+QUOITD, QUOIT = [Path(a).resolve() for a in sys.argv[1:3]]
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-redis-walk-")
 ALONE = ["--replicas", "1"]
 
@@ -61,7 +62,7 @@ def buckets(c):
 
 
 def walks_answer_as_redis_does_and_pass_over_what_is_no_key():
-    with RedisNodes(PROGRAMS, SCRATCH.name, 1, ALONE) as c, c.resp() as r, \
+    with rig.cluster(1, redis=True, partitions=None, more=ALONE) as c, c.resp() as r, \
             RedisServer(SCRATCH.name) as s, s.resp() as model:
         equal(settled(r, "SCAN", 0, "COUNT", 1000)[1], [])
         for words in [("SET", "a:1", 1), ("SET", "a:2", 2), ("HSET", "a:h", "f", "v"),
@@ -89,7 +90,7 @@ def walks_answer_as_redis_does_and_pass_over_what_is_no_key():
 
 
 def a_scan_gives_each_key_once_on_any_node_while_keys_and_the_ring_change():
-    with RedisNodes(PROGRAMS, SCRATCH.name, 3) as c, ExitStack() as stack:
+    with rig.cluster(3, redis=True) as c, ExitStack() as stack:
         rs = [stack.enter_context(c.resp(i)) for i in range(3)]
         keys = sorted(fill(rs[0], 1500) + fill(rs[1], 8, "large", "v" * 100_000))
         run(c, "import -b redis --jsonl -", stdin="".join(
@@ -126,7 +127,7 @@ def a_scan_gives_each_key_once_on_any_node_while_keys_and_the_ring_change():
 
 
 def first_uses_at_once_make_one_bucket_and_a_drop_or_switch_is_followed():
-    with RedisNodes(PROGRAMS, SCRATCH.name, 3, ["--redis-bucket", "cache"]) as c, \
+    with rig.cluster(3, redis=True, redis_bucket="cache") as c, \
             ExitStack() as stack:
         rs = [stack.enter_context(c.resp(i % 3)) for i in range(12)]
         equal([r("PING") for r in rs], ["PONG"] * 12)
@@ -158,7 +159,7 @@ def first_uses_at_once_make_one_bucket_and_a_drop_or_switch_is_followed():
 
 
 def a_low_level_and_a_lost_majority_get_a_sentence():
-    with RedisNodes((sys.argv[3], QUOIT), SCRATCH.name, 3) as c:
+    with rig.cluster(3, redis=True, programs=(sys.argv[3], QUOIT)) as c:
         with c.resp() as r:
             has(r("SET", "a", 1), "`quoit admin upgrade 5`")
         c.stop()
@@ -178,7 +179,7 @@ def a_low_level_and_a_lost_majority_get_a_sentence():
 
 
 def users_see_only_their_keys_and_none_needs_a_right_to_make_the_bucket():
-    with RedisTlsNodes(PROGRAMS, SCRATCH.name, n=1, more=ALONE) as c:
+    with rig.cluster(1, tls=True, redis=True, more=ALONE) as c:
         run(c, "admin user add ann")
         with c.resp(0, None) as stranger:
             equal(stranger("DBSIZE").prefix, "NOAUTH")
@@ -208,7 +209,7 @@ def users_see_only_their_keys_and_none_needs_a_right_to_make_the_bucket():
 
 
 def walks_end_under_a_rate_and_keys_has_limits():
-    with RedisNodes(PROGRAMS, SCRATCH.name, 1, ALONE) as c, c.resp() as r:
+    with rig.cluster(1, redis=True, more=ALONE) as c, c.resp() as r:
         keys = sorted(fill(r, 300))
         run(c, "admin limit set redis --rate 500")
         equal([joined(scan([r], "COUNT", 1000)), r("FLUSHDB"), r("DBSIZE")], [keys, "OK", 0])

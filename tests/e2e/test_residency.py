@@ -8,29 +8,23 @@ import json
 import signal
 import subprocess
 import sys
-import tempfile
 
+import rig
 from harness import check, equal, main, wait_until
-from nodes import Nodes
 
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-residency-")
 N_RECORDS = 300
 TAGGED, UNTAGGED = [2, 3, 4], [0, 1]
 DECISIONS = rb"\7f\ff\ff\ff\00\02"  # in a store key: their bucket, and the partition key's length
 
 
-class Five(Nodes):
+class Five(rig.Cluster):
     def __init__(self):
-        super().__init__(sys.argv[1:3], SCRATCH.name, 5)
+        super().__init__(5)
 
     def run(self, i, line, stdin=None):
         done = self.quoit(i, *line.split(), stdin=stdin)
         equal(done.returncode, 0, f"{line}: {done.stderr}: exit code")
         return done.stdout
-
-    def wait_healthy(self):
-        wait_until("all is well", lambda: all(
-            self.status(i).get("verdict") == "HEALTHY" for i in self.nodes(None)))
 
     def order(self, line):
         self.run(0, "admin " + line)

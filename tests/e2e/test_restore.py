@@ -18,13 +18,15 @@ import tempfile
 import time
 from pathlib import Path
 
+import rig
 from backup_folder import apply, file_of, manifest, part, records, rewrite_manifest, run_folder
-from doors import Authority, TlsNodes
+from doors import Authority
 from harness import START_S, check, chosen, equal, free_port, has, run_all, wait_until
-from partition_nodes import Cluster, Repeating
+from partition_nodes import Repeating
 from terminal import CLEAN, Terminal
+from processes import need_strace
 
-QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
+QUOIT = Path(sys.argv[2]).resolve()
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-restore-")
 ROOT = Path(SCRATCH.name)
 SHOP, AUTHORITY = ROOT / "shop", Authority(ROOT)
@@ -42,9 +44,9 @@ BUCKETS = {
 }
 
 
-class Site(TlsNodes, Cluster):
+class Site(rig.Cluster):
     def __init__(self, n, *more):
-        super().__init__((QUOITD, QUOIT), ROOT, n=n, authority=AUTHORITY, more=more)
+        super().__init__(n, tls=AUTHORITY, more=more)
 
     def line(self, *args, user="root", folder=SHOP):
         return [str(QUOIT), "-e", f"{self.host}:{self.clients[0]}", "-t", "60s", "--tls",
@@ -227,7 +229,7 @@ def there_must_be_room_and_the_right_time(c, _):
         of_bucket("locks", lambda p: p.update(newest_ms=4000000000000))(m)
     folder = copy_of_shop()
     rewrite_manifest(folder, 3, change)
-    c.refuses_restore("", REFUSED, "partitions of their own, and the cluster has room for 15,360",
+    c.refuses_restore("", REFUSED, "partitions of their own, and the cluster has room for 16,320",
                       "locks has versions of 2096-10-02", "fencing tokens would fall",
                       "hashed has more than 20,000 open and closed intervals",
                       folder=folder)
@@ -329,6 +331,8 @@ def hlc_of(version):
 
 @dropping("odd")
 def one_that_is_stopped_or_killed_is_completed_with_overwrite(c, old):
+    need_strace()
+
     def signalled(name, ok, more=""):
         """One record is on its way at a time, so the signal comes among the records."""
         said = c.restore(f"-b default --as odd --in-flight 1 {more}", ok, before=[
@@ -409,7 +413,7 @@ def without_a_quorum_it_says_so(c, _):
     has(c.restore("-b sales --as again").stderr, "the cluster is not healthy")
     c.stop([2, 1], signal.SIGKILL)
     wait_until("more are missed", lambda: c.status(0)["verdict"] == "UNAVAILABLE")
-    has(c.restore("-b sales --as again --overwrite -t 1s", NO_QUORUM).stderr,
+    has(c.restore("-b sales --as again --overwrite -t 3s", NO_QUORUM).stderr,
         "looking for records in the bucket again")
 
 
@@ -428,7 +432,7 @@ def a_revoked_key_must_not_lock_out_and_a_full_node_is_told(_, old):
         has(c.quoit(0, "get", "1", user=old["stolen"]).stderr, "revoked")
         wait_until("the node is full", lambda: c.quoit(
             0, "put", str(random.random()), "-", stdin="v" * (256 << 10)).returncode != 0)
-        said = c.restore("-b default --overwrite -t 1s", PARTIAL).stderr
+        said = c.restore("-b default --overwrite -t 3s", PARTIAL).stderr
         has(said, "space")
         has(said, "To complete it, run the same command again")
 

@@ -18,14 +18,14 @@ import tempfile
 import time
 from pathlib import Path
 
+import rig
 import rights_table as table
 from client import QuoitError, frame, load_schemas, partition_of, token_of
-from doors import (ADMIN, DENIED, LOGIN, READ, WRITE, TlsNodes, add_user, code_of, fingerprint,
-                   grant, hashed, refused)
+from doors import (ADMIN, DENIED, LOGIN, READ, WRITE, add_user, code_of, fingerprint, grant, hashed,
+                   refused)
 from harness import START_S, check, equal, has, main, wait_until
 from rights_table import DEFAULT, INSIDE, OTHER, PARTITIONS, STRONG, now_hlc
 
-PROGRAMS = [Path(a).resolve() for a in sys.argv[1:3]]
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-rights-")
 PB = load_schemas(sys.argv[3], SCRATCH.name)
 BAD_REQUEST, TERM = 2, 41
@@ -38,7 +38,7 @@ SCANNED = range(4)  # the partitions in which the keys of scans lie, side by sid
 
 
 def cluster(n, *more):
-    return TlsNodes(PROGRAMS, SCRATCH.name, PB, n, more=more)
+    return rig.cluster(n, tls=True, more=more)
 
 
 def make_buckets(c):

@@ -16,20 +16,18 @@ import shutil
 import signal
 import subprocess
 import sys
-import tempfile
 import time
 from pathlib import Path
 
+import rig
 from harness import START_S, check, chosen, equal, free_ports, has, run_all, wait_until
-from nodes import WAIT_S, Nodes
 
-QUOITD, QUOIT, TAMPER = (Path(a).resolve() for a in sys.argv[1:4])
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-rings-")
+TAMPER = Path(sys.argv[3]).resolve()
 
 
-class Cluster(Nodes):
+class Cluster(rig.Cluster):
     def __init__(self, n=3):
-        super().__init__((QUOITD, QUOIT), SCRATCH.name, n)
+        super().__init__(n)
 
     def tamper(self, i, *args):
         """Writes a ring of a later epoch into the store of a node that is stopped."""
@@ -216,7 +214,7 @@ def a_node_that_joins_is_seen_and_holds_nothing():
         equal(sorted(m["node"] for m in c.status(new)["nodes"]), ["n0", "n1", "n2"])
         check(re.search(r"^n3 +candidate ", c.quoit(0, "admin", "status").stdout, re.M), "a row")
         wait_until("it serves, and has no quorum", lambda: c.quoit(
-            new, "--direct", "put", "-t", "300ms", "k", "v").returncode == 5, WAIT_S)
+            new, "--direct", "put", "-t", "300ms", "k", "v").returncode == 5)
         equal(c.quoit(new, "put", "k", "v").returncode, 0)  # by those whom it names
         has(c.quoit(new, "admin", "add", "n3", "--dry-run").stdout, "Plan: add n3")
         both = ",".join(f"127.0.0.1:{c.clients[i]}" for i in (0, new))
@@ -248,7 +246,7 @@ def a_node_whose_disk_is_empty_is_another_node():
         check(told["candidates"][0]["id"] != ids["n2"], "the new node has an id of its own")
         equal([m["id"] for m in told["nodes"]], [ids[m["node"]] for m in told["nodes"]])
         wait_until("the member of that name is down", lambda: [
-            m["state"] for m in c.status(0)["nodes"] if m["node"] == "n2"] == ["down"], WAIT_S)
+            m["state"] for m in c.status(0)["nodes"] if m["node"] == "n2"] == ["down"])
         equal(c.status(0)["verdict"], "DEGRADED")
         screen = c.quoit(0, "admin", "status").stdout
         has(screen, "quoit admin replace n2 n2")

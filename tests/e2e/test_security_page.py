@@ -15,6 +15,7 @@ import tempfile
 import time
 from pathlib import Path
 
+import rig
 from doors import enter_namespace
 from harness import Skip, equal, run_all, wait_until
 from pages import Shell, blocks, examples
@@ -94,7 +95,7 @@ class Reader(Shell):
 def new_reader():
     if NO_NETWORK:
         raise Skip(NO_NETWORK)
-    with tempfile.TemporaryDirectory(prefix="quoit-security-") as scratch, Network(3) as network:
+    with tempfile.TemporaryDirectory(dir=rig.scratch()) as scratch, Network(3) as network:
         reader = Reader(Path(scratch), network)
         try:
             yield reader

@@ -8,17 +8,12 @@ LIBRARY_SELECT is library_select.c, which has the checks of the library.
 
 import subprocess
 import sys
-import tempfile
 from pathlib import Path
 
-from client import load_schemas
-from doors import DENIED, READ, TlsNodes, grant, refused
+import rig
+from doors import DENIED, READ, grant, refused
 from harness import START_S, check, chosen, equal, run_all, wait_until
-from nodes import Nodes
 
-PROGRAMS = [Path(a).resolve() for a in sys.argv[1:3]]
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-select-")
-PB = load_schemas(sys.argv[3], SCRATCH.name)
 LIBRARY = Path(sys.argv[4]).resolve()
 RANGE, LIST, HASH = 1, 2, 3
 PAGE_BYTES = 256 << 10
@@ -94,7 +89,7 @@ def keys_of(told):
 def hidden_keys_change_no_page_and_no_cursor(_):
     shown = sorted(b"%s%d" % (prefix, i) for prefix in (b"eu:in/", b"x") for i in range(4))
     ways = {}, {"limit": 1}, {"limit": 4}, {"page_bytes": 1}, {"gives": "GIVES_COUNT", "limit": 3}
-    with TlsNodes(PROGRAMS, SCRATCH.name, PB, 1) as c, c.client(0) as root:
+    with rig.cluster(1, tls=True) as c, c.client(0) as root:
         buckets = [create(c, root, b"range", scheme=RANGE, at=[b"eu:in/2", b"hidden", b"x1"]),
                    create(c, root, b"list", scheme=LIST, listed=[b"eu", b"hidden"], parts=2),
                    create(c, root, b"hash", scheme=HASH, parts=2)]
@@ -129,6 +124,6 @@ TESTS = [queries_give_what_the_model_has, start_and_end_filter_on_the_shared_rin
          a_token_fetches_the_partition_that_was_away, hidden_keys_change_no_page_and_no_cursor]
 
 if __name__ == "__main__":
-    with Nodes(PROGRAMS, SCRATCH.name) as shared:
+    with rig.cluster(3) as shared:
         wait_all(shared)
         sys.exit(run_all(chosen(TESTS, sys.argv[5:]), shared))

@@ -14,8 +14,8 @@ import sys
 import tempfile
 from pathlib import Path
 
+import rig
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
-from nodes import Nodes
 from terminal import BACKSPACE, CLEAN, CTRL_C, CTRL_Z, LEFT, PROMPT, UP, Terminal
 
 QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
@@ -308,5 +308,5 @@ TESTS = [without_a_terminal_it_is_the_help_on_stderr, verbs_run_and_mistakes_cos
          the_daemon_and_the_library_do_without_libedit_and_ncurses]
 
 if __name__ == "__main__":
-    with Nodes((QUOITD, QUOIT), SCRATCH.name, n=1) as shared:
+    with rig.cluster(1) as shared:
         sys.exit(run_all(chosen(TESTS, sys.argv[3:]), shared))

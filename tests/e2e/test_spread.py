@@ -8,16 +8,15 @@ import json
 import signal
 import subprocess
 import sys
-import tempfile
 from pathlib import Path
 
 import murmur3
+import rig
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
-from partition_nodes import ERROR, NOT_FOUND, USAGE, Cluster, Repeating
+from partition_nodes import ERROR, NOT_FOUND, USAGE, Repeating
 from python_clients import connect_aio, load, raises
 from terminal import PROMPT, Terminal
 
-QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
 load(sys.argv[3])
 import quoit  # noqa: E402
 
@@ -25,7 +24,7 @@ LONG_S = 60  # a timeout that no case reaches
 MOST = 2**63 - 1
 
 
-class Site(Cluster):
+class Site(rig.Cluster):
     def connect(self, connect=quoit.connect, **options):
         return connect([f"{self.host}:{port}" for port in self.clients], timeout=LONG_S, **options)
 
@@ -230,7 +229,7 @@ def a_scan_ends_where_a_key_cannot_be_read_and_goes_on_later(c):
         scan = lone.scan("k", spread=60, limit=50)
         equal(sorts(scan), model[:50])
         c.stop([2], signal.SIGKILL)
-        p = c.quoit(0, "-t", "1s", "scan", "-b", "lone", "k", "--spread", "60", "--page", scan.page)
+        p = c.quoit(0, "-t", "3s", "scan", "-b", "lone", "k", "--spread", "60", "--page", scan.page)
         equal(p.stdout, "", "what follows a gap")
         check(p.returncode != 0, "the gap is not told")
         has(p.stderr, scan.page)
@@ -263,8 +262,7 @@ TESTS = [records_lie_where_the_manual_says_and_come_back_in_order,
          rights_hold]
 
 if __name__ == "__main__":
-    with tempfile.TemporaryDirectory(prefix="quoit-spread-") as scratch, \
-            Site((QUOITD, QUOIT), scratch) as site:
+    with Site(3) as site:
         site.settle()
         site.run("admin bucket create ordered --by range --kind strong")
         site.create("bank --kind strong")

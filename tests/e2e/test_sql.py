@@ -8,23 +8,21 @@ thousands), and what SQLite cannot judge: plans, tokens, gaps, limits and rights
 import json
 import re
 import sys
-import tempfile
 import time
 from pathlib import Path
 
-from client import Client, load_schemas
-from doors import TlsNodes
+import rig
+from client import Client
 from fake_node import CUT, FakeNode
 from harness import check, chosen, equal, has, run_all, wait_until
 from sql_queries import Twin, characters
 from sql_site import Handle, Site, compare
 
-QUOITD, QUOIT, LIBRARY = (Path(a).resolve() for a in sys.argv[1:4])
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-sql-")
+LIBRARY = Path(sys.argv[3]).resolve()
 JSON, BYTES, BIG = 5, 6, 7
 ALL = 3
 UNSUPPORTED, OVERLOADED = 3, 9
-PB = load_schemas(sys.argv[4], SCRATCH.name)
+PB = rig.schemas()
 
 
 def records(docs):
@@ -80,13 +78,13 @@ def a_plan_is_explained_and_may_be_too_wide(_, h):
     def plan(rest, **order):
         return h.ends("END", f"SELECT count(*) FROM {rest}", explain=True, **order)["plan"]["text"]
 
-    equal(plan("default"), "Asks 1024 partitions, 16 at a time, at quorum. Nodes count.")
+    equal(plan("default"), "Asks 64 partitions, 16 at a time, at quorum. Nodes count.")
     equal(plan("people WHERE _key >= 'n'", parallel=1, level=ALL),
           "Asks 2 of 3 partitions, 1 at a time, at all. Nodes filter and count.")
     has(plan("people WHERE _key IN ('a00', 'z02', '')"), "Reads 2 keys at quorum.")
     has(plan("people WHERE _key > 'b' AND _key < 'a'"), "Asks no partition")
     has(h.ends("REFUSED", "SELECT * FROM people", max_partitions=2)["text"], "ask 3 partitions")
-    has(h.ends("REFUSED", "SELECT * FROM default", max_partitions=1023)["text"], "ask 1024")
+    has(h.ends("REFUSED", "SELECT * FROM default", max_partitions=63)["text"], "ask 64")
     equal(len(h.rows("SELECT * FROM people WHERE _key LIKE 'a%'", max_partitions=1)), 10)
     for text in "nothing", "people LEFT JOIN nothing b ON b._key = city":
         has(h.ends("UNKNOWN_BUCKET", f"SELECT * FROM {text}")["text"], "no bucket nothing;")
@@ -176,7 +174,7 @@ def a_warm_handle_asks_once_and_an_old_node_is_named(c, _):
 
 def large_results_are_refused_and_large_partners_joined(*_):
     big = "v" * (1 << 20)
-    with Site((QUOITD, QUOIT), SCRATCH.name, 1) as c, Handle(LIBRARY, c.clients) as h:
+    with Site(1) as c, Handle(LIBRARY, c.clients) as h:
         c.load("big", records({f"{i:02}": {"v": f"{i:02}{big}", "next": f"{(i + 1) % 66:02}"}
                                for i in range(66)}), "--by hash --parts 2")
         for rest, advice in ("ORDER BY v", "add a LIMIT"), ("GROUP BY v", "fewer values"):
@@ -190,7 +188,7 @@ def large_results_are_refused_and_large_partners_joined(*_):
 
 
 def a_partial_result_names_what_is_missing(*_):
-    with Site((QUOITD, QUOIT), SCRATCH.name) as c, Handle(LIBRARY, c.clients) as h:
+    with Site(3) as c, Handle(LIBRARY, c.clients) as h:
         c.load("single", PEOPLE, "--by range --at m,z --replicas 1")
         c.load("people", PEOPLE, "--by range --at m,z")
         lost = int(c.holders("single", next(k for k in c.partitions("single") if "m" in k
@@ -224,7 +222,7 @@ def a_user_with_a_part_of_the_bucket_scans(*_):
         equal(p.returncode, 0, f"`{line}` said {p.stderr!r}; exit code")
 
     sql = "SELECT age FROM people USE INDEX (by_city) WHERE city = 'c0'"
-    with TlsNodes((QUOITD, QUOIT), SCRATCH.name, n=1) as c:
+    with rig.cluster(1, tls=True) as c:
         run("admin bucket create people --by range")
         run("put -b people -", "".join(f"{key}\t{value}\n" for key, _, value in PEOPLE))
         run("admin index create by_city -b people .city --global")
@@ -259,7 +257,7 @@ def main():
     tests = {"1/2": shared, "2/2": alone}.get(" ".join(names)) or chosen(shared + alone, names)
     if not set(tests) & set(shared):
         return run_all(tests)
-    with Site((QUOITD, QUOIT), SCRATCH.name) as c, Handle(LIBRARY, c.clients) as h:
+    with Site(3) as c, Handle(LIBRARY, c.clients) as h:
         c.load("people", PEOPLE, "--by range --at m,z")
         return run_all(tests, c, h)
 

@@ -9,22 +9,20 @@ QUOIT_TEST_SEED=N draws other queries.
 
 import os
 import sys
-import tempfile
 from pathlib import Path
 
 from harness import main
 from sql_queries import Twin, characters
 from sql_site import Handle, Site, compare
 
-QUOITD, QUOIT, LIBRARY = (Path(a).resolve() for a in sys.argv[1:4])
+LIBRARY = Path(sys.argv[3]).resolve()
 SEED = int(os.environ.get("QUOIT_TEST_SEED", 0))
 IS_QUICK = os.environ.get("QUOIT_TEST_QUICK", "0") not in ("", "0")
 
 
 def run(step, buckets, n, seed, n_nodes=3):
     twin = Twin(characters(step))
-    with tempfile.TemporaryDirectory(prefix="quoit-sqlite-") as scratch, \
-            Site((QUOITD, QUOIT), scratch, n_nodes) as c, Handle(LIBRARY, c.clients) as handle:
+    with Site(n_nodes) as c, Handle(LIBRARY, c.clients) as handle:
         c.load_twin(twin, buckets)
         compare(handle, twin, buckets, max(n // 5, 60) if IS_QUICK else n, seed + 10 * SEED)
 

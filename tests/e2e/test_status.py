@@ -5,10 +5,12 @@ what /metrics, /healthz and /readyz say.
 Three nodes; one is killed, comes back, and is stopped politely. The table of docs/json.md is
 held against the JSON in both directions. The page of metrics is read line by line by a small parser
 that is strict about what Prometheus asks for; promtool reads it as well where there is one.
+The cases that share the three nodes are one story: they run in their order.
 
     test_status.py QUOITD QUOIT ROOT        prints TAP
 """
 
+import contextlib
 import json
 import math
 import os
@@ -24,41 +26,18 @@ import urllib.error
 import urllib.request
 from pathlib import Path
 
-from harness import (START_S, Skip, check, chosen, equal, free_port, has, n_accepted,
-                     run_all, wait_until)
+import rig
+from harness import START_S, Skip, check, chosen, equal, has, n_accepted, run_all, wait_until
 
 QUOITD, QUOIT, ROOT = (Path(a).resolve() for a in sys.argv[1:4])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-status-")
 OK, USAGE, NOT_FOUND, CONFLICT, UNREACHABLE, ASSERTION = 0, 2, 3, 4, 5, 11
 
 
-class Node:
-    def __init__(self, name, peer_port, cluster, *options):
-        self.name = name
-        self.port, self.peer_port, self.http_port = free_port(), peer_port, free_port()
-        self.address = f"127.0.0.1:{self.port}"
-        self.dir = Path(SCRATCH.name) / f"{name}-{self.port}"
-        self.dir.mkdir()
-        self.command = [str(QUOITD), "--data", str(self.dir / "data"), "--name", name,
-                        "--listen", self.address, "--peer-listen", f"127.0.0.1:{peer_port}",
-                        "--http-listen", f"127.0.0.1:{self.http_port}", *options]
-        if cluster:
-            self.command += ["--cluster", ",".join(f"127.0.0.1:{p}" for p in cluster)]
-        self.process = None
-        self.start()
-
-    def start(self):
-        with open(self.dir / "log", "ab") as log:
-            self.process = subprocess.Popen(self.command, stdout=log, stderr=log,
-                                            stdin=subprocess.DEVNULL)
-
-    def log(self):
-        return (self.dir / "log").read_text(errors="replace")
-
-    def end(self, number=signal.SIGKILL):
-        if self.process.poll() is None:
-            self.process.send_signal(number)
-        return self.process.wait(START_S)
+class Node(rig.Node):
+    @property
+    def http_port(self):
+        return self.cluster.monitors[self.i]
 
     def http(self, path, method="GET", body=None):
         """(status, content type, body)"""
@@ -71,27 +50,26 @@ class Node:
             return e.code, e.headers["Content-Type"], e.read().decode()
 
 
-class Cluster:
+class Cluster(rig.Cluster):
     """One node for each size of a map; the first has one worker, the next two, ..."""
-    def __init__(self, sizes=("1GiB",) * 3, options=()):
-        ports = [free_port() for _ in sizes]
-        self.nodes = [Node(f"n{i + 1}", p, ports, "--zone", f"z{i + 1}", "--workers", str(i + 1),
-                           "--map-size", size, *options)
-                      for i, (p, size) in enumerate(zip(ports, sizes))]
 
-    def __enter__(self):
-        return self
+    node_class = Node
 
-    def __exit__(self, *_):
-        for node in self.nodes:
-            node.end()
+    def __init__(self, sizes=("1GiB",) * 3, **options):
+        super().__init__(len(sizes), monitors=True, **options)
+        self.sizes = sizes
+
+    def node_name(self, i):
+        return f"n{i + 1}"
+
+    def options(self, i):
+        return ["--zone", f"z{i + 1}", "--workers", i + 1, "--map-size", self.sizes[i]]
 
 
 def quoit(*args, e, ok=OK):
     """Runs the command; ok: the exit code expected, None for any."""
-    clean = {k: v for k, v in os.environ.items() if not k.startswith("QUOIT_")}
     p = subprocess.run([str(QUOIT), "-e", e.address, *args], capture_output=True, text=True,
-                       timeout=START_S, env=clean)
+                       timeout=START_S, env=rig.ENV)
     if ok is not None and p.returncode != ok:
         raise AssertionError(f"{args} exits {p.returncode}, expected {ok}:\n{p.stdout}\n{p.stderr}")
     return p
@@ -103,13 +81,6 @@ def status(node, *args, ok=OK):
 
 def is_healthy(node):
     return quoit("admin", "status", "--check", "-q", e=node, ok=None).returncode == OK
-
-
-def evidence(c):
-    """For the report of a failure: each node's exit code, its status and the end of its log."""
-    return "\n".join(f"{n.name}, exit code {n.process.poll()}:\n"
-                     f"{quoit('admin', 'status', e=n, ok=None).stdout}{n.log()[-6000:]}"
-                     for n in c.nodes)
 
 
 def node_of(told, name):
@@ -174,7 +145,7 @@ def value(values, name, **labels):
 # ---- the tests, in this order on one cluster ---------------------------------------------------
 
 def each_node_says_that_all_is_well(c):
-    for node in c.nodes:
+    for node in c.members:
         wait_until(f"{node.name} healthy", lambda n=node: is_healthy(n))
         told = status(node)
         equal((told["verdict"], told["nodes_up"]), ("HEALTHY", 3), node.name)
@@ -183,7 +154,7 @@ def each_node_says_that_all_is_well(c):
         equal([n["state"] for n in told["nodes"]], ["up"] * 3)
         equal(sum(n["slots"] for n in told["nodes"]), 3 * 1024)
         equal(told["problems"], [])
-    screen = quoit("admin", "status", e=c.nodes[0]).stdout
+    screen = quoit("admin", "status", e=c.members[0]).stdout
     check(screen.startswith("HEALTHY   3 of 3 nodes up; every key has its 3 replicas\n"), screen)
     has(screen, "TO DO nothing")
     for name in ("n1", "n2", "n3"):
@@ -193,17 +164,17 @@ def each_node_says_that_all_is_well(c):
 def loads_travel_by_gossip(c):
     lines = "".join(f"key{i}\tvalue\n" for i in range(300))
     (Path(SCRATCH.name) / "lines").write_text(lines)
-    quoit("import", f"@{SCRATCH.name}/lines", e=c.nodes[0])
+    quoit("import", f"@{SCRATCH.name}/lines", e=c.members[0])
 
     def all_know():
-        for asked in c.nodes:
+        for asked in c.members:
             for told in status(asked)["nodes"]:
                 load = told["load"]
                 if not load or load["keys"] != 300 or load["bytes"] == 0:
                     return False
         return True
     wait_until("everybody knows how many keys everybody has", all_know)
-    first = c.nodes[0]
+    first = c.members[0]
 
     def has_a_rate():
         for _ in range(10):
@@ -211,7 +182,7 @@ def loads_travel_by_gossip(c):
         load = node_of(status(first), "n1")["load"]
         return load["ops_per_s"] > 0 and load["p99_us"] > 0
     wait_until("a rate and a time", has_a_rate)
-    load = node_of(status(c.nodes[2]), "n2")["load"]
+    load = node_of(status(c.members[2]), "n2")["load"]
     check(0 <= load["disk_percent"] <= 100, load)
     equal((load["no_space"], load["clock_off"]), (False, False))
 
@@ -243,7 +214,7 @@ def the_json_is_what_the_page_says(c):
         for name, item in value.items():
             walk(item, prefix + name)
 
-    walk_fields(status(c.nodes[0], "--vnodes"), "")
+    walk_fields(status(c.members[0], "--vnodes"), "")
     # problems and the automatic balance are walked while there are some, below
     equal({r for r in rows if not r.startswith(("problems[]", "auto_balance."))} - seen, set(),
           "on the page only")
@@ -251,15 +222,15 @@ def the_json_is_what_the_page_says(c):
 
 
 def a_vnode_is_told_with_its_owners(c):
-    told = status(c.nodes[1], "--vnodes")
+    told = status(c.members[1], "--vnodes")
     equal(len(told["vnodes"]), 1024)
     for p, vnode in enumerate(told["vnodes"]):
         equal((vnode["partition"], vnode["live"]), (p, 3))
         equal(sorted(s["node"] for s in vnode["slots"]), ["n1", "n2", "n3"])
         for what in ["records", "tombstones", "digest"]:
             equal([s["node"] for s in vnode["slots"] if s[what] is not None], ["n2"], what)
-    check("vnodes" not in status(c.nodes[1]), "only when asked for")
-    has(quoit("admin", "status", "--vnodes", e=c.nodes[1], ok=USAGE).stderr, "-o json")
+    check("vnodes" not in status(c.members[1]), "only when asked for")
+    has(quoit("admin", "status", "--vnodes", e=c.members[1], ok=USAGE).stderr, "-o json")
 
 
 def counts(node):
@@ -283,15 +254,15 @@ def a_replicas_records_are_counted(c):
     keys = [f"vnode{i}" for i in range(20)]
     put, gone = [0] * 1024, [0] * 1024
     for i, key in enumerate(keys):
-        where = json.loads(quoit("where", "-o", "json", key, e=c.nodes[0]).stdout)["partition"]
+        where = json.loads(quoit("where", "-o", "json", key, e=c.members[0]).stdout)["partition"]
         put[where] += 1
         gone[where] += i % 4 == 0
-    before = [counts(node) for node in c.nodes]
+    before = [counts(node) for node in c.members]
     for i, key in enumerate(keys):
-        quoit("put", "-c", "all", key, "v", e=c.nodes[0])
+        quoit("put", "-c", "all", key, "v", e=c.members[0])
         if i % 4 == 0:
-            quoit("del", "-c", "all", key, e=c.nodes[0])
-    for node, old in zip(c.nodes, before):
+            quoit("del", "-c", "all", key, e=c.members[0])
+    for node, old in zip(c.members, before):
         equal(counts(node), [(n + put[p], m + gone[p]) for p, (n, m) in enumerate(old)], node.name)
 
 
@@ -305,31 +276,31 @@ def replicas_that_hold_the_same_have_one_digest(c):
         wait_until(f"{node.name} tells all digests", all_told)
         return found
 
-    before = digests(c.nodes[0])
-    where = json.loads(quoit("where", "-o", "json", "digest", e=c.nodes[0]).stdout)["partition"]
-    quoit("put", "-c", "all", "digest", "v", e=c.nodes[0])
-    after = digests(c.nodes[0])
+    before = digests(c.members[0])
+    where = json.loads(quoit("where", "-o", "json", "digest", e=c.members[0]).stdout)["partition"]
+    quoit("put", "-c", "all", "digest", "v", e=c.members[0])
+    after = digests(c.members[0])
     check(re.fullmatch("[0-9a-f]{16}", after[where]), after[where])
     equal([p for p, (a, b) in enumerate(zip(before, after)) if a != b], [where])
-    for node in c.nodes[1:]:
+    for node in c.members[1:]:
         equal(digests(node), after, node.name)
 
 
 def one_node_is_told_alone(c):
-    told = status(c.nodes[0], "n2")
+    told = status(c.members[0], "n2")
     equal([n["node"] for n in told["nodes"]], ["n2"])
-    screen = quoit("admin", "status", "n2", e=c.nodes[0]).stdout
-    has(screen, f"peers 127.0.0.1:{c.nodes[1].peer_port}")
+    screen = quoit("admin", "status", "n2", e=c.members[0]).stdout
+    has(screen, f"peers 127.0.0.1:{c.members[1].peer_port}")
     id_ = told["nodes"][0]["id"]
-    equal(quoit("admin", "status", id_[:8], e=c.nodes[0]).stdout.split("\n")[2],
+    equal(quoit("admin", "status", id_[:8], e=c.members[0]).stdout.split("\n")[2],
           screen.split("\n")[2], "by its id")
-    run = quoit("admin", "status", "n9", e=c.nodes[0], ok=NOT_FOUND)
+    run = quoit("admin", "status", "n9", e=c.members[0], ok=NOT_FOUND)
     has(run.stderr, "there is no node n9")
     equal(run.stdout, "")
 
 
 def metrics_count_what_is_asked(c):
-    node = c.nodes[0]
+    node = c.members[0]
     before = metrics(node)
     for i in range(7):
         quoit("put", "--direct", f"counted{i}", "v", e=node)
@@ -363,12 +334,12 @@ def metrics_count_what_is_asked(c):
 
 
 def metrics_are_as_many_whatever_the_ring(c):
-    check(len(metrics(c.nodes[1])) < 400, "no line for each partition")
+    check(len(metrics(c.members[1])) < 400, "no line for each partition")
 
 
 def the_metrics_that_the_manual_names_are_there(c):
     named = set(re.findall(r"quoit_[a-z_]*[a-z]", (ROOT / "docs/monitoring.md").read_text()))
-    told = set(re.findall(r"^# HELP (\S+) ", c.nodes[0].http("/metrics")[2], re.M))
+    told = set(re.findall(r"^# HELP (\S+) ", c.members[0].http("/metrics")[2], re.M))
     check(len(named) > 5, named)
     equal(named - told, set(), "names without a metric")
 
@@ -377,14 +348,14 @@ def promtool_finds_nothing(c):
     promtool = shutil.which("promtool")
     if not promtool:
         raise Skip("promtool is not here")
-    for node in c.nodes:
+    for node in c.members:
         run = subprocess.run([promtool, "check", "metrics"], input=node.http("/metrics")[2],
                              capture_output=True, text=True, timeout=START_S)
         equal((run.returncode, run.stdout + run.stderr), (0, ""), "promtool check metrics")
 
 
 def monitors_are_answered(c):
-    node = c.nodes[0]
+    node = c.members[0]
     equal(node.http("/healthz")[::2], (200, "ok\n"))
     wait_until("ready", lambda: node.http("/readyz")[::2] == (200, "ready\n"))
     equal(node.http("/metrics", method="HEAD")[::2], (200, ""))
@@ -404,8 +375,8 @@ def monitors_are_answered(c):
 
 
 def a_busy_port_is_a_sentence(c):
-    node = c.nodes[0]
-    p = subprocess.run([str(QUOITD), "--data", str(node.dir / "other"), "--listen", "127.0.0.1:0",
+    node = c.members[0]
+    p = subprocess.run([str(QUOITD), "--data", str(c.root / "other"), "--listen", "127.0.0.1:0",
                         "--peer-listen", "127.0.0.1:0", "--http-listen",
                         f"127.0.0.1:{node.http_port}"], capture_output=True, text=True,
                        timeout=START_S, stdin=subprocess.DEVNULL)
@@ -415,8 +386,8 @@ def a_busy_port_is_a_sentence(c):
 
 
 def a_node_that_is_killed_is_told_as_down(c):
-    n1, n2, n3 = c.nodes
-    n3.end()
+    n1, n2, n3 = c.members
+    n3.kill()
     for asked in (n1, n2):
         wait_until("n3 is down", lambda a=asked: node_of(status(a), "n3")["state"] == "down")
         told = status(asked)
@@ -455,8 +426,8 @@ def a_node_that_is_killed_is_told_as_down(c):
 
 
 def two_away_are_too_many(c):
-    n1, n2, _ = c.nodes
-    n2.end()
+    n1, n2, _ = c.members
+    n2.kill()
     wait_until("n2 is down", lambda: node_of(status(n1), "n2")["state"] == "down")
     told = status(n1, "--check", ok=ASSERTION)
     equal((told["verdict"], told["partitions_no_quorum"]), ("UNAVAILABLE", 1024))
@@ -472,21 +443,21 @@ def two_away_are_too_many(c):
 
 
 def they_come_back_and_all_is_well(c):
-    for node in c.nodes[1:]:
+    for node in c.members[1:]:
         node.start()
-    for node in c.nodes:
+    for node in c.members:
         wait_until(f"{node.name} healthy", lambda n=node: is_healthy(n))
-    equal(node_of(status(c.nodes[0]), "n2")["boot"], 2)
+    equal(node_of(status(c.members[0]), "n2")["boot"], 2)
 
 
 def who_starts_slowly_has_time_to_find_what_it_lacks(c):
     """Who restarts nodes one after the other waits for HEALTHY, and stops the next one then."""
-    n1, _, n3 = c.nodes
+    n1, _, n3 = c.members
 
     def start_slowly():
         """False: it was faster."""
-        wait_until("healthy", lambda: all(is_healthy(n) for n in c.nodes))
-        n3.end()
+        wait_until("healthy", lambda: all(is_healthy(n) for n in c.members))
+        n3.kill()
         wait_until("n3 is missed", lambda: not is_healthy(n1))
         old = len(n3.log())
         n3.start()
@@ -508,16 +479,13 @@ def who_starts_slowly_has_time_to_find_what_it_lacks(c):
         away = asked
         return False
     wait_until("n3 is there", is_there)
-    try:
-        wait_until("healthy", lambda: is_healthy(n1))
-    except AssertionError as error:
-        raise AssertionError(f"{error}\n{evidence(c)}") from error
+    wait_until("healthy", lambda: is_healthy(n1))
     check(time.monotonic() - away > 1, "HEALTHY before n3 can know what it lacks")
 
 
 def a_node_that_stops_says_so(c):
-    n1, _, n3 = c.nodes
-    equal(n3.end(signal.SIGTERM), 0, "exit status")
+    n1, _, n3 = c.members
+    n3.stop()
     wait_until("n3 has stopped", lambda: node_of(status(n1), "n3")["state"] == "stopped")
     problem, = status(n1)["problems"]
     equal(problem["kind"], "stopped")
@@ -525,9 +493,9 @@ def a_node_that_stops_says_so(c):
 
 
 def a_member_that_never_came_is_told(c):
-    n1, n2, _ = c.nodes
-    n2.end()
-    n1.end()
+    n1, n2, _ = c.members
+    n2.kill()
+    n1.kill()
     n1.start()
     wait_until("n1 answers", lambda: quoit("ping", "-q", e=n1, ok=None).returncode == OK)
     told = status(n1)
@@ -541,24 +509,22 @@ def a_member_that_never_came_is_told(c):
 
 
 def nobody_answers(c):
-    c.nodes[0].end()
-    quoit("admin", "status", e=c.nodes[0], ok=UNREACHABLE)
+    c.members[0].kill()
+    quoit("admin", "status", e=c.members[0], ok=UNREACHABLE)
 
 
 def a_node_that_waits_for_its_cluster_says_so(_):
-    ports = [free_port(), free_port()]
-    node = Node("lonely", ports[0], ports)
-    try:
+    with contextlib.closing(Cluster(["1GiB"] * 2)) as c:
+        node = c.members[0]
+        node.start()
         wait_until("it listens", lambda: "listening" in node.log())
-        run = quoit("--timeout", "1s", "admin", "status", e=node, ok=UNREACHABLE)
+        run = quoit("--timeout", "2s", "admin", "status", e=node, ok=UNREACHABLE)
         has(run.stderr, "serves nothing yet")
         equal(node.http("/healthz")[0], 200)
         equal(node.http("/readyz")[::2], (503, "not ready: the node belongs to no ring yet\n"))
         values = metrics(node)
         equal((value(values, "quoit_ready"), value(values, "quoit_ring_epoch")), (0, 0))
-        equal(node.end(signal.SIGTERM), 0, "exit status")
-    finally:
-        node.end()
+        node.stop()
 
 
 def is_full_by_every_figure(node):
@@ -578,24 +544,24 @@ def what_is_full_is_told_with_what_goes_on(_):
         """A put more, until every node that can be full has said so."""
         quoit("--timeout", "200ms", "put", f"fill {os.urandom(4).hex()}", f"@{value_path}",
               e=node, ok=None)
-        return status(node)["partitions_no_write"] == 1024
+        return status(node)["partitions_no_write"] == 64
 
     value_path = Path(SCRATCH.name) / "fill"
     value_path.write_bytes(bytes(64 << 10))
     with Cluster(["4MiB"]) as alone, Cluster(["4MiB", "4MiB", "1GiB"]) as three:
-        nodes = [alone.nodes[0], three.nodes[2]]
+        nodes = [alone.members[0], three.members[2]]
         for node in nodes:
             wait_until("healthy", lambda at=node: is_healthy(at))
             quoit("put", "kept", "v", e=node)
         wait_until("full", lambda: all([fill(node) for node in nodes]))
         for node, exit_of_a_put in zip(nodes, [1, 6]):
             run = quoit("admin", "status", "--check", e=node, ok=ASSERTION)
-            has(run.stdout, "UNAVAILABLE 1024 of 1024 partitions cannot be written at quorum")
+            has(run.stdout, "UNAVAILABLE 64 of 64 partitions cannot be written at quorum")
             has(run.stdout, "Gets and deletes go on; puts there are refused for lack of space "
                 "(exit 1), or have an unknown outcome where a replica still has room (exit 6).")
             equal(status(node)["partitions_no_quorum"], 0)
             # and so it is
-            run = quoit("--timeout", "1s", "put", "k", f"@{value_path}", e=node, ok=exit_of_a_put)
+            run = quoit("--timeout", "2s", "put", "k", f"@{value_path}", e=node, ok=exit_of_a_put)
             if exit_of_a_put == 1:
                 has(" ".join(run.stderr.split()), "reads and deletes work. Missing: ")
             # Also where one replica has what the others had no room for.
@@ -603,7 +569,7 @@ def what_is_full_is_told_with_what_goes_on(_):
             quoit("get", "kept", e=node)
             quoit("del", "kept", e=node)
             quoit("get", "kept", e=node, ok=NOT_FOUND)
-        is_full_by_every_figure(alone.nodes[0])
+        is_full_by_every_figure(alone.members[0])
 
 
 def what_deletions_leave_behind_is_purged(_):
@@ -619,24 +585,24 @@ def what_deletions_leave_behind_is_purged(_):
             quoit("del", key, e=at)
 
     early, late, kept = ([f"{word} {i}" for i in range(12)] for word in ("early", "late", "kept"))
-    with Cluster(options=("--purge-age", "1s")) as c:
-        n1, n2, n3 = c.nodes
-        wait_until("healthy", lambda: all(is_healthy(n) for n in c.nodes))
+    with Cluster(purge_age="1s") as c:
+        n1, n2, n3 = c.members
+        wait_until("healthy", lambda: all(is_healthy(n) for n in c.members))
         for key in early + late + kept:
             quoit("put", key, "v", e=n1)
         delete(n1, early)
-        wait_until("early ones are gone", lambda: all(purged(n) >= 12 for n in c.nodes))
-        n3.end()
+        wait_until("early ones are gone", lambda: all(purged(n) >= 12 for n in c.members))
+        n3.kill()
         wait_until("n3 is missed", lambda: not is_healthy(n1))
         delete(n2, late)
         wait_until("late ones lie on disk", lambda: tombstones(n1) + tombstones(n2) >= 24)
         n3.start()
         wait_until("late ones are gone", lambda: all(purged(n) >= 12 and tombstones(n) == 0
-                                                     for n in c.nodes))
-        n1.end()
+                                                     for n in c.members))
+        n1.kill()
         n1.start()  # the floors are known from before
-        wait_until("healthy", lambda: all(is_healthy(n) for n in c.nodes))
-        for node in c.nodes:
+        wait_until("healthy", lambda: all(is_healthy(n) for n in c.members))
+        for node in c.members:
             for key in early + late:
                 quoit("get", "-c", "one", "--direct", key, e=node, ok=NOT_FOUND)
             for key in kept:
@@ -646,8 +612,8 @@ def what_deletions_leave_behind_is_purged(_):
 
 def leaders_and_what_waits_for_them_are_told(_):
     with Cluster() as c:
-        n1 = c.nodes[0]
-        wait_until("all are healthy", lambda: all(map(is_healthy, c.nodes)))
+        n1 = c.members[0]
+        wait_until("all are healthy", lambda: all(map(is_healthy, c.members)))
         quoit("admin", "bucket", "create", "seats", "--kind", "strong", e=n1)
         for i in range(12):
             quoit("put", "--direct", "-b", "seats", f"k{i}", "v", e=n1)
@@ -656,14 +622,14 @@ def leaders_and_what_waits_for_them_are_told(_):
 
         def has_arrived():
             """n1 tells of each node what that node's metrics say."""
-            told = [node_of(status(n1), n.name)["load"] for n in c.nodes]
+            told = [node_of(status(n1), n.name)["load"] for n in c.members]
             if None in told:
                 return False
             told = [(t["strong"]["leads"], t["strong"]["terms"], t["strong"]["conflicts"])
                     for t in told]
             own = [tuple(value(m, "quoit_strong_" + name)
                          for name in ("led_partitions", "terms_total", "conflicts_total"))
-                   for m in map(metrics, c.nodes)]
+                   for m in map(metrics, c.members)]
             leads, terms, conflicts = map(sum, zip(*told))
             return told == own and 1 < leads <= min(terms, 12) and conflicts == 1
         wait_until("the figures of all nodes arrive", has_arrived)
@@ -671,7 +637,7 @@ def leaders_and_what_waits_for_them_are_told(_):
                    lambda: value(metrics(n1), "quoit_strong_handed_requests_total") > 0)
         has(quoit("admin", "status", e=n1).stdout, "STRONG LEADS TERMS")
 
-        for node in c.nodes[1:]:
+        for node in c.members[1:]:
             node.process.send_signal(signal.SIGSTOP)
         put = [str(QUOIT), "-e", n1.address, "put", "--direct", "--timeout", "60s", "-b", "seats",
                "k0", "w"]
@@ -691,12 +657,12 @@ def leaders_and_what_waits_for_them_are_told(_):
 
 def the_json_of_the_automatic_balance_is_what_the_page_says(c):
     walk_fields, rows, seen = c.rows_walked
-    quoit("admin", "balance", "--auto", "on", e=c.nodes[0])
-    wait_until("status has it", lambda: status(c.nodes[0])["auto_balance"])
-    walk_fields(status(c.nodes[0]), "")
+    quoit("admin", "balance", "--auto", "on", e=c.members[0])
+    wait_until("status has it", lambda: status(c.members[0])["auto_balance"])
+    walk_fields(status(c.members[0]), "")
     equal({r for r in rows if r.startswith("auto_balance.")} - seen, set(), "on the page only")
-    quoit("admin", "balance", "--auto", "off", e=c.nodes[0])
-    for node in c.nodes:
+    quoit("admin", "balance", "--auto", "off", e=c.members[0])
+    for node in c.members:
         wait_until(f"{node.name} has it", lambda n=node: status(n)["auto_balance"] is None)
 
 
@@ -716,8 +682,5 @@ TESTS = [each_node_says_that_all_is_well, loads_travel_by_gossip, the_json_is_wh
 
 
 if __name__ == "__main__":
-    with Cluster() as three:
-        code = run_all(chosen(TESTS, sys.argv[4:]), three)
-        for member in three.nodes if code else []:  # the cause may be a node that has ended
-            print(f"{member.name}:\n{member.log()[-20000:]}", file=sys.stderr)
-        sys.exit(code)
+    with Cluster(partitions=None) as three:
+        sys.exit(run_all(chosen(TESTS, sys.argv[4:], is_story=True), three))

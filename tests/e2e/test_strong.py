@@ -20,18 +20,18 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
+import rig
 from client import load_schemas
 from fake_node import CUT, FakeNode
 from harness import START_S, check, chosen, equal, free_port, has, run_all, wait_until
-from nodes import Nodes
 
-QUOITD, QUOIT, PROTO = (Path(a).resolve() for a in sys.argv[1:4])
+QUOIT, PROTO = (Path(a).resolve() for a in sys.argv[2:4])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-strong-")
 OK, ERROR, USAGE, NOT_FOUND, CONFLICT, UNREACHABLE, UNKNOWN, NO_QUORUM = 0, 1, 2, 3, 4, 5, 6, 8
 PARTIAL, LOST = 10, 12
 UNKNOWN_OUTCOME_CODE = 12  # on the wire
 pb = load_schemas(PROTO, Path(SCRATCH.name))
-ENV = {**{k: v for k, v in os.environ.items() if not k.startswith("QUOIT_")}, "QUOIT_BUCKET": "s",
+ENV = {**rig.ENV, "QUOIT_BUCKET": "s",
        "QUOIT_TIMEOUT": "30s"}
 # Says that it runs, and runs until its standard input ends.
 HOLD = ["sh", "-c", "echo $$; exec cat"]
@@ -50,7 +50,7 @@ while not select.select([0], [], [], 0)[0]:
 
 def command(to, *args):
     """to: a cluster or an address."""
-    where = ",".join(f"127.0.0.1:{p}" for p in to.clients) if isinstance(to, Nodes) else to
+    where = to.endpoints if isinstance(to, rig.Cluster) else to
     return [str(QUOIT), "-e", where, *args]
 
 
@@ -624,7 +624,7 @@ def counters_and_locks_outlive_their_leader(c):
 @contextmanager
 def suspect_leader(size):
     """A cluster whose counter "n" is 1, and the counter's leader, accepted as suspect."""
-    with Nodes((QUOITD, QUOIT), SCRATCH.name, size) as c:
+    with rig.cluster(size) as c:
         quoit(c, "admin", "bucket", "create", "s", "--kind", "strong")
         epoch = max(c.epoch(i) for i in c.nodes(None))
         c.all_have(epoch)
@@ -670,7 +670,7 @@ def a_suspect_store_is_out_of_strong_buckets_until_it_is_replaced(_):
         for i in good, bad:
             wait_until("the stop is known", lambda: "stopped" in problems(i))
             for request in ("get", "n"), ("add", "m", "1"):
-                has(quoit(at[i], "--direct", "--timeout", "1s", *request, ok=NO_QUORUM).stderr,
+                has(quoit(at[i], "--direct", *request, ok=NO_QUORUM).stderr,
                     f"Down: n{other}. Suspect, and out of strong buckets until replaced: {name}")
         quoit(at[bad], "--direct", "-b", "default", "put", "k", "v")
         c.start([other])
@@ -712,7 +712,7 @@ def main():
 
         def clusters(size):
             if size not in made:
-                c = made[size] = stack.enter_context(Nodes((QUOITD, QUOIT), SCRATCH.name, size))
+                c = made[size] = stack.enter_context(rig.cluster(size))
                 quoit(c, "admin", "bucket", "create", "s", "--kind", "strong")
                 c.all_have(max(c.epoch(i) for i in c.nodes(None)))
             return made[size]

@@ -9,14 +9,12 @@ import os
 import signal
 import subprocess
 import sys
-import tempfile
 
-from client import Client, load_schemas
+import rig
+from client import Client
 from harness import check, equal, main, wait_until
-from nodes import Nodes
 
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-sweeper-")
-PB = load_schemas(sys.argv[3], SCRATCH.name)
+PB = rig.schemas()
 BUCKETS = "shared", "ranged"
 N_IN_FLIGHT = 32
 KILLS_MAX = 20
@@ -25,9 +23,9 @@ DECISIONS, OWN = 0x7fffffff, 0x80000000
 FLAG_MOMENT, FLAG_INTENT = 2, 32
 
 
-class Three(Nodes):
+class Three(rig.Cluster):
     def __init__(self):
-        super().__init__(sys.argv[1:3], SCRATCH.name)
+        super().__init__(3)
         self.collects = False
         self.n_sent = self.mark = 0
 
@@ -39,10 +37,6 @@ class Three(Nodes):
         done = self.quoit(1, *line.split())
         equal(done.returncode, 0, f"{line}: {done.stderr}: exit code")
         return done.stdout
-
-    def wait_healthy(self):
-        wait_until("all is well", lambda: all(
-            self.status(i).get("verdict") == "HEALTHY" for i in self.nodes(None)))
 
     def send(self, client, ids):
         """A transaction that puts a new key into both buckets."""

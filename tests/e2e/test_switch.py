@@ -9,23 +9,21 @@ All of it runs in a network namespace of its own.
 import itertools
 import subprocess
 import sys
-import tempfile
 import threading
 import time
 from pathlib import Path
 
 import rig
-from client import Client, QuoitError, load_schemas
-from doors import (LOGIN, OUTSIDE, READ, TLS, WRITE, Authority, TlsNodes, add_user, code_of,
-                   enter_namespace, grant, refused)
+from client import Client, QuoitError
+from doors import (LOGIN, OUTSIDE, READ, TLS, WRITE, Authority, add_user, code_of, enter_namespace,
+                   grant, refused)
 from harness import START_S, Skip, check, equal, has, main, wait_until
 
 NO_NETWORK = enter_namespace()
 from strong_load import ROUTED, Library  # noqa: E402  in reach since the line above
 
-PROGRAMS = QUOITD, QUOIT = [Path(a).resolve() for a in sys.argv[1:3]]
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-switch-")
-PB = load_schemas(sys.argv[3], SCRATCH.name)
+QUOITD, QUOIT = [Path(a).resolve() for a in sys.argv[1:3]]
+PB = rig.schemas()
 STRONG_CLIENT = sys.argv[4]
 DEFAULT_BUCKET, TIMEOUT_MS = 1, 20000
 WRITES_PER_STEP = 30  # of each load, between two steps of the switch
@@ -35,13 +33,13 @@ def moment(seconds):
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + seconds))
 
 
-class Switching(TlsNodes):
+class Switching(rig.Cluster):
     """Plain at first. `tls` has the further options of the nodes that have been switched."""
 
     def __init__(self, n):
         if NO_NETWORK:
             raise Skip(NO_NETWORK)
-        super().__init__(PROGRAMS, SCRATCH.name, PB, n, OUTSIDE)
+        super().__init__(n, tls=True, host=OUTSIDE)
         self.tls = {}
 
     def tls_options(self, i):

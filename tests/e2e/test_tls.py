@@ -17,8 +17,9 @@ import time
 import warnings
 from pathlib import Path
 
+import rig
 from client import Client, QuoitError, frame, load_schemas
-from doors import DENIED, TLS, Authority, TlsNodes, context, fingerprint, refused, replace_files
+from doors import DENIED, TLS, Authority, context, fingerprint, refused, replace_files
 from harness import START_S, check, equal, has, main, wait_until
 
 PROGRAMS = Path(sys.argv[1]).resolve(), Path(sys.argv[2]).resolve()
@@ -32,11 +33,11 @@ OTHER_CLUSTER = "ab" * 16
 ALL = 3  # the level at which every replica must answer
 
 
-class Cluster(TlsNodes):
+class Cluster(rig.Cluster):
     """own[i]: the options of node i, in place of those for TLS."""
 
     def __init__(self, n, authority=AUTHORITY):
-        super().__init__(PROGRAMS, SCRATCH.name, PB, n, authority=authority)
+        super().__init__(n, tls=authority)
         self.own = {}
 
     def tls_options(self, i):

@@ -15,15 +15,15 @@ import tempfile
 import threading
 from pathlib import Path
 
+import rig
 from client import Client, load_schemas
-from doors import MONITOR, READ, TlsNodes, add_user, grant
+from doors import MONITOR, READ, add_user, grant
 from fake_node import NODE_ID, FakeNode
 from harness import START_S, check, equal, free_port, has, main, wait_until
-from nodes import Nodes
 from terminal import CLEAN, CTRL_C, Terminal
 from tmux import Tmux, top_hottest_key
 
-QUOITD, QUOIT, PROTO = (Path(a).resolve() for a in sys.argv[1:4])
+QUOIT, PROTO = (Path(a).resolve() for a in sys.argv[2:4])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-top-")
 PB = load_schemas(PROTO, SCRATCH.name)
 RANK_WRITES, CLIENTS, DOWN, DENIED = 2, 64, 3, 43
@@ -60,7 +60,7 @@ def load(client):
 
 
 def a_cluster_is_watched_through_load_a_job_and_deaths():
-    with Nodes((QUOITD, QUOIT), SCRATCH.name) as c:
+    with rig.cluster(3) as c:
         address = f"127.0.0.1:{c.clients[0]}"
         with top(address) as t:
             with load(Client(PB, ("127.0.0.1", c.clients[1]))):
@@ -87,7 +87,7 @@ def a_cluster_is_watched_through_load_a_job_and_deaths():
 
 
 def rights_decide_what_is_shown():
-    with TlsNodes((QUOITD, QUOIT), SCRATCH.name, PB, n=1) as c:
+    with rig.cluster(1, tls=True) as c:
         with c.client(0) as root:
             add_user(root, "ops", grant(MONITOR))
             add_user(root, "ann", grant(READ))

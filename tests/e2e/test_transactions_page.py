@@ -8,6 +8,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+import rig
 from harness import equal, run_all
 from pages import blocks
 from test_docs import PACKAGE, SOURCE, Reader
@@ -76,7 +77,7 @@ def main():
              c_pays_what_the_account_has, python_closes_an_account, no_example_was_left_out]
     if not (PACKAGE / "quoit").exists():
         tests.remove(python_closes_an_account)
-    with tempfile.TemporaryDirectory(prefix="quoit-docs-") as scratch:
+    with tempfile.TemporaryDirectory(dir=rig.scratch()) as scratch:
         reader = Reader(Path(scratch))
         try:
             return run_all(tests, reader)

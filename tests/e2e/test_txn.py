@@ -20,13 +20,13 @@ import tempfile
 import threading
 from pathlib import Path
 
+import rig
 from client import frame, load_schemas
 from fake_node import FakeNode
 from harness import START_S, check, chosen, equal, free_port, has, run_all, wait_until
-from nodes import Nodes
 from terminal import CLEAN, CTRL_C, CTRL_D, PROMPT, UP, Terminal
 
-QUOITD, QUOIT, SCHEMAS, SOURCE = (Path(a).resolve() for a in sys.argv[1:5])
+QUOIT, SCHEMAS, SOURCE = (Path(a).resolve() for a in sys.argv[2:5])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-txn-")
 PB = load_schemas(SCHEMAS, SCRATCH.name)
 ERROR, USAGE, NOT_DONE, REFUSED, UNKNOWN, SAFETY, LOST, INTERRUPTED = 1, 2, 3, 4, 6, 9, 10, 130
@@ -479,7 +479,7 @@ TESTS = [each_verb_does_what_its_command_does,
          the_end_of_the_shell_discards_and_says_so]
 
 if __name__ == "__main__":
-    with Nodes((QUOITD, QUOIT), SCRATCH.name, n=1) as shared:
+    with rig.cluster(1) as shared:
         for bucket in "bank", "other":
             quoit(shared, "admin", "bucket", "create", bucket, "--kind", "strong")
         sys.exit(run_all(chosen(TESTS, sys.argv[5:]), shared))

@@ -9,21 +9,17 @@ import re
 import secrets
 import signal
 import sys
-import tempfile
 import threading
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
-from pathlib import Path
 
-from client import TERM, Client, QuoitError, load_schemas
-from harness import check, chosen, equal, free_ports, has, run_all, wait_until
-from nodes import Nodes
+import rig
+from client import TERM, Client, QuoitError
+from harness import check, chosen, equal, has, run_all, wait_until
 from processes import suspend
 
-PROGRAMS = [Path(a).resolve() for a in sys.argv[1:3]]
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-txn-protocol-")
-PB = load_schemas(sys.argv[3], SCRATCH.name)
+PB = rig.schemas()
 BAD_REQUEST, UNSUPPORTED, KEY_TOO_LARGE, KEY_EMPTY, VALUE_TOO_LARGE = 2, 3, 4, 5, 6
 UNKNOWN_BUCKET, UNKNOWN_OUTCOME, REFUSED, NOT_STRONG, NOT_NUMBER, OVERFLOW = 8, 12, 34, 38, 39, 40
 LWW, BANK, DECISIONS = 1, 2, 2**31 - 1  # ids of buckets
@@ -31,20 +27,15 @@ ITEMS_MAX, BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX = 100, 4 << 20, 400, 8 << 2
 DEADLINE_MS = 60_000  # for a busy machine
 
 
-class Cluster(Nodes):
+class Cluster(rig.Cluster):
     """`tenants` is the id of a list bucket in which only the part `eu` is open."""
 
     def __init__(self):
-        super().__init__(PROGRAMS, SCRATCH.name)
-        self.monitors = free_ports(3)
+        super().__init__(3, monitors=True, slow_request="10ms")
         self.client = self.tenants = None
 
-    def options(self, i):
-        return ["--http-listen", f"{self.host}:{self.monitors[i]}", "--slow-request", "10ms"]
-
     def furnish(self):
-        wait_until("all are up", lambda: all(
-            self.status(i).get("verdict") == "HEALTHY" for i in self.nodes(None)))
+        self.wait_healthy()
         self.client = Client(PB, (self.host, self.clients[0]))
         equal(self.client.bucket("CREATE", b"bank", kind="BUCKET_KIND_STRONG")[b"bank"], BANK)
         self.tenants = self.create(b"tenants", scheme=2, listed=[b"eu"], only_listed=True)

@@ -7,16 +7,12 @@ that each replica has the type after a transaction, a repair, a move and a resta
 
 import signal
 import sys
-import tempfile
-from pathlib import Path
 
-from client import Client, QuoitError, load_schemas
+import rig
+from client import Client, QuoitError
 from harness import check, chosen, equal, has, run_all, wait_until
-from nodes import Nodes
 
-PROGRAMS = [Path(a).resolve() for a in sys.argv[1:3]]
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-type-protocol-")
-PB = load_schemas(sys.argv[3], SCRATCH.name)
+PB = rig.schemas()
 BAD_REQUEST, UNSUPPORTED, UNKNOWN_OUTCOME, WRONG_TYPE = 2, 3, 12, 47
 LWW, STRONG = 1, 2  # ids of buckets
 STRING, HASH, SET = PB.TYPE_STRING, PB.TYPE_HASH, PB.TYPE_SET
@@ -25,21 +21,17 @@ COLLECTION_BYTES_MAX = 1 << 20
 DEADLINE_MS = 60_000  # for a busy machine
 
 
-class Cluster(Nodes):
+class Cluster(rig.Cluster):
     def __init__(self):
-        super().__init__(PROGRAMS, SCRATCH.name)
+        super().__init__(3)
         self.client = None
         self.written = {}  # (bucket, key): type
 
     def connect(self, i):
         return Client(PB, (self.host, self.clients[i]))
 
-    def are_up(self):
-        wait_until("all are up", lambda: all(
-            self.status(i).get("verdict") == "HEALTHY" for i in self.nodes(None)))
-
     def furnish(self):
-        self.are_up()
+        self.wait_healthy()
         self.client = self.connect(0)
         equal(self.client.bucket("CREATE", b"strong", kind="BUCKET_KIND_STRONG")[b"strong"], STRONG)
         self.all_have(self.client.ring_epoch)
@@ -142,7 +134,7 @@ def a_node_that_was_down_is_repaired_with_types(c):
     c.stop([2])
     c.write(b"missed")
     c.start([2])
-    c.are_up()
+    c.wait_healthy()
     wait_until("n2 is repaired", lambda: len({str(digests(c, i)) for i in range(3)}) == 1)
     c.holds_all(2)
 

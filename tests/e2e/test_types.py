@@ -8,15 +8,13 @@ records. test_bucket_copy.py has what a copy mends.
 import json
 import subprocess
 import sys
-import tempfile
-from pathlib import Path
 
 import backup_folder
+import rig
 from harness import START_S, check, chosen, equal, has, run_all
-from partition_nodes import ERROR, NOT_FOUND, Cluster
+from partition_nodes import ERROR, NOT_FOUND
 from python_clients import connect_aio, load, raises
 
-QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
 load(sys.argv[3])
 import quoit  # noqa: E402
 
@@ -35,7 +33,7 @@ VALUES = {b"blob": quoit.Hash({b"": b"", b"\xff\0": b"\r\n,"}), b"tags": quoit.S
 TYPES = {b"blob": "hash", b"tags": "set", b"team": "set", b"text": "string", b"user": "hash"}
 
 
-class Site(Cluster):
+class Site(rig.Cluster):
     def options(self, _):
         return ["--replicas", "1"]
 
@@ -182,8 +180,7 @@ TESTS = [json_keeps_the_type_and_a_raw_export_leaves_it_out,
          the_library_tells_types_and_refuses_the_flags_elsewhere]
 
 if __name__ == "__main__":
-    with tempfile.TemporaryDirectory(prefix="quoit-types-") as scratch, \
-            Site((QUOITD, QUOIT), scratch, 1) as site:
+    with Site(1) as site:
         site.shop("shared", "")
         site.shop("ranged", "--by range --feed 1d")
         site.run("admin bucket create bank --kind strong")

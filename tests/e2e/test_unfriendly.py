@@ -17,9 +17,10 @@ import time
 import urllib.request
 from pathlib import Path
 
+import faked_clock
+import rig
 from client import QuoitError, load_schemas
-from doors import (DENIED, LOGIN, READ, WRITE, Hurried, TlsNodes, code_of, context, grant, hashed,
-                   refused)
+from doors import DENIED, LOGIN, READ, WRITE, code_of, context, grant, hashed, refused
 from harness import START_S, check, equal, free_port, has, main, wait_until
 
 PROGRAMS = [Path(a).resolve() for a in sys.argv[1:3]]
@@ -33,7 +34,7 @@ IDLE_S = 15  # a full node would close such a connection for a new user
 
 
 def node(*more):
-    return TlsNodes(PROGRAMS, SCRATCH.name, PB, 1, more=more)
+    return rig.cluster(1, tls=True, more=more)
 
 
 def a_user_has_a_limit_of_connections():
@@ -92,10 +93,30 @@ def client_hello(c):
     return leaving.read()
 
 
-def small_node(kind=TlsNodes):
+class Hurried(rig.Cluster):
+    """Both clocks of n0 can be put forward, so that a minute passes at once."""
+
+    @staticmethod
+    def works_with(quoitd):
+        """TSan and libfaketime do not go together."""
+        return b"__tsan_init" not in quoitd.read_bytes()
+
+    def environment(self, i):
+        if i > 0:
+            return os.environ
+        self.hurry(0)
+        return {**os.environ, **faked_clock.environment(self.root / "clock"),
+                "FAKETIME_DONT_FAKE_MONOTONIC": "0"}
+
+    def hurry(self, seconds):
+        """The node notices within faked_clock.FILE_READ_S."""
+        faked_clock.set_offset(self.root / "clock", seconds)
+
+
+def small_node(kind=rig.Cluster):
     config = Path(SCRATCH.name) / "few.yaml"
     config.write_text(f"max-connections: {CONNECTIONS_MAX}\n")
-    return kind(PROGRAMS, SCRATCH.name, PB, 1, more=["--config", str(config), "--workers", "1"])
+    return kind(1, tls=True, more=["--config", str(config), "--workers", "1"])
 
 
 def sends(c, data):

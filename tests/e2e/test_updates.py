@@ -14,17 +14,15 @@ import signal
 import socket
 import subprocess
 import sys
-import tempfile
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import rig
 from harness import START_S, check, chosen, equal, run_all, wait_until
-from nodes import Nodes
 from processes import suspend
 
-QUOITD, QUOIT, PROGRAM, TXN = (Path(a).resolve() for a in sys.argv[1:5])
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-updates-")
+PROGRAM, TXN = (Path(a).resolve() for a in sys.argv[3:5])
 # A third of the program's timeout: then the library leaves a silent node in any bucket.
 SHARE_MS = 20000
 
@@ -167,7 +165,7 @@ TESTS = [conditions_hold_or_tell_what_is_there, counters_add_up, updates_tell_an
          writes_go_on_without_a_killed_leader]
 
 if __name__ == "__main__":
-    with Nodes((QUOITD, QUOIT), SCRATCH.name) as shared:
+    with rig.cluster(3) as shared:
         wait_all(shared)
         run(shared.clients, "create")
         run(shared.clients, "create", TXN)

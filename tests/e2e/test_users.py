@@ -12,14 +12,14 @@ import sys
 import tempfile
 from pathlib import Path
 
+import rig
 from client import load_schemas
-from doors import Authority, TlsNodes
+from doors import Authority
 from fake_node import CUT, FakeNode
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
-from nodes import Nodes
 from terminal import CLEAN, CTRL_C, PROMPT, Terminal
 
-QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
+QUOIT = Path(sys.argv[2]).resolve()
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-users-")
 PB = load_schemas(sys.argv[3], SCRATCH.name)
 ERROR, USAGE, NOT_FOUND, UNKNOWN, DENIED, REFUSED, PARTIAL = 1, 2, 3, 6, 7, 9, 10
@@ -358,7 +358,7 @@ def completion_logs_in_and_never_asks(c):
 
 
 def a_node_without_tls_says_that_nobody_has_to_log_in(_):
-    with Nodes((QUOITD, QUOIT), SCRATCH.name, n=1) as plain:
+    with rig.cluster(1) as plain:
         has(quoit(plain, "whoami", who=False).stdout, "Nobody is logged in")
         has(quoit(plain, "admin", "user", "add", "ann", "--role", "reader", "--new-password-file",
                   file_with(PASSWORD), who=False).stderr,
@@ -417,6 +417,6 @@ TESTS = [a_password_comes_from_a_file_or_a_descriptor,
          the_help_has_80_columns, the_log_has_no_password]
 
 if __name__ == "__main__":
-    with TlsNodes((QUOITD, QUOIT), SCRATCH.name, PB, n=1) as shared:
+    with rig.cluster(1, tls=True) as shared:
         quoit(shared, "admin", "bucket", "create", "vault", "--kind", "strong")
         sys.exit(run_all(chosen(TESTS, sys.argv[4:]), shared))

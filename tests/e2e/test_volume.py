@@ -13,7 +13,7 @@ import time
 from pathlib import Path
 
 from client import QuoitError, frame
-from harness import check, equal, main, wait_until
+from harness import check, equal, main, timed, wait_until
 from test_daemon import PB, Node
 
 OVERLOADED = 9
@@ -127,6 +127,7 @@ def many_who_take_nothing_are_bounded():
         node.stop()
 
 
+@timed
 def slow_large_frames_do_not_keep_others_out():
     """Twelve who announce 9 MiB, send 70 KB and then a byte now and again, and come back."""
     with Node("--workers", "1") as node, node.client(timeout_s=30) as c:

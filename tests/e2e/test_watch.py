@@ -13,19 +13,18 @@ import sys
 import tempfile
 from pathlib import Path
 
-from doors import TlsNodes
+import rig
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
-from partition_nodes import ERROR, OK, REFUSED, USAGE, Cluster
+from partition_nodes import ERROR, OK, REFUSED, USAGE
 from terminal import CLEAN, CTRL_C, PROMPT, Terminal
 
-PROGRAMS = [Path(a).resolve() for a in sys.argv[1:3]]
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-watch-")
 CONFLICT, DENIED, PARTIAL, INTERRUPTED = 4, 7, 10, 130
 JSON_PAGE = Path(__file__).resolve().parents[2] / "docs/json.md"
 CAUGHT_UP = "it has caught up"
 
 
-class Watched(Cluster, TlsNodes):
+class Watched(rig.Cluster):
     def line(self, node=0, user="root"):
         return [str(self.command), "-e", f"{self.host}:{self.clients[node]}", "-t", "20s",
                 "--tls", str(self.folder_of(user))]
@@ -392,7 +391,6 @@ TESTS = [an_old_token_is_refused_with_the_time,
          a_partition_without_a_quorum_holds_up_no_other]
 
 if __name__ == "__main__":
-    with Watched(PROGRAMS, SCRATCH.name,
-                 more=["--purge-age", "2s"]) as cluster:
+    with Watched(3, tls=True, purge_age="2s") as cluster:
         code = run_all(chosen(TESTS, sys.argv[3:]), cluster)
     sys.exit(code)

@@ -1,24 +1,23 @@
 #!/usr/bin/python3
 """The sizes of buckets and partitions, and the metrics of buckets, on real nodes: four, so that
 each holds only some of the keys. Also that a node has what scripts/monitoring asks for.
+The cases are one story: they run in their order.
 
     test_watching.py QUOITD QUOIT [NAME...]       prints TAP
 """
 
 import re
 import sys
-import tempfile
-from pathlib import Path
 
+import rig
 from harness import check, chosen, equal, has, run_all, wait_until
 from monitoring_files import ALERTS, DASHBOARD, panel_queries, rules
-from partition_nodes import Repeating, Scraped, row
+from partition_nodes import Repeating, row
 
-QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
 REPLICAS = 3
 
 
-class Watched(Scraped):
+class Watched(rig.Cluster):
     def listed(self):
         return {b["bucket"]: b for b in self.told("admin bucket list")["buckets"]}
 
@@ -171,9 +170,8 @@ def main():
              the_hottest_ratios_tell_one_key_from_one_partition_and_fall_when_idle,
              a_dropped_bucket_has_no_series,
              limits_have_series_whose_labels_stay_text]
-    with tempfile.TemporaryDirectory(prefix="quoit-watching-") as scratch, \
-            Watched((QUOITD, QUOIT), scratch, 4) as c:
-        return run_all(chosen(tests, sys.argv[3:]), c)
+    with Watched(4, monitors=True) as c:
+        return run_all(chosen(tests, sys.argv[3:], is_story=True), c)
 
 
 if __name__ == "__main__":

@@ -12,24 +12,24 @@ import sys
 import tempfile
 from pathlib import Path
 
+import rig
 from client import load_schemas
-from doors import OUTSIDE, TlsNodes, context, enter_namespace
+from doors import OUTSIDE, context, enter_namespace
 from harness import START_S, Skip, equal, free_ports, has, wait_until
 
 NO_NETWORK = enter_namespace()
-PROGRAMS = [Path(a).resolve() for a in sys.argv[1:3]]
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-monitors-")
 PB = load_schemas(Path(sys.argv[3]), Path(SCRATCH.name))
 SECRET = "s3cret:with a colon, ä"
 
 
-class Watched(TlsNodes):
+class Watched(rig.Cluster):
     """The monitors' ports are off loopback, unless `monitors_at` says otherwise."""
 
     def __init__(self, n=1, monitors_at=OUTSIDE, more=()):
         if NO_NETWORK:
             raise Skip(NO_NETWORK)
-        super().__init__(PROGRAMS, SCRATCH.name, PB, n, more=more)
+        super().__init__(n, tls=True, more=more)
         self.monitors = [(monitors_at, port) for port in free_ports(n)]
         for i in range(n):
             self.certify(i, folder=self.root / f"tls-n{i}")

@@ -10,18 +10,16 @@ import json
 import os
 import subprocess
 import sys
-import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import redis
 
+import rig
 from harness import START_S, check, chosen, equal, has, run_all
-from redis_nodes import HOST, TOOLS, RedisNodes, RedisTlsNodes, encode
+from redis_nodes import HOST, TOOLS, encode
 
-PROGRAMS = tuple(Path(a).resolve() for a in sys.argv[1:3])
 HERE = Path(__file__).resolve().parent
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-redis-clients-")
 DAY_S = 86400
 
 
@@ -84,7 +82,7 @@ def redis_cli_pipes_and_scans(c):
 
 
 def clients_use_tls_with_a_certificate_or_a_password(_):
-    with RedisTlsNodes(PROGRAMS, SCRATCH.name, n=1) as c:
+    with rig.cluster(1, tls=True, redis=True) as c:
         (c.root / "password").touch(0o600)
         (c.root / "password").write_text("a long secret\n")
         p = c.quoit(0, "admin", "user", "add", "ann", "--role", "writer",
@@ -186,6 +184,6 @@ TESTS = [redis_cli_runs_commands_in_both_protocols, redis_cli_pipes_and_scans,
          connect_redis_keeps_the_sessions_of_express, keyv_works]
 
 if __name__ == "__main__":
-    with RedisNodes(PROGRAMS, SCRATCH.name) as shared:
+    with rig.cluster(3, redis=True) as shared:
         shared.wait_bucket()
         sys.exit(run_all(chosen(TESTS, sys.argv[3:]), shared))

@@ -86,7 +86,7 @@ class Node:
 class Cluster(Commands):
     """Node i is named n<i>. It has the ports clients[i], peers[i], monitors[i] and redis[i]."""
 
-    host = LOOPBACK
+    host, node_class = LOOPBACK, Node
 
     def __init__(self, n=3, *, tls=False, monitors=False, redis=False, clocks=None, host=None,
                  partitions=process.FEW_PARTITIONS, on_disk=False, programs=None, more=(),
@@ -117,6 +117,10 @@ class Cluster(Commands):
             self.__exit__(*sys.exc_info())
             raise
         return self
+
+    def close(self):
+        """For contextlib.closing, where a test starts the nodes itself."""
+        self.__exit__(*sys.exc_info())
 
     def __exit__(self, kind=None, *_):
         for p in filter(None, self.processes):
@@ -165,7 +169,7 @@ class Cluster(Commands):
 
     @property
     def members(self):
-        return [Node(self, i) for i in self.nodes(None)]
+        return [self.node_class(self, i) for i in self.nodes(None)]
 
     def running(self):
         return [i for i, p in enumerate(self.processes) if p and p.poll() is None]
