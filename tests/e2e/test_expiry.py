@@ -268,7 +268,7 @@ def records_expire_and_a_bucket_goes_while_slots_move():
     def held_by_all():
         held = [c.held(i) for i in c.nodes(None)]
         return None not in held and tuple(map(sum, zip(*held)))
-    with Cluster() as c:
+    with Cluster(partitions=None, on_disk=True) as c:  # the jobs must outlast the short records
         stays, goes = (c.bucket(0, "CREATE", name, ttl_ms=HOUR_MS) for name in (b"stays", b"goes"))
         put_kept(c)
         c.put(0, LIVE, bucket=stays)
