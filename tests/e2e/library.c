@@ -287,6 +287,7 @@ static void writing_in_another_loop(const char *endpoint)
         CHECK(poll(&fd, 1, wait_ms) != 0 || wait_ms < (int)QUOIT_TIMEOUT_MS_MAX / 6);
     }
     CHECK(b.counter.failed == 0);
+    CHECK(quoit_del(q, "big", 3, NULL, NULL) == 0); /* a later scan would get an empty page */
     quoit_free(q);
     free(b.value);
 }
