@@ -5,39 +5,38 @@ Times depend on the machine and on who else uses it; instructions hardly do. So 
 that is kept (instructions.json), and a change that makes one of them grow by more than a tenth is
 refused. What the kernel does is not in it.
 
-One node, and a cluster of three, run under callgrind with one worker each. A client sends requests
-for a few hundred keys, alone or sixteen in one write, and waits for all answers before the next.
+One node, and a cluster of three, are filled and then started again under callgrind, with one worker
+each and a fixed seed. A client sends requests for a few dozen keys, alone or sixteen in one
+write, and waits for all answers before the next.
 
 A ping makes a node's callgrind write down its count and begin anew, so a round is counted from one
-ping to the next. Rounds are short and the median counts: what nodes do now and then anyway
-(comparing replicas, writing the data file, asking a late replica again) is in few of them.
+ping to the next. The count must not depend on the machine's speed:
+- Work that goes by the clock is not counted: gossip, upkeep, statistics, writing the data file.
+- Lateness can only add work to a round, such as a hedged read. So the cheapest round counts.
+- Puts wait for all replicas. A third replica that lags would do several puts in one wake-up.
 
 Then the same requests go to a range bucket, where they may take RANGE_FACTOR_MAX times as many.
 
 --beside OTHER counts gets, puts and adds in a strong bucket instead, of this build and of another,
-and fails if this one takes over BESIDE_GROWTH_MAX more. There the lower quartile of the rounds
-counts, since on a busy machine the median moves by more than that bound.
+and fails if this one takes over BESIDE_GROWTH_MAX more.
 
     tests/bench/instructions.py [--build build] [--record]     --record: writes instructions.json
     tests/bench/instructions.py [--build build] --beside ../old/build
 """
 import argparse
+import contextlib
 import json
 import pathlib
 import re
 import shutil
-import signal
-import statistics
-import subprocess
 import sys
-import tempfile
-import time
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "e2e"))
 
 import client                                        # noqa: E402
-from harness import free_ports, wait_until           # noqa: E402
+import rig                                           # noqa: E402
+from harness import check, wait_until                # noqa: E402
 
 RECORDED = HERE / "instructions.json"
 GROWTH_MAX = 0.10
@@ -46,90 +45,46 @@ RANGE = "range "  # what the name of a case in the range bucket begins with
 STRONG = "strong "  # likewise, in the strong bucket
 BESIDE_GROWTH_MAX = 0.01
 RANGE_BOUNDS = [b"key-2", b"key-3", b"key-4"]
-REPEATS = 2
-KEYS = 480
 VALUE = b"v" * 100
 DEPTHS = (1, 16)
-REQUESTS = 48  # of a round: a multiple of each depth
-ROUNDS = 41
-SETTLE_S = 6  # what was loaded is in the data file then
-STOP_S = 60
+REQUESTS = 48  # of a round: each for a key of its own; a multiple of each depth
+ROUNDS = 12
 DEADLINE_MS = 60_000  # a node takes fifty times as long as it does without callgrind
-START_S = 120
 PING_FUNCTION = "quoit__ping_request__init"  # called once for each ping, and for nothing else
-# What goes by the clock, and so would count more on a slower machine: the thread of control, and a
-# worker's search for replicas to compare, and its count of what it holds.
-UNCOUNTED = ("main", "pair_next", "store_log_leaves", "antientropy_n_behind", "on_stock_timer",
-             "on_census_timer")
+# What goes by the clock. Callgrind toggles at each of these, so none may call another.
+UNCOUNTED = ("main", "apply_main", "scrubber_main", "pair_next", "store_log_leaves", "purge_go_on",
+             "take_look", "tally_turn", "served_turn", "on_stock_timer", "on_census_timer")
 
 
-class Nodes:
-    """quoitd under callgrind, n of them, as one cluster."""
+class Nodes(rig.Cluster):
+    def __init__(self, build, n, partitions):
+        build = build.resolve()
+        super().__init__(n, programs=(build / "server/quoitd", build / "client/quoit"),
+                         partitions=partitions, workers=1, slow_request="1h")
+        self.counts, self.wrap = rig.scratch(), []
 
-    def __init__(self, directory):
-        self.directory = pathlib.Path(directory)
-        self.ports = []
-        self.processes = []
-        self.clients = []
+    def program(self, i):
+        return [*self.wrap, *super().program(i)]
 
-    def start(self, build, n):
-        directory = self.directory
-        self.ports = free_ports(2 * n)
-        peers = [f"127.0.0.1:{port}" for port in self.ports[n:]]
-        for i, peer in enumerate(peers):
-            argv = ["valgrind", "--tool=callgrind", f"--callgrind-out-file={directory}/out{i}",
-                    f"--dump-before={PING_FUNCTION}",
-                    *(f"--toggle-collect={name}" for name in UNCOUNTED), "--collect-atstart=yes",
-                    str(build / "server/quoitd"), "--data", f"{directory}/n{i}",
-                    "--name", f"n{i}", "--workers", "1", "--map-size", "256MiB",
-                    "--listen", f"127.0.0.1:{self.ports[i]}", "--peer-listen", peer,
-                    "--http-listen", "off"]
-            argv += ["--cluster", ",".join(peers)] if n > 1 else []
-            with open(self.directory / f"log{i}", "w", encoding="utf-8") as log:
-                self.processes.append(subprocess.Popen(argv, stdout=log, stderr=log))
+    def restart_under_callgrind(self):
+        """A clean stop brings all records into the data file."""
+        self.stop()
+        self.wrap = ["valgrind", "--tool=callgrind", f"--callgrind-out-file={self.counts}/%p",
+                     f"--dump-before={PING_FUNCTION}", "--dump-line=no",
+                     *(f"--toggle-collect={name}" for name in UNCOUNTED), "--collect-atstart=yes"]
+        self.start()
+        self.wait_healthy()
 
-    def connect(self, pb):
-        self.clients = [connect(pb, port) for port in self.ports[:len(self.processes)]]
-        return self.clients[0]
-
-    def counted(self):
+    def counted(self, clients):
         """Instructions of all nodes since the last call."""
-        for c in self.clients:
+        for c in clients:
             c.ping()
         totals = []
-        for path in self.directory.glob("out*.*"):
+        for path in self.counts.glob("*.*"):
             totals += re.findall(r"^totals: (\d+)", path.read_text(encoding="utf-8"), re.MULTILINE)
             path.unlink()
-        if len(totals) != len(self.processes):
-            sys.exit(f"instructions: {len(totals)} of {len(self.processes)} nodes were counted")
+        check(len(totals) == len(clients), f"{len(totals)} of {len(clients)} nodes were counted")
         return sum(int(total) for total in totals)
-
-    def stop(self):
-        for c in self.clients:
-            c.close()
-        for process in self.processes:
-            process.send_signal(signal.SIGTERM)
-        for process in self.processes:
-            try:
-                process.wait(STOP_S)
-            except subprocess.TimeoutExpired:
-                process.kill()
-                process.wait()
-
-
-def connect(pb, port):
-    connected = []
-
-    def serves():
-        try:
-            c = client.Client(pb, ("127.0.0.1", port))
-            c.put(b"ready", b"1", deadline_ms=DEADLINE_MS)
-        except (OSError, client.QuoitError):
-            return False
-        connected.append(c)
-        return True
-    wait_until("a quorum answers", serves, START_S)
-    return connected[0]
 
 
 def create_range_bucket(c):
@@ -147,40 +102,38 @@ def create_strong_bucket(c):
 
 
 def request(c, bucket, operation, number):
-    key = c.key(b"%s-%d" % (b"sum" if operation == "add" else b"key", number % KEYS), bucket=bucket)
+    key = c.key(b"%s-%d" % (b"sum" if operation == "add" else b"key", number), bucket=bucket)
     if operation == "add":
         made = c.request(update=c.pb.UpdateRequest(key=key, kind="UPDATE_ADD", amount=1))
     elif operation == "get":
         made = c.request(get=c.pb.GetRequest(key=key))
     else:
-        made = c.request(put=c.pb.PutRequest(key=key, value=VALUE))
+        made = c.request(put=c.pb.PutRequest(key=key, value=VALUE, level=c.pb.LEVEL_ALL))
     made.deadline_ms = DEADLINE_MS
     return client.frame(made.SerializeToString())
 
 
-def load(c, bucket, operation, depth, numbers):
-    """One request for each number, `depth` of them at a time. Returns how many were refused."""
+def load(c, bucket, operation, depth):
+    """One request for each key, `depth` of them at a time. Returns how many were refused."""
     refused = 0
-    for first in numbers[::depth]:
+    for first in range(0, REQUESTS, depth):
         c.send_bytes(b"".join(request(c, bucket, operation, first + i) for i in range(depth)))
         answers = [c.receive() for _ in range(depth)]
         refused += sum(answer.HasField("error") for answer in answers)
     return refused
 
 
-def lower_quartile(counts):
-    return sorted(counts)[len(counts) // 4]
-
-
-def per_request(nodes, c, bucket, operation, depth, typical):
-    counts, refused = [], 0
-    nodes.counted()
-    for first in range(0, ROUNDS * REQUESTS, REQUESTS):
-        refused += load(c, bucket, operation, depth, range(first, first + REQUESTS))
-        counts.append(nodes.counted())
-    if refused > ROUNDS * REQUESTS // 50:  # some may be, if the machine is busy
-        sys.exit(f"instructions: {refused} of {ROUNDS * REQUESTS} requests were refused")
-    return round(typical(counts) / REQUESTS)
+def per_request(nodes, clients, buckets, cases):
+    """The cases take turns, so that a spell of background work spoils few rounds of each."""
+    counts = {case: [] for case in cases}
+    nodes.counted(clients)
+    for _ in range(ROUNDS):
+        for case, (kind, operation, depth) in cases.items():
+            refused = load(clients[0], buckets[kind], operation, depth)
+            count = nodes.counted(clients)
+            counts[case] += [] if refused else [count]  # a busy machine may refuse, which is cheap
+    check(all(counts.values()), f"a case had refusals in each round: {counts}")
+    return {case: round(min(rounds) / REQUESTS) for case, rounds in counts.items()}
 
 
 def cases_of(n, kinds=("", RANGE), operations=("get", "put")):
@@ -192,31 +145,23 @@ def fill(c, kind):
     """Returns the id of a bucket of that kind, which has all keys."""
     bucket = {RANGE: create_range_bucket, STRONG: create_strong_bucket}[kind](c) if kind else 0
     for operation in ("put", "add") if kind == STRONG else ("put",):
-        wait_until("all keys are stored", lambda: load(c, bucket, operation, 16, range(KEYS)) == 0,
-                   START_S)
-    time.sleep(SETTLE_S)
+        wait_until("all keys are stored", lambda: load(c, bucket, operation, 16) == 0)
     return bucket
 
 
-def measure(build, pb, n, cases, typical=statistics.median):
+def measure(build, n, cases, partitions=None):
     """{case: instructions per request} of n nodes."""
-    if not cases:
-        return {}
-    directory = tempfile.mkdtemp(prefix="quoit-instructions-")
-    nodes = Nodes(directory)
-    found = {}
-    try:
-        nodes.start(build, n)
-        c = nodes.connect(pb)
-        buckets = {}
-        for case, (kind, operation, depth) in cases.items():
-            if kind not in buckets:
-                buckets[kind] = fill(c, kind)
-            found[case] = per_request(nodes, c, buckets[kind], operation, depth, typical)
-    finally:
-        nodes.stop()
-        shutil.rmtree(directory)
-    return found
+    with Nodes(build, n, partitions) as nodes, contextlib.ExitStack() as stack:
+        nodes.wait_healthy()
+        with nodes.client() as c:
+            buckets = {kind: fill(c, kind) for kind in sorted({k for k, _, _ in cases.values()})}
+        nodes.restart_under_callgrind()
+        clients = [stack.enter_context(nodes.client(i)) for i in range(n)]
+        found = {}
+        for reads in True, False:  # gets first, while their records are in the data file
+            found |= per_request(nodes, clients, buckets, {
+                case: what for case, what in cases.items() if (what[1] == "get") == reads})
+        return found
 
 
 def compare(found):
@@ -238,11 +183,11 @@ def compare(found):
     return grown
 
 
-def compare_builds(build, other, pb):
+def compare_builds(build, other):
     is_grown = False
     for n in 1, 3:
         cases = cases_of(n, [STRONG], ("get", "put", "add"))
-        ours, theirs = (measure(b, pb, n, cases, lower_quartile) for b in (build, other))
+        ours, theirs = (measure(b, n, cases) for b in (build, other))
         for case in cases:
             growth = ours[case] / theirs[case] - 1
             print(f"{case:30} {ours[case]:>8,}   beside {theirs[case]:>8,}   {growth:+.2%}",
@@ -261,25 +206,17 @@ def main():
     args = parser.parse_args()
     if not shutil.which("valgrind"):
         sys.exit("instructions: valgrind is missing: scripts/setup check installs it")
-    with tempfile.TemporaryDirectory() as scratch:
-        pb = client.load_schemas(HERE.parents[1] / "proto", scratch)
     if args.beside:
-        return compare_builds(args.build, args.beside, pb)
-    wanted = [*cases_of(1), *cases_of(3)]
-    for _ in range(1 + REPEATS):  # on a busy machine nodes ask each other more than once
-        found = {}
-        for n in 1, 3:
-            found |= measure(args.build, pb, n,
-                             {case: what for case, what in cases_of(n).items() if case in wanted})
-        if args.record:
-            kept = {case: n for case, n in found.items() if not case.startswith(RANGE)}
-            RECORDED.write_text(json.dumps(kept, indent=1) + "\n", encoding="utf-8")
-        wanted = compare(found)
-        if not wanted:
-            return
-    sys.exit(f"instructions: far above what is recorded, or in a range bucket above "
-             f"{RANGE_FACTOR_MAX} times as many: {'; '.join(wanted)}. If growth is worth that, "
-             "say why and run this with --record. Recorded is what `meson setup build` makes.")
+        return compare_builds(args.build, args.beside)
+    # Three nodes get few partitions, since they compare all of them after a start.
+    found = measure(args.build, 1, cases_of(1)) | measure(args.build, 3, cases_of(3), 64)
+    if args.record:
+        kept = {case: n for case, n in found.items() if not case.startswith(RANGE)}
+        RECORDED.write_text(json.dumps(kept, indent=1) + "\n", encoding="utf-8")
+    if grown := compare(found):
+        sys.exit(f"instructions: far above what is recorded, or in a range bucket above "
+                 f"{RANGE_FACTOR_MAX} times as many: {'; '.join(grown)}. If growth is worth that, "
+                 "say why and run this with --record. Recorded is what `meson setup build` makes.")
 
 
 if __name__ == "__main__":
