@@ -31,6 +31,7 @@ import storm
 import watch
 from cluster import die_with_parent
 from client import load_schemas  # cluster knows where it is
+import harness
 from load import Failed
 from trial import Skip, Tools, Trial, Violated
 
@@ -378,6 +379,7 @@ def main():
         print(HELP, end="")
         return 0
     options = parse(arguments)
+    harness.SEED = str(options.seed)
     options.no_namespace = None
     if {"partition", "strong", "rights", "schemes", "splits", "bank"} & set(options.only):
         again = [sys.executable, "-B", __file__, *programs, *arguments]

@@ -1,9 +1,8 @@
-"""cluster: quoitds as real processes, and what can be done to them.
+"""cluster: the nodes of a trial, the faults of their processes, and probes of their health.
 
-A node is a directory, two addresses, and a process that is started, killed, stopped with a signal
-that it cannot refuse, and started again. `wrap` puts words before its command (to enter a network
-namespace) and `env` is added to its environment (for a clock of its own), so what a fault needs is
-given from outside. Every process dies with this one, however it ends.
+Each start is a rig.Process. A node has a command line of its own, because faults change it: `wrap`
+puts words before it (to enter a network namespace), `env` is added to its environment (for a clock
+of its own), and a start may name another data directory.
 """
 
 import ctypes
@@ -16,13 +15,12 @@ import time
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "e2e"))
+import rig  # noqa: E402
 from client import Client, QuoitError  # noqa: E402
-from harness import comes_true, free_ports  # noqa: E402
+from harness import START_S, comes_true, free_ports  # noqa: E402
 from load import Failed  # noqa: E402
 from processes import suspend  # noqa: E402
 
-START_S = 60  # a node that does not serve after this long has failed
-STOP_S = 30
 READY = 1  # ring.proto: slot_state
 LIBC = ctypes.CDLL(None)
 PR_SET_PDEATHSIG = 1
@@ -60,10 +58,8 @@ class Node:
 
     def start_command(self, command):
         self.log_began = self.log_path.stat().st_size if self.log_path.exists() else 0
-        with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log,
-                                            stderr=log, preexec_fn=die_with_parent,
-                                            env={**os.environ, **self.env})
+        self.process = rig.Process(command, self.log_path, {**os.environ, **self.env},
+                                   self.cluster.n_partitions)
         return self
 
     def runs(self):
@@ -76,14 +72,15 @@ class Node:
 
     def kill(self):
         if self.process is not None:
-            self.process.kill()
-            self.process.wait()
+            self.process.end()
+            # A node that was drained or replaced ends by itself, at any time.
+            self.process.was_found_dead &= self.process.returncode != 0
 
     def terminate(self):
         """SIGTERM, which must end it with 0."""
         self.process.terminate()
         try:
-            status = self.process.wait(STOP_S)
+            status = self.process.wait()
         except subprocess.TimeoutExpired:
             self.kill()
             raise Failed(f"{self.name} does not obey SIGTERM:\n{self.tail()}") from None
@@ -120,8 +117,9 @@ class Node:
     def tail(self, n=15):
         return "\n".join(f"    | {line}" for line in self.log().splitlines()[-n:])
 
-    def client(self, timeout_s=5.0):
-        return Client(self.cluster.pb, (self.host, self.client_port), timeout_s, self.cluster.tls)
+    def client(self, timeout_s=rig.TIMEOUT_S):
+        return Client(self.cluster.pb, (self.host, self.client_port), timeout_s, self.cluster.tls,
+                      deadline_ms=int(timeout_s * 900))
 
     def _tries(self, ask):
         self.check_runs()
@@ -150,13 +148,14 @@ class Node:
 
 
 class Cluster:
-    def __init__(self, quoitd, pb, directory, n, hosts=None, options=()):
+    def __init__(self, quoitd, pb, directory, n, hosts=None, options=(), n_partitions=None):
         """hosts: an address per node, which then uses the default ports; else all on loopback."""
         self.quoitd, self.pb = Path(quoitd).resolve(), pb
+        self.n_partitions = n_partitions
         self.directory, self.options = Path(directory), list(options)
         self.directory.mkdir(parents=True, exist_ok=True)
         self.tls = None  # the ssl.SSLContext of its clients, if the nodes have TLS
-        ports = [7400, 7401] * n if hosts else free_ports(2 * n)
+        ports = [7400, 7401] * n if hosts else sorted(free_ports(2 * n))
         self.nodes = [Node(self, i, hosts[i] if hosts else "127.0.0.1", ports[2 * i:2 * i + 2])
                       for i in range(n)]
         self.list = ",".join(f"{node.host}:{node.peer_port}" for node in self.nodes)
@@ -213,7 +212,8 @@ class Cluster:
                 node.terminate()
 
     def remove(self):
-        """Leaves no process and no data, whatever has happened."""
+        """Leaves no process and no data, whatever has happened. The logs stay."""
         for node in self.nodes:
             node.kill()
-        shutil.rmtree(self.directory, ignore_errors=True)
+        for path in self.directory.iterdir():
+            shutil.rmtree(path, ignore_errors=True)

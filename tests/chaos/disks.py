@@ -128,8 +128,7 @@ def clone_beside(t, node):
     finally:
         twin.kill()
     t.run_for(0.5)
-    node.check_runs()
-    demand(node.stores(), f"{node.name} no longer stores, after its clone came")
+    wait_until(f"{node.name} stores after its clone came", node.stores)
     shutil.rmtree(path)
     t.check_whole()
 

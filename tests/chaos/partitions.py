@@ -81,6 +81,9 @@ def cut_and_heal(t, network, kind, rng, seconds, converge=None):
     victims = [t.nodes[i] for i in hit]
     t.run_for(seconds)
     gap = t.gap(watch, victims, struck, None)
+    if kind != "split":  # the others have a quorum of every key
+        for node in t.cluster.others(*victims):
+            node.wait_stores()
     t.load.watch()
     healed = time.monotonic()
     network.heal()

@@ -35,6 +35,7 @@ class Tools:
     # Demand after each fault that replicas agree without having been read at quorum.
     converge: bool = False
     strong_client: object = None  # the program of strong_client.c
+    n_partitions: object = None  # None: the default of quoitd
 
 
 @dataclasses.dataclass
@@ -63,7 +64,8 @@ class Trial:
     def __init__(self, tools, directory, n, seed, hosts=None, options=(), rate=3000, keys=2000,
                  clients=96, deadline_ms=2000, tell=lambda text: None):
         self.tools, self.seed, self.tell = tools, seed, tell
-        self.cluster = Cluster(tools.quoitd, tools.pb, directory, n, hosts, options)
+        self.cluster = Cluster(tools.quoitd, tools.pb, directory, n, hosts, options,
+                               tools.n_partitions)
         self.history = History()
         self.load = None
         self.longest_lag_s = 0.0  # for which the checker stood still

@@ -17,7 +17,7 @@ import subprocess
 import time
 
 import storm
-from cluster import die_with_parent
+from cluster import die_with_parent, wait_until
 from load import ALL, Failed
 from moves import Moving
 from schemes import RANGE
@@ -193,6 +193,10 @@ class Watched(Moving):
         """One watcher at least is killed just before the fault, and comes back in or after it."""
         self.run_for(seconds)
         victim = rng.choice(list(self.watchers.values()))
+        self.kills_watchers = False  # on a slow machine no life may last until the first token
+        wait_until(f"the watcher of {victim.bucket} has a token",
+                   lambda: self.run_for(0) or victim.state.exists(), HEALED_S)
+        self.kills_watchers = True
         victim.done["killed"] += victim.process is not None
         victim.kill()
         told = FAULTS[name](self, rng, seconds)

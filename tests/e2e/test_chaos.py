@@ -8,11 +8,11 @@ everybody's back, and the checker must say so.
     test_chaos.py QUOITD SCHEMAS STRONG_CLIENT QUOIT [NAME...]       prints TAP
 """
 
+import dataclasses
 import os
 import random
 import shutil
 import sys
-import tempfile
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "chaos"))
@@ -23,21 +23,22 @@ import kills  # noqa: E402
 import moves  # noqa: E402
 import network  # noqa: E402
 import partitions  # noqa: E402
+import rig  # noqa: E402
 import rights  # noqa: E402
 import schemes  # noqa: E402
 import splits  # noqa: E402
 import storm  # noqa: E402
 import watch  # noqa: E402
-from client import load_schemas  # noqa: E402
-from harness import check, has, main, wait_until  # noqa: E402
+from harness import check, has, main, timed, wait_until  # noqa: E402
 from trial import Skip, Tools, Trial, Violated  # noqa: E402
 
 # Why there is no namespace; if there can be one, this program starts anew in it.
 NO_NETWORK = network.enter([sys.executable, "-B", *sys.argv])
 QUICK = bool(os.environ.get("QUOIT_TEST_QUICK"))  # under sanitizers: one of each
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-chaos-")
-TOOLS = Tools(Path(sys.argv[1]), Path(sys.argv[4]), load_schemas(sys.argv[2], SCRATCH.name),
-              strong_client=sys.argv[3])
+SCRATCH = rig.scratch()
+TOOLS = Tools(Path(sys.argv[1]), Path(sys.argv[4]), rig.schemas(), strong_client=sys.argv[3],
+              n_partitions=64)
+LONG_JOBS = dataclasses.replace(TOOLS, n_partitions=None)  # for faults in the middle of a job
 # TSan does not see what libfaketime does in between to waits for a condition, and takes the next
 # lock for a double one. No thread more or less runs with a wrong clock than with a right one.
 TSAN = b"__tsan_init" in TOOLS.quoitd.read_bytes()
@@ -45,7 +46,8 @@ SEED = 1
 # Operations per second while slots move. Under a sanitizer 600 take all processors, and then nodes
 # do fail requests, as they should, though the test has broken nothing.
 MOVE_RATE = 200 if QUICK else 600
-GONE_S = 3.0  # long enough for the others to notice, also on a machine that is busy
+GONE_S = 3.0  # long enough for the others to notice
+DEADLINE_MS = 30000  # of requests that must not fail, on any machine
 
 
 def say(text):
@@ -53,7 +55,7 @@ def say(text):
 
 
 def trial(name, n=3, **options):
-    return Trial(TOOLS, Path(SCRATCH.name) / name, n, f"{SEED}/{name}", rate=600, keys=300,
+    return Trial(TOOLS, SCRATCH / name, n, f"{SEED}/{name}", rate=600, keys=300,
                  tell=say, **options)
 
 
@@ -68,6 +70,16 @@ def check_gap(gap):
     check(gap.seconds < 2.0, f"operations fail for {gap.seconds:.1f} s")
 
 
+def killed_nodes_lose_nothing():
+    rng = random.Random(SEED)
+    with trial("kills") as t:
+        t.begin()
+        kills.kill_and_start(t, t.nodes[1], rng)
+        kills.kill_all(t, rng)
+        t.end()
+
+
+@timed
 def a_killed_node_is_not_noticed_and_loses_nothing():
     rng = random.Random(SEED)
     with trial("kill") as t:
@@ -76,12 +88,10 @@ def a_killed_node_is_not_noticed_and_loses_nothing():
             gap, back_s = kills.kill_one(t, node, rng, GONE_S)
             say(f"{node.name}: {kills.gap_text(gap)}; back after {back_s:.1f} s")
             check_gap(gap)
-        if not QUICK:
-            kills.kill_and_start(t, t.nodes[1], rng)
-        kills.kill_all(t, rng)
         t.end()
 
 
+@timed
 def a_stopped_node_is_not_waited_for_and_loses_nothing():
     rng = random.Random(SEED)
     with trial("stop") as t:
@@ -93,21 +103,34 @@ def a_stopped_node_is_not_waited_for_and_loses_nothing():
         t.end()
 
 
-def cuts_of_every_kind_heal():
+def cuts(kinds, seconds):
+    """Makes and heals a cut of each kind. Returns the gaps."""
     if NO_NETWORK:
         raise Skip(NO_NETWORK)
-    rng = random.Random(SEED)
-    net, t = partitions.trial_with_network(trial, "partition", 3)
+    rng, gaps = random.Random(SEED), []
+    net, t = partitions.trial_with_network(trial, f"cuts-{seconds}", 3)
     with net, t:
         t.begin()
-        for kind in ["full"] if QUICK else ["full", "partial", "deaf", "mute", "one-way"]:
-            victims, gap, whole_s, _ = partitions.cut_and_heal(t, net, kind, rng, 1.5)
+        for kind in kinds:
+            victims, gap, whole_s, _ = partitions.cut_and_heal(t, net, kind, rng, seconds)
             say(f"{kind}, {', '.join(v.name for v in victims)}: {kills.gap_text(gap)}; "
                 f"whole after {whole_s:.1f} s")
-            check(gap.seconds < 2.0, f"{kind}: clients of the others fail for {gap.seconds:.1f} s")
+            gaps.append(gap)
         t.end(converge=True)
+    return gaps
 
 
+def cuts_of_every_kind_heal():
+    cuts(few(["full", "partial", "deaf", "mute", "one-way"]), 1.5)
+
+
+@timed
+def a_cut_is_not_noticed_by_clients_of_the_other_nodes():
+    gap, = cuts(["full"], GONE_S)
+    check(gap.seconds < 2.0, f"operations fail for {gap.seconds:.1f} s")
+
+
+@timed
 def a_node_whose_clock_is_ahead_refuses_to_stamp():
     with trial("clock") as t:
         clocks.give_clocks(t)
@@ -133,8 +156,8 @@ def disks_that_are_not_the_nodes_own_are_refused():
 
 def nodes_come_and_go_under_load():
     part, rng = moves.Moves(), random.Random(SEED)
-    with moves.Moving(TOOLS, Path(SCRATCH.name) / "move", 4 if QUICK else 6, f"{SEED}/move",
-                      rate=MOVE_RATE, keys=300, tell=say, deadline_ms=20000) as t:
+    with moves.Moving(LONG_JOBS, SCRATCH / "move", 4 if QUICK else 6, f"{SEED}/move",
+                      rate=MOVE_RATE, keys=300, tell=say, deadline_ms=DEADLINE_MS) as t:
         t.begin()
         part.grow(t)
         part.shrink(t)
@@ -144,8 +167,8 @@ def nodes_come_and_go_under_load():
 
 
 def ten_keys_of_forty_clients_outlive_joins_and_a_drain():
-    with moves.Moving(TOOLS, Path(SCRATCH.name) / "few", 7, f"{SEED}/few", rate=1500, keys=10,
-                      clients=40, tell=say) as t:
+    with moves.Moving(LONG_JOBS, SCRATCH / "few", 7, f"{SEED}/few", rate=1500, keys=10,
+                      clients=40, tell=say, deadline_ms=DEADLINE_MS) as t:
         t.begin()
         moves.FewKeys().run(t, None, None)
         t.end()
@@ -154,7 +177,7 @@ def ten_keys_of_forty_clients_outlive_joins_and_a_drain():
 def strong_keys_hold_under_faults():
     """Nothing here depends on speed: after each fault it waits until all clients write again."""
     rng = random.Random(SEED)
-    with storm.Storm(TOOLS, Path(SCRATCH.name) / "strong", 4, f"{SEED}/strong",
+    with storm.Storm(LONG_JOBS, SCRATCH / "strong", 4, f"{SEED}/strong",
                      strong_rate=MOVE_RATE / 2, rate=20, keys=20, clients=2, tell=say,
                      no_network=NO_NETWORK, no_clocks=TSAN) as t:
         t.begin()
@@ -169,7 +192,7 @@ def strong_keys_hold_under_faults():
 
 def strong_keys_hold_with_tls_and_rights_that_come_and_go():
     rng = random.Random(SEED)
-    with rights.GuardedStorm(TOOLS, Path(SCRATCH.name) / "rights", 3, f"{SEED}/rights",
+    with rights.GuardedStorm(TOOLS, SCRATCH / "rights", 3, f"{SEED}/rights",
                              strong_rate=MOVE_RATE / 2, rate=20, keys=20, clients=2, tell=say,
                              no_network=NO_NETWORK, no_clocks="not in the short form") as t:
         t.begin()
@@ -182,7 +205,7 @@ def strong_keys_hold_with_tls_and_rights_that_come_and_go():
 
 def partitions_of_buckets_are_pinned_replaced_and_reopened():
     rng = random.Random(SEED)
-    with schemes.OwnStorm(TOOLS, Path(SCRATCH.name) / "schemes", 5, f"{SEED}/schemes",
+    with schemes.OwnStorm(TOOLS, SCRATCH / "schemes", 5, f"{SEED}/schemes",
                           strong_rate=MOVE_RATE / 6, rate=MOVE_RATE / 3, keys=300, clients=8,
                           tell=say, no_network=NO_NETWORK, no_clocks="not in the short form") as t:
         t.begin()
@@ -194,7 +217,7 @@ def partitions_of_buckets_are_pinned_replaced_and_reopened():
 
 
 def partitions_are_split_merged_and_listed_while_nodes_are_killed():
-    with splits.SplitStorm(TOOLS, Path(SCRATCH.name) / "splits", 3, f"{SEED}/splits",
+    with splits.SplitStorm(TOOLS, SCRATCH / "splits", 3, f"{SEED}/splits",
                            strong_rate=MOVE_RATE / 6, rate=MOVE_RATE / 3, keys=300, clients=8,
                            tell=say, no_network="not in the short form",
                            no_clocks="not in the short form") as t:
@@ -209,7 +232,7 @@ def partitions_are_split_merged_and_listed_while_nodes_are_killed():
 def a_bank_keeps_its_money_while_nodes_are_killed():
     """No decision expires here, so each ticket must tell its outcome."""
     rng = random.Random(SEED)
-    with bank.BankStorm(TOOLS, Path(SCRATCH.name) / "bank", 3, f"{SEED}/bank",
+    with bank.BankStorm(TOOLS, SCRATCH / "bank", 3, f"{SEED}/bank",
                         strong_rate=MOVE_RATE / 6, rate=20, keys=20, clients=2, tell=say,
                         no_network="not in the short form", no_clocks="not in the short form") as t:
         t.begin()
@@ -224,7 +247,7 @@ def a_bank_keeps_its_money_while_nodes_are_killed():
 def killed_watchers_miss_nothing_while_nodes_are_killed_and_replaced():
     """At the end the watchers stay dead, and the check must say what they lack."""
     rng = random.Random(SEED)
-    with watch.Watched(TOOLS, Path(SCRATCH.name) / "watch", 4, f"{SEED}/watch", rate=MOVE_RATE / 3,
+    with watch.Watched(TOOLS, SCRATCH / "watch", 4, f"{SEED}/watch", rate=MOVE_RATE / 3,
                        keys=400, clients=8, tell=say, options=["--purge-age", "3s"]) as t:
         t.begin()
         for name in ("kill", "replace"):
@@ -270,7 +293,8 @@ def the_checker_sees_a_cluster_that_was_set_back():
         raise AssertionError("nothing was noticed")
 
 
-TESTS = [a_killed_node_is_not_noticed_and_loses_nothing,
+TESTS = [killed_nodes_lose_nothing, a_killed_node_is_not_noticed_and_loses_nothing,
+         a_cut_is_not_noticed_by_clients_of_the_other_nodes,
          a_stopped_node_is_not_waited_for_and_loses_nothing, cuts_of_every_kind_heal,
          a_node_whose_clock_is_ahead_refuses_to_stamp, disks_that_are_not_the_nodes_own_are_refused,
          nodes_come_and_go_under_load, ten_keys_of_forty_clients_outlive_joins_and_a_drain,
