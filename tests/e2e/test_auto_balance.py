@@ -1,27 +1,22 @@
 #!/usr/bin/python3
-"""The steward balances by load when it is told to. The cases share three nodes with one replica,
-whose steward has ten rounds a second. The exact rules are in test_steward_balance.c.
+"""The steward balances by load when it is told to. The cases are one story on three nodes with one
+replica, whose steward has ten rounds a second. The exact rules are in test_steward_balance.c.
 
     test_auto_balance.py QUOITD QUOIT       prints TAP
 """
 
 import signal
 import sys
-import tempfile
-from pathlib import Path
 
+import rig
 from harness import check, equal, has, run_all, wait_until
-from partition_nodes import Cluster, Repeating
+from partition_nodes import Repeating
 
-QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
 N_KEYS = 60
 
 
-class Quick(Cluster):
+class Site(rig.Cluster):
     hot: list = []  # the keys that n1 held at first
-
-    def options(self, i):
-        return ["--steward-every", "100ms", "--replicas", "1"]
 
     def on_n1(self, keys):
         return [k for k in keys if self.told("where", k)["owners"][0]["node"] == "n1"]
@@ -59,7 +54,6 @@ def what_it_has_done_outlasts_a_restart_of_all(c):
 
 
 if __name__ == "__main__":
-    with tempfile.TemporaryDirectory(prefix="quoit-auto-balance-") as scratch, \
-            Quick((QUOITD, QUOIT), scratch) as cluster:
+    with Site(steward_every="100ms", replicas=1) as cluster:
         sys.exit(run_all([a_busy_node_is_relieved_and_the_history_says_why,
                           what_it_has_done_outlasts_a_restart_of_all], cluster))

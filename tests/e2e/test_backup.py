@@ -15,28 +15,25 @@ import shutil
 import signal
 import subprocess
 import sys
-import tempfile
 from pathlib import Path
 
+import rig
 from backup_folder import (all_files, apply, file_of, lines, manifest, part, records,
                            rewrite_manifest, run_folder, stepped)
-from doors import TlsNodes
 from harness import START_S, check, chosen, equal, free_port, has, run_all, wait_until
-from nodes import Nodes
-from partition_nodes import Cluster, row
+from partition_nodes import row
 from terminal import CLEAN, PROMPT, Terminal
 
-QUOITD, QUOIT, SOURCE = (Path(a).resolve() for a in sys.argv[1:4])
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-backup-")
+SOURCE = Path(sys.argv[3]).resolve()
 ERROR, USAGE, CONFLICT, UNREACHABLE, DENIED, REFUSED, PARTIAL = 1, 2, 4, 5, 7, 9, 10
 INTERRUPTED = 130
 
 
-class Shop(TlsNodes, Cluster):
+class Shop(rig.Cluster):
     folder_now = None  # of the case's backup
 
     def line(self, *args, user="root"):
-        return [str(QUOIT), "-e", f"{self.host}:{self.clients[0]}", "-t", "60s", "--tls",
+        return [str(self.command), "-e", f"{self.host}:{self.clients[0]}", "-t", "60s", "--tls",
                 str(self.folder_of(user)), "backup", str(self.folder_now), *args]
 
     def backup(self, *args, ok=0, user="root", env=None, **options):
@@ -73,7 +70,7 @@ def case(test):
     """Gives it the path of a folder, and drops its buckets afterwards."""
     @functools.wraps(test)
     def run(c):
-        c.folder_now = Path(tempfile.mkdtemp(dir=SCRATCH.name)) / "shop"
+        c.folder_now = rig.scratch() / "shop"
         try:
             test(c, c.folder_now)
         finally:
@@ -430,13 +427,10 @@ def a_partition_without_quorum_leaves_no_run(c, folder):
         c.holds(2, "b")
         shutil.rmtree(run_folder(folder, 2))
         c.stop([1], signal.SIGKILL)
+        wait_until("n0 is alone", lambda: c.status(0)["nodes_up"] == 1)
         for args in [], ["-b", "b"]:
-            def is_incomplete(args=args):  # on a busy machine an earlier step may time out
-                p = subprocess.run(c.line(*args, "-t", "1s"), capture_output=True, text=True,
-                                   timeout=START_S, env=CLEAN)
-                check(p.returncode != 0 and all_files(folder) == before, "a run was kept")
-                return p.returncode == PARTIAL and "INCOMPLETE" in p.stderr
-            wait_until("the backup is incomplete", is_incomplete)
+            has(c.backup(*args, "-t", "8s", ok=PARTIAL).stderr, "INCOMPLETE")
+            equal(all_files(folder), before)
     finally:
         c.start([i for i in (1, 2) if c.processes[i].poll() is not None])
         c.settle()
@@ -485,7 +479,7 @@ def a_folder_of_something_else_is_refused(c, folder):
 def another_cluster_begins_anew_in_the_folder(c, folder):
     c.bucket("b")
     c.backup("-b", "b")
-    with Nodes((QUOITD, QUOIT), SCRATCH.name, 1) as other:
+    with rig.cluster(1) as other:
         ended(other.quoit(0, "admin", "bucket", "create", "b"), 0)
         ended(other.quoit(0, "admin", "bucket", "set", "b", "--feed", "1h"), 0)
         p = ended(other.quoit(0, "backup", str(folder), "-t", "60s"), 0)
@@ -553,7 +547,7 @@ TESTS = [a_run_holds_every_kind_of_bucket_to_the_byte, the_json_has_the_names_of
 
 
 def main():
-    with Shop((QUOITD, QUOIT), SCRATCH.name, more=["--purge-age", "2s"]) as c:
+    with Shop(tls=True, purge_age="2s") as c:
         c.settle()
         return run_all(chosen(TESTS, sys.argv[4:]), c)
 

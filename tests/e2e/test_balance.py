@@ -6,39 +6,32 @@ again and again, so its shares do not depend on the speed of the machine.
 """
 
 import collections
+import functools
+import itertools
 import json
 import signal
 import sys
-import tempfile
-import time
-from pathlib import Path
 
-from client import Client, load_schemas, owners_of, partition_of
+import rig
+from client import owners_of, partition_of
 from harness import check, chosen, equal, has, run_all, wait_until
-from partition_nodes import REFUSED, USAGE, Cluster, Repeating, row
+from partition_nodes import REFUSED, USAGE, Repeating, row
 
-PROGRAMS = [Path(a).resolve() for a in sys.argv[1:3]]
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-balance-")
-PB = load_schemas(Path(sys.argv[3]), Path(SCRATCH.name))
 KEYS = [f"k{i}" for i in range(900)]
 GOAL = 1250  # thousandths of a node's share
 FAIR_ROUNDS = 15  # buckets are written in turn, so few rounds give them unequal figures
-PACE_S = 0.1  # between two rounds of a load, which would otherwise take all processors
 
 
-class Site(Cluster):
-    size, replicas = 5, 1
+class Site(rig.Cluster):
+    """The figures of the cases need the 1,024 partitions of a real cluster."""
 
-    def __init__(self):
-        super().__init__(PROGRAMS, SCRATCH.name, self.size)
-
-    def options(self, i):
-        return ["--replicas", str(self.replicas)]
+    def __init__(self, n=5, replicas=1):
+        super().__init__(n, partitions=None, replicas=replicas)
 
     def keys_by_node(self, keys):
         """Keys of the shared ring, by their primary."""
         found = collections.defaultdict(list)
-        with Client(PB, (self.host, self.clients[0])) as client:
+        with self.client() as client:
             ring = client.ring()
         for key in keys:
             found[owners_of(ring, partition_of(ring, key.encode()))[0].name.decode()].append(key)
@@ -53,40 +46,39 @@ class Site(Cluster):
     def plan(self, by="load"):
         return self.told(f"admin balance --by {by} --dry-run")
 
-    def await_plan(self, what, condition, by="load"):
+    def await_plan(self, what, condition, by="load", work=lambda: None):
+        """A round of work precedes each plan. So plans count whole rounds, on any machine."""
         plans = []
+
+        def holds():
+            work()
+            plans.append(self.plan(by))
+            return condition(plans[-1]["balance"])
         try:
-            wait_until(what, lambda: plans.append(self.plan(by)) or condition(plans[-1]["balance"]))
+            wait_until(what, holds)
         except AssertionError as error:
             raise AssertionError(f"{error}: {[p['balance'] for p in plans[-1:]]}") from error
         return plans[-1]
 
-    def await_skew(self, permille):
+    def await_skew(self, permille, work):
         return self.await_plan("a node is far above its share",
-                               lambda b: b["permille_before"] >= permille)
+                               lambda b: b["permille_before"] >= permille, work=work)
 
-    def await_even(self, by="load"):
+    def await_even(self, **how):
         """By what is measured, not by what a plan expects."""
         return self.await_plan("all nodes are near their shares",
-                               lambda b: 0 < b["permille_before"] <= GOAL, by)
+                               lambda b: 0 < b["permille_before"] <= GOAL, **how)
 
     def n_jobs(self):
         return len(self.told("admin history")["jobs"])
 
 
-class Lone(Site):
-    size = 1
-
-
 class Zoned(Site):
-    size, replicas = 6, 3
+    def __init__(self):
+        super().__init__(6, replicas=3)
 
     def options(self, i):
-        return [*super().options(i), "--zone", "abc"[i % 3]]
-
-
-def paced(work):
-    return Repeating(lambda n: (work(n), time.sleep(PACE_S)))
+        return ["--zone", "abc"[i % 3]]
 
 
 # ---- the command -------------------------------------------------------------------------------
@@ -131,15 +123,15 @@ def many_keys_on_one_node_are_spread_and_later_plans_respect_that(c):
     by_node = c.keys_by_node(KEYS)
     keys = [k for node, own in by_node.items() for k in own[:120 if node == "n1" else 20]]
     c.store(keys)
-    with paced(lambda _: c.assert_stored(keys)):
-        plan = c.await_skew(2800)
-        equal({step["from"] for step in plan["steps"]}, {"n1"})
-        check(plan["balance"]["permille_after"] <= GOAL, plan["balance"])
-        equal(c.n_jobs(), 0)
-        screen = c.run("admin balance --by load --yes")
-        row(screen, "n1", r"[\d,]+ -> [\d,]+", r"[23]\.\d\d -> [01]\.\d\d x")
-        has(screen, "Job 1 is committed")
-        n_placed = c.await_even()["placed"]
+    read = functools.partial(c.assert_stored, keys)
+    plan = c.await_skew(2800, read)
+    equal({step["from"] for step in plan["steps"]}, {"n1"})
+    check(plan["balance"]["permille_after"] <= GOAL, plan["balance"])
+    equal(c.n_jobs(), 0)
+    screen = c.run("admin balance --by load --yes")
+    row(screen, "n1", r"[\d,]+ -> [\d,]+", r"[23]\.\d\d -> [01]\.\d\d x")
+    has(screen, "Job 1 is committed")
+    n_placed = c.await_even(work=read)["placed"]
     check(n_placed >= 40, f"{n_placed} partitions are placed")
     equal(c.told("admin balance --dry-run")["steps"], [])
     has(" ".join(c.told("admin drain n2 --dry-run")["warnings"]), "balance")
@@ -165,7 +157,7 @@ def bytes_are_evened_out(c):
     wait_until("all are counted", lambda: sum(
         n["bytes_before"] for n in c.plan("size")["nodes"]) >= len(keys) * len(value))
     check(c.told("admin balance --by size --yes")["committed"], "it was not committed")
-    c.await_even("size")
+    c.await_even(by="size")
     c.assert_stored(keys, value=value)
 
 
@@ -181,7 +173,7 @@ def a_dead_node_is_named_and_nothing_moves(c):
 
 
 def reads_at_one_are_evened_out_by_primaries_alone(c):
-    def read(_):
+    def read():
         """As a program does that has its connections; a command would use the first."""
         for node, own in c.keys_by_node(keys).items():
             equal(c.quoit(int(node[1:]), "get", "--direct", "-c", "one", *own).returncode, 0)
@@ -189,12 +181,11 @@ def reads_at_one_are_evened_out_by_primaries_alone(c):
     by_node = c.keys_by_node(KEYS)
     keys = [k for node, own in by_node.items() for k in own[:100 if node == "n1" else 20]]
     c.store(keys, "-c all")
-    with paced(read):
-        c.await_skew(2500)
-        plan = c.told("admin balance --by load --yes")
-        equal(plan["steps"], [])
-        check(plan["balance"]["primaries"] >= 40, plan["balance"])
-        c.await_even()
+    c.await_skew(2500, read)
+    plan = c.told("admin balance --by load --yes")
+    equal(plan["steps"], [])
+    check(plan["balance"]["primaries"] >= 40, plan["balance"])
+    c.await_even(work=read)
 
 
 def own_partitions_move_within_zones_and_pins_and_lose_no_write(c):
@@ -202,27 +193,27 @@ def own_partitions_move_within_zones_and_pins_and_lose_no_write(c):
         return [p["keys"].split()[0] for p in c.partitions(bucket).values()
                 if "n0" in p["nodes"] and p["keys"][0] != "."]
 
-    def write(n):
+    def write(_=None):
+        n = next(rounds)
         for bucket, keys in busy.items():
             c.store(keys, f"-b {bucket}", f"{n}.")
             written[bucket] = f"{n}."
 
-    bounds, written = ",".join("bcdefghijklmnop"), {}
+    bounds, written, rounds = ",".join("bcdefghijklmnop"), {}, itertools.count()
     c.run("admin tag n0 eu tag n1 eu tag n2 eu tag n4 eu")
     for line in ("plain", "locks --kind strong", "pinned --on eu"):
         c.create(f"{line} --by range --at {bounds} --steward off")
     busy = {bucket: [f"{low}{i}" for low in on_n0(bucket) for i in range(n)]
             for bucket, n in (("plain", 8), ("locks", 8), ("pinned", 1))}
-    with paced(write) as load:
-        c.await_plan("only the writes count", lambda b: [
-            n for n in b["nodes"] if n["node"] == "n0" and n["permille_before"] >= 1500 and
-            n["permille_before"] == b["permille_before"]])
-        for _ in range(FAIR_ROUNDS):
-            load.wait_round()
+    c.await_plan("only the writes count", lambda b: [
+        n for n in b["nodes"] if n["node"] == "n0" and n["permille_before"] >= 1500 and
+        n["permille_before"] == b["permille_before"]], work=write)
+    for _ in range(FAIR_ROUNDS):
+        write()
+    with Repeating(write):
         plan = c.told("admin balance --by load --yes")
-        check({p["bucket"] for p in plan["partitions"]} >= {"plain", "locks"}, plan["partitions"])
-        c.await_even()
-        load.wait_round()
+    check({p["bucket"] for p in plan["partitions"]} >= {"plain", "locks"}, plan["partitions"])
+    c.await_even(work=write)
     for bucket, keys in busy.items():
         c.assert_stored(keys, f"-b {bucket}", written[bucket])
         for p in c.partitions(bucket).values():
@@ -230,9 +221,9 @@ def own_partitions_move_within_zones_and_pins_and_lose_no_write(c):
             check(bucket != "pinned" or set(p["nodes"]) <= {"n0", "n1", "n2", "n4"}, p)
 
 
-# Each part has a cluster of its own. The first runs at every commit, and the others take turns.
-PARTS = [(Lone, [wrong_lines_change_nothing, an_idle_cluster_is_left_as_it_is,
-                 status_tells_whether_the_cluster_balances_itself]),
+# Each part has a cluster of its own.
+PARTS = [(lambda: Site(1), [wrong_lines_change_nothing, an_idle_cluster_is_left_as_it_is,
+                            status_tells_whether_the_cluster_balances_itself]),
          (Site, [many_keys_on_one_node_are_spread_and_later_plans_respect_that]),
          (Site, [one_key_is_named_as_the_cause_but_not_shown, bytes_are_evened_out,
                  a_dead_node_is_named_and_nothing_moves]),

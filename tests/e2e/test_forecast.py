@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """What `quoit simulate` foretells for Unicode's characters is within 5 % of a real cluster: the
-bytes and the load of each node, and the bytes that one more node gets. A real cluster's hash and
-ids are random, so nodes are compared by their rank; chance moves these figures by about 1 %.
+bytes and the load of each node, and the bytes that one more node gets. The forecast draws its own
+hash and ids, so nodes are compared by their rank; chance moves these figures by about 1 %.
 Reads are tried with one replica only: among several they avoid whichever node is slow just then.
 
     test_forecast.py QUOITD QUOIT [NAME...]       prints TAP
@@ -11,27 +11,19 @@ import json
 import random
 import subprocess
 import sys
-import tempfile
 from pathlib import Path
 
-from harness import check, chosen, equal, run_all, wait_until
-from partition_nodes import Cluster
+import rig
+from harness import check, equal, main, wait_until
 from sql_queries import SOURCE
 
-QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
+QUOIT = Path(sys.argv[2]).resolve()
 N_NODES = 4
 OFF_MAX = 0.05
+BATCH = 4000  # requests of one command, which has a time limit
 
 
-class Eager(Cluster):
-    def options(self, _):
-        return ["--steward-every", "1s"]
-
-
-class Patient(Cluster):
-    def options(self, _):
-        return ["--steward-every", "1h"]
-
+class Site(rig.Cluster):
     def weighed(self, by):
         """The plan of a balance; {} while the nodes cannot tell."""
         p = self.quoit(0, "admin", "balance", "--by", by, "--dry-run", "-o", "json")
@@ -91,12 +83,12 @@ def forecast(scheme, *how):
     return json.loads(p.stdout)["schemes"][0]
 
 
-def is_foretold(scratch, scheme, reads):
-    table = Path(scratch) / "characters.csv"
+def is_foretold(scheme, reads):
+    table = rig.scratch() / "characters.csv"
     asked = write_characters(table)
     how = [table, "--key", "id", "--value", "name"]
     told = forecast(scheme, *how, "--counts", "hits", "--reads", "100" if reads else "0")
-    with Patient((QUOITD, QUOIT), scratch, N_NODES) as c:
+    with Site(N_NODES, steward_every="1h", partitions=None) as c:
         c.create("tried" + ("" if scheme == "shared" else f" --by {scheme}"))
         c.run("import -c all -b tried", *how)
         comes_near("sizes", lambda: sorted(c.sizes().values(), reverse=True),
@@ -104,11 +96,13 @@ def is_foretold(scratch, scheme, reads):
         c.create("anew --by hash")  # with other partitions the nodes forget the import's load
         c.run("admin bucket drop anew --yes")
         c.settle()
-        if reads:
-            c.run("get -b tried", *asked)
-        else:
-            names = {row[0]: row[2] for row in (line.split(";") for line in table.open())}
-            c.run("put -c all -b tried -", stdin="".join(f"{key}\t{names[key]}" for key in asked))
+        names = {row[0]: row[2] for row in (line.split(";") for line in table.open())}
+        for first in range(0, len(asked), BATCH):
+            keys = asked[first:first + BATCH]
+            if reads:
+                c.run("get -b tried", *keys)
+            else:
+                c.run("put -c all -b tried -", stdin="".join(f"{k}\t{names[k]}" for k in keys))
         comes_near("loads", lambda: parts_of(c.loads()),
                    parts_of(told["node_load"]))
         c.candidates(1)
@@ -118,22 +112,22 @@ def is_foretold(scratch, scheme, reads):
     return told
 
 
-def the_shared_ring(scratch):
-    is_foretold(scratch, "shared", reads=False)
+def the_shared_ring():
+    is_foretold("shared", reads=False)
 
 
-def a_range_bucket(scratch):
-    told = is_foretold(scratch, "range --at Lm,Lo:1,Lo:2,Lt,M,N,S,So:2 --replicas 2", reads=False)
+def a_range_bucket():
+    told = is_foretold("range --at Lm,Lo:1,Lo:2,Lt,M,N,S,So:2 --replicas 2", reads=False)
     check(told["size_skew"]["low"] > 1.15, "an even scheme would prove little")
 
 
-def a_list_bucket(scratch):
-    told = is_foretold(scratch, "list --listed Lo,Lu,So --parts 2 --replicas 1", reads=True)
+def a_list_bucket():
+    told = is_foretold("list --listed Lo,Lu,So --parts 2 --replicas 1", reads=True)
     check(told["load_skew"]["low"] > 1.15, "an even scheme would prove little")
 
 
-def the_splits_of_the_steward(scratch):
-    table = Path(scratch) / "characters.csv"
+def the_splits_of_the_steward():
+    table = rig.scratch() / "characters.csv"
     write_characters(table)
     how, scheme = [table, "--key", "id", "--value", "name"], "range --replicas 1 --split-size 100K"
     told = forecast(scheme, *how)
@@ -141,7 +135,7 @@ def the_splits_of_the_steward(scratch):
     def measure():
         counts = [p["records"] or 0 for p in c.partitions("tried").values()]
         return [len(counts), max(counts) / max(sum(counts), 1)]
-    with Eager((QUOITD, QUOIT), scratch, N_NODES) as c:
+    with rig.cluster(N_NODES, steward_every="1s") as c:
         c.create(f"tried --by {scheme} --steward off")
         c.run("import -b tried", *how)
         c.run("admin bucket set tried --steward on")
@@ -149,11 +143,5 @@ def the_splits_of_the_steward(scratch):
                    [told["partitions"]["mean"], told["hottest_share"]["mean"]])
 
 
-def main():
-    tests = [the_shared_ring, a_range_bucket, a_list_bucket, the_splits_of_the_steward]
-    with tempfile.TemporaryDirectory(prefix="quoit-forecast-") as scratch:
-        return run_all(chosen(tests, sys.argv[3:]), scratch)
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    main([the_shared_ring, a_range_bucket, a_list_bucket, the_splits_of_the_steward], sys.argv[3:])

@@ -13,30 +13,22 @@ import shutil
 import signal
 import subprocess
 import sys
-import tempfile
 import time
-import urllib.request
-from pathlib import Path
 
-from client import Client, QuoitError, load_schemas
-from harness import START_S, check, chosen, equal, flip_where, free_ports, has, run_all, wait_until
-from nodes import WAIT_S, Nodes
+import rig
+from client import QuoitError
+from harness import START_S, check, equal, flip_where, has, main, wait_until
 
-QUOITD, QUOIT, SCHEMAS = (Path(a).resolve() for a in sys.argv[1:4])
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-jobs-")
-PB = load_schemas(SCHEMAS, SCRATCH.name)
 NOT_YET, STALE_PLAN, REFUSED, NO_JOB = 17, 33, 34, 35
 JOB_PAUSED, JOB_DONE, JOB_CANCELLED = 2, 3, 4
 WEIGHT, REPLACE = 4, 5
+LONG_JOBS = {"partitions": None}  # dozens of rings, for cases that act in the middle of a job
 
 
-class Cluster(Nodes):
-    def __init__(self, n=3):
-        super().__init__((QUOITD, QUOIT), SCRATCH.name, n)
-
+class Cluster(rig.Cluster):
     def ask(self, i, what, *args, **options):
         """One question to a node."""
-        with Client(PB, ("127.0.0.1", self.clients[i]), WAIT_S) as client:
+        with self.client(i) as client:
             return getattr(client, what)(*args, **options)
 
     def ring(self, i):
@@ -50,18 +42,27 @@ class Cluster(Nodes):
 
         def seen():
             return {m["node"] for m in self.status(by).get("candidates", []) if m["state"] == "up"}
-        wait_until("they are seen", lambda: {f"n{i}" for i in new} <= seen(), WAIT_S)
+        wait_until("they are seen", lambda: {f"n{i}" for i in new} <= seen())
         return new
 
     def commit(self, i, *changes):
         """A plan is refused until it is known who is up."""
-        until = time.monotonic() + WAIT_S
+        until = time.monotonic() + START_S
         while (plan := self.ask(i, "plan", *changes)).refusals and time.monotonic() < until:
             time.sleep(0.05)
         equal([r.decode() for r in plan.refusals], [], "refusals")
         done = self.ask(i, "plan", *changes, commit_epoch=plan.epoch, deadline_ms=60000)
         check(done.job > 0, "it has a number")
         return done.job
+
+    def commit_paused(self, *changes):
+        """Through the voter that drives jobs, which puts an order before its next step. An order
+        through another node competes with the steps, and may lose until the job has ended."""
+        ring = self.ring(0)
+        driver = int(min((ring.members[v].id, ring.members[v].name) for v in ring.voters)[1][1:])
+        number = self.commit(driver, *changes)
+        self.ask(driver, "job", "PAUSE")
+        return number
 
     def commit_now(self, i, *changes):
         """Whether it could be: perhaps it is not noticed yet who is gone."""
@@ -73,13 +74,13 @@ class Cluster(Nodes):
 
     def wait_down(self, i, name):
         wait_until(f"{name} is missed", lambda: "down" in [
-            m["state"] for m in self.status(i).get("nodes", []) if m["node"] == name], WAIT_S)
+            m["state"] for m in self.status(i).get("nodes", []) if m["node"] == name])
 
     def wait_job(self, i, number):
         def ended():
             jobs = [j for j in self.ask(i, "job").jobs if j.number == number]
             return jobs and jobs[0].state in (JOB_DONE, JOB_CANCELLED)
-        wait_until(f"job {number} has ended", ended, WAIT_S)
+        wait_until(f"job {number} has ended", ended)
 
 
 def members(ring):
@@ -103,7 +104,7 @@ def agree(c, nodes=None):
     def same():
         rings[:] = [served(i) for i in c.nodes(nodes)]
         return rings[0] and all(r == rings[0] for r in rings)
-    wait_until("all serve the same ring", same, WAIT_S)
+    wait_until("all serve the same ring", same)
     return rings[0]
 
 
@@ -121,8 +122,8 @@ def a_plan_changes_nothing():
         plan = c.ask(0, "plan", ("add", "n1"))
         equal((plan.epoch, plan.job, plan.n_replicas_before, plan.n_replicas_after), (1, 0, 1, 2))
         equal(sorted((s.member.name, s.joins, s.up, s.slots_after) for s in plan.shares),
-              [(b"n0", False, True, 1024), (b"n1", True, True, 1024)])
-        equal(len(plan.step_kind), 1024)
+              [(b"n0", False, True, c.n_partitions), (b"n1", True, True, c.n_partitions)])
+        equal(len(plan.step_kind), c.n_partitions)
         equal((c.epoch(0), members(c.ring(0))), (1, ["n0"]))
         equal(len(c.ask(0, "job").jobs), 0)
 
@@ -157,7 +158,7 @@ def what_makes_no_sense_is_refused():
 def a_node_without_room_is_not_filled():
     """Its map is empty, and smaller than what it would get."""
     with Cluster(1) as c:
-        with Client(PB, ("127.0.0.1", c.clients[0]), WAIT_S) as client:
+        with c.client(0) as client:
             for i in range(60):
                 client.put(b"large%d" % i, b"x" * (1 << 20))
         new = c.add()
@@ -172,7 +173,7 @@ def a_node_without_room_is_not_filled():
 def a_plan_knows_what_was_stored_a_moment_ago():
     with Cluster(1) as c:
         c.join_all(1)
-        with Client(PB, ("127.0.0.1", c.clients[0]), WAIT_S) as client:
+        with c.client(0) as client:
             for n in range(1, 9):
                 client.put(b"large%d" % n, b"x" * (1 << 20))
                 [share] = [s for s in client.plan(("add", "n1")).shares if s.joins]
@@ -183,7 +184,7 @@ def a_plan_knows_what_was_stored_a_moment_ago():
 def what_a_lost_node_had_is_known_after_a_power_cut():
     """Nobody that is there has ever heard of it."""
     with Cluster() as c:
-        with Client(PB, ("127.0.0.1", c.clients[0]), WAIT_S) as client:
+        with c.client(0) as client:
             for n in range(12):
                 client.put(b"large%d" % n, b"x" * (1 << 20))
         c.stop(number=signal.SIGKILL)
@@ -193,7 +194,7 @@ def what_a_lost_node_had_is_known_after_a_power_cut():
         def would_get():
             plan = c.ask(0, "plan", {"kind": REPLACE, "node": b"n2", "by": b"n3"})
             return [s.bytes_after for s in plan.shares if s.joins]
-        wait_until("n3 would get all 12 MiB", lambda: would_get() >= [12 << 20], WAIT_S)
+        wait_until("n3 would get all 12 MiB", lambda: would_get() >= [12 << 20])
 
 
 def a_job_survives_everybody():
@@ -202,7 +203,7 @@ def a_job_survives_everybody():
         job = c.commit(0)
         c.wait_job(1, job)
         c.stop([0], signal.SIGKILL)
-        wait_until("a majority decides", lambda: c.commit_now(1), WAIT_S)
+        wait_until("a majority decides", lambda: c.commit_now(1))
         c.stop([1, 2], signal.SIGKILL)
         c.start()
         ring = agree(c)
@@ -217,14 +218,14 @@ def fill(c, i, n, prefix="r"):
     """So many records; returns them."""
     records = {f"{prefix}{k}".encode(): f"{prefix}{k}:{'x' * (k % 300)}".encode()
                for k in range(n)}
-    with Client(PB, ("127.0.0.1", c.clients[i]), WAIT_S) as client:
+    with c.client(i) as client:
         for key, value in records.items():
             client.put(key, value)
     return records
 
 
 def holds(c, i, records):
-    with Client(PB, ("127.0.0.1", c.clients[i]), WAIT_S) as client:
+    with c.client(i) as client:
         lost = [k for k, v in records.items() if client.get(k).value != v]
     equal(lost, [], f"records that n{i} does not have right")
 
@@ -237,17 +238,14 @@ def replicas_agree(c):
             for p, digest in c.ask(i, "digests").items():
                 seen.setdefault(p, set()).add(digest)
         return [p for p, digests in seen.items() if len(digests) > 1]
-    wait_until("all replicas agree", lambda: not differ(), WAIT_S)
+    wait_until("all replicas agree", lambda: not differ())
 
 
 def how_hard_a_job_works_is_in_the_ring():
     """So any node can be told, and all may be killed."""
-    with Cluster() as c:
+    with Cluster(**LONG_JOBS) as c:
         c.join_all(1)
-        number = c.commit(0, ("add", "n3"))
-        for i in range(3):
-            wait_until(f"n{i} knows of it", lambda i=i: c.ask(i, "job").jobs, WAIT_S)
-        c.ask(1, "job", "PAUSE")
+        number = c.commit_paused(("add", "n3"))
         for i, (order, value) in enumerate([("LIMIT", 50), ("LEAST", 5), ("SLOTS", 2)]):
             c.ask(i, "job", order, value=value)
         c.stop(number=signal.SIGKILL)
@@ -257,11 +255,11 @@ def how_hard_a_job_works_is_in_the_ring():
 
         def look():
             return c.ask(2, "job")
-        wait_until("what had begun is finished", lambda: look().n_begun == 0, WAIT_S)
+        wait_until("what had begun is finished", lambda: look().n_begun == 0)
         looks = [c.ask(2, "job", "RESUME")]
         check(looks[0].n_left > 100, f"{looks[0].n_left} slots are left")
         wait_until("it goes on", lambda: looks.append(look())
-                   or looks[-1].n_left < looks[0].n_left - 10, WAIT_S)
+                   or looks[-1].n_left < looks[0].n_left - 10)
         seen = {told.n_begun for told in looks}
         check(0 < max(seen) <= 2, f"slots at a time: {seen}")
         try:
@@ -297,7 +295,7 @@ def a_node_alone_gets_two_more():
 
 
 def a_cluster_that_stopped_growing_half_way_says_how_it_goes_on():
-    with Cluster(1) as c:
+    with Cluster(1, **LONG_JOBS) as c:
         c.join_all(2)
         has(c.quoit(0, "admin", "add", "n1", "n2", "--dry-run").stdout,
             "every key gets 3 instead of 1; while it has 2, it needs both nodes")
@@ -312,27 +310,26 @@ def a_cluster_that_stopped_growing_half_way_says_how_it_goes_on():
               ["unfinished"])
         check("`all` fails" not in c.quoit(0, "admin", "status").stdout, "it works")
         c.wait_job(0, c.commit(0))
-        wait_until("all is well", lambda: c.status(0)["verdict"] == "HEALTHY", WAIT_S)
+        wait_until("all is well", lambda: c.status(0)["verdict"] == "HEALTHY")
 
 
 def rings_are_told_as_what_has_changed():
-    with Cluster() as c:
-        new, (port,) = c.add(), free_ports(1)
-        c.start([new], ["--join", f"127.0.0.1:{c.peers[0]}", "--http-listen", f"127.0.0.1:{port}"])
+    with Cluster(monitors=True, **LONG_JOBS) as c:
+        new = c.add()
+        c.join(new, 0)
         c.wait_candidates(["n3"])
         before = c.epoch(0)
         c.wait_job(0, c.commit(0, ("add", "n3")))
         agree(c)
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=WAIT_S) as page:
-            told = dict(line.split() for line in page.read().decode().splitlines()
-                        if line.startswith("quoit_gossip_ring"))
+        told = dict(line.split() for line in c.scrape(new).splitlines()
+                    if line.startswith("quoit_gossip_ring"))
         n, n_patches = (float(told[f"quoit_gossip_{k}_total"]) for k in ("rings", "ring_patches"))
         check(n_patches > 10, f"{told} of {c.epoch(0) - before}")
         check(n_patches >= 0.8 * n, f"{told}: whole when it joins, or has fallen far behind")
 
 
 def a_voter_is_killed_and_others_decide():
-    with Cluster() as c:
+    with Cluster(**LONG_JOBS) as c:
         new, = c.join_all(1)
         c.stop([1], signal.SIGKILL)
         c.wait_down(0, "n1")
@@ -340,7 +337,7 @@ def a_voter_is_killed_and_others_decide():
         check(len(plan.refusals) > 0, "nothing is moved without a replica to spare")
         has(plan.refusals[0], "n1 is down")
         c.start([1])
-        wait_until("it is back", lambda: "HEALTHY" == c.status(0).get("verdict"), WAIT_S)
+        wait_until("it is back", lambda: "HEALTHY" == c.status(0).get("verdict"))
         job = c.commit(2, ("add", f"n{new}"))
         c.stop([0], signal.SIGKILL)
         c.start([0])
@@ -354,7 +351,7 @@ def a_node_leaves_and_is_not_started_again():
         new, = c.join_all(1)
         records = fill(c, 1, 1000)
         c.wait_job(1, c.commit(0, ("add", "n3"), ("drain", "n0")))
-        equal(c.processes[0].wait(WAIT_S), 0, "it stops by itself")
+        equal(c.processes[0].wait(), 0, "it stops by itself")
         has(c.log(0), "removed from the cluster; this node can be switched off")
         left = [1, 2, new]
         ring = agree(c, left)
@@ -363,7 +360,7 @@ def a_node_leaves_and_is_not_started_again():
         for i in left:
             holds(c, i, records)
         c.start([0])
-        equal(c.processes[0].wait(WAIT_S), 1)
+        equal(c.processes[0].wait(), 1)
         has(c.log(0), "its data is not needed any more: remove it to use this machine again")
 
 
@@ -375,19 +372,19 @@ def a_node_that_was_off_until_all_others_had_left_hears_of_it():
         c.start([0])
         new, = c.join_all(1)
         c.wait_job(0, c.commit(0, ("add", "n2"), ("drain", "n1")))
-        equal(c.processes[1].wait(WAIT_S), 0, "n1 has left")
+        equal(c.processes[1].wait(), 0, "n1 has left")
         shutil.rmtree(c.data(1))
         c.join(1, new)
         c.wait_candidates(["n1"], [new])
         c.wait_job(new, c.commit(new, ("add", "n1"), ("drain", "n0")))
-        equal(c.processes[0].wait(WAIT_S), 0, "n0 has left")
+        equal(c.processes[0].wait(), 0, "n0 has left")
         c.stop([1])
 
         def ends(times, *how):
             shutil.rmtree(c.data(0))
             shutil.copytree(c.root / "off", c.data(0))
             c.start([0], how)
-            equal(c.processes[0].wait(WAIT_S), 0, f"with {how}")
+            equal(c.processes[0].wait(), 0, f"with {how}")
             equal(c.log(0).count("removed from the cluster"), times, f"times it was told: {how}")
         ends(2, "--join", f"127.0.0.1:{c.peers[new]}")
         c.start([1], ["--workers", "1"])
@@ -396,12 +393,12 @@ def a_node_that_was_off_until_all_others_had_left_hears_of_it():
 
 def whoever_leaves_ends_what_it_was_asked_for():
     """By the ring without it: what waited for a slot on its way would wait until its deadline."""
-    with Cluster() as c:
+    with Cluster(**LONG_JOBS) as c:
         c.join_all(1)
         bench = subprocess.Popen(
-            [QUOIT, "-q", "-o", "json", "bench", "--direct", "-e", f"127.0.0.1:{c.clients[0]}",
+            [c.command, "-q", "-o", "json", "bench", "--direct", "-e", f"127.0.0.1:{c.clients[0]}",
              "-c", "all", "--reads", "0", "--clients", "64", "--depth", "8", "--keys", "20000",
-             "--warmup", "0s", "--duration", "600s"],
+             "--warmup", "0s", "--duration", "600s", "--timeout", "30s"],
             stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
         try:
             wait_until("the last key is there and others are written",
@@ -421,7 +418,7 @@ def a_damaged_record_that_nobody_else_has_is_in_the_way_and_named():
     value = b"the value that the disk will spoil"
     with Cluster(1) as c:
         records = fill(c, 0, 300)
-        with Client(PB, ("127.0.0.1", c.clients[0]), WAIT_S) as client:
+        with c.client(0) as client:
             client.put(b"spoilt", value)
         c.stop([0])
         check(flip_where(c.data(0) / "store" / "data.mdb", value) > 0, "it is in the data file")
@@ -436,7 +433,7 @@ def a_damaged_record_that_nobody_else_has_is_in_the_way_and_named():
         for i in (0, 1):
             wait_until(f"n{i} says what is left, and why", lambda: told(i) == [
                 "a record is damaged on n0, and no other replica can repair it: put or delete the "
-                "key that the log of that node names"], WAIT_S)
+                "key that the log of that node names"])
         has(c.log(0), "a stored record fails its checksum")
         has(c.log(0), "key=spoilt ")
         has(c.quoit(0, "admin", "status").stdout, "waits: a record is damaged on n0")
@@ -461,16 +458,15 @@ def a_lost_node_is_replaced():
         for i in left:
             holds(c, i, records)
         c.start([2])  # it comes back, and learns that it is needed no more
-        equal(c.processes[2].wait(WAIT_S), 0)
+        equal(c.processes[2].wait(), 0)
         has(c.log(2), "removed from the cluster")
 
 
 def a_node_that_dies_during_a_drain_is_replaced_at_once():
-    with Cluster(4) as c:
+    with Cluster(4, **LONG_JOBS) as c:
         records = fill(c, 1, 1000)
         new, = c.join_all(1, by=1)
-        drain = c.commit(1, ("drain", "n0"))
-        c.ask(1, "job", "PAUSE")
+        drain = c.commit_paused(("drain", "n0"))
         c.stop([2], signal.SIGKILL)
         c.wait_down(1, "n2")
         replace = {"kind": REPLACE, "node": b"n2", "by": b"n4"}
@@ -489,11 +485,11 @@ def a_node_that_dies_during_a_drain_is_replaced_at_once():
               [(drain, JOB_CANCELLED, job), (job, JOB_DONE, 0)])
         equal(members(ring), ["n0", "n1", "n3", "n4"])
         wait_until("only what is left of the drain is wrong", lambda: [
-            p["kind"] for p in c.status(1)["problems"]] == ["leaving"], WAIT_S)
+            p["kind"] for p in c.status(1)["problems"]] == ["leaving"])
         equal(c.status(1)["verdict"], "DEGRADED")
         equal(c.quoit(1, "admin", "status", "--check", "-q").returncode, 11, "--check")
         c.wait_job(1, c.commit(1))  # balance: the drain goes on
-        equal(c.processes[0].wait(WAIT_S), 0, "it stops by itself")
+        equal(c.processes[0].wait(), 0, "it stops by itself")
         left = [1, 3, new]
         equal(members(agree(c, left)), ["n1", "n3", "n4"])
         works(c, left)
@@ -502,17 +498,19 @@ def a_node_that_dies_during_a_drain_is_replaced_at_once():
 
 
 def a_plan_is_good_while_the_job_goes_on_and_until_another_is_committed():
-    with Cluster() as c:
+    with Cluster(**LONG_JOBS) as c:
         fill(c, 0, 3000)
         c.join_all(2)
         c.wait_candidates(["n3", "n4"], [0, 1, 2])
-        first = c.commit(0, ("add", "n3"))
+        first = c.commit_paused(("add", "n3"))
+        c.ask(0, "job", "SLOTS", value=1)
         for i in (1, 2):
-            wait_until(f"n{i} knows of it", lambda i=i: c.ask(i, "job").jobs, WAIT_S)
+            wait_until(f"n{i} knows of it", lambda i=i: c.ask(i, "job").jobs)
         mine, theirs = (("add", "n4"),), ({"kind": WEIGHT, "node": b"n1", "weight": 2},)
         plan = c.ask(1, "plan", *mine)
         other = c.ask(2, "plan", *theirs)
-        wait_until("the ring changes by steps", lambda: c.epoch(1) > plan.epoch, WAIT_S)
+        n_left = c.ask(1, "job", "RESUME").n_left
+        wait_until("the ring changes by steps", lambda: c.ask(1, "job").n_left < n_left)
         done = c.ask(1, "plan", *mine, commit_epoch=plan.epoch, deadline_ms=60000)
         equal(done.job, first + 1)
         try:
@@ -521,6 +519,7 @@ def a_plan_is_good_while_the_job_goes_on_and_until_another_is_committed():
         except QuoitError as e:
             equal(e.code, STALE_PLAN)
             has(e.text, f"job {done.job} (add n4) was committed at")
+        c.ask(1, "job", "SLOTS", value=0)
         c.wait_job(2, done.job)
         ring = agree(c)
         equal(members(ring), ["n0", "n1", "n2", "n3", "n4"])
@@ -546,4 +545,4 @@ TESTS = [a_plan_changes_nothing, what_makes_no_sense_is_refused,
 
 
 if __name__ == "__main__":
-    sys.exit(run_all(chosen(TESTS, sys.argv[4:])))
+    main(TESTS, sys.argv[4:])

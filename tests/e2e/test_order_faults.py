@@ -20,7 +20,9 @@ from order_model import (CLEAN, INTERRUPTED, NO_QUORUM, PARTIAL, TIMED_OUT, TOOL
                          numbered, page, parsed, printed, quoit, same, select, spread, store,
                          token_on_stderr, told)
 
-BRIEFLY = "--timeout", "1s"  # a query waits for one timeout for replicas that are away
+# For requests that must run out of time. Others in the same command must not, on any machine.
+TIMEOUT = "8s"
+BRIEFLY = "--timeout", TIMEOUT  # a query waits for one timeout for replicas that are away
 
 # ---- nodes that are down ---------------------------------------------------------------------
 
@@ -57,7 +59,8 @@ def a_partial_answer_names_what_is_missing_and_its_token_fetches_it():
             answers.append((got, rest["page"]))
         p = quoit(c, "count", *BRIEFLY, ok=PARTIAL)
         equal(int(p.stdout), len(got), "the count of the others")
-        for words in f"INCOMPLETE: {len(missing)} of 1024 partitions", f"{min(missing)}", *down:
+        for words in (f"INCOMPLETE: {len(missing)} of {c.n_partitions} partitions",
+                      f"{min(missing)}", *down):
             has(p.said, words)
         only(c, [0, 1, 2, 3])
         for got, token in answers:
@@ -193,7 +196,7 @@ def a_delete_without_an_answer_is_not_called_done():
         return request.stamped_delete.key.sort_key == b"00003"
     with cluster(1) as c, Relay(c, before) as relay:
         store(c, numbered(b"lost", 5))
-        p = quoit(relay.address, "del", "lost", "--all", "--timeout", "2s", ok=PARTIAL)
+        p = quoit(relay.address, "del", "lost", "--all", *BRIEFLY, ok=PARTIAL)
         equal(p.stdout, b"Deleted 4 records.\n")
         has(p.said, "the delete of 1 record failed, or may have")
         equal(quoit(c, "scan", "lost", "--keys-only").stdout, b"00003\n")
@@ -216,7 +219,7 @@ def a_query_that_waits_ends_at_its_deadline_or_with_ctrl_c():
                 check(waits.wait(START_S), f"{args} asks for partition 3")
                 p.send_signal(signal.SIGINT)
                 equal(p.wait(20), INTERRUPTED, args)  # before the request's timeout
-        p = subprocess.run(command(relay.address, "ls", "--values", "--deadline", "500ms", "-o",
+        p = subprocess.run(command(relay.address, "ls", "--values", "--deadline", TIMEOUT, "-o",
                                    "jsonl"), env=CLEAN, capture_output=True, timeout=START_S)
         check(p.returncode in (PARTIAL, TIMED_OUT), f"exit code {p.returncode}: {p.stderr}")
         has(p.stderr, "INCOMPLETE")
@@ -275,6 +278,7 @@ def a_long_scan_neither_loses_nor_repeats_while_the_cluster_changes():
             quoit(c, "admin", "job", "watch")
             equal("n3" in [o["node"] for o in told(c, "where", key)["owners"]], change == "add")
             read_on()
+        equal(c.processes[3].wait(), 0, "exit code of n3")
         c.stop([0], signal.SIGKILL)
         read_on()
         c.stop([1, 2])

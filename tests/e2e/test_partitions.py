@@ -2,8 +2,8 @@
 """Buckets with partitions of their own, as an operator meets them: create, tag, pin, open, drop,
 and what plans, jobs and status say of them.
 
-The cases share one cluster, in this order. n0, n1 and n2 hold the shared ring. The nodes from n3 on
-hold only what is pinned to them, so that a job moves a few slots and not a thousand.
+The cases are one story on one cluster: each needs those before it. n0, n1 and n2 hold the shared
+ring. The nodes from n3 on hold only what is pinned to them, so that a job moves few slots.
 
     test_partitions.py QUOITD QUOIT ROOT [NAME...]       prints TAP
 """
@@ -11,19 +11,18 @@ hold only what is pinned to them, so that a job moves a few slots and not a thou
 import re
 import signal
 import sys
-import tempfile
 import time
 from pathlib import Path
 
-from client import load_schemas
+import rig
 from fake_node import FakeNode
-from harness import check, chosen, equal, has, run_all, wait_until
-from partition_nodes import ERROR, NOT_FOUND, REFUSED, USAGE, Cluster, row
+from harness import check, chosen, equal, flip_where, has, run_all, wait_until
+from partition_nodes import ERROR, NOT_FOUND, REFUSED, USAGE, row
 from terminal import Terminal
 
-QUOITD, QUOIT, ROOT = (Path(a).resolve() for a in sys.argv[1:4])
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-partitions-")
+ROOT = Path(sys.argv[3]).resolve()
 KEPT_S = 30  # a node keeps the records of a partition that has moved for longer than this
+CANCELLED = 10  # exit code of `admin job watch`
 SHARED, FAR = ["n0", "n1", "n2"], ["n3", "n4", "n5"]
 
 
@@ -125,7 +124,7 @@ def counts_are_those_of_the_whole_bucket_whichever_node_answers(c):
     n_own = sum(not p["closed"] for p in c.told("admin partitions")["partitions"])
     status = c.status(0)
     equal((status["partitions"], status["own_partitions"], status["partitions_by_live"]),
-          (1024, n_own, [0, 0, 0, 1024 + n_own]))
+          (c.n_partitions, n_own, [0, 0, 0, c.n_partitions + n_own]))
 
 
 def a_drop_tells_what_it_deletes_and_an_open_ends_when_puts_are_taken(c):
@@ -150,7 +149,7 @@ def a_drop_tells_what_it_deletes_and_an_open_ends_when_puts_are_taken(c):
 
 
 def a_drop_that_was_planned_before_an_open_is_refused_also_after_a_restart(c):
-    with Terminal([QUOIT, "-e", f"{c.host}:{c.clients[0]}", "-t", "60s",
+    with Terminal([c.command, "-e", f"{c.host}:{c.clients[0]}", "-t", "60s",
                    *"admin partitions drop users us".split()]) as terminal:
         terminal.until(rb"Drop these records\?")
         c.run("admin partitions drop users us --yes")
@@ -216,7 +215,7 @@ WRONG = [
     (NEW + "--by list --only-listed --at m", REFUSED, "leave one out"),
     (NEW + "--by hash --at g", REFUSED, "use --parts N"),
     (NEW + "--by hash --parts 0", USAGE, "a number from 1 to"),
-    (NEW + "--by hash --parts 16000", REFUSED, "ask for fewer"),
+    (NEW + "--by hash --parts 16383", REFUSED, "ask for fewer"),
     (NEW + "--by hash --replicas 8", USAGE, "a number from 1 to 7"),
     (NEW + "--by hash --on mars", REFUSED, "`quoit admin tag NODE mars`"),
     (NEW + "--by hash --on eu,us", REFUSED, "is no tag"),
@@ -270,7 +269,7 @@ def a_wrong_input_is_told_what_to_type_and_changes_nothing(c):
 
 
 def an_older_node_is_told_to_be_upgraded(c):
-    with FakeNode(load_schemas(ROOT / "proto", Path(SCRATCH.name)), {}) as node:
+    with FakeNode(c.pb, {}) as node:
         for line in (NEW + "--by hash", "admin tag n0 eu", CHANGE, CHANGE + "drop default a --yes",
                      "admin index", "admin index create by_age .age"):
             has(c.run(line, "--direct", "-e", node.address, ok=REFUSED), "`quoit admin upgrade 5`")
@@ -279,7 +278,7 @@ def an_older_node_is_told_to_be_upgraded(c):
 def a_plan_that_adds_a_node_names_the_partitions_that_it_would_get(c):
     c.candidates(1)
     told = c.told("admin add n6 --dry-run")
-    own = {step["partition"] for step in told["steps"] if step["partition"] >= 1024}
+    own = {step["partition"] for step in told["steps"] if step["partition"] >= c.n_partitions}
     check(own, "no partition of a bucket moves")
     equal({p["partition"] for p in told["partitions"]}, own)
     equal({p["tag"] for p in told["partitions"]}, {None})
@@ -288,28 +287,30 @@ def a_plan_that_adds_a_node_names_the_partitions_that_it_would_get(c):
 
 def a_drained_node_hands_its_pins_to_another_with_the_tag(c):
     has(c.run("admin add n6 tag n6 eu drain n3 --only --yes"), "Can be switched off: n3")
+    equal(c.processes[3].wait(), 0, "exit code of n3")
     c.settle()
     equal((c.holders("users", "eu"), c.count("users", "eu:")), (["n4", "n5", "n6"], 30))
 
 
 def a_job_names_its_partitions_and_status_a_pin_that_was_cancelled(c):
-    c.create("many --by hash --parts 40")
+    """The job cannot end before it is cancelled: the only replica of one record is damaged."""
+    c.create("many --by hash --parts 40 --replicas 1")
     c.fill("many", "k", 200)
+    c.run("put -b many k0", value := "the value that blocks the job")
+    holder = int(c.told("where -b many k0")["owners"][0]["node"][1:])
+    c.stop([holder])
+    check(flip_where(c.data(holder) / "store/data.mdb", value.encode()), "not in the data file")
+    c.start([holder])
+    c.wait_healthy([0, holder])
+    c.run("admin partitions pin many --on eu --yes --detach")
     steps = []
-
-    def is_cancelled_half_way():
-        """The job may be faster than this test."""
-        c.run("admin partitions pin many --on any --yes")
-        c.run("admin partitions pin many --on eu --yes --detach")
-        if not steps:  # later tries cancel one command sooner
-            steps.extend(c.told("admin job")["steps"])
-        c.quoit(0, "admin", "job", "cancel")
-        c.quoit(0, "admin", "job", "watch")
-        return steps and any("n0" in p["nodes"] for p in c.partitions("many").values())
-    wait_until("a job is cancelled half way", is_cancelled_half_way)
+    wait_until("the job shows steps", lambda: steps.extend(c.told("admin job")["steps"]) or steps)
     keys = {p["partition"]: p["keys"] for p in c.partitions("many").values()}
     equal([(s["bucket"], s["keys"]) for s in steps],
           [("many", keys[s["partition"]]) for s in steps])
+    c.run("admin job cancel")
+    c.run("admin job watch", ok=CANCELLED)
+    c.run("put -b many k0 repaired")
     problem = c.problem("pin_unmet")
     has(problem["text"], "lacks its tag eu")
     has(c.run("admin status"), "DEGRADED")
@@ -334,12 +335,6 @@ def a_lost_node_is_replaced_only_by_one_with_its_tag(c):
     equal((c.holders("users", "eu"), c.count("users", "eu:")), ([*others, "n7"], 30))
 
 
-class Manual(Cluster):
-    def options(self, _):
-        """Nothing moves but what the cases move."""
-        return ["--steward-every", "1h"]
-
-
 def main():
     tests = [the_list_of_buckets_keeps_its_columns_while_none_has_a_scheme,
              a_bucket_is_cut_as_its_options_say, bounds_of_any_bytes_are_typed_and_shown_as_text,
@@ -356,8 +351,8 @@ def main():
              a_drained_node_hands_its_pins_to_another_with_the_tag,
              a_job_names_its_partitions_and_status_a_pin_that_was_cancelled,
              a_lost_node_is_replaced_only_by_one_with_its_tag]
-    with Manual((QUOITD, QUOIT), SCRATCH.name) as c:
-        return run_all(chosen(tests, sys.argv[4:]), c)
+    with rig.cluster(steward_every="1h") as c:  # nothing moves but what the cases move
+        return run_all(chosen(tests, sys.argv[4:], is_story=True), c)
 
 
 if __name__ == "__main__":

@@ -2,23 +2,21 @@
 """Time buckets under clocks that are set: periods are opened, go cold and are dropped, and no wrong
 clock drops one. Each cluster has four nodes; n0 to n2 have the tag ssd, n1 to n3 the tag hdd.
 
-    test_periods.py QUOITD QUOIT 1/2|2/2       prints TAP; the second share lives through 120 days
+    test_periods.py QUOITD QUOIT 1/2|2/2       prints TAP
+
+The cases of 1/2 are one story. 2/2 lives through 120 days.
 """
 
 import datetime
-import os
 import re
 import shlex
 import sys
-import tempfile
 import time
-from pathlib import Path
 
-import faked_clock
+import rig
 from harness import Skip, check, equal, has, run_all, wait_until
-from partition_nodes import NOT_FOUND, REFUSED, Cluster
+from partition_nodes import NOT_FOUND, REFUSED
 
-QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
 # Far from midnight, and the 120 days have a new year and a 29th of February.
 BEGIN = datetime.datetime(2031, 12, 29, 6, tzinfo=datetime.timezone.utc)
 DAY_S = 24 * 3600
@@ -29,27 +27,22 @@ def day(n):
     return f"{BEGIN + datetime.timedelta(days=n):%Y-%m-%d}"
 
 
-class Timed(Cluster):
-    def __init__(self, scratch, trust_s):
-        super().__init__((QUOITD, QUOIT), scratch, 4)
+class Site(rig.Cluster):
+    def __init__(self, trust_s):
+        super().__init__(4, clocks=dict.fromkeys(range(4), 0), steward_every="100ms",
+                         clock_trust=f"{trust_s}s")
         self.trust_s, self.begin_s = trust_s, int(BEGIN.timestamp() - time.time())
         self.today, self.jumped_ms = 0, 0
         self.go_to(0)
 
-    def options(self, _):
-        return ["--steward-every", "100ms", "--clock-trust", f"{self.trust_s}s"]
-
-    def environment(self, i):
-        return {**os.environ, **faked_clock.environment(self.root / f"n{i}.clock")}
-
-    def set_clock(self, i, n):
-        faked_clock.set_offset(self.root / f"n{i}.clock", self.begin_s + n * DAY_S)
+    def set_day(self, i, n):
+        self.set_clock(i, self.begin_s + n * DAY_S)
 
     def go_to(self, n):
         """All clocks jump to that day. jumped_ms is what they show just before they have."""
         self.today, self.jumped_ms = n, (time.time() + self.begin_s + n * DAY_S) * 1000
         for i in self.nodes(None):
-            self.set_clock(i, n)
+            self.set_day(i, n)
 
     def periods(self, bucket):
         """{name: its partitions}, of those that take writes."""
@@ -69,19 +62,20 @@ class Timed(Cluster):
             self.asked, "put", "-b", bucket, f"{day(n)}:device", str(n)).returncode == 0)
 
 
-def live(c, n_days, step, keep, cold):
-    """`step` days at a time. On day n, the period p has been over for n - p - 1 days and hours."""
+def live(c, days, keep, cold):
+    """Jumps to each of the days but the last, and writes to the periods up to the next one. On day
+    n, the period p has been over for n - p - 1 days and hours."""
     def is_placed():
         return {name: [sorted(p["nodes"]) for p in parts]
                 for name, parts in c.periods("events").items()} == \
             {day(p): [HDD if c.today - p > cold else SSD] * 2 for p in kept}
     c.create(f"events --by time --every day --parts 2 --on ssd --keep {keep}d --cold hdd "
              f"--cold-after {cold}d")
-    for n in range(0, n_days + 1, step):
+    for n, end in zip(days, days[1:]):
         c.go_to(n)
         kept = range(max(0, n - keep), n + 3)
         wait_until(f"on {day(n)} the periods {kept} lie where they should", is_placed)
-        for p in range(n, n + step):
+        for p in range(n, end):
             c.put("events", p)
         if kept[0] > 0:
             dropped = c.deeds("events", "drop")[-1]
@@ -89,18 +83,19 @@ def live(c, n_days, step, keep, cold):
             check(dropped["at_ms"] >= c.jumped_ms + c.trust_s * 1000,
                   f"{dropped} came within --clock-trust of the jump at {c.jumped_ms}")
     equal(sorted(c.run("ls -b events").split()),
-          [f"{day(p)}:device" for p in range(kept[0], n + step)])
+          [f"{day(p)}:device" for p in range(kept[0], end)])
     c.run(f"get -b events {day(0)}:device", ok=NOT_FOUND)
     has(c.run(f"put -b events {day(0)}:device late", ok=REFUSED), "--keep")
     equal(c.told("admin history")["jobs"], [])
 
 
 def a_time_bucket_lives_through_120_days(c):
-    live(c, 120, 2, 90, 7)
+    """Three periods are open at a time, and the steward drops at most two at once."""
+    live(c, [*range(0, 90, 3), *range(90, 123, 2)], 90, 7)
 
 
 def periods_open_go_cold_and_are_dropped_but_not_within_the_trust_after_a_jump(c):
-    live(c, 4, 2, 3, 1)
+    live(c, [0, 2, 4, 6], 3, 1)
     c.run("admin bucket drop events --yes")
 
 
@@ -112,12 +107,12 @@ def one_clock_that_is_a_year_ahead_drops_nothing(c):
     c.put("two", c.today)
     for _, wrong in voters[0], voters[-1]:
         c.asked = voters[1][1]
-        c.set_clock(wrong, c.today + 365)
+        c.set_day(wrong, c.today + 365)
         c.problem("clock")
         time.sleep(c.trust_s)  # that time alone must not make the clock trusted
         c.let_the_steward_work()
         equal(list(c.periods("two")), [day(c.today), day(c.today + 1)], f"with n{wrong} ahead")
-        c.set_clock(wrong, c.today)
+        c.set_day(wrong, c.today)
         c.settle()
     equal(c.run(f"get -b two {day(c.today)}:device").strip(), str(c.today))
     c.run("admin bucket drop two --yes")
@@ -183,8 +178,7 @@ def main():
         status_warns_before_a_period_is_missing_and_when_it_is,
         past_periods_are_opened_by_hand_and_status_misses_their_cold_nodes]
     try:
-        with tempfile.TemporaryDirectory(prefix="quoit-periods-") as scratch, \
-                Timed(scratch, 1 if is_long else 4) as c:
+        with Site(1 if is_long else 4) as c:
             c.run("admin " + " ".join([*(f"tag {n} ssd" for n in SSD),
                                        *(f"tag {n} hdd" for n in HDD)]))
             return run_all(tests, c)

@@ -11,25 +11,21 @@ import json
 import signal
 import subprocess
 import sys
-import tempfile
 import time
-from pathlib import Path
 
-from client import QuoitError, load_schemas
-from doors import READ, WRITE, TlsNodes, code_of, grant
+import rig
+from client import QuoitError
+from doors import READ, WRITE, code_of, grant
 from harness import check, chosen, equal, has, run_all, wait_until
-from partition_nodes import NOT_FOUND, Cluster
+from partition_nodes import NOT_FOUND
 
-PROGRAMS = [Path(a).resolve() for a in sys.argv[1:3]]
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-rates-")
-PB = load_schemas(sys.argv[3], SCRATCH.name)
-AUDIT = Path(SCRATCH.name) / "audit"
+AUDIT = rig.scratch() / "audit"
 OVERLOADED = 9
 HOURS = b"v" * 20000
 LONG_MS = 50000  # only such a debt makes a pause this long
 
 
-class Site(TlsNodes, Cluster):
+class Site(rig.Cluster):
     def bucket(self, line):
         return self.told(f"admin bucket create {line}")["id"]
 
@@ -164,25 +160,25 @@ def commands_with_many_records_wait_and_lose_none(s):
 
 def a_backup_waits_for_the_debt_of_its_earlier_bucket(_):
     """Either value is a debt of more than a time-out, which the scan of the other one finds."""
-    with Site(PROGRAMS, SCRATCH.name, PB, 1) as s:
+    with Site(1, tls=True) as s:
         for name in "first", "second":
             s.bucket(f"{name} --by range")
             s.run(f"put -b {name} k", "v" * 8000)
         s.add_user("bea", grant(READ, 0), roles=["monitor"])
         s.limit("--of-user bea --byte-rate 1000")
-        said = s.quoit(0, "-t", "5s", "backup", Path(SCRATCH.name) / "backup", user="bea")
+        said = s.quoit(0, "-t", "5s", "backup", rig.scratch() / "backup", user="bea")
         equal(said.returncode, 0, said.stderr)
 
 
 def ctrl_c_does_not_wait_for_all_that_a_rate_holds_back(s):
     """At the rate, the records under way would take minutes."""
-    file = Path(SCRATCH.name) / "lines"
+    file = rig.scratch() / "lines"
     file.write_text("".join(f"k{i}\tv\n" for i in range(1000)))
     for verb in "put", "import":
         s.bucket(f"{verb} --by range")
         s.limit(f"{verb} --rate 2")
         with file.open() as lines, subprocess.Popen(
-                [PROGRAMS[1], "-e", f"{s.host}:{s.clients[0]}", "--tls", s.folder_of("root"), "-t",
+                [s.command, "-e", f"{s.host}:{s.clients[0]}", "--tls", s.folder_of("root"), "-t",
                  "5s", verb, "-b", verb, "-"], stdin=lines, stderr=subprocess.PIPE, env={}) as p:
             try:
                 wait_until("records are held back", lambda: s.told(
@@ -194,7 +190,7 @@ def ctrl_c_does_not_wait_for_all_that_a_rate_holds_back(s):
 
 
 def nodes_share_a_debt_and_outlive_their_keeper(_):
-    with Site(PROGRAMS, SCRATCH.name, PB, 3) as s:
+    with Site(3, tls=True) as s:
         shop = s.bucket("shop")
         s.limit("shop --byte-rate 1")
         with s.enter() as c:
@@ -226,6 +222,5 @@ TESTS = [each_kind_of_request_is_refused_and_nothing_else,
          ctrl_c_does_not_wait_for_all_that_a_rate_holds_back]
 
 if __name__ == "__main__":
-    with Site(PROGRAMS, SCRATCH.name, PB, 1,
-              more=["--workers", "2", "--audit-log", str(AUDIT)]) as site:
+    with Site(1, tls=True, workers=2, audit_log=AUDIT) as site:
         sys.exit(run_all(chosen(TESTS, sys.argv[4:]), site))

@@ -13,18 +13,16 @@ import signal
 import socket
 import struct
 import sys
-import tempfile
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from pathlib import Path
 
 import redis
 
+import rig
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
-from redis_nodes import Error, RedisNodes, encode
+from rig.resp import Error, encode
 
-PROGRAMS = [Path(a).resolve() for a in sys.argv[1:3]]
 MIB = 1 << 20
 ADVICE = "transaction=False"
 
@@ -280,7 +278,7 @@ def the_commands_and_the_replies_of_a_transaction_pay_their_bytes(c):
         try:
             with c.resp() as r:
                 equal(len(multi(r, large, ("INCR", "payer"))), 2)
-            has(c.quoit(0, "get", "-b", "redis", "--timeout", "2s", "payer").stderr, "has reached")
+            has(c.quoit(0, "get", "-b", "redis", "--timeout", "60s", "payer").stderr, "has reached")
         finally:
             admin(c, "limit set redis --byte-rate none")
 
@@ -409,9 +407,7 @@ PARTS = {
 
 if __name__ == "__main__":
     n_nodes, tests = PARTS[sys.argv[3]]
-    options = ["--replicas", str(n_nodes)]
-    with tempfile.TemporaryDirectory(prefix="quoit-redis-queue-") as scratch, \
-            RedisNodes(PROGRAMS, scratch, n_nodes, options) as nodes:
+    with rig.cluster(n_nodes, redis=True, replicas=n_nodes) as nodes:
         for node in range(n_nodes):
             with nodes.resp(node) as first:
                 wait_until("the bucket serves", lambda: first("SET", "first", 1) == "OK")

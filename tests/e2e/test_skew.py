@@ -6,18 +6,15 @@ is no skew is in tests/unit/core/test_skew_note.c.
 """
 
 import sys
-import tempfile
-from pathlib import Path
 
+import rig
 from harness import START_S, check, equal, has, run_all, wait_until
-from partition_nodes import Repeating, Scraped
-
-QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
+from partition_nodes import Repeating
 
 
 def every_node_notes_a_hot_key_stays_healthy_and_forgets_it(c):
     with Repeating(lambda _: c.run("bench --keys 1 --reads 100 -c one --rate 1000 --clients 1 "
-                                   "--duration 10s --warmup 0s")):
+                                   "--depth 32 --duration 10s --warmup 0s")):
         wait_until("all nodes note it", lambda: c.total("quoit_cluster_skewed") == 3, 5 * START_S)
         note, screen = c.problems("skew")[0], c.run("admin status --check")
     has(note["text"], "one key in partition")
@@ -28,6 +25,5 @@ def every_node_notes_a_hot_key_stays_healthy_and_forgets_it(c):
 
 
 if __name__ == "__main__":
-    with tempfile.TemporaryDirectory(prefix="quoit-skew-") as scratch, \
-            Scraped((QUOITD, QUOIT), scratch) as cluster:
+    with rig.cluster(monitors=True) as cluster:
         sys.exit(run_all([every_node_notes_a_hot_key_stays_healthy_and_forgets_it], cluster))

@@ -5,10 +5,12 @@ entry must blame that. Trace ids from the protocol, the command and Python.
     test_slow.py QUOITD QUOIT PROTO_DIR [PYTHON_FOLDER]        prints TAP
 
 A process is stopped for HELD_MS, which is the fault itself and no wait for a condition. A loaded
-machine adds time to any part, so a part is checked only from below.
+machine adds time to any part, so a part is checked only from below. Cases that stop another node
+are timed: it must run again before the failure detector gives it up.
 """
 
 import asyncio
+import functools
 import os
 import secrets
 import signal
@@ -16,37 +18,29 @@ import socket
 import struct
 import subprocess
 import sys
-import tempfile
 import time
-import urllib.request
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from client import load_schemas, owners_of, partition_of
-from doors import TlsNodes, refused
-from harness import START_S, check, chosen, equal, free_ports, has, run_one, wait_until
-from processes import suspend
+import rig
+from client import owners_of, partition_of
+from doors import refused
+from harness import START_S, check, chosen, equal, has, run_all, timed, wait_until
+from processes import suspend, with_slow_writes
 from python_clients import load, raises
 
-QUOITD, QUOIT, PROTO = (Path(a).resolve() for a in sys.argv[1:4])
 PYTHON = [a for a in sys.argv[4:] if Path(a).is_dir()]
-SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-slow-")
-PB = load_schemas(PROTO, Path(SCRATCH.name))
+PB = rig.schemas()
 BAD_REQUEST, DEADLINE, USAGE = 2, 11, 2
 ONE, ALL = PB.LEVEL_ONE, PB.LEVEL_ALL
 HELD_MS = 400
 PARTS = ("queue", "disk", "replica", "leader")
 
 
-class Cluster(TlsNodes):
+class Cluster(rig.Cluster):
     def __init__(self, n, threshold):
-        super().__init__((QUOITD, QUOIT), SCRATCH.name, PB, n, more=["--slow-request", threshold])
-        self.monitors = free_ports(n)
-
-    def options(self, i):
-        return [*super().options(i), "--workers", "1",
-                "--http-listen", f"127.0.0.1:{self.monitors[i]}"]
+        super().__init__(n, tls=True, monitors=True, workers=1, slow_request=threshold)
 
     def slow(self, i=0, limit=1000, **more):
         with self.client(i) as root:
@@ -59,11 +53,6 @@ class Cluster(TlsNodes):
         wait_until(f"a slow request with the trace id {trace.hex()}", look)
         return look()
 
-    def metric(self, name):
-        with urllib.request.urlopen(f"http://127.0.0.1:{self.monitors[0]}/metrics") as page:
-            lines = page.read().decode().splitlines()
-        return next(int(x.split()[1]) for x in lines if x.startswith(name + " "))
-
     @contextmanager
     def holding(self, i, then_ms=HELD_MS):
         """Node i stands still during the block, and for some time more."""
@@ -74,26 +63,21 @@ class Cluster(TlsNodes):
         finally:
             self.processes[i].send_signal(signal.SIGCONT)
 
-    def settle(self):
-        wait_until("all nodes are up", lambda: all(
-            self.quoit(i, "admin", "status").returncode == 0 for i in self.nodes(None)))
-
 
 class SlowDisk(Cluster):
     """One node, each of whose writes takes HELD_MS."""
 
-    def __enter__(self):
-        super().__enter__()  # its files are made while the disk is fast
+    wrap = ()
+
+    def form(self):
+        super().form()  # its files are made while the disk is fast
         self.stop()
-        self.quoitd = self.root / "slow-quoitd"  # with -D the node keeps the process id
-        self.quoitd.write_text(  # the leak check cannot work while another traces
-            f'#!/bin/sh\nASAN_OPTIONS="$ASAN_OPTIONS:detect_leaks=0" exec strace -D -f -qqq '
-            f'-o /dev/null -e trace=pwritev -e inject=pwritev:delay_enter={HELD_MS * 1000} '
-            f'{QUOITD} "$@"\n')
-        self.quoitd.chmod(0o755)
-        super().__enter__()
+        self.wrap = with_slow_writes(HELD_MS)
+        super().form()
         wait_until("it takes writes", lambda: self.quoit(0, "put", "a", "b").returncode == 0)
-        return self
+
+    def program(self, i):
+        return [*self.wrap, *super().program(i)]
 
 
 def begin(client, **op):
@@ -125,8 +109,9 @@ def key_led_by(client, name, bucket):
 
 # ---- where the time went ---------------------------------------------------------------------
 
+@timed
 def a_stopped_replica_is_named(c):
-    c.settle()
+    c.wait_healthy()
     key = {"partition_key": b"secret-key", "sort_key": b"secret-sort"}
     with c.client(0) as k:
         ring = k.ring()
@@ -150,8 +135,9 @@ def a_stopped_replica_is_named(c):
     check("secret" not in c.log(0), "the log has a key")
 
 
+@timed
 def a_request_that_times_out_after_its_client_has_gone_is_kept(c):
-    c.settle()
+    c.wait_healthy()
     with c.holding(2, 0):
         with c.client(0) as k:
             trace = begin(k, get={"key": k.key(b"gone"), "level": ALL}, deadline_ms=HELD_MS)
@@ -162,8 +148,9 @@ def a_request_that_times_out_after_its_client_has_gone_is_kept(c):
     equal((e.error, e.key, e.user, e.client.decode()), (DEADLINE, b"gone", b"root", address))
 
 
+@timed
 def a_stopped_leader_is_named(c):
-    c.settle()
+    c.wait_healthy()
     with c.client(0) as k:
         bucket = k.bucket("CREATE", b"counters", kind="BUCKET_KIND_STRONG")[b"counters"]
         c.all_reach(k.ring_epoch)
@@ -178,7 +165,7 @@ def a_stopped_leader_is_named(c):
 
 
 def a_node_that_stands_still_blames_its_queue(c):
-    c.settle()
+    c.wait_healthy()
     with c.client(0) as k:
         k.ping()
         with c.holding(0):
@@ -191,14 +178,17 @@ def a_node_that_stands_still_blames_its_queue(c):
             equal((e.key, e.error), (key, error))
 
 
+@timed
 def a_reply_that_lay_unread_is_not_the_replicas_fault(c):
-    c.settle()
+    c.wait_healthy()
     with c.client(0) as k:
         suspend(c.processes[2].pid, wait_until)
         try:
             trace = begin(k, get={"key": k.key(b"a"), "level": ALL})
             with c.holding(0, 2 * HELD_MS):
                 c.processes[2].send_signal(signal.SIGCONT)
+                with c.client(2) as other:  # its only worker has replied to n0 before this
+                    other.ping()
         finally:
             c.processes[2].send_signal(signal.SIGCONT)
         blames(c.entries(trace)[0], "queue")
@@ -222,12 +212,12 @@ def below_the_threshold_nothing_is_kept(_):
             k.receive()
             told = c.slow()
             equal((len(told.slow), told.nodes[0].slow_ms), (0, ms), f"with {threshold}")
-            check("slow" not in c.log(0).replace(SCRATCH.name, ""), c.log(0))
+            check("slow" not in c.log(0).replace(str(c.root), ""), c.log(0))
 
 
 def a_flood_is_counted_and_bounded_and_hides_no_trace(c):
-    c.settle()
-    before = c.metric("quoit_slow_requests_total")
+    c.wait_healthy()
+    before = c.total("quoit_slow_requests_total", [0])
     with c.client(0) as k:
         k.ping()
         with c.holding(0):
@@ -236,7 +226,7 @@ def a_flood_is_counted_and_bounded_and_hides_no_trace(c):
             traces = [send(k, get={"key": k.key(b"flood"), "level": ONE}) for _ in range(30)]
         for _ in range(130):
             k.receive()
-    check(c.metric("quoit_slow_requests_total") - before >= 130, "not all are counted")
+    check(c.total("quoit_slow_requests_total", [0]) - before >= 130, "not all are counted")
     check(c.log(0).count("a request was slow") < 100, "each has a line")
     check(all(trace.hex() in c.log(0) for trace in traces), "a trace id is not in the log")
     times = [e.at_ms for e in c.slow(limit=7).slow]
@@ -258,8 +248,8 @@ def parent_of(trace):
 def the_command_sends_the_flag_or_the_variable(c):
     def run(*args, **variables):
         return subprocess.run(
-            [QUOIT, "--tls", c.folder_of("root"), "-e", f"127.0.0.1:{c.clients[0]}", "-t", "30s",
-             *args], env={**os.environ, **variables}, text=True, capture_output=True,
+            [c.command, "--tls", c.folder_of("root"), "-e", c.address(0), "-t", "30s", *args],
+            env={**os.environ, **variables}, text=True, capture_output=True,
             stdin=subprocess.DEVNULL, timeout=START_S)
 
     flag, variable, unused = (secrets.token_bytes(16) for _ in range(3))
@@ -319,8 +309,10 @@ if PYTHON:  # a build with a sanitizer has no package
 
 if __name__ == "__main__":
     tests = chosen(ON_THREE + ON_SLOW_DISK, sys.argv[4 + len(PYTHON):])
-    print(f"1..{len(tests)}", flush=True)
-    with Cluster(3, "100ms") as three, SlowDisk(1, "100ms") as alone:
-        good = [run_one(number, test, three if test in ON_THREE else alone)
-                for number, test in enumerate(tests, 1)]
-    sys.exit(0 if all(good) else 1)
+    with ExitStack() as stack:
+        @functools.cache
+        def cluster_of(on_three):
+            return stack.enter_context(Cluster(3, "100ms") if on_three else SlowDisk(1, "100ms"))
+
+        sys.exit(run_all([functools.wraps(test)(lambda t=test: t(cluster_of(t in ON_THREE)))
+                          for test in tests]))

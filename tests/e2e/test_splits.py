@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """An operator splits, merges, pins and drops any keys, while clients write and while a node is
-down; and sets what the steward may do. The cases share a cluster of four, whose steward sleeps.
+down; and sets what the steward may do. The cases are one story on four nodes, whose steward
+sleeps: each needs those before it.
 
     test_splits.py QUOITD QUOIT ROOT [NAME...]       prints TAP
 """
@@ -9,20 +10,15 @@ import datetime
 import re
 import signal
 import sys
-import tempfile
 from pathlib import Path
 
+import rig
 from harness import check, chosen, equal, has, run_all, wait_until
-from partition_nodes import NOT_FOUND, REFUSED, USAGE, Cluster, Repeating, row
+from partition_nodes import NOT_FOUND, REFUSED, USAGE, Repeating, row
 
-QUOITD, QUOIT, ROOT = (Path(a).resolve() for a in sys.argv[1:4])
+ROOT = Path(sys.argv[3]).resolve()
 DAY_MS = 24 * 3600 * 1000
 BIG = ["n1", "n2", "n3"]
-
-
-class Manual(Cluster):
-    def options(self, _):
-        return ["--steward-every", "1h"]
 
 
 def writer(c, bucket, prefixes, written):
@@ -244,9 +240,8 @@ def main():
              a_keep_that_ends_records_asks_first,
              a_wrong_input_is_told_what_to_type_and_changes_nothing,
              a_node_that_was_down_in_splits_and_merges_has_all_afterwards]
-    with tempfile.TemporaryDirectory(prefix="quoit-splits-") as scratch, \
-            Manual((QUOITD, QUOIT), scratch, 4) as c:
-        return run_all(chosen(tests, sys.argv[4:]), c)
+    with rig.cluster(4, steward_every="1h") as c:
+        return run_all(chosen(tests, sys.argv[4:], is_story=True), c)
 
 
 if __name__ == "__main__":

@@ -1,32 +1,37 @@
 #!/usr/bin/python3
 """The steward splits, spreads and merges by itself, says what it did, and warns of what it cannot
-split. The cases share a cluster of four, whose steward has ten rounds a second.
+split. The cases share a cluster of four, whose steward has ten rounds a second. A case that
+builds on another one calls it; that one runs only once.
 
     test_steward.py QUOITD QUOIT [NAME...]       prints TAP
 """
 
 import collections
+import contextlib
+import functools
 import sys
-import tempfile
-from pathlib import Path
+import time
 
+import rig
 from harness import check, chosen, equal, has, run_all, wait_until
-from partition_nodes import NOT_FOUND, Repeating, Scraped, row
+from partition_nodes import NOT_FOUND, Repeating, row
 
-QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
 SPLIT_BYTES = 64 << 10
+SPLIT_RATE = 10  # requests a second, which the slowest machine exceeds
+PAUSE_S = 0.005  # between two requests of a load
 
 
-class Quick(Scraped):
-    def options(self, i):
-        return [*super().options(i), "--steward-every", "100ms", "--purge-age", "1s"]
+@contextlib.contextmanager
+def load(c, bucket, key_of):
+    """Puts key_of(0), key_of(1), ... A steady stream: any gap resets the steward's count."""
+    number = c.told(f"admin bucket create {bucket} --by range --split-rate {SPLIT_RATE}")["id"]
+    c.settle()
+    with c.client() as client, Repeating(lambda n: (
+            client.put(b"%08d" % key_of(n), b"v", bucket=number), time.sleep(PAUSE_S))):
+        yield
 
 
-def bench(c, bucket, n_keys):
-    return Repeating(lambda _: c.run(
-        f"bench -b {bucket} --keys {n_keys} --rate 1000 --clients 1 --duration 1s --warmup 0s"))
-
-
+@functools.cache
 def nothing_is_split_while_the_steward_is_off(c):
     c.create("orders --by range --split-size 64KiB --steward off")
     c.fill("orders", "k", 2000, 200)
@@ -34,12 +39,14 @@ def nothing_is_split_while_the_steward_is_off(c):
     equal((list(c.partitions("orders")), c.deeds("orders")), (["all keys"], []))
 
 
+@functools.cache
 def a_large_partition_is_split_and_spread_over_all_nodes(c):
     def is_split_and_spread():
         told = c.partitions("orders").values()
         slots = collections.Counter(node for p in told for node in p["nodes"])
         return all(p["bytes"] and p["bytes"] <= SPLIT_BYTES and not p["targets"] for p in told) \
             and len(slots) == 4 and max(slots.values()) - min(slots.values()) <= 3
+    nothing_is_split_while_the_steward_is_off(c)
     c.run("admin bucket set orders --steward on")
     wait_until("the bucket is split and spread", is_split_and_spread)
     equal({p["bound_by"] for p in c.partitions("orders").values()}, {None, "steward"})
@@ -48,6 +55,7 @@ def a_large_partition_is_split_and_spread_over_all_nodes(c):
 
 
 def the_history_has_its_deeds_with_reasons_and_they_are_no_jobs(c):
+    a_large_partition_is_split_and_spread_over_all_nodes(c)
     equal({d["did"] for d in c.deeds("orders")}, {"split", "move"})
     first = c.deeds("orders", "split")[0]
     has(first["why"], "the limit is 64")
@@ -56,7 +64,9 @@ def the_history_has_its_deeds_with_reasons_and_they_are_no_jobs(c):
     c.run("admin job", ok=NOT_FOUND)
 
 
+@functools.cache
 def small_neighbours_are_merged_but_not_over_an_operators_bound(c):
+    a_large_partition_is_split_and_spread_over_all_nodes(c)
     c.run("admin partitions split orders --at k5x --yes")
     c.run("admin bucket set orders --split-size 1GiB")
     wait_until("two partitions are left", lambda: len(c.partitions("orders")) == 2)
@@ -69,6 +79,7 @@ def metrics_count_the_partitions_and_the_deeds(c):
     def has_the_last_deed():
         last = max(d["number"] for d in c.told("admin history")["steward"])
         return c.total("quoit_steward_deeds_total", [0]) == last
+    small_neighbours_are_merged_but_not_over_an_operators_bound(c)
     equal(c.total('quoit_bucket_partitions{bucket="orders"}', [0]), 2)
     equal(c.total("quoit_partitions_unsplittable", [0]), 0)
     wait_until("the deeds are counted", has_the_last_deed)
@@ -79,8 +90,7 @@ def a_busy_partition_is_split_and_one_half_moves(c):
         told = list(c.partitions("busy").values())
         return len({p["nodes"][0] for p in told}) > 1 and \
             len({frozenset(p["nodes"]) for p in told}) > 1
-    c.create("busy --by range --split-rate 50")
-    with bench(c, "busy", 500):
+    with load(c, "busy", lambda n: n * 191 % 500):
         wait_until("its requests are shown",
                    lambda: any(p["requests_per_s"] for p in c.partitions("busy").values()))
         wait_until("the halves have other primaries and nodes", has_halves_apart)
@@ -109,16 +119,14 @@ def status_tells_of_one_large_key_until_the_limit_is_raised(c):
 
 
 def status_tells_of_one_busy_key(c):
-    c.create("single --by range --split-rate 50")
-    with bench(c, "single", 1):
+    with load(c, "single", lambda _: 0):
         has(obstacle(c, "single", "hot_key"), "in the clients")
     equal(list(c.partitions("single")), ["all keys"])
     wait_until("the note is gone with the load", lambda: not c.problems("unsplit"))
 
 
 def status_tells_of_a_growing_end_and_names_time_buckets(c):
-    c.create("log --by range --split-rate 50")
-    with Repeating(lambda n: c.fill("log", f"{n:06}.", 100)):  # even if a command takes a second
+    with load(c, "log", lambda n: n):
         has(obstacle(c, "log", "growing_end"), "--by time")
 
 
@@ -131,8 +139,7 @@ def main():
              a_busy_partition_is_split_and_one_half_moves,
              status_tells_of_one_large_key_until_the_limit_is_raised, status_tells_of_one_busy_key,
              status_tells_of_a_growing_end_and_names_time_buckets]
-    with tempfile.TemporaryDirectory(prefix="quoit-steward-") as scratch, \
-            Quick((QUOITD, QUOIT), scratch, 4) as c:
+    with rig.cluster(4, monitors=True, steward_every="100ms", purge_age="1s") as c:
         return run_all(chosen(tests, sys.argv[3:]), c)
 
 
