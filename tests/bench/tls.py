@@ -34,8 +34,8 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/e2e"))
 from client import frame, load_schemas  # noqa: E402
 import rig  # noqa
-from doors import context  # noqa: E402
 from harness import wait_until  # noqa: E402
+from rig.certificates import context  # noqa: E402
 from servers import cpu_seconds  # noqa: E402
 
 CPU_GOALS = {1: 1.35, 16: 1.2}  # by depth

@@ -14,8 +14,10 @@ import threading
 import time
 
 from cluster import QuoitError
-from doors import READ, WRITE, Authority, add_user, context, grant
+from doors import READ, WRITE, grant
 from load import Failed
+from rig.certificates import Authority, context
+from rig.users import add_user
 from storm import Storm, Storms
 from strong_load import Library
 from trial import HEALED_S

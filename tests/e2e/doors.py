@@ -12,9 +12,7 @@ from pathlib import Path
 
 from client import QuoitError
 from harness import equal
-from nodes import Nodes
-from rig.certificates import DAY_S, Authority, context, openssl  # noqa: F401
-from rig.users import add_user, hashed  # noqa: F401
+from rig.certificates import openssl
 
 READ, WRITE, ADMIN, MONITOR = 1, 2, 4, 8  # rights
 LOGIN, DENIED, TLS = 42, 43, 44  # errors
@@ -55,11 +53,6 @@ def refused(code, call, *args, **options):
         equal(error.code, code, f"code of `{error.text}`")
         return error.text
     raise AssertionError(f"it was done, and not refused with {code}")
-
-
-class TlsNodes(Nodes):
-    def __init__(self, programs, scratch, pb=None, n=3, host="127.0.0.1", authority=None, more=()):
-        super().__init__(programs, scratch, n, tls=authority or True, host=host, more=more)
 
 
 def enter_namespace():

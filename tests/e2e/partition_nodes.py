@@ -4,18 +4,8 @@ import re
 import threading
 
 from harness import check, wait_until
-from nodes import Nodes
 
 OK, ERROR, USAGE, NOT_FOUND, REFUSED = 0, 1, 2, 3, 9
-
-
-class Cluster(Nodes):
-    pass
-
-
-class Scraped(Cluster):
-    def __init__(self, *args):
-        super().__init__(*args, monitors=True)
 
 
 def row(screen, *cells):

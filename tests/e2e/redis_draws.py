@@ -13,7 +13,7 @@ import re
 from collections import namedtuple
 from pathlib import Path
 
-from redis_nodes import word
+from rig.resp import word
 
 Row = namedtuple("Row", "arity differs")
 TABLE_TEXT = (Path(__file__).resolve().parents[2] / "server/core/redis/table.h").read_text()

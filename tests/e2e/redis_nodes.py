@@ -9,20 +9,9 @@ import tempfile
 from pathlib import Path
 
 from harness import check, free_port, wait_until
-from nodes import Nodes
-from rig.resp import HOST, Error, Map, Resp, encode, word  # noqa: F401
+from rig.resp import HOST, Resp
 
 TOOLS = Path(__file__).resolve().parents[2] / "build/tools"  # scripts/setup fills it
-
-
-class RedisNodes(Nodes):
-    def __init__(self, programs, scratch, n=3, more=()):
-        super().__init__(programs, scratch, n, redis=True, more=more)
-
-
-class RedisTlsNodes(Nodes):
-    def __init__(self, programs, scratch, pb=None, n=3, more=()):
-        super().__init__(programs, scratch, n, redis=True, tls=True, more=more)
 
 
 class RedisServer:

@@ -10,7 +10,7 @@ from collections import Counter, deque
 
 from harness import check, wait_until
 from redis_draws import FIXED_MS, KEYS, TABLE
-from redis_nodes import Error, Map, Resp, encode
+from rig.resp import Error, Map, Resp, encode
 
 N_TOLD = 40  # commands before a difference that a failure prints
 UNIT_MS = {"TTL": 1000, "PTTL": 1, "EXPIRETIME": 1000, "PEXPIRETIME": 1}

@@ -10,8 +10,9 @@ import hashlib
 import itertools
 import time
 
-from doors import ADMIN, LOGIN, MONITOR, READ, WRITE, grant, hashed
+from doors import ADMIN, LOGIN, MONITOR, READ, WRITE, grant
 from harness import wait_until
+from rig.users import hashed
 
 PARTITIONS = 64
 DEFAULT, STRONG, OTHER = 1, 2, 3  # ids of the buckets

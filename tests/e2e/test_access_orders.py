@@ -16,8 +16,10 @@ from pathlib import Path
 
 import rig
 from client import load_schemas
-from doors import LOGIN, READ, WRITE, Authority, add_user, code_of, grant, hashed, refused
+from doors import LOGIN, READ, WRITE, code_of, grant, refused
 from harness import START_S, check, equal, has, main, wait_until
+from rig.certificates import Authority
+from rig.users import add_user, hashed
 
 PROGRAMS = Path(sys.argv[1]).resolve(), Path(sys.argv[2]).resolve()
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-orders-")

@@ -22,8 +22,9 @@ import time
 from pathlib import Path
 
 import rig
-from doors import OUTSIDE, Authority, enter_namespace, fingerprint, openssl, replace_files
+from doors import OUTSIDE, enter_namespace, fingerprint, replace_files
 from harness import START_S, Skip, check, equal, free_port, has, main, wait_until
+from rig.certificates import Authority, openssl
 
 NO_NETWORK = enter_namespace()
 QUOITD, QUOIT = Path(sys.argv[1]).resolve(), Path(sys.argv[2]).resolve()

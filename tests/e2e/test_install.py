@@ -20,8 +20,8 @@ import tempfile
 from pathlib import Path
 
 import rig
-from doors import Authority
 from harness import START_S, check, chosen, equal, free_port, has, run_all, wait_until
+from rig.certificates import Authority
 
 QUOITD, QUOIT = (Path(a).resolve() for a in sys.argv[1:3])
 SOURCE = Path(__file__).resolve().parents[2]

@@ -14,9 +14,10 @@ from pathlib import Path
 
 import rig
 from client import Client
-from doors import (OUTSIDE, READ, TLS, WRITE, Authority, enter_namespace, fingerprint, grant,
-                   refused, replace_files)
+from doors import (OUTSIDE, READ, TLS, WRITE, enter_namespace, fingerprint, grant, refused,
+                   replace_files)
 from harness import START_S, Skip, chosen, equal, has, run_all, wait_until
+from rig.certificates import Authority
 
 NO_NETWORK = enter_namespace()
 PROGRAM = Path(sys.argv[4]).resolve()

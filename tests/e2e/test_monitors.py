@@ -18,9 +18,11 @@ from pathlib import Path
 from unittest import mock
 
 from client import Client
-from doors import (ADMIN, DAY_S, DENIED, MONITOR, OUTSIDE, READ, WRITE, Authority, context,
-                   fingerprint, grant, hashed, openssl, refused, replace_files)
+from doors import (ADMIN, DENIED, MONITOR, OUTSIDE, READ, WRITE, fingerprint, grant, refused,
+                   replace_files)
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
+from rig.certificates import DAY_S, Authority, context, openssl
+from rig.users import hashed
 from watched import PB, SCRATCH, SECRET, Watched, ask, basic, metric, says
 
 SHARED = []

@@ -14,9 +14,10 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import rig
-from doors import MONITOR, OUTSIDE, READ, WRITE, code_of, grant, hashed
+from doors import MONITOR, OUTSIDE, READ, WRITE, code_of, grant
 from harness import START_S, Skip, check, chosen, equal, free_ports, has, run_all, wait_until
 from processes import suspend
+from rig.users import hashed
 from watched import NO_NETWORK, SECRET, Watched, basic, says
 
 LOOPBACK = "127.0.0.1"

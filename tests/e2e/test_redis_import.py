@@ -16,7 +16,8 @@ from pathlib import Path
 
 import rig
 from harness import START_S, check, chosen, equal, free_port, has, run_all
-from redis_nodes import HOST, RedisServer
+from redis_nodes import RedisServer
+from rig.resp import HOST
 
 QUOIT = Path(sys.argv[2]).resolve()
 ERROR, USAGE, PARTIAL, INTERRUPTED = 1, 2, 10, 130

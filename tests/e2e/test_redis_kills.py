@@ -20,7 +20,7 @@ from collections import Counter
 
 import rig
 from harness import check, equal, main, wait_until
-from redis_nodes import Error, encode
+from rig.resp import Error, encode
 
 SEED = int(os.environ.get("QUOIT_TEST_SEED", 1))
 N_KILLS = 3 if os.environ.get("QUOIT_TEST_QUICK") else 6

@@ -15,9 +15,10 @@ from pathlib import Path
 
 import rig
 from client import load_schemas
-from doors import READ, WRITE, context, grant
+from doors import READ, WRITE, grant
 from harness import START_S, check, chosen, equal, free_port, has, run_all, wait_until
-from redis_nodes import Map, Resp, encode
+from rig.certificates import context
+from rig.resp import Map, Resp, encode
 
 PROGRAMS = [Path(a).resolve() for a in sys.argv[1:3]]
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-redis-port-")

@@ -13,7 +13,8 @@ from pathlib import Path
 
 import rig
 from harness import check, chosen, equal, has, run_all, wait_until
-from redis_nodes import RedisServer, encode
+from redis_nodes import RedisServer
+from rig.resp import encode
 
 QUOITD, QUOIT = [Path(a).resolve() for a in sys.argv[1:3]]
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-redis-walk-")

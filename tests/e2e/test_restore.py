@@ -20,9 +20,9 @@ from pathlib import Path
 
 import rig
 from backup_folder import apply, file_of, manifest, part, records, rewrite_manifest, run_folder
-from doors import Authority
 from harness import START_S, check, chosen, equal, free_port, has, run_all, wait_until
 from partition_nodes import Repeating
+from rig.certificates import Authority
 from terminal import CLEAN, Terminal
 from processes import need_strace
 

@@ -21,9 +21,9 @@ from pathlib import Path
 import rig
 import rights_table as table
 from client import QuoitError, frame, load_schemas, partition_of, token_of
-from doors import (ADMIN, DENIED, LOGIN, READ, WRITE, add_user, code_of, fingerprint, grant, hashed,
-                   refused)
+from doors import ADMIN, DENIED, LOGIN, READ, WRITE, code_of, fingerprint, grant, refused
 from harness import START_S, check, equal, has, main, wait_until
+from rig.users import add_user, hashed
 from rights_table import DEFAULT, INSIDE, OTHER, PARTITIONS, STRONG, now_hlc
 
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-rights-")

@@ -15,9 +15,10 @@ from pathlib import Path
 
 import rig
 from client import Client, QuoitError
-from doors import (LOGIN, OUTSIDE, READ, TLS, WRITE, Authority, add_user, code_of, enter_namespace,
-                   grant, refused)
+from doors import LOGIN, OUTSIDE, READ, TLS, WRITE, code_of, enter_namespace, grant, refused
 from harness import START_S, Skip, check, equal, has, main, wait_until
+from rig.certificates import Authority
+from rig.users import add_user
 
 NO_NETWORK = enter_namespace()
 from strong_load import ROUTED, Library  # noqa: E402  in reach since the line above

@@ -19,8 +19,9 @@ from pathlib import Path
 
 import rig
 from client import Client, QuoitError, frame, load_schemas
-from doors import DENIED, TLS, Authority, context, fingerprint, refused, replace_files
+from doors import DENIED, TLS, fingerprint, refused, replace_files
 from harness import START_S, check, equal, has, main, wait_until
+from rig.certificates import Authority, context
 
 PROGRAMS = Path(sys.argv[1]).resolve(), Path(sys.argv[2]).resolve()
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-tls-")

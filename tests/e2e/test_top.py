@@ -17,9 +17,10 @@ from pathlib import Path
 
 import rig
 from client import Client, load_schemas
-from doors import MONITOR, READ, add_user, grant
+from doors import MONITOR, READ, grant
 from fake_node import NODE_ID, FakeNode
 from harness import START_S, check, equal, free_port, has, main, wait_until
+from rig.users import add_user
 from terminal import CLEAN, CTRL_C, Terminal
 from tmux import Tmux, top_hottest_key
 

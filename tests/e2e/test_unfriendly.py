@@ -20,8 +20,10 @@ from pathlib import Path
 import faked_clock
 import rig
 from client import QuoitError, load_schemas
-from doors import DENIED, LOGIN, READ, WRITE, code_of, context, grant, hashed, refused
+from doors import DENIED, LOGIN, READ, WRITE, code_of, grant, refused
 from harness import START_S, check, equal, free_port, has, main, wait_until
+from rig.certificates import context
+from rig.users import hashed
 
 PROGRAMS = [Path(a).resolve() for a in sys.argv[1:3]]
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-unfriendly-")

@@ -14,9 +14,9 @@ from pathlib import Path
 
 import rig
 from client import load_schemas
-from doors import Authority
 from fake_node import CUT, FakeNode
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
+from rig.certificates import Authority
 from terminal import CLEAN, CTRL_C, PROMPT, Terminal
 
 QUOIT = Path(sys.argv[2]).resolve()

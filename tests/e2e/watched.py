@@ -14,8 +14,9 @@ from pathlib import Path
 
 import rig
 from client import load_schemas
-from doors import OUTSIDE, context, enter_namespace
+from doors import OUTSIDE, enter_namespace
 from harness import START_S, Skip, equal, free_ports, has, wait_until
+from rig.certificates import context
 
 NO_NETWORK = enter_namespace()
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-monitors-")

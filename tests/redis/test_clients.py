@@ -17,7 +17,8 @@ import redis
 
 import rig
 from harness import START_S, check, chosen, equal, has, run_all
-from redis_nodes import HOST, TOOLS, encode
+from redis_nodes import TOOLS
+from rig.resp import HOST, encode
 
 HERE = Path(__file__).resolve().parent
 DAY_S = 86400
@@ -39,7 +40,7 @@ def emptied(c):
     """The ports of two nodes."""
     with c.resp() as r:
         equal(r("FLUSHDB"), "OK")
-    return c.redis[:2]
+    return [c.redis[0], c.redis[1]]
 
 
 def program(c, interpreter, name):
