@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """A bucket's feed is turned on and off, and a copy takes a bucket's place: what programs, users
 and operators see of it. The steps are given one by one; `bucket copy` has tests of its own.
+The cases are one story: they run in their order.
 
     test_bucket_switch.py QUOITD QUOIT SCHEMAS LIBRARY_SWITCH [NAME...]        prints TAP
 """
@@ -170,4 +171,4 @@ if __name__ == "__main__":
     with rig.cluster(3) as cluster:
         for node in range(3):
             wait_until("all are up", lambda i=node: cluster.status(i).get("verdict") == "HEALTHY")
-        sys.exit(run_all(chosen(TESTS, sys.argv[5:]), cluster))
+        sys.exit(run_all(chosen(TESTS, sys.argv[5:], is_story=True), cluster))

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """`quoit admin limit`: who sets and sees limits, and how they follow buckets, users and backups.
+The cases are one story: they run in their order.
 
     test_limit_orders.py QUOITD QUOIT SCHEMAS [NAME...]        prints TAP
 """
@@ -176,4 +177,4 @@ TESTS = [a_limit_is_set_changed_shown_and_removed, mistakes_are_refused_with_the
 
 if __name__ == "__main__":
     with Site(1, tls=True, more=["--audit-log", str(AUDIT)]) as site:
-        sys.exit(run_all(chosen(TESTS, sys.argv[4:]), site))
+        sys.exit(run_all(chosen(TESTS, sys.argv[4:], is_story=True), site))

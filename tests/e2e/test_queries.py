@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """Iterators, page tokens, counts and range deletes of the library, on real nodes.
+The cases are one story: they run in their order.
 
     test_queries.py QUOITD QUOIT LIBRARY_ORDER        prints TAP
 
@@ -129,4 +130,4 @@ if __name__ == "__main__":
         shared.wait_all()
         run(shared, "fill_users")
         run(shared, "fill_room")
-        sys.exit(run_all(chosen(TESTS, sys.argv[4:]), shared))
+        sys.exit(run_all(chosen(TESTS, sys.argv[4:], is_story=True), shared))

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """The port for Redis clients: its bytes, what clients say first, logins, and limits.
+The cases are one story: they run in their order.
 
     test_redis_port.py QUOITD QUOIT SCHEMAS [NAME...]        prints TAP
 """
@@ -297,4 +298,4 @@ if __name__ == "__main__":
     with rig.cluster(1, redis=True, redis_bucket="mine", workers=2,
                      http_listen=f"127.0.0.1:{HTTP}") as plain, \
             rig.cluster(1, tls=True, redis=True, more=["--audit-log", str(AUDIT)]) as tls:
-        sys.exit(run_all(chosen(TESTS, sys.argv[4:]), plain, tls))
+        sys.exit(run_all(chosen(TESTS, sys.argv[4:], is_story=True), plain, tls))

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Hashes and sets in plain protobuf, on three nodes and a fourth that joins: what is refused, and
 that each replica has the type after a transaction, a repair, a move and a restart.
+The cases are one story: they run in their order.
 
     test_type_protocol.py QUOITD QUOIT PROTO_DIR [NAME...]       prints TAP
 """
@@ -166,7 +167,7 @@ TESTS = [a_typed_put_needs_a_known_type_and_canonical_text,
 def main():
     with Cluster() as c:
         c.furnish()
-        return run_all(chosen(TESTS, sys.argv[4:]), c)
+        return run_all(chosen(TESTS, sys.argv[4:], is_story=True), c)
 
 
 if __name__ == "__main__":
