@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """TLS, users and rights through the library, on real nodes.
+The cases are one story: they run in their order.
 
     test_library_doors.py QUOITD QUOIT PROTO_DIR LIBRARY_DOORS        prints TAP
 
@@ -158,4 +159,4 @@ TESTS = [mistakes_of_a_program_are_told_before_anything_is_sent, every_order_sho
 if __name__ == "__main__":
     with rig.cluster(3, tls=True) as shared:
         shared.add_user("watch", roles=["monitor"], password="right")
-        sys.exit(run_all(chosen(TESTS, sys.argv[5:]), shared))
+        sys.exit(run_all(chosen(TESTS, sys.argv[5:], is_story=True), shared))
