@@ -170,6 +170,11 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   endforeach
   test('rig', e2e_python, suite: 'e2e', protocol: 'tap', timeout: 900, priority: 2,
     args: ['-B', files('../rig/test_rig.py'), quoitd, quoit_exe])
+  # One case of each of these long tests is quick enough for scripts/test.
+  foreach name, case : {'chaos': 'killed_nodes_lose_nothing', 'jobs': 'a_lost_node_is_replaced'}
+    test(name + ' short', e2e_python, suite: ['e2e', 'nodes'], kwargs: e2e_test,
+      args: ['-B', files('test_' + name + '.py'), e2e_tests[name][1], case])
+  endforeach
   # Replicas that differ come to agree; the same program measures it (tests/bench/README.md).
   test('repair', e2e_python, suite: ['e2e', 'long'], kwargs: e2e_test,
     args: ['-B', files('../bench/repair.py'), '--tap', '--build', meson.project_build_root(),
