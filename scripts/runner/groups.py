@@ -22,7 +22,7 @@ class Group:
 
 def is_quick(test: Test) -> bool:
     """A test that asserts a time or a rate is not: scripts/test has to pass on a busy machine."""
-    return not test.is_in("long", "promise") and bool(test.fields["is_parallel"])
+    return not test.is_in("medium", "long", "promise") and bool(test.fields["is_parallel"])
 
 
 def has_threads(test: Test) -> bool:
@@ -111,6 +111,7 @@ GATE = {
 }
 # Parts of the gate, for .ci/run.
 SHORT = {
+    "medium": Group([PLAIN], lambda: PLAIN.tests(lambda test: test.is_in("medium"))),
     "lint-new": Group([PLAIN], lambda: lint.lint(only_new=True)),
     "sanitizers": Group([ASAN, TSAN], lambda: ASAN.tests(
         lambda test: test.is_in("unit", "model", "nodes") and is_quick(test)) + TSAN.tests(

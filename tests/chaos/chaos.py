@@ -104,7 +104,7 @@ Where that is missing the part is skipped, with the reason.
 
 Exit: 0 nothing was wrong, 1 a promise was broken, a node did not come back, or
       every part was skipped, 2 usage, 130 interrupted
-See also: tests/chaos/README.md; scripts/test runs short forms of all parts
+See also: tests/chaos/README.md; scripts/check runs short forms of all parts
 """
 
 

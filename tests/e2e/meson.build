@@ -142,14 +142,20 @@ if is_variable('quoitd') and is_variable('quoit_exe')
       }
     endif
   endif
-  # Left to scripts/check: a name means all its parts.
-  e2e_long = ['auto_balance', 'backup 2', 'backup 3', 'backup 4', 'balance 2', 'balance 3',
-    'balance 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4', 'chaos', 'containers', 'expiry',
-    'forecast', 'indexes 2', 'indexes 3', 'indexes 4', 'jobs', 'levels', 'order_faults',
-    'periods 2', 'python_queries', 'python_wheel', 'query_command 2', 'quota 2', 'rates 2',
-    'recover 1', 'redis_full', 'redis_kills', 'redis_queue 2', 'redis_twin 2', 'redis_twin 3',
-    'redis_walk 1', 'redis_walk 2', 'redis_walk 4', 'residency', 'rings', 'skew', 'spread 2',
-    'sql 2', 'sqlite', 'steward', 'type_protocol', 'volume', 'watch 2']
+  # What scripts/test leaves out; a name means all its parts. The medium ones run in .ci/run, and
+  # the long ones only in the whole gate.
+  e2e_medium = ['access_orders', 'auto_balance', 'balance 2', 'balance 3', 'balance 4', 'certs',
+    'copies 1', 'hot', 'install', 'key_ranges', 'library_doors', 'monitors', 'periods 1',
+    'python_process', 'python_queries', 'python_ranges', 'query_command 2', 'quota 2', 'rates 2',
+    'redis_full', 'redis_walk 1', 'redis_walk 2', 'redis_walk 4', 'restore', 'rights 1', 'splits',
+    'spread 2', 'sql 2', 'steward', 'type_protocol', 'watch 2', 'watching']
+  e2e_long = ['backup 2', 'backup 3', 'backup 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4',
+    'chaos', 'containers', 'expiry', 'forecast', 'indexes 2', 'indexes 3', 'indexes 4', 'jobs',
+    'levels', 'order_faults', 'periods 2', 'python_wheel', 'recover 1', 'redis_kills',
+    'redis_queue 2', 'redis_twin 2', 'redis_twin 3', 'residency', 'rings', 'skew', 'sqlite',
+    'volume']
+  # These mostly wait, for half a minute or more, and so begin first.
+  e2e_first = ['command', 'daemon', 'status', 'periods', 'docs', 'strong', 'watch']
   e2e_test = {'protocol': 'tap', 'timeout': 1200, 'priority': 2}
   foreach name, t : e2e_tests
     file = 'test_' + name + '.py'
@@ -159,8 +165,10 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     suites += t[0] > 1 ? name : []
     foreach part : range(1, t[0] + 1)
       title = t[0] > 1 ? '@0@ @1@'.format(name, part) : name
-      test(title, e2e_python, args: [command, '@0@/@1@'.format(part, t[0])], kwargs: e2e_test,
-        suite: suites + (name in e2e_long or title in e2e_long ? ['long'] : []))
+      length = name in e2e_long or title in e2e_long ? ['long'] : []
+      length += name in e2e_medium or title in e2e_medium ? ['medium'] : []
+      test(title, e2e_python, args: [command, '@0@/@1@'.format(part, t[0])], suite: suites + length,
+        kwargs: e2e_test + (name in e2e_first ? {'priority': 3} : {}))
     endforeach
     # Cases that assert a time or a rate run alone, and only in a build without a sanitizer.
     if fs.read(file).contains('\n@timed') and get_option('b_sanitize') == 'none'
@@ -168,7 +176,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
         is_parallel: false)
     endif
   endforeach
-  test('rig', e2e_python, suite: 'e2e', protocol: 'tap', timeout: 900, priority: 2,
+  test('rig', e2e_python, suite: 'e2e', kwargs: e2e_test,
     args: ['-B', files('../rig/test_rig.py'), quoitd, quoit_exe])
   # One case of each of these long tests is quick enough for scripts/test.
   foreach name, case : {'chaos': 'killed_nodes_lose_nothing', 'jobs': 'a_lost_node_is_replaced'}

@@ -402,7 +402,7 @@ def indexes_of_the_shared_ring_end_complete(c):
     build_under_faults(c, ["default"])
 
 
-# Each part has a cluster of its own. The first runs at every commit, and the others take turns.
+# Each part has a cluster of its own. Only the first runs in scripts/test.
 PARTS = [[an_index_is_made_listed_rebuilt_and_dropped, wrong_lines_change_nothing,
           a_stale_entry_gives_no_row_and_is_cleaned, the_library_does_as_its_header_says],
          [the_examples_of_the_page_work, entries_lie_only_where_they_may,

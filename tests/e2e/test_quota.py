@@ -259,7 +259,7 @@ def a_replica_that_missed_writes_does_not_open_a_quota(c):
             full(root.put, b"k", b"", bucket=bucket)
 
 
-TESTS = [  # every other one takes turns (tests/long)
+TESTS = [  # scripts/test runs every other one
     a_full_bucket_refuses_puts_and_says_so_until_something_is_deleted,
     a_fast_writer_overshoots_by_the_slack_at_most,
     a_full_strong_bucket_takes_deletes_renewals_and_repeats,

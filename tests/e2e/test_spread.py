@@ -249,7 +249,7 @@ def a_scan_follows_a_switch(c):
         equal(sorts(old.scan("k", spread=5)), [b"a", b"b", b"c", b"d"])
 
 
-# Every second one takes turns (tests/long).
+# scripts/test runs every other one.
 TESTS = [records_lie_where_the_manual_says_and_come_back_in_order,
          no_add_is_lost_or_doubled_when_a_node_is_killed,
          a_counter_has_shares_and_one_sum,

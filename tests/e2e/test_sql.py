@@ -250,7 +250,7 @@ def main():
               a_record_that_moves_between_two_lookups_is_given_once,
               a_warm_handle_asks_once_and_an_old_node_is_named,
               a_sample_of_queries_gives_the_rows_of_sqlite]
-    # These have clusters of their own, and are the second part, which takes turns.
+    # These have clusters of their own, and are the second part, which scripts/test leaves out.
     alone = [large_results_are_refused_and_large_partners_joined,
              a_partial_result_names_what_is_missing, a_user_with_a_part_of_the_bucket_scans]
     names = sys.argv[5:]
