@@ -94,17 +94,21 @@ def run(groups: Sequence[Group], args: argparse.Namespace, folder: str, options:
     if args.list:
         say("\n".join(task.name for task in tasks))
         return 0
-    skips = read_permitted_skips(ROOT / "tests/skips")
-    options = replace(options, permitted_skips=skips)
-    return Run(tasks, Results(RESULTS / folder), options).run().finish()
+    results = Results(RESULTS / folder)
+    for task in tasks if args.fresh else []:
+        results.forget(task.name)
+    options = replace(options, permitted_skips=read_permitted_skips(ROOT / "tests/skips"))
+    return Run(tasks, results, options).run().finish()
 
 
 def check(args: argparse.Namespace) -> int:
+    if not (ROOT / ".git").exists():
+        sys.exit("scripts/check needs a git checkout; scripts/test does not")
     until = time.monotonic() + 60 * (args.minutes or math.inf)
     names = [name for word in args.names or GATE for name in ALIASES.get(word, [word])]
     prepare([GROUPS[name] for name in names])
     gate = [GROUPS[name] for name in names if name not in SEARCHES]
-    options = Options(reuse=not args.fresh, hash_inputs=True, start_until=until)
+    options = Options(reuse=True, start_until=until)
     code = run(gate, args, "check", options) if gate else 0
     while code == 0 and (searches := [name for name in names if name in SEARCHES]):
         for name in searches:

@@ -4,7 +4,7 @@ environments, suites and time limits are read from its introspection files."""
 import functools
 import json
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
@@ -12,10 +12,8 @@ from . import inputs
 from .task import CORES, ROOT, Task
 
 BUILD_S_MAX = 3600  # all tests with a sanitizer, on one slow core
-# Any report of a sanitizer ends its process. The longer tests do less: the plain build has them at
-# full length.
+# Any report of a sanitizer ends its process.
 SANITIZER_ENV = {
-    "QUOIT_TEST_QUICK": "1",
     "ASAN_OPTIONS": "detect_stack_use_after_return=1:strict_string_checks=1",
     "UBSAN_OPTIONS": "halt_on_error=1:print_stacktrace=1",
     # A process that a failing disk ends does not join its threads first.
@@ -116,8 +114,11 @@ PLAIN = Build("build", test_env={"MALLOC_PERTURB_": "85"})
 GCC = Build("build-gcc", WERROR, "gcc")
 CLANG = Build("build-clang", WERROR, "clang")
 ASAN = Build("build-asan", [ADDRESS, *SANITIZER_OPTIONS, "-Dc_args=-g1"], "gcc", SANITIZER_ENV)
+# The longer tests do less. That is enough for TSan: more rounds bring no other threads together.
+SHORT_ENV = {**SANITIZER_ENV, "QUOIT_TEST_QUICK": "1"}
+ASAN_SHORT = replace(ASAN, test_env=SHORT_ENV)
 TSAN = Build("build-tsan", ["-Db_sanitize=thread", *SANITIZER_OPTIONS, "-Dc_args=-g1"], "gcc",
-             SANITIZER_ENV)
+             SHORT_ENV)
 # At -O0 no allocation is optimised away before it is analysed. To gcc 12 a pointer to a member
 # looks leaked, so leaks are left to clang-tidy and LeakSanitizer.
 ANALYZER = Build("build-analyzer", ["-Dwerror=true", "-Doptimization=0",

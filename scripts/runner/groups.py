@@ -2,12 +2,14 @@
 
 import json
 import subprocess
+import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
 from . import fuzz, inputs, lint, search
-from .builds import ANALYZER, ARM64, ASAN, CLANG, FUZZ, GCC, PLAIN, QUICK, TSAN, Build, Test
+from .builds import (ANALYZER, ARM64, ASAN, ASAN_SHORT, CLANG, FUZZ, GCC, PLAIN, QUICK, TSAN, Build,
+                     Test)
 from .task import PYTHON, ROOT, Task
 
 FUZZ_SEARCH_S = 30
@@ -37,6 +39,21 @@ def script(name: str, path: str, *arguments: str, alone: bool = False, is_tap: b
                 inputs=lambda: [*inputs.of_script(ROOT / path), *PLAIN.product(),
                                 *(PLAIN.path / target for target in targets)],
                 needs=[PLAIN.name], targets=["all", *targets], alone=alone, is_tap=is_tap)
+
+
+def sanitizers() -> list[Task]:
+    """The quick tests. Of e2e only "nodes", which start the most kinds of threads."""
+    def is_wanted(test: Test) -> bool:
+        return is_quick(test) and (test.is_in("nodes") or not test.is_in("e2e"))
+
+    return ASAN_SHORT.tests(is_wanted) + TSAN.tests(
+        lambda test: is_wanted(test) and test.is_in("threads", "model", "nodes"))
+
+
+def overload() -> list[Task]:
+    """A fresh seed for the test clusters also gives their keys another placement."""
+    seed = {"QUOIT_RIG_SEED": str(int(time.time()))}
+    return [replace(task, env={**task.env, **seed}) for task in QUICK.tests(is_quick)]
 
 
 def promise() -> list[Task]:
@@ -113,16 +130,14 @@ GATE = {
 SHORT = {
     "medium": Group([PLAIN], lambda: PLAIN.tests(lambda test: test.is_in("medium"))),
     "lint-new": Group([PLAIN], lambda: lint.lint(only_new=True)),
-    "sanitizers": Group([ASAN, TSAN], lambda: ASAN.tests(
-        lambda test: test.is_in("unit", "model", "nodes") and is_quick(test)) + TSAN.tests(
-        lambda test: test.is_in("threads", "model", "nodes") and is_quick(test))),
+    "sanitizers": Group([ASAN, TSAN], sanitizers),
 }
 TEST = Group([QUICK], lambda: QUICK.tests(is_quick), "test")
 SEARCHES = {
     "seeds": Group([PLAIN, ASAN], search.seeds),
     "fuzzing": Group([FUZZ], lambda: [
         fuzz.SEEDS, *(fuzz.search(name, FUZZ_SEARCH_S) for name in fuzz.TARGETS)]),
-    "overload": TEST,
+    "overload": Group([QUICK], overload, "test"),
 }
 GROUPS = {**GATE, **SHORT, **SEARCHES}
 ALIASES = {"test": ["plain", "promise", "asan", "tsan", "mutants"]}

@@ -17,14 +17,15 @@ CPPCHECK = ("cppcheck", "-q", "--std=c11", "--enable=warning,performance,portabi
             "--inline-suppr", "--suppress=missingInclude", "--suppress=missingIncludeSystem",
             "--suppress=nullPointerRedundantCheck", "--error-exitcode=1", "-I.", "-Ibuild")
 # Trailing blanks and long lines, in whatever clang-format does not read.
-TEXT = r"""! git grep -nIE $'[ \t]+$' -- ':!LICENSE' ':!tests/**/kept/**' ':!*.bin' &&
-! LC_ALL=C.UTF-8 git grep -nE '^.{101,}' -- '*.c' '*.h' '*.py' '*.proto' '*.js' '*.css' \
-    scripts '*meson.build' ':!scripts/monitoring/grafana.json' ':!*.md'"""
+TEXT = r"""! git grep --untracked -nIE $'[ \t]+$' -- ':!LICENSE' ':!tests/**/kept/**' ':!*.bin' &&
+! LC_ALL=C.UTF-8 git grep --untracked -nE '^.{101,}' -- '*.c' '*.h' '*.py' '*.proto' '*.js' \
+    '*.css' scripts '*meson.build' ':!scripts/monitoring/grafana.json' ':!*.md'"""
 MYPY = " ".join([*PYTHON, "-m mypy --cache-dir build/mypy"])
+LIST = "git ls-files -z --cached --others --exclude-standard"
 STYLE = {
-    "clang-format": "git ls-files -z '*.c' '*.h' | xargs -0 clang-format --dry-run -Werror",
-    "shellcheck": r"git grep -lz -E '^#!.*\b(bash|sh)$' | xargs -0 shellcheck -x",
-    "flake8": f"git ls-files -z '*.py' | xargs -0 {' '.join(PYTHON)} -m flake8",
+    "clang-format": f"{LIST} '*.c' '*.h' | xargs -0 clang-format --dry-run -Werror",
+    "shellcheck": r"git grep --untracked -lz -E '^#!.*\b(bash|sh)$' | xargs -0 shellcheck -x",
+    "flake8": f"{LIST} '*.py' | xargs -0 {' '.join(PYTHON)} -m flake8",
     "mypy": f"{MYPY} scripts/*.py scripts/runner proto/gen/*.py server/edge/monitor/embed.py && "
             f"{MYPY} client/python/quoit client/python/{{backend,examples}}/*.py",
     "text": TEXT,
@@ -87,7 +88,7 @@ def tidy(source: Path) -> Task:
     """One file per process: in clang 14 the check of va_lists remembers the file before."""
     name = str(source.relative_to(ROOT))
     return Task(f"clang-tidy {name}", ["clang-tidy", "-p", "build", "--quiet", name],
-                inputs=lambda: [*with_headers([source]), ROOT / ".clang-tidy"],
+                inputs=lambda: [*with_headers([source]), *files(suffixes=(".clang-tidy",))],
                 definition=in_build()[source], needs=[PLAIN.name], targets=["all", "tests"])
 
 

@@ -42,6 +42,9 @@ class Results:
     def keep(self, name: str, result: Result) -> None:
         self.path(name, ".json").write_text(json.dumps(asdict(result)), encoding="utf-8")
 
+    def forget(self, name: str) -> None:
+        self.path(name, ".json").unlink(missing_ok=True)
+
     def output(self, name: str, suffix: str) -> str:
         return self.path(name, suffix).read_text(encoding="utf-8", errors="replace")
 

@@ -25,7 +25,6 @@ FLAKY = ("passes now, but failed earlier with the same inputs. Find the cause; i
 @dataclass(frozen=True)
 class Options:
     reuse: bool = False  # a task that has passed with the same inputs does not run
-    hash_inputs: bool = False  # so that a later run can reuse the results
     overload: bool = False
     start_until: float = math.inf  # on the monotonic clock
     permitted_skips: Sequence[str] = ()
@@ -82,12 +81,13 @@ class Run:
         return self.passed.issuperset(task.needs)
 
     def reuse_results(self) -> None:
-        """Of the tasks whose inputs have become known, because what they need has passed."""
+        """Of the tasks whose inputs have become known, because what they need has passed. One that
+        has skipped a case runs again: the machine may now have what it lacked."""
         for task in list(self.queue) if self.options.reuse else []:
             if task not in self.keys and self.is_ready(task):
                 key = self.keys[task] = inputs.key(task)
                 last = self.results.last(task.name)
-                if key and last and last.key == key and last.has_passed:
+                if key and last and last.key == key and last.has_passed and not last.verdict.skips:
                     self.queue.remove(task)
                     self.passed.add(task.name)
                     self.report.add_reused(task, last)
@@ -99,14 +99,13 @@ class Run:
             if not task or (self.running and any(t.alone for t in (task, *self.running))):
                 break
             self.queue.remove(task)
-            self.keys[task] = inputs.key(task) if self.options.hash_inputs else ""
+            self.keys[task] = inputs.key(task) if self.options.reuse else ""
             self.running[task] = Process(task, self.results)
-            self.load.add(1)
+            self.load.add_task()
         return bool(self.running)
 
     def finish(self, task: Task, code: int) -> None:
         process = self.running.pop(task)
-        self.load.add(-min(1, process.cpu_s / process.wall_s))
         verdict = judge(task, code, self.results.output(task.name, ".out"),
                         self.options.permitted_skips)
         key, last = self.keys[task], self.results.last(task.name)
@@ -114,7 +113,7 @@ class Run:
             key = ""
         if verdict.failures:
             self.results.keep_failure(task.name)
-        elif self.options.reuse and key and last and last.key == key and not last.has_passed:
+        elif key and last and last.key == key and not last.has_passed:
             verdict.failures.append(FLAKY)
         result = Result(key, verdict, process.cpu_s, process.wall_s)
         self.results.keep(task.name, result)

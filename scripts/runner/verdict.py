@@ -30,7 +30,8 @@ def count_cases(task: Task, output: str, permitted_skips: Sequence[str]) -> Verd
     verdict = Verdict()
     # A C test prints the reason for a skip on the line before: test_skip in tests/unit/test.h.
     cases = re.findall(r"^(?:# skipped(: .*)\n)?(not )?ok \d+(?: -)? ?(.*)$", output, re.M)
-    for reason, has_failed, text in cases:
+    all_skipped = [("", "", text) for text in re.findall(r"^1\.\.0 (# SKIP.*)", output, re.M)]
+    for reason, has_failed, text in cases + all_skipped:
         text += reason
         if "# SKIP" not in text:  # cmocka 1.1.5 prints a skip as "not ok"
             verdict.failures += [text] if has_failed else []
@@ -40,7 +41,7 @@ def count_cases(task: Task, output: str, permitted_skips: Sequence[str]) -> Verd
         else:
             verdict.failures.append(f"{text} (tests/skips does not permit this skip)")
     n_planned = sum(map(int, re.findall(r"^1\.\.(\d+)", output, re.M)))
-    if not cases or len(cases) != n_planned:
+    if not (cases or all_skipped) or len(cases) != n_planned:
         verdict.failures.append(f"{len(cases)} of {n_planned} planned cases ran")
     return verdict
 

@@ -1,7 +1,5 @@
-# Real processes, which mostly wait: so the longest begin first, before what computes. Debian's own
-# Python: it sees python3-protobuf. Suite "nodes" runs under TSan in the sanitizer runs, too. Of the
-# rest some are about commands, which have one thread, and some start the same threads of a daemon
-# once more: scripts/check runs those there.
+# Real processes, driven by Debian's own Python, which sees python3-protobuf. The suite "nodes"
+# starts the most kinds of threads: .ci/run has its quick tests under the sanitizers, too.
 e2e_python = find_program('/usr/bin/python3')
 if is_variable('quoitd') and is_variable('quoit_exe')
   proto_dir = meson.project_source_root() / 'proto'
@@ -170,8 +168,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
       test(title, e2e_python, args: [command, '@0@/@1@'.format(part, t[0])], suite: suites + length,
         kwargs: e2e_test + (name in e2e_first ? {'priority': 3} : {}))
     endforeach
-    # Cases that assert a time or a rate run alone, and only in a build without a sanitizer.
-    if fs.read(file).contains('\n@timed') and get_option('b_sanitize') == 'none'
+    # Cases that assert a time or a rate run alone.
+    if fs.read(file).contains('\n@timed')
       test(name + ' timed', e2e_python, args: [command, 'timed'], kwargs: e2e_test, suite: suites,
         is_parallel: false)
     endif

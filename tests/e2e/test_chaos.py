@@ -103,31 +103,31 @@ def a_stopped_node_is_not_waited_for_and_loses_nothing():
         t.end()
 
 
-def cuts(kinds, seconds):
-    """Makes and heals a cut of each kind. Returns the gaps."""
+def cuts(seconds):
+    """Makes and heals a cut of each kind. Returns the gaps by kind."""
     if NO_NETWORK:
         raise Skip(NO_NETWORK)
-    rng, gaps = random.Random(SEED), []
+    rng, gaps = random.Random(SEED), {}
     net, t = partitions.trial_with_network(trial, f"cuts-{seconds}", 3)
     with net, t:
         t.begin()
-        for kind in kinds:
+        for kind in few(["full", "partial", "deaf", "mute", "one-way"]):
             victims, gap, whole_s, _ = partitions.cut_and_heal(t, net, kind, rng, seconds)
             say(f"{kind}, {', '.join(v.name for v in victims)}: {kills.gap_text(gap)}; "
                 f"whole after {whole_s:.1f} s")
-            gaps.append(gap)
+            gaps[kind] = gap
         t.end(converge=True)
     return gaps
 
 
 def cuts_of_every_kind_heal():
-    cuts(few(["full", "partial", "deaf", "mute", "one-way"]), 1.5)
+    cuts(1.5)
 
 
 @timed
 def a_cut_is_not_noticed_by_clients_of_the_other_nodes():
-    gap, = cuts(["full"], GONE_S)
-    check(gap.seconds < 2.0, f"operations fail for {gap.seconds:.1f} s")
+    for kind, gap in cuts(GONE_S).items():
+        check(gap.seconds < 2.0, f"{kind}: operations fail for {gap.seconds:.1f} s")
 
 
 @timed

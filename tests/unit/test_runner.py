@@ -21,7 +21,7 @@ from scripts.runner.results import Results  # noqa: E402
 from scripts.runner.run import Options, Run  # noqa: E402
 from scripts.runner.task import CORES, Task  # noqa: E402
 
-REUSE = Options(reuse=True, hash_inputs=True)
+REUSE = Options(reuse=True)
 
 
 class Checkout:
@@ -66,6 +66,8 @@ def each_way_to_go_wrong_counts_as_a_failure():
         ("1..2|ok 1 - a", "true", (1, 1, 0)),
         ("ok 1 - no plan", "true", (1, 1, 0)),
         ("1..0", "true", (0, 1, 0)),
+        ("1..0 # SKIP needs root", "true", (0, 0, 1)),
+        ("1..0 # SKIP no reason that is known", "true", (0, 1, 0)),
         ("1..1|ok 1 - a # SKIP no reason that is known", "true", (0, 1, 0)),
         ("1..2|ok 1 - a # SKIP needs root|# skipped: no root|not ok 2 # SKIP b", "true", (0, 0, 2)),
     ]
@@ -99,7 +101,8 @@ def a_result_is_reused_until_something_changes():
     equal(c.run([task]), (0, ["t"]))
     equal(c.run([task]), (0, []))
     has(c.output, "1 of 1 tasks have passed (1 in earlier runs)")
-    equal(c.run([task], replace(REUSE, reuse=False)), (0, ["t"]), "without reuse")
+    Results(c.path / "results").forget("t")
+    equal(c.run([task]), (0, ["t"]), "after it was forgotten")
     c.input.write_text("other")
     equal(c.run([task]), (0, ["t"]), "another input")
     for change in ({"env": {"A": "b"}}, {"definition": "x"}, {"limit_s": 500},
@@ -108,6 +111,10 @@ def a_result_is_reused_until_something_changes():
         equal(c.run([task]), (0, ["t"]), f"after {change}")
     always = replace(task, inputs=None)
     equal([c.run([always]), c.run([always])], [(0, ["t"])] * 2, "a task without inputs")
+    equal(c.run([task], Options()), (0, ["t"]), "without reuse")
+    skips = c.task("t", "echo '1..0 # SKIP root'", is_tap=True)
+    permitted = replace(REUSE, permitted_skips=["root"])
+    equal([c.run([skips], permitted) for _ in range(2)], [(0, ["t"])] * 2, "a task that skips")
 
 
 def a_result_is_void_if_an_input_changed_while_it_ran():
@@ -164,7 +171,7 @@ def further_tasks_start_only_while_cores_are_free():
             machine.sample()
         return sum(map(machine.has_room, range(100 * CORES)))
 
-    equal(room(CORES + 1), CORES, "tasks on a busy machine")
+    equal(room(CORES), CORES, "tasks on a busy machine")
     equal(room(0), CORES * load.TASKS_PER_CORE_MAX, "tasks that all wait")
 
 
@@ -185,7 +192,7 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 here = Path({str(c.path)!r})
 tasks = [Task(name, command, here, inputs=lambda: [here / "input"], alone=True)
          for name, command in {[(task.name, task.command) for task in tasks]}]
-sys.exit(Run(tasks, Results(here / "results"), Options(True, True)).run().finish())"""],
+sys.exit(Run(tasks, Results(here / "results"), Options(reuse=True)).run().finish())"""],
                                   cwd=SOURCE, stdout=subprocess.DEVNULL)
         wait_until("the second task runs", (c.path / "pid").exists)
         subprocess.run(["sh", "-c", f"kill -{signal_name} {runner.pid}"], check=True)
