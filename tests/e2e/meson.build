@@ -158,7 +158,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   foreach name, t : e2e_tests
     file = 'test_' + name + '.py'
     command = ['-B', files(file), t[1]]
-    suites = name in ['chaos', 'jobs', 'daemon', 'status', 'client', 'leases', 'slow'] \
+    suites = name in ['chaos', 'jobs', 'daemon', 'client', 'leases', 'slow'] \
       ? ['e2e', 'nodes'] : ['e2e']
     suites += t[0] > 1 ? name : []
     foreach part : range(1, t[0] + 1)
