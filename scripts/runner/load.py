@@ -13,7 +13,7 @@ from pathlib import Path
 from .task import CORES
 
 TASKS_PER_CORE_MAX = 4  # waiting tasks may all wake at once
-BUSY_SHARE_MAX = 0.85  # of the cores; the rest absorbs bursts
+BUSY_SHARE_MAX = 0.75  # of the cores; the rest absorbs bursts
 SMOOTHING_S = 0.3
 
 

@@ -143,10 +143,11 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   # What scripts/test leaves out; a name means all its parts. The medium ones run in .ci/run, and
   # the long ones only in the whole gate.
   e2e_medium = ['access_orders', 'auto_balance', 'balance 2', 'balance 3', 'balance 4', 'certs',
-    'copies 1', 'hot', 'install', 'key_ranges', 'library_doors', 'monitors', 'periods 1',
-    'python_process', 'python_queries', 'python_ranges', 'query_command 2', 'quota 2', 'rates 2',
-    'redis_full', 'redis_walk 1', 'redis_walk 2', 'redis_walk 4', 'restore', 'rights 1', 'splits',
-    'spread 2', 'sql 2', 'steward', 'type_protocol', 'watch 2', 'watching']
+    'command 1', 'copies 1', 'daemon 2', 'hot', 'install', 'key_ranges', 'library_doors',
+    'monitors', 'periods 1', 'python_process', 'python_queries', 'python_ranges', 'query_command 2',
+    'quota 2', 'rates 2', 'redis_full', 'redis_walk 1', 'redis_walk 2', 'redis_walk 4', 'restore',
+    'rights 1', 'splits', 'spread 2', 'sql 2', 'status', 'steward', 'type_protocol', 'unfriendly',
+    'users', 'watch 2', 'watching']
   e2e_long = ['backup 2', 'backup 3', 'backup 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4',
     'chaos', 'containers', 'expiry', 'forecast', 'indexes 2', 'indexes 3', 'indexes 4', 'jobs',
     'levels', 'order_faults', 'periods 2', 'python_wheel', 'recover 1', 'redis_kills',
