@@ -52,13 +52,20 @@ static bool can_move_cursor(void)
     return can;
 }
 
+/* False if the terminal does not know its size, like a serial console. */
+static bool read_size(struct winsize *ret)
+{
+    return ioctl(STDOUT_FILENO, TIOCGWINSZ, ret) == 0 && ret->ws_row > 0 && ret->ws_col > 0;
+}
+
 struct terminal *terminal_open(void)
 {
+    struct winsize size;
     SCREEN *screen;
 
     setlocale(LC_CTYPE, "");
-    use_env(false); /* LINES and COLUMNS do not follow a resize */
-    use_tioctl(true);
+    use_env(false);               /* LINES and COLUMNS do not follow a resize */
+    use_tioctl(read_size(&size)); /* ncurses 6.5 would fail at a size of 0 */
     screen = can_move_cursor() ? newterm(NULL, stdout, stdin) : NULL;
     if (!screen)
         return NULL;
@@ -90,7 +97,7 @@ void terminal_measure(void)
 {
     struct winsize size;
 
-    if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_row > 0 && size.ws_col > 0)
+    if (read_size(&size))
         resize_term(size.ws_row, size.ws_col);
     clearok(curscr, true);
 }
