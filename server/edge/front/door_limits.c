@@ -18,13 +18,15 @@
 static void add_bill(struct bills *b, const struct gates *g, const struct wire_limit *limit,
                      struct rate_cost cost, uint32_t item)
 {
-    struct door_bill *bill = b->list;
+    struct door_bill *bill;
+    size_t i = 0;
 
     if (!limit)
         return;
-    while (bill < b->list + b->n && bill->limit != limit->id)
-        bill++;
-    if (bill == b->list + b->n)
+    while (i < b->n && b->list[i].limit != limit->id)
+        i++;
+    bill = &b->list[i];
+    if (i == b->n)
         b->list[b->n++] = (struct door_bill){
             .limit = limit->id, .index = (uint32_t)(limit - ring_wire(g->ring)->limits)};
     bill->cost.bytes += cost.bytes;
