@@ -12,12 +12,12 @@ from .task import PYTHON, ROOT, Task
 
 RELEASE = "d54b8488"  # `lint-new` reads what has changed since this commit
 PRODUCT = ("client/", "proto/", "server/", "storage/")
-# It knows no __VA_OPT__, and its idea of redundant conditions is not ours. Across calls it does
-# not see that two arguments depend on each other, so null arguments are left to clang-tidy.
+# It knows no __VA_OPT__, and its idea of redundant conditions is not ours. Across calls it
+# takes outputs for inputs and misses that arguments are related, so that is left to clang-tidy.
 CPPCHECK = ("cppcheck", "-q", "--std=c11", "--enable=warning,performance,portability",
             "--inline-suppr", "--suppress=missingInclude", "--suppress=missingIncludeSystem",
             "--suppress=nullPointerRedundantCheck", "--suppress=ctunullpointer",
-            "--error-exitcode=1", "-I.", "-Ibuild")
+            "--suppress=ctuuninitvar", "--error-exitcode=1", "-I.", "-Ibuild")
 # Trailing blanks and long lines, in whatever clang-format does not read.
 TEXT = r"""! git grep --untracked -nIE $'[ \t]+$' -- ':!LICENSE' ':!tests/**/kept/**' ':!*.bin' &&
 ! LC_ALL=C.UTF-8 git grep --untracked -nE '^.{101,}' -- '*.c' '*.h' '*.py' '*.proto' '*.js' \
