@@ -122,34 +122,34 @@ def repeat_line():
                      *paths, command + ")"])
 
 
-def report_failure():
+def report_failure(*causes):
+    """The causes follow the logs, since the runner shows only the end."""
     for hook in AFTER_FAILURE:
         hook()
-    print(f"to repeat: {repeat_line()}", file=sys.stderr, flush=True)
+    print(*causes, f"to repeat: {repeat_line()}", sep="\n", file=sys.stderr, flush=True)
 
 
 def run_one(number, test, *args):
     """One line of TAP, and why it fails on stderr, which meson shows. Whether it is good."""
     global case
-    case, began, remark, is_good = test.__name__, time.monotonic(), None, True
+    case, began, remark, causes = test.__name__, time.monotonic(), None, []
     for step in (lambda: test(*args), *CHECKS):
         try:
             step()
         except Skip as reason:
             remark = f" # SKIP {reason}"
         except Exception:  # whatever it is, it is this test's failure
-            print(f"{case}:\n{traceback.format_exc()}", file=sys.stderr, flush=True)
-            is_good = False
-    if is_good:
+            causes.append(f"{case}:\n{traceback.format_exc()}")
+    if not causes:
         print(f"ok {number} - {case}{remark or f'  # {time.monotonic() - began:.2f} s'}",
               flush=True)
     else:
-        report_failure()
+        report_failure(*causes)
         print(f"not ok {number} - {case}", flush=True)
     for hook in AFTER_CASE:
         hook()
     case = ""
-    return is_good
+    return not causes
 
 
 def timed(test):

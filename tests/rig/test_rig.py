@@ -93,6 +93,7 @@ def a_node_that_ends_unasked_fails_its_case_and_no_other():
 def a_failure_keeps_the_logs_and_prints_the_line_that_repeats_it():
     done = small("is_killed", "fails", QUOIT_RIG_SEED="77")
     has(done.stderr, 'msg="quoitd: serving"')
+    has(done.stderr.partition("are kept in")[2], "Traceback")
     log, = Path(re.search("are kept in (.*)", done.stderr)[1]).iterdir()
     has(log.read_text(), 'msg="quoitd: starting"')
     line, = re.findall("^to repeat: (.*)", done.stderr, re.M)
