@@ -23,7 +23,10 @@ struct quoit_bucket {
 /* Finds the id of a bucket: in the handle's ring if that has the name, and an answer of the last
  * two seconds has shown it to be up to date; otherwise by asking a node. Blocks, and is refused
  * inside a callback; QUOIT_BUCKET_FIND is the asynchronous way. Returns 0,
- * -QUOIT_ERR_UNKNOWN_BUCKET or another failure of quoit_buckets. */
+ * -QUOIT_ERR_UNKNOWN_BUCKET or another failure of quoit_buckets.
+ *
+ * Call it on each handle that uses a new bucket. That handle then waits for a node which has not
+ * heard of the bucket yet; with only the id it would get -QUOIT_ERR_UNKNOWN_BUCKET from there. */
 QUOIT_API int quoit_bucket_id(struct quoit *q, const char *name, uint32_t *ret_id,
                               const struct quoit_options *options, struct quoit_result *ret);
 

@@ -48,6 +48,15 @@ static struct quoit *new_handle(bool direct)
     return q;
 }
 
+/* A handle that has not looked a new bucket up may ask a node that does not know it yet. */
+static struct quoit *new_handle_for(const char *name, bool direct)
+{
+    struct quoit *q = new_handle(direct);
+
+    CHECK(quoit_bucket_id(q, name, &(uint32_t){0}, NULL, &r) == 0);
+    return q;
+}
+
 static uint32_t id_of(const char *name)
 {
     uint32_t id = 0;
@@ -197,7 +206,7 @@ static void scans(void)
     uint32_t copy = create("pages2", QUOIT_BUCKET_LWW, QUOIT_SCHEME_RANGE);
     struct quoit_query query = {.size = sizeof(query), .limit = 1};
     struct quoit_progress progress = {.size = sizeof(progress)};
-    struct quoit *q = new_handle(true);
+    struct quoit *q = new_handle_for("pages", true);
     struct quoit_iter *first, *it;
     struct quoit_record record;
 
@@ -242,7 +251,8 @@ static void composed(void)
 {
     struct doubling d = {.old = create("locks", QUOIT_BUCKET_STRONG, QUOIT_SCHEME_SHARED),
                          .copy = create("locks2", QUOIT_BUCKET_STRONG, QUOIT_SCHEME_RANGE)};
-    struct quoit *holder = new_handle(false), *q = new_handle(false), *late = new_handle(true);
+    struct quoit *holder = new_handle_for("locks", false), *q = new_handle_for("locks", false);
+    struct quoit *late = new_handle(true);
     struct quoit_record keys[] = {{.key = "n", .key_len = 1}, {.key = "lock", .key_len = 4}};
     struct quoit_many many = {.size = sizeof(many)};
     struct quoit_lease *lease;
@@ -279,7 +289,7 @@ static void *add_until_over(void *arg)
     struct quoit_update add = {.size = sizeof(add), .kind = QUOIT_UPDATE_ADD, .amount = 1};
     struct quoit_item item = {.key = "n", .key_len = 1, .update = &add};
     struct quoit_txn outcome = {.size = sizeof(outcome)};
-    struct quoit *q = new_handle(w->direct);
+    struct quoit *q = new_handle_for("sum", w->direct);
 
     while (!is_over) {
         CHECK((w->uses_txn ? quoit_txn(q, &item, 1, &outcome, IN(w->bucket), &r)
