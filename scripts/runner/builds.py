@@ -56,7 +56,9 @@ class Build:
                     env={"CC": self.compiler} if self.compiler else {})
 
     def make(self, targets: Iterable[str]) -> Task:
-        command = ["ninja", "-C", self.name, "-j", str(CORES), "-k", "0", *sorted(set(targets))]
+        """Quiet, so that the end of its output has the errors."""
+        command = ["ninja", "--quiet", "-C", self.name, "-j", str(CORES), "-k", "0",
+                   *sorted(set(targets))]
         return Task(self.name, command, alone=True, limit_s=BUILD_S_MAX, highlight="^$")
 
     @functools.cache
