@@ -122,7 +122,7 @@ static void take_value(struct redis_keys *r, struct item *it, const redisReply *
                        long long ttl_ms, uint64_t asked_ms)
 {
     CLEANUP(buf_deinit) struct buf value = {0};
-    uint8_t type = it->record.type;
+    uint8_t type = (uint8_t)it->record.type;
     int rc = build_value(reply, type, &value);
 
     it->record.value = buf_slice(&value);

@@ -20,7 +20,8 @@ static struct quota with_use(uint64_t n_bytes, uint32_t n_nodes)
 static uint64_t cost_of(enum wire_update_kind kind, enum wire_condition condition, const char *old)
 {
     struct key key = {1, slice_str("key"), slice_str("s")};
-    struct wire_update update = {.kind = kind, .condition = condition, .if_value = slice_str(old)};
+    struct wire_update update = {
+        .kind = (uint8_t)kind, .condition = (uint8_t)condition, .if_value = slice_str(old)};
 
     return quota_cost(&key, slice_str("value"), &update);
 }
