@@ -17,6 +17,7 @@
 #include "storage/engine/store_log.h"
 
 #include <errno.h>
+#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -427,6 +428,9 @@ int store_log_open(const struct store_config *config, const struct store_log_opt
 
     if (!s)
         return explain(why, -ERR_NO_MEMORY, options->lmdb.dir, "out of memory");
+    /* Workers call this later. Under another allocator, such as ASan's, the first call sets up
+     * glibc's own heap, and two threads that do so at once crash. */
+    malloc_trim(0);
     s->store.ops = &log_ops;
     s->config = *config;
     s->n_parts = config->n_workers + 1;
