@@ -369,19 +369,24 @@ def three_nodes_survive_kills():
 
 def is_emptied_by_expiry(c, nodes):
     """The purge age is the default of ten minutes: only the lack of space hastens the purge."""
-    value, n_put = bytes(64 << 10), 0
+    def has_room(i):
+        log = c.log(i)
+        return (c.held(i).values < len(FOREVER) + n_fit // 2 and
+                log.rfind("out of space") <= log.rfind("writes are taken again"))
+
+    value, codes = bytes(64 << 10), []
     with c.client(0) as client:
         c.put(0, FOREVER, level=QUORUM, ttl_ms=HOUR_MS)  # waits until the clock is confirmed
-        # The outcome is unknown while one disk is full and the other is not yet.
-        while (code := code_of(client.timed_put, b"fill %d" % n_put, value, ttl_ms=SHORT_MS)) in (
-                0, UNKNOWN_OUTCOME):
-            n_put += 1
-            check(n_put < 1000, "the disk does not fill")
-        equal(code, NO_SPACE, f"the error after {n_put} puts")
+        # The outcome is unknown while one disk is full and the other is not yet. Such a put waits
+        # for its time-out, in which the disks may be emptied, so that they are filled once more.
+        while not codes or codes[-1] in (0, UNKNOWN_OUTCOME):
+            check(len(codes) < 1000, "the disk does not fill")
+            codes.append(code_of(client.timed_put, b"fill %d" % len(codes), value, ttl_ms=SHORT_MS))
+        equal(codes[-1], NO_SPACE, f"the error of put {len(codes)}")
+    n_put, n_fit = len(codes) - 1, next(n for n, code in enumerate(codes) if code)
     for i in nodes:
-        c.wait_for(f"n{i} has dropped half of the values",
-                   lambda i=i: c.held(i).values < len(FOREVER) + n_put // 2, True)
-    after = group(b"after %d", n_put // 4, len(value))
+        c.wait_for(f"n{i} has dropped half of the values", lambda i=i: has_room(i), True)
+    after = group(b"after %d", n_fit // 4, len(value))
     c.put(0, after, level=QUORUM)
     c.has_only({**FOREVER, **after}, [b"fill %d" % n for n in range(n_put)], nodes)
 
