@@ -62,6 +62,13 @@ bool patience_is_final(int code)
     }
 }
 
+/* With QUOIT_FAIL_FAST a request that finds no node fails with its last refusal, if it had one. */
+static bool is_outage(int code)
+{
+    return code == -ERR_NO_QUORUM || code == -ERR_UNREACHABLE || code == -ERR_SHUTTING_DOWN ||
+           code == -ERR_NOT_READY;
+}
+
 enum patience_verdict patience_failed(struct patience *p, uint64_t now_ms,
                                       const struct patience_request *request, int code)
 {
@@ -70,7 +77,7 @@ enum patience_verdict patience_failed(struct patience *p, uint64_t now_ms,
 
     if (request->is_ahead && err_retryable(code) && away_ms > p->timeout_ms / 4)
         return PATIENCE_AGAIN;
-    if (code == -ERR_NO_QUORUM || code == -ERR_UNREACHABLE) {
+    if (is_outage(code)) {
         if (!knows_outage(p, now_ms))
             p->outage_ms = request->sent_ms;
         p->in_outage = true;

@@ -6,9 +6,10 @@
  *
  *   - A request that was sent ahead may have run out of time while the program was not calling the
  *     library. It is sent again.
- *   - NO_QUORUM and UNREACHABLE begin an *outage*. A query that has had an answer asks again, for
- *     one time-out in all. The outage ends when such a request succeeds. Otherwise requests become
- *     *hasty*: a partition without a quorum is a gap at once, and all others are still read.
+ *   - NO_QUORUM, UNREACHABLE, SHUTTING_DOWN and NOT_READY begin an *outage*. A query that has had
+ *     an answer asks again, for one time-out in all. The outage ends when such a request succeeds.
+ *     Otherwise requests become *hasty*: a partition without a quorum is a gap at once, and all
+ *     others are still read.
  *   - A failure that concerns every partition ends the query.
  *   - So do PATIENCE_SLOW_MAX slow failures in a row, or PATIENCE_SLOW_TIMEOUTS time-outs of them.
  *   - Otherwise the partition becomes a gap.

@@ -335,7 +335,8 @@ static void a_probe_asks_for_one_tiny_page_and_skips_what_is_lost(void **state)
 
 static void an_outage_shorter_than_the_timeout_leaves_no_gap(void **state)
 {
-    static const int codes[] = {-ERR_NO_QUORUM, -ERR_UNREACHABLE};
+    static const int codes[] = {-ERR_NO_QUORUM, -ERR_UNREACHABLE, -ERR_SHUTTING_DOWN,
+                                -ERR_NOT_READY};
 
     for (size_t i = 0; i < ARRAY_LEN(codes); i++) {
         prepare(N_PARTITIONS, 4, 2);
