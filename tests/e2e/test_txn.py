@@ -478,6 +478,10 @@ TESTS = [each_verb_does_what_its_command_does,
          a_repeat_that_fails_is_told_in_words_and_denies_no_write,
          the_end_of_the_shell_discards_and_says_so]
 
+# TSan keeps a signal back until a write has ended, as in test_command.py.
+if b"__tsan_init" in QUOIT.read_bytes():
+    TESTS.remove(signals_that_end_the_printing_do_not_deny_the_commit)
+
 if __name__ == "__main__":
     with rig.cluster(1) as shared:
         for bucket in "bank", "other":
