@@ -195,6 +195,7 @@ static void check(const void *arg, int fd)
     }
     if (round->closes)
         fault_store_close(&f);
+    _exit(0); /* no return: the threads of an open store still use `f` */
 }
 
 /* Some time between two system calls of the child, or in the middle of one. */

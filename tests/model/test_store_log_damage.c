@@ -72,7 +72,7 @@ static void put_each(const void *arg, int fd)
         if (fault_store_do(&f, &op) != 0)
             _exit(FAULT_EXIT_UNEXPECTED);
     }
-    /* Without closing. */
+    _exit(0); /* without closing, and no return: the store's threads still use `f` */
 }
 
 static void put_all(const struct world *w, uint64_t hlc)
