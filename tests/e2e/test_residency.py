@@ -28,7 +28,7 @@ class Five(rig.Cluster):
 
     def order(self, line):
         self.run(0, "admin " + line)
-        self.all_have(max(self.epoch(i) for i in self.nodes(None)))
+        self.all_reach(max(self.epoch(i) for i in self.nodes(None)))
 
     def fill(self, bucket, first):
         """Through the untagged nodes, which coordinate. Both key and value can be searched for."""
