@@ -16,6 +16,7 @@ import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from pathlib import Path
 
 import redis
 
@@ -404,9 +405,14 @@ PARTS = {
                 a_client_that_reads_nothing_gets_no_more_run_than_its_replies_have_room,
                 without_a_majority_errors_say_what_is_known_and_are_true,
                 a_node_that_stops_tells_the_truth_about_each_command_that_it_answers])}
+# A command has five seconds, and TSan on a busy machine needs that long to replicate 8 MiB.
+TOO_SLOW_UNDER_TSAN = [large_values_pass_in_pipelines_and_in_commands_on_many_keys,
+                       a_client_that_reads_nothing_gets_no_more_run_than_its_replies_have_room]
 
 if __name__ == "__main__":
     n_nodes, tests = PARTS[sys.argv[3]]
+    if b"__tsan_init" in Path(sys.argv[1]).read_bytes():
+        tests = [test for test in tests if test not in TOO_SLOW_UNDER_TSAN]
     with rig.cluster(n_nodes, redis=True, replicas=n_nodes) as nodes:
         for node in range(n_nodes):
             with nodes.resp(node) as first:
