@@ -54,6 +54,7 @@ struct call {
     uint64_t success_ms;        /* time of the last success, or of the call's start */
     int stop_code;              /* the result of keys that are not sent any more; 0: not stopped */
     const char *stop_text;
+    uint64_t stop_limit, stop_wait_ms; /* if a limit of the tenant has stopped the call */
 };
 
 /* ---- records with the same key ------------------------------------------------------------- */
@@ -151,6 +152,8 @@ static void note_failure(struct call *c, const struct part *part, const struct q
     uint32_t timeout_ms = c->options.timeout_ms ? c->options.timeout_ms : c->q->config.timeout_ms;
     bool is_limited = result->code == -ERR_OVERLOADED && result->limit;
 
+    if (c->stop_code)
+        return;
     /* DENIED is about one key: the user may have the right for others. */
     if (result->code == -ERR_UNREACHABLE || result->code == -ERR_LOGIN || result->code == -ERR_TLS)
         stop(c, result->code, result->text);
@@ -158,6 +161,10 @@ static void note_failure(struct call *c, const struct part *part, const struct q
         stop(c, is_limited ? result->code : -ERR_DEADLINE,
              is_limited ? result->text
                         : "not sent, because no key has succeeded for a whole time-out");
+    if (c->stop_code && is_limited) {
+        c->stop_limit = result->limit;
+        c->stop_wait_ms = result->actual;
+    }
 }
 
 static void on_part(struct quoit *q, const struct quoit_result *r, void *ctx)
@@ -244,6 +251,8 @@ static bool begin(struct call *c, size_t i)
         stop(c, -ERR_CLOSED, SESSION_STOPPED);
     if (c->stop_code) {
         c->results[i] = failure(c->stop_code, c->stop_text);
+        c->results[i].limit = c->stop_limit;
+        c->results[i].actual = c->stop_wait_ms;
         return true;
     }
     if (!window_has_room(c))

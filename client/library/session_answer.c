@@ -317,6 +317,18 @@ static uint32_t pace_bulk(const struct session *s, struct session_slot *r, uint6
     return pause_ms;
 }
 
+/* Scans, queries and watches pass on only the code and the text, so the text has the time too. The
+ * Python package reads it there. */
+static void note_retry_after(struct session_slot *r, uint32_t ms)
+{
+    char tail[sizeof("; retry after 4294967295 ms")];
+
+    snprintf(tail, sizeof(tail), "; retry after %u ms", ms);
+    r->text[sizeof(r->text) - sizeof(tail)] = '\0';
+    chars_append(r->text, sizeof(r->text), "%s", tail);
+    r->actual = ms;
+}
+
 /* A limit of the tenant has refused the request. The node is fine, and keeps a token for it. */
 static void recv_limited(struct session *s, uint64_t now_ms, struct session_slot *r,
                          const struct wire_error *e)
@@ -327,7 +339,8 @@ static void recv_limited(struct session *s, uint64_t now_ms, struct session_slot
     if (r->flags & (SESSION_BULK | SESSION_PAGE) && !r->lost)
         pause_ms = pace_bulk(s, r, now_ms, pause_ms);
     slot_note_refusal(r, e);
-    r->actual = e->retry_after_ms;
+    note_retry_after(r, e->retry_after_ms);
+    r->wire.waited_ms += pause_ms;
     r->n_limited++;
     r->limited_ms = now_ms;
     slot_retry(s, r, now_ms, pause_fits(r, now_ms, pause_ms) ? pause_ms : pause_ms + r->timeout_ms);

@@ -120,7 +120,7 @@ RECORDS = [
     Row("get, of the default bucket", READERS, {"get": {"key": LWW_KEY}}),
     Row("get, with all of the envelope", READERS, lambda _: {
         "get": {"key": KEY}, "deadline_ms": 20000, "ring_epoch": 1, "hlc": now_hlc(),
-        "retired": STRONG}),
+        "retired": STRONG, "waited_ms": 1}),
     Row("get, with the prefix in the sort key", {"in_two_grants", "role_reader"} | EVERYWHERE,
         {"get": {"key": {"bucket": STRONG, "partition_key": b"i", "sort_key": b"n/key"}}}),
     Row("get, of another bucket", {"other_bucket", "role_reader"} | EVERYWHERE,

@@ -10,6 +10,9 @@
 #define HASTY_MS 10u
 /* A repeat gets no more than others once the pool's debt takes this long to pay. */
 #define REPEAT_DEBT_MS 1000u
+/* A request may cause a debt of this share of the time that it has waited, up to RATE_POOL_MS. So
+ * requests are told apart by age for 4 s, which is most of the default time-out. */
+#define WAITED_SHARE 8u
 /* The longest pause that is told: the limit may be raised meanwhile. */
 #define WAIT_MS_MAX 60000u
 /* A read counts as this large until the first one is answered. */
@@ -46,13 +49,26 @@ void rate_set(struct rate *r, const struct wire_limit *limit, size_t n_nodes)
 
 /* ---- requests ------------------------------------------------------------------------------ */
 
+/* Tokens by which a request may overdraw because it has waited: this node's share of the debt that
+ * it may still cause. */
+static int64_t seniority(const struct purse *p, uint64_t now_ms, uint32_t waited_ms)
+{
+    uint64_t allowed_ms = min_u32(waited_ms / WAITED_SHARE, RATE_POOL_MS);
+    int64_t left_ms = (int64_t)minus_u64(allowed_ms, minus_u64(p->dry_ms, now_ms));
+
+    return (p->share * left_ms + RATE_POOL_MS - 1) / RATE_POOL_MS;
+}
+
 /* promised: tokens that reads under way are expected to take. */
-static bool can_pay(const struct purse *p, uint64_t now_ms, uint64_t promised, bool is_repeat)
+static bool can_pay(const struct purse *p, uint64_t now_ms, uint64_t promised,
+                    struct rate_cost cost)
 {
     int64_t left = p->credit + p->overdraft - (int64_t)promised;
 
-    if (is_repeat && p->dry_ms <= now_ms + REPEAT_DEBT_MS)
+    if (cost.is_repeat && p->dry_ms <= now_ms + REPEAT_DEBT_MS)
         left += p->share + (int64_t)p->usual;
+    else if (cost.waited_ms)
+        left += seniority(p, now_ms, cost.waited_ms);
     return !p->per_s || left > 0;
 }
 
@@ -84,8 +100,8 @@ bool rate_take(struct rate *r, uint64_t now_ms, struct rate_cost cost, struct ra
 
     requests->usual = 1;
     bytes->usual = max_u64(1, cost.bytes + (cost.reads ? r->read_bytes : 0));
-    has_requests = can_pay(requests, now_ms, 0, cost.is_repeat);
-    has_bytes = can_pay(bytes, now_ms, r->n_reading * r->read_bytes, cost.is_repeat);
+    has_requests = can_pay(requests, now_ms, 0, cost);
+    has_bytes = can_pay(bytes, now_ms, r->n_reading * r->read_bytes, cost);
     /* A purse that could pay does not stock up for what the other one refuses. */
     requests->asked += has_bytes || !has_requests;
     bytes->asked += has_requests || !has_bytes ? bytes->usual : 0;

@@ -16,6 +16,10 @@
  * before it grants more. So a value larger than the pool passes, and so do reads, whose bytes are
  * known only afterwards.
  *
+ * Refused requests wait in their clients, and there is no queue. Instead a request may run the pool
+ * into a debt that grows with the time it has waited. Under contention the debt settles where only
+ * the oldest requests pass, so all wait about equally long.
+ *
  * No token is spent twice. Over any time, the error is what the pool and the purses held or owed at
  * its ends. Over ten seconds that is within 15 %, or one request for each node if that is more
  * (tests/unit/core/test_rate.c).
@@ -75,9 +79,10 @@ struct rate {
 
 /* What a request takes from one limit. */
 struct rate_cost {
-    uint64_t bytes; /* that it brings */
-    bool reads;     /* its answer is expected to have bytes */
-    bool is_repeat; /* an earlier attempt is in doubt: it goes ahead of other requests */
+    uint64_t bytes;     /* that it brings */
+    uint32_t waited_ms; /* for how long rates have held it back */
+    bool reads;         /* its answer is expected to have bytes */
+    bool is_repeat;     /* an earlier attempt is in doubt: it goes ahead of other requests */
 };
 
 struct rate_refusal {

@@ -11,6 +11,7 @@
 
 #include "proto/array.h"
 #include "proto/holder.h"
+#include "proto/number.h"
 #include "server/core/value/ring_limits.h"
 
 /* ---- which limits apply -------------------------------------------------------------------- */
@@ -165,6 +166,8 @@ static int refuse_rate(struct door *d, const struct door_bill *bill, struct rate
     memcpy(way->why, way->rate_why, sizeof(way->rate_why));
     way->retry_after_ms = refusal.wait_ms;
     way->limit = *figure;
+    if (!d->refused_ms)
+        d->refused_ms = loop_now_ms(d->conn->loop);
     return -ERR_OVERLOADED;
 }
 
@@ -197,6 +200,14 @@ static const struct door_bill *pay_bills(const struct door *d, const struct bill
     return &b->list[n_paid];
 }
 
+/* Redis clients and those before 0.4.0 do not say how long they have waited. */
+static uint32_t waited_ms(const struct door *d, const struct wire_request *req)
+{
+    uint64_t seen_ms = d->refused_ms ? loop_now_ms(d->conn->loop) - d->refused_ms : 0;
+
+    return (uint32_t)max_u64(req->waited_ms, min_u64(seen_ms, UINT32_MAX));
+}
+
 static bool keeps_lock(const struct wire_request *req)
 {
     const struct wire_update *u = &req->u.update;
@@ -226,6 +237,7 @@ int door_limit(struct door *d, const struct wire_request *req)
     for (size_t i = 0; i < b.n; i++) {
         b.list[i].request = req->id;
         b.list[i].cost.is_repeat = op_writes(req->op) && req->attempt.doubt_last;
+        b.list[i].cost.waited_ms = waited_ms(d, req);
     }
     kept = array_grow(d->bills, &d->bills_cap, d->n_bills + b.n, sizeof(*kept));
     if (!kept)
@@ -234,6 +246,7 @@ int door_limit(struct door *d, const struct wire_request *req)
     refused = pay_bills(d, &b, is_lock ? NULL : &refusal);
     if (refused && !is_lock)
         return refuse_rate(d, refused, refusal);
+    d->refused_ms = 0;
     if (op_writes(req->op))
         door_charge_quotas(d, req, &b);
     if (refused) {

@@ -43,9 +43,29 @@ static void test_it_waits_as_told_and_stays_with_its_node(void **state)
     end(&t);
 }
 
+static void test_each_attempt_says_how_long_its_request_has_waited(void **state)
+{
+    struct story t;
+
+    begin_strong(&t);
+    ask(&t, OP_PUT, "k", 0);
+    for (uint32_t n = 1; n <= 2; n++) {
+        limit(&t, "k", 5);
+        await(&t);
+        EXPECT(&t, "send a k");
+        assert_int_equal(t.request.waited_ms, 5 * n);
+    }
+    answer(&t, "k", 0);
+    EXPECT(&t, "k=OK");
+    ask(&t, OP_PUT, "next", 0);
+    assert_int_equal(t.request.waited_ms, 0);
+    end(&t);
+}
+
 static void test_a_pause_that_leaves_no_time_ends_the_call_at_once_with_the_limit(void **state)
 {
     static const uint32_t pauses_ms[] = {TIMEOUT_MS - 100, TIMEOUT_MS, UINT32_MAX};
+    char text[SESSION_TEXT_BYTES];
     struct story t;
 
     for (size_t i = 0; i < ARRAY_LEN(pauses_ms); i++) {
@@ -53,7 +73,8 @@ static void test_a_pause_that_leaves_no_time_ends_the_call_at_once_with_the_limi
         ask(&t, OP_PUT, "k", 0);
         limit(&t, "k", pauses_ms[i]);
         EXPECT(&t, "k=OVERLOADED");
-        assert_string_equal(t.text, WHY);
+        snprintf(text, sizeof(text), WHY "; retry after %u ms", pauses_ms[i]);
+        assert_string_equal(t.text, text);
         end(&t);
     }
 }
@@ -133,6 +154,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_it_waits_as_told_and_stays_with_its_node),
+        cmocka_unit_test(test_each_attempt_says_how_long_its_request_has_waited),
         cmocka_unit_test(test_a_pause_that_leaves_no_time_ends_the_call_at_once_with_the_limit),
         cmocka_unit_test(test_a_write_in_doubt_stays_in_doubt),
         cmocka_unit_test(test_only_bulk_waits_beyond_its_time_out_and_only_while_some_succeeds),

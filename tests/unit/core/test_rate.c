@@ -252,17 +252,33 @@ static void test_a_rate_of_bytes_holds_for_writes_and_reads(void **state)
         }
 }
 
-/* Clients that wait as long as they are told, each on its own node. */
-static void obey(struct world *w, uint32_t n_clients, uint32_t ms)
+/* Clients that wait as long as they are told and up to an eighth more, as the library does. Each
+ * stays with its node. Returns the longest time that a request has waited. */
+static uint32_t obey(struct world *w, uint32_t n_clients, uint32_t ms)
 {
-    uint64_t *back_ms = calloc(n_clients, sizeof(*back_ms));
+    struct {
+        uint64_t back_ms;
+        uint32_t waited_ms;
+    } *clients = calloc(n_clients, sizeof(*clients));
+    uint32_t longest_ms = 0;
 
-    assert_non_null(back_ms);
+    assert_non_null(clients);
     for (uint64_t end_ms = w->now_ms + ms; w->now_ms < end_ms; tick(w))
-        for (uint32_t i = 0; i < n_clients; i++)
-            if (back_ms[i] <= w->now_ms)
-                back_ms[i] = w->now_ms + request(w, (i + 1) % w->n_nodes);
-    free(back_ms);
+        for (uint32_t i = 0; i < n_clients; i++) {
+            uint32_t pause_ms;
+
+            if (clients[i].back_ms > w->now_ms)
+                continue;
+            w->cost.waited_ms = clients[i].waited_ms;
+            pause_ms = request(w, (i + 1) % w->n_nodes);
+            pause_ms += (uint32_t)(test_random_u64(&w->random) % (pause_ms / 8 + 1));
+            clients[i].back_ms = w->now_ms + pause_ms;
+            clients[i].waited_ms = pause_ms ? clients[i].waited_ms + pause_ms : 0;
+            longest_ms = (uint32_t)max_u64(longest_ms, clients[i].waited_ms);
+        }
+    w->cost.waited_ms = 0;
+    free(clients);
+    return longest_ms;
 }
 
 static void test_clients_that_obey_get_the_rate_and_do_not_come_in_a_herd(void **state)
@@ -279,6 +295,34 @@ static void test_clients_that_obey_get_the_rate_and_do_not_come_in_a_herd(void *
         obey(w, cases[c].n_clients, 20000);
         assert_holds(w, 0, 20, (uint64_t)cases[c].rate * 10, 2);
         assert_in_range(w->n_refused, 1, 20 * 10 * cases[c].n_clients);
+        free(w);
+    }
+}
+
+/* A fair share gives each client a request every second or two. */
+static void test_no_request_waits_until_its_time_out_while_new_ones_pass(void **state)
+{
+    static const struct {
+        uint32_t n_nodes, rate, n_clients;
+    } cases[] = {{1, 100, 100}, {3, 100, 100}, {3, 100, 200}, {12, 300, 300}, {3, 20, 20}};
+
+    for (size_t c = 0; c < ARRAY_LEN(cases); c++) {
+        struct world *w = world_new(cases[c].n_nodes, cases[c].rate, 0);
+
+        assert_in_range(obey(w, cases[c].n_clients, 30000), 1, LIMIT_DEADLINE_DEFAULT_MS * 9 / 10);
+        assert_holds(w, 0, 30, (uint64_t)cases[c].rate * 10, 0);
+        free(w);
+    }
+}
+
+static void test_a_long_wait_gains_no_rate(void **state)
+{
+    for (uint32_t n_nodes = 2; n_nodes <= 50; n_nodes *= 5) {
+        struct world *w = world_new(n_nodes, 400, 0);
+
+        w->cost.waited_ms = UINT32_MAX;
+        offer(w, 4000, (struct mix){.n_asked = n_nodes}, 14000);
+        assert_holds(w, 0, 14, 4000, 0);
         free(w);
     }
 }
@@ -489,6 +533,8 @@ int main(void)
         cmocka_unit_test(test_a_tenant_below_its_rate_is_not_refused),
         cmocka_unit_test(test_a_rate_of_bytes_holds_for_writes_and_reads),
         cmocka_unit_test(test_clients_that_obey_get_the_rate_and_do_not_come_in_a_herd),
+        cmocka_unit_test(test_no_request_waits_until_its_time_out_while_new_ones_pass),
+        cmocka_unit_test(test_a_long_wait_gains_no_rate),
         cmocka_unit_test(test_refused_requests_are_told_one_time_after_the_other),
         cmocka_unit_test(test_a_value_of_many_seconds_passes_and_is_paid_for),
         cmocka_unit_test(test_a_repeat_goes_first_but_gains_no_rate),

@@ -164,7 +164,7 @@ static void field_numbers_never_change(void **state)
                    {"update", 24}, {"login", 25}, {"access", 26}, {"join", 27}, {"map", 28},
                    {"select", 30}, {"trace_id", 7}, {"activity", 31}, {"txn", 32}, {"retired", 40},
                    {"catch_up", 33}, {"changes", 34}, {"match", 35}, {"index", 36}, {"limits", 37},
-                   {"typed_put", 38}, {"typed_update", 39});
+                   {"typed_put", 38}, {"typed_update", 39}, {"waited_ms", 41});
     ASSERT_NUMBERS(quoit__response__descriptor, {"id", 1}, {"ring_epoch", 2}, {"hlc", 3},
                    {"error", 4}, {"now", 5}, {"hello", 8}, {"ping", 9}, {"get", 10}, {"write", 11},
                    {"scan", 12}, {"ring", 13}, {"status", 14}, {"plan", 15}, {"job", 16},
