@@ -18,9 +18,12 @@ PyObject *native_append(PyObject *list, PyObject *item)
 
 PyObject *native_sentence(const struct native_handle *h, const struct quoit_result *r)
 {
+    bool is_size = r->code == -QUOIT_ERR_KEY_TOO_LARGE || r->code == -QUOIT_ERR_VALUE_TOO_LARGE ||
+                   r->code == -QUOIT_ERR_FRAME_TOO_LARGE;
+
     if (r->code == -QUOIT_ERR_UNREACHABLE)
         return PyUnicode_FromFormat("cannot reach %U: %s", h->endpoints, r->text);
-    if (r->actual > r->limit && r->limit > 0)
+    if (is_size && r->actual > r->limit && r->limit > 0)
         return PyUnicode_FromFormat("%s: %llu bytes, and the limit is %llu", r->text,
                                     (unsigned long long)r->actual, (unsigned long long)r->limit);
     if (*r->node && !strstr(r->text, r->node))

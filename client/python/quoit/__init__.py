@@ -19,8 +19,8 @@ from ._arguments import FOREVER, Data
 from ._blocking import Bucket, Client, Lease, Query, Scan, Transaction, Tx, Watch, connect
 from ._codecs import Codec
 from ._errors import (Aborted, Conflict, Denied, Error, Incomplete, Invalid, LockLost, LockTimeout,
-                      NoSuchBucket, OutcomeUnknown, Refused, ResultsLost, Switched, TooOld,
-                      Unavailable, WrongType)
+                      NoSuchBucket, OutcomeUnknown, Refused, ResultsLost, Switched, Throttled,
+                      TooOld, Unavailable, WrongType)
 from ._events import Delete, Drop, Event, Idle, Put, Ready
 from ._indexes import IndexInfo
 from ._limits import Limit, LimitUse
@@ -39,8 +39,8 @@ __all__ = [
     "Item", "Lease", "Limit", "LimitUse", "LockLost", "LockTimeout", "NoSuchBucket", "Node",
     "OutcomeUnknown", "Partition", "Policy", "Problem", "Put", "Query", "QueryPlan", "Ready",
     "Record", "Refused", "ResultsLost", "Row", "Scan", "Set", "SlowRequest", "Status", "Switched",
-    "TooOld", "Traffic", "Transaction", "Tx", "Unavailable", "Watch", "WrongType", "connect",
-    "ticket_of", "trace",
+    "Throttled", "TooOld", "Traffic", "Transaction", "Tx", "Unavailable", "Watch", "WrongType",
+    "connect", "ticket_of", "trace",
 ]
 
 # Tracebacks and pickles use the public names.

@@ -3,6 +3,7 @@
     Error
       Refused             nothing was written
         Unavailable       try again later
+          Throttled       the cluster is fine: wait for retry_after
         Conflict          the condition does not hold
         Aborted           the body of a transaction has given up
         NoSuchBucket      create the bucket
@@ -18,6 +19,7 @@
 None is an OSError or a TimeoutError, which loops that retry commonly catch.
 """
 
+import re
 from collections.abc import Sequence
 from typing import Any
 
@@ -28,8 +30,10 @@ from ._results import Item, Record
 class Error(Exception):
     """The base of all exceptions of quoit. `code` is the library's name for the cause, such as
     "NO_QUORUM". If it is about one item of a transaction, `item` names that, and `index` is its
-    place among the items that the program has given, from 0."""
+    place among the items that the program has given, from 0. `retry_after` is the time to wait, in
+    seconds, if a limit for the tenant is the cause."""
 
+    retry_after: float | None = None
     index: int | None = None
     item: Item | None = None
 
@@ -45,6 +49,13 @@ class Refused(Error):
 
 class Unavailable(Refused):
     """No node, or too few, answered in time. Nothing was written, so it is safe to try again."""
+
+
+class Throttled(Unavailable):
+    """A limit for the tenant has held the request back for its whole timeout. The cluster is fine:
+    try again after `retry_after` seconds."""
+
+    retry_after: float
 
 
 class Conflict(Refused):
@@ -139,11 +150,17 @@ _CLASSES: dict[str, type[Error]] = {
                      "CLOCK", "NOT_OWNER", "NOT_YET", "NOT_READY", "SHUTTING_DOWN", "NO_MEMORY",
                      "FULL", "SLOW"), Unavailable),
 }
+# The library adds this to the text of a refusal by a limit. Scans and watches have only the text.
+_RETRY_AFTER = re.compile(r"; retry after (\d+) ms")
 
 
 def failure(code: int, text: str) -> Error:
     """The exception for a negative code of the library."""
     name = _native.error_name(code)
+    if name == "OVERLOADED" and (waits_ms := _RETRY_AFTER.findall(text)):
+        error = Throttled(text, name)
+        error.retry_after = int(waits_ms[-1]) / 1000
+        return error
     return _CLASSES.get(name, Refused)("the key is empty" if name == "KEY_EMPTY" else text, name)
 
 
@@ -175,5 +192,5 @@ def partial(progress: "_native.Progress", count: int) -> Error:
     if count == 0 and (not has_begun or isinstance(cause, (Denied, NoSuchBucket, Switched))):
         return cause
     error = Incomplete(text, cause.code)
-    error.count, error.page = count, page
+    error.count, error.page, error.retry_after = count, page, cause.retry_after
     return error
