@@ -336,6 +336,9 @@ def a_user_gets_only_the_keys_and_bounds_of_its_prefix(_):
         for line in "ls -b b --explain", "ls -b b --explain -o json", "where -b b cy:1":
             check("secret" not in run(line), line)
         run("where -b b bob:1", ok=DENIED)
+        c.add_user("owner", grant(ADMIN, made["id"]))
+        has(run("admin partitions b", "root"), "secret")
+        check("secret" not in run("admin partitions b", "owner"), "its admin sees the bounds")
         run("del -b b --start ann:3 --yes")
         equal(run("ls -b b", "root").split(), ["al", "ann:1", "ann:2", "bob:1", "eve"])
 

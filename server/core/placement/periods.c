@@ -3,6 +3,7 @@
 
 #include "proto/number.h"
 #include "server/core/placement/spread.h"
+#include "server/core/value/policies.h"
 
 #include <inttypes.h>
 
@@ -165,12 +166,6 @@ bool periods_can_cool(const struct wire_ring *ring, const struct wire_policy *p)
                                                p->replicas ? p->replicas : ring->n_replicas);
 }
 
-/* The partitions of a bucket that has reached the age of keep_ms. */
-static uint64_t count_kept(const struct wire_policy *p)
-{
-    return (period_at(p->every, p->keep_ms) + 1ull + policy_ahead(p)) * max_u64(p->parts, 1);
-}
-
 bool periods_would_reopen(const struct wire_policy *p, struct cut cut, uint64_t now_ms)
 {
     uint32_t now = p->every ? period_at(p->every, now_ms) : 0;
@@ -195,12 +190,12 @@ void periods_warn(const struct wire_ring *ring, uint32_t bucket, uint64_t now_ms
                     period_name(p->every, due.first).s, period_name(p->every, due.last).s,
                     due.n > PERIODS_DROPS_MAX ? "`quoit admin status` says how to drop them"
                                               : "the steward drops them with its next round");
-    else if (p->keep_ms && count_kept(p) > LIMIT_PARTITIONS_MAX - wire_ring_n_shared(ring))
+    else if (p->keep_ms && policies_n_kept(p) > LIMIT_PARTITIONS_MAX - wire_ring_n_shared(ring))
         cuts_refuse(ret,
                     "keeping its periods that long takes about %" PRIu64 " partitions, and all "
                     "buckets together can have %u: choose fewer --parts, a shorter --keep, or "
                     "longer periods",
-                    count_kept(p), LIMIT_PARTITIONS_MAX - wire_ring_n_shared(ring));
+                    policies_n_kept(p), LIMIT_PARTITIONS_MAX - wire_ring_n_shared(ring));
     else if (!periods_can_cool(ring, p))
         cuts_refuse(ret,
                     "too few nodes have the tag %s, so old periods will stay where they are: "

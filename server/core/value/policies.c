@@ -2,9 +2,16 @@
 #include "server/core/value/policies.h"
 
 #include "proto/number.h"
+#include "proto/period.h"
+
+/* What the administrator of a bucket may ask for. The longest retention of any feed holds for the
+ * tombstones of all buckets with a feed; a week covers a reader's outage over a holiday. */
+#define TENANT_FEED_MS_MAX (7ull * 24 * 3600 * 1000)
+#define TENANT_PARTITIONS_MAX (LIMIT_PARTITIONS_MAX / 16)
 
 _Static_assert(POLICY_BYTES_MIN == 64000 && POLICY_AHEAD_MAX == 100 && POLICY_PARTS_MAX == 256 &&
-                   LIMIT_TAG_BYTES == 32 && LIMIT_REPLICAS_MAX == 7,
+                   LIMIT_TAG_BYTES == 32 && LIMIT_REPLICAS_MAX == 7 &&
+                   TENANT_PARTITIONS_MAX == 1024,
                "the sentences below name the limits");
 
 static const char *periods_fault(const struct wire_policy *p)
@@ -92,4 +99,37 @@ struct wire_policy policies_of_order(const struct wire_bucket_request *order,
         p.tag = l->tag.len ? tag_of(l->tag) : p.tag;
     }
     return p;
+}
+
+uint64_t policies_n_kept(const struct wire_policy *p)
+{
+    return (period_at(p->every, p->keep_ms) + 1ull + policy_ahead(p)) * max_u64(p->parts, 1);
+}
+
+static bool keeps_too_many(const struct wire_policy *held, const struct wire_policy *p)
+{
+    if (!held->every || !held->keep_ms)
+        return false;
+    return !p->keep_ms || (p->keep_ms > held->keep_ms && policies_n_kept(p) > TENANT_PARTITIONS_MAX);
+}
+
+/* A setting that the cluster's administrator has made may be repeated, and made more modest. */
+const char *policies_shared_cost(const struct bucket *held, const struct wire_bucket_request *order)
+{
+    const struct wire_policy *old = policy_of(held ? held : &(struct bucket){0});
+    struct wire_policy p;
+
+    if (order->order == BUCKET_SET_FEED &&
+        order->bucket.feed_ms > max_u64(held ? held->feed_ms : 0, TENANT_FEED_MS_MAX))
+        return "a --feed of more than 7 days, which keeps other buckets' tombstones too,";
+    if (order->order != BUCKET_SET_POLICY)
+        return NULL;
+    p = policies_of_order(order, old);
+    if (policy_split_bytes(&p) < min_u64(policy_split_bytes(old), POLICY_BYTES_DEFAULT))
+        return "a --split-size below the default, which uses up partitions,";
+    if (policy_split_rate(&p) < min_u32(policy_split_rate(old), POLICY_RATE_DEFAULT))
+        return "a --split-rate below the default, which uses up partitions,";
+    if (held ? keeps_too_many(old, &p) : (order->sets & POLICY_KEEP) != 0)
+        return "a longer --keep that takes more than 1024 partitions";
+    return NULL;
 }

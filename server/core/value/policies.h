@@ -13,4 +13,11 @@ bool policies_equal(const struct wire_policy *a, const struct wire_policy *b);
 struct wire_policy policies_of_order(const struct wire_bucket_request *order,
                                      const struct wire_policy *held);
 
+/* The partitions of a time bucket with a retention, once its oldest period is due. */
+uint64_t policies_n_kept(const struct wire_policy *p);
+/* NULL, or a few static words on how the order would take more of what all buckets share. That is
+ * for the administrator of the cluster to decide. held: the bucket; NULL: not known. */
+const char *policies_shared_cost(const struct bucket *held,
+                                 const struct wire_bucket_request *order);
+
 #endif

@@ -5,6 +5,7 @@
 #include "server/core/placement/cuts.h"
 #include "server/core/value/buckets.h"
 #include "server/core/value/indexes.h"
+#include "server/core/value/switches.h"
 #include "server/edge/control/answers.h"
 #include "server/edge/control/control.h"
 
@@ -36,15 +37,24 @@ static void find_user(struct work *w, struct control *c, const struct letter *le
     w->user = w->access && name.len ? access_find_user(w->access, name) : NULL;
 }
 
+/* Bounds of hashes and of periods tell nothing about the records. */
+static bool has_keys_in_bounds(const struct wire_ring *ring, uint32_t bucket)
+{
+    const struct bucket *b = switches_bucket(ring, bucket);
+
+    return bucket_scheme(bucket) != SCHEME_HASH && !(b && policy_of(b)->every);
+}
+
 /* A lookup in a global index goes by the map of its entries. */
 static bool knows_all(const struct work *w, uint32_t bucket)
 {
     const struct slice all = {0};
     uint32_t base = indexes_base_of(w->ring, bucket);
+    bool is_telling = has_keys_in_bounds(w->ring, bucket);
 
     bucket = base ? base : bucket;
     return w->is_free || (w->user && (access_has(w->user, RIGHT_MONITOR, 0, all) ||
-                                      access_has(w->user, RIGHT_ADMIN, bucket, all) ||
+                                      (!is_telling && access_has(w->user, RIGHT_ADMIN, bucket, all)) ||
                                       access_has(w->user, RIGHT_READ, bucket, all)));
 }
 

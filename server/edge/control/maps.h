@@ -1,8 +1,8 @@
 /* maps: tells clients where the keys of buckets with their own partitions lie. Control thread.
  *
- * Bounds are pieces of keys. A monitor of the cluster and an administrator of the bucket get the
- * whole map. Any other user gets it cut to the prefixes that it may read, and gets sizes only if it
- * may read the whole bucket.
+ * Bounds are pieces of keys. A monitor of the cluster gets the whole map, and so does the
+ * administrator of a hash or time bucket. Any other user gets it cut to the prefixes that it may
+ * read, and gets sizes only if it may read the whole bucket.
  */
 #ifndef QUOIT_EDGE_MAPS_H
 #define QUOIT_EDGE_MAPS_H

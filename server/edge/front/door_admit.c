@@ -10,6 +10,7 @@
 #include "proto/tls/secret.h"
 #include "server/core/value/buckets.h"
 #include "server/core/value/indexes.h"
+#include "server/core/value/policies.h"
 #include "server/core/value/switches.h"
 #include "server/edge/front/cursor_seal.h"
 #include <stdio.h>
@@ -284,6 +285,18 @@ static int check_shown(struct door *d, const struct wire_request *req, const str
     return door_refuse(d, ERR_UNKNOWN_BUCKET, INDEXES_HIDDEN);
 }
 
+/* Whether a setting is for the bucket's administrator depends on what the bucket has now. */
+static struct need need_in(const struct ring *ring, const struct wire_request *req)
+{
+    struct need need = rights_needed(req);
+    const char *cost = NULL;
+
+    if (req->op == OP_BUCKET && need.scope == NEED_BUCKET)
+        cost = policies_shared_cost(ring ? switches_bucket(ring_wire(ring), need.bucket) : NULL,
+                                    &req->u.bucket);
+    return cost ? (struct need){.scope = NEED_CLUSTER, .rights = RIGHT_ADMIN, .what = cost} : need;
+}
+
 static int check_rights(struct door *d, struct wire_request *req, const struct ring *ring)
 {
     struct need need;
@@ -291,7 +304,7 @@ static int check_rights(struct door *d, struct wire_request *req, const struct r
 
     door_look(d);
     d->way->item = 0;
-    need = rights_needed(req);
+    need = need_in(ring, req);
     rc = check(d, req, &need, ring);
     if (rc >= 0 && check_shown(d, req, ring) < 0)
         return -ERR_UNKNOWN_BUCKET;

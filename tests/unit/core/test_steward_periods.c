@@ -1,6 +1,8 @@
 /* The steward and the periods of a time bucket. The rig's clocks begin on 2023-11-14. */
 #include "rounds.h"
 
+#include "server/core/value/policies.h"
+
 #include "server/core/placement/periods.h"
 
 #define DAY_MS 86400000ull
@@ -234,6 +236,44 @@ static void what_the_steward_will_undo_or_cannot_keep_gets_a_warning(void **stat
     assert_has(plan_of(about_days(CHANGE_DROP, "2023-11-15")).warning, "again, empty");
 }
 
+static bool is_costly(struct wire_policy held, uint32_t sets, struct wire_policy asked)
+{
+    struct wire_bucket_request order = {
+        .order = BUCKET_SET_POLICY, .sets = sets, .bucket.policy = &asked};
+
+    return policies_shared_cost(&(struct bucket){.policy = &held}, &order) != NULL;
+}
+
+static bool is_costly_feed(uint64_t held_ms, uint64_t asked_ms)
+{
+    struct wire_bucket_request order = {.order = BUCKET_SET_FEED, .bucket.feed_ms = asked_ms};
+
+    return policies_shared_cost(&(struct bucket){.feed_ms = held_ms}, &order) != NULL;
+}
+
+#define POLICY(...) ((struct wire_policy){__VA_ARGS__})
+
+static void only_settings_that_take_more_of_the_cluster_are_costly(void **state)
+{
+    const struct wire_policy small = {.split_bytes = 1 << 20, .split_rate = 9};
+    const struct wire_policy hours = {.every = PERIOD_HOUR, .keep_ms = DAY_MS};
+    const struct wire_policy long_kept = {.every = PERIOD_HOUR, .keep_ms = 90 * DAY_MS};
+
+    assert_true(is_costly(hours, POLICY_SPLIT_BYTES, small));
+    assert_true(is_costly(hours, POLICY_SPLIT_RATE, small));
+    assert_false(is_costly(small, POLICY_SPLIT_BYTES | POLICY_SPLIT_RATE, small));
+    assert_false(is_costly(small, POLICY_SPLIT_BYTES, POLICY(.split_bytes = 2 << 20)));
+    assert_false(is_costly(POLICY(.split_bytes = 1 << 30), POLICY_SPLIT_BYTES, POLICY(0)));
+    assert_false(is_costly(hours, POLICY_KEEP, POLICY(.keep_ms = 30 * DAY_MS)));
+    assert_true(is_costly(hours, POLICY_KEEP, long_kept));
+    assert_true(is_costly(hours, POLICY_KEEP, POLICY(0)));
+    assert_false(is_costly(long_kept, POLICY_KEEP, POLICY(.keep_ms = 80 * DAY_MS)));
+    assert_false(is_costly(POLICY(.every = PERIOD_HOUR), POLICY_KEEP, long_kept));
+    assert_false(is_costly_feed(0, 7 * DAY_MS));
+    assert_true(is_costly_feed(0, 8 * DAY_MS));
+    assert_false(is_costly_feed(30 * DAY_MS, 30 * DAY_MS));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -252,6 +292,7 @@ int main(void)
                                   end),
         cmocka_unit_test_teardown(a_new_period_avoids_a_member_without_room, end),
         cmocka_unit_test_teardown(what_the_steward_will_undo_or_cannot_keep_gets_a_warning, end),
+        cmocka_unit_test(only_settings_that_take_more_of_the_cluster_are_costly),
     };
 
     return cmocka_run_group_tests_name("steward_periods", tests, NULL, NULL);
