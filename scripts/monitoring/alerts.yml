@@ -47,6 +47,15 @@ groups:
         annotations:
           summary: The job of {{ $labels.job }} has moved no slot for an hour
           description: "`quoit admin job` says whether it is paused, or what it waits for."
+      - alert: QuoitCapacityNearlyUsed
+        expr: max by (job, resource) (quoit_capacity_used / quoit_capacity_limit) >= 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.job }} uses {{ $value | humanizePercentage }} of its limit of
+            {{ $labels.resource }}
+          description: The limit cannot be raised. `quoit admin status` says how to make room.
 
   - name: quoit-requests
     rules:

@@ -19,7 +19,7 @@ core_lib = static_library('core', [
   'redis/scan_words.c', 'redis/setting.c', 'redis/strings.c',
   'redis/turn.c',
   'membership/belonging.c', 'membership/form.c', 'membership/form_peers.c',
-  'membership/lineage.c', 'membership/skew.c',
+  'membership/capacity.c', 'membership/lineage.c', 'membership/skew.c',
   'membership/membership.c', 'membership/membership_clock.c', 'membership/membership_probe.c',
   'membership/membership_ring.c', 'membership/membership_table.c', 'membership/membership_tell.c',
   'membership/trouble.c', 'membership/trouble_pins.c', 'membership/verdict.c',

@@ -96,6 +96,9 @@ SCENES = {
     "QuoitJobStuck": ([{"quoit_job_steps_left": becomes(0, 7, 62)}],
                       [{"quoit_job_steps_left": values}
                        for values in (stays(0), becomes(0, 7, 50), f"500-1x{MINUTES}")]),
+    "QuoitCapacityNearlyUsed": tuple(
+        [{**scene, 'quoit_capacity_limit{resource="users"}': stays(100)} for scene in scenes]
+        for scenes in lasts('quoit_capacity_used{resource="users"}', 5, value=80, fine=79)),
     "QuoitRequestsFail": (
         [requests(ok=1000, no_quorum=20), requests(deadline=1)],
         [requests(ok=1000, no_quorum=5), requests(ok=0, error=0),

@@ -82,6 +82,8 @@ def metrics_count_the_partitions_and_the_deeds(c):
     small_neighbours_are_merged_but_not_over_an_operators_bound(c)
     equal(c.total('quoit_bucket_partitions{bucket="orders"}', [0]), 2)
     equal(c.total("quoit_partitions_unsplittable", [0]), 0)
+    equal([c.total(f'quoit_capacity_{x}{{resource="nodes"}}', [0]) for x in ("used", "limit")],
+          [len(c.told("admin status")["nodes"]), 1024])
     wait_until("the deeds are counted", has_the_last_deed)
 
 

@@ -7,6 +7,10 @@
 
 #include <inttypes.h>
 
+/* A bucket without retention gets a warning if it uses up the partitions within this time. Later,
+ * the status warns early enough. */
+#define FORESIGHT_MS (5ull * 365 * 24 * 3600 * 1000)
+
 /* The bound in front of the period, or with `behind` the one behind it. */
 static struct slice bound_in(enum period every, uint32_t number, bool behind,
                              struct period_name *room)
@@ -176,6 +180,46 @@ bool periods_would_reopen(const struct wire_policy *p, struct cut cut, uint64_t 
            (!cut.high.len || slice_compare(cut.high, bound_in(p->every, now, false, &room)) > 0);
 }
 
+/* The partitions that the bucket can have in all: those that no other one has, or will have by its
+ * retention. */
+static uint64_t count_room(const struct wire_ring *ring, uint32_t bucket)
+{
+    uint64_t n_room = LIMIT_PARTITIONS_MAX - wire_ring_n_shared(ring), n = 0;
+
+    for (const struct wire_bound *b = ring->bounds, *end = b + ring->n_bounds; b < end; b++) {
+        const struct wire_policy *p;
+
+        n += b->partition != 0;
+        if (b + 1 < end && b[1].bucket == b->bucket)
+            continue;
+        p = cuts_policy(ring, b->bucket);
+        if (p->keep_ms && !p->is_manual)
+            n = max_u64(n, policies_n_kept(p));
+        n_room = minus_u64(n_room, b->bucket == bucket ? 0 : n);
+        n = 0;
+    }
+    return n_room;
+}
+
+/* Writes nothing if the periods have room. */
+static void warn_of_room(const struct wire_policy *p, uint64_t n_room, char ret[CUTS_WHY_BYTES])
+{
+    uint32_t n_periods = (uint32_t)minus_u64(n_room / max_u64(p->parts, 1), policy_ahead(p));
+
+    if (p->keep_ms && policies_n_kept(p) > n_room)
+        cuts_refuse(ret,
+                    "keeping its periods that long takes about %" PRIu64 " partitions, and the "
+                    "cluster has room for %" PRIu64 ": choose fewer --parts, a shorter --keep, or "
+                    "longer periods",
+                    policies_n_kept(p), n_room);
+    else if (!p->keep_ms && !p->is_manual && n_periods < period_at(p->every, FORESIGHT_MS))
+        cuts_refuse(ret,
+                    "without --keep, about %" PRIu64 " days of its periods use up the cluster's "
+                    "partitions, and then no time bucket gets a new period: set --keep, or choose "
+                    "fewer --parts or longer periods",
+                    period_begin_ms(p->every, n_periods) / period_begin_ms(PERIOD_DAY, 1));
+}
+
 void periods_warn(const struct wire_ring *ring, uint32_t bucket, uint64_t now_ms,
                   char ret[CUTS_WHY_BYTES])
 {
@@ -190,13 +234,9 @@ void periods_warn(const struct wire_ring *ring, uint32_t bucket, uint64_t now_ms
                     period_name(p->every, due.first).s, period_name(p->every, due.last).s,
                     due.n > PERIODS_DROPS_MAX ? "`quoit admin status` says how to drop them"
                                               : "the steward drops them with its next round");
-    else if (p->keep_ms && policies_n_kept(p) > LIMIT_PARTITIONS_MAX - wire_ring_n_shared(ring))
-        cuts_refuse(ret,
-                    "keeping its periods that long takes about %" PRIu64 " partitions, and all "
-                    "buckets together can have %u: choose fewer --parts, a shorter --keep, or "
-                    "longer periods",
-                    policies_n_kept(p), LIMIT_PARTITIONS_MAX - wire_ring_n_shared(ring));
-    else if (!periods_can_cool(ring, p))
+    else if (p->every)
+        warn_of_room(p, count_room(ring, bucket), ret);
+    if (!ret[0] && !periods_can_cool(ring, p))
         cuts_refuse(ret,
                     "too few nodes have the tag %s, so old periods will stay where they are: "
                     "`quoit admin tag NODE %s` gives it to a node",

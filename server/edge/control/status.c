@@ -172,11 +172,23 @@ static int judge(const struct control *c, struct arena *arena,
     return 0;
 }
 
+struct capacity status_capacity(struct control *c)
+{
+    uint64_t generation;
+    struct access *access = access_shelf_take(&c->node->access, &generation);
+    struct capacity capacity = capacity_of(ring_wire(c->ring), access ? access_wire(access) : NULL,
+                                           loop_wall_ms(&c->loop));
+
+    access_unref(access);
+    return capacity;
+}
+
 int status_look(struct control *c, struct arena *arena, struct wire_status_result *ret)
 {
     const struct wire_ring *wire = c->ring ? ring_wire(c->ring) : NULL;
     struct wire_member_status *members, *candidates;
     struct wire_problem *problems;
+    struct capacity capacity;
     int n;
 
     if (!wire)
@@ -211,6 +223,12 @@ int status_look(struct control *c, struct arena *arena, struct wire_status_resul
         ret->n_problems += skew_note(&c->load.skew, &problems[n]);
     if (ret->n_problems < LIMIT_PROBLEMS_MAX)
         ret->n_problems += uses_note(c, arena, &problems[ret->n_problems]);
+    capacity = status_capacity(c);
+    n = capacity_notes(&capacity, arena, &problems[ret->n_problems],
+                       LIMIT_PROBLEMS_MAX - ret->n_problems);
+    if (n < 0)
+        return n;
+    ret->n_problems += (size_t)n;
     ret->verdict = verdict_beside(ret->verdict, trouble_count_faults(problems, ret->n_problems));
     return 0;
 }

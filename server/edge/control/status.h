@@ -3,6 +3,7 @@
 #define QUOIT_EDGE_STATUS_H
 
 #include "server/core/membership/verdict.h"
+#include "server/core/membership/capacity.h"
 
 struct control;
 struct letter;
@@ -25,5 +26,8 @@ int status_judge(const struct control *c, struct verdict *ret);
 
 /* Answers a client's question for the status. Takes the letter (answers.c). */
 void status_answer(struct control *c, struct letter *letter);
+
+/* The use of the cluster-wide limits. The node has a ring. */
+struct capacity status_capacity(struct control *c);
 
 #endif

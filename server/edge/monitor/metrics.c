@@ -400,6 +400,19 @@ static void write_partitions(struct prometheus *p, const struct wire_ring *ring)
         ring && ring->n_deeds ? ring->deeds[ring->n_deeds - 1].number : 0);
 }
 
+static void write_capacity(struct prometheus *p, struct control *c)
+{
+    struct capacity all = c->ring ? status_capacity(c) : (struct capacity){0};
+    size_t n = c->ring ? CAPACITY_RESOURCES : 0;
+
+    prom_head(p, METRIC_GAUGE, "quoit_capacity_used", "What is used of each cluster-wide limit.");
+    for (size_t i = 0; i < n; i++)
+        prom_labelled(p, "resource", all.uses[i].name, all.uses[i].used);
+    prom_head(p, METRIC_GAUGE, "quoit_capacity_limit", "Each cluster-wide limit.");
+    for (size_t i = 0; i < n; i++)
+        prom_labelled(p, "resource", all.uses[i].name, all.uses[i].limit);
+}
+
 /* status: NULL while there is no ring. */
 static void write_status(struct prometheus *p, const struct wire_status_result *status)
 {
@@ -465,6 +478,7 @@ int metrics_write(const struct http *h, bool shows_names, struct buf *out)
     write_scrub(&p, &c->scrub);
     write_ring(&p, c);
     write_partitions(&p, c->decided ? ring_wire(c->decided) : NULL);
+    write_capacity(&p, c);
     arena_init(&arena, STATUS_ARENA_BYTES);
     metrics_write_buckets(&p, c, &arena);
     metrics_write_indexes(&p, c);

@@ -2,6 +2,7 @@
  * The rig checks in each ring that no slot is born, or begins to move, where it does not fit. */
 #include "placing.h"
 
+#include "server/core/membership/capacity.h"
 #include "server/core/placement/spread.h"
 
 static struct wire_change pin(uint32_t bucket, const char *to, uint32_t replicas)
@@ -350,6 +351,44 @@ static void a_pin_that_the_cluster_has_outgrown_is_a_problem_and_blocks_nothing(
     assert_string_equal(holders(Q), "12");
 }
 
+/* The texts of the notes. None of them makes the cluster DEGRADED. */
+static const char *notes_of(const struct wire_ring *ring, const struct wire_access *access)
+{
+    struct capacity c = capacity_of(ring, access, 1000);
+    struct wire_problem notes[CAPACITY_RESOURCES];
+    int n = capacity_notes(&c, &rig.arena, notes, CAPACITY_RESOURCES);
+
+    assert_int_equal(trouble_count_faults(notes, (size_t)n), 0);
+    text[0] = '\0';
+    for (int i = 0; i < n; i++)
+        test_note(text, sizeof(text), "%s; ", notes[i].text.data);
+    return text;
+}
+
+static void a_limit_of_the_cluster_gets_a_note_from_80_percent(void **state)
+{
+    static struct wire_revoked revoked[ACCESS_REVOKED_MAX];
+    struct wire_access access = {.n_users = 819, .revoked = revoked};
+    struct wire_ring w;
+
+    begin(3);
+    create_hashed("b", 8);
+    w = *ring_wire(rig.ring);
+    assert_string_equal(notes_of(&w, &access), "");
+    access.n_users++;
+    assert_has(notes_of(&w, &access), "820 of its 1024 users (80 %)");
+    access = (struct wire_access){.revoked = revoked, .n_revoked = ACCESS_REVOKED_MAX};
+    assert_has(notes_of(&w, &access), "revoked keys");
+    for (size_t i = 0; i < ACCESS_REVOKED_MAX; i++)
+        revoked[i].expires_ms = 999;
+    assert_string_equal(notes_of(&w, &access), "");
+    w.n_partitions = LIMIT_PARTITIONS_MAX - 2; /* as if the shared ring had nearly all */
+    assert_has(notes_of(&w, NULL), "8 of its 10 partitions");
+    w.n_partitions = LIMIT_PARTITIONS_MAX;
+    w.n_rows = w.n_bounds = 0;
+    assert_string_equal(notes_of(&w, NULL), "");
+}
+
 static void a_lost_partition_must_be_dropped_before_its_node_is_removed(void **state)
 {
     uint32_t b;
@@ -471,6 +510,7 @@ static void whatever_replaces_what_all_slots_fit_in_the_end(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(a_limit_of_the_cluster_gets_a_note_from_80_percent, end),
         cmocka_unit_test_teardown(slots_primaries_and_bands_of_a_new_bucket_are_even, end),
         cmocka_unit_test_teardown(replicas_lie_in_different_zones, end),
         cmocka_unit_test_teardown(a_create_may_be_repeated_but_not_varied, end),

@@ -236,6 +236,36 @@ static void what_the_steward_will_undo_or_cannot_keep_gets_a_warning(void **stat
     assert_has(plan_of(about_days(CHANGE_DROP, "2023-11-15")).warning, "again, empty");
 }
 
+static const char *warning_of(const char *name, uint32_t parts, struct wire_policy policy)
+{
+    struct wire_layout layout = {SCHEME_LIST, .parts = parts};
+    const struct wire_ring *w;
+
+    assert_int_equal(order_bucket(&rig, 1,
+                                  (struct wire_bucket_request){
+                                      .order = BUCKET_CREATE_OWN,
+                                      .bucket = {.name = slice_str(name), .policy = &policy},
+                                      .layout = &layout}),
+                     0);
+    w = ring_wire(rig.ring);
+    periods_warn(w, w->buckets[wire_ring_find_bucket(w, slice_str(name))], rig_wall_ms(&rig), text);
+    return text;
+}
+
+#define POLICY(...) ((struct wire_policy){__VA_ARGS__})
+
+static void periods_that_will_use_up_the_partitions_get_a_warning(void **state)
+{
+    const struct wire_policy year = {.every = PERIOD_HOUR, .ahead = 1, .keep_ms = 365 * DAY_MS};
+
+    begin(3);
+    assert_string_equal(warning_of("days", 2, POLICY(.every = PERIOD_DAY)), "");
+    assert_has(warning_of("hours", 8, POLICY(.every = PERIOD_HOUR, .ahead = 1)),
+               "without --keep, about 84 days");
+    assert_string_equal(warning_of("fits", 1, year), "");
+    assert_has(warning_of("second", 1, year), "about 8762 partitions");
+}
+
 static bool is_costly(struct wire_policy held, uint32_t sets, struct wire_policy asked)
 {
     struct wire_bucket_request order = {
@@ -250,8 +280,6 @@ static bool is_costly_feed(uint64_t held_ms, uint64_t asked_ms)
 
     return policies_shared_cost(&(struct bucket){.feed_ms = held_ms}, &order) != NULL;
 }
-
-#define POLICY(...) ((struct wire_policy){__VA_ARGS__})
 
 static void only_settings_that_take_more_of_the_cluster_are_costly(void **state)
 {
@@ -292,6 +320,7 @@ int main(void)
                                   end),
         cmocka_unit_test_teardown(a_new_period_avoids_a_member_without_room, end),
         cmocka_unit_test_teardown(what_the_steward_will_undo_or_cannot_keep_gets_a_warning, end),
+        cmocka_unit_test_teardown(periods_that_will_use_up_the_partitions_get_a_warning, end),
         cmocka_unit_test(only_settings_that_take_more_of_the_cluster_are_costly),
     };
 
