@@ -298,7 +298,7 @@ def a_cluster_that_stopped_growing_half_way_says_how_it_goes_on():
     with Cluster(1, **LONG_JOBS) as c:
         c.join_all(2)
         has(c.quoit(0, "admin", "add", "n1", "n2", "--dry-run").stdout,
-            "every key gets 3 instead of 1; while it has 2, it needs both nodes")
+            "unpinned keys get 3 instead of 1; while one has 2, it needs both nodes")
         number = c.commit(0, ("add", "n1"), ("add", "n2"))
         c.ask(0, "job", "CANCEL")
         c.wait_job(0, number)

@@ -253,10 +253,10 @@ static void print_replicas(const struct quoit_plan *p)
 {
     if (p->n_replicas_before == p->n_replicas_after)
         return;
-    screen_words("Replicas", LABEL_COLUMNS, "every key gets %u instead of %u%s",
+    screen_words("Replicas", LABEL_COLUMNS, "unpinned keys get %u instead of %u%s",
                  p->n_replicas_after, p->n_replicas_before,
                  p->n_replicas_before < 2 && p->n_replicas_after > 2
-                     ? "; while it has 2, it needs both nodes"
+                     ? "; while one has 2, it needs both nodes"
                      : "");
 }
 
@@ -303,7 +303,7 @@ static void print_zones(const struct quoit_plan *p)
         screen_words("Zones", LABEL_COLUMNS,
                      "all nodes are in one: if that zone fails, every replica fails");
     else if (n == p->n_replicas_after)
-        screen_words("Zones", LABEL_COLUMNS, "every key keeps one replica in each of %s; %s",
+        screen_words("Zones", LABEL_COLUMNS, "unpinned keys keep one replica in each of %s; %s",
                      named.s, cost.s);
     else if (n > p->n_replicas_after)
         screen_words("Zones", LABEL_COLUMNS, "the replicas of a key are in %u of %u; %s",

@@ -8,6 +8,7 @@
 #include "proto/number.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/placement/cuts.h"
+#include "server/core/placement/partitions.h"
 #include "server/core/placement/spread.h"
 
 #include <stdio.h>
@@ -61,14 +62,9 @@ static uint32_t n_needed(const struct wire_ring *ring, uint32_t partition)
     return spread_n_needed(ring->members, ring->n_members, wire_ring_replicas(ring, partition));
 }
 
-static bool is_unkept(const struct wire_ring *ring, uint32_t partition)
-{
-    return tag_of(ring, partition).len && n_fit(ring, partition) < n_needed(ring, partition);
-}
-
 static bool is_unmet(const struct wire_ring *ring, uint32_t partition)
 {
-    return find_misfit(ring, partition) && !is_unkept(ring, partition);
+    return find_misfit(ring, partition) && !partitions_pin_is_short(ring, partition);
 }
 
 static bool waits(const struct wire_ring *ring, uint32_t partition)
@@ -175,7 +171,7 @@ int trouble_list_pins(const struct wire_status_result *status, const struct wire
 
     if (r >= 0) {
         n += r;
-        r = tell(PROBLEM_PIN_UNKEPT, is_unkept, ring, NULL, arena, &out[n]);
+        r = tell(PROBLEM_PIN_UNKEPT, partitions_pin_is_short, ring, NULL, arena, &out[n]);
     }
     if (r >= 0 && idle) {
         n += r;

@@ -2,6 +2,7 @@
 #include "server/core/membership/verdict.h"
 
 #include "proto/chars.h"
+#include "proto/number.h"
 #include "server/core/placement/spread.h"
 #include "server/core/value/quorum.h"
 
@@ -51,6 +52,17 @@ static uint32_t count_wanted(const struct wire_ring *wire, struct slice tag, uin
     return n_fit;
 }
 
+/* A pin to too few members does not lower what its partitions should have. */
+static uint32_t count_wanted_of_row(const struct wire_ring *wire, uint32_t partition)
+{
+    struct slice tag = wire_own_row(wire, partition)->tag;
+    uint32_t n = wire_ring_replicas(wire, partition), n_fit = count_wanted(wire, tag, n);
+
+    if (!tag.len || n_fit == n)
+        return n_fit;
+    return (uint32_t)max_u64(n_fit, spread_n_needed(wire->members, wire->n_members, n));
+}
+
 static void look_at_partitions(const struct ring *ring, const struct verdict_member *members,
                                struct verdict *ret)
 {
@@ -61,8 +73,7 @@ static void look_at_partitions(const struct ring *ring, const struct verdict_mem
     ret->n_replicas = n_shared_wanted;
     for (uint32_t p = 0; p < wire->n_partitions; p++) {
         const struct wire_row *row = ring_row(ring, p);
-        uint32_t wanted =
-            row ? count_wanted(wire, row->tag, wire_ring_replicas(wire, p)) : n_shared_wanted;
+        uint32_t wanted = row ? count_wanted_of_row(wire, p) : n_shared_wanted;
 
         if (row && row->area == 0)
             continue;

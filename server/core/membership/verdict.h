@@ -4,7 +4,8 @@
  * suspect counts as up, because requests still go to it and most suspicions are refuted within a
  * second. A live replica takes writes if its member has room for them. Only READY slots count: a
  * slot that is being filled serves nothing yet. A partition should have its number of
- * replicas, or one for each member that may hold it if those are fewer.
+ * replicas, or one for each member that may hold it if those are fewer. A pin is no
+ * excuse: members without its tag count too.
  *
  *   HEALTHY       every partition has all its replicas, and no member has a problem
  *   DEGRADED      something is wrong, but every partition can be read and written at quorum

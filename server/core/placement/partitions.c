@@ -645,3 +645,31 @@ void partitions_warn(const struct wire_ring *ring, struct cut cut, char ret[CUTS
                         cuts_show(row->tag).s);
     }
 }
+
+bool partitions_pin_is_short(const struct wire_ring *ring, uint32_t partition)
+{
+    const struct wire_row *row = wire_ring_row(ring, partition);
+
+    return row && row->tag.len &&
+           spread_n_fit(ring->members, ring->n_members, row->tag) <
+               spread_n_needed(ring->members, ring->n_members, wire_ring_replicas(ring, partition));
+}
+
+void partitions_warn_of_pins(const struct wire_ring *ring, char ret[CUTS_WHY_BYTES])
+{
+    ret[0] = '\0';
+    for (size_t i = 0; i < ring->n_bounds && !ret[0]; i++) {
+        uint32_t p = ring->bounds[i].partition, n_fit;
+        struct slice tag;
+
+        if (!partitions_pin_is_short(ring, p))
+            continue;
+        tag = wire_own_row(ring, p)->tag;
+        n_fit = spread_n_fit(ring->members, ring->n_members, tag);
+        cuts_refuse(ret,
+                    "keys that are pinned to %s can have only %u of their %u replicas, since too "
+                    "few nodes have that tag: `quoit admin tag NODE %s` gives it to a node, and "
+                    "`quoit admin balance` then adds the replicas",
+                    cuts_show(tag).s, n_fit, wire_ring_replicas(ring, p), cuts_show(tag).s);
+    }
+}

@@ -82,5 +82,10 @@ int partitions_end_wait(struct partitions_edit *e, const struct wire_reached *al
 
 /* Writes a sentence on what the operator risks with the partitions of the interval, or nothing. */
 void partitions_warn(const struct wire_ring *ring, struct cut cut, char ret[CUTS_WHY_BYTES]);
+/* Writes a sentence on pinned partitions that lack replicas because too few members have their tag;
+ * or nothing. */
+void partitions_warn_of_pins(const struct wire_ring *ring, char ret[CUTS_WHY_BYTES]);
+/* True for such a partition. */
+bool partitions_pin_is_short(const struct wire_ring *ring, uint32_t partition);
 
 #endif

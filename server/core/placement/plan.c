@@ -14,6 +14,8 @@
  * allow. Then no node both gives and takes slots, so this estimate is exact, in any order of steps.
  */
 #include "server/core/placement/plan_impl.h"
+#include "proto/chars.h"
+#include "server/core/placement/partitions.h"
 
 /* Scratch memory for the tables, claims and ranked steps of the largest ring: 16384 partitions x
  * 8. */
@@ -71,6 +73,20 @@ static void check_disks(struct plan_work *w)
     }
 }
 
+static int warn_of_pins(struct plan_work *w)
+{
+    struct wire_ring after = w->plan.edited;
+    char text[CUTS_WHY_BYTES];
+
+    after.members = w->plan.members;
+    after.n_members = w->plan.n_members;
+    partitions_warn_of_pins(&after, text);
+    if (!text[0])
+        return 0;
+    w->plan.short_pins = chars_keep(w->arena, slice_str(text));
+    return w->plan.short_pins ? 0 : -ERR_NO_MEMORY;
+}
+
 static int make(struct plan_work *w)
 {
     int r;
@@ -90,7 +106,7 @@ static int make(struct plan_work *w)
     check_voters(w);
     check_zones(w);
     check_disks(w);
-    return 0;
+    return w->plan.at_once ? 0 : warn_of_pins(w);
 }
 
 int plan_make(const struct plan_input *in, struct arena *arena, struct plan *ret)

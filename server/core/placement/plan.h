@@ -168,6 +168,7 @@ struct plan {
     const bool *is_named; /* per partition of `shown`: an edit names it; NULL: there is no edit */
     const char *why, *warning; /* sentences about the edits; NULL: none */
     const char *undoes;        /* says that it moves what balances have placed; NULL: it does not */
+    const char *short_pins;    /* says that pinned keys will lack replicas; NULL: none will */
     bool at_once;
     bool is_early; /* it is refused only because the loads are not known yet */
     /* Of CHANGE_BALANCE; else its `told.by` is NONE. It numbers members as the ring does. */

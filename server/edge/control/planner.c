@@ -572,6 +572,8 @@ static int tell(struct work *w)
         w->out->warnings[told->n_warnings++] = slice_str(plan->warning);
     if (plan->undoes)
         w->out->warnings[told->n_warnings++] = slice_str(plan->undoes);
+    if (plan->short_pins)
+        w->out->warnings[told->n_warnings++] = slice_str(plan->short_pins);
     tell_replaced(w);
     if (rc == 0)
         rc = tell_intervals(w);

@@ -342,11 +342,14 @@ static void a_pin_that_the_cluster_has_outgrown_is_a_problem_and_blocks_nothing(
     begin(1);
     tag_all("1");
     create_own(&rig, "b", BUCKET_LWW, (struct wire_layout){SCHEME_RANGE, .tag = eu});
+    assert_has(plan_for(add(&rig, 2)).short_pins, "pinned to eu can have only 1 of their 3");
     carry_out(plan_for(add(&rig, 2)));
+    assert_has(status(), "partitions has 1 of 2 replicas");
     assert_has(status(), "b all keys is pinned to eu, which 1 node has, and 2 should: quoit admin "
                          "tag NODE eu, then quoit admin balance");
     tag_all("2");
     assert_has(status(), "no job is creating the missing replicas");
+    assert_null(balance().short_pins);
     carry_out(balance());
     assert_string_equal(holders(Q), "12");
 }
