@@ -146,7 +146,7 @@
 #define LIMIT_JOBS_MAX 32u
 /* The text that describes a job; longer lists of nodes are truncated. */
 #define LIMIT_JOB_TEXT_BYTES 256u
-/* Deeds of the steward that the ring remembers, and each text of one. Every ring carries them. */
+/* Entries of the ring's history beside the jobs, and each text of one. Every ring carries them. */
 #define LIMIT_DEEDS_MAX 128u
 #define LIMIT_DEED_TEXT_BYTES 256u
 /* Slots and primaries that balances have placed. Every ring carries them, in 28 bytes each. */

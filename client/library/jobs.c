@@ -51,6 +51,22 @@ static const struct quoit_deed *const *keep_deeds(const struct wire_deed *from, 
     return list;
 }
 
+static const struct quoit_admin_change *const *keep_changes(const struct wire_deed *from, size_t n,
+                                                            struct arena *arena, bool *ok)
+{
+    const struct quoit_admin_change **list = arena_alloc(arena, (n + 1) * sizeof(*list));
+    struct quoit_admin_change *changes = arena_alloc(arena, (n + 1) * sizeof(*changes));
+
+    *ok &= list && changes;
+    for (size_t i = 0; list && changes && i < n; i++) {
+        changes[i] = (struct quoit_admin_change){.at_ms = from[i].at_ms,
+                                                 .text = status_text(arena, from[i].what, ok),
+                                                 .by = status_text(arena, from[i].why, ok)};
+        list[i] = &changes[i];
+    }
+    return list;
+}
+
 int jobs_fill(const struct wire_job_result *from, struct arena *arena,
               const struct quoit_jobs **ret)
 {
@@ -83,7 +99,9 @@ int jobs_fill(const struct wire_job_result *from, struct arena *arena,
                               .why = status_text(arena, from->why, &ok),
                               .intervals = intervals,
                               .deeds = keep_deeds(from->steward, from->n_steward, arena, &ok),
-                              .n_deeds = from->n_steward};
+                              .n_deeds = from->n_steward,
+ .changes = keep_changes(from->changes, from->n_changes, arena, &ok),
+ .n_changes = from->n_changes};
     if (!ok)
         return -ERR_NO_MEMORY;
     *ret = to;

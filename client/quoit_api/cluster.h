@@ -182,6 +182,13 @@ struct quoit_deed {
     const char *what, *why; /* "g .. n at k", "it has 530 MiB, more than 512 MiB" */
 };
 
+/* A change that an operator has made without a job, such as a drop. */
+struct quoit_admin_change {
+    uint64_t at_ms;   /* since 1970 */
+    const char *text; /* what was asked for: "bucket drop ledger" */
+    const char *by;   /* who asked for it: "ann@desk", or only the host */
+};
+
 struct quoit_jobs {
     uint64_t epoch;
     size_t n_jobs, n_steps;
@@ -194,6 +201,8 @@ struct quoit_jobs {
     const struct quoit_interval *const *intervals; /* [n_steps]; NULL: of the shared ring */
     const struct quoit_deed *const *deeds;         /* the last ones, oldest first */
     size_t n_deeds;
+    const struct quoit_admin_change *const *changes; /* likewise. Since 0.4.0 */
+    size_t n_changes;
 };
 
 /* Lists the jobs (QUOIT_JOB_LOOK), or changes job `number` (0: the running job). value:

@@ -68,6 +68,7 @@ core_lib = static_library('core', [
   'value/store_indexes.c',
   'value/disk_watch.c', 'value/floor_facts.c', 'value/latency.c', 'value/quorum.c',
   'value/records.c', 'value/ring.c', 'value/ring_next.c', 'value/rows.c', 'value/tree.c',
+  'value/deeds.c',
   'value/policies.c', 'value/ring_limits.c', 'value/ring_check.c', 'value/voters.c',
   'value/decision.c', 'value/intent.c', 'value/rule.c',
   'limits/census.c', 'limits/ledger.c', 'limits/quota.c', 'limits/quota_map.c',

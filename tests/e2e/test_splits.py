@@ -43,7 +43,13 @@ def a_split_shows_its_plan_asks_and_makes_no_job(c):
     c.settle()
     equal([(keys, p["records"], p["bound_by"]) for keys, p in c.partitions("orders").items()],
           [(".. g", 10, None), ("g .. n", 10, "operator"), ("n ..", 10, "operator")])
-    equal(c.told("admin history")["jobs"], [])
+    c.run("admin bucket create ledger")
+    c.run("admin bucket drop ledger --yes")
+    history = c.told("admin history")
+    equal((history["jobs"], history["steward"]), ([], []))
+    equal([" ".join(x["asked"].split()[:2]) for x in history["changes"][-4:]],
+          ["bucket create", "split orders", "bucket create", "bucket drop"])
+    has(c.run("admin history"), "bucket drop ledger (127.0.0.1)")
 
 
 def a_merge_joins_the_partitions_within_its_keys(c):

@@ -21,16 +21,24 @@
 
 /* ---- JSON -------------------------------------------------------------------------------- */
 
+static json_t *change_json(const struct quoit_admin_change *change)
+{
+    return FIELDS({field_int("at_ms", change->at_ms), field_text("asked", change->text),
+                   field_said("by", change->by)});
+}
+
 static json_t *jobs_json(const struct quoit_jobs *all)
 {
-    json_t *list = json_array(), *deeds = json_array();
+    json_t *list = json_array(), *deeds = json_array(), *changes = json_array();
 
     for (size_t i = 0; i < all->n_jobs; i++)
         json_array_append_new(list, job_json(&all->jobs[i]));
     for (size_t i = 0; i < all->n_deeds; i++)
         json_array_append_new(deeds, deed_json(all->deeds[i]));
-    return FIELDS(
-        {field_int("epoch", all->epoch), field_json("jobs", list), field_json("steward", deeds)});
+    for (size_t i = 0; i < all->n_changes; i++)
+        json_array_append_new(changes, change_json(all->changes[i]));
+    return FIELDS({field_int("epoch", all->epoch), field_json("jobs", list),
+                   field_json("steward", deeds), field_json("changes", changes)});
 }
 
 static json_t *step_json(const struct quoit_job_step *step, const struct quoit_interval *own)
@@ -119,9 +127,21 @@ static void print_jobs(const struct quoit_jobs *all)
     table_print(&t);
 }
 
+static void print_changes(const struct quoit_jobs *all)
+{
+    printf("%s%-*sWHAT WAS CHANGED WITHOUT A JOB, AND BY WHOM\n", all->n_jobs > 0 ? "\n" : "",
+           WHEN_COLUMNS, "WHEN");
+    for (size_t i = 0; i < all->n_changes; i++) {
+        const struct quoit_admin_change *c = all->changes[i];
+
+        screen_words(show_time(c->at_ms).s, WHEN_COLUMNS, "%s (%s)", c->text,
+                     *c->by ? c->by : "not known");
+    }
+}
+
 static void print_deeds(const struct quoit_jobs *all)
 {
-    printf("%s%-*sWHAT THE STEWARD DID, AND WHY\n", all->n_jobs > 0 ? "\n" : "", WHEN_COLUMNS,
+    printf("%s%-*sWHAT THE STEWARD DID, AND WHY\n", all->n_jobs + all->n_changes > 0 ? "\n" : "", WHEN_COLUMNS,
            "WHEN");
     for (size_t i = 0; i < all->n_deeds; i++) {
         const struct quoit_deed *d = all->deeds[i];
@@ -133,6 +153,7 @@ static void print_deeds(const struct quoit_jobs *all)
 
 static int cmd_admin_jobs(struct cli *cli)
 {
+    bool is_history = cli_is_verb(cli, "admin history");
     struct quoit_result r;
     int code = cli_connect(cli);
 
@@ -144,10 +165,13 @@ static int cmd_admin_jobs(struct cli *cli)
         return cli_json_print(cli, jobs_json(r.jobs));
     if (r.jobs->n_jobs > 0)
         print_jobs(r.jobs);
-    if (r.jobs->n_deeds > 0 && cli_is_verb(cli, "admin history"))
+    if (is_history && r.jobs->n_changes > 0)
+        print_changes(r.jobs);
+    if (is_history && r.jobs->n_deeds > 0)
         print_deeds(r.jobs);
-    else if (r.jobs->n_jobs == 0)
-        report("there has been no job yet: nobody has changed the cluster");
+    if (r.jobs->n_jobs == 0 && (!is_history || r.jobs->n_changes + r.jobs->n_deeds == 0))
+        report("there has been no job yet%s", is_history ? ", and no other change is recorded"
+                                                         : "; `quoit admin history` lists other changes");
     return CLI_OK;
 }
 
@@ -335,7 +359,7 @@ static int no_job(const struct asked *a)
     if (a->number)
         report("admin job: job %u is not among the last ones; see `quoit admin jobs`", a->number);
     else
-        report("admin job: there has been no job yet: nobody has changed the cluster");
+        report("admin job: there has been no job yet");
     return CLI_NOT_FOUND;
 }
 
@@ -397,7 +421,7 @@ static int cmd_admin_job(struct cli *cli)
 #define ABOUT_JOBS                                                                                 \
     "One line per job, oldest first: the change, who asked for it, when it began,\n"               \
     "how long it took and how much data it moved. Changes of buckets are no jobs:\n"               \
-    "each node's log has them."
+    "`quoit admin history` lists them."
 #define JOBS_TAKE                                                                                  \
     .outputs = "table|json|jsonl", .common = OPTIONS(OPTS_OF_REQUEST),                             \
     .exits = "0 shown, 5 no node reachable, 6 timed out", .run = cmd_admin_jobs
@@ -446,8 +470,8 @@ const struct verb verb_admin_history = {
     .summary = "Who changed the cluster and when, and what the steward did.",
     .about =
         ABOUT_JOBS "\n"
-                   "Below the jobs stand the last things that the steward did by itself with the\n"
-                   "partitions of buckets, each with its reason.",
+                   "Below the jobs come the last changes that needed none, such as drops, with who\n"
+                   "made them. Then comes what the steward did by itself, each with its reason.",
     .examples = "  quoit admin history\n"
                 "  quoit admin history -o json | jq '.steward[-1]'\n",
     JOBS_TAKE,

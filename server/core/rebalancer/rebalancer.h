@@ -99,8 +99,8 @@ struct rebalancer_event {
             uint64_t id;             /* chosen by the caller; returned with the outcome */
             uint64_t until_ms;       /* deadline for the outcome */
             const struct plan *plan; /* COMMIT; borrowed, as are its members' strings */
-            struct slice text;       /* COMMIT: the request; at most LIMIT_JOB_TEXT_BYTES */
-            struct slice by;         /* COMMIT: who made it; at most LIMIT_JOB_BY_BYTES */
+            struct slice text;       /* the request in words; at most LIMIT_JOB_TEXT_BYTES */
+            struct slice by;         /* who made it; at most LIMIT_JOB_BY_BYTES */
             uint32_t number;         /* other orders: the job; 0: the one under way */
             uint32_t value;          /* LIMIT, LEAST, SLOTS: the new bound; LEVEL: the level */
             struct wire_bucket_request bucket;        /* BUCKET; borrowed; its name is valid */

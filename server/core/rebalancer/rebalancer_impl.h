@@ -129,6 +129,7 @@ struct rebalancer_order_held {
     bool is_unknown;                   /* an attempt may yet be decided */
     bool has_looked;                   /* the register has been read since the order came */
     bool at_once;                      /* COMMIT: its ring has no new job */
+    char asked[LIMIT_JOB_TEXT_BYTES + 1], by[LIMIT_JOB_BY_BYTES + 1]; /* for the history */
     char why[LIMIT_ERROR_TEXT_BYTES];
 };
 

@@ -36,10 +36,12 @@
  */
 #include "server/core/rebalancer/rebalancer_impl.h"
 
+#include "proto/chars.h"
 #include "proto/wire_copy.h"
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/partitions.h"
 #include "server/core/value/buckets.h"
+#include "server/core/value/deeds.h"
 #include "server/core/value/indexes.h"
 #include "server/core/value/ring_limits.h"
 
@@ -80,6 +82,15 @@ static void finish(struct rebalancer *r, int error, const char *why)
     tell(r, r->order.id, error, why, r->order.number)->epoch = r->order.epoch;
 }
 
+_Static_assert(LIMIT_JOB_TEXT_BYTES <= LIMIT_DEED_TEXT_BYTES, "an order's text fits the history");
+
+/* The ring that makes a change also records it, so the history has it exactly once. */
+static int record(struct job_edit *edit, const struct rebalancer_order_held *o, uint64_t wall_ms)
+{
+    return deeds_add_change(&edit->next, slice_str(o->asked), slice_str(o->by), wall_ms,
+                            edit->arena);
+}
+
 /* ---- commit ------------------------------------------------------------------------------ */
 
 static int pack_commit(struct rebalancer *r, const struct rebalancer_event *in, struct arena *arena)
@@ -90,7 +101,8 @@ static int pack_commit(struct rebalancer *r, const struct rebalancer_event *in, 
 
     o->text.len = o->ring.len = 0;
     if (job_open(&edit, r->ring, arena) < 0 ||
-        job_commit(&edit, in->u.order.plan, in->u.order.text, in->u.order.by, in->wall_ms) < 0)
+        job_commit(&edit, in->u.order.plan, in->u.order.text, in->u.order.by, in->wall_ms) < 0 ||
+        (in->u.order.plan->at_once && record(&edit, o, in->wall_ms) < 0))
         return -ERR_NO_MEMORY;
     next = job_close(&edit);
     o->at_once = in->u.order.plan->at_once;
@@ -275,6 +287,7 @@ static void put_edited(struct rebalancer *r)
 
     arena_init(&arena, JOB_ARENA_BUDGET);
     if (job_open(&edit, r->ring, &arena) == 0 && edit_ring(&edit, r) == 0 &&
+        record(&edit, &r->order, r->wall_ms) == 0 &&
         put_ring(r, PUT_ORDER, job_close(&edit), ask_until_ms(r))) {
         order_move(&r->order, ORDER_ASKED);
         r->order.epoch = edit.next.epoch;
@@ -466,6 +479,8 @@ void orders_recv(struct rebalancer *r, const struct rebalancer_event *in)
     o->value = in->u.order.value;
     o->number = in->u.order.number;
     o->access = in->u.order.access;
+    chars_copy(o->asked, sizeof(o->asked), in->u.order.text);
+    chars_copy(o->by, sizeof(o->by), in->u.order.by);
     o->is_unknown = o->has_looked = false;
     o->epoch = 0;
     o->why[0] = 0;

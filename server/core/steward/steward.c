@@ -3,6 +3,7 @@
 
 #include "proto/chars.h"
 #include "server/core/value/buckets.h"
+#include "server/core/value/deeds.h"
 #include "server/core/value/voters.h"
 
 #include <stdarg.h>
@@ -23,29 +24,23 @@ int round_tell(struct round *r, const char *verb, uint32_t bucket, const char *w
                const char *why, ...)
 {
     struct wire_ring *w = &r->next;
-    size_t n_gone = w->n_deeds == LIMIT_DEEDS_MAX, n = w->n_deeds - n_gone;
-    struct wire_deed *list = arena_alloc(r->e.arena, (n + 1) * sizeof(*list));
+    struct wire_deed deed = {.at_ms = r->e.wall_ms, .verb = slice_str(verb)};
     char(*texts)[LIMIT_DEED_TEXT_BYTES + 1] = arena_alloc(r->e.arena, 2 * sizeof(*texts));
     va_list args;
 
-    if (!list || !texts)
+    if (!texts)
         return -ERR_NO_MEMORY;
     va_start(args, why);
     vsnprintf(texts[1], sizeof(*texts), why, args);
     va_end(args);
     chars_copy(texts[0], sizeof(*texts) - strlen("..."), slice_str(what));
     chars_append(texts[0], sizeof(*texts), "%s", strlen(texts[0]) < strlen(what) ? "..." : "");
-    for (size_t i = 0; i < n; i++)
-        list[i] = w->deeds[i + n_gone];
-    list[n] = (struct wire_deed){.number = n ? list[n - 1].number + 1 : 1,
-                                 .at_ms = r->e.wall_ms,
-                                 .verb = slice_str(verb),
-                                 .what = slice_str(texts[0]),
-                                 .why = slice_str(texts[1])};
+    deed.what = slice_str(texts[0]);
+    deed.why = slice_str(texts[1]);
     if (bucket != ROUND_NO_BUCKET)
-        list[n].bucket = w->definitions[buckets_find(w, bucket)].name;
-    w->deeds = list;
-    w->n_deeds = n + 1;
+        deed.bucket = w->definitions[buckets_find(w, bucket)].name;
+    if (deeds_add(w, deed, r->e.arena) < 0)
+        return -ERR_NO_MEMORY;
     r->n_deeds++;
     r->is_edited = true;
     return 0;

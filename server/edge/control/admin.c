@@ -35,6 +35,7 @@
 #include "server/core/placement/periods.h"
 #include "server/core/seam/worker.h"
 #include "server/core/value/buckets.h"
+#include "server/core/value/deeds.h"
 #include "server/core/value/indexes.h"
 #include "server/core/value/ring.h"
 #include "server/edge/control/answers.h"
@@ -186,10 +187,10 @@ int admin_look_at_jobs(struct control *c, struct arena *arena, struct wire_job_r
     *ret = (struct wire_job_result){.epoch = ring->epoch,
                                     .jobs = ring->jobs,
                                     .n_jobs = ring->n_jobs,
-                                    .steward = ring->deeds,
-                                    .n_steward = ring->n_deeds,
                                     .pause_us = longest_pause_us(c),
                                     .why = slice_str(why ? why : "")};
+    if (deeds_tell(ring, arena, ret) < 0)
+        return -ERR_NO_MEMORY;
     return ring_job(c->decided) ? tell_steps(c, arena, ret) : 0; /* not the steward's */
 }
 
@@ -323,12 +324,29 @@ void admin_ordered(struct admin *a, struct control *c, const struct rebalancer_e
 
 /* ---- orders -------------------------------------------------------------------------------- */
 
+/* The requester of a change: "user@host" as this node has seen it. If nobody is logged in, what the
+ * client has said, or else the host alone. */
+static struct slice requester(const struct asker *asker, struct slice said,
+                              char text[LIMIT_JOB_BY_BYTES + 1])
+{
+    const char *port = strrchr(asker->from, ':');
+    int host_len = (int)(port ? (size_t)(port - asker->from) : strlen(asker->from));
+
+    if (!asker->user[0] && said.len)
+        return said;
+    if (snprintf(text, LIMIT_JOB_BY_BYTES + 1, "%s%s%.*s", asker->user, asker->user[0] ? "@" : "",
+                 host_len, asker->from) < 0)
+        return slice_str(asker->user);
+    return slice_str(text);
+}
+
 /* Takes the letter. A plan, which is taken too, is its own answer. */
-static void order(struct control *c, const struct asked *asked, struct rebalancer_event *event,
+static void order(struct control *c, const struct asked *asked, struct rebalancer_event event,
                   struct planned *planned, admin_answer then)
 {
     struct admin *a = &c->admin;
     struct admin_order *o = calloc(1, sizeof(*o));
+    char text[LIMIT_JOB_TEXT_BYTES + 1], by[LIMIT_JOB_BY_BYTES + 1];
     int rc;
 
     if (!o) {
@@ -342,13 +360,18 @@ static void order(struct control *c, const struct asked *asked, struct rebalance
                               .letter = asked->letter,
                               .planned = planned,
                               .answer = then,
-                              .level = event->u.order.order == ORDER_BUCKET
-                                           ? buckets_order_level(&event->u.order.bucket)
+                              .level = event.u.order.order == ORDER_BUCKET
+                                           ? buckets_order_level(&event.u.order.bucket)
                                            : op_table[asked->req.op].since};
     a->orders = o;
-    event->u.order.id = o->id;
-    event->u.order.until_ms = asked->until_ms;
-    rc = rebalancer_driver_order(&c->rebalancer, event);
+    if (!planned) {
+        change_audit_words(c, asked->letter, text, sizeof(text));
+        event.u.order.text = slice_str(text);
+        event.u.order.by = requester(&asked->letter->u.question.asker, (struct slice){0}, by);
+    }
+    event.u.order.id = o->id;
+    event.u.order.until_ms = asked->until_ms;
+    rc = rebalancer_driver_order(&c->rebalancer, &event);
     if (rc < 0) {
         struct rebalancer_effect refused = {.id = a->last_id, .error = rc};
 
@@ -415,21 +438,6 @@ static bool await_newcomer(struct admin *a, const struct asked *asked)
     return true;
 }
 
-/* The requester of a job: "user@host" as this node has seen it, or what the client has said if
- * nobody is logged in. */
-static struct slice requester(const struct asker *asker, struct slice said,
-                              char text[LIMIT_JOB_BY_BYTES + 1])
-{
-    const char *port = strrchr(asker->from, ':');
-    int host_len = (int)(port ? (size_t)(port - asker->from) : strlen(asker->from));
-
-    if (!asker->user[0])
-        return said;
-    if (snprintf(text, LIMIT_JOB_BY_BYTES + 1, "%s@%.*s", asker->user, host_len, asker->from) < 0)
-        return slice_str(asker->user);
-    return slice_str(text);
-}
-
 /* Takes the letter. */
 static void await_sizes(struct control *c, const struct asked *asked, struct wire_sizes question)
 {
@@ -473,7 +481,7 @@ static void make_plan(struct control *c, const struct asked *asked)
         event.u.order.plan = &planned->plan;
         event.u.order.text = planned->text;
         event.u.order.by = requester(&letter->u.question.asker, plan->by, by);
-        order(c, asked, &event, planned, NULL);
+        order(c, asked, event, planned, NULL);
         return;
     } else {
         answer_plan(c, letter, planned);
@@ -528,7 +536,7 @@ static void take_job(struct control *c, const struct asked *asked)
         answer_job(c, asked->letter);
     } else {
         event.u.order.order = orders[asked->req.u.job.order];
-        order(c, asked, &event, NULL, answer_job);
+        order(c, asked, event, NULL, answer_job);
     }
 }
 
@@ -547,7 +555,7 @@ static void take_upgrade(struct control *c, const struct asked *asked)
     else if (!levels_allow(c, level, text) || !levels_all_there(c, text))
         question_refuse(c, asked->letter, ERR_REFUSED, slice_str(text));
     else
-        order(c, asked, &event, NULL, levels_answer);
+        order(c, asked, event, NULL, levels_answer);
 }
 
 static bool shows_bucket(const struct ring *ring, struct slice name)
@@ -577,7 +585,7 @@ static void take_bucket(struct control *c, const struct asked *asked)
               !may_lack_index(c, asked)))
         answer_buckets(c, asked->letter);
     else
-        order(c, asked, &event, NULL, answer_buckets);
+        order(c, asked, event, NULL, answer_buckets);
 }
 
 static void take_index(struct control *c, const struct asked *asked)
@@ -588,7 +596,7 @@ static void take_index(struct control *c, const struct asked *asked)
     if (!c->serving)
         question_refuse(c, asked->letter, ERR_NOT_READY, (struct slice){0});
     else if (asked->req.u.index->order != INDEX_LIST)
-        order(c, asked, &event, NULL, answer_list);
+        order(c, asked, event, NULL, answer_list);
     else if (!asked->sizes && index_list_needs_sizes(c, asked->letter, &asked->req))
         await_sizes(c, asked, (struct wire_sizes){.indexes = true});
     else
@@ -603,7 +611,7 @@ static void take_limits(struct control *c, const struct asked *asked)
     if (!c->serving)
         question_refuse(c, asked->letter, ERR_NOT_READY, (struct slice){0});
     else if (asked->req.u.limits->order != LIMITS_LIST)
-        order(c, asked, &event, NULL, answer_list);
+        order(c, asked, event, NULL, answer_list);
     else
         limit_list_answer(c, asked->letter, &asked->req);
 }

@@ -2,6 +2,7 @@
  * "user grant ann writer", and is cut where it is too long. It names no hash, lock or proof. */
 #include "server/edge/control/change_audit.h"
 
+#include "proto/chars.h"
 #include "proto/period.h"
 #include "proto/policy.h"
 #include "proto/query/path.h"
@@ -331,6 +332,14 @@ static void say_request(struct words *w, const struct control *c, struct slice b
     else if (op_changes_cluster(&req))
         say_change(w, c, &req, &arena);
     arena_deinit(&arena);
+}
+
+void change_audit_words(const struct control *c, const struct letter *letter, char *ret, size_t size)
+{
+    struct words w = {0};
+
+    say_request(&w, c, blob_slice(letter->u.question.request));
+    chars_copy(ret, size, slice_str(w.text));
 }
 
 void change_audit(const struct control *c, const struct letter *letter,

@@ -14,5 +14,8 @@ void change_audit(const struct control *c, const struct letter *letter,
                   const struct wire_response *res);
 /* The node stops before it knows the outcome. */
 void change_audit_unanswered(const struct control *c, const struct letter *letter);
+/* Writes the words that an entry has for the request, cut to fit. */
+void change_audit_words(const struct control *c, const struct letter *letter, char *ret,
+                        size_t size);
 
 #endif

@@ -1,6 +1,8 @@
 /* The steward splits, spreads and merges a range bucket whose keys are "0000" to "9999". */
 #include "rounds.h"
 
+#include "server/core/value/deeds.h"
+
 #include "server/core/register/register_recover.h"
 
 #include <stdlib.h>
@@ -327,6 +329,33 @@ static void no_move_fills_a_disk(void **state)
     assert_int_equal(n_open(), 1);
 }
 
+static void neither_the_steward_nor_operators_crowd_the_other_out_of_the_history(void **state)
+{
+    const struct wire_deed split = {.verb = slice_str("split")};
+    const struct slice drop = slice_str("drop shop acme"), ann = slice_str("ann");
+    struct wire_ring w = {.level = LEVEL_PARTITIONS - 1};
+    struct wire_job_result result;
+    struct arena arena;
+
+    arena_init(&arena, SIZE_MAX);
+    assert_int_equal(deeds_add_change(&w, drop, ann, 1, &arena), 0);
+    assert_int_equal(w.n_deeds, 0);
+    w.level++;
+    assert_int_equal(deeds_add_change(&w, drop, ann, 1, &arena), 0);
+    for (uint32_t i = 0; i < 200; i++)
+        assert_int_equal(deeds_add(&w, split, &arena), 0);
+    assert_int_equal(deeds_tell(&w, &arena, &result), 0);
+    assert_true(result.n_changes == 1 && result.n_steward == LIMIT_DEEDS_MAX - 1);
+    assert_true(slice_equal(result.changes[0].what, drop));
+    for (uint32_t i = 0; i < 200; i++)
+        assert_int_equal(deeds_add_change(&w, drop, ann, 2, &arena), 0);
+    assert_int_equal(deeds_add(&w, split, &arena), 0);
+    assert_int_equal(deeds_tell(&w, &arena, &result), 0);
+    assert_true(result.n_changes == LIMIT_DEEDS_MAX / 2 && result.n_steward == result.n_changes);
+    assert_int_equal(result.steward[result.n_steward - 1].number, 201);
+    arena_deinit(&arena);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -348,6 +377,7 @@ int main(void)
         cmocka_unit_test_teardown(the_history_is_bounded_and_numbered, end),
         cmocka_unit_test_teardown(a_create_may_be_repeated_after_the_steward_has_split, end),
         cmocka_unit_test_teardown(no_move_fills_a_disk, end),
+        cmocka_unit_test(neither_the_steward_nor_operators_crowd_the_other_out_of_the_history),
     };
 
     return cmocka_run_group_tests_name("steward_cuts", tests, NULL, NULL);

@@ -247,7 +247,7 @@ static void field_numbers_never_change(void **state)
     ASSERT_NUMBERS(quoit__job_request__descriptor, {"order", 1}, {"number", 2}, {"value", 3});
     ASSERT_NUMBERS(quoit__job_result__descriptor, {"epoch", 1}, {"jobs", 2}, {"n_left", 3},
                    {"n_begun", 4}, {"steps", 5}, {"pause_us", 6}, {"why", 7}, {"n_left_most", 8},
-                   {"steward", 9});
+                   {"steward", 9}, {"changes", 10});
     ASSERT_NUMBERS(quoit__job_step__descriptor, {"kind", 1}, {"partition", 2}, {"slot", 3},
                    {"from", 4}, {"to", 5}, {"begun", 6}, {"why", 7}, {"interval", 8});
     ASSERT_NUMBERS(quoit__peer__fill__descriptor, {"step", 1}, {"incarnation", 2});
