@@ -14,7 +14,7 @@ static const char *const problem_words[] = {
     "unreached", "low_space",   "uprooted",     "was_suspect", "expired",   "tls_files",
     "expires",   "plain_text",  "user_expires", "pin_unkept",  "pin_unmet", "opening",
     "no_period", "next_period", "overdue",      "no_cold",     "unsplit",   "skew",
-    "paused",    "index_lag",   "index_paused", "quota", "capacity"};
+    "paused",    "index_lag",   "index_paused", "quota",       "capacity"};
 
 const char *status_balance_word(enum quoit_balance_by by)
 {

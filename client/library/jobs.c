@@ -100,8 +100,8 @@ int jobs_fill(const struct wire_job_result *from, struct arena *arena,
                               .intervals = intervals,
                               .deeds = keep_deeds(from->steward, from->n_steward, arena, &ok),
                               .n_deeds = from->n_steward,
- .changes = keep_changes(from->changes, from->n_changes, arena, &ok),
- .n_changes = from->n_changes};
+                              .changes = keep_changes(from->changes, from->n_changes, arena, &ok),
+                              .n_changes = from->n_changes};
     if (!ok)
         return -ERR_NO_MEMORY;
     *ret = to;

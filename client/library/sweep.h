@@ -15,7 +15,7 @@
 
 /* Lead that no right clock has over another: twice LIMIT_CLOCK_AHEAD_MS. */
 #define SWEEP_AHEAD_MS 1000u
-#define SWEEP_TEXT_BYTES 256u
+#define SWEEP_TEXT_BYTES 320u /* fits the longest sentence about a rate */
 
 /* The highest clock that one node has told. Its lead over the client's clock lies between two
  * bounds, because the moment of the answer lies between sending and receiving. */

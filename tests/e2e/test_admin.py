@@ -102,6 +102,7 @@ class Cluster:
                               n_begun=0 if self.held else min(2, self.left), pause_us=3100)
         result.steward.add(number=1, at_ms=1_700_000_000_000, verb=b"split", bucket=b"orders",
                            what=b"all keys at k", why=b"it has 530 MiB")
+        result.changes.add(at_ms=1_700_000_000_000, what=b"bucket drop ledger", why=b"ann@desk")
         for i in range(min(2, self.left)):
             result.steps.add(kind=1, partition=i, slot=0, to=b"n4", begun=i == 0 and not self.held,
                              why=self.why if i else b"", **{"from": b"n1"})

@@ -13,7 +13,7 @@ import subprocess
 import sys
 
 import rig
-from doors import READ, WRITE, grant
+from doors import ADMIN, READ, WRITE, grant
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
 from order_model import (CLEAN, ERROR, INTERRUPTED, NOT_FOUND, NO_QUORUM, OK, PARTIAL, USAGE,
                          cluster, command, page, parsed, printed, quoit, raw, same, store,

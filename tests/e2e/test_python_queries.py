@@ -134,6 +134,26 @@ def limits_are_set_listed_and_removed(_, db):
     equal(db.limits(), [])
 
 
+@both
+def a_throttled_tenant_is_no_outage_and_learns_when_to_retry(_, db):
+    """One value puts the rate into debt for hours, so no pause fits the timeout."""
+    def is_throttled():
+        try:
+            slow.put("k", bytes(20_000))
+        except quoit.Throttled as error:
+            errors.append(error)
+        return bool(errors)
+    errors = []
+    slow = db.create_bucket("slow")
+    db.set_limit("slow", byte_rate=1)
+    wait_until("the tenant is throttled", is_throttled)
+    error, = errors
+    db.drop_bucket("slow")
+    check(isinstance(error, quoit.Unavailable) and "bytes, and" not in str(error), str(error))
+    has(str(error), f"retry after {round(error.retry_after * 1000)} ms")
+    equal(pickle.loads(pickle.dumps(error)).retry_after, error.retry_after)
+
+
 @TESTS.append
 def a_cancelled_query_goes_on(c):
     async def run():

@@ -141,8 +141,8 @@ static void print_changes(const struct quoit_jobs *all)
 
 static void print_deeds(const struct quoit_jobs *all)
 {
-    printf("%s%-*sWHAT THE STEWARD DID, AND WHY\n", all->n_jobs + all->n_changes > 0 ? "\n" : "", WHEN_COLUMNS,
-           "WHEN");
+    printf("%s%-*sWHAT THE STEWARD DID, AND WHY\n", all->n_jobs + all->n_changes > 0 ? "\n" : "",
+           WHEN_COLUMNS, "WHEN");
     for (size_t i = 0; i < all->n_deeds; i++) {
         const struct quoit_deed *d = all->deeds[i];
 
@@ -170,8 +170,9 @@ static int cmd_admin_jobs(struct cli *cli)
     if (is_history && r.jobs->n_deeds > 0)
         print_deeds(r.jobs);
     if (r.jobs->n_jobs == 0 && (!is_history || r.jobs->n_changes + r.jobs->n_deeds == 0))
-        report("there has been no job yet%s", is_history ? ", and no other change is recorded"
-                                                         : "; `quoit admin history` lists other changes");
+        report("there has been no job yet%s", is_history
+                                                  ? ", and no other change is recorded"
+                                                  : "; `quoit admin history` lists other changes");
     return CLI_OK;
 }
 
@@ -468,10 +469,10 @@ const struct verb verb_admin_history = {
     .name = "admin history",
     .usage = "",
     .summary = "Who changed the cluster and when, and what the steward did.",
-    .about =
-        ABOUT_JOBS "\n"
-                   "Below the jobs come the last changes that needed none, such as drops, with who\n"
-                   "made them. Then comes what the steward did by itself, each with its reason.",
+    .about = ABOUT_JOBS
+    "\n"
+    "Below the jobs come the last changes that needed none, such as drops, with who\n"
+    "made them. Then comes what the steward did by itself, each with its reason.",
     .examples = "  quoit admin history\n"
                 "  quoit admin history -o json | jq '.steward[-1]'\n",
     JOBS_TAKE,

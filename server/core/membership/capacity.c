@@ -33,7 +33,8 @@ struct capacity capacity_of(const struct wire_ring *ring, const struct wire_acce
         {"partitions", n_own, LIMIT_PARTITIONS_MAX - wire_ring_n_shared(ring),
          "partitions for buckets",
          "quoit admin partitions lists them. With quoit admin bucket set, give time buckets a "
-         "shorter --keep or fewer --parts, and others a larger --split-size; or merge or drop some"},
+         "shorter --keep or fewer --parts, and others a larger --split-size; or merge or drop "
+         "some"},
         {"bound_bytes", n_bound_bytes, LIMIT_BOUNDS_BYTES, "bytes for the bounds of partitions",
          "merge or drop partitions whose bounds are long; quoit admin partitions lists them"},
         {"buckets", ring->n_buckets, LIMIT_BUCKETS_MAX, "buckets",

@@ -13,9 +13,9 @@
  * incoming bytes on top of its current data. Most plans have the fewest steps that their shares
  * allow. Then no node both gives and takes slots, so this estimate is exact, in any order of steps.
  */
-#include "server/core/placement/plan_impl.h"
 #include "proto/chars.h"
 #include "server/core/placement/partitions.h"
+#include "server/core/placement/plan_impl.h"
 
 /* Scratch memory for the tables, claims and ranked steps of the largest ring: 16384 partitions x
  * 8. */

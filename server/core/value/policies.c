@@ -110,7 +110,8 @@ static bool keeps_too_many(const struct wire_policy *held, const struct wire_pol
 {
     if (!held->every || !held->keep_ms)
         return false;
-    return !p->keep_ms || (p->keep_ms > held->keep_ms && policies_n_kept(p) > TENANT_PARTITIONS_MAX);
+    return !p->keep_ms ||
+           (p->keep_ms > held->keep_ms && policies_n_kept(p) > TENANT_PARTITIONS_MAX);
 }
 
 /* A setting that the cluster's administrator has made may be repeated, and made more modest. */

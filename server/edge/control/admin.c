@@ -324,18 +324,23 @@ void admin_ordered(struct admin *a, struct control *c, const struct rebalancer_e
 
 /* ---- orders -------------------------------------------------------------------------------- */
 
-/* The requester of a change: "user@host" as this node has seen it. If nobody is logged in, what the
- * client has said, or else the host alone. */
+static struct slice host_of(const struct asker *asker)
+{
+    const char *port = strrchr(asker->from, ':');
+
+    return slice_of(asker->from, port ? (size_t)(port - asker->from) : strlen(asker->from));
+}
+
+/* The requester of a change: "user@host" as this node has seen it, or `said` if nobody is logged
+ * in. */
 static struct slice requester(const struct asker *asker, struct slice said,
                               char text[LIMIT_JOB_BY_BYTES + 1])
 {
-    const char *port = strrchr(asker->from, ':');
-    int host_len = (int)(port ? (size_t)(port - asker->from) : strlen(asker->from));
+    int host_len = (int)host_of(asker).len;
 
-    if (!asker->user[0] && said.len)
+    if (!asker->user[0])
         return said;
-    if (snprintf(text, LIMIT_JOB_BY_BYTES + 1, "%s%s%.*s", asker->user, asker->user[0] ? "@" : "",
-                 host_len, asker->from) < 0)
+    if (snprintf(text, LIMIT_JOB_BY_BYTES + 1, "%s@%.*s", asker->user, host_len, asker->from) < 0)
         return slice_str(asker->user);
     return slice_str(text);
 }
@@ -344,6 +349,7 @@ static struct slice requester(const struct asker *asker, struct slice said,
 static void order(struct control *c, const struct asked *asked, struct rebalancer_event event,
                   struct planned *planned, admin_answer then)
 {
+    const struct asker *asker = &asked->letter->u.question.asker;
     struct admin *a = &c->admin;
     struct admin_order *o = calloc(1, sizeof(*o));
     char text[LIMIT_JOB_TEXT_BYTES + 1], by[LIMIT_JOB_BY_BYTES + 1];
@@ -367,7 +373,7 @@ static void order(struct control *c, const struct asked *asked, struct rebalance
     if (!planned) {
         change_audit_words(c, asked->letter, text, sizeof(text));
         event.u.order.text = slice_str(text);
-        event.u.order.by = requester(&asked->letter->u.question.asker, (struct slice){0}, by);
+        event.u.order.by = requester(asker, host_of(asker), by);
     }
     event.u.order.id = o->id;
     event.u.order.until_ms = asked->until_ms;

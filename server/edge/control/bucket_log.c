@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "proto/number.h"
 #include "server/core/placement/cuts.h"
 #include "server/core/value/indexes.h"
 #include "server/core/value/policies.h"
@@ -72,6 +73,7 @@ static void tell_deeds(struct logger *log, const struct wire_ring *before,
             log_info(log, "the steward has acted", "did=%s bucket=%s what=%s why=%s",
                      LOG_SLICE(d->verb), LOG_SLICE(d->bucket), LOG_SLICE(d->what),
                      LOG_SLICE(d->why));
+        known = max_u64(known, d->number); /* an operator's change repeats the number */
     }
 }
 

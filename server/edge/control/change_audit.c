@@ -334,7 +334,8 @@ static void say_request(struct words *w, const struct control *c, struct slice b
     arena_deinit(&arena);
 }
 
-void change_audit_words(const struct control *c, const struct letter *letter, char *ret, size_t size)
+void change_audit_words(const struct control *c, const struct letter *letter, char *ret,
+                        size_t size)
 {
     struct words w = {0};
 

@@ -53,9 +53,10 @@ static bool knows_all(const struct work *w, uint32_t bucket)
     bool is_telling = has_keys_in_bounds(w->ring, bucket);
 
     bucket = base ? base : bucket;
-    return w->is_free || (w->user && (access_has(w->user, RIGHT_MONITOR, 0, all) ||
-                                      (!is_telling && access_has(w->user, RIGHT_ADMIN, bucket, all)) ||
-                                      access_has(w->user, RIGHT_READ, bucket, all)));
+    return w->is_free ||
+           (w->user && (access_has(w->user, RIGHT_MONITOR, 0, all) ||
+                        (!is_telling && access_has(w->user, RIGHT_ADMIN, bucket, all)) ||
+                        access_has(w->user, RIGHT_READ, bucket, all)));
 }
 
 static bool is_asked_for(const struct wire_map_request *request, uint32_t bucket)

@@ -2,8 +2,8 @@
 #ifndef QUOIT_EDGE_STATUS_H
 #define QUOIT_EDGE_STATUS_H
 
-#include "server/core/membership/verdict.h"
 #include "server/core/membership/capacity.h"
+#include "server/core/membership/verdict.h"
 
 struct control;
 struct letter;

@@ -87,7 +87,8 @@ struct door {
     uint64_t note_ms;               /* when its certificate is next noted as in use */
     struct door_bill *bills;        /* of unanswered requests that are under a limit */
     size_t n_bills, bills_cap;
-    uint64_t refused_ms; /* rates have refused all its requests since then; 0: the last has passed */
+    uint64_t
+        refused_ms; /* rates have refused all its requests since then; 0: the last has passed */
     char name[LIMIT_NAME_BYTES + 1];
     uint8_t hash[ACCESS_SECRET_BYTES]; /* CHECKING, PASSWORD: the user's, when the login began */
 };

@@ -241,12 +241,12 @@ static const char *warning_of(const char *name, uint32_t parts, struct wire_poli
     struct wire_layout layout = {SCHEME_LIST, .parts = parts};
     const struct wire_ring *w;
 
-    assert_int_equal(order_bucket(&rig, 1,
-                                  (struct wire_bucket_request){
-                                      .order = BUCKET_CREATE_OWN,
-                                      .bucket = {.name = slice_str(name), .policy = &policy},
-                                      .layout = &layout}),
-                     0);
+    assert_int_equal(
+        order_bucket_at_1(&rig, (struct wire_bucket_request){.order = BUCKET_CREATE_OWN,
+                                                             .bucket = {.name = slice_str(name),
+                                                                        .policy = &policy},
+                                                             .layout = &layout}),
+        0);
     w = ring_wire(rig.ring);
     periods_warn(w, w->buckets[wire_ring_find_bucket(w, slice_str(name))], rig_wall_ms(&rig), text);
     return text;
