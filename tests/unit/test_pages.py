@@ -69,7 +69,7 @@ def readme_leads_to_every_page(root):
 
 def symptoms_are_the_words_of_status(root):
     source = "".join(file.read_text(encoding="utf-8")
-                     for name in ("trouble*.c", "skew.c", "../limits/quota_words.c")
+                     for name in ("trouble*.c", "skew.c", "capacity.c", "../limits/quota_words.c")
                      for file in root.glob(f"server/core/membership/{name}"))
     sentences = re.sub(r'"\s+"', "", source)
     rows = re.findall(r"^\|.*", prose(root / "docs/troubleshooting.md"), re.M)
