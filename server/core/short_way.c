@@ -99,6 +99,8 @@ static bool serves_peer(const struct worker *w, const struct wire_peer *msg, uin
 
     if (msg->type != PEER_GET || msg->term || waited_ms >= msg->deadline_ms)
         return false;
+    if (w->has_switch && msg->ring_epoch < ring_epoch(w->ring))
+        return false;
     ret->left_ms = msg->deadline_ms - waited_ms;
     return find_slot(w, &msg->u.get.key, ret) && asked->partition == own->partition &&
            asked->slot == own->slot && asked->incarnation == own->incarnation &&

@@ -16,6 +16,7 @@
 #include "server/core/request/coordinator.h"
 #include "server/core/request/delay.h"
 #include "server/core/request/op.h"
+#include "server/core/request/pause.h"
 #include "server/core/request/write_back.h"
 #include "server/core/seam/settle.h"
 #include "server/core/short_way.h"
@@ -462,6 +463,8 @@ static void recv_ring(struct worker *w, const struct event *in)
     w->ring = ring_ref(ring);
     w->has_strong = ring_has_strong_bucket(ring);
     w->has_switch = switches_any(ring_wire(ring));
+    if (w->has_switch && held)
+        pause_recv_ring(w, held);
     note_zones(w);
     antientropy_recv_ring(w);
     purge_recv_ring(w);

@@ -43,6 +43,11 @@ int handover_resume(struct copy *c)
     struct quoit_result r;
 
     while (order(c, QUOIT_SWITCH_RESUME, &r) < 0) {
+        /* After the exchange, the nodes refuse while those that are down could serve old values. */
+        if (r.code == -QUOIT_ERR_REFUSED && c->is_switched &&
+            (interrupted() || clock_ms() >= last_ms))
+            return report_exit(CLI_PARTIAL, "%s: %s.", c->what.s,
+                               text_shown(slice_str(r.text), CLI_REASON_BYTES).s);
         if (r.code == -QUOIT_ERR_DENIED || clock_ms() >= last_ms)
             return report_exit(CLI_UNKNOWN,
                                "%s: %s MAY STILL BE PAUSED, and take no write: %s. To end that, "
@@ -212,7 +217,8 @@ static bool is_member_absent(struct copy *c)
     return quoit_status(c->cli->q, false, &options, &r) == 0 && copy_absent_member(r.status);
 }
 
-/* The cluster ends the pause when all members know of the exchange, so never if one is dead. */
+/* The cluster ends the pause when all members know of the exchange, so never if one is dead. The
+ * nodes judge whether a resume is safe then. */
 static int await_writes(struct copy *c)
 {
     uint64_t epoch = c->source.state.pause, last_ms = clock_ms() + c->cli->config.timeout_ms;

@@ -234,8 +234,11 @@ const struct wire_id *rebalancer_driver(const struct rebalancer *r);
 bool rebalancer_drives(const struct rebalancer *r);
 
 /* ---- rebalancer_switch.c: for the bucket order that is held */
-/* True if it is a pause or a switch, and a member is not reached. Writes the order's `why` then. */
+/* True if it is a pause or a switch, and a member is not reached; or a resume that too few members
+ * have allowed. Writes the order's `why` then. */
 bool switch_lacks_member(struct rebalancer *r);
+/* True while it is a resume that members which are up can still allow. This node asks them. */
+bool switch_awaits_members(const struct rebalancer *r);
 /* Carries out a pause, switch or resume in the next ring. 0 or negative. */
 int switch_edit(struct rebalancer *r, struct wire_ring *next, struct arena *arena);
 

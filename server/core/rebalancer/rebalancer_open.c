@@ -25,7 +25,7 @@
 
 static bool is_asking(const struct rebalancer *r)
 {
-    return r->opening.all.epoch != 0 && rebalancer_drives(r);
+    return r->opening.all.epoch != 0 && (rebalancer_drives(r) || switch_awaits_members(r));
 }
 
 static bool have_all_answered(const struct rebalancer *r)

@@ -423,7 +423,7 @@ static void change_definitions(struct rebalancer *r)
     struct rebalancer_order_held *o = &r->order;
     int rc;
 
-    if (!put_is_free(r))
+    if (!put_is_free(r) || switch_awaits_members(r))
         return;
     if (o->is_unknown) { /* a proposal may have won: a later one of that name is another one */
         o->bucket.bucket.id = o->bucket_id;
@@ -565,6 +565,8 @@ static void give_up(struct rebalancer *r)
     } else if (o->order == ORDER_LEVEL && !level_is_marked(r)) {
         level_tell_missing(r);
         finish(r, -ERR_REFUSED, o->why);
+    } else if (switch_awaits_members(r) && switch_lacks_member(r)) {
+        finish(r, -ERR_REFUSED, o->why);
     } else {
         finish(r, -ERR_NO_QUORUM, NULL);
     }
@@ -599,7 +601,7 @@ uint64_t orders_deadline_ms(const struct rebalancer *r)
 
     if (r->order.phase == ORDER_NONE)
         return REBALANCER_NEVER;
-    if (r->order.order == ORDER_LEVEL && !level_is_marked(r))
+    if ((r->order.order == ORDER_LEVEL && !level_is_marked(r)) || switch_awaits_members(r))
         return r->order.until_ms;
     return r->order.phase == ORDER_WAITING && free_ms < r->order.until_ms ? free_ms
                                                                           : r->order.until_ms;

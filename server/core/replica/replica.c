@@ -28,7 +28,8 @@
  * slot whose store was accepted as suspect refuses all that concerns a strong bucket, and its move.
  *
  * A dropped bucket is refused, also after the read: its records may be gone here already, and a
- * coordinator with an older ring must not take that for an answer.
+ * coordinator with an older ring must not take that for an answer. A retired bucket is refused to a
+ * sender with an older ring, which may take it for the bucket in use (../value/switches.h, C2).
  *
  * A first-hand put (stamped by a coordinator for a client) is refused if its clock is too far ahead
  * of ours. A record that arrives as state is merged whatever its time, and moves no clock.
@@ -41,6 +42,7 @@
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
 #include "server/core/upkeep/journal.h"
+#include "server/core/value/switches.h"
 #include <assert.h>
 
 /* ---- pending table ------------------------------------------------------------------------- */
@@ -322,6 +324,13 @@ static bool is_barred(const struct worker *w, const struct wire_peer *msg)
             (move && move->incarnation == filling_of(msg)));
 }
 
+static bool may_miss_switch(const struct worker *w, const struct wire_peer *msg)
+{
+    return w->has_switch && msg->ring_epoch < ring_epoch(w->ring) &&
+           switches_is_retired(ring_wire(w->ring),
+                               msg->type == PEER_LEAD ? msg->u.lead.key.bucket : bucket_of(msg));
+}
+
 int pending_check_read(const struct worker *w, const struct pending *p, int error)
 {
     if (ring_has_dropped(w->ring, p->bucket))
@@ -482,6 +491,8 @@ bool replica_admits(struct worker *w, struct addr from, const struct wire_peer *
         err = ERR_NOT_YET;
     if (!err && ring_has_dropped(w->ring, bucket_of(msg)))
         err = ERR_UNKNOWN_BUCKET;
+    if (!err && may_miss_switch(w, msg))
+        err = ERR_NOT_YET;
     if (!err && is_barred(w, msg))
         err = ERR_SUSPECT;
     if (err) {

@@ -87,6 +87,7 @@ struct op *op_new(struct worker *w)
     op->is_strong = false;
     op->is_inside = false;
     op->is_entry = false;
+    op->is_stale = false;
     op->stage = STAGE_NEW;
     op->round = 0;
     op->watch_ms = w->now_ms + w->watch_ms;
@@ -466,6 +467,10 @@ static void answer(struct worker *w, const struct op *op, const struct op *asker
     /* Here, since the gets that share a reply may differ in what they take. */
     if (res->type == RESULT_GET && res->u.get.type && !op->any_type) {
         refusal = (struct wire_response){.error = op_error(w, op, ERR_WRONG_TYPE)};
+        res = &refusal;
+    }
+    if (op->is_stale) {
+        refusal = (struct wire_response){.error = op_error(w, op, ERR_NOT_YET)};
         res = &refusal;
     }
     res->id = op->id;

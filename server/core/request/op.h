@@ -223,6 +223,7 @@ struct op {
     bool is_inside; /* the worker has asked for itself: `tell` gets the reply */
     bool is_entry;  /* a write of an entry of a global index (entry.h) */
     bool any_type;  /* get: its client takes a hash or set too */
+    bool is_stale;  /* a read whose bucket was retired since it began: pause_recv_ring */
     uint8_t kind;   /* enum wire_op */
     uint8_t level;
     uint8_t stage; /* enum op_stage */

@@ -74,6 +74,33 @@ bool pause_refuses(struct worker *w, uint64_t conn, const struct wire_request *r
     return res.error.code != 0;
 }
 
+/* ---- the reads that were taken before ------------------------------------------------------ */
+
+static bool is_newly_retired(const struct worker *w, const struct ring *held, uint32_t id)
+{
+    return switches_is_retired(ring_wire(w->ring), id) && !switches_is_retired(ring_wire(held), id);
+}
+
+static bool reads_retired(const struct worker *w, const struct ring *held, const struct op *op)
+{
+    const struct wire_txn_request *txn;
+
+    if (op->stage != STAGE_TXN)
+        return !op_writes((enum wire_op)op->kind) && is_newly_retired(w, held, op->key.bucket);
+    txn = op->strong.inside->items;
+    for (size_t i = 0; i < txn->n_items; i++)
+        if (is_newly_retired(w, held, txn->items[i].key.bucket))
+            return !wire_txn_writes(txn);
+    return false;
+}
+
+void pause_recv_ring(struct worker *w, const struct ring *held)
+{
+    for (struct op *op = w->ops; op < w->ops + w->ops_high; op++)
+        if (op->used && reads_retired(w, held, op))
+            op->is_stale = true;
+}
+
 /* ---- the writes that were taken before ----------------------------------------------------- */
 
 /* The epoch up to which a request for this bucket may be under way. */

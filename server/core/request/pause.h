@@ -5,7 +5,8 @@
  *
  *   paused    No write, and no transaction that writes anywhere: its conditions would go stale.
  *   ending    No transaction at all, which might see the retired bucket beside a later write.
- *   retired   SWITCHED, unless the request says that it means this bucket itself.
+ *   retired   SWITCHED, unless the request says that it means this bucket itself. A read that was
+ *             under way ends with NOT_YET, and its retry gets SWITCHED.
  *
  * Only for a worker with has_switch. Private to server/core.
  */
@@ -20,5 +21,7 @@ struct wire_error pause_error(const struct worker *w, const struct wire_request 
  * checks. */
 bool pause_refuses(struct worker *w, uint64_t conn, const struct wire_request *req,
                    struct effects *out);
+/* Marks the reads under way whose bucket the new ring has retired (C3). held: the ring before. */
+void pause_recv_ring(struct worker *w, const struct ring *held);
 
 #endif

@@ -5,6 +5,7 @@
 #include "proto/number.h"
 #include "server/core/value/buckets.h"
 #include "server/core/value/indexes.h"
+#include "server/core/value/quorum.h"
 #include "server/core/value/ring_limits.h"
 
 #define SWITCHES_LIMITED                                                                           \
@@ -45,6 +46,11 @@ bool switches_involve(const struct wire_ring *ring, uint32_t id)
             return true;
     }
     return false;
+}
+
+bool switches_is_retired(const struct wire_ring *ring, uint32_t id)
+{
+    return successor_of(ring, id) != NULL;
 }
 
 struct wire_error switches_error(const struct bucket *successor)
@@ -259,4 +265,52 @@ int switches_end_wait(struct wire_ring *ring, uint64_t epoch, struct arena *aren
             b->pause = (struct bucket_pause){0};
     }
     return 0;
+}
+
+/* ---- resuming without all members ---------------------------------------------------------- */
+
+static bool has_quorum(const struct wire_ring *ring, uint32_t partition, const bool *has_confirmed)
+{
+    uint32_t n_counted = 0, n_confirmed = 0;
+
+    for (size_t at = partition * (size_t)ring->n_slots, s = 0; s < ring->n_slots; s++, at++) {
+        n_counted += ring->slot_state[at] == SLOT_READY || ring->slot_state[at] == SLOT_REPLACING;
+        n_confirmed += ring->slot_state[at] == SLOT_READY && has_confirmed[ring->slot_member[at]];
+    }
+    return n_confirmed >= quorum_need(LEVEL_QUORUM, n_counted);
+}
+
+/* True if the members that have not confirmed can finish no read of the bucket at quorum. A row
+ * that waits may still be closed for them. */
+static bool is_fenced(const struct wire_ring *ring, uint32_t bucket, const bool *has_confirmed)
+{
+    for (uint32_t p = 0; !bucket_is_own(bucket) && p < wire_ring_n_shared(ring); p++)
+        if (!has_quorum(ring, p, has_confirmed))
+            return false;
+    for (size_t i = 0; i < ring->n_bounds; i++) {
+        uint32_t p = ring->bounds[i].partition;
+
+        if (ring->bounds[i].bucket != bucket)
+            continue;
+        if (p == 0 || wire_ring_row(ring, p)->waits_for || !has_quorum(ring, p, has_confirmed))
+            return false;
+    }
+    return true;
+}
+
+bool switches_may_resume(const struct wire_ring *ring, const struct wire_bucket_request *order,
+                         const bool *has_confirmed)
+{
+    bool have_all = true;
+
+    for (size_t i = 0; i < ring->n_members; i++)
+        have_all &= has_confirmed[i];
+    for (size_t i = 0; i < n_defined(ring) && !have_all; i++) {
+        const struct bucket *b = &ring->definitions[i];
+
+        if (is_resumed(ring, b, order) && !b->pause.copy && successor_of(ring, b->id) &&
+            !is_fenced(ring, b->id, has_confirmed))
+            return false;
+    }
+    return true;
 }

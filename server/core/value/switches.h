@@ -7,7 +7,22 @@
  * A paused bucket takes no write from clients (../request/pause.h). Once it is quiet, every
  * acknowledged write is stored, and the copy can be completed. SWITCH exchanges the names, unless
  * the pause is another by then. NEW takes no write until all members know that, because one that
- * does not would still answer from OLD. RESUME ends a pause at any point, and undoes no switch.
+ * does not would still answer from OLD. RESUME ends a pause, and undoes no switch.
+ *
+ * **Why no read at quorum misses a write to NEW** (tests/spin/cutover.pml). A member that has not
+ * heard of the switch has the pause, so it can only read OLD. Three rules stop that:
+ *
+ *   C1  After SWITCH, RESUME needs a majority of the replicas of each partition of OLD to have
+ *       confirmed the switch. Closed keys have no replicas, so then it needs all members.
+ *   C2  A replica that knows OLD as retired refuses a sender with an older ring (../replica/).
+ *   C3  A worker that learns of the switch fails its reads of OLD that are under way, since their
+ *       next requests would pass C2. So does a leader for the reads that were handed to it.
+ *
+ * A read that begins after a write to NEW needs a quorum, which meets the majority of C1. That
+ * replica refuses by C2, or the sender has learned of the switch, and C3 applies. The reader's ring
+ * may have other replicas than the ring of C1. But a slot that has moved is sealed at its old
+ * holder, a finished replacement has fenced the old quorums, and a split or merge keeps the nodes.
+ * A majority of n + 1 replicas meets each majority of the n before a growth.
  *
  * Programs hold ids, so NEW lists OLD's id among its **formers**, also after OLD is dropped. A
  * request with such an id is refused with SWITCHED, which names NEW.
@@ -32,6 +47,8 @@ bool switches_any(const struct wire_ring *ring);
 const struct bucket *switches_bucket(const struct wire_ring *ring, uint32_t id);
 /* True if the bucket is paused, or another is paused for it. */
 bool switches_involve(const struct wire_ring *ring, uint32_t id);
+/* True if a switch has given the bucket's place to another. */
+bool switches_is_retired(const struct wire_ring *ring, uint32_t id);
 /* SWITCHED, with the successor's id as its limit and its kind as `actual`. */
 struct wire_error switches_error(const struct bucket *successor);
 
@@ -46,5 +63,8 @@ int switches_change(struct wire_ring *ring, const struct wire_bucket_request *or
 uint64_t switches_awaited(const struct wire_ring *ring);
 /* All members have reached this epoch. 0 or -ERR_NO_MEMORY. */
 int switches_end_wait(struct wire_ring *ring, uint64_t epoch, struct arena *arena);
+/* C1 for a RESUME. has_confirmed: by member, whether it has reached the awaited epoch. */
+bool switches_may_resume(const struct wire_ring *ring, const struct wire_bucket_request *order,
+                         const bool *has_confirmed);
 
 #endif

@@ -128,8 +128,63 @@ static void the_second_wait_outlasts_transactions_that_read_the_old_bucket(void 
     assert_false(has_reached(s, C));
     assert_int_equal(ask(s, B, "put d 1"), ERR_NOT_YET);
     assert_int_equal(ask(s, B, "get d"), 0);
-    assert_string_equal(txn_go_on(s), "done - -");
+    assert_string_equal(txn_go_on(s), "NOT_YET");
     assert_true(has_reached(s, C));
+}
+
+/* Pauses the bucket, in which a is 1. The next ring lets the copy take writes, and nobody has it. */
+static void switch_unheard(struct txn_scene *s)
+{
+    txn_do(s, A, "put a 1");
+    step(s, BUCKET_PAUSE);
+    next_ring(s, BUCKET_SWITCH, s->strong->bucket, s->other);
+    next_ring(s, BUCKET_RESUME, s->strong->bucket, s->other);
+}
+
+static void publish_but_to_c(struct txn_scene *s)
+{
+    cluster_publish(s->c, A);
+    cluster_publish(s->c, B);
+    cluster_settle(s->c);
+}
+
+static void a_node_that_has_missed_the_switch_gets_no_quorum_for_the_old_bucket(void **state)
+{
+    struct txn_scene *s = *state;
+
+    switch_unheard(s);
+    publish_but_to_c(s);
+    assert_int_equal(ask(s, C, "get a"), ERR_DEADLINE);
+    assert_string_equal(txn_ask(s, C, "get a; get b"), "DEADLINE");
+    assert_int_equal(ask(s, C, "get o"), 0);
+}
+
+static void its_read_ends_when_it_hears_of_the_switch(void **state)
+{
+    struct txn_scene *s = *state;
+    struct wire_request get;
+
+    switch_unheard(s);
+    publish_but_to_c(s);
+    get = txn_plain(s, "get a");
+    cluster_request(s->c, C, &get);
+    txn_publish(s);
+    cluster_await_answer(s->c);
+    assert_int_equal(s->c->answer.error, ERR_NOT_YET);
+    assert_int_equal(ask(s, C, "get a"), ERR_SWITCHED);
+}
+
+static void a_leader_that_hears_of_the_switch_ends_the_reads_of_others(void **state)
+{
+    struct txn_scene *s = *state;
+
+    switch_unheard(s);
+    strong_hold(s->strong, PEER_GET, A, ANY);
+    txn_begin(s, 0, C, "get a; get o");
+    publish_but_to_c(s);
+    txn_mend(s);
+    cluster_release(s->c);
+    assert_string_equal(txn_await(s, 0), "DEADLINE");
 }
 
 static void a_node_that_has_missed_the_switch_takes_no_write_for_the_copy(void **state)
@@ -188,6 +243,11 @@ int main(void)
         TXN_TEST(a_write_to_another_bucket_delays_no_pause),
         TXN_TEST(a_read_finishes_a_committed_intent_during_the_pause),
         TXN_TEST(the_second_wait_outlasts_transactions_that_read_the_old_bucket),
+        cmocka_unit_test_setup_teardown(
+            a_node_that_has_missed_the_switch_gets_no_quorum_for_the_old_bucket, setup_with_glances,
+            txn_scene_teardown),
+        TXN_TEST(its_read_ends_when_it_hears_of_the_switch),
+        TXN_TEST(a_leader_that_hears_of_the_switch_ends_the_reads_of_others),
         TXN_TEST(a_node_that_has_missed_the_switch_takes_no_write_for_the_copy),
         cmocka_unit_test_setup_teardown(a_retired_id_is_refused_unless_it_is_meant,
                                         setup_with_glances, txn_scene_teardown),

@@ -213,6 +213,75 @@ static void a_resume_ends_the_second_wait_and_keeps_the_switch(void **state)
     assert_int_equal(id_of("a"), copy);
 }
 
+/* Switches `from` to the copy. Nodes 2 and 3 do not confirm that if they lag. */
+static void switch_with_lags(uint32_t from, bool second, bool third)
+{
+    old = from;
+    assert_int_equal(step(BUCKET_PAUSE, old, copy, 0), 0);
+    rig.nodes[2].lags = second;
+    rig.nodes[3].lags = third;
+    assert_int_equal(step(BUCKET_SWITCH, old, copy, bucket(old).pause.epoch), 0);
+}
+
+/* Node 3 is not the driver, so it has no answers yet. */
+static void resume_at_3(void)
+{
+    struct rebalancer_event event = {.type = REBALANCER_ORDER};
+
+    event.u.order.order = ORDER_BUCKET;
+    event.u.order.until_ms = rig.now_ms + UNTIL_MS;
+    event.u.order.bucket = (struct wire_bucket_request){
+        .order = BUCKET_RESUME, .bucket = {.id = old, .name = slice_str("any")}};
+    rig.nodes[3].done = false;
+    feed(&rig, 3, event);
+    settle(&rig);
+}
+
+static void no_resume_while_nodes_that_are_down_could_read_the_old_bucket(void **state)
+{
+    switch_with_lags(old, true, true);
+    set_up(&rig, 2, false);
+    set_up(&rig, 3, false);
+    assert_refused(step(BUCKET_RESUME, old, 0, 0), "removed: n2, n3");
+    assert_refused(step(BUCKET_RESUME, copy, 0, 0), "removed: n2, n3");
+    assert_true(bucket(copy).pause.epoch);
+}
+
+static void a_resume_at_any_node_waits_for_a_majority_of_the_old_replicas(void **state)
+{
+    switch_with_lags(old, true, true);
+    resume_at_3();
+    pass(&rig, UNTIL_MS);
+    ASSERT_DONE(3, -ERR_REFUSED);
+    assert_non_null(strstr(rig.nodes[3].why, "removed: n2, n3"));
+    resume_at_3();
+    assert_false(rig.nodes[3].done);
+    rig.nodes[2].lags = false;
+    pass(&rig, 200);
+    ASSERT_DONE(3, 0);
+    assert_false(bucket(copy).pause.epoch);
+}
+
+static void one_partition_without_a_majority_stops_a_resume(void **state)
+{
+    struct wire_layout layout = {.scheme = SCHEME_HASH, .parts = 3, .replicas = 1};
+
+    switch_with_lags(create_own(&rig, "own", BUCKET_STRONG, layout), false, true);
+    set_up(&rig, 3, false);
+    assert_refused(step(BUCKET_RESUME, old, 0, 0), "removed: n3");
+}
+
+static void closed_keys_make_a_resume_need_all_members(void **state)
+{
+    struct slice listed = slice_str("eu");
+    struct wire_layout layout = {
+        .scheme = SCHEME_LIST, .listed = &listed, .n_listed = 1, .only_listed = true};
+
+    switch_with_lags(create_own(&rig, "own", BUCKET_STRONG, layout), false, true);
+    set_up(&rig, 3, false);
+    assert_refused(step(BUCKET_RESUME, old, 0, 0), "removed: n3");
+}
+
 /* ---- which buckets ------------------------------------------------------------------------- */
 
 static void what_cannot_be_switched_is_refused(void **state)
@@ -372,6 +441,10 @@ int main(void)
         TEST(a_node_that_is_down_stops_a_pause_and_a_switch_but_no_resume),
         TEST(the_copy_takes_no_write_until_all_know_of_the_switch),
         TEST(a_resume_ends_the_second_wait_and_keeps_the_switch),
+        TEST(no_resume_while_nodes_that_are_down_could_read_the_old_bucket),
+        TEST(a_resume_at_any_node_waits_for_a_majority_of_the_old_replicas),
+        TEST(one_partition_without_a_majority_stops_a_resume),
+        TEST(closed_keys_make_a_resume_need_all_members),
         TEST(what_cannot_be_switched_is_refused),
         TEST(no_partition_of_a_paused_bucket_is_dropped),
         TEST(all_earlier_ids_lead_to_the_bucket_that_has_the_name),
