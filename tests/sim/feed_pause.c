@@ -5,7 +5,7 @@
  *   quiet   from then until the ring that resumes, no member acknowledges a write to the bucket. So
  *           a reader that begins then has all of them, by the rule `ready` of feed_check.c
  *
- * The names are not exchanged, since the clients of the simulator know their buckets by id.
+ * The names are not exchanged here, but in cutover.c.
  */
 #include "tests/sim/feed.h"
 
@@ -53,16 +53,6 @@ static void decide(struct world *w, enum wire_bucket_order kind)
     rings_close_edit(w, &e, &arena);
 }
 
-static bool has_reached(const struct world *w, const struct node *n, uint64_t epoch)
-{
-    if (!n->alive || n->paused_us > w->now_us)
-        return false;
-    for (uint32_t i = 0; i < n->n_workers; i++)
-        if (worker_reached_epoch(n->workers[i]) < epoch)
-            return false;
-    return true;
-}
-
 /* True once all members have said so. */
 static bool ask_members(struct world *w)
 {
@@ -70,7 +60,7 @@ static bool ask_members(struct world *w)
     bool have_all = true;
 
     for (uint32_t i = 0; i < w->n_nodes; i++) {
-        p->reached |= (uint32_t)has_reached(w, &w->nodes[i], p->epoch) << i;
+        p->reached |= (uint32_t)node_has_reached(w, &w->nodes[i], p->epoch) << i;
         have_all &= (p->reached >> i & 1) || !members_has(w, w->n_rings - 1, &w->nodes[i]);
     }
     return have_all;

@@ -10,6 +10,7 @@
  *   --strong                      some keys lie in a strong bucket
  *   --copies                      the same, and a node's disk goes back to an earlier state
  *   --txn                         as --strong, with transactions
+ *   --cutover                     as --strong, or with --txn: the bucket is switched to a copy
  *   --partitions                  with any of these: most buckets have partitions of their own
  *   --feed                        with any of these too: readers keep copies of buckets
  *   --queries                     with any of these too: queries, and indexes
@@ -180,7 +181,8 @@ static const char *const cover_text[COVER_TRACE] = {"writes acknowledged",
                                                     "strong keys that a query has read",
                                                     "stories of a write that is never chosen",
                                                     "primaries changed by a balance",
-                                                    "moves of a balance"};
+                                                    "moves of a balance",
+                                                    "cutovers that did not wait for all"};
 static const char *const trace_text[TRACE_NO_ROOM + 1] = {
     "",
     "remote clocks not adopted",
@@ -275,6 +277,7 @@ static void run_minutes(struct report *r, double minutes)
 #define COVERS_FEED 12
 #define COVERS_QUERIES 8
 #define COVERS_BALANCE 8
+#define COVERS_CUTOVER 8
 
 enum mode {
     MODE_PLAIN,
@@ -323,13 +326,15 @@ static bool is_of_queries(uint32_t cover)
     return cover >= COVER_QUERY_ROW && cover < COVER_BALANCE_PRIMARY;
 }
 
-/* With --balance, --queries, --feed or --partitions, only its own lines count. A dozen fresh seeds
- * may miss some. */
+/* With --cutover, --balance, --queries, --feed or --partitions, only its own lines count. A dozen
+ * fresh seeds may miss some. */
 static int count_unseen(const struct report *r)
 {
     const uint64_t *covers = r->stats.covers;
     int zeros = 0;
 
+    if (r->options.cutover)
+        return r->n_seeds >= COVERS_CUTOVER && !covers[COVER_CUTOVER_EARLY];
     if (r->options.balance)
         return r->n_seeds >= COVERS_BALANCE &&
                !(covers[COVER_BALANCE_PRIMARY] && covers[COVER_BALANCE_MOVE]);
@@ -369,7 +374,8 @@ static int summary(const struct report *r)
         if (!text || !text[0] || mode_of_cover(i) > mode_of(r) ||
             (is_of_partitions(i) && !r->options.partitions) ||
             (is_of_feeds(i) && !r->options.feed) || (is_of_queries(i) && !r->options.queries) ||
-            (i >= COVER_BALANCE_PRIMARY && i < COVER_TRACE && !r->options.balance) ||
+            (i >= COVER_BALANCE_PRIMARY && i < COVER_CUTOVER_EARLY && !r->options.balance) ||
+            (i == COVER_CUTOVER_EARLY && !r->options.cutover) ||
             (mode_of_cover(i) == MODE_COPIES && !r->options.copies) ||
             (mode_of_cover(i) == MODE_SCANS && !r->options.scans))
             continue;
@@ -397,7 +403,7 @@ static int usage(void)
     fputs("usage: sim --seed N | --seeds A..B | --file PATH | --minutes M\n"
           "           [--nodes N] [--trace] [--twice] [--quiet] [--first] [--purge] [--moves]\n"
           "           [--expiry] [--scans | --strong | --copies | --txn] [--partitions] [--feed]\n"
-          "           [--queries] [--balance] [--skew]\n",
+          "           [--queries] [--balance] [--skew] [--cutover]\n",
           stderr);
     return 2;
 }
@@ -421,6 +427,8 @@ static int setting(struct report *r, char **argv, int left)
         return r->options.copies = r->options.strong = true;
     if (strcmp(argv[0], "--txn") == 0)
         return r->options.txn = r->options.strong = true;
+    if (strcmp(argv[0], "--cutover") == 0)
+        return r->options.cutover = r->options.strong = true;
     if (strcmp(argv[0], "--partitions") == 0)
         return r->options.partitions = true;
     if (strcmp(argv[0], "--feed") == 0)
@@ -501,13 +509,15 @@ int main(int argc, char **argv)
         }
         i += taken;
     }
-    if (!option || (r.options.scans && r.options.strong) || is_skew_mixed(&r))
+    if (!option || (r.options.scans && r.options.strong) || is_skew_mixed(&r) ||
+        (r.options.cutover && (r.options.feed || r.options.queries)))
         return usage();
     result = run_choice(&r, option, value);
     if (result)
         return result;
     zeros = summary(&r);
-    if (r.options.partitions || r.options.feed || r.options.queries || r.options.balance
+    if (r.options.partitions || r.options.feed || r.options.queries || r.options.balance ||
+                r.options.cutover
             ? count_unseen(&r) > 0
             : r.n_seeds >= covers_of_mode[mode_of(&r)] && zeros > 0) {
         printf("something that should have happened never did: see the zeros\n");

@@ -1,6 +1,6 @@
 # A few hundred fixed seeds and all that ever failed; fresh ones: sim --minutes. See README.md.
 sim_sources = files('ambush.c', 'balance.c', 'check.c', 'client.c', 'copies.c', 'disk.c',
-  'expiry.c', 'fault.c',
+  'cutover.c', 'expiry.c', 'fault.c',
   'heap.c', 'linear.c', 'main.c', 'members.c', 'net.c', 'node.c', 'orders.c', 'rings.c',
   'edits.c', 'parts.c', 'parts_check.c', 'parts_cuts.c', 'parts_orders.c', 'parts_slots.c',
   'scans.c', 'scans_check.c', 'scans_delete.c', 'scans_keys.c', 'search.c', 'stages.c',
@@ -58,6 +58,8 @@ sim_runs = {
   'partitions scans seeds': [[sim_command, '--partitions', '--scans'], '1..2', ['1..60']],
   'partitions strong seeds': [[sim_command, '--partitions', '--strong'], '1..2', ['1..15']],
   'partitions copies seeds': [[sim_command, '--partitions', '--copies'], '1..2', ['1..5']],
+  'cutover seeds': [[sim_command, '--cutover'], '1..3', ['1..40']],
+  'cutover txn partitions': [[sim_command, '--cutover', '--txn', '--partitions'], '1', ['1..15']],
   'feed partitions': [[sim_command, '--feed', '--partitions'], '3', ['1..12']],
   'feed txn': [[sim_command, '--feed', '--partitions', '--txn'], '3', ['2']],
   'feed scans': [[sim_command, '--feed', '--partitions', '--scans'], '2', []],

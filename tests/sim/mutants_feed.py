@@ -96,6 +96,17 @@ FEED_MUTANTS = {
         ("REACH is answered with a transaction in flight", CORE,
          "for (size_t i = 0; txn && i < txn->n_items; i++)", "for (size_t i = 0; false; i++)", 8),
     ],
+    # The rules of a cutover: server/core/value/switches.h
+    "sim --cutover": [
+        ("a cutover resumes without the nodes that are cut off", CORE,
+         "i < n_defined(ring) && !have_all; i++", "false; i++", 1),
+        ("one replica of each partition lets a cutover resume", CORE,
+         "return n_confirmed >= quorum_need(LEVEL_QUORUM, n_counted);", "return n_confirmed;", 1),
+        ("a replica serves a node that has missed the cutover", CORE,
+         "if (!err && may_miss_switch(w, msg))", "if (false)", 1),
+        ("a read goes on after its node has heard of the cutover", CORE,
+         "    if (op->is_stale) {", "    if (false) {", 1),
+    ],
 }
 
 # By the unit test that catches them.
@@ -145,6 +156,22 @@ FEED_STORY_MUTANTS = {
          STAMP, "records[i].state.version.hlc <= wish->since"),
         ("a strong record counts by its origin", CORE,
          STAMP, "state_shown_version(&records[i].state).hlc <= wish->since"),
+    ],
+    "unit/test_pause": [
+        ("the short way serves a node that has missed the cutover", CORE,
+         "    if (w->has_switch && msg->ring_epoch < ring_epoch(w->ring))\n", "    if (false)\n"),
+        ("a leader serves a node that has missed the cutover", CORE,
+         "msg->type == PEER_LEAD ? msg->u.lead.key.bucket : bucket_of(msg)", "bucket_of(msg)"),
+        ("a leader goes on with a read after it has heard of the cutover", CORE,
+         "ASKER_PEER && op->is_stale)", "ASKER_PEER && false)"),
+    ],
+    "unit/test_rebalancer_switch": [
+        ("the order to resume skips the wait of a cutover", CORE,
+         "return r->order.order == ORDER_BUCKET && r->order.bucket.order == BUCKET_RESUME &&",
+         "return false &&"),
+        ("a cutover resumes while closed keys can be read", CORE,
+         "        if (p == 0 || wire_ring_row(ring, p)->waits_for ||",
+         "        if (p == 0)\n            continue;\n        if ("),
     ],
     "unit/test_purge_feed": [
         # F5: each page checks the kept floor, and nothing above it goes

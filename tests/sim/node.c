@@ -44,6 +44,7 @@ static void reply(struct world *w, struct node *n, uint32_t worker, const struct
     struct item item = {.type = ITEM_ANSWER, .a = e->u.reply.conn};
 
     feed_pause_check_reply(w, n, item.a, &e->u.reply.response);
+    cutover_check_reply(w, n, item.a, &e->u.reply.response);
     if (w->history.calls[item.a].reader)
         feed_check_reply(w, n, worker, item.a, &e->u.reply.response);
     else if (!w->history.calls[item.a].querier)
@@ -267,6 +268,16 @@ void node_publish_first(struct world *w, struct node *n)
     n->ring = w->n_rings - 1;
     for (uint32_t k = 0; n->alive && k < n->n_workers; k++)
         node_tell(w, n, k, 0, (struct item){.type = ITEM_RING, .a = n->ring});
+}
+
+bool node_has_reached(const struct world *w, const struct node *n, uint64_t epoch)
+{
+    if (!n->alive || n->paused_us > w->now_us)
+        return false;
+    for (uint32_t i = 0; i < n->n_workers; i++)
+        if (worker_reached_epoch(n->workers[i]) < epoch)
+            return false;
+    return true;
 }
 
 static void recv_mail(struct world *w, struct node *n, struct item *item)

@@ -13,6 +13,7 @@
  *   parts    buckets with partitions of their own (parts.h)       feed     readers (feed.h)
  *   queries  queries and indexes (queries.h)        rests    keys rest, and disks refuse them
  *   balance  balances by load, beside any mode or as a story on twelve nodes
+ *   cutover  the strong bucket is switched to a copy, while nodes are cut off
  *   disk     store_mem behind delays, and a shadow of what is durable
  *
  * Everything that happens is an item on one heap, ordered by (time, sequence number); everything
@@ -247,7 +248,8 @@ enum cover {
     COVER_STORY_UNCHOSEN,
     COVER_BALANCE_PRIMARY, /* these two only in runs with --balance */
     COVER_BALANCE_MOVE,
-    COVER_TRACE, /* + enum trace_type */
+    COVER_CUTOVER_EARLY, /* only in runs with --cutover */
+    COVER_TRACE,         /* + enum trace_type */
     N_COVERS = COVER_TRACE + TRACE_NO_ROOM + 1
 };
 
@@ -311,7 +313,8 @@ enum item_type {
     ITEM_FEED,     /* a = key: the feed of its bucket is turned on or off */
     ITEM_QUERIER,  /* a = querier */
     ITEM_BALANCE,  /* see balance.c */
-    ITEM_INDEXER   /* an index is created, dropped or rebuilt */
+    ITEM_INDEXER,  /* an index is created, dropped or rebuilt */
+    ITEM_CUTOVER   /* see cutover.c */
 };
 
 /* ---- nodes ------------------------------------------------------------------------------- */
@@ -520,6 +523,7 @@ struct sim_options {
     bool queries;    /* values have fields, and buckets have indexes and are queried */
     bool balance;    /* balances by load change primaries and move slots */
     bool skew;       /* the run begins with the story of a skewed cluster */
+    bool cutover;    /* as strong, and that bucket is switched to a copy and back */
 };
 
 /* See rests.c. */
@@ -565,6 +569,7 @@ struct world {
     struct parts *parts;       /* the same */
     struct feed_run *feed;     /* the same */
     struct queries *queries;   /* the same */
+    struct cutover *cutover;   /* the same */
     struct rests rests;
     uint32_t salts[SIM_KEYS_MAX]; /* with --skew: they put each key into its partition */
     uint32_t n_strong_keys;       /* the last of n_keys */
@@ -622,6 +627,8 @@ bool node_is_owner(const struct world *w, const struct node *n, uint32_t worker,
 void node_publish(struct world *w, struct node *n, uint32_t ring);
 /* Its workers get the newest ring before anybody else. */
 void node_publish_first(struct world *w, struct node *n);
+/* True if it would answer a PEER_REACH for this epoch now. */
+bool node_has_reached(const struct world *w, const struct node *n, uint64_t epoch);
 
 void disk_init(struct world *w, struct node *n);
 void disk_deinit(struct node *n);
@@ -865,6 +872,19 @@ void copies_accept_loss(struct world *w, const struct node *n);
 void copies_tell(struct world *w);
 /* True while the node runs on an image of its disk. */
 bool copies_is_old(const struct world *w, const struct node *n);
+
+/* Only for runs with --cutover. */
+void cutover_act(struct world *w);
+
+/* These do nothing, and draw nothing, in other runs. */
+void cutover_init(struct world *w);
+/* True if it has put this ITEM_PUBLISH off. */
+bool cutover_delays_ring(struct world *w, const struct item *item);
+/* A node is about to answer. */
+void cutover_check_reply(struct world *w, const struct node *n, uint64_t id,
+                         const struct wire_response *res);
+/* When all is healed: waits until the bucket is back in its place. */
+void cutover_finish(struct world *w);
 
 /* Only for runs with --partitions. */
 uint32_t parts_partition(const struct world *w, uint32_t key);

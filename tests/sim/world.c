@@ -134,7 +134,8 @@ static void dispatch_world(struct world *w, struct item *item)
         client_act(w, (uint32_t)item->a);
         return;
     case ITEM_PUBLISH:
-        node_publish(w, &w->nodes[item->node], (uint32_t)item->a);
+        if (!cutover_delays_ring(w, item))
+            node_publish(w, &w->nodes[item->node], (uint32_t)item->a);
         return;
     case ITEM_DRIVE:
         rings_act(w);
@@ -194,6 +195,9 @@ static void dispatch_world(struct world *w, struct item *item)
         return;
     case ITEM_BALANCE:
         balance_act(w);
+        return;
+    case ITEM_CUTOVER:
+        cutover_act(w);
         return;
     case ITEM_FEED:
         feed_turn(w, (uint32_t)item->a);
@@ -300,6 +304,7 @@ static void build(struct world *w)
     strong_draw_keys(w);
     feed_init(w);
     queries_init(w);
+    cutover_init(w);
     parts_init(w);
     balance_init(w);
     fault_init(w);
@@ -432,6 +437,7 @@ static void run(struct world *w)
         set_clients(w, false);
     fault_heal(w);
     run_until(w, w->now_us + (w->enabled[FAULT_BAD_CLOCK] ? 9 : 5) * SECOND);
+    cutover_finish(w);
     finish_steps(w);
     if (w->compare_ms) {
         run_until(w, w->now_us + (w->was_silent ? 20 : 12) * SECOND);
@@ -490,6 +496,7 @@ static void demolish(struct world *w)
     feed_free(w);
     queries_free(w);
     free(w->copies);
+    free(w->cutover);
     free(w->parts);
     for (uint32_t i = 0; i < w->n_nodes; i++)
         node_deinit(w, &w->nodes[i]);
