@@ -73,6 +73,7 @@ quoit_sources = files(
   'simulate/intake.c', 'simulate/view.c',
   'watch/event_line.c', 'watch/state_file.c',
   'copy/cmd_copy.c', 'copy/compare.c', 'copy/copy.c', 'copy/follow.c', 'copy/handover.c',
+  'copy/rival.c',
   'copy/indexes.c', 'copy/mend.c', 'index/build.c', 'index/view.c', 'restore/indexes.c',
   'limit/view.c', 'restore/limits.c',
   'restore/fill.c', 'restore/needs.c', 'restore/outcome.c', 'restore/people.c',

@@ -58,10 +58,12 @@ class Small(rig.Cluster):
 
 class Relay:
     """Stands between a copy and n0. It holds back the first request that `is_held` is true of, and
-    all behind it, until go_on(); or it swallows that one request and its repeats, if `loses`."""
+    all behind it, until go_on(); or it swallows that one request and its repeats, if `loses`.
+    With `is_old`, the copy does not name its target to the node, like that of version 0.3."""
 
-    def __init__(self, c, line, is_held, *more, loses=False):
+    def __init__(self, c, line, is_held, *more, loses=False, is_old=False):
         self.node, self.is_held, self.loses = (c.host, c.clients[0]), is_held, loses
+        self.is_old = is_old
         self.has_held, self.goes_on, self.requests = threading.Event(), threading.Event(), []
         self.listener = socket.create_server((c.host, 0))
         self.is_ending = False
@@ -89,7 +91,7 @@ class Relay:
                 if source is node:
                     client.sendall(frame(body))
                 elif self.passes(PB.Request.FromString(body)):
-                    node.sendall(frame(body))
+                    node.sendall(frame(body.replace(b" copy ", b" .... ") if self.is_old else body))
 
     def passes(self, request):
         self.requests.append(request)
@@ -408,10 +410,21 @@ def a_write_of_unknown_outcome_prevents_the_switch(c):
     check(not any(map(IS_PAUSE, copy.requests)), "no pause was ordered")
 
 
+def a_second_copy_into_a_bucket_is_refused_while_the_first_runs(c):
+    for name in "one", "two":
+        c.create_small(name)
+        c.run(f"put -b {name} k {name}")
+    with Relay(c, "one both --by range --switch", IS_PAUSE) as first:
+        has(c.copy("two both --overwrite", REFUSED), "another copy into both is running")
+        c.copy("two other --by range")
+        first.ends(OK)
+    equal(c.run("get -b one k").strip(), "one")
+
+
 def a_copy_that_another_has_overtaken_writes_nothing_into_the_bucket_in_use(c):
     c.create_small("twice")
     c.run("put -b twice k old")
-    with Relay(c, "twice twice2 --by range", is_put) as late:
+    with Relay(c, "twice twice2 --by range", is_put, is_old=True) as late:
         c.copy("twice twice2 --switch")
         c.run("put -b twice k new")
         late.go_on()
@@ -556,6 +569,7 @@ TESTS = [a_hashed_bucket_becomes_a_range_bucket_while_clients_write,
          partitions_that_are_dropped_meanwhile_leave_the_copy,
          a_key_that_the_scheme_cannot_take_stops_it_before_any_pause, mistakes_change_nothing,
          a_write_of_unknown_outcome_prevents_the_switch,
+         a_second_copy_into_a_bucket_is_refused_while_the_first_runs,
          a_copy_that_another_has_overtaken_writes_nothing_into_the_bucket_in_use,
          a_node_may_restart_and_miss_writes_before_the_pause,
          after_a_kill_at_any_step_one_command_mends_it, a_signal_in_the_pause_resumes_the_bucket,

@@ -194,6 +194,8 @@ static int check(struct task *t)
     int code = find(t);
 
     if (code == CLI_OK)
+        code = rival_check(&t->copy);
+    if (code == CLI_OK)
         code = end_old_pause(t);
     if (code == CLI_OK)
         code = check_history(t);
@@ -415,6 +417,8 @@ static int run(struct task *t)
         return end_well(t);
     code = ask(c->cli, t->switches ? "Copy and switch?" : "Copy?");
     interrupt_catch_hangup();
+    if (code == CLI_OK && !has(t, OPT_YES)) /* nodes close a connection that was idle for long */
+        code = rival_check(c);
     if (code == CLI_OK) /* first, so that a cluster without feeds is left without a target */
         code = begin_feed(t);
     if (code == CLI_OK && defines_target(t))
@@ -470,6 +474,8 @@ int cmd_bucket_copy(struct cli *cli, const struct copy_asked *asked)
     if (cli->config.level == QUOIT_ONE)
         cli->config.level = QUOIT_QUORUM;
     progress_init(&t.copy.progress, cli, "");
+    if (code == CLI_OK && !has(&t, OPT_DRY_RUN))
+        code = rival_claim(&t.copy);
     if (code == CLI_OK)
         code = cli_connect(cli);
     if (code == CLI_OK)

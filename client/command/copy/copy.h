@@ -29,7 +29,8 @@ struct copy_suspect {
 
 struct copy {
     struct cli *cli;
-    struct text what; /* "admin bucket copy orders orders2", for messages */
+    struct text what;   /* "admin bucket copy orders orders2", for messages */
+    struct text client; /* the name of its connections; "" in a dry run */
     struct copy_side source, target;
     struct progress progress;
     struct sender sender; /* of all writes to the target */
@@ -69,6 +70,13 @@ const struct quoit_member *copy_absent_member(const struct quoit_status *status)
 int copy_check_members(struct copy *c);
 /* Refuses a user to whom records of either bucket are hidden. */
 int copy_check_rights(struct copy *c);
+
+/* ---- rival.c ---- */
+
+/* Before the command connects: names its connections after the target. */
+int rival_claim(struct copy *c);
+/* Refuses while another copy has claimed the target. */
+int rival_check(const struct copy *c);
 
 /* ---- mend.c: writing the target ---- */
 

@@ -1,0 +1,74 @@
+/* rival: keeps two copies out of one bucket, where each would overwrite what the other has compared.
+ *
+ * A copy names its connections after its target, and then looks for that name among the clients of
+ * all nodes. Of two copies at least the later one sees the other. The claim ends with the
+ * connections, so a command that is killed leaves nothing behind.
+ *
+ * It is a guard against a mistake, and no lock. It misses a copy by version 0.3, and one that is
+ * connected only to nodes that do not answer.
+ */
+#include <inttypes.h>
+#include <poll.h>
+#include <sys/random.h>
+
+#include "client/command/copy/copy.h"
+#include "proto/limits.h"
+
+/* Time for which the nodes may still list a command that has just ended. */
+#define RIVAL_LINGER_MS 2000u
+#define RIVAL_LOOK_MS 100
+
+/* A hash, since a bucket's name may be too long for that of a client. */
+static struct text claim_of(const struct copy *c)
+{
+    struct line_record name = {.key = slice_str(c->target.bucket.name)};
+
+    return text_format(" copy %016" PRIx64 " ", mend_digest(&name));
+}
+
+int rival_claim(struct copy *c)
+{
+    uint32_t run;
+
+    if (getrandom(&run, sizeof(run), 0) < 0)
+        return report_exit(CLI_ERROR, "%s: the system gives no random number.", c->what.s);
+    c->client = text_format("%s%s%08" PRIx32, c->cli->config.client, claim_of(c).s, run);
+    c->cli->config.client = c->client.s;
+    return CLI_OK;
+}
+
+/* NULL also if the nodes do not list their clients to this user. */
+static const struct quoit_connection *find_rival(const struct copy *c)
+{
+    struct quoit_activity_query query = {
+        .size = sizeof(query), .parts = QUOIT_ACTIVITY_CLIENTS, .limit = LIMIT_ACTIVITY_CLIENTS};
+    struct quoit_activity told = {.size = sizeof(told)};
+    struct text claim = claim_of(c);
+    struct quoit_result r;
+
+    if (quoit_activity(c->cli->q, &query, &told, NULL, &r) < 0)
+        return NULL;
+    for (size_t i = 0; i < told.n_clients; i++) {
+        struct slice name = slice_of(told.clients[i]->software.data, told.clients[i]->software.len);
+
+        if (name.len && memmem(name.data, name.len, claim.s, strlen(claim.s)) &&
+            !slice_equal(name, slice_str(c->client.s)))
+            return told.clients[i];
+    }
+    return NULL;
+}
+
+int rival_check(const struct copy *c)
+{
+    uint64_t last_ms = clock_ms() + RIVAL_LINGER_MS;
+    const struct quoit_connection *rival;
+
+    while ((rival = find_rival(c)) && clock_ms() < last_ms)
+        poll(NULL, 0, RIVAL_LOOK_MS);
+    if (!rival)
+        return CLI_OK;
+    return report_exit(CLI_SAFETY,
+                       "%s: refused: another copy into %s is running, from %s. Wait for its end, "
+                       "or stop it.",
+                       c->what.s, c->target.bucket.name, text_safe(rival->address).s);
+}
