@@ -132,6 +132,17 @@ def commands_on_many_keys_take_any_number_and_count_twins_as_redis_does(c):
         equal(r("EXISTS", *keys), 0)
 
 
+def flushdb_deletes_nothing_after_a_refused_select(c):
+    selects = [["SELECT 1"], ["SELECT x"], ["SELECT 1 2"], ["MULTI", "SELECT 1", "EXEC"]]
+    ways_back = ["SELECT 0", "RESET"] * 2
+    with c.resp() as r:
+        for lines, way_back in zip(selects, ways_back):
+            r.pipeline([line.split() for line in ["SET kept 1", *lines]])
+            refused(r("FLUSHDB"), "ERR", "SELECT 0")
+            equal(r("GET", "kept"), b"1", f"the key after {lines}")
+            equal(r.pipeline([way_back.split(), ("FLUSHDB",), ("GET", "kept")])[1:], ["OK", None])
+
+
 # ---- MULTI and WATCH -----------------------------------------------------------------------------
 
 def multi_follows_the_rules_of_redis(c):
@@ -389,6 +400,7 @@ PARTS = {
                 what_has_arrived_is_carried_out_after_the_client_has_gone,
                 quit_answers_what_came_before_and_runs_nothing_behind_it,
                 commands_on_many_keys_take_any_number_and_count_twins_as_redis_does,
+                flushdb_deletes_nothing_after_a_refused_select,
                 multi_follows_the_rules_of_redis,
                 a_watch_breaks_every_kind_of_exec_and_ends_with_it,
                 an_exec_that_was_sent_behind_a_failed_watch_does_not_run,

@@ -41,7 +41,8 @@
     X(EXPIRETIME, "expiretime", 2, ONE, REDIS_READS, RUN, keys_ttl, "")                            \
     X(FLUSHALL, "flushall", -1, NONE, REDIS_WRITES | REDIS_NO_MULTI, WALK, NULL,                   \
       "The same as FLUSHDB: other buckets stay.")                                                  \
-    X(FLUSHDB, "flushdb", -1, NONE, REDIS_WRITES | REDIS_NO_MULTI, WALK, NULL, "Is not atomic.")   \
+    X(FLUSHDB, "flushdb", -1, NONE, REDIS_WRITES | REDIS_NO_MULTI, WALK, NULL,                     \
+      "Is not atomic. After a refused SELECT, it is refused until a SELECT succeeds.")             \
     X(GET, "get", 2, ONE, REDIS_READS, RUN, strings_get, "")                                       \
     X(GETDEL, "getdel", 2, ONE, REDIS_WRITES, RUN, strings_get, "")                                \
     X(GETEX, "getex", -2, ONE, REDIS_WRITES | REDIS_CLOCK, RUN, setting_getex, REDIS_LATEST)       \

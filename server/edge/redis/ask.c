@@ -152,12 +152,18 @@ static void dispatch(struct redis_job *job)
     const struct redis_command *command = job->call.command;
 
     if (job->is_refused ||
-        (!(command->flags & REDIS_BEFORE_AUTH) && !redis_conn_is_in(job->rc, &job->reply)))
+        (!(command->flags & REDIS_BEFORE_AUTH) && !redis_conn_is_in(job->rc, &job->reply))) {
+        job->rc->has_failed_select |= command && command->id == REDIS_SELECT;
         multi_refused(job);
-    else if (multi_takes(job))
         return;
-    else if (command->by == REDIS_BY_RUN)
+    }
+    if (multi_takes(job))
+        return;
+    if (command->by == REDIS_BY_RUN)
         keys_begin(job);
+    else if (command->id == REDIS_FLUSHDB && job->rc->has_failed_select)
+        redis_job_refuse(job, "ERR the last SELECT was refused, so this would flush database 0; "
+                              "nothing was deleted. To flush database 0, send SELECT 0 first");
     else if (command->by == REDIS_BY_WALK) /* an empty request waits for the bucket */
         redis_job_ask(job, &(struct wire_request){0}, begin_walk, 0);
     else

@@ -27,6 +27,9 @@ struct redis_conn {
     uint8_t resp;  /* 2 or 3 */
     bool has_more; /* bytes have arrived behind the last command that was read */
     uint64_t id;   /* of CLIENT ID: small enough for JavaScript */
+    /* Its last SELECT was refused. Clients go on regardless, and believe that they have left
+     * database 0. */
+    bool has_failed_select;
     struct request_reader reader;
     const char *refusal;             /* the error of a command that the reader drops */
     struct blob *names[REDIS_NAMES]; /* NULL: none */

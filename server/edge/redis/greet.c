@@ -207,6 +207,7 @@ static void run_reset(struct redis_conn *rc, struct resp *out)
     door_init(&cl->door, &cl->wl->doorway, &cl->conn);
     cl->tab = (struct tally_tab){0};
     rc->resp = 2;
+    rc->has_failed_select = false;
     set_name(rc, REDIS_NAME, (struct slice){0});
     resp_status(out, "RESET");
 }
@@ -290,11 +291,13 @@ void greet_subcommand(struct redis_conn *rc, const struct redis_call *call,
 
 /* ---- the others ---------------------------------------------------------------------------- */
 
-static void run_select(const struct redis_call *call, struct resp *out)
+static void run_select(struct redis_conn *rc, const struct redis_call *call, struct resp *out)
 {
     int64_t index;
+    bool is_number = resp_read_integer(call->args[1], &index);
 
-    if (!resp_read_integer(call->args[1], &index))
+    rc->has_failed_select = !is_number || index != 0;
+    if (!is_number)
         resp_error(out, GREET_NO_INTEGER);
     else if (index != 0)
         resp_error(out, "ERR DB index is out of range: quoit has only database 0");
@@ -334,7 +337,7 @@ static enum greeted run(struct redis_conn *rc, const struct redis_call *call, st
         greet_subcommand(rc, call, of_client, out);
         break;
     case REDIS_SELECT:
-        run_select(call, out);
+        run_select(rc, call, out);
         break;
     case REDIS_PING:
     case REDIS_ECHO:
