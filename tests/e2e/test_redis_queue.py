@@ -73,6 +73,19 @@ def a_pipeline_is_answered_in_order_and_each_key_sees_its_commands_in_order(c):
         equal([x.prefix if isinstance(x, Error) else x for x in r.pipeline(commands)], expected)
 
 
+def a_read_waits_for_the_writes_before_it(c):
+    """Each client raises its flag and looks at the other's: at least one must see it."""
+    with c.resp() as a, c.resp() as b:
+        for n in range(40):
+            write = [("SET", 1), ("INCR",)][n % 2]
+            reads = 1 + n // 2 % 2  # one read is looked at as it arrives, several in a wake-up
+            for r, mine, other in ((a, "a", "b"), (b, "b", "a")):
+                r.send(encode(write[0], f"flag{n}{mine}", *write[1:]) +
+                       encode("EXISTS", f"flag{n}{other}") * reads)
+            seen = [[r.read() for _ in range(1 + reads)][1] for r in (a, b)]
+            check(1 in seen, f"in round {n} they saw {seen}")
+
+
 def writes_on_one_key_share_requests_and_each_gets_its_own_reply(c):
     wrong = "WRONGTYPE Operation against a key holding the wrong kind of value"
     story = [(("INCR", "j"), n) for n in range(1, 251)] + [
@@ -396,6 +409,7 @@ def a_node_that_stops_ends_a_connection_rather_than_refuse_its_next_commands(c):
 
 PARTS = {
     "1/2": (1, [a_pipeline_is_answered_in_order_and_each_key_sees_its_commands_in_order,
+                a_read_waits_for_the_writes_before_it,
                 writes_on_one_key_share_requests_and_each_gets_its_own_reply,
                 what_has_arrived_is_carried_out_after_the_client_has_gone,
                 quit_answers_what_came_before_and_runs_nothing_behind_it,

@@ -6,10 +6,11 @@
  *        '----------------------' a read whose reply finds no room
  *
  * Commands on different keys run side by side, so that the writes of a pipeline share syncs. One
- * waits for the command before it on the same key, or joins it (join.c). Any other command is a
- * *barrier*: it begins when it is the first, and nothing behind it begins until it is done. Only
- * barriers change the user, the version of RESP or the state of MULTI, so each command looks at
- * these when it begins.
+ * waits for the command before it on the same key, or joins it (join.c). A read also waits for all
+ * writes before it, as its reply would anyway. A command with several keys or none is a *barrier*:
+ * it begins when it is the first, and nothing behind it begins until it is done. Only barriers
+ * change the user, the version of RESP or the state of MULTI, so each command looks at these when
+ * it begins.
  *
  * A job also waits for room for its reply (bounds.c).
  *
@@ -190,15 +191,20 @@ static bool begin(struct redis_job *job)
     return true;
 }
 
-/* Begins the jobs whose turn it is. No barrier stands before `at`. */
+/* Begins the jobs whose turn it is. No barrier stands before `at`, and if a read waits, `at` is the
+ * first job. */
 static void begin_from(struct redis_conn *rc, struct list *at)
 {
+    bool is_behind_write = false;
+
     for (; at != &rc->ask.jobs && rc->ask.n_waiting > 0; at = at->next) {
         struct redis_job *job = job_at(at);
-        bool is_due = job->is_barrier ? job_is_first(job) : !job->is_blocked;
+        bool is_due = job->is_barrier ? job_is_first(job)
+                                      : !job->is_blocked && !(is_behind_write && job_is_read(job));
 
         if ((job->stage == REDIS_JOB_WAITING && is_due && !begin(job)) || job->is_barrier)
             return;
+        is_behind_write |= job->stage != REDIS_JOB_DONE && !job->is_refused && !job_is_read(job);
     }
 }
 
@@ -265,7 +271,7 @@ static void enqueue(struct redis_conn *rc, struct redis_job *job)
     if (++ask->n_waiting > 1)
         client_wake(&rc->client, 0); /* one look serves all that arrive together */
     else if (job_is_first(job) || !job_at(ask->jobs.next)->is_barrier)
-        run(rc, &job->link);
+        run(rc, job_is_read(job) ? ask->jobs.next : &job->link);
     if (ask->n_jobs > 0 && !c->is_busy)
         redis_conn_busy(rc, true);
     if (bounds_is_full(rc))
