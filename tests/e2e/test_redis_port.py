@@ -249,6 +249,25 @@ def a_user_who_may_only_write_learns_nothing_of_a_key(_, c):
         equal(r("EXISTS", "x", "y", "own"), 0)
 
 
+def the_watch_of_a_reader_writes_nothing_and_misses_nothing(_, c):
+    def events():
+        told = c.quoit(0, "watch", "-b", "redis", "--state", c.root / "token", "--once")
+        equal(told.returncode, 0, told.stderr)
+        return told.stdout
+
+    rest = [("MULTI",), ("GET", "unseen"), ("EXEC",)]
+    c.add_user("rita", grant(READ))
+    equal(c.quoit(0, "admin", "bucket", "set", "redis", "--feed", "1h").returncode, 0)
+    events()
+    with c.resp(0, "rita") as r, c.resp() as root:
+        equal(r.pipeline([("WATCH", "never", "unseen", "a"), *rest])[-1], [None])
+        equal(r("WATCH", "unseen"), "OK")
+        equal(root.pipeline([("SET", "unseen", 1), ("DEL", "unseen")]), ["OK", 1])
+        equal(r.pipeline(rest)[-1], None)
+    told = events()
+    check("unseen" in told and "never" not in told, told)
+
+
 def a_long_del_that_fails_half_way_tells_how_far_it_came(_, c):
     c.add_user("del", grant(READ), grant(WRITE, prefix=b"mine"))
     keys = [f"mine{k}" if k != 150 else "other" for k in range(250)]
@@ -291,6 +310,7 @@ TESTS = [commands_come_as_arrays_or_lines_in_any_pieces, a_client_that_half_clos
          plain_text_is_told_to_use_tls, a_stranger_may_only_log_in,
          passwords_and_certificates_give_the_rights_of_their_users,
          a_user_who_may_only_write_learns_nothing_of_a_key,
+         the_watch_of_a_reader_writes_nothing_and_misses_nothing,
          a_long_del_that_fails_half_way_tells_how_far_it_came,
          a_user_has_its_limit_of_connections, guesses_are_cut_off]
 

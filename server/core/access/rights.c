@@ -132,8 +132,9 @@ struct need rights_needed(const struct wire_request *req)
         return of_no_right(NEED_USER, "fetching the ring");
     case OP_MAP: /* the answer is cut to what the user may know: edge/control/maps.h */
         return of_no_right(NEED_USER, "fetching a bucket's map");
-    case OP_GET:
-        return of_key(RIGHT_READ, req, "get");
+    case OP_GET: /* this WATCH stores a tombstone for an absent key */
+        return req->is_watch ? of_key(READ_AND_WRITE, req, "WATCH")
+                             : of_key(RIGHT_READ, req, "get");
     case OP_PUT:
         return of_key(RIGHT_WRITE, req, "put");
     case OP_DELETE:

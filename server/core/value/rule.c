@@ -155,6 +155,8 @@ static void show(const struct rule_input *in, struct wire_update_result *result)
 static void leave(const struct rule_input *in, bool done, struct wire_update_result *result)
 {
     result->done = done;
+    if (!in->present && in->record && in->update->condition == IF_UNCHANGED)
+        result->version.hlc = state_shown_version(in->record).hlc; /* T17: it holds for this one */
     if (!in->present)
         return;
     result->version = state_shown_version(in->present);

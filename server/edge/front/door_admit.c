@@ -249,19 +249,27 @@ static bool may_pass_soon(const struct door *d, int rc)
     return rc == -ERR_DENIED || (rc == -ERR_LOGIN && d->fault == DOOR_UNKNOWN_USER);
 }
 
+/* The id of the copy that has replaced the bucket, or is about to; 0: there is none. */
+static uint32_t copy_of(const struct wire_ring *w, uint32_t bucket)
+{
+    const struct bucket *b = switches_bucket(w, bucket);
+    const struct bucket *successor = bucket_successor(w->definitions, w->n_buckets, bucket);
+
+    return successor ? successor->id : b ? b->pause.copy : 0;
+}
+
 /* A switch takes the grants for a bucket to its copy, and this thread may get them before the ring.
  * A user who has the right there is told to go there, or to wait. 0: the request stays denied. */
 static int refuse_switched(struct door *d, const struct wire_request *req, struct need need,
                            const struct ring *ring)
 {
     const struct wire_ring *w = ring_wire(ring);
-    const struct bucket *b = switches_bucket(w, need.bucket);
     const struct bucket *successor = bucket_successor(w->definitions, w->n_buckets, need.bucket);
+    uint32_t copy = copy_of(w, need.bucket);
 
-    if (!d->user || !op_touches_records(req->op) || req->retired == need.bucket ||
-        (!successor && !(b && b->pause.copy)))
+    if (!d->user || !op_touches_records(req->op) || req->retired == need.bucket || !copy)
         return 0;
-    need.bucket = successor ? successor->id : b->pause.copy;
+    need.bucket = copy;
     if (rights_lacking(d->user, &need))
         return 0;
     if (!successor || door_is_behind(req, ring))
@@ -373,6 +381,20 @@ int door_admit_bucket(struct door *d, const char *what, uint32_t rights, uint32_
     uint32_t lacking = rc == 0 && d->state != DOOR_FREE ? rights_lacking(d->user, &need) : 0;
 
     return lacking ? door_audit_refusal(d, &need, refuse_right(d, &need, lacking, ring)) : rc;
+}
+
+bool door_permits(struct door *d, uint32_t rights, const struct key *key, const struct ring *ring)
+{
+    struct need need = {
+        .scope = NEED_KEY, .rights = rights, .bucket = key->bucket, .key = key->partition};
+
+    door_look(d);
+    if (!d->user)
+        return d->state == DOOR_FREE;
+    if (!rights_lacking(d->user, &need))
+        return true;
+    need.bucket = ring ? copy_of(ring_wire(ring), key->bucket) : 0;
+    return need.bucket && !rights_lacking(d->user, &need);
 }
 
 /* ---- answers ------------------------------------------------------------------------------- */

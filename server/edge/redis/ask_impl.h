@@ -107,6 +107,9 @@ struct redis_batch {
 void keys_begin(struct redis_job *job);
 /* For a call of one key: true if it goes as a plain put or delete. */
 bool keys_is_blind(const struct redis_call *call);
+/* True if the user has these rights (enum access_right) for a key of the port's bucket. Only to
+ * choose a request: the door still judges that. */
+bool keys_permits(struct redis_conn *rc, uint32_t rights, struct slice key);
 /* Appends the reply of a read of one key. 0, or the error of redis_run_call. */
 int keys_reply_read(const struct redis_call *call, uint8_t resp_version,
                     const struct wire_get_result *got, struct buf *out);

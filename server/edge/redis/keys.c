@@ -27,6 +27,17 @@ static struct state state_of(struct slice value, uint8_t type, uint64_t expires_
         .kind = STATE_STRONG, .type = type, .expires_ms = expires_ms, .value = value};
 }
 
+/* Until the bucket is found, only the rights for all buckets count. */
+bool keys_permits(struct redis_conn *rc, uint32_t rights, struct slice key)
+{
+    struct client *cl = &rc->client;
+    struct wire_error error;
+
+    (void)redis_bucket_find(&rc->ask.bucket, cl->wl, &cl->door, &error);
+    return door_permits(&cl->door, rights,
+                        &(struct key){.bucket = rc->ask.bucket.id, .partition = key}, cl->wl->ring);
+}
+
 /* ---- batches ------------------------------------------------------------------------------- */
 
 static void take_replies(struct redis_job *job, const struct slice *replies)

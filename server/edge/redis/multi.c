@@ -5,7 +5,8 @@
  * between the others.
  *
  * WATCH reads a token for each key, which EXEC gives to the batch as a condition. So a watch holds
- * nothing on any other node, and ending it sends nothing.
+ * nothing on any other node, and ending it sends nothing. The token of an absent key costs a write,
+ * unless the user may only read it (T17 in server/core/strong/README.md).
  */
 #include "server/edge/redis/ask_impl.h"
 #include <stdlib.h>
@@ -19,6 +20,7 @@ _Static_assert(LIMIT_TXN_ITEMS == 100 && LIMIT_TXN_BYTES == 4 << 20, "the senten
 
 struct redis_watch {
     struct version token;
+    struct wire_txn_item check; /* asks for the token without a write */
     size_t key_len;
     uint8_t key[LIMIT_KEY_BYTES];
 };
@@ -82,7 +84,23 @@ static void on_watched(struct redis_job *job, size_t index, const struct wire_re
     else if (res->error.code)
         redis_job_fail(job, &res->error, NULL);
     else
-        m->watches[index].token = res->u.get.version;
+        m->watches[index].token =
+            res->type == RESULT_TXN ? res->u.txn.results[0].version : res->u.get.version;
+}
+
+static void ask_token(struct redis_job *job, struct slice key, uint32_t index)
+{
+    struct wire_txn_item *check = &job->rc->ask.multi.watches[index].check;
+    struct wire_request req = {
+        .op = OP_GET, .key.partition = key, .level = LEVEL_QUORUM, .is_watch = true};
+
+    if (!keys_permits(job->rc, RIGHT_WRITE, key)) {
+        *check = (struct wire_txn_item){
+            .key.partition = key,
+            .update = {.kind = UPDATE_CHECK, .condition = IF_UNCHANGED, .any_type = true}};
+        req = (struct wire_request){.op = OP_TXN, .u.txn = {.items = check, .n_items = 1}};
+    }
+    redis_job_ask(job, &req, on_watched, index);
 }
 
 static void watch(struct redis_job *job)
@@ -101,8 +119,6 @@ static void watch(struct redis_job *job)
         job_fail_with(job, ERR_NO_MEMORY);
     for (size_t i = 1; i < job->call.n_args && !job->has_failed; i++) {
         struct slice key = job->call.args[i];
-        struct wire_request req = {
-            .op = OP_GET, .key.partition = key, .level = LEVEL_QUORUM, .is_watch = true};
 
         if (is_watched(m, key))
             continue;
@@ -112,7 +128,7 @@ static void watch(struct redis_job *job)
         }
         m->watches[m->n_watches] = (struct redis_watch){.key_len = key.len};
         slice_put(m->watches[m->n_watches].key, key);
-        redis_job_ask(job, &req, on_watched, m->n_watches++);
+        ask_token(job, key, m->n_watches++);
     }
 }
 

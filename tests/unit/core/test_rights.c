@@ -56,6 +56,14 @@ static struct wire_request scan_of(uint32_t bucket, const char *prefix)
         .op = OP_SCAN, .key.bucket = bucket, .u.scan.range.prefix = slice_str(prefix)};
 }
 
+static void the_watch_that_stores_a_tombstone_needs_write(void **state)
+{
+    struct wire_request watch = on_key(OP_GET, ORDERS, "eu:1");
+
+    watch.is_watch = true;
+    assert_int_equal(lacking(ANN({RIGHT_READ, ORDERS, slice_str("eu:")}), watch), RIGHT_WRITE);
+}
+
 static void a_prefix_covers_its_keys_in_its_bucket_alone(void **state)
 {
     const struct access_user *u = ANN({RIGHT_READ, ORDERS, slice_str("eu:")});
@@ -230,6 +238,7 @@ static void a_monitor_gets_no_plan_for_keys(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(the_watch_that_stores_a_tombstone_needs_write, forget),
         cmocka_unit_test_teardown(a_prefix_covers_its_keys_in_its_bucket_alone, forget),
         cmocka_unit_test_teardown(read_and_write_may_come_from_two_grants, forget),
         cmocka_unit_test_teardown(a_write_that_looks_needs_read, forget),

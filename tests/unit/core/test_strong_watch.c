@@ -190,6 +190,51 @@ static void a_floor_that_rises_is_no_change_and_hides_none(void **state)
     txn_scene_free(s);
 }
 
+/* The WATCH of a user who may only read. */
+static struct txn_scene *watch_by_check(struct txn_scene *s)
+{
+    s->version = (struct version){0};
+    assert_string_equal(txn_ask(s, C, "check a watched"), "refused 0");
+    s->version = s->clients[0].results[0].version;
+    return s;
+}
+
+static void a_failed_check_is_a_watch_that_writes_nothing(void **state)
+{
+    struct txn_scene *s = watch_by_check(*state);
+
+    assert_string_equal(txn_held(s, "a"), "-");
+    assert_true(is_unchanged(s));
+    for (int i = 0; i < 2; i++) { /* without a record, then with a tombstone */
+        txn_do(s, A, "put a 1");
+        assert_false(is_unchanged(s));
+        txn_do(s, A, "del a");
+        assert_false(is_unchanged(s));
+        assert_true(is_unchanged(watch_by_check(s)));
+    }
+    txn_do(s, A, "put a 1");
+    assert_string_equal(txn_ask(watch_by_check(s), C, "check a watched"), "done");
+    txn_do(s, A, "put a 1");
+    assert_false(is_unchanged(s));
+}
+
+static void a_purge_hides_no_write_from_a_failed_check(void **state)
+{
+    struct txn_scene *s =
+        watch_by_check(txn_scene_new(&(struct cluster_options){.purge_age_ms = AGE_MS}));
+
+    (void)state;
+    txn_do(s, A, "put a 1");
+    txn_do(s, A, "del a");
+    txn_purge(s, txn_key(s, "a"));
+    for (uint32_t node = 0; node < CLUSTER_NODES; node++)
+        txn_restart(s, node);
+    assert_false(is_unchanged(s));
+    assert_true(is_unchanged(watch_by_check(s)));
+    assert_string_equal(txn_held(s, "a"), "-");
+    txn_scene_free(s);
+}
+
 static void a_watch_does_not_go_the_short_way(void **state)
 {
     struct txn_scene *s = txn_scene_new(&(struct cluster_options){.glances = true});
@@ -216,6 +261,8 @@ int main(void)
         TXN_TEST(a_full_disk_takes_a_watch),
         TXN_TEST(no_version_fits_nothing),
         cmocka_unit_test(a_floor_that_rises_is_no_change_and_hides_none),
+        TXN_TEST(a_failed_check_is_a_watch_that_writes_nothing),
+        cmocka_unit_test(a_purge_hides_no_write_from_a_failed_check),
         cmocka_unit_test(a_watch_does_not_go_the_short_way),
     };
 
