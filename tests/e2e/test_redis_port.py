@@ -12,6 +12,7 @@ import sys
 import tempfile
 import time
 import urllib.request
+from contextlib import ExitStack
 from pathlib import Path
 
 import rig
@@ -196,6 +197,21 @@ def both_ports_share_the_limits_of_connections(*_):
         equal(last_words(kept.pop(), b""), b"", "what an idle client gets at a stop")
 
 
+def open_multis_leave_memory_for_the_other_commands(*_):
+    """They ask for more than the 64 MiB that the smallest worker has for commands."""
+    value = bytes(4 * MIB - 100)
+    with rig.cluster(1, redis=True, more=["--workers", "1", "--memory", "256MiB"]) as c, \
+            ExitStack() as stack:
+        c.wait_bucket()
+        small, other, *large = [stack.enter_context(c.resp()) for _ in range(20)]
+        equal(small.pipeline([("MULTI",), ("INCR", "n")]), ["OK", "QUEUED"])
+        for r in large:
+            equal(r.pipeline([("MULTI",), ("SET", "large", value)]), ["OK", "QUEUED"])
+        equal([other("SET", "other", value), small("EXEC")], ["OK", [1]])
+        has(large[0]("EXEC"), "EXECABORT Transaction discarded because of: the node was short")
+        equal([other("EXISTS", "large"), large[-1]("EXEC")], [0, ["OK"]])
+
+
 # ---- with TLS ---------------------------------------------------------------------------------
 
 def plain_text_is_told_to_use_tls(_, c):
@@ -241,7 +257,8 @@ def a_user_who_may_only_write_learns_nothing_of_a_key(_, c):
         for words in looking:
             has(r(*words.split()), "NOPERM")
         for words in ("GET x", "INCR x"):
-            has(r.pipeline([("MULTI",), ("INCR", "own"), words.split(), ("EXEC",)])[3], "NOPERM")
+            replies = r.pipeline([("MULTI",), ("INCR", "own"), words.split(), ("EXEC",)])
+            equal([reply.split()[0] for reply in replies], ["OK", "QUEUED", "NOPERM", "EXECABORT"])
         replies = r.pipeline([("INCR", "x"), ("INCR", "x"), ("SET", "x", 2), ("SET", "x", 3)] * 3)
         equal([reply.split()[0] for reply in replies], ["NOPERM", "NOPERM", "OK", "OK"] * 3)
         equal([r("DEL", "x"), r("DEL", "y", "own")], [0, 1])
@@ -307,6 +324,7 @@ TESTS = [commands_come_as_arrays_or_lines_in_any_pieces, a_client_that_half_clos
          the_replies_before_a_quit_wait_for_a_late_reader,
          a_client_names_itself_and_its_protocol, the_node_describes_itself,
          a_taken_port_is_a_sentence, both_ports_share_the_limits_of_connections,
+         open_multis_leave_memory_for_the_other_commands,
          plain_text_is_told_to_use_tls, a_stranger_may_only_log_in,
          passwords_and_certificates_give_the_rights_of_their_users,
          a_user_who_may_only_write_learns_nothing_of_a_key,

@@ -122,6 +122,9 @@ int door_admit_bucket(struct door *d, const char *what, uint32_t rights, uint32_
 /* True if the connection has these rights for the key, also if a cutover has already taken them to
  * the bucket's copy. Refuses and audits nothing. */
 bool door_permits(struct door *d, uint32_t rights, const struct key *key, const struct ring *ring);
+/* As door_admit_bucket, for a key whose request comes later. */
+int door_admit_key(struct door *d, const char *what, uint32_t rights, const struct key *key,
+                   const struct ring *ring);
 /* Returns the response as the client may see it: `res` itself, or a changed copy in *room.
  * is_blind: its request has passed as DOOR_BLIND. */
 const struct wire_response *door_screen(struct door *d, const struct wire_response *res,

@@ -373,14 +373,20 @@ int door_admit_user(struct door *d, const char *what)
     return rc < 0 ? door_audit_refusal(d, &need, rc) : 0;
 }
 
+static int admit_need(struct door *d, const struct need *need, const struct ring *ring)
+{
+    int rc = door_admit_user(d, need->what);
+    uint32_t lacking = rc == 0 && d->state != DOOR_FREE ? rights_lacking(d->user, need) : 0;
+
+    return lacking ? door_audit_refusal(d, need, refuse_right(d, need, lacking, ring)) : rc;
+}
+
 int door_admit_bucket(struct door *d, const char *what, uint32_t rights, uint32_t bucket,
                       const struct ring *ring)
 {
     struct need need = {.scope = NEED_BUCKET, .rights = rights, .bucket = bucket, .what = what};
-    int rc = door_admit_user(d, what);
-    uint32_t lacking = rc == 0 && d->state != DOOR_FREE ? rights_lacking(d->user, &need) : 0;
 
-    return lacking ? door_audit_refusal(d, &need, refuse_right(d, &need, lacking, ring)) : rc;
+    return admit_need(d, &need, ring);
 }
 
 bool door_permits(struct door *d, uint32_t rights, const struct key *key, const struct ring *ring)
@@ -395,6 +401,14 @@ bool door_permits(struct door *d, uint32_t rights, const struct key *key, const 
         return true;
     need.bucket = ring ? copy_of(ring_wire(ring), key->bucket) : 0;
     return need.bucket && !rights_lacking(d->user, &need);
+}
+
+int door_admit_key(struct door *d, const char *what, uint32_t rights, const struct key *key,
+                   const struct ring *ring)
+{
+    struct need need = {NEED_KEY, rights, key->bucket, key->partition, what};
+
+    return door_permits(d, rights, key, ring) ? 0 : admit_need(d, &need, ring);
 }
 
 /* ---- answers ------------------------------------------------------------------------------- */

@@ -21,12 +21,12 @@ struct ask_requests {
 /* What MULTI has gathered, and what WATCH has seen (multi.c). */
 struct ask_multi {
     struct list jobs;
-    size_t n_items; /* their keys; a command without any counts as one */
-    size_t bytes;   /* of their words, encoded */
+    size_t n_items;    /* their keys; a command without any counts as one */
+    size_t bytes;      /* of their words, encoded */
+    size_t held_bytes; /* their share of worker_loop.multi_bytes; 0 from EXEC on */
+    const char *abort; /* the error of its EXEC, static; NULL: it is not aborted */
     bool is_open;
-    bool is_aborted;   /* a command was refused */
-    bool is_too_large; /* for that reason */
-    bool is_broken;    /* a WATCH has failed, so EXEC answers nil */
+    bool is_broken; /* a WATCH has failed, so EXEC answers nil */
     struct redis_watch *watches;
     uint32_t n_watches;
     uint32_t n_settled; /* those of them from before the present WATCH */

@@ -105,7 +105,7 @@ struct redis_batch {
 
 /* Begins a command of REDIS_BY_RUN. */
 void keys_begin(struct redis_job *job);
-/* For a call of one key: true if it goes as a plain put or delete. */
+/* True if plain puts or deletes do it, which need no right to read. */
 bool keys_is_blind(const struct redis_call *call);
 /* True if the user has these rights (enum access_right) for a key of the port's bucket. Only to
  * choose a request: the door still judges that. */

@@ -234,7 +234,8 @@ bool keys_is_blind(const struct redis_call *call)
     struct wire_life life;
     struct slice value;
 
-    return deletes(call->command) || redis_is_put(call, &value, &life);
+    return deletes(call->command) || redis_is_put(call, &value, &life) ||
+           (call->command->id == REDIS_MSET && call->n_args % 2 == 1);
 }
 
 static void begin_one(struct redis_job *job)

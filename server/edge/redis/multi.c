@@ -4,6 +4,9 @@
  * (keys.c). Those about the connection run here once the batch has succeeded, and their replies go
  * between the others.
  *
+ * A client may leave its MULTI open until the connection is closed as idle. So a command is queued
+ * only if its user may run it, and open MULTIs together get only a share of the worker's memory.
+ *
  * WATCH reads a token for each key, which EXEC gives to the batch as a condition. So a watch holds
  * nothing on any other node, and ending it sends nothing. The token of an absent key costs a write,
  * unless the user may only read it (T17 in server/core/strong/README.md).
@@ -16,7 +19,15 @@
     "pipeline(transaction=False)"
 #define MULTI_TOO_LARGE "a MULTI takes up to 100 keys and 4 MiB; nothing was written. " MULTI_ADVICE
 #define MULTI_ABORTED "EXECABORT Transaction discarded because of"
+#define MULTI_ERRORS MULTI_ABORTED " previous errors."
+#define MULTI_NO_MEMORY                                                                            \
+    MULTI_ABORTED ": the node was short of memory, and this MULTI was the largest; nothing was "   \
+                  "written. Send it again"
 _Static_assert(LIMIT_TXN_ITEMS == 100 && LIMIT_TXN_BYTES == 4 << 20, "the sentences name both");
+
+/* Share of the worker's memory for commands and replies that open MULTIs may hold. The rest is 16
+ * MiB at least, which takes any other command. */
+#define MULTI_MEMORY_PERCENT 75u
 
 struct redis_watch {
     struct version token;
@@ -134,12 +145,67 @@ static void watch(struct redis_job *job)
 
 /* ---- gathering ----------------------------------------------------------------------------- */
 
+static void hold(struct redis_conn *rc, size_t bytes)
+{
+    rc->client.wl->multi_bytes += bytes - rc->ask.multi.held_bytes; /* it wraps if they are fewer */
+    rc->ask.multi.held_bytes = bytes;
+}
+
+static void drop_jobs(struct redis_conn *rc)
+{
+    while (!list_empty(&rc->ask.multi.jobs))
+        job_free(job_at(rc->ask.multi.jobs.next));
+    hold(rc, 0);
+}
+
+/* The first reason holds. */
+static void abort_multi(struct ask_multi *m, const char *error)
+{
+    if (m->is_open && !m->abort)
+        m->abort = error;
+}
+
+/* The other connection of the worker whose open MULTI holds most; NULL: none holds anything. */
+static struct redis_conn *find_largest(const struct redis_conn *rc)
+{
+    const struct list *conns = &rc->client.wl->loop.conns;
+    struct redis_conn *largest = NULL;
+
+    for (struct list *at = conns->next; at != conns; at = at->next) {
+        struct conn *c = list_entry(at, struct conn, all);
+        struct redis_conn *other = (struct redis_conn *)c;
+
+        if (c->handler == rc->client.conn.handler && other != rc &&
+            other->ask.multi.held_bytes > (largest ? largest->ask.multi.held_bytes : 0))
+            largest = other;
+    }
+    return largest;
+}
+
+/* The MULTI that is growing is spared, or many small idle ones would shut out every larger one. */
+static void make_room(const struct redis_conn *rc)
+{
+    struct worker_loop *wl = rc->client.wl;
+    size_t bytes_max = wl->loop.bounds.unsent_bytes_refuse / 100 * MULTI_MEMORY_PERCENT;
+    struct redis_conn *largest;
+
+    while (wl->multi_bytes > bytes_max && (largest = find_largest(rc))) {
+        struct asker who;
+
+        door_asker(&largest->client.door, &who);
+        log_warn(wl->loop.log, "aborted the largest open MULTI: memory is short",
+                 "address=%s user=%s bytes=%zu", LOG_STR(who.from), LOG_STR(who.user),
+                 largest->ask.multi.held_bytes);
+        abort_multi(&largest->ask.multi, MULTI_NO_MEMORY);
+        drop_jobs(largest);
+    }
+}
+
 void multi_end(struct redis_conn *rc)
 {
     struct ask_multi *m = &rc->ask.multi;
 
-    while (!list_empty(&m->jobs))
-        job_free(job_at(m->jobs.next));
+    drop_jobs(rc);
     unwatch(m);
     *m = (struct ask_multi){0};
     list_init(&m->jobs);
@@ -151,7 +217,7 @@ void multi_refused(struct redis_job *job)
     struct buf error = job->reply;
     struct slice why = buf_slice(&error);
 
-    m->is_aborted |= m->is_open;
+    abort_multi(m, MULTI_ERRORS);
     if (job->call.command && job->call.command->id == REDIS_WATCH)
         note_failed_watch(job->rc);
     if (!job->call.command || job->call.command->id != REDIS_EXEC || error.len < strlen("-\r\n"))
@@ -164,26 +230,53 @@ void multi_refused(struct redis_job *job)
     multi_end(job->rc);
 }
 
+/* False: the job has failed. EXEC is judged again, so while the bucket is not known all pass. */
+static bool check_rights(struct redis_job *job)
+{
+    const struct redis_call *call = &job->call;
+    struct client *cl = &job->rc->client;
+    struct redis_bucket *bucket = &job->rc->ask.bucket;
+    uint32_t rights = (keys_is_blind(call) ? 0 : RIGHT_READ) |
+                      (call->command->flags & REDIS_WRITES ? RIGHT_WRITE : 0);
+    struct wire_error error;
+    int rc = 0;
+
+    if (redis_count_keys(call) == 0 || redis_bucket_find(bucket, cl->wl, &cl->door, &error) < 0)
+        return true;
+    for (size_t i = 0; i < redis_count_keys(call) && rc == 0; i++) {
+        struct key key = {.bucket = bucket->id, .partition = redis_key_at(call, i)};
+
+        rc = door_admit_key(&cl->door, call->command->name, rights, &key, cl->wl->ring);
+    }
+    if (rc < 0)
+        redis_job_fail(
+            job, &(struct wire_error){.code = -rc, .text = slice_str(cl->wl->doorway.why)}, NULL);
+    return rc == 0;
+}
+
 /* The command that passes the limit is told so: python3-redis shows the first error of the queue,
  * and other clients that of EXEC. Once the MULTI is lost, nothing more is kept. */
 static void gather(struct redis_job *job)
 {
     struct ask_multi *m = &job->rc->ask.multi;
 
-    if (job->call.command->flags & REDIS_NO_MULTI) {
+    if (job->call.command->flags & REDIS_NO_MULTI)
         redis_job_refuse(job, "ERR Command not allowed inside a transaction");
-        m->is_aborted = true;
+    if (job->has_failed || !check_rights(job)) {
+        abort_multi(m, MULTI_ERRORS);
         return;
     }
-    if (!m->is_aborted) {
+    if (!m->abort) {
         m->n_items += max_u64(redis_count_keys(&job->call), 1);
         m->bytes += redis_call_bytes(&job->call);
         if (m->n_items > LIMIT_TXN_ITEMS || REDIS_HEAD_BYTES + m->bytes > LIMIT_TXN_BYTES) {
             redis_job_refuse(job, "ERR " MULTI_TOO_LARGE);
-            m->is_aborted = m->is_too_large = true;
+            abort_multi(m, MULTI_ABORTED ": " MULTI_TOO_LARGE);
             return;
         }
         job->is_kept = true;
+        hold(job->rc, m->held_bytes + job->own_bytes);
+        make_room(job->rc);
     }
     resp_status(&job->out, "QUEUED");
 }
@@ -262,10 +355,9 @@ static void exec(struct redis_job *job)
 {
     struct ask_multi *m = &job->rc->ask.multi;
 
-    if (m->is_too_large)
-        redis_job_refuse(job, MULTI_ABORTED ": " MULTI_TOO_LARGE);
-    else if (m->is_aborted)
-        redis_job_refuse(job, MULTI_ABORTED " previous errors.");
+    hold(job->rc, 0); /* its request borrows from the jobs, so nobody may abort it now */
+    if (m->abort)
+        redis_job_refuse(job, m->abort);
     else if (m->is_broken)
         resp_null_array(&job->out);
     else

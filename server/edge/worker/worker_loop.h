@@ -88,6 +88,7 @@ struct worker_loop {
     struct peers peers;
     struct listener listener;
     struct listener redis_listener; /* start.c starts it, or leaves it zero */
+    size_t multi_bytes; /* of the commands that Redis clients have queued in open MULTIs */
     struct wakes wakes;
     struct doorway doorway;
     uv_timer_t timer;     /* of the core */
