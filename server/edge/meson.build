@@ -41,7 +41,7 @@ edge_lib = static_library('edge', [
   'process/log.c', 'process/log_json.c', 'process/machine.c', 'process/owner.c', 'process/seats.c',
   'process/slow_shelf.c', 'process/user_expiry.c',
   'process/signals.c', 'process/sockaddr.c', 'process/test_env.c',
-  'redis/connection.c', 'redis/greet.c', 'redis/greet_node.c',
+  'redis/blind.c', 'redis/connection.c', 'redis/greet.c', 'redis/greet_node.c',
   'redis/bounds.c', 'redis/bucket.c', 'redis/glance.c', 'redis/join.c', 'redis/walk.c',
   'redis/ask.c', 'redis/job.c', 'redis/keys.c', 'redis/many.c', 'redis/multi.c', 'redis/repeat.c',
   'security/audit.c', 'security/audit_file.c', 'security/audit_quota.c', 'security/guesses.c',

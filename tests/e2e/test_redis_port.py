@@ -266,6 +266,21 @@ def a_user_who_may_only_write_learns_nothing_of_a_key(_, c):
         equal(r("EXISTS", "x", "y", "own"), 0)
 
 
+def a_multi_of_blind_writes_needs_no_right_to_read(_, c):
+    def multi(*lines):
+        return r.pipeline([line.split() for line in ("MULTI", *lines, "EXEC")])[-1]
+
+    with c.resp(0, "wes") as r, c.resp() as root:
+        equal(multi("SET x 1"), ["OK"])
+        equal(r("WATCH", "own"), "OK")
+        equal(multi("MSET y 2 own 3", "PING", "DEL x own own", "SETEX z 1000 4", "SET own 5"),
+              ["OK", "PONG", 1, "OK", "OK"])
+        equal([r("WATCH", "own"), root("INCR", "own"), multi("DEL y")], ["OK", 6, None])
+        equal(multi("SET x 1", "GET own").prefix, "NOPERM")
+        equal(root("MGET", "x", "y", "z", "own"), [None, b"2", b"4", b"6"])
+        check(root("TTL", "z") > 0, "SETEX has lost its time")
+
+
 def the_watch_of_a_reader_writes_nothing_and_misses_nothing(_, c):
     def events():
         told = c.quoit(0, "watch", "-b", "redis", "--state", c.root / "token", "--once")
@@ -328,6 +343,7 @@ TESTS = [commands_come_as_arrays_or_lines_in_any_pieces, a_client_that_half_clos
          plain_text_is_told_to_use_tls, a_stranger_may_only_log_in,
          passwords_and_certificates_give_the_rights_of_their_users,
          a_user_who_may_only_write_learns_nothing_of_a_key,
+         a_multi_of_blind_writes_needs_no_right_to_read,
          the_watch_of_a_reader_writes_nothing_and_misses_nothing,
          a_long_del_that_fails_half_way_tells_how_far_it_came,
          a_user_has_its_limit_of_connections, guesses_are_cut_off]

@@ -120,10 +120,19 @@ struct wire_txn_item *keys_batch_item(struct redis_batch *batch, struct slice ke
 /* Adds a call and its keys. Its words must outlive the batch. */
 void keys_batch_add(struct redis_batch *batch, const struct redis_call *call);
 void keys_batch_send(struct redis_job *job);
+/* Ends the job of a batch whose request has failed. */
+void keys_batch_fail(struct redis_job *job, const struct wire_error *error);
 
 /* Begin MGET, EXISTS, DEL or UNLINK of several keys, and MSET. */
 void many_begin(struct redis_job *job);
 void many_begin_mset(struct redis_job *job);
+
+/* ---- blind.c --------------------------------------------------------------------------------- */
+
+/* True if the MULTI needs the next two in place of keys_batch_add and keys_batch_send. */
+bool blind_suits(struct redis_conn *rc);
+void blind_add(struct redis_batch *batch, const struct redis_call *call);
+void blind_send(struct redis_job *job);
 
 /* ---- join.c ---------------------------------------------------------------------------------- */
 

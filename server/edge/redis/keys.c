@@ -96,7 +96,7 @@ static bool has_condition(const struct redis_batch *batch)
     return batch->items[0].update.condition != IF_ANY; /* watched keys come first */
 }
 
-static void fail_batch(struct redis_job *job, const struct wire_error *error)
+void keys_batch_fail(struct redis_job *job, const struct wire_error *error)
 {
     struct redis_batch *batch = job->state;
     bool is_too_large = error->code == ERR_VALUE_TOO_LARGE || error->code == ERR_FRAME_TOO_LARGE;
@@ -137,7 +137,7 @@ static void run_batch(struct redis_job *job, const struct wire_response *res)
     }
     rc = batch->commands.len > REDIS_HEAD_BYTES ? redis_run(batch->commands, &in, &replies) : 0;
     if (rc < 0)
-        fail_batch(job, &(struct wire_error){.code = -rc});
+        keys_batch_fail(job, &(struct wire_error){.code = -rc});
     else
         batch->on_replies(job, &(struct slice){replies.data, replies.len});
     buf_deinit(&replies);
@@ -150,7 +150,7 @@ static void on_batch(struct redis_job *job, size_t tag, const struct wire_respon
     const struct slice *replies = is_update ? &res->u.update.value : &res->u.txn.replies;
 
     if (res->error.code)
-        fail_batch(job, &res->error);
+        keys_batch_fail(job, &res->error);
     else if (is_update ? !res->u.update.done
                        : res->type == RESULT_TXN && res->u.txn.outcome == TXN_REFUSED)
         batch->on_replies(job, NULL);

@@ -328,6 +328,7 @@ static void end_exec(void *state)
 static void run_exec(struct redis_job *job, struct ask_multi *m)
 {
     struct redis_batch *batch = keys_batch_new(job, m->n_watches + m->n_items, m->bytes);
+    bool is_blind = blind_suits(job->rc);
 
     if (!batch)
         return;
@@ -342,11 +343,13 @@ static void run_exec(struct redis_job *job, struct ask_multi *m)
     }
     for (struct list *at = m->jobs.next; at != &m->jobs; at = at->next)
         if (job_at(at)->call.command->by == REDIS_BY_RUN)
-            keys_batch_add(batch, &job_at(at)->call);
+            (is_blind ? blind_add : keys_batch_add)(batch, &job_at(at)->call);
     if (batch->n_items > LIMIT_TXN_ITEMS)
         redis_job_refuse(job, MULTI_ABORTED ": with the watched ones, " MULTI_TOO_LARGE);
     else if (batch->n_items == 0)
         reply_exec(job, &(struct slice){0});
+    else if (is_blind)
+        blind_send(job);
     else
         keys_batch_send(job);
 }
