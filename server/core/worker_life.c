@@ -159,6 +159,11 @@ bool worker_clock_is_off(const struct worker *w, uint64_t wall_ms)
     return clock_is_off(&w->clock, wall_ms);
 }
 
+bool worker_keeps_expired(const struct worker *w)
+{
+    return w->now_ms < w->keeps_expired_ms;
+}
+
 uint64_t worker_own_high(const struct worker *w)
 {
     return floors_legacy_high(w);

@@ -5,17 +5,18 @@
 """
 
 import sys
+from itertools import count
 
 import rig
 from harness import equal, has, main, wait_until
 
 
-def fill(r, prefix, value):
+def fill(r, prefix, value, *options):
     """Sets keys until the node refuses one; returns those that it took."""
     taken = []
     while True:
         keys = [f"{prefix}{len(taken) + i}" for i in range(50)]
-        replies = r.pipeline([("SET", key, value) for key in keys])
+        replies = r.pipeline([("SET", key, value, *options) for key in keys])
         taken += [key for key, reply in zip(keys, replies) if reply == "OK"]
         if any(reply.startswith("OOM out of space") for reply in replies):
             return taken
@@ -61,5 +62,23 @@ def a_full_node_serves_reads_and_deletes_and_takes_writes_again():
                 wait_until("writes work again", lambda: r("SET", f"new{i}", large) == "OK")
 
 
+def a_node_full_of_expired_keys_names_the_cause_and_a_fix_that_works():
+    large = b"l" * 200_000
+    with rig.cluster(1, redis=True, more=["--replicas", "1", "--map-size", "8MiB"]) as c:
+        c.wait_bucket()
+        with c.resp() as r:
+            def is_told(text):
+                fill(r, f"page{next(rounds)}:", large, "PX", 1)
+                return "expired records" in text()
+            rounds = count()
+            wait_until("the error tells", lambda: is_told(lambda: r("SET", "new", large)))
+            wait_until("the status tells",
+                       lambda: is_told(lambda: c.quoit(0, "admin", "status", "-o", "json").stdout))
+            equal(c.quoit(0, "count", "-b", "redis").returncode, 0)
+            for i in range(20):
+                wait_until("writes work again", lambda: r("SET", f"new{i}", large) == "OK")
+
+
 if __name__ == "__main__":
-    main([a_full_node_serves_reads_and_deletes_and_takes_writes_again], sys.argv[3:])
+    main([a_full_node_serves_reads_and_deletes_and_takes_writes_again,
+          a_node_full_of_expired_keys_names_the_cause_and_a_fix_that_works], sys.argv[3:])

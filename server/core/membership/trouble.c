@@ -201,6 +201,14 @@ static void tell_full(const struct subject *s, char *text, char *advice)
              "%.*s is out of space%s%s: it refuses writes; reads and deletes work", s->name_len,
              s->name, missing ? ", and lacks " : "", missing ? amount_of_bytes(missing).s : "");
     advise_room(s, advice);
+    if (!(s->m->load.flags & LOAD_EXPIRED))
+        return;
+    chars_append(
+        text, TROUBLE_TEXT_BYTES,
+        ". It holds expired records, which it purges only after it has run for --clock-trust");
+    chars_append(advice, TROUBLE_TEXT_BYTES,
+                 ". If the clocks are right, free the expired records now: in a strong bucket with "
+                 "`quoit count -b BUCKET`, in any by a restart with a shorter --clock-trust");
 }
 
 static bool is_filling_up(const struct wire_member_status *m)

@@ -1,11 +1,16 @@
-/* op_space: the text of a NO_SPACE error, with the bytes that each node lacks, where known. */
+/* op_space: the text of a NO_SPACE error, with the bytes that each node lacks, where known, and
+ * the fix if expired records take the space. */
 #include "server/core/request/op.h"
 
 #include "server/core/value/amount.h"
 
 #include <stdio.h>
 
-#define SPACE_TEXT_BYTES (LIMIT_SLOTS_MAX * (LIMIT_NAME_BYTES + 32u) + 128u)
+#define TEXT_EXPIRED                                                                               \
+    ". Expired records are not purged until --clock-trust has passed. In a strong bucket, `quoit " \
+    "count` or DBSIZE frees them now"
+#define SPACE_TEXT_BYTES (LIMIT_SLOTS_MAX * (LIMIT_NAME_BYTES + 32u) + 128u + sizeof(TEXT_EXPIRED))
+_Static_assert(SPACE_TEXT_BYTES <= LIMIT_ERROR_TEXT_BYTES, "an error has room for the text");
 
 struct blob *op_space_text(const struct worker *w, const struct op *op)
 {
@@ -27,5 +32,7 @@ struct blob *op_space_text(const struct worker *w, const struct op *op)
                                 (const char *)name->data);
         before = ", ";
     }
+    if (worker_keeps_expired(w))
+        len += (size_t)snprintf(text + len, sizeof(text) - len, TEXT_EXPIRED);
     return blob_copy(slice_of(text, len));
 }

@@ -182,6 +182,7 @@ struct worker {
     struct heals *heals;
     struct floors *floors;
     struct purge *purge;
+    uint64_t keeps_expired_ms; /* monotonic: worker_keeps_expired holds until then */
     struct fills *fills;
     struct tidy *tidy;
     struct gauges *gauges;

@@ -77,6 +77,9 @@
 #define PURGE_PRESSED_SHARE 64u
 /* Pause between the starts of two such rounds of one worker. Short: clients cannot put anyway. */
 #define PURGE_PRESSED_PAUSE_MS 2u
+/* Time for which expired records that such a turn could not purge are reported: until the next one,
+ * even if that is late. */
+#define PURGE_KEPT_TOLD_MS (3u * PURGE_PRESSED_TURN_MS)
 /* Age of a settling round, and the time between two while a feed is written, unless the purge age
  * is shorter. No request is in flight for longer. */
 #define PURGE_SETTLE_MS LIMIT_DEADLINE_MAX_MS

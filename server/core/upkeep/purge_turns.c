@@ -229,6 +229,9 @@ static void take_info(struct worker *w, struct purge_round *r, const struct stor
         return;
     if (info->n_expiring > 0)
         hasten_turn(w, turn);
+    if (turn->pressed && has_expired_due(turn, info, w->wall_ms) &&
+        !purge_next_floor(w, r->partition).expiry_ms)
+        w->keeps_expired_ms = w->now_ms + PURGE_KEPT_TOLD_MS;
     if (!is_worth_it(w, r, info))
         turn->pressed = turn->pressed && is_on_full_node(w, r->partition);
     else if (purge_round_holds(w, r) && clock_ran_for(&w->clock, w->now_ms, age_ms) &&

@@ -171,6 +171,8 @@ static void look_at_work(struct load *l, const struct node *n, uint64_t now_ms)
     l->now.n_behind = (uint32_t)WORKERS_SUM(n, n_behind);
     l->now.flags |= l->now.n_behind ? LOAD_BEHIND : 0;
     l->now.flags |= WORKERS_SUM(n, clock_off) ? LOAD_CLOCK : 0;
+    if (l->now.flags & LOAD_NO_SPACE && WORKERS_SUM(n, keeps_expired))
+        l->now.flags |= LOAD_EXPIRED;
     for (uint32_t i = 0; i < n->n_workers; i++) {
         const struct meters *m = &n->workers[i]->meters;
 

@@ -223,6 +223,28 @@ static void the_trust_time_is_counted_from_the_majority_s_word(void **state)
     round_deinit(&r);
 }
 
+static void expired_records_that_a_full_node_must_keep_are_reported(void **state)
+{
+    struct event full = {.type = EVENT_NODE_FULL, .u.node_full.full = true};
+    struct round r;
+
+    begin(&r);
+    cluster_restart(r.c, 0);
+    stop_turns(&r);
+    write_all(&r, 0, timed(&r, AGE_MS / 10));
+    cluster_step(r.c, 0, &full);
+    take_turn(&r);
+    assert_false(worker_keeps_expired(r.c->workers[0]));
+    cluster_pass(r.c, AGE_MS / 10);
+    take_turn(&r);
+    assert_true(worker_keeps_expired(r.c->workers[0]));
+    cluster_pass(r.c, TRUST_MS);
+    take_turn(&r);
+    round_assert_all(&r, 0, NOTHING);
+    assert_false(worker_keeps_expired(r.c->workers[0]));
+    round_deinit(&r);
+}
+
 static void at_level_one_no_floor_has_a_moment_and_no_slot_may_be_away(void **state)
 {
     struct round r;
@@ -580,6 +602,7 @@ int main(void)
         cmocka_unit_test(the_trust_time_is_counted_from_the_start),
         cmocka_unit_test(the_trust_time_is_counted_from_a_step),
         cmocka_unit_test(the_trust_time_is_counted_from_the_majority_s_word),
+        cmocka_unit_test(expired_records_that_a_full_node_must_keep_are_reported),
         cmocka_unit_test(at_level_one_no_floor_has_a_moment_and_no_slot_may_be_away),
         cmocka_unit_test(the_next_slot_drives_for_a_primary_whose_clock_is_off),
         cmocka_unit_test(those_who_are_there_only_open_and_drop_the_values),
