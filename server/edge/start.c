@@ -181,6 +181,7 @@ static int open_store(struct node *n)
     struct store_log_options options = {
         .lmdb = {.dir = n->disk.store,
                  .map_bytes = n->config.map_bytes,
+                 .adds_summaries = true,
                  .accept_suspect = n->config.accept_suspect},
         .log_dir = n->config.log_dir[0] ? n->config.log_dir : NULL,
         .memory_bytes = n->machine.memory_bytes,

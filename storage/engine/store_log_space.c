@@ -136,7 +136,7 @@ static struct room refresh(struct store_log *s)
     struct space_use use = {.written_bytes = s->apply.pass.written};
 
     lmdb_file_stats(&s->env, &file);
-    use.used_bytes = file.used_bytes;
+    use.used_bytes = minus_u64(file.used_bytes, atomic_load(&s->env.summary_bytes));
     use.reusable_bytes = file.free_bytes;
     use.log_surplus_bytes = s->log_shares_disk ? log_surplus_bytes(s->log) : 0;
     return space_refresh(&s->space, &use);

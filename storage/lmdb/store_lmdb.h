@@ -12,6 +12,9 @@ struct store_lmdb_options {
     /* Largest size of the data; 0: default. Fixed while the store is open. A value too small for
      * the existing data is raised. */
     uint64_t map_bytes;
+    /* The summaries of the zones get room beside map_bytes. Otherwise they can fill a small map
+     * for ever, since deletes do not remove them. */
+    bool adds_summaries;
     /* Open a directory that is marked SUSPECT, and remove the mark. An operator's decision, for one
      * start; storage/README.md says what may be lost. */
     bool accept_suspect;

@@ -22,6 +22,10 @@
 #include "storage/disk/suspect.h"
 #include "storage/lmdb/store_lmdb_impl.h"
 
+/* Room for the summaries of all zones, of three pages of 4 KiB each, and for a copy of each that a
+ * transaction has replaced. */
+#define SUMMARIES_SPARE_BYTES (2ull * STORE_ZONES * 3 * 4096)
+
 #define READERS_SPARE 16u
 #define DATABASES_MAX 4u
 
@@ -201,7 +205,7 @@ static int environment_open(struct lmdb_env *e, const struct store_lmdb_options 
     mdb_env_set_assert(e->env, on_assert);
     mdb_env_set_maxdbs(e->env, DATABASES_MAX);
     mdb_env_set_maxreaders(e->env, e->n_queues * SNAPSHOTS_MAX + READERS_SPARE);
-    rc = mdb_env_set_mapsize(e->env, e->map_bytes);
+    rc = mdb_env_set_mapsize(e->env, e->map_bytes + e->spare_bytes);
     if (rc != 0)
         return explain_mdb(why, o->dir, "cannot use this map size", rc);
     unshare_lock(o->dir);
@@ -326,7 +330,7 @@ static int data_open(struct lmdb_env *e, const struct store_lmdb_options *o, cha
 
 /* A map that the data fills to the last page could not even take deletes, so one that is too small
  * is made somewhat larger than the data: puts are then refused, and deletes make room. */
-static uint64_t choose_map_bytes(const struct store_lmdb_options *o)
+static uint64_t choose_map_bytes(const struct store_lmdb_options *o, uint64_t spare_bytes)
 {
     uint64_t bytes = o->map_bytes ? o->map_bytes : STORE_LMDB_MAP_DEFAULT, least;
     uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE);
@@ -338,7 +342,7 @@ static uint64_t choose_map_bytes(const struct store_lmdb_options *o)
     if (snprintf(path, sizeof(path), "%s/" STORE_DIR_DATA, o->dir) < (int)sizeof(path) &&
         stat(path, &st) == 0) {
         least = (uint64_t)st.st_size + (uint64_t)st.st_size / 8;
-        bytes = bytes < least ? least : bytes;
+        bytes = bytes + spare_bytes < least ? least - spare_bytes : bytes;
     }
     return bytes - bytes % page;
 }
@@ -349,7 +353,8 @@ int lmdb_env_open(struct lmdb_env *e, const struct store_lmdb_options *options, 
 
     if (r < 0)
         return r;
-    e->map_bytes = choose_map_bytes(options);
+    e->spare_bytes = options->adds_summaries ? SUMMARIES_SPARE_BYTES : 0;
+    e->map_bytes = choose_map_bytes(options, e->spare_bytes);
     r = lmdb_readers_init(e);
     if (r < 0)
         return explain(why, r, options->dir, "out of memory");

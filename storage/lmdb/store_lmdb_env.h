@@ -56,12 +56,14 @@ struct lmdb_env {
     struct reader *readers;   /* one per queue */
     uint32_t n_queues;
     uint64_t map_bytes;
-    const char *dir; /* the caller's */
-    uint64_t clock;  /* the clock bound as found when it was opened */
+    uint64_t spare_bytes; /* mapped beside those, for the summaries; or 0 */
+    const char *dir;      /* the caller's */
+    uint64_t clock;       /* the clock bound as found when it was opened */
     /* The formats in the file STORE and in the fact s:format at open. They differ if a process died
      * between the two writes, or STORE was copied from elsewhere. */
     uint32_t dir_format, fact_format;
     _Atomic uint64_t used_bytes, n_records; /* as of the last commit */
+    _Atomic uint64_t summary_bytes;         /* the part of used_bytes that lies in spare_bytes */
     /* As of the last commit: the file's bytes on disk, up to its last page; that commit's
      * number. */
     _Atomic uint64_t file_bytes, newest;

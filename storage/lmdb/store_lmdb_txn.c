@@ -49,7 +49,8 @@ void lmdb_txn_abort(struct lmdb_txn *t)
 }
 
 /* Bytes of the trees and the meta pages (the free list's content is not counted), and records. */
-static int count(struct lmdb_env *e, MDB_txn *txn, uint64_t *ret_used, uint64_t *ret_records)
+static int count(struct lmdb_env *e, MDB_txn *txn, uint64_t *ret_used, uint64_t *ret_records,
+                 uint64_t *ret_summaries)
 {
     /* 0: free list, 1: the names of the others */
     const MDB_dbi dbis[] = {0, 1, e->kv, e->meta, e->zones, atomic_load(&e->derived)};
@@ -65,6 +66,8 @@ static int count(struct lmdb_env *e, MDB_txn *txn, uint64_t *ret_used, uint64_t 
         pages += st.ms_branch_pages + st.ms_leaf_pages + st.ms_overflow_pages;
         if (dbis[i] == e->kv)
             *ret_records = st.ms_entries;
+        if (dbis[i] == e->zones && e->spare_bytes)
+            *ret_summaries = (uint64_t)st.ms_overflow_pages * st.ms_psize;
     }
     *ret_used = pages * st.ms_psize;
     return 0;
@@ -108,8 +111,8 @@ static int commit(MDB_txn *txn)
 int lmdb_txn_commit(struct lmdb_txn *t)
 {
     struct lmdb_env *e = t->e;
-    uint64_t used = 0, n_records = 0;
-    int rc = count(e, t->txn, &used, &n_records);
+    uint64_t used = 0, n_records = 0, summaries = 0;
+    int rc = count(e, t->txn, &used, &n_records, &summaries);
 
     mdb_cursor_close(t->kv);
     if (rc != 0) {
@@ -122,6 +125,7 @@ int lmdb_txn_commit(struct lmdb_txn *t)
     if (rc != 0)
         return rc;
     atomic_store_explicit(&e->used_bytes, used, memory_order_relaxed);
+    atomic_store_explicit(&e->summary_bytes, summaries, memory_order_relaxed);
     atomic_store_explicit(&e->n_records, n_records, memory_order_relaxed);
     lmdb_note_file(e);
     return 0;

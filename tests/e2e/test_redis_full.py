@@ -24,14 +24,20 @@ def fill(r, prefix, value, *options):
 
 def a_full_node_serves_reads_and_deletes_and_takes_writes_again():
     small, large = b"s" * 1000, b"l" * 200_000
-    with rig.cluster(1, redis=True, more=["--replicas", "1", "--map-size", "4MiB"]) as c:
-        # The summaries of the zones do not fit into this map. So the node stays full, and has no
-        # room even for the intents of a transaction.
+    with rig.cluster(1, redis=True, more=["--replicas", "1", "--map-size", "16MiB"]) as c:
+        def restart(map_size):
+            c.stop()
+            c.more += ["--map-size", map_size]
+            c.start()
+            wait_until("the node serves", lambda: c.epoch(0))
+
         with c.resp() as r:
             wait_until("the bucket serves", lambda: r("HSET", "h", "a", 1, "b", 2) in (0, 2))
-            keys = fill(r, "small", small)
-            wait_until("the node holds more than its map",
-                       lambda: c.status(0)["nodes"][0]["load"]["bytes"] > 4 << 20)
+            keys = [f"small{i}" for i in range(300)]
+            equal(r.pipeline([("SET", key, small) for key in keys]), ["OK"] * len(keys))
+            fill(r, "ballast", large)
+        restart("4MiB")  # now it has no room even for the intents of a transaction
+        with c.resp() as r:
             has(c.quoit(0, "txn", "-b", "redis", stdin=f"del {keys[0]}\ndel {keys[1]}\n").stderr,
                 "out of space")
             equal(r("SET", "new", 1).prefix, "OOM")
@@ -40,10 +46,7 @@ def a_full_node_serves_reads_and_deletes_and_takes_writes_again():
                    r("UNLINK", *keys[:250]), r("EXISTS", *keys[:251])], [1, 2, 247, 1])
             has(c.quoit(0, "admin", "status").stdout, "larger --map-size")
 
-        c.stop()
-        c.more += ["--map-size", "128MiB"]
-        c.start()
-        wait_until("the node serves", lambda: c.epoch(0))
+        restart("128MiB")
         with c.resp() as r:
             wait_until("the door takes writes", lambda: r("SET", "large", large) == "OK")
             fill(r, "large", large)
@@ -60,6 +63,18 @@ def a_full_node_serves_reads_and_deletes_and_takes_writes_again():
             equal([r("FLUSHDB"), r("DBSIZE")], ["OK", 0])
             for i in range(100):  # more than a recount could give back
                 wait_until("writes work again", lambda: r("SET", f"new{i}", large) == "OK")
+
+
+def the_smallest_map_takes_writes_again_after_deletes():
+    """The summaries of the zones alone are three times as large."""
+    value = b"s" * 1000
+    with rig.cluster(1, redis=True, more=["--replicas", "1", "--map-size", "4MiB"]) as c:
+        c.wait_bucket()
+        with c.resp() as r:
+            keys = fill(r, "small", value)
+            equal(r("FLUSHDB"), "OK")
+            for key in keys[:len(keys) // 4]:
+                wait_until("writes work again", lambda: r("SET", key, value) == "OK")
 
 
 def a_node_full_of_expired_keys_names_the_cause_and_a_fix_that_works():
@@ -81,4 +96,5 @@ def a_node_full_of_expired_keys_names_the_cause_and_a_fix_that_works():
 
 if __name__ == "__main__":
     main([a_full_node_serves_reads_and_deletes_and_takes_writes_again,
+          the_smallest_map_takes_writes_again_after_deletes,
           a_node_full_of_expired_keys_names_the_cause_and_a_fix_that_works], sys.argv[3:])
