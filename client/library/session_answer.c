@@ -346,6 +346,20 @@ static void recv_limited(struct session *s, uint64_t now_ms, struct session_slot
     slot_retry(s, r, now_ms, pause_fits(r, now_ms, pause_ms) ? pause_ms : pause_ms + r->timeout_ms);
 }
 
+/* Takes from a match what nodes of 0.3 refuse. False: it has nothing of the kind. */
+static bool simplify_match(struct session_slot *r)
+{
+    /* It lies in the slot's own bytes. */
+    struct wire_question *q =
+        r->wire.op == OP_SCAN ? (struct wire_question *)r->wire.u.scan.question : NULL;
+
+    if (!q || (q->exact.len == 0 && !q->qualified))
+        return false;
+    q->exact = (struct slice){0};
+    q->qualified = 0;
+    return true;
+}
+
 static void answer_refused(struct session *s, uint64_t now_ms, struct session_slot *r,
                            const struct wire_error *e)
 {
@@ -378,6 +392,10 @@ static void answer_refused(struct session *s, uint64_t now_ms, struct session_sl
     if ((e->code == ERR_UNKNOWN_OUTCOME || e->code == ERR_INTERNAL) && slot_is_write(r))
         pause_ms = slot_doubt(r, now_ms);
     if (more) { /* no pause: another write to the key would raise the version needed */
+        slot_again(s, r, now_ms, 0);
+        return;
+    }
+    if (e->code == ERR_UNSUPPORTED && simplify_match(r)) {
         slot_again(s, r, now_ms, 0);
         return;
     }

@@ -14,16 +14,16 @@ enum quoit_value_kind {
     QUOIT_VALUE_INTEGER = 2,
     QUOIT_VALUE_DOUBLE = 3,
     QUOIT_VALUE_STRING = 4, /* unescaped. A key is a string too, and need not be UTF-8 */
-    /* The following are never parameters. */
+    /* The next two are never parameters. */
     QUOIT_VALUE_JSON = 5,  /* an array, an object, or the _value of `*`, as it is stored */
     QUOIT_VALUE_BYTES = 6, /* the _value of `*`, if it is not JSON */
     QUOIT_VALUE_BIG = 7    /* a whole number beyond int64_t: `text` is exact, `number` near */
 };
 
-/* A parameter sets its kind and the one field of that kind. A number or boolean that has a text too
- * stands for that text where it is compared with a key, or is a pattern. In a row, `number` is set
- * for every kind of number, and `text` for every kind: null, booleans and numbers as JSON writes
- * them. */
+/* A parameter sets its kind and the one field of that kind: `text` for BIG, below 2^127. A number
+ * or boolean that has a text too stands for that text where it is compared with a key, or is a
+ * pattern. In a row, `number` is set for every kind of number, and `text` for every kind: null,
+ * booleans and numbers as JSON writes them. */
 struct quoit_value {
     enum quoit_value_kind kind;
     int64_t integer;
@@ -113,8 +113,8 @@ struct quoit_select_progress {
     uint64_t n_not_json; /* those of them that have no fields; not counted with an index */
     /* One sentence, "10,000 records read; 3 are not JSON, 41 lack age"; "" if none was counted. */
     const char *summary;
-    /* Sentences about likely mistakes: a number that met only strings, a path that no record
-     * has. They are set after the last page. */
+    /* Sentences about likely mistakes: records that a comparison or a sum has skipped for their
+     * type, a path that no record has. They are set after the last page. */
     const char *const *remarks;
     size_t n_remarks;
 };
@@ -137,6 +137,7 @@ struct quoit_select_plan {
     const char *why_no_index; /* a sentence if the bucket has an index and none is used; else "" */
     bool streams;             /* rows come as they are read, and there are page tokens */
     uint64_t limit;           /* its LIMIT; UINT64_MAX: none */
+    const char *joined;       /* name of the bucket after JOIN; "": none. Since 0.4 */
 };
 
 /* Tells the plan, and reads no record. Call it before the first quoit_select_next, which may

@@ -2,12 +2,16 @@
 #include "client/select/findings.h"
 
 #include <inttypes.h>
+#include <stdarg.h>
 #include <stdio.h>
 
 #include "proto/chars.h"
 
 #define COUNT_BYTES sizeof("18,446,744,073,709,551,615")
-#define REMARK_BYTES 512u
+#define RECORDS_BYTES (COUNT_BYTES + sizeof(" records"))
+#define NAMED_PATH_BYTES 256u
+#define REMARK_BYTES (2 * NAMED_PATH_BYTES + 256u) /* a remark names its path twice at most */
+#define INCLUDE "Compare it with that type too, or include them all with OR "
 #define IMPORT_TYPES "If they were imported from CSV, `quoit import --types auto` gives them types"
 
 void findings_add(struct findings *f, const struct wire_scan_result *page)
@@ -27,6 +31,17 @@ void findings_add(struct findings *f, const struct wire_scan_result *page)
         f->tally.numbers[i] += i < t->n_numbers ? t->numbers[i] : 0;
         f->tally.texts[i] += i < t->n_texts ? t->texts[i] : 0;
     }
+    program_add_skipped(&f->tally, t);
+    f->has_old_page |= t->n_skipped < t->n_lacking;
+}
+
+void findings_add_match(struct findings *f, const struct program *p, const struct key *key,
+                        struct slice value)
+{
+    struct wire_tally tally = {0};
+
+    if (p->summed_paths && program_matches(p, key, value, &tally))
+        program_add_skipped(&f->tally, &tally);
 }
 
 static const char *count_text(uint64_t n, char ret[COUNT_BYTES])
@@ -83,32 +98,24 @@ void findings_summarize(struct findings *f, const struct statement *s, const cha
 
 /* ---- remarks ------------------------------------------------------------------------------- */
 
-/* Bits by datum_class: the constants that the condition compares the path with. */
-static unsigned compared_classes(const struct program *p, size_t path)
+__attribute__((format(printf, 2, 3))) static void add_remark(struct findings *f, const char *format,
+                                                             ...)
 {
-    unsigned classes = 0;
+    char text[REMARK_BYTES];
+    va_list args;
 
-    for (size_t i = 0; i < p->n_instructions; i++) {
-        const struct program_instruction *test = &p->instructions[i];
-
-        for (size_t k = 0; test->op < PROGRAM_AND && test->path == path && k < test->n_constants;
-             k++) {
-            struct datum constant = program_constant(p, test, k);
-
-            classes |= 1u << datum_class(&constant);
-        }
-    }
-    return classes;
+    va_start(args, format);
+    vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    f->remarks[f->n_remarks] = chars_keep(&f->arena, slice_str(text));
+    f->n_remarks += f->remarks[f->n_remarks] != NULL;
 }
 
-static bool is_summed(const struct program *p, size_t path)
+static const char *records_text(uint64_t n, char ret[RECORDS_BYTES])
 {
-    for (size_t i = 0; i < p->n_items; i++) {
-        if ((p->items[i].kind == ITEM_SUM || p->items[i].kind == ITEM_AVG) &&
-            p->items[i].path == path)
-            return true;
-    }
-    return false;
+    count_text(n, ret);
+    chars_append(ret, RECORDS_BYTES, " %s", n == 1 ? "record" : "records");
+    return ret;
 }
 
 /* What follows the name of a path in its remark, or NULL. */
@@ -116,11 +123,12 @@ static const char *remark_on(const struct findings *f, const struct statement *s
 {
     const struct program *p = &s->program;
     const struct wire_tally *t = &f->tally;
-    unsigned classes = compared_classes(p, i);
+    unsigned classes = p->classes[i];
     /* Unless the condition needs the value, only matches are looked at. */
     uint64_t n_seen = p->tested_paths & p->value_paths ? t->n_read : f->n_matches;
     uint64_t n_absent = t->lacking[i] + t->n_not_json;
     bool is_text = t->texts[i] > 0 && t->numbers[i] == 0;
+    bool is_unknown = p->paths[i].len > 1 && n_absent >= n_seen && t->texts[i] + t->numbers[i] == 0;
 
     if (classes == 1u << DATUM_NULL)
         return "was compared with NULL, which is never true: write IS NULL or IS NOT NULL";
@@ -128,9 +136,16 @@ static const char *remark_on(const struct findings *f, const struct statement *s
         return classes && !(classes & 1u << DATUM_STRING)
                    ? "is a string, and was compared with none: put the value in single quotes"
                    : NULL;
+    if (f->has_old_page && p->qualified_paths >> i & 1 && t->lacking[i] > 0)
+        return "is a nested field to a node of version 0.3. If its first name is meant as the "
+               "bucket, leave that out";
     if (t->is_sifted || n_seen == 0)
         return NULL;
-    if (p->paths[i].len > 1 && n_absent >= n_seen && t->texts[i] + t->numbers[i] == 0)
+    if (is_unknown && path_has_qualifier(p->paths[i]) &&
+        slice_equal(path_first_name(p->paths[i]), slice_str(s->bucket)))
+        return "is a field that none of the records read has. Case counts in its name. If its "
+               "first name is meant as the bucket, leave that out";
+    if (is_unknown)
         return s->quoted_paths >> i & 1
                    ? "is a field that none of the records read has. Double quotes name a field; a "
                      "string "
@@ -146,25 +161,71 @@ static const char *remark_on(const struct findings *f, const struct statement *s
     if (is_text && classes & 1u << DATUM_BOOLEAN && t->texts[i] + n_absent >= n_seen)
         return "was compared with a boolean, but the records have only strings "
                "there. " IMPORT_TYPES;
-    if (is_text && is_summed(p, i))
+    if (is_text && p->summed_paths >> i & 1)
         return "was summed, but the records have only strings there. " IMPORT_TYPES;
     return NULL;
 }
 
+/* Names all types that the condition has skipped at a path, and has advice for the first. */
+static void remark_on_skipped(struct findings *f, size_t i, const char *path)
+{
+    static const struct {
+        enum datum_type class;
+        const char *name, *before_path, *after_path;
+    } types[] = {
+        {DATUM_ARRAY, "an array", "Compare its elements one by one, as in ", "[0]"},
+        {DATUM_OBJECT, "an object", "Compare one of its members, as in ", ".name"},
+        {DATUM_REAL, "a number", INCLUDE, " >= -1e999"},
+        {DATUM_STRING, "a string", INCLUDE, " >= ''"},
+        {DATUM_BOOLEAN, "a boolean", INCLUDE, " IN (TRUE, FALSE)"},
+    };
+    char names[REMARK_BYTES] = "", records[RECORDS_BYTES];
+    size_t first = 0;
+
+    for (size_t k = 0; k < sizeof(types) / sizeof(types[0]); k++) {
+        if (!(f->tally.skipped_types[i] >> types[k].class & 1))
+            continue;
+        first = names[0] ? first : k;
+        chars_append(names, sizeof(names), "%s%s", names[0] ? " or " : "", types[k].name);
+    }
+    add_remark(f,
+               "the condition skipped %s where %s is %s: a comparison with another type is never "
+               "true, even with != or NOT. %s%s%s",
+               records_text(f->tally.skipped[i], records), path, names, types[first].before_path,
+               path, types[first].after_path);
+}
+
+static void remark_on_path(struct findings *f, const struct statement *s, size_t i)
+{
+    const struct wire_tally *t = &f->tally;
+    const char *remark = remark_on(f, s, i);
+    char path[PATH_TEXT_BYTES], records[RECORDS_BYTES];
+
+    path_print(s->program.paths[i], false, path);
+    path[NAMED_PATH_BYTES] = '\0';
+    if (remark && t->skipped[i] + t->unsummed[i] > 0)
+        add_remark(f, "%s %s (%s skipped)", path, remark,
+                   records_text(t->skipped[i] + t->unsummed[i], records));
+    else if (remark)
+        add_remark(f, "%s %s", path, remark);
+    if (!remark && t->skipped[i] > 0)
+        remark_on_skipped(f, i, path);
+    if (!remark && t->unsummed[i] > 0)
+        add_remark(f,
+                   "sum and avg skipped %s where %s is not a number. GROUP BY %s shows its values",
+                   records_text(t->unsummed[i], records), path, path);
+}
+
 void findings_remark(struct findings *f, const struct statement *s)
 {
-    char path[PATH_TEXT_BYTES], text[REMARK_BYTES];
-
     arena_reset(&f->arena, SIZE_MAX);
     f->n_remarks = 0;
-    for (size_t i = 0; i < s->program.n_paths; i++) {
-        const char *remark = remark_on(f, s, i);
-
-        if (!remark)
-            continue;
-        snprintf(text, sizeof(text), "%.256s %s", path_print(s->program.paths[i], false, path),
-                 remark);
-        f->remarks[f->n_remarks] = chars_keep(&f->arena, slice_str(text));
-        f->n_remarks += f->remarks[f->n_remarks] != NULL;
-    }
+    for (size_t i = 0; i < s->program.n_paths; i++)
+        remark_on_path(f, s, i);
+    if (s->has_inexact_integer)
+        add_remark(f, "an integer of more than 38 digits was rounded to a double, so other numbers "
+                      "may equal it. Store such values as strings");
+    if (f->has_old_page && s->rounded_program.len > 0)
+        add_remark(f, "a node of version 0.3 has rounded integers beyond 64 bits, so other numbers "
+                      "may equal them. Upgrade every node");
 }

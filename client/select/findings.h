@@ -1,7 +1,7 @@
 /* findings: what the pages of a select have counted, and the sentences that follow from it. Pure.
  *
  * Values have no schema, so a misspelt field or a number that is stored as text is no error: the
- * query just matches nothing. Remarks name such causes.
+ * query just matches too little. Remarks name such causes.
  */
 #ifndef QUOIT_CLIENT_SELECT_FINDINGS_H
 #define QUOIT_CLIENT_SELECT_FINDINGS_H
@@ -15,14 +15,18 @@
 struct findings {
     struct wire_tally tally; /* the sum of all pages */
     uint64_t n_matches;
-    uint64_t n_typed; /* rows that are made of a hash or set */
+    uint64_t n_typed;  /* rows that are made of a hash or set */
+    bool has_old_page; /* a node of 0.3 has judged records */
     char summary[FINDINGS_SUMMARY_BYTES];
-    const char *remarks[LIMIT_PROGRAM_PATHS]; /* one for a path at most */
+    const char *remarks[2 * LIMIT_PROGRAM_PATHS + 2]; /* two for a path, two for the constants */
     size_t n_remarks;
     struct arena arena;
 };
 
 void findings_add(struct findings *f, const struct wire_scan_result *page);
+/* For a match that the client folds itself: counts what its aggregates skip. */
+void findings_add_match(struct findings *f, const struct program *p, const struct key *key,
+                        struct slice value);
 /* Writes `summary`. index: the name of the one in use, or "". */
 void findings_summarize(struct findings *f, const struct statement *s, const char *index);
 /* Sets `remarks`, after the last page. Without memory, one is left out. */

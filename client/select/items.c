@@ -133,10 +133,11 @@ static bool add_star(struct parser *p, const struct parser_item *item)
 {
     static const enum path_root roots[] = {PATH_KEY, PATH_SORT, PATH_VALUE};
     struct parser_output output = {.text = item->text};
+    struct slice own = p->own.len > 0 ? p->own : slice_str(p->statement->bucket);
     char name[PATH_TEXT_BYTES], root[PATH_TEXT_BYTES];
 
     output.field.is_joined = item->path.len > 0 && slice_equal(item->path, p->other);
-    if (item->path.len > 0 && !output.field.is_joined && !slice_equal(item->path, p->own))
+    if (item->path.len > 0 && !output.field.is_joined && !slice_equal(item->path, own))
         return lexer_fail(&p->lexer, item->text,
                           "%.*s is no alias of a bucket; to get an object, select it without .*",
                           LEXER_SHOW(item->path));

@@ -107,6 +107,16 @@ static bool take_qualifier(struct slice *text, struct slice name)
     return true;
 }
 
+static bool begins_with_bucket(const struct parser *p, struct slice path)
+{
+    return p->own.len == 0 && slice_equal(path_first_name(path), slice_str(p->statement->bucket));
+}
+
+bool parser_is_qualified(const struct parser *p, struct slice path)
+{
+    return !p->names_member && begins_with_bucket(p, path) && path_has_qualifier(path);
+}
+
 bool parser_read_field(struct parser *p, struct slice text, struct parser_field *ret)
 {
     struct slice rest = text;
@@ -119,6 +129,9 @@ bool parser_read_field(struct parser *p, struct slice text, struct parser_field 
     why = path_parse(rest, &ret->path, &at);
     if (why)
         return lexer_fail(&p->lexer, text, "%s", why);
+    if (begins_with_bucket(p, path_slice(&ret->path))) /* no bucket begins as `_value` does */
+        p->names_member |= text.data[0] == '.' || text.data[0] == '_' ||
+                           !path_has_qualifier(path_slice(&ret->path));
     if (slice_begins(text, slice_str("\"")) && is_one_name(text) &&
         p->n_quoted < LIMIT_PROGRAM_PATHS)
         p->quoted[p->n_quoted++] = ret->path;
@@ -149,6 +162,18 @@ bool parser_is_at_constant(const struct parser *p)
            lexeme_is_among(now, "? NULL TRUE FALSE");
 }
 
+/* True if all of the text is an integer. */
+static bool read_big(struct slice text, struct datum *ret)
+{
+    return text.len > 0 && decimal_read(text, ret) == text.len && ret->type != DATUM_REAL;
+}
+
+static bool has_only_digits(struct slice number)
+{
+    return !memchr(number.data, '.', number.len) && !memchr(number.data, 'e', number.len) &&
+           !memchr(number.data, 'E', number.len);
+}
+
 static bool read_parameter(struct parser *p, struct datum *ret, struct slice *ret_typed)
 {
     struct slice place = p->lexer.now.text;
@@ -168,7 +193,8 @@ static bool read_parameter(struct parser *p, struct datum *ret, struct slice *re
         *ret = datum_real(v->number);
     else if (v->kind == QUOIT_VALUE_STRING && (v->text || v->text_len == 0))
         *ret = datum_string(slice_of(v->text, v->text_len));
-    else
+    else if (v->kind != QUOIT_VALUE_BIG || !v->text ||
+             !read_big(slice_of(v->text, v->text_len), ret))
         return lexer_fail(&p->lexer, place,
                           "parameter %zu is not NULL, a boolean, a number or a string", p->n_marks);
     if (ret_typed && v->text)
@@ -187,6 +213,8 @@ bool parser_take_constant(struct parser *p, struct datum *ret, struct slice *ret
         return lexer_fail_here(l);
     if (l->now.kind == LEXEME_NUMBER) {
         decimal_read(l->now.text, ret);
+        p->statement->has_inexact_integer |=
+            ret->type == DATUM_REAL && has_only_digits(l->now.text);
     } else if (l->now.kind == LEXEME_STRING) {
         ret->type = DATUM_STRING;
         is_read = unquote(p, l->now.text, &ret->bytes);
@@ -195,6 +223,9 @@ bool parser_take_constant(struct parser *p, struct datum *ret, struct slice *ret
     } else if (!lexeme_is(l->now, "NULL")) {
         *ret = datum_boolean(lexeme_is(l->now, "TRUE"));
     }
+    p->has_long |= datum_is_long(ret);
+    if (p->rounds)
+        *ret = datum_rounded(ret);
     lexer_step(l);
     return is_read;
 }

@@ -32,8 +32,12 @@ struct parser {
     struct statement *statement;
     bool lacks_memory;
     const struct quoit_value *parameters;
-    size_t n_parameters, n_marks; /* n_marks: the `?` so far */
-    struct slice own, other;      /* names that stand for the two buckets in paths; may be empty */
+    size_t n_parameters;
+    /* A second pass begins with all from here on zeroed. */
+    size_t n_marks;          /* the `?` so far */
+    struct slice own, other; /* names that stand for the two buckets in paths; may be empty */
+    bool names_member;     /* a path takes the bucket's name for a member, as `.users.city` does */
+    bool rounds, has_long; /* long integers become reals; there was one */
     struct parser_item items[STATEMENT_COLUMNS_MAX];
     size_t n_items;
     /* The columns first. One is kept for the join's path. */
@@ -55,6 +59,9 @@ bool parser_check_built(struct parser *p, bool is_built, struct slice place);
 bool parser_take_path(struct parser *p, struct slice *ret_text);
 /* Reads the text of such a token. */
 bool parser_read_field(struct parser *p, struct slice text, struct parser_field *ret);
+/* Whether a path begins with the name of a bucket that has no alias and no join. Each record then
+ * decides what that name stands for: see qualified_paths in program.h. */
+bool parser_is_qualified(const struct parser *p, struct slice path);
 /* Both, for a clause in which only fields of the first bucket may stand. */
 bool parser_take_own_path(struct parser *p, const char *clause, struct path *ret);
 bool parser_is_at_constant(const struct parser *p);

@@ -26,6 +26,7 @@ void select_forget_plan(struct quoit_select *s)
     s->plan.match.n_points = 0;
     s->findings.tally = (struct wire_tally){0};
     s->findings.n_matches = 0;
+    s->findings.has_old_page = false;
     s->is_asking = s->has_plan = s->has_page = false;
 }
 

@@ -139,7 +139,8 @@ void select_explain(struct quoit_select *s)
                                        .is_global = s->plan.match.question.entries != 0,
                                        .why_no_index = s->plan.why,
                                        .streams = !program_folds(&s->statement.program),
-                                       .limit = s->statement.limit};
+                                       .limit = s->statement.limit,
+                                       .joined = s->statement.other};
     select_reach(s, &told->n_partitions, &told->n_needed);
     if (told->n_needed == 0) {
         SAY(s, "Asks no partition: %s.",

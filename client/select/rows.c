@@ -172,7 +172,7 @@ static void end_reading(struct quoit_select *s)
 
 static void begin_reading(struct quoit_select *s)
 {
-    const struct program *p = &s->statement.program;
+    const struct program *p = &s->plan.program;
     struct walk_config config;
     uint32_t n_all, n_needed;
 
@@ -217,10 +217,11 @@ static struct slice name_of(const struct key *key, uint8_t room[2 + 2 * LIMIT_KE
 /* Returns 0 with a row, SELECT_WAIT, or QUOIT_END if it has given no row. */
 static int use_record(struct quoit_select *s, const struct key *key, struct slice value)
 {
-    const struct program *p = &s->statement.program;
+    const struct program *p = &s->plan.program;
     struct datum own[PROGRAM_ITEMS_MAX];
 
     if (s->fold) {
+        findings_add_match(&s->findings, p, key, value);
         check_folded(s, s->plan.may_repeat ? fold_add(s->fold, key, value) : -ERR_BAD_REQUEST);
         return QUOIT_END;
     }

@@ -191,12 +191,32 @@ static enum fit fit_of(const struct program *p, const struct bucket_index *index
     return is_equality ? FIT_EQUALITY : FIT_RANGE;
 }
 
+/* The bits of the condition's paths that are this one, or this one with the bucket's name. */
+static uint32_t tests_of(const struct program *p, struct slice path)
+{
+    uint32_t found = 0;
+    struct path room;
+
+    for (size_t i = 0; i < p->n_paths; i++) {
+        struct slice own =
+            p->qualified_paths >> i & 1 ? path_unqualified(p->paths[i], &room) : p->paths[i];
+
+        found |= (uint32_t)slice_equal(own, path) << i;
+    }
+    return found & p->tested_paths;
+}
+
 static void say_misfit(struct select_plan *plan, const struct bucket_index *index)
 {
     char path[PATH_TEXT_BYTES] = "its field";
 
     if (path_is_sound(index->path))
         path_print(index->path, false, path);
+    if (tests_of(&plan->program, index->path) & plan->program.qualified_paths) {
+        SAY(plan, "the index %.*s needs %.200s without the bucket's name, or with an alias of it",
+            (int)index->name.len, (const char *)index->name.data, path);
+        return;
+    }
     SAY(plan, "the %s index %.*s needs %s with a value on %.200s, outside of OR and NOT",
         index->entries ? "global" : "local", (int)index->name.len, (const char *)index->name.data,
         index->entries ? "= or IN" : "=, <, <=, >, >=, BETWEEN, IN or LIKE", path);
@@ -211,7 +231,7 @@ static const struct bucket_index *find_named(struct select_plan *plan, const str
 
         if (!slice_equal(index->name, slice_str(s->index)))
             continue;
-        if (fit_of(&s->program, index) != FIT_NONE)
+        if (fit_of(&plan->program, index) != FIT_NONE)
             return index;
         say_misfit(plan, index);
         SAY(plan, "; change the condition, or leave out USE INDEX");
@@ -243,9 +263,8 @@ static const struct bucket_index *choose(struct select_plan *plan, const struct 
             best = index;
             best_fit = fit;
         }
-        for (size_t k = 0; !tested && k < p->n_paths; k++)
-            tested =
-                p->tested_paths >> k & 1 && slice_equal(p->paths[k], index->path) ? index : NULL;
+        if (!tested && tests_of(p, index->path))
+            tested = index;
     }
     if (!best && global)
         SAY(plan, "a global index may lack recent writes, so it serves only with USE INDEX (%.*s)",
@@ -257,17 +276,37 @@ static const struct bucket_index *choose(struct select_plan *plan, const struct 
     return best;
 }
 
+static bool indexes_own_name(const struct bucket *bucket, const char *name)
+{
+    for (size_t i = 0; i < bucket->n_indexes; i++) {
+        struct slice path = bucket->indexes[i].path;
+
+        if (path_is_sound(path) && slice_equal(path_first_name(path), slice_str(name)))
+            return true;
+    }
+    return false;
+}
+
+static void set_program(struct select_plan *plan, struct slice exact, struct slice rounded)
+{
+    plan->match.question.program = rounded.len > 0 ? rounded : exact;
+    plan->match.question.exact = rounded.len > 0 ? exact : (struct slice){0};
+    plan->match.question.qualified = plan->program.qualified_paths;
+}
+
 int select_plan_make(struct select_plan *plan, const struct statement *s,
                      const struct bucket *bucket, bool is_served)
 {
-    const struct program *p = &s->program;
+    const struct program *p = &plan->program;
     const struct bucket_index *index = NULL;
     int e;
 
-    *plan = (struct select_plan){.query.size = sizeof(plan->query),
-                                 .match.question.program = p->bytes,
-                                 .is_empty = s->limit == 0};
+    *plan = (struct select_plan){
+        .query.size = sizeof(plan->query), .program = s->program, .is_empty = s->limit == 0};
     arena_init(&plan->arena, SIZE_MAX);
+    if (indexes_own_name(bucket, s->bucket))
+        plan->program.qualified_paths = 0;
+    set_program(plan, p->bytes, s->rounded_program);
     if (!program_folds(p) && s->limit != PROGRAM_NO_LIMIT)
         plan->query.limit = s->limit;
     if (s->index[0] && !(index = find_named(plan, s, bucket)))
@@ -290,7 +329,7 @@ int select_plan_make(struct select_plan *plan, const struct statement *s,
     e = name_points(plan, p, bucket->id, find_list(p, index->path));
     plan->may_repeat = plan->match.n_points > 1;
     if (plan->may_repeat && program_folds(p))
-        plan->match.question.program = s->condition;
+        set_program(plan, s->condition, s->rounded_condition);
     return e;
 }
 

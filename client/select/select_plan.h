@@ -11,6 +11,9 @@
  *     = or IN, a named global index the entries of those values, each as a partition of the walk
  *
  * A local index is the one named, else the first with an equality, else the first with a range.
+ *
+ * If an index has a field below a member with the bucket's name, no path is qualified: the records
+ * have that member, and the index must go on serving it.
  */
 #ifndef QUOIT_CLIENT_SELECT_SELECT_PLAN_H
 #define QUOIT_CLIENT_SELECT_SELECT_PLAN_H
@@ -26,7 +29,8 @@
 struct select_plan {
     struct quoit_query query; /* with `match`, for query_init_match; has no token or deadline */
     struct query_match match;
-    bool is_empty; /* no record can match; then the two above are not set */
+    struct program program; /* the statement's, as nodes run it on this bucket */
+    bool is_empty;          /* no record can match; then the two above are not set */
     /* One record may come from two lookups. Nodes then do not fold, but send the records. */
     bool may_repeat;
     const struct program_instruction *named_by; /* the term that gives the points, or NULL */

@@ -183,6 +183,29 @@ static bool is_among(const struct path *list, size_t n, struct slice path)
     return false;
 }
 
+static struct slice unqualified(const struct parser *p, const struct path *path, struct path *room)
+{
+    return parser_is_qualified(p, path_slice(path)) ? path_unqualified(path_slice(path), room)
+                                                    : path_slice(path);
+}
+
+/* Whether a column is among the groups. Of `city` and `users.city` it takes the group's form. */
+static bool find_group(const struct parser *p, struct path *column)
+{
+    struct path rooms[2];
+
+    if (is_among(p->groups, p->n_groups, path_slice(column)))
+        return true;
+    for (size_t i = 0; i < p->n_groups; i++) {
+        if (slice_equal(unqualified(p, &p->groups[i], &rooms[0]),
+                        unqualified(p, column, &rooms[1]))) {
+            *column = p->groups[i];
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool check_groups(struct parser *p)
 {
     bool is_grouped = p->n_groups > 0;
@@ -190,11 +213,10 @@ static bool check_groups(struct parser *p)
     for (size_t i = 0; i < p->n_outputs; i++)
         is_grouped |= p->outputs[i].kind >= ITEM_COUNT_ALL;
     for (size_t i = 0; is_grouped && i < p->n_outputs; i++) {
-        const struct parser_output *o = &p->outputs[i];
+        struct parser_output *o = &p->outputs[i];
 
         if (o->kind < ITEM_COUNT_ALL && !o->field.is_joined &&
-            (o->kind == ITEM_STORED ||
-             !is_among(p->groups, p->n_groups, path_slice(&o->field.path))))
+            (o->kind == ITEM_STORED || !find_group(p, &o->field.path)))
             return lexer_fail(&p->lexer, o->text,
                               "%.*s has many values in a group: name %s after GROUP BY, or take "
                               "an aggregate such as min",
@@ -274,9 +296,30 @@ static bool write_programs(struct parser *p)
                                                   .is_stored = p->outputs[i].kind == ITEM_STORED,
                                                   .item = items[i]};
     }
-    for (size_t i = 0; i < s->program.n_paths; i++)
+    for (size_t i = 0; i < s->program.n_paths; i++) {
         s->quoted_paths |= (uint32_t)is_among(p->quoted, p->n_quoted, s->program.paths[i]) << i;
+        s->program.qualified_paths |= (uint32_t)parser_is_qualified(p, s->program.paths[i]) << i;
+    }
     return true;
+}
+
+static bool parse(struct parser *p, struct slice text, struct quoit_mistake *mistake)
+{
+    lexer_init(&p->lexer, text, mistake);
+    program_build_init(&p->builder);
+    return take_statement(p) && check_groups(p) && write_programs(p);
+}
+
+/* After a pass that has rounded long integers: keeps its programs, and makes the exact ones. */
+static bool parse_exactly(struct parser *p, struct slice text, struct quoit_mistake *mistake)
+{
+    struct statement *s = p->statement;
+
+    s->rounded_program = s->program.bytes;
+    s->rounded_condition = s->condition;
+    s->n_columns = 0;
+    memset(&p->n_marks, 0, sizeof(*p) - offsetof(struct parser, n_marks));
+    return parse(p, text, mistake);
 }
 
 int statement_parse(struct statement *s, struct slice text, const struct quoit_value *parameters,
@@ -295,9 +338,8 @@ int statement_parse(struct statement *s, struct slice text, const struct quoit_v
     p->statement = s;
     p->parameters = parameters;
     p->n_parameters = n_parameters;
-    lexer_init(&p->lexer, text, mistake);
-    program_build_init(&p->builder);
-    if (!take_statement(p) || !check_groups(p) || !write_programs(p))
+    p->rounds = true;
+    if (!parse(p, text, mistake) || (p->has_long && !parse_exactly(p, text, mistake)))
         e = p->lacks_memory ? -ERR_NO_MEMORY : -ERR_BAD_REQUEST;
     free(p);
     return e;

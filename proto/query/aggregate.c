@@ -186,8 +186,10 @@ int aggregate_add(union aggregate *a, enum program_item_kind kind, const struct 
     if (!is_sum(kind)) {
         a->count++;
     } else if (datum_class(d) == DATUM_REAL) {
+        struct datum term = datum_rounded(d); /* two long integers could overflow the sum */
+
         a->sum.n++;
-        sum_add(&a->sum, d);
+        sum_add(&a->sum, &term);
     }
     return 0;
 }

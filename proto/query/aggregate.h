@@ -7,7 +7,7 @@
 
 #include "proto/query/program.h"
 
-/* Integers are summed exactly, and apart from the reals. */
+/* Integers of 64 bits are summed exactly, and apart from the reals. */
 struct sum {
     unsigned __int128 whole; /* signed; unsigned only so that a false fold may wrap it */
     double high, low;        /* the finite reals, and what `high` lacks of them by rounding */

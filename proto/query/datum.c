@@ -176,19 +176,15 @@ bool datum_begins(const struct datum *string, struct slice prefix)
     return prefix.len == 0;
 }
 
-/* Within the range of a document's integers, a whole number is an integer. Outside of it, a number
- * is a real if it can be. */
+/* Beyond 64 bits each kind stays as it is, so that an id keeps its digits, and 1e30 gets none. */
 struct datum datum_canonical(const struct datum *d)
 {
-    struct datum other;
-    double real;
+    struct datum whole;
 
-    if (d->type != DATUM_REAL && d->type != DATUM_WIDE)
+    if (d->type != DATUM_REAL || d->real < (double)INT64_MIN || d->real >= 0x1p64)
         return *d;
-    real = datum_double(d);
-    other = real >= (double)INT64_MIN && real < 0x1p64 ? datum_integer((__int128)real)
-                                                       : datum_real(real);
-    return datum_compare(&other, d) == 0 ? other : *d;
+    whole = datum_integer((__int128)d->real);
+    return datum_compare(&whole, d) == 0 ? whole : *d;
 }
 
 /* ---- as JSON ----------------------------------------------------------------------------- */

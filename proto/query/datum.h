@@ -16,7 +16,7 @@ enum datum_type {
     DATUM_NULL, /* also a missing field */
     DATUM_BOOLEAN,
     DATUM_INTEGER,
-    DATUM_WIDE,   /* a whole number that int64_t cannot hold: a field below 2^64, or a sum */
+    DATUM_WIDE,   /* a whole number that int64_t cannot hold */
     DATUM_REAL,   /* may be infinite, and is never NaN */
     DATUM_STRING, /* a key, or a value that is not JSON, need not be UTF-8 */
     DATUM_ARRAY,  /* these two: `bytes` is JSON */
@@ -26,7 +26,7 @@ enum datum_type {
 struct datum {
     enum datum_type type;
     /* `bytes` are as a document has them: a string has escapes, an array or object may have white
-     * space. Never so in an unpacked datum. */
+     * space. A null is written there, and not missing. Never so in an unpacked datum. */
     bool is_raw;
     union {
         bool boolean;
@@ -81,11 +81,24 @@ static inline double datum_double(const struct datum *d)
                                       : (double)d->wide;
 }
 
+/* A long integer is one that neither int64_t nor uint64_t holds. Version 0.3 read it as a real. */
+static inline bool datum_is_long(const struct datum *d)
+{
+    return d->type == DATUM_WIDE && (d->wide < 0 || d->wide > UINT64_MAX);
+}
+
+/* The datum itself, but the nearest real for a long integer. */
+static inline struct datum datum_rounded(const struct datum *d)
+{
+    return datum_is_long(d) ? datum_real(datum_double(d)) : *d;
+}
+
 /* -1, 0 or 1, by the order above. */
 int datum_compare(const struct datum *a, const struct datum *b);
 /* Whether a string begins with these bytes. */
 bool datum_begins(const struct datum *string, struct slice prefix);
-/* The datum itself, but an integer for a real that is whole. Equal data then pack alike. */
+/* The datum itself, but an integer for a whole real of 64 bits. Equal data then pack alike, except
+ * for a long integer and a real. */
 struct datum datum_canonical(const struct datum *d);
 
 /* Hands out the bytes of a string, array or object in pieces, without escapes or white space:

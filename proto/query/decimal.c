@@ -99,6 +99,23 @@ static bool add_digits(struct slice digits, uint64_t *word)
     return true;
 }
 
+/* False: the digits are 2^127 or more. */
+static bool read_wide(struct slice digits, __int128 *ret)
+{
+    const __int128 most = (__int128)(~(unsigned __int128)0 >> 1);
+    __int128 n = 0;
+
+    for (size_t i = 0; i < digits.len; i++) {
+        int digit = digits.data[i] - '0';
+
+        if (n > (most - digit) / 10)
+            return false;
+        n = n * 10 + digit;
+    }
+    *ret = n;
+    return true;
+}
+
 /* word * 10^power, for a power within WORD_DIGITS of 0. */
 static double scale(uint64_t word, int power)
 {
@@ -143,6 +160,7 @@ size_t decimal_read(struct slice text, struct datum *ret)
     struct parts n = {.is_integer = true};
     bool is_negative, fits;
     uint64_t word = 0;
+    __int128 whole;
     int64_t power;
     double real;
 
@@ -160,8 +178,9 @@ size_t decimal_read(struct slice text, struct datum *ret)
 
     fits = add_digits(n.whole, &word) && add_digits(n.fraction, &word);
     power = n.exponent - (int64_t)n.fraction.len;
-    if (fits && n.is_integer && (!is_negative || word <= 1ull << 63)) {
-        *ret = datum_integer(is_negative ? -(__int128)word : (__int128)word);
+    whole = word;
+    if (n.is_integer && (fits || read_wide(n.whole, &whole))) {
+        *ret = datum_integer(is_negative ? -whole : whole);
     } else {
         real = fits && power >= -WORD_DIGITS && power <= WORD_DIGITS ? scale(word, (int)power)
                                                                      : by_strtod(&n);

@@ -8,7 +8,7 @@
 #define DECIMAL_TEXT_BYTES 41u
 
 /* Reads the number with which text begins, and returns its length; 0: there is none. Besides those
- * of JSON it takes `+1`, `007`, `.5` and `5.`. Digits alone, from -2^63 to 2^64 - 1, are an
+ * of JSON it takes `+1`, `007`, `.5` and `5.`. Digits alone, below 2^127, are an
  * integer. All else is the nearest double, with ties to even; that of 1e999 is infinite. */
 size_t decimal_read(struct slice text, struct datum *ret);
 

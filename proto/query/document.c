@@ -312,7 +312,7 @@ static void convert(struct slice text, struct datum *ret)
     } else if (first == '[' || first == '{') {
         *ret = (struct datum){first == '[' ? DATUM_ARRAY : DATUM_OBJECT, true, .bytes = text};
     } else if (first == 'n') {
-        *ret = (struct datum){.type = DATUM_NULL};
+        *ret = (struct datum){.type = DATUM_NULL, .is_raw = text.len > 0};
     } else {
         *ret = datum_boolean(first == 't');
     }

@@ -34,4 +34,12 @@ static inline bool document_get(struct slice value, struct slice path, struct da
     return document_find(value, &path, 1, ret);
 }
 
+/* Whether the value has anything at the path, even null. */
+static inline bool document_has(struct slice value, struct slice path)
+{
+    struct datum d;
+
+    return document_get(value, path, &d) && (d.type != DATUM_NULL || d.is_raw);
+}
+
 #endif

@@ -156,7 +156,7 @@ void index_class_bounds(const struct datum *d, struct index_bound *ret_low,
 size_t index_hash_of_datum(const struct datum *d, uint8_t ret[INDEX_HASH_BYTES])
 {
     const uint8_t key[SIPHASH_BYTES] = {(uint8_t)kind_of(d)};
-    struct datum canonical = datum_canonical(d);
+    struct datum rounded = datum_rounded(d), canonical = datum_canonical(&rounded);
     struct datum_pieces pieces = datum_pieces(d);
     uint8_t packed[ROW_HEAD_BYTES_MAX];
     struct siphash h;

@@ -7,7 +7,8 @@
  * LOCAL indexes have encoded values. Their bytes never reverse the order of two data, and none is
  * the beginning of another. Different data may have the same one, so the filter decides.
  *
- * GLOBAL indexes have hashed values: the same for equal data, and of all of a long string.
+ * GLOBAL indexes have hashed values: the same for equal data, and of all of a long string. Long
+ * integers are rounded first, so here too the filter decides.
  */
 #ifndef QUOIT_PROTO_QUERY_INDEX_VALUE_H
 #define QUOIT_PROTO_QUERY_INDEX_VALUE_H

@@ -51,6 +51,28 @@ bool path_is_sound(struct slice path)
     return true;
 }
 
+bool path_has_qualifier(struct slice path)
+{
+    size_t len = path_first_name(path).len;
+
+    return len > 0 && path.len > 3 + len && path.data[3 + len] == PATH_MEMBER;
+}
+
+struct slice path_unqualified(struct slice path, struct path *room)
+{
+    struct slice steps = slice_from(path, 1 + path_step_bytes(path.data + 1));
+    size_t first_bytes = path_step_bytes(steps.data);
+    int root = root_named(slice_of(steps.data + 2, steps.data[1]));
+
+    if (root > PATH_VALUE && steps.len == first_bytes)
+        return path_of_root((enum path_root)root);
+    if (root == PATH_VALUE)
+        steps = slice_from(steps, first_bytes);
+    room->bytes[0] = PATH_VALUE;
+    room->len = (uint16_t)(slice_put(room->bytes + 1, steps) - room->bytes);
+    return path_slice(room);
+}
+
 /* ---- from text --------------------------------------------------------------------------- */
 
 struct parser {

@@ -54,6 +54,18 @@ static inline size_t path_step_bytes(const uint8_t *step)
 /* `_key`, `_sort` or `_value`, packed, in static storage. */
 struct slice path_of_root(enum path_root root);
 
+/* The name of the member with which a path begins; empty if it begins with none. */
+static inline struct slice path_first_name(struct slice path)
+{
+    return path.len > 1 && path.data[1] == PATH_MEMBER ? slice_of(path.data + 3, path.data[2])
+                                                       : (struct slice){0};
+}
+
+/* Whether a path begins with two members, of which the first could be the name of its bucket. */
+bool path_has_qualifier(struct slice path);
+/* Such a path without its first member: `city` of `users.city`, and `_key` of `users._key`. */
+struct slice path_unqualified(struct slice path, struct path *room);
+
 /* Reads the path with which text begins, and stops before the first byte that is no part of it.
  * Returns NULL, and *ret_at is the number of bytes read; or a static phrase that says what is
  * wrong, and *ret_at is the offset of the mistake. */

@@ -5,6 +5,7 @@
  */
 #include "proto/query/program.h"
 
+#include "proto/number.h"
 #include "proto/query/row.h"
 #include "proto/wire.h"
 
@@ -39,6 +40,19 @@ struct datum program_constant(const struct program *p, const struct program_inst
     return constant;
 }
 
+/* A long integer is rounded beside a real: 1e23 is meant as its digits, and clients of 0.3 send a
+ * real for each long integer. */
+static int order_of(const struct datum *d, const struct datum *constant)
+{
+    if ((d->type == DATUM_REAL && datum_is_long(constant)) ||
+        (constant->type == DATUM_REAL && datum_is_long(d))) {
+        struct datum a = datum_rounded(d), b = datum_rounded(constant);
+
+        return datum_compare(&a, &b);
+    }
+    return datum_compare(d, constant);
+}
+
 static enum truth compare(enum program_op op, const struct datum *d, struct datum constant)
 {
     /* For each operator, a bit for each outcome that makes it true: less, equal, greater. */
@@ -49,7 +63,7 @@ static enum truth compare(enum program_op op, const struct datum *d, struct datu
         return IS_UNKNOWN;
     if (op == PROGRAM_PREFIX)
         return d->type == DATUM_STRING ? truth_of(datum_begins(d, constant.bytes)) : IS_UNKNOWN;
-    return truth_of(outcomes[op] >> (datum_compare(d, &constant) + 1) & 1);
+    return truth_of(outcomes[op] >> (order_of(d, &constant) + 1) & 1);
 }
 
 static enum truth test_in(const struct program *p, const struct program_instruction *test,
@@ -60,7 +74,7 @@ static enum truth test_in(const struct program *p, const struct program_instruct
     while (low < high) {
         size_t middle = (low + high) / 2;
         struct datum constant = program_constant(p, test, middle);
-        int order = datum_compare(d, &constant);
+        int order = order_of(d, &constant);
 
         if (order == 0)
             return IS_TRUE;
@@ -91,7 +105,7 @@ static enum truth run_test(const struct program *p, const struct program_instruc
 
 /* The stack is one word with two bits for a truth, the top in the lowest. A sound condition of 64
  * instructions has at most 32 tests. */
-static bool judge(const struct program *p, const struct datum *data)
+static enum truth judge(const struct program *p, const struct datum *data)
 {
     _Static_assert(PROGRAM_INSTRUCTIONS_MAX <= 64, "the stack");
     uint64_t stack = IS_TRUE;
@@ -108,19 +122,141 @@ static bool judge(const struct program *p, const struct datum *data)
             stack = stack >> 4 << 2 |
                     (in->op == PROGRAM_AND ? min_truth(top, second) : max_truth(top, second));
     }
-    return (stack & 3) == IS_TRUE;
+    return stack & 3;
+}
+
+/* ---- fields ------------------------------------------------------------------------------ */
+
+static bool find(const struct slice *paths, uint32_t value_paths, uint32_t wanted,
+                 const struct key *key, struct slice value, struct datum *ret)
+{
+    for (uint32_t keys = wanted & ~value_paths; keys; keys &= keys - 1) {
+        int i = __builtin_ctz(keys);
+
+        ret[i] = datum_string(path_root(paths[i]) == PATH_KEY ? key->partition : key->sort);
+    }
+    wanted &= value_paths;
+    return !wanted || document_find(value, paths, wanted, ret);
+}
+
+static bool find_qualified(const struct program *p, uint32_t wanted, const struct key *key,
+                           struct slice value, struct datum *ret)
+{
+    struct slice paths[LIMIT_PROGRAM_PATHS], member = p->paths[__builtin_ctz(p->qualified_paths)];
+    struct path rooms[LIMIT_PROGRAM_PATHS];
+    uint32_t value_paths = 0;
+    bool has_member;
+
+    member.len = 1 + path_step_bytes(member.data + 1);
+    has_member = document_has(value, member);
+    for (size_t i = 0; i < p->n_paths; i++) {
+        paths[i] = p->qualified_paths >> i & 1 && !has_member
+                       ? path_unqualified(p->paths[i], &rooms[i])
+                       : p->paths[i];
+        value_paths |= (uint32_t)(path_root(paths[i]) == PATH_VALUE) << i;
+    }
+    return find(paths, value_paths, wanted, key, value, ret);
 }
 
 bool program_find(const struct program *p, uint32_t wanted, const struct key *key,
                   struct slice value, struct datum ret[LIMIT_PROGRAM_PATHS])
 {
-    for (uint32_t keys = wanted & ~p->value_paths; keys; keys &= keys - 1) {
-        int i = __builtin_ctz(keys);
+    return wanted & p->qualified_paths ? find_qualified(p, wanted, key, value, ret)
+                                       : find(p->paths, p->value_paths, wanted, key, value, ret);
+}
 
-        ret[i] = datum_string(path_root(p->paths[i]) == PATH_KEY ? key->partition : key->sort);
+/* ---- counts ------------------------------------------------------------------------------ */
+
+/* A part of a condition, judged for one record. The masks are of paths. */
+struct part {
+    enum truth truth;
+    uint32_t fitting;  /* compared with a constant of their own class */
+    uint32_t clashing; /* with one of another class, which has left the part unknown */
+    uint32_t skipping; /* those of `clashing` for which no OR offers a fitting alternative */
+};
+
+static bool clashes(unsigned classes, const struct datum *d)
+{
+    return d->type != DATUM_NULL && classes & ~(1u << DATUM_NULL | 1u << datum_class(d));
+}
+
+static struct part part_of_test(const struct program *p, const struct program_instruction *test,
+                                const struct datum *d)
+{
+    uint32_t fitting = (test->classes >> datum_class(d) & 1u) << test->path;
+    uint32_t clashing = (uint32_t)clashes(test->classes, d) << test->path;
+
+    return (struct part){run_test(p, test, d), fitting, clashing,
+                         test->op == PROGRAM_IN ? clashing & ~fitting : clashing};
+}
+
+static struct part join_parts(bool is_and, struct part a, struct part b)
+{
+    return (struct part){is_and ? min_truth(a.truth, b.truth) : max_truth(a.truth, b.truth),
+                         a.fitting | b.fitting, a.clashing | b.clashing,
+                         is_and ? a.skipping | b.skipping
+                                : (a.skipping & ~b.fitting) | (b.skipping & ~a.fitting)};
+}
+
+/* The paths whose type has left the condition unknown. `a = 5 OR a = '5'` provides for both types,
+ * and skips neither. Its NOT is never true, and skips both. */
+static uint32_t skipping_paths(const struct program *p, const struct datum *data)
+{
+    struct part stack[PROGRAM_INSTRUCTIONS_MAX / 2 + 1] = {0}, *top = stack;
+
+    for (size_t i = 0; i < p->n_instructions; i++) {
+        const struct program_instruction *in = &p->instructions[i];
+
+        if (in->op < PROGRAM_AND) {
+            *++top = part_of_test(p, in, &data[in->path]);
+        } else if (in->op == PROGRAM_NOT) {
+            top->truth = IS_TRUE - top->truth;
+            top->skipping = top->clashing;
+        } else {
+            top--;
+            *top = join_parts(in->op == PROGRAM_AND, top[0], top[1]);
+        }
+        if (top->truth != IS_UNKNOWN)
+            top->clashing = top->skipping = 0;
     }
-    wanted &= p->value_paths;
-    return !wanted || document_find(value, p->paths, wanted, ret);
+    return top->skipping;
+}
+
+/* For an unknown condition. Mostly a missing field is the cause, which needs no second run. */
+static void count_skipped(struct wire_tally *tally, const struct program *p,
+                          const struct datum *data)
+{
+    uint32_t paths = p->tested_paths;
+
+    while (paths && !clashes(p->classes[__builtin_ctz(paths)], &data[__builtin_ctz(paths)]))
+        paths &= paths - 1;
+    for (paths = paths ? skipping_paths(p, data) : 0; paths; paths &= paths - 1) {
+        int i = __builtin_ctz(paths);
+
+        tally->skipped[i]++;
+        tally->skipped_types[i] |= 1u << datum_class(&data[i]);
+    }
+}
+
+static void count_unsummed(struct wire_tally *tally, uint32_t paths, const struct datum *data)
+{
+    for (; paths; paths &= paths - 1) {
+        int i = __builtin_ctz(paths);
+
+        tally->unsummed[i] += data[i].type != DATUM_NULL && datum_class(&data[i]) != DATUM_REAL;
+    }
+}
+
+void program_add_skipped(struct wire_tally *sum, const struct wire_tally *more)
+{
+    size_t n = min_u64(more->n_skipped, min_u64(more->n_skipped_types, more->n_unsummed));
+
+    for (size_t i = 0; i < n; i++) {
+        sum->skipped[i] += more->skipped[i];
+        sum->skipped_types[i] |= more->skipped_types[i];
+        sum->unsummed[i] += more->unsummed[i];
+    }
+    sum->n_skipped = sum->n_skipped_types = sum->n_unsummed = max_u64(sum->n_skipped, n);
 }
 
 static void count(struct wire_tally *tally, uint32_t paths, const struct datum *data, bool is_json)
@@ -135,27 +271,35 @@ static void count(struct wire_tally *tally, uint32_t paths, const struct datum *
     }
 }
 
+/* ---- records ----------------------------------------------------------------------------- */
+
 bool program_matches(const struct program *p, const struct key *key, struct slice value,
                      struct wire_tally *tally)
 {
     struct datum data[LIMIT_PROGRAM_PATHS];
     uint32_t first = p->tested_paths, later = tally ? p->shown_paths & ~first : 0;
-    bool is_json, matches;
+    enum truth truth;
+    bool is_json;
 
     if (first & p->value_paths) { /* one pass finds all */
         first |= later;
         later = 0;
     }
     is_json = program_find(p, first, key, value, data);
-    matches = judge(p, data);
+    truth = judge(p, data);
     if (tally) {
         tally->n_read++;
         tally->n_lacking = tally->n_numbers = tally->n_texts = p->n_paths;
+        tally->n_skipped = tally->n_skipped_types = tally->n_unsummed = p->n_paths;
         count(tally, first, data, is_json);
-        if (matches && later)
+        if (truth == IS_UNKNOWN)
+            count_skipped(tally, p, data);
+        if (truth == IS_TRUE && later)
             count(tally, later, data, program_find(p, later, key, value, data));
+        if (truth == IS_TRUE)
+            count_unsummed(tally, p->summed_paths, data);
     }
-    return matches;
+    return truth == IS_TRUE;
 }
 
 bool program_needs_values(const struct program *p)

@@ -65,6 +65,7 @@ struct program_instruction {
     uint8_t op;   /* enum program_op */
     uint8_t path; /* of a test: an index into `paths` */
     uint16_t first_constant, n_constants;
+    uint8_t classes; /* of its constants: bits by datum_class */
 };
 
 struct program_item {
@@ -82,8 +83,12 @@ struct program {
     uint8_t n_paths, n_instructions, n_items, n_groups, n_orders;
     bool is_grouped; /* it has groups or aggregates */
     /* Bits by the index of a path: those into the value; those of the condition; those of the items
-     * and groups. */
-    uint32_t value_paths, tested_paths, shown_paths;
+     * and groups; those of sum and avg. */
+    uint32_t value_paths, tested_paths, shown_paths, summed_paths;
+    /* Those that begin with the bucket's name. In a record that has no member of that name they are
+     * read without it. */
+    uint32_t qualified_paths;
+    uint8_t classes[LIMIT_PROGRAM_PATHS]; /* of all tests of a path */
     uint64_t limit; /* rows of a finished fold; no concern of a program that does not fold */
     struct slice paths[LIMIT_PROGRAM_PATHS]; /* distinct; a tally has its counts in this order */
     struct program_instruction instructions[PROGRAM_INSTRUCTIONS_MAX]; /* none: all match */
@@ -97,6 +102,9 @@ struct wire_tally;
 
 /* Checks bytes from outside, and borrows them. False: they are no program; *ret is undefined. */
 bool program_read(struct slice bytes, struct program *ret);
+/* The same for the three fields of a question. Bits of paths that it does not have are ignored. */
+bool program_read_question(struct slice bytes, struct slice exact, uint32_t qualified,
+                           struct program *ret);
 
 /* False: all functions here and in fold.h may be given empty values. */
 bool program_needs_values(const struct program *p);
@@ -109,11 +117,13 @@ static inline bool program_folds(const struct program *p)
 }
 
 /* Whether the condition is true of a record. With a tally, the record is also counted there: as
- * read; as not JSON; and for each path as lacking (null or missing in JSON), number or text. A
- * value is parsed only if the condition has a path into it, or if it matches and the tally is to
- * count the paths of items. */
+ * read; as not JSON; and for each path as lacking (null or missing in JSON), number or text, and as
+ * skipped for its type (README.md). A value is parsed only if the condition has a path into it, or
+ * if it matches and the tally is to count the paths of items. */
 bool program_matches(const struct program *p, const struct key *key, struct slice value,
                      struct wire_tally *tally);
+/* Adds what a tally has of skipped records to another one. */
+void program_add_skipped(struct wire_tally *sum, const struct wire_tally *more);
 
 /* Appends the row (row.h) of a record, for a program without aggregates or groups. 0,
  * -ERR_NO_MEMORY, or -ERR_VALUE_TOO_LARGE if the row would exceed LIMIT_VALUE_BYTES, or for a

@@ -85,7 +85,9 @@ static bool read_test(struct reader *r, struct program_instruction *test)
             return false;
         r->constant_bytes += left - r->rest.len;
         before = constant;
+        test->classes |= (uint8_t)(1u << datum_class(&constant));
     }
+    r->p->classes[test->path] |= test->classes;
     return r->constant_bytes <= PROGRAM_CONSTANT_BYTES_MAX;
 }
 
@@ -128,6 +130,8 @@ static bool read_items(struct reader *r)
             return false;
         p->shown_paths |= (uint32_t)program_item_has_path(item->kind) << item->path;
         plain |= (uint32_t)(item->kind == ITEM_PATH) << item->path;
+        p->summed_paths |= (uint32_t)(item->kind == ITEM_SUM || item->kind == ITEM_AVG)
+                           << item->path;
         has_stored |= item->kind == ITEM_STORED;
         p->is_grouped |= item->kind >= ITEM_COUNT_ALL;
     }
@@ -165,8 +169,29 @@ bool program_read(struct slice bytes, struct program *ret)
 
     ret->bytes = bytes;
     ret->is_grouped = false;
-    ret->value_paths = ret->tested_paths = ret->shown_paths = 0;
+    ret->value_paths = ret->tested_paths = ret->shown_paths = ret->summed_paths = 0;
+    ret->qualified_paths = 0;
+    memset(ret->classes, 0, sizeof(ret->classes));
     return bytes.len <= LIMIT_PROGRAM_BYTES && take_number(&r, 1, &format) &&
            format == PROGRAM_FORMAT && read_paths(&r) && read_condition(&r) && read_items(&r) &&
            read_orders(&r) && take_number(&r, 8, &ret->limit) && r.rest.len == 0;
+}
+
+bool program_read_question(struct slice bytes, struct slice exact, uint32_t qualified,
+                           struct program *ret)
+{
+    struct slice name = {0};
+
+    if (!program_read(exact.len > 0 ? exact : bytes, ret))
+        return false;
+    ret->qualified_paths = qualified & ((1u << ret->n_paths) - 1);
+    for (uint32_t left = ret->qualified_paths; left; left &= left - 1) {
+        struct slice path = ret->paths[__builtin_ctz(left)];
+
+        if (!path_has_qualifier(path) ||
+            (name.len > 0 && !slice_equal(name, path_first_name(path))))
+            return false;
+        name = path_first_name(path);
+    }
+    return true;
 }

@@ -27,8 +27,10 @@ const struct program_instruction *program_next_term(const struct program *p, str
 
     while (*at < p->n_instructions) {
         size_t i = (*at)++;
+        unsigned tested = p->instructions[i].path;
 
-        if (terms >> i & 1 && slice_equal(p->paths[p->instructions[i].path], path))
+        if (terms >> i & 1 && !(p->qualified_paths >> tested & 1) &&
+            slice_equal(p->paths[tested], path))
             return &p->instructions[i];
     }
     return NULL;

@@ -1,7 +1,8 @@
 /* program_terms: what all matches of a program have in common, for pruning and indexes. Pure.
  *
  * A term is a test that only AND joins to the whole condition: nothing under OR or NOT. So each
- * term is true of each match.
+ * term is true of each match. A qualified path has none, since each record decides which
+ * field it is.
  */
 #ifndef QUOIT_PROTO_QUERY_PROGRAM_TERMS_H
 #define QUOIT_PROTO_QUERY_PROGRAM_TERMS_H

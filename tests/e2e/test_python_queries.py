@@ -10,6 +10,7 @@ import itertools
 import pickle
 import signal
 import sys
+import unittest
 
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
 from python_clients import Cluster, connect_aio, load, raises
@@ -20,6 +21,7 @@ import quoit  # noqa: E402
 ANN = {"name": "Änn", "age": 41, "tall": 1.75, "admin": True, "tags": ["a", {"b": None}],
        "big": 2**63 - 1}
 N_ROWS = 1500  # several batches
+NUMBERS = itertools.count()
 TESTS = []
 
 
@@ -57,6 +59,19 @@ def parameters_keep_their_types(_, db):
 
 
 @both
+def skipped_records_are_logged_once_and_long_integers_are_exact(_, db):
+    name = f"mixed{next(NUMBERS)}"
+    db.create_bucket(name, by="hash", parts=1)
+    db.bucket(name, codec="json").put_many({"a": {"n": 2**70}, "b": {"n": 2**70 + 1},
+                                            "c": {"n": "none"}})
+    with unittest.TestCase().assertLogs("quoit", "WARNING") as log:
+        for _ in range(2):
+            equal(list(db.query(f"SELECT n FROM {name} WHERE n = ?", 2**70 + 1)), [(2**70 + 1,)])
+    line, = log.output
+    has(line, "skipped 1 record where n is a string")
+
+
+@both
 def mistakes_are_raised(_, db):
     def run(*args, **options):
         return list(db.query(*args, **options))
@@ -67,7 +82,7 @@ def mistakes_are_raised(_, db):
     raises(quoit.Invalid, "parameter", run, asked)
     raises(quoit.Invalid, "zero byte", run, "SELECT age FROM users\0")
     raises(quoit.Invalid, "finite", run, asked, float("nan"))
-    raises(quoit.Invalid, "parameter", run, asked, 2**63)
+    raises(quoit.Invalid, "parameter", run, asked, 2**127)
     raises(TypeError, "one argument for each", run, asked, [1])
     raises(quoit.Invalid, "4 partitions", run, asked, 1, max_partitions=1)
     raises(quoit.Invalid, "token", run, asked, 1, page="nonsense")

@@ -74,6 +74,32 @@ def what_was_read_is_told_and_likely_mistakes_are_named(_, h):
     equal(remarks("zip IN (5, '00005') AND age IS NOT NULL", "city, _value"), "")
 
 
+def mixed_types_qualifiers_and_long_integers_work_through_indexes(c, h):
+    def remarks(text):
+        return " ".join(h.ends("END", text)["remarks"])
+
+    sim = 89000000001234567801
+    c.load("cards", records({str(i): {"sim": sim + i, "stars": stars, "tags": ["a"]}
+                             for i, stars in enumerate([4, "unrated", 5])}), "--by hash --parts 2")
+    c.index("cards", {"near": "sim"}, {"far": "sim"})
+    c.wait_for_indexes()
+    for index in "", "near", "far":
+        cards = f"FROM cards USE INDEX ({index}) WHERE sim"
+        equal(h.rows(f"SELECT cards._key, sim {cards} = {sim + 1}"), [["1", [BIG, str(sim + 1)]]])
+        equal(h.rows(f"SELECT count(*) {cards} IN ({sim}, {sim + 2}) GROUP BY sim"), [[1], [1]])
+        has(remarks(f"SELECT _key {cards} = {sim + 1} AND stars > 3"), "1 record")
+        for values in sim + 1, f"1, {sim + 1}":
+            has(remarks(f"SELECT avg(cards.stars) {cards} IN ({values})"), "1 record")
+    equal(h.rows("SELECT count(*) FROM cards WHERE cards.stars > 3"), [[2]])
+    for condition, words in [("stars != 'unrated'", "skipped 2 records where stars is a number"),
+                             ("stars != 'unrated'", "OR stars >= -1e999"),
+                             ("tags = 'a'", "as in tags[0]"), (f"sim = {2**127}", "38 digits"),
+                             ("cards.Stars = 1", "meant as the bucket")]:
+        has(remarks(f"SELECT count(*) FROM cards WHERE {condition}"), words)
+    has(remarks("SELECT avg(stars) FROM cards"), "skipped 1 record where stars is not a number")
+    equal(remarks("SELECT _key FROM cards WHERE stars != 'unrated' OR stars >= -1e999"), "")
+
+
 def a_plan_is_explained_and_may_be_too_wide(_, h):
     def plan(rest, **order):
         return h.ends("END", f"SELECT count(*) FROM {rest}", explain=True, **order)["plan"]["text"]
@@ -170,6 +196,14 @@ def a_warm_handle_asks_once_and_an_old_node_is_named(c, _):
                 has(h.ends("INTERNAL", sql, parallel=1)["text"], "no answer to this query")
                 script[:] = [PB.Error(code=UNSUPPORTED)]
                 has(h.ends("UNSUPPORTED", sql, parallel=1)["text"], "upgrade every node")
+                # A node of 0.3 refuses the newer fields of a question, and counts nothing skipped.
+                node.asked.clear()
+                script[:] = PB.Error(code=UNSUPPORTED), PB.ScanResult(tally={"lacking": [1, 0]})
+                answer = h.ends("END", f"SELECT * FROM people WHERE people.age = {2**70} "
+                                "AND _key = 'a00'")
+                equal([(bool(r.question.exact), r.question.qualified) for name, r in node.asked
+                       if name == "match"], [(True, 1), (False, 0)])
+                equal(["version 0.3" in remark for remark in answer["remarks"]], [True, True])
 
 
 def large_results_are_refused_and_large_partners_joined(*_):
@@ -244,6 +278,7 @@ def a_user_with_a_part_of_the_bucket_scans(*_):
 
 def main():
     shared = [values_have_their_types, what_was_read_is_told_and_likely_mistakes_are_named,
+              mixed_types_qualifiers_and_long_integers_work_through_indexes,
               a_plan_is_explained_and_may_be_too_wide, a_token_belongs_to_its_query,
               a_stopped_select_goes_on_from_its_token,
               a_handle_sees_indexes_and_buckets_come_and_go,

@@ -198,11 +198,16 @@ static int end_order(struct task *t)
 
 static int create(struct task *t)
 {
+    struct slice field = slice_str(t->index.path);
     struct quoit_result r;
 
     interrupt_catch(); /* so that the user hears of an index that was made */
     if (quoit_index_create(t->cli->q, &t->index, &t->told, &cli_at_once, &r) < 0)
         return report_order(t, &r);
+    if (slice_take_text(&field, t->bucket_name) && slice_begins(field, slice_str(".")))
+        report("%s: in the path of an index, %s is a member of the records. If it is meant as the "
+               "bucket, drop the index and leave that name out.",
+               t->what.s, t->bucket_name);
     return end_order(t);
 }
 

@@ -5,6 +5,7 @@ the library's select only saves work. Aggregates, groups and sorted rows have no
 fetched in one batch; the library bounds their size.
 """
 
+import functools
 import json
 import math
 import time
@@ -21,6 +22,8 @@ from ._pool import Pool
 
 Parameter: TypeAlias = None | bool | int | float | str | bytes
 SHOWN_CHARACTERS = 20  # of the text behind a mistake
+INTEGER_MAX = 2**127 - 1  # queries compare no larger one exactly
+WARNED_QUERIES = 256  # texts that are remembered, so that a query in a loop does not flood the log
 
 
 class Row(tuple[Any, ...]):
@@ -83,7 +86,9 @@ def _parameter(value: Parameter) -> "_native.Parameter":
     if isinstance(value, bool):
         return _native.VALUE_BOOL, value, 0, b""
     if isinstance(value, int):
-        return _native.VALUE_INTEGER, _arguments.signed(value, "a parameter"), 0, b""
+        if -2**63 <= _arguments.whole(value, "a parameter", -INTEGER_MAX, INTEGER_MAX) < 2**63:
+            return _native.VALUE_INTEGER, value, 0, b""
+        return _native.VALUE_BIG, 0, 0, b"%d" % value
     if isinstance(value, float):
         if not math.isfinite(value):
             raise invalid(f"a parameter must be a finite number, not {value}")
@@ -139,6 +144,21 @@ def _loaded(text: bytearray) -> Any:
         return bytes(text)
 
 
+@functools.lru_cache(WARNED_QUERIES)
+def _warned(text: bytes) -> Event:
+    return Event()
+
+
+def _warn(text: bytes, batch: Batch) -> None:
+    """Uses logging, because a filter of `warnings` could make a query fail that has worked."""
+    if not batch.remarks or _warned(text).is_set():
+        return
+    _warned(text).set()
+    import logging  # it takes as long to import as this package
+    for remark in batch.remarks:
+        logging.getLogger("quoit").warning("query of %s: %s", batch.plan.bucket, remark)
+
+
 class BaseQuery:
     def __init__(self, pool: Pool, asked: Task, page: str | None, deadline: Seconds | None) -> None:
         self._pool, self._asked = pool, asked
@@ -170,7 +190,8 @@ class BaseQuery:
     @property
     def remarks(self) -> list[str]:
         """After the last row: sentences about likely mistakes, such as a field that no record has,
-        or a number that was compared only with strings."""
+        or the number of records that were skipped for their type. They are also logged as warnings
+        of the logger "quoit", once for each text of a query."""
         return self._batch.remarks if self._batch else []
 
     def _must_fetch(self) -> bool:
@@ -194,6 +215,7 @@ class BaseQuery:
             progress = (_native.END, "", 0, 0, None, 0)
         self._places = {name: place for place, name in enumerate(batch.plan.columns)}
         self._batch = batch._replace(rows=[])
+        _warn(self._asked.text, batch)
         self._rows, self._ending = deque(rows), progress if progress[0] else None
 
     def _row(self, values: list[Any]) -> Row:

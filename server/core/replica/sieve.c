@@ -64,6 +64,7 @@ static void keep_request(struct sieve *s, const struct wire_sieve *asked)
 
     s->asked = *asked;
     s->asked.program = slice_keep(&at, asked->program);
+    s->asked.exact = slice_keep(&at, asked->exact);
     s->asked.only = slice_keep(&at, asked->only);
     s->asked.key_start = slice_keep(&at, asked->key_start);
     s->asked.key_end = slice_keep(&at, asked->key_end);
@@ -78,13 +79,13 @@ int sieve_new(const struct worker *w, const struct wire_peer *msg, struct blob *
 
     if (!ring_has_bucket(w->ring, scan->bucket)) /* its kind is not known */
         return ring_has_dropped(w->ring, scan->bucket) ? ERR_UNKNOWN_BUCKET : ERR_NOT_YET;
-    *ret = blob_new(sizeof *s + asked->program.len + asked->only.len + asked->key_start.len +
-                    asked->key_end.len + asked->until.len);
+    *ret = blob_new(sizeof *s + asked->program.len + asked->exact.len + asked->only.len +
+                    asked->key_start.len + asked->key_end.len + asked->until.len);
     if (!*ret)
         return ERR_NO_MEMORY;
     s = (struct sieve *)(void *)(*ret)->data;
     keep_request(s, asked);
-    if (!program_read(s->asked.program, &s->program))
+    if (!program_read_question(s->asked.program, s->asked.exact, asked->qualified, &s->program))
         return ERR_BAD_REQUEST;
     s->is_strong = ring_bucket_is_strong(w->ring, scan->bucket);
     s->is_brief = scan->brief;

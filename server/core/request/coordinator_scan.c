@@ -157,8 +157,9 @@ static int take_scan(struct worker *w, struct op *op, const struct wire_request 
                                 .limit = at_most(scan->limit, LIMIT_SCAN_PAGE_RECORDS),
                                 .gives = scan->gives,
                                 .is_range = scan->is_range};
-    op->bytes = blob_new(range_at + range_bytes(&scan->range) + scan->only.len + keys.low.len +
-                         keys.high.len + (scan->question ? scan->question->program.len : 0));
+    op->bytes = blob_new(
+        range_at + range_bytes(&scan->range) + scan->only.len + keys.low.len + keys.high.len +
+        (scan->question ? scan->question->program.len + scan->question->exact.len : 0));
     if (!op->bytes)
         return -ERR_NO_MEMORY;
     op->charged = op->bytes->len + sizeof *op / 4;

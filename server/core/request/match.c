@@ -16,7 +16,9 @@ const char *match_wrong(const struct wire_question *question)
 {
     struct program program;
 
-    return program_read(question->program, &program) ? NULL : WIRE_MALFORMED "program is not valid";
+    return program_read_question(question->program, question->exact, question->qualified, &program)
+               ? NULL
+               : WIRE_MALFORMED "program is not valid";
 }
 
 void match_take(struct op *op, const struct wire_scan_request *scan, uint8_t **at)
@@ -24,7 +26,10 @@ void match_take(struct op *op, const struct wire_scan_request *scan, uint8_t **a
     struct op_match *m = op->scan.match;
 
     memset(&m->gives_nothing, 0, sizeof *m - offsetof(struct op_match, gives_nothing));
-    m->gives_nothing = !program_read(slice_keep(at, scan->question->program), &m->program);
+    m->program_bytes = slice_keep(at, scan->question->program);
+    m->exact_bytes = slice_keep(at, scan->question->exact);
+    m->gives_nothing = !program_read_question(m->program_bytes, m->exact_bytes,
+                                              scan->question->qualified, &m->program);
     m->index = scan->reads_part ? 0 : scan->question->index;
     if (m->gives_nothing || !program_needs_values(&m->program))
         op->scan.gives = GIVES_KEYS;
@@ -58,7 +63,9 @@ const struct wire_sieve *match_sieve(struct worker *w, const struct op *op)
     worker_bury(w, blob);
     if (!sieve)
         return NULL;
-    *sieve = (struct wire_sieve){.program = m->program.bytes,
+    *sieve = (struct wire_sieve){.program = m->program_bytes,
+                                 .exact = m->exact_bytes,
+                                 .qualified = m->program.qualified_paths,
                                  .index = m->index,
                                  .only = op->scan.only,
                                  .key_start = op->scan.keys.low,
@@ -138,15 +145,17 @@ void match_count(const struct worker *w, struct op *op, struct slice cursor, siz
     add_counts(sum->lacking, &sum->n_lacking, first->lacking, first->n_lacking);
     add_counts(sum->numbers, &sum->n_numbers, first->numbers, first->n_numbers);
     add_counts(sum->texts, &sum->n_texts, first->texts, first->n_texts);
+    program_add_skipped(sum, first);
 }
 
 /* ---- the reply ----------------------------------------------------------------------------- */
 
 bool match_takes(const struct op *op, const struct key *key, struct slice value)
 {
-    const struct op_match *m = op->scan.match;
+    struct op_match *m = op->scan.match;
 
-    return !m->gives_nothing && program_matches(&m->program, key, value, NULL);
+    return !m->gives_nothing &&
+           program_matches(&m->program, key, value, m->base ? &m->first_tally : NULL);
 }
 
 /* Packs the fold of the first records, and lowers *n to their number. 0 or -ERR_x. */
@@ -234,6 +243,8 @@ void match_reply(struct worker *w, struct op *op, struct wire_record *records, s
         refuse(w, op, -rc, out);
         return;
     }
+    if (m->base)
+        program_add_skipped(&m->tally, &m->first_tally);
     if (n_taken < n) {
         const struct key *last = &records[n_taken - 1].key;
 

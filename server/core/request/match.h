@@ -21,16 +21,17 @@
 /* It lies in op.bytes, and so do the bytes of its program. */
 struct op_match {
     struct program program;
-    bool gives_nothing; /* it has no program: a lookup that only cleans */
-    uint32_t index;     /* local: may be used. Global: its id */
-    uint32_t base;      /* of a lookup: the bucket of the records; else 0 */
-    struct slice path;  /* of a lookup: that of the index */
+    bool gives_nothing;                      /* it has no program: a lookup that only cleans */
+    uint32_t index;                          /* local: may be used. Global: its id */
+    uint32_t base;                           /* of a lookup: the bucket of the records; else 0 */
+    struct slice path;                       /* of a lookup: that of the index */
+    struct slice program_bytes, exact_bytes; /* as in the question, for the slots */
     /* Of the round op.round, once `first` has a blob. */
     uint8_t round;
     struct scan_answer first;
     struct wire_sieved sieved;
-    struct wire_tally first_tally;
-    struct wire_tally tally; /* of the rounds that are merged */
+    struct wire_tally first_tally; /* of a lookup: of the records that its gets have found */
+    struct wire_tally tally;       /* of the rounds that are merged */
     uint8_t path_bytes[LIMIT_PATH_BYTES], cursor[STORE_CURSOR_BYTES_MAX];
 };
 

@@ -84,8 +84,10 @@ static void patch_reply(struct worker *w, struct op *op, struct effects *out)
     if (op->scan.match) {
         struct wire_tally *tally = &op->scan.match->tally;
 
-        if (n < patch->n) /* as in match_count */
+        if (n < patch->n) { /* as in match_count */
             *tally = (struct wire_tally){.n_read = n, .is_sifted = tally->is_sifted};
+            op->scan.match->first_tally = (struct wire_tally){0};
+        }
         match_reply(w, op, patch->records, n_live, slice_of(patch->cursor, patch->cursor_len), out);
         return;
     }

@@ -100,6 +100,19 @@ static void an_equality_goes_before_a_range_and_a_name_before_both(void **state)
     uses("WHERE mail = 'm'", 0, "only with USE INDEX (mail)");
 }
 
+static void only_an_index_on_the_member_serves_a_path_with_the_name_of_the_bucket(void **state)
+{
+    struct bucket_index nested = {
+        .id = 7, .name = slice_str("nested"), .path = slice_of("\0\1\1b\1\3age", 9)};
+
+    define_indexes();
+    uses("WHERE b.age = 3", 0, "needs age without the bucket's name");
+    assert_int_equal(plan.match.question.qualified, 1);
+    bucket = (struct bucket){.id = 2, .indexes = &nested, .n_indexes = 1};
+    uses("WHERE b.age = 3", 7, NULL);
+    assert_int_equal(plan.match.question.qualified, 0);
+}
+
 static void a_global_index_looks_up_each_value_once(void **state)
 {
     define_indexes();
@@ -236,6 +249,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(terms_of_keys_prune),
         cmocka_unit_test(an_equality_goes_before_a_range_and_a_name_before_both),
+        cmocka_unit_test(only_an_index_on_the_member_serves_a_path_with_the_name_of_the_bucket),
         cmocka_unit_test(a_global_index_looks_up_each_value_once),
         cmocka_unit_test(a_named_index_must_exist_and_fit),
         cmocka_unit_test(pruning_changes_no_answer),

@@ -192,6 +192,43 @@ static void a_join_divides_the_columns(void **state)
           "| count user group:user");
 }
 
+static void the_name_of_the_bucket_may_qualify_paths(void **state)
+{
+    static const struct {
+        const char *text;
+        uint32_t qualified;
+    } cases[] = {
+        {"SELECT b.c, c, \"b\".d FROM b WHERE b.a = 1", 11},
+        {"SELECT b.a, .b.c FROM b", 0},
+        {"SELECT b.a, b[0] FROM b", 0},
+        {"SELECT b.a FROM b x", 0},
+        {"SELECT b.b.a FROM b LEFT JOIN c ON c._key = a", 0},
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        assert_int_equal(parse(cases[i].text, NULL, 0), 0);
+        assert_int_equal(st.program.qualified_paths, cases[i].qualified);
+    }
+    means("SELECT b.* FROM b", "|");
+    means("SELECT b.a, c FROM b GROUP BY a, b.c", "| a b.c group:a group:b.c");
+}
+
+static void long_integers_give_an_exact_and_a_rounded_program(void **state)
+{
+    const struct quoit_value big = {
+        .kind = QUOIT_VALUE_BIG, .text = "89000000001234567801", .text_len = 20};
+    struct program rounded;
+
+    assert_int_equal(parse("SELECT a FROM b WHERE a IN (?, 89000000001234567802)", &big, 1), 0);
+    assert_string_equal(written(&st.program), "a in 89000000001234567801 89000000001234567802 | a");
+    assert_true(program_read(st.rounded_program, &rounded) && st.n_columns == 1);
+    assert_string_equal(written(&rounded), "a in 8.900000000123457e+19 | a");
+    condition_means("a = 1e40", "a = 1e+40");
+    assert_true(st.rounded_program.len == 0 && !st.has_inexact_integer);
+    condition_means("a = 10000000000000000000000000000000000000000", "a = 1e+40");
+    assert_true(st.has_inexact_integer);
+}
+
 static void parameters_are_constants_and_text_beside_keys(void **state)
 {
     const struct quoit_value typed = {
@@ -366,6 +403,8 @@ int main(void)
         cmocka_unit_test(orders_and_groups_find_their_items),
         cmocka_unit_test(a_column_of_one_quoted_name_has_no_quotes),
         cmocka_unit_test(a_join_divides_the_columns),
+        cmocka_unit_test(the_name_of_the_bucket_may_qualify_paths),
+        cmocka_unit_test(long_integers_give_an_exact_and_a_rounded_program),
         cmocka_unit_test(parameters_are_constants_and_text_beside_keys),
         cmocka_unit_test(a_syntax_error_has_its_place_and_what_may_stand_there),
         cmocka_unit_test(sql_that_we_lack_is_named),

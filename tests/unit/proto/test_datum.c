@@ -108,9 +108,11 @@ static void numbers_are_read_and_printed(void **state)
         {"47.10", "47.1"}, {"0.30000000000000004", "0.30000000000000004"}, {"1e-6", "0.000001"},
         {"1e-7", "1e-7"}, {"1e15", "1000000000000000.0"}, {"1.5e16", "1.5e+16"},
         {"-9223372036854775808", "-9223372036854775808"},
-        {"-9223372036854775809", "-9.223372036854776e+18"},
+        {"-9223372036854775809", "-9223372036854775809"},
         {"18446744073709551615", "18446744073709551615"},
-        {"18446744073709551616", "1.8446744073709552e+19"},
+        {"18446744073709551616", "18446744073709551616"},
+        {"-170141183460469231731687303715884105727", "-170141183460469231731687303715884105727"},
+        {"170141183460469231731687303715884105728", "1.7014118346046923e+38"},
         {"-1e99999999999999999999999", "-1e999"}, {"1e-99999999999999999999999", "0.0"},
         {"0e999", "0.0"}};
     /* clang-format on */
@@ -313,6 +315,25 @@ static void an_encoded_value_never_reverses_an_order(void **state)
     }
 }
 
+/* Version 0.3 read them as doubles, and its entries stay in use. */
+static void a_long_integer_has_the_entries_of_its_double(void **state)
+{
+    static const char *const longs[] = {"18446744073709551616", "89000000001234567802",
+                                        "-9223372036854775809",
+                                        "99999999999999999999999999999999999999"};
+    uint8_t x[INDEX_VALUE_BYTES_MAX], y[INDEX_VALUE_BYTES_MAX];
+
+    for (size_t i = 0; i < ARRAY_LEN(longs); i++) {
+        struct datum exact = rig_datum(longs[i]), real = datum_real(strtod(longs[i], NULL));
+
+        assert_true(datum_is_long(&exact));
+        assert_true(slice_equal(slice_of(x, index_value_of_datum(&exact, x)),
+                                slice_of(y, index_value_of_datum(&real, y))));
+        assert_true(slice_equal(slice_of(x, index_hash_of_datum(&exact, x)),
+                                slice_of(y, index_hash_of_datum(&real, y))));
+    }
+}
+
 /* Disks hold these bytes. */
 static void the_values_of_indexes_never_change(void **state)
 {
@@ -375,6 +396,7 @@ int main(void)
         cmocka_unit_test(data_have_one_order_and_equal_ones_pack_and_hash_alike),
         cmocka_unit_test(rows_have_the_bytes_of_the_readme),
         cmocka_unit_test(an_encoded_value_never_reverses_an_order),
+        cmocka_unit_test(a_long_integer_has_the_entries_of_its_double),
         cmocka_unit_test(the_values_of_indexes_never_change),
         cmocka_unit_test(hashed_values_are_the_siphash_of_openssl),
     };

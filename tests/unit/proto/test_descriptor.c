@@ -379,12 +379,13 @@ static void field_numbers_of_ranges_never_change(void **state)
                    {"unheard", 4}, {"source", 5}, {"folded", 6}, {"tally", 7});
     ASSERT_NUMBERS(quoit__match_request__descriptor, {"keys", 1}, {"range", 2}, {"question", 3});
     ASSERT_NUMBERS(quoit__question__descriptor, {"program", 1}, {"index", 2}, {"entries", 3},
-                   {"sought", 4});
+                   {"sought", 4}, {"exact", 5}, {"qualified", 6});
     ASSERT_NUMBERS(quoit__tally__descriptor, {"n_read", 1}, {"n_not_json", 2}, {"lacking", 3},
-                   {"numbers", 4}, {"texts", 5}, {"is_sifted", 6});
+                   {"numbers", 4}, {"texts", 5}, {"is_sifted", 6}, {"skipped", 7},
+                   {"skipped_types", 8}, {"unsummed", 9});
     ASSERT_NUMBERS(quoit__peer__sieve__descriptor, {"program", 1}, {"index", 2}, {"only", 3},
                    {"key_start", 4}, {"key_end", 5}, {"follows", 6}, {"until", 7}, {"digest", 8},
-                   {"settled", 9});
+                   {"settled", 9}, {"exact", 10}, {"qualified", 11});
     ASSERT_NUMBERS(quoit__peer__sieved__descriptor, {"digest", 1}, {"settled", 2}, {"is_same", 3},
                    {"tally", 4});
     assert_int_equal(QUOIT__RANGE_GIVES__GIVES_KEYS, 1);

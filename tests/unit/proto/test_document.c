@@ -159,7 +159,7 @@ static bool is_known_difference(struct slice text, const json_t *root, const jso
 {
     if (root) /* jansson loses a NUL that directly follows a number or a word */
         return memchr(text.data, 0, text.len) != NULL;
-    return json_error_code(error) == json_error_numeric_overflow || /* ours become reals */
+    return json_error_code(error) == json_error_numeric_overflow || /* ours have no bound */
            json_error_code(error) == json_error_null_byte_in_key || /* its names are C strings */
            strstr(error->text, "invalid Unicode");                  /* half a pair is U+FFFD */
 }

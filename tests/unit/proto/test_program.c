@@ -215,6 +215,83 @@ static void a_tally_counts_what_was_parsed(void **state)
     assert_string_equal(tally_of("= _key \"bob\"; sum a"), "5 read, 0 bad, 0 0 5, 0 0 0");
 }
 
+static void a_tally_counts_records_that_are_skipped_for_their_type(void **state)
+{
+    static const char *const values[] = {"[4]",  "[6]",    "[\"x\"]", "[[4]]",
+                                         "[{}]", "[true]", "[null]",  "["};
+    /* For each value: s if the condition skips it, u if a sum does. */
+    static const char *const cases[][2] = {
+        {"!= [0] \"x\"", "ss.sss.."},
+        {"= [0] 4; not", "..ssss.."},
+        {"> [0] 5; != [0] \"x\"; and", ".s.sss.."},
+        {"between [0] 5|\"z\"", ".sssss.."},
+        {"> [0] 5; = _key \"bob\"; and", "........"},
+        {"> [0] 5; = _key \"ann\"; or", "........"},
+        {"= [0] 4; = [0] \"4\"; or", "...sss.."},
+        {"in [0] 4|\"4\"", "...sss.."},
+        {"in [0] 4|\"4\"; not", ".sssss.."},
+        {"!= [0] \"x\"; >= [0] -1e999; or", "...sss.."},
+        {"= [0] null; null [0]; or", "........"},
+        {"avg [0]", "..uuuu.."},
+        {"= [0] \"x\"; sum [0]", "ssusss.."},
+        {"max [0]; count [0]", "........"},
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        char marks[ARRAY_LEN(values) + 1] = "";
+        struct program p;
+
+        rig_program(cases[i][0], &p);
+        for (size_t j = 0; j < ARRAY_LEN(values); j++) {
+            struct wire_tally t = {0};
+            struct datum d;
+
+            program_matches(&p, &key, slice_str(values[j]), &t);
+            document_get(slice_str(values[j]), p.paths[0], &d);
+            assert_int_equal(t.skipped_types[0], t.skipped[0] << datum_class(&d));
+            marks[j] = ".su?"[t.skipped[0] + 2 * t.unsummed[0]];
+        }
+        if (strcmp(marks, cases[i][1]) != 0)
+            fail_msg("%s gives %s", cases[i][0], marks);
+    }
+}
+
+static void long_integers_compare_exactly_except_with_reals(void **state)
+{
+    assert_int_equal(truth("= _value 89000000001234567802", "89000000001234567802"), 't');
+    assert_int_equal(truth("= _value 89000000001234567802", "89000000001234567801"), 'f');
+    assert_int_equal(truth("> _value -89000000001234567802", "-89000000001234567801"), 't');
+    assert_int_equal(
+        truth("in _value 1|89000000001234567801|89000000001234567803", "89000000001234567802"),
+        'f');
+    assert_int_equal(truth("in _value 1|89000000001234567802.0|1e30", "89000000001234567802"), 't');
+    assert_int_equal(truth("= _value 100000000000000000000000", "1e23"), 't');
+}
+
+static void a_qualifier_is_dropped_where_the_record_has_no_such_member(void **state)
+{
+    static const char *const cases[][2] = {
+        {"{\"a\":1}", "1,\"ann\",1"},
+        {"{\"a\":1,\"b\":{\"a\":2,\"_key\":3}}", "2,3,null"},
+        {"{\"a\":1,\"b\":null}", "null,null,null"},
+        {"plain", "null,\"ann\",null"},
+    };
+    struct program plain, p;
+
+    rig_program("item b.a; item b._key; item b._value.a", &plain);
+    assert_true(program_read_question(plain.bytes, (struct slice){0}, UINT32_MAX, &p));
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct buf row = {0};
+
+        assert_int_equal(program_project(&p, &key, slice_str(cases[i][0]), &row), 0);
+        assert_string_equal(rig_row(buf_slice(&row)), cases[i][1]);
+        buf_deinit(&row);
+    }
+    rig_program("item b.a; item c.a; item b; item b[0]; item _key", &plain);
+    for (uint32_t bit = 2; bit <= 16; bit *= 2)
+        assert_false(program_read_question(plain.bytes, (struct slice){0}, 1 | bit, &p));
+}
+
 static void only_some_programs_need_values(void **state)
 {
     static const char *const programs[] = {"count*", "item _key; > _sort \"a\"", "",
@@ -365,6 +442,9 @@ int main(void)
         cmocka_unit_test(malformed_programs_are_refused),
         cmocka_unit_test(the_example_of_the_readme_is_what_the_builder_writes),
         cmocka_unit_test(a_tally_counts_what_was_parsed),
+        cmocka_unit_test(a_tally_counts_records_that_are_skipped_for_their_type),
+        cmocka_unit_test(long_integers_compare_exactly_except_with_reals),
+        cmocka_unit_test(a_qualifier_is_dropped_where_the_record_has_no_such_member),
         cmocka_unit_test(only_some_programs_need_values),
         cmocka_unit_test(a_row_has_the_items_and_is_bounded),
         cmocka_unit_test(only_what_and_joins_is_a_term),

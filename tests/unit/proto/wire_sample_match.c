@@ -14,12 +14,19 @@ static const struct wire_tally tally = {.n_read = 1ull << 40,
                                         .n_numbers = 2,
                                         .texts = {8, 9},
                                         .n_texts = 2,
-                                        .is_sifted = true};
+                                        .is_sifted = true,
+                                        .skipped = {10, 11},
+                                        .n_skipped = 2,
+                                        .skipped_types = {16, 96},
+                                        .n_skipped_types = 2,
+                                        .unsummed = {12, 13},
+                                        .n_unsummed = 2};
 
 void sample_match_requests(struct wire_request out[SAMPLE_MATCH_REQUESTS])
 {
     static const struct wire_selection keys = {.key_start = SLICE("g"), .key_end = SLICE("n")};
-    static const struct wire_question page = {.program = SLICE("program"), .index = 21};
+    static const struct wire_question page = {
+        .program = SLICE("program"), .index = 21, .exact = SLICE("exact"), .qualified = 5};
     static const struct wire_question lookup = {
         .program = SLICE("program"), .entries = 8, .sought = SLICE("sixteen of bytes")};
 
@@ -38,9 +45,9 @@ void sample_match_responses(struct wire_response out[SAMPLE_MATCH_RESPONSES])
 
 void sample_match_peers(struct wire_peer out[SAMPLE_MATCH_PEERS])
 {
-    static const struct wire_sieve sieve = {SLICE("program"), 21,         SLICE("\0\1p"),
-                                            SLICE("g"),       SLICE("n"), true,
-                                            SLICE("until"),   1ull << 63, 1ull << 62};
+    static const struct wire_sieve sieve = {
+        SLICE("program"), 21,         SLICE("\0\1p"), SLICE("g"),     SLICE("n"), true,
+        SLICE("until"),   1ull << 63, 1ull << 62,     SLICE("exact"), 5};
     static const struct wire_sieved sieved = {1ull << 63, 1ull << 62, true, &tally};
 
     out[0].type = PEER_SCAN;
