@@ -338,6 +338,12 @@ def a_user_with_a_prefix_counts_only_those_keys(_):
                               user="eva").stdout)
         equal((told["rows"], told["read"], told["not_json"]), ([{"age": 40}], 1, 0))
         equal(run("query", "SELECT count(*) FROM other", user="eva", ok=DENIED).stdout, "")
+        join = "SELECT o.age FROM default d LEFT JOIN other o ON o._key = "
+        p = run("query", join + "d._key", "-o", "json", user="eva", ok=DENIED)
+        has(p.stderr, "the join could not get")
+        equal(p.stdout, "")
+        run("put", "eu:0", "{}")  # its row needs no lookup
+        equal(run("query", join + "age ORDER BY _key", user="eva", ok=DENIED).stdout, "\\N\n")
 
 
 if __name__ == "__main__":

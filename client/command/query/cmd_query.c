@@ -260,8 +260,10 @@ static int tell_ending(struct run *run)
 
 static int run_select(struct run *run)
 {
-    const struct ending *e = &run->ending;
-    int r = print_rows(run);
+    struct ending *e = &run->ending;
+    int r = print_rows(run), code;
+    /* Partitions that were read before the lookup do not make that a partial result. */
+    bool is_join_denied = *run->plan.joined && exit_of_code(e->code) == CLI_DENIED;
 
     if (interrupted())
         return CLI_INTERRUPTED;
@@ -269,13 +271,16 @@ static int run_select(struct run *run)
         r = look_at_progress(run);
     if (r == 0 && run->printer.n_rows == 0 && is_about_query(e->code))
         return report_failure(run);
+    if (is_join_denied)
+        e->progress.n_done = 0;
     if (r == 0 && ending_is_refusal(e))
         return ending_report(e);
     if (r == 0)
         r = printer_end(&run->printer, outcome_json(run));
     if (r == -QUOIT_ERR_NO_MEMORY)
         report("query: out of memory"); /* cli_finish reports errors of stdout */
-    return r < 0 ? CLI_ERROR : tell_ending(run);
+    code = r < 0 ? CLI_ERROR : tell_ending(run);
+    return code == CLI_PARTIAL && is_join_denied ? CLI_DENIED : code;
 }
 
 static int cmd_query(struct cli *cli)
