@@ -10,6 +10,7 @@
 #include "proto/state.h"
 
 #define BUCKET_DEFAULT_NAME "default"
+#define BUCKET_REDIS_NAME "redis" /* of Redis clients, unless quoitd has --redis-bucket */
 
 /* Set in the id by which the library's programs name a retired bucket itself, since its plain id
  * leads to its successor. No bucket's number has this bit, and no message. */

@@ -239,6 +239,7 @@ int admin_fill_buckets(const struct wire_bucket_result *from, struct arena *aren
     if (!ok)
         return -ERR_NO_MEMORY;
     ours.warning = status_text(arena, from->warning, &ok);
+    ours.redis_bucket = status_text(arena, from->redis_bucket, &ok);
     for (size_t i = 0; ok && i < from->n_buckets; i++) {
         buckets[i] = status_bucket(arena, &from->buckets[i], &ok);
         policies[i] = status_policy(arena, &from->buckets[i], &ok);

@@ -227,7 +227,9 @@ const struct quoit_interval *partitions_interval(struct arena *arena,
                                   .requests_per_s = from->requests,
                                   .is_part = from->is_part,
                                   .is_auto = from->is_auto,
-                                  .obstacle = (enum quoit_obstacle)from->obstacle};
+                                  .obstacle = (enum quoit_obstacle)from->obstacle,
+                                  .has_own_replicas = from->has_own_replicas,
+                                  .has_shared_replicas = from->has_shared_replicas};
     return to;
 }
 

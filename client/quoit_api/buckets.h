@@ -66,6 +66,9 @@ struct quoit_buckets {
     const char *warning;                            /* of a change, a sentence; "": none */
     const struct quoit_policy *const *policies;     /* [n_buckets]; NULL: of the shared ring */
     const struct quoit_bucket_state *const *states; /* [n_buckets]; since 0.3.0 */
+    /* Since 0.4.0: the name of the bucket from which the answering node serves Redis clients. "":
+     * it serves none, or is too old to say. */
+    const char *redis_bucket;
 };
 
 /* Lists or changes the buckets. `bucket` gives the name, for CREATE and SET the ttl_ms, and for

@@ -144,6 +144,9 @@ struct quoit_interval {
     bool is_part;            /* in a plan: the counts are those of a wider partition */
     bool is_auto;            /* the steward has set `low`, and may remove it */
     enum quoit_obstacle obstacle;
+    /* Since 0.4.0: n_replicas was given for this partition, or is that of the shared ring. An older
+     * node sets neither. */
+    bool has_own_replicas, has_shared_replicas;
 };
 
 /* Its lists are valid until the next quoit_map. */

@@ -248,6 +248,8 @@ static void answer_buckets(struct control *c, struct letter *letter)
 
     warn_of_bucket(ring, letter, loop_wall_ms(&c->loop), warning);
     res.u.bucket.warning = slice_str(warning);
+    if (c->node->config.redis_listen.host[0])
+        res.u.bucket.redis_bucket = slice_str(c->node->config.redis_bucket);
     res.u.bucket.epoch = ring->epoch;
     res.u.bucket.buckets = shown;
     res.u.bucket.n_buckets = indexes_list_shown(ring, shown);

@@ -107,6 +107,8 @@ struct wire_interval maps_interval(const struct wire_ring *ring, size_t index,
         v.obstacle = wire_own_row(ring, v.partition)->obstacle;
         v.tag = wire_own_row(ring, v.partition)->tag;
         v.n_replicas = wire_ring_replicas(ring, v.partition);
+        v.has_own_replicas = wire_own_row(ring, v.partition)->n_replicas > 0;
+        v.has_shared_replicas = !v.has_own_replicas;
     }
     if (size) {
         v.counted = true;

@@ -49,7 +49,8 @@
            "Where Redis clients connect, as in 127.0.0.1:6379", .preset = "off",                   \
            .may_be_off = true)                                                                     \
     OPTION("redis-bucket", bucket, redis_bucket, "NAME",                                           \
-           "Bucket for the keys of Redis clients; made at its first use", .preset = "redis")       \
+           "Bucket for the keys of Redis clients; made at its first use",                          \
+           .preset = BUCKET_REDIS_NAME)                                                            \
     OPTION("advertise", address, advertise, "HOST:PORT",                                           \
            "Address given to clients, if it differs from --listen")                                \
     OPTION("peer-advertise", address, peer_advertise, "HOST:PORT",                                 \

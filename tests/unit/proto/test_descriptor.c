@@ -350,7 +350,8 @@ static void field_numbers_of_buckets_and_moments_never_change(void **state)
                    {"since_ms", 4});
     ASSERT_NUMBERS(quoit__bucket_request__descriptor, {"order", 1}, {"bucket", 2}, {"layout", 3},
                    {"sets", 4}, {"copy", 5}, {"pause", 6});
-    ASSERT_NUMBERS(quoit__bucket_result__descriptor, {"epoch", 1}, {"buckets", 2}, {"warning", 3});
+    ASSERT_NUMBERS(quoit__bucket_result__descriptor, {"epoch", 1}, {"buckets", 2}, {"warning", 3},
+                   {"redis_bucket", 4});
     ASSERT_NUMBERS(quoit__bucket_status__descriptor, {"bucket", 1}, {"n_records", 2},
                    {"n_bytes", 3});
     ASSERT_NUMBERS(quoit__peer__state__descriptor, {"kind", 1}, {"deleted", 2}, {"hlc", 3},
@@ -404,7 +405,8 @@ static void field_numbers_of_partitions_never_change(void **state)
                    {"partition", 4}, {"band", 5}, {"area", 6}, {"holders", 7}, {"waits", 8},
                    {"name", 9}, {"tag", 10}, {"n_replicas", 11}, {"counted", 12}, {"n_records", 13},
                    {"n_bytes", 14}, {"targets", 15}, {"requests", 16}, {"is_auto", 17},
-                   {"obstacle", 18}, {"is_part", 19});
+                   {"obstacle", 18}, {"is_part", 19}, {"has_own_replicas", 20},
+                   {"has_shared_replicas", 21});
     ASSERT_NUMBERS(quoit__policy__descriptor, {"is_manual", 1}, {"split_bytes", 2},
                    {"split_rate", 3}, {"every", 4}, {"parts", 5}, {"ahead", 6}, {"keep_ms", 7},
                    {"cold", 8}, {"cold_after_ms", 9}, {"tag", 10}, {"replicas", 11});
