@@ -184,10 +184,9 @@ def back_up(dataset: Dataset, folder: Any, parent: int | None) -> None:
 
 
 def restored(schema: dict[str, Any]) -> set[str]:
-    """The definitions that a restore keeps: not the ids, nor a number of replicas that is that of
-    the shared ring, which has 1 on a single node."""
-    return {json.dumps({name: value for name, value in row.items() if name not in
-                        ("id", "partition", "replicas" if row["bucket"] == "pinned" else None)})
+    """The definitions that a restore keeps: all but the ids."""
+    return {json.dumps({name: value for name, value in row.items()
+                        if name not in ("id", "partition")})
             for part in ("buckets", "partitions", "indexes", "limits") for row in schema[part]}
 
 

@@ -152,7 +152,7 @@ static void print_loss(const struct quoit_plan *p)
     struct text what =
         text_format("%s%s (%s)", sum.is_estimate ? "at most " : "",
                     text_counted(sum.n_records, "record").s, text_bytes(sum.n_bytes).s);
-    bool is_pinned = false;
+    bool is_pinned = false, has_own_replicas = false;
 
     if (p->n_intervals == 0) {
         screen_words("Deletes", LABEL_COLUMNS, "nothing: these keys are closed already");
@@ -166,10 +166,15 @@ static void print_loss(const struct quoit_plan *p)
         screen_words("Count", LABEL_COLUMNS,
                      "that is all of the partition in which they lie, whose other keys stay. "
                      "`quoit count` counts a prefix exactly");
-    for (size_t i = 0; i < p->n_intervals; i++)
+    for (size_t i = 0; i < p->n_intervals; i++) {
         is_pinned |= *p->intervals[i]->tag != '\0';
+        has_own_replicas |= p->intervals[i]->has_own_replicas;
+    }
     if (is_pinned)
         screen_words("Pin", LABEL_COLUMNS, "ends too: give --on TAG again when you open the keys");
+    if (has_own_replicas)
+        screen_words("Replicas", LABEL_COLUMNS,
+                     "their number is forgotten: give --replicas N again when you open the keys");
     if (p->n_intervals > 1)
         screen_words("Bounds", LABEL_COLUMNS,
                      "between these partitions go too: one `open` makes one partition, unless it "

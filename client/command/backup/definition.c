@@ -22,7 +22,8 @@ static struct slice slice_of_bytes(struct quoit_bytes bytes)
 
 /* ---- from a cluster ------------------------------------------------------------------------ */
 
-/* 0 if the user may not know, so that every interval names its replicas. */
+/* For nodes before 0.4.0, which do not say whose number of replicas an interval has. 0 if the user
+ * may not know, so that every interval names its replicas. */
 static uint32_t shared_replicas(struct quoit *q)
 {
     struct quoit_whoami who = {.size = sizeof(who)};
@@ -41,7 +42,8 @@ static json_t *intervals_json(const struct quoit_map *map, uint32_t n_shared)
 
     for (size_t i = 0; list && i < map->n_intervals; i++) {
         const struct quoit_interval *v = map->intervals[i];
-        bool has_own = !v->is_closed && v->n_replicas != n_shared;
+        bool has_own = v->has_own_replicas ||
+                       (!v->is_closed && !v->has_shared_replicas && v->n_replicas != n_shared);
 
         json_array_append_new(list, FIELDS({
                                         field_bytes("low", slice_of_bytes(v->low)),

@@ -8,7 +8,7 @@
  *
  * A bucket on the shared ring has neither policy nor intervals. A definition names no node and no
  * id. Bounds by hash hold in any cluster: another secret only sends other keys between them. An
- * interval has no `replicas` if it had those of the shared ring, and so follows another cluster's.
+ * interval has no `replicas` if none were given for it, and so follows another cluster's.
  */
 #ifndef QUOIT_CLIENT_BACKUP_DEFINITION_H
 #define QUOIT_CLIENT_BACKUP_DEFINITION_H
