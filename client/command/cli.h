@@ -131,9 +131,11 @@ int cmd_count_of(struct cli *cli, const char *key, const char *prefix);
 int cmd_del_range(struct cli *cli); /* del with --from, --to, --prefix or --all */
 /* What the options of `admin bucket create` say, where they are given. */
 struct copy_asked {
-    const struct quoit_layout *layout;
+    const struct quoit_layout *layout; /* only with --by */
     enum quoit_bucket_kind kind;
     uint64_t feed_ms;
+    struct quoit_policy policy; /* also --parts, --replicas and --on, for any scheme */
+    uint32_t fields;            /* of the policy, whose options are given */
 };
 int cmd_bucket_copy(struct cli *cli, const struct copy_asked *asked); /* makes cli->q itself */
 /* The shell, with the options of `start`. `dispatch` runs one line. Returns the exit code. */

@@ -73,7 +73,7 @@ quoit_sources = files(
   'simulate/intake.c', 'simulate/view.c',
   'watch/event_line.c', 'watch/state_file.c',
   'copy/cmd_copy.c', 'copy/compare.c', 'copy/copy.c', 'copy/follow.c', 'copy/handover.c',
-  'copy/rival.c',
+  'copy/rival.c', 'copy/target.c',
   'copy/indexes.c', 'copy/mend.c', 'index/build.c', 'index/view.c', 'restore/indexes.c',
   'limit/view.c', 'restore/limits.c',
   'restore/fill.c', 'restore/needs.c', 'restore/outcome.c', 'restore/people.c',
@@ -124,7 +124,7 @@ simulate_dep = declare_dependency(link_with: simulate_lib, dependencies: [import
 backup_lib = static_library('quoitbackup', [
     'backup/archive.c', 'backup/archive_links.c', 'backup/checksum.c', 'backup/manifest.c',
     'backup/definition.c', 'backup/limit.c', 'backup/members.c', 'backup/users.c',
-    'backup/replay.c'],
+    'backup/difference.c', 'backup/replay.c'],
   dependencies: import_dep, include_directories: root_inc)
 backup_dep = declare_dependency(link_with: backup_lib, dependencies: import_dep)
 

@@ -386,6 +386,8 @@ def mistakes_change_nothing(c):
                (f"{copy} plain a/b --yes", USAGE, "a/b"),
                (f"{copy} plain p2 --kind lww", USAGE, "--yes copies the bucket"),
                (f"{copy} plain p2 --at m --yes", USAGE, "add --by range"),
+               (f"{copy} plain p2 --replicas 2 --yes", USAGE, "add --by hash"),
+               (f"{copy} plain p2 --keep 9d --yes", USAGE, "need --by time"),
                (f"{copy} plain p2 --back --yes", USAGE, "--back goes with --switch"),
                ("admin bucket show plain p2", USAGE, "too many arguments"),
                (f"{copy} nothing p2 --kind lww --yes", NOT_FOUND, "there is no bucket nothing"),
@@ -400,6 +402,38 @@ def mistakes_change_nothing(c):
     c.run("put greeting hello")
     c.copy("default plain")
     equal(c.run("get -b plain greeting").strip(), "hello")
+
+
+def options_change_only_what_they_name(c):
+    """test_properties.py has the other properties."""
+    c.create("mixed --by range --at m --split-rate 900")
+    c.run("admin partitions pin mixed --start m --replicas 3 --yes")
+    has(c.copy("mixed mixed2 --by hash", REFUSED), "Add --replicas N")
+    told = c.told("admin bucket copy mixed mixed2 --replicas 2 --steward off --switch --yes")
+    equal(told["differences"],
+          [{"property": "replicas", "from": "m .. with 3", "to": "all keys with 2"},
+           {"property": "--steward", "from": "on", "to": "off"}])
+    equal({keys: len(p["nodes"]) for keys, p in c.partitions("mixed").items()},
+          {".. m": 2, "m ..": 2})
+    equal(c.bucket("mixed")["policy"], {**c.bucket("mixed2")["policy"], "steward": False})
+
+    c.create_small("holes")  # another bucket has other keys in the dropped half of the hashes
+    c.run("admin partitions drop holes --yes --partition",
+          str(c.partitions("holes")["1/2"]["partition"]))
+    c.quoit(0, "put", "-b", "holes", "-", stdin="".join(f"{i}\tv\n" for i in range(60)))
+    has(c.copy("holes holes2 --kind strong"), "closed keys 1/2 -> none")
+    equal(c.records("holes2"), c.records("holes"))
+
+
+def a_pin_that_is_set_during_the_copy_prevents_the_switch(c):
+    c.run("admin tag n0 eu tag n1 eu tag n2 eu --yes")
+    c.create("late --by list")
+    c.fill("late", "eu:", 1)
+    with Relay(c, "late late2 --kind strong --switch", is_put) as copy:
+        c.run("admin partitions pin late eu --on eu --yes")
+        has(copy.ends(REFUSED), "late was changed during the copy (pins: none -> eu on eu)")
+    p = c.quoit(0, *"admin bucket copy late late2 --overwrite --dry-run -q".split())
+    has(p.stderr, "late2 has other pins than late (eu on eu)")
 
 
 def a_write_of_unknown_outcome_prevents_the_switch(c):
@@ -576,7 +610,8 @@ TESTS = [a_hashed_bucket_becomes_a_range_bucket_while_clients_write,
          a_pause_that_another_has_ended_switches_nothing,
          a_node_that_dies_in_the_pause_ends_it_and_refuses_the_switch,
          rights_follow_the_name_and_hidden_records_refuse_a_copy,
-         hashes_and_sets_are_copied_compared_and_mended_with_their_type]
+         hashes_and_sets_are_copied_compared_and_mended_with_their_type,
+         options_change_only_what_they_name, a_pin_that_is_set_during_the_copy_prevents_the_switch]
 
 if __name__ == "__main__":
     with Small(3) as shared:

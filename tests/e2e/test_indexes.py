@@ -240,9 +240,9 @@ def entries_lie_only_where_they_may(c):
     has(c.run("admin index show by_city -b mixed"), "nodes with the tag eu")
     c.check_global("mixed")
 
-    c.run("admin bucket copy mixed mixed2 --by range --yes")
+    c.run("admin bucket copy mixed mixed2 --by range --on any --yes")
     equal(c.index("mixed2", "by_city")["index_on"], "eu")
-    c.run("admin bucket copy mixed mixed3 --by range --index-on any --yes")
+    c.run("admin bucket copy mixed mixed3 --by range --on any --index-on any --yes")
     equal(c.index("mixed3", "by_city")["index_on"], "any")
     for bucket in "mixed", "mixed2", "mixed3":
         c.run(f"admin bucket drop {bucket} --yes")

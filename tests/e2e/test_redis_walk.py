@@ -139,6 +139,11 @@ def first_uses_at_once_make_one_bucket_and_a_drop_or_switch_is_followed():
         made = buckets(c)
         equal([sorted(made), made["cache"]["kind"]], [["cache", "default"], "strong"])
 
+        run(c, "admin bucket create other --kind strong")
+        for names in "cache new --by range", "other cache --overwrite":
+            has(c.run(f"admin bucket copy {names} --switch --yes", ok=9),
+                "Redis clients use the bucket cache")
+
         keys = sorted(fill(rs[0], 300) + [b"n"])
         cursor, page = rs[0]("SCAN", 0, "COUNT", 150)
         run(c, "admin bucket copy cache old --kind strong --switch --yes")
@@ -150,11 +155,10 @@ def first_uses_at_once_make_one_bucket_and_a_drop_or_switch_is_followed():
         wait_until("all nodes know of the drop", lambda: [r("DBSIZE") for r in rs[:3]] == [0] * 3)
         equal([r("INCR", "n") for r in rs[:3]], [1, 2, 3])
 
-        for how, fault in ("--kind lww", "is not strong"), ("--by range", "partitions of its own"):
+        for how, fault in ("lww", "is not strong"), ("strong --by range", "partitions of its own"):
             run(c, "admin bucket drop cache --yes")
-            run(c, "admin bucket create cache --kind strong")
-            run(c, f"admin bucket copy cache {how.split()[1]} {how} --switch --yes")
-            wait_until("n0 knows of the switch", lambda: fault in str(rs[0]("GET", "n")))
+            run(c, f"admin bucket create cache --kind {how}")
+            wait_until("n0 knows of the bucket", lambda: fault in str(rs[0]("GET", "n")))
             for words in ("GET", "n"), ("SET", "n", 1), ("SCAN", 0):
                 has(rs[0](*words), "--redis-bucket")
 

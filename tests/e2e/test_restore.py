@@ -292,7 +292,7 @@ def a_bucket_comes_under_another_name_and_as_of_an_earlier_run(c, old):
 def overwrite_leaves_only_the_keys_that_the_backup_does_not_know(c, old):
     c.run("admin bucket create locks --by range --ttl 1h")
     c.run("put -b locks -", stdin="k0\tmine\nk1\tmine\nother\tmine\n")
-    has(c.restore("-b locks --overwrite").stderr, "keeps its definition: its kind is lww")
+    has(c.restore("-b locks --overwrite").stderr, "keeps its own kind: lww")
     found = c.records("locks")
     equal(found.pop((b"other", b""))[0], b"mine")
     equal(found, old["records"]["locks"])

@@ -134,7 +134,7 @@ ROOMS = {
     "client/command/bench": COMMAND,
     "client/command/cert": COMMAND + ("proto/tls",),
     "client/command/copy": COMMAND + ("client/command/import/sender.h", "client/command/index",
-                                      "client/command/limit/view.h"),
+                                      "client/command/limit/view.h", "client/command/backup"),
     "client/command/import": COMMAND,
     "client/command/index": COMMAND,
     "client/command/limit": COMMAND,

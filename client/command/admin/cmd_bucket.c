@@ -497,10 +497,21 @@ static int drop(struct task *t)
 
 /* ---- copy -------------------------------------------------------------------------------- */
 
+/* Without these options a copy has the scheme of its source, for which all others hold. */
+static bool names_scheme(const struct cli *cli)
+{
+    const char *const *of = cli->opt.of;
+
+    return of[OPT_BY] || of[OPT_AT] || of[OPT_LISTED] || of[OPT_ONLY_LISTED] || of[OPT_HEX] ||
+           of[OPT_EVERY];
+}
+
 static int copy(struct task *t)
 {
     struct copy_asked asked = {.layout = &t->layout.asked, .kind = t->kind, .feed_ms = t->feed_ms};
 
+    if (policy_read(t->cli, &asked.policy, &asked.fields) != CLI_OK)
+        return CLI_USAGE;
     return cmd_bucket_copy(t->cli, &asked);
 }
 
@@ -598,7 +609,7 @@ static int cmd_admin_bucket(struct cli *cli)
         code = cli_choice(cli, OPT_KIND, &t.kind);
     if (code == CLI_OK)
         code = read_feed(&t);
-    if (code == CLI_OK)
+    if (code == CLI_OK && (action->run != copy || names_scheme(cli)))
         code = action->run == set ? read_setting(&t) : layout_read(cli, &t.layout);
     if (code == CLI_OK && action->run != copy) /* which has a time-out of its own */
         code = cli_connect(cli);
@@ -625,8 +636,9 @@ const struct verb verb_admin_bucket = {
              "kind strong takes the requests for a key in turn, and has conditions, counters\n"
              "and locks.\n"
              "`copy` fills the bucket NEW with all records, while clients go on writing. With\n"
-             "options of `create` it makes NEW; kind, --ttl and --feed are as they were unless\n"
-             "given. With --switch, writes then wait for up to 3 s, and the two exchange their\n"
+             "options of `create` it makes NEW; what they leave open is as it was, also the\n"
+             "scheme and the pins. Its plan lists all that differs between the two.\n"
+             "With --switch, writes then wait for up to 3 s, and the two exchange their\n"
              "names, rights and limits: the bucket has another kind, scheme or replica count.\n"
              "It needs all members up. To run it again after a failure, add --overwrite. Its\n"
              "--timeout is that of one request, and 30s unless given. NEW gets the indexes\n"

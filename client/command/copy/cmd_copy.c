@@ -5,7 +5,6 @@
 #include "client/command/ask.h"
 #include "client/command/copy/copy.h"
 #include "client/command/limit/view.h"
-#include "client/command/text/life.h"
 #include "proto/bucket.h"
 #include "proto/order.h"
 
@@ -28,10 +27,11 @@ static bool has(const struct task *t, enum opt_id id)
     return t->copy.cli->opt.of[id] != NULL;
 }
 
-/* True if an option of `create` is given. Those of a scheme all need --by. */
+/* True if an option of `create` is given. Those of bounds all need --by. */
 static bool defines_target(const struct task *t)
 {
-    return has(t, OPT_BY) || has(t, OPT_KIND) || has(t, OPT_TTL) || has(t, OPT_FEED);
+    return has(t, OPT_BY) || has(t, OPT_KIND) || has(t, OPT_TTL) || has(t, OPT_FEED) ||
+           t->asked->fields;
 }
 
 /* The command that copies anew into a target that exists. */
@@ -173,8 +173,7 @@ static int check_limits(struct task *t)
     const struct copy *c = &t->copy;
     uint32_t from = c->source.bucket.id, to = c->target.bucket.id;
     bool is_from_list = bucket_scheme(from) == SCHEME_LIST;
-    bool is_to_list =
-        to ? bucket_scheme(to) == SCHEME_LIST : t->asked->layout->scheme == QUOIT_SCHEME_LIST;
+    bool is_to_list = c->planned.scheme == QUOIT_SCHEME_LIST;
     struct quoit_limits told;
 
     if (is_from_list == is_to_list || (is_to_list && !to))
@@ -203,6 +202,8 @@ static int check(struct task *t)
         code = copy_check_rights(&t->copy);
     if (code == CLI_OK && t->switches)
         code = copy_check_members(&t->copy);
+    if (code == CLI_OK)
+        code = target_plan(&t->copy, t->asked);
     if (code == CLI_OK && t->switches)
         code = check_limits(t);
     return code == CLI_OK ? check_target_is_free(t) : code;
@@ -210,36 +211,16 @@ static int check(struct task *t)
 
 /* ---- the plan ------------------------------------------------------------------------------ */
 
-/* The target as the options have it. What they leave open is as in the target, or the source. */
-static struct quoit_bucket wanted(const struct task *t)
-{
-    const struct copy *c = &t->copy;
-    const struct quoit_bucket *like = c->target.bucket.id ? &c->target.bucket : &c->source.bucket;
-
-    return (struct quoit_bucket){.name = c->target.bucket.name,
-                                 .kind = has(t, OPT_KIND) ? t->asked->kind : like->kind,
-                                 .ttl_ms = has(t, OPT_TTL) ? c->cli->life.ttl_ms : like->ttl_ms};
-}
-
-/* The feed that the target is to have. */
-static uint64_t wanted_feed_ms(const struct task *t, bool is_made)
-{
-    if (has(t, OPT_FEED))
-        return t->asked->feed_ms;
-    return (is_made ? &t->copy.source : &t->copy.target)->state.feed_ms;
-}
-
 static void print_plan(const struct task *t)
 {
     const struct copy *c = &t->copy;
     const char *from = c->source.bucket.name, *to = c->target.bucket.name;
-    struct quoit_bucket target = wanted(t);
     bool is_made = !c->target.bucket.id;
     struct text plan = {""};
 
     if (is_made)
         text_append(&plan, "Bucket %s is made, of the kind %s. ", to,
-                    target.kind == QUOIT_BUCKET_STRONG ? "strong" : "lww");
+                    c->planned.kind == QUOIT_BUCKET_STRONG ? "strong" : "lww");
     text_append(&plan, "All records of %s are copied to %s, while clients go on writing.", from,
                 to);
     if (!is_made && (has(t, OPT_OVERWRITE) || has(t, OPT_BACK)))
@@ -249,17 +230,9 @@ static void print_plan(const struct task *t)
     if (t->switches)
         text_append(&plan, " Then writes wait for up to 3 s, and the two buckets exchange their "
                            "names, rights and limits.");
+    else
+        text_append(&plan, " Rights and limits are not copied.");
     screen_words("", 0, "%s", plan.s);
-    fflush(stdout);
-    if (t->switches && c->source.bucket.kind == QUOIT_BUCKET_STRONG &&
-        target.kind != QUOIT_BUCKET_STRONG)
-        report("warning: %s is not strong: conditions, counters, locks and transactions will fail.",
-               to);
-    if (t->switches && c->source.state.feed && !wanted_feed_ms(t, is_made))
-        report("warning: %s has no feed: watches will fail, and each backup will be full.", to);
-    if (t->switches && target.ttl_ms != c->source.bucket.ttl_ms)
-        report("warning: %s has --ttl %s, and %s has --ttl %s. That holds for later puts.", to,
-               life_show(target.ttl_ms).s, from, life_show(c->source.bucket.ttl_ms).s);
 }
 
 /* ---- changing the buckets ------------------------------------------------------------------ */
@@ -284,14 +257,17 @@ static int set_feed(struct copy *c, const struct copy_side *side, uint64_t feed_
 }
 
 /* A create succeeds too if the target exists as it is asked for. */
-static int make_target(struct task *t, uint64_t feed_ms)
+static int make_target(struct task *t)
 {
     struct copy *c = &t->copy;
     struct quoit_buckets told = {.size = sizeof(told)};
-    struct quoit_bucket bucket = wanted(t);
+    struct quoit_bucket bucket = {
+        .name = c->target.bucket.name, .kind = c->planned.kind, .ttl_ms = c->planned.ttl_ms};
+    struct quoit_layout layout = target_layout(c, t->asked);
+    uint64_t feed_ms = c->planned.feed_ms;
     struct quoit_result r;
 
-    if (quoit_bucket_create(c->cli->q, &bucket, t->asked->layout, &told, &cli_at_once, &r) < 0)
+    if (quoit_bucket_create(c->cli->q, &bucket, &layout, &told, &cli_at_once, &r) < 0)
         return report_order(c, &r);
     if (*told.warning)
         report("warning: %s.", told.warning);
@@ -375,7 +351,8 @@ static int end_well(const struct task *t)
             c->cli, FIELDS({field_text("from", from), field_text("to", to),
                             field_int("records", c->n_copied), field_int("changes", c->n_mended),
                             field_bool("switched", c->is_switched),
-                            field_known("paused_ms", c->is_switched, c->paused_ms)}));
+                            field_known("paused_ms", c->is_switched, c->paused_ms),
+                            field_json("differences", json_incref(c->differences))}));
     if (cli_talks(c->cli) && c->is_switched)
         screen_words(
             "", 0,
@@ -407,12 +384,12 @@ static int run(struct task *t)
 {
     struct copy *c = &t->copy;
     int code = check(t);
-    uint64_t feed_ms = wanted_feed_ms(t, !c->target.bucket.id);
 
     if (code != CLI_OK)
         return code;
     if (cli_talks(c->cli))
         print_plan(t);
+    target_tell_differences(c);
     if (has(t, OPT_DRY_RUN))
         return end_well(t);
     code = ask(c->cli, t->switches ? "Copy and switch?" : "Copy?");
@@ -422,7 +399,7 @@ static int run(struct task *t)
     if (code == CLI_OK) /* first, so that a cluster without feeds is left without a target */
         code = begin_feed(t);
     if (code == CLI_OK && defines_target(t))
-        code = make_target(t, feed_ms);
+        code = make_target(t);
     if (code == CLI_OK)
         code = indexes_carry(c);
     if (code == CLI_OK)
@@ -483,5 +460,6 @@ int cmd_bucket_copy(struct cli *cli, const struct copy_asked *asked)
     sender_deinit(&t.copy.sender);
     mistakes_deinit(&t.copy.mistakes);
     free(t.copy.suspects);
+    target_deinit(&t.copy);
     return code;
 }

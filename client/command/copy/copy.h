@@ -6,6 +6,7 @@
 #ifndef QUOIT_CLIENT_COPY_H
 #define QUOIT_CLIENT_COPY_H
 
+#include "client/command/backup/definition.h"
 #include "client/command/cli.h"
 #include "client/command/import/sender.h"
 #include "client/command/progress.h"
@@ -32,6 +33,9 @@ struct copy {
     struct text what;   /* "admin bucket copy orders orders2", for messages */
     struct text client; /* the name of its connections; "" in a dry run */
     struct copy_side source, target;
+    struct definition original; /* of the source, when the plan was made */
+    struct definition planned;  /* of the target, when the copy is done */
+    json_t *differences;        /* between these two, as the JSON result lists them */
     struct progress progress;
     struct sender sender; /* of all writes to the target */
     struct mistakes mistakes;
@@ -77,6 +81,20 @@ int copy_check_rights(struct copy *c);
 int rival_claim(struct copy *c);
 /* Refuses while another copy has claimed the target. */
 int rival_check(const struct copy *c);
+
+/* ---- target.c ---- */
+
+/* Sets c->original, c->planned and c->differences, or refuses a copy that would lose what no option
+ * has given up. Changes nothing in the cluster. */
+int target_plan(struct copy *c, const struct copy_asked *asked);
+/* Lists the differences on stdout, unless JSON or --quiet is asked for. Always warns of those that
+ * may cost data or break programs. */
+void target_tell_differences(const struct copy *c);
+/* The layout with which the target is made. It points into *c and *asked. */
+struct quoit_layout target_layout(const struct copy *c, const struct copy_asked *asked);
+/* Refuses a switch that would undo a change of the source since the plan. */
+int target_check_source(struct copy *c);
+void target_deinit(struct copy *c);
 
 /* ---- mend.c: writing the target ---- */
 

@@ -149,6 +149,8 @@ static int prepare(struct copy *c)
         if (code == CLI_OK)
             code = indexes_await(c);
         if (code == CLI_OK)
+            code = target_check_source(c);
+        if (code == CLI_OK)
             code = outwait_future(c);
         if (code == CLI_OK)
             code = come_close(c);

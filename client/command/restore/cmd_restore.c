@@ -155,6 +155,8 @@ static int check(struct restore *r)
     code = needs_check(r);
     if (code == CLI_OK)
         code = outcome_refuse(r);
+    for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
+        fill_note_omissions(r, &r->targets[i]);
     return code == CLI_OK ? check_files(r) : code;
 }
 

@@ -57,7 +57,6 @@ int fill_make_bucket(struct restore *r, struct target *t)
         return outcome_failed(r, text_format("making the bucket %s", t->name).s, &result);
     t->has_ttl = t->definition.ttl_ms > 0;
     t->gets_feed = t->definition.feed_ms > 0 && (t->gets_feed || !t->existed);
-    t->lacks_keep = t->definition.policy.keep_ms > 0;
     return CLI_OK;
 }
 
@@ -75,6 +74,20 @@ static struct text typed_time(uint64_t ms)
     return text_format("%" PRIu64 "%s", ms / units[i].ms, units[i].name);
 }
 
+void fill_note_omissions(struct restore *r, const struct target *t)
+{
+    if (t->existed ? t->lacks_keep : t->definition.policy.keep_ms > 0)
+        outcome_note(r,
+                     "the bucket %s keeps all its periods, so that none is dropped at once; `quoit "
+                     "admin bucket set %s --keep %s` lets old ones go as before",
+                     t->name, t->name, typed_time(t->definition.policy.keep_ms).s);
+    if (!t->existed && r->cli->opt.of[OPT_BUCKET] && cli_logs_in(r->cli))
+        outcome_note(r,
+                     "-b restores no roles, so the bucket %s gets none of its former grants: "
+                     "`quoit admin role grant` gives them",
+                     t->name);
+}
+
 static int finish_bucket(struct restore *r, const struct target *t)
 {
     struct quoit_bucket bucket = {.id = t->id, .name = t->name};
@@ -83,11 +96,6 @@ static int finish_bucket(struct restore *r, const struct target *t)
     if (t->gets_feed &&
         quoit_bucket_set_feed(r->cli->q, &bucket, t->definition.feed_ms, NULL, NULL, &result) < 0)
         return outcome_failed(r, text_format("turning on the feed of %s", t->name).s, &result);
-    if (t->lacks_keep)
-        outcome_note(r,
-                     "the bucket %s keeps all its periods, so that none is dropped at once; `quoit "
-                     "admin bucket set %s --keep %s` lets old ones go as before",
-                     t->name, t->name, typed_time(t->definition.policy.keep_ms).s);
     return CLI_OK;
 }
 

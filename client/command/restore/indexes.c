@@ -25,11 +25,17 @@ void indexes_compare(struct restore *r, struct target *t, const struct definitio
         struct quoit_index index = d->indexes[i];
         const struct quoit_index *kept = find_named(there, index.name);
 
-        if (there->scheme == QUOIT_SCHEME_SHARED)
+        if (there->scheme == QUOIT_SCHEME_SHARED && *index.tag) {
+            outcome_note(r, "the bucket %s is on the shared ring: its index %s gets no --index-on",
+                         t->name, index.name);
             index.tag = "";
+        }
         if (kept && (kept->is_global != index.is_global || strcmp(kept->path, index.path) != 0))
             outcome_note(r, "the bucket %s keeps its own index %s, a %s one on %s", t->name,
                          kept->name, index_kind(kept), kept->path);
+        else if (kept && strcmp(kept->tag, index.tag) != 0)
+            outcome_note(r, "the index %s of the bucket %s keeps its own --index-on", kept->name,
+                         t->name);
         else if (!kept && !needs_has_right(r, QUOIT_RIGHT_ADMIN, t->id))
             outcome_note(r, "the bucket %s gets no index %s, since you lack the right admin",
                          t->name, index.name);

@@ -5,6 +5,7 @@
  */
 #include <inttypes.h>
 
+#include "client/command/backup/difference.h"
 #include "client/command/login.h"
 #include "client/command/restore/restore.h"
 #include "proto/bucket.h"
@@ -49,6 +50,21 @@ static int find_record(struct restore *r, struct target *t)
     return code;
 }
 
+/* Indexes, and a feed or a --keep that the bucket lacks, are dealt with elsewhere. */
+static void note_differences(struct restore *r, const struct target *t,
+                             const struct definition *there)
+{
+    for (enum property p = 0; p < N_PROPERTIES; p++) {
+        struct difference d;
+
+        if (p != PROPERTY_INDEXES && !(p == PROPERTY_KEEP && t->lacks_keep) &&
+            !(p == PROPERTY_FEED && !there->feed_ms) &&
+            difference_find(p, &t->definition, there, &d))
+            outcome_note(r, "the bucket %s keeps its own %s: %s (the backup has %s)", t->name,
+                         d.property, d.to.s, d.from.s);
+    }
+}
+
 static void compare(struct restore *r, struct target *t, struct definition *there)
 {
     struct text closed = definition_closed(&t->definition, there), difference;
@@ -77,8 +93,8 @@ static void compare(struct restore *r, struct target *t, struct definition *ther
                      "the bucket %s exists with another definition (%s): %sadd "
                      "--overwrite to fill it as it is",
                      t->name, difference.s, drop);
-    else if (difference.s[0])
-        outcome_note(r, "the bucket %s keeps its definition: %s", t->name, difference.s);
+    else if (r->overwrites || !t->has_records)
+        note_differences(r, t, there);
     if (closed.s[0])
         outcome_lack(r,
                      "the bucket %s has closed keys that the backup needs (%s): open them with "

@@ -60,6 +60,8 @@ bool needs_has_right(const struct restore *r, enum quoit_right right, uint32_t b
 
 /* ---- fill.c ---- */
 
+/* Notes what the bucket will not get back, before anything is changed. */
+void fill_note_omissions(struct restore *r, const struct target *t);
 int fill_make_bucket(struct restore *r, struct target *t);
 /* Stores the records, and turns the feed on. Records that are refused for good only count. */
 int fill_bucket(struct restore *r, struct target *t);

@@ -1,7 +1,7 @@
 /* Definitions of buckets: what another cluster is to make of them, and how two differ. */
 #include "tests/unit/test.h"
 
-#include "client/command/backup/definition.h"
+#include "client/command/backup/difference.h"
 #include "proto/level.h"
 
 static char text[1024];
@@ -85,6 +85,46 @@ static void only_a_lost_pin_and_closed_keys_count_among_bounds(void **state)
     assert_string_equal(definition_closed(&wanted, &other).s, "n ..");
 }
 
+/* All differences of two range buckets. */
+static const char *differences(const char *intervals, const char *more, const char *other_intervals,
+                               const char *other_more)
+{
+    CLEANUP(definition_deinit) struct definition from = {0}, to = {0};
+    struct difference d;
+
+    assert_true(read_as("range", intervals, more, &from));
+    assert_true(read_as("range", other_intervals, other_more, &to));
+    text[0] = '\0';
+    for (enum property p = 0; p < N_PROPERTIES; p++)
+        if (difference_find(p, &from, &to, &d))
+            test_note(text, sizeof(text), "[%s: %s -> %s]", d.property, d.from.s, d.to.s);
+    return text;
+}
+
+#define EU(low) "{'low':'" low "','tag':'eu'}"
+
+static void pins_are_compared_by_their_keys_and_not_by_partitions(void **state)
+{
+    assert_string_equal(differences(OPEN("") "," EU("g"), "", OPEN("") "," EU("g") "," EU("n"), ""),
+                        "[partitions: .. g, g .. -> .. g, g .. n, n ..]");
+    assert_string_equal(differences(EU("") "," OPEN("g"), "", OPEN("") "," EU("g"), ""),
+                        "[pins: .. g on eu -> g .. on eu]");
+    assert_string_equal(differences(SHUT("") "," EU("g"), "", EU("") "," EU("g"), ""),
+                        "[partitions: g .. -> .. g, g ..][closed keys: .. g -> none]");
+}
+
+static void defaults_and_order_make_no_difference_but_a_millisecond_does(void **state)
+{
+    assert_string_equal(
+        differences(OPEN(""), ",'indexes':[{'name':'a','path':'.a'},{'name':'b','path':'.b'}]",
+                    OPEN(""),
+                    ",'indexes':[{'name':'b','path':'.b'},{'name':'a','path':'.a'}],"
+                    "'policy':{'split_rate':5000}"),
+        "");
+    assert_string_equal(differences(OPEN(""), ",'ttl_ms':86400000", OPEN(""), ",'ttl_ms':86400001"),
+                        "[--ttl: 1 d -> 86,400,001 ms]");
+}
+
 static void what_a_later_version_has_written_is_not_guessed_at(void **state)
 {
     const char *const cases[][3] = {
@@ -122,6 +162,8 @@ int main(void)
         cmocka_unit_test(closed_hashes_go_to_a_neighbour_of_their_own_first_part),
         cmocka_unit_test(closed_keys_stay_closed),
         cmocka_unit_test(only_a_lost_pin_and_closed_keys_count_among_bounds),
+        cmocka_unit_test(pins_are_compared_by_their_keys_and_not_by_partitions),
+        cmocka_unit_test(defaults_and_order_make_no_difference_but_a_millisecond_does),
         cmocka_unit_test(what_a_later_version_has_written_is_not_guessed_at),
         cmocka_unit_test(indexes_need_their_level_and_are_never_left_out),
     };
