@@ -6,9 +6,12 @@
 `scripts/package-check --pip` tries it, and the git URL, in a bare root.
 """
 
+import contextlib
 import functools
+import io
 import os
 import re
+import runpy
 import shutil
 import subprocess
 import sys
@@ -88,6 +91,18 @@ def it_has_the_licences_and_the_entry_point():
            "licenses/libmurmurhash", "licenses/libprotobuf", "licenses/libuv"])
 
 
+def licences_need_not_be_where_debian_has_them():
+    (SCRATCH / "share/licenses/libuv").mkdir(parents=True)
+    (SCRATCH / "share/licenses/libuv/LICENSE").write_text("as on Fedora")
+    backend = runpy.run_path(SOURCE / "client/python/backend/quoit_wheel.py")
+    backend["SHARED"][:] = [SCRATCH / "share"]
+    with contextlib.redirect_stderr(io.StringIO()) as warned:
+        found = {name.split("-")[0]: text for name, text in backend["licences"]().items()}
+    equal(found["libuv"], b"as on Fedora")
+    for said in found["libprotobuf"].decode(), warned.getvalue():
+        has(said, "protobuf-c (BSD-2-Clause), whose licence text was not on the machine")
+
+
 def what_the_build_lacks_is_named():
     told = pip("install", "--no-build-isolation", package(), status=1, PATH=str(SCRATCH))
     has(told, "apt-get install --no-install-recommends build-essential meson ")
@@ -96,4 +111,5 @@ def what_the_build_lacks_is_named():
 
 if __name__ == "__main__":
     main([it_works_beside_another_libuv, it_shares_only_libc_and_openssl_with_the_process,
-          it_has_the_licences_and_the_entry_point, what_the_build_lacks_is_named], sys.argv[2:])
+          it_has_the_licences_and_the_entry_point, licences_need_not_be_where_debian_has_them,
+          what_the_build_lacks_is_named], sys.argv[2:])

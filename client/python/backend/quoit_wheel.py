@@ -1,6 +1,6 @@
 """The build backend (PEP 517) that pip calls: meson builds and installs, and this packs a wheel.
 
-    quoit_wheel.py FOLDER        the same without pip
+    quoit_wheel.py FOLDER        the same without pip, for distribution: it needs every licence text
 
 It needs only Python's standard library, so it works in any venv and without an index.
 """
@@ -27,6 +27,15 @@ PROGRAMS = {shlex.split(os.environ.get("CC") or "cc")[0]: "build-essential", "me
 LINKED_IN = {"libuv-static": "libuv1-dev", "libprotobuf-c": "libprotobuf-c-dev",
              "libmurmurhash": "libmurmurhash-dev"}
 LIBRARIES = {**LINKED_IN, "openssl": "libssl-dev", "python3": "python3-dev"}
+
+# Of each library in the extension: its project's name, its licence, and its home.
+UPSTREAM = {"libuv-static": ("libuv", "MIT", "https://github.com/libuv/libuv"),
+            "libprotobuf-c": ("protobuf-c", "BSD-2-Clause",
+                              "https://github.com/protobuf-c/protobuf-c"),
+            "libmurmurhash": ("libmurmurhash", "public domain",
+                              "https://github.com/kloetzl/libmurmurhash")}
+# Where distributions, and `make install`, put the texts of licences.
+SHARED = [Path("/usr/share"), Path("/usr/local/share")]
 
 # The stable ABI of Python 3.11. Not manylinux, whose wheels may not use the system's OpenSSL.
 TAG = "cp311-abi3-" + sysconfig.get_platform().replace("-", "_")
@@ -71,15 +80,29 @@ def meson(*arguments: str | Path) -> None:
         sys.exit(f"quoit was not built: meson {arguments[0]} has failed, and says why above.")
 
 
+def licence_file(library: str) -> Path | None:
+    name = UPSTREAM[library][0]
+    patterns = [f"doc/{LINKED_IN[library]}/copyright", f"licenses/{name}/*", f"doc/{name}/LICENSE*"]
+    return next((path for pattern in patterns for folder in SHARED
+                 for path in sorted(folder.glob(pattern)) if path.is_file()), None)
+
+
+def licence_text(library: str) -> bytes:
+    """Where the system has none, as in an image without documentation, a note stands in for it."""
+    if path := licence_file(library):
+        return path.read_bytes()
+    name, licence, home = UPSTREAM[library]
+    note = (f"This wheel contains {name} ({licence}), whose licence text was not on the machine "
+            f"that built it. Add that text before you distribute the wheel: {home}\n")
+    print("warning:", note, end="", file=sys.stderr)
+    return note.encode()
+
+
 def licences() -> dict[str, bytes]:
     """Ours, and that of each library in the extension, under its name and version."""
     found = {"LICENSE": (SOURCE / "LICENSE").read_bytes()}
-    for library, package in LINKED_IN.items():
-        path = Path("/usr/share/doc", package, "copyright")
-        if not path.is_file():
-            sys.exit(f"{path} is missing. The wheel holds that library, and must hold its licence: "
-                     f"install Debian's package {package} with that file.")
-        found[f"{library.removesuffix('-static')}-{version_of(library)}"] = path.read_bytes()
+    for library in LINKED_IN:
+        found[f"{library.removesuffix('-static')}-{version_of(library)}"] = licence_text(library)
     return found
 
 
@@ -124,4 +147,7 @@ def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
 
 
 if __name__ == "__main__":
+    if lacking := [package for name, package in LINKED_IN.items() if not licence_file(name)]:
+        sys.exit("A wheel for distribution must hold the licences of its libraries. Install these "
+                 f"packages with their documentation: {' '.join(lacking)}")
     print(build_wheel(sys.argv[1]))
