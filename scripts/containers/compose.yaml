@@ -2,6 +2,9 @@
 #
 # INSECURE: no encryption, no passwords. Every program on this machine and every container in this
 # network can read, change and delete all data. Publish the ports on 127.0.0.1 only.
+#
+# Each node publishes its ports for clients, for the web console and for Redis clients. The last is
+# not 6379 on the machine, where a Redis may be running.
 name: quoit
 
 x-node: &node
@@ -24,24 +27,27 @@ services:
     command: >-
       --name=quoit-0 --advertise=quoit-0:7400 --peer-advertise=quoit-0:7401
       --insecure --listen=0.0.0.0:7400 --peer-listen=0.0.0.0:7401 --workers=2
+      --http-listen=0.0.0.0:7402 --redis-listen=0.0.0.0:6379
       --cluster=quoit-0:7401,quoit-1:7401,quoit-2:7401
-    ports: ["127.0.0.1:7400:7400"]
+    ports: ["127.0.0.1:7400:7400", "127.0.0.1:7402:7402", "127.0.0.1:7403:6379"]
     volumes: ["data-0:/var/lib/quoit"]
   quoit-1:
     <<: *node
     command: >-
       --name=quoit-1 --advertise=quoit-1:7400 --peer-advertise=quoit-1:7401
       --insecure --listen=0.0.0.0:7400 --peer-listen=0.0.0.0:7401 --workers=2
+      --http-listen=0.0.0.0:7402 --redis-listen=0.0.0.0:6379
       --cluster=quoit-0:7401,quoit-1:7401,quoit-2:7401
-    ports: ["127.0.0.1:7410:7400"]
+    ports: ["127.0.0.1:7410:7400", "127.0.0.1:7412:7402", "127.0.0.1:7413:6379"]
     volumes: ["data-1:/var/lib/quoit"]
   quoit-2:
     <<: *node
     command: >-
       --name=quoit-2 --advertise=quoit-2:7400 --peer-advertise=quoit-2:7401
       --insecure --listen=0.0.0.0:7400 --peer-listen=0.0.0.0:7401 --workers=2
+      --http-listen=0.0.0.0:7402 --redis-listen=0.0.0.0:6379
       --cluster=quoit-0:7401,quoit-1:7401,quoit-2:7401
-    ports: ["127.0.0.1:7420:7400"]
+    ports: ["127.0.0.1:7420:7400", "127.0.0.1:7422:7402", "127.0.0.1:7423:6379"]
     volumes: ["data-2:/var/lib/quoit"]
 
 volumes:

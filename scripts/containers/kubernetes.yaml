@@ -41,7 +41,12 @@ metadata:
 spec:
   replicas: 3
   serviceName: quoit-nodes
-  podManagementPolicy: Parallel  # a pod alone never gets ready; updates still go one by one
+  podManagementPolicy: Parallel  # a pod alone never gets ready
+  # With Parallel, a rolling update deletes a pod even while another is down, and ignores the
+  # disruption budget. So the script `rollout` replaces the pods, by evictions, which obey it.
+  updateStrategy:
+    type: OnDelete
+    rollingUpdate: null  # removes the default from a StatefulSet that exists
   selector:
     matchLabels: {app.kubernetes.io/name: quoit}
   template:

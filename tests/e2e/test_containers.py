@@ -15,6 +15,7 @@ import re
 import shlex
 import shutil
 import signal
+import socket
 import ssl
 import subprocess
 import sys
@@ -130,14 +131,24 @@ class Compose(Cluster):
         equal(kind, "CMD")
         return output_of(self.root.start(node.inside, command, user=USER, **PIPES)).returncode == 0
 
+    def published(self, node):
+        """The targets of its published ports: for clients, for browsers, and for Redis clients."""
+        hosts, _, ports = zip(*(text.split(":") for text in self.SERVICES[node.name]["ports"]))
+        equal(set(hosts), {"127.0.0.1"}, "the addresses at which an open node is published")
+        return [(node.address, int(port)) for port in ports]
+
     def from_outside(self, *args):
-        """At the targets of the published ports."""
-        targets = []
-        for node in self.nodes:
-            (host, _, port), = (text.split(":") for text in self.SERVICES[node.name]["ports"])
-            equal(host, "127.0.0.1", "the address at which an open node is published")
-            targets.append(f"{node.address}:{port}")
+        targets = ("%s:%d" % self.published(node)[0] for node in self.nodes)
         return self.quoit(*args, "-e", ",".join(targets), root=self.nameless)
+
+    def check_other_ports(self):
+        for _, console, redis in map(self.published, self.nodes):
+            with contextlib.closing(http.client.HTTPConnection(*console, timeout=START_S)) as conn:
+                conn.request("GET", "/api/status", headers={"Host": "127.0.0.1:7402"})
+                equal(conn.getresponse().status, 200, "status of the web console")
+            with socket.create_connection(redis, START_S) as conn:
+                conn.sendall(b"PING\r\n")
+                equal(conn.recv(7, socket.MSG_WAITALL), b"+PONG\r\n")
 
 
 class Kubernetes(Cluster):
@@ -345,6 +356,7 @@ def renew_certificates(c):
 def compose_keeps_one_cluster():
     with Compose() as c:
         start_first(c)
+        c.check_other_ports()
         restart_all(c)
         lose_first_volume(c)
 
@@ -357,6 +369,44 @@ def a_stateful_set_keeps_one_cluster():
         restart_all(c)
         lose_first_volume(c)
         grow_and_shrink(c)
+
+
+# Has an outdated pod for each file quoit-N. Evictions get the answers in the file `answers`.
+MOCK_KUBECTL = """#!/bin/sh
+case "$*" in
+"-n shop get poddisruptionbudget "*) test -e budget ;;
+"-n shop get statefulset "*) echo "2,2,new,3,$((3 - $(ls | grep -c quoit-))),3" ;;
+"-n shop get pods "*"hash!=new "*) ls | grep quoit- || true ;;
+"-n shop create --raw /api/v1/namespaces/shop/pods/"*/eviction*)
+    answer=$(head -n 1 answers); sed -i 1d answers
+    [ -n "$answer" ] || exec rm "$(grep -o 'quoit-[0-9]')"
+    echo "$answer" >&2; exit 1 ;;
+*) exit 64 ;;
+esac
+"""
+
+
+def pods_are_replaced_only_within_the_disruption_budget():
+    equal(Kubernetes.SET["updateStrategy"]["type"], "OnDelete", "a rolling update ignores it")
+    equal(Kubernetes.OBJECTS["PodDisruptionBudget", "quoit"]["maxUnavailable"], 1)
+    with tempfile.TemporaryDirectory() as name:
+        folder = Path(name)
+        for file, text in ("kubectl", MOCK_KUBECTL), ("sleep", "#!/bin/sh\n"):
+            (folder / file).write_text(text)
+            (folder / file).chmod(0o755)
+        for i in range(3):
+            (folder / f"quoit-{i}").touch()
+
+        def rollout(answers):
+            """Its exit code, and the number of pods that are still outdated."""
+            (folder / "answers").write_text(answers)
+            done = subprocess.run([FILES / "rollout", "shop"], cwd=folder, capture_output=True,
+                                  env={"PATH": f"{folder}:/usr/bin:/bin"}, timeout=START_S)
+            return done.returncode, len(list(folder.glob("quoit-*")))
+        equal(rollout(""), (1, 3), "without a budget")
+        (folder / "budget").touch()
+        equal(rollout("Error from server (Forbidden): no\n"), (1, 3), "without the permission")
+        equal(rollout("Error from server (TooManyRequests): budget\n" * 7), (0, 0))
 
 
 def sigterm_ends_process_1_during_its_start():
@@ -375,4 +425,5 @@ def sigterm_ends_process_1_during_its_start():
 
 if __name__ == "__main__":
     main([compose_keeps_one_cluster, a_stateful_set_keeps_one_cluster,
+          pods_are_replaced_only_within_the_disruption_budget,
           sigterm_ends_process_1_during_its_start], sys.argv[4:])
