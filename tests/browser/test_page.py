@@ -416,6 +416,30 @@ def buckets_of_every_scheme_come_and_go(b, c):
     b.is_quiet(but=["404"])
 
 
+def tenants_dates_and_tags_are_named(b, c):
+    tenants = [f"t{i}" for i in range(6)] + ["after", "van d"]
+    c.do("admin", "tag", "n1", "ssd", "--yes")
+    c.do("admin", "bucket", "create", "lands", "--by", "list", "--listed", ",".join(tenants))
+    c.do("admin", "bucket", "create", "days", "--by", "time", "--every", "day", "--parts", "8")
+    with asking_for(c, ["t3:a", "t3:b", "t3:c"], "lands"), asking_for(c, ["quiet"]):
+        b.open(c.page(0))
+        b.shows("#nodes", "ssd")
+        b.shows("#ring-readout", "not on this ring", "of lands")
+        check("busiest" not in b.shows("#ring-legend", "requests"), "the ring has the busiest")
+        wait_until("a date is shown", lambda: re.search(r"\d{4}-\d\d-\d\d", " ".join(
+            b.run("return [...document.querySelectorAll('.strip .x-axis')].map((e) => "
+                  "e.textContent)"))))
+        b.click("lands")
+        b.shows("#heat-about", "lands")
+        equal(b.run("return [...document.querySelectorAll('#heat-keys bdi')].map((e) => "
+                    "e.textContent)"), ["after", *tenants[:6], '"van d"'], "labels")
+        is_sound(b)
+    b.open("about:blank")
+    c.do("admin", "untag", "n1", "ssd", "--yes")
+    for name in "lands", "days":
+        c.do("admin", "bucket", "drop", name, "--yes")
+
+
 def the_death_of_the_serving_node_is_told_and_so_is_its_return(b, c):
     b.open(c.page(2))
     b.shows("#ring-legend")
@@ -471,6 +495,7 @@ TESTS = [
     over_https_figures_need_monitor_and_keys_need_read,
     with_tls_keys_need_a_login_on_loopback_too,
     buckets_of_every_scheme_come_and_go,
+    tenants_dates_and_tags_are_named,
     the_death_of_the_serving_node_is_told_and_so_is_its_return,
     a_job_and_a_killed_node_are_shown_with_what_to_do,
 ]

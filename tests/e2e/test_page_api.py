@@ -298,7 +298,21 @@ def a_certificate_logs_in_and_so_does_a_password_on_loopback():
     c = secure()
     equal(hot_keys(everything(c, lambda path: c.get("owner", path))), KEYS)
     equal(hot_keys(everything(c, lambda path: plainly(c, path, 1, login=("owner", SECRET)))), KEYS)
-    says(plainly(c, "/api/status", 1, login=("owner", "a guess")), 401, "password is wrong")
+    says(plainly(c, "/api/status", 1, **{"Quoit-Login": "owner:a%20guess"}), 401, "is wrong")
+
+
+def a_proxy_may_have_a_login_of_its_own():
+    c = secure()
+
+    def user(**headers):
+        return told(plainly(c, "/api/status", 1, **headers))["viewer"]["user"]
+    c.add_user("odd", grant(MONITOR), password="pä: 50%+")
+    for header in "Bearer abc", basic(("proxy", "its password")), basic(("owner", "a guess")):
+        equal(user(Authorization=header), None)
+        equal(user(Authorization=header, **{"Quoit-Login": "odd:p%C3%A4%3A%2050%25%2B"}), "odd")
+    equal(user(login=("owner", SECRET), **{"Quoit-Login": "none"}), None)
+    says(plainly(c, "/api/status", 1, **{"Quoit-Login": "odd:" + "%" * 9000}), 401, "is wrong")
+    equal(user(Cookie="; ".join(f"c{i}={'0' * 4280}" for i in range(7))), None)
 
 
 def polling_hashes_once_audits_nothing_and_ends_with_the_right():
@@ -355,6 +369,7 @@ if __name__ == "__main__":
              plain_text_from_another_machine_checks_no_password,
              a_monitor_sees_users_and_keys_need_read,
              a_certificate_logs_in_and_so_does_a_password_on_loopback,
+             a_proxy_may_have_a_login_of_its_own,
              polling_hashes_once_audits_nothing_and_ends_with_the_right,
              an_address_that_guesses_is_blocked, a_node_without_a_ring_says_so_to_anybody]
     with STACK:

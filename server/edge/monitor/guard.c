@@ -1,6 +1,6 @@
 /* guard: who a request comes from, and whether that user has the right monitor.
  *
- * The user is that of Basic authentication, or else that of the certificate. Nothing is remembered
+ * The user is that of the name and password, or else that of the certificate. Nothing is remembered
  * with a connection: each request is held against the users, roles and revoked keys of that moment.
  * Only refusals go to the audit log, since a monitor comes every few seconds.
  */

@@ -23,7 +23,7 @@ struct guard_check;
 struct guard_request {
     const struct sockaddr_storage *from;
     const struct identity *certificate; /* checked; IDENTITY_NONE: none was shown */
-    const char *name, *password;        /* of Basic authentication; or both NULL */
+    const char *name, *password;        /* of a login by password; or both NULL */
     bool is_for_page;
 };
 

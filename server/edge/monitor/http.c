@@ -46,6 +46,11 @@
  * library (0.9.75) asks to be run again at once, and the loop would do nothing else. */
 #define HTTP_RUN_SECURE_MS 5u
 
+/* The page's login, "NAME:PASSWORD" with each percent-encoded, or "none". It takes the place of
+ * Authorization, which a proxy in front may need for a login of its own. */
+#define HTTP_LOGIN_HEADER "Quoit-Login"
+#define HTTP_LOGIN_BYTES (3 * (LIMIT_NAME_BYTES + ACCESS_PASSWORD_BYTES_MAX) + 2)
+
 /* Headers of the page's answers. It may load only its own files, run no text as code or markup, and
  * be shown or read by no other site. */
 static const char *const browser_rules[][2] = {
@@ -326,6 +331,26 @@ static void wipe_and_free(char *text)
     MHD_free(text);
 }
 
+static const char *header_of(const struct http_seat *seat, const char *name)
+{
+    return MHD_lookup_connection_value(seat->conn, MHD_HEADER_KIND, name);
+}
+
+/* Sets the request's name and password, which then lie in `room`, if the header has any. */
+static void read_login(const char *header, char room[HTTP_LOGIN_BYTES], struct guard_request *req)
+{
+    snprintf(room, HTTP_LOGIN_BYTES, "%s", header);
+    char *colon = strchr(room, ':');
+
+    if (!colon)
+        return;
+    *colon = '\0';
+    MHD_http_unescape(room);
+    MHD_http_unescape(colon + 1);
+    req->name = room;
+    req->password = colon + 1;
+}
+
 static enum guard_answer ask_guard(struct http *h, struct http_seat *seat,
                                    char why[GUARD_WHY_BYTES], struct guard_pass *ret)
 {
@@ -343,9 +368,12 @@ static enum guard_answer ask_guard(struct http *h, struct http_seat *seat,
         snprintf(why, GUARD_WHY_BYTES, "%s", err_text(rc));
         return GUARD_BUSY;
     }
-    char *password = NULL;
-    char *name = MHD_basic_auth_get_username_password(seat->conn, &password);
+    const char *login = header_of(seat, HTTP_LOGIN_HEADER);
+    char room[HTTP_LOGIN_BYTES], *password = NULL;
+    char *name = login ? NULL : MHD_basic_auth_get_username_password(seat->conn, &password);
 
+    if (login)
+        read_login(login, room, &req);
     if (name && password) {
         req.name = name;
         req.password = password;
@@ -355,6 +383,7 @@ static enum guard_answer ask_guard(struct http *h, struct http_seat *seat,
     if (answer == GUARD_OK && req.certificate->kind == IDENTITY_USER)
         user_expiry_note(&h->control->node->user_expiry, req.certificate,
                          loop_wall_ms(&h->control->loop));
+    secret_wipe(room, sizeof(room));
     wipe_and_free(password);
     wipe_and_free(name);
     return answer;
@@ -377,17 +406,13 @@ static enum MHD_Result serve_monitor(struct http *h, struct http_seat *seat, siz
     return answer == GUARD_OK ? paths[path].get(h, seat) : not_passed(h, seat, answer, why);
 }
 
-static const char *header_of(const struct http_seat *seat, const char *name)
-{
-    return MHD_lookup_connection_value(seat->conn, MHD_HEADER_KIND, name);
-}
-
 static const char *argument_of(void *conn, const char *name)
 {
     return MHD_lookup_connection_value(conn, MHD_GET_ARGUMENT_KIND, name);
 }
 
-/* Finds out who looks, and with GUARD_OK sets seat->answer. */
+/* Finds out who looks, and with GUARD_OK sets seat->answer. Where a login is optional, an
+ * Authorization that fails may be meant for a proxy, and counts as none. */
 static enum guard_answer ask_page(struct http *h, struct http_seat *seat, const char *path,
                                   char why[GUARD_WHY_BYTES])
 {
@@ -396,8 +421,10 @@ static enum guard_answer ask_page(struct http *h, struct http_seat *seat, const 
                                .viewer = page_plain_viewer(&h->page, &from),
                                .argument = argument_of,
                                .ctx = seat->conn};
+    const char *login = header_of(seat, HTTP_LOGIN_HEADER);
+    bool must_pass = seat->keys || (login && strchr(login, ':'));
     bool logs_in = seat->keys || (req.viewer.login == PAGE_LOGIN_OFFERED &&
-                                  header_of(seat, MHD_HTTP_HEADER_AUTHORIZATION));
+                                  (must_pass || header_of(seat, MHD_HTTP_HEADER_AUTHORIZATION)));
     struct guard_pass pass = {0};
 
     if (!page_needs_viewer(&h->page, path)) {
@@ -405,9 +432,10 @@ static enum guard_answer ask_page(struct http *h, struct http_seat *seat, const 
     } else if (logs_in) {
         enum guard_answer answer = ask_guard(h, seat, why, &pass);
 
-        if (answer != GUARD_OK)
+        if (answer == GUARD_OK)
+            req.viewer = (struct page_viewer){.login = PAGE_LOGIN_USER, .rights.user = pass.user};
+        else if (answer == GUARD_LATER || must_pass)
             return answer;
-        req.viewer = (struct page_viewer){.login = PAGE_LOGIN_USER, .rights = {.user = pass.user}};
     }
     seat->answer = page_ask(&h->page, &req);
     access_unref(pass.access);

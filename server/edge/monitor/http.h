@@ -24,8 +24,9 @@ struct control;
  * moved since. A time-out longer than the usual scrape interval would only keep idle
  * connections. */
 #define HTTP_TIMEOUT_S 10u
-/* Memory for one request: its line, its headers, and the library's state. */
-#define HTTP_CONNECTION_BYTES (16u << 10)
+/* Memory for one request: its line, its headers, and the library's state. The library keeps a
+ * second copy of cookies, so this takes about 30 KB of them: a proxy's login may set that many. */
+#define HTTP_CONNECTION_BYTES (64u << 10)
 #define HTTP_TEXT_TYPE "text/plain; charset=utf-8"
 
 struct http_seat {

@@ -2,6 +2,7 @@
 //
 // One request is under way at a time, on one connection, and the next round begins a pause after
 // the last has ended. A hidden tab and a paused page ask nothing. The password stays in a variable.
+// It travels in the header Quoit-Login, because a proxy in front may need Authorization for itself.
 import { ownBuckets } from './placement.js';
 import { shownBuckets } from './strips.js';
 
@@ -24,7 +25,7 @@ class Refusal extends Error {
 export class Feed {
   #state;
   #changed;
-  #authorization = null;
+  #login = null;
   #timer;
   #isAsking = false;
   #again = false;
@@ -36,13 +37,11 @@ export class Feed {
   }
 
   get hasPassword() {
-    return this.#authorization !== null;
+    return this.#login !== null;
   }
 
   logIn(user, password) {
-    const utf8 = new TextEncoder().encode(`${user}:${password}`);
-
-    this.#authorization = `Basic ${btoa(String.fromCharCode(...utf8))}`;
+    this.#login = [user, password].map(encodeURIComponent).join(':');
     Object.assign(this.#state, { refusal: null, mustLogIn: false, wantsLogIn: false });
     this.refresh();
   }
@@ -78,13 +77,15 @@ export class Feed {
     Object.assign(state, { mustLogIn: !this.hasPassword, wantsLogIn: true });
     if (this.hasPassword || error.status !== 401) state.refusal ??= error.message;
     this.#again = this.hasPassword;
-    this.#authorization = null;
+    this.#login = null;
     Object.assign(state, { told: null, activity: null, lost: null });
   }
 
   async #ask(path, query = {}) {
+    // "none" spares the node from checking a proxy's password again with each request.
+    const login = this.#login ?? (this.#state.told?.viewer.login === 'offered' && 'none');
     const response = await fetch(`api/${path}?${new URLSearchParams(query)}`, {
-      headers: this.hasPassword ? { Authorization: this.#authorization } : {},
+      headers: login ? { 'Quoit-Login': login } : {},
       signal: AbortSignal.timeout(PATIENCE_MS),
     });
 

@@ -6,7 +6,7 @@ import { Cursor, tip } from './cursor.js';
 import { byId, bytesOfUser, fill, h } from './dom.js';
 import { roundUp, surface } from './paint.js';
 import { choice, css } from './parts.js';
-import { ownBuckets } from './placement.js';
+import { ownBuckets, tenantsOf } from './placement.js';
 import { timeLabels, timeOf } from './timeline.js';
 import { counted, duration, mark, rate } from './words.js';
 
@@ -14,6 +14,7 @@ const KINDS = { requests: 'All', reads: 'Reads', writes: 'Writes' };
 const SPANS = { minutes: '5 min', hour: '1 hour' };
 const TOP_OVER_MEAN = 12;
 const KEY_LABELS = 8;
+const TENANT_LABELS = 20; // as many as the axis has room for
 
 const picture = byId('heat-picture');
 const cursor = new Cursor(picture, drawOver);
@@ -100,8 +101,24 @@ function drawScale() {
       share === 1 && '/s'))));
 }
 
-// Each label stands at the upper edge of its line, and says where that begins.
-function keyLabels({ lines, bucket }) {
+// Each label stands beside the first line of its tenant. Where room is short, the busier get it.
+function tenantLabels(tenants, { means }) {
+  const load = (i) => means.slice(tenants[i][1], tenants[i + 1]?.[1]).reduce((a, b) => a + b);
+  const kept = [];
+
+  for (const i of [...tenants.keys()].sort((a, b) => load(b) - load(a))) {
+    const isApart = ([, at]) => Math.abs(at - tenants[i][1]) >= means.length / TENANT_LABELS;
+    if (kept.every(isApart)) kept.push(tenants[i]);
+  }
+  return tenants.filter((tenant) => kept.includes(tenant)).map(([name, at]) => (
+    h('span', { style: { top: css((at + 0.5) / means.length) } }, bytesOfUser(name))));
+}
+
+// Without tenants, each label stands at the upper edge of its line, and says where that begins.
+function keyLabels({ lines, bucket }, status) {
+  const tenants = tenantsOf(status.buckets.find((b) => b.bucket === bucket),
+    lines.map((line) => line.shown));
+  if (tenants.length > 0) return tenantLabels(tenants, map);
   const lowOf = (bounds) => (bounds.startsWith('..') ? 'start' : bounds.split(' ..')[0]);
   const every = Math.ceil(lines.length / KEY_LABELS);
 
@@ -165,7 +182,7 @@ export function showHeat({ told, history, view }) {
   cursor.start = peak?.value ? [peak.step, peak.line] : [Infinity, 0];
   fill(byId('heat-about'), map && `${view.kind} a second across ${lines}`);
   fill(byId('heat-choices'), choices(told.status, view));
-  fill(byId('heat-keys'), map && keyLabels(history));
+  fill(byId('heat-keys'), map && keyLabels(history, told.status));
   byId('heat-keys').style.width = `${1 + Math.max(3,
     ...[...byId('heat-keys').children].map((label) => label.textContent.length))}ch`;
   fill(byId('heat-times'), map && timeLabels(history, 6));

@@ -29,9 +29,11 @@ function columns(view, most, hasZones) {
     [now?.reads_per_s / most, 'blue'], [now?.writes_per_s / most, 'teal']);
   const disk = (percent) => (percent == null ? UNKNOWN
     : h(percent >= FULL_PERCENT ? 'span.toned.bad' : 'span', `${percent} %`));
+  const tags = (n) => n.tags.length > 0
+    && h('small.below', `${n.only ? 'only ' : ''}${n.tags.join(', ')}`);
 
   return [
-    ['Node', '', (n) => [name(n), n.voter && h('small.wide', ' voter')]],
+    ['Node', '', (n) => [name(n), n.voter && h('small.wide', ' voter'), tags(n)]],
     ['State', '', (n) => h(`span.dot.${n.tone}.${n.tone === 'good' ? '' : 'toned'}`, n.word)],
     hasZones && ['Zone', 'named.widest', (n) => n.zone || UNKNOWN],
     ['Requests/s', 'long.figure', requests],

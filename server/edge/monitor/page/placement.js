@@ -20,11 +20,27 @@ const HOT_SHARE = 0.08;
 
 export const ownBuckets = (status) => status.buckets.filter((b) => b.scheme !== 'shared');
 
+// The tenant or period with which an interval of a list or time bucket begins, from the node's
+// words for it: "eu 2/4" gives "eu". A gap between two, like "after eu .. us", gives nothing.
+function tenantOf(words) {
+  if (!words || /^(\.\.|all keys$|after [^.].* \.\.)/.test(words)) return undefined;
+  return words.match(/^(".*?"|[^ ]+)(?= |$)/)?.[0];
+}
+
+// For the axis of such a bucket: [name, position of its first interval]. Other buckets have none.
+export function tenantsOf(bucket, intervals) {
+  const found = new Map();
+
+  intervals.map(tenantOf).forEach((name, at) => name && !found.has(name) && found.set(name, at));
+  return ['list', 'time'].includes(bucket?.scheme) ? [...found] : [];
+}
+
 export class Placement {
   constructor(ring, { told, activity, view }) {
     const up = new Set(told.status.nodes.filter((n) => ['up', 'suspect'].includes(n.state))
       .map((n) => n.node));
-    const hot = activity?.partitions ?? [];
+    const hot = (activity?.partitions ?? []).filter((p) => p.requests_per_s > 0)
+      .sort((a, b) => b.requests_per_s - a.requests_per_s);
 
     this.ring = ring;
     this.n = ring.holders.length;
@@ -37,9 +53,11 @@ export class Placement {
     this.states = ring.holders.map((_, at) => this.#state(at));
     // By position, those among the busiest partitions of the cluster.
     this.busy = new Map(hot.map((p) => [ring.partitions?.indexOf(p.partition) ?? p.partition, p])
-      .filter(([at, p]) => at >= 0 && at < this.n && p.requests_per_s > 0));
+      .filter(([at]) => at >= 0 && at < this.n));
     this.busiest = this.busy.keys().next().value;
-    this.fullShare = Math.max(HOT_SHARE, ...[...this.busy.values()].map((p) => p.share));
+    // The busiest partition of the cluster, if it is none of these. All pictures have one scale.
+    this.busierElsewhere = hot[0] !== this.busy.get(this.busiest) && hot[0];
+    this.fullShare = Math.max(HOT_SHARE, ...hot.map((p) => p.share));
   }
 
   #state(at) {

@@ -1,12 +1,12 @@
 // ring: the shared ring. From the outside in: rays for the busiest partitions, the partitions in
 // the colours of their states, and the nodes, with arrows for what moves. Threads lead from one
-// partition, the busiest or the one pointed at, to the nodes that hold it.
+// partition, the cluster's busiest or the one pointed at, to the nodes that hold it.
 import { Cursor } from './cursor.js';
 import { byId, fill, visible } from './dom.js';
 import { surface } from './paint.js';
 import { legendItem } from './parts.js';
 import { Placement, STATES, legendOf, ownBuckets } from './placement.js';
-import { byName, counted, some } from './words.js';
+import { byName, counted, rate, some } from './words.js';
 
 const TURN = 2 * Math.PI;
 const RUNS = 128;
@@ -128,6 +128,12 @@ function drawNodes({ pen, colour }, spots, size, isNamed) {
   });
 }
 
+function hint(busier) {
+  if (!busier) return 'Point at a partition to see its nodes.';
+  return `The busiest partition is not on this ring: ${busier.partition} of ${busier.bucket} has `
+    + `${rate(busier.requests_per_s)} requests/s.`;
+}
+
 function draw() {
   const canvas = surface(picture.firstElementChild);
   if (!placement) return null;
@@ -139,9 +145,9 @@ function draw() {
   const sorted = [...nodes].sort(byName);
   const spots = nodes.map((name) => (
     pointAt(sorted.indexOf(name) / nodes.length, nodes.length > 1 ? orbit : 0)));
-  const at = cursor.within(placement.n)?.[0] ?? placement.busiest;
-  const words = at === undefined ? 'Point at a partition to see its nodes.'
-    : placement.describe(at);
+  const { busiest, busierElsewhere } = placement;
+  const at = cursor.within(placement.n)?.[0] ?? (busierElsewhere ? undefined : busiest);
+  const words = at === undefined ? hint(busierElsewhere) : placement.describe(at);
 
   canvas.pen.translate(canvas.width / 2, canvas.height / 2);
   drawPartitions(canvas, radius);
@@ -162,6 +168,7 @@ export function showRing(state) {
   fill(byId('ring-about'), `${counted(status.partitions, 'partition')} × ${status.replicas}`,
     shared.length > 0 && `, for ${some(shared, 2)}`);
   fill(byId('ring-legend'), placement && [legendOf([placement], state.view),
-    placement.busy.size > 0 && legendItem('ember', 'busiest')]);
+    placement.busy.size > 0
+      && legendItem('ember', placement.busierElsewhere ? 'requests' : 'busiest')]);
   draw();
 }

@@ -3,16 +3,17 @@
 import { Cursor } from './cursor.js';
 import { byId, bytesOfUser, fill, h, visible } from './dom.js';
 import { surface } from './paint.js';
-import { head, shorten } from './parts.js';
-import { Placement, STATES, legendOf, ownBuckets } from './placement.js';
+import { css, head, shorten } from './parts.js';
+import { Placement, STATES, legendOf, ownBuckets, tenantsOf } from './placement.js';
 import { clock, counted } from './words.js';
 
 const ROWS = 4;
 const CELL_PX = 6; // narrower partitions share a cell
 const LINE_PX = 5;
+const LABEL_GAP_PX = 14;
 const HOUR_MS = 3600 * 1000;
 
-const strips = new WeakMap(); // by element: {cursor, placement}
+const strips = new WeakMap(); // by element: {cursor, placement, bucket}
 
 // [buckets, the button that shows all]
 export const shownBuckets = (status, view) => shorten(view, 'strips', ownBuckets(status), ROWS);
@@ -37,8 +38,22 @@ function drawCell({ pen, height, colour, heat }, run, left, width, label) {
   }
 }
 
+// Names of tenants, or dates, each at its first cell and as many as have room.
+function axisLabels({ pen, width }, tenants, n) {
+  let taken = 0;
+
+  return tenants.map(([name, at]) => {
+    const left = (at / n) * width;
+    const right = left + pen.measureText(visible(name)).width + LABEL_GAP_PX;
+
+    if (left < taken || right > width) return null;
+    taken = right;
+    return h('span', { style: { left: css(at / n) } }, bytesOfUser(name));
+  });
+}
+
 function draw(element) {
-  const { cursor, placement } = strips.get(element);
+  const { cursor, placement, bucket } = strips.get(element);
   const { keys, holders } = placement.ring;
   const firstOpen = Math.max(0, holders.findIndex((nodes) => nodes.length));
   const canvas = surface(element.querySelector('canvas'));
@@ -63,6 +78,9 @@ function draw(element) {
       pen.strokeRect(left + 1, 1, cell - 2, height - 2);
     }
   });
+  const open = (keys ?? []).map((words, at) => holders[at].length > 0 && words);
+  fill(element.querySelector('.x-axis'),
+    !haveRoom && axisLabels(canvas, tenantsOf(bucket, open), placement.n));
   fill(readout, placement.n > 0 && placement.describe(pointed ?? placement.busiest ?? firstOpen));
   return readout.textContent;
 }
@@ -74,7 +92,7 @@ function strip(bucket, { ring }) {
   return h('div.strip', { key: bucket.id },
     h('p', h('b', bucket.bucket), h('small', `${bucket.scheme}, ${counted(n, 'partition')}`)),
     h('div.picture', { tabindex: 0, role: 'application', 'aria-label': label }, h('canvas')),
-    h('p.readout'));
+    h('div.x-axis'), h('p.readout'));
 }
 
 // The last thing that the steward has done, if that was within the hour.
@@ -99,7 +117,7 @@ export function showStrips(state) {
     const cursor = strips.get(element)?.cursor
       ?? new Cursor(element.querySelector('.picture'), () => draw(element));
 
-    strips.set(element, { cursor, placement: placements[i] });
+    strips.set(element, { cursor, placement: placements[i], bucket: buckets[i] });
     draw(element);
   });
 }
