@@ -124,7 +124,7 @@ simulate_dep = declare_dependency(link_with: simulate_lib, dependencies: [import
 backup_lib = static_library('quoitbackup', [
     'backup/archive.c', 'backup/archive_links.c', 'backup/checksum.c', 'backup/manifest.c',
     'backup/definition.c', 'backup/limit.c', 'backup/members.c', 'backup/users.c',
-    'backup/difference.c', 'backup/replay.c'],
+    'backup/difference.c', 'backup/readiness.c', 'backup/replay.c'],
   dependencies: import_dep, include_directories: root_inc)
 backup_dep = declare_dependency(link_with: backup_lib, dependencies: import_dep)
 

@@ -146,6 +146,8 @@
     X(OPT_OVERWRITE, 0, "overwrite", NULL, NULL, "replace what is there")                          \
     X(OPT_AS, 0, "as", "NAME", NULL, "the name that the bucket gets [its own]")                    \
     X(OPT_RUN, 0, "run", "N", NULL, "the backup as of this run [the newest]")                      \
+    X(OPT_RESET_FENCING, 0, "reset-fencing-tokens", NULL, NULL,                                    \
+      "let tokens fall if a clock was far ahead")                                                  \
     X(OPT_YES, 'y', "yes", NULL, NULL, "do it without asking")                                     \
     X(OPT_DRY_RUN, 0, "dry-run", NULL, NULL, "show what would be done, change nothing")            \
     X(OPT_DETACH, 0, "detach", NULL, NULL, "do not wait for the end of the job")                   \

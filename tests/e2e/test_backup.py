@@ -507,6 +507,8 @@ def mistakes_are_told_and_make_no_folder(c, folder):
         has(c.backup(*args, ok=code).stderr, sentence)
     for c.folder_now, sentence in ("s3://b/x", "no URL"), ("-", "or stream"), ("~/x", "whole path"):
         has(c.backup(ok=USAGE, cwd=folder.parent).stderr, sentence)
+    for c.folder_now in "nas:/srv/x", "nas:", "nas:~/x", "ann@nas:x", "nas::x", "[fd00::1]:/x":
+        has(c.backup(ok=USAGE, cwd=folder.parent).stderr, "names a host")
     c.folder_now = folder
     equal(list(folder.parent.iterdir()), [], "folders that were made")
     p = c.backup("-q", env={"QUOIT_BUCKET": "default", "QUOIT_CONSISTENCY": "one"})
@@ -516,6 +518,77 @@ def mistakes_are_told_and_make_no_folder(c, folder):
     with Terminal(c.line("--verify")) as terminal:
         terminal.until(rb"verify +\[[#-]+\].*\x1b\[KThe backup is sound")
         terminal.ends(0)
+
+
+@case
+def a_folder_that_may_lie_elsewhere_than_meant_gets_a_warning(c, folder):
+    def said(path, *args):
+        c.folder_now = path
+        return c.backup("-b", "b", "-q", *args, cwd=folder.parent).stderr
+    c.bucket("b")
+    has(said("./nas:/x"), "the parent folder ./nas: does not exist")
+    for path in "nas:/x", "nas:x":
+        has(said(path), f"{path} is a folder in the working directory")
+    equal([said("nas:/x", "--verify"), said("./nas:/y/"), said("2026-12-30T03:00:00")], [""] * 3)
+
+
+@case
+def what_would_make_a_restore_refuse_is_reported(c, folder):
+    def verified(change):
+        rewrite_manifest(folder, 1, lambda m: change(m, m["buckets"][1]))
+        p = c.backup("--verify", "-o", "json")
+        told = json.loads(p.stdout)
+        for warning in told["warnings"]:
+            has(p.stderr, warning)
+        return " ".join(told["warnings"]), told["needs"]
+
+    def intervals(n, **more):
+        return [{"low": f"{i:05}" if i else "", **more} for i in range(n)]
+    c.bucket("b", "--by", "range", "--kind", "strong")
+    p = c.backup("--no-users")
+    equal((p.stderr, "A restore needs" in p.stdout), ("", False))
+    equal(verified(lambda m, b: b["definition"].update(
+        intervals=intervals(2, tag="eu"), indexes=[{"name": "i", "path": ".a", "tag": "ssd"}])),
+        ("", ["nodes with the tags eu, ssd"]))
+    for change, words in (
+            (lambda m, b: b["definition"].update(intervals=intervals(15361)), "room for 15,360"),
+            (lambda m, b: b["definition"].update(intervals=intervals(20001)), "more than 20,000"),
+            (lambda m, b: b["definition"].update(scheme="spiral"), "b needs a later version"),
+            (lambda m, b: m["buckets"].extend({**m["buckets"][0], "name": f"b{i}"}
+                                              for i in range(256)), "257 buckets")):
+        has(verified(change)[0], words)
+    c.run("admin user add ann")
+    has(c.backup().stdout, "A restore needs an administrator with --tls")
+    c.run("admin user drop ann --yes")
+    (run_folder(folder, 2) / "users.json").unlink()
+    has(c.backup("--no-users", "-q").stderr, "a restore needs --no-users")
+
+
+def versions_of_a_clock_that_was_ahead_need_a_reset_of_fencing_tokens(_):
+    folder, reset = rig.scratch() / "shop", "--reset-fencing-tokens"
+
+    def warned(line):
+        return ended(c.quoit(0, "-t", "60s", "-q", *line.split()), 0).stderr
+    with rig.cluster(1, clocks={0: 365 * 86400}) as c:
+        c.create("locks --kind strong --by hash --feed 1h")
+        c.run("put -b locks k 1")
+        c.stop([0])
+        c.set_clock(0, 0)
+        c.start([0])
+        c.run("put -b locks k 2")
+        for more in "", "", "--verify":  # the second run is incremental
+            has(warned(f"backup {folder} -b locks {more}"), f"a restore needs {reset}")
+        restore = f"restore {folder} -b locks --as restored"
+        has(c.run(restore, ok=REFUSED), f"add {reset}")
+        has(warned(f"{restore} {reset}"), "tokens are then lower")
+        switch = "admin bucket copy locks old --by range --switch --yes"
+        with Terminal([str(c.command), "-e", f"{c.host}:{c.clients[0]}", *switch.split()]) as t:
+            t.until(reset.encode())
+            t.type("\x03")
+            t.ends(INTERRUPTED)
+        has(warned(f"{switch} --overwrite {reset}"), "tokens are then lower")
+        equal([c.run(f"get -b {name} k") for name in ("restored", "locks")], ["2", "2"])
+        equal(warned(f"backup {folder} -b locks"), "", "warnings after the switch")
 
 
 @case
@@ -543,6 +616,9 @@ TESTS = [a_run_holds_every_kind_of_bucket_to_the_byte, the_json_has_the_names_of
          the_list_tells_which_runs_may_be_deleted, a_folder_of_something_else_is_refused,
          another_cluster_begins_anew_in_the_folder, mistakes_are_told_and_make_no_folder,
          the_bucket_of_the_shell_does_not_pass_for_all,
+         a_folder_that_may_lie_elsewhere_than_meant_gets_a_warning,
+         what_would_make_a_restore_refuse_is_reported,
+         versions_of_a_clock_that_was_ahead_need_a_reset_of_fencing_tokens,
          a_partition_without_quorum_leaves_no_run]
 
 

@@ -21,7 +21,7 @@
 
 #define OPTS_OF_COPY                                                                               \
     OPT_KIND, OPT_TTL, OPT_FEED, OPTS_OF_LAYOUT, OPT_SWITCH, OPT_OVERWRITE, OPT_BACK, OPT_YES,     \
-        OPT_DRY_RUN, OPT_INDEX_ON
+        OPT_DRY_RUN, OPT_INDEX_ON, OPT_RESET_FENCING
 
 struct task {
     struct cli *cli;

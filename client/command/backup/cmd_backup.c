@@ -245,8 +245,10 @@ static int add_run(struct backup *b, struct shares *shares, const char *path)
     b->manifest.is_exact = cli->opt.of[OPT_EXACT] != NULL;
     if (code == CLI_OK)
         code = list_buckets(b, shares);
-    if (code == CLI_OK)
-        code = stage_begin(&b->stage, &b->archive, path);
+    if (code != CLI_OK)
+        return code;
+    scope_warn_of_place(path);
+    code = stage_begin(&b->stage, &b->archive, path);
     if (code != CLI_OK)
         return code;
     code = write_run(b, shares, &users);
@@ -258,7 +260,9 @@ static int add_run(struct backup *b, struct shares *shares, const char *path)
     if (scope_implied(cli))
         report("backup: this run holds only the bucket %s, which %s.", cli->opt.of[OPT_BUCKET],
                scope_implied(cli));
-    return inspect_tell_run(cli, &b->manifest, users.s);
+    code = inspect_tell_run(cli, &b->manifest, users.s);
+    inspect_tell_readiness(cli, path);
+    return code;
 }
 
 static int back_up(struct cli *cli, const char *path)
@@ -299,6 +303,7 @@ const struct verb verb_backup = {
              "A run counts only once it is whole: after a failure or Ctrl-C, call it again.\n"
              "An administrator's run of all buckets also holds users with the hashes of their\n"
              "passwords, roles and revoked keys. The files are not encrypted.\n"
+             "A run and --verify both report what would make a restore refuse.\n"
              "--verify and --list need no cluster. --list tells which runs may be deleted.",
     .examples = "  quoit backup /backups/shop\n"
                 "  quoit backup /backups/orders -b orders --exact\n"

@@ -15,6 +15,10 @@
 
 #include "client/command/cli.h"
 
+/* Open and closed intervals with which a bucket can be created. A node has no memory to unpack an
+ * order with more. */
+#define DEFINITION_INTERVALS_MAX 20000u
+
 /* The definition of told->buckets[index], which the caller releases. `told` stays valid; the last
  * map, status and lists of indexes and limits do not. For a bucket on the shared ring any release
  * will do. 0, or -QUOIT_ERR_x with *ret_result for report_request. */

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "client/command/backup/readiness.h"
 #include "client/command/backup/scope.h"
 #include "client/command/progress.h"
 
@@ -85,6 +86,26 @@ static struct text part_text(const struct part *part)
     if (part->why_full)
         text_append(&t, " (full: %s)", part->why_full);
     return t;
+}
+
+/* Warnings are printed also with --quiet, which is how a timer runs the command. */
+static void tell_readiness(const struct cli *cli, const struct readiness *r)
+{
+    for (size_t i = 0; cli_talks(cli) && i < json_array_size(r->needs); i++)
+        screen_words("", 0, "A restore needs %s.", json_string_value(json_array_get(r->needs, i)));
+    fflush(stdout);
+    for (size_t i = 0; i < json_array_size(r->warnings); i++)
+        report("backup: warning: %s.", json_string_value(json_array_get(r->warnings, i)));
+}
+
+void inspect_tell_readiness(const struct cli *cli, const char *path)
+{
+    CLEANUP(archive_close) struct archive a = {0};
+    CLEANUP(readiness_deinit) struct readiness r = {0};
+
+    if (archive_open(&a, path))
+        r = readiness_of(&a, cli->opt.of[OPT_BUCKET], clock_wall_ms());
+    tell_readiness(cli, &r);
 }
 
 int inspect_tell_run(const struct cli *cli, const struct manifest *run, const char *users)
@@ -330,6 +351,8 @@ static void check_runs(struct check *c)
 
 static int tell_check(struct check *c)
 {
+    CLEANUP(readiness_deinit)
+    struct readiness r = readiness_of(&c->archive, bucket_of(c->cli), clock_wall_ms());
     int code = c->n_faults > 0 ? CLI_ERROR : CLI_OK;
 
     if (c->n_faults > 0)
@@ -339,6 +362,7 @@ static int tell_check(struct check *c)
     else if (cli_talks(c->cli))
         printf("The backup is sound: %s, %s, %s.\n", text_counted(c->n_runs, "run").s,
                text_counted(c->n_files, "file").s, text_bytes(c->n_bytes).s);
+    tell_readiness(c->cli, &r);
     if (cli_is_json(c->cli) &&
         cli_json_print(c->cli, FIELDS({
                                    field_bool("sound", c->n_faults == 0),
@@ -346,6 +370,8 @@ static int tell_check(struct check *c)
                                    field_int("files", c->n_files),
                                    field_int("bytes", c->n_bytes),
                                    field_json("faults", json_incref(c->faults)),
+                                   field_json("warnings", json_incref(r.warnings)),
+                                   field_json("needs", json_incref(r.needs)),
                                })) != CLI_OK)
         return CLI_ERROR;
     return code;

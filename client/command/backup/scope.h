@@ -7,6 +7,8 @@
 
 /* CLI_OK, or CLI_USAGE after a message. */
 int scope_check(const struct cli *cli);
+/* Before a run is written: warns if the folder may lie elsewhere than the user thinks. */
+void scope_warn_of_place(const char *path);
 /* If the bucket does not stand on the line, where it comes from: "the shell is in". Else NULL. */
 const char *scope_implied(const struct cli *cli);
 

@@ -426,6 +426,8 @@ static int check_line(const struct task *t)
                                  "--switch it gets the bucket's name at the end");
     if (has(t, OPT_BACK) && !t->switches)
         return report_usage(cli, "--back goes with --switch");
+    if (has(t, OPT_RESET_FENCING) && !t->switches)
+        return report_usage(cli, "--reset-fencing-tokens goes with --switch");
     if (t->switches && (!strcmp(from, BUCKET_DEFAULT_NAME) || !strcmp(to, BUCKET_DEFAULT_NAME)))
         return report_exit(CLI_SAFETY,
                            "%s: refused: the default bucket cannot be switched, since programs use "

@@ -38,7 +38,7 @@ static int visit(struct comparison *m, const struct quoit_iter *it, const struct
     uint64_t *cell;
 
     if (m->pass == 0)
-        m->copy->newest_hlc = max_u64(m->copy->newest_hlc, from->version.hlc);
+        copy_note_version(m->copy, from->version.hlc);
     cell = &m->cells[mend_digest(&key) % COMPARE_CELLS];
     if (!folds(m))
         return *cell ? mend_suspect(m->copy, &key) : CLI_OK;

@@ -1,7 +1,9 @@
 /* copy: what all steps of a copy share: when to stop, messages, and repeated checks. */
 #include "client/command/copy/copy.h"
 
+#include "client/command/fencing.h"
 #include "client/command/login.h"
+#include "proto/version.h"
 
 int copy_check_time(const struct copy *c)
 {
@@ -34,6 +36,17 @@ void copy_say(struct copy *c, const char *label, struct text text)
         return;
     screen_words(label, COPY_LABEL_COLUMNS, "%s", text.s);
     fflush(stdout);
+}
+
+/* Keys with ordinary versions keep their growing tokens, also with --reset-fencing-tokens. */
+void copy_note_version(struct copy *c, uint64_t hlc)
+{
+    uint64_t now_ms = c->cli->opt.of[OPT_RESET_FENCING] ? quoit_time_ms(c->cli->q) : 0;
+
+    if (now_ms > 0 && fencing_is_far_ahead(version_wall_ms(hlc), now_ms))
+        c->waived_hlc = max_u64(c->waived_hlc, hlc);
+    else
+        c->newest_hlc = max_u64(c->newest_hlc, hlc);
 }
 
 void copy_note_states(struct copy *c, const struct quoit_buckets *told)

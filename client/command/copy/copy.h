@@ -47,6 +47,7 @@ struct copy {
     bool needs_comparison;    /* none was made, or partitions of the source were dropped since */
     uint64_t deadline_ms;     /* on clock_ms: when the pause must end; 0: writes are not paused */
     uint64_t newest_hlc;      /* highest version that was read from the source */
+    uint64_t waived_hlc;      /* the same, of those that --reset-fencing-tokens leaves out */
     uint64_t clock_offset_ms; /* the cluster's time less clock_ms, modulo 2^64 */
     uint64_t n_copied;        /* records that the listing has given */
     uint64_t n_mended;        /* puts and deletes besides those */
@@ -66,6 +67,8 @@ int copy_check_time(const struct copy *c);
 int copy_failed(struct copy *c, int code, const char *text);
 /* Prints a line about a step on stdout, at once, unless JSON or --quiet is asked for. */
 void copy_say(struct copy *c, const char *label, struct text text);
+/* Notes a version that was read from the source. */
+void copy_note_version(struct copy *c, uint64_t hlc);
 /* Takes the states of both buckets from a list, by their ids. */
 void copy_note_states(struct copy *c, const struct quoit_buckets *told);
 /* A member that is not up, or NULL. */

@@ -43,7 +43,7 @@ static int take(struct copy *c, uint32_t i, bool puts, bool *ret_has_come)
     c->needs_comparison |= event.kind == QUOIT_EVENT_DROP;
     if (event.kind != QUOIT_EVENT_PUT && event.kind != QUOIT_EVENT_DEL)
         return CLI_OK;
-    c->newest_hlc = max_u64(c->newest_hlc, event.record.version.hlc);
+    copy_note_version(c, event.record.version.hlc);
     if (!puts || event.kind == QUOIT_EVENT_DEL)
         return mend_suspect(c, &record);
     c->n_copied++;

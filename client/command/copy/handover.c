@@ -10,6 +10,7 @@
 #include <poll.h>
 
 #include "client/command/copy/copy.h"
+#include "client/command/fencing.h"
 #include "proto/limits.h"
 #include "proto/number.h"
 #include "proto/version.h"
@@ -82,8 +83,7 @@ static uint64_t lead_ms(const struct copy *c)
 {
     if (c->source.bucket.kind != QUOIT_BUCKET_STRONG)
         return 0;
-    return minus_u64(version_wall_ms(c->newest_hlc) + LIMIT_CLOCK_AHEAD_MS + 1,
-                     clock_ms() + c->clock_offset_ms);
+    return fencing_wait_ms(version_wall_ms(c->newest_hlc), clock_ms() + c->clock_offset_ms);
 }
 
 static int read_clock(struct copy *c)
@@ -97,11 +97,29 @@ static int read_clock(struct copy *c)
     return CLI_OK;
 }
 
+/* Also with --quiet: the command would seem to hang, or tokens would fall unnoticed. */
+static void warn_of_future(struct copy *c)
+{
+    const char *name = c->source.bucket.name;
+
+    progress_clear(&c->progress);
+    if (lead_ms(c) > FENCING_WAIT_MS_MAX)
+        report("warning: %s has versions of %s, and the switch waits until then. To switch now, "
+               "press Ctrl-C and begin again with --reset-fencing-tokens; %s.",
+               name, text_moment(version_wall_ms(c->newest_hlc)).s, FENCING_RESET_EFFECT);
+    else if (c->waived_hlc && c->source.bucket.kind == QUOIT_BUCKET_STRONG)
+        report("warning: %s has versions of %s. It is switched without waiting; %s.", name,
+               text_moment(version_wall_ms(c->waived_hlc)).s, FENCING_RESET_EFFECT);
+    c->waived_hlc = 0;
+}
+
 /* A wrong clock has dated a record ahead. That is waited out while writes go on. */
 static int outwait_future(struct copy *c)
 {
     int code = read_clock(c);
 
+    if (code == CLI_OK)
+        warn_of_future(c);
     if (code == CLI_OK && lead_ms(c) > HANDOVER_BUDGET_MS / 2)
         copy_say(c, "Waiting",
                  text_format("until %s: a record has that time, and versions must not go back",

@@ -201,7 +201,7 @@ static int mend_first(struct copy *c)
     for (size_t i = 0; i < n; i++) {
         struct line_record record = found(c, &got, i);
 
-        c->newest_hlc = max_u64(c->newest_hlc, got.results[i].version.hlc);
+        copy_note_version(c, got.results[i].version.hlc);
         if (digest_found(c, &got, i) == digests[i])
             continue;
         code = write_record(c, &record, got.results[i].code != 0);

@@ -250,12 +250,15 @@ const struct verb verb_restore = {
              "that differ are replaced too, but never your own. For the backup's records and\n"
              "no others, drop the bucket first, or use --as.\n"
              "After Ctrl-C or a failure, run the same command with --overwrite.\n"
-             "Stop all holders of locks before a restore: it cannot know their tokens.",
+             "Stop all holders of locks before a restore: it cannot know their tokens.\n"
+             "If a clock was once far ahead, a strong bucket needs --reset-fencing-tokens: its\n"
+             "new tokens are then lower than the old ones.",
     .examples = "  quoit restore /backups/shop --dry-run\n"
                 "  quoit restore /backups/shop\n"
                 "  quoit restore /backups/shop -b orders --as orders-old --run 5\n",
     .outputs = "table|json|jsonl",
-    .options = OPTIONS(OPT_AS, OPT_RUN, OPT_OVERWRITE, OPT_NO_USERS, OPT_DRY_RUN, OPT_IN_FLIGHT),
+    .options = OPTIONS(OPT_AS, OPT_RUN, OPT_OVERWRITE, OPT_NO_USERS, OPT_DRY_RUN, OPT_IN_FLIGHT,
+                       OPT_RESET_FENCING),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .wordings = WORDINGS({OPT_BUCKET, "NAME", "only this bucket, and no users [all]"},
                          {OPT_DRY_RUN, NULL, "check cluster and files, change nothing"},

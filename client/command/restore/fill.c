@@ -8,9 +8,9 @@
 #include <poll.h>
 
 #include "client/command/backup/replay.h"
+#include "client/command/fencing.h"
 #include "client/command/import/sender.h"
 #include "client/command/restore/restore.h"
-#include "proto/limits.h"
 #include "proto/number.h"
 
 #define FILL_LOOK_MS 100u    /* between two looks at the cluster's time */
@@ -101,14 +101,13 @@ static int finish_bucket(struct restore *r, const struct target *t)
 
 /* ---- the cluster's time -------------------------------------------------------------------- */
 
-/* The clock of a key's leader may lag behind the others. */
 uint64_t fill_wait_ms(const struct restore *r, const struct target *t)
 {
     uint64_t now_ms = quoit_time_ms(r->cli->q);
 
     if (t->definition.kind != QUOIT_BUCKET_STRONG || now_ms == 0)
         return 0;
-    return minus_u64(t->newest_ms + LIMIT_CLOCK_AHEAD_MS + 1, now_ms);
+    return fencing_wait_ms(t->newest_ms, now_ms);
 }
 
 static void wait_for_time(struct restore *r, const struct target *t)

@@ -6,18 +6,13 @@
 #include <inttypes.h>
 
 #include "client/command/backup/difference.h"
+#include "client/command/fencing.h"
 #include "client/command/login.h"
 #include "client/command/restore/restore.h"
 #include "proto/bucket.h"
 #include "proto/level.h"
 #include "proto/limits.h"
 #include "proto/number.h"
-
-/* A backup's versions lie ahead of a right clock by half a second at most. A longer wait than this
- * means a wrong clock, which the operator should hear of. */
-#define NEEDS_WAIT_MS_MAX 60000u
-/* Open and closed intervals of one bucket. A node has no memory to unpack an order with more. */
-#define NEEDS_INTERVALS_MAX 20000u
 
 bool needs_has_right(const struct restore *r, enum quoit_right right, uint32_t bucket)
 {
@@ -252,11 +247,11 @@ static void check_room(struct restore *r, const struct quoit_status *s)
         n_buckets += !t->existed;
         for (size_t i = 0; i < t->definition.n_indexes; i++)
             n_buckets += t->definition.indexes[i].is_global;
-        if (!t->existed && t->definition.n_intervals > NEEDS_INTERVALS_MAX)
+        if (!t->existed && t->definition.n_intervals > DEFINITION_INTERVALS_MAX)
             outcome_lack(r,
                          "the bucket %s has more than %s open and closed intervals: create it and "
                          "open its keys yourself, then add --overwrite",
-                         t->name, text_count(NEEDS_INTERVALS_MAX).s);
+                         t->name, text_count(DEFINITION_INTERVALS_MAX).s);
         for (size_t i = 0; !t->existed && i < t->definition.n_intervals; i++)
             n_partitions += !t->definition.intervals[i]->is_closed;
     }
@@ -306,6 +301,26 @@ static void check_cluster(struct restore *r, const struct quoit_status *s)
 
 /* ---- all ----------------------------------------------------------------------------------- */
 
+static void check_time(struct restore *r, struct target *t)
+{
+    struct text fact;
+
+    if (fill_wait_ms(r, t) <= FENCING_WAIT_MS_MAX)
+        return;
+    fact =
+        text_format("the strong bucket %s has versions of %s, and the cluster's time is %s",
+                    t->name, text_moment(t->newest_ms).s, text_moment(quoit_time_ms(r->cli->q)).s);
+    if (!r->cli->opt.of[OPT_RESET_FENCING]) {
+        outcome_lack(r,
+                     "%s, so fencing tokens would fall: correct the clocks, wait, or add "
+                     "--reset-fencing-tokens",
+                     fact.s);
+        return;
+    }
+    outcome_note(r, "%s. It is restored without waiting; " FENCING_RESET_EFFECT, fact.s);
+    t->newest_ms = 0;
+}
+
 static int check_buckets(struct restore *r)
 {
     struct quoit_buckets told = {.size = sizeof(told)};
@@ -321,12 +336,7 @@ static int check_buckets(struct restore *r)
                 code = check_existing(r, t, &told, i);
         }
         n_new += !t->existed;
-        if (fill_wait_ms(r, t) > NEEDS_WAIT_MS_MAX)
-            outcome_lack(r,
-                         "the strong bucket %s has versions of %s, and the cluster's time is %s, "
-                         "so fencing tokens would fall: correct the clocks, or wait",
-                         t->name, text_moment(t->newest_ms).s,
-                         text_moment(quoit_time_ms(r->cli->q)).s);
+        check_time(r, t);
     }
     if (n_new > 0 &&
         (!needs_has_right(r, QUOIT_RIGHT_ADMIN, 0) || !needs_has_right(r, QUOIT_RIGHT_WRITE, 0))) {
