@@ -32,8 +32,11 @@ int unit_parse(const char *text, const struct unit *units, unsigned flags, uint6
         double value = strtod(text, &end);
 
         factor = factor_of(end, units, flags);
-        ok = value * (double)factor < 1e18;
-        n = ok ? (uint64_t)(value * (double)factor + 0.5) : 0;
+        value *= (double)factor;
+        ok = value < 1e18;
+        n = ok ? (uint64_t)(value + 0.5) : 0;
+        if (flags & UNIT_CLOSE)
+            ok = ok && (double)n >= value * 0.99 && (double)n <= value * 1.01;
     } else {
         errno = 0;
         n = strtoull(text, &end, 10);

@@ -11,8 +11,9 @@ struct unit {
 };
 
 enum unit_flag {
-    UNIT_ANY_CASE = 1, /* of the unit's name */
-    UNIT_FRACTIONS = 2 /* as in 0.5s and 1e3k; the result is rounded, and below 10^18 */
+    UNIT_ANY_CASE = 1,  /* of the unit's name */
+    UNIT_FRACTIONS = 2, /* as in 0.5s and 1e3k; the result is rounded, and below 10^18 */
+    UNIT_CLOSE = 4 /* refuses a fraction that rounding would change by more than 1 %, like 0.5 */
 };
 
 /* 0, or -ERR_CONFIG, also if number times unit is above max. flags: of enum unit_flag. */

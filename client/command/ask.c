@@ -8,12 +8,15 @@
 
 #include "client/command/progress.h"
 
+/* The user must be able to see what the question is about. */
+static bool has_terminal(const struct cli *cli)
+{
+    return cli_talks(cli) && cli->out_tty && cli->err_tty && isatty(STDIN_FILENO);
+}
+
 int ask_possible(const struct cli *cli, const char *yes, const char *dry_run)
 {
-    /* The user must be able to see what the question is about. */
-    bool sees = cli_talks(cli) && cli->out_tty && cli->err_tty;
-
-    if (cli->opt.of[OPT_YES] || cli->opt.of[OPT_DRY_RUN] || (sees && isatty(STDIN_FILENO)))
+    if (cli->opt.of[OPT_YES] || cli->opt.of[OPT_DRY_RUN] || has_terminal(cli))
         return CLI_OK;
     return report_usage(cli, "there is no terminal to ask for confirmation: --yes %s, --dry-run %s",
                         yes, dry_run);
@@ -39,4 +42,9 @@ int ask(const struct cli *cli, const char *question)
         return CLI_OK;
     report("nothing was changed");
     return interrupted() ? CLI_INTERRUPTED : CLI_ERROR;
+}
+
+int ask_on_terminal(const struct cli *cli, const char *question)
+{
+    return has_terminal(cli) && !cli->opt.of[OPT_DRY_RUN] ? ask(cli, question) : CLI_OK;
 }

@@ -10,5 +10,7 @@ int ask_possible(const struct cli *cli, const char *yes, const char *dry_run);
 /* Asks "QUESTION [y/N]", unless --yes is given. Ctrl-C means no, even with --yes. CLI_OK; or
  * CLI_ERROR or CLI_INTERRUPTED, with a message that nothing was changed. */
 int ask(const struct cli *cli, const char *question);
+/* Like ask, but goes on unasked without a terminal, and with --dry-run. */
+int ask_on_terminal(const struct cli *cli, const char *question);
 
 #endif

@@ -12,6 +12,7 @@
 #include "client/command/condition.h"
 #include "client/command/login.h"
 #include "client/command/text/life.h"
+#include "client/command/text/quoted.h"
 #include "client/command/text/text.h"
 #include "proto/bucket.h"
 #include "proto/limits.h"
@@ -308,8 +309,9 @@ int cli_number(const struct cli *cli, enum opt_id id, uint64_t min, uint64_t max
     if (!cli->opt.of[id])
         return CLI_OK;
     if (text_size(cli->opt.of[id], &value) < 0 || value < min || value > max)
-        return report_usage(cli, "--%s %s: a number from %" PRIu64 " to %" PRIu64,
-                            opt_find(id)->name, cli->opt.of[id], min, max);
+        return report_usage(cli, "--%s %s: a %snumber from %" PRIu64 " to %" PRIu64,
+                            opt_find(id)->name, cli->opt.of[id],
+                            strchr(cli->opt.of[id], '.') ? "whole " : "", min, max);
     *ret = value;
     return CLI_OK;
 }
@@ -432,8 +434,8 @@ int cli_value(const struct cli *cli, const char *arg, bool literal, struct buf *
         return read_all(cli, STDIN_FILENO, "standard input", out);
     fd = open(arg + 1, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
-        report_at(cli, "%s: %s. A value that starts with @ itself: --value '%s'", arg + 1,
-                  strerror(errno), arg);
+        report_at(cli, "%s: %s. A value that starts with @ itself: --value %s", arg + 1,
+                  strerror(errno), quoted_word(arg).s);
         return CLI_ERROR;
     }
     r = read_all(cli, fd, arg + 1, out);

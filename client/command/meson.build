@@ -95,7 +95,8 @@ cli_lib = static_library('quoitcli', [
     'condition.c', 'histogram.c', 'intervals.c',
     'keys/kv_view.c', 'login.c', 'opt.c', 'password.c',
     'progress.c', 'report.c', 'screen.c', 'text/life.c', 'text/lines.c', 'text/magic.c',
-    'admin/activity_view.c', 'text/bounds.c', 'text/sampled.c', 'text/typed.c'],
+    'admin/activity_view.c', 'text/bounds.c', 'text/sampled.c', 'text/typed.c',
+    'text/quoted.c', 'text/typography.c', 'tenants.c'],
   dependencies: [json_dep, tls_dep, math_dep], include_directories: root_inc)
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: [json_dep, tls_dep, math_dep],
   include_directories: root_inc)

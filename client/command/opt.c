@@ -1,6 +1,7 @@
 /* opt: see opt.h. */
 #include "client/command/opt.h"
 
+#include "client/command/text/typography.h"
 #include "proto/chars.h"
 
 #include <stdio.h>
@@ -189,6 +190,45 @@ static bool is_negative_number(const struct opt_values *v, const char *text)
     return !strcmp(v->args[0], "query");
 }
 
+/* The option that the text names if all its dashes are read as plain ones, or NULL. */
+static const struct opt *option_behind_dashes(struct slice text)
+{
+    char name[CHARS_WORD_MAX + 1] = "";
+    size_t len = 0, n_dashes = 0;
+
+    while (text.len > 0 && text.data[0] != '=' && len < CHARS_WORD_MAX &&
+           !slice_begins(text, slice_str(TYPOGRAPHY_BLANK))) {
+        bool is_typographic = typography_is_dash(text);
+        char c = (char)(is_typographic ? '-' : text.data[0]);
+
+        if (c == '-' && len == 0)
+            n_dashes++;
+        else
+            name[len++] = c;
+        text = slice_from(text, is_typographic ? TYPOGRAPHY_BYTES : 1);
+    }
+    return n_dashes > 0 ? opt_named(slice_of(name, len == 1 ? 0 : len), name[0]) : NULL;
+}
+
+/* An option that was pasted from a document would be taken for a key, and a write would lose its
+ * condition or its bucket. */
+static int refuse_pasted(const char *text, char *message, size_t size)
+{
+    const struct opt *o = option_behind_dashes(slice_str(text));
+
+    for (const char *at = text; !o && (at = strstr(at, TYPOGRAPHY_BLANK));) {
+        at += strlen(TYPOGRAPHY_BLANK);
+        o = option_behind_dashes(slice_str(at));
+    }
+    if (!o)
+        return 0;
+    snprintf(message, size,
+             "--%s is written with a typographic dash or space, as in a document: type it again. "
+             "A key or value that looks like this goes behind `--`",
+             o->name);
+    return -1;
+}
+
 int opt_parse(int argc, char **argv, struct opt_values *ret, char *message, size_t size)
 {
     struct cursor c = {.argc = argc, .at = 1, .argv = argv};
@@ -200,6 +240,7 @@ int opt_parse(int argc, char **argv, struct opt_values *ret, char *message, size
     for (; c.at < argc && r == 0; c.at++) {
         text = argv[c.at];
         if (only_args || text[0] != '-' || !text[1] || is_negative_number(ret, text)) {
+            r = only_args ? 0 : refuse_pasted(text, message, size);
             ret->args[ret->n_args++] = text;
             ret->n_plain += !only_args;
         } else if (!strcmp(text, "--")) {

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "client/command/cli.h"
+#include "client/command/text/typography.h"
 
 static int unknown_verb(const char *word)
 {
@@ -110,12 +111,19 @@ static int missing_verb(void)
 
 static int run_line(struct cli *cli, int argc, char **argv)
 {
+    enum typography_quoting quoting = typography_of_args(argc, argv);
     char message[256];
 
     if (argc == 2 && !strcmp(argv[1], "__tables"))
         return cli_finish(help_dump());
     if (opt_parse(argc, argv, &cli->opt, message, sizeof(message)) < 0)
         return report_exit(CLI_USAGE, "%s", message);
+    if (quoting == TYPOGRAPHY_TORN)
+        return report_exit(CLI_USAGE, "typographic quotes do not join words: type ' or \" in their "
+                                      "place. Arguments that really have them go behind `--`");
+    if (quoting == TYPOGRAPHY_WRAPPED && !cli->opt.of[OPT_QUIET])
+        report("warning: the typographic quotes around an argument are taken as part of it. To "
+               "quote, type ' or \".");
     if (cli->opt.n_args > 0 || cli->opt.of[OPT_HELP] || cli->opt.of[OPT_VERSION])
         return dispatch(cli);
     if (isatty(STDIN_FILENO) && isatty(STDOUT_FILENO))

@@ -9,10 +9,26 @@
 
 #include "client/command/cli.h"
 #include "client/command/condition.h"
+#include "client/command/text/quoted.h"
 #include "client/command/text/text.h"
 
 #define REPORT_BYTES_MAX 2048
 #define REPORT_INDENT 7 /* strlen("quoit: ") */
+
+/* A suggested command with a quoted word counts as one word: a line break would change the key. */
+static size_t word_length(const char *text)
+{
+    const char *at = text + (*text == '(');
+    bool in_quotes = false, has_quotes = false;
+
+    if (strncmp(at, "`quoit ", strlen("`quoit ")) != 0)
+        return strcspn(text, " \n");
+    for (at++; *at && *at != '\n' && (in_quotes || *at != '`'); at++) {
+        in_quotes ^= *at == '\'' && (in_quotes || at[-1] != '\\');
+        has_quotes |= in_quotes;
+    }
+    return has_quotes ? (size_t)(at - text) + strcspn(at, " \n") : strcspn(text, " \n");
+}
 
 static void print_wrapped(const char *text)
 {
@@ -29,7 +45,7 @@ static void print_wrapped(const char *text)
             text++;
             continue;
         }
-        len = strcspn(text, " \n");
+        len = word_length(text);
         text_show(slice_of(text, len), word, sizeof(word));
         width = text_columns(word);
         if (!first && column + 1 + width > SCREEN_COLUMNS) {
@@ -208,17 +224,19 @@ void report_not_strong(const struct cli *cli, const char *what)
            verb, name, in_lww);
 }
 
-static void report_unknown(const struct cli *cli, const char *head, const char *key,
+static void report_unknown(const struct cli *cli, const char *head, struct slice key,
                            const struct quoit_result *r)
 {
     struct text why = text_shown(slice_str(r->text), CLI_REASON_BYTES), look = {""};
-    const char *bucket = cli->opt.of[OPT_BUCKET];
+    struct text get =
+        quoted_command("get", cli->opt.of[OPT_BUCKET], key, slice_of(cli->sort, cli->sort_len));
 
     if (strcmp(r->text, "no answer in time") == 0)
         why = text_format("no answer in %g s", cli->config.timeout_ms / 1e3);
-    if (*key)
-        look = text_format(" (`quoit get %s%s`%s)", bucket ? text_format("-b %s ", bucket).s : "",
-                           key, cli->opt.of[OPT_SORT] ? " with this --sort" : "");
+    if (cli->spread)
+        text_append(&get, " --spread %u", cli->spread);
+    if (key.len > 0)
+        look = text_format(" (`%s`)", get.s);
     report("%s: %s. OUTCOME UNKNOWN: it may have been stored, or may still be. Look first%s, then "
            "decide.",
            head, why.s, look.s);
@@ -263,7 +281,7 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
         report_unreachable(cli, r);
         break;
     case QUOIT_ERR_UNKNOWN_OUTCOME:
-        report_unknown(cli, head, shown.s, r);
+        report_unknown(cli, head, key, r);
         break;
     case QUOIT_ERR_DEADLINE:
         report("%s: no answer in %g s%s%s%s.", head, cli->config.timeout_ms / 1e3,

@@ -19,6 +19,12 @@ static bool begins_name(uint8_t c)
     return c == '_' || c > 127 || (unsigned)((c | 0x20) - 'a') < 26;
 }
 
+/* The dashes and quotes from U+2010 to U+201F. They would begin the name of a field. */
+static bool is_typographic(struct slice s)
+{
+    return s.len >= 3 && slice_begins(s, slice_str("\xe2\x80")) && (s.data[2] & 0xf0) == 0x90;
+}
+
 /* Leaves a comment that has no end. */
 static struct slice skip_blanks(struct slice s)
 {
@@ -98,6 +104,10 @@ static struct lexeme read_token(struct slice s)
         if (slice_begins(s, slice_str(pairs[i])))
             return token(LEXEME_SIGN, s, 2);
     }
+    if (is_typographic(s))
+        return bad(s, 3,
+                   "this is a typographic quote or dash: type a plain one, or put a field that "
+                   "begins with it in double quotes");
     if (begins_name(s.data[0]) || is_among(s.data[0], ".[\""))
         return read_path(s);
     return token(LEXEME_SIGN, s, 1);

@@ -198,6 +198,7 @@ def usage_errors_teach(n):
         (["get", "--consistancy", "one", "k"], "did you mean --consistency?"),
         (["get"], "get needs KEY"),
         (["where", "a", "b"], "too many arguments"),
+        (["del", "\u201cmy", "key\u201d"], "typographic quotes"),
         (["put", "k"], "needs a value"),
         (["put", "k", "v", "--value", "w"], "not both"),
         (["get", "k", "--jsonl"], "does not take --jsonl"),
@@ -825,7 +826,9 @@ def a_write_without_an_answer_is_unknown(n):
     has(run.err, "no answer in 1.5 s. OUTCOME UNKNOWN: it may have been stored, or may still be. "
         "Look first (`quoit get unknown`), then decide.")
     equal(quoit("get", "unknown", e=n).out, b"1", "as it happens")
-    has(quoit("--direct", "-t", "1500ms", "del", "x", e=proxy.address, ok=UNKNOWN).err, "UNKNOWN")
+    key = "$(date) `a` " * 7
+    run = quoit("--direct", "-t", "1500ms", "del", key, e=proxy.address, ok=UNKNOWN)
+    check(f"`quoit get '{key}'`".encode() in run.err, run.err)
     run = quoit("--direct", "-t", "1500ms", "get", "unknown", e=proxy.address, ok=UNKNOWN)
     has(run.err, "get unknown: no answer in 1.5 s")
     check(b"UNKNOWN" not in run.err, "a read has no outcome to doubt")

@@ -61,6 +61,9 @@ def a_limit_is_set_changed_shown_and_removed(c):
         has(c.run(line), "of 2 TiB")
     has(c.run("admin limit remove shop"), "The bucket shop has no limit now.")
     has(c.run("admin limit remove shop", ok=NOT_FOUND), "has no limit")
+    c.run("admin limit set shop de fr --rate 5")
+    equal(list(c.limits("shop")), ["shop/de", "shop/eu", "shop/fr"])
+    c.run("admin limit remove shop de,fr")
     equal(list(c.limits("shop")), ["shop/eu"])
     c.run("admin bucket drop shop --yes")
     c.bucket("shop --by list")
@@ -78,6 +81,7 @@ def mistakes_are_refused_with_their_cause(c):
         ("set wrong --of-user ann --rate 5", USAGE, "not both"),
         ("set wrong", USAGE, "needs --quota"),
         ("set wrong --rate 0", USAGE, "or none"),
+        ("set wrong --rate 0.5", USAGE, "a whole number"),
         ("set wrong --rate 2G", USAGE, "from 1 to 1G"),
         ("set wrong --quota much", USAGE, "like 10GiB"),
         ("set wrong eu: --rate 5", USAGE, "without ':'"),

@@ -310,6 +310,7 @@ def a_wildcard_that_finds_nothing_is_explained(c, _):
     store(c, {(b"star:1", b"s"): b"", (b"real*", b""): b""})
     for line in "ls star:*", "count star:*", "scan star:*", "del --prefix star:* --yes":
         has(quoit(c, *line.split()).said, "no wildcards here. `quoit ls star:` lists")
+    has(quoit(c, "ls", "a;b*").said, "`quoit ls 'a;b'` lists")
     has(quoit(c, "scan", "star:1", "--prefix", "s*").said, "no wildcards")
     p = quoit(c, "ls", "real*")
     equal((p.stdout, p.stderr), (b"real*\n", b""))

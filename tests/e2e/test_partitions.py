@@ -23,6 +23,7 @@ from terminal import Terminal
 ROOT = Path(sys.argv[3]).resolve()
 KEPT_S = 30  # a node keeps the records of a partition that has moved for longer than this
 CANCELLED = 10  # exit code of `admin job watch`
+PARTIAL = 10
 SHARED, FAR = ["n0", "n1", "n2"], ["n3", "n4", "n5"]
 
 
@@ -176,6 +177,32 @@ def plans_tell_that_a_drop_ends_a_pin_and_the_bounds_within(c):
     check("Warning" not in c.run("admin partitions open shop x --on any --dry-run"), "--on any")
 
 
+def several_tenants_are_named_at_once_and_a_name_may_have_a_comma(c):
+    def said(line):
+        p = c.quoit(c.asked, "--timeout", "60s", *(CHANGE + line).split(), "--yes")
+        equal(p.returncode, 0, p.stderr)
+        c.settle()
+        return " ".join(p.stderr.split())
+
+    def having(field):
+        return [keys for keys, p in c.partitions("firms").items() if p[field]]
+    c.create("firms --by list --listed", "de, fr,us")
+    c.fill("firms", "de,us:", 1)
+    said("pin firms de,fr --on eu")
+    equal(having("tag"), ["de", "fr"])
+    has(said("pin firms de,us --on eu"), "taken as one name")
+    has(said("pin firms x,y --on eu"), "separate arguments: x y")
+    equal(having("tag"), ["de", "de,us", "fr", "x,y"])
+    has(said("split firms --at 500,1000 --dry-run"), "byte by byte")
+    said("drop firms fr us")
+    equal(having("closed"), ["fr", "us"])
+    has(c.run(CHANGE + "open firms fr us: --yes", ok=PARTIAL), "stopped at us:")
+    c.settle()
+    equal(having("closed"), ["us"])
+    has(c.run(CHANGE + "drop firms --dry-run -- de,fr"), "Plan: drop firms de,fr.")
+    c.run("admin bucket drop firms --yes")
+
+
 def the_json_is_what_the_page_says(c):
     page = (ROOT / "docs/json.md").read_text().split("\n## Partitions\n")[1].split("\n## ")[0]
     rows = dict(re.findall(r"^\| `([^`]+)` \| (\w+\??) \|", page, re.M))
@@ -251,6 +278,11 @@ WRONG = [
     (CHANGE + "drop orders --partition 7 --yes", REFUSED, "`quoit admin partitions orders`"),
     (CHANGE + "drop thirds k --yes", REFUSED, "--partition N"),
     (CHANGE + "drop default --all --yes", REFUSED, "create one with --by"),
+    (CHANGE + "drop users eu,us --yes", USAGE, "separate arguments: eu us"),
+    (CHANGE + "pin users eu,mars --on eu --yes", USAGE, "one name or several"),
+    (CHANGE + "pin users eu-* --on eu --yes", USAGE, "no wildcard"),
+    (CHANGE + "merge users eu us --detach --yes", USAGE, "only with one prefix"),
+    (NEW + "--by list --listed eu-*", USAGE, "no wildcard"),
     (CHANGE + "pin users eu --yes", USAGE, "--on TAG, --on any or --replicas N"),
     (CHANGE + "pin users eu --on mars --yes", REFUSED, "quoit admin tag NODE mars"),
     (CHANGE + "pin users eu --replicas 2 --yes", REFUSED, "leave --replicas out"),
@@ -345,6 +377,7 @@ def main():
              a_drop_tells_what_it_deletes_and_an_open_ends_when_puts_are_taken,
              a_drop_that_was_planned_before_an_open_is_refused_also_after_a_restart,
              plans_tell_that_a_drop_ends_a_pin_and_the_bounds_within,
+             several_tenants_are_named_at_once_and_a_name_may_have_a_comma,
              the_json_is_what_the_page_says, a_wrong_input_is_told_what_to_type_and_changes_nothing,
              an_older_node_is_told_to_be_upgraded,
              a_plan_that_adds_a_node_names_the_partitions_that_it_would_get,

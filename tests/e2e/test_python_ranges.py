@@ -14,6 +14,7 @@ import random
 import signal
 import sys
 import uuid
+import warnings
 from pathlib import Path
 
 from harness import check, chosen, equal, run_all, wait_until
@@ -148,7 +149,7 @@ def wrong_arguments_are_refused_in_a_sentence(c, db):
                              ("go together", {"by": "time"}),
                              ("need a scheme", {"policy": quoit.Policy(steward=False)}),
                              ("not 'week'", {"by": "time", "policy": quoit.Policy(every="week")}),
-                             ("time", {"by": "range", "policy": quoit.Policy(keep=9)}),
+                             ("time", {"by": "range", "policy": quoit.Policy(keep=9000)}),
                              ("zero byte", {"by": "range", "at": ["a\0"]})]:
         raises(quoit.Invalid, part, db.create_bucket, "wrong", **definition)
     raises(TypeError, "at must be a list", db.create_bucket, "wrong", by="range", at="g,n")
@@ -173,6 +174,15 @@ def a_policy_is_told_as_it_was_given_and_set_without_the_time_to_live(c, db):
     db.set_policy(name, policy)
     raises(TypeError, "quoit.Policy", db.set_policy, name, None)
     equal((info().policy, info().ttl), (policy, day))
+
+
+@TESTS.append
+def a_keep_of_a_few_seconds_gives_a_warning(_):
+    for keep, n in (90, 1), (90 * 86400, 0), (datetime.timedelta(seconds=90), 0):
+        with warnings.catch_warnings(record=True) as seen:
+            warnings.simplefilter("always")
+            quoit.Policy(every="day", keep=keep)
+        equal([w.filename for w in seen], [__file__] * n, keep)
 
 
 @both

@@ -216,6 +216,17 @@ def a_keep_that_ends_records_asks_first(c):
     equal(c.told("admin bucket show aging")["policy"]["keep_ms"], 2 * DAY_MS, "--keep")
 
 
+def a_keep_far_below_the_period_is_warned_of_and_asked_about(c):
+    create = "admin bucket create bills --by time --every month --keep "
+    has(c.asks(create + "6m", "Use this retention?", "n"), "only 6 min after its end")
+    c.run("admin bucket show bills", ok=NOT_FOUND)
+    for line, warns in (create + "6mo", False), (SET + "bills --keep 1d -q", True):
+        p = c.quoit(c.asked, "--timeout", "60s", *line.split())
+        equal((p.returncode, "months are mo" in " ".join(p.stderr.split())), (0, warns), line)
+        c.settle()
+    c.run("admin bucket drop bills --yes")
+
+
 def a_wrong_input_is_told_what_to_type_and_changes_nothing(c):
     c.refuses(WRONG)
 
@@ -244,6 +255,7 @@ def main():
              a_policy_is_set_field_by_field_and_leaves_the_time_to_live,
              a_time_bucket_is_called_so_wherever_a_scheme_is_shown,
              a_keep_that_ends_records_asks_first,
+             a_keep_far_below_the_period_is_warned_of_and_asked_about,
              a_wrong_input_is_told_what_to_type_and_changes_nothing,
              a_node_that_was_down_in_splits_and_merges_has_all_afterwards]
     with rig.cluster(4, steward_every="1h") as c:

@@ -369,7 +369,7 @@ def what_cannot_work_is_refused_in_a_sentence():
                            timeout=START_S)
         equal((p.returncode, p.stdout), (2, b""))
         has(p.stderr, words)
-    for term, code in ("dumb", 2), ("no-such", 2), (None, 2), ("xterm", 5):
+    for term, code in ("dumb", 2), ("no-such", 5), (None, 2), ("xterm", 5):
         with Terminal(command(nobody), TERM=term) as t:
             has(t.until(rb"once\.|QUOIT_ENDPOINTS"), INSTEAD if code == 2 else "no node answers")
             t.ends(code)

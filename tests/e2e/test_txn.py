@@ -117,6 +117,8 @@ def a_mistake_names_its_line_before_anything_is_sent(c):
     nobody = free_port()
     for line, sentence in [("scan k", "not with 'scan'"), ("use bank", "with -b"),
                            ("put k", "needs a value"), ("put k a b", "too many"),
+                           ("del k \u2014if-value v", "typographic dash"),
+                           ("del \u201cmy key\u201d", "typographic quotes"),
                            ("get", "needs KEY"), ("add k x", "whole number"),
                            ("check k", "needs a condition"), ("put k v --ttl 5", "needs a unit"),
                            ("expire k 0", "no time to live"), ("put k -", "standard input"),

@@ -293,6 +293,16 @@ def a_copy_stays_equal_through_split_merge_drop_and_open(c):
         equal({line.split("\t")[1] for line in watch.lines() if line.startswith("drop")}, {"eu"})
 
 
+def a_terminal_gets_the_end_of_a_dropped_tenant_in_words(c):
+    c.feed("firms --by list --listed eu")
+    with Terminal([*c.line(), "watch", "-v", "-b", "firms"]) as terminal:
+        terminal.until(rb"caught up")
+        c.run("admin partitions drop firms eu --yes")
+        terminal.until(rb"drop\teu\tthrough eu\tfirst-part")
+        terminal.type(CTRL_C)
+        terminal.ends(130)
+
+
 def a_user_sees_no_key_or_bound_beyond_its_prefix(c):
     c.run("admin role add annes")
     c.run("admin user add ann --role annes")
@@ -384,6 +394,7 @@ TESTS = [an_old_token_is_refused_with_the_time,
          a_state_file_goes_on_without_gap_or_repeat, an_idle_watch_ends_when_its_pipe_is_closed,
          what_is_wrong_is_said, a_switch_ends_a_watch_and_its_token,
          a_copy_stays_equal_through_split_merge_drop_and_open,
+         a_terminal_gets_the_end_of_a_dropped_tenant_in_words,
          a_user_sees_no_key_or_bound_beyond_its_prefix,
          a_direct_watch_works_through_a_node_that_holds_nothing,
          ctrl_c_in_the_shell_ends_only_the_watch,

@@ -403,6 +403,8 @@ static int set(struct task *t)
     struct quoit_bucket bucket = {0};
     int code = give_and_find(t, BUCKET_FIND, 0, &bucket);
 
+    if (code == CLI_OK && t->policy && t->policy->every)
+        code = policy_confirm_keep(t->cli, t->policy->every, t->layout.policy.keep_ms);
     if (code == CLI_OK && t->policy)
         code = ask_about_old(t, &bucket);
     if (t->cli->opt.of[OPT_DRY_RUN])
@@ -522,7 +524,7 @@ static const struct action {
     int (*run)(struct task *t);
     const enum opt_id *options;
 } actions[] = {
-    {"create", create, OPTIONS(OPT_TTL, OPT_KIND, OPT_FEED, OPTS_OF_LAYOUT)},
+    {"create", create, OPTIONS(OPT_TTL, OPT_KIND, OPT_FEED, OPTS_OF_LAYOUT, OPT_YES)},
     {"list", list, NULL},
     {"show", show, NULL},
     {"set", set, OPTIONS(OPT_TTL, OPT_FEED, OPTS_OF_POLICY, OPT_YES, OPT_DRY_RUN)},
@@ -611,6 +613,8 @@ static int cmd_admin_bucket(struct cli *cli)
         code = read_feed(&t);
     if (code == CLI_OK && (action->run != copy || names_scheme(cli)))
         code = action->run == set ? read_setting(&t) : layout_read(cli, &t.layout);
+    if (code == CLI_OK && action->run != set)
+        code = policy_confirm_keep(cli, t.layout.policy.every, t.layout.policy.keep_ms);
     if (code == CLI_OK && action->run != copy) /* which has a time-out of its own */
         code = cli_connect(cli);
     if (code == CLI_OK)

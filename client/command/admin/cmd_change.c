@@ -56,8 +56,8 @@ static int read_weight(const struct cli *cli, const char *text, uint32_t *ret)
 
     if (text_size(text, &value) < 0 || value < 1 || value > WEIGHT_MAX)
         return report_usage(
-            cli, "weight %s: a number from 1 to %u; to move all data off a node, use drain", text,
-            WEIGHT_MAX);
+            cli, "weight %s: a %snumber from 1 to %u; to move all data off a node, use drain", text,
+            strchr(text, '.') ? "whole " : "", WEIGHT_MAX);
     *ret = (uint32_t)value;
     return CLI_OK;
 }
@@ -215,10 +215,12 @@ const struct verb verb_admin_replace = {
     .name = "admin replace",
     .usage = "DEAD NEW",
     .summary = "Put a new node in the place of one that is lost.",
-    .about = "NEW gets exactly what DEAD held, copied from the other replicas.\n" ABOUT_CHANGE,
+    .about =
+        "NEW gets exactly what DEAD held, copied from the other replicas. If it has the\n"
+        "same name it also gets DEAD's tags, unless the command gives it others.\n" ABOUT_CHANGE,
     .examples = "  quoit admin replace n4 n9 --dry-run\n"
                 "  quoit admin replace n4 n9\n"
-                "  quoit admin replace n4 n9 tag n9 eu     tags are not inherited\n",
+                "  quoit admin replace n4 n9 tag n9 eu     another name inherits no tags\n",
     CHANGE_TAKES,
     .see_also = "quoit admin remove, quoit admin status",
     .min_args = 2,

@@ -321,7 +321,8 @@ static int read_number(const struct cli *cli, const char *text, uint64_t max, co
     uint64_t value;
 
     if (text_size(text, &value) < 0 || value > max)
-        return report_usage(cli, "%s: %s", text, what);
+        return report_usage(cli, "%s: %s%s", text, what,
+                            strchr(text, '.') ? ", without a fraction" : "");
     *ret = (uint32_t)value;
     return CLI_OK;
 }

@@ -1,11 +1,13 @@
 /* cmd_partitions: `quoit admin partitions` shows and changes the partitions of buckets.
  *
  * A change names its bucket by the id, so it never touches a later bucket of the same name. Whether
- * the keys fit the bucket's bounds is judged by the node.
+ * the keys fit the bucket's bounds is judged by the node. Several KEYS are pinned by one plan; the
+ * other changes stand alone in theirs, so each of the KEYS gets one.
  */
 #include "client/command/admin/change.h"
 #include "client/command/admin/layout.h"
 #include "client/command/intervals.h"
+#include "client/command/tenants.h"
 #include "client/json/status_json.h"
 #include "proto/order.h"
 
@@ -32,11 +34,12 @@ static const struct action {
 struct task {
     struct cli *cli;
     const struct action *action;
-    struct text what;          /* "admin partitions pin", for messages */
-    const char *name, *prefix; /* the arguments BUCKET and KEYS, or NULL */
-    struct quoit_edit edit;
-    struct text asked;
-    struct buf keys[3]; /* of the edit's prefix, start and end */
+    struct text what;       /* "admin partitions pin", for messages */
+    const char *name;       /* the argument BUCKET, or NULL */
+    int n_keys;             /* the arguments behind it */
+    struct quoit_edit edit; /* without a prefix */
+    struct text asked;      /* its options */
+    struct buf keys[2];     /* of the edit's start and end */
     struct bounds at;
 };
 
@@ -136,20 +139,25 @@ static int show(struct task *t)
 
 /* ---- changes ----------------------------------------------------------------------------- */
 
-/* Reads KEYS (`label` is ""), --start or --end, unless `text` is NULL. An empty one, as of a
- * variable that is not set, would mean all keys. */
+/* An empty key, as of a variable that is not set, would mean all keys. */
+static int check_key(const struct task *t, const char *label, size_t len)
+{
+    if (len == 0 || len > QUOIT_KEY_BYTES_MAX)
+        return report_usage(t->cli, "%s needs 1 to %u bytes; --all means all keys", label,
+                            QUOIT_KEY_BYTES_MAX);
+    return CLI_OK;
+}
+
+/* Reads --start or --end, unless `text` is NULL. */
 static int read_key(struct task *t, const char *label, const char *text, struct buf *bytes,
                     struct quoit_bytes *ret)
 {
     if (!text)
         return CLI_OK;
-    if (cli_key(t->cli, text, bytes) != CLI_OK)
+    if (cli_key(t->cli, text, bytes) != CLI_OK || check_key(t, label, bytes->len) != CLI_OK)
         return CLI_USAGE;
-    if (bytes->len == 0 || bytes->len > QUOIT_KEY_BYTES_MAX)
-        return report_usage(t->cli, "%sneeds 1 to %u bytes; --all means all keys",
-                            *label ? label : "KEYS ", QUOIT_KEY_BYTES_MAX);
     *ret = (struct quoit_bytes){.data = bytes->data, .len = bytes->len};
-    text_append(&t->asked, " %s%s", label,
+    text_append(&t->asked, " %s %s", label,
                 text_shown(slice_of(bytes->data, bytes->len), KEY_SHOWN_BYTES).s);
     return CLI_OK;
 }
@@ -157,8 +165,8 @@ static int read_key(struct task *t, const char *label, const char *text, struct 
 static int read_keys(struct task *t)
 {
     const char *const *of = t->cli->opt.of;
-    int n_ways =
-        !!t->prefix + (of[OPT_START_KEY] || of[OPT_END_KEY]) + !!of[OPT_PARTITION] + !!of[OPT_ALL];
+    int n_ways = (t->n_keys > 0) + (of[OPT_START_KEY] || of[OPT_END_KEY]) + !!of[OPT_PARTITION] +
+                 !!of[OPT_ALL];
     bool needs_keys = t->edit.kind == QUOIT_CHANGE_DROP || t->edit.kind == QUOIT_CHANGE_MERGE;
     uint64_t partition = 0;
 
@@ -169,11 +177,12 @@ static int read_keys(struct task *t)
                             "%s takes one of these: KEYS (a prefix, or a first part), --start and "
                             "--end, --partition N, or --all",
                             t->what.s);
-    if (read_key(t, "", t->prefix, &t->keys[0], &t->edit.prefix) != CLI_OK ||
-        read_key(t, "--start ", of[OPT_START_KEY], &t->keys[1], &t->edit.start) != CLI_OK ||
-        read_key(t, "--end ", of[OPT_END_KEY], &t->keys[2], &t->edit.end) != CLI_OK ||
+    if (read_key(t, "--start", of[OPT_START_KEY], &t->keys[0], &t->edit.start) != CLI_OK ||
+        read_key(t, "--end", of[OPT_END_KEY], &t->keys[1], &t->edit.end) != CLI_OK ||
         cli_number(t->cli, OPT_PARTITION, 1, LIMIT_PARTITIONS_MAX - 1, &partition) != CLI_OK)
         return CLI_USAGE;
+    if (t->edit.start.len && t->edit.end.len && !of[OPT_HEX])
+        layout_warn_numeric(t->edit.start, t->edit.end);
     t->edit.partition = (uint32_t)partition;
     if (partition)
         text_append(&t->asked, " --partition %u", t->edit.partition);
@@ -215,7 +224,7 @@ static int read_cuts(struct task *t)
         return CLI_USAGE;
     e->at = t->at.items;
     e->n_at = t->at.n;
-    if (!e->n_at && e->n_parts < 2 && !e->prefix.len && !e->start.len && !e->end.len)
+    if (!e->n_at && e->n_parts < 2 && t->n_keys == 0 && !e->start.len && !e->end.len)
         return report_usage(t->cli,
                             "%s needs to know where: give --at g,n, or KEYS, or --parts 2 or more",
                             t->what.s);
@@ -225,12 +234,54 @@ static int read_cuts(struct task *t)
     return CLI_OK;
 }
 
+/* Runs one plan for these prefixes; without any, for the keys that the options name. */
+static int plan(const struct task *t, const struct slice *prefixes, size_t n)
+{
+    struct quoit_edit edits[TENANTS_MAX] = {t->edit};
+    struct change c = {.cli = t->cli,
+                       .edits = edits,
+                       .n = n > 0 ? n : 1,
+                       .asked = text_format("%s %s", t->action->word, t->name)};
+
+    for (size_t i = 0; i < n; i++) {
+        edits[i] = t->edit;
+        edits[i].prefix = (struct quoit_bytes){.data = prefixes[i].data, .len = prefixes[i].len};
+        text_append(&c.asked, " %s", text_shown(prefixes[i], KEY_SHOWN_BYTES).s);
+    }
+    text_append(&c.asked, "%s", t->asked.s);
+    return change_run(&c);
+}
+
+static int plan_one(void *ctx, struct slice prefix)
+{
+    return plan(ctx, &prefix, 1);
+}
+
+/* A wrong guess at a comma would drop other tenants; and the bucket knows no closed one. */
+static int plan_all(struct task *t)
+{
+    const struct opt_values *o = &t->cli->opt;
+    CLEANUP(tenants_deinit) struct tenants keys = {.cli = t->cli, .what = t->what.s};
+    int code;
+
+    keys.never_splits = t->edit.kind == QUOIT_CHANGE_DROP || t->edit.kind == QUOIT_CHANGE_OPEN;
+    code = tenants_read(&keys, o->n_args - t->n_keys, t->edit.bucket);
+    for (size_t i = 0; i < keys.n && code == CLI_OK; i++)
+        code = check_key(t, "KEYS", keys.names[i].len);
+    if (code != CLI_OK)
+        return code;
+    if (keys.n <= 1 || t->edit.kind == QUOIT_CHANGE_PIN)
+        return plan(t, keys.names, keys.n);
+    if (o->of[OPT_DETACH]) /* each job would replace the one before */
+        return report_usage(t->cli, "%s takes --detach only with one prefix", t->what.s);
+    return tenants_each(&keys, !o->of[OPT_DRY_RUN], plan_one, t);
+}
+
 static int change(struct task *t)
 {
     int code;
 
     t->edit = (struct quoit_edit){.size = sizeof(t->edit), .kind = t->action->kind};
-    t->asked = text_format("%s %s", t->action->word, t->name);
     code = read_keys(t);
     if (code == CLI_OK)
         code = read_placing(t);
@@ -239,8 +290,7 @@ static int change(struct task *t)
     if (code == CLI_OK)
         code = find_bucket(t);
     if (code == CLI_OK)
-        code = change_run(
-            &(struct change){.cli = t->cli, .edits = &t->edit, .n = 1, .asked = t->asked});
+        code = plan_all(t);
     for (size_t i = 0; i < sizeof(t->keys) / sizeof(t->keys[0]); i++)
         buf_deinit(&t->keys[i]);
     bounds_deinit(&t->at);
@@ -267,9 +317,9 @@ static int cmd_admin_partitions(struct cli *cli)
         .action = named ? named : actions,
         .what = text_format("admin partitions%s%s", named ? " " : "", named ? named->word : ""),
         .name = o->n_args > at ? o->args[at] : NULL,
-        .prefix = o->n_args > at + 1 ? o->args[at + 1] : NULL};
+        .n_keys = o->n_args > at ? o->n_args - at - 1 : 0};
 
-    if (!t.action->kind && t.prefix)
+    if (!t.action->kind && t.n_keys > 0)
         return report_usage(
             cli, "admin partitions takes one BUCKET, or show, split, merge, pin, open or drop "
                  "in front of it");
@@ -286,7 +336,7 @@ static int cmd_admin_partitions(struct cli *cli)
 
 const struct verb verb_admin_partitions = {
     .name = "admin partitions",
-    .usage = "[show|split|merge|pin|open|drop] [BUCKET] [KEYS]",
+    .usage = "[show|split|merge|pin|open|drop] [BUCKET] [KEYS...]",
     .summary = "Show, split, merge, pin, open and drop partitions.",
     .about = "For buckets that were created with --by. `show` lists keys, size, tag, requests\n"
              "and nodes of each partition; what stands behind `..` belongs to the next one.\n"
@@ -300,7 +350,8 @@ const struct verb verb_admin_partitions = {
              "KEYS is a prefix in a range bucket, a first part in a list bucket, and a period\n"
              "in a time bucket, where 2026-11 means all days of that month. In its place give\n"
              "--start and the excluded --end, or --partition, or --all. Without any of these,\n"
-             "`split`, `pin` and `open` mean all keys.\n"
+             "`split`, `pin` and `open` mean all keys. Several KEYS are separate arguments:\n"
+             "`pin` makes one plan for all, and the others make one plan for each.\n"
              "The entries of a global index hold keys of all partitions. So a `pin` after\n"
              "which their tags differ needs --index-on, which may also stand alone.",
     .examples = "  quoit admin partitions users\n"
@@ -308,6 +359,7 @@ const struct verb verb_admin_partitions = {
                 "  quoit admin partitions split users acme --parts 8\n"
                 "  quoit admin partitions merge orders --start g --end t\n"
                 "  quoit admin partitions pin users acme --on big\n"
+                "  quoit admin partitions pin users de fr --on eu\n"
                 "  quoit admin partitions pin orders --start g --end n --replicas 5\n"
                 "  quoit admin partitions drop users us --dry-run\n"
                 "  quoit admin partitions open events --start 2026-11-01 --end 2026-12-01\n",
@@ -317,6 +369,6 @@ const struct verb verb_admin_partitions = {
     .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),
     .exits = CHANGE_EXITS ", 3 no such bucket",
     .see_also = "quoit admin bucket, quoit admin tag, quoit admin job",
-    .max_args = 3,
+    .max_args = 2 + TENANTS_MAX,
     .run = cmd_admin_partitions,
 };

@@ -14,6 +14,7 @@
 #include "client/command/admin/job.h"
 #include "client/command/admin/member_view.h"
 #include "client/command/cli.h"
+#include "client/command/text/quoted.h"
 #include "client/command/text/text.h"
 #include "client/json/status_json.h"
 
@@ -314,7 +315,7 @@ static void print_candidates(const struct quoit_status *s)
 
     for (size_t i = 0; i < s->n_candidates; i++)
         if (status_is_up(&s->candidates[i]) && !has_name_of_member(s, &s->candidates[i]))
-            text_append(&names, " %s", s->candidates[i].name);
+            text_append(&names, " %s", quoted_word(s->candidates[i].name).s);
     if (*names.s)
         screen_words("NEW", LABEL_COLUMNS,
                      "in no ring yet, so without data:%s. To use: quoit admin add%s", names.s,

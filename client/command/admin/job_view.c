@@ -1,5 +1,6 @@
 /* job_view: a job's progress in words, and the nodes that it takes away. Pure. */
 #include "client/command/admin/job.h"
+#include "client/command/text/quoted.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -89,14 +90,14 @@ static bool joins(const char *asked, struct slice node)
     return false;
 }
 
-/* As a word for the shell; a name has no quotes. Certificates do not know a node by its id. */
+/* As a word for the shell. Certificates do not know a node by its id. */
 static struct text show_node(struct slice node)
 {
     struct text name = text_shown(node, LIMIT_NAME_BYTES + 1);
 
     if (node.len == 32 && strspn(name.s, "0123456789abcdefABCDEF") == node.len)
         return text_format("NAME");
-    return strpbrk(name.s, "!#$&()*;<>?[]`{|}~") ? text_format("'%s'", name.s) : name;
+    return quoted_word(name.s);
 }
 
 void job_print_keys(FILE *to, const char *asked)

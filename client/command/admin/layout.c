@@ -3,16 +3,35 @@
 
 #define BY_TIME 3u /* the place of "time" among the values of --by */
 
+bool layout_warn_numeric(struct quoit_bytes low, struct quoit_bytes high)
+{
+    if (!bounds_look_numeric(low, high))
+        return false;
+    report("warning: the bounds %s and %s are compared byte by byte, not as numbers: 1000 sorts "
+           "before 500. Pad the numbers in keys and bounds with zeros, to the same length.",
+           text_shown(slice_of(low.data, low.len), CLI_REASON_BYTES).s,
+           text_shown(slice_of(high.data, high.len), CLI_REASON_BYTES).s);
+    return true;
+}
+
 int layout_read_bounds(const struct cli *cli, enum opt_id id, struct bounds *ret)
 {
     const char *text = cli->opt.of[id], *name = opt_find(id)->name, *why;
+    bool is_hex = cli->opt.of[OPT_HEX] != NULL;
 
     if (cli->opt.is_repeated[id])
         return report_usage(cli, "give --%s once, with commas: --%s a,b", name, name);
-    why = text ? bounds_read(text, cli->opt.of[OPT_HEX] != NULL, ret) : NULL;
-    return why ? report_usage(cli, "--%s %s: %s", name,
-                              text_shown(slice_str(text), CLI_REASON_BYTES).s, why)
-               : CLI_OK;
+    why = text ? bounds_read(text, is_hex, ret) : NULL;
+    if (!why && id == OPT_LISTED && ret->has_star)
+        why = "* is no wildcard here: list each first part, or cut a range of them with --at. "
+              "Write \\* for a name that has a *";
+    if (why)
+        return report_usage(cli, "--%s %s: %s", name,
+                            text_shown(slice_str(text), CLI_REASON_BYTES).s, why);
+    for (size_t i = 1; id == OPT_AT && !is_hex && i < ret->n; i++)
+        if (layout_warn_numeric(ret->items[i - 1], ret->items[i]))
+            break;
+    return CLI_OK;
 }
 
 /* Refuses the options that mean nothing without --by, or without --by time. */

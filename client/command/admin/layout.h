@@ -21,5 +21,7 @@ int layout_read(const struct cli *cli, struct layout *ret);
 /* Only --at or --listed. */
 int layout_read_bounds(const struct cli *cli, enum opt_id id, struct bounds *ret);
 void layout_deinit(struct layout *l);
+/* Warns if two bounds seem to expect the order of numbers. True if it has. */
+bool layout_warn_numeric(struct quoit_bytes low, struct quoit_bytes high);
 
 #endif

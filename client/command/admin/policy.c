@@ -1,10 +1,15 @@
 /* policy: see policy.h. The node judges the tags, and whether the fields fit the bucket. */
 #include "client/command/admin/policy.h"
 
+#include "client/command/ask.h"
+#include "client/command/text/life.h"
 #include "proto/period.h"
 #include "proto/policy.h"
 
 #define LABEL_COLUMNS 9
+/* A retention below an hour, or below a tenth of the period, probably has the wrong unit. */
+#define KEEP_USUAL_MS_MIN 3600000u
+#define KEEP_USUAL_DIVISOR 10u
 
 /* ---- options ----------------------------------------------------------------------------- */
 
@@ -37,10 +42,11 @@ static int read_age(const struct cli *cli, enum opt_id id, uint64_t *ret)
     if (!text || (is_keep && !strcmp(text, "forever")))
         return CLI_OK;
     if (text_duration_ms(text, ret) < 0 || *ret > QUOIT_TTL_MS_MAX || (is_keep && *ret == 0))
-        return report_usage(
-            cli, "--%s %s: write a time of up to 100 years with its unit (s, m, h or d), like %s",
-            opt_find(id)->name, text_shown(slice_str(text), CLI_REASON_BYTES).s,
-            is_keep ? "90d; or forever" : "7d");
+        return report_usage(cli,
+                            "--%s %s: write a time of up to 100 years with its unit: s, m "
+                            "(minutes), h, d, w, mo (months) or y, like %s",
+                            opt_find(id)->name, text_shown(slice_str(text), CLI_REASON_BYTES).s,
+                            is_keep ? "90d or 6mo; or forever" : "7d");
     return CLI_OK;
 }
 
@@ -88,6 +94,19 @@ int policy_read(const struct cli *cli, struct quoit_policy *ret, uint32_t *ret_f
         ret->every = (enum quoit_period)(QUOIT_PERIOD_HOUR + every);
     *ret_fields = given_fields(cli);
     return CLI_OK;
+}
+
+int policy_confirm_keep(const struct cli *cli, enum quoit_period every, uint64_t keep_ms)
+{
+    uint64_t period_ms = every ? period_begin_ms((enum period)every, 1) : 0;
+
+    if (keep_ms == 0 || (keep_ms >= KEEP_USUAL_MS_MIN && keep_ms >= period_ms / KEEP_USUAL_DIVISOR))
+        return CLI_OK;
+    report("warning: --keep %s deletes each %s only %s after its end. The unit m is minutes; "
+           "months are mo, as in --keep 6mo.",
+           cli->opt.of[OPT_KEEP], every ? period_word((enum period)every) : "period",
+           life_show(keep_ms).s);
+    return ask_on_terminal(cli, "Use this retention?");
 }
 
 /* ---- words ------------------------------------------------------------------------------- */

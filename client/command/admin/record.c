@@ -4,6 +4,7 @@
  * whole at any moment; a write that fails is cut back to its last whole line.
  */
 #include "client/command/admin/record.h"
+#include "client/command/text/quoted.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -134,7 +135,7 @@ static int tell(const struct record *r)
     else
         screen_words("", 0, "Recorded %s%s, in %s. `quoit simulate %s` tries schemes on them.",
                      text_counted(r->n_requests, "request").s, activity_where(r->cli).s,
-                     text_counted(r->n_lines, "line").s, text_safe(r->path).s);
+                     text_counted(r->n_lines, "line").s, quoted_word(r->path).s);
     return CLI_OK;
 }
 

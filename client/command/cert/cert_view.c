@@ -37,27 +37,11 @@ void cert_view_say(FILE *to, const char *format, ...)
     screen_words_to(to, "", 0, shown);
 }
 
-struct text cert_view_word(const char *word)
-{
-    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
-                                "%+,-./:=@_";
-    const char *quote = word[strspn(word, plain)] ? "'" : "";
-    struct text shown = text_shown(slice_str(word), TEXT_BYTES / 2), t = text_format("%s", quote);
-
-    for (const char *c = shown.s; *c && strlen(t.s) < TEXT_BYTES - 16; c++)
-        if (*c == '\'')
-            text_append(&t, "'\\''");
-        else
-            text_append(&t, "%c", *c);
-    text_append(&t, "%s", quote);
-    return t;
-}
-
 struct text cert_view_dir(const struct authority *a)
 {
     if (!strcmp(a->dir, AUTHORITY_DIR_DEFAULT))
         return (struct text){""};
-    return text_format(" --dir %s", cert_view_word(a->dir).s);
+    return text_format(" --dir %s", quoted_word(a->dir).s);
 }
 
 struct text cert_view_reach(const struct cli *cli)
@@ -65,9 +49,9 @@ struct text cert_view_reach(const struct cli *cli)
     struct text t = {""};
 
     if (cli->opt.of[OPT_TLS] && !cli->opt.from_env[OPT_TLS])
-        text_append(&t, " --tls %.500s", cert_view_word(cli->opt.of[OPT_TLS]).s);
+        text_append(&t, " --tls %.500s", quoted_word(cli->opt.of[OPT_TLS]).s);
     if (cli->opt.of[OPT_ENDPOINTS] && !cli->opt.from_env[OPT_ENDPOINTS])
-        text_append(&t, " -e %.500s", cert_view_word(cli->opt.of[OPT_ENDPOINTS]).s);
+        text_append(&t, " -e %.500s", quoted_word(cli->opt.of[OPT_ENDPOINTS]).s);
     return t;
 }
 
@@ -78,7 +62,7 @@ struct text cert_view_address(const struct certificate *node, unsigned port)
 
     certificate_hosts(node, &hosts);
     host = hosts.n > 0 && !host_is_wildcard(hosts.list[0]) ? hosts.list[0] : "HOST";
-    return cert_view_word(text_format(strchr(host, ':') ? "[%s]:%u" : "%s:%u", host, port).s);
+    return quoted_word(text_format(strchr(host, ':') ? "[%s]:%u" : "%s:%u", host, port).s);
 }
 
 void cert_view_details(const struct certificate *c, const char *path, const struct wire_id *cluster)
@@ -89,7 +73,7 @@ void cert_view_details(const struct certificate *c, const char *path, const stru
     if (c->who.kind == IDENTITY_NODE)
         cluster = &c->who.cluster;
     if (path)
-        screen_words("  in", DETAIL_INDENT, "%s", cert_view_word(path).s);
+        screen_words("  in", DETAIL_INDENT, "%s", quoted_word(path).s);
     certificate_hosts(c, &hosts);
     for (size_t i = 0; i < hosts.n; i++)
         chars_append(text, sizeof(text), "%s%s", i ? " " : "", hosts.list[i]);

@@ -4,6 +4,7 @@
 
 #include "client/command/cert/authority.h"
 #include "client/command/cli.h"
+#include "client/command/text/quoted.h"
 
 /* "2027-03-01 12:00 UTC" */
 struct text cert_view_time(uint64_t ms);
@@ -12,8 +13,6 @@ const char *cert_view_state(const struct certificate *c);
 
 /* Prints a sentence on `to`, wrapped, with unprintable bytes escaped. */
 void cert_view_say(FILE *to, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* The word as a shell needs it: in quotes if it has special characters. */
-struct text cert_view_word(const char *word);
 /* " --dir DIR", or "" for the default. */
 struct text cert_view_dir(const struct authority *a);
 /* " --tls DIR -e HOST:PORT", as far as this command was given them as flags. */

@@ -229,7 +229,7 @@ static struct text folder_word(const struct task *t, const struct identity *who)
     char folder[FILE_PATH_BYTES];
 
     authority_folder_of(&t->a, who, folder);
-    return cert_view_word(folder);
+    return quoted_word(folder);
 }
 
 static void advise_start(const struct task *t, const struct identity *who)
@@ -264,7 +264,7 @@ static void advise_renewed(const struct task *t, const struct identity *who)
     printf("\nNext, copy the three files over the old ones; no restart is needed. The old key\n"
            "stays valid until its own end, unless you then revoke it:\n"
            "  quoit cert revoke %s %s --older -e %s%s\n",
-           who->kind == IDENTITY_NODE ? "node" : "user", cert_view_word(who->name).s, endpoint(t).s,
+           who->kind == IDENTITY_NODE ? "node" : "user", quoted_word(who->name).s, endpoint(t).s,
            cert_view_dir(&t->a).s);
 }
 

@@ -217,9 +217,9 @@ static void advise(const struct task *t)
     fprintf(to,
             "\nNext, %s that machine, and there:\n  quoitd --data /var/lib/quoit --join-token %s\n",
             t->file ? "copy the file to" : "put the token into a file on",
-            cert_view_word(slash ? slash + 1 : file).s);
+            quoted_word(slash ? slash + 1 : file).s);
     fprintf(to, "Then give the node its share of the data:\n  quoit%s admin add %s\n",
-            cert_view_reach(t->cli).s, cert_view_word(t->token.name).s);
+            cert_view_reach(t->cli).s, quoted_word(t->token.name).s);
 }
 
 static int hand_over(struct task *t)

@@ -156,6 +156,12 @@ struct arrays {
     struct trial trial;                /* of names[0] */
 };
 
+/* For a suggested jq program in single quotes, which the name must not end. */
+static const char *jq_name(const struct arrays *a)
+{
+    return strchr(a->names[0], '\'') ? "\"NAME\"" : a->names[0];
+}
+
 static void find_arrays(struct arrays *a, const struct format *format, struct slice text)
 {
     struct slice name, value;
@@ -411,7 +417,7 @@ static void note_origin(struct look *l, enum json_origin origin, const struct ar
         return;
     }
     if (*l->format.array)
-        snprintf(each, sizeof(each), ".[%s][] | ", a->names[0]);
+        snprintf(each, sizeof(each), ".[%s][] | ", jq_name(a));
     else if (json_skip_blanks(text).data[0] == '[')
         snprintf(each, sizeof(each), ".[] | ");
     note(warning(l),
@@ -463,7 +469,7 @@ static int refuse_arrays(struct look *l, const struct arrays *a)
         snprintf(l->why, sizeof(l->why),
                  "the arrays %s and %s both have records. Pick one with `jq -c '.[%s][]'`, and "
                  "import that",
-                 a->names[0], a->names[1], a->names[0]);
+                 a->names[0], a->names[1], jq_name(a));
     else
         snprintf(l->why, sizeof(l->why),
                  "its records are in the array %s inside an object: import it with --format json",

@@ -12,6 +12,7 @@
 #include "client/command/login.h"
 #include "client/command/progress.h"
 #include "client/command/text/life.h"
+#include "client/command/text/quoted.h"
 #include "client/command/text/text.h"
 
 #define HINT_KEYS_MAX 16 /* each costs a request, and more keys are not typed by hand */
@@ -83,15 +84,12 @@ static int has_sort_keys(const struct cli *cli, struct slice key)
     return r == 0 ? 1 : r == QUOIT_END ? 0 : -1;
 }
 
-static void report_sort_keys(const struct cli *cli, const char *key)
+static void report_sort_keys(const struct cli *cli, struct slice key)
 {
-    const char *const *of = cli->opt.of;
-    const char *bucket = of[OPT_BUCKET];
     bool is_del = cli_is_verb(cli, "del");
 
-    report("the key %s records with sort keys:\n`quoit %s %s%s%s%s%s%s` %s them.",
-           is_del ? "still has" : "has", is_del ? "del" : "scan", bucket ? "-b " : "",
-           bucket ? bucket : "", bucket ? " " : "", of[OPT_HEX] ? "--hex " : "", key,
+    report("the key %s records with sort keys:\n`%s%s` %s them.", is_del ? "still has" : "has",
+           quoted_command(is_del ? "del" : "scan", cli->opt.of[OPT_BUCKET], key, slice_str("")).s,
            is_del ? " --all" : "", is_del ? "deletes" : "shows");
 }
 
@@ -111,7 +109,7 @@ void hint_sort_keys(const struct cli *cli)
         cli_key(cli, cli->opt.args[i], &key);
         has = has_sort_keys(cli, buf_slice(&key));
         if (has > 0)
-            report_sort_keys(cli, cli->opt.args[i]);
+            report_sort_keys(cli, buf_slice(&key));
     }
 }
 

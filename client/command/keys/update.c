@@ -178,7 +178,7 @@ const struct verb verb_expire = {
     .usage = "KEY TIME",
     .summary = "Let KEY expire after TIME; needs a strong bucket.",
     .about = "The value stays, and gets a new version. TIME counts from now, and is one number\n"
-             "with ms, s, m, h or d. In a bucket of the kind lww a new time comes only with\n"
+             "and a unit, like 10m. In a bucket of the kind lww a new time comes only with\n"
              "the value: `quoit put --ttl 10m KEY VALUE`.",
     .examples = "  quoit expire -b seats 14C 10m\n"
                 "  quoit expire -b seats 14C 10m --if-value Ada      only if it is Ada's\n",

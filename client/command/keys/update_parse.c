@@ -86,12 +86,13 @@ static int parse_time(struct cli *cli)
 
     if (!life_parse(text, &cli->life))
         return CLI_OK;
-    return report_usage(cli,
-                        "expire: '%s' is no time to live: write one number and its unit (ms, "
-                        "s, m, h or d), from 1ms to 100 years. `quoit persist` keeps a key for "
-                        "ever, and `quoit del` deletes it. In an lww bucket a new time comes "
-                        "with the value: `quoit put --ttl 10m KEY VALUE`",
-                        text);
+    return report_usage(
+        cli,
+        "expire: '%s' is no time to live: write one number and its unit (ms, "
+        "s, m, h, d, w, mo or y), from 1ms to 100 years. `quoit persist` keeps a key for "
+        "ever, and `quoit del` deletes it. In an lww bucket a new time comes "
+        "with the value: `quoit put --ttl 10m KEY VALUE`",
+        text);
 }
 
 /* The kind, and the argument behind the key. */

@@ -1,6 +1,8 @@
 /* cmd_limit: `quoit admin limit` lists, sets and removes the limits for tenants. */
 #include "client/command/limit/view.h"
 #include "client/command/login.h"
+#include "client/command/tenants.h"
+#include "proto/chars.h"
 #include "proto/order.h"
 
 struct task {
@@ -8,7 +10,8 @@ struct task {
     struct text what;         /* "admin limit set", for messages */
     struct quoit_limit limit; /* the subject, with its bucket's name; all "": none is named */
     uint32_t fields;          /* the figures that are given */
-    struct buf first_part;
+    char first_part[LIMIT_FIRST_PART_BYTES + 1];
+    int (*run)(struct task *t);
     struct quoit_limits told;
 };
 
@@ -136,7 +139,7 @@ static int read_figures(struct task *t)
     } rows[] = {{OPT_QUOTA, QUOIT_LIMIT_QUOTA, &t->limit.quota_bytes, LIMIT_QUOTA_BYTES,
                  "a size above 0, like 10GiB"},
                 {OPT_RATE, QUOIT_LIMIT_RATE, &t->limit.rate, LIMIT_RATE_MAX,
-                 "the requests of one second, from 1 to 1G, like 500"},
+                 "a whole number of requests a second, from 1 to 1G, like 500"},
                 {OPT_BYTE_RATE, QUOIT_LIMIT_BYTE_RATE, &t->limit.byte_rate, LIMIT_BYTE_RATE_MAX,
                  "the bytes of one second, from 1 to 1TiB, like 5MB"}};
 
@@ -152,22 +155,40 @@ static int read_figures(struct task *t)
     return CLI_OK;
 }
 
-static int read_first_part(struct task *t, const char *arg)
+static int check_first_part(const struct task *t, struct slice part)
 {
-    struct buf *part = &t->first_part;
-
-    if (cli_key(t->cli, arg, part) != CLI_OK)
-        return CLI_USAGE;
-    if (part->len == 0 || part->len > LIMIT_FIRST_PART_BYTES ||
-        memchr(part->data, ORDER_PART_END, part->len) || memchr(part->data, 0, part->len))
+    if (part.len == 0 || part.len > LIMIT_FIRST_PART_BYTES ||
+        memchr(part.data, ORDER_PART_END, part.len) || memchr(part.data, 0, part.len))
         return report_usage(t->cli,
                             "%s: a FIRST-PART is what stands before the ':' of its keys, like eu "
                             "for eu:ada: 1 to 64 bytes, without ':' and zero bytes",
                             t->what.s);
-    if (buf_append(part, "", 1) < 0)
-        return report_exit(CLI_ERROR, "%s: out of memory.", t->what.s);
-    t->limit.first_part = (const char *)part->data;
+    if (bucket_scheme(t->limit.bucket) != SCHEME_LIST)
+        return report_exit(CLI_SAFETY,
+                           "%s: refused: only a bucket made with --by list has first parts. Limit "
+                           "the whole bucket %s, or the tenant's user with --of-user.",
+                           t->what.s, t->limit.bucket_name);
     return CLI_OK;
+}
+
+static int run_for_first_part(void *ctx, struct slice part)
+{
+    struct task *t = ctx;
+
+    t->limit.first_part = chars_copy(t->first_part, sizeof(t->first_part), part);
+    return t->run(t);
+}
+
+static int run_for_subjects(struct task *t)
+{
+    CLEANUP(tenants_deinit) struct tenants parts = {.cli = t->cli, .what = t->what.s};
+    int code = tenants_read(&parts, 3, t->limit.bucket);
+
+    for (size_t i = 0; i < parts.n && code == CLI_OK; i++)
+        code = check_first_part(t, parts.names[i]);
+    if (code != CLI_OK)
+        return code;
+    return parts.n > 0 ? tenants_each(&parts, t->run != list, run_for_first_part, t) : t->run(t);
 }
 
 static int read_subject(struct task *t, bool is_needed)
@@ -193,9 +214,7 @@ static int read_subject(struct task *t, bool is_needed)
     if (o->n_args <= 2)
         return CLI_OK;
     t->limit.bucket_name = o->args[2];
-    if (cli_bucket_name(t->cli, o->args[2]) != CLI_OK)
-        return CLI_USAGE;
-    return o->n_args > 3 ? read_first_part(t, o->args[3]) : CLI_OK;
+    return cli_bucket_name(t->cli, o->args[2]);
 }
 
 static int run(struct task *t, const struct action *action)
@@ -213,12 +232,8 @@ static int run(struct task *t, const struct action *action)
         code = cli_connect(t->cli);
     if (code == CLI_OK && *l->bucket_name)
         code = cli_admin_bucket(t->cli, t->what.s, l->bucket_name, &l->bucket);
-    if (code == CLI_OK && *l->first_part && bucket_scheme(l->bucket) != SCHEME_LIST)
-        return report_exit(CLI_SAFETY,
-                           "%s: refused: only a bucket made with --by list has first parts. Limit "
-                           "the whole bucket %s, or the tenant's user with --of-user.",
-                           t->what.s, l->bucket_name);
-    return code == CLI_OK ? action->run(t) : code;
+    t->run = action->run;
+    return code == CLI_OK ? run_for_subjects(t) : code;
 }
 
 static int cmd_admin_limit(struct cli *cli)
@@ -231,20 +246,15 @@ static int cmd_admin_limit(struct cli *cli)
         .told.size = sizeof(t.told)};
 
     for (size_t i = 0; i < sizeof(actions) / sizeof(actions[0]); i++) {
-        int code;
-
-        if (strcmp(actions[i].word, word) != 0)
-            continue;
-        code = run(&t, &actions[i]);
-        buf_deinit(&t.first_part);
-        return code;
+        if (!strcmp(actions[i].word, word))
+            return run(&t, &actions[i]);
     }
     return report_usage(cli, "%s: choose list, set or remove", t.what.s);
 }
 
 const struct verb verb_admin_limit = {
     .name = "admin limit",
-    .usage = "[list|set|remove] [BUCKET [FIRST-PART]]",
+    .usage = "[list|set|remove] [BUCKET [FIRST-PART...]]",
     .summary = "Give a bucket, a first part or a user a quota and rates.",
     .about = "A limit is for a bucket, for one first part of a list bucket, or with --of-user\n"
              "for a user. It holds for the whole cluster, and all that match a request apply.\n"
@@ -252,7 +262,8 @@ const struct verb verb_admin_limit = {
              "deletes work. `set` changes only the figures that it is given; `none` ends one.\n"
              "`list` shows each limit with its use. Without the right monitor it shows your\n"
              "own, and those for keys that you have a right for. Changes need the right admin\n"
-             "for the cluster. A limit ends when its bucket or user is dropped.",
+             "for the cluster. A limit ends when its bucket or user is dropped.\n"
+             "With several first parts, each gets a limit of its own.",
     .examples = "  quoit admin limit set orders --quota 10GiB --rate 500\n"
                 "  quoit admin limit set tenants acme --byte-rate 5MB\n"
                 "  quoit admin limit set --of-user ann --rate 100\n"
@@ -265,8 +276,9 @@ const struct verb verb_admin_limit = {
     .wordings = WORDINGS({OPT_RATE, "N|none", "most requests a second"},
                          {OPT_HEX, NULL, "FIRST-PART is hexadecimal"}),
     .exits = "0 done, 3 no such bucket or limit, 5 no node reachable, 6 outcome unknown\n"
-             "      (run it again), 7 a right is missing, 8 no quorum, 9 refused",
+             "      (run it again), 7 a right is missing, 8 no quorum, 9 refused,\n"
+             "      10 only some first parts are done",
     .see_also = "quoit admin bucket, quoit admin user, quoit admin hot",
-    .max_args = 3,
+    .max_args = 2 + TENANTS_MAX,
     .run = cmd_admin_limit,
 };

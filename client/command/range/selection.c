@@ -1,6 +1,7 @@
 /* selection: see selection.h. */
 #include "client/command/range/selection.h"
 
+#include "client/command/text/quoted.h"
 #include "client/command/text/text.h"
 
 void selection_deinit(struct selection *selection)
@@ -156,16 +157,15 @@ void selection_hint_nothing(const struct selection *selection, const struct cli 
     const struct buf *key = &selection->key, *prefix = &selection->prefix;
     bool in_key = before_wildcard(key) < key->len;
     const struct buf *typed = in_key ? key : prefix;
-    char start[200];
+    struct slice start = slice_of(typed->data, before_wildcard(typed));
 
     if (cli->quiet || cli->opt.of[OPT_HEX] || selection->asked.page ||
         before_wildcard(typed) == typed->len)
         return;
-    text_show(slice_of(typed->data, before_wildcard(typed)), start, sizeof(start));
     if (in_key || key->len == 0)
-        report("%s: no record; * and ? are no wildcards here. `quoit ls%s%s` lists %s.",
-               selection->what, *start ? " " : "", start,
-               *start ? "the keys with that prefix" : "all keys");
+        report("%s: no record; * and ? are no wildcards here. `%s` lists %s.", selection->what,
+               quoted_command("ls", cli->opt.of[OPT_BUCKET], start, slice_str("")).s,
+               start.len > 0 ? "the keys with that prefix" : "all keys");
     else
         report("%s: no record; * and ? are no wildcards here. --prefix takes the start of the "
                "sort keys as it is.",

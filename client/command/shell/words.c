@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "client/command/shell/sql.h"
+#include "client/command/text/typography.h"
 
 struct splitter {
     struct slice text;
@@ -174,6 +175,24 @@ static void read_part(struct splitter *s, int quote, size_t begin, bool follows_
                   "whole word in '...', or write \\\" and \\' for quotes that are data");
 }
 
+/* Called where a quote may open. A lone typographic one is an apostrophe. */
+static void refuse_typographic_quotes(struct splitter *s)
+{
+    struct slice rest = slice_from(s->text, s->at);
+
+    while (rest.len > 0 && (rest.data[0] == '{' || rest.data[0] == '['))
+        rest = slice_from(rest, 1);
+    if (*s->words->why || !typography_is_quote(rest))
+        return;
+    for (size_t i = TYPOGRAPHY_BYTES; i < rest.len; i++) {
+        if (typography_is_quote(slice_from(rest, i))) {
+            refuse(s->words, "typographic quotes do not quote: type ' or \" in their place. Where "
+                             "they are data, put the word in '...'");
+            return;
+        }
+    }
+}
+
 static void read_word(struct splitter *s)
 {
     struct words *w = s->words;
@@ -181,6 +200,7 @@ static void read_word(struct splitter *s)
     bool is_option = peek(s, 0) == '-', follows_plain = false;
     int c;
 
+    refuse_typographic_quotes(s);
     read_json(s);
     for (; (c = peek(s, 0)) >= 0 && !is_blank(c); follows_plain = is_plain(c)) {
         s->at++;
@@ -197,6 +217,7 @@ static void read_word(struct splitter *s)
             add(s, c);
         if (c == '=' && is_option) {
             is_option = false;
+            refuse_typographic_quotes(s);
             read_json(s);
         }
     }

@@ -13,7 +13,8 @@
  * Nothing is expanded: $, * and ~ are data. A word may hold any byte, also 0.
  *
  * Quotes in the middle of a word are dropped as in a Unix shell, but may have been meant as data:
- * between brackets, as in {'a':'b'}, they are refused, and elsewhere they are told.
+ * between brackets, as in {'a':'b'}, they are refused, and elsewhere they are told. A pair of
+ * typographic quotes that stands in the place of plain ones is refused.
  */
 #ifndef QUOIT_CLIENT_WORDS_H
 #define QUOIT_CLIENT_WORDS_H

@@ -16,8 +16,17 @@ static const char *read_item(const char **at, bool is_hex, struct bounds *b)
                    ? "with --hex give pairs of hexadecimal digits, like 67,6e80"
                    : NULL;
     }
+    if (b->n > 0)
+        *at += strspn(*at, " ");
     for (; **at && **at != ','; ++*at) {
-        if (**at == '\\' && *++*at != ',' && **at != '\\')
+        size_t n_blanks = strspn(*at, " ");
+
+        if (n_blanks > 0 && (*at)[n_blanks] == ',') {
+            *at += n_blanks;
+            break;
+        }
+        b->has_star |= **at == '*';
+        if (**at == '\\' && (!*++*at || !strchr(",\\ *", **at)))
             return "write \\, for a comma and \\\\ for a backslash; --hex takes any bytes";
         b->bytes.data[b->bytes.len++] = (uint8_t) * *at;
     }
@@ -49,6 +58,21 @@ void bounds_deinit(struct bounds *b)
 {
     free(b->items);
     buf_deinit(&b->bytes);
+}
+
+static bool is_number(const char *text)
+{
+    return *text && !text[strspn(text, "0123456789")];
+}
+
+bool bounds_look_numeric(struct quoit_bytes low, struct quoit_bytes high)
+{
+    struct text a = text_shown(slice_of(low.data, low.len), TEXT_BYTES);
+    struct text b = text_shown(slice_of(high.data, high.len), TEXT_BYTES);
+
+    if (is_number(a.s) && is_number(b.s))
+        return low.len != high.len;
+    return strverscmp(a.s, b.s) < 0 && strcmp(a.s, b.s) > 0;
 }
 
 struct text bounds_show(const struct quoit_interval *interval)

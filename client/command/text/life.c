@@ -22,9 +22,10 @@ const char *life_parse(const char *text, struct quoit_life *ret)
         return "a time to live is at least 1ms; `--ttl never` keeps values for ever, and "
                "`quoit del` deletes them";
     if (is_bare_number(text))
-        return "the number needs a unit: ms, s, m, h or d, like 90s";
+        return "the number needs a unit: ms, s, m, h, d, w, mo or y, like 90s";
     if (life.ttl_ms == 0)
-        return "write one number and its unit (ms, s, m, h or d), like 10m or 30d; or never";
+        return "write one number and its unit (ms, s, m, h, d, w, mo or y), like 10m or 30d; or "
+               "never";
     if (life.ttl_ms > QUOIT_TTL_MS_MAX)
         return "a time to live is at most 100 years (36525d); `--ttl never` keeps values for ever";
     *ret = life;

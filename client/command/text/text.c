@@ -13,6 +13,8 @@
 #include "proto/utf8.h"
 
 #define JOINERS_MAX 2 /* in a row: an emoji may have a variation selector and a joiner */
+#define DAY_MS 86400000ull
+#define YEAR_MS (DAY_MS * 1461 / 4) /* 365.25 days */
 
 /* ---- numbers ----------------------------------------------------------------------------- */
 
@@ -25,13 +27,18 @@ int text_duration_us(const char *text, uint64_t *ret)
     return unit_parse(text, units, UNIT_FRACTIONS, UINT64_MAX, ret);
 }
 
+/* Months and years have their average length, rounded up to whole days: 6mo is 183d. */
 int text_duration_ms(const char *text, uint64_t *ret)
 {
-    static const struct unit units[] = {{"ms", 1},      {"s", 1000},    {"m", 60000},
-                                        {"min", 60000}, {"h", 3600000}, {"d", 86400000},
-                                        {NULL, 0}};
+    static const struct unit units[] = {{"ms", 1},         {"s", 1000},    {"m", 60000},
+                                        {"min", 60000},    {"h", 3600000}, {"d", DAY_MS},
+                                        {"w", 7 * DAY_MS}, {NULL, 0}};
+    static const struct unit calendar[] = {{"mo", YEAR_MS / 12}, {"y", YEAR_MS}, {NULL, 0}};
 
-    return unit_parse(text, units, UNIT_FRACTIONS, UINT64_MAX, ret);
+    if (unit_parse(text, calendar, UNIT_FRACTIONS, UINT64_MAX, ret) < 0)
+        return unit_parse(text, units, UNIT_FRACTIONS, UINT64_MAX, ret);
+    *ret = (*ret + DAY_MS - 1) / DAY_MS * DAY_MS;
+    return 0;
 }
 
 int text_size(const char *text, uint64_t *ret)
@@ -51,10 +58,14 @@ int text_size(const char *text, uint64_t *ret)
                                         {"T", 1000000000000},
                                         {"TB", 1000000000000},
                                         {"TiB", 1ull << 40},
+                                        {"Ki", 1u << 10},
+                                        {"Mi", 1u << 20},
+                                        {"Gi", 1u << 30},
+                                        {"Ti", 1ull << 40},
                                         {"B", 1},
                                         {NULL, 0}};
 
-    return unit_parse(text, units, UNIT_FRACTIONS, UINT64_MAX, ret);
+    return unit_parse(text, units, UNIT_FRACTIONS | UNIT_CLOSE, UINT64_MAX, ret);
 }
 
 /* ---- hex --------------------------------------------------------------------------------- */

@@ -8,10 +8,11 @@
 /* Durations: 250us, 5ms, 5s, 2m, 1h; a bare number is seconds; fractions are allowed (0.5s).
  * In microseconds. 0 or -ERR_CONFIG. */
 int text_duration_us(const char *text, uint64_t *ret);
-/* Long durations: 500ms, 90s, 10m, 12h, 30d; the unit is required; fractions are allowed. In
- * milliseconds. 0 or -ERR_CONFIG. */
+/* Long durations: 500ms, 90s, 10m, 12h, 30d, 2w, 6mo, 1y; the unit is required; fractions are
+ * allowed. In milliseconds. 0 or -ERR_CONFIG. */
 int text_duration_ms(const char *text, uint64_t *ret);
-/* Counts and sizes: 100, 100k, 10M, 1G, 1T (1000s), 4KiB, 8MiB, 1TiB (1024s). 0 or -ERR_CONFIG. */
+/* Counts and sizes: 100, 100k, 10M, 1G, 1T (1000s), 4KiB, 1.5GiB, 10Gi (1024s). 0, or
+ * -ERR_CONFIG, also for a fraction like 0.5, which rounding would change much. */
 int text_size(const char *text, uint64_t *ret);
 
 /* Appends the bytes of "00ff10" (blanks and colons between bytes are ignored). 0, -ERR_BAD_REQUEST

@@ -39,17 +39,23 @@ static void choose_colours(void)
         init_pair((short)style, colours[style], -1);
 }
 
-/* Asked before newterm, which leaks memory if it does not know TERM. */
-static bool can_move_cursor(void)
+/* The name of the terminal's description, or NULL if it cannot move its cursor. A server often
+ * lacks the description of a new emulator, and those all understand xterm's. Asked before newterm,
+ * which leaks memory if it does not know the name. */
+static const char *choose_description(void)
 {
+    const char *names[] = {getenv("TERM"), "xterm", "vt100"};
     int status;
 
-    if (setupterm(NULL, STDOUT_FILENO, &status) != OK)
-        return false;
-    bool can = tigetstr("cup") != NULL;
+    for (size_t i = 0; names[0] && *names[0] && i < sizeof(names) / sizeof(names[0]); i++) {
+        if (setupterm(names[i], STDOUT_FILENO, &status) != OK)
+            continue;
+        bool can = tigetstr("cup") != NULL;
 
-    del_curterm(cur_term);
-    return can;
+        del_curterm(cur_term);
+        return can ? names[i] : NULL;
+    }
+    return NULL;
 }
 
 /* False if the terminal does not know its size, like a serial console. */
@@ -61,12 +67,14 @@ static bool read_size(struct winsize *ret)
 struct terminal *terminal_open(void)
 {
     struct winsize size;
+    const char *name;
     SCREEN *screen;
 
     setlocale(LC_CTYPE, "");
     use_env(false);               /* LINES and COLUMNS do not follow a resize */
     use_tioctl(read_size(&size)); /* ncurses 6.5 would fail at a size of 0 */
-    screen = can_move_cursor() ? newterm(NULL, stdout, stdin) : NULL;
+    name = choose_description();
+    screen = name ? newterm(name, stdout, stdin) : NULL;
     if (!screen)
         return NULL;
     signal(SIGTSTP, SIG_DFL); /* instead of the handler of ncurses */

@@ -134,6 +134,8 @@ static int give_grant(struct order *o, enum quoit_access_order order)
     order_say(o, "Role %s has %s now.", o->change.name, t.text);
     if (t.grant.prefix_len > 0 && t.prefix[t.grant.prefix_len - 1] == '*' && !o->cli->quiet)
         report("* is no wildcard here: the keys must begin with exactly these characters.");
+    if (memchr(t.prefix, ',', t.grant.prefix_len) && !o->cli->quiet)
+        report("the comma is part of the prefix. For several prefixes, grant each by itself.");
     return order_end(o, view_grant_json(&t.grant, t.bucket));
 }
 

@@ -76,7 +76,8 @@ static int print(struct run *run, const struct quoit_event *event)
             report("watch: it has caught up, and waits for changes");
         return code;
     }
-    if ((cli_is_json(cli) ? event_line_json : event_line_raw)(event, has_values, &run->lines) < 0)
+    if ((cli_is_json(cli) ? event_line_json(event, has_values, &run->lines)
+                          : event_line_raw(event, has_values, cli->out_tty, &run->lines)) < 0)
         return no_memory();
     return run->lines.len >= WATCH_FLUSH_BYTES ? write_lines(run) : CLI_OK;
 }

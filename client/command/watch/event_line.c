@@ -14,7 +14,17 @@ static struct line_record record_of(const struct quoit_event *event)
                           event->type);
 }
 
-int event_line_raw(const struct quoit_event *event, bool has_values, struct buf *out)
+/* Moves the last byte of a bound that lies just behind a name into words. */
+static int word_bound(struct slice *bound, const char *words, struct buf *out)
+{
+    if (bound->len == 0 || bound->data[bound->len - 1] > 1)
+        return 0;
+    bound->len--;
+    return buf_append_slice(out, slice_str(words));
+}
+
+int event_line_raw(const struct quoit_event *event, bool has_values, bool is_terminal,
+                   struct buf *out)
 {
     struct line_record record = record_of(event);
     struct slice cells[] = {slice_str(kinds[event->kind]), record.key, record.sort_key,
@@ -30,7 +40,10 @@ int event_line_raw(const struct quoit_event *event, bool has_values, struct buf 
         n = record.sort_key.len > 0 ? 3 : 2;
     }
     for (size_t i = 0; i < n && r == 0; i++) {
-        r = text_escape(cells[i], out);
+        if (event->kind == QUOIT_EVENT_DROP && is_terminal)
+            r = word_bound(&cells[i], i == 1 ? "after " : "through ", out);
+        if (r == 0)
+            r = text_escape(cells[i], out);
         if (r == 0)
             r = buf_append(out, i + 1 < n ? "\t" : "\n", 1);
     }

@@ -3,6 +3,9 @@
  *     put    key    sort key    value         without the value if none was asked for
  *     del    key    sort key                  without the sort key if it has none
  *     drop   start  end         key | first-part
+ *
+ * The bound just behind a first part or key has one more byte, 1 or 0. Scripts compare with it; a
+ * terminal gets "after eu" as a start, and "through eu" as an end.
  */
 #ifndef QUOIT_CLIENT_EVENT_LINE_H
 #define QUOIT_CLIENT_EVENT_LINE_H
@@ -11,7 +14,8 @@
 #include "proto/slice.h"
 
 /* Both append a whole line or nothing. The event is no READY. 0 or -QUOIT_ERR_NO_MEMORY. */
-int event_line_raw(const struct quoit_event *event, bool has_values, struct buf *out);
+int event_line_raw(const struct quoit_event *event, bool has_values, bool is_terminal,
+                   struct buf *out);
 int event_line_json(const struct quoit_event *event, bool has_values, struct buf *out);
 
 #endif

@@ -1,5 +1,6 @@
 """What calls return besides plain values."""
 
+import warnings
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
 from typing import Any, Generic, NamedTuple, TypeVar
@@ -12,6 +13,8 @@ V = TypeVar("V", covariant=True)
 SCHEMES = {"range": _native.SCHEME_RANGE, "list": _native.SCHEME_LIST, "hash": _native.SCHEME_HASH}
 PERIODS = (None, "hour", "day", "month", "year")  # by enum quoit_period
 
+# Seconds below which `keep` probably has the wrong unit: a tenth of the period, or else an hour.
+_KEEP_USUAL_S: dict[str | None, int] = {"day": 8640, "month": 31 * 8640, "year": 365 * 8640}
 _EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
 _MS = timedelta(milliseconds=1)
 # An expiry time of the library may lie after the year 9999, which a datetime cannot.
@@ -62,7 +65,8 @@ class Policy:
     The rest is for a bucket by "time":
     every: "hour", "day", "month" or "year". It never changes.
     ahead: the number of periods that are open beyond the present one.
-    keep: a period is dropped for good this long after its end. None: never.
+    keep: a period is dropped for good this long after its end. None: never. A number of seconds
+        that is far below the period gives a UserWarning; a timedelta does not.
     cold, cold_after: it is pinned to this tag, this long after its end.
     parts, replicas, on: the number of partitions of a new period, their replicas, and their tag.
     """
@@ -78,6 +82,13 @@ class Policy:
     parts: int | None = None
     replicas: int | None = None
     on: str | None = None
+
+    def __post_init__(self) -> None:
+        if isinstance(self.keep, (int, float)) and \
+                0 < self.keep < _KEEP_USUAL_S.get(self.every, 3600):
+            warnings.warn(f"keep={self.keep} deletes each {self.every or 'period'} only "
+                          f"{self.keep} seconds after its end. Give a timedelta to name the unit, "
+                          f"such as timedelta(days={self.keep})", stacklevel=3)
 
 
 @dataclass(frozen=True)

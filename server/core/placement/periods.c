@@ -48,8 +48,9 @@ static int read_typed(enum period every, struct slice typed, uint32_t *ret_first
         *ret_end = period_at(every, period_begin_ms(kind, number + 1));
         return 0;
     }
-    return cuts_refuse(why, "`%s` names no %s: write it like %s", cuts_show(typed).s,
-                       period_word(every), period_name(every, period_at(every, 1798549200000)).s);
+    return cuts_refuse(why, "`%s` names no %s in 1970 or later: write it like %s",
+                       cuts_show(typed).s, period_word(every),
+                       period_name(every, period_at(every, 1798549200000)).s);
 }
 
 int periods_of_keys(enum period every, const struct wire_keys *keys, struct arena *arena,

@@ -40,21 +40,57 @@ static int tag_member(struct edits *x, struct wire_member *m, const struct wire_
     return warn(x, "the node has no such tag: `quoit admin status` lists the tags");
 }
 
+static bool is_meant(const struct wire_change *change, const struct wire_member *m)
+{
+    char id[2 * WIRE_ID_BYTES + 1];
+
+    chars_hex(m->id.b, WIRE_ID_BYTES, id);
+    return slice_equal(change->node, m->name) || slice_equal(change->node, slice_str(id));
+}
+
 /* A newcomer has taken the name of the lost member that it replaces. */
 static int tag(struct edits *x, const struct wire_change *change)
 {
     struct plan *plan = &x->w->plan;
 
-    for (struct wire_member *m = plan->members; m < plan->members + plan->n_members; m++) {
-        char id[2 * WIRE_ID_BYTES + 1];
-
-        chars_hex(m->id.b, WIRE_ID_BYTES, id);
-        if (slice_equal(change->node, m->name) || slice_equal(change->node, slice_str(id)))
+    for (struct wire_member *m = plan->members; m < plan->members + plan->n_members; m++)
+        if (is_meant(change, m))
             return tag_member(x, m, change);
-    }
     return cuts_refuse(x->e.why,
                        "%s is no member of the cluster: `quoit admin status` lists the members",
                        cuts_show(change->node).s);
+}
+
+/* A tag may stand for a place, so only a newcomer with the lost member's name inherits its tags,
+ * and only if the request gives it none. */
+static int inherit_tags(struct edits *x, const struct plan_change *change)
+{
+    const struct plan_input *in = x->w->in;
+    const struct wire_member *lost =
+        &ring_wire(in->ring)->members[ring_member_of(in->ring, &change->id)];
+    struct wire_member *m = &x->w->plan.members[plan_member_of(x->w, &change->member->id)];
+    bool inherits = slice_equal(lost->name, m->name), is_edited = false;
+    char text[CUTS_WHY_BYTES];
+
+    for (size_t i = 0; i < in->n_edits; i++) {
+        is_edited |= is_meant(&in->edits[i], m);
+        inherits &= in->edits[i].kind != CHANGE_TAG || !is_meant(&in->edits[i], m);
+    }
+    if (inherits) {
+        m->tags = lost->tags;
+        m->is_only = lost->is_only;
+    }
+    if (is_edited || lost->tags.len == 0)
+        return 0;
+    if (inherits)
+        cuts_refuse(text, "the new %s inherits the tags of the lost one: %s%s",
+                    cuts_show(m->name).s, cuts_show(m->tags).s, m->is_only ? " (--only)" : "");
+    else
+        cuts_refuse(text,
+                    "%s does not inherit the tags of %s (%s): add `tag NODE TAG...` to this "
+                    "command to give it some",
+                    cuts_show(m->name).s, cuts_show(lost->name).s, cuts_show(lost->tags).s);
+    return warn(x, text);
 }
 
 /* Marks the partitions of the interval whose area is first_area or higher. */
@@ -336,8 +372,11 @@ int plan_edits(struct plan_work *w)
                       .moves = w->in->n_changes > 0};
     int r = 0;
 
-    if (w->in->n_edits == 0)
-        return 0;
+    for (size_t i = 0; i < w->in->n_changes && r == 0; i++)
+        if (w->in->changes[i].kind == PLAN_CHANGE_REPLACE)
+            r = inherit_tags(&x, &w->in->changes[i]);
+    if (r < 0 || w->in->n_edits == 0)
+        return r;
     for (size_t i = 0; i < w->in->n_edits; i++)
         if (w->in->edits[i].kind >= CHANGE_BALANCE)
             return plan_balance(w, &w->in->edits[i]);

@@ -97,6 +97,8 @@ static void word_period(const struct worker *w, const struct bucket *bucket, str
         chars_append(text, LIMIT_ERROR_TEXT_BYTES,
                      "a key of this time bucket begins with its %s, in UTC, and a colon: `%s:KEY`",
                      word, period.s);
+        if (slice_begins(part, slice_str("1")))
+            chars_append(text, LIMIT_ERROR_TEXT_BYTES, ". Periods begin in 1970");
         return;
     }
     period = period_name(policy->every, number);

@@ -7,6 +7,7 @@
 #include "proto/err.h"
 #include "proto/unit.h"
 #include "server/edge/process/config.h"
+#include <string.h>
 #include <strings.h>
 #include <time.h>
 
@@ -18,13 +19,18 @@ int config_size_parse(const char *text, uint64_t *ret)
                                         {"MiB", 1u << 20},
                                         {"GiB", 1u << 30},
                                         {"TiB", 1ull << 40},
+                                        {"Ki", 1u << 10},
+                                        {"Mi", 1u << 20},
+                                        {"Gi", 1u << 30},
+                                        {"Ti", 1ull << 40},
                                         {"KB", 1000},
                                         {"MB", 1000000},
                                         {"GB", 1000000000},
                                         {"TB", 1000000000000},
                                         {NULL, 0}};
+    unsigned fractions = strchr(text, '.') ? UNIT_FRACTIONS | UNIT_CLOSE : 0;
 
-    return unit_parse(text, units, UNIT_ANY_CASE, UINT64_MAX, ret);
+    return unit_parse(text, units, UNIT_ANY_CASE | fractions, UINT64_MAX, ret);
 }
 
 int config_duration_parse(const char *text, uint32_t *ret_ms)

@@ -26,6 +26,8 @@ static void commas_separate_unless_they_are_escaped(void **state)
 {
     expect_items("g,n,t", false, "[g][n][t]");
     expect_items("\\,,a b,\\\\,\xc3\xbc\\,", false, "[,][a b][\\][\xc3\xbc,]");
+    expect_items("eu, us ,a b", false, "[eu][us][a b]");
+    expect_items("a\\ ,\\ b,\\*", false, "[a ][ b][*]");
     expect_items("2c,5c61", true, "[,][\\a]");
 }
 
@@ -39,6 +41,20 @@ static void empty_items_and_unknown_escapes_are_refused(void **state)
         assert_non_null(bounds_read(wrong[i / 2], i % 2, &b));
         bounds_deinit(&b);
     }
+}
+
+static bool look_numeric(const char *low, const char *high)
+{
+    return bounds_look_numeric((struct quoit_bytes){low, strlen(low)},
+                               (struct quoit_bytes){high, strlen(high)});
+}
+
+static void numbers_without_padding_are_noticed(void **state)
+{
+    assert_true(look_numeric("500", "1000") && look_numeric("100", "2000"));
+    assert_true(look_numeric("id9", "id10"));
+    assert_false(look_numeric("0500", "1000") || look_numeric("20", "3a"));
+    assert_false(look_numeric("n", "g") || look_numeric("2026", "2026-03"));
 }
 
 static void each_scheme_has_its_words(void **state)
@@ -94,6 +110,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(commas_separate_unless_they_are_escaped),
         cmocka_unit_test(empty_items_and_unknown_escapes_are_refused),
+        cmocka_unit_test(numbers_without_padding_are_noticed),
         cmocka_unit_test(each_scheme_has_its_words),
         cmocka_unit_test(many_parts_are_numbered_in_order),
     };

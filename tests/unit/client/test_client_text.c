@@ -8,8 +8,10 @@
 #include "client/command/opt.h"
 #include "client/command/text/life.h"
 #include "client/command/text/lines.h"
+#include "client/command/text/quoted.h"
 #include "client/command/text/text.h"
 #include "client/command/text/typed.h"
+#include "client/command/text/typography.h"
 #include "proto/err.h"
 
 /* ---- options ----------------------------------------------------------------------------- */
@@ -59,6 +61,57 @@ static void test_two_dashes_end_the_options_and_one_is_an_argument(void **state)
     assert_int_equal(v.n_plain, 1);
     assert_string_equal(v.args[1], "--key");
     assert_string_equal(v.args[2], "-");
+}
+
+static void test_an_option_with_a_typographic_dash_is_no_key(void **state)
+{
+    static const char *const pasted[] = {"del k \u2014if-value v",  "del k \u2013if\u2011value=v",
+                                         "del k \u2013b orders",    "del k \u2212\u2212all",
+                                         "del k\u00a0--if-value v", "del k \u2014if-value\u00a0v"};
+    static const char *const data[] = {
+        "put k \u2014",     "put k \u2014Ada",  "put k \u22125",          "put k a\u00a0b",
+        "put k\u2014all v", "del -- \u2014all", "put k --value \u2014all"};
+    struct opt_values v;
+    char message[256];
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(pasted); i++) {
+        assert_int_equal(parse(&v, message, pasted[i]), -1);
+        assert_non_null(strstr(message, "typographic"));
+    }
+    for (size_t i = 0; i < ARRAY_LEN(data); i++)
+        assert_int_equal(parse(&v, message, data[i]), 0);
+}
+
+static enum typography_quoting quoting(const char *a, const char *b)
+{
+    return typography_of_args(3, (char *[]){NULL, (char *)(uintptr_t)a, (char *)(uintptr_t)b});
+}
+
+static void test_typographic_quotes_are_found_around_arguments(void **state)
+{
+    (void)state;
+    assert_int_equal(quoting("\u201cmy", "key\u201d"), TYPOGRAPHY_TORN);
+    assert_int_equal(quoting("--if-value=\u201eAda", "L\u201c"), TYPOGRAPHY_TORN);
+    assert_int_equal(quoting("k", "\u2018v\u2019"), TYPOGRAPHY_WRAPPED);
+    assert_int_equal(quoting("k", "\u201ctwo words\u201d"), TYPOGRAPHY_NONE);
+    assert_int_equal(quoting("\u2019tis", ""), TYPOGRAPHY_NONE);
+    assert_int_equal(quoting("--", "\u2018v\u2019"), TYPOGRAPHY_NONE);
+}
+
+static void test_a_suggested_command_names_exactly_its_key(void **state)
+{
+    static const char *const cases[][3] = {
+        {"user:1", "", "quoit get -b b user:1"},
+        {"$(date) a;b", "it's", "quoit get -b b '$(date) a;b' --sort 'it'\\''s'"},
+        {"-v", "", "quoit get -b b --hex 2d76"},
+        {"k", "\n", "quoit get -b b --hex 6b --sort 0a"}};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++)
+        assert_string_equal(
+            quoted_command("get", "b", slice_str(cases[i][0]), slice_str(cases[i][1])).s,
+            cases[i][2]);
 }
 
 static void test_wrong_options_are_named_and_the_right_one_suggested(void **state)
@@ -170,6 +223,11 @@ static void test_durations_and_sizes(void **state)
     assert_int_equal(text_size("7", &n), 0);
     assert_int_equal(n, 7);
     assert_int_equal(text_size("7Q", &n), -ERR_CONFIG);
+    assert_true(text_size("1.5Gi", &n) == 0 && n == 3ull << 29);
+    assert_true(text_size("1.1KiB", &n) == 0 && n == 1126);
+    assert_true(text_size("0", &n) == 0 && n == 0);
+    assert_int_equal(text_size("0.5", &n), -ERR_CONFIG);
+    assert_int_equal(text_size("0.4", &n), -ERR_CONFIG);
 }
 
 static void test_numbers_for_people(void **state)
@@ -583,12 +641,14 @@ static void test_a_time_to_live_has_a_unit_or_is_never(void **state)
     } good[] = {{"1ms", 1, "1 ms"},           {"1.5s", 1500, "1,500 ms"},
                 {"90s", 90000, "1 min 30 s"}, {"10m", 600000, "10 min"},
                 {"12h", 43200000, "12 h"},    {"36525d", QUOIT_TTL_MS_MAX, "36525 d"},
+                {"2w", 1209600000, "14 d"},   {"6mo", 15811200000, "183 d"},
+                {"1y", 31622400000, "366 d"}, {"100y", QUOIT_TTL_MS_MAX, "36525 d"},
                 {"never", 0, "never"}};
     static const char *const bad[][2] = {
         {"0", "at least 1ms"},  {"0s", "at least 1ms"},  {"0.1ms", "at least 1ms"},
         {"-1", "at least 1ms"}, {"-5m", "at least 1ms"}, {"60", "needs a unit"},
         {"", "one number"},     {"1h30m", "one number"}, {"1M", "one number"},
-        {"1w", "one number"},   {"infs", "one number"},  {"36526d", "100 years"}};
+        {"1wk", "one number"},  {"infs", "one number"},  {"36526d", "100 years"}};
     struct quoit_life life;
 
     (void)state;
@@ -653,6 +713,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_options_stand_before_or_after_the_verb),
         cmocka_unit_test(test_two_dashes_end_the_options_and_one_is_an_argument),
+        cmocka_unit_test(test_an_option_with_a_typographic_dash_is_no_key),
+        cmocka_unit_test(test_typographic_quotes_are_found_around_arguments),
+        cmocka_unit_test(test_a_suggested_command_names_exactly_its_key),
         cmocka_unit_test(test_wrong_options_are_named_and_the_right_one_suggested),
         cmocka_unit_test(test_an_option_of_another_verb_is_refused),
         cmocka_unit_test(test_the_environment_is_a_default),

@@ -267,6 +267,7 @@ static void a_syntax_error_has_its_place_and_what_may_stand_there(void **state)
         {"SELECT * FROM t WHERE (a = 1{}", "expected `)`, AND or OR"},
         {"SELECT * FROM t WHERE a = 1{)}", "expected AND, OR, GROUP BY"},
         {"SELECT * FROM t WHERE a = {'x}", "no closing quote"},
+        {"SELECT * FROM t WHERE a = {\u2018}x\u2019", "typographic"},
         {"SELECT * FROM t WHERE a = {2f}", "no number"},
         {"SELECT {\033}", "found the byte 0x1b"},
         {"SELECT tags[{x}] FROM t", "the number of an element"},

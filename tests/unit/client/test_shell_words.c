@@ -55,6 +55,15 @@ static void blanks_separate_and_quotes_join(void **state)
     expect("$HOME * ~ caf\xc3\xa9 \xff", "[$HOME][*][~][caf%c3%a9][%ff]");
 }
 
+static void typographic_quotes_are_refused_where_they_would_quote(void **state)
+{
+    expect_refused(slice_str("del \u201cmy key\u201d"), "typographic");
+    expect_refused(slice_str("del k --if-value=\u2018v\u2019"), "typographic");
+    expect_refused(slice_str("put k {\u201ca\u201d:1}"), "typographic");
+    expect("'\u201ca\u201d'", "[%e2%80%9ca%e2%80%9d]");
+    expect("a\u2019s \u2019t", "[a%e2%80%99s][%e2%80%99t]");
+}
+
 static void escapes_are_read_except_in_single_quotes(void **state)
 {
     expect("a\\x00b \\xfF\\x41 \\n\\t\\r\\\\", "[a%00b][%ffA][%0a%09%0d\\]");
@@ -259,6 +268,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(blanks_separate_and_quotes_join),
+        cmocka_unit_test(typographic_quotes_are_refused_where_they_would_quote),
         cmocka_unit_test(escapes_are_read_except_in_single_quotes),
         cmocka_unit_test(json_is_one_word_as_typed),
         cmocka_unit_test(other_words_with_brackets_are_read_as_any),

@@ -228,8 +228,29 @@ static void a_replacement_without_the_tag_leaves_pinned_slots_to_another_node(vo
     set_up(&rig, 5, false);
     tag_all("2");
     replace.member = &rig.members[7];
+    assert_has(plan_for(replace).warning, "n7 does not inherit the tags of n5 (eu)");
     carry_out(plan_for(replace));
     assert_string_equal(holders(partition_of(b, "h")), "246");
+}
+
+static void a_namesake_inherits_the_tags_unless_it_is_given_others(void **state)
+{
+    const struct slice us = slice_str("us");
+    uint32_t b = begin_pinned();
+    struct plan_change replace = about(PLAN_CHANGE_REPLACE, 5);
+    struct wire_change other = tag(CHANGE_TAG, 5);
+    struct plan plan;
+
+    set_up(&rig, 5, false);
+    rig.members[7].name = rig.members[5].name;
+    replace.member = &rig.members[7];
+    other.tags = &us;
+    make_plan_with(&rig, &replace, 1, &other, 1, &plan);
+    assert_has(refusal_of(plan), "with the tag eu");
+    plan = plan_for(replace);
+    assert_has(plan.warning, "inherits the tags of the lost one: eu");
+    carry_out(plan);
+    assert_string_equal(holders(partition_of(b, "h")), "467");
 }
 
 static void replicas_rise_and_do_not_fall(void **state)
@@ -525,6 +546,7 @@ int main(void)
         cmocka_unit_test_teardown(a_node_that_is_only_for_its_pins_gives_up_all_else, end),
         cmocka_unit_test_teardown(a_pin_moves_nothing_else, end),
         cmocka_unit_test_teardown(a_pin_is_never_bent, end),
+        cmocka_unit_test_teardown(a_namesake_inherits_the_tags_unless_it_is_given_others, end),
         cmocka_unit_test_teardown(a_replacement_without_the_tag_leaves_pinned_slots_to_another_node,
                                   end),
         cmocka_unit_test_teardown(replicas_rise_and_do_not_fall, end),

@@ -151,6 +151,7 @@ static void past_periods_are_opened_one_by_one_as_the_policy_says(void **state)
     assert_has(refusal_of(plan_of(about_days(CHANGE_OPEN, "2023-09"))), "begin with 2023-09-15");
     assert_has(refusal_of(plan_of(about_days(CHANGE_OPEN, ""))), "name the periods");
     assert_has(refusal_of(plan_of(about_days(CHANGE_DROP, "2023-11-1"))), "names no day");
+    assert_has(refusal_of(plan_of(about_days(CHANGE_OPEN, "1969"))), "1970");
 }
 
 static void a_period_that_an_operator_has_pinned_stays_warm(void **state)
