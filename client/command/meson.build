@@ -110,7 +110,8 @@ import_lib = static_library('quoitimport', [
     'import/reader.c', 'import/redis_keys.c', 'import/redis_link.c',
     'import/remarks.c', 'import/repeats.c', 'import/sender.c', 'import/source.c',
     'import/summary.c', 'import/unpack.c', 'import/whole.c',
-    'import/numeral.c', 'import/types.c', 'import/types_view.c'],
+    'import/advice.c', 'import/date.c', 'import/numeral.c', 'import/types.c',
+    'import/types_view.c'],
   dependencies: [cli_dep, zlib_dep, zstd_dep, hiredis_dep], include_directories: root_inc)
 import_dep = declare_dependency(link_with: import_lib, dependencies: [cli_dep, zlib_dep, zstd_dep],
   include_directories: root_inc)

@@ -98,9 +98,11 @@
     X(OPT_FORMAT, 0, "format", "export|csv|tsv|json", NULL, "format of the file [by its name]")    \
     X(OPT_KEY, 0, "key", "COLUMN", NULL, "column or member that is the key [key]")                 \
     X(OPT_TYPES, 0, "types", "LIST", NULL, "auto, and COLUMN=TYPE [all are text]")                 \
+    X(OPT_NULL, 0, "null", "WORD,...", NULL, "with --types: cells that become null, as NA")        \
     X(OPT_NO_HEADER, 0, "no-header", NULL, NULL, "the first row is a record, too")                 \
     X(OPT_SEPARATOR, 0, "separator", "CHAR", NULL, "column separator [detects , ; or TAB]")        \
     X(OPT_ENCODING, 0, "encoding", "NAME", NULL, "character encoding, as in windows-1252")         \
+    X(OPT_REDIS_TLS, 0, "redis-tls", "DIR", NULL, "certificates for rediss:// [the system's]")     \
     X(OPT_STOP_AFTER, 0, "stop-after", "N", NULL, "end after this many bad lines")                 \
     X(OPT_REJECTS, 0, "rejects", "FILE", NULL, "write lines that were not stored to FILE")         \
     X(OPT_FULL, 0, "full", NULL, NULL, "read all records, not only the changes")                   \

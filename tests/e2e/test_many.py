@@ -291,6 +291,17 @@ def an_import_with_types_guesses_no_decimal_comma(c):
     quoit(c, "get", "ty4", ok=NOT_FOUND)
 
 
+def an_import_names_the_options_for_dates_and_null_words(c):
+    table = b"id,day,kg\nty6,3/14/2024,NA\nty7,NA,7\n"
+    p = typed(c, table, "auto", "-q")
+    for part in "columns day, kg have 2 cells like NA", "give --null 'NA'", "add day=date-mdy":
+        has(p.said, part)
+    equal(quoit(c, "get", "ty6").stdout, b'{"id":"ty6","day":"3/14/2024","kg":"NA"}')
+    has(typed(c, table, "auto,day=date", "--null", "NA").said, "dates: day")
+    equal(quoit(c, "get", "ty6").stdout, b'{"id":"ty6","day":"2024-03-14","kg":null}')
+    has(quoit(c, "import", "-", "--null", "NA", ok=USAGE, input=table).said, "needs --types")
+
+
 TESTS = [thousands_of_keys_take_one_process_each_way, each_key_has_its_line_of_json,
          the_last_of_equal_keys_wins, output_that_is_lost_is_an_error, a_bad_line_costs_that_line,
          lists_as_people_save_them_are_read, hexadecimal_keys_are_checked_before_any_is_deleted,
@@ -298,6 +309,7 @@ TESTS = [thousands_of_keys_take_one_process_each_way, each_key_has_its_line_of_j
          a_slow_pipe_is_answered_line_by_line_and_interrupted,
          an_import_with_types_tells_what_the_columns_became,
          an_import_with_types_guesses_no_decimal_comma,
+         an_import_names_the_options_for_dates_and_null_words,
          one_dead_node_fails_no_key_and_two_fail_all, some_fail_and_the_exit_code_says_so,
          a_write_without_an_answer_is_unknown_and_not_sent_again,
          a_long_list_ends_when_nothing_succeeds, nobody_there_is_said_once,

@@ -61,8 +61,9 @@ static struct told read_in_pieces(const struct format *format, struct slice text
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const char *const names[] = {"x.csv", "x.json", "x.tsv", NULL};
-    static const char *const options[] = {"auto", "auto,a=decimal-point", "a=decimal-comma",
-                                          "a=boolean"};
+    static const char *const options[] = {
+        "auto",   "auto,a=decimal-point", "a=decimal-comma", "a=boolean",
+        "a=date", "a=date-serial",        "a=number:kg",     "decimal-comma,date-mdy"};
     struct format_wish wish = {0};
     struct slice text;
     struct look look;
@@ -80,7 +81,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         struct types types = {0};
 
         if (data[0] & 64 && c->value == COLUMNS_ROW &&
-            types_init(&types, options[data[1] % 4]) == 0 &&
+            types_init(&types, options[data[1] % 8]) == 0 &&
             types_bind(&types, c->names, c->n_columns) == 0)
             c->types = &types;
 

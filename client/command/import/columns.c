@@ -66,28 +66,28 @@ static bool is_named(struct slice cell, const char *name)
     return cell.len == strlen(name) && strncasecmp((const char *)cell.data, name, cell.len) == 0;
 }
 
-/* How many cells have this name; *ret is the first of them. */
-static size_t find_cell(const struct csv *row, const char *name, size_t *ret)
+static bool has_cell(const struct csv *row, const char *name)
 {
-    size_t n = 0;
-
     for (size_t i = 0; i < csv_n_cells(row); i++) {
-        if (is_named(csv_cell(row, i), name) && n++ == 0)
-            *ret = i;
+        if (is_named(csv_cell(row, i), name))
+            return true;
     }
-    return n;
+    return false;
 }
 
 static bool is_header(const struct csv *row, const struct columns_wish *wish)
 {
-    size_t at;
-
     if (wish->no_header)
         return false;
     if (wish->key)
-        return find_cell(row, wish->key, &at) > 0;
-    return find_cell(row, "key", &at) > 0 &&
-           find_cell(row, wish->value ? wish->value : "value", &at) > 0;
+        return has_cell(row, wish->key);
+    return has_cell(row, "key") && has_cell(row, wish->value ? wish->value : "value");
+}
+
+bool columns_is_number(const char *option, size_t n_columns)
+{
+    return option && *option && !option[strspn(option, "0123456789")] &&
+           strtoul(option, NULL, 10) <= n_columns;
 }
 
 /* ---- what separates cells ------------------------------------------------------------------ */
@@ -186,53 +186,91 @@ static struct text list_names(const struct csv *row)
     return shown;
 }
 
-static int take_names(struct columns *c, const struct csv *row)
+/* Gives column i the first free one of STEM_N, from this number on. Returns N, or
+ * -ERR_NO_MEMORY. */
+static json_int_t rename_column(struct columns *c, size_t i, const char *stem, json_int_t number,
+                                json_t *taken)
 {
-    struct slice cell;
+    for (;; number++) {
+        char *name;
 
-    c->names = calloc(csv_n_cells(row), sizeof(*c->names));
-    if (!c->names)
-        return -ERR_NO_MEMORY;
-    for (c->n_columns = 0; c->n_columns < csv_n_cells(row); c->n_columns++) {
-        cell = csv_trimmed(csv_cell(row, c->n_columns));
-        c->names[c->n_columns] = calloc(1, cell.len + 1);
-        if (!c->names[c->n_columns])
+        if (asprintf(&name, "%s_%" JSON_INTEGER_FORMAT, stem, number) < 0)
             return -ERR_NO_MEMORY;
-        if (cell.len > 0)
-            memcpy(c->names[c->n_columns], cell.data, cell.len);
+        free(c->names[i]);
+        c->names[i] = name;
+        if (!json_object_get(taken, name))
+            return json_object_set_new_nocheck(taken, name, json_integer(1)) < 0 ? -ERR_NO_MEMORY
+                                                                                 : number;
     }
-    return 0;
 }
 
-static int one_column(const struct csv *row, const char *name, size_t *ret, char *why, size_t size)
+/* Names become members of one JSON object, so they have to differ. */
+static int make_names_unique(struct columns *c, bool names_all)
 {
-    size_t n = find_cell(row, name, ret);
+    json_t *taken = json_object(); /* for each name, the last number that it was given with */
+    json_int_t n = taken ? 0 : -ERR_NO_MEMORY;
 
+    for (size_t i = 0; n >= 0 && i < c->n_columns; i++)
+        n = json_object_set_new_nocheck(taken, c->names[i], json_integer(0));
+    for (size_t i = 0; n >= 0 && i < c->n_columns; i++) {
+        json_t *last = json_object_get(taken, c->names[i]);
+
+        if (!*c->names[i]) {
+            n = names_all ? rename_column(c, i, "column", (json_int_t)i + 1, taken) : 0;
+            continue;
+        }
+        n = json_integer_value(last) + 1;
+        if (n > 1)
+            n = rename_column(c, i, c->headings[i], n, taken);
+        json_integer_set(last, n);
+    }
+    json_decref(taken);
+    return n < 0 ? -ERR_NO_MEMORY : 0;
+}
+
+int columns_name_all(struct columns *c)
+{
+    return make_names_unique(c, true);
+}
+
+static int take_names(struct columns *c, const struct csv *row)
+{
+    c->headings = calloc(csv_n_cells(row), sizeof(*c->headings));
+    c->names = calloc(csv_n_cells(row), sizeof(*c->names));
+    if (!c->headings || !c->names)
+        return -ERR_NO_MEMORY;
+    c->n_columns = csv_n_cells(row);
+    for (size_t i = 0; i < c->n_columns; i++) {
+        struct slice cell = csv_trimmed(csv_cell(row, i));
+
+        c->headings[i] = strndup(cell.len > 0 ? (const char *)cell.data : "", cell.len);
+        c->names[i] = c->headings[i] ? strdup(c->headings[i]) : NULL;
+        if (!c->names[i])
+            return -ERR_NO_MEMORY;
+    }
+    return make_names_unique(c, false);
+}
+
+/* The column of exactly this name, else the only one that differs in case. Of several without a
+ * name, only an index in the first column can be meant. */
+static int one_column(const struct columns *c, const struct csv *row, const char *name, size_t *ret,
+                      char *why, size_t size)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < c->n_columns; i++) {
+        if (strcasecmp(c->names[i], name) != 0)
+            continue;
+        *ret = i;
+        n++;
+        if (!strcmp(c->names[i], name) && (*name || i == 0))
+            return 0;
+    }
     if (n == 1)
         return 0;
     snprintf(why, size, "%s named %s. Its columns are %s",
              n ? "several columns are" : "no column is", name, list_names(row).s);
     return -ERR_BAD_REQUEST;
-}
-
-/* Refuses duplicate column names: they become member names of one JSON object. */
-static int no_name_twice(const struct columns *c, char *why, size_t size)
-{
-    json_t *seen = json_object();
-    int r = seen ? 0 : -ERR_NO_MEMORY;
-
-    for (size_t i = 0; r == 0 && i < c->n_columns; i++) {
-        if (*c->names[i] && json_object_get(seen, c->names[i])) {
-            snprintf(why, size,
-                     "several columns are named %s, so the row cannot be stored as JSON: rename "
-                     "one, or name the column to store with --value",
-                     text_shown(slice_str(c->names[i]), 100).s);
-            r = -ERR_BAD_REQUEST;
-        }
-        json_object_set_new(seen, c->names[i], json_true());
-    }
-    json_decref(seen);
-    return r;
 }
 
 static int take_header(struct columns *c, const struct csv *row, const struct columns_wish *wish,
@@ -241,14 +279,13 @@ static int take_header(struct columns *c, const struct csv *row, const struct co
     const char *value = wish->value || wish->key ? wish->value : "value";
     int r = take_names(c, row);
 
+    c->n_skip++;
     if (r == 0)
-        r = one_column(row, wish->key ? wish->key : "key", &c->key, why, size);
+        r = one_column(c, row, wish->key ? wish->key : "key", &c->key, why, size);
     if (r == 0 && wish->sort)
-        r = one_column(row, wish->sort, &c->sort, why, size);
+        r = one_column(c, row, wish->sort, &c->sort, why, size);
     c->value = COLUMNS_ROW;
-    if (r == 0 && value)
-        r = one_column(row, value, &c->value, why, size);
-    return r == 0 && !value ? no_name_twice(c, why, size) : r;
+    return r == 0 && value ? one_column(c, row, value, &c->value, why, size) : r;
 }
 
 static int column_number(const char *text, size_t otherwise, size_t n_cells, size_t *ret)
@@ -301,12 +338,22 @@ static bool must_be_data(const struct csv *row, bool is_only_row)
     return is_only_row;
 }
 
+/* pandas and R write their index as a first column without a name. */
+static bool has_index(const struct csv *row)
+{
+    return csv_trimmed(csv_cell(row, 0)).len == 0;
+}
+
 static int ask_for_names(const struct csv *row, const struct columns_wish *wish, char *why,
                          size_t size)
 {
     if (wish->key)
-        snprintf(why, size, "no column is named %s. The first row is %s", wish->key,
-                 list_names(row).s);
+        snprintf(why, size, "no column is named %s. The first row is %s%s%s", wish->key,
+                 list_names(row).s,
+                 has_index(row) ? ". --key '' names a first column without a name" : "",
+                 columns_is_number(wish->key, csv_n_cells(row))
+                     ? ". Columns have numbers only with --no-header"
+                     : "");
     else
         snprintf(why, size,
                  "which column is the key? The first row is %s. If that is the header, name the "
@@ -323,7 +370,24 @@ static int take_first_row(struct columns *c, const struct csv *row, const struct
     if (wish->no_header ||
         (!wish->key && !wish->value && csv_n_cells(row) == 2 && must_be_data(row, is_only_row)))
         return take_numbers(c, row, wish, why, size);
+    if (columns_is_number(wish->key, 0) && has_index(row) &&
+        2 * n_filled(row) >= csv_n_cells(row)) {
+        struct columns_wish by_index = *wish;
+
+        by_index.key = "";
+        return take_header(c, row, &by_index, why, size);
+    }
     return ask_for_names(row, wish, why, size);
+}
+
+/* Whether a row above the one that has the name of the key is a title. A small number is also in
+ * many records, so it does not make a title of what may be the real header. */
+static bool is_title(const struct csv *row, const struct shape *shape,
+                     const struct columns_wish *wish)
+{
+    if (columns_is_number(wish->key, shape->n_cells) && (n_filled(row) > 1 || has_index(row)))
+        return false;
+    return n_filled(row) < shape->n_cells;
 }
 
 static int refuse_separator(char separator, char *why, size_t size)
@@ -355,10 +419,9 @@ static int find_first(struct columns *c, const struct columns_wish *wish, struct
         if (shape.has_header && is_header(&rows.csv, wish)) {
             is_found = true;
             r = take_header(c, &rows.csv, wish, why, size);
-            c->n_skip++;
             break;
         }
-        if (shape.has_header && n_filled(&rows.csv) < shape.n_cells && ++n_titles < LOOK_TITLES)
+        if (shape.has_header && is_title(&rows.csv, &shape, wish) && ++n_titles < LOOK_TITLES)
             continue;
         if (!shape.has_header && csv_n_cells(&rows.csv) < 2)
             continue; /* a title */
@@ -399,10 +462,13 @@ int columns_find(struct columns *c, const struct columns_wish *wish, struct slic
 
 void columns_deinit(struct columns *c)
 {
-    for (size_t i = 0; c->names && i < c->n_columns; i++)
+    for (size_t i = 0; c->names && i < c->n_columns; i++) {
+        free(c->headings[i]);
         free(c->names[i]);
+    }
+    free(c->headings);
     free(c->names);
-    c->names = NULL;
+    c->headings = c->names = NULL;
 }
 
 /* ---- records ------------------------------------------------------------------------------- */
@@ -416,7 +482,7 @@ static struct slice cell_at(const struct csv *row, size_t i)
 /* An empty cell without a name comes from a separator at the end of each line. */
 static bool is_member(const struct columns *c, const struct csv *row, size_t i)
 {
-    return *c->names[i] || cell_at(row, i).len > 0;
+    return *c->headings[i] || cell_at(row, i).len > 0;
 }
 
 /* Why the row cannot be stored as JSON, or NULL. */
@@ -426,7 +492,7 @@ static const char *fault_of_members(const struct columns *c, const struct csv *r
 
     for (size_t i = 0; i < c->n_columns; i++) {
         if (!*c->names[i] && is_member(c, row, i) && n_nameless++ > 0)
-            return "several cells in columns without a name";
+            return COLUMNS_NAMELESS;
         if (c->types && !types_fits(c->types, i, cell_at(row, i)))
             return c->types->why.s;
     }
@@ -477,7 +543,7 @@ static size_t last_stored(const struct columns *c)
 static bool is_header_again(const struct columns *c, const struct csv *row)
 {
     for (size_t i = 0; i < c->n_columns; i++) {
-        if (!slice_equal(csv_trimmed(cell_at(row, i)), slice_str(c->names[i])))
+        if (!slice_equal(csv_trimmed(cell_at(row, i)), slice_str(c->headings[i])))
             return false;
     }
     return c->n_columns > 0;
@@ -559,6 +625,18 @@ static void remark_left_out(const struct columns *c, const struct csv *row, stru
         remarks_add(remarks, REMARK_LEFT_OUT);
 }
 
+/* The last row of many spreadsheets. As a record it doubles every sum. */
+static bool is_total(struct slice cell)
+{
+    static const char *const words[] = {"total", "totals", "subtotal", "grand total", "sum"};
+
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+        if (is_named(cell, words[i]))
+            return true;
+    }
+    return false;
+}
+
 static void remark_on(const struct columns *c, const struct csv *row, const struct line_record *r,
                       struct remarks *remarks)
 {
@@ -568,6 +646,10 @@ static void remark_on(const struct columns *c, const struct csv *row, const stru
         remarks_add(remarks, REMARK_SWALLOWED);
     if (csv_trimmed(r->key).len < r->key.len || csv_trimmed(r->sort_key).len < r->sort_key.len)
         remarks_add(remarks, REMARK_BLANK);
+    if (c->value == COLUMNS_ROW && is_total(r->key)) {
+        remarks_add(remarks, REMARK_TOTAL);
+        remarks_name(remarks, REMARK_TOTAL, r->key);
+    }
     remark_left_out(c, row, remarks);
 }
 
@@ -586,6 +668,11 @@ int columns_record(const struct columns *c, const struct csv *row, struct buf *s
     if (c->value == COLUMNS_ROW)
         r = row_as_json(c, row, scratch, ret_why);
     ret->value = c->value == COLUMNS_ROW ? buf_slice(scratch) : cell_at(row, c->value);
+    if (r == 0 && c->types) {
+        ret->key = types_key(c->types, c->key, ret->key);
+        if (c->sort != COLUMNS_NONE)
+            ret->sort_key = types_key(c->types, c->sort, ret->sort_key);
+    }
     if (r == 0)
         remark_on(c, row, ret, remarks);
     return r;

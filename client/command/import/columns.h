@@ -22,13 +22,17 @@ struct columns_wish {
 #define COLUMNS_ROW SIZE_MAX  /* as `value`: store the whole row as a JSON object */
 #define COLUMNS_NONE SIZE_MAX /* as `sort`: records have no sort key */
 
+/* Why a row is refused before columns_name_all. */
+#define COLUMNS_NAMELESS "several cells in columns without a name: give them names in the header"
+
 struct columns {
     char separator;
     bool skips_blanks; /* the first row has a blank behind each separator */
     bool has_sep_line; /* the first line names the separator */
     uint64_t n_skip;   /* rows before the records: titles and the header */
     size_t n_columns;  /* of the header, or 0 */
-    char **names;      /* from the header */
+    char **headings;   /* the cells of the header */
+    char **names;      /* the same, but a repeated one has a number behind it, as tel_2 */
     size_t key, sort, value;
     struct types *types; /* for COLUMNS_ROW; the caller may set it. NULL: all cells are text */
 };
@@ -37,7 +41,12 @@ struct columns {
  * -ERR_NO_MEMORY; -ERR_BAD_REQUEST with a sentence in `why` that names the option to give. */
 int columns_find(struct columns *c, const struct columns_wish *wish, struct slice text, bool is_all,
                  char *why, size_t size);
+/* Names the columns without a name by their numbers, as column_3. 0 or -ERR_NO_MEMORY. */
+int columns_name_all(struct columns *c);
 void columns_deinit(struct columns *c);
+
+/* True if the option may mean a column by its place, counted from 0 or 1. */
+bool columns_is_number(const char *option, size_t n_columns);
 
 /* True if the row spans lines and is shorter than the header, as when a quote that was meant as a
  * character has swallowed rows. Not so if it has all cells that are stored, and no separator in

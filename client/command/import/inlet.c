@@ -53,6 +53,14 @@ static int take_wish(struct inlet *in)
         in->wish.columns.separator = separator[1] ? '\t' : separator[0];
     if (opt->of[OPT_TYPES] && types_init(&in->types, opt->of[OPT_TYPES]) < 0)
         return report_usage(in->cli, "--types %s: %s", opt->of[OPT_TYPES], in->types.why.s);
+    if (opt->of[OPT_NULL] && !opt->of[OPT_TYPES])
+        return report_usage(in->cli, "--null needs --types: without it all cells are text");
+    if (opt->is_repeated[OPT_NULL])
+        return report_usage(in->cli, "give --null once, with commas between the words");
+    if (opt->is_repeated[OPT_TYPES])
+        report("%s: only the last --types counts. Give one, with commas between its parts.",
+               in->cli->verb->name);
+    in->types.nulls = opt->of[OPT_NULL];
     return CLI_OK;
 }
 
@@ -135,24 +143,6 @@ static bool look_needs_more(const struct inlet *in, struct json_end *first)
     return in->is_file || !look_is_enough(&in->wish, buf_slice(&in->text));
 }
 
-/* NULL, or why the file is refused. */
-static const char *bind_types(struct inlet *in)
-{
-    struct columns *c = &in->look.format.columns;
-
-    if (!in->types.option || in->text.len == 0)
-        return NULL;
-    if (in->look.format.kind == FORMAT_JSON)
-        return "JSON has its own types, and is stored as it is written: leave --types out";
-    if (c->value != COLUMNS_ROW)
-        return "--types is for rows that are stored as JSON: it needs a table with a header, and "
-               "--key without --value";
-    if (types_bind(&in->types, c->names, c->n_columns) < 0)
-        return in->types.why.s;
-    c->types = &in->types;
-    return NULL;
-}
-
 int inlet_begin(struct inlet *in)
 {
     struct json_end first = {0};
@@ -176,7 +166,7 @@ int inlet_look(struct inlet *in, const char *after)
                           format_kind_of(&in->wish, buf_slice(&in->text)) == FORMAT_EXPORT &&
                           format_lines_end_with_cr(buf_slice(&in->text)) && !each_line_has_cr(in);
     if (look_at(&in->look, &in->wish, buf_slice(&in->text), in->is_end, in->source.had_mark) == 0)
-        why = bind_types(in);
+        why = look_at_types(&in->look, &in->wish, &in->types, buf_slice(&in->text), in->is_end);
     if (why)
         return report_exit(CLI_ERROR, "%s: %s: %s.%s", verb, in->name, why, after);
     for (uint64_t i = 0; i < in->look.n_notes; i++) {

@@ -14,7 +14,8 @@
 
 /* The options that say how a file is read; OPT_JSONL does too. */
 #define OPTS_OF_INLET                                                                              \
-    OPT_FORMAT, OPT_KEY, OPT_SORT, OPT_VALUE, OPT_TYPES, OPT_NO_HEADER, OPT_SEPARATOR, OPT_ENCODING
+    OPT_FORMAT, OPT_KEY, OPT_SORT, OPT_VALUE, OPT_TYPES, OPT_NULL, OPT_NO_HEADER, OPT_SEPARATOR,   \
+        OPT_ENCODING
 
 /* The caller sets the first four, and zeroes the rest. */
 struct inlet {

@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "client/command/import/advice.h"
 #include "client/command/import/reader.h"
 #include "client/command/import/repeats.h"
 #include "client/command/text/text.h"
@@ -40,7 +41,7 @@ struct trial {
     char why[100], members[200];                /* of the first unreadable record */
     char first_members[200];                    /* of the first record, readable or not */
     bool is_header, is_quoted, has_tab, has_cr; /* seen in the records read */
-    bool has_value, has_binary_key, has_binary_value, lacks_base64;
+    bool has_value, has_binary_key, has_binary_value, lacks_base64, lacks_names;
     enum json_origin origin; /* the store whose members it has, whether it is decoded or not */
 };
 
@@ -96,6 +97,7 @@ static bool on_mistake(void *ctx, uint64_t line, const char *why, struct slice s
     if (t->n_good + t->n_bad == 0)
         json_member_names(source, t->first_members, sizeof(t->first_members));
     t->lacks_base64 = t->lacks_base64 || strstr(why, "not base64") == why;
+    t->lacks_names = t->lacks_names || !strcmp(why, COLUMNS_NAMELESS);
     if (t->n_bad++ == 0) {
         t->first_bad = line;
         snprintf(t->why, sizeof(t->why), "%s", why);
@@ -220,6 +222,23 @@ static bool has_lines(struct slice text, uint64_t n)
     return first_lines(text, n).len > 0;
 }
 
+/* The text from which a table's details are decided. Of a stream, more than its first lines may or
+ * may not have arrived. */
+static struct slice sample_of(const struct format_wish *wish, struct slice text)
+{
+    if (wish->is_stream && has_lines(text, LOOK_LINES))
+        return first_lines(text, LOOK_LINES);
+    return slice_of(text.data, text.len < LOOK_BYTES ? text.len : LOOK_BYTES);
+}
+
+static void try_sample(struct trial *t, const struct format *format, const struct format_wish *wish,
+                       struct slice text, bool is_all)
+{
+    struct slice sample = sample_of(wish, text);
+
+    try_it(t, format, sample, is_all && sample.len == text.len);
+}
+
 static bool on_first_record(void *ctx, uint64_t line, const struct line_record *r,
                             struct slice source)
 {
@@ -300,15 +319,13 @@ static int guess_sort(struct format *f, const struct format_wish *wish, struct s
 {
     struct repeated repeated = {0};
     struct reader_to to = {.record = on_keys, .mistake = on_no_record, .ctx = &repeated};
-    struct slice sample = slice_of(text.data, text.len < LOOK_BYTES ? text.len : LOOK_BYTES);
+    struct slice sample = sample_of(wish, text);
     size_t column = sort_column(&f->columns);
     struct reader reader;
     int r;
 
     if (wish->columns.key || column == COLUMNS_NONE)
         return 0;
-    if (wish->is_stream && has_lines(text, LOOK_LINES))
-        sample = first_lines(text, LOOK_LINES); /* more may or may not have arrived */
     r = repeats_init(&repeated.with);
     if (r == 0)
         r = repeats_init(&repeated.without);
@@ -323,6 +340,93 @@ static int guess_sort(struct format *f, const struct format_wish *wish, struct s
     repeats_deinit(&repeated.with);
     repeats_deinit(&repeated.without);
     return r;
+}
+
+/* ---- names and types of columns ------------------------------------------------------------ */
+
+/* One cell without a name is the member "". Several in a row need names. 0 or -ERR_NO_MEMORY. */
+static int name_columns(struct format *f, const struct format_wish *wish, struct slice text,
+                        bool is_all)
+{
+    size_t n_nameless = 0;
+    struct trial t;
+
+    for (size_t i = 0; i < f->columns.n_columns; i++)
+        n_nameless += !*f->columns.names[i];
+    if (n_nameless < 2)
+        return 0;
+    try_sample(&t, f, wish, text, is_all);
+    return t.lacks_names ? columns_name_all(&f->columns) : 0;
+}
+
+static void note_names(struct look *l, const char *key)
+{
+    const struct columns *c = &l->format.columns;
+    struct text renamed = {""};
+
+    for (size_t i = 0; i < c->n_columns; i++) {
+        if (strcmp(c->names[i], c->headings[i]) != 0)
+            text_append(&renamed, "%s%s", *renamed.s ? ", " : "", c->names[i]);
+    }
+    if (*renamed.s)
+        note(warning(l), "columns whose names are repeated or empty are named %s",
+             text_shown(slice_str(renamed.s), 200).s);
+    if (c->n_columns > 0 && columns_is_number(key, c->n_columns) && *c->headings[c->key])
+        note(warning(l),
+             "the first row with a cell %s is taken for the header, and is not stored. If it is a "
+             "record, say --no-header",
+             key);
+}
+
+static int try_types(struct look *l, const struct format_wish *wish, struct types *types,
+                     struct slice text, bool is_all)
+{
+    struct format typed = l->format;
+    struct trial t;
+    int r = types_bind(types, typed.columns.names, typed.columns.n_columns);
+
+    typed.columns.types = types;
+    types->is_trial = true;
+    if (r == 0)
+        try_sample(&t, &typed, wish, text, is_all);
+    return r;
+}
+
+/* Numbers need no note: a query tells that it has compared a number with text. */
+static void note_dates(struct look *l, const struct format_wish *wish, struct slice text,
+                       bool is_all)
+{
+    struct types types;
+    bool is_tried =
+        types_init(&types, "auto") == 0 && try_types(l, wish, &types, text, is_all) == 0;
+
+    for (size_t i = 0; is_tried && i < types.n_columns; i++) {
+        struct text advice = advice_on_dates(&types.columns[i]);
+
+        if (*advice.s)
+            note(warning(l), "the column %s %s", advice_name(&types.columns[i]).s, advice.s);
+    }
+    types_deinit(&types);
+}
+
+const char *look_at_types(struct look *l, const struct format_wish *wish, struct types *types,
+                          struct slice text, bool is_all)
+{
+    bool has_rows = l->format.columns.value == COLUMNS_ROW;
+
+    if (!types->option && has_rows)
+        note_dates(l, wish, text, is_all);
+    if (!types->option || text.len == 0)
+        return NULL;
+    if (l->format.kind == FORMAT_JSON)
+        return "JSON has its own types, and is stored as it is written: leave --types out";
+    if (!has_rows)
+        return "--types is for rows that are stored as JSON: it needs a table with a header, and "
+               "--key without --value";
+    if (try_types(l, wish, types, text, is_all) < 0 || types_settle(types) < 0)
+        return types->why.s;
+    l->format.columns.types = types;
+    return NULL;
 }
 
 /* ---- what it means ------------------------------------------------------------------------- */
@@ -521,6 +625,8 @@ int look_at(struct look *l, const struct format_wish *wish, struct slice text, b
     r = format_find(&l->format, wish, text, is_all, l->why, sizeof(l->why));
     if (r == 0)
         r = guess_sort(&l->format, wish, text, is_all);
+    if (r == 0)
+        r = name_columns(&l->format, wish, text, is_all);
     if (r == -ERR_NO_MEMORY)
         snprintf(l->why, sizeof(l->why), "out of memory");
     if (r < 0)
@@ -554,6 +660,7 @@ int look_at(struct look *l, const struct format_wish *wish, struct slice text, b
         note_columns(l, &t, wish->columns.no_header);
     else
         note_json(l, &t, &arrays, text);
+    note_names(l, wish->columns.key);
     return 0;
 }
 

@@ -11,7 +11,7 @@
 #include "client/command/import/json_text.h"
 
 #define LOOK_BYTES (1u << 20) /* bytes at the start of a file that are checked */
-#define LOOK_NOTES_MAX 6u
+#define LOOK_NOTES_MAX 10u
 
 struct look {
     struct format format;
@@ -36,6 +36,10 @@ bool look_is_within_first(const struct format_wish *wish, struct slice text, str
  * stored. */
 int look_at(struct look *l, const struct format_wish *wish, struct slice text, bool is_all,
             bool had_mark);
+/* After look_at, with the same text: gives a table its types, and tries them on the first rows.
+ * Without --types it only warns of dates that do not sort. NULL, or why the file is refused. */
+const char *look_at_types(struct look *l, const struct format_wish *wish, struct types *types,
+                          struct slice text, bool is_all);
 void look_deinit(struct look *l);
 
 #endif

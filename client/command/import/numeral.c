@@ -15,15 +15,32 @@ static struct slice take_digits(struct slice *text)
     return digits;
 }
 
+static bool take_blank(struct slice *text)
+{
+    /* The last two do not break. */
+    return slice_take_text(text, " ") || slice_take_text(text, "\xc2\xa0") ||
+           slice_take_text(text, "\xe2\x80\xaf");
+}
+
 static bool take_thousands_mark(struct slice *text, enum numeral_style style)
 {
-    /* After the blank: those that do not break, and apostrophes. */
-    static const char *const marks[] = {" ", "\xc2\xa0", "\xe2\x80\xaf", "'", "\xe2\x80\x99"};
-    bool is_taken = slice_take_text(text, style == NUMERAL_COMMA ? "." : ",");
+    return slice_take_text(text, style == NUMERAL_COMMA ? "." : ",") || take_blank(text) ||
+           slice_take_text(text, "'") || slice_take_text(text, "\xe2\x80\x99");
+}
 
-    for (size_t i = 0; !is_taken && i < sizeof(marks) / sizeof(marks[0]); i++)
-        is_taken = slice_take_text(text, marks[i]);
-    return is_taken;
+/* Takes the sign of a text that is not empty. True if it is a minus. */
+static bool take_sign(struct slice *text, enum numeral_style style)
+{
+    uint8_t last = text->data[text->len - 1];
+
+    if (slice_take_text(text, "-") || slice_take_text(text, MINUS_SIGN))
+        return true;
+    if (slice_take_text(text, "+") || style == NUMERAL_PLAIN)
+        return false;
+    if (last != '-' && !(last == ')' && slice_take_text(text, "(")))
+        return false;
+    text->len--;
+    return true;
 }
 
 /* Copies the digits before the fraction: at least one, and no needless 0. NULL: a group of
@@ -56,10 +73,8 @@ size_t numeral_json(struct slice text, enum numeral_style style, uint8_t ret[NUM
 
     if (text.len == 0 || text.len > NUMERAL_BYTES_MAX)
         return 0;
-    if (slice_take_text(&text, "-") || slice_take_text(&text, MINUS_SIGN))
+    if (take_sign(&text, style))
         *to++ = '-';
-    else
-        slice_take_text(&text, "+");
     len = text.len;
     to = copy_whole(&text, style, to);
     has_whole = text.len < len;
@@ -73,4 +88,53 @@ size_t numeral_json(struct slice text, enum numeral_style style, uint8_t ret[NUM
     if (decimal_read(slice_of(ret, len), &number) != len || __builtin_isinf(datum_double(&number)))
         return 0;
     return len;
+}
+
+/* The offset behind the last digit; 0: there is none. */
+static size_t end_of_digits(struct slice text)
+{
+    while (text.len > 0 && (text.data[text.len - 1] < '0' || text.data[text.len - 1] > '9'))
+        text.len--;
+    return text.len;
+}
+
+struct slice numeral_unit(struct slice text)
+{
+    static const char *const signs[] = {"US$", "R$", "$", "€", "£", "¥", "₹"};
+    size_t end = text.len > NUMERAL_BYTES_MAX ? 0 : end_of_digits(text);
+
+    if (end == 0)
+        return slice_str("");
+    for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++)
+        if (memmem(text.data, text.len, signs[i], strlen(signs[i])))
+            return slice_str(signs[i]);
+    text = slice_from(text, end);
+    take_blank(&text);
+    return text;
+}
+
+struct slice numeral_without(struct slice text, struct slice unit, uint8_t room[NUMERAL_BYTES_MAX])
+{
+    const uint8_t *at = unit.len == 0 || text.len < unit.len || text.len > NUMERAL_BYTES_MAX
+                            ? NULL
+                            : memmem(text.data, text.len, unit.data, unit.len);
+    struct slice before, behind, gap;
+
+    if (!at)
+        return text;
+    before = slice_of(text.data, (size_t)(at - text.data));
+    behind = slice_from(text, before.len + unit.len);
+    if (end_of_digits(before) > 0 && end_of_digits(behind) > 0)
+        return text;
+    for (gap = slice_from(before, end_of_digits(before)); gap.len > 0; gap = slice_from(gap, 1)) {
+        struct slice rest = gap;
+
+        if (take_blank(&rest) && rest.len == 0) {
+            before.len -= gap.len;
+            break;
+        }
+    }
+    while (take_blank(&behind))
+        continue;
+    return slice_of(room, (size_t)(slice_put(slice_put(room, before), behind) - room));
 }

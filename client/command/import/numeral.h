@@ -7,9 +7,10 @@
 /* A longer text is no number that a table holds. */
 #define NUMERAL_BYTES_MAX 100u
 
+/* In the last two, blanks or apostrophes may part the thousands too, and (5) and 5- are -5. */
 enum numeral_style {
     NUMERAL_PLAIN, /* 1234.5 */
-    NUMERAL_POINT, /* 1,234.5; in these two, blanks or apostrophes may part the thousands too */
+    NUMERAL_POINT, /* 1,234.5 */
     NUMERAL_COMMA  /* 1.234,5 */
 };
 
@@ -17,5 +18,10 @@ enum numeral_style {
  * this style, or no double is that large. */
 size_t numeral_json(struct slice text, enum numeral_style style,
                     uint8_t ret[NUMERAL_BYTES_MAX + 1]);
+
+/* What may be the unit of a number: a currency sign, or else what follows the last digit. */
+struct slice numeral_unit(struct slice text);
+/* The text without the unit before or behind its digits, in `room`; else the text itself. */
+struct slice numeral_without(struct slice text, struct slice unit, uint8_t room[NUMERAL_BYTES_MAX]);
 
 #endif

@@ -18,6 +18,7 @@ enum remark_kind {
     REMARK_SWALLOWED, /* a row with a quoted cell whose lines look like rows */
     REMARK_BLANK,     /* a row whose key or sort key has a blank at an end */
     REMARK_NO_VALUE,  /* an object whose missing value is taken as empty */
+    REMARK_TOTAL,     /* a row whose key is a word like Total */
     REMARK_KINDS
 };
 

@@ -125,7 +125,7 @@ static void report_left_out(const struct summary *s)
            text_count(r->first_line).s);
 }
 
-/* Short rows and swallowed ones are told of with -q too: data may be lost. */
+/* Short rows, swallowed ones and totals are told of with -q too: results may be wrong. */
 static void report_remarks(const struct summary *s)
 {
     static const struct {
@@ -142,12 +142,15 @@ static void report_remarks(const struct summary *s)
                           " The blank is a part of it."},
         [REMARK_NO_VALUE] = {"no value, or null in place of base64", "record",
                              " The value is taken as empty."},
+        [REMARK_TOTAL] = {"may be a row of totals, and is stored like the others: ", "row",
+                          " A query counts it and adds it to sums; `quoit del` removes it."},
     };
 
     for (size_t i = 0; i < REMARK_KINDS; i++) {
         const struct remark *r = &s->remarks->of[i];
 
-        if (r->n == 0 || (s->cli->quiet && i != REMARK_SHORT && i != REMARK_SWALLOWED))
+        if (r->n == 0 ||
+            (s->cli->quiet && i != REMARK_SHORT && i != REMARK_SWALLOWED && i != REMARK_TOTAL))
             continue;
         if (i == REMARK_LEFT_OUT)
             report_left_out(s);

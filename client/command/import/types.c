@@ -1,14 +1,20 @@
 /* types: see types.h. */
 #include "client/command/import/types.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <strings.h>
 
 #include "client/command/import/csv.h"
 #include "client/command/import/numeral.h"
 #include "client/command/text/typed.h"
+#include "proto/chars.h"
 #include "proto/err.h"
 #include "proto/query/datum.h"
+
+/* Serial numbers of the years 1930 to 2099. */
+#define LIKE_SERIAL_MIN 10959
+#define LIKE_SERIAL_MAX 73050
 
 static const struct {
     const char *word;
@@ -21,11 +27,51 @@ static const struct {
     [TYPE_POINT] = {"decimal-point", "a number like 1,234.5", NUMERAL_POINT},
     [TYPE_COMMA] = {"decimal-comma", "a number like 1.234,5", NUMERAL_COMMA},
     [TYPE_BOOLEAN] = {"boolean", "true or false, yes or no, 1 or 0"},
+    [TYPE_DATE] = {"date", "a date that is clear without date-dmy or date-mdy"},
+    [TYPE_DMY] = {"date-dmy", "a date like 31/12/2024"},
+    [TYPE_MDY] = {"date-mdy", "a date like 12/31/2024"},
+    [TYPE_SERIAL] = {"date-serial", "a serial date like 45657"},
+    [TYPE_TRIMMED] = {"trimmed"},
 };
+
+/* What R, pandas, databases, spreadsheets and people write for a missing value. The first
+ * NULL_WORDS_UNCLEAR of them are also ordinary text. */
+#define NULL_WORDS_UNCLEAR 8
+static const char *const null_words[] = {
+    "-",   "--",   ".",       "..",      "?",     "None",  "none",   "nil",   "NA",
+    "N/A", "n/a",  "n.a.",    "NaN",     "nan",   "NaT",   "<NA>",   "NULL",  "null",
+    "\\N", "#N/A", "#DIV/0!", "#VALUE!", "#REF!", "#NUM!", "#NAME?", "#NULL!"};
+#define N_NULL_WORDS (sizeof(null_words) / sizeof(null_words[0]))
+_Static_assert(N_NULL_WORDS <= 32, "each has a bit in types_hints.null_words");
 
 const char *types_word(enum type type)
 {
     return kinds[type].word;
+}
+
+struct text types_null_words(uint32_t bits)
+{
+    struct text words = {""};
+
+    for (size_t i = 0; i < N_NULL_WORDS; i++)
+        if (bits >> i & 1)
+            text_append(&words, "%s%s", *words.s ? "," : "", null_words[i]);
+    return words;
+}
+
+/* The cell's bit for types_null_words, or 0. */
+static uint32_t null_word_of(struct slice cell)
+{
+    for (size_t i = 0; cell.len > 0 && i < N_NULL_WORDS; i++)
+        if (cell.data[0] == (uint8_t)null_words[i][0] &&
+            slice_equal(cell, slice_str(null_words[i])))
+            return 1u << i;
+    return 0;
+}
+
+static bool is_numeric(enum type type)
+{
+    return type == TYPE_NUMBER || type == TYPE_POINT || type == TYPE_COMMA;
 }
 
 static bool is_word(struct slice s, const char *word)
@@ -36,27 +82,45 @@ static bool is_word(struct slice s, const char *word)
 /* ---- the option ---------------------------------------------------------------------------- */
 
 struct wish {
-    bool is_default; /* `auto`, for all columns that are not named */
-    struct slice name;
+    bool is_default; /* `auto` or a style, for all columns that are not named */
+    struct slice name, unit;
     enum type type;
 };
+
+static enum type type_named(const char *word, size_t len)
+{
+    enum type type = 0;
+
+    while (type < TYPES && !is_word(csv_trimmed(slice_of(word, len)), kinds[type].word))
+        type++;
+    return type;
+}
 
 /* Takes the next part of the option, and the comma behind it. A name may have commas, but no =. */
 static bool take_wish(const char **rest, struct wish *ret)
 {
     const char *word = *rest, *equals = strchr(word, '=');
     size_t len = strcspn(word, ",");
+    enum type type = type_named(word, len);
 
-    *ret = (struct wish){.is_default = is_word(csv_trimmed(slice_of(word, len)), "auto")};
+    *ret = (struct wish){.type = type,
+                         .is_default = type == TYPE_AUTO || type == TYPE_POINT ||
+                                       type == TYPE_COMMA || type == TYPE_DMY || type == TYPE_MDY};
     if (!ret->is_default) {
+        size_t type_len;
+
         if (!equals)
             return false;
         ret->name = csv_trimmed(slice_of(word, (size_t)(equals - word)));
         word = equals + 1;
         len = strcspn(word, ",");
+        type_len = strcspn(word, ",:");
+        ret->type = type_named(word, type_len);
+        if (type_len < len && !is_numeric(ret->type))
+            return false;
+        if (type_len < len)
+            ret->unit = csv_trimmed(slice_of(word + type_len + 1, len - type_len - 1));
     }
-    while (ret->type < TYPES && !is_word(csv_trimmed(slice_of(word, len)), kinds[ret->type].word))
-        ret->type++;
     *rest = word + len + (word[len] == ',');
     return ret->type < TYPES;
 }
@@ -66,9 +130,12 @@ int types_init(struct types *t, const char *option)
     struct wish wish;
 
     *t = (struct types){.option = option};
-    while (take_wish(&option, &wish))
+    while (take_wish(&option, &wish)) {
+        if (wish.is_default && wish.type != TYPE_AUTO)
+            *(is_numeric(wish.type) ? &t->numbers : &t->dates) = wish.type;
         if (!*option)
             return 0;
+    }
     t->why = text_format("give auto, or COLUMN=TYPE, or both, as in auto,zip=text. TYPE is one of");
     for (size_t i = 0; i < TYPES; i++)
         text_append(&t->why, "%s %s", i > 0 ? "," : "", kinds[i].word);
@@ -123,6 +190,46 @@ int types_bind(struct types *t, char *const *names, size_t n_names)
         if (!column)
             return refuse_name(t, wish.name);
         column->type = wish.type;
+        column->unit = wish.unit;
+    }
+    return 0;
+}
+
+enum type types_date_order(const struct types_hints *h)
+{
+    if ((h->day_first.n > 0) != (h->month_first.n > 0))
+        return h->day_first.n > 0 ? TYPE_DMY : TYPE_MDY;
+    return h->day_first.n > 0 || h->unclear.n > 0 ? TYPES : TYPE_DATE;
+}
+
+static int ask_for_order(struct types *t, const struct types_column *c)
+{
+    const struct types_hints *h = &c->hints;
+    const struct types_count *first = h->day_first.n > 0 ? &h->day_first : &h->unclear;
+    struct text name = text_shown(slice_str(c->name), 60);
+
+    t->why = text_format("does the day or the month come first in the column %s? Line %s has %s",
+                         name.s, text_count(first->line).s, first->example);
+    if (h->month_first.n > 0)
+        text_append(&t->why, ", but line %s has %s", text_count(h->month_first.line).s,
+                    h->month_first.example);
+    text_append(&t->why, ". Give %s=%s or %s=%s in --types", name.s, kinds[TYPE_DMY].word, name.s,
+                kinds[TYPE_MDY].word);
+    return -ERR_BAD_REQUEST;
+}
+
+int types_settle(struct types *t)
+{
+    t->is_trial = false;
+    for (size_t i = 0; i < t->n_columns; i++) {
+        struct types_column *c = &t->columns[i];
+        enum type type = c->type;
+
+        if (type == TYPE_DATE)
+            type = t->dates != TYPE_TEXT ? t->dates : types_date_order(&c->hints);
+        if (type == TYPES)
+            return ask_for_order(t, c);
+        *c = (struct types_column){.name = c->name, .type = type, .unit = c->unit};
     }
     return 0;
 }
@@ -137,43 +244,109 @@ void types_deinit(struct types *t)
 
 struct reading {
     enum became became;
-    struct slice json; /* unless it is text */
+    bool fits;
+    struct slice json; /* of text: its characters */
+    struct date date;  /* empty, unless the cell is converted to one */
     uint8_t digits[NUMERAL_BYTES_MAX + 1];
 };
 
-static void set_boolean(struct reading *r, bool is_true)
+static bool is_null(const struct types *t, struct slice cell)
 {
-    r->became = BECAME_BOOLEAN;
-    r->json = slice_str(is_true ? "true" : "false");
+    for (const char *word = t->nulls; word && *word;) {
+        size_t len = strcspn(word, ",");
+
+        if (slice_equal(cell, csv_trimmed(slice_of(word, len))))
+            return true;
+        word += len + (word[len] == ',');
+    }
+    return cell.len == 0;
+}
+
+static bool set(struct reading *r, enum became became, struct slice json)
+{
+    r->became = became;
+    r->json = json;
+    return true;
+}
+
+static bool read_boolean(struct slice cell, struct reading *r)
+{
+    static const char *const words[] = {"false", "true", "f", "t", "no", "yes", "n", "y", "0", "1"};
+
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+        if (is_word(cell, words[i]))
+            return set(r, BECAME_BOOLEAN, slice_str(words[i % 2]));
+    return false;
+}
+
+static bool read_date(enum type type, struct slice cell, struct reading *r)
+{
+    struct date date, other;
+    bool is = type == TYPE_SERIAL ? date_read_serial(cell, &date)
+                                  : date_read(cell, type != TYPE_MDY, &date);
+
+    if (type == TYPE_DATE && date_read(cell, false, &other)) {
+        is = !is || !strcmp(date.iso, other.iso);
+        date = other;
+    }
+    if (!is)
+        return false;
+    r->date = date;
+    return set(r, BECAME_TEXT, slice_str(r->date.iso));
+}
+
+static struct slice digits_of(enum type type, struct slice cell, struct reading *r)
+{
+    return slice_of(r->digits, numeral_json(cell, kinds[type].style, r->digits));
+}
+
+static void read_auto(const struct types *t, struct slice cell, struct reading *r)
+{
+    struct quoit_value value = typed_read(cell);
+    struct slice number = cell;
+
+    if (value.kind == QUOIT_VALUE_BOOL) {
+        read_boolean(cell, r);
+        return;
+    }
+    if (t->numbers != TYPE_TEXT) {
+        bool is_code =
+            cell.data[0] == '+' || (cell.len > 1 && cell.data[0] == '0' && isdigit(cell.data[1]));
+
+        number = is_code ? slice_str("") : digits_of(t->numbers, cell, r);
+        value = typed_read(number);
+    }
+    if (value.kind != QUOIT_VALUE_STRING)
+        set(r, BECAME_NUMBER, number);
+    else if (t->dates != TYPE_TEXT)
+        read_date(t->dates, cell, r);
 }
 
 /* A cell that does not fit its type is text. */
-static void read_cell(enum type type, struct slice cell, struct reading *r)
+static void read_cell(const struct types *t, const struct types_column *c, struct slice cell,
+                      struct reading *r)
 {
-    static const char *const booleans[] = {"false", "true", "f", "t", "no",
-                                           "yes",   "n",    "y", "0", "1"};
+    uint8_t room[NUMERAL_BYTES_MAX];
 
-    r->became = BECAME_TEXT;
-    r->json = cell = csv_trimmed(cell);
-    if (type == TYPE_TEXT)
+    r->fits = set(r, BECAME_TEXT, cell);
+    r->date.iso[0] = '\0';
+    cell = csv_trimmed(cell);
+    if (c->type == TYPE_TEXT)
         return;
-    if (cell.len == 0) {
-        r->became = BECAME_NULL;
-        r->json = slice_str("null");
-    } else if (type == TYPE_AUTO) {
-        struct quoit_value value = typed_read(cell);
+    if (is_null(t, cell)) {
+        set(r, BECAME_NULL, slice_str("null"));
+    } else if (c->type == TYPE_AUTO) {
+        read_auto(t, cell, r);
+    } else if (c->type == TYPE_TRIMMED) {
+        r->json = cell;
+    } else if (c->type == TYPE_BOOLEAN) {
+        r->fits = read_boolean(cell, r);
+    } else if (is_numeric(c->type)) {
+        struct slice number = digits_of(c->type, numeral_without(cell, c->unit, room), r);
 
-        if (value.kind == QUOIT_VALUE_BOOL)
-            set_boolean(r, value.integer);
-        else if (value.kind != QUOIT_VALUE_STRING)
-            r->became = BECAME_NUMBER;
-    } else if (type == TYPE_BOOLEAN) {
-        for (size_t i = 0; i < sizeof(booleans) / sizeof(booleans[0]); i++)
-            if (is_word(cell, booleans[i]))
-                set_boolean(r, i % 2);
+        r->fits = number.len > 0 && set(r, BECAME_NUMBER, number);
     } else {
-        r->json = slice_of(r->digits, numeral_json(cell, kinds[type].style, r->digits));
-        r->became = r->json.len > 0 ? BECAME_NUMBER : BECAME_TEXT;
+        r->fits = read_date(c->type, cell, r);
     }
 }
 
@@ -182,14 +355,19 @@ bool types_fits(struct types *t, size_t column, struct slice cell)
     const struct types_column *c = &t->columns[column];
     struct reading r;
 
-    if (!kinds[c->type].wants)
+    if (!kinds[c->type].wants || t->is_trial)
         return true;
-    read_cell(c->type, cell, &r);
-    if (r.became == BECAME_TEXT)
-        t->why = text_format("%s is %s, and not %s", text_shown(slice_str(c->name), 24).s,
-                             text_shown(cell, 24).s, kinds[c->type].wants);
-    return r.became != BECAME_TEXT;
+    read_cell(t, c, cell, &r);
+    if (r.fits)
+        return true;
+    t->why = text_format("%s is %s, and not %s", text_shown(slice_str(c->name), 24).s,
+                         text_shown(cell, 24).s, kinds[c->type].wants);
+    if (null_word_of(csv_trimmed(cell)))
+        text_append(&t->why, "; --null '%s' makes it null", text_shown(csv_trimmed(cell), 24).s);
+    return false;
 }
+
+/* ---- counts -------------------------------------------------------------------------------- */
 
 static void count(struct types_count *c, struct slice cell, uint64_t line)
 {
@@ -199,33 +377,121 @@ static void count(struct types_count *c, struct slice cell, uint64_t line)
     text_show(cell, c->example, sizeof(c->example));
 }
 
-/* Counts what tells that the numbers of a column are written in another style. */
-static void count_styles(struct types_column *c, const struct reading *r, uint64_t line)
+/* True if `number`, which is the cell or a part of it, has one of the styles. */
+static bool count_styles(struct types_styles *s, struct slice number, struct slice cell,
+                         uint64_t line)
 {
     uint8_t digits[NUMERAL_BYTES_MAX + 1];
+    bool is_point = numeral_json(number, NUMERAL_POINT, digits) > 0;
+    bool is_comma = numeral_json(number, NUMERAL_COMMA, digits) > 0;
 
-    if (r->became == BECAME_NUMBER && memchr(r->json.data, '.', r->json.len)) {
-        if (numeral_json(r->json, NUMERAL_COMMA, digits))
-            count(&c->like_thousands, r->json, line);
-        else
-            c->n_clear_points++;
-    } else if (r->became == BECAME_TEXT && !numeral_json(r->json, NUMERAL_PLAIN, digits)) {
-        if (numeral_json(r->json, NUMERAL_POINT, digits))
-            count(&c->with_point, r->json, line);
-        if (numeral_json(r->json, NUMERAL_COMMA, digits))
-            count(&c->with_comma, r->json, line);
+    if (is_point)
+        count(&s->point, cell, line);
+    if (is_comma)
+        count(&s->comma, cell, line);
+    return is_point || is_comma;
+}
+
+static void count_unit(struct types_hints *h, struct slice cell, uint64_t line)
+{
+    struct slice unit = numeral_unit(cell);
+    uint8_t room[NUMERAL_BYTES_MAX];
+
+    if (unit.len == 0 || unit.len > TYPES_UNIT_BYTES || memchr(unit.data, ',', unit.len) ||
+        (*h->unit && !slice_equal(unit, slice_str(h->unit))))
+        return;
+    if (count_styles(&h->with_unit, numeral_without(cell, unit, room), cell, line))
+        chars_copy(h->unit, sizeof(h->unit), unit);
+}
+
+/* True if the cell is a date. */
+static bool count_date(struct types_hints *h, struct slice cell, uint64_t line)
+{
+    struct date dmy, mdy;
+    bool is_dmy = date_read(cell, true, &dmy), is_mdy;
+
+    if (is_dmy && slice_begins(slice_str(dmy.iso), cell)) { /* it may lack the seconds */
+        h->n_iso_dates++;
+        return true;
     }
+    is_mdy = date_read(cell, false, &mdy);
+    if (!is_dmy && !is_mdy)
+        return false;
+    count(&h->dates, cell, line);
+    if (is_dmy != is_mdy)
+        count(is_dmy ? &h->day_first : &h->month_first, cell, line);
+    else if (strcmp(dmy.iso, mdy.iso) != 0)
+        count(&h->unclear, cell, line);
+    return true;
+}
+
+static void count_text(const struct types *t, struct types_hints *h, struct slice whole,
+                       uint64_t line)
+{
+    struct slice cell = csv_trimmed(whole);
+    uint32_t word = null_word_of(cell);
+    uint8_t digits[NUMERAL_BYTES_MAX + 1];
+
+    if (word) {
+        count(&h->nulls, cell, line);
+        h->null_words |= word;
+        h->has_clear_null |= word >> NULL_WORDS_UNCLEAR != 0;
+        return;
+    }
+    if (cell.len < whole.len)
+        count(&h->padded, cell, line);
+    /* 007 is a code. 1.5 is text only in a file with decimal commas. */
+    if (numeral_json(cell, NUMERAL_PLAIN, digits) &&
+        !(t->numbers == TYPE_COMMA && memchr(cell.data, '.', cell.len)))
+        return;
+    if (!count_styles(&h->marked, cell, cell, line) && !count_date(h, cell, line))
+        count_unit(h, cell, line);
+}
+
+static void count_number(const struct types *t, struct types_hints *h, struct slice number,
+                         uint64_t line)
+{
+    const uint8_t *point = memchr(number.data, '.', number.len);
+    size_t n_whole = point ? (size_t)(point - number.data) : number.len;
+    uint8_t digits[NUMERAL_BYTES_MAX + 1];
+
+    if (n_whole == strlen("45657")) {
+        int64_t days = typed_read(slice_of(number.data, n_whole)).integer;
+
+        h->n_like_serials += days >= LIKE_SERIAL_MIN && days <= LIKE_SERIAL_MAX;
+    }
+    if (!point || t->numbers != TYPE_TEXT)
+        return;
+    if (numeral_json(number, NUMERAL_COMMA, digits))
+        count(&h->like_thousands, number, line);
+    else
+        h->n_clear_points++;
 }
 
 int types_write(struct types *t, size_t column, struct slice cell, uint64_t line, struct buf *out)
 {
     struct types_column *c = &t->columns[column];
-    struct datum text = datum_string(cell);
     struct reading r;
+    struct datum text;
 
-    read_cell(c->type, cell, &r);
+    read_cell(t, c, cell, &r);
     count(&c->became[r.became], cell, line);
-    if (c->type == TYPE_AUTO)
-        count_styles(c, &r, line);
+    c->date = *r.date.iso ? r.date : (struct date){0};
+    if (c->date.has_short_year)
+        count(&c->short_years, cell, line);
+    if (*c->date.iso)
+        c->n_dates++;
+    if (c->type == TYPE_DATE && t->is_trial)
+        count_date(&c->hints, csv_trimmed(cell), line);
+    else if (c->type == TYPE_AUTO && r.became == BECAME_NUMBER)
+        count_number(t, &c->hints, r.json, line);
+    else if (c->type == TYPE_AUTO && r.became == BECAME_TEXT && !*c->date.iso)
+        count_text(t, &c->hints, cell, line);
+    text = datum_string(r.json);
     return r.became == BECAME_TEXT ? datum_print(&text, out) : buf_append_slice(out, r.json);
+}
+
+struct slice types_key(const struct types *t, size_t column, struct slice cell)
+{
+    return *t->columns[column].date.iso ? slice_str(t->columns[column].date.iso) : cell;
 }

@@ -8,6 +8,7 @@
 static char
     said[4096]; /* "key=value " or "key/sort=value " for records, "LINE: why " for mistakes */
 static struct remarks remarks; /* of the last reading */
+static struct types types;     /* with which a table is read, if it has an option */
 
 static bool on_record(void *ctx, uint64_t line, const struct line_record *r, struct slice source)
 {
@@ -49,9 +50,16 @@ static void read_in_pieces(const struct format *format, struct slice text, size_
 
 static void look(struct look *l, const struct format_wish *wish, const char *text)
 {
+    const char *why;
+
     said[0] = '\0';
+    types_deinit(&types);
     if (look_at(l, wish, slice_str(text), true, false) < 0)
-        test_note(said, sizeof(said), "refused: %s", l->why);
+        why = l->why;
+    else
+        why = look_at_types(l, wish, &types, slice_str(text), true);
+    if (why)
+        test_note(said, sizeof(said), "refused: %s", why);
 }
 
 static void check(const struct format_wish *wish, const char *text, const char *expected)
@@ -297,11 +305,63 @@ static void test_no_column_is_lost_for_its_name(void **state)
     struct format_wish file = {.file = "x.csv", .columns = {.key = "id"}};
 
     (void)state;
-    check(&file, "id,tel,tel\n1,2,3\n", "refused: several columns are named tel, so the row");
+    check(&file, "id,t,t,t_2,t\n1,2,3,4,5\nid,t,t,t_2,t\n",
+          "1={\"id\":\"1\",\"t\":\"2\",\"t_3\":\"3\",\"t_2\":\"4\",\"t_4\":\"5\"} "
+          "3: the header again ");
+    check(&file, "id,,\n1,2,\n", "1={\"id\":\"1\",\"\":\"2\"} ");
     check(&file, "id,,\n1,2,\n2,3,4\n",
-          "1={\"id\":\"1\",\"\":\"2\"} 3: several cells in columns without a name ");
-    file.columns.value = "id";
-    check(&file, "id,tel,tel\n1,2,3\n", "1=1 ");
+          "1={\"id\":\"1\",\"column_2\":\"2\"} "
+          "2={\"id\":\"2\",\"column_2\":\"3\",\"column_3\":\"4\"} ");
+    file.columns.value = "tel_2";
+    check(&file, "id,tel,tel,id\n1,2,3,4\n", "1=3 ");
+}
+
+static void test_a_number_as_key_makes_no_record_the_header(void **state)
+{
+    struct format_wish file = {.file = "x.csv", .columns = {.key = "0", .value = "name"}};
+    const char *pandas = ",name,age\n0,Ann,\n1,Bo,28\n";
+
+    (void)state;
+    check(&file, pandas, "0=Ann 1=Bo ");
+    check(&file, ",name\n5,Ann\n", "5=Ann ");
+    check(&file, "id,name,\n0,Ann,x\n", "refused: no column is named 0. The first row is id, name");
+    check(&file, "Report,,\nname,0,1\nAnn,a,b\n", "a=Ann ");
+    file.columns.key = "1";
+    check(&file, pandas,
+          "refused: no column is named 1. The first row is , name, age. --key '' names");
+    file.columns.key = "";
+    check(&file, ",name,\n0,Ann,\n", "0=Ann ");
+}
+
+static void test_the_first_rows_show_the_order_of_day_and_month(void **state)
+{
+    const struct format_wish file = {.file = "x.csv", .columns = {.key = "k", .sort = "d"}};
+
+    (void)state;
+    assert_int_equal(types_init(&types, "d=date"), 0);
+    check(&file, "k,d\na,3/4/2024\nb,3/14/2024\n",
+          "a/2024-03-04={\"k\":\"a\",\"d\":\"2024-03-04\"} "
+          "b/2024-03-14={\"k\":\"b\",\"d\":\"2024-03-14\"} ");
+    check(
+        &file, "k,d\na,3/4/2024\n",
+        "refused: does the day or the month come first in the column d? Line 2 has 3/4/2024. Give "
+        "d=date-dmy or d=date-mdy");
+    check(&file, "k,d\na,14/3/2024\nb,3/14/2024\n", "refused: does the day or the month come");
+    check(
+        &file, "k,d\na,NA\n",
+        "2: d is NA, and not a date that is clear without date-dmy or date-mdy; --null 'NA' makes "
+        "it null ");
+    types_deinit(&types);
+    types.option = NULL;
+}
+
+static void test_a_row_of_totals_is_named(void **state)
+{
+    const struct format_wish file = {.file = "x.csv", .columns = {.key = "k"}};
+
+    (void)state;
+    check(&file, "k,n\nTOTAL,1\n", "TOTAL={\"k\":\"TOTAL\",\"n\":\"1\"} ");
+    check_remark(REMARK_TOTAL, 1, 2, "TOTAL");
 }
 
 static void test_a_sort_key_comes_from_a_column(void **state)
@@ -581,6 +641,8 @@ static void test_what_could_mean_something_else_is_told(void **state)
 {
     const struct format_wish tsv = {.file = "x.tsv"}, csv = {.file = "x.csv"};
     const struct format_wish at = {.file = "x.csv", .at_file = true};
+    const struct format_wish by_id = {.file = "x.csv", .columns = {.key = "id"}};
+    const struct format_wish by_number = {.file = "x.csv", .columns = {.key = "1"}};
 
     (void)state;
     check_notes(&at, "a\t1\n", "");
@@ -598,6 +660,11 @@ static void test_what_could_mean_something_else_is_told(void **state)
     check_notes(&csv, "key,sort_key,value\na,1,2\na,2,3\n", "!its keys repeat");
     check_notes(&csv, "key, value\na, 1\n", "such blanks are no part of the cells");
     check_notes(&csv, "country,2023\nFR,68\n", "if that is a header, name columns of it");
+    check_notes(&by_number, "1,Ann\n2,Bo\n",
+                "!the first row with a cell 1 is taken for the header");
+    check_notes(&by_id, "id,a,a\n", "!columns whose names are repeated or empty are named a_2");
+    check_notes(&by_id, "id,a\n1,3/14/2024\n", "!the column a has 1 date like 3/14/2024 in line 2");
+    check_notes(&by_id, "id,a,\n1,2024-03-14,\n", "");
 }
 
 static void test_base64_is_decoded_only_if_it_gives_text(void **state)
@@ -662,6 +729,9 @@ int main(void)
         cmocka_unit_test(test_the_last_line_before_an_open_quote_is_known),
         cmocka_unit_test(test_a_separator_that_separates_nothing_is_refused),
         cmocka_unit_test(test_no_column_is_lost_for_its_name),
+        cmocka_unit_test(test_a_number_as_key_makes_no_record_the_header),
+        cmocka_unit_test(test_the_first_rows_show_the_order_of_day_and_month),
+        cmocka_unit_test(test_a_row_of_totals_is_named),
         cmocka_unit_test(test_a_sort_key_comes_from_a_column),
         cmocka_unit_test(test_a_stray_quote_swallows_no_row_silently),
         cmocka_unit_test(test_a_short_row_over_several_lines_is_refused),
