@@ -107,7 +107,8 @@ hiredis_dep = dependency('hiredis') # only the command links it
 import_lib = static_library('quoitimport', [
     'import/columns.c', 'import/csv.c', 'import/format.c', 'import/json_record.c',
     'import/inlet.c', 'import/json_text.c', 'import/look.c', 'import/mistakes.c',
-    'import/reader.c', 'import/redis_keys.c', 'import/redis_link.c',
+    'import/reader.c', 'import/redis_info.c', 'import/redis_keys.c', 'import/redis_link.c',
+    'import/redis_socket.c',
     'import/remarks.c', 'import/repeats.c', 'import/sender.c', 'import/source.c',
     'import/summary.c', 'import/unpack.c', 'import/whole.c',
     'import/advice.c', 'import/date.c', 'import/numeral.c', 'import/types.c',

@@ -17,6 +17,7 @@ from pathlib import Path
 import rig
 from harness import START_S, check, chosen, equal, free_port, has, run_all
 from redis_nodes import RedisServer
+from rig.certificates import Authority
 from rig.resp import HOST
 
 QUOIT = Path(sys.argv[2]).resolve()
@@ -76,6 +77,11 @@ def scripted(answer):
 
 def page(cursor, *keys):
     return f"*2\n$1\n{cursor}\n*{len(keys)}\n" + "".join(f"${len(k)}\n{k}\n" for k in keys)
+
+
+def info(*lines):
+    text = "".join(f"{line}\n" for line in ("#", *lines))
+    return f"${len(text) + len(lines) + 1}\n{text}\n"  # scripted() adds a CR to each line
 
 
 def values_types_and_times_arrive_and_the_rest_is_counted(c):
@@ -147,12 +153,14 @@ def logins_come_from_the_url_or_the_environment_and_are_never_shown(c):
 def wrong_urls_options_and_servers_get_a_sentence_and_a_file_keeps_its_name(c):
     nobody = url(free_port(), ":s3cr@")
     for wrong in f"redis://{HOST}:s3cr", f"{nobody}/x", f"{nobody}?password=s3cr", "redis://", \
-            nobody.replace("//", "/"), nobody.replace("redis", "valkey"):
+            nobody.replace("//", "/"), nobody.replace("redis", "other"):
         has(run(c, "import", wrong, code=USAGE)[1], "a Redis is named as")
-    has(run(c, "import", nobody.replace("redis", "rediss"), code=USAGE)[1], "no TLS")
+    for source in nobody, "-":
+        has(run(c, "import", source, "--redis-tls", ".", code=USAGE)[1], "begins with rediss://")
     for option in "--jsonl", "--key=id", "--format=csv", "--rejects=r", "--types=auto":
         has(run(c, "import", nobody, option, code=USAGE)[1], option.split("=")[0])
-    has(run(c, "import", nobody, code=ERROR)[1], "Connection refused")
+    for scheme in "redis", "rediss", "valkey":
+        has(run(c, "import", nobody.replace("redis", scheme), code=ERROR)[1], "Connection refused")
     for reply, words in [("", "has not answered"), ("HTTP/1.1 400\n", "does not speak"),
                          (None, "cannot be reached"), (":1\n", "wrong type"),
                          ("$21\n# \ncluster_enabled:1\n", "Redis Cluster")]:
@@ -168,7 +176,7 @@ def wrong_urls_options_and_servers_get_a_sentence_and_a_file_keeps_its_name(c):
 def keys_may_vanish_or_change_their_type_meanwhile(c):
     run(c, "admin", "bucket", "create", "moving", "--kind", "strong")
     wrong = "-WRONGTYPE no\n"
-    script = {"INFO": ["$0\n\n"], "SCAN 0": [page(0, "a", "b", "c", "d", "e", "f")],
+    script = {"INFO": ["$0\n\n"] * 2, "SCAN 0": [page(0, "a", "b", "c", "d", "e", "f")],
               "TYPE a": ["+none\n"],
               "TYPE b": ["+string\n"], "STRLEN b": [":1\n"], "PTTL b": [":0\n"], "GET b": ["$-1\n"],
               "TYPE c": ["+set\n"], "SCARD c": [":1\n"], "MEMORY USAGE": [":9\n", ":9\n"],
@@ -200,11 +208,74 @@ def a_lost_server_or_a_signal_ends_the_import_with_a_summary(c):
         has(ended(p, INTERRUPTED)[1], "interrupted at key 1")
 
 
+def a_full_cache_keeps_its_keys(c):
+    with RedisServer(c.root, "--maxmemory-policy", "allkeys-lru") as s, s.resp() as source:
+        source.pipeline([("SETRANGE", f"k{i}", 19999, "x") for i in range(1000)])
+        used = source("INFO", "memory").split(b"used_memory:")[1].split()[0]
+        source("CONFIG", "SET", "maxmemory", used)
+        run(c, "import", url(s.port), "--dry-run")
+        check(source("DBSIZE") >= 980, f"{source('DBSIZE')} of 1000 keys are left")
+
+
+def evictions_stale_replicas_and_hyperloglogs_are_told(c):
+    def told(*infos, code=0):
+        script = {"INFO": list(infos), "SCAN": [page(0)]}
+        with scripted(lambda words: script[words[0]].pop(0)) as port:
+            return run(c, "import", url(port), "--dry-run", "-q", code=code)[1]
+    up, down = (info("role:slave", f"master_link_status:{state}") for state in ("up", "down"))
+    equal(told(up, up) + told(info("evicted_keys:5"), info("evicted_keys:5")), "")
+    has(told(info("evicted_keys:5"), info("evicted_keys:8")), "evicted 3 keys")
+    has(told(down, up), "link to its master was down")
+    has(told(up, info("role:slave", "master_sync_in_progress:1"), code=ERROR), "full sync")
+    with RedisServer(c.root) as s, s.resp() as source:
+        source.pipeline([("PFADD", "seen", 1), ("SET", "word", "HYLL is no HyperLogLog")])
+        has(run(c, "import", url(s.port), "--dry-run", "-q")[1], "1 HyperLogLog was")
+
+
+def a_hash_with_fields_that_expire_is_refused(c):
+    run(c, "admin", "bucket", "create", "fields", "--kind", "strong")
+    same = {"SCAN": page(0, "a", "b", "c"), "TYPE": "+hash\n", "HLEN": ":2\n", "MEMORY": ":9\n",
+            "PTTL": ":-1\n", "HGETALL": "*4\n$1\nf\n$1\nv\n$1\ng\n$1\nw\n"}
+    for answer in (info("db0:keys=3,subexpiry=2"), info("db0:keys=3,keys_with_volatile_items=2"),
+                   "-NOPERM no\n"):
+        same["INFO"] = answer
+        times = {"a FIELDS 2 f g": [-1], "b FIELDS 2 f g": [5000], "c FIELDS 2 f g": [-2, 0]}
+        with scripted(lambda words: same.get(words[0]) or
+                      f"*2\n:-1\n:{times[' '.join(words[1:])].pop(0)}\n") as port:
+            out, said = run(c, "import", url(port), "-b", "fields", "-o", "json", code=PARTIAL)
+        equal(counts(out), {"hash": 1, "hash_with_field_ttl": 2})
+        has(said, 'key "b": hash with fields that expire')
+
+
+def tls_checks_the_authority_and_the_host(c):
+    authority, port = Authority(c.root), free_port()
+    own = authority.issue([], [HOST], "serverAuth")
+    client = authority.user("ann")
+
+    def trial(*args, code=ERROR, host=HOST, **variables):
+        return run(c, "import", f"rediss://{host}:{port}", "--dry-run", *args, code=code,
+                   **variables)[1]
+    with RedisServer(c.root, "--tls-port", port, "--tls-ca-cert-file", own / "ca.crt",
+                     "--tls-cert-file", own / "tls.crt", "--tls-key-file", own / "tls.key") as s, \
+            s.resp() as source:
+        source.pipeline([("SETRANGE", f"k{i}", 1 << 20, "x") for i in range(3)])
+        has(trial("--redis-tls", client, code=0), "3 records can be stored")
+        has(trial(), "certificate that is refused")
+        has(trial("--redis-tls", client, host="localhost"), "hostname mismatch")
+        has(trial("--redis-tls", authority.anonymous()), "wants a client certificate")
+        has(trial("--redis-tls", "missing"), "neither ca.crt nor tls.crt")
+        has(run(c, "import", url(port), code=ERROR)[1], "write rediss://")
+        source("CONFIG", "SET", "tls-auth-clients", "no")
+        has(trial(code=0, SSL_CERT_FILE=str(own / "ca.crt")), "3 records can be stored")
+
+
 TESTS = [values_types_and_times_arrive_and_the_rest_is_counted,
          logins_come_from_the_url_or_the_environment_and_are_never_shown,
          wrong_urls_options_and_servers_get_a_sentence_and_a_file_keeps_its_name,
          keys_may_vanish_or_change_their_type_meanwhile,
-         a_lost_server_or_a_signal_ends_the_import_with_a_summary]
+         a_lost_server_or_a_signal_ends_the_import_with_a_summary, a_full_cache_keeps_its_keys,
+         evictions_stale_replicas_and_hyperloglogs_are_told,
+         a_hash_with_fields_that_expire_is_refused, tls_checks_the_authority_and_the_host]
 
 if __name__ == "__main__":
     with rig.cluster(1, redis=True, replicas=1) as site:

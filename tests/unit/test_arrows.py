@@ -135,7 +135,7 @@ ROOMS = {
     "client/command/cert": COMMAND + ("proto/tls",),
     "client/command/copy": COMMAND + ("client/command/import/sender.h", "client/command/index",
                                       "client/command/limit/view.h", "client/command/backup"),
-    "client/command/import": COMMAND,
+    "client/command/import": COMMAND + ("proto/tls/tls_files.h",),
     "client/command/index": COMMAND,
     "client/command/limit": COMMAND,
     "client/command/keys": COMMAND,
@@ -202,7 +202,8 @@ THIRD_PARTY = {
     "histedit.h": r"client/command/shell/editor\.c",
     "curses.h": r"client/command/top/terminal\.c",
     "microhttpd.h": r"server/edge/monitor/http\.c",
-    "openssl/": r"(proto/tls/.*|client/command/(cert/.*|backup/checksum\.c)|tests/.*)",
+    "openssl/": r"(proto/tls/.*|client/command/(cert/.*|backup/checksum\.c|import/redis_socket\.c)"
+                r"|tests/.*)",
     "gnutls/": r"server/edge/monitor/https\.c",
     "argp.h": r"(server/edge/.*|server/main\.c|client/.*|tests/.*)",
     "jansson.h": r"(server/edge/.*|client/.*|tests/.*)",

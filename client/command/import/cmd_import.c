@@ -107,7 +107,7 @@ static bool wait_input(void *ctx)
 static void show_progress(struct import *im)
 {
     double seconds = (double)(clock_ns() - im->start_ns) / 1e9;
-    uint64_t all = im->redis ? im->redis->n_expected : im->in.file_bytes;
+    uint64_t all = im->redis ? im->redis->first.n_keys : im->in.file_bytes;
     uint64_t done = im->redis ? min_u64(im->redis->n_keys, all) : im->in.source.bytes_read;
 
     progress_show(&im->progress, all ? (double)done / (double)all : -1.0, im->sender.stored,
@@ -459,6 +459,8 @@ static int cmd_import(struct cli *cli)
 
     if (redis_link_is_url(input))
         im.redis = &redis;
+    else if (code == CLI_OK && cli->opt.of[OPT_REDIS_TLS])
+        code = report_usage(cli, "--redis-tls is for a URL that begins with rediss://");
     if (code == CLI_OK)
         code = im.redis ? open_redis(&im, input) : inlet_open(&im.in, input);
     if (code == CLI_OK &&
@@ -500,9 +502,12 @@ const struct verb verb_import = {
              "needs its newline too, or it counts as cut off.\n"
              "The cells of a row that is stored as JSON are text. --types auto makes numbers\n"
              "and booleans of those that are written so, and null of empty ones; 007, +1, 1,5\n"
-             "and numbers that would lose digits stay text. COLUMN=TYPE sets one column: text,\n"
-             "auto, number, decimal-point (1,234.5), decimal-comma (1.234,5) or boolean. A\n"
-             "line with a cell that does not fit is bad. Mixed columns are named.\n"
+             "and numbers that would lose digits stay text, and so do dates. COLUMN=TYPE sets\n"
+             "one column: text, trimmed, auto, boolean, number, decimal-point (1,234.5),\n"
+             "decimal-comma (1.234,5), or date, date-dmy, date-mdy or date-serial, which give\n"
+             "ISO 8601. number:kg drops a unit. A line with a cell that does not fit is bad.\n"
+             "auto,decimal-comma,date-dmy names the styles of the whole file. --null NA makes\n"
+             "null of such cells. Columns that a query would misread are named.\n"
              "A file with no readable record is refused. Otherwise bad lines are listed on\n"
              "stderr and the rest is stored. If nothing can be stored for one --timeout, the\n"
              "import stops and names the line to go on from. Of several lines with the same\n"
@@ -518,17 +523,20 @@ const struct verb verb_import = {
              "redis://[USER:PASSWORD@]HOST[:PORT][/DB] in place of FILE copies the strings,\n"
              "hashes and sets of a running Redis, with their expiry times, into the strong\n"
              "bucket of -b [redis]. It counts what it cannot take, and is no snapshot. The\n"
-             "password may come from REDISCLI_AUTH, which ps does not show.",
+             "password may come from REDISCLI_AUTH, which ps does not show. rediss:// uses\n"
+             "TLS, with the system's authorities, or ca.crt, tls.crt and tls.key in the folder\n"
+             "of --redis-tls. valkey:// and valkeys:// mean the same.",
     .examples = "  quoit import people.csv --key email --dry-run\n"
                 "  quoit import people.csv --key id --types auto,zip=text\n"
+                "  quoit import sales.csv --key id --types auto,date-mdy --null NA\n"
                 "  quoit import prices.csv --key symbol --sort date --value price\n"
                 "  quoit import backup.tsv.gz\n"
                 "  quoit import redis://cache:6379\n"
                 "  quoit export | quoit -e other:7400 import -\n"
                 "  quoit import --format json -o json - < people\n",
     .outputs = "json|jsonl|raw",
-    .options =
-        OPTIONS(OPTS_OF_FILES, OPT_DRY_RUN, OPT_STOP_AFTER, OPT_TTL, OPT_IN_FLIGHT, OPT_MAX_ERRORS),
+    .options = OPTIONS(OPTS_OF_FILES, OPT_DRY_RUN, OPT_STOP_AFTER, OPT_TTL, OPT_IN_FLIGHT,
+                       OPT_MAX_ERRORS, OPT_REDIS_TLS),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .exits = "0 all stored, 10 some stored, 1 none stored, 5 no node reachable,\n"
              "      6 outcome unknown, 8 no quorum (none stored), 9 the keys are closed\n"

@@ -9,9 +9,12 @@
 #include "proto/err.h"
 #include "proto/number.h"
 
-#define SCAN_COUNT "1000"
-/* Bytes of the values of one pipeline, which Redis holds in its memory until they are read. */
-#define PIPELINE_BYTES (16u << 20)
+#define SCAN_COUNT_MAX 1000u
+#define SCAN_KEY_BYTES 128u /* a generous mean, to size a batch by */
+#define COMMAND_BYTES 64u   /* of the requests and replies for a key, without key and value */
+#define INFO_EVERY_NS 1000000000u
+#define HYPERLOGLOG_MAGIC "HYLL"
+#define HYPERLOGLOG_HEADER_BYTES 16u
 #define TRIES 3u /* for a key whose type changes */
 /* A hash or set that fits takes less memory in Redis than the first, plus the second for each of
  * its entries. */
@@ -32,10 +35,11 @@ enum step {
     STEP_LENGTH,
     STEP_MEMORY,
     STEP_VALUE,
+    STEP_FIELDS,
     STEP_DONE
 };
 
-static const char *const commands[STEP_DONE][TYPE_SET + 1] = {
+static const char *const commands[STEP_FIELDS][TYPE_SET + 1] = {
     {"TYPE %b", "TYPE %b", "TYPE %b"},
     {"STRLEN %b", "HLEN %b", "SCARD %b"},
     {NULL, "MEMORY USAGE %b SAMPLES 0", "MEMORY USAGE %b SAMPLES 0"},
@@ -46,6 +50,7 @@ struct item {
     enum step step;
     uint64_t size; /* its length; after STEP_MEMORY its bytes in Redis */
     unsigned n_tries;
+    redisReply *fields; /* in STEP_FIELDS: the answer to HGETALL */
 };
 
 static struct slice text_of(const redisReply *reply)
@@ -117,22 +122,93 @@ static int build_value(const redisReply *reply, uint8_t type, struct buf *out)
     return rc;
 }
 
-/* ttl_ms: as of PTTL, -1 for ever and -2 for a key that is gone. */
-static void take_value(struct redis_keys *r, struct item *it, const redisReply *reply,
-                       long long ttl_ms, uint64_t asked_ms)
+static bool is_hyperloglog(struct slice value)
+{
+    return value.len >= HYPERLOGLOG_HEADER_BYTES &&
+           slice_begins(value, slice_str(HYPERLOGLOG_MAGIC)) && value.data[4] <= 1 && /* encoding */
+           value.data[5] == 0;
+}
+
+static void hand_on(struct redis_keys *r, struct item *it, const redisReply *reply)
 {
     CLEANUP(buf_deinit) struct buf value = {0};
     uint8_t type = (uint8_t)it->record.type;
     int rc = build_value(reply, type, &value);
 
     it->record.value = buf_slice(&value);
-    it->record.expires_ms = ttl_ms < 0 ? 0 : min_u64(asked_ms + (uint64_t)ttl_ms, LIMIT_EXPIRES_MS);
+    r->n_hyperloglogs += type == TYPE_STRING && is_hyperloglog(it->record.value);
     if (rc == -ERR_NO_MEMORY)
         redis_link_fail(&r->link, "cannot be read: out of memory");
-    else if (rc < 0)
-        end_item(r, it, FATE_LARGE_STRING + type);
     else
-        end_item(r, it, ttl_ms < -1 || (type && value.len == 0) ? FATE_GONE : type);
+        end_item(r, it, rc < 0 ? FATE_LARGE_STRING + type : type);
+}
+
+static bool may_have_field_ttls(const struct redis_keys *r)
+{
+    return r->info_ns ? r->info.has_field_ttls : !r->lacks_field_ttls;
+}
+
+/* ttl_ms: as of PTTL, -1 for ever and -2 for a key that is gone. */
+static void take_value(struct redis_keys *r, struct item *it, const redisReply *reply,
+                       long long ttl_ms, uint64_t asked_ms)
+{
+    it->record.expires_ms = ttl_ms < 0 ? 0 : min_u64(asked_ms + (uint64_t)ttl_ms, LIMIT_EXPIRES_MS);
+    if (ttl_ms < -1 || (it->record.type && reply->elements == 0)) {
+        end_item(r, it, FATE_GONE);
+    } else if (it->record.type == TYPE_HASH && may_have_field_ttls(r)) {
+        it->fields = redis_link_keep(&r->link);
+        it->step = STEP_FIELDS;
+    } else {
+        hand_on(r, it, reply);
+    }
+}
+
+static void ask_fields(struct redis_link *l, const struct item *it)
+{
+    size_t n = it->fields->elements / 2;
+    struct text count = text_format("%zu", n);
+    struct slice head[] = {slice_str("HPTTL"), it->record.key, slice_str("FIELDS"),
+                           slice_str(count.s)};
+    size_t n_head = sizeof(head) / sizeof(head[0]);
+    const char **words = calloc(n_head + n, sizeof(*words));
+    size_t *lens = calloc(n_head + n, sizeof(*lens));
+
+    for (size_t i = 0; words && lens && i < n_head + n; i++) {
+        struct slice word = i < n_head ? head[i] : text_of(it->fields->element[2 * (i - n_head)]);
+
+        words[i] = word.len > 0 ? (const char *)word.data : "";
+        lens[i] = word.len;
+    }
+    if (words && lens)
+        redis_link_send_words(l, n_head + n, words, lens);
+    else
+        redis_link_fail(l, "cannot be asked: out of memory");
+    free(words);
+    free(lens);
+}
+
+/* quoit has one expiry time for a whole hash, so a field with its own would stay for ever. A field
+ * that is gone may have expired: its hash is read again. */
+static void take_fields(struct redis_keys *r, struct item *it, const redisReply *reply)
+{
+    bool has_ttl = false, has_changed = redis_reply_is_error(reply, "WRONGTYPE");
+    bool is_refused = reply->type == REDIS_REPLY_ERROR && !has_changed;
+
+    for (size_t i = 0; i < reply->elements; i++) {
+        has_ttl |= reply->element[i]->integer >= 0;
+        has_changed |= reply->element[i]->integer < -1;
+    }
+    r->lacks_field_ttls |= is_refused;
+    if (is_refused && r->info_ns)
+        end_item(r, it, FATE_DENIED);
+    else if (has_ttl || (has_changed && ++it->n_tries == TRIES))
+        end_item(r, it, has_ttl ? FATE_FIELD_TTL : FATE_CHANGING);
+    else if (has_changed)
+        it->step = STEP_TYPE;
+    else
+        hand_on(r, it, it->fields);
+    freeReplyObject(it->fields);
+    it->fields = NULL;
 }
 
 static void take_reply(struct redis_keys *r, struct item *it, uint64_t asked_ms)
@@ -147,7 +223,9 @@ static void take_reply(struct redis_keys *r, struct item *it, uint64_t asked_ms)
     }
     if (!reply || l->is_over)
         return;
-    if (it->step == STEP_MEMORY && reply->type == REDIS_REPLY_ERROR)
+    if (it->step == STEP_FIELDS)
+        take_fields(r, it, reply);
+    else if (it->step == STEP_MEMORY && reply->type == REDIS_REPLY_ERROR)
         take_size(r, it, LIMIT_COLLECTION_BYTES); /* many hosts forbid MEMORY */
     else if (redis_reply_is_error(reply, "NOPERM"))
         end_item(r, it, FATE_DENIED);
@@ -163,21 +241,25 @@ static void take_reply(struct redis_keys *r, struct item *it, uint64_t asked_ms)
         take_value(r, it, reply, ttl_ms, asked_ms);
 }
 
-/* Takes the first items one step on, in one pipeline. Returns how many of the first are done. */
+/* Takes the first items one step on, in one pipeline. Returns how many of the first are done. Its
+ * last value may exceed the limit: Redis evicts before a command, and none of ours follows. */
 static size_t run_step(struct redis_keys *r, struct item *items, size_t n)
 {
     uint64_t asked_ms = clock_wall_ms(), bytes = 0;
     size_t n_asked, n_done = 0;
 
-    for (n_asked = 0; n_asked < n && bytes < PIPELINE_BYTES; n_asked++) {
+    for (n_asked = 0; n_asked < n && bytes < r->info.pipeline_bytes; n_asked++) {
         const struct item *it = &items[n_asked];
         struct slice key = it->record.key;
 
-        if (it->step == STEP_VALUE) {
+        if (it->step == STEP_DONE)
+            continue;
+        bytes += COMMAND_BYTES + key.len + (it->step >= STEP_VALUE ? it->size : 0);
+        if (it->step == STEP_VALUE)
             redis_link_send(&r->link, "PTTL %b", key.data, key.len);
-            bytes += it->size;
-        }
-        if (it->step != STEP_DONE)
+        if (it->step == STEP_FIELDS)
+            ask_fields(&r->link, it);
+        else
             redis_link_send(&r->link, commands[it->step][it->record.type], key.data, key.len);
     }
     for (size_t i = 0; i < n_asked; i++)
@@ -204,7 +286,31 @@ static void read_batch(struct redis_keys *r, const redisReply *keys)
     }
     for (size_t at = 0; at < keys->elements && !r->link.is_over;)
         at += run_step(r, items + at, keys->elements - at);
+    for (size_t i = 0; i < keys->elements; i++)
+        freeReplyObject(items[i].fields);
     free(items);
+}
+
+static void read_info(struct redis_keys *r)
+{
+    struct redis_link *l = &r->link;
+    const redisReply *reply;
+
+    redis_link_send(l, "INFO");
+    reply = redis_link_read(l);
+    if (redis_reply_is_error(reply, "NOPERM") || redis_reply_is_error(reply, "ERR unknown") ||
+        !redis_link_expects(l, reply, REDIS_REPLY_STRING))
+        return;
+    r->info_ns = clock_ns();
+    redis_info_read(reply->str, l->database, &r->info);
+    r->was_cut_off |= r->info.role == REDIS_REPLICA_CUT_OFF;
+    if (r->info.is_cluster)
+        redis_link_fail(l,
+                        "is a node of a Redis Cluster, which import cannot read. Load the "
+                        "dump.rdb of each master into a plain redis-server, and import from those");
+    if (r->info.role == REDIS_REPLICA_SYNCING)
+        redis_link_fail(l, "is a replica in the middle of a full sync, so its keys are old or "
+                           "missing. Wait for master_link_status:up, or import from its master");
 }
 
 void redis_keys_read(struct redis_keys *r)
@@ -214,11 +320,11 @@ void redis_keys_read(struct redis_keys *r)
     redisReply *page;
 
     do {
-        redis_link_send(l, "SCAN %s COUNT " SCAN_COUNT, cursor.s);
+        redis_link_send(l, "SCAN %s COUNT %u", cursor.s,
+                        (unsigned)min_u64(r->info.pipeline_bytes / SCAN_KEY_BYTES, SCAN_COUNT_MAX));
         if (!redis_link_expects(l, redis_link_read(l), REDIS_REPLY_ARRAY))
             return;
-        page = l->reply; /* its keys have to outlast the next replies */
-        l->reply = NULL;
+        page = redis_link_keep(l); /* its keys have to outlast the next replies */
         if (page->elements != 2) {
             redis_link_fail(l, "has given an answer of the wrong type");
         } else if (redis_link_expects(l, page->element[0], REDIS_REPLY_STRING) &&
@@ -227,44 +333,21 @@ void redis_keys_read(struct redis_keys *r)
             read_batch(r, page->element[1]);
         }
         freeReplyObject(page);
+        if (r->info_ns && (!strcmp(cursor.s, "0") || clock_ns() - r->info_ns >= INFO_EVERY_NS))
+            read_info(r);
     } while (!l->is_over && strcmp(cursor.s, "0") != 0);
-}
-
-/* INFO has a line like "db3:keys=12,expires=0" for each database with keys. */
-static void take_info(struct redis_keys *r, const char *info)
-{
-    if (strstr(info, "\ncluster_enabled:1"))
-        redis_link_fail(
-            &r->link,
-            "is a node of a Redis Cluster, which import cannot read. Load the dump.rdb of "
-            "each master into a plain redis-server, and import from those");
-    for (const char *at = info; (at = strstr(at + 1, "\ndb"));) {
-        char *end;
-        uint64_t database = strtoull(at + 3, &end, 10);
-        uint64_t n = strncmp(end, ":keys=", 6) ? 0 : strtoull(end + 6, NULL, 10);
-
-        if (n > 0 && database == r->link.database)
-            r->n_expected = n;
-        else if (n > 0)
-            text_append(&r->others, "%s/%" PRIu64 " (%s)", *r->others.s ? ", " : "", database,
-                        text_counted(n, "key").s);
-    }
 }
 
 int redis_keys_open(struct redis_keys *r, const char *url)
 {
     struct redis_link *l = &r->link;
     int code = redis_link_open(l, url);
-    const redisReply *reply;
 
     if (code != CLI_OK)
         return code;
-    redis_link_send(l, "INFO");
-    reply = redis_link_read(l);
-    r->is_unseen =
-        redis_reply_is_error(reply, "NOPERM") || redis_reply_is_error(reply, "ERR unknown");
-    if (!r->is_unseen && redis_link_expects(l, reply, REDIS_REPLY_STRING) && *reply->str)
-        take_info(r, reply->str);
+    r->info.pipeline_bytes = REDIS_PIPELINE_BYTES_MIN; /* without INFO it may be full */
+    read_info(r);
+    r->first = r->info;
     if (l->database > 0) {
         redis_link_send(l, "SELECT %s", text_format("%" PRIu64, l->database).s);
         redis_link_expects(l, redis_link_read(l), REDIS_REPLY_STATUS);
@@ -284,6 +367,33 @@ static void report_fates(const struct redis_keys *r, const char *title, size_t f
         report("import: %s %s.", title, list.s);
 }
 
+static uint64_t n_evicted(const struct redis_keys *r)
+{
+    return r->info.n_evicted - min_u64(r->first.n_evicted, r->info.n_evicted);
+}
+
+/* What makes the copy differ from what the clients of Redis saw. */
+static void report_losses(const struct redis_keys *r)
+{
+    if (r->n_of[FATE_FIELD_TTL] > 0)
+        report("import: in quoit a hash expires only as a whole. To import such a hash, remove its "
+               "expiring fields with HDEL, or their times with HPERSIST.");
+    if (r->n_hyperloglogs > 0)
+        report("import: %s read as a string, byte for byte. quoit has no PFADD or PFCOUNT.",
+               text_format("%s %s", text_counted(r->n_hyperloglogs, "HyperLogLog").s,
+                           r->n_hyperloglogs == 1 ? "was" : "were each")
+                   .s);
+    if (n_evicted(r) > 0)
+        report("import: Redis has evicted %s meanwhile, which may be in neither store. Raise its "
+               "maxmemory, or stop its writers, before an import.",
+               text_counted(n_evicted(r), "key").s);
+    if (r->was_cut_off)
+        report("import: Redis is a replica whose link to its master was down, so keys may be old "
+               "or missing. If the master is running, import from there.");
+    else if (r->first.role == REDIS_REPLICA && !r->link.cli->quiet)
+        report("import: Redis is a replica, and may lag behind its master.");
+}
+
 void redis_keys_report(const struct redis_keys *r)
 {
     if (!r->link.cli->quiet) {
@@ -292,12 +402,14 @@ void redis_keys_report(const struct redis_keys *r)
         report("import: this is no snapshot: what was written to Redis meanwhile may be missing.");
     }
     report_fates(r, "keys that quoit cannot take:", FATE_LIST, FATE_CHANGING);
-    if (*r->others.s)
+    report_losses(r);
+    if (*r->first.others.s)
         report("import: other databases have keys, and were not read: %s. Name one at the end of "
                "the URL, and give it a bucket of its own with -b.",
-               r->others.s);
-    if (r->is_unseen)
-        report("import: Redis refuses INFO, so other databases or nodes may have more keys.");
+               r->first.others.s);
+    if (!r->info_ns)
+        report("import: Redis refuses INFO, so other databases or nodes may have more keys, and "
+               "evictions or a stale replica go unnoticed.");
 }
 
 json_t *redis_keys_json(const struct redis_keys *r)
@@ -306,5 +418,7 @@ json_t *redis_keys_json(const struct redis_keys *r)
 
     for (size_t i = 0; i < FATE_COUNT; i++)
         json_object_set_new(object, fates[i].name, json_integer((json_int_t)r->n_of[i]));
+    json_object_set_new(object, "hyperloglog", json_integer((json_int_t)r->n_hyperloglogs));
+    json_object_set_new(object, "evicted", json_integer((json_int_t)n_evicted(r)));
     return object;
 }

@@ -2,15 +2,18 @@
  *
  * Each batch of SCAN passes through steps, and each step is one pipeline:
  *
- *     TYPE --> STRLEN, HLEN or SCARD --> MEMORY USAGE --> the value and PTTL
+ *     TYPE --> STRLEN, HLEN or SCARD --> MEMORY USAGE --> the value and PTTL --> HPTTL
  *
  * A key leaves at the step which shows that it cannot be taken, so a huge value is never loaded. A
- * key that has changed its type begins again. One that is gone is no mistake.
+ * key that has changed its type begins again. One that is gone is no mistake. HPTTL is asked only
+ * if a hash may have fields that expire. Pipelines and batches are sized by the free memory of
+ * Redis (redis_info.h), so that reading a full cache does not make it evict keys.
  */
 #ifndef QUOIT_CLIENT_REDIS_KEYS_H
 #define QUOIT_CLIENT_REDIS_KEYS_H
 
 #include "client/command/import/reader.h"
+#include "client/command/import/redis_info.h"
 #include "client/command/import/redis_link.h"
 
 /* What has become of a key: X(ID, name in JSON, words for people). The first three are its type, in
@@ -28,6 +31,7 @@
     X(LARGE_STRING, "string_too_large", "string over 8 MiB")                                       \
     X(LARGE_HASH, "hash_too_large", "hash over 1 MiB")                                             \
     X(LARGE_SET, "set_too_large", "set over 1 MiB")                                                \
+    X(FIELD_TTL, "hash_with_field_ttl", "hash with fields that expire")                            \
     X(DENIED, "denied", "denied by Redis")                                                         \
     X(CHANGING, "changing_type", "type keeps changing")                                            \
     X(GONE, "gone", "gone or expired meanwhile")
@@ -41,14 +45,17 @@ enum redis_fate {
 
 struct redis_keys {
     struct redis_link link;
-    struct reader_to to; /* gets no source text, and the number of a key as its line */
-    uint64_t n_expected; /* keys of the database at the start; 0: none, or not known */
+    struct reader_to to;           /* gets no source text, and the number of a key as its line */
+    struct redis_info first, info; /* at the start, and the latest */
+    uint64_t info_ns;              /* when that was read; 0: Redis refuses INFO */
+    bool was_cut_off;              /* it was a replica without its master at some time */
+    bool lacks_field_ttls;         /* it refuses both INFO and HPTTL */
     uint64_t n_keys, n_of[FATE_COUNT];
-    struct text others; /* the other databases that have keys */
-    bool is_unseen;     /* INFO was refused */
+    uint64_t n_hyperloglogs; /* among the strings */
 };
 
-/* Opens the link, refuses a Redis Cluster, and selects the database. As redis_link_open. */
+/* Opens the link, refuses a Redis Cluster or a syncing replica, and selects the database. As
+ * redis_link_open. */
 int redis_keys_open(struct redis_keys *r, const char *url);
 /* Hands on all keys, or fewer if the link is over. A false from `to` ends the link. */
 void redis_keys_read(struct redis_keys *r);

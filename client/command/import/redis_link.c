@@ -6,8 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define SCHEME "redis://"
-#define URL_FORM SCHEME "[USER:PASSWORD@]HOST[:PORT][/DB]"
+#define URL_FORM "redis://[USER:PASSWORD@]HOST[:PORT][/DB]"
 #define PORT_DEFAULT 6379
 #define PASSWORD_VARIABLE "REDISCLI_AUTH" /* as for redis-cli */
 
@@ -20,34 +19,66 @@ void redis_link_fail(struct redis_link *l, const char *what)
     report("import: Redis at %s %s.", text_safe(l->name).s, text_safe(what).s);
 }
 
+/* len: as hiredis returns it for the command that it has formatted. */
+static void queue(struct redis_link *l, char *command, long long len)
+{
+    if (len < 0 || (!l->is_over && buf_append(&l->out, command, (size_t)len) < 0))
+        redis_link_fail(l, "cannot be asked: out of memory");
+    redisFreeCommand(command);
+}
+
 void redis_link_send(struct redis_link *l, const char *format, ...)
 {
+    char *command = NULL;
     va_list args;
+    int len;
 
     va_start(args, format);
-    if (!l->is_over && redisvAppendCommand(l->context, format, args) != REDIS_OK)
-        redis_link_fail(l, "cannot be asked: out of memory");
+    len = redisvFormatCommand(&command, format, args);
     va_end(args);
+    queue(l, command, len);
+}
+
+void redis_link_send_words(struct redis_link *l, size_t n, const char **words, const size_t *lens)
+{
+    char *command = NULL;
+    long long len = redisFormatCommandArgv(&command, (int)n, words, lens);
+
+    queue(l, command, len);
+}
+
+/* A port with TLS and one without look alike: both fail before the first reply. */
+static void lose(struct redis_link *l, struct text why)
+{
+    if (!l->has_answered && !strstr(why.s, "refused"))
+        text_append(&why, l->socket.ssl ? ". If it has no TLS, write redis://. If it wants a "
+                                          "client certificate, give --redis-tls DIR"
+                                        : ". If it needs TLS, write rediss://");
+    redis_link_fail(l, why.s);
 }
 
 /* Writes what is queued, and waits for the socket once. */
 static void exchange(struct redis_link *l)
 {
-    struct pollfd fd = {.fd = l->context->fd, .events = POLLIN};
+    struct pollfd fd = {.fd = l->context->fd};
     uint64_t timeout_ms = l->cli->config.timeout_ms;
-    int is_written = 0;
+    char bytes[REDIS_SOCKET_READ_BYTES];
+    size_t len;
 
-    if (redisBufferWrite(l->context, &is_written) != REDIS_OK)
+    if (!redis_socket_write(&l->socket, &l->out)) {
+        lose(l, l->socket.why);
         return;
-    fd.events = is_written ? POLLIN : POLLIN | POLLOUT;
+    }
+    fd.events = redis_socket_is_full(&l->socket) ? POLLIN | POLLOUT : POLLIN;
     if (!l->wait(l->ctx, &fd, clock_ns() + timeout_ms * 1000000))
         l->is_over = true;
-    else if (fd.revents)
-        redisBufferRead(l->context);
-    else
-        redis_link_fail(l, text_format("has not answered for %s; --timeout gives it more time",
-                                       text_us(timeout_ms * 1000).s)
-                               .s);
+    else if (!fd.revents)
+        lose(l, text_format("has not answered for %s; --timeout gives it more time",
+                            text_us(timeout_ms * 1000).s));
+    else if (!redis_socket_read(&l->socket, bytes, &len))
+        lose(l, l->socket.why);
+    else if (redisReaderFeed(l->context->reader, bytes, len) != REDIS_OK)
+        redis_link_fail(l, "cannot be read: out of memory");
 }
 
 const redisReply *redis_link_read(struct redis_link *l)
@@ -57,13 +88,22 @@ const redisReply *redis_link_read(struct redis_link *l)
     freeReplyObject(l->reply);
     while (!l->is_over && !reply) {
         if (l->context->err == REDIS_ERR_PROTOCOL)
-            redis_link_fail(l, "does not speak the protocol of Redis: check the port");
+            lose(l, text_format("does not speak the protocol of Redis: check the port"));
         else if (l->context->err)
-            redis_link_fail(l, text_format("cannot be reached: %s", l->context->errstr).s);
+            redis_link_fail(l, text_format("cannot be read: %s", l->context->errstr).s);
         else if (redisGetReplyFromReader(l->context, &reply) == REDIS_OK && !reply)
             exchange(l);
     }
+    l->has_answered |= reply != NULL;
     return l->reply = reply;
+}
+
+redisReply *redis_link_keep(struct redis_link *l)
+{
+    redisReply *reply = l->reply;
+
+    l->reply = NULL;
+    return reply;
 }
 
 bool redis_link_expects(struct redis_link *l, const redisReply *reply, int type)
@@ -83,7 +123,8 @@ bool redis_link_is_url(const char *arg)
 {
     size_t n = strcspn(arg, ":/");
     /* Another scheme with a login counts too: "no such file" would repeat its password. */
-    bool is_meant = !strncasecmp(arg, "redis", 5) || strchr(arg + n, '@');
+    bool is_meant =
+        !strncasecmp(arg, "redis", 5) || !strncasecmp(arg, "valkey", 6) || strchr(arg + n, '@');
 
     return is_meant && !strncmp(arg + n, ":/", 2) && access(arg, F_OK) != 0;
 }
@@ -140,26 +181,43 @@ static bool parse_place(struct redis_link *l, const char *place, struct address 
            address_parse(slice_of((const uint8_t *)place, n), PORT_DEFAULT, ret) == 0;
 }
 
+/* What follows the scheme, or NULL. */
+static const char *parse_scheme(const char *url, bool *ret_has_tls)
+{
+    static const char *const schemes[] = {"redis://", "rediss://", "valkey://", "valkeys://"};
+
+    for (size_t i = 0; i < sizeof(schemes) / sizeof(schemes[0]); i++) {
+        *ret_has_tls = i % 2;
+        if (!strncasecmp(url, schemes[i], strlen(schemes[i])))
+            return url + strlen(schemes[i]);
+    }
+    return NULL;
+}
+
 int redis_link_open(struct redis_link *l, const char *url)
 {
-    const char *rest = url + strlen(SCHEME), *at;
+    bool has_tls;
+    const char *rest = parse_scheme(url, &has_tls), *at = strrchr(url, '@');
+    const char *dir = l->cli->opt.of[OPT_REDIS_TLS];
     struct address address;
     char *login;
 
-    if (!strncasecmp(url, "rediss:", 7))
-        return report_usage(l->cli, "import has no TLS towards Redis: start a tunnel to it, as "
-                                    "with stunnel, and give redis://127.0.0.1:PORT");
-    at = strrchr(url, '@');
-    if (strncasecmp(url, SCHEME, strlen(SCHEME)) != 0 ||
-        !parse_place(l, at ? at + 1 : rest, &address))
-        return report_usage(l->cli, "a Redis is named as " URL_FORM);
+    if (!rest || !parse_place(l, at ? at + 1 : rest, &address))
+        return report_usage(l->cli, "a Redis is named as " URL_FORM ", or with rediss:// for TLS");
+    if (dir && !has_tls)
+        return report_usage(l->cli, "--redis-tls is for a URL that begins with rediss://");
     signal(SIGPIPE, SIG_IGN); /* a write to a closed connection is to fail */
     address_text(&address, l->name);
     login = strndup(rest, at ? (size_t)(at - rest) : 0);
     l->context = redisConnectNonBlock(address.host, address.port);
     if (!login || !l->context)
         redis_link_fail(l, "cannot be asked: out of memory");
-    else /* a failure to connect shows at the first reply */
+    else if (l->context->err)
+        redis_link_fail(l, text_format("cannot be reached: %s", l->context->errstr).s);
+    else if (!redis_socket_open(&l->socket, l->context->fd) ||
+             (has_tls && !redis_socket_use_tls(&l->socket, address.host, dir)))
+        redis_link_fail(l, l->socket.why.s);
+    else /* a later failure to connect shows at the first reply */
         log_in(l, login);
     free(login);
     return l->is_over ? CLI_ERROR : CLI_OK;
@@ -168,5 +226,7 @@ int redis_link_open(struct redis_link *l, const char *url)
 void redis_link_close(struct redis_link *l)
 {
     freeReplyObject(l->reply);
+    buf_deinit(&l->out);
+    redis_socket_close(&l->socket);
     redisFree(l->context);
 }

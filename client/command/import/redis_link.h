@@ -10,6 +10,7 @@
 #include <poll.h>
 
 #include "client/command/cli.h"
+#include "client/command/import/redis_socket.h"
 #include "client/command/progress.h"
 #include "proto/address.h"
 
@@ -24,7 +25,10 @@ struct redis_link {
     char name[ADDRESS_TEXT_BYTES]; /* HOST:PORT */
     uint64_t database;
     redisContext *context;
+    struct redis_socket socket;
+    struct buf out; /* commands that are not written yet */
     redisReply *reply;
+    bool has_answered;
     bool is_over;    /* after a failure, or because `wait` said so */
     bool has_failed; /* after a failure */
 };
@@ -37,8 +41,12 @@ void redis_link_close(struct redis_link *l);
 
 /* Queues a command. The format is hiredis's: %s for a string, %b for bytes and their length. */
 void redis_link_send(struct redis_link *l, const char *format, ...);
+/* Queues a command of n words. */
+void redis_link_send_words(struct redis_link *l, size_t n, const char **words, const size_t *lens);
 /* The next reply, which lasts until the next call. NULL: the link is over. */
 const redisReply *redis_link_read(struct redis_link *l);
+/* Makes the last reply the caller's, to be freed with freeReplyObject. */
+redisReply *redis_link_keep(struct redis_link *l);
 /* Ends the link with a sentence that follows "Redis at HOST:PORT". */
 void redis_link_fail(struct redis_link *l, const char *what);
 /* True if there is a reply, and it has this type. Any other reply ends the link. */
