@@ -95,7 +95,7 @@ static void repeated_fields_are_the_known_ones(void **state)
     assert_int_equal(count_repeated(&quoit__map_result__descriptor), 4);
     assert_int_equal(count_repeated(&quoit__peer__sizes_reply__descriptor), 3);
     assert_int_equal(count_repeated(&quoit__index_result__descriptor), 2);
-    assert_int_equal(count_repeated(&quoit__job_result__descriptor), 3);
+    assert_int_equal(count_repeated(&quoit__job_result__descriptor), 4);
     assert_int_equal(count_repeated(&quoit__peer__size__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__job__descriptor), 0);
     assert_int_equal(count_repeated(&quoit__txn_request__descriptor), 1);
