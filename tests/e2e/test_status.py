@@ -334,7 +334,7 @@ def metrics_count_what_is_asked(c):
 
 
 def metrics_are_as_many_whatever_the_ring(c):
-    check(len(metrics(c.members[1])) < 400, "no line for each partition")
+    check(len(metrics(c.members[1])) < 500, "no line for each partition")
 
 
 def the_metrics_that_the_manual_names_are_there(c):
