@@ -221,12 +221,16 @@ void cutover_finish(struct world *w)
 
 /* ---- what must hold ---------------------------------------------------------------------- */
 
-static bool needs_quorum_of(const struct world *w, const struct call *call, uint32_t bucket)
+/* A transaction that is refused shows only the key of the refused item. */
+static bool shows_old_bucket(const struct world *w, const struct call *call,
+                             const struct wire_response *res)
 {
     const struct txn *x = call->op == OP_TXN ? w->strong->tasks[call->task - 1].txn : NULL;
+    uint32_t bucket = w->cutover->bucket;
 
     for (uint32_t i = 0; x && !x->asks && i < x->n_items; i++)
-        if (expiry_bucket(w, x->items[i].key) == bucket)
+        if (expiry_bucket(w, x->items[i].key) == bucket &&
+            (res->u.txn.outcome != TXN_REFUSED || res->u.txn.refused == i))
             return true;
     return !x && call->task && call->level != LEVEL_ONE && expiry_bucket(w, call->key) == bucket;
 }
@@ -237,7 +241,7 @@ void cutover_check_reply(struct world *w, const struct node *n, uint64_t id,
     const struct call *call = &w->history.calls[id];
 
     if (w->cutover && !res->error.code && call->start_us >= w->cutover->open_us &&
-        members_has(w, w->n_rings - 1, n) && needs_quorum_of(w, call, w->cutover->bucket))
+        members_has(w, w->n_rings - 1, n) && shows_old_bucket(w, call, res))
         sim_fail(w, "%s answers call %llu from the old bucket although the copy takes writes",
                  n->name, (unsigned long long)id);
 }

@@ -101,11 +101,11 @@ FEED_MUTANTS = {
         ("a cutover resumes without the nodes that are cut off", CORE,
          "i < n_defined(ring) && !have_all; i++", "false; i++", 1),
         ("one replica of each partition lets a cutover resume", CORE,
-         "return n_confirmed >= quorum_need(LEVEL_QUORUM, n_counted);", "return n_confirmed;", 1),
+         "return n_confirmed >= quorum_need(LEVEL_QUORUM, n_counted);", "return n_confirmed;", 3),
         ("a replica serves a node that has missed the cutover", CORE,
-         "if (!err && may_miss_switch(w, msg))", "if (false)", 1),
+         "if (!err && may_miss_switch(w, msg))", "if (false)", 3),
         ("a read goes on after its node has heard of the cutover", CORE,
-         "    if (op->is_stale) {", "    if (false) {", 1),
+         "    if (op->is_stale) {", "    if (false) {", 4),
     ],
 }
 

@@ -148,6 +148,15 @@ static void publish_but_to_c(struct txn_scene *s)
     cluster_settle(s->c);
 }
 
+/* A read that only the leader answers. */
+static struct wire_request watch_of_a(struct txn_scene *s)
+{
+    struct wire_request watch = txn_plain(s, "get a");
+
+    watch.is_watch = true;
+    return watch;
+}
+
 static void a_node_that_has_missed_the_switch_gets_no_quorum_for_the_old_bucket(void **state)
 {
     struct txn_scene *s = *state;
@@ -156,6 +165,7 @@ static void a_node_that_has_missed_the_switch_gets_no_quorum_for_the_old_bucket(
     publish_but_to_c(s);
     assert_int_equal(ask(s, C, "get a"), ERR_DEADLINE);
     assert_string_equal(txn_ask(s, C, "get a; get b"), "DEADLINE");
+    assert_int_not_equal(error_of(s, C, watch_of_a(s)), 0);
     assert_int_equal(ask(s, C, "get o"), 0);
 }
 
@@ -180,11 +190,12 @@ static void a_leader_that_hears_of_the_switch_ends_the_reads_of_others(void **st
 
     switch_unheard(s);
     strong_hold(s->strong, PEER_GET, A, ANY);
-    txn_begin(s, 0, C, "get a; get o");
+    strong_begin(s->strong, C, watch_of_a(s));
     publish_but_to_c(s);
     txn_mend(s);
     cluster_release(s->c);
-    assert_string_equal(txn_await(s, 0), "DEADLINE");
+    cluster_await_answer(s->c);
+    assert_int_not_equal(s->c->answer.error, 0);
 }
 
 static void a_node_that_has_missed_the_switch_takes_no_write_for_the_copy(void **state)
