@@ -7,8 +7,8 @@
 #include <stdio.h>
 
 #define TEXT_EXPIRED                                                                               \
-    ". Expired records are not purged until --clock-trust has passed. In a strong bucket, `quoit " \
-    "count` or DBSIZE frees them now"
+    ". Space is held by expired records until --clock-trust has passed. In a strong bucket, "      \
+    "`quoit count` or DBSIZE frees it now"
 #define SPACE_TEXT_BYTES (LIMIT_SLOTS_MAX * (LIMIT_NAME_BYTES + 32u) + 128u + sizeof(TEXT_EXPIRED))
 _Static_assert(SPACE_TEXT_BYTES <= LIMIT_ERROR_TEXT_BYTES, "an error has room for the text");
 
