@@ -130,7 +130,8 @@ bool parser_read_field(struct parser *p, struct slice text, struct parser_field 
     if (why)
         return lexer_fail(&p->lexer, text, "%s", why);
     if (begins_with_bucket(p, path_slice(&ret->path))) /* no bucket begins as `_value` does */
-        p->names_member |= text.data[0] == '.' || text.data[0] == '_' ||
+        p->names_member |= slice_begins(text, slice_str(".")) ||
+                           slice_begins(text, slice_str("_")) ||
                            !path_has_qualifier(path_slice(&ret->path));
     if (slice_begins(text, slice_str("\"")) && is_one_name(text) &&
         p->n_quoted < LIMIT_PROGRAM_PATHS)
