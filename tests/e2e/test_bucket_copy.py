@@ -417,6 +417,10 @@ def options_change_only_what_they_name(c):
           {".. m": 2, "m ..": 2})
     equal(c.bucket("mixed")["policy"], {**c.bucket("mixed2")["policy"], "steward": False})
 
+    c.create("months --by time --every month")
+    p = c.quoit(0, *"admin bucket copy months months2 --keep 6m --dry-run".split())
+    has(p.stderr, "deletes each month only 6 min after its end")
+
     c.create_small("holes")  # another bucket has other keys in the dropped half of the hashes
     c.run("admin partitions drop holes --yes --partition",
           str(c.partitions("holes")["1/2"]["partition"]))

@@ -4,6 +4,7 @@
  * change only what they name. --by makes new partitions, which can inherit a pin or a number of
  * replicas only if all of the old ones have the same; otherwise an option must decide.
  */
+#include "client/command/admin/policy.h"
 #include "client/command/backup/difference.h"
 #include "client/command/backup/members.h"
 #include "client/command/copy/copy.h"
@@ -183,6 +184,8 @@ static int take_options(struct copy *c, const struct copy_asked *asked)
                                     "of its own: add --by hash, or --by range");
     else if (is_new && !definition_open_hashes(d)) /* another bucket hashes in another way */
         code = copy_failed(c, -QUOIT_ERR_NO_MEMORY, "");
+    if (code == CLI_OK && !has(c, OPT_BY)) /* with --by it was confirmed when it was read */
+        code = policy_confirm_keep(c->cli, d->policy.every, asked->policy.keep_ms);
     if (code != CLI_OK)
         return code;
     if (is_new && !has(c, OPT_SWITCH)) /* it may be meant to outlast the periods of the source */
