@@ -575,18 +575,20 @@ def versions_of_a_clock_that_was_ahead_need_a_reset_of_fencing_tokens(_):
         c.stop([0])
         c.set_clock(0, 0)
         c.start([0])
+        c.wait_healthy()
         c.run("put -b locks k 2")
         for more in "", "", "--verify":  # the second run is incremental
             has(warned(f"backup {folder} -b locks {more}"), f"a restore needs {reset}")
         restore = f"restore {folder} -b locks --as restored"
         has(c.run(restore, ok=REFUSED), f"add {reset}")
         has(warned(f"{restore} {reset}"), "tokens are then lower")
-        switch = "admin bucket copy locks old --by range --switch --yes"
-        with Terminal([str(c.command), "-e", f"{c.host}:{c.clients[0]}", *switch.split()]) as t:
+        switch = "admin bucket copy --by range --switch --yes locks"
+        with Terminal([str(c.command), "-e", f"{c.host}:{c.clients[0]}", *switch.split(),
+                       "given-up"]) as t:
             t.until(reset.encode())
             t.type("\x03")
             t.ends(INTERRUPTED)
-        has(warned(f"{switch} --overwrite {reset}"), "tokens are then lower")
+        has(warned(f"{switch} old {reset}"), "tokens are then lower")
         equal([c.run(f"get -b {name} k") for name in ("restored", "locks")], ["2", "2"])
         equal(warned(f"backup {folder} -b locks"), "", "warnings after the switch")
 
