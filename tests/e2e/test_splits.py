@@ -220,7 +220,8 @@ def a_keep_far_below_the_period_is_warned_of_and_asked_about(c):
     create = "admin bucket create bills --by time --every month --keep "
     has(c.asks(create + "6m", "Use this retention?", "n"), "only 6 min after its end")
     c.run("admin bucket show bills", ok=NOT_FOUND)
-    for line, warns in (create + "6mo", False), (SET + "bills --keep 1d -q", True):
+    for line, warns in (create + "6mo", False), (SET + "bills --keep 1d -q", True), \
+            ("admin bucket copy bills bills2 --keep 6m --dry-run", True):
         p = c.quoit(c.asked, "--timeout", "60s", *line.split())
         equal((p.returncode, "months are mo" in " ".join(p.stderr.split())), (0, warns), line)
         c.settle()

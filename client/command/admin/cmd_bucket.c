@@ -511,10 +511,12 @@ static bool names_scheme(const struct cli *cli)
 static int copy(struct task *t)
 {
     struct copy_asked asked = {.layout = &t->layout.asked, .kind = t->kind, .feed_ms = t->feed_ms};
+    int code;
 
     if (policy_read(t->cli, &asked.policy, &asked.fields) != CLI_OK)
         return CLI_USAGE;
-    return cmd_bucket_copy(t->cli, &asked);
+    code = policy_confirm_keep(t->cli, asked.policy.every, asked.policy.keep_ms);
+    return code == CLI_OK ? cmd_bucket_copy(t->cli, &asked) : code;
 }
 
 /* ---- the verb ---------------------------------------------------------------------------- */
@@ -613,7 +615,7 @@ static int cmd_admin_bucket(struct cli *cli)
         code = read_feed(&t);
     if (code == CLI_OK && (action->run != copy || names_scheme(cli)))
         code = action->run == set ? read_setting(&t) : layout_read(cli, &t.layout);
-    if (code == CLI_OK && action->run != set)
+    if (code == CLI_OK && action->run == create)
         code = policy_confirm_keep(cli, t.layout.policy.every, t.layout.policy.keep_ms);
     if (code == CLI_OK && action->run != copy) /* which has a time-out of its own */
         code = cli_connect(cli);
