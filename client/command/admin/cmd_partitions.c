@@ -336,7 +336,7 @@ static int cmd_admin_partitions(struct cli *cli)
 
 const struct verb verb_admin_partitions = {
     .name = "admin partitions",
-    .usage = "[show|split|merge|pin|open|drop] [BUCKET] [KEYS...]",
+    .usage = "[show|split|merge|pin|open|drop] [BUCKET] [KEYS]",
     .summary = "Show, split, merge, pin, open and drop partitions.",
     .about = "For buckets that were created with --by. `show` lists keys, size, tag, requests\n"
              "and nodes of each partition; what stands behind `..` belongs to the next one.\n"
