@@ -98,7 +98,7 @@
     X(OPT_FORMAT, 0, "format", "export|csv|tsv|json", NULL, "format of the file [by its name]")    \
     X(OPT_KEY, 0, "key", "COLUMN", NULL, "column or member that is the key [key]")                 \
     X(OPT_TYPES, 0, "types", "LIST", NULL, "auto, and COLUMN=TYPE [all are text]")                 \
-    X(OPT_NULL, 0, "null", "WORD,...", NULL, "with --types: cells that become null, as NA")        \
+    X(OPT_NULL, 0, "null", "WORD,...", NULL, "cells that --types makes null, as NA")               \
     X(OPT_NO_HEADER, 0, "no-header", NULL, NULL, "the first row is a record, too")                 \
     X(OPT_SEPARATOR, 0, "separator", "CHAR", NULL, "column separator [detects , ; or TAB]")        \
     X(OPT_ENCODING, 0, "encoding", "NAME", NULL, "character encoding, as in windows-1252")         \
