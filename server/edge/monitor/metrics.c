@@ -298,7 +298,7 @@ static void write_store(struct prometheus *p, const struct node *n, const struct
         "Deleted records, and expired ones without their value, in the data file, to be purged.",
         store->n_tombstones);
     STORE_PURGE_FIGURES(OF_STORE)
-    prom_gauge(p, "quoit_store_map_bytes", "The largest that the data file may grow to.",
+    prom_gauge(p, "quoit_store_map_bytes", "The map size, which limits the data file.",
                store->map_bytes);
     prom_gauge(p, "quoit_store_used_bytes", "Pages of the data file in use.", store->used_bytes);
     prom_gauge(p, "quoit_store_free_bytes", "Pages of the data file to be used again.",
