@@ -52,7 +52,7 @@ class Unavailable(Refused):
 
 
 class Throttled(Unavailable):
-    """A limit for the tenant has held the request back for its whole timeout. The cluster is fine:
+    """A limit for the tenant would hold the request back beyond its timeout. The cluster is fine:
     try again after `retry_after` seconds."""
 
     retry_after: float
