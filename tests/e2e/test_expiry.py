@@ -381,17 +381,14 @@ def is_emptied_by_expiry(c, nodes):
         # for its time-out, in which the disks may be emptied, so that they are filled once more.
         while not codes or codes[-1] in (0, UNKNOWN_OUTCOME):
             check(len(codes) < 1000, "the disk does not fill")
-            # One partition key: summaries of many can fill so small a map (storage/README.md).
-            key = client.key(b"fill", b"%d" % len(codes))
-            codes.append(code_of(client.call, timed_put=c.pb.TimedPutRequest(
-                key=key, value=value, ttl_ms=SHORT_MS)))
+            codes.append(code_of(client.timed_put, b"fill %d" % len(codes), value, ttl_ms=SHORT_MS))
         equal(codes[-1], NO_SPACE, f"the error of put {len(codes)}")
     n_put, n_fit = len(codes) - 1, next(n for n, code in enumerate(codes) if code)
     for i in nodes:
         c.wait_for(f"n{i} has dropped half of the values", lambda i=i: has_room(i), True)
     after = group(b"after %d", n_fit // 4, len(value))
     c.put(0, after, level=QUORUM)
-    c.has_only({**FOREVER, **after}, [b"fill/%d" % n for n in range(n_put)], nodes)
+    c.has_only({**FOREVER, **after}, [b"fill %d" % n for n in range(n_put)], nodes)
 
 
 def a_full_disk_is_emptied_by_expiry():
