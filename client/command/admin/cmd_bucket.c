@@ -511,12 +511,10 @@ static bool names_scheme(const struct cli *cli)
 static int copy(struct task *t)
 {
     struct copy_asked asked = {.layout = &t->layout.asked, .kind = t->kind, .feed_ms = t->feed_ms};
-    int code;
 
     if (policy_read(t->cli, &asked.policy, &asked.fields) != CLI_OK)
         return CLI_USAGE;
-    code = policy_confirm_keep(t->cli, asked.policy.every, asked.policy.keep_ms);
-    return code == CLI_OK ? cmd_bucket_copy(t->cli, &asked) : code;
+    return cmd_bucket_copy(t->cli, &asked);
 }
 
 /* ---- the verb ---------------------------------------------------------------------------- */

@@ -184,7 +184,7 @@ static int take_options(struct copy *c, const struct copy_asked *asked)
                                     "of its own: add --by hash, or --by range");
     else if (is_new && !definition_open_hashes(d)) /* another bucket hashes in another way */
         code = copy_failed(c, -QUOIT_ERR_NO_MEMORY, "");
-    if (code == CLI_OK && !has(c, OPT_BY)) /* with --by it was confirmed when it was read */
+    if (code == CLI_OK)
         code = policy_confirm_keep(c->cli, d->policy.every, asked->policy.keep_ms);
     if (code != CLI_OK)
         return code;
