@@ -22,12 +22,12 @@
 #include "client/command/login.h"
 #include "client/command/progress.h"
 #include "client/command/text/text.h"
+#include "proto/bucket.h"
 #include "proto/number.h"
 
 #define IMPORT_ERRORS_DEFAULT 20u
 #define IMPORT_ERRORS_MAX 10000u
-#define IMPORT_SHOWN 10u            /* records that --dry-run prints */
-#define IMPORT_REDIS_BUCKET "redis" /* the default of quoitd --redis-bucket */
+#define IMPORT_SHOWN 10u /* records that --dry-run prints */
 #define IMPORT_SHOWN_BYTES 60u
 #define IMPORT_LOOK_MS 50    /* between two looks at the time-out of a Redis */
 #define IMPORT_PEEK_MS 1000u /* a note is not worth a longer search for records in the bucket */
@@ -441,7 +441,7 @@ static int open_redis(struct import *im, const char *url)
             return report_usage(cli, "--%s is for a file: leave it out to import from Redis",
                                 opt_find(*id)->name);
     if (!cli->opt.of[OPT_BUCKET])
-        cli->opt.of[OPT_BUCKET] = IMPORT_REDIS_BUCKET;
+        cli->opt.of[OPT_BUCKET] = BUCKET_REDIS_NAME;
     cli->needs_strong = true;
     im->redis->link =
         (struct redis_link){.cli = cli, .progress = &im->progress, .wait = wait_redis, .ctx = im};
