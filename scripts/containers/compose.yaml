@@ -2,6 +2,9 @@
 #
 # INSECURE: no encryption, no passwords. Every program on this machine and every container in this
 # network can read, change and delete all data. Publish the ports on 127.0.0.1 only.
+# The web console answers to any host name here, so a web site that points its name at 127.0.0.1
+# (DNS rebinding) can read what the console shows: keys, but no values. If keys are secret, remove
+# its ports.
 #
 # Each node publishes its ports for clients, for the web console and for Redis clients. The last is
 # not 6379 on the machine, where a Redis may be running.
