@@ -418,8 +418,10 @@ def options_change_only_what_they_name(c):
     equal(c.bucket("mixed")["policy"], {**c.bucket("mixed2")["policy"], "steward": False})
 
     c.create("months --by time --every month")
-    p = c.quoit(0, *"admin bucket copy months months2 --keep 6m --dry-run".split())
-    has(p.stderr, "deletes each month only 6 min after its end")
+    for scheme, period in ("", "month"), ("--by time --every day", "day"):
+        p = c.quoit(0, *f"admin bucket copy months months2 {scheme} --keep 6m --dry-run".split())
+        has(p.stderr, f"deletes each {period} only 6 min after its end")
+        equal(p.stderr.count("deletes each"), 1, "warnings")
 
     c.create_small("holes")  # another bucket has other keys in the dropped half of the hashes
     c.run("admin partitions drop holes --yes --partition",
@@ -452,11 +454,25 @@ def a_second_copy_into_a_bucket_is_refused_while_the_first_runs(c):
     for name in "one", "two":
         c.create_small(name)
         c.run(f"put -b {name} k {name}")
-    with Relay(c, "one both --by range --switch", IS_PAUSE) as first:
+    with Relay(c, "one both --by range --switch", is_put, "--timeout", "60s") as first:
         has(c.copy("two both --overwrite", REFUSED), "another copy into both is running")
         c.copy("two other --by range")
         first.ends(OK)
     equal(c.run("get -b one k").strip(), "one")
+
+
+def a_copy_that_has_ended_with_a_waiting_watch_is_no_rival(c):
+    """The node lists the closed connection until it has answered the watch."""
+    c.create_small("again")
+    with Relay(c, "again again2 --by range --switch", IS_PAUSE) as killed:
+        pass
+    watch = [r for r in killed.requests if r.HasField("changes")][-1]
+    watch.changes.wait_ms, watch.deadline_ms = 5000, 10000  # as the library's longest wait
+    with socket.create_connection(killed.node) as node:
+        node.sendall(frame(killed.requests[0].SerializeToString()))  # its hello
+        node.recv(struct.unpack(">I", node.recv(4, socket.MSG_WAITALL))[0], socket.MSG_WAITALL)
+        node.sendall(frame(watch.SerializeToString()))
+    c.copy("again again2 --overwrite")
 
 
 def a_copy_that_another_has_overtaken_writes_nothing_into_the_bucket_in_use(c):
@@ -608,6 +624,7 @@ TESTS = [a_hashed_bucket_becomes_a_range_bucket_while_clients_write,
          a_key_that_the_scheme_cannot_take_stops_it_before_any_pause, mistakes_change_nothing,
          a_write_of_unknown_outcome_prevents_the_switch,
          a_second_copy_into_a_bucket_is_refused_while_the_first_runs,
+         a_copy_that_has_ended_with_a_waiting_watch_is_no_rival,
          a_copy_that_another_has_overtaken_writes_nothing_into_the_bucket_in_use,
          a_node_may_restart_and_miss_writes_before_the_pause,
          after_a_kill_at_any_step_one_command_mends_it, a_signal_in_the_pause_resumes_the_bucket,

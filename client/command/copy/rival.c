@@ -14,8 +14,9 @@
 #include "client/command/copy/copy.h"
 #include "proto/limits.h"
 
-/* Time for which the nodes may still list a command that has just ended. */
-#define RIVAL_LINGER_MS 2000u
+/* Time for which the nodes may still list a command that has just ended. A node keeps a closed
+ * connection until it has answered its watches, which wait for up to 5 s (WATCHER_WAIT_MS). */
+#define RIVAL_LINGER_MS 8000u
 #define RIVAL_LOOK_MS 100
 
 /* A hash, since a bucket's name may be too long for that of a client. */
@@ -63,8 +64,11 @@ int rival_check(const struct copy *c)
     uint64_t last_ms = clock_ms() + RIVAL_LINGER_MS;
     const struct quoit_connection *rival;
 
-    while ((rival = find_rival(c)) && clock_ms() < last_ms)
+    while ((rival = find_rival(c)) && clock_ms() < last_ms) {
+        if (interrupted())
+            return report_exit(CLI_INTERRUPTED, "nothing was changed");
         poll(NULL, 0, RIVAL_LOOK_MS);
+    }
     if (!rival)
         return CLI_OK;
     return report_exit(CLI_SAFETY,
