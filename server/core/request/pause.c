@@ -2,6 +2,7 @@
 #include "server/core/request/pause.h"
 
 #include "proto/number.h"
+#include "server/core/value/indexes.h"
 #include "server/core/value/switches.h"
 
 #define TEXT_PAUSED                                                                                \
@@ -76,8 +77,12 @@ bool pause_refuses(struct worker *w, uint64_t conn, const struct wire_request *r
 
 /* ---- the reads that were taken before ------------------------------------------------------ */
 
+/* A lookup in a global index has the id of the index's entries, and reads its base bucket. */
 static bool is_newly_retired(const struct worker *w, const struct ring *held, uint32_t id)
 {
+    uint32_t base = indexes_base_of(ring_wire(held), id);
+
+    id = base ? base : id;
     return switches_is_retired(ring_wire(w->ring), id) && !switches_is_retired(ring_wire(held), id);
 }
 
