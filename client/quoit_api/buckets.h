@@ -112,7 +112,8 @@ enum quoit_switch_step {
      * writes again as soon as all nodes know of it; their states then have no pause. */
     QUOIT_SWITCH_EXCHANGE = 1,
     /* Ends the bucket's pause, also while a node is down; unless `pause` is 0, only that one.
-     * `copy` is not used. */
+     * `copy` is not used. After the exchange it fails with -QUOIT_ERR_REFUSED while nodes that have
+     * not confirmed the exchange could answer reads at quorum from the old bucket. */
     QUOIT_SWITCH_RESUME = 2
 };
 
