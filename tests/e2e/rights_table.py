@@ -509,6 +509,8 @@ def lookup(root):
 
 INDEXES = [
     Row("match of a key", READERS, match(of_a_key())),
+    Row("match of a key, exact and qualified", READERS,
+        match(of_a_key(), exact=ALL_MATCH, qualified=0)),
     Row("match of a partition", READERS_OF_SOME,
         match(of_a_partition(), {"keys": {"key_start": b"a"}}, index=1)),
     Row("match of a partition, prefix", READERS | {"longer_prefix"},
