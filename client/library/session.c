@@ -198,6 +198,7 @@ void slot_finish(struct session *s, struct session_slot *r, struct session_done 
                                  .was_in_doubt = r->lost,
                                  .may_be_second = r->is_strong ? r->is_anew : r->lost,
                                  .is_write = slot_is_write(r),
+                                 .is_simplified = r->is_simplified,
                                  .sender = r->sender,
                                  .asked = &r->wire,
                                  .callback = r->callback,

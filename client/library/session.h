@@ -196,6 +196,7 @@ struct session_done {
     bool was_in_doubt;  /* write: an attempt's outcome was unknown */
     bool may_be_second; /* write: REPEAT may have stored it twice */
     bool is_write;
+    bool is_simplified;          /* match: it was repeated without what a node of 0.3 refuses */
     uint32_t item;               /* TXN: 1 + the index of the item that a failure is about; or 0 */
     struct ticket_sender sender; /* TXN */
     const struct wire_request *asked;     /* as sent last; what it points to is gone */

@@ -357,6 +357,7 @@ static bool simplify_match(struct session_slot *r)
         return false;
     q->exact = (struct slice){0};
     q->qualified = 0;
+    r->is_simplified = true;
     return true;
 }
 

@@ -27,6 +27,7 @@ int slot_fill(struct session *s, struct session_slot *r, const struct session_re
     r->bytes.len = c.len;
     r->size = c.len + lent;
     r->change = op_changes_cluster(&r->wire);
+    r->is_simplified = false;
     r->flags = req->flags;
     r->lane = req->lane;
     r->sender = req->sender;

@@ -25,6 +25,8 @@ struct session_slot {
     bool wide;      /* has waited too long for a connection: try all nodes */
     bool is_strong; /* the rules of session_strong.c apply; decided when it is packed */
     bool is_anew;   /* strong write: begun again with a new id */
+    /* As in struct session_done. */
+    bool is_simplified;
     uint32_t flags, lane;
     uint32_t attempts, no_quorum;
     uint32_t n_terms, n_unknown; /* answers TERM and UNKNOWN_OUTCOME */

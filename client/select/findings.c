@@ -136,7 +136,7 @@ static const char *remark_on(const struct findings *f, const struct statement *s
         return classes && !(classes & 1u << DATUM_STRING)
                    ? "is a string, and was compared with none: put the value in single quotes"
                    : NULL;
-    if (f->has_old_page && p->qualified_paths >> i & 1 && t->lacking[i] > 0)
+    if (f->has_old_page && p->qualified_paths >> i & 1 && (n_absent > 0 || t->is_sifted))
         return "is a nested field to a node of version 0.3. If its first name is meant as the "
                "bucket, leave that out";
     if (t->is_sifted || n_seen == 0)

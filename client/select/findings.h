@@ -16,7 +16,7 @@ struct findings {
     struct wire_tally tally; /* the sum of all pages */
     uint64_t n_matches;
     uint64_t n_typed;  /* rows that are made of a hash or set */
-    bool has_old_page; /* a node of 0.3 has judged records */
+    bool has_old_page; /* records were judged by the rules of 0.3 */
     char summary[FINDINGS_SUMMARY_BYTES];
     const char *remarks[2 * LIMIT_PROGRAM_PATHS + 2]; /* two for a path, two for the constants */
     size_t n_remarks;

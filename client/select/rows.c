@@ -147,6 +147,14 @@ static void take_page(void *ctx, const struct wire_scan_result *page)
         check_folded(s, fold_merge(s->fold, page->folded));
 }
 
+/* The tally does not show this: a newer node may have answered the repeated request. */
+static void note_simplified(void *ctx, const struct session_done *done, uint64_t sent_ms)
+{
+    struct quoit_select *s = ctx;
+
+    s->findings.has_old_page |= done->is_simplified;
+}
+
 static void end_reading(struct quoit_select *s)
 {
     int code = s->reader ? reader_outcome(s->reader) : 0;
@@ -195,7 +203,8 @@ static void begin_reading(struct quoit_select *s)
         config.deadline_ms = s->deadline_ms;
         config.window = s->parallel;
         config.on_kept = take_page;
-        config.ctx = s;
+        config.ctx = s->reader->ctx = s;
+        s->reader->on_page = note_simplified;
         check_folded(s, reader_start(s->reader, &config));
     }
 }

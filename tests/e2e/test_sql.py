@@ -196,14 +196,17 @@ def a_warm_handle_asks_once_and_an_old_node_is_named(c, _):
                 has(h.ends("INTERNAL", sql, parallel=1)["text"], "no answer to this query")
                 script[:] = [PB.Error(code=UNSUPPORTED)]
                 has(h.ends("UNSUPPORTED", sql, parallel=1)["text"], "upgrade every node")
-                # A node of 0.3 refuses the newer fields of a question, and counts nothing skipped.
-                node.asked.clear()
-                script[:] = PB.Error(code=UNSUPPORTED), PB.ScanResult(tally={"lacking": [1, 0]})
-                answer = h.ends("END", f"SELECT * FROM people WHERE people.age = {2**70} "
-                                "AND _key = 'a00'")
-                equal([(bool(r.question.exact), r.question.qualified) for name, r in node.asked
-                       if name == "match"], [(True, 1), (False, 0)])
-                equal(["version 0.3" in remark for remark in answer["remarks"]], [True, True])
+                # A node of 0.3 refuses the newer fields, and any node may answer the retry. As a
+                # replica it ignores them, and counts nothing skipped.
+                sql = f"SELECT * FROM people WHERE people.age = {2**70} AND _key = 'a00'"
+                for first, asked in ((PB.Error(code=UNSUPPORTED), [(True, 1), (False, 0)]),
+                                     (PB.ScanResult(tally={"lacking": [1, 0]}), [(True, 1)])):
+                    node.asked.clear()
+                    script[:] = [first]
+                    remarks = h.ends("END", sql)["remarks"]
+                    equal([(bool(r.question.exact), r.question.qualified) for name, r in node.asked
+                           if name == "match"], asked)
+                    equal(["version 0.3" in remark for remark in remarks], [True, True])
 
 
 def large_results_are_refused_and_large_partners_joined(*_):
