@@ -223,8 +223,9 @@ void findings_remark(struct findings *f, const struct statement *s)
     for (size_t i = 0; i < s->program.n_paths; i++)
         remark_on_path(f, s, i);
     if (s->has_inexact_integer)
-        add_remark(f, "an integer of more than 38 digits was rounded to a double, so other numbers "
-                      "may equal it. Store such values as strings");
+        add_remark(f, "an integer was rounded to a double, so other numbers may equal it. If it "
+                      "has more than 38 digits, store such values as strings; otherwise shorten "
+                      "the list of values");
     if (f->has_old_page && s->rounded_program.len > 0)
         add_remark(f, "a node of version 0.3 has rounded integers beyond 64 bits, so other numbers "
                       "may equal them. Upgrade every node");

@@ -310,16 +310,33 @@ static bool parse(struct parser *p, struct slice text, struct quoit_mistake *mis
     return take_statement(p) && check_groups(p) && write_programs(p);
 }
 
-/* After a pass that has rounded long integers: keeps its programs, and makes the exact ones. */
+static bool parse_again(struct parser *p, struct slice text, bool rounds,
+                        struct quoit_mistake *mistake)
+{
+    p->statement->n_columns = 0;
+    memset(&p->n_marks, 0, sizeof(*p) - offsetof(struct parser, n_marks));
+    p->rounds = rounds;
+    return parse(p, text, mistake);
+}
+
+/* After a pass that has rounded long integers: keeps its programs, and makes the exact ones. Their
+ * constants take more room. If they do not fit, the query runs rounded, as it did in 0.3. */
 static bool parse_exactly(struct parser *p, struct slice text, struct quoit_mistake *mistake)
 {
     struct statement *s = p->statement;
+    struct slice program = s->program.bytes, condition = s->condition;
+    struct quoit_mistake before = *mistake;
 
-    s->rounded_program = s->program.bytes;
-    s->rounded_condition = s->condition;
-    s->n_columns = 0;
-    memset(&p->n_marks, 0, sizeof(*p) - offsetof(struct parser, n_marks));
-    return parse(p, text, mistake);
+    if (parse_again(p, text, false, mistake)) {
+        s->rounded_program = program;
+        s->rounded_condition = condition;
+        return true;
+    }
+    if (p->lacks_memory)
+        return false;
+    *mistake = before;
+    s->has_inexact_integer = true;
+    return parse_again(p, text, true, mistake);
 }
 
 int statement_parse(struct statement *s, struct slice text, const struct quoit_value *parameters,

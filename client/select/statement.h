@@ -31,7 +31,7 @@ struct statement {
     struct slice condition; /* a program of the condition alone */
     /* With long integers: these two programs for nodes of 0.3, which need them rounded. */
     struct slice rounded_program, rounded_condition;
-    bool has_inexact_integer; /* a constant has more digits than an integer holds */
+    bool has_inexact_integer; /* an integer among the constants had to be rounded */
     struct program joined;    /* its items are the columns of the other bucket; may be none */
     uint8_t join_item;        /* the item of `program` that has the other bucket's key */
     uint32_t quoted_paths;    /* bits of the program's paths that were one word in double quotes */

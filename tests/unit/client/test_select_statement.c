@@ -379,6 +379,19 @@ static void each_limit_has_its_sentence(void **state)
     is_refused(repeated("SELECT a FROM t WHERE a = '", "x", 4097, "'"), "4 KiB");
 }
 
+/* Each takes 10 bytes, and 9 as a double. */
+static void long_integers_that_fit_only_as_doubles_are_rounded(void **state)
+{
+    char text[TEXT_BYTES], *end = stpcpy(text, "SELECT a FROM b WHERE a IN (0");
+
+    for (int i = 200; i < 650; i++)
+        end += sprintf(end, ",%d00000000000000001", i);
+    stpcpy(end, ")");
+    assert_int_equal(parse(text, NULL, 0), 0);
+    assert_true(st.has_inexact_integer && st.rounded_program.len == 0 && st.n_columns == 1);
+    assert_int_equal(st.program.instructions[0].n_constants, 451);
+}
+
 static void a_lack_of_memory_is_no_mistake_in_the_text(void **state)
 {
     const char *text = "SELECT *, u.b AS \"c\" " JOIN "WHERE a LIKE 'x%'";
@@ -410,6 +423,7 @@ int main(void)
         cmocka_unit_test(a_syntax_error_has_its_place_and_what_may_stand_there),
         cmocka_unit_test(sql_that_we_lack_is_named),
         cmocka_unit_test(each_limit_has_its_sentence),
+        cmocka_unit_test(long_integers_that_fit_only_as_doubles_are_rounded),
         cmocka_unit_test(a_lack_of_memory_is_no_mistake_in_the_text),
     };
     int n_failed = cmocka_run_group_tests_name("select_statement", tests, NULL, NULL);
