@@ -529,6 +529,17 @@ static int row_as_json(const struct columns *c, const struct csv *row, struct bu
     return r < 0 ? r : buf_append(json, "}", 1);
 }
 
+/* Where one cell is the value, only the sort key has a type. types_key then has its date. */
+static int convert_sort_key(const struct columns *c, const struct csv *row, struct buf *scratch,
+                            const char **ret_why)
+{
+    *ret_why = c->types->why.s;
+    if (!types_fits(c->types, c->sort, cell_at(row, c->sort)))
+        return -ERR_BAD_REQUEST;
+    *ret_why = "out of memory";
+    return types_write(c->types, c->sort, cell_at(row, c->sort), row->row_line, scratch);
+}
+
 /* The last column that is stored. */
 static size_t last_stored(const struct columns *c)
 {
@@ -667,6 +678,8 @@ int columns_record(const struct columns *c, const struct csv *row, struct buf *s
     *ret = (struct line_record){.key = csv_cell(row, c->key), .sort_key = cell_at(row, c->sort)};
     if (c->value == COLUMNS_ROW)
         r = row_as_json(c, row, scratch, ret_why);
+    else if (c->types)
+        r = convert_sort_key(c, row, scratch, ret_why);
     ret->value = c->value == COLUMNS_ROW ? buf_slice(scratch) : cell_at(row, c->value);
     if (r == 0 && c->types) {
         ret->key = types_key(c->types, c->key, ret->key);

@@ -34,7 +34,7 @@ struct columns {
     char **headings;   /* the cells of the header */
     char **names;      /* the same, but a repeated one has a number behind it, as tel_2 */
     size_t key, sort, value;
-    struct types *types; /* for COLUMNS_ROW; the caller may set it. NULL: all cells are text */
+    struct types *types; /* the caller may set it, with COLUMNS_ROW or `sort`. NULL: all is text */
 };
 
 /* Finds separator, header and columns. `text` is the start of the file, or all of it (is_all). 0;

@@ -412,19 +412,24 @@ static void note_dates(struct look *l, const struct format_wish *wish, struct sl
 const char *look_at_types(struct look *l, const struct format_wish *wish, struct types *types,
                           struct slice text, bool is_all)
 {
-    bool has_rows = l->format.columns.value == COLUMNS_ROW;
+    static const char no_rows[] =
+        "--types is for rows that are stored as JSON: it needs a table with a header, and --key "
+        "without --value. With --value it takes only a date type for the column of --sort";
+    const struct columns *c = &l->format.columns;
+    bool has_rows = c->value == COLUMNS_ROW, has_sort = c->n_columns > 0 && wish->columns.sort;
 
-    if (!types->option && has_rows)
+    if (!types->option && (has_rows || has_sort))
         note_dates(l, wish, text, is_all);
     if (!types->option || text.len == 0)
         return NULL;
     if (l->format.kind == FORMAT_JSON)
         return "JSON has its own types, and is stored as it is written: leave --types out";
-    if (!has_rows)
-        return "--types is for rows that are stored as JSON: it needs a table with a header, and "
-               "--key without --value";
+    if (!has_rows && !has_sort)
+        return no_rows;
     if (try_types(l, wish, types, text, is_all) < 0 || types_settle(types) < 0)
         return types->why.s;
+    if (!has_rows && !types_is_only_date(types, c->sort))
+        return no_rows;
     l->format.columns.types = types;
     return NULL;
 }

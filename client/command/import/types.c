@@ -202,6 +202,14 @@ enum type types_date_order(const struct types_hints *h)
     return h->day_first.n > 0 || h->unclear.n > 0 ? TYPES : TYPE_DATE;
 }
 
+bool types_is_only_date(const struct types *t, size_t column)
+{
+    for (size_t i = 0; i < t->n_columns; i++)
+        if (i != column && t->columns[i].type != TYPE_TEXT)
+            return false;
+    return t->columns[column].type >= TYPE_DATE && t->columns[column].type <= TYPE_SERIAL;
+}
+
 static int ask_for_order(struct types *t, const struct types_column *c)
 {
     const struct types_hints *h = &c->hints;
@@ -493,5 +501,8 @@ int types_write(struct types *t, size_t column, struct slice cell, uint64_t line
 
 struct slice types_key(const struct types *t, size_t column, struct slice cell)
 {
-    return *t->columns[column].date.iso ? slice_str(t->columns[column].date.iso) : cell;
+    const char *iso = t->columns[column].date.iso;
+
+    /* An empty cell without a name is not written, so the date is that of an earlier row. */
+    return *iso && cell.len > 0 ? slice_str(iso) : cell;
 }

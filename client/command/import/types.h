@@ -105,6 +105,8 @@ void types_deinit(struct types *t);
 /* TYPE_DMY or TYPE_MDY if the dates fit only that; TYPE_DATE if it makes no difference; TYPES if
  * the user has to choose. */
 enum type types_date_order(const struct types_hints *h);
+/* True if this column has a type of dates, and all others are text. */
+bool types_is_only_date(const struct types *t, size_t column);
 
 /* Whether a cell fits its column. If not, `why` says so. */
 bool types_fits(struct types *t, size_t column, struct slice cell);

@@ -355,6 +355,27 @@ static void test_the_first_rows_show_the_order_of_day_and_month(void **state)
     types.option = NULL;
 }
 
+static void test_a_sort_key_becomes_the_date_of_its_own_row(void **state)
+{
+    struct format_wish file = {.file = "x.csv", .columns = {.key = "k", .sort = "d", .value = "v"}};
+    const char *text = "k,d,v\na,3/4/2024,1/1/2024\na,3/14/2024,2\na,soon,3\n";
+
+    (void)state;
+    assert_int_equal(types_init(&types, "d=date"), 0);
+    check(&file, text,
+          "a/2024-03-04=1/1/2024 a/2024-03-14=2 4: d is soon, and not a date like 12/31/2024 ");
+    types.option = "d=date,v=number";
+    check(&file, text, "refused: --types is for rows");
+    types.option = "d=number";
+    check(&file, text, "refused: --types is for rows");
+    file.columns = (struct columns_wish){.key = "k", .sort = ""};
+    types.option = "=date";
+    check(&file, "k,\na,3/14/2024\nb,\n",
+          "a/2024-03-14={\"k\":\"a\",\"\":\"2024-03-14\"} b={\"k\":\"b\"} ");
+    types_deinit(&types);
+    types.option = NULL;
+}
+
 static void test_a_row_of_totals_is_named(void **state)
 {
     const struct format_wish file = {.file = "x.csv", .columns = {.key = "k"}};
@@ -643,6 +664,8 @@ static void test_what_could_mean_something_else_is_told(void **state)
     const struct format_wish at = {.file = "x.csv", .at_file = true};
     const struct format_wish by_id = {.file = "x.csv", .columns = {.key = "id"}};
     const struct format_wish by_number = {.file = "x.csv", .columns = {.key = "1"}};
+    const struct format_wish by_day = {.file = "x.csv",
+                                       .columns = {.key = "id", .sort = "d", .value = "a"}};
 
     (void)state;
     check_notes(&at, "a\t1\n", "");
@@ -664,6 +687,8 @@ static void test_what_could_mean_something_else_is_told(void **state)
                 "!the first row with a cell 1 is taken for the header");
     check_notes(&by_id, "id,a,a\n", "!columns whose names are repeated or empty are named a_2");
     check_notes(&by_id, "id,a\n1,3/14/2024\n", "!the column a has 1 date like 3/14/2024 in line 2");
+    check_notes(&by_day, "id,d,a\n1,Jan 1 2000,2\n", "!the column d has 1 date like Jan 1 2000");
+    check_notes(&by_day, "id,d,a\n1,2000-01-01,Jan 1 2000\n", "");
     check_notes(&by_id, "id,a,\n1,2024-03-14,\n", "");
 }
 
@@ -731,6 +756,7 @@ int main(void)
         cmocka_unit_test(test_no_column_is_lost_for_its_name),
         cmocka_unit_test(test_a_number_as_key_makes_no_record_the_header),
         cmocka_unit_test(test_the_first_rows_show_the_order_of_day_and_month),
+        cmocka_unit_test(test_a_sort_key_becomes_the_date_of_its_own_row),
         cmocka_unit_test(test_a_row_of_totals_is_named),
         cmocka_unit_test(test_a_sort_key_comes_from_a_column),
         cmocka_unit_test(test_a_stray_quote_swallows_no_row_silently),
