@@ -175,7 +175,8 @@ static void read_part(struct splitter *s, int quote, size_t begin, bool follows_
                   "whole word in '...', or write \\\" and \\' for quotes that are data");
 }
 
-/* Called where a quote may open. A lone typographic one is an apostrophe. */
+/* Called where a quote may open. A lone typographic one is an apostrophe, and so is one before a
+ * letter: it closes nothing. */
 static void refuse_typographic_quotes(struct splitter *s)
 {
     struct slice rest = slice_from(s->text, s->at);
@@ -185,7 +186,10 @@ static void refuse_typographic_quotes(struct splitter *s)
     if (*s->words->why || !typography_is_quote(rest))
         return;
     for (size_t i = TYPOGRAPHY_BYTES; i < rest.len; i++) {
-        if (typography_is_quote(slice_from(rest, i))) {
+        size_t next = i + TYPOGRAPHY_BYTES;
+
+        if (typography_is_quote(slice_from(rest, i)) &&
+            (next == rest.len || !isalpha(rest.data[next]))) {
             refuse(s->words, "typographic quotes do not quote: type ' or \" in their place. Where "
                              "they are data, put the word in '...'");
             return;

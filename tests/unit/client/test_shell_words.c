@@ -62,6 +62,7 @@ static void typographic_quotes_are_refused_where_they_would_quote(void **state)
     expect_refused(slice_str("put k {\u201ca\u201d:1}"), "typographic");
     expect("'\u201ca\u201d'", "[%e2%80%9ca%e2%80%9d]");
     expect("a\u2019s \u2019t", "[a%e2%80%99s][%e2%80%99t]");
+    expect("\u2019t a\u2019s", "[%e2%80%99t][a%e2%80%99s]");
 }
 
 static void escapes_are_read_except_in_single_quotes(void **state)
