@@ -84,6 +84,7 @@ def mistakes_are_refused_with_their_cause(c):
         ("set wrong --rate 0.5", USAGE, "a whole number"),
         ("set wrong --rate 2G", USAGE, "from 1 to 1G"),
         ("set wrong --quota much", USAGE, "like 10GiB"),
+        ("set wrong eu --quota 10 GiB", USAGE, "without a blank"),
         ("set wrong eu: --rate 5", USAGE, "without ':'"),
         ("remove wrong --rate 5", USAGE, "does not take --rate"),
         ("set wronk --rate 5", NOT_FOUND, "did you mean wrong?"),

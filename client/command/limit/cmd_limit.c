@@ -179,11 +179,35 @@ static int run_for_first_part(void *ctx, struct slice part)
     return t->run(t);
 }
 
+static bool lacks_unit(const char *size)
+{
+    return size && !size[strspn(size, ".0123456789")];
+}
+
+/* `acme --quota 10 GiB` would limit acme and GiB to 10 bytes each. */
+static int refuse_lone_unit(const struct task *t)
+{
+    const struct opt_values *o = &t->cli->opt;
+    bool may_be_torn = lacks_unit(o->of[OPT_QUOTA]) || lacks_unit(o->of[OPT_BYTE_RATE]);
+    uint64_t size;
+
+    for (int i = 4; may_be_torn && i < o->n_plain; i++)
+        if (*o->args[i] && !strpbrk(o->args[i], ".0123456789") &&
+            text_size(text_format("1%s", o->args[i]).s, &size) == 0)
+            return report_usage(t->cli,
+                                "%s: write the unit %s without a blank, as in 10%s. A first part "
+                                "of that name goes behind `--`",
+                                t->what.s, o->args[i], o->args[i]);
+    return CLI_OK;
+}
+
 static int run_for_subjects(struct task *t)
 {
     CLEANUP(tenants_deinit) struct tenants parts = {.cli = t->cli, .what = t->what.s};
-    int code = tenants_read(&parts, 3, t->limit.bucket);
+    int code = refuse_lone_unit(t);
 
+    if (code == CLI_OK)
+        code = tenants_read(&parts, 3, t->limit.bucket);
     for (size_t i = 0; i < parts.n && code == CLI_OK; i++)
         code = check_first_part(t, parts.names[i]);
     if (code != CLI_OK)
