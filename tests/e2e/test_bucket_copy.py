@@ -461,18 +461,21 @@ def a_second_copy_into_a_bucket_is_refused_while_the_first_runs(c):
     equal(c.run("get -b one k").strip(), "one")
 
 
-def a_copy_that_has_ended_with_a_waiting_watch_is_no_rival(c):
-    """The node lists the closed connection until it has answered the watch."""
-    c.create_small("again")
-    with Relay(c, "again again2 --by range --switch", IS_PAUSE) as killed:
-        pass
-    watch = [r for r in killed.requests if r.HasField("changes")][-1]
-    watch.changes.wait_ms, watch.deadline_ms = 5000, 10000  # as the library's longest wait
-    with socket.create_connection(killed.node) as node:
-        node.sendall(frame(killed.requests[0].SerializeToString()))  # its hello
-        node.recv(struct.unpack(">I", node.recv(4, socket.MSG_WAITALL))[0], socket.MSG_WAITALL)
-        node.sendall(frame(watch.SerializeToString()))
-    c.copy("again again2 --overwrite")
+def a_copy_that_has_ended_with_a_waiting_watch_is_no_rival(_):
+    """The node lists the closed connection until it has answered the watch. In the shared cluster
+    that takes less than the watch's whole wait."""
+    with rig.cluster(1) as c:
+        c.settle()
+        c.run("admin bucket create again --by hash --parts 2")
+        with Relay(c, "again again2 --by range --switch", IS_PAUSE) as killed:
+            pass
+        watch = [r for r in killed.requests if r.HasField("changes")][-1]
+        watch.changes.wait_ms, watch.deadline_ms = 5000, 10000  # as the library's longest wait
+        with socket.create_connection(killed.node) as node:
+            node.sendall(frame(killed.requests[0].SerializeToString()))  # its hello
+            node.recv(struct.unpack(">I", node.recv(4, socket.MSG_WAITALL))[0], socket.MSG_WAITALL)
+            node.sendall(frame(watch.SerializeToString()))
+        c.run("admin bucket copy again again2 --overwrite --yes")
 
 
 def a_copy_that_another_has_overtaken_writes_nothing_into_the_bucket_in_use(c):
