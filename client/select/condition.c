@@ -56,9 +56,15 @@ static const struct comparison *take_comparison(struct lexer *l)
 }
 
 /* Keys and patterns are strings, so there a parameter stands for the text that was typed. */
-static void prefer_typed(const struct test *t, struct slice typed, struct datum *constant)
+static void prefer_typed(const struct parser *p, const struct test *t, struct slice typed,
+                         struct datum *constant)
 {
-    if (typed.len > 0 && (t->op == PROGRAM_PREFIX || path_root(path_slice(&t->path)) != PATH_VALUE))
+    struct slice path = path_slice(&t->path);
+    struct path room;
+
+    if (parser_is_qualified(p, path))
+        path = path_unqualified(path, &room);
+    if (typed.len > 0 && (t->op == PROGRAM_PREFIX || path_root(path) != PATH_VALUE))
         *constant = datum_string(typed);
 }
 
@@ -82,7 +88,7 @@ static bool take_value(struct parser *p, struct test *t)
                           PROGRAM_CONSTANTS_MAX);
     if (!parser_take_constant(p, &p->constants[t->n_constants], &typed))
         return false;
-    prefer_typed(t, typed, &p->constants[t->n_constants++]);
+    prefer_typed(p, t, typed, &p->constants[t->n_constants++]);
     return true;
 }
 
@@ -202,7 +208,7 @@ static bool take_mirrored(struct parser *p, struct test *t)
     t->op = comparison->mirrored;
     if (!parser_take_own_path(p, "WHERE", &t->path))
         return false;
-    prefer_typed(t, typed, &p->constants[0]);
+    prefer_typed(p, t, typed, &p->constants[0]);
     return true;
 }
 

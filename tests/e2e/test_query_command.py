@@ -45,7 +45,7 @@ TESTS, FAULTS = [], []  # the parts 1/2 and 2/2
 class Cluster(rig.Cluster):
     def fill(self, name, values, *definition):
         self.run("admin", "bucket", "create", name, "--by", "hash", "--parts", "6", *definition)
-        self.all_have(max(map(self.epoch, self.nodes(None))))
+        self.all_reach(max(map(self.epoch, self.nodes(None))))
         self.run("import", "-b", name, "--jsonl", "-", stdin="".join(
             json.dumps({"key": key, "value": json.dumps(value)}) + "\n"
             for key, value in values.items()).encode())
@@ -170,7 +170,8 @@ def parameters_get_the_type_that_they_look_like(c):
             ("age", "41", ["1"]), ("age", "41.0", ["1"]), ("age", "text:41", []),
             ("zip", "007", ["1"]), ("zip", "30", []), ("zip", "text:30", ["2"]),
             ("zip", "text:text:x", ["3"]), ("admin", "true", ["1"]), ("debt", "-2.5", ["2"]),
-            ("city", "", ["2"]), ("name", "' OR age > 0 --", []), ("_key", "3", ["3"])]:
+            ("city", "", ["2"]), ("name", "' OR age > 0 --", []), ("_key", "3", ["3"]),
+            ("users._key", "3", ["3"])]:
         equal(c.rows(f"SELECT _key FROM users WHERE {path} = ?", typed), keys, typed)
     p = c.query("SELECT _key FROM users WHERE zip > 10")
     has(p.stderr, "--types")
