@@ -228,6 +228,15 @@ def a_stranger_may_only_log_in(_, c):
         has(r("PING"), "NOAUTH the certificate is valid, but there is no user nobody")
 
 
+def a_select_before_the_login_bars_only_the_flush_of_another_database(_, c):
+    c.add_user("early", grant(READ), password="early secret")
+    for database, error in (0, "NOPERM"), (1, "ERR"):
+        with c.resp(0, None) as r:
+            told = r.pipeline([("SELECT", database), ("AUTH", "early", "early secret"),
+                               ("FLUSHDB",)])
+            equal([*told[:2], told[2].prefix], [NOAUTH, "OK", error])
+
+
 def passwords_and_certificates_give_the_rights_of_their_users(_, c):
     c.add_user("ann", grant(READ | WRITE), password="ann's secret")
     c.add_user("default", grant(READ), password="default secret")
@@ -341,6 +350,7 @@ TESTS = [commands_come_as_arrays_or_lines_in_any_pieces, a_client_that_half_clos
          a_taken_port_is_a_sentence, both_ports_share_the_limits_of_connections,
          open_multis_leave_memory_for_the_other_commands,
          plain_text_is_told_to_use_tls, a_stranger_may_only_log_in,
+         a_select_before_the_login_bars_only_the_flush_of_another_database,
          passwords_and_certificates_give_the_rights_of_their_users,
          a_user_who_may_only_write_learns_nothing_of_a_key,
          a_multi_of_blind_writes_needs_no_right_to_read,

@@ -148,13 +148,20 @@ static void begin_walk(struct redis_job *job, size_t tag, const struct wire_resp
         redis_walk_run(job);
 }
 
+/* For a refused command. `SELECT 0` before AUTH leaves the client where it wanted to be. */
+static bool selects_other_database(const struct redis_call *call)
+{
+    return call->command && call->command->id == REDIS_SELECT &&
+           !(call->n_args == 2 && slice_equal(call->args[1], slice_str("0")));
+}
+
 static void dispatch(struct redis_job *job)
 {
     const struct redis_command *command = job->call.command;
 
     if (job->is_refused ||
         (!(command->flags & REDIS_BEFORE_AUTH) && !redis_conn_is_in(job->rc, &job->reply))) {
-        job->rc->has_failed_select |= command && command->id == REDIS_SELECT;
+        job->rc->has_failed_select |= selects_other_database(&job->call);
         multi_refused(job);
         return;
     }
