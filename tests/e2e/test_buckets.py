@@ -65,7 +65,7 @@ def pairs(n):
 
 def agree(c):
     """Until every node has the newest ring."""
-    c.all_have(max(c.epoch(i) for i in c.nodes(None)))
+    c.all_reach(max(c.epoch(i) for i in c.nodes(None)))
 
 
 def lives_about(c, name, key, ms):

@@ -46,7 +46,7 @@ def case(test):
 
 def settle(c):
     """Until all nodes have the newest ring."""
-    c.all_have(max(map(c.epoch, c.nodes(None))))
+    c.all_reach(max(map(c.epoch, c.nodes(None))))
 
 
 def bucket(c, layout, records=None, kind="lww"):

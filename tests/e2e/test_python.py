@@ -217,7 +217,7 @@ def more_scans_than_handles_repeat_and_skip_nothing(c):
 @both
 def a_bucket_object_follows_its_name(c, db, k):
     def spread():
-        c.all_have(max(map(c.epoch, range(3))))
+        c.all_reach(max(map(c.epoch, range(3))))
 
     bucket = db.bucket(k)
     calls = [lambda: bucket.get("a"), lambda: bucket.get_many("a b".split()), bucket.count,

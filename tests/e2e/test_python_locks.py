@@ -141,11 +141,11 @@ def a_deleted_key_is_a_loss_that_hides_no_other_exception(c):
 def a_dropped_bucket_is_a_loss(c):
     def drop(_):
         c.run("admin", "bucket", "drop", "brief", "--yes")
-        c.all_have(max(map(c.epoch, range(3))))
+        c.all_reach(max(map(c.epoch, range(3))))
 
     with quoit.connect(c.endpoints, timeout=LONG_S) as db:
         lease = db.create_bucket("brief", kind="strong").lock("x", ttl=LONG_S)
-        c.all_have(max(map(c.epoch, range(3))))
+        c.all_reach(max(map(c.epoch, range(3))))
         raises(quoit.LockLost, "its bucket was dropped", enter, lease, drop)
 
 

@@ -211,7 +211,7 @@ def fill(c):
     with quoit.connect(c.endpoints, timeout=30) as db:
         db.create_bucket("users", by="hash", parts=4).put(b"\xff", "no JSON")
         db.create_bucket("numbers", by="hash", parts=6, replicas=1)
-        c.all_have(max(map(c.epoch, range(3))))
+        c.all_reach(max(map(c.epoch, range(3))))
         db.bucket("users", codec="json").put_many({"ann": ANN, "bo": {"age": 7, "big": ANN["big"]}})
         db.bucket("numbers", codec="json").put_many({str(n): {"n": n} for n in range(N_ROWS)})
 

@@ -46,7 +46,7 @@ def both(test):
 
 def made(c, db, **definition):
     bucket = db.create_bucket(uuid.uuid4().hex, **definition)
-    c.all_have(max(map(c.epoch, range(3))))
+    c.all_reach(max(map(c.epoch, range(3))))
     return bucket
 
 
@@ -163,7 +163,7 @@ def wrong_arguments_are_refused_in_a_sentence(c, db):
 @both
 def a_policy_is_told_as_it_was_given_and_set_without_the_time_to_live(c, db):
     def info():
-        c.all_have(max(map(c.epoch, range(3))))
+        c.all_reach(max(map(c.epoch, range(3))))
         return next(b for b in db.buckets() if b.name == name)
     day = datetime.timedelta(days=1)
     policy = quoit.Policy(steward=False, split_size=1 << 20, split_rate=7, every="year", ahead=1,

@@ -172,7 +172,7 @@ def a_low_level_and_a_lost_majority_get_a_sentence():
         c.start()
         wait_until("the level is raised",
                    lambda: c.quoit(0, "admin", "upgrade", "5", "--yes").returncode == 0)
-        c.all_have(max(c.epoch(i) for i in range(3)))
+        c.all_reach(max(c.epoch(i) for i in range(3)))
         equal(list(buckets(c)), ["default"])
         c.stop([1, 2], signal.SIGKILL)
         with c.resp() as r:

@@ -100,7 +100,7 @@ def nothing_of_abandoned_transactions_stays_on_disk():
         c.wait_healthy()
         c.run("admin bucket create shared --kind strong")
         c.run("admin bucket create ranged --kind strong --by range")
-        c.all_have(c.epoch(1))
+        c.all_reach(c.epoch(1))
         for _ in range(KILLS_MAX):
             c.kill_in_flight()
             left = c.on_disk(1) & c.on_disk(2)

@@ -47,7 +47,7 @@ class Cluster(rig.Cluster):
         self.client.ring_epoch = told.epoch
         wait_until("all is open", lambda: not any(
             interval.waits for interval in self.client.call(map={}).intervals))
-        self.all_have(self.client.ring().epoch)
+        self.all_reach(self.client.ring().epoch)
         return next(b.id for b in told.buckets if b.name == name)
 
     @contextmanager

@@ -35,7 +35,7 @@ class Cluster(rig.Cluster):
         self.wait_healthy()
         self.client = self.connect(0)
         equal(self.client.bucket("CREATE", b"strong", kind="BUCKET_KIND_STRONG")[b"strong"], STRONG)
-        self.all_have(self.client.ring_epoch)
+        self.all_reach(self.client.ring_epoch)
 
     def call(self, **op):
         return self.client.call(DEADLINE_MS, **op)
