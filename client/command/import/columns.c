@@ -243,8 +243,11 @@ static int take_names(struct columns *c, const struct csv *row)
     for (size_t i = 0; i < c->n_columns; i++) {
         struct slice cell = csv_trimmed(csv_cell(row, i));
 
-        c->headings[i] = strndup(cell.len > 0 ? (const char *)cell.data : "", cell.len);
-        c->names[i] = c->headings[i] ? strdup(c->headings[i]) : NULL;
+        c->headings[i] = calloc(cell.len + 1, 1);
+        if (!c->headings[i])
+            return -ERR_NO_MEMORY;
+        slice_put(c->headings[i], cell);
+        c->names[i] = strdup(c->headings[i]);
         if (!c->names[i])
             return -ERR_NO_MEMORY;
     }
