@@ -62,8 +62,8 @@ def parameters_keep_their_types(_, db):
 def skipped_records_are_logged_once_and_long_integers_are_exact(_, db):
     name = f"mixed{next(NUMBERS)}"
     db.create_bucket(name, by="hash", parts=1)
-    db.bucket(name, codec="json").put_many({"a": {"n": 2**70}, "b": {"n": 2**70 + 1},
-                                            "c": {"n": "none"}})
+    records = {"a": {"n": 2**70}, "b": {"n": 2**70 + 1}, "c": {"n": "none"}}
+    db.bucket(name, codec="json").put_many(records, consistency="all")  # any one replica counts
     with unittest.TestCase().assertLogs("quoit", "WARNING") as log:
         for _ in range(2):
             equal(list(db.query(f"SELECT n FROM {name} WHERE n = ?", 2**70 + 1)), [(2**70 + 1,)])
