@@ -19,9 +19,11 @@ int layout_read_bounds(const struct cli *cli, enum opt_id id, struct bounds *ret
     const char *text = cli->opt.of[id], *name = opt_find(id)->name, *why;
     bool is_hex = cli->opt.of[OPT_HEX] != NULL;
 
+    if (!text)
+        return CLI_OK;
     if (cli->opt.is_repeated[id])
         return report_usage(cli, "give --%s once, with commas: --%s a,b", name, name);
-    why = text ? bounds_read(text, is_hex, ret) : NULL;
+    why = bounds_read(text, is_hex, ret);
     if (!why && id == OPT_LISTED && ret->has_star)
         why = "* is no wildcard here: list each first part, or cut a range of them with --at. "
               "Write \\* for a name that has a *";

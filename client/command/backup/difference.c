@@ -1,4 +1,4 @@
-/* difference: see difference.h. Two values differ if their descriptions do, before these are cut. */
+/* difference: see difference.h. Two values differ if their uncut descriptions do. */
 #include "client/command/backup/difference.h"
 
 #include "client/command/text/life.h"

@@ -1,4 +1,4 @@
-/* rival: keeps two copies out of one bucket, where each would overwrite what the other has compared.
+/* rival: keeps two copies out of one bucket, where each would overwrite what the other compared.
  *
  * A copy names its connections after its target, and then looks for that name among the clients of
  * all nodes. Of two copies at least the later one sees the other. The claim ends with the

@@ -1,4 +1,4 @@
-/* target: the definition that the target of a copy is to have, and how it differs from the source's.
+/* target: the planned definition of a copy's target, and how it differs from the source's.
  *
  * A target that exists keeps its definition. A new one inherits that of the source, and the options
  * change only what they name. --by makes new partitions, which can inherit a pin or a number of

@@ -132,7 +132,7 @@ static void the_second_wait_outlasts_transactions_that_read_the_old_bucket(void 
     assert_true(has_reached(s, C));
 }
 
-/* Pauses the bucket, in which a is 1. The next ring lets the copy take writes, and nobody has it. */
+/* Pauses the bucket, in which a is 1. Nobody has the next ring, in which the copy takes writes. */
 static void switch_unheard(struct txn_scene *s)
 {
     txn_do(s, A, "put a 1");
