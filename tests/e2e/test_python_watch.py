@@ -220,24 +220,31 @@ def exceptions_of_a_signal_handler_at_any_point_lose_no_event(c, name):
             signal.setitimer(signal.ITIMER_REAL, 0)
             raise Ring
 
-    keys = {b"k%d" % i for i in range(3000)}
+    def watch_all(bucket):
+        """True once enough signals have come, which can take several passes."""
+        nonlocal n_rings
+        events = []
+        with bucket.watch(initial=True, once=True) as watch:
+            while True:
+                signal.setitimer(signal.ITIMER_REAL, 1e-5 * (1 + n_rings % 17), 0.001)
+                with suppress(Ring):
+                    for event in watch:
+                        events.append(event.key)
+                    break
+                n_rings += 1
+            signal.setitimer(signal.ITIMER_REAL, 0)
+        equal(sorted(events), sorted(keys))
+        return n_rings > 20
+
+    keys, n_rings = {b"k%d" % i for i in range(3000)}, 0
     with quoit.connect(c.endpoints, timeout=60) as db:
         db.bucket(name).put_many(dict.fromkeys(keys, "v"))
-        before, events, n_rings = signal.signal(signal.SIGALRM, ring), [], 0
+        before = signal.signal(signal.SIGALRM, ring)
         try:
-            with db.bucket(name).watch(initial=True, once=True) as watch:
-                while True:
-                    signal.setitimer(signal.ITIMER_REAL, 1e-5 * (1 + n_rings % 17), 0.001)
-                    with suppress(Ring):
-                        for event in watch:
-                            events.append(event.key)
-                        break
-                    n_rings += 1
+            wait_until("more than 20 signals have come", lambda: watch_all(db.bucket(name)))
         finally:
             signal.setitimer(signal.ITIMER_REAL, 0)
             signal.signal(signal.SIGALRM, before)
-    check(n_rings > 20, f"only {n_rings} signals")
-    equal(sorted(events), sorted(keys))
 
 
 @case
