@@ -27,6 +27,10 @@ data: /var/lib/quoit
 # browser (/), or off. Without TLS the page shows keys.
 #http-listen: 127.0.0.1:7402
 
+# Hosts under which the web console is served without TLS, besides localhost and loopback
+# addresses. By default it is served under any host, except over loopback. Example:
+#allowed-hosts: quoit.example.com
+
 # Address for Redis clients, such as 127.0.0.1:6379, or off.
 #redis-listen: off
 

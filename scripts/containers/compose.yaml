@@ -2,9 +2,6 @@
 #
 # INSECURE: no encryption, no passwords. Every program on this machine and every container in this
 # network can read, change and delete all data. Publish the ports on 127.0.0.1 only.
-# The web console answers to any host name here, so a web site that points its name at 127.0.0.1
-# (DNS rebinding) can read what the console shows: keys, but no values. If keys are secret, remove
-# its ports.
 #
 # Each node publishes its ports for clients, for the web console and for Redis clients. The last is
 # not 6379 on the machine, where a Redis may be running.
@@ -30,7 +27,7 @@ services:
     command: >-
       --name=quoit-0 --advertise=quoit-0:7400 --peer-advertise=quoit-0:7401
       --insecure --listen=0.0.0.0:7400 --peer-listen=0.0.0.0:7401 --workers=2
-      --http-listen=0.0.0.0:7402 --redis-listen=0.0.0.0:6379
+      --http-listen=0.0.0.0:7402 --allowed-hosts=localhost --redis-listen=0.0.0.0:6379
       --cluster=quoit-0:7401,quoit-1:7401,quoit-2:7401
     ports: ["127.0.0.1:7400:7400", "127.0.0.1:7402:7402", "127.0.0.1:7403:6379"]
     volumes: ["data-0:/var/lib/quoit"]
@@ -39,7 +36,7 @@ services:
     command: >-
       --name=quoit-1 --advertise=quoit-1:7400 --peer-advertise=quoit-1:7401
       --insecure --listen=0.0.0.0:7400 --peer-listen=0.0.0.0:7401 --workers=2
-      --http-listen=0.0.0.0:7402 --redis-listen=0.0.0.0:6379
+      --http-listen=0.0.0.0:7402 --allowed-hosts=localhost --redis-listen=0.0.0.0:6379
       --cluster=quoit-0:7401,quoit-1:7401,quoit-2:7401
     ports: ["127.0.0.1:7410:7400", "127.0.0.1:7412:7402", "127.0.0.1:7413:6379"]
     volumes: ["data-1:/var/lib/quoit"]
@@ -48,7 +45,7 @@ services:
     command: >-
       --name=quoit-2 --advertise=quoit-2:7400 --peer-advertise=quoit-2:7401
       --insecure --listen=0.0.0.0:7400 --peer-listen=0.0.0.0:7401 --workers=2
-      --http-listen=0.0.0.0:7402 --redis-listen=0.0.0.0:6379
+      --http-listen=0.0.0.0:7402 --allowed-hosts=localhost --redis-listen=0.0.0.0:6379
       --cluster=quoit-0:7401,quoit-1:7401,quoit-2:7401
     ports: ["127.0.0.1:7420:7400", "127.0.0.1:7422:7402", "127.0.0.1:7423:6379"]
     volumes: ["data-2:/var/lib/quoit"]

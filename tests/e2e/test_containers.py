@@ -143,9 +143,11 @@ class Compose(Cluster):
 
     def check_other_ports(self):
         for _, console, redis in map(self.published, self.nodes):
-            with contextlib.closing(http.client.HTTPConnection(*console, timeout=START_S)) as conn:
-                conn.request("GET", "/api/status", headers={"Host": "127.0.0.1:7402"})
-                equal(conn.getresponse().status, 200, "status of the web console")
+            for host, status in ("127.0.0.1:7402", 200), ("other.example:7402", 403):
+                conn = http.client.HTTPConnection(*console, timeout=START_S)
+                with contextlib.closing(conn):
+                    conn.request("GET", "/api/status", headers={"Host": host})
+                    equal(conn.getresponse().status, status, f"status of the web console at {host}")
             with socket.create_connection(redis, START_S) as conn:
                 conn.sendall(b"PING\r\n")
                 equal(conn.recv(7, socket.MSG_WAITALL), b"+PONG\r\n")

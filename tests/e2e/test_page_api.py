@@ -32,10 +32,10 @@ MADE = {}
 
 
 class Plain(rig.Cluster):
-    def __init__(self, n=1, monitors_at=LOOPBACK, clients_at=LOOPBACK):
+    def __init__(self, n=1, monitors_at=LOOPBACK, clients_at=LOOPBACK, more=()):
         if NO_NETWORK:
             raise Skip(NO_NETWORK)
-        super().__init__(n, host=clients_at)
+        super().__init__(n, host=clients_at, more=more)
         self.monitors = [(monitors_at, port) for port in free_ports(n + 1)]
 
     def options(self, i):
@@ -246,6 +246,16 @@ def keys_are_shown_to_other_machines_only_if_clients_may_come_from_there():
                 has(seen["viewer"]["note"], "not the port for clients")
 
 
+def allowed_hosts_apply_to_every_peer():
+    for address in LOOPBACK, OUTSIDE:
+        with Plain(monitors_at=address, more=["--allowed-hosts=a.example,B.example:8080"]) as c:
+            for host in "a.example:7402", "b.EXAMPLE", "localhost", "127.0.0.1:7402":
+                equal(plainly(c, "/api/status", Host=host)[0], 200, f"status at {host}")
+            for host in "c.example", "a.example.org", OUTSIDE:
+                says(plainly(c, "/api/status", Host=host), 403, "--allowed-hosts")
+            equal(plainly(c, "/healthz", Host="c.example")[0], 200)
+
+
 # ---- with TLS --------------------------------------------------------------------------------
 
 def over_https_a_stranger_gets_the_files_and_is_asked_to_log_in_without_a_pop_up():
@@ -364,6 +374,7 @@ if __name__ == "__main__":
              a_candidate_says_so_and_then_its_job_is_shown,
              a_node_stops_while_browsers_wait_for_a_member_that_hangs,
              keys_are_shown_to_other_machines_only_if_clients_may_come_from_there,
+             allowed_hosts_apply_to_every_peer,
              over_https_a_stranger_gets_the_files_and_is_asked_to_log_in_without_a_pop_up,
              in_plain_text_there_are_figures_but_no_key_bound_or_user,
              plain_text_from_another_machine_checks_no_password,

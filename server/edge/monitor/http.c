@@ -445,12 +445,12 @@ static enum guard_answer ask_page(struct http *h, struct http_seat *seat, const 
 
 /* A site whose name has been pointed at loopback could read the answers in its visitor's browser
  * (DNS rebinding). With TLS the certificate prevents that. */
-static bool has_foreign_host(const struct http_seat *seat)
+static bool has_foreign_host(const struct http *h, const struct http_seat *seat)
 {
     struct sockaddr_storage from = address_of(seat->conn);
     const char *host = header_of(seat, MHD_HTTP_HEADER_HOST);
 
-    return !seat->keys && address_is_loopback(&from) && host && !page_host_is_local(host);
+    return !seat->keys && host && !page_allows_host(&h->page, &from, host);
 }
 
 /* A request waits for its turn, for the check of its password, and for the other nodes. It comes
@@ -459,10 +459,10 @@ static enum MHD_Result serve_browser(struct http *h, struct http_seat *seat, con
 {
     char why[GUARD_WHY_BYTES];
 
-    if (has_foreign_host(seat))
+    if (has_foreign_host(h, seat))
         return turn_down(h, seat, MHD_HTTP_FORBIDDEN,
-                         "over loopback the page answers only to the names of loopback: open it as "
-                         "localhost or 127.0.0.1, or let your proxy send that Host header");
+                         "the web console is not served under this host name: open it as "
+                         "localhost or 127.0.0.1, or add the name to --allowed-hosts of quoitd");
     if (!seat->has_turn && (first_in_line(h) || !page_has_time(&h->page)))
         return seat_suspend(seat);
     seat->has_turn = true;

@@ -81,14 +81,20 @@ struct page_viewer page_plain_viewer(const struct page *p, const struct sockaddr
     return (struct page_viewer){.login = PAGE_LOGIN_NONE, .rights = {.is_free = true}};
 }
 
-bool page_host_is_local(const char *host)
+bool page_allows_host(const struct page *p, const struct sockaddr_storage *from, const char *host)
 {
+    const struct config_addresses *allowed = &p->control->node->config.allowed_hosts;
     struct sockaddr_storage numeric;
     struct address address;
     socklen_t len;
 
+    if (allowed->n == 0 && !address_is_loopback(from))
+        return true;
     if (address_parse(slice_str(host), 80, &address) < 0)
         return false;
+    for (uint32_t i = 0; i < allowed->n; i++)
+        if (strcasecmp(address.host, allowed->list[i].host) == 0)
+            return true;
     return strcasecmp(address.host, "localhost") == 0 ||
            (address_numeric(&address, &numeric, &len) == 0 && address_is_loopback(&numeric));
 }

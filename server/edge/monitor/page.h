@@ -40,8 +40,9 @@ bool page_has(const char *path);
 bool page_needs_viewer(const struct page *p, const char *path);
 /* What a connection in plain text may see before any login. */
 struct page_viewer page_plain_viewer(const struct page *p, const struct sockaddr_storage *from);
-/* True if a Host header names this machine in a way that no name server can change. */
-bool page_host_is_local(const char *host);
+/* True if the Host header of a request in plain text is acceptable. It is checked over loopback,
+ * and for every peer with --allowed-hosts. */
+bool page_allows_host(const struct page *p, const struct sockaddr_storage *from, const char *host);
 
 /* For a path that the page has. NULL: no memory. */
 struct page_answer *page_ask(struct page *p, const struct page_request *req);

@@ -34,6 +34,7 @@ struct config_addresses {
 #define CONFIG_FIELD_token_path(f) CONFIG_FIELD_path(f)
 #define CONFIG_FIELD_address(f) struct address f /* host "": none */
 #define CONFIG_FIELD_addresses(f) struct config_addresses f
+#define CONFIG_FIELD_hosts(f) CONFIG_FIELD_addresses(f) /* without ports */
 #define CONFIG_FIELD_log_level(f) enum log_level f
 #define CONFIG_FIELD_log_format(f) enum log_format f
 

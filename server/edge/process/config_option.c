@@ -148,6 +148,22 @@ static int read_address(const struct config_option *o, const char *text, void *r
     return 0;
 }
 
+static int read_peer(const struct config_option *o, const char *text, void *ret, char *why)
+{
+    if (read_address(o, text, ret, why) < 0)
+        return -ERR_CONFIG;
+    if (((struct address *)ret)->port == 0)
+        return config_refuse(why, "%s: port 0 cannot be dialled", text);
+    return 0;
+}
+
+static int read_host(const struct config_option *o, const char *text, void *ret, char *why)
+{
+    if (strchr(text, '*') || address_parse(slice_str(text), 80, ret) != 0)
+        return config_refuse(why, "\"%.80s\" is not a host name or an IP address", text);
+    return 0;
+}
+
 static bool addresses_have(const struct config_addresses *list, const struct address *a)
 {
     for (uint32_t i = 0; i < list->n; i++)
@@ -156,7 +172,8 @@ static bool addresses_have(const struct config_addresses *list, const struct add
     return false;
 }
 
-static int read_addresses(const struct config_option *o, const char *text, void *ret, char *why)
+static int read_list(const struct config_option *o, const char *text, void *ret, char *why,
+                     int (*read_one)(const struct config_option *, const char *, void *, char *))
 {
     struct config_addresses list = {0};
     char one[ADDRESS_TEXT_BYTES];
@@ -168,10 +185,8 @@ static int read_addresses(const struct config_option *o, const char *text, void 
         if (len >= sizeof(one))
             return config_refuse(why, "an address is too long");
         snprintf(one, sizeof(one), "%.*s", (int)len, text);
-        if (read_address(o, one, &a, why) < 0)
+        if (read_one(o, one, &a, why) < 0)
             return -ERR_CONFIG;
-        if (a.port == 0)
-            return config_refuse(why, "%s: port 0 cannot be dialled", one);
         if (list.n == CONFIG_ADDRESSES_MAX)
             return config_refuse(why, "%s: the list is too long", one);
         if (addresses_have(&list, &a))
@@ -181,6 +196,16 @@ static int read_addresses(const struct config_option *o, const char *text, void 
     } while (*text++ == ',');
     *(struct config_addresses *)ret = list;
     return 0;
+}
+
+static int read_addresses(const struct config_option *o, const char *text, void *ret, char *why)
+{
+    return read_list(o, text, ret, why, read_peer);
+}
+
+static int read_hosts(const struct config_option *o, const char *text, void *ret, char *why)
+{
+    return read_list(o, text, ret, why, read_host);
 }
 
 static int read_log_level(const struct config_option *o, const char *text, void *ret, char *why)
@@ -215,7 +240,7 @@ const struct config_option *config_find(const char *name)
 
 bool config_takes_list(const struct config_option *o)
 {
-    return o->read == read_addresses;
+    return o->read == read_addresses || o->read == read_hosts;
 }
 
 void config_defaults(struct config *c)

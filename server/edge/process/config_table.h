@@ -45,6 +45,9 @@
     OPTION("http-listen", address, http_listen, "HOST:PORT",                                       \
            "Where the page for browsers, /metrics, /healthz and /readyz are served, or off",       \
            .preset = "127.0.0.1:7402", .may_be_off = true)                                         \
+    OPTION("allowed-hosts", hosts, allowed_hosts, "HOST,...",                                      \
+           "Without TLS, serve the web console only under these hosts, localhost and loopback "    \
+           "addresses [any host, except over loopback]")                                           \
     OPTION("redis-listen", address, redis_listen, "HOST:PORT",                                     \
            "Where Redis clients connect, as in 127.0.0.1:6379", .preset = "off",                   \
            .may_be_off = true)                                                                     \
