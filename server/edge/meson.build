@@ -43,7 +43,7 @@ edge_lib = static_library('edge', [
   'process/signals.c', 'process/sockaddr.c', 'process/test_env.c',
   'redis/blind.c', 'redis/connection.c', 'redis/greet.c', 'redis/greet_node.c',
   'redis/bounds.c', 'redis/bucket.c', 'redis/glance.c', 'redis/join.c', 'redis/walk.c',
-  'redis/ask.c', 'redis/job.c', 'redis/keys.c', 'redis/many.c', 'redis/multi.c', 'redis/repeat.c',
+  'redis/ask.c', 'redis/job.c', 'redis/keys.c', 'redis/many.c', 'redis/multi.c', 'redis/retry.c',
   'security/audit.c', 'security/audit_file.c', 'security/audit_quota.c', 'security/guesses.c',
   'security/passwords.c',
   'worker/client.c', 'worker/counts.c', 'worker/dones.c', 'worker/link.c', 'worker/link_guard.c',

@@ -225,7 +225,7 @@ static void run(struct redis_conn *rc, struct list *from)
          from = ask->jobs.next) {
         begin_from(rc, from);
         ask->has_news = false;
-        goes_on = repeat_send(rc, &turn_ns);
+        goes_on = retry_send(rc, &turn_ns);
         ask->has_news |= deliver(rc) && ask->n_waiting > 0;
         goes_on = goes_on && ask->has_news;
     }
@@ -357,7 +357,7 @@ void ask_response(struct redis_conn *rc, const struct wire_response *res)
 
     if (ask->glance && glance_answered(rc, res))
         return;
-    repeat_answered(rc, res);
+    retry_answered(rc, res);
     if (!ask->is_running)
         deliver(rc);
     ask->has_news |= ask->n_waiting > 0 || !list_empty(&ask->requests.unsent);
@@ -395,7 +395,7 @@ void ask_deinit(struct redis_conn *rc)
 {
     struct ask *ask = &rc->ask;
 
-    repeat_deinit(&ask->requests);
+    retry_deinit(&ask->requests);
     while (!list_empty(&ask->jobs))
         job_free(job_at(ask->jobs.next));
     multi_end(rc);

@@ -9,7 +9,7 @@
 struct redis_call;
 struct redis_conn;
 
-/* The requests of a connection's jobs (repeat.c). */
+/* The requests of a connection's jobs (retry.c). */
 struct ask_requests {
     struct list unsent, sent;
     struct redis_request *spare; /* or NULL */

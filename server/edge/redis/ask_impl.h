@@ -79,17 +79,17 @@ static inline bool job_is_read(const struct redis_job *job)
     return !job->is_barrier && !job->is_refused && job->call.command->flags & REDIS_READS;
 }
 
-/* ---- repeat.c -------------------------------------------------------------------------------- */
+/* ---- retry.c --------------------------------------------------------------------------------- */
 
 /* Sends the requests that are due. *turn_ns: 0 at the first call of a wake-up. False: the
  * connection's turn is over, and a later wake-up goes on. Not from inside a step of the core. */
-bool repeat_send(struct redis_conn *rc, uint64_t *turn_ns);
-void repeat_answered(struct redis_conn *rc, const struct wire_response *res);
+bool retry_send(struct redis_conn *rc, uint64_t *turn_ns);
+void retry_answered(struct redis_conn *rc, const struct wire_response *res);
 /* The job's one request has been sent for it, with the last id. */
-void repeat_note_sent(struct redis_job *job);
+void retry_note_sent(struct redis_job *job);
 /* A request has succeeded. */
-void repeat_note_served(struct redis_conn *rc);
-void repeat_deinit(struct ask_requests *requests);
+void retry_note_served(struct redis_conn *rc);
+void retry_deinit(struct ask_requests *requests);
 
 /* ---- keys.c, many.c -------------------------------------------------------------------------- */
 

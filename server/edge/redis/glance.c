@@ -31,7 +31,7 @@ static void give_job(struct redis_conn *rc)
     if (job)
         keys_begin(job);
     if (job && job->n_requests > 0)
-        repeat_note_sent(job);
+        retry_note_sent(job);
     else
         conn_close(&rc->client.conn, -ERR_NO_MEMORY);
 }
@@ -66,7 +66,7 @@ bool glance_answered(struct redis_conn *rc, const struct wire_response *res)
     }
     ask->glance = NULL;
     ask_note_read(ask, res->u.get.value.len);
-    repeat_note_served(rc);
+    retry_note_served(rc);
     conn_sent(&rc->client.conn);
     return true;
 }

@@ -4,8 +4,8 @@
  * write to the reply, make requests and fail the job; each request leads to one more call, with its
  * result. The job ends when a call returns and no request is left.
  *
- * Requests pass the door like those of any client, and are repeated as the library repeats them
- * (repeat.c), so a call sees only the last word on a request.
+ * Requests pass the door like those of any client, and are retried as the library retries them
+ * (retry.c), so a call sees only the last word on a request.
  */
 #ifndef QUOIT_EDGE_REDIS_JOB_H
 #define QUOIT_EDGE_REDIS_JOB_H

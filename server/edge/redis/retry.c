@@ -1,4 +1,4 @@
-/* repeat: sends the requests of jobs, and sends them again until they have an outcome.
+/* retry: sends the requests of jobs, and retries them until they have an outcome.
  *
  * Writes follow the rules of attempts in proto/README.md, so none is done twice. The worker is in
  * this thread and answers every attempt, so one is in doubt only if the answer says so. A request
@@ -14,13 +14,13 @@
 #include <stdlib.h>
 
 /* Time for all attempts of a request: that of any client which names none. */
-#define REPEAT_MS LIMIT_DEADLINE_DEFAULT_MS
+#define RETRY_MS LIMIT_DEADLINE_DEFAULT_MS
 /* No attempt begins with less time than this: a write would end in doubt. */
-#define REPEAT_LAST_MS (REPEAT_MS / 8)
-/* Repeats without a pause: a change of the leader takes a doubt and a TERM or two. */
-#define REPEAT_QUICK 4u
-#define REPEAT_PAUSE_MIN_MS 4u
-#define REPEAT_PAUSE_MAX_MS 250u
+#define RETRY_LAST_MS (RETRY_MS / 8)
+/* Retries without a pause: a change of the leader takes a doubt and a TERM or two. */
+#define RETRY_QUICK 4u
+#define RETRY_PAUSE_MIN_MS 4u
+#define RETRY_PAUSE_MAX_MS 250u
 
 struct redis_request {
     struct list link; /* in `unsent` or `sent` */
@@ -65,7 +65,7 @@ void redis_job_ask(struct redis_job *job, const struct wire_request *req, redis_
                                 .then = then,
                                 .tag = tag,
                                 .begun_ms = now_ms,
-                                .deadline_ms = now_ms + REPEAT_MS,
+                                .deadline_ms = now_ms + RETRY_MS,
                                 .wire = *req};
     list_append(&all->unsent, &r->link);
     job->n_requests++;
@@ -142,27 +142,26 @@ static bool may_pass(const struct redis_request *r, const struct wire_error *e)
 }
 
 /* Sets the time of the next attempt. False: there is no time left for one. */
-static bool plan_repeat(struct redis_request *r, const struct wire_error *e)
+static bool plan_retry(struct redis_request *r, const struct wire_error *e)
 {
     struct redis_conn *rc = r->job->rc;
     struct loop *loop = &rc->client.wl->loop;
-    uint64_t now_ms = loop_now_ms(loop), wait_ms = min_u64(e->retry_after_ms, REPEAT_MS);
+    uint64_t now_ms = loop_now_ms(loop), wait_ms = min_u64(e->retry_after_ms, RETRY_MS);
 
     if (wait_ms > 0) {
         r->pause.retry_ms = now_ms + wait_ms + prng_below(&loop->prng, (uint32_t)wait_ms / 8 + 1);
         /* A rate slows a pipeline down, and fails it only if nothing gets through. */
-        if (!is_in_doubt(r) &&
-            now_ms < max_u64(r->begun_ms, rc->ask.requests.served_ms) + REPEAT_MS)
-            r->deadline_ms = r->pause.retry_ms + REPEAT_MS;
+        if (!is_in_doubt(r) && now_ms < max_u64(r->begun_ms, rc->ask.requests.served_ms) + RETRY_MS)
+            r->deadline_ms = r->pause.retry_ms + RETRY_MS;
         else if (!is_in_doubt(r))
             return false;
     } else if ((e->code == ERR_TERM || e->code == ERR_UNKNOWN_OUTCOME) &&
-               r->n_quick++ < REPEAT_QUICK) {
+               r->n_quick++ < RETRY_QUICK) {
         r->pause.retry_ms = now_ms;
     } else {
-        backoff_failed(&r->pause, now_ms, &loop->prng, REPEAT_PAUSE_MIN_MS, REPEAT_PAUSE_MAX_MS);
+        backoff_failed(&r->pause, now_ms, &loop->prng, RETRY_PAUSE_MIN_MS, RETRY_PAUSE_MAX_MS);
     }
-    return r->pause.retry_ms + REPEAT_LAST_MS <= r->deadline_ms;
+    return r->pause.retry_ms + RETRY_LAST_MS <= r->deadline_ms;
 }
 
 static void take_error(struct redis_request *r, const struct wire_error *e)
@@ -173,7 +172,7 @@ static void take_error(struct redis_request *r, const struct wire_error *e)
         note_doubt(r, e);
     if (e->code == ERR_TERM)
         r->named = e->limit;
-    if (may_pass(r, e) && !rc->client.wl->stopping && plan_repeat(r, e)) {
+    if (may_pass(r, e) && !rc->client.wl->stopping && plan_retry(r, e)) {
         list_append(&rc->ask.requests.unsent, &r->link);
         rc->ask.has_news = true;
         return;
@@ -182,13 +181,13 @@ static void take_error(struct redis_request *r, const struct wire_error *e)
     give_up(r, e);
 }
 
-void repeat_note_served(struct redis_conn *rc)
+void retry_note_served(struct redis_conn *rc)
 {
     rc->ask.requests.served_ms = loop_now_ms(&rc->client.wl->loop);
     rc->ask.requests.lacks_quorum = false;
 }
 
-void repeat_answered(struct redis_conn *rc, const struct wire_response *res)
+void retry_answered(struct redis_conn *rc, const struct wire_response *res)
 {
     struct ask_requests *all = &rc->ask.requests;
     struct list *at = all->sent.prev;
@@ -206,7 +205,7 @@ void repeat_answered(struct redis_conn *rc, const struct wire_response *res)
         take_error(request_at(at), &error);
         return;
     }
-    repeat_note_served(rc);
+    retry_note_served(rc);
     finish(request_at(at), res);
 }
 
@@ -274,7 +273,7 @@ static void send_attempt(struct redis_conn *rc, struct redis_request *r, uint64_
         finish(r, &(struct wire_response){0});
     } else {
         r->wire.id = ++rc->ask.requests.last_id;
-        r->wire.deadline_ms = (uint32_t)max_u64(minus_u64(r->deadline_ms, now_ms), REPEAT_LAST_MS);
+        r->wire.deadline_ms = (uint32_t)max_u64(minus_u64(r->deadline_ms, now_ms), RETRY_LAST_MS);
         if (r->wire.op != OP_GET && r->wire.op != OP_SCAN)
             mark(r, wl);
         list_append(&rc->ask.requests.sent, &r->link);
@@ -285,7 +284,7 @@ static void send_attempt(struct redis_conn *rc, struct redis_request *r, uint64_
     rc->ask.has_news = true;
 }
 
-void repeat_note_sent(struct redis_job *job)
+void retry_note_sent(struct redis_job *job)
 {
     struct ask *ask = &job->rc->ask;
     struct redis_request *r = request_at(ask->requests.unsent.prev);
@@ -306,7 +305,7 @@ static bool is_turn_over(uint64_t *turn_ns)
     return now_ns - *turn_ns >= CONN_TURN_NS;
 }
 
-bool repeat_send(struct redis_conn *rc, uint64_t *turn_ns)
+bool retry_send(struct redis_conn *rc, uint64_t *turn_ns)
 {
     struct list *unsent = &rc->ask.requests.unsent, batch;
     uint64_t now_ms = loop_now_ms(&rc->client.wl->loop), next_ms = UINT64_MAX;
@@ -332,7 +331,7 @@ bool repeat_send(struct redis_conn *rc, uint64_t *turn_ns)
     return !is_over;
 }
 
-void repeat_deinit(struct ask_requests *requests)
+void retry_deinit(struct ask_requests *requests)
 {
     list_splice(&requests->sent, &requests->unsent);
     for (struct list *at = requests->sent.next, *next; at != &requests->sent; at = next) {
