@@ -35,7 +35,7 @@ def has_threads(test: Test) -> bool:
 def script(name: str, path: str, *arguments: str, alone: bool = False, is_tap: bool = True,
            targets: Sequence[str] = ()) -> Task:
     """A Python test of the plain build that meson does not list, since it needs more packages."""
-    return Task(name, [*PYTHON, path, *arguments], env={"PYTHONPATH": "tests/e2e"},
+    return Task(name, [*PYTHON, path, *arguments], env={"PYTHONPATH": "tests/e2e/common"},
                 inputs=lambda: [*inputs.of_script(ROOT / path), *PLAIN.product(),
                                 *(PLAIN.path / target for target in targets)],
                 needs=[PLAIN.name], targets=["all", *targets], alone=alone, is_tap=is_tap)
@@ -66,7 +66,7 @@ def promise() -> list[Task]:
 def redis() -> list[Task]:
     programs = ["build/server/quoitd", "build/client/quoit"]
     return [script("redis clients", "tests/redis/test_clients.py", *programs),
-            script("redis_twin, newer servers", "tests/e2e/test_redis_twin.py", *programs,
+            script("redis_twin, newer servers", "tests/e2e/redis/test_redis_twin.py", *programs,
                    "--newer", "ifeq_and_delifeq_answer_as_valkey",
                    "ifeq_and_delex_answer_as_redis_8")]
 

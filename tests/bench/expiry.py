@@ -25,7 +25,7 @@ import purge
 import repair
 import servers
 
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "e2e"))
+sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "e2e/common"))
 from client import Client, load_schemas  # noqa: E402
 
 PUTS = {"op": "set", "clients": 50, "depth": 16}  # the cheapest puts: a surcharge shows most

@@ -32,7 +32,7 @@ import shutil
 import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "e2e"))
+sys.path.insert(0, str(HERE.parent / "e2e/common"))
 
 import client                                        # noqa: E402
 import rig                                           # noqa: E402

@@ -26,7 +26,7 @@ from pathlib import Path
 import servers
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/e2e"))
+sys.path.insert(0, str(ROOT / "tests/e2e/common"))
 from client import frame, load_schemas  # noqa: E402
 
 MARK = "\x7f"  # the values end with it, and no refusal has it in its text

@@ -32,7 +32,7 @@ import time
 import urllib.request
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "e2e"))
+sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "e2e/common"))
 from harness import START_S, free_ports, wait_until  # noqa: E402
 from standstill import Standstill  # noqa: E402
 

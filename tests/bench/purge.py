@@ -26,7 +26,7 @@ from pathlib import Path
 
 import repair
 
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "e2e"))
+sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "e2e/common"))
 from client import Client, load_schemas  # noqa: E402
 from harness import free_ports  # noqa: E402
 

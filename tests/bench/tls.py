@@ -31,7 +31,7 @@ from pathlib import Path
 from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/e2e"))
+sys.path.insert(0, str(ROOT / "tests/e2e/common"))
 from client import frame, load_schemas  # noqa: E402
 import rig  # noqa
 from harness import wait_until  # noqa: E402

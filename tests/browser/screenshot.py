@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Makes the picture of the page that the README shows, from a real cluster. It takes six minutes.
 
-    PYTHONPATH=tests/e2e tests/browser/screenshot.py build docs/drawings/page.png
+    PYTHONPATH=tests/e2e/common tests/browser/screenshot.py build docs/drawings/page.png
 
 The load is a shop's. In the bucket `orders` a batch job walks through the customers, a sale heats
 some neighbours for a while, and one customer grows hot. Near the end a node is added.

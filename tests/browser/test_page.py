@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """The page in Chromium, on real clusters.
 
-    PYTHONPATH=tests/e2e tests/browser/test_page.py BUILD [CASE...]       prints TAP
+    PYTHONPATH=tests/e2e/common tests/browser/test_page.py BUILD [CASE...]       prints TAP
 
 The cases share one browser and one cluster. Those that change the cluster come last. It runs
 in a network namespace of its own, because a node speaks HTTPS only off loopback.

@@ -1,6 +1,6 @@
 """clocks: wall clocks that jump by hours, forwards and backwards, under load and across a start.
 
-Each node has a wall clock of its own (tests/e2e/faked_clock.py).
+Each node has a wall clock of its own (tests/e2e/common/faked_clock.py).
 
 A node whose clock is ahead must refuse to stamp writes, with an error that may be retried
 elsewhere, and, once it knows, never leave open whether it has written; it goes on as a replica. One

@@ -14,7 +14,7 @@ import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "e2e"))
+sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "e2e/common"))
 import rig  # noqa: E402
 from client import Client, QuoitError  # noqa: E402
 from harness import START_S, comes_true, free_ports  # noqa: E402

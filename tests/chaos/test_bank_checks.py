@@ -8,7 +8,7 @@ from pathlib import Path
 from bank_checks import DONE, NOT_DONE, BankHistory, shortfalls, violations
 from strong_history import CONFLICT, FAIL, INFO, OK, Call
 
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "e2e"))
+sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "e2e/common"))
 from harness import equal, has, main  # noqa: E402
 
 UNKNOWN = {"outcome": INFO, "error": "UNKNOWN_OUTCOME"}

@@ -11,7 +11,7 @@ from linear import IMPOSSIBLE, after, check_linearizable
 from strong_checks import shortfalls, violations
 from strong_history import CONFLICT, FAIL, INFO, NEMESIS, OK, Call, StrongHistory
 
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "e2e"))
+sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "e2e/common"))
 from harness import check, equal, has, main  # noqa: E402
 
 MS = 1_000_000

@@ -9,8 +9,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
       'library_select.c', 'library_txn.c', 'library_switch.c',
       'library_indexes.c', 'library_sql.c',
       'library_spread.c', 'library_types.c',
-      'library_lease.c', 'library_stop.c', '../chaos/strong_client.c']
-    exe = executable(fs.stem(source), source, link_with: libquoit,
+      'library_lease.c', 'library_stop.c', '../../chaos/strong_client.c']
+    exe = executable(fs.stem(source), 'library' / source, link_with: libquoit,
       dependencies: source == 'library_sql.c' ? jansson_dep : [],
       kwargs: for_tests)
     link = custom_target(input: exe, kwargs: as_link)
@@ -157,8 +157,15 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   # These mostly wait, for half a minute or more, and so begin first.
   e2e_first = ['command', 'daemon', 'status', 'periods', 'docs', 'strong', 'watch']
   e2e_test = {'protocol': 'tap', 'timeout': 1200, 'priority': 2}
+  e2e_folders = ['cluster', 'command', 'data', 'library', 'pages', 'promise', 'python', 'redis',
+    'security']
   foreach name, t : e2e_tests
-    file = 'test_' + name + '.py'
+    foreach folder : e2e_folders
+      file = folder / 'test_' + name + '.py'
+      if fs.exists(file)
+        break
+      endif
+    endforeach
     command = ['-B', files(file), t[1]]
     suites = name in ['chaos', 'jobs', 'daemon', 'client', 'leases', 'slow'] \
       ? ['e2e', 'nodes'] : ['e2e']
@@ -181,7 +188,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   # One case of each of these long tests is quick enough for scripts/test.
   foreach name, case : {'chaos': 'killed_nodes_lose_nothing', 'jobs': 'a_lost_node_is_replaced'}
     test(name + ' short', e2e_python, suite: ['e2e', 'nodes'], kwargs: e2e_test,
-      args: ['-B', files('test_' + name + '.py'), e2e_tests[name][1], case])
+      args: ['-B', files('cluster/test_' + name + '.py'), e2e_tests[name][1], case])
   endforeach
   # Replicas that differ come to agree; the same program measures it (tests/bench/README.md).
   test('repair', e2e_python, suite: ['e2e', 'long'], kwargs: e2e_test,
@@ -197,8 +204,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     foreach version, n_parts : {'0.1.0': 2, '0.2.0': 3, '0.3.0': 8}
       name = 'promise ' + version
       test(name + ' build', e2e_python, suite: 'promise', protocol: 'tap', timeout: 1200,
-        priority: 3, is_parallel: false, args: ['-B', files('releases.py'), roots, version])
-      script = ['-B', files('test_promise.py'), roots, version]
+        priority: 3, is_parallel: false, args: ['-B', files('promise/releases.py'), roots, version])
+      script = ['-B', files('promise/test_promise.py'), roots, version]
       foreach part : range(1, n_parts + 1)
         test('@0@ @1@'.format(name, part), e2e_python, suite: 'promise', protocol: 'tap',
           timeout: 1200, priority: 2, depends: today,

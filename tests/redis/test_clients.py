@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Real clients of Redis, and libraries on top of them, work unchanged with three nodes.
 
-    PYTHONPATH=tests/e2e test_clients.py QUOITD QUOIT [CASE...]        prints TAP
+    PYTHONPATH=tests/e2e/common test_clients.py QUOITD QUOIT [CASE...]        prints TAP
 
 `scripts/setup redis` installs the clients. Each case begins without data, and uses two nodes.
 """

@@ -13,7 +13,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-E2E = Path(__file__).resolve().parent.parent / "e2e"
+E2E = Path(__file__).resolve().parent.parent / "e2e/common"
 sys.path.insert(0, str(E2E))
 
 import rig  # noqa: E402

@@ -181,7 +181,8 @@ ROOMS = {
                    "tests/unit/core/redis_rig.h"),
     "tests/bench": ("server/core/*", "storage/*", "client"),
     "tests/browser": ("server/core/*", "server/edge/monitor", "client/json", "client/library"),
-    "tests/e2e": ("client",),
+    "tests/e2e/library": ("client",),
+    "tests/e2e/promise": ("client",),
     "tests/chaos": ("client",),
 }
 

@@ -14,7 +14,7 @@ from pathlib import Path
 from unittest import mock
 
 SOURCE, BUILD = (Path(a).resolve() for a in sys.argv[1:3])
-sys.path += [str(SOURCE), str(SOURCE / "tests/e2e")]
+sys.path += [str(SOURCE), str(SOURCE / "tests/e2e/common")]
 from harness import check, equal, has, main, wait_until  # noqa: E402
 from scripts.runner import inputs, load  # noqa: E402
 from scripts.runner.results import Results  # noqa: E402

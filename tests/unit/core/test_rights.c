@@ -1,5 +1,6 @@
-/* What each request needs, and what a user with roles has. tests/e2e/test_rights.py goes through
- * the whole table on a running cluster; this file has the edges of prefixes and buckets. */
+/* What each request needs, and what a user with roles has. tests/e2e/security/test_rights.py
+ * goes through the whole table on a running cluster; this file has the edges of prefixes and
+ * buckets. */
 #include "server/core/access/rights.h"
 #include "tests/unit/test.h"
 

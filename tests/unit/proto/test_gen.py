@@ -10,7 +10,7 @@ import tempfile
 from pathlib import Path
 
 ROOT = Path(sys.argv[1])
-sys.path += [str(ROOT / "proto/gen"), str(ROOT / "tests/e2e")]
+sys.path += [str(ROOT / "proto/gen"), str(ROOT / "tests/e2e/common")]
 import gen_wire  # noqa: E402
 import schema  # noqa: E402
 from harness import check, equal, main  # noqa: E402

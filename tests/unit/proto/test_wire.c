@@ -792,7 +792,7 @@ static void assert_peer_body(const struct wire_peer *a, const struct wire_peer *
         assert_int_equal(a->u.pull_reply.damaged, b->u.pull_reply.damaged);
         assert_int_equal(a->u.pull_reply.client_ms, b->u.pull_reply.client_ms);
         break;
-    case PEER_CENSUS: /* these two: e2e/test_quota.py */
+    case PEER_CENSUS: /* these two: e2e/cluster/test_quota.py */
     case PEER_USES:
     case PEER_MISSED:
     case PEER_JOURNAL: /* these two: test_wire_feed.c */

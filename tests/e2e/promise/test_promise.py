@@ -1,0 +1,774 @@
+#!/usr/bin/python3
+"""The promise to users: a program, script or file that worked with a release works with every later
+version, and data stored with it opens whole.
+
+Each release of releases.py is built from history. Its data is opened, its command, its library and
+its clients meet today's nodes, a cluster of it is upgraded under load, and the cases of its own
+tests that talk to nodes run with today's daemon.
+
+    test_promise.py SOURCE BUILD VERSION [N/M | timed | NAME...]       prints TAP
+
+BUILD holds today's programs, and keeps those of the releases in BUILD/releases.
+"""
+
+import functools
+import json
+import random
+import re
+import shlex
+import subprocess
+import sys
+import urllib.request
+from pathlib import Path
+
+import rig
+import promise_data as data
+import promise_level5 as level5
+import promise_secure as secure
+from client import partition_of
+from harness import START_S, Skip, check, chosen, equal, free_port, run_all
+from promise_buckets import an_upgraded_cluster_gets_buckets_and_expiry
+from promise_intents import open_transactions_end_atomically_after_the_upgrade_and_the_way_back
+from promise_names import (declarations, fixed_structs, layout, lost_in_json, lost_in_tables,
+                           nothing_lost, options_of_daemon, schema, structs)
+from promise_upgrade import a_cluster_is_upgraded_node_by_node_under_load
+from releases import RELEASES, Programs
+
+HERE = Path(__file__).resolve().parent
+SCRIPT_S = 280  # for which a script of many cases may run
+
+
+class Pair:
+    """A release and today's version."""
+
+    def __init__(self, release, new):
+        self.release, self.new, self.pb = release, new, rig.schemas()
+        self.old = release.build(new.quoitd.parents[1] / "releases")
+        self.scratch = rig.scratch()
+        self.sources = sorted((self.old.source / "tests/e2e").rglob("library*.c"))
+
+    @property
+    def program(self):
+        return self.link(HERE / "promise.c")
+
+    def example(self, name):
+        return self.link(self.test_file(f"{name}.c"))
+
+    def test_file(self, name):
+        """Releases differ in the folders of tests/e2e."""
+        file, = (self.old.source / "tests/e2e").rglob(name)
+        return file
+
+    def link(self, source):
+        """A program of a user: the header and the library of the release."""
+        program = self.scratch / source.stem
+        if not program.exists():
+            self.compile(source, self.old, "-o", program, self.old.libquoit, "-ljansson")
+        return program
+
+    def compile(self, source, programs, *options):
+        command = ["cc", "-std=gnu11", "-D_GNU_SOURCE", f"-I{programs.source}/client",
+                   f"-I{programs.source}", source, *options]
+        done = subprocess.run([str(word) for word in command], capture_output=True, text=True,
+                              check=False)
+        check(done.returncode == 0, done.stderr)
+
+
+def run(*command, env=None, stdin="", cwd=None, timeout=START_S):
+    return subprocess.run([str(word) for word in command], input=stdin, capture_output=True,
+                          text=True, errors="backslashreplace", timeout=timeout, cwd=cwd,
+                          env={**rig.ENV, **(env or {})}, check=False)
+
+
+# ---- the library -----------------------------------------------------------------------------
+
+
+def symbols(path, which):
+    lines = subprocess.run(["nm", "-D", which, str(path)], check=True, capture_output=True,
+                           text=True).stdout.splitlines()
+    names = (line.split()[-1].partition("@")[0] for line in lines)  # without the symbol version
+    return {name for name in names if name.startswith("quoit_")}
+
+
+def soname(path):
+    told = subprocess.run(["readelf", "-d", str(path)], check=True, capture_output=True, text=True)
+    return next(line for line in told.stdout.splitlines() if "SONAME" in line).split()[-1]
+
+
+def splits_the_scan_of_library_c(node):
+    """library.c expects the only record of its bucket in the first page of a scan. A page may be
+    empty, though, if an 8 MiB value of another bucket lies in the same partition."""
+    with node.client() as c:
+        ring = c.ring()
+    return partition_of(ring, b"big") == partition_of(ring, b"k", bucket=2)
+
+
+def run_program(p, programs, *command):
+    """With the library of `programs`, on a new node of today whose address is {node}."""
+    with data.One(p) as node:
+        node.start(p.new)
+        if splits_the_scan_of_library_c(node):
+            return run_program(p, programs, *command)
+        words = (str(word).format(node=f"127.0.0.1:{node.ports[0]}") for word in command)
+        done = run(*words, env={"LD_LIBRARY_PATH": str(programs.libquoit.parent)})
+        equal(done.returncode, 0, f"{command}:\n{done.stdout[-3000:]}\n{done.stderr}\nexit code")
+
+
+def programs_of_the_release_run_with_todays_library(p):
+    """Its own examples, which are most of its headers, and promise.c, which is the rest. Examples
+    that need more than one node run with its own tests, below."""
+    exported = symbols(p.old.libquoit, "--defined-only")
+    called = (symbols(program, "--undefined-only")
+              for program in (p.program, *map(p.link, p.sources)))
+    equal(exported.difference(*called), set(), "functions that are not called here")
+    equal(exported - symbols(p.new.libquoit, "--defined-only"), set(), "functions that are gone")
+    equal(soname(p.new.libquoit), soname(p.old.libquoit), "soname")
+    for programs in p.new, p.old:
+        run_program(p, programs, p.program, "calls", "{node}")
+        run_program(p, programs, p.example("library"), "{node}", f"127.0.0.1:{free_port()}")
+
+
+def the_header_means_the_same(p):
+    """To a program that was compiled with it, and to one that is compiled again."""
+    for example in p.sources:
+        p.compile(example, p.new, "-fsyntax-only")
+    source = p.scratch / "layout.c"
+    source.write_text(layout(p.old.source))
+    told = {}
+    for name, programs in ("old", p.old), ("new", p.new):
+        p.compile(source, programs, "-o", p.scratch / name)
+        told[name] = run(p.scratch / name).stdout.splitlines()
+    check(set(told["old"]) >= {"sizeof quoit_options 40", "sizeof quoit_result 192",
+                               "sizeof quoit_record 64"}, "the sizes that everybody knows")
+    nothing_lost((f"{a!r} is {b!r}" for a, b in zip(told["old"], told["new"]) if a != b), "quoit.h")
+    old, new = fixed_structs(declarations(p.old.source)), structs(declarations(p.new.source))
+    if p.release.level >= 5:
+        check("sizeof quoit_item 48" in told["old"], "struct quoit_item is not held")
+    # A new field in the padding changes no size, but old programs leave garbage there.
+    nothing_lost((f"{name} has the fields {new[name]}" for name in old if new[name] != old[name]),
+                 "structs that cannot grow")
+
+
+def python_of(programs):
+    if not (programs.python / "quoit").is_dir():
+        raise Skip("the Python package is not built without the headers of Python")
+    return programs.python
+
+
+def the_python_package_keeps_its_interface(p):
+    def interface(programs):
+        done = run(sys.executable, "-B", HERE / "promise_python.py",
+                   env={"PYTHONPATH": str(python_of(programs))})
+        equal(done.returncode, 0, f"{done.stderr}: exit code")
+        return set(json.loads(done.stdout))
+    old = interface(p.old)
+    check({"quoit.Bucket.get takes key in place 1", "quoit.TooOld is a Error"} <= old,
+          "the package was not understood")
+    nothing_lost(sorted(old - interface(p.new)), "the Python package")
+
+
+# ---- the protocol ----------------------------------------------------------------------------
+
+
+def messages_keep_their_numbers(p):
+    old, new = (schema(v.source / "proto", p.scratch) for v in (p.old, p.new))
+    nothing_lost((f"{at}, {what}" for at, what in old.items() if new.get(at) != what), "schemas")
+
+
+# ---- options ---------------------------------------------------------------------------------
+
+
+def options_of_the_command_are_known(p):
+    old, new = (json.loads(run(v.quoit, "__tables").stdout) for v in (p.old, p.new))
+    nothing_lost(lost_in_tables(old, new), "quoit")
+
+
+def options_of_the_daemon_are_known(p):
+    """On the command line and in the file, wherever the release's own daemon takes them."""
+    def taken(programs, *args):
+        return run(programs.quoitd, "--check-config", "--data", p.scratch / "none", *args,
+                   cwd=p.scratch)
+    file = p.scratch / "taken.yaml"
+    options, rare = options_of_daemon(p.old.quoitd)
+    check(len(options) > 20 and len(rare) > 3, "its help was not understood")
+    now = {name: default for some in options_of_daemon(p.new.quoitd) for name, _, default in some}
+    n_taken = 0
+    for name, value, default in options + rare:
+        equal(now.get(name), default, f"default of {name}")
+        file.write_text(f"{name}: {value or 'true'}\n")
+        for args in ([f"--{name}={value}" if value else f"--{name}"], ["--config", file]):
+            if taken(p.old, *args).returncode == 0:
+                n_taken += 1
+                done = taken(p.new, *args)
+                equal(done.returncode, 0, f"{name} {value}, {done.stderr}: exit code")
+    check(n_taken >= 2 * len(options) - 10, f"only {n_taken} were tried")
+    short = (f"--{name[:n]}={value}" if value else f"--{name[:n]}"
+             for name, value, _ in options for n in range(1, len(name)))
+    nothing_lost((word for word in short if taken(p.new, word).returncode != 0
+                  and taken(p.old, word).returncode == 0), "abbreviations")
+
+
+# ---- what scripts see ------------------------------------------------------------------------
+
+# The same line with both commands, on today's nodes. {n} is 2, then 3.
+LINES = """
+put k1 v
+put --hex 6b32 --hex-value 00ff -o json
+put k3 --value @literal --repeat -o jsonl
+put k4 @value -c all
+put k5 -
+get k1
+get k1 -o json
+get k1 -o jsonl
+get k1 -o table
+get --hex 6b32
+get --direct -v -t 20s k4
+get nothing
+get nothing -o json
+QUOIT_OUTPUT=json QUOIT_TIMEOUT=20s QUOIT_CONSISTENCY=all QUOIT_DIRECT=1 get k1
+QUOIT_VERBOSE=1 get k1
+QUOIT_QUIET=1 get nothing
+import -
+import @lines -o json --in-flight 8 --max-errors 1
+export
+import --jsonl @objects -o json
+export --jsonl
+export -o json
+del k5
+del --hex 6b35 --repeat -o json
+where k1
+where k1 -o json
+where --hex 00
+ping
+ping -o json
+ping -e {dead} -o json
+get k1 -e {dead} -t 300ms
+get k1 --endpoints {dead} --timeout 300ms --verbose
+QUOIT_ENDPOINTS={dead} get k1 -t 300ms
+get k1 --consistency one --output json --quiet
+get --help
+bench --keys 50 --value-size 10 --clients 2 --duration 100ms --warmup 0s --seed 2 --prefix b: \
+-o json
+bench --keys 50 --no-load --reads 100 --depth 2 --threads 2 --distribution zipf --duration 100ms \
+--warmup 0s --prefix b: --repeat --assert errors=0 -o table
+bench --keys 50 --mix b --rate 500 --duration 100ms --warmup 0s --assert p99_us<1 -o json
+admin status
+admin status -o json
+admin status --vnodes -o json
+admin status --check -q
+admin status n0
+admin status nobody
+admin add n1 --dry-run
+admin add n1 --dry-run -o json
+admin add nobody --dry-run -o json
+admin add n1
+admin drain n0 --dry-run -o json
+admin remove n0 --yes -o json
+admin replace n0 n1 --dry-run -o json
+admin job -o json
+admin weight n0 {n} --yes -o json
+admin weight n0 1{n} -y --detach
+admin balance --dry-run -o json
+admin job
+admin job -o json
+admin job 1 pause
+admin job 77
+admin jobs
+admin jobs -o json
+admin history -o json
+admin recover
+help
+help exit-codes
+--version
+get
+gte k1
+get k1 -t soon
+admin
+"""
+# For releases that know level 4, on a node with TLS. {certs} is the folder of its authority.
+SECURE_LINES = """
+admin bucket create s --kind strong -o json
+admin bucket create b{n} --ttl 1h -o json
+admin bucket set b{n} --ttl never -o json
+admin bucket show s -o json
+admin bucket list -o json
+admin bucket drop b{n} --dry-run -o json
+admin bucket drop b{n} --yes -o json
+admin bucket show nothing
+admin upgrade -o json
+put room --sort 1 one --ttl 1h -o json
+put room --sort 2 two
+put room --sort 3 three
+get room --sort 2 --with-version
+get room nothing -o jsonl
+get --bucket nothing room
+ttl room --sort 1 -o json
+ttl room --sort 2
+scan room
+scan room --from 2 --to 4 --reverse --keys-only
+scan room --prefix 2 -o jsonl
+scan room --count --deadline 1m
+scan room --limit 5 -o json
+scan room --page nonsense
+ls ro --values
+ls -o jsonl
+count ro -o json
+del room --all --dry-run -o json
+del room --from 3 -o json
+del --prefix ro --yes -o json
+put -b s k{n} v --if-absent -o json
+put -b s k2 v --if-absent -o json
+put -b s k2 v --if-present --keep-ttl --get
+put -b s k2 v --if-value v --with-version -o json
+put -b s k2 v --if-version 1
+del -b s k{n} --get -o json
+put k v --if-absent
+add -b s n 1 --ttl 1h -o json
+add -b s n 9223372036854775807
+expire -b s n 1h -o json
+persist -b s n -o json
+QUOIT_BUCKET=s get n
+lock -b s l --ttl 1m --wait 1m -- sh -c 'exit 42'
+lock -b s n --no-wait -- true
+import -b s table.csv --key id --value name -o json
+import -b s table.csv --format csv --separator , --no-header --key 1 --value 2 --dry-run -o json
+import -b s lines --format export --encoding utf-8 --stop-after 5 --rejects rejects{n} -o json
+export -b s --jsonl
+bench -b s --write add --keys 10 --clients 2 --duration 100ms --warmup 0s -o json
+admin role add r{n} read --all-buckets -o json
+admin role grant r{n} write --bucket s --prefix p -o json
+admin role list -o json
+admin user add u{n} --role r{n} --new-password-file password -o json
+admin user add v{n} --ask-password
+admin user list -o json
+whoami -o json
+whoami --user u{n} --password-file password -o json
+QUOIT_USER=u{n} QUOIT_PASSWORD_FILE=password put k v
+QUOIT_PASSWORD_FD=0 whoami --user u{n}
+whoami --user u{n} --password-fd 0
+admin user password u{n} --none -o json
+admin user drop u{n} --yes -o json
+admin role drop r{n} --yes -o json
+cert init n1 localhost --dir new{n} --valid 30d -o json
+cert init n1 localhost --dir new{n}
+cert node n2 localhost --dir new2 -o json
+cert show new2/nodes/n2 -o json
+cert show --dir new2 -o json
+cert authority --dir new{n} --next -o json
+cert authority --dir new{n} --retire
+cert authority --dir other{n} --cluster 0123456789abcdef0123456789abcdef -o json
+cert user w{n} --dir {certs} -o json
+cert revoke user w{n} --dir {certs} --older --yes
+cert revoke user w{n} --dir {certs} --force --yes -o json
+cert token m{n} localhost --dir {certs} --file token{n} -o json
+cert token m{n} --dir {certs} --drop -o json
+QUOIT_TLS=nowhere ping --tls {certs}/users/root -o json
+admin status -o json
+"""
+# For releases that know level 5, likewise. These must succeed, unless their exit code leads them.
+LEVEL_5_LINES = """
+admin tag n0 ssd t{n} --yes -o json
+9 admin tag n0 big --only --dry-run -o json
+admin untag n0 t{n} --yes -o json
+admin bucket create r --by range --at g,u --feed 1d --steward off --split-size 1GiB \
+--split-rate 900 -o json
+admin bucket create l --by list --listed eu,us --only-listed --parts 2 --replicas 1 --on ssd -o json
+admin bucket create t --by time --every year --ahead 1 --keep 900d --cold ssd --cold-after 400d \
+--steward off -o json
+admin bucket create s --kind strong
+admin bucket create c{n} --by hash
+admin bucket copy c{n} d{n} --by range --switch --yes -o json
+admin bucket copy c{n} d{n} --switch --back --yes -o json
+admin bucket resume c{n} -o json
+admin bucket list -o json
+import -b r table.csv --key id --types auto -o json
+put -b r h1 '{{"id":7}}' --trace 4bf92f3577b34da6a3ce929d0e0e4736
+TRACEPARENT=00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01 get -b r h1
+admin partitions r -o json
+admin partitions split r --at m{n} --yes -o json
+admin partitions merge r --start g --end u --dry-run -o json
+admin partitions pin r --all --on ssd --dry-run -o json
+admin partitions open l p{n} --yes -o json
+admin partitions drop l p{n} --yes -o json
+9 admin partitions drop r --partition 9999 --dry-run
+ls -b r --start 2 --end z
+ls -b r --explain -o json
+9 query "SELECT name FROM r" --max-partitions 1 --parallel 2
+admin index create i{n} -b r .id -o json
+admin index create g{n} -b r .name --global --index-on any -o json
+admin index list -o json
+admin index show i{n} -b r -o json
+admin index rebuild i{n} -b r -o json
+admin index drop g{n} -b r --yes -o json
+query "SELECT _key, id FROM r WHERE id > ? ORDER BY id DESC" 1
+query "SELECT _key, name FROM r" -o csv --no-header
+query "SELECT count(*), sum(id) FROM r" -o jsonl
+query "SELECT name FROM r" -o json
+query "SELECT name FROM r WHERE id = 1" --explain -o json
+2 query "SELECT FROM"
+watch -b r h1 --initial --once --state state{n} -o jsonl
+watch -b r h1 --initial --once
+9 watch -b s --initial --once
+add -b s ann 100
+add -b s ann -1 --if-at-least 1 -o json
+4 add -b s ann -1 --if-at-least 1000 -o json
+txn -b s transfer -o json
+2 txn --outcome nonsense
+add -b s hits 1 --spread 4 -o json
+get -b s hits --spread 4
+admin user add u{n} --role reader
+admin limit set r --quota 1GiB --rate 9000 --byte-rate 50MB -o json
+admin limit set --of-user u{n} --rate 100 -o json
+admin limit list -o json
+admin limit remove --of-user u{n} -o json
+admin balance --by size --dry-run -o json
+admin balance --auto on --budget {n}GiB --yes -o json
+admin balance --forget --dry-run -o json
+backup backup{n} -b r --full --exact --no-users -o json
+backup backup{n} -b r -o json
+backup backup2 --verify -o json
+backup backup2 --list -o json
+restore backup2 -b r --as r2 --run 1 --overwrite -o json
+admin hot -o json
+admin hot --record sample{n} --duration 1s -o json
+admin slow -o json
+admin clients -o json
+simulate counts.csv --key id --counts hits --nodes 4 shared 'range --at 2' -o json
+1 simulate counts.csv --key id --requests nothing
+2 top --interval 1s
+cert crl --dir {certs} -o json
+"""
+FILES = {"value": "the bytes\0 of a file\n", "lines": "a\t1\nb\\t\t2\nno tab\n",
+         "objects": '{"key":"c","value":"3"}\n'
+                    '{"key_b64":"/w==","value_b64":"/w==","sort_key":"s"}\n',
+         "table.csv": "id,name\n1,one\n2,two\n", "password": "open sesame\n",
+         "counts.csv": "id,hits\n1,10\n2,20\n3,5\n",
+         "transfer": "add ann -1 --if-at-least 1\nadd bob 1\nget ann\n"}
+# Scripts read their text.
+EXACT = re.compile(r"(\w+=\S+ )*(get|export|where|scan|ls|count|watch)\b(?!.*--help|.*--explain)"
+                   r"|query (?!.*-o json$)")
+
+
+def read_json(text):
+    """A document, or one a line; None: it is neither."""
+    try:
+        return json.loads(text)
+    except ValueError:
+        pass
+    try:
+        return [json.loads(line) for line in text.splitlines()] or None
+    except ValueError:
+        return None
+
+
+def compare_lines(p, lines, nodes, env, code=None, **places):
+    """code: the exit code of lines that name none; None: any. places: what the names in braces
+    stand for."""
+    for name, content in FILES.items():
+        (nodes.root / name).write_text(content)
+    env = {**env, "QUOIT_ENDPOINTS": f"127.0.0.1:{nodes.clients[0]}"}
+    nothing_lost((lost for line in lines.strip().splitlines()
+                  for lost in compare_line(p, line, nodes.root, dict(env), code, places)),
+                 "quoit")
+
+
+def compare_line(p, line, folder, env, code, places):
+    if line[0].isdigit():
+        code, line = int(line.split()[0]), line.split(maxsplit=1)[1]
+    words = [shlex.split(line.format(n=n, **places)) for n in "23"]
+    while words[0] and "=" in words[0][0]:
+        name, _, value = words[0].pop(0).partition("=")
+        env[name] = value
+        words[1].pop(0)
+    old, new = (run(v.quoit, *w, env=env, stdin="x\ty\n", cwd=folder)
+                for v, w in zip((p.old, p.new), words))
+    exact = bool(EXACT.match(line))
+    told = read_json(old.stdout)
+    if code not in (None, old.returncode):
+        yield f"{line}: the release exits {old.returncode}, not {code}: {old.stderr.strip()}"
+    elif old.returncode != new.returncode:
+        yield f"{line}: exits {new.returncode}, not {old.returncode}: {new.stderr.strip()}"
+    elif isinstance(told, (dict, list)):
+        yield from (f"{line}: {lost}"
+                    for lost in lost_in_json(told, read_json(new.stdout), exact))
+    elif exact and old.stdout != new.stdout:
+        yield f"{line}: prints {new.stdout[:200]!r}, not {old.stdout[:200]!r}"
+
+
+def both_commands_say_the_same(p):
+    """Exit codes, the names of JSON, and the text of what scripts read as text."""
+    tables = json.loads(run(p.old.quoit, "__tables").stdout)
+    names = [v["name"] for v in tables["verbs"]] + [f"--{o['name']}" for o in tables["options"]] + \
+        [o["env"] for o in tables["options"] if "env" in o]
+    lines = "".join(some for level, some in ((1, LINES), (4, SECURE_LINES), (5, LEVEL_5_LINES))
+                    if p.release.level >= level)
+    equal([name for name in names if not re.search(rf"(^|\s){name}[\s=]", lines)], [],
+          "what is not tried")
+    with rig.cluster(1, programs=(p.new.quoitd, p.new.quoit), partitions=None) as nodes:
+        nodes.join(nodes.add(), 0)
+        nodes.wait_candidates(["n1"], [0])
+        compare_lines(p, LINES, nodes, {}, dead=f"127.0.0.1:{free_port()}")
+
+
+def both_commands_say_the_same_of_buckets_order_and_users(p):
+    with secure.Secure(p, p.new.quoitd, 1) as nodes:
+        compare_lines(p, SECURE_LINES, nodes, {"QUOIT_TLS": str(nodes.certs / "users/root")},
+                      certs=nodes.certs)
+
+
+def both_commands_say_the_same_of_partitions_queries_and_backups(p):
+    with secure.Secure(p, p.new.quoitd, 1) as nodes:
+        compare_lines(p, LEVEL_5_LINES, nodes, {"QUOIT_TLS": str(nodes.folder_of("root"))}, 0,
+                      certs=nodes.certs)
+
+
+def random_lines(seed, n):
+    """Of an export: any bytes, some like the beginnings of other files, some like line ends."""
+    rng = random.Random(seed)
+    marks = [b"", b"\x1f\x8b\x08", b"\x28\xb5\x2f\xfd", b"\xef\xbb\xbf", b"\xff\xfe", b'"', b"{"]
+    lines = []
+    for i in range(n):
+        record = rng.choice(marks) + b"%d" % i + rng.randbytes(rng.randrange(20)), \
+            rng.randbytes(rng.randrange(50)) + rng.choice([b"", b"\r", b'"'])
+        lines.append(b"\t".join(part.replace(b"\\", b"\\\\").replace(b"\t", b"\\t")
+                                .replace(b"\n", b"\\n") for part in record))
+    return lines
+
+
+def lines_of(export):
+    """Sorted. An export begins with an empty line where it would look like another kind of file."""
+    return sorted(export.removeprefix(b"\n").split(b"\n")[:-1])
+
+
+def exports_come_back_to_the_byte(p):
+    lines = random_lines(1, 2000)
+    with data.One(p) as first, data.One(p) as second:
+        def quoit(programs, node, *args, stdin=b""):
+            done = subprocess.run([str(programs.quoit), "-q", "-e", f"127.0.0.1:{node.ports[0]}",
+                                   *args], input=stdin, capture_output=True, check=False)
+            equal((done.returncode, done.stderr), (0, b""), args)
+            return done.stdout
+        for node in first, second:
+            node.start(p.new)
+        quoit(p.old, first, "import", "-", stdin=b"\n".join(lines + [b""]))
+        exported = quoit(p.old, first, "export")
+        if p.release.level > 1:  # it escapes CR
+            lines = [line.replace(b"\r", b"\\r") for line in lines]
+        check(lines_of(exported) == sorted(lines), "the release exports what it has not imported")
+        (p.scratch / "backup").write_bytes(exported)
+        # What happens to be first may look like the mark of an editor: then it has to be said.
+        told = ["--format", "export"] if exported.startswith(b"\xef\xbb\xbf") else []
+        quoit(p.new, second, "import", *told, str(p.scratch / "backup"))
+        back = quoit(p.old, second, "export")
+        check(lines_of(back) == lines_of(exported), "a record has changed")
+
+
+def figures(node):
+    """{name: (type, names of its labels)} of /metrics, and what the other pages answer."""
+    found, labels = {}, {}
+    with urllib.request.urlopen(f"http://127.0.0.1:{node.ports[2]}/metrics", timeout=START_S) as r:
+        for line in r.read().decode().splitlines():
+            words = line.split()
+            if line.startswith("# TYPE"):
+                found[words[2]] = words[3]
+            elif not line.startswith("#"):
+                name, _, rest = line.partition("{")
+                labels.setdefault(name.split()[0], set()).update(re.findall(r'(\w+)="', rest))
+    return found, labels
+
+
+def figures_for_monitors_are_there(p):
+    told = []
+    for programs in p.old, p.new:
+        with data.One(p) as node:
+            node.start(programs)
+            for page in "healthz", "readyz":
+                with urllib.request.urlopen(f"http://127.0.0.1:{node.ports[2]}/{page}") as r:
+                    equal(r.status, 200, page)
+            told.append(figures(node))
+    (types, labels), (new_types, new_labels) = told
+    check(len(types) > 20, "few figures")
+    nothing_lost([f"{name} {kind}" for name, kind in types.items() if new_types.get(name) != kind] +
+                 [f"{name} {which}" for name, which in labels.items()
+                  if new_labels.get(name) != which], "/metrics")
+
+
+# ---- the release's own tests -----------------------------------------------------------------
+
+# They meet today's daemon with the command, the library and the client of their time.
+COMMAND = """put_get_del options_before_and_after_the_verb values_from_everywhere binary_keys
+    limits_are_named json_of_get_put_del where_has_fixed_names ping_tells_each_endpoint
+    formats_fit_their_verbs random_bytes_survive_import_and_export a_partial_import_names_the_lines
+    three_nodes a_node_dies_under_import"""
+CLIENT = """names_itself put_get_delete any_bytes any_value every_level the_clock_is_echoed
+    pipelined in_small_pieces unknown_fields_are_ignored ring_and_token scans_page_by_page
+    malformed_requests an_unknown_op keys_beyond_the_limits values_beyond_the_limit
+    an_unknown_bucket broken_streams moves_to_the_worker_asked_for not_ready"""
+STATUS = """each_node_says_that_all_is_well the_json_is_what_the_page_says
+    a_vnode_is_told_with_its_owners one_node_is_told_alone
+    monitors_are_answered"""
+JOBS = "a_plan_changes_nothing what_makes_no_sense_is_refused a_job_survives_everybody"
+# These run its examples with today's library.
+QUERIES = """the_records_of_a_key_come_in_order moments_are_told_and_bad_queries_refused
+    a_token_goes_on_in_another_process_of_the_same_cluster ranges_are_deleted"""
+UPDATES = """conditions_hold_or_tell_what_is_there counters_add_up updates_tell_and_keep_moments
+    many_keys_and_ranges_work"""
+DOORS = """mistakes_of_a_program_are_told_before_anything_is_sent every_order_shows_in_the_list
+    a_loop_of_ones_own_gets_large_values refused_users_fail_every_call_at_once
+    a_handle_goes_on_after_a_change_of_its_password"""
+TRANSACTIONS = """a_transaction_does_all_its_items_or_none a_ticket_tells_what_was_done
+    a_body_runs_again_until_its_reads_fit"""
+LEASES = """holders_take_turns_with_growing_tokens mistakes_are_refused
+    every_blocking_call_can_be_stopped_and_the_handle_goes_on"""
+SWITCH = """a_feed_is_turned_on_changed_and_turned_off
+    an_id_follows_its_name_into_another_scheme_and_kind"""
+SELECTIONS = """a_query_is_explained_and_a_key_located
+    tokens_and_stale_maps_outlive_a_drop_and_an_open"""
+SQL = """values_have_their_types a_plan_is_explained_and_may_be_too_wide
+    a_token_belongs_to_its_query a_stopped_select_goes_on_from_its_token"""
+INDEXES = "the_library_does_as_its_header_says"
+SPREAD = """a_counter_has_shares_and_one_sum
+    the_library_reads_small_pages_and_refuses_the_flag_elsewhere"""
+TYPES = """python_gives_and_takes_hashes_and_sets
+    the_library_tells_types_and_refuses_the_flags_elsewhere"""
+# These use a Python package.
+PYTHON = {
+    "test_python.py": """values_come_back_as_bytes_and_an_absent_key_is_none
+        values_expire_and_tell_when codecs_turn_values_into_objects
+        a_condition_that_fails_tells_the_present_record counters_count_and_keep_their_expiry
+        each_of_many_keys_has_its_own_fate scans_go_on_from_any_record
+        a_bucket_object_follows_its_name exceptions_keep_apart_and_can_be_pickled""",
+    "test_python_queries.py": """rows_have_types_places_and_names parameters_keep_their_types
+        indexes_are_created_used_listed_and_dropped limits_are_set_listed_and_removed""",
+    "test_python_watch.py": """puts_and_deletes_come_with_their_fields
+        a_token_leads_to_what_was_not_given a_drop_tells_which_keys_to_forget""",
+    "test_python_txn.py": """each_item_has_its_result a_refusal_names_its_item_and_writes_nothing
+        a_body_sees_its_own_writes_and_nobody_else_does""",
+}
+
+
+def released_tests(p, script, names, *args, library=None):
+    in_time = "timeout", "-k", "10", SCRIPT_S  # then it ends, and all nodes that it has started
+    done = run(*in_time, "/usr/bin/python3", "-B", p.test_file(script),
+               p.new.quoitd, *args, *names.split(), timeout=None,
+               env={"LD_LIBRARY_PATH": str((library or p.old.libquoit).parent)})
+    passed = re.findall(r"^ok \d+ - (\w+)", done.stdout, re.M)
+    check(done.returncode == 0, f"{script} of {p.release.version}:\n{done.stdout}\n{done.stderr}")
+    equal(sorted(passed), sorted(names.split()), f"cases of {script} that ran")
+
+
+def its_tests_of_the_command_pass(p):
+    released_tests(p, "test_command.py", COMMAND, p.old.quoit, p.example("library"))
+
+
+def its_tests_of_the_client_protocol_pass(p):
+    released_tests(p, "test_client.py", CLIENT, p.old.source / "proto")
+
+
+def its_tests_of_status_pass(p):
+    page = {"0.1.0": "readme_names", "0.2.0": "alerts_name"}.get(p.release.version, "manual_names")
+    metrics = f"the_metrics_that_the_{page}_are_there"
+    released_tests(p, "test_status.py", f"{STATUS} {metrics}", p.old.quoit, p.old.source)
+
+
+def its_tests_of_jobs_pass(p):
+    released_tests(p, "test_jobs.py", JOBS, p.old.quoit, p.old.source / "proto")
+
+
+def its_tests_of_order_strong_buckets_and_users_pass_with_todays_library(p):
+    strong = [p.example("library_strong")]
+    if p.release.level >= 5:
+        strong.append(p.example("library_txn"))
+    for script, names, *args in (
+            ("test_queries.py", QUERIES, p.example("library_order")),
+            ("test_updates.py", UPDATES, *strong),
+            ("test_library_doors.py", DOORS, p.old.source / "proto", p.example("library_doors"))):
+        released_tests(p, script, names, p.old.quoit, *args, library=p.new.libquoit)
+
+
+def its_tests_of_transactions_leases_and_switches_pass_with_todays_library(p):
+    for script, names, *args in (
+            ("test_updates.py", TRANSACTIONS, *map(p.example, ("library_strong", "library_txn"))),
+            ("test_leases.py", LEASES, *map(p.example, ("library_lease", "library_stop"))),
+            ("test_bucket_switch.py", SWITCH, p.old.source / "proto", p.example("library_switch"))):
+        released_tests(p, script, names, p.old.quoit, *args, library=p.new.libquoit)
+
+
+def its_tests_of_partitions_queries_and_indexes_pass_with_todays_library(p):
+    proto = p.old.source / "proto"
+    for script, names, *args in (
+            ("test_selections.py", SELECTIONS, proto, p.example("library_select")),
+            ("test_sql.py", SQL, p.example("library_sql"), proto),
+            ("test_indexes.py", INDEXES, p.old.source, p.example("library_indexes"))):
+        released_tests(p, script, names, p.old.quoit, *args, library=p.new.libquoit)
+
+
+def its_tests_of_spread_keys_and_types_pass_with_todays_library(p):
+    for script, names, example in (("test_spread.py", SPREAD, "library_spread"),
+                                   ("test_types.py", TYPES, "library_types")):
+        released_tests(p, script, names, p.old.quoit, python_of(p.old), p.example(example),
+                       library=p.new.libquoit)
+
+
+def released_python_tests(p, programs):
+    for script, names in PYTHON.items():
+        proto = [p.old.source / "proto"] if script == "test_python_txn.py" else []
+        released_tests(p, script, names, p.old.quoit, python_of(programs), *proto,
+                       library=p.new.libquoit)
+
+
+def its_python_programs_run_with_todays_package(p):
+    released_python_tests(p, p.new)
+
+
+def its_python_package_runs_with_todays_library(p):
+    released_python_tests(p, p.old)
+
+
+# ---- running ---------------------------------------------------------------------------------
+
+TESTS = [its_tests_of_the_command_pass,
+         its_tests_of_the_client_protocol_pass, programs_of_the_release_run_with_todays_library,
+         data.data_of_three_nodes_opens_whole, data.data_of_a_stopped_node_opens_whole,
+         data.data_of_a_killed_node_opens_whole, data.the_released_daemon_refuses_a_newer_format,
+         both_commands_say_the_same, exports_come_back_to_the_byte,
+         its_tests_of_status_pass, its_tests_of_jobs_pass,
+         figures_for_monitors_are_there, options_of_the_daemon_are_known,
+         options_of_the_command_are_known, the_header_means_the_same, messages_keep_their_numbers]
+FROM_LEVEL_4 = [secure.buckets_order_and_users_open_whole_and_go_back,
+                its_tests_of_order_strong_buckets_and_users_pass_with_todays_library,
+                both_commands_say_the_same_of_buckets_order_and_users]
+# More cases, by the level of the release. Level 1 has neither buckets nor TLS, and its nodes do not
+# talk to today's.
+BY_LEVEL = {
+    1: [a_cluster_is_upgraded_node_by_node_under_load, an_upgraded_cluster_gets_buckets_and_expiry],
+    4: [secure.a_cluster_with_tls_is_upgraded_and_taken_back_without_a_failed_request,
+        secure.a_backup_of_its_cluster_is_restored_but_for_the_passwords, *FROM_LEVEL_4],
+    5: [level5.a_rolling_upgrade_and_the_way_back_fail_no_request,
+        level5.data_of_every_scheme_opens_whole_and_goes_back,
+        level5.a_mixed_cluster_forms_quorums_repairs_and_moves,
+        open_transactions_end_atomically_after_the_upgrade_and_the_way_back,
+        level5.watch_tokens_resume_after_the_upgrade_and_the_way_back,
+        level5.page_tokens_and_tickets_outlive_the_upgrade,
+        level5.full_and_incremental_backups_are_restored_and_continued,
+        its_tests_of_transactions_leases_and_switches_pass_with_todays_library,
+        its_tests_of_partitions_queries_and_indexes_pass_with_todays_library,
+        its_tests_of_spread_keys_and_types_pass_with_todays_library,
+        its_python_programs_run_with_todays_package, its_python_package_runs_with_todays_library,
+        both_commands_say_the_same_of_partitions_queries_and_backups,
+        the_python_package_keeps_its_interface, *FROM_LEVEL_4],
+}
+
+
+def main():
+    source, build = (Path(a).resolve() for a in sys.argv[1:3])
+    release = {release.version: release for release in RELEASES}[sys.argv[3]]
+    pair = functools.cache(lambda: Pair(release, Programs(source, build)))
+
+    def case(test):  # the pair is made inside it, so that a missing git history skips it
+        return functools.wraps(test)(lambda: test(pair()))
+    return run_all([case(test) for test in chosen(BY_LEVEL[release.level] + TESTS, sys.argv[4:])])
+
+
+if __name__ == "__main__":
+    sys.exit(main())
