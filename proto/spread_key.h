@@ -6,7 +6,7 @@
  *
  * The ':' keeps the first part of a key that has none. All derived keys of one key and N have the
  * same length, and the suffix can be read from the end, so no two keys or numbers share one.
- * Programs in other languages follow this rule (docs/hot-spots.md): it must never change.
+ * Programs in other languages follow this rule (docs/operate/hot-spots.md): it must never change.
  */
 #ifndef QUOIT_PROTO_SPREAD_KEY_H
 #define QUOIT_PROTO_SPREAD_KEY_H

@@ -33,7 +33,7 @@ storage_sources = files(
 # Previews of 1.0 call themselves 0.9.90. A node checks the library that it has loaded, too.
 if lmdb_dep.version().version_compare('>= 0.9.90')
   warning('quoit is made for LMDB 0.9 and not tested with ' + lmdb_dep.version() +
-    ', which cannot open data files of 0.9: see docs/platforms.md')
+    ', which cannot open data files of 0.9: see docs/start/install.md')
 endif
 storage_lib = static_library('storage', storage_sources,
   dependencies: [storage_pure_dep, lmdb_dep, threads_dep], include_directories: root_inc)

@@ -1,4 +1,5 @@
-/* intervals: the partitions of a bucket as a table, and as JSON with the names of docs/json.md. */
+/* intervals: the partitions of a bucket as a table, and as JSON with the names of
+ * docs/reference/json.md. */
 #ifndef QUOIT_CLIENT_INTERVALS_H
 #define QUOIT_CLIENT_INTERVALS_H
 

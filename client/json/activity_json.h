@@ -1,5 +1,5 @@
-/* activity_json: what is hot, slow and connected as JSON, with the names of docs/json.md. Also the
- * words that the JSON and the screens share. Pure.
+/* activity_json: what is hot, slow and connected as JSON, with the names of docs/reference/json.md.
+ * Also the words that the JSON and the screens share. Pure.
  *
  * Users' bytes come twice: exactly, as `key` or `key_b64`, and as `shown`, the text that a terminal
  * gets, in which invisible characters and invalid bytes are escaped.

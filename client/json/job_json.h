@@ -1,5 +1,5 @@
 /* job_json: a job's progress, its rate, and why it is stalled; jobs and deeds of the steward as
- * JSON, with the names of docs/json.md. Pure.
+ * JSON, with the names of docs/reference/json.md. Pure.
  *
  * Nodes report how many slots are left. Bytes are estimated from that, since the slots of a cluster
  * are of similar size.

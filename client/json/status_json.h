@@ -1,5 +1,5 @@
-/* status_json: the status of a cluster as JSON, with the names of docs/json.md. Also the words
- * and figures that the JSON and the screens share. Pure.
+/* status_json: the status of a cluster as JSON, with the names of docs/reference/json.md. Also the
+ * words and figures that the JSON and the screens share. Pure.
  *
  * The counts of a status cover only the answering node's replicas. Keys are spread evenly over the
  * partitions, so a bucket's counts are scaled to the whole cluster.

@@ -1,4 +1,4 @@
-# Three nodes on one machine, for development and tests (docs/containers.md).
+# Three nodes on one machine, for development and tests (docs/operate/containers.md).
 #
 # INSECURE: no encryption, no passwords. Every program on this machine and every container in this
 # network can read, change and delete all data. Publish the ports on 127.0.0.1 only.

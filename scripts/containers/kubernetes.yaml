@@ -1,4 +1,5 @@
-# Three nodes with TLS, in any namespace. docs/containers.md says how to make their certificates.
+# Three nodes with TLS, in any namespace. docs/operate/containers.md says how to make their
+# certificates.
 apiVersion: v1
 kind: Service  # for clients: leads to a node that is ready
 metadata:

@@ -11,7 +11,7 @@ import re
 import sys
 from pathlib import Path
 
-PAGES = ["README.md", "CHANGELOG.md", "docs/*.md", "docs/drawings/*", "proto/README.md",
+PAGES = ["README.md", "CHANGELOG.md", "docs/**/*.md", "docs/drawings/*", "proto/README.md",
          "proto/quoit.proto", "proto/ring.proto"]
 LINK = re.compile(r"\[([^\[\]]+)\]\((?![a-z]+:)([^)#\s]+)[^)\s]*\)")
 

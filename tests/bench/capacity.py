@@ -5,9 +5,9 @@ For each size of value one new node gets records with keys of 16 bytes from `quo
 as it takes them, and is stopped, which moves all records into the data file. Then it is started
 again, every record is overwritten once, and it is stopped again.
 
-Printed, as a table for docs/capacity.md: bytes of the data file per record after each of the two
-rounds, the size of the log, and the peak of the node's anonymous memory (that is, without the pages
-of the data file that the kernel caches).
+Printed, as a table for docs/reference/limits.md: bytes of the data file per record after each of
+the two rounds, the size of the log, and the peak of the node's anonymous memory (that is, without
+the pages of the data file that the kernel caches).
 
     tests/bench/capacity.py [--build build] [--directory /var/tmp] [--sizes 100,1000]
                             [--megabytes 400] (of values for each size; a million records at most)

@@ -378,7 +378,7 @@ static bool is_equal(const struct world *w, const struct reader *r, uint32_t key
     const struct entry *e = &r->copy[key];
 
     if (e->is_unnamed && (parts_is_closed(w, key) || !is_of_area(w, key, e->version)))
-        return true; /* no DROP comes for it: docs/feed.md */
+        return true; /* no DROP comes for it: docs/develop/change-feed.md */
     if (s.kind == STATE_NONE || state_is_gone(&s))
         return !e->is_live || may_have_expired(w, key, e->expires_ms);
     if (is_earlier(w, r, key, v) || (s.intent && !e->is_known))

@@ -2,8 +2,8 @@
  *
  * The record flips between x and another value. Two feeders, as during a change of the driver, put
  * the entry when they find x. Two readers delete it when they find another value. Record and entry
- * are registers with the promises of docs/consistency.md: a put is newer than what a majority held
- * when it began, and may land at any later time. A version is a time and an actor.
+ * are registers with the promises of docs/concepts/guarantees.md: a put is newer than what a
+ * majority held when it began, and may land at any later time. A version is a time and an actor.
  *
  * Checked: if the record has x and no feeder has work left, the entry is there.
  *

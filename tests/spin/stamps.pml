@@ -9,7 +9,7 @@
  * than all that was acknowledged or returned before it began, and a get not older.
  *
  * Left out: slots that change hands (owners.pml), purge floors (purge.pml), slots that are silent
- * until a put is stamped anew blindly: then values may return (docs/consistency.md).
+ * until a put is stamped anew blindly: then values may return (docs/concepts/guarantees.md).
  *
  * Mistakes:
  *   BUG_EARLY    a put is stamped anew as soon as two slots have answered

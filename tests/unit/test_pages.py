@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The pages (*.md) hold together: relative links and their anchors resolve, README.md is short and
-leads to every page of docs/, and the words that docs/troubleshooting.md quotes are those of status.
+leads to every page of docs/, and the words that docs/operate/troubleshooting.md quotes are those of
+status.
 
 Prints TAP. `test_pages.py ROOT`.
 """
@@ -72,7 +73,7 @@ def symptoms_are_the_words_of_status(root):
                      for name in ("trouble*.c", "skew.c", "capacity.c", "../limits/quota_words.c")
                      for file in root.glob(f"server/core/membership/{name}"))
     sentences = re.sub(r'"\s+"', "", source)
-    rows = re.findall(r"^\|.*", prose(root / "docs/troubleshooting.md"), re.M)
+    rows = re.findall(r"^\|.*", prose(root / "docs/operate/troubleshooting.md"), re.M)
     quoted = re.findall(r"\*\*(.+?)\*\*", "\n".join(rows))
     if not quoted:
         return ["no words in bold in the tables"]

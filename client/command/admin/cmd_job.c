@@ -2,7 +2,7 @@
  * job's progress and what it waits for, and gives it orders.
  *
  * At most one job is under way; without a number, the newest job is meant. The JSON names are in
- * docs/json.md.
+ * docs/reference/json.md.
  */
 #include <inttypes.h>
 #include <stdio.h>

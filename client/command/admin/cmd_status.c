@@ -2,7 +2,7 @@
  *
  * The facts come from the answering node; this file only lays them out, in at most 80 columns.
  * Members that are not up come first. The running job is fetched too, more than once, to get its
- * rate. The JSON names are in docs/json.md.
+ * rate. The JSON names are in docs/reference/json.md.
  */
 #include <inttypes.h>
 #include <stdio.h>

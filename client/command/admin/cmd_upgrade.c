@@ -5,7 +5,7 @@
  *
  * A raise that is certain to fail is refused here, before the operator is asked. Otherwise the
  * nodes decide, since they may know more than the one that answered. The JSON names are in
- * docs/json.md.
+ * docs/reference/json.md.
  */
 #include <stdio.h>
 #include <stdlib.h>

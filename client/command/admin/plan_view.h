@@ -1,4 +1,5 @@
-/* plan_view: a plan as a screen of 80 columns, and as JSON with the names of docs/json.md. */
+/* plan_view: a plan as a screen of 80 columns, and as JSON with the names of
+ * docs/reference/json.md. */
 #ifndef QUOIT_CLIENT_PLAN_VIEW_H
 #define QUOIT_CLIENT_PLAN_VIEW_H
 

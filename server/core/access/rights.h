@@ -1,8 +1,8 @@
 /* rights: which rights a request needs, by its operation and its fields. Pure.
  *
- * This is the whole table; proto/README.md and docs/security.md repeat it for their readers. An
- * operation that is added to op_table.h does not compile here until it has its line. Only
- * policies_shared_cost (../value/policies.h) adds to it, because that needs the ring.
+ * This is the whole table; proto/README.md and docs/operate/security.md repeat it for their
+ * readers. An operation that is added to op_table.h does not compile here until it has its line.
+ * Only policies_shared_cost (../value/policies.h) adds to it, because that needs the ring.
  */
 #ifndef QUOIT_CORE_RIGHTS_H
 #define QUOIT_CORE_RIGHTS_H

@@ -83,7 +83,8 @@ def words(screen):
 
 
 def is_as_documented(told):
-    page = (ROOT / "docs/json.md").read_text().split("\n## Activity\n")[1].split("\n## ")[0]
+    text = (ROOT / "docs/reference/json.md").read_text()
+    page = text.split("\n## Activity\n")[1].split("\n## ")[0]
     rates, rows = (dict(re.findall(r"^\| `([^`]+)` \| (\w+\??) \|", table, re.M))
                    for table in page.split("| name |")[1:])
     kinds = {str: "string", bool: "boolean", int: "integer", float: "number", list: "array"}

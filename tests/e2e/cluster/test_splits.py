@@ -130,7 +130,7 @@ def a_policy_is_set_field_by_field_and_leaves_the_time_to_live(c):
               "parts": 2, "ahead": 2, "keep_ms": 90 * DAY_MS, "cold": None, "cold_after_ms": None,
               "tag": None, "replicas": None}
     equal((first["scheme"], first["policy"]), ("time", policy))
-    page = (ROOT / "docs/json.md").read_text().split("\n## Policy\n")[1].split("\n## ")[0]
+    page = (ROOT / "docs/reference/json.md").read_text().split("\n## Policy\n")[1].split("\n## ")[0]
     equal(re.findall(r"^\| `(\w+)` \|", page, re.M), list(policy), "names on the page")
     for options, changed in [
         ("--steward off --split-rate 70", {"steward": False, "split_rate": 70}),

@@ -2,9 +2,9 @@
 """What operators see of real nodes: `quoit admin status` as a screen, as JSON and for monitors;
 what /metrics, /healthz and /readyz say.
 
-Three nodes; one is killed, comes back, and is stopped politely. The table of docs/json.md is
-held against the JSON in both directions. The page of metrics is read line by line by a small parser
-that is strict about what Prometheus asks for; promtool reads it as well where there is one.
+Three nodes; one is killed, comes back, and is stopped politely. The table of docs/reference/json.md
+is held against the JSON in both directions. The page of metrics is read line by line by a small
+parser that is strict about what Prometheus asks for; promtool reads it as well where there is one.
 The cases that share the three nodes are one story: they run in their order.
 
     test_status.py QUOITD QUOIT ROOT        prints TAP
@@ -188,7 +188,7 @@ def loads_travel_by_gossip(c):
 
 
 def the_json_is_what_the_page_says(c):
-    page = (ROOT / "docs/json.md").read_text().split("## Status")[1].split("\n## ")[0]
+    page = (ROOT / "docs/reference/json.md").read_text().split("## Status")[1].split("\n## ")[0]
     rows = dict(re.findall(r"^\| `([^`]+)` \| (\w+\??) \|", page, re.M))
     check(len(rows) > 40, f"{len(rows)} rows read")
     kinds = {str: "string", bool: "boolean", int: "integer", list: "array", dict: "object"}
@@ -338,7 +338,8 @@ def metrics_are_as_many_whatever_the_ring(c):
 
 
 def the_metrics_that_the_manual_names_are_there(c):
-    named = set(re.findall(r"quoit_[a-z_]*[a-z]", (ROOT / "docs/monitoring.md").read_text()))
+    text = (ROOT / "docs/operate/monitoring.md").read_text()
+    named = set(re.findall(r"quoit_[a-z_]*[a-z]", text))
     told = set(re.findall(r"^# HELP (\S+) ", c.members[0].http("/metrics")[2], re.M))
     check(len(named) > 5, named)
     equal(named - told, set(), "names without a metric")

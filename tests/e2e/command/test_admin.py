@@ -768,7 +768,7 @@ def names_of_nodes_stay_text():
 
 
 def the_json_is_what_the_page_says():
-    page = (ROOT / "docs/json.md").read_text()
+    page = (ROOT / "docs/reference/json.md").read_text()
     kinds = {str: "string", bool: "boolean", int: "integer", list: "array", dict: "object"}
 
     def walk(rows, seen, value, path):

@@ -117,7 +117,8 @@ def a_run_holds_every_kind_of_bucket_to_the_byte(c, folder):
 
 @case
 def the_json_has_the_names_of_its_page(c, _):
-    page = (SOURCE / "docs/json.md").read_text().split("\n## Backups\n")[1].split("\n## ")[0]
+    text = (SOURCE / "docs/reference/json.md").read_text()
+    page = text.split("\n## Backups\n")[1].split("\n## ")[0]
     of_run, of_verify = (re.findall(r"^\| `([^`]+)` \|", table, re.M)
                          for table in page.split("\n### ")[:2])
     told, listed, checked = (json.loads(c.backup(*args, "-o", "json").stdout)

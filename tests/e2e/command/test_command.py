@@ -986,7 +986,7 @@ def three_nodes(_):
 
 def a_rolling_restart_gives_no_errors(_):
     """Each node in turn is told to stop and started again, under a load of reads and writes, when
-    status says what docs/operate.md tells operators to wait for."""
+    status says what docs/operate/scaling.md tells operators to wait for."""
     with Cluster(3) as c:
         c.wait_healthy()
         nodes, everywhere = c.members, c.endpoints

@@ -84,7 +84,8 @@ class Cluster(rig.Cluster):
 
 
 def like_the_page(told, heading):
-    page = (SOURCE / "docs/json.md").read_text().split(f"\n{heading}\n")[1].split("\n#")[0]
+    text = (SOURCE / "docs/reference/json.md").read_text()
+    page = text.split(f"\n{heading}\n")[1].split("\n#")[0]
     rows = dict(re.findall(r"^\| `([^`]+)` \| (\S+) \|", page, re.M))
     kinds = {str: "string", bool: "boolean", int: "integer", list: "array"}
     equal(set(told), set(rows), "names")

@@ -119,7 +119,8 @@ def growing_few_and_refused_keys_are_warned_of(_):
     for reads, cure in ("10", "--spread"), ("90", "in the clients"):
         hot = told("k\t60\n", "-", "hash", "--counts", "value", "--reads", reads)["warnings"][1]
         has(hot["text"], cure)
-    page = (ROOT / "docs/json.md").read_text().split("\n## Simulations\n")[1].split("\n## ")[0]
+    text = (ROOT / "docs/reference/json.md").read_text()
+    page = text.split("\n## Simulations\n")[1].split("\n## ")[0]
     equal({name.replace("schemes[].warnings[]", "warnings[]") for name in names_in(t)},
           set(re.findall(r"^\| `([^`]+)` \|", page, re.M)))
 

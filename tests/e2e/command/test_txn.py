@@ -269,7 +269,8 @@ def the_json_is_what_the_page_says_and_has_versions_for_a_check(c):
     refused = told(again, REFUSED)
     equal((refused["outcome"], refused["refused"]["line"], refused["refused"]["version"]),
           ("refused", 1, timed["items"][1]["version"]))
-    page = (SOURCE / "docs/json.md").read_text().split("\n## Transactions\n")[1].split("\n## ")[0]
+    text = (SOURCE / "docs/reference/json.md").read_text()
+    page = text.split("\n## Transactions\n")[1].split("\n## ")[0]
     equal(names_of(done) | names_of(timed) | names_of(refused) | {"ticket"},
           set(re.findall(r"^\| `([^`]+)` \|", page, re.M)))
 

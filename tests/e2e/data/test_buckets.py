@@ -207,7 +207,8 @@ def many_keys_and_bench_take_bucket_and_time(_, c):
 
 
 def the_json_is_what_the_page_says(one, _):
-    page = dict(part.split("\n", 1) for part in (ROOT / "docs/json.md").read_text().split("\n## "))
+    text = (ROOT / "docs/reference/json.md").read_text()
+    page = dict(part.split("\n", 1) for part in text.split("\n## "))
     names = set(re.findall(r"^\| `buckets\[\]\.(\w+)` \|", page["Status"], re.M))
     more = set(re.findall(r"^\| `(\w+)` \|", page["Buckets"], re.M))
     equal(set(bucket(one, "create", "listed", "--ttl", "30d")), names)

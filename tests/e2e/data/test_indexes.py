@@ -127,7 +127,8 @@ def an_index_is_made_listed_rebuilt_and_dropped(c):
     equal(c.run("admin index list -b users"), "")
     has(c.run("admin index create by_age -b users age"), "Index by_age is ready.")
     made = c.told("admin index create by_city -b users .city --global")
-    page = (SOURCE / "docs/json.md").read_text().split("\n## Indexes\n")[1].split("\n## ")[0]
+    text = (SOURCE / "docs/reference/json.md").read_text()
+    page = text.split("\n## Indexes\n")[1].split("\n## ")[0]
     equal(set(made), {*re.findall(r"^\| `(\w+)` \|", page, re.M), "unheard"})
     equal((made["state"], made["percent"], made["bucket"]), ("ready", 100, "users"))
     equal(c.by_global("users"), c.stored("users"), "rows right after the create")
@@ -216,7 +217,7 @@ def the_examples_of_the_page_work(c):
     try:
         shell.output(f"PATH=$PWD/build/client:$PATH QUOIT_ENDPOINTS={c.host}:{c.clients[0]}; "
                      "export QUOIT_TIMEOUT=60s")
-        for example in examples(SOURCE / "docs/indexes.md", "Create, list and drop"):
+        for example in examples(SOURCE / "docs/develop/indexes.md", "Create, list and drop"):
             shell.run(example)
     finally:
         shell.close()

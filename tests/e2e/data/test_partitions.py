@@ -204,7 +204,8 @@ def several_tenants_are_named_at_once_and_a_name_may_have_a_comma(c):
 
 
 def the_json_is_what_the_page_says(c):
-    page = (ROOT / "docs/json.md").read_text().split("\n## Partitions\n")[1].split("\n## ")[0]
+    text = (ROOT / "docs/reference/json.md").read_text()
+    page = text.split("\n## Partitions\n")[1].split("\n## ")[0]
     rows = dict(re.findall(r"^\| `([^`]+)` \| (\w+\??) \|", page, re.M))
     kinds = {str: "string", bool: "boolean", int: "integer", list: "array"}
     for told in c.told("admin partitions users"), c.told("admin partitions odd"):

@@ -20,7 +20,7 @@ from terminal import CLEAN, CTRL_C, PROMPT, Terminal
 
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-watch-")
 CONFLICT, DENIED, PARTIAL, INTERRUPTED = 4, 7, 10, 130
-JSON_PAGE = Path(__file__).resolve().parents[3] / "docs/json.md"
+JSON_PAGE = Path(__file__).resolve().parents[3] / "docs/reference/json.md"
 CAUGHT_UP = "it has caught up"
 
 

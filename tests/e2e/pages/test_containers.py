@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The files of scripts/containers work as docs/containers.md says.
+"""The files of scripts/containers work as docs/operate/containers.md says.
 
 Command lines, environment, mounts, users and probes are read from those files, and the commands for
 certificates from the page. containers.py runs them.
@@ -33,6 +33,7 @@ NO_NETWORK = enter_namespace()
 from containers import Container, Root, first_process, give, output_of  # noqa: E402
 from network import Network  # noqa: E402  both in reach since enter_namespace
 
+PAGE = "docs/operate/containers.md"
 QUOITD, QUOIT, SOURCE = (Path(a).resolve() for a in sys.argv[1:4])
 FILES = SOURCE / "scripts/containers"
 IMAGE = dict(re.findall(r"^([A-Z]+) (.*)", (FILES / "Containerfile").read_text(), re.M))
@@ -170,7 +171,7 @@ class Kubernetes(Cluster):
         super().__enter__()
         for secret in self.SECRETS.values():
             (self.scratch / "secrets" / secret["secretName"]).mkdir(parents=True)
-        self.authority, self.loop = blocks(SOURCE / "docs/containers.md", "sh")["Kubernetes"]
+        self.authority, self.loop = blocks(SOURCE / PAGE, "sh")["Kubernetes"]
         self.follow_page(self.authority + self.loop)
         self.client_mounts = [(self.scratch / "quoit-certs/users/root", "/certs")]
         return self

@@ -102,7 +102,7 @@ def the_first_screen_shows_python(reader):
 
 
 def the_program_of_the_library_compiles_and_runs(reader):
-    program, = blocks(SOURCE / "docs/library.md", "c")["A program to copy"]
+    program, = blocks(SOURCE / "docs/develop/c.md", "c")["A program to copy"]
     (reader.root / "hello.c").write_text(program)
     # In the place of an installed library.
     (reader.root / "libquoit.pc").write_text(
@@ -110,7 +110,7 @@ def the_program_of_the_library_compiles_and_runs(reader):
         "Cflags: -Iclient -Wall -Wextra -Werror\n"
         "Libs: -Lbuild/client -lquoit -Wl,-rpath,build/client\n")
     reader.output("export PKG_CONFIG_PATH=$PWD")
-    reader.follow("docs/library.md", "A program to copy")
+    reader.follow("docs/develop/c.md", "A program to copy")
     equal(reader.output("build/client/quoit get greeting").strip(), "hello, world")
 
 
@@ -120,104 +120,104 @@ def the_tour_makes_a_healthy_cluster_of_three(reader):
 
 def a_backup_is_made_checked_and_restored(reader):
     for heading in "Back up", "Check it, and delete old runs", "Restore", "The files":
-        reader.follow("docs/backup.md", heading)
+        reader.follow("docs/operate/backup.md", heading)
     reader.output("quoit admin bucket drop sales --yes")  # the lists of later pages lack it
 
 
 def an_export_is_restored_whole(reader):
     reader.output(r"printf '\0\377\t\n' | quoit put --hex ff00 -")
-    reader.follow("docs/backup.md", "Export")
+    reader.follow("docs/operate/backup.md", "Export")
     backup = (reader.root / "tmp/quoit-backup.jsonl").read_text()
     equal(len(backup.splitlines()), 6, f"records in\n{backup}")
-    reader.follow("docs/backup.md", "Restore an export, and test it")
+    reader.follow("docs/operate/backup.md", "Restore an export, and test it")
 
 
 def buckets_are_made_used_and_dropped(reader):
     for heading in "Buckets", "Values that expire", "Drop a bucket":
-        reader.follow("docs/buckets.md", heading)
+        reader.follow("docs/develop/keys-and-buckets.md", heading)
 
 
 def records_are_scanned_listed_and_deleted_in_ranges(reader):
     for heading in "Scan one key", "List and count keys", "Keys in order", "Delete a range":
-        reader.follow("docs/order.md", heading)
+        reader.follow("docs/develop/data-modelling.md", heading)
     reader.output("quoit admin bucket drop words --yes")  # the plans of later pages lack it
 
 
 def the_models_of_data_answer_their_questions(reader):
     for heading in "Time series", "Chat", "Invoices of a customer", "Sort keys that sort":
-        reader.follow("docs/modelling.md", heading)
+        reader.follow("docs/develop/data-modelling.md", heading)
 
 
 def a_key_spreads(reader):
-    reader.follow("docs/hot-spots.md", "Keys that spread")
+    reader.follow("docs/operate/hot-spots.md", "Keys that spread")
 
 
 def schemes_are_tried(reader):
-    reader.follow("docs/hot-spots.md", "Try a scheme first")
+    reader.follow("docs/operate/hot-spots.md", "Try a scheme first")
 
 
 def strong_buckets_compare_count_and_lock(reader):
     for heading in "Conditions", "Read, change, write", "Counters", "A new time to live", \
             "Sessions", "Locks":
-        reader.follow("docs/strong.md", heading)
+        reader.follow("docs/develop/strong-buckets.md", heading)
 
 
 def the_iterator_of_the_library_goes_on_from_its_token(reader):
-    program, = blocks(SOURCE / "docs/library.md", "c")["Scans and range deletes"]
+    program, = blocks(SOURCE / "docs/develop/c.md", "c")["Scans and range deletes"]
     (reader.root / "last.c").write_text(program)
-    reader.follow("docs/library.md", "Scans and range deletes")
+    reader.follow("docs/develop/c.md", "Scans and range deletes")
 
 
 def the_select_of_the_library_counts(reader):
-    program, = blocks(SOURCE / "docs/library.md", "c")["Selects"]
+    program, = blocks(SOURCE / "docs/develop/c.md", "c")["Selects"]
     (reader.root / "cities.c").write_text(program)
-    reader.follow("docs/library.md", "Selects")
+    reader.follow("docs/develop/c.md", "Selects")
     reader.output("quoit admin bucket drop people --yes")  # the lists of later pages lack it
 
 
 def the_watch_of_the_library_goes_on_from_its_token(reader):
-    program, = blocks(SOURCE / "docs/library.md", "c")["Watches"]
+    program, = blocks(SOURCE / "docs/develop/c.md", "c")["Watches"]
     (reader.root / "news.c").write_text(program)
-    reader.follow("docs/library.md", "Watches")
+    reader.follow("docs/develop/c.md", "Watches")
     reader.output("quoit admin bucket drop tasks --yes")  # the lists of later pages lack it
 
 
 def the_loop_of_the_library_loses_no_word(reader):
-    program, = blocks(SOURCE / "docs/library.md", "c")["Strong buckets"]
+    program, = blocks(SOURCE / "docs/develop/c.md", "c")["Strong buckets"]
     (reader.root / "append.c").write_text(program)
-    reader.follow("docs/library.md", "Strong buckets")
+    reader.follow("docs/develop/c.md", "Strong buckets")
 
 
 def the_transfer_of_the_library_is_paid_once(reader):
-    program, = blocks(SOURCE / "docs/library.md", "c")["Transactions"]
+    program, = blocks(SOURCE / "docs/develop/c.md", "c")["Transactions"]
     (reader.root / "pay.c").write_text(program)
-    reader.follow("docs/library.md", "Transactions")
+    reader.follow("docs/develop/c.md", "Transactions")
 
 
 def the_lock_of_the_library_is_taken(reader):
-    program, = blocks(SOURCE / "docs/library.md", "c")["Locks"]
+    program, = blocks(SOURCE / "docs/develop/c.md", "c")["Locks"]
     (reader.root / "nightly.c").write_text(program)
-    reader.follow("docs/library.md", "Locks")
+    reader.follow("docs/develop/c.md", "Locks")
 
 
 def a_snapshot_brings_back_its_moment(reader):
     nodes = "n1", "n2", "n3"
     before = reader.output("quoit export --jsonl -q")
     reader.stop(*nodes)
-    reader.follow("docs/snapshots.md", "Snapshot")
+    reader.follow("docs/operate/backup.md", "Snapshot")
     reader.start(*nodes)
     reader.output("quoit del user:42 && quoit put later 1")
     reader.stop(*nodes)
-    reader.follow("docs/snapshots.md", "Restore a snapshot")
+    reader.follow("docs/operate/backup.md", "Restore a snapshot")
     reader.start(*nodes)
     equal(reader.output("quoit export --jsonl -q --consistency all"), before, "records")
 
 
 def a_node_is_added_and_taken_away(reader):
     reader.wait_healthy()
-    reader.follow("docs/operate.md", "Add nodes")
+    reader.follow("docs/operate/scaling.md", "Add nodes")
     reader.wait_healthy()
-    reader.follow("docs/operate.md", "Take a node away")
+    reader.follow("docs/operate/scaling.md", "Take a node away")
     reader.output(f"wait {reader.pids['n4']}")
 
 
@@ -225,8 +225,8 @@ def a_lost_machine_is_replaced(reader):
     reader.output(f"kill -9 {reader.pids['n3']}; ! wait {reader.pids['n3']}")
     reader.endpoints.remove(7420)
     wait_until("n3 is down", lambda: reader.state("n3") == "down")
-    reader.follow("docs/operate.md", "Replace a lost machine")
-    reader.follow("docs/operate.md", "Restart all nodes")
+    reader.follow("docs/operate/scaling.md", "Replace a lost machine")
+    reader.follow("docs/operate/scaling.md", "Restart all nodes")
 
 
 def a_redis_client_is_served(first):
@@ -234,8 +234,8 @@ def a_redis_client_is_served(first):
     with contextlib.closing(Reader(first.root / "redis")) as reader:
         reader.output("PATH=$PWD/build/client:$PWD/build/server:$PATH; redis-cli() { "
                       'command redis-cli --no-raw -u redis://127.0.0.1:6379 "$@"; }')
-        for heading in blocks(SOURCE / "docs/redis.md", "console"):
-            reader.follow("docs/redis.md", heading)
+        for heading in blocks(SOURCE / "docs/develop/redis.md", "console"):
+            reader.follow("docs/develop/redis.md", heading)
 
 
 def no_example_of_these_pages_was_left_out(reader):

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""The examples of docs/feed.md print what the page says, and its two programs stay right.
+"""The examples of docs/develop/change-feed.md print what the page says, and its two programs stay
+right.
 
     test_feed_page.py QUOITD QUOIT SOURCE       prints TAP
 """
@@ -18,7 +19,7 @@ from pages import blocks
 from python_clients import load
 from test_docs import PACKAGE, SOURCE, Reader
 
-PAGE = "docs/feed.md"
+PAGE = "docs/develop/change-feed.md"
 DAY_S = 86400
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""The examples of docs/partitioning.md work, and print what the page says. They add nodes whose
-names and ports other pages use too, so they have a session of their own beside test_docs.py.
+"""The examples of docs/concepts/partitioning.md work, and print what the page says. They add nodes
+whose names and ports other pages use too, so they have a session of their own beside test_docs.py.
 
     test_partitioning_page.py QUOITD QUOIT SOURCE       prints TAP
 """
@@ -14,7 +14,7 @@ from harness import equal, run_all
 from pages import blocks
 from test_docs import SOURCE, Reader
 
-PAGE = "docs/partitioning.md"
+PAGE = "docs/concepts/partitioning.md"
 
 
 def the_tour_makes_three_nodes(reader):

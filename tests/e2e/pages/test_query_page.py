@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The examples of docs/queries.md print what the page says.
+"""The examples of docs/develop/queries.md print what the page says.
 
     test_query_page.py QUOITD QUOIT SOURCE       prints TAP
 """
@@ -13,7 +13,7 @@ from harness import run_all
 from pages import blocks
 from test_docs import SOURCE, Reader
 
-PAGE = "docs/queries.md"
+PAGE = "docs/develop/queries.md"
 
 
 def questions_are_asked_of_a_table(reader):

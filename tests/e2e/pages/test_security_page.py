@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The examples of docs/security.md work, and print what the page says (see pages.py).
+"""The examples of docs/operate/security.md work, and print what the page says (see pages.py).
 
 The machines 10.0.0.1 to 10.0.0.3 are network namespaces, and the reader stands in a fourth.
 
@@ -24,7 +24,7 @@ NO_NETWORK = enter_namespace()
 from network import PREFIX, Network  # noqa: E402  in reach since the line above
 
 QUOITD, QUOIT, SOURCE = (Path(a).resolve() for a in sys.argv[1:4])
-PAGE = SOURCE / "docs/security.md"
+PAGE = SOURCE / "docs/operate/security.md"
 SWITCH = "Switching a running cluster to TLS"
 HOSTS = [f"10.0.0.{i}" for i in (1, 2, 3)]
 LINK_GUARD_S = 1  # a node looks at its links' certificates every 250 ms

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The examples of docs/transactions.md work, and print what the page says.
+"""The examples of docs/develop/transactions.md work, and print what the page says.
 
     test_transactions_page.py QUOITD QUOIT SOURCE       prints TAP
 """
@@ -13,7 +13,7 @@ from harness import equal, run_all
 from pages import blocks
 from test_docs import PACKAGE, SOURCE, Reader
 
-PAGE = "docs/transactions.md"
+PAGE = "docs/develop/transactions.md"
 
 
 def the_tour_makes_three_nodes(reader):

@@ -189,8 +189,8 @@ def the_released_command_reads_what_a_transaction_wrote(p, c):
 
 @timed
 def a_cluster_with_tls_is_upgraded_and_taken_back_without_a_failed_request(p):
-    """Up, back, and up again, as docs/upgrades.md tells; then the level is raised, and used. Timed,
-    because each request has to succeed within the library's default timeout."""
+    """Up, back, and up again, as docs/operate/upgrades.md tells; then the level is raised, and
+    used. Timed, because each request has to succeed within the library's default timeout."""
     with Secure(p, p.old.quoitd) as c:
         c.furnish()
         contents = c.contents()

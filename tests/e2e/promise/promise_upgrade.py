@@ -101,7 +101,7 @@ def a_cluster_is_upgraded_node_by_node_under_load(p):
 
 
 def upgrade(p, t, node):
-    """What docs/upgrades.md tells operators."""
+    """What docs/operate/upgrades.md tells operators."""
     node.process.terminate()
     if node.ended(STOP_S) is None:
         node.process.terminate()  # the second signal waits for no clients that ask on and on

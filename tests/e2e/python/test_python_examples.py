@@ -144,7 +144,7 @@ def the_manual_prints_what_it_says():
     with (quoit.testing.TemporaryNode() as node, chdir(SCRATCH),
           rig.cluster(1, tls=True) as c):
         c.authority.user("root", folder=SCRATCH / "quoit-certs/users/shop")
-        names, text = follow("docs/python.md", {
+        names, text = follow("docs/develop/python.md", {
             "127.0.0.1:7400": node.endpoints,
             "10.0.0.1:7400,10.0.0.2:7400": f"{c.host}:{c.clients[0]}"})
         names["db"].close()
@@ -155,7 +155,7 @@ def the_manual_prints_what_it_says():
 
 def each_call_in_the_tables_for_other_stores_works():
     with quoit.testing.TemporaryNode() as node:
-        names, text = follow("docs/coming-from.md", {"127.0.0.1:7400": node.endpoints})
+        names, text = follow("docs/start/migrating.md", {"127.0.0.1:7400": node.endpoints})
         calls = re.findall(r"`((?:with |list\()?(?:db|strong)\.[^`]+)`", text)
         check(calls, "no calls were found")
         with names["db"]:

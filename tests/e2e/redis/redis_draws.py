@@ -17,7 +17,7 @@ from rig.resp import word
 
 Row = namedtuple("Row", "arity differs")
 TABLE_TEXT = (Path(__file__).resolve().parents[3] / "server/core/redis/table.h").read_text()
-# The commands that quoit has, from which docs/redis-commands.md is made.
+# The commands that quoit has, from which docs/reference/redis-commands.md is made.
 TABLE = {name: Row(int(arity), not rest.endswith('""')) for name, arity, rest in re.findall(
     r'^ +X\((\w+), "\w+", (-?\d+), (.*?)\)[ \\]*$(?=\n +X\(|\n\n)', TABLE_TEXT, re.M | re.S)}
 

@@ -206,7 +206,7 @@ static void the_manual_says_what_the_table_says(void **state)
     FILE *f;
 
     assert_non_null(root);
-    snprintf(path, sizeof path, "%s/docs/redis-commands.md", root);
+    snprintf(path, sizeof path, "%s/docs/reference/redis-commands.md", root);
     make_page();
     f = fopen(path, rewrites ? "w" : "r");
     assert_non_null(f);
