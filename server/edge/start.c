@@ -347,11 +347,11 @@ static int load_ring(struct control *c)
     if (rc == 0 && c->node->disk.candidate) /* under 0.2.0 it has stored the whole ring */
         rc = excerpt_for(&wire, &c->node->disk.node_id, false, &excerpt, &wire);
     if (rc == 0) {
-        ring_shelf_put(&c->shelf, wire.epoch, buf_slice(&bytes));
+        ring_shelf_put(&c->cluster.shelf, wire.epoch, buf_slice(&bytes));
         control_set_ring(c, &wire);
     }
-    if (rc == 0 && c->serving && wire.n_members > 1)
-        membership_driver_is_back(&c->membership);
+    if (rc == 0 && c->cluster.serving && wire.n_members > 1)
+        membership_driver_is_back(&c->cluster.membership);
     arena_deinit(&arena);
     buf_deinit(&excerpt);
     buf_deinit(&bytes);
@@ -368,7 +368,7 @@ static int start_ring(struct control *c)
     if (rc > 0 && access_shelf_put(&n->access, (struct slice){0}) < 0) /* no ring: only root */
         return log_give_up("out of memory");
     if (rc == 0)
-        rc = form_driver_look(&c->form, c);
+        rc = form_driver_look(&c->cluster.form, &c->cluster);
     else if (!wire_id_is_zero(&n->disk.cluster_id))
         return log_give_up(
             "quoit.json in %s names cluster %s, but its store has no ring: the store was "
@@ -376,9 +376,9 @@ static int start_ring(struct control *c)
             "directory to start as a new node.",
             n->disk.dir, LOG_ID(&n->disk.cluster_id));
     else if (n->config.join.n > 0)
-        rc = form_driver_join(&c->form, c);
+        rc = form_driver_join(&c->cluster.form, &c->cluster);
     else
-        rc = form_driver_start(&c->form, c);
+        rc = form_driver_start(&c->cluster.form, &c->cluster);
     return rc < 0 ? log_give_up("cannot form or join a cluster: %s", err_text(rc)) : 0;
 }
 
@@ -552,7 +552,7 @@ static int start(struct daemon *d)
         open_store(n) < 0 || settle_name(&d->control) < 0)
         return -1;
     settle_past(&d->control);
-    if (lineage_driver_load(&d->control) < 0)
+    if (lineage_driver_load(&d->control.cluster) < 0)
         return log_give_up("out of memory");
     if (start_workers(n, &fds) < 0 || start_control(d, &peers, &monitors) < 0)
         return -1;

@@ -15,10 +15,10 @@
 
 #include "proto/level.h"
 #include "proto/tls/secret.h"
+#include "server/edge/control/admin.h"
 #include "server/edge/control/answers.h"
 #include "server/edge/control/change_audit.h"
-#include "server/edge/control/control.h"
-#include "server/edge/control/levels.h"
+#include "server/edge/control/levels_survey.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -56,12 +56,12 @@ static void held_free(struct access_held *h)
 
 /* ---- answers ------------------------------------------------------------------------------- */
 
-static void answer_list(struct control *c, struct access_held *h)
+static void answer_list(struct cluster *c, struct access_held *h)
 {
     struct wire_access list;
     struct wire_response res = {.type = RESULT_ACCESS,
                                 .u.access = {.epoch = ring_epoch(c->decided), .list = &list}};
-    int rc = access_list(ring_wire(c->decided), loop_wall_ms(&c->loop), &h->arena, &list);
+    int rc = access_list(ring_wire(c->decided), loop_wall_ms(c->loop), &h->arena, &list);
 
     if (rc == 0 && h->order.request.order == ACCESS_LIST_HASHES)
         rc = access_list_hashes(ring_wire(c->decided), &h->arena, &res.u.access.hashes);
@@ -72,7 +72,7 @@ static void answer_list(struct control *c, struct access_held *h)
 }
 
 /* The parcel is given only if the served ring says that this machine has used the token. */
-static void answer_join(struct control *c, struct access_held *h)
+static void answer_join(struct cluster *c, struct access_held *h)
 {
     const struct wire_join_token *use = &h->order.request.token, *token;
     struct wire_response res = {.type = RESULT_JOIN};
@@ -88,7 +88,7 @@ static void answer_join(struct control *c, struct access_held *h)
     question_answer(c, h->letter, &res);
 }
 
-static void answer(struct control *c, struct access_held *h)
+static void answer(struct cluster *c, struct access_held *h)
 {
     uint64_t epoch = h->epoch > ring_epoch(c->decided) ? h->epoch : ring_epoch(c->decided);
     struct wire_response res = {.type = RESULT_ACCESS, .u.access.epoch = epoch};
@@ -140,7 +140,7 @@ static int read_order(struct access_held *h)
     return rc < 0 ? rc : secret_random(o->cursor_key, ACCESS_SECRET_BYTES);
 }
 
-static void finish_list(struct control *c, struct access_held *h)
+static void finish_list(struct cluster *c, struct access_held *h)
 {
     uint64_t coming = c->keeper.next.epoch ? c->keeper.next.epoch : c->keeper.now.epoch;
     bool is_behind = h->client_epoch > coming && h->client_epoch > ring_epoch(c->decided);
@@ -148,17 +148,19 @@ static void finish_list(struct control *c, struct access_held *h)
     finish(h, is_behind ? -ERR_NOT_YET : 0, NULL, coming);
 }
 
-void access_orders_take(struct access_orders *a, struct control *c, struct letter *letter,
+void access_orders_take(struct access_orders *a, struct admin *admin, struct letter *letter,
                         uint64_t until_ms)
 {
-    struct access_held *h = c->serving ? calloc(1, sizeof(*h)) : NULL, **end = &a->first;
+    struct access_held *h = admin->cluster->serving ? calloc(1, sizeof(*h)) : NULL,
+                       **end = &a->first;
     int rc;
 
     if (!h) {
-        question_refuse(c, letter, c->serving ? ERR_NO_MEMORY : ERR_NOT_READY, (struct slice){0});
+        question_refuse(admin->cluster, letter,
+                        admin->cluster->serving ? ERR_NO_MEMORY : ERR_NOT_READY, (struct slice){0});
         return;
     }
-    h->id = ++c->admin.last_id;
+    h->id = ++admin->last_id;
     h->until_ms = until_ms;
     h->letter = letter;
     arena_init(&h->arena, WIRE_ARENA_BUDGET_RING);
@@ -166,13 +168,13 @@ void access_orders_take(struct access_orders *a, struct control *c, struct lette
     if (rc < 0)
         finish(h, rc, NULL, 0);
     else if (is_list(h))
-        finish_list(c, h);
+        finish_list(admin->cluster, h);
     while (*end)
         end = &(*end)->next;
     *end = h;
 }
 
-void access_orders_done(struct access_orders *a, struct control *c,
+void access_orders_done(struct access_orders *a, struct cluster *c,
                         const struct rebalancer_effect *done)
 {
     bool is_busy = done->error == -ERR_OVERLOADED;
@@ -184,10 +186,10 @@ void access_orders_done(struct access_orders *a, struct control *c,
             finish(h, done->error, done->why, done->epoch);
     }
     if (a->first && !is_busy)
-        loop_wake(&c->loop);
+        loop_wake(c->loop);
 }
 
-static void order_next(struct access_orders *a, struct control *c)
+static void order_next(struct access_orders *a, struct admin *admin)
 {
     struct access_held *h = a->first;
     struct rebalancer_event event = {.u.order.order = ORDER_ACCESS};
@@ -201,34 +203,35 @@ static void order_next(struct access_orders *a, struct control *c)
     event.u.order.id = h->id;
     event.u.order.until_ms = h->until_ms;
     event.u.order.access = &h->order;
-    rc = rebalancer_driver_order(&c->rebalancer, &event);
+    rc = rebalancer_driver_order(&admin->rebalancer, &event);
     if (rc < 0)
         finish(h, rc, NULL, 0);
 }
 
-void access_orders_go_on(struct access_orders *a, struct control *c)
+void access_orders_go_on(struct access_orders *a, struct admin *admin)
 {
-    uint64_t now_ms = loop_now_ms(&c->loop);
+    uint64_t now_ms = loop_now_ms(admin->loop);
     struct access_held **at = &a->first;
 
     for (struct access_held *h = a->first; h; h = h->next)
         if (h->phase == HELD_WAITING && now_ms >= h->until_ms)
             finish(h, -ERR_OVERLOADED, "other changes were under way; nothing was changed", 0);
-    order_next(a, c);
+    order_next(a, admin);
     while (*at) {
         struct access_held *h = *at;
 
-        if (h->phase != HELD_DONE || (h->epoch > ring_epoch(c->decided) && now_ms < h->until_ms)) {
+        if (h->phase != HELD_DONE ||
+            (h->epoch > ring_epoch(admin->cluster->decided) && now_ms < h->until_ms)) {
             at = &h->next;
             continue;
         }
         *at = h->next;
-        answer(c, h);
+        answer(admin->cluster, h);
         held_free(h);
     }
 }
 
-void access_orders_deinit(struct access_orders *a, struct control *c)
+void access_orders_deinit(struct access_orders *a, struct cluster *c)
 {
     while (a->first) {
         struct access_held *h = a->first;

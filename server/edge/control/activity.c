@@ -6,8 +6,8 @@
 #include "server/core/activity/screen.h"
 #include "server/core/activity/sum.h"
 #include "server/core/membership/verdict.h"
+#include "server/edge/control/admin.h"
 #include "server/edge/control/answers.h"
-#include "server/edge/control/control.h"
 #include "server/edge/control/slow_log.h"
 #include "server/edge/control/traffic.h"
 #include "server/edge/worker/client.h"
@@ -49,7 +49,7 @@ static void ask_free(struct activity_ask *a)
 
 /* ---- the end ------------------------------------------------------------------------------- */
 
-static void tell_node(struct control *c, struct activity_ask *a)
+static void tell_node(struct cluster *c, struct activity_ask *a)
 {
     struct wire_activity_result share;
     struct wire_peer reply = {
@@ -60,7 +60,7 @@ static void tell_node(struct control *c, struct activity_ask *a)
         control_links_send(&c->links, a->node, &reply);
 }
 
-static void tell_viewer(struct control *c, struct activity_ask *a)
+static void tell_viewer(struct cluster *c, struct activity_ask *a)
 {
     struct wire_activity_result result;
     struct viewer viewer = {.is_free = a->viewer.is_free};
@@ -76,65 +76,66 @@ static void tell_viewer(struct control *c, struct activity_ask *a)
         viewer.user = access_find_user(access, slice_str(a->viewer.user));
     screen_activity(&viewer, &result);
     access_unref(access);
-    result.now_ms = loop_wall_ms(&c->loop);
+    result.now_ms = loop_wall_ms(c->loop);
     a->done(c, a->ctx, &result);
 }
 
 static void on_activity_timer(uv_timer_t *timer);
 
 /* A timer that is due at once would run again before the loop has read its sockets. */
-static void set_timer(struct control *c)
+static void set_timer(struct admin *admin)
 {
-    uint64_t first_ms = UINT64_MAX, soonest_ms = loop_now_ms(&c->loop) + 1;
+    uint64_t first_ms = UINT64_MAX, soonest_ms = loop_now_ms(admin->loop) + 1;
 
-    for (const struct activity_ask *a = c->activity.asks; a; a = a->next)
+    for (const struct activity_ask *a = admin->activity.asks; a; a = a->next)
         first_ms = min_u64(first_ms, a->n_awaited ? a->until_ms : 0);
-    if (!c->closing)
-        loop_set_timer(&c->activity.timer, on_activity_timer, max_u64(first_ms, soonest_ms));
+    if (!admin->cluster->closing)
+        loop_set_timer(&admin->activity.timer, on_activity_timer, max_u64(first_ms, soonest_ms));
 }
 
 /* One question at a time, as in answers.c. */
 static void on_activity_timer(uv_timer_t *timer)
 {
-    struct control *c = timer->data;
-    struct activity_ask **at = &c->activity.asks, *a;
+    struct admin *admin = timer->data;
+    struct activity_ask **at = &admin->activity.asks, *a;
 
-    while (*at && (*at)->n_awaited > 0 && loop_now_ms(&c->loop) < (*at)->until_ms)
+    while (*at && (*at)->n_awaited > 0 && loop_now_ms(admin->loop) < (*at)->until_ms)
         at = &(*at)->next;
     if ((a = *at)) {
         *at = a->next;
         if (a->done)
-            tell_viewer(c, a);
+            tell_viewer(admin->cluster, a);
         else
-            tell_node(c, a);
+            tell_node(admin->cluster, a);
         ask_free(a);
     }
-    set_timer(c);
+    set_timer(admin);
 }
 
 /* ---- this node's share --------------------------------------------------------------------- */
 
-static void add_own(struct control *c, struct activity_ask *a)
+static void add_own(struct admin *admin, struct activity_ask *a)
 {
     const struct wire_activity_request *req = &a->sum.req;
-    struct wire_node_activity node = {.n_clients = atomic_load(&c->node->n_clients)};
+    struct wire_node_activity node = {.n_clients = atomic_load(&admin->node->n_clients)};
     struct wire_activity_result requests = {.nodes = &node, .n_nodes = 1}, sizes = {0};
     struct arena arena;
 
     arena_init(&arena, SUM_ARENA_BYTES);
-    a->sum.has_failed |= traffic_look(c, req, &arena, &requests) < 0;
-    a->sum.has_failed |= slow_look(c, req, &arena, &requests) < 0;
+    a->sum.has_failed |= traffic_look(admin->usage, req, &arena, &requests) < 0;
+    a->sum.has_failed |= slow_look(admin->cluster, req, &arena, &requests) < 0;
     a->sum.has_failed |=
-        holdings_look(c, &(struct wire_activity_request){.parts = a->parts}, &arena, &sizes) < 0;
+        holdings_look(admin->usage, &(struct wire_activity_request){.parts = a->parts}, &arena,
+                      &sizes) < 0;
     sum_add(&a->sum, a->self, &requests);
     sum_add(&a->sum, a->self, &sizes);
     arena_deinit(&arena);
 }
 
-static void ask_workers(struct control *c, struct activity_ask *a, enum letter_type type)
+static void ask_workers(struct cluster *c, struct activity_ask *a, enum letter_type type)
 {
     for (uint32_t i = 0; i < c->node->n_workers; i++) {
-        struct letter *letter = letter_new(type, c->loop.index);
+        struct letter *letter = letter_new(type, c->loop->index);
 
         if (!letter) {
             a->sum.has_failed = true;
@@ -151,18 +152,18 @@ static void ask_workers(struct control *c, struct activity_ask *a, enum letter_t
     }
 }
 
-static struct activity_ask *ask_with_id(struct control *c, uint64_t id)
+static struct activity_ask *ask_with_id(struct admin *admin, uint64_t id)
 {
-    struct activity_ask *a = c->activity.asks;
+    struct activity_ask *a = admin->activity.asks;
 
     while (a && a->id != id)
         a = a->next;
     return a;
 }
 
-void activity_recv_clients(struct control *c, const struct letter *letter)
+void activity_recv_clients(struct admin *admin, const struct letter *letter)
 {
-    struct activity_ask *a = ask_with_id(c, letter->u.clients.id);
+    struct activity_ask *a = ask_with_id(admin, letter->u.clients.id);
     const struct blob *list = letter->u.clients.list;
 
     if (!a)
@@ -179,12 +180,12 @@ void activity_recv_clients(struct control *c, const struct letter *letter)
                 &(struct wire_activity_result){.clients = &e.wire, .n_clients = 1});
     }
     a->n_awaited--;
-    set_timer(c);
+    set_timer(admin);
 }
 
-void activity_recv_sample(struct control *c, const struct letter *letter)
+void activity_recv_sample(struct admin *admin, const struct letter *letter)
 {
-    struct activity_ask *a = ask_with_id(c, letter->u.sample.id);
+    struct activity_ask *a = ask_with_id(admin, letter->u.sample.id);
     struct wire_activity_result share = {.crowded = letter->u.sample.rc == -ERR_OVERLOADED};
 
     if (!a)
@@ -194,17 +195,18 @@ void activity_recv_sample(struct control *c, const struct letter *letter)
     a->sum.has_failed |= letter->u.sample.rc == -ERR_NO_MEMORY;
     sum_add(&a->sum, a->self, &share);
     a->n_awaited--;
-    set_timer(c);
+    set_timer(admin);
 }
 
 /* Begins a question with this node's share, and puts it last in line. */
-static int begin(struct control *c, const struct wire_activity_request *req, activity_done *done,
+static int begin(struct admin *admin, const struct wire_activity_request *req, activity_done *done,
                  struct activity_ask **ret)
 {
-    struct activity_ask **at = &c->activity.asks, *a;
+    struct activity_ask **at = &admin->activity.asks, *a;
     uint32_t n = 0;
 
-    if (!c->serving || c->stopping || member_of(c->decided, 0) == ring_wire(c->decided)->n_members)
+    if (!admin->cluster->serving || admin->cluster->stopping ||
+        member_of(admin->cluster->decided, 0) == ring_wire(admin->cluster->decided)->n_members)
         return -ERR_NOT_READY;
     for (; *at; at = &(*at)->next)
         n += (*at)->done == done;
@@ -212,22 +214,22 @@ static int begin(struct control *c, const struct wire_activity_request *req, act
         return -ERR_OVERLOADED;
     if (!(a = calloc(1, sizeof(*a))))
         return -ERR_NO_MEMORY;
-    a->id = ++c->activity.last_id;
-    a->until_ms = loop_now_ms(&c->loop) + (done ? ACTIVITY_WAIT_MS : ACTIVITY_WORKER_MS);
-    a->self = member_of(c->decided, 0);
+    a->id = ++admin->activity.last_id;
+    a->until_ms = loop_now_ms(admin->loop) + (done ? ACTIVITY_WAIT_MS : ACTIVITY_WORKER_MS);
+    a->self = member_of(admin->cluster->decided, 0);
     a->done = done;
     a->parts = req->parts;
-    sum_init(&a->sum, c->decided, req);
-    a->sum.seed = prng_next(&c->loop.prng);
-    add_own(c, a);
+    sum_init(&a->sum, admin->cluster->decided, req);
+    a->sum.seed = prng_next(&admin->loop->prng);
+    add_own(admin, a);
     if (req->parts & ACTIVITY_CLIENTS)
-        ask_workers(c, a, LETTER_CLIENTS);
+        ask_workers(admin->cluster, a, LETTER_CLIENTS);
     if (req->recording)
-        ask_workers(c, a, LETTER_SAMPLE);
-    if (!c->activity.has_timer)
-        uv_timer_init(&c->loop.uv, &c->activity.timer);
-    c->activity.has_timer = true;
-    c->activity.timer.data = c;
+        ask_workers(admin->cluster, a, LETTER_SAMPLE);
+    if (!admin->activity.has_timer)
+        uv_timer_init(&admin->loop->uv, &admin->activity.timer);
+    admin->activity.has_timer = true;
+    admin->activity.timer.data = admin;
     *at = *ret = a;
     return 0;
 }
@@ -235,7 +237,7 @@ static int begin(struct control *c, const struct wire_activity_request *req, act
 /* ---- the other members --------------------------------------------------------------------- */
 
 /* A released version does not know the message, and would be waited for in vain. */
-static bool would_answer(struct control *c, uint32_t node)
+static bool would_answer(struct cluster *c, uint32_t node)
 {
     struct membership_view view;
     struct directory_speech said;
@@ -247,13 +249,14 @@ static bool would_answer(struct control *c, uint32_t node)
     return said.level_most == 0 || said.level_most >= op_table[OP_ACTIVITY].since;
 }
 
-int activity_ask(struct control *c, const struct wire_activity_request *req,
+int activity_ask(struct admin *admin, const struct wire_activity_request *req,
                  const struct activity_viewer *viewer, activity_done *done, void *ctx)
 {
     struct activity_ask *a;
-    int rc = c->serving && req->bucket && !ring_has_bucket(c->decided, req->bucket)
+    int rc = admin->cluster->serving && req->bucket &&
+                     !ring_has_bucket(admin->cluster->decided, req->bucket)
                  ? -ERR_UNKNOWN_BUCKET
-                 : begin(c, req, done, &a);
+                 : begin(admin, req, done, &a);
 
     if (rc < 0)
         return rc;
@@ -261,33 +264,35 @@ int activity_ask(struct control *c, const struct wire_activity_request *req,
 
     a->viewer = *viewer;
     a->ctx = ctx;
-    for (uint32_t m = 0; m < ring_wire(c->decided)->n_members; m++) {
-        uint32_t node = ring_member_node(c->decided, m);
+    for (uint32_t m = 0; m < ring_wire(admin->cluster->decided)->n_members; m++) {
+        uint32_t node = ring_member_node(admin->cluster->decided, m);
 
-        if (m == a->self || !would_answer(c, node))
+        if (m == a->self || !would_answer(admin->cluster, node))
             continue;
         a->is_awaited[m] = true;
         a->n_awaited++;
-        control_links_send(&c->links, node, &msg);
+        control_links_send(&admin->cluster->links, node, &msg);
     }
-    set_timer(c);
+    set_timer(admin);
     return 0;
 }
 
-void activity_recv(struct control *c, uint32_t node, const struct wire_peer *msg)
+void activity_recv(struct admin *admin, uint32_t node, const struct wire_peer *msg)
 {
     struct activity_ask *a = NULL;
 
     if (msg->type == PEER_ACTIVITY) { /* only members get keys, not a node that waits to be one */
-        if (!c->serving || member_of(c->decided, node) == ring_wire(c->decided)->n_members ||
-            begin(c, &msg->u.activity, NULL, &a) < 0)
+        if (!admin->cluster->serving ||
+            member_of(admin->cluster->decided, node) ==
+                ring_wire(admin->cluster->decided)->n_members ||
+            begin(admin, &msg->u.activity, NULL, &a) < 0)
             return;
         a->node = node;
         a->node_id = msg->id;
     } else {
         uint32_t m;
 
-        if (!(a = ask_with_id(c, msg->id)) || !msg->u.activity_reply)
+        if (!(a = ask_with_id(admin, msg->id)) || !msg->u.activity_reply)
             return;
         m = member_of(a->sum.ring, node);
         if (m == ring_wire(a->sum.ring)->n_members || !a->is_awaited[m])
@@ -296,12 +301,12 @@ void activity_recv(struct control *c, uint32_t node, const struct wire_peer *msg
         a->n_awaited--;
         sum_add(&a->sum, m, msg->u.activity_reply);
     }
-    set_timer(c);
+    set_timer(admin);
 }
 
-void activity_cancel(struct control *c, const void *ctx)
+void activity_cancel(struct admin *admin, const void *ctx)
 {
-    for (struct activity_ask **at = &c->activity.asks, *a; (a = *at);) {
+    for (struct activity_ask **at = &admin->activity.asks, *a; (a = *at);) {
         if (!a->done || a->ctx != ctx) {
             at = &a->next;
             continue;
@@ -313,7 +318,7 @@ void activity_cancel(struct control *c, const void *ctx)
 
 /* ---- a client's question ------------------------------------------------------------------- */
 
-static void tell_client(struct control *c, void *letter, const struct wire_activity_result *result)
+static void tell_client(struct cluster *c, void *letter, const struct wire_activity_result *result)
 {
     struct wire_response res = {.type = RESULT_ACTIVITY, .u.activity = result};
 
@@ -323,25 +328,25 @@ static void tell_client(struct control *c, void *letter, const struct wire_activ
         question_refuse(c, letter, ERR_NO_MEMORY, (struct slice){0});
 }
 
-void activity_answer(struct control *c, struct letter *letter, const struct wire_request *req)
+void activity_answer(struct admin *admin, struct letter *letter, const struct wire_request *req)
 {
     struct activity_viewer viewer = {.is_free = !letter->u.question.asker.user[0]};
     int rc;
 
     memcpy(viewer.user, letter->u.question.asker.user, sizeof(viewer.user));
-    rc = activity_ask(c, &req->u.activity, &viewer, tell_client, letter);
-    if (rc == -ERR_UNKNOWN_BUCKET && req->ring_epoch > ring_epoch(c->decided))
+    rc = activity_ask(admin, &req->u.activity, &viewer, tell_client, letter);
+    if (rc == -ERR_UNKNOWN_BUCKET && req->ring_epoch > ring_epoch(admin->cluster->decided))
         rc = -ERR_NOT_YET;
     if (rc < 0)
-        question_refuse(c, letter, rc, (struct slice){0});
+        question_refuse(admin->cluster, letter, rc, (struct slice){0});
 }
 
-void activity_deinit(struct control *c)
+void activity_deinit(struct admin *admin)
 {
-    while (c->activity.asks) {
-        struct activity_ask *a = c->activity.asks;
+    while (admin->activity.asks) {
+        struct activity_ask *a = admin->activity.asks;
 
-        c->activity.asks = a->next;
+        admin->activity.asks = a->next;
         if (a->done == tell_client)
             letter_free(a->ctx);
         ask_free(a);

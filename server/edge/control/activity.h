@@ -15,7 +15,8 @@
 #include <uv.h>
 
 struct activity_ask;
-struct control;
+struct admin;
+struct cluster;
 struct letter;
 
 /* Longest wait for a member: one that hangs is not known to be down for some seconds. */
@@ -39,23 +40,23 @@ struct activity_viewer {
 };
 
 /* The result is valid during the call. NULL: no memory. */
-typedef void activity_done(struct control *c, void *ctx, const struct wire_activity_result *result);
+typedef void activity_done(struct cluster *c, void *ctx, const struct wire_activity_result *result);
 
 /* `done` is called once, in a later wake-up, unless the question is cancelled or the node stops.
  * 0, -ERR_NOT_READY, -ERR_UNKNOWN_BUCKET, -ERR_OVERLOADED or -ERR_NO_MEMORY. */
-int activity_ask(struct control *c, const struct wire_activity_request *req,
+int activity_ask(struct admin *admin, const struct wire_activity_request *req,
                  const struct activity_viewer *viewer, activity_done *done, void *ctx);
 /* Gives up the questions with this ctx, if there are any. */
-void activity_cancel(struct control *c, const void *ctx);
+void activity_cancel(struct admin *admin, const void *ctx);
 
 /* Answers an OP_ACTIVITY. Takes the letter. */
-void activity_answer(struct control *c, struct letter *letter, const struct wire_request *req);
+void activity_answer(struct admin *admin, struct letter *letter, const struct wire_request *req);
 /* PEER_ACTIVITY and PEER_ACTIVITY_REPLY. */
-void activity_recv(struct control *c, uint32_t node, const struct wire_peer *msg);
+void activity_recv(struct admin *admin, uint32_t node, const struct wire_peer *msg);
 /* A LETTER_CLIENTS has come back. */
-void activity_recv_clients(struct control *c, const struct letter *letter);
+void activity_recv_clients(struct admin *admin, const struct letter *letter);
 /* A LETTER_SAMPLE has come back. */
-void activity_recv_sample(struct control *c, const struct letter *letter);
-void activity_deinit(struct control *c);
+void activity_recv_sample(struct admin *admin, const struct letter *letter);
+void activity_deinit(struct admin *admin);
 
 #endif

@@ -40,9 +40,8 @@
 #include "server/core/value/ring.h"
 #include "server/edge/control/answers.h"
 #include "server/edge/control/change_audit.h"
-#include "server/edge/control/control.h"
 #include "server/edge/control/index_list.h"
-#include "server/edge/control/levels.h"
+#include "server/edge/control/levels_survey.h"
 #include "server/edge/control/limit_list.h"
 #include "server/edge/control/maps.h"
 #include "server/edge/control/planner.h"
@@ -67,7 +66,7 @@ struct asked {
 };
 
 /* Answers an order that has succeeded, and takes its letter. */
-typedef void (*admin_answer)(struct control *c, struct letter *letter);
+typedef void (*admin_answer)(struct admin *a, struct letter *letter);
 
 struct admin_order {
     struct admin_order *next;
@@ -125,9 +124,9 @@ static uint32_t most_steps(const struct wire_ring *ring)
 }
 
 /* Lists the steps that have begun, and those that have a reason to wait. */
-static int tell_steps(struct control *c, struct arena *arena, struct wire_job_result *ret)
+static int tell_steps(struct admin *a, struct arena *arena, struct wire_job_result *ret)
 {
-    const struct wire_ring *ring = ring_wire(c->decided);
+    const struct wire_ring *ring = ring_wire(a->cluster->decided);
     struct wire_job_step *steps = arena_alloc(arena, LIMIT_JOB_STEPS_MAX * sizeof(*steps));
     char *text = NULL;
 
@@ -146,24 +145,24 @@ static int tell_steps(struct control *c, struct arena *arena, struct wire_job_re
         text = text ? text : arena_alloc(arena, LIMIT_ERROR_TEXT_BYTES);
         if (!text)
             return -ERR_NO_MEMORY;
-        why = rebalancer_driver_why(&c->rebalancer, step, text, LIMIT_ERROR_TEXT_BYTES);
+        why = rebalancer_driver_why(&a->rebalancer, step, text, LIMIT_ERROR_TEXT_BYTES);
         if (!step->incarnation && !why)
             continue;
         text = why == text ? NULL : text; /* the buffer is in use now */
-        steps[ret->n_steps++] =
-            (struct wire_job_step){.kind = step->kind,
-                                   .partition = step->partition,
-                                   .slot = step->slot,
-                                   .from = holder_of(ring, step),
-                                   .to = ring->members[step->member].name,
-                                   .begun = step->incarnation != 0,
-                                   .why = slice_str(why ? why : ""),
-                                   .interval = interval_of(c->decided, step->partition, arena)};
+        steps[ret->n_steps++] = (struct wire_job_step){
+            .kind = step->kind,
+            .partition = step->partition,
+            .slot = step->slot,
+            .from = holder_of(ring, step),
+            .to = ring->members[step->member].name,
+            .begun = step->incarnation != 0,
+            .why = slice_str(why ? why : ""),
+            .interval = interval_of(a->cluster->decided, step->partition, arena)};
     }
     return 0;
 }
 
-static uint64_t longest_pause_us(struct control *c)
+static uint64_t longest_pause_us(struct cluster *c)
 {
     struct membership_view view;
     uint64_t us = 0;
@@ -175,26 +174,26 @@ static uint64_t longest_pause_us(struct control *c)
     return us;
 }
 
-int admin_look_at_jobs(struct control *c, struct arena *arena, struct wire_job_result *ret)
+int admin_look_at_jobs(struct admin *a, struct arena *arena, struct wire_job_result *ret)
 {
-    const struct wire_ring *ring = ring_wire(c->decided);
+    const struct wire_ring *ring = ring_wire(a->cluster->decided);
     char *text = arena_alloc(arena, LIMIT_ERROR_TEXT_BYTES);
 
     if (!text)
         return -ERR_NO_MEMORY;
-    const char *why = rebalancer_driver_why(&c->rebalancer, NULL, text, LIMIT_ERROR_TEXT_BYTES);
+    const char *why = rebalancer_driver_why(&a->rebalancer, NULL, text, LIMIT_ERROR_TEXT_BYTES);
 
     *ret = (struct wire_job_result){.epoch = ring->epoch,
                                     .jobs = ring->jobs,
                                     .n_jobs = ring->n_jobs,
-                                    .pause_us = longest_pause_us(c),
+                                    .pause_us = longest_pause_us(a->cluster),
                                     .why = slice_str(why ? why : "")};
     if (deeds_tell(ring, arena, ret) < 0)
         return -ERR_NO_MEMORY;
-    return ring_job(c->decided) ? tell_steps(c, arena, ret) : 0; /* not the steward's */
+    return ring_job(a->cluster->decided) ? tell_steps(a, arena, ret) : 0; /* not the steward's */
 }
 
-static void answer_job(struct control *c, struct letter *letter)
+static void answer_job(struct admin *a, struct letter *letter)
 {
     struct wire_job_result job;
     struct wire_response res = {.type = RESULT_JOB, .u.job = &job};
@@ -202,17 +201,17 @@ static void answer_job(struct control *c, struct letter *letter)
     int rc;
 
     arena_init(&arena, ADMIN_ARENA_BYTES);
-    rc = admin_look_at_jobs(c, &arena, &job);
+    rc = admin_look_at_jobs(a, &arena, &job);
     if (rc < 0)
-        question_refuse(c, letter, rc, (struct slice){0});
+        question_refuse(a->cluster, letter, rc, (struct slice){0});
     else
-        question_answer(c, letter, &res);
+        question_answer(a->cluster, letter, &res);
     arena_deinit(&arena);
 }
 
 /* ---- outcomes ------------------------------------------------------------------------------ */
 
-static void answer_plan(struct control *c, struct letter *letter, const struct planned *planned)
+static void answer_plan(struct cluster *c, struct letter *letter, const struct planned *planned)
 {
     struct wire_response res = {.type = RESULT_PLAN, .u.plan = &planned->told};
 
@@ -239,24 +238,29 @@ static void warn_of_bucket(const struct wire_ring *ring, const struct letter *le
     arena_deinit(&arena);
 }
 
-static void answer_buckets(struct control *c, struct letter *letter)
+static void answer_buckets(struct admin *a, struct letter *letter)
 {
     char warning[CUTS_WHY_BYTES] = "";
-    const struct wire_ring *ring = ring_wire(c->decided);
+    const struct wire_ring *ring = ring_wire(a->cluster->decided);
     struct bucket shown[LIMIT_BUCKETS_MAX];
     struct wire_response res = {.type = RESULT_BUCKET};
 
-    warn_of_bucket(ring, letter, loop_wall_ms(&c->loop), warning);
+    warn_of_bucket(ring, letter, loop_wall_ms(a->loop), warning);
     res.u.bucket.warning = slice_str(warning);
-    if (c->node->config.redis_listen.host[0])
-        res.u.bucket.redis_bucket = slice_str(c->node->config.redis_bucket);
+    if (a->node->config.redis_listen.host[0])
+        res.u.bucket.redis_bucket = slice_str(a->node->config.redis_bucket);
     res.u.bucket.epoch = ring->epoch;
     res.u.bucket.buckets = shown;
     res.u.bucket.n_buckets = indexes_list_shown(ring, shown);
-    question_answer(c, letter, &res);
+    question_answer(a->cluster, letter, &res);
 }
 
-static void answer_list(struct control *c, struct letter *letter)
+static void answer_levels(struct admin *a, struct letter *letter)
+{
+    levels_answer(a->cluster, letter);
+}
+
+static void answer_list(struct admin *a, struct letter *letter)
 {
     struct slice body = blob_slice(letter->u.question.request);
     struct wire_request req;
@@ -264,27 +268,27 @@ static void answer_list(struct control *c, struct letter *letter)
 
     arena_init(&arena, WIRE_ARENA_BUDGET(body.len));
     if (wire_request_unpack(body, &arena, &req) < 0)
-        question_refuse(c, letter, ERR_UNKNOWN_OUTCOME, (struct slice){0});
+        question_refuse(a->cluster, letter, ERR_UNKNOWN_OUTCOME, (struct slice){0});
     else if (req.op == OP_LIMITS)
-        limit_list_answer(c, letter, &req);
+        limit_list_answer(a->usage, letter, &req);
     else
-        index_list_answer(c, letter, &req, NULL);
+        index_list_answer(a->cluster, letter, &req, NULL);
     arena_deinit(&arena);
 }
 
-static void answer(struct control *c, struct admin_order *o)
+static void answer(struct admin *a, struct admin_order *o)
 {
     if (o->error == -ERR_NO_QUORUM && !*o->why) {
-        question_refuse(c, o->letter, o->error, slice_str(QUESTION_NO_VOTERS));
+        question_refuse(a->cluster, o->letter, o->error, slice_str(QUESTION_NO_VOTERS));
     } else if (o->error == -ERR_LEVEL_LOW) {
-        levels_refuse_low(c, o->letter, o->level);
+        levels_refuse_low(a->cluster, o->letter, o->level);
     } else if (o->error) {
-        question_refuse(c, o->letter, o->error, slice_str(o->why));
+        question_refuse(a->cluster, o->letter, o->error, slice_str(o->why));
     } else if (o->planned) {
         o->planned->told.job = o->job;
-        answer_plan(c, o->letter, o->planned);
+        answer_plan(a->cluster, o->letter, o->planned);
     } else {
-        o->answer(c, o->letter);
+        o->answer(a, o->letter);
     }
     planned_free(o->planned);
     free(o);
@@ -296,23 +300,23 @@ static bool is_beaten(const struct admin_order *o)
     return o->done && o->planned && o->error == -ERR_STALE_PLAN;
 }
 
-static void answer_done(struct admin *a, struct control *c)
+static void answer_done(struct admin *a)
 {
     struct admin_order **at = &a->orders;
 
     while (*at) {
         struct admin_order *o = *at;
 
-        if (!o->done || is_beaten(o) || (!o->error && !ring_keeper_is_idle(&c->keeper))) {
+        if (!o->done || is_beaten(o) || (!o->error && !ring_keeper_is_idle(&a->cluster->keeper))) {
             at = &o->next;
             continue;
         }
         *at = o->next;
-        answer(c, o);
+        answer(a, o);
     }
 }
 
-void admin_ordered(struct admin *a, struct control *c, const struct rebalancer_effect *done)
+void admin_ordered(struct admin *a, const struct rebalancer_effect *done)
 {
     for (struct admin_order *o = a->orders; o; o = o->next)
         if (o->id == done->id) {
@@ -321,7 +325,7 @@ void admin_ordered(struct admin *a, struct control *c, const struct rebalancer_e
             snprintf(o->why, sizeof(o->why), "%s", done->why ? done->why : "");
             o->job = done->job;
         }
-    answer_done(a, c);
+    answer_done(a);
 }
 
 /* ---- orders -------------------------------------------------------------------------------- */
@@ -348,17 +352,16 @@ static struct slice requester(const struct asker *asker, struct slice said,
 }
 
 /* Takes the letter. A plan, which is taken too, is its own answer. */
-static void order(struct control *c, const struct asked *asked, struct rebalancer_event event,
+static void order(struct admin *a, const struct asked *asked, struct rebalancer_event event,
                   struct planned *planned, admin_answer then)
 {
     const struct asker *asker = &asked->letter->u.question.asker;
-    struct admin *a = &c->admin;
     struct admin_order *o = calloc(1, sizeof(*o));
     char text[LIMIT_JOB_TEXT_BYTES + 1], by[LIMIT_JOB_BY_BYTES + 1];
     int rc;
 
     if (!o) {
-        question_refuse(c, asked->letter, ERR_NO_MEMORY, (struct slice){0});
+        question_refuse(a->cluster, asked->letter, ERR_NO_MEMORY, (struct slice){0});
         planned_free(planned);
         return;
     }
@@ -373,17 +376,17 @@ static void order(struct control *c, const struct asked *asked, struct rebalance
                                            : op_table[asked->req.op].since};
     a->orders = o;
     if (!planned) {
-        change_audit_words(c, asked->letter, text, sizeof(text));
+        change_audit_words(a->cluster, asked->letter, text, sizeof(text));
         event.u.order.text = slice_str(text);
         event.u.order.by = requester(asker, host_of(asker), by);
     }
     event.u.order.id = o->id;
     event.u.order.until_ms = asked->until_ms;
-    rc = rebalancer_driver_order(&c->rebalancer, &event);
+    rc = rebalancer_driver_order(&a->rebalancer, &event);
     if (rc < 0) {
         struct rebalancer_effect refused = {.id = a->last_id, .error = rc};
 
-        admin_ordered(a, c, &refused);
+        admin_ordered(a, &refused);
     }
 }
 
@@ -396,7 +399,7 @@ static const struct wire_job *find_rival(const struct ring *ring, uint64_t made)
     return last && last->epoch > made ? last : NULL;
 }
 
-static void refuse_stale(struct control *c, struct letter *letter, uint64_t made,
+static void refuse_stale(struct cluster *c, struct letter *letter, uint64_t made,
                          const struct wire_job *rival)
 {
     char text[LIMIT_ERROR_TEXT_BYTES];
@@ -447,13 +450,13 @@ static bool await_newcomer(struct admin *a, const struct asked *asked)
 }
 
 /* Takes the letter. */
-static void await_sizes(struct control *c, const struct asked *asked, struct wire_sizes question)
+static void await_sizes(struct admin *a, const struct asked *asked, struct wire_sizes question)
 {
-    if (!sizes_ask(c, asked->letter, &question, asked->until_ms, asked->newcomer_ms))
-        question_refuse(c, asked->letter, ERR_NO_MEMORY, (struct slice){0});
+    if (!sizes_ask(a->usage, asked->letter, &question, asked->until_ms, asked->newcomer_ms))
+        question_refuse(a->cluster, asked->letter, ERR_NO_MEMORY, (struct slice){0});
 }
 
-static void make_plan(struct control *c, const struct asked *asked)
+static void make_plan(struct admin *a, const struct asked *asked)
 {
     const struct wire_plan_request *plan = &asked->req.u.plan;
     struct letter *letter = asked->letter;
@@ -461,76 +464,76 @@ static void make_plan(struct control *c, const struct asked *asked)
     struct rebalancer_event event = {.u.order.order = ORDER_COMMIT};
     struct planned *planned = NULL;
     char by[LIMIT_JOB_BY_BYTES + 1];
-    int rc = planner_make(c, plan, asked->sizes, &planned);
+    int rc = planner_make(a, plan, asked->sizes, &planned);
     const struct wire_job *rival =
         rc == 0 && commit && !planned->plan.at_once ? find_rival(planned->ring, commit) : NULL;
 
     if (rc < 0) {
-        question_refuse(c, letter, rc, (struct slice){0});
+        question_refuse(a->cluster, letter, rc, (struct slice){0});
     } else if (commit > planned->told.epoch || /* the client knows of a newer ring */
                (planned->plan.why && asked->req.ring_epoch > planned->told.epoch)) {
-        question_refuse(c, letter, ERR_NOT_YET, (struct slice){0});
+        question_refuse(a->cluster, letter, ERR_NOT_YET, (struct slice){0});
     } else if (rival) {
-        refuse_stale(c, letter, commit, rival);
+        refuse_stale(a->cluster, letter, commit, rival);
     } else if (planned->plan.why && planned->plan.is_early) {
-        question_refuse(c, letter, ERR_NOT_YET, slice_str(planned->plan.why));
+        question_refuse(a->cluster, letter, ERR_NOT_YET, slice_str(planned->plan.why));
     } else if (touches_unseen(planned, plan)) {
         question_refuse(
-            c, letter, ERR_STALE_PLAN,
+            a->cluster, letter, ERR_STALE_PLAN,
             slice_str(
                 "these partitions were opened, split or merged after this plan was made. Nothing "
                 "was changed. Ask for a new plan"));
     } else if (planned->n_missing > 0 && planned->n_missing == planned->told.n_refusals &&
-               loop_now_ms(&c->loop) < asked->newcomer_ms && await_newcomer(&c->admin, asked)) {
+               loop_now_ms(a->loop) < asked->newcomer_ms && await_newcomer(a, asked)) {
         /* admin_look retries it */
     } else if (commit && planned->told.n_refusals > 0) {
-        question_refuse(c, letter, ERR_REFUSED, planned->told.refusals[0]);
+        question_refuse(a->cluster, letter, ERR_REFUSED, planned->told.refusals[0]);
     } else if (commit) {
         event.u.order.plan = &planned->plan;
         event.u.order.text = planned->text;
         event.u.order.by = requester(&letter->u.question.asker, plan->by, by);
-        order(c, asked, event, planned, NULL);
+        order(a, asked, event, planned, NULL);
         return;
     } else {
-        answer_plan(c, letter, planned);
+        answer_plan(a->cluster, letter, planned);
     }
     planned_free(planned);
 }
 
-static void take_plan(struct control *c, const struct asked *asked)
+static void take_plan(struct admin *a, const struct asked *asked)
 {
     struct wire_sizes question;
     struct arena arena;
 
-    if (!c->serving || asked->sizes) {
-        make_plan(c, asked);
+    if (!a->cluster->serving || asked->sizes) {
+        make_plan(a, asked);
         return;
     }
     arena_init(&arena, PLANNER_ARENA_BYTES);
-    question = planner_question(ring_wire(c->decided), &asked->req.u.plan, &arena);
-    if (question.loads || ring_wire(c->decided)->n_bounds > 0)
-        await_sizes(c, asked, question);
+    question = planner_question(ring_wire(a->cluster->decided), &asked->req.u.plan, &arena);
+    if (question.loads || ring_wire(a->cluster->decided)->n_bounds > 0)
+        await_sizes(a, asked, question);
     else
-        make_plan(c, asked);
+        make_plan(a, asked);
     arena_deinit(&arena);
 }
 
-static void take_map(struct control *c, const struct asked *asked)
+static void take_map(struct admin *a, const struct asked *asked)
 {
-    if (!c->serving)
-        question_refuse(c, asked->letter, ERR_NOT_READY, (struct slice){0});
-    else if (!asked->sizes && maps_need_sizes(c, asked->letter, &asked->req))
-        await_sizes(c, asked, (struct wire_sizes){.bucket = asked->req.u.map.bucket});
+    if (!a->cluster->serving)
+        question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
+    else if (!asked->sizes && maps_need_sizes(a->cluster, asked->letter, &asked->req))
+        await_sizes(a, asked, (struct wire_sizes){.bucket = asked->req.u.map.bucket});
     else
-        maps_answer(c, asked->letter, &asked->req, asked->sizes);
+        maps_answer(a->cluster, asked->letter, &asked->req, asked->sizes);
 }
 
-static void take_activity(struct control *c, const struct asked *asked)
+static void take_activity(struct admin *a, const struct asked *asked)
 {
-    activity_answer(c, asked->letter, &asked->req);
+    activity_answer(a, asked->letter, &asked->req);
 }
 
-static void take_job(struct control *c, const struct asked *asked)
+static void take_job(struct admin *a, const struct asked *asked)
 {
     static const enum rebalancer_order orders[] = {
         [JOB_PAUSE] = ORDER_PAUSE, [JOB_RESUME] = ORDER_RESUME, [JOB_CANCEL] = ORDER_CANCEL,
@@ -538,32 +541,32 @@ static void take_job(struct control *c, const struct asked *asked)
     struct rebalancer_event event = {
         .u.order = {.number = asked->req.u.job.number, .value = asked->req.u.job.value}};
 
-    if (!c->serving) {
-        question_refuse(c, asked->letter, ERR_NOT_READY, (struct slice){0});
+    if (!a->cluster->serving) {
+        question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
     } else if (asked->req.u.job.order == JOB_LOOK) {
-        answer_job(c, asked->letter);
+        answer_job(a, asked->letter);
     } else {
         event.u.order.order = orders[asked->req.u.job.order];
-        order(c, asked, event, NULL, answer_job);
+        order(a, asked, event, NULL, answer_job);
     }
 }
 
 /* Members that are too old or down are reported before any directory is marked, because a mark
  * cannot be undone. */
-static void take_upgrade(struct control *c, const struct asked *asked)
+static void take_upgrade(struct admin *a, const struct asked *asked)
 {
     uint32_t level = asked->req.u.upgrade_level;
     struct rebalancer_event event = {.u.order = {.order = ORDER_LEVEL, .value = level}};
     char text[LIMIT_ERROR_TEXT_BYTES];
 
     if (level == 0)
-        levels_answer(c, asked->letter);
-    else if (!c->serving)
-        question_refuse(c, asked->letter, ERR_NOT_READY, (struct slice){0});
-    else if (!levels_allow(c, level, text) || !levels_all_there(c, text))
-        question_refuse(c, asked->letter, ERR_REFUSED, slice_str(text));
+        levels_answer(a->cluster, asked->letter);
+    else if (!a->cluster->serving)
+        question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
+    else if (!levels_allow(a->cluster, level, text) || !levels_all_there(a->cluster, text))
+        question_refuse(a->cluster, asked->letter, ERR_REFUSED, slice_str(text));
     else
-        order(c, asked, event, NULL, levels_answer);
+        order(a, asked, event, NULL, answer_levels);
 }
 
 static bool shows_bucket(const struct ring *ring, struct slice name)
@@ -574,73 +577,74 @@ static bool shows_bucket(const struct ring *ring, struct slice name)
 }
 
 /* The client has seen a newer ring than ours, and plans its queries by the answer. */
-static bool may_lack_index(const struct control *c, const struct asked *asked)
+static bool may_lack_index(const struct cluster *c, const struct asked *asked)
 {
     const struct wire_ring *ring = ring_wire(c->decided);
 
     return ring->level >= LEVEL_QUERIES && asked->req.ring_epoch > ring->epoch;
 }
 
-static void take_bucket(struct control *c, const struct asked *asked)
+static void take_bucket(struct admin *a, const struct asked *asked)
 {
     const struct wire_bucket_request *req = &asked->req.u.bucket;
     struct rebalancer_event event = {.u.order = {.order = ORDER_BUCKET, .bucket = *req}};
 
-    if (!c->serving)
-        question_refuse(c, asked->letter, ERR_NOT_READY, (struct slice){0});
+    if (!a->cluster->serving)
+        question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
     else if (req->order == BUCKET_LIST ||
-             (req->order == BUCKET_FIND && shows_bucket(c->decided, req->bucket.name) &&
-              !may_lack_index(c, asked)))
-        answer_buckets(c, asked->letter);
+             (req->order == BUCKET_FIND && shows_bucket(a->cluster->decided, req->bucket.name) &&
+              !may_lack_index(a->cluster, asked)))
+        answer_buckets(a, asked->letter);
     else
-        order(c, asked, event, NULL, answer_buckets);
+        order(a, asked, event, NULL, answer_buckets);
 }
 
-static void take_index(struct control *c, const struct asked *asked)
+static void take_index(struct admin *a, const struct asked *asked)
 {
     struct rebalancer_event event = {
         .u.order = {.order = ORDER_INDEX, .index = *asked->req.u.index}};
 
-    if (!c->serving)
-        question_refuse(c, asked->letter, ERR_NOT_READY, (struct slice){0});
+    if (!a->cluster->serving)
+        question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
     else if (asked->req.u.index->order != INDEX_LIST)
-        order(c, asked, event, NULL, answer_list);
-    else if (!asked->sizes && index_list_needs_sizes(c, asked->letter, &asked->req))
-        await_sizes(c, asked, (struct wire_sizes){.indexes = true});
+        order(a, asked, event, NULL, answer_list);
+    else if (!asked->sizes && index_list_needs_sizes(a->cluster, asked->letter, &asked->req))
+        await_sizes(a, asked, (struct wire_sizes){.indexes = true});
     else
-        index_list_answer(c, asked->letter, &asked->req, asked->sizes);
+        index_list_answer(a->cluster, asked->letter, &asked->req, asked->sizes);
 }
 
-static void take_limits(struct control *c, const struct asked *asked)
+static void take_limits(struct admin *a, const struct asked *asked)
 {
     struct rebalancer_event event = {
         .u.order = {.order = ORDER_TENANT, .limits = asked->req.u.limits}};
 
-    if (!c->serving)
-        question_refuse(c, asked->letter, ERR_NOT_READY, (struct slice){0});
+    if (!a->cluster->serving)
+        question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
     else if (asked->req.u.limits->order != LIMITS_LIST)
-        order(c, asked, event, NULL, answer_list);
+        order(a, asked, event, NULL, answer_list);
     else
-        limit_list_answer(c, asked->letter, &asked->req);
+        limit_list_answer(a->usage, asked->letter, &asked->req);
 }
 
-static void take_access(struct control *c, const struct asked *asked)
+static void take_access(struct admin *a, const struct asked *asked)
 {
-    access_orders_take(&c->access_orders, c, asked->letter, asked->until_ms);
+    access_orders_take(&a->access_orders, a, asked->letter, asked->until_ms);
 }
 
 /* A write that the level of a worker's ring forbids. Our ring or the client's may be newer. */
-static void refuse_write(struct control *c, const struct asked *asked)
+static void refuse_write(struct admin *a, const struct asked *asked)
 {
-    if (asked->req.ring_epoch > ring_epoch(c->decided) ||
-        !worker_lacks_level(c->decided, &asked->req))
-        question_refuse(c, asked->letter, ERR_NOT_YET, (struct slice){0});
+    if (asked->req.ring_epoch > ring_epoch(a->cluster->decided) ||
+        !worker_lacks_level(a->cluster->decided, &asked->req))
+        question_refuse(a->cluster, asked->letter, ERR_NOT_YET, (struct slice){0});
     else
-        levels_refuse_low(c, asked->letter, asked->req.op == OP_PUT ? LEVEL_BUCKETS : LEVEL_TXN);
+        levels_refuse_low(a->cluster, asked->letter,
+                          asked->req.op == OP_PUT ? LEVEL_BUCKETS : LEVEL_TXN);
 }
 
 /* Each operation with OP_BY_ADMIN has one. */
-static void (*const handlers[OP_TABLE_LINES])(struct control *c, const struct asked *asked) = {
+static void (*const handlers[OP_TABLE_LINES])(struct admin *a, const struct asked *asked) = {
     [OP_PUT] = refuse_write,   [OP_UPDATE] = refuse_write,    [OP_TXN] = refuse_write,
     [OP_PLAN] = take_plan,     [OP_JOB] = take_job,           [OP_UPGRADE] = take_upgrade,
     [OP_BUCKET] = take_bucket, [OP_ACCESS] = take_access,     [OP_JOIN] = take_access,
@@ -657,7 +661,7 @@ static uint64_t newcomer_until_ms(uint64_t now_ms, uint64_t until_ms)
 }
 
 /* until_ms 0: the deadline is the request's time-out from now. */
-static void take(struct control *c, struct letter *letter, uint64_t until_ms, uint64_t newcomer_ms,
+static void take(struct admin *a, struct letter *letter, uint64_t until_ms, uint64_t newcomer_ms,
                  const struct sizes *sizes)
 {
     struct asked asked = {
@@ -669,34 +673,34 @@ static void take(struct control *c, struct letter *letter, uint64_t until_ms, ui
     arena_init(&arena, WIRE_ARENA_BUDGET(body.len));
     rc = wire_request_unpack(body, &arena, &asked.req);
     if (until_ms == 0) {
-        asked.until_ms = loop_now_ms(&c->loop) + worker_patience_ms(&asked.req);
-        asked.newcomer_ms = newcomer_until_ms(loop_now_ms(&c->loop), asked.until_ms);
+        asked.until_ms = loop_now_ms(a->loop) + worker_patience_ms(&asked.req);
+        asked.newcomer_ms = newcomer_until_ms(loop_now_ms(a->loop), asked.until_ms);
     }
     if (rc == 0 && handlers[asked.req.op])
-        handlers[asked.req.op](c, &asked);
+        handlers[asked.req.op](a, &asked);
     else
-        question_refuse(c, letter, rc < 0 ? rc : ERR_UNSUPPORTED, (struct slice){0});
+        question_refuse(a->cluster, letter, rc < 0 ? rc : ERR_UNSUPPORTED, (struct slice){0});
     arena_deinit(&arena);
 }
 
-void admin_take(struct control *c, struct letter *letter)
+void admin_take(struct admin *a, struct letter *letter)
 {
-    take(c, letter, 0, 0, NULL);
+    take(a, letter, 0, 0, NULL);
 }
 
-void admin_sized(struct control *c, const struct sizes *sizes)
+void admin_sized(struct admin *a, const struct sizes *sizes)
 {
-    take(c, sizes->letter, sizes->until_ms, sizes->newcomer_ms, sizes);
+    take(a, sizes->letter, sizes->until_ms, sizes->newcomer_ms, sizes);
 }
 
-void admin_look(struct admin *a, struct control *c)
+void admin_look(struct admin *a)
 {
     struct admin_wait *wait = a->waits, *next;
 
     a->waits = NULL; /* plans that must wait longer are added again */
     for (; wait; wait = next) {
         next = wait->next;
-        take(c, wait->letter, wait->until_ms, wait->newcomer_ms, NULL);
+        take(a, wait->letter, wait->until_ms, wait->newcomer_ms, NULL);
         free(wait);
     }
 }
@@ -705,14 +709,14 @@ void admin_look(struct admin *a, struct control *c)
 
 /* Unlinks and returns the orders whose plans were made from an outdated ring. They are collected
  * first, because a retried order may be beaten again at once. */
-static struct admin_order *take_beaten(struct admin *a, const struct control *c)
+static struct admin_order *take_beaten(struct admin *a)
 {
     struct admin_order **at = &a->orders, *beaten = NULL;
 
     while (*at) {
         struct admin_order *o = *at;
 
-        if (!is_beaten(o) || o->planned->told.epoch == ring_epoch(c->decided)) {
+        if (!is_beaten(o) || o->planned->told.epoch == ring_epoch(a->cluster->decided)) {
             at = &o->next;
             continue;
         }
@@ -723,29 +727,29 @@ static struct admin_order *take_beaten(struct admin *a, const struct control *c)
     return beaten;
 }
 
-void admin_ring_kept(struct admin *a, struct control *c)
+void admin_ring_kept(struct admin *a)
 {
     struct admin_order *o, *next;
 
-    answer_done(a, c);
-    for (o = take_beaten(a, c); o; o = next) {
+    answer_done(a);
+    for (o = take_beaten(a); o; o = next) {
         next = o->next;
-        if (loop_now_ms(&c->loop) < o->until_ms)
-            take(c, o->letter, o->until_ms, 0, NULL);
+        if (loop_now_ms(a->loop) < o->until_ms)
+            take(a, o->letter, o->until_ms, 0, NULL);
         else
-            question_refuse(c, o->letter, ERR_DEADLINE, (struct slice){0});
+            question_refuse(a->cluster, o->letter, ERR_DEADLINE, (struct slice){0});
         planned_free(o->planned);
         free(o);
     }
 }
 
-void admin_deinit(struct admin *a, struct control *c)
+void admin_deinit(struct admin *a)
 {
     while (a->waits) {
         struct admin_wait *wait = a->waits;
 
         a->waits = wait->next;
-        change_audit_unanswered(c, wait->letter);
+        change_audit_unanswered(a->cluster, wait->letter);
         letter_free(wait->letter);
         free(wait);
     }
@@ -753,9 +757,12 @@ void admin_deinit(struct admin *a, struct control *c)
         struct admin_order *o = a->orders;
 
         a->orders = o->next;
-        change_audit_unanswered(c, o->letter);
+        change_audit_unanswered(a->cluster, o->letter);
         letter_free(o->letter);
         planned_free(o->planned);
         free(o);
     }
+    for (const struct sizes *s = a->usage->sizes.asked; s; s = s->next)
+        if (s->letter) /* sizes_deinit frees it */
+            change_audit_unanswered(a->cluster, s->letter);
 }

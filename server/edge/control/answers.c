@@ -16,11 +16,11 @@
 
 #include "proto/err.h"
 #include "server/core/value/ring.h"
-#include "server/edge/control/control.h"
+#include "server/edge/control/admin.h"
 #include "server/edge/control/status.h"
 #include "server/edge/worker/worker_loop.h"
 
-static void tell_members(struct control *c, struct letter *letter)
+static void tell_members(struct cluster *c, struct letter *letter)
 {
     struct wire_response res = {.type = RESULT_RING};
 
@@ -32,27 +32,27 @@ static void tell_members(struct control *c, struct letter *letter)
     question_answer(c, letter, &res);
 }
 
-void question_take(struct control *c, struct letter *letter)
+void question_take(struct admin *admin, struct letter *letter)
 {
     if (letter->u.question.is_tour)
-        sizes_toured(c, letter);
+        sizes_toured(admin->usage, letter);
     else
-        list_append(&c->questions, &letter->link);
+        list_append(&admin->questions, &letter->link);
 }
 
-void question_next(struct control *c)
+void question_next(struct admin *admin)
 {
     struct letter *letter;
 
-    if (list_empty(&c->questions))
+    if (list_empty(&admin->questions))
         return;
-    letter = letters_pop(&c->questions);
-    if (!list_empty(&c->questions))
-        loop_wake(&c->loop);
+    letter = letters_pop(&admin->questions);
+    if (!list_empty(&admin->questions))
+        loop_wake(admin->loop);
     if (letter->u.question.request)
-        admin_take(c, letter);
+        admin_take(admin, letter);
     else if (letter->u.question.members)
-        tell_members(c, letter);
+        tell_members(admin->cluster, letter);
     else
-        status_answer(c, letter);
+        status_answer(admin, letter);
 }

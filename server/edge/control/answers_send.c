@@ -3,7 +3,7 @@
 
 #include "proto/err.h"
 #include "server/edge/control/change_audit.h"
-#include "server/edge/control/control.h"
+#include "server/edge/control/cluster.h"
 #include "server/edge/worker/worker_loop.h"
 
 /* A packed frame, or NULL: no memory, or larger than a frame may be. */
@@ -19,7 +19,7 @@ static struct blob *pack(response_encoder *encode, const struct wire_response *r
     return frame;
 }
 
-void question_answer(struct control *c, struct letter *letter, struct wire_response *res)
+void question_answer(struct cluster *c, struct letter *letter, struct wire_response *res)
 {
     uint32_t worker = letter->from;
 
@@ -27,12 +27,12 @@ void question_answer(struct control *c, struct letter *letter, struct wire_respo
     res->id = letter->u.question.id;
     res->ring_epoch = c->ring ? ring_epoch(c->ring) : 0;
     letter->type = LETTER_ANSWER;
-    letter->from = c->loop.index;
+    letter->from = c->loop->index;
     letter->u.question.frame = pack(letter->u.question.encode, res);
     loop_post_one(&c->node->workers[worker]->loop, letter);
 }
 
-void question_refuse(struct control *c, struct letter *letter, int error, struct slice text)
+void question_refuse(struct cluster *c, struct letter *letter, int error, struct slice text)
 {
     int code = error < 0 ? -error : error;
     struct wire_response res = {.error = {.code = code,

@@ -10,8 +10,7 @@
 #include "server/edge/control/caller.h"
 #include "proto/err.h"
 #include "server/core/value/ring.h"
-#include "server/edge/control/control.h"
-#include "server/edge/control/dispatch.h"
+#include "server/edge/control/cluster.h"
 #include "server/edge/control/levels.h"
 #include "server/edge/worker/worker_loop.h"
 #include <assert.h>
@@ -39,27 +38,27 @@ static void move(struct caller *caller, enum belonging_role role)
 
 static void send_reply(struct caller *caller, int error)
 {
-    control_say_hello(caller->control, &caller->conn, caller->node, PEER_HELLO_REPLY, error);
+    control_say_hello(caller->cluster, &caller->conn, caller->node, PEER_HELLO_REPLY, error);
 }
 
 /* Once for each connection. */
 static void tell_refused(struct caller *caller, const char *why)
 {
-    struct node *n = caller->control->node;
+    struct node *n = caller->cluster->node;
     char from[ADDRESS_TEXT_BYTES];
 
     if (caller->told_refused)
         return;
     caller->told_refused = true;
     link_guard_audit(n, &caller->conn, why, from);
-    if (link_guard_is_due(&caller->control->guard, loop_now_ms(caller->conn.loop), why))
+    if (link_guard_is_due(&caller->cluster->guard, loop_now_ms(caller->conn.loop), why))
         log_warn(&n->log, "refused a link at the peer address", "from=%s why=%s", from,
                  LOG_SENTENCE(why));
 }
 
 /* ---- the hello ----------------------------------------------------------------------------- */
 
-static bool has_room_for_candidate(const struct control *c)
+static bool has_room_for_candidate(const struct cluster *c)
 {
     uint32_t n_handles = directory_n(c->node->directory);
     enum belonging_room room = belonging_room(control_links_n_outside(&c->links), n_handles);
@@ -72,7 +71,7 @@ static bool has_room_for_candidate(const struct control *c)
 }
 
 /* The handle of a member or a candidate; DIRECTORY_NONE if there is no room for it. */
-static uint32_t handle_of(const struct control *c, const struct wire_id *id,
+static uint32_t handle_of(const struct cluster *c, const struct wire_id *id,
                           enum belonging_role role)
 {
     struct directory *d = c->node->directory;
@@ -89,7 +88,7 @@ static uint32_t handle_of(const struct control *c, const struct wire_id *id,
 static int check_hello(struct caller *caller, const struct wire_hello *hello,
                        enum belonging_role *ret_role)
 {
-    struct control *c = caller->control;
+    struct cluster *c = caller->cluster;
     struct belonging_self self = control_identity(c);
     struct belonging_verdict verdict = belonging_check_hello(&self, hello);
 
@@ -114,7 +113,7 @@ static int check_hello(struct caller *caller, const struct wire_hello *hello,
 }
 
 /* The operator can do nothing about this refusal, or levels_foreign has logged it. */
-static bool needs_no_warning(const struct control *c, const struct wire_hello *hello, int error)
+static bool needs_no_warning(const struct cluster *c, const struct wire_hello *hello, int error)
 {
     struct belonging_self self = control_identity(c);
 
@@ -127,7 +126,7 @@ static bool needs_no_warning(const struct control *c, const struct wire_hello *h
 static bool is_proven(struct caller *caller, const struct wire_peer *msg)
 {
     char why[TLS_WHY_BYTES];
-    int error = control_check_proof(caller->control, &caller->conn, msg, why);
+    int error = control_check_proof(caller->cluster, &caller->conn, msg, why);
 
     if (!error)
         return true;
@@ -139,7 +138,7 @@ static bool is_proven(struct caller *caller, const struct wire_peer *msg)
 
 static enum conn_verdict recv_hello(struct caller *caller, const struct wire_hello *hello)
 {
-    struct control *c = caller->control;
+    struct cluster *c = caller->cluster;
     enum belonging_role role = BELONGING_STRANGER;
     int error = check_hello(caller, hello, &role);
 
@@ -162,7 +161,7 @@ static enum conn_verdict recv_hello(struct caller *caller, const struct wire_hel
         caller->worker_to = hello->worker_to % c->node->n_workers;
         return CONN_MOVE;
     }
-    caller->conn.must_ms = loop_now_ms(&c->loop) +
+    caller->conn.must_ms = loop_now_ms(c->loop) +
                            (caller->state == CALLER_STRANGER ? CALLER_STRANGER_MS : CALLER_IDLE_MS);
     send_reply(caller, 0);
     if (role == BELONGING_GOSSIP)
@@ -173,7 +172,7 @@ static enum conn_verdict recv_hello(struct caller *caller, const struct wire_hel
 static void on_move(struct conn *conn, struct slice unread)
 {
     struct caller *caller = (struct caller *)conn;
-    struct control *c = caller->control;
+    struct cluster *c = caller->cluster;
     struct letter *letter = conn_move_out(conn, unread);
 
     if (!letter) { /* the other side dials again */
@@ -202,7 +201,7 @@ static enum conn_verdict on_frame(struct conn *conn, struct slice body)
     if (rc == 0 && caller->state == CALLER_NEW && msg.type == PEER_HELLO)
         return is_proven(caller, &msg) ? recv_hello(caller, &msg.u.hello) : CONN_NEXT;
     if (rc == -ERR_LEVEL && caller->state == CALLER_GOSSIP)
-        levels_die(caller->control, 0);
+        levels_die(caller->cluster, 0);
     if (rc < 0 || caller->state == CALLER_NEW) {
         log_warn(conn->loop->log, "somebody who is no node came to the peer address", "error=%s",
                  err_name(rc ? rc : ERR_BAD_REQUEST));
@@ -212,15 +211,15 @@ static enum conn_verdict on_frame(struct conn *conn, struct slice body)
     if (caller->state != CALLER_STRANGER)
         conn->must_ms = loop_now_ms(conn->loop) + CALLER_IDLE_MS;
     if (msg.type == PEER_FORM && msg.u.form)
-        form_driver_recv(&caller->control->form, caller, msg.u.form);
+        form_driver_recv(&caller->cluster->form, caller, msg.u.form);
     if (msg.type == PEER_GOSSIP && caller->state == CALLER_GOSSIP) {
         conn->must_ms = 0; /* no idle time-out: a break must mean that the node is gone */
-        control_links_heard(&caller->control->links, conn, caller->node, caller->boot);
+        control_links_heard(&caller->cluster->links, conn, caller->node, caller->boot);
     }
     if (caller->state == CALLER_GOSSIP)
-        dispatch_message(caller->control, conn, caller->node, &msg);
+        caller->cluster->links.hooks->on_message(caller->cluster, conn, caller->node, &msg);
     else if (msg.type == PEER_RING_ASK) /* perhaps a removed member that does not know yet */
-        membership_driver_recv_ring_ask(&caller->control->membership, conn, DIRECTORY_NONE,
+        membership_driver_recv_ring_ask(&caller->cluster->membership, conn, DIRECTORY_NONE,
                                         &caller->node_id, &msg);
     if (caller->state == CALLER_STRANGER && msg.type != PEER_GOSSIP)
         conn_finish(conn); /* it has its answer; gossip is no question */
@@ -247,7 +246,7 @@ static void on_closed(struct conn *c)
     if (c->error == -ERR_TLS)
         tell_refused(caller, conn_why(c));
     if (caller->state == CALLER_GOSSIP)
-        control_links_closed(&caller->control->links, c, caller->node);
+        control_links_closed(&caller->cluster->links, c, caller->node);
     free(caller);
 }
 
@@ -259,9 +258,9 @@ static const struct conn_handler handler = {.on_frame = on_frame,
                                             .peer = true};
 
 /* At most one line a second, so that a flood of connections does not fill the disk. */
-static void log_too_many(struct control *c)
+static void log_too_many(struct cluster *c)
 {
-    uint64_t now_ms = loop_now_ms(&c->loop);
+    uint64_t now_ms = loop_now_ms(c->loop);
 
     c->n_refused++;
     if (c->refused_told_ms && now_ms - c->refused_told_ms < 1000)
@@ -272,9 +271,9 @@ static void log_too_many(struct control *c)
 }
 
 /* Closes the oldest caller without a hello. The loop's list is in order of arrival. */
-static bool make_room(struct control *c)
+static bool make_room(struct cluster *c)
 {
-    for (struct list *at = c->loop.conns.next; at != &c->loop.conns; at = at->next) {
+    for (struct list *at = c->loop->conns.next; at != &c->loop->conns; at = at->next) {
         struct conn *conn = list_entry(at, struct conn, all);
 
         if (conn->handler == &handler && conn->state == CONN_OPEN &&
@@ -286,10 +285,10 @@ static bool make_room(struct control *c)
     return false;
 }
 
-void caller_accept(void *control, int fd)
+void caller_accept(void *cluster, int fd)
 {
-    struct control *c = control;
-    bool full = c->loop.n_conns >= CALLERS_MAX;
+    struct cluster *c = cluster;
+    bool full = c->loop->n_conns >= CALLERS_MAX;
     struct conn_policy policy = link_guard_policy(c->node);
     struct caller *caller = NULL;
 
@@ -301,10 +300,10 @@ void caller_accept(void *control, int fd)
         close(fd);
         return;
     }
-    caller->control = c;
-    if (conn_accept(&caller->conn, &c->loop, &handler, fd, &policy) < 0) {
+    caller->cluster = c;
+    if (conn_accept(&caller->conn, c->loop, &handler, fd, &policy) < 0) {
         free(caller);
         return;
     }
-    caller->conn.must_ms = loop_now_ms(&c->loop) + CALLER_HELLO_MS;
+    caller->conn.must_ms = loop_now_ms(c->loop) + CALLER_HELLO_MS;
 }

@@ -4,7 +4,7 @@
 
 #include "server/edge/loop/conn.h"
 
-struct control;
+struct cluster;
 
 /* Time-out for the hello, and the largest frame accepted before it. */
 #define CALLER_HELLO_MS 3000u
@@ -27,7 +27,7 @@ enum caller_state {
 
 struct caller {
     struct conn conn; /* first */
-    struct control *control;
+    struct cluster *cluster;
     enum caller_state state;
     struct wire_id node_id;
     uint32_t node;                   /* WORKER, GOSSIP: its handle */
@@ -37,6 +37,6 @@ struct caller {
 };
 
 /* The callback of the peer listener. Takes the socket. */
-void caller_accept(void *control, int fd);
+void caller_accept(void *cluster, int fd);
 
 #endif

@@ -11,7 +11,7 @@
 #include "server/core/access/rights.h"
 #include "server/core/placement/cuts.h"
 #include "server/core/value/switches.h"
-#include "server/edge/control/control.h"
+#include "server/edge/control/cluster.h"
 #include "server/edge/security/audit.h"
 
 #include <inttypes.h>
@@ -46,7 +46,7 @@ static void say_word(struct words *w, const char *before, struct slice bytes)
 
 /* ---- the cluster --------------------------------------------------------------------------- */
 
-static void say_plan(struct words *w, const struct control *c, const struct wire_plan_request *plan)
+static void say_plan(struct words *w, const struct cluster *c, const struct wire_plan_request *plan)
 {
     static const char *const verbs[] = {[CHANGE_ADD] = " add ",
                                         [CHANGE_DRAIN] = " drain ",
@@ -171,7 +171,7 @@ static void say_bucket(struct words *w, const struct wire_bucket_request *req)
     say_policy(w, policy_of(&req->bucket), req->sets);
 }
 
-static void say_index(struct words *w, const struct control *c,
+static void say_index(struct words *w, const struct cluster *c,
                       const struct wire_index_request *req)
 {
     static const char *const verbs[] = {[INDEX_CREATE] = "index create ",
@@ -195,7 +195,7 @@ static void say_index(struct words *w, const struct control *c,
         say_word(w, " path ", slice_str(path_print(req->path, true, path)));
 }
 
-static void say_limit(struct words *w, const struct control *c,
+static void say_limit(struct words *w, const struct cluster *c,
                       const struct wire_limits_request *req)
 {
     const struct wire_limit *l = &req->limit;
@@ -277,7 +277,7 @@ static void say_access(struct words *w, const struct wire_access_request *req)
 }
 
 /* Names the node that the token is for, if the token is known. */
-static void say_join(struct words *w, const struct control *c, const struct wire_join_request *req,
+static void say_join(struct words *w, const struct cluster *c, const struct wire_join_request *req,
                      struct arena *arena)
 {
     const struct wire_join_token *token = NULL;
@@ -295,7 +295,7 @@ static void say_join(struct words *w, const struct control *c, const struct wire
 /* ---- entries ------------------------------------------------------------------------------- */
 
 /* An operation without words of its own is named by its label. */
-static void say_change(struct words *w, const struct control *c, const struct wire_request *req,
+static void say_change(struct words *w, const struct cluster *c, const struct wire_request *req,
                        struct arena *arena)
 {
     if (req->op == OP_PLAN)
@@ -319,7 +319,7 @@ static void say_change(struct words *w, const struct control *c, const struct wi
 }
 
 /* Says nothing if the request only looks, at anything but the hashes of passwords. */
-static void say_request(struct words *w, const struct control *c, struct slice body)
+static void say_request(struct words *w, const struct cluster *c, struct slice body)
 {
     struct wire_request req;
     struct arena arena;
@@ -334,7 +334,7 @@ static void say_request(struct words *w, const struct control *c, struct slice b
     arena_deinit(&arena);
 }
 
-void change_audit_words(const struct control *c, const struct letter *letter, char *ret,
+void change_audit_words(const struct cluster *c, const struct letter *letter, char *ret,
                         size_t size)
 {
     struct words w = {0};
@@ -343,7 +343,7 @@ void change_audit_words(const struct control *c, const struct letter *letter, ch
     chars_copy(ret, size, slice_str(w.text));
 }
 
-void change_audit(const struct control *c, const struct letter *letter,
+void change_audit(const struct cluster *c, const struct letter *letter,
                   const struct wire_response *res)
 {
     const struct wire_error *error = &res->error;
@@ -365,7 +365,7 @@ void change_audit(const struct control *c, const struct letter *letter,
                                       .why = error->code ? why.text : NULL});
 }
 
-void change_audit_unanswered(const struct control *c, const struct letter *letter)
+void change_audit_unanswered(const struct cluster *c, const struct letter *letter)
 {
     struct wire_response res = {
         .error = {.code = ERR_UNKNOWN_OUTCOME, .text = slice_str("the node has stopped")}};

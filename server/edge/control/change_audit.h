@@ -6,16 +6,16 @@
 
 #include "proto/wire.h"
 
-struct control;
+struct cluster;
 struct letter;
 
 /* The letter is a question, and `res` is about to answer it. */
-void change_audit(const struct control *c, const struct letter *letter,
+void change_audit(const struct cluster *c, const struct letter *letter,
                   const struct wire_response *res);
 /* The node stops before it knows the outcome. */
-void change_audit_unanswered(const struct control *c, const struct letter *letter);
+void change_audit_unanswered(const struct cluster *c, const struct letter *letter);
 /* Writes the words that an entry has for the request, cut to fit. */
-void change_audit_words(const struct control *c, const struct letter *letter, char *ret,
+void change_audit_words(const struct cluster *c, const struct letter *letter, char *ret,
                         size_t size);
 
 #endif

@@ -31,6 +31,7 @@
 #include "server/edge/process/signals.h"
 #include "server/edge/worker/worker_loop.h"
 #include <inttypes.h>
+#include <stddef.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -64,7 +65,8 @@ static bool settle_self(struct control *c, struct wire_member *self)
     if (!slice_equal(self->name, slice_str(n->disk.name)))
         log_warn(&n->log, "the ring has another name for this node, which stands",
                  "ring=%s name=%s", LOG_SLICE(self->name), LOG_STR(n->disk.name));
-    if (!c->decided && n->config.zone[0] && !slice_equal(self->zone, slice_str(n->config.zone)))
+    if (!c->cluster.decided && n->config.zone[0] &&
+        !slice_equal(self->zone, slice_str(n->config.zone)))
         log_warn(&n->log, "the ring has another zone for this node, which stands",
                  "ring=%s zone=%s", LOG_SLICE(self->zone), LOG_STR(n->config.zone));
     self->client_address = slice_str(n->client_text);
@@ -127,8 +129,8 @@ static void retire(struct control *c, const struct wire_ring *wire)
 
     if (disk_set_retired(&n->disk, why) < 0)
         log_die("%s.", why);
-    if (!c->ring)
-        control_die_removed(c, wire);
+    if (!c->cluster.ring)
+        control_die_removed(&c->cluster, wire);
     log_warn(&n->log, "removed from the cluster; this node can be switched off",
              "cluster=%s epoch=%" PRIu64 " data=%s", LOG_ID(&wire->cluster_id), wire->epoch,
              LOG_STR(n->disk.dir));
@@ -156,28 +158,28 @@ static void spread(struct control *c)
 {
     int rc;
 
-    lineage_driver_set_ring(&c->lineage, c);
-    if (c->serving && gate_shelf_put(&c->node->gates, c->ring) < 0)
+    lineage_driver_set_ring(&c->cluster.lineage, &c->cluster);
+    if (c->cluster.serving && gate_shelf_put(&c->node->gates, c->cluster.ring) < 0)
         log_die("out of memory.");
-    rate_driver_set_ring(c);
-    if (c->serving)
-        publish(c, c->ring);
-    if (membership_driver_set_ring(&c->membership, c) < 0)
+    rate_driver_set_ring(&c->usage);
+    if (c->cluster.serving)
+        publish(c, c->cluster.ring);
+    if (membership_driver_set_ring(&c->cluster.membership, &c->cluster) < 0)
         log_die("out of memory.");
-    lineage_driver_ask(c);
-    cut_off_driver_look(&c->cut_off, c);
-    rc = register_driver_set_ring(&c->ring_register, c);
+    lineage_driver_ask(&c->cluster);
+    cut_off_driver_look(&c->cluster.cut_off, &c->cluster);
+    rc = register_driver_set_ring(&c->cluster.ring_register, &c->cluster);
     if (rc < 0)
         log_die("what %s holds of the register cannot be used: %s.", c->node->disk.dir,
                 err_text(rc));
-    if (c->serving && rebalancer_driver_set_ring(&c->rebalancer, c) < 0)
+    if (c->cluster.serving && rebalancer_driver_set_ring(&c->admin.rebalancer, &c->cluster) < 0)
         log_die("out of memory.");
 }
 
 void control_set_ring(struct control *c, const struct wire_ring *wire)
 {
     struct ring *decided = NULL, *ring = NULL;
-    bool first = !c->serving, named;
+    bool first = !c->cluster.serving, named;
     struct node *n = c->node;
     int rc = make_rings(c, wire, &decided, &ring);
 
@@ -186,7 +188,7 @@ void control_set_ring(struct control *c, const struct wire_ring *wire)
     named = ring_member_of(ring, &n->disk.node_id) >= 0;
     settle_cluster(c, wire, named);
     if (!named && !n->disk.candidate) {
-        if (c->serving) /* the workers' requests then end at once, not at their deadlines */
+        if (c->cluster.serving) /* the workers' requests then end at once, not at their deadlines */
             publish(c, ring);
         ring_unref(ring);
         ring_unref(decided);
@@ -196,24 +198,25 @@ void control_set_ring(struct control *c, const struct wire_ring *wire)
     rc = access_shelf_put(&n->access, wire->access); /* before any worker has the ring's epoch */
     if (rc < 0)
         log_die("the users in %s cannot be used: %s.", n->disk.dir, err_text(rc));
-    if (!n->tls && wire->access.len > 0 && !(c->decided && ring_wire(c->decided)->access.len > 0))
+    if (!n->tls && wire->access.len > 0 &&
+        !(c->cluster.decided && ring_wire(c->cluster.decided)->access.len > 0))
         log_warn(&n->log,
                  "the cluster has users, but this node has no TLS and asks nobody to log in",
                  "advice=%s", LOG_STR("start it with --tls DIR"));
     if (!first)
-        bucket_log_changes(&n->log, ring_wire(c->decided), wire);
-    ring_unref(c->ring);
-    ring_unref(c->decided);
-    c->ring = ring;
-    traffic_set_ring(c);
-    c->decided = decided;
-    c->serving = named;
+        bucket_log_changes(&n->log, ring_wire(c->cluster.decided), wire);
+    ring_unref(c->cluster.ring);
+    ring_unref(c->cluster.decided);
+    c->cluster.ring = ring;
+    traffic_set_ring(&c->usage);
+    c->cluster.decided = decided;
+    c->cluster.serving = named;
     if (n->store->ops->know_tokens)
         n->store->ops->know_tokens(n->store, &wire->space);
     if (store_indexes_define(n->store, wire) < 0)
         log_die("out of memory while taking over the indexes of the ring.");
     spread(c);
-    quotas_set_ring(c);
+    quotas_set_ring(&c->usage);
     if (named)
         log_serving(n, wire, first);
     else
@@ -236,19 +239,19 @@ static void tell_workers(struct control *c, enum letter_type type)
 
 static void close_all(struct control *c)
 {
-    if (c->closing)
+    if (c->cluster.closing)
         return;
-    c->closing = true;
+    c->cluster.closing = true;
     tell_workers(c, LETTER_CLOSE);
     for (uint32_t i = 0; i < c->node->n_workers; i++)
         worker_loop_join(c->node->workers[i]);
-    form_driver_stop(&c->form);
-    membership_driver_close(&c->membership);
-    lineage_driver_close(&c->lineage, c);
-    control_links_close(&c->links);
-    register_driver_close(&c->ring_register);
-    rebalancer_driver_close(&c->rebalancer);
-    ring_keeper_close(&c->keeper);
+    form_driver_stop(&c->cluster.form);
+    membership_driver_close(&c->cluster.membership);
+    lineage_driver_close(&c->cluster.lineage, &c->cluster);
+    control_links_close(&c->cluster.links);
+    register_driver_close(&c->cluster.ring_register);
+    rebalancer_driver_close(&c->admin.rebalancer);
+    ring_keeper_close(&c->cluster.keeper);
     loop_resolve_cancel(&c->loop.uv);
     loop_close_all(&c->loop);
 }
@@ -268,9 +271,9 @@ static void next_stop_step(struct control *c)
 static void take_filling(struct control *c, const struct letter *letter)
 {
     if (letter->u.filling.pause_us)
-        load_pause(&c->load, letter->u.filling.pause_us);
-    load_damaged(&c->load, letter->u.filling.filling.incarnation, letter->u.filling.damaged);
-    rebalancer_driver_filling(&c->rebalancer, &letter->u.filling.filling);
+        load_pause(&c->usage.load, letter->u.filling.pause_us);
+    load_damaged(&c->usage.load, letter->u.filling.filling.incarnation, letter->u.filling.damaged);
+    rebalancer_driver_filling(&c->admin.rebalancer, &letter->u.filling.filling);
 }
 
 static void reap(struct control *c)
@@ -282,10 +285,10 @@ static void reap(struct control *c)
     do {
         n = s->ops->reap(s, c->loop.index, done, CONTROL_REAP_MAX);
         for (size_t i = 0; i < n; i++) {
-            form_driver_synced(&c->form, &done[i]);
-            ring_keeper_synced(&c->keeper, c, &done[i]);
-            register_driver_synced(&c->ring_register, &done[i]);
-            lineage_driver_synced(c, &done[i]);
+            form_driver_synced(&c->cluster.form, &done[i]);
+            ring_keeper_synced(&c->cluster.keeper, &c->cluster, &done[i]);
+            register_driver_synced(&c->cluster.ring_register, &done[i]);
+            lineage_driver_synced(&c->cluster, &done[i]);
         }
     } while (n == CONTROL_REAP_MAX);
 }
@@ -300,29 +303,29 @@ static void on_woken(struct loop *l)
     while (!list_empty(&letters)) {
         struct letter *letter = letters_pop(&letters);
         if (letter->type == LETTER_QUESTION) {
-            question_take(c, letter);
+            question_take(&c->admin, letter);
             continue;
         }
         if (letter->type == LETTER_FILLING)
             take_filling(c, letter);
         if (letter->type == LETTER_CLIENTS)
-            activity_recv_clients(c, letter);
+            activity_recv_clients(&c->admin, letter);
         if (letter->type == LETTER_SAMPLE)
-            activity_recv_sample(c, letter);
+            activity_recv_sample(&c->admin, letter);
         if (letter->type == LETTER_STOCK)
-            holdings_take(&c->holdings, letter);
+            holdings_take(&c->usage.holdings, letter);
         if (letter->type == LETTER_CENSUS)
-            quotas_counted(c, letter);
+            quotas_counted(&c->usage, letter);
         if (letter->type == LETTER_SHEET)
-            traffic_take(c, letter->from, letter->u.sheet);
+            traffic_take(&c->usage, letter->from, letter->u.sheet);
         c->n_idle += letter->type == LETTER_IDLE;
         letter_free(letter);
     }
     reap(c);
-    rate_driver_woken(c);
+    rate_driver_woken(&c->usage);
     scrub_woken(&c->scrub);
-    question_next(c);
-    access_orders_go_on(&c->access_orders, c);
+    question_next(&c->admin);
+    access_orders_go_on(&c->admin.access_orders, &c->admin);
     if (c->n_idle == c->node->n_workers)
         next_stop_step(c);
 }
@@ -346,12 +349,12 @@ static void on_stop_timeout(uv_timer_t *timer)
 
 void control_stop(struct control *c)
 {
-    if (c->stopping)
+    if (c->cluster.stopping)
         return;
-    c->stopping = true;
+    c->cluster.stopping = true;
     listener_stop(&c->listener);
-    form_driver_stop(&c->form);
-    membership_driver_stop(&c->membership);
+    form_driver_stop(&c->cluster.form);
+    membership_driver_stop(&c->cluster.membership);
     scrub_stop(&c->scrub);
     tell_workers(c, LETTER_STOP);
     uv_timer_start(&c->stop_timer, on_stop_timeout, c->node->config.stop_ms, 0);
@@ -361,7 +364,7 @@ static void on_signal(uv_signal_t *handle, int signum)
 {
     struct control *c = handle->data;
 
-    if (c->stopping) {
+    if (c->cluster.stopping) {
         close_all(c);
         return;
     }
@@ -378,50 +381,85 @@ static void on_other_signal(uv_poll_t *poll, int status, int events)
 
 /* ---- how the parts report upward ------------------------------------------------------------ */
 
-static void on_ring_durable(struct control *c, const struct wire_ring *ring, bool ours)
+static struct control *control_of(struct cluster *c)
 {
-    control_set_ring(c, ring);
+    return (struct control *)((char *)c - offsetof(struct control, cluster));
+}
+
+static void on_formed(struct cluster *c, const struct wire_ring *ring)
+{
+    control_set_ring(control_of(c), ring);
+}
+
+static void on_message(struct cluster *c, struct conn *conn, uint32_t node,
+                       const struct wire_peer *msg)
+{
+    dispatch_message(control_of(c), conn, node, msg);
+}
+
+static void on_ring_durable(struct cluster *c, const struct wire_ring *ring, bool ours)
+{
+    control_set_ring(control_of(c), ring);
     if (ours)
         ring_transfer_announce(c);
     if (c->form.joining)
         form_driver_stop(&c->form); /* this node is a candidate now */
 }
 
-static void on_ring_lost(struct control *c)
+static void on_ring_lost(struct cluster *c)
 {
     membership_driver_ring_lost(&c->membership);
     form_driver_ring_lost(&c->form);
 }
 
-static void on_keeper_idle(struct control *c)
+static void on_keeper_idle(struct cluster *c)
 {
-    admin_ring_kept(&c->admin, c);
+    admin_ring_kept(&control_of(c)->admin);
 }
 
-static void on_link_up(struct control *c, const struct control_peer *p,
+static void on_link_up(struct cluster *c, const struct control_peer *p,
                        const struct wire_hello *hello)
 {
     membership_driver_link_up(c, p, hello);
     lineage_driver_link_up(c, p);
 }
 
-static void on_node_state(struct control *c, uint32_t node, const struct membership_view *view)
+static void on_node_state(struct cluster *c, uint32_t node, const struct membership_view *view)
 {
-    rebalancer_driver_seen(&c->rebalancer, node, view);
+    rebalancer_driver_seen(&control_of(c)->admin.rebalancer, node, view);
 }
 
-static void on_membership_tick(struct control *c)
+static void on_membership_tick(struct cluster *c)
 {
-    rebalancer_driver_look(&c->rebalancer); /* for the rings that members serve */
-    admin_look(&c->admin, c);
-    access_orders_go_on(&c->access_orders, c);
+    struct admin *admin = &control_of(c)->admin;
+
+    rebalancer_driver_look(&admin->rebalancer); /* for the rings that members serve */
+    admin_look(admin);
+    access_orders_go_on(&admin->access_orders, admin);
     cut_off_driver_look(&c->cut_off, c);
 }
 
-static void on_order_done(struct control *c, const struct rebalancer_effect *done)
+static void on_order_done(struct cluster *c, const struct rebalancer_effect *done)
 {
-    admin_ordered(&c->admin, c, done);
-    access_orders_done(&c->access_orders, c, done);
+    struct admin *admin = &control_of(c)->admin;
+
+    admin_ordered(admin, done);
+    access_orders_done(&admin->access_orders, c, done);
+}
+
+static void on_sized(struct usage_tracker *u, const struct sizes *sizes)
+{
+    admin_sized(&control_of(u->cluster)->admin, sizes);
+}
+
+static void on_round(struct usage_tracker *u, const struct sizes *sizes)
+{
+    rebalancer_driver_sizes(&control_of(u->cluster)->admin.rebalancer, sizes);
+}
+
+static void on_reached(struct usage_tracker *u, const struct wire_reached *workers)
+{
+    rebalancer_driver_workers(&control_of(u->cluster)->admin.rebalancer, workers);
 }
 
 /* A part calls only the parts below it (README.md). Every call upward is one of these hooks. */
@@ -431,20 +469,26 @@ static void connect_parts(struct control *c)
                                                      .on_dialled = lineage_driver_dialled,
                                                      .is_copy = lineage_driver_is_copy,
                                                      .on_down = membership_driver_link_down,
-                                                     .on_message = dispatch_message};
+                                                     .on_message = on_message};
     static const struct ring_keeper_hooks keeper = {
         .on_durable = on_ring_durable, .on_lost = on_ring_lost, .on_idle = on_keeper_idle};
     static const struct membership_driver_hooks membership = {.on_state = on_node_state,
                                                               .on_tick = on_membership_tick};
 
-    control_links_init(&c->links, c, &links);
-    c->keeper.hooks = &keeper;
-    c->membership.hooks = &membership;
-    c->rebalancer.on_done = on_order_done;
-    c->sizes.on_sized = admin_sized;
-    c->sizes.on_round = rebalancer_driver_sizes;
-    c->sizes.on_reached = rebalancer_driver_workers;
-    c->form.on_formed = control_set_ring;
+    c->cluster.node = c->usage.node = c->admin.node = c->node;
+    c->cluster.loop = c->usage.loop = c->admin.loop = &c->loop;
+    c->usage.cluster = c->admin.cluster = &c->cluster;
+    c->admin.usage = c->admin.rebalancer.usage = &c->usage;
+    c->cluster.own_load = &c->usage.load.now;
+
+    control_links_init(&c->cluster.links, &c->cluster, &links);
+    c->cluster.keeper.hooks = &keeper;
+    c->cluster.membership.hooks = &membership;
+    c->admin.rebalancer.on_done = on_order_done;
+    c->usage.sizes.on_sized = on_sized;
+    c->usage.sizes.on_round = on_round;
+    c->usage.sizes.on_reached = on_reached;
+    c->cluster.form.on_formed = on_formed;
 }
 
 /* ---- life ---------------------------------------------------------------------------------- */
@@ -455,7 +499,7 @@ int control_start(struct control *c, const struct listener_fds *peers)
     int rc;
 
     uv_update_time(&l->uv); /* opening the store may have taken seconds */
-    rc = listener_start(&c->listener, l, peers, caller_accept, c);
+    rc = listener_start(&c->listener, l, peers, caller_accept, &c->cluster);
     if (rc < 0)
         return rc;
     c->signals_fd = signals_open();
@@ -468,10 +512,10 @@ int control_start(struct control *c, const struct listener_fds *peers)
     uv_poll_start(&c->signals, UV_READABLE, on_other_signal);
     uv_signal_start(&c->term, on_signal, SIGTERM);
     uv_signal_start(&c->interrupt, on_signal, SIGINT);
-    load_start(&c->load, c);
+    load_start(&c->usage.load, &c->usage);
     scrub_start(&c->scrub, c);
     tls_watch_start(&c->tls_watch, l, c->node);
-    link_guard_start(&c->guard, l, c->node);
+    link_guard_start(&c->cluster.guard, l, c->node);
     return 0;
 }
 
@@ -483,31 +527,31 @@ int control_init(struct control *c)
                                  .stall_ms = n->config.stall_ms,
                                  .memory_bytes = node_loop_bytes(n)};
     c->signals_fd = -1;
-    list_init(&c->questions);
+    list_init(&c->admin.questions);
     connect_parts(c);
     return loop_init(&c->loop, n->n_workers, &hooks, &limits, &n->log);
 }
 
 void control_deinit(struct control *c)
 {
-    form_driver_deinit(&c->form);
-    membership_driver_deinit(&c->membership);
-    control_links_deinit(&c->links);
-    ring_keeper_deinit(&c->keeper);
-    ring_shelf_deinit(&c->shelf);
-    register_driver_deinit(&c->ring_register);
-    rebalancer_driver_deinit(&c->rebalancer);
-    admin_deinit(&c->admin, c);
-    sizes_deinit(c);
-    activity_deinit(c);
-    holdings_deinit(&c->holdings);
-    quotas_deinit(&c->quotas);
-    uses_deinit(&c->uses);
-    access_orders_deinit(&c->access_orders, c);
-    traffic_deinit(&c->traffic);
-    letters_free(&c->questions);
-    ring_unref(c->ring);
-    ring_unref(c->decided);
+    form_driver_deinit(&c->cluster.form);
+    membership_driver_deinit(&c->cluster.membership);
+    control_links_deinit(&c->cluster.links);
+    ring_keeper_deinit(&c->cluster.keeper);
+    ring_shelf_deinit(&c->cluster.shelf);
+    register_driver_deinit(&c->cluster.ring_register);
+    rebalancer_driver_deinit(&c->admin.rebalancer);
+    admin_deinit(&c->admin);
+    sizes_deinit(&c->usage);
+    activity_deinit(&c->admin);
+    holdings_deinit(&c->usage.holdings);
+    quotas_deinit(&c->usage.quotas);
+    uses_deinit(&c->usage.uses);
+    access_orders_deinit(&c->admin.access_orders, &c->cluster);
+    traffic_deinit(&c->usage.traffic);
+    letters_free(&c->admin.questions);
+    ring_unref(c->cluster.ring);
+    ring_unref(c->cluster.decided);
     if (c->signals_fd >= 0)
         close(c->signals_fd);
     loop_deinit(&c->loop);

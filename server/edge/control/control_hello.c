@@ -1,5 +1,5 @@
-/* control_hello: who this node is, and the first messages on a control link. See control.h. */
-#include "server/edge/control/control.h"
+/* control_hello: who this node is, and the first messages on a control link. See cluster.h. */
+#include "server/edge/control/cluster.h"
 
 void control_send(struct conn *conn, const struct wire_peer *msg)
 {
@@ -9,7 +9,7 @@ void control_send(struct conn *conn, const struct wire_peer *msg)
         conn_sent(conn);
 }
 
-void control_self(const struct control *c, struct wire_member *ret)
+void control_self(const struct cluster *c, struct wire_member *ret)
 {
     const struct node *n = c->node;
     *ret = (struct wire_member){.id = n->disk.node_id,
@@ -20,7 +20,7 @@ void control_self(const struct control *c, struct wire_member *ret)
                                 .weight = n->config.weight};
 }
 
-struct belonging_self control_identity(const struct control *c)
+struct belonging_self control_identity(const struct cluster *c)
 {
     const struct disk *d = &c->node->disk;
 
@@ -35,7 +35,7 @@ struct belonging_self control_identity(const struct control *c)
                                    .certified_cluster = c->node->certified_cluster};
 }
 
-int control_check_proof(const struct control *c, const struct conn *conn,
+int control_check_proof(const struct cluster *c, const struct conn *conn,
                         const struct wire_peer *msg, char why[TLS_WHY_BYTES])
 {
     struct belonging_self self = control_identity(c);
@@ -46,7 +46,7 @@ int control_check_proof(const struct control *c, const struct conn *conn,
     return link_guard_check(c->node, &self, conn, msg, slice_str(known ? known->name : ""), why);
 }
 
-void control_say_hello(const struct control *c, struct conn *conn, uint32_t node,
+void control_say_hello(const struct cluster *c, struct conn *conn, uint32_t node,
                        enum wire_peer_type type, int error)
 {
     struct wire_peer msg = {.type = type, .error = error};
@@ -59,7 +59,7 @@ void control_say_hello(const struct control *c, struct conn *conn, uint32_t node
     control_send(conn, &msg);
 }
 
-void control_ask_ring(const struct control *c, struct conn *conn)
+void control_ask_ring(const struct cluster *c, struct conn *conn)
 {
     struct wire_peer ask = {.type = PEER_RING_ASK,
                             .ring_epoch = c->decided ? ring_epoch(c->decided) : 0};

@@ -17,7 +17,7 @@
 #include "proto/err.h"
 #include "proto/level.h"
 #include "server/core/membership/verdict.h"
-#include "server/edge/control/control.h"
+#include "server/edge/control/cluster.h"
 #include "server/edge/control/levels.h"
 #include "server/edge/loop/loop_resolve.h"
 
@@ -35,7 +35,7 @@ struct control_link {
 
 static uint64_t now_ms(const struct control_links *l)
 {
-    return loop_now_ms(&l->control->loop);
+    return loop_now_ms(l->cluster->loop);
 }
 
 static void set_name(struct control_peer *p, struct slice name)
@@ -51,7 +51,7 @@ static void drop_waiting(struct control_peer *p)
 
 static void back_off(struct control_links *l, struct control_peer *p)
 {
-    backoff_failed(&p->backoff, now_ms(l), &l->control->loop.prng, CONTROL_LINK_BACKOFF_MIN_MS,
+    backoff_failed(&p->backoff, now_ms(l), &l->cluster->loop->prng, CONTROL_LINK_BACKOFF_MIN_MS,
                    CONTROL_LINK_BACKOFF_MAX_MS);
     drop_waiting(p);
 }
@@ -59,7 +59,7 @@ static void back_off(struct control_links *l, struct control_peer *p)
 static void report_down(struct control_links *l, const struct control_peer *p)
 {
     if (!p->accepted && !p->dialled)
-        l->hooks->on_down(l->control, p);
+        l->hooks->on_down(l->cluster, p);
 }
 
 static void report_up(struct control_links *l, struct control_peer *p,
@@ -67,8 +67,8 @@ static void report_up(struct control_links *l, struct control_peer *p,
 {
     if (!p->name[0]) /* its profile may come later */
         set_name(p, hello->name);
-    p->is_candidate = hello->candidate && ring_member_of(l->control->ring, &p->id) < 0;
-    l->hooks->on_up(l->control, p, hello);
+    p->is_candidate = hello->candidate && ring_member_of(l->cluster->ring, &p->id) < 0;
+    l->hooks->on_up(l->cluster, p, hello);
 }
 
 /* Closes links to an earlier start of the node. That process is gone, or runs on an old copy of the
@@ -88,7 +88,7 @@ static void close_earlier_start(struct control_peer *p, uint64_t boot)
 
 static void tell_tls(const struct control_link *link, const char *why)
 {
-    struct node *n = link->links->control->node;
+    struct node *n = link->links->cluster->node;
     char to[ADDRESS_TEXT_BYTES];
 
     if (!link_guard_is_news(&link->peer->tls_told, why))
@@ -103,7 +103,7 @@ static bool is_proven(struct control_link *link, const struct wire_peer *msg)
 {
     char why[TLS_WHY_BYTES];
 
-    if (control_check_proof(link->links->control, &link->conn, msg, why) == 0)
+    if (control_check_proof(link->links->cluster, &link->conn, msg, why) == 0)
         return true;
     tell_tls(link, why);
     conn_close(&link->conn, 0);
@@ -113,7 +113,7 @@ static bool is_proven(struct control_link *link, const struct wire_peer *msg)
 static void on_open(struct conn *conn)
 {
     struct control_link *link = (struct control_link *)conn;
-    struct control *c = link->links->control;
+    struct cluster *c = link->links->cluster;
 
     link->usurped =
         conn->other && belonging_is_other_cluster(&c->node->disk.cluster_id, &conn->other->cluster);
@@ -122,7 +122,7 @@ static void on_open(struct conn *conn)
 }
 
 /* 0 or a positive error. The order of the checks is explained in belonging.h. */
-static int check_reply(struct control *c, const struct control_peer *p, const struct wire_peer *msg)
+static int check_reply(struct cluster *c, const struct control_peer *p, const struct wire_peer *msg)
 {
     const struct wire_hello *hello = &msg->u.hello;
     int error = belonging_check_control_reply(&c->node->disk.cluster_id, &p->id, msg);
@@ -141,7 +141,7 @@ static int check_reply(struct control *c, const struct control_peer *p, const st
 }
 
 /* Logs only when the error changes, because the node is dialled again and again. */
-static void log_refused(struct control *c, struct control_peer *p, int error)
+static void log_refused(struct cluster *c, struct control_peer *p, int error)
 {
     if (error && error != p->refused)
         log_write(&c->node->log, err_retryable(error) ? LOG_INFO : LOG_WARN,
@@ -160,7 +160,7 @@ static bool is_successor(const struct belonging_self *self, const struct control
 
 static void recv_hello_reply(struct control_link *link, const struct wire_peer *msg)
 {
-    struct control *c = link->links->control;
+    struct cluster *c = link->links->cluster;
     struct belonging_self self = control_identity(c);
     struct control_peer *p = link->peer;
     struct buf *out = conn_out(&link->conn);
@@ -195,7 +195,7 @@ static void recv_hello_reply(struct control_link *link, const struct wire_peer *
 
 static void recv_successors_ring(struct control_link *link, const struct wire_ring *ring)
 {
-    struct control *c = link->links->control;
+    struct cluster *c = link->links->cluster;
 
     if (ring)
         levels_check_ring(c, ring);
@@ -214,7 +214,7 @@ static enum conn_verdict on_frame(struct conn *conn, struct slice body)
     arena_reset(&conn->loop->arena, WIRE_ARENA_BUDGET_ANY(body.len));
     r = wire_peer_unpack(body, &conn->loop->arena, &msg);
     if (r == -ERR_LEVEL && (link->up || link->asked || !conn->other))
-        levels_die(l->control, 0);
+        levels_die(l->cluster, 0);
     if (r < 0)
         conn_close(conn, r);
     else if (!link->up && msg.type == PEER_HELLO_REPLY)
@@ -222,7 +222,7 @@ static enum conn_verdict on_frame(struct conn *conn, struct slice body)
     else if (!link->up && link->asked && msg.type == PEER_RING_REPLY)
         recv_successors_ring(link, msg.u.ring_reply);
     else if (link->up)
-        l->hooks->on_message(l->control, conn, link->peer->node, &msg);
+        l->hooks->on_message(l->cluster, conn, link->peer->node, &msg);
     return CONN_NEXT;
 }
 
@@ -247,7 +247,7 @@ static void on_closed(struct conn *conn)
     back_off(l, p);
     report_down(l, p);
     if (!err_retryable(p->refused))
-        l->hooks->on_dialled(l->control, p);
+        l->hooks->on_dialled(l->cluster, p);
 }
 
 static const struct conn_handler handler = {.on_open = on_open,
@@ -274,7 +274,7 @@ static void on_looked_up(void *ctx, uint32_t node, uint32_t unused, const struct
     link->links = l;
     link->peer = p;
     p->dialled = link;
-    if (link_guard_dial(l->control->node, &link->conn, &l->control->loop, &handler, to, NULL,
+    if (link_guard_dial(l->cluster->node, &link->conn, l->cluster->loop, &handler, to, NULL,
                         CONTROL_LINK_HELLO_MS) == 0)
         return;
     p->dialled = NULL;
@@ -286,7 +286,7 @@ static void on_looked_up(void *ctx, uint32_t node, uint32_t unused, const struct
  * was found and the ring's. */
 static void choose_address(struct control_links *l, struct control_peer *p, struct address *ret)
 {
-    if (directory_address(l->control->node->directory, p->node, ret))
+    if (directory_address(l->cluster->node->directory, p->node, ret))
         return;
     *ret = p->found_address.host[0] && p->attempt % 2 == 0 ? p->found_address : p->ring_address;
 }
@@ -299,7 +299,7 @@ static void dial(struct control_links *l, struct control_peer *p)
         return;
     choose_address(l, p, &address);
     p->looking_up = true;
-    if (!address.host[0] || loop_resolve_start(&l->control->loop.uv, &address, p->attempt++,
+    if (!address.host[0] || loop_resolve_start(&l->cluster->loop->uv, &address, p->attempt++,
                                                on_looked_up, l, p->node, 0) < 0) {
         p->looking_up = false;
         back_off(l, p);
@@ -308,7 +308,7 @@ static void dial(struct control_links *l, struct control_peer *p)
 
 void control_links_dial(struct control_links *l, const struct wire_id *id)
 {
-    uint32_t node = directory_find(l->control->node->directory, id);
+    uint32_t node = directory_find(l->cluster->node->directory, id);
 
     if (node < LIMIT_NODES_MAX && l->peers[node] && !l->stopped)
         dial(l, l->peers[node]);
@@ -317,7 +317,7 @@ void control_links_dial(struct control_links *l, const struct wire_id *id)
 void control_links_found(struct control_links *l, const struct wire_id *id,
                          const struct address *address)
 {
-    uint32_t node = directory_find(l->control->node->directory, id);
+    uint32_t node = directory_find(l->cluster->node->directory, id);
     struct control_peer *p = node < LIMIT_NODES_MAX ? l->peers[node] : NULL;
 
     if (!p || l->stopped)
@@ -394,7 +394,7 @@ void control_links_send(struct control_links *l, uint32_t node, const struct wir
 
     if (!p || l->stopped)
         return;
-    out.ring_epoch = ring_epoch(l->control->ring);
+    out.ring_epoch = ring_epoch(l->cluster->ring);
     conn = conn_to(p);
     if (conn) {
         control_links_reply(conn, &out);
@@ -408,7 +408,7 @@ void control_links_send(struct control_links *l, uint32_t node, const struct wir
 void control_links_send_to(struct control_links *l, const struct wire_id *to,
                            const struct wire_peer *msg)
 {
-    uint32_t node = directory_find(l->control->node->directory, to);
+    uint32_t node = directory_find(l->cluster->node->directory, to);
 
     if (node < LIMIT_NODES_MAX)
         control_links_send(l, node, msg);
@@ -419,7 +419,7 @@ void control_links_broadcast(struct control_links *l, const struct wire_peer *ms
     for (uint32_t node = 1; node < LIMIT_NODES_MAX; node++) {
         const struct control_peer *p = l->peers[node];
 
-        if (p && verdict_is_up(p->state) && ring_member_of(l->control->ring, &p->id) >= 0)
+        if (p && verdict_is_up(p->state) && ring_member_of(l->cluster->ring, &p->id) >= 0)
             control_links_send(l, node, msg);
     }
 }
@@ -445,7 +445,7 @@ struct control_peer *control_links_peer(struct control_links *l, uint32_t node,
 
 void control_links_set_ring(struct control_links *l)
 {
-    const struct ring *ring = l->control->ring;
+    const struct ring *ring = l->cluster->ring;
 
     for (uint32_t i = 0; i < ring_wire(ring)->n_members; i++) {
         const struct wire_member *m = &ring_wire(ring)->members[i];
@@ -474,17 +474,17 @@ uint32_t control_links_n_outside(const struct control_links *l)
     for (uint32_t node = 1; node < LIMIT_NODES_MAX; node++) {
         const struct control_peer *p = l->peers[node];
 
-        n += p && verdict_is_up(p->state) && ring_member_of(l->control->ring, &p->id) < 0;
+        n += p && verdict_is_up(p->state) && ring_member_of(l->cluster->ring, &p->id) < 0;
     }
     return n;
 }
 
 /* ---- life ---------------------------------------------------------------------------------- */
 
-void control_links_init(struct control_links *l, struct control *c,
+void control_links_init(struct control_links *l, struct cluster *c,
                         const struct control_links_hooks *hooks)
 {
-    l->control = c;
+    l->cluster = c;
     l->hooks = hooks;
 }
 

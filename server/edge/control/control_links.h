@@ -11,7 +11,7 @@
 #include "server/edge/loop/conn.h"
 #include "server/edge/process/sockaddr.h"
 
-struct control;
+struct cluster;
 
 /* Time-out for connecting and the hello together. */
 #define CONTROL_LINK_HELLO_MS 3000u
@@ -49,26 +49,26 @@ struct control_peer {
 
 struct control_links_hooks {
     /* A hello has been exchanged, on a link of either side. */
-    void (*on_up)(struct control *c, const struct control_peer *p, const struct wire_hello *hello);
+    void (*on_up)(struct cluster *c, const struct control_peer *p, const struct wire_hello *hello);
     /* A link has closed or a dial has failed, and no other link to the node is left. */
-    void (*on_down)(struct control *c, const struct control_peer *p);
+    void (*on_down)(struct cluster *c, const struct control_peer *p);
     /* Our own dial has ended: our hello was accepted, or refused for good, or nobody listens. */
-    void (*on_dialled)(struct control *c, const struct control_peer *p);
+    void (*on_dialled)(struct cluster *c, const struct control_peer *p);
     /* Checks a reply to our hello. True: the node runs on an old copy of its directory. */
-    bool (*is_copy)(struct control *c, const struct wire_hello *hello);
-    /* A message on a link that we dialled. Links that others dialled are read by caller.c. */
-    void (*on_message)(struct control *c, struct conn *conn, uint32_t node,
+    bool (*is_copy)(struct cluster *c, const struct wire_hello *hello);
+    /* A message on a link of either side. Links that others dialled are read by caller.c. */
+    void (*on_message)(struct cluster *c, struct conn *conn, uint32_t node,
                        const struct wire_peer *msg);
 };
 
 struct control_links {
-    struct control *control;
+    struct cluster *cluster;
     const struct control_links_hooks *hooks;
     struct control_peer *peers[LIMIT_NODES_MAX]; /* by handle; NULL: not known */
     bool stopped;                                /* nothing is dialled, sent or reported any more */
 };
 
-void control_links_init(struct control_links *l, struct control *c,
+void control_links_init(struct control_links *l, struct cluster *c,
                         const struct control_links_hooks *hooks);
 /* Takes names and addresses from the members of control's ring. */
 void control_links_set_ring(struct control_links *l);

@@ -1,10 +1,10 @@
-/* control_workers: what control posts to the workers, and reads of them. See control.h. */
-#include "server/edge/control/control.h"
+/* control_workers: what control posts to the workers, and reads of them. See cluster.h. */
+#include "server/edge/control/cluster.h"
 #include "server/edge/worker/worker_loop.h"
 
-bool control_feed(struct control *c, uint32_t worker, const struct event *event, struct blob *owner)
+bool control_feed(struct cluster *c, uint32_t worker, const struct event *event, struct blob *owner)
 {
-    struct letter *letter = letter_new(LETTER_EVENT, c->loop.index);
+    struct letter *letter = letter_new(LETTER_EVENT, c->loop->index);
 
     if (!letter) {
         blob_unref(owner);
@@ -16,7 +16,7 @@ bool control_feed(struct control *c, uint32_t worker, const struct event *event,
     return true;
 }
 
-bool control_feed_all(struct control *c, const struct event *event)
+bool control_feed_all(struct cluster *c, const struct event *event)
 {
     for (uint32_t i = 0; i < c->node->n_workers; i++)
         if (!control_feed(c, i, event, NULL))
@@ -24,10 +24,10 @@ bool control_feed_all(struct control *c, const struct event *event)
     return true;
 }
 
-void control_nudge(struct control *c, uint32_t node)
+void control_nudge(struct cluster *c, uint32_t node)
 {
     for (uint32_t i = 0; i < c->node->n_workers; i++) {
-        struct letter *letter = letter_new(LETTER_DIAL, c->loop.index);
+        struct letter *letter = letter_new(LETTER_DIAL, c->loop->index);
         if (!letter)
             return; /* the workers dial by themselves, a little later */
         letter->u.dial.node = node;
@@ -36,9 +36,9 @@ void control_nudge(struct control *c, uint32_t node)
 }
 
 /* One worker without a link is enough: every worker has requests for that node. */
-bool control_reaches(const struct control *c, uint32_t node)
+bool control_reaches(const struct cluster *c, uint32_t node)
 {
-    uint64_t now_ms = loop_now_ms(&c->loop);
+    uint64_t now_ms = loop_now_ms(c->loop);
 
     for (uint32_t i = 0; i < c->node->n_workers && node < DIRECTORY_NODES_MAX; i++) {
         uint64_t since_ms = meter_get(&c->node->workers[i]->peers.missed_ms[node]);

@@ -2,14 +2,14 @@
  * once in minutes. So each voter announces its epoch to all nodes at intervals. */
 #include "server/edge/control/cut_off_driver.h"
 
-#include "server/edge/control/control.h"
+#include "server/edge/control/cluster.h"
 
 #include <inttypes.h>
 
 /* Announcements within the time after which a node is cut off: most of them may be lost. */
 #define CUT_OFF_ANNOUNCEMENTS 6u
 
-static struct cut_off_voter last_heard(struct control *c, uint32_t member)
+static struct cut_off_voter last_heard(struct cluster *c, uint32_t member)
 {
     struct membership_view view = {0};
 
@@ -17,7 +17,7 @@ static struct cut_off_voter last_heard(struct control *c, uint32_t member)
     return (struct cut_off_voter){view.heard_ms, view.ring_epoch};
 }
 
-static void tell(struct control *c, bool is_cut_off)
+static void tell(struct cluster *c, bool is_cut_off)
 {
     struct node *n = c->node;
 
@@ -29,12 +29,12 @@ static void tell(struct control *c, bool is_cut_off)
               "epoch=%" PRIu64, ring_epoch(c->decided));
 }
 
-void cut_off_driver_look(struct cut_off_driver *d, struct control *c)
+void cut_off_driver_look(struct cut_off_driver *d, struct cluster *c)
 {
     const struct wire_ring *ring = ring_wire(c->decided);
     int self = ring_member_of(c->decided, &c->node->disk.node_id);
     struct cut_off_voter voters[LIMIT_VOTERS_MAX];
-    uint64_t now_ms = loop_now_ms(&c->loop);
+    uint64_t now_ms = loop_now_ms(c->loop);
     bool votes = false;
 
     if (d->rule.limit_ms == 0)

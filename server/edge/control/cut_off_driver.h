@@ -5,7 +5,7 @@
 
 #include "server/core/access/cut_off.h"
 
-struct control;
+struct cluster;
 
 struct cut_off_driver {
     struct cut_off rule; /* limit_ms 0: there is no ring yet */
@@ -13,6 +13,6 @@ struct cut_off_driver {
 };
 
 /* Call with each ring, and after each tick of membership. */
-void cut_off_driver_look(struct cut_off_driver *d, struct control *c);
+void cut_off_driver_look(struct cut_off_driver *d, struct cluster *c);
 
 #endif

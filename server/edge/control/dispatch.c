@@ -6,55 +6,55 @@
 void dispatch_message(struct control *c, struct conn *conn, uint32_t node,
                       const struct wire_peer *msg)
 {
-    const struct control_peer *from = node < LIMIT_NODES_MAX ? c->links.peers[node] : NULL;
+    const struct control_peer *from = node < LIMIT_NODES_MAX ? c->cluster.links.peers[node] : NULL;
 
     switch ((int)msg->type) {
     case PEER_GOSSIP:
-        membership_driver_recv_gossip(&c->membership, node, msg);
+        membership_driver_recv_gossip(&c->cluster.membership, node, msg);
         break;
     case PEER_RING_ASK:
         if (from)
-            membership_driver_recv_ring_ask(&c->membership, conn, node, &from->id, msg);
+            membership_driver_recv_ring_ask(&c->cluster.membership, conn, node, &from->id, msg);
         break;
     case PEER_RING_REPLY:
-        membership_driver_recv_ring(&c->membership, node, msg->u.ring_reply);
+        membership_driver_recv_ring(&c->cluster.membership, node, msg->u.ring_reply);
         break;
     case PEER_RING_PATCH:
-        membership_driver_recv_ring_patch(&c->membership, node, &msg->u.ring_patch);
+        membership_driver_recv_ring_patch(&c->cluster.membership, node, &msg->u.ring_patch);
         break;
     case PEER_REGISTER_PREPARE:
     case PEER_REGISTER_PREPARE_REPLY:
     case PEER_REGISTER_ACCEPT:
     case PEER_REGISTER_ACCEPT_REPLY:
         if (from && !lineage_is_asking(&c->node->directory->lineage)) /* it may be an old copy */
-            register_driver_recv(&c->ring_register, &from->id, msg);
+            register_driver_recv(&c->cluster.ring_register, &from->id, msg);
         break;
     case PEER_POSITION:
         if (from)
-            lineage_driver_recv(c, from, &msg->u.position);
+            lineage_driver_recv(&c->cluster, from, &msg->u.position);
         break;
     case PEER_SIZES:
     case PEER_SIZES_REPLY:
         if (from)
-            sizes_recv(c, node, msg);
+            sizes_recv(&c->usage, node, msg);
         break;
     case PEER_RATES:
     case PEER_RATES_REPLY:
         if (from)
-            rate_driver_recv(c, node, msg);
+            rate_driver_recv(&c->usage, node, msg);
         break;
     case PEER_CENSUS:
         if (from)
-            quotas_recv(c, node, &msg->u.census);
+            quotas_recv(&c->usage, node, &msg->u.census);
         break;
     case PEER_USES:
         if (from)
-            uses_take(c, node, &msg->u.uses);
+            uses_take(&c->usage, node, &msg->u.uses);
         break;
     case PEER_ACTIVITY:
     case PEER_ACTIVITY_REPLY:
         if (from)
-            activity_recv(c, node, msg);
+            activity_recv(&c->admin, node, msg);
         break;
     case PEER_REACH:
     case PEER_REACH_REPLY:
@@ -63,7 +63,7 @@ void dispatch_message(struct control *c, struct conn *conn, uint32_t node,
     case PEER_MARK:
     case PEER_MARK_REPLY:
         if (from)
-            rebalancer_driver_recv(&c->rebalancer, &from->id, msg);
+            rebalancer_driver_recv(&c->admin.rebalancer, &from->id, msg);
         break;
     }
 }

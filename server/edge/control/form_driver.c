@@ -45,9 +45,9 @@ static void run_persist(struct form_driver *f, const struct form_effect *e)
 
     buf_init(&bytes);
     int rc = wire_ring_pack(e->ring, &bytes);
-    levels_mark(f->control, e->ring->level);
+    levels_mark(f->cluster, e->ring->level);
     if (rc == 0)
-        rc = ring_keeper_submit(f->control, e->name, buf_slice(&bytes), FORM_DRIVER_COOKIE);
+        rc = ring_keeper_submit(f->cluster, e->name, buf_slice(&bytes), FORM_DRIVER_COOKIE);
     buf_deinit(&bytes);
     f->write_error = rc; /* fed to the machine after these effects */
     f->writing = rc == 0;
@@ -55,7 +55,7 @@ static void run_persist(struct form_driver *f, const struct form_effect *e)
 
 static void run_effect(struct form_driver *f, const struct form_effect *e)
 {
-    struct logger *log = &f->control->node->log;
+    struct logger *log = &f->cluster->node->log;
 
     switch (e->type) {
     case FORM_EFFECT_SEND:
@@ -68,10 +68,10 @@ static void run_effect(struct form_driver *f, const struct form_effect *e)
         log_warn(log,
                  f->n == 1 ? "formed a NEW cluster of this node alone" : "formed a NEW cluster",
                  "cluster=%s nodes=%zu data=%s", LOG_ID(&e->ring->cluster_id), e->ring->n_members,
-                 LOG_STR(f->control->node->disk.dir));
-        if (f->control->node->config.cluster.n == 0)
-            f->alone_until_ms = loop_now_ms(&f->control->loop) + FORM_DRIVER_ALONE_MS;
-        f->on_formed(f->control, e->ring);
+                 LOG_STR(f->cluster->node->disk.dir));
+        if (f->cluster->node->config.cluster.n == 0)
+            f->alone_until_ms = loop_now_ms(f->cluster->loop) + FORM_DRIVER_ALONE_MS;
+        f->on_formed(f->cluster, e->ring);
         form_driver_stop(f); /* form_answer serves nodes that are late */
         break;
     case FORM_EFFECT_FAIL:
@@ -108,7 +108,7 @@ static void join_instead(struct form_driver *f)
     form_free(f->core);
     f->core = NULL;
     f->look_until_ms = UINT64_MAX;
-    log_warn(&f->control->node->log, "a listed node belongs to a cluster: joining that",
+    log_warn(&f->cluster->node->log, "a listed node belongs to a cluster: joining that",
              "peers=%zu", f->n);
     forget_peers(f);
 }
@@ -117,7 +117,7 @@ static void step(struct form_driver *f, const struct form_event *event)
 {
     struct form_event in = *event;
 
-    in.now_ms = loop_now_ms(&f->control->loop);
+    in.now_ms = loop_now_ms(f->cluster->loop);
     form_step(f->core, &in, f->effects);
     for (size_t i = 0; i < f->effects->n; i++)
         run_effect(f, &f->effects->list[i]);
@@ -134,7 +134,7 @@ static void step(struct form_driver *f, const struct form_event *event)
 
 static void back_off(struct form_driver *f, struct listed_peer *p)
 {
-    struct loop *l = &f->control->loop;
+    struct loop *l = f->cluster->loop;
 
     listed_move(p, LISTED_WAITING);
     p->tried = true;
@@ -154,9 +154,9 @@ static void on_open(struct conn *conn)
         return;
     struct listed_peer *p = &f->peers[link->index];
     if (proof_check_link(f, p, NULL)) {
-        control_say_hello(f->control, conn, DIRECTORY_NONE, PEER_HELLO, 0);
+        control_say_hello(f->cluster, conn, DIRECTORY_NONE, PEER_HELLO, 0);
     } else if (!f->core && !f->joining &&
-               belonging_is_other_cluster(&f->control->node->disk.cluster_id,
+               belonging_is_other_cluster(&f->cluster->node->disk.cluster_id,
                                           &conn->other->cluster)) {
         /* It would refuse our hello, but its certificate has told what looking asks for. */
         look_recv_hello(f, p, &(struct wire_hello){.cluster_id = conn->other->cluster});
@@ -181,7 +181,7 @@ static void recv_reply(struct form_driver *f, size_t index, const struct wire_pe
         look_recv_hello(f, p, hello);
         return;
     }
-    bool self = wire_id_equal(&hello->node_id, &f->control->node->disk.node_id);
+    bool self = wire_id_equal(&hello->node_id, &f->cluster->node->disk.node_id);
     if (self)
         join_refuse_unlisted(f);
     if (self)
@@ -194,7 +194,7 @@ static void recv_reply(struct form_driver *f, size_t index, const struct wire_pe
     }
     if (msg->error) {
         if (p->refused != msg->error)
-            log_warn(&f->control->node->log, "a listed node refuses our link", "peer=%s error=%s",
+            log_warn(&f->cluster->node->log, "a listed node refuses our link", "peer=%s error=%s",
                      LOG_STR(p->text), err_name(msg->error));
         p->refused = msg->error;
         conn_close(&p->link->conn, 0);
@@ -295,14 +295,14 @@ static const struct conn_handler handler = {.on_open = on_open,
 static void check_reachable(const struct form_driver *f, const struct listed_peer *p,
                             const struct sockaddr *to)
 {
-    const struct config *k = &f->control->node->config;
+    const struct config *k = &f->cluster->node->config;
 
     if ((f->core || f->joining) && !k->peer_advertise.host[0] &&
         address_all_loopback(&k->peer_listen_at) &&
         !address_is_loopback((const struct sockaddr_storage *)to))
         log_die("%s is on another machine, and would be told to reach this node at %s. Give "
                 "--listen and --peer-listen addresses of this machine that others can reach.",
-                p->text, f->control->node->peer_text);
+                p->text, f->cluster->node->peer_text);
 }
 
 static void on_looked_up(void *ctx, uint32_t index, uint32_t unused, const struct sockaddr *to)
@@ -316,12 +316,12 @@ static void on_looked_up(void *ctx, uint32_t index, uint32_t unused, const struc
         check_reachable(f, p, to);
     struct listed_link *link = to ? calloc(1, sizeof(*link)) : NULL;
     if (link) {
-        struct loop *l = &f->control->loop;
+        struct loop *l = f->cluster->loop;
         link->driver = f;
         link->index = index;
         listed_move(p, LISTED_DIALLING);
         p->link = link;
-        if (link_guard_dial(f->control->node, &link->conn, l, &handler, to, p->address.host,
+        if (link_guard_dial(f->cluster->node, &link->conn, l, &handler, to, p->address.host,
                             FORM_DRIVER_HELLO_MS) == 0)
             return;
         p->link = NULL;
@@ -337,7 +337,7 @@ static void on_looked_up(void *ctx, uint32_t index, uint32_t unused, const struc
 static void on_form_timer(uv_timer_t *timer)
 {
     struct form_driver *f = timer->data;
-    struct loop *l = &f->control->loop;
+    struct loop *l = f->cluster->loop;
     uint64_t now_ms = loop_now_ms(l);
     struct form_event tick = {.type = FORM_EVENT_TICK};
 
@@ -384,7 +384,7 @@ static size_t sender_of(const struct form_driver *f, const struct caller *caller
 
 void form_driver_recv(struct form_driver *f, struct caller *caller, const struct wire_form *msg)
 {
-    struct control *c = f->control;
+    struct cluster *c = f->cluster;
 
     if (c->ring) {
         struct wire_member self;
@@ -426,15 +426,15 @@ void form_driver_synced(struct form_driver *f, const struct store_done *done)
 
 /* ---- life ---------------------------------------------------------------------------------- */
 
-static int begin(struct form_driver *f, struct control *c, const struct config_addresses *list)
+static int begin(struct form_driver *f, struct cluster *c, const struct config_addresses *list)
 {
-    f->control = c;
+    f->cluster = c;
     arena_init(&f->arena, FORM_DRIVER_ARENA_BYTES);
     f->effects = malloc(sizeof(*f->effects));
     int rc = f->effects ? listed_init(f, list) : -ERR_NO_MEMORY;
     if (rc < 0)
         return rc;
-    uv_timer_init(&c->loop.uv, &f->timer);
+    uv_timer_init(&c->loop->uv, &f->timer);
     f->timer.data = f;
     f->active = true;
     return 0;
@@ -443,11 +443,11 @@ static int begin(struct form_driver *f, struct control *c, const struct config_a
 /* A proposal that this node synced in an earlier run binds it. 0; 1: there is none; negative. */
 static int load_proposal(struct form_driver *f, struct wire_ring *ret)
 {
-    struct store *s = f->control->node->store;
+    struct store *s = f->cluster->node->store;
     struct buf bytes;
 
     buf_init(&bytes);
-    int rc = store_read_fact(s, f->control->loop.index, FORM_META_PROPOSAL, &bytes);
+    int rc = store_read_fact(s, f->cluster->loop->index, FORM_META_PROPOSAL, &bytes);
     if (rc == 0)
         rc = wire_ring_unpack(buf_slice(&bytes), &f->arena, ret);
     buf_deinit(&bytes);
@@ -456,7 +456,7 @@ static int load_proposal(struct form_driver *f, struct wire_ring *ret)
 
 static int begin_joining(struct form_driver *f)
 {
-    struct node *n = f->control->node;
+    struct node *n = f->cluster->node;
     struct wire_ring proposal;
     int rc = load_proposal(f, &proposal);
 
@@ -477,7 +477,7 @@ static int begin_joining(struct form_driver *f)
     return 0;
 }
 
-int form_driver_start(struct form_driver *f, struct control *c)
+int form_driver_start(struct form_driver *f, struct cluster *c)
 {
     const struct config *config = &c->node->config;
     struct form_config fc = {.replicas = config->replicas, .n_partitions = test_env_partitions()};
@@ -518,19 +518,19 @@ int form_driver_start(struct form_driver *f, struct control *c)
     return 0;
 }
 
-int form_driver_join(struct form_driver *f, struct control *c)
+int form_driver_join(struct form_driver *f, struct cluster *c)
 {
     int rc = begin(f, c, &c->node->config.join);
 
     return rc < 0 ? rc : begin_joining(f);
 }
 
-int form_driver_look(struct form_driver *f, struct control *c)
+int form_driver_look(struct form_driver *f, struct cluster *c)
 {
     const struct config *config = &c->node->config;
     const struct config_addresses *list = config->cluster.n ? &config->cluster : &config->join;
 
-    f->control = c;
+    f->cluster = c;
     if (list->n == 0)
         return 0;
     log_info(&c->node->log,
@@ -542,7 +542,7 @@ int form_driver_look(struct form_driver *f, struct control *c)
         return rc;
     for (size_t i = 0; i < f->n; i++)
         f->answers[i].in_ring = belonging_has_address(c->decided, slice_str(f->peers[i].text));
-    f->look_until_ms = loop_now_ms(&c->loop) + FORM_DRIVER_LOOK_MS;
+    f->look_until_ms = loop_now_ms(c->loop) + FORM_DRIVER_LOOK_MS;
     set_timer(f);
     return 0;
 }
@@ -553,6 +553,6 @@ void form_driver_deinit(struct form_driver *f)
     free(f->effects);
     free(f->answers);
     free(f->peers);
-    if (f->control)
+    if (f->cluster)
         arena_deinit(&f->arena);
 }

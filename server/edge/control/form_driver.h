@@ -13,7 +13,7 @@
 #include <uv.h>
 
 struct caller;
-struct control;
+struct cluster;
 struct listed_peer;
 
 /* Pause between attempts to dial a listed peer: doubled from MIN up to MAX. */
@@ -28,9 +28,9 @@ struct listed_peer;
 #define FORM_DRIVER_ALONE_MS 30000u
 
 struct form_driver {
-    struct control *control;
+    struct cluster *cluster;
     /* Called with the first ring, once it is decided and durable. */
-    void (*on_formed)(struct control *c, const struct wire_ring *ring);
+    void (*on_formed)(struct cluster *c, const struct wire_ring *ring);
     struct listed_peer *peers; /* sorted by text */
     size_t n, self_index;      /* self_index == n: this node is not in the list */
     uv_timer_t timer;
@@ -58,11 +58,11 @@ struct form_driver {
 
 /* Forms a cluster of the listed peers, or of this node alone; joins theirs if the list does not
  * name this node. 0 or negative. */
-int form_driver_start(struct form_driver *f, struct control *c);
+int form_driver_start(struct form_driver *f, struct cluster *c);
 /* Makes this node a candidate of the cluster of the peers in --join. 0 or negative. */
-int form_driver_join(struct form_driver *f, struct control *c);
+int form_driver_join(struct form_driver *f, struct cluster *c);
 /* Finds out whether the listed peers belong to another cluster. 0 or negative. */
-int form_driver_look(struct form_driver *f, struct control *c);
+int form_driver_look(struct form_driver *f, struct cluster *c);
 
 /* Joining: the fetched ring could not be made durable. */
 void form_driver_ring_lost(struct form_driver *f);

@@ -2,7 +2,7 @@
 #ifndef QUOIT_EDGE_FORM_DRIVER_IMPL_H
 #define QUOIT_EDGE_FORM_DRIVER_IMPL_H
 
-#include "server/edge/control/control.h"
+#include "server/edge/control/cluster.h"
 
 /* The moves between phases are drawn in form_driver_list.c. */
 enum listed_phase {

@@ -22,7 +22,7 @@ void join_log_silent(const struct form_driver *f, struct listed_peer *p, const c
 {
     if (f->joining && !f->taking && !p->refused) {
         p->refused = ERR_UNREACHABLE;
-        log_warn(&f->control->node->log, "cannot join yet", "peer=%s why=%s", LOG_STR(p->text),
+        log_warn(&f->cluster->node->log, "cannot join yet", "peer=%s why=%s", LOG_STR(p->text),
                  LOG_STR(why));
     }
 }
@@ -31,7 +31,7 @@ void join_log_silent(const struct form_driver *f, struct listed_peer *p, const c
 static void retry_later(struct form_driver *f, struct listed_peer *p, int error, const char *why)
 {
     if (p->refused != error)
-        log_warn(&f->control->node->log, "cannot join yet", "peer=%s why=%s", LOG_STR(p->text),
+        log_warn(&f->cluster->node->log, "cannot join yet", "peer=%s why=%s", LOG_STR(p->text),
                  LOG_STR(why));
     p->refused = error;
     conn_close(&p->link->conn, 0);
@@ -54,7 +54,7 @@ static void check_clusters(struct form_driver *f, const struct listed_peer *p)
 
 void join_refuse_unlisted(const struct form_driver *f)
 {
-    const struct node *n = f->control->node;
+    const struct node *n = f->cluster->node;
 
     if (n->config.cluster.n > 0 && f->self_index == f->n)
         log_die("--cluster must list this node's own peer address, %s, written the same way. A "
@@ -78,7 +78,7 @@ void join_ask_for_ring(struct form_driver *f)
     if (!has_cluster)
         join_refuse_unlisted(f);
     if (f->asked)
-        control_ask_ring(f->control, &f->asked->link->conn);
+        control_ask_ring(f->cluster, &f->asked->link->conn);
 }
 
 void join_recv_hello(struct form_driver *f, struct listed_peer *p, const struct wire_peer *msg)
@@ -94,7 +94,7 @@ void join_recv_hello(struct form_driver *f, struct listed_peer *p, const struct 
     p->ring_seed = msg->u.hello.ring_seed;
     check_clusters(f, p);
     if (msg->u.hello.ring_level > level_max())
-        levels_die(f->control, msg->u.hello.ring_level);
+        levels_die(f->cluster, msg->u.hello.ring_level);
     listed_move(p, LISTED_UP);
     p->tried = true;
     p->refused = 0;
@@ -103,7 +103,7 @@ void join_recv_hello(struct form_driver *f, struct listed_peer *p, const struct 
 
 void join_recv_ring(struct form_driver *f, struct listed_peer *p, const struct wire_peer *msg)
 {
-    struct control *c = f->control;
+    struct cluster *c = f->cluster;
     const struct wire_ring *wire = msg->u.ring_reply;
     struct belonging_self self = control_identity(c);
     bool is_copy = false;

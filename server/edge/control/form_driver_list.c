@@ -46,7 +46,7 @@ static int by_text(const void *a, const void *b)
 
 int listed_init(struct form_driver *f, const struct config_addresses *list)
 {
-    const struct node *node = f->control->node;
+    const struct node *node = f->cluster->node;
 
     f->n = list->n ? list->n : 1;
     f->peers = calloc(f->n, sizeof(*f->peers));

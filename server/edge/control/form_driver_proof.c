@@ -11,7 +11,7 @@
 
 void proof_tell(struct form_driver *f, struct listed_peer *p, const char *why)
 {
-    struct node *n = f->control->node;
+    struct node *n = f->cluster->node;
     char to[ADDRESS_TEXT_BYTES];
 
     p->refused = ERR_TLS; /* so that it is not called silent as well */
@@ -38,10 +38,10 @@ static void explain_cluster(const struct wire_id *cluster_id, char why[TLS_WHY_B
 
 bool proof_check_link(struct form_driver *f, struct listed_peer *p, const struct wire_peer *msg)
 {
-    struct belonging_self self = control_identity(f->control);
+    struct belonging_self self = control_identity(f->cluster);
     char why[TLS_WHY_BYTES];
 
-    if (control_check_proof(f->control, &p->link->conn, msg, why) == 0) {
+    if (control_check_proof(f->cluster, &p->link->conn, msg, why) == 0) {
         /* Only a peer in plain text can have come this far with another cluster. */
         if (!msg || self.ring || wire_id_is_zero(&msg->u.hello.cluster_id) ||
             belonging_may_enter(&self, &msg->u.hello.cluster_id))
@@ -55,7 +55,7 @@ bool proof_check_link(struct form_driver *f, struct listed_peer *p, const struct
 bool proof_check_form(struct form_driver *f, const struct conn *conn, const struct wire_id *sender,
                       const struct wire_form *msg)
 {
-    struct belonging_self self = control_identity(f->control);
+    struct belonging_self self = control_identity(f->cluster);
     enum belonging_proof proof = belonging_check_form(&self, conn->other, sender, msg);
     char why[TLS_WHY_BYTES] = "it speaks for another node than that of its certificate and hello";
     char from[ADDRESS_TEXT_BYTES];
@@ -64,8 +64,8 @@ bool proof_check_form(struct form_driver *f, const struct conn *conn, const stru
         return true;
     if (proof == BELONGING_CLAIMS_CLUSTER)
         explain_cluster(&msg->ring->cluster_id, why);
-    link_guard_audit(f->control->node, conn, why, from);
-    log_warn(&f->control->node->log, "refused to form a cluster with a node", "from=%s why=%s",
+    link_guard_audit(f->cluster->node, conn, why, from);
+    log_warn(&f->cluster->node->log, "refused to form a cluster with a node", "from=%s why=%s",
              from, LOG_SENTENCE(why));
     return false;
 }

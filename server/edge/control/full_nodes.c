@@ -1,8 +1,8 @@
 /* full_nodes: see full_nodes.h. Members say by gossip whether they have room. */
 #include "server/edge/control/full_nodes.h"
-#include "server/edge/control/control.h"
+#include "server/edge/control/cluster.h"
 
-static uint8_t flags_of(const struct control *c, uint32_t node)
+static uint8_t flags_of(const struct cluster *c, uint32_t node)
 {
     struct membership_view view;
 
@@ -11,7 +11,7 @@ static uint8_t flags_of(const struct control *c, uint32_t node)
     return view.load.flags & (LOAD_NO_SPACE | LOAD_CLOCK);
 }
 
-void full_nodes_look(struct full_nodes *f, struct control *c)
+void full_nodes_look(struct full_nodes *f, struct cluster *c)
 {
     for (uint32_t i = 0; c->ring && i < ring_wire(c->ring)->n_members; i++) {
         struct event event = {.type = EVENT_NODE_FULL};

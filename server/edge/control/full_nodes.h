@@ -7,13 +7,13 @@
 
 #include "proto/limits.h"
 
-struct control;
+struct cluster;
 
 struct full_nodes {
     uint8_t told[LIMIT_NODES_MAX]; /* by handle: LOAD_NO_SPACE and LOAD_CLOCK, as last told */
 };
 
 /* Call once a second. Tells the workers of the members that have changed. */
-void full_nodes_look(struct full_nodes *f, struct control *c);
+void full_nodes_look(struct full_nodes *f, struct cluster *c);
 
 #endif

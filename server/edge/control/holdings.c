@@ -7,7 +7,7 @@
 
 #include "server/core/value/buckets.h"
 #include "server/core/value/ring.h"
-#include "server/edge/control/control.h"
+#include "server/edge/control/usage_tracker.h"
 #include "server/edge/worker/stock.h"
 
 void holdings_take(struct holdings *h, const struct letter *letter)
@@ -22,29 +22,29 @@ void holdings_deinit(struct holdings *h)
         blob_unref(h->stocks[i]);
 }
 
-static const struct stock *stock_at(const struct control *c, uint32_t worker)
+static const struct stock *stock_at(const struct usage_tracker *u, uint32_t worker)
 {
     static const struct stock none = {.is_partial = true};
 
-    return c->holdings.stocks[worker] ? stock_of(c->holdings.stocks[worker]) : &none;
+    return u->holdings.stocks[worker] ? stock_of(u->holdings.stocks[worker]) : &none;
 }
 
 /* A partition with another fence version may have been split, or have left. */
-static int tell_partitions(const struct control *c, const struct wire_ring *ring,
+static int tell_partitions(const struct usage_tracker *u, const struct wire_ring *ring,
                            struct arena *arena, struct wire_activity_result *ret)
 {
     struct wire_hot_partition *all;
     size_t n = 0;
 
-    for (uint32_t w = 0; w < c->node->n_workers; w++)
-        n += stock_at(c, w)->n_partitions;
+    for (uint32_t w = 0; w < u->node->n_workers; w++)
+        n += stock_at(u, w)->n_partitions;
     all = arena_alloc(arena, (n + 1) * sizeof(*all));
     if (!all)
         return -ERR_NO_MEMORY;
     ret->partitions = all;
     ret->n_partitions = 0;
-    for (uint32_t w = 0; w < c->node->n_workers; w++) {
-        const struct stock *s = stock_at(c, w);
+    for (uint32_t w = 0; w < u->node->n_workers; w++) {
+        const struct stock *s = stock_at(u, w);
 
         for (const struct stock_partition *p = s->partitions; p < s->partitions + s->n_partitions;
              p++)
@@ -79,7 +79,7 @@ static uint64_t add_stock(const struct stock *s, const struct wire_ring *ring, u
     return sum;
 }
 
-static int tell_buckets(struct control *c, const struct wire_ring *ring, struct arena *arena,
+static int tell_buckets(struct usage_tracker *u, const struct wire_ring *ring, struct arena *arena,
                         struct wire_activity_result *ret)
 {
     struct wire_hot_bucket *all = arena_alloc(arena, ring->n_buckets * sizeof(*all));
@@ -88,31 +88,31 @@ static int tell_buckets(struct control *c, const struct wire_ring *ring, struct 
 
     if (!all)
         return -ERR_NO_MEMORY;
-    for (uint32_t w = 0; w < c->node->n_workers; w++)
-        is_counted &= !stock_at(c, w)->is_partial;
+    for (uint32_t w = 0; w < u->node->n_workers; w++)
+        is_counted &= !stock_at(u, w)->is_partial;
     for (size_t i = 0; i < ring->n_buckets; i++) {
         struct bucket b = wire_ring_bucket(ring, i);
 
         all[i] = (struct wire_hot_bucket){.bucket = b.id, .name = b.name, .counted = is_counted};
     }
-    for (uint32_t w = 0; is_counted && w < c->node->n_workers; w++)
-        sum += add_stock(stock_at(c, w), ring, loop_wall_ms(&c->loop), all);
+    for (uint32_t w = 0; is_counted && w < u->node->n_workers; w++)
+        sum += add_stock(stock_at(u, w), ring, loop_wall_ms(u->loop), all);
     for (size_t i = 0; sum > 0 && i < ring->n_buckets; i++)
         all[i].disk_bytes =
-            (uint64_t)((double)all[i].disk_bytes / (double)sum * (double)c->load.now.n_bytes);
+            (uint64_t)((double)all[i].disk_bytes / (double)sum * (double)u->load.now.n_bytes);
     ret->buckets = all;
     ret->n_buckets = ring->n_buckets;
     return 0;
 }
 
-int holdings_look(struct control *c, const struct wire_activity_request *req, struct arena *arena,
-                  struct wire_activity_result *ret)
+int holdings_look(struct usage_tracker *u, const struct wire_activity_request *req,
+                  struct arena *arena, struct wire_activity_result *ret)
 {
     int rc = 0;
 
-    if (c->serving && req->parts & ACTIVITY_PARTITIONS)
-        rc = tell_partitions(c, ring_wire(c->ring), arena, ret);
-    if (rc == 0 && c->serving && req->parts & ACTIVITY_BUCKETS)
-        rc = tell_buckets(c, ring_wire(c->ring), arena, ret);
+    if (u->cluster->serving && req->parts & ACTIVITY_PARTITIONS)
+        rc = tell_partitions(u, ring_wire(u->cluster->ring), arena, ret);
+    if (rc == 0 && u->cluster->serving && req->parts & ACTIVITY_BUCKETS)
+        rc = tell_buckets(u, ring_wire(u->cluster->ring), arena, ret);
     return rc;
 }

@@ -6,8 +6,8 @@
 
 #include "proto/wire.h"
 
-struct control;
 struct letter;
+struct usage_tracker;
 
 /* What a record takes in the data file beside its key and value: token, header, page entry. */
 #define HOLDINGS_RECORD_BYTES 48u
@@ -27,7 +27,7 @@ void holdings_deinit(struct holdings *h);
  *               bucket of the ring, in its order
  *
  * Other fields of *ret stay, and req->bucket is not looked at. 0 or -ERR_NO_MEMORY. */
-int holdings_look(struct control *c, const struct wire_activity_request *req, struct arena *arena,
-                  struct wire_activity_result *ret);
+int holdings_look(struct usage_tracker *u, const struct wire_activity_request *req,
+                  struct arena *arena, struct wire_activity_result *ret);
 
 #endif

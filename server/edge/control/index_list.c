@@ -5,7 +5,8 @@
 #include "server/core/access/rights.h"
 #include "server/core/value/indexes.h"
 #include "server/edge/control/answers.h"
-#include "server/edge/control/control.h"
+#include "server/edge/control/cluster.h"
+#include "server/edge/control/sizes.h"
 
 #include <stdio.h>
 
@@ -30,7 +31,7 @@ struct work {
 
 /* ---- who may know -------------------------------------------------------------------------- */
 
-static void find_user(struct work *w, struct control *c, const struct letter *letter)
+static void find_user(struct work *w, struct cluster *c, const struct letter *letter)
 {
     struct slice name = slice_str(letter->u.question.asker.user);
     uint64_t generation;
@@ -59,7 +60,7 @@ static enum sight sight_of(const struct work *w, const struct bucket *b)
     return w->user && !rights_lacking(w->user, &some) ? SEES_DEFINITIONS : SEES_NOTHING;
 }
 
-bool index_list_needs_sizes(struct control *c, const struct letter *letter,
+bool index_list_needs_sizes(struct cluster *c, const struct letter *letter,
                             const struct wire_request *req)
 {
     const struct wire_ring *ring = ring_wire(c->decided);
@@ -154,7 +155,7 @@ static int make(struct work *w, struct wire_index_result *ret)
     return rc;
 }
 
-void index_list_answer(struct control *c, struct letter *letter, const struct wire_request *req,
+void index_list_answer(struct cluster *c, struct letter *letter, const struct wire_request *req,
                        const struct sizes *sizes)
 {
     struct work w = {.ring = c->decided, .bucket = req->u.index->bucket, .sizes = sizes};

@@ -10,7 +10,7 @@
 
 #include "proto/wire.h"
 
-struct control;
+struct cluster;
 struct letter;
 struct sizes;
 
@@ -18,10 +18,10 @@ struct sizes;
 #define INDEX_LIST_ARENA_BYTES (4u << 20)
 
 /* True if the answer to this LIST has a state, for which all members must be asked. */
-bool index_list_needs_sizes(struct control *c, const struct letter *letter,
+bool index_list_needs_sizes(struct cluster *c, const struct letter *letter,
                             const struct wire_request *req);
 /* Answers an OP_INDEX with the indexes of its bucket. Takes the letter. sizes: may be NULL. */
-void index_list_answer(struct control *c, struct letter *letter, const struct wire_request *req,
+void index_list_answer(struct cluster *c, struct letter *letter, const struct wire_request *req,
                        const struct sizes *sizes);
 
 #endif

@@ -6,15 +6,15 @@
 
 #include "proto/wire.h"
 
-struct control;
+struct usage_tracker;
 
 /* Room for the shares of the most indexes, and for the holdings of the most buckets. */
 #define INDEX_SHARES_ARENA_BYTES (1u << 20)
 
 /* One share for each index of c->ring, in its order. 0 or -ERR_NO_MEMORY. */
-int index_shares_look(struct control *c, struct arena *arena, struct wire_index_share **ret,
+int index_shares_look(struct usage_tracker *u, struct arena *arena, struct wire_index_share **ret,
                       size_t *ret_n);
 /* Sets what a load says of indexes. */
-void index_shares_gossip(struct control *c, struct wire_load *ret);
+void index_shares_gossip(struct usage_tracker *u, struct wire_load *ret);
 
 #endif

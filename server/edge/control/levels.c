@@ -17,11 +17,11 @@
 #include "proto/err.h"
 #include "proto/level.h"
 #include "server/core/value/ring.h"
-#include "server/edge/control/control.h"
+#include "server/edge/control/cluster.h"
 
 #include <stdio.h>
 
-void levels_die(struct control *c, uint32_t level)
+void levels_die(struct cluster *c, uint32_t level)
 {
     const struct node *n = c->node;
     char found[32] = "a higher level";
@@ -33,7 +33,7 @@ void levels_die(struct control *c, uint32_t level)
             found, level_max(), n->disk.dir);
 }
 
-int levels_meet(struct control *c, uint32_t node, const struct wire_hello *hello)
+int levels_meet(struct cluster *c, uint32_t node, const struct wire_hello *hello)
 {
     struct belonging_self self = control_identity(c);
 
@@ -42,7 +42,7 @@ int levels_meet(struct control *c, uint32_t node, const struct wire_hello *hello
     return belonging_check_level(&self, hello);
 }
 
-void levels_check_ring(struct control *c, const struct wire_ring *ring)
+void levels_check_ring(struct cluster *c, const struct wire_ring *ring)
 {
     struct belonging_self self = control_identity(c);
 
@@ -53,7 +53,7 @@ void levels_check_ring(struct control *c, const struct wire_ring *ring)
     levels_die(c, ring->level);
 }
 
-void levels_foreign(struct control *c, const struct wire_hello *hello)
+void levels_foreign(struct cluster *c, const struct wire_hello *hello)
 {
     struct directory *d = c->node->directory;
     uint32_t node = directory_find(d, &hello->node_id);
@@ -68,7 +68,7 @@ void levels_foreign(struct control *c, const struct wire_hello *hello)
              "node=%s software=%s", LOG_SLICE(hello->name), LOG_SLICE(hello->software));
 }
 
-bool levels_is_foreign(const struct control *c, uint32_t node, char ret[LIMIT_NAME_BYTES + 1])
+bool levels_is_foreign(const struct cluster *c, uint32_t node, char ret[LIMIT_NAME_BYTES + 1])
 {
     struct directory_speech said;
 
@@ -77,7 +77,7 @@ bool levels_is_foreign(const struct control *c, uint32_t node, char ret[LIMIT_NA
     return said.protocol != 0 && said.protocol != WIRE_PEER_PROTOCOL;
 }
 
-void levels_mark(struct control *c, uint32_t level)
+void levels_mark(struct cluster *c, uint32_t level)
 {
     struct store *s = c->node->store;
     uint32_t format = STORE_FORMAT_RELEASED + level;

@@ -1,19 +1,19 @@
-/* levels_survey: which levels the members support, for status and upgrades. See levels.h. */
+/* levels_survey: see levels_survey.h. */
+#include "server/edge/control/levels_survey.h"
 #include "proto/chars.h"
-#include "server/edge/control/levels.h"
 
 #include "proto/err.h"
 #include "proto/level.h"
 #include "server/core/membership/verdict.h"
 #include "server/edge/control/answers.h"
-#include "server/edge/control/control.h"
+#include "server/edge/control/cluster.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 /* The levels of a member. 0 to 0: it has sent no hello since this process started, or speaks
  * another protocol. */
-static void look_at(struct control *c, uint32_t member, struct directory_speech *ret)
+static void look_at(struct cluster *c, uint32_t member, struct directory_speech *ret)
 {
     uint32_t node = ring_member_node(c->decided, member);
 
@@ -24,7 +24,7 @@ static void look_at(struct control *c, uint32_t member, struct directory_speech 
         directory_speech(c->node->directory, node, ret);
 }
 
-uint32_t levels_possible(struct control *c)
+uint32_t levels_possible(struct cluster *c)
 {
     const struct wire_ring *ring = ring_wire(c->decided);
     uint32_t level = level_max();
@@ -39,7 +39,7 @@ uint32_t levels_possible(struct control *c)
     return level > ring->level ? level : ring->level;
 }
 
-void levels_answer(struct control *c, struct letter *letter)
+void levels_answer(struct cluster *c, struct letter *letter)
 {
     const struct wire_ring *ring = c->decided ? ring_wire(c->decided) : NULL;
     size_t n = ring ? ring->n_members : 0;
@@ -69,7 +69,7 @@ void levels_answer(struct control *c, struct letter *letter)
 /* Most members named in one sentence; the rest are counted. */
 #define NAMED_MAX 4u
 
-static bool is_too_old(struct control *c, uint32_t member, uint32_t level)
+static bool is_too_old(struct cluster *c, uint32_t member, uint32_t level)
 {
     struct directory_speech said;
 
@@ -77,7 +77,7 @@ static bool is_too_old(struct control *c, uint32_t member, uint32_t level)
     return said.level_most > 0 && said.level_most < level;
 }
 
-static bool is_away(struct control *c, uint32_t member, uint32_t level)
+static bool is_away(struct cluster *c, uint32_t member, uint32_t level)
 {
     uint32_t node = ring_member_node(c->decided, member);
     struct membership_view view;
@@ -87,8 +87,8 @@ static bool is_away(struct control *c, uint32_t member, uint32_t level)
 }
 
 /* Writes "n1, n2 and 3 more" for the members that pass `is_so`. Returns their number. */
-static size_t name_those(struct control *c, uint32_t level,
-                         bool (*is_so)(struct control *c, uint32_t member, uint32_t level),
+static size_t name_those(struct cluster *c, uint32_t level,
+                         bool (*is_so)(struct cluster *c, uint32_t member, uint32_t level),
                          char text[LIMIT_ERROR_TEXT_BYTES])
 {
     const struct wire_ring *ring = ring_wire(c->decided);
@@ -107,7 +107,7 @@ static size_t name_those(struct control *c, uint32_t level,
     return n;
 }
 
-bool levels_allow(struct control *c, uint32_t level, char text[LIMIT_ERROR_TEXT_BYTES])
+bool levels_allow(struct cluster *c, uint32_t level, char text[LIMIT_ERROR_TEXT_BYTES])
 {
     size_t n = name_those(c, level, is_too_old, text);
 
@@ -118,7 +118,7 @@ bool levels_allow(struct control *c, uint32_t level, char text[LIMIT_ERROR_TEXT_
     return n == 0;
 }
 
-void levels_refuse_low(struct control *c, struct letter *letter, uint32_t level)
+void levels_refuse_low(struct cluster *c, struct letter *letter, uint32_t level)
 {
     static const char *const brings[] = {
         [LEVEL_BUCKETS] = "buckets and expiry",
@@ -136,7 +136,7 @@ void levels_refuse_low(struct control *c, struct letter *letter, uint32_t level)
     question_refuse(c, letter, ERR_LEVEL_LOW, slice_str(text));
 }
 
-bool levels_all_there(struct control *c, char text[LIMIT_ERROR_TEXT_BYTES])
+bool levels_all_there(struct cluster *c, char text[LIMIT_ERROR_TEXT_BYTES])
 {
     size_t n = name_those(c, 0, is_away, text);
 

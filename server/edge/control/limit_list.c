@@ -4,11 +4,11 @@
 #include "server/core/access/rights.h"
 #include "server/core/value/buckets.h"
 #include "server/edge/control/answers.h"
-#include "server/edge/control/control.h"
+#include "server/edge/control/usage_tracker.h"
 
 /* A list while it is being made. */
 struct work {
-    struct control *control;
+    struct usage_tracker *usage;
     const struct wire_ring *ring;
     const struct wire_limits_request *req;
     const struct access_user *user;
@@ -39,7 +39,7 @@ static int tell_use(struct work *w, struct wire_limit_status *ret)
 {
     ret->use = arena_alloc(&w->arena, sizeof(*ret->use));
     if (ret->use)
-        *(struct wire_limit_use *)ret->use = uses_of(w->control, &ret->limit);
+        *(struct wire_limit_use *)ret->use = uses_of(w->usage, &ret->limit);
     return ret->use ? 0 : -ERR_NO_MEMORY;
 }
 
@@ -49,7 +49,7 @@ static int tell_unheard(struct work *w, struct wire_limits_result *ret)
 
     ret->unheard = names;
     for (uint32_t i = 0; names && i < w->ring->n_members; i++)
-        if (!quotas_hears(w->control, i))
+        if (!quotas_hears(w->usage->cluster, i))
             names[ret->n_unheard++] = w->ring->members[i].name;
     return names ? 0 : -ERR_NO_MEMORY;
 }
@@ -78,13 +78,14 @@ static int make(struct work *w, struct wire_limits_result *ret)
     return rc == 0 && w->req->details ? tell_unheard(w, ret) : rc;
 }
 
-void limit_list_answer(struct control *c, struct letter *letter, const struct wire_request *req)
+void limit_list_answer(struct usage_tracker *u, struct letter *letter,
+                       const struct wire_request *req)
 {
     struct slice name = slice_str(letter->u.question.asker.user);
     uint64_t generation;
-    struct access *access = access_shelf_take(&c->node->access, &generation);
-    struct work w = {.control = c,
-                     .ring = ring_wire(c->decided),
+    struct access *access = access_shelf_take(&u->node->access, &generation);
+    struct work w = {.usage = u,
+                     .ring = ring_wire(u->cluster->decided),
                      .req = req->u.limits,
                      .user = access && name.len ? access_find_user(access, name) : NULL,
                      .is_free = name.len == 0};
@@ -95,14 +96,15 @@ void limit_list_answer(struct control *c, struct letter *letter, const struct wi
     arena_init(&w.arena, LIMIT_LIST_ARENA_BYTES);
     if (lists && req->ring_epoch > w.ring->epoch)
         rc = -ERR_NOT_YET;
-    else if (lists && w.req->limit.bucket && !ring_has_bucket(c->decided, w.req->limit.bucket))
+    else if (lists && w.req->limit.bucket &&
+             !ring_has_bucket(u->cluster->decided, w.req->limit.bucket))
         rc = -ERR_UNKNOWN_BUCKET;
     else
         rc = make(&w, &res.u.limits);
     if (rc < 0)
-        question_refuse(c, letter, rc, (struct slice){0});
+        question_refuse(u->cluster, letter, rc, (struct slice){0});
     else
-        question_answer(c, letter, &res);
+        question_answer(u->cluster, letter, &res);
     access_unref(access);
     arena_deinit(&w.arena);
 }

@@ -12,13 +12,14 @@
 
 #include "proto/wire.h"
 
-struct control;
 struct letter;
+struct usage_tracker;
 
 /* Room for the most limits, each with its use and a sentence. */
 #define LIMIT_LIST_ARENA_BYTES (8u << 20)
 
 /* Answers an OP_LIMITS: a list, or a change that has been made. Takes the letter. */
-void limit_list_answer(struct control *c, struct letter *letter, const struct wire_request *req);
+void limit_list_answer(struct usage_tracker *u, struct letter *letter,
+                       const struct wire_request *req);
 
 #endif

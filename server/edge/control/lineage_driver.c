@@ -4,19 +4,19 @@
 #include "server/edge/control/lineage_driver.h"
 
 #include "proto/err.h"
-#include "server/edge/control/control.h"
+#include "server/edge/control/cluster.h"
 
 /* form_driver.c and ring_keeper.c have the cookies 1 to 4 on the same queue. */
 #define LINEAGE_DRIVER_COOKIE 5u
 
-static const struct lineage *lineage_of(const struct control *c)
+static const struct lineage *lineage_of(const struct cluster *c)
 {
     return &c->node->directory->lineage;
 }
 
 /* ---- positions ----------------------------------------------------------------------------- */
 
-static void write_fact(struct control *c)
+static void write_fact(struct cluster *c)
 {
     struct directory *d = c->node->directory;
     struct store *s = c->node->store;
@@ -31,7 +31,7 @@ static void write_fact(struct control *c)
     directory_unlock(d);
     if (op.value.len == 0)
         return;
-    int rc = s->ops->submit(s, c->loop.index, &op, 1, &lsn);
+    int rc = s->ops->submit(s, c->loop->index, &op, 1, &lsn);
     struct lineage *l = directory_lock_lineage(d);
 
     if (rc < 0)
@@ -41,7 +41,7 @@ static void write_fact(struct control *c)
     directory_unlock(d);
 }
 
-static void tell(struct control *c, const struct wire_id *witness)
+static void tell(struct cluster *c, const struct wire_id *witness)
 {
     struct wire_peer msg = {.type = PEER_POSITION, .u.position = lineage_of(c)->durable};
 
@@ -49,7 +49,7 @@ static void tell(struct control *c, const struct wire_id *witness)
         control_links_send_to(&c->links, witness, &msg);
 }
 
-void lineage_driver_synced(struct control *c, const struct store_done *done)
+void lineage_driver_synced(struct cluster *c, const struct store_done *done)
 {
     struct directory *d = c->node->directory;
 
@@ -62,13 +62,13 @@ void lineage_driver_synced(struct control *c, const struct store_done *done)
         tell(c, &lineage_of(c)->witnesses[i]);
 }
 
-void lineage_driver_link_up(struct control *c, const struct control_peer *p)
+void lineage_driver_link_up(struct cluster *c, const struct control_peer *p)
 {
     if (lineage_is_witness(lineage_of(c), &p->id))
         tell(c, &p->id);
 }
 
-void lineage_driver_recv(struct control *c, const struct control_peer *from,
+void lineage_driver_recv(struct cluster *c, const struct control_peer *from,
                          const struct wire_position *at)
 {
     struct directory *d = c->node->directory;
@@ -81,7 +81,7 @@ void lineage_driver_recv(struct control *c, const struct control_peer *from,
 
 /* ---- hellos -------------------------------------------------------------------------------- */
 
-bool lineage_driver_is_copy(struct control *c, const struct wire_hello *hello)
+bool lineage_driver_is_copy(struct cluster *c, const struct wire_hello *hello)
 {
     enum lineage_verdict verdict = lineage_check(lineage_of(c), hello);
 
@@ -96,7 +96,7 @@ bool lineage_driver_is_copy(struct control *c, const struct wire_hello *hello)
 }
 
 /* Unlocks the lineage. If the wait for witnesses has just ended, the workers may dial. */
-static void unlock_and_go_on(struct control *c, bool was_asking)
+static void unlock_and_go_on(struct cluster *c, bool was_asking)
 {
     directory_unlock(c->node->directory);
     if (!was_asking || lineage_is_asking(lineage_of(c)))
@@ -106,7 +106,7 @@ static void unlock_and_go_on(struct control *c, bool was_asking)
     write_fact(c);
 }
 
-void lineage_driver_dialled(struct control *c, const struct control_peer *p)
+void lineage_driver_dialled(struct cluster *c, const struct control_peer *p)
 {
     bool was_asking = lineage_is_asking(lineage_of(c));
 
@@ -114,7 +114,7 @@ void lineage_driver_dialled(struct control *c, const struct control_peer *p)
     unlock_and_go_on(c, was_asking);
 }
 
-void lineage_driver_ask(struct control *c)
+void lineage_driver_ask(struct cluster *c)
 {
     const struct lineage *l = lineage_of(c);
 
@@ -127,36 +127,36 @@ void lineage_driver_ask(struct control *c)
 
 static void on_lineage_timer(uv_timer_t *timer)
 {
-    struct control *c = timer->data;
+    struct cluster *c = timer->data;
     bool was_asking = lineage_is_asking(lineage_of(c));
 
-    lineage_tick(directory_lock_lineage(c->node->directory), loop_now_ms(&c->loop));
+    lineage_tick(directory_lock_lineage(c->node->directory), loop_now_ms(c->loop));
     unlock_and_go_on(c, was_asking);
     write_fact(c);
 }
 
-void lineage_driver_set_ring(struct lineage_driver *d, struct control *c)
+void lineage_driver_set_ring(struct lineage_driver *d, struct cluster *c)
 {
     bool was_asking = lineage_is_asking(lineage_of(c));
 
     lineage_set_ring(directory_lock_lineage(c->node->directory), c->ring, &c->node->disk.node_id,
-                     loop_now_ms(&c->loop));
+                     loop_now_ms(c->loop));
     unlock_and_go_on(c, was_asking);
     if (d->is_running || c->closing)
         return;
     d->is_running = true;
-    uv_timer_init(&c->loop.uv, &d->timer);
+    uv_timer_init(&c->loop->uv, &d->timer);
     d->timer.data = c;
     uv_timer_start(&d->timer, on_lineage_timer, LINEAGE_TICK_MS, LINEAGE_TICK_MS);
 }
 
-int lineage_driver_load(struct control *c)
+int lineage_driver_load(struct cluster *c)
 {
     struct node *n = c->node;
     struct buf fact;
 
     buf_init(&fact);
-    int rc = store_read_fact(n->store, c->loop.index, LINEAGE_FACT, &fact);
+    int rc = store_read_fact(n->store, c->loop->index, LINEAGE_FACT, &fact);
 
     /* A damaged fact is no old copy: all earlier starts are then beyond comparison. */
     lineage_init(&n->directory->lineage, buf_slice(&fact), n->disk.boot, n->start,
@@ -165,7 +165,7 @@ int lineage_driver_load(struct control *c)
     return rc == -ERR_NO_MEMORY ? rc : 0;
 }
 
-void lineage_driver_close(struct lineage_driver *d, struct control *c)
+void lineage_driver_close(struct lineage_driver *d, struct cluster *c)
 {
     write_fact(c);
     if (d->is_running)

@@ -8,24 +8,24 @@
 #include "server/edge/control/load.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/value/ring.h"
-#include "server/edge/control/control.h"
 #include "server/edge/control/index_shares.h"
 #include "server/edge/control/traffic.h"
+#include "server/edge/control/usage_tracker.h"
 #include "server/edge/worker/worker_loop.h"
 #include <inttypes.h>
 
 /* The log tells of a user's expiring certificate once a day. */
 #define USER_TELL_MS (24ull * 3600 * 1000)
 
-static void ask_workers(struct control *c, bool ends_second)
+static void ask_workers(struct usage_tracker *u, bool ends_second)
 {
-    for (uint32_t i = 0; i < c->node->n_workers; i++) {
-        struct letter *letter = letter_new(LETTER_LOOK, c->loop.index);
+    for (uint32_t i = 0; i < u->node->n_workers; i++) {
+        struct letter *letter = letter_new(LETTER_LOOK, u->loop->index);
 
         if (!letter) /* it is asked again in a second */
             continue;
         letter->u.look.ends_second = ends_second;
-        loop_post_one(&c->node->workers[i]->loop, letter);
+        loop_post_one(&u->node->workers[i]->loop, letter);
     }
 }
 
@@ -40,7 +40,7 @@ static uint64_t fs_used_bytes(const struct store_stats *s)
 
 /* ---- room ---------------------------------------------------------------------------------- */
 
-uint32_t load_slots_filling(const struct control *c)
+uint32_t load_slots_filling(const struct cluster *c)
 {
     const struct wire_ring *ring = c->decided ? ring_wire(c->decided) : NULL;
     uint32_t n = 0;
@@ -68,8 +68,8 @@ static const char *limit_of(const struct load *l)
 
 static void tell_room(const struct load *l, enum disk_state before)
 {
-    struct logger *log = &l->control->node->log;
-    const char *dir = l->control->node->disk.dir;
+    struct logger *log = &l->usage->node->log;
+    const char *dir = l->usage->node->disk.dir;
     const struct store_stats *s = &l->store;
 
     if (before == DISK_FULL) {
@@ -103,9 +103,9 @@ static void look_at_room(struct load *l)
     struct disk_look look = {.used_bytes = is_map ? l->now.n_bytes : fs_used_bytes(s),
                              .room_bytes = s->room_bytes,
                              .refuses = s->space_low,
-                             .planned = load_slots_filling(l->control) > 0};
+                             .planned = load_slots_filling(l->usage->cluster) > 0};
     enum disk_state before = l->disk.told;
-    bool is_news = disk_watch_look(&l->disk, loop_now_ms(&l->control->loop), &look);
+    bool is_news = disk_watch_look(&l->disk, loop_now_ms(l->usage->loop), &look);
 
     l->now.disk_percent = l->disk.percent;
     l->now.disk_bytes = look.used_bytes + look.room_bytes;
@@ -118,23 +118,11 @@ static void look_at_room(struct load *l)
         tell_room(l, before);
 }
 
-bool load_is_nothing(const struct load *l)
-{
-    const struct node *n = l->control->node;
-    struct store_stats s;
-
-    for (uint32_t i = 0; i < n->n_workers; i++)
-        if (meter_get(&n->workers[i]->meters.looked_ms) == 0)
-            return false; /* its records in memory are not counted yet */
-    return n->store->ops->stats(n->store, l->control->loop.index, &s) == 0 &&
-           s.n_records + WORKERS_SUM(n, records_in_memory) == 0;
-}
-
 static void look_at_store(struct load *l, struct node *n)
 {
     struct store_stats *s = &l->store;
 
-    if (n->store->ops->stats(n->store, l->control->loop.index, s) < 0)
+    if (n->store->ops->stats(n->store, l->usage->loop->index, s) < 0)
         return; /* keep the last measurement */
     l->now.n_keys = s->n_records + WORKERS_SUM(n, records_in_memory);
     l->now.n_bytes = s->used_bytes + s->in_memory_bytes;
@@ -185,7 +173,7 @@ static void look_at_work(struct load *l, const struct node *n, uint64_t now_ms)
 
 static void look_at_shares(struct load *l)
 {
-    struct traffic_skew hot = traffic_skew(l->control);
+    struct traffic_skew hot = traffic_skew(l->usage);
 
     if (hot.partition_permille < SKEW_TOLD_PERMILLE)
         hot = (struct traffic_skew){0};
@@ -194,21 +182,22 @@ static void look_at_shares(struct load *l)
     l->now.hot_key_permille = hot.key_permille;
 }
 
-static void look_at_skew(struct load *l, const struct control *c)
+static void look_at_skew(struct load *l, const struct usage_tracker *u)
 {
     struct skew_member members[LIMIT_MEMBERS_MAX];
     struct membership_view view;
 
-    if (!c->ring)
+    if (!u->cluster->ring)
         return;
-    for (uint32_t i = 0; i < ring_wire(c->ring)->n_members; i++) {
-        if (!membership_driver_view(&c->membership, ring_member_node(c->ring, i), &view))
+    for (uint32_t i = 0; i < ring_wire(u->cluster->ring)->n_members; i++) {
+        if (!membership_driver_view(&u->cluster->membership, ring_member_node(u->cluster->ring, i),
+                                    &view))
             view = (struct membership_view){0};
         members[i] = (struct skew_member){verdict_is_up(view.state), view.load.ops_per_s,
                                           view.load.hot_partition, view.load.hot_permille,
                                           view.load.hot_key_permille};
     }
-    skew_look(&l->skew, c->ring, members, loop_now_ms(&c->loop));
+    skew_look(&l->skew, u->cluster->ring, members, loop_now_ms(u->loop));
 }
 
 /* ---- strong buckets ------------------------------------------------------------------------- */
@@ -235,14 +224,14 @@ static void look_at_strong(struct load *l, const struct node *n)
     *s = (struct strong_waits){.longest_node = UINT32_MAX};
     for (uint32_t i = 0; i < n->n_workers; i++)
         meter_sum_waits(&n->workers[i]->meters, s);
-    l->now.strong =
-        (struct wire_strong_load){.n_led = (uint32_t)WORKERS_SUM(n, n_led),
-                                  .n_terms = WORKERS_SUM(n, n_terms),
-                                  .n_settled = WORKERS_SUM(n, n_settled),
-                                  .n_conflicts = WORKERS_SUM(n, n_conflicts),
-                                  .longest_ms = (uint32_t)s->longest_ms,
-                                  .longest_for = s->longest_ms ? waits[s->longest_for] : WAIT_NONE,
-                                  .longest_node = half_id_of(l->control->ring, s->longest_node)};
+    l->now.strong = (struct wire_strong_load){
+        .n_led = (uint32_t)WORKERS_SUM(n, n_led),
+        .n_terms = WORKERS_SUM(n, n_terms),
+        .n_settled = WORKERS_SUM(n, n_settled),
+        .n_conflicts = WORKERS_SUM(n, n_conflicts),
+        .longest_ms = (uint32_t)s->longest_ms,
+        .longest_for = s->longest_ms ? waits[s->longest_for] : WAIT_NONE,
+        .longest_node = half_id_of(l->usage->cluster->ring, s->longest_node)};
     for (uint32_t i = 0; i < STRONG_WAITS; i++)
         l->now.strong.n_waiting += s->n_waiting[i];
 }
@@ -251,7 +240,7 @@ static void look_at_strong(struct load *l, const struct node *n)
 
 void load_pause(struct load *l, uint64_t us)
 {
-    pauses_add(&l->pauses, loop_now_ms(&l->control->loop), us);
+    pauses_add(&l->pauses, loop_now_ms(l->usage->loop), us);
 }
 
 /* ---- slots that cannot be filled ------------------------------------------------------------ */
@@ -271,23 +260,23 @@ void load_damaged(struct load *l, uint64_t filling, bool damaged)
 /* A node whose files are gone keeps running: until it ends, its records can be read and copied. */
 static void look_at_anchors(struct load *l)
 {
-    struct control *c = l->control;
+    struct usage_tracker *u = l->usage;
     const char *lost = anchors_lost(&l->anchors);
     struct event event = {.type = EVENT_UPROOTED, .u.uprooted.is_so = lost != NULL};
 
     if (l->uprooted == (lost != NULL))
         return;
-    if (!control_feed_all(c, &event))
+    if (!control_feed_all(u->cluster, &event))
         return; /* no memory: retry in a second */
     l->uprooted = lost != NULL;
     if (lost)
-        log_error(&c->node->log,
+        log_error(&u->node->log,
                   "the data of this node was deleted, moved or replaced while it runs: it refuses "
                   "writes. What it holds is lost when it ends; quoit export still reads it",
                   "missing=%s", LOG_STR(lost));
     else
-        log_info(&c->node->log, "the data of this node is in its place again: it takes writes",
-                 "data=%s", LOG_STR(c->node->disk.dir));
+        log_info(&u->node->log, "the data of this node is in its place again: it takes writes",
+                 "data=%s", LOG_STR(u->node->disk.dir));
 }
 
 /* Rounded up, so that 0 means that the time has come. */
@@ -318,14 +307,14 @@ static void look_at_user(void *ctx, struct user_expiry_entry *e)
         return;
     look->has_told = true;
     e->told_ms = look->wall_ms;
-    log_warn(&look->load->control->node->log,
+    log_warn(&look->load->usage->node->log,
              "a user's certificate that is in use expires soon: renew it with quoit cert user NAME",
              "user=%s expires=%s", LOG_STR(e->who.name), LOG_DATE(e->who.expires_ms));
 }
 
 static void look_at_users(struct load *l, struct node *n)
 {
-    struct user_look look = {.load = l, .wall_ms = loop_wall_ms(&l->control->loop)};
+    struct user_look look = {.load = l, .wall_ms = loop_wall_ms(l->usage->loop)};
     uint64_t generation;
     struct access *access = access_shelf_take(&n->access, &generation);
 
@@ -337,7 +326,7 @@ static void look_at_users(struct load *l, struct node *n)
 
 static void look_at_tls(struct load *l, const struct node *n)
 {
-    struct loop *loop = &l->control->loop;
+    struct loop *loop = l->usage->loop;
     uint64_t wall_ms = loop_wall_ms(loop);
     struct tls_state state;
 
@@ -359,28 +348,28 @@ static void look_at_tls(struct load *l, const struct node *n)
 
 static void measure(struct load *l, bool ends_second)
 {
-    struct control *c = l->control;
+    struct usage_tracker *u = l->usage;
 
-    look_at_store(l, c->node);
+    look_at_store(l, u->node);
     look_at_anchors(l);
     l->now.flags = (l->now.flags & ~(uint32_t)LOAD_UPROOTED) | (l->uprooted ? LOAD_UPROOTED : 0);
     l->now.flags &= ~(uint32_t)LOAD_WAS_SUSPECT;
-    if (c->node->was_suspect && (!c->ring || ring_has_strong_bucket(c->ring)))
+    if (u->node->was_suspect && (!u->cluster->ring || ring_has_strong_bucket(u->cluster->ring)))
         l->now.flags |= LOAD_WAS_SUSPECT;
-    look_at_work(l, c->node, loop_now_ms(&c->loop));
-    look_at_strong(l, c->node);
-    look_at_tls(l, c->node);
-    look_at_users(l, c->node);
-    l->now.pause_us = pauses_p99_us(&l->pauses, loop_now_ms(&c->loop));
+    look_at_work(l, u->node, loop_now_ms(u->loop));
+    look_at_strong(l, u->node);
+    look_at_tls(l, u->node);
+    look_at_users(l, u->node);
+    l->now.pause_us = pauses_p99_us(&l->pauses, loop_now_ms(u->loop));
     look_at_shares(l);
-    index_shares_gossip(c, &l->now);
-    membership_driver_set_load(&c->membership, &l->now);
-    look_at_skew(l, c);
-    full_nodes_look(&c->full_nodes, c);
+    index_shares_gossip(u, &l->now);
+    membership_driver_set_load(&u->cluster->membership, &l->now);
+    look_at_skew(l, u);
+    full_nodes_look(&u->full_nodes, u->cluster);
     if (ends_second)
-        traffic_tick(c);
-    ask_workers(c, ends_second);
-    sizes_ask_feedings(c);
+        traffic_tick(u);
+    ask_workers(u, ends_second);
+    sizes_ask_feedings(u);
 }
 
 void load_look(struct load *l)
@@ -391,17 +380,17 @@ void load_look(struct load *l)
 static void on_load_timer(uv_timer_t *timer)
 {
     measure(timer->data, true);
-    uses_tick(((struct load *)timer->data)->control);
+    uses_tick(((struct load *)timer->data)->usage);
 }
 
-void load_start(struct load *l, struct control *c)
+void load_start(struct load *l, struct usage_tracker *u)
 {
-    l->control = c;
-    mark_take(c->node, loop_now_ms(&c->loop), &l->from);
+    l->usage = u;
+    mark_take(u->node, loop_now_ms(u->loop), &l->from);
     l->next = l->from;
-    uv_timer_init(&c->loop.uv, &l->timer);
+    uv_timer_init(&u->loop->uv, &l->timer);
     l->timer.data = l;
-    anchors_drop(&l->anchors, &c->node->disk, c->node->config.log_dir);
+    anchors_drop(&l->anchors, &u->node->disk, u->node->config.log_dir);
     measure(l, true);
     uv_timer_start(&l->timer, on_load_timer, LOAD_TICK_MS, LOAD_TICK_MS);
 }

@@ -11,7 +11,8 @@
 #include "storage/store.h"
 #include <uv.h>
 
-struct control;
+struct cluster;
+struct usage_tracker;
 
 #define LOAD_TICK_MS 1000u
 /* Rates and times are those of the last 5 to 10 seconds. */
@@ -21,7 +22,7 @@ struct control;
 #define LOAD_SILENT_MS 5000u
 
 struct load {
-    struct control *control;
+    struct usage_tracker *usage;
     uv_timer_t timer;
     struct mark from, next;   /* the window's start, and its start LOAD_WINDOW_MS later */
     struct store_stats store; /* of the last measurement; all zero before the first */
@@ -35,13 +36,10 @@ struct load {
 };
 
 /* Measures now, and then every LOAD_TICK_MS. The workers must exist. */
-void load_start(struct load *l, struct control *c);
+void load_start(struct load *l, struct usage_tracker *u);
 
 /* Measures now, for a caller that cannot wait for the next tick. */
 void load_look(struct load *l);
-
-/* True if this node stores no record. Writes of the last second may be missed. */
-bool load_is_nothing(const struct load *l);
 
 /* A slot has moved here, and no node served it for `us` microseconds. */
 void load_pause(struct load *l, uint64_t us);
@@ -56,6 +54,6 @@ bool load_worker_hangs(const struct meters *m, uint64_t now_ms);
 bool load_disk_hangs(const struct meters *m, uint64_t now_ms);
 
 /* Number of slots that a job is filling on this node. */
-uint32_t load_slots_filling(const struct control *c);
+uint32_t load_slots_filling(const struct cluster *c);
 
 #endif

@@ -7,7 +7,7 @@
 #include "server/core/value/indexes.h"
 #include "server/core/value/switches.h"
 #include "server/edge/control/answers.h"
-#include "server/edge/control/control.h"
+#include "server/edge/control/cluster.h"
 
 /* A map while it is being made. */
 struct work {
@@ -27,7 +27,7 @@ struct work {
 
 /* ---- who may know -------------------------------------------------------------------------- */
 
-static void find_user(struct work *w, struct control *c, const struct letter *letter)
+static void find_user(struct work *w, struct cluster *c, const struct letter *letter)
 {
     struct slice name = slice_str(letter->u.question.asker.user);
     uint64_t generation;
@@ -64,7 +64,7 @@ static bool is_asked_for(const struct wire_map_request *request, uint32_t bucket
     return bucket_is_own(bucket) && (request->bucket == 0 || request->bucket == bucket);
 }
 
-bool maps_need_sizes(struct control *c, const struct letter *letter, const struct wire_request *req)
+bool maps_need_sizes(struct cluster *c, const struct letter *letter, const struct wire_request *req)
 {
     const struct wire_ring *ring = ring_wire(c->decided);
     struct work w = {.ring = ring};
@@ -240,7 +240,7 @@ static int make(struct work *w, const struct ring *ring, struct wire_map_result 
     return rc;
 }
 
-void maps_answer(struct control *c, struct letter *letter, const struct wire_request *req,
+void maps_answer(struct cluster *c, struct letter *letter, const struct wire_request *req,
                  const struct sizes *sizes)
 {
     struct work w = {.ring = ring_wire(c->decided), .request = &req->u.map, .sizes = sizes};

@@ -9,14 +9,16 @@
 
 #include "server/edge/control/sizes.h"
 
+struct cluster;
+
 /* Room for the largest map. */
 #define MAPS_ARENA_BYTES (32u << 20)
 
 /* True if the answer to the request has sizes, so that the members must be asked first. */
-bool maps_need_sizes(struct control *c, const struct letter *letter,
+bool maps_need_sizes(struct cluster *c, const struct letter *letter,
                      const struct wire_request *req);
 /* Answers an OP_MAP. Takes the letter. sizes: may be NULL. */
-void maps_answer(struct control *c, struct letter *letter, const struct wire_request *req,
+void maps_answer(struct cluster *c, struct letter *letter, const struct wire_request *req,
                  const struct sizes *sizes);
 /* The interval of ring->bounds[index] with its details, but without its members. */
 struct wire_interval maps_interval(const struct wire_ring *ring, size_t index,

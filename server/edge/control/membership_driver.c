@@ -10,7 +10,7 @@
 #include "server/edge/control/membership_driver.h"
 
 #include "proto/err.h"
-#include "server/edge/control/control.h"
+#include "server/edge/control/cluster.h"
 #include "server/edge/control/levels.h"
 
 #include <inttypes.h>
@@ -25,27 +25,27 @@ static void send_gossip(struct membership_driver *d, uint32_t node,
 {
     struct wire_peer msg = {.type = PEER_GOSSIP, .u.gossip = gossip};
 
-    control_links_send(&d->control->links, node, &msg);
+    control_links_send(&d->cluster->links, node, &msg);
 }
 
 static void take_ring(struct membership_driver *d, uint32_t node)
 {
-    struct control *c = d->control;
+    struct cluster *c = d->cluster;
 
     log_write(&c->node->log, d->received->n_steps ? LOG_DEBUG : LOG_INFO,
               "a member has a newer ring", "node=%s epoch=%" PRIu64 " ours=%" PRIu64,
-              LOG_STR(d->control->links.peers[node]->name), d->received->epoch,
+              LOG_STR(d->cluster->links.peers[node]->name), d->received->epoch,
               ring_epoch(c->ring));
     d->ring_lost = ring_keeper_take(&c->keeper, c, d->received) < 0;
 }
 
 static void log_refused(struct membership_driver *d, uint32_t node, const char *why)
 {
-    log_error(&d->control->node->log, "the ring that a member has is not taken",
+    log_error(&d->cluster->node->log, "the ring that a member has is not taken",
               "node=%s epoch=%" PRIu64 " ours=%" PRIu64 " why=%s",
-              LOG_STR(d->control->links.peers[node]->name), d->received->epoch,
-              ring_epoch(d->control->ring), LOG_STR(why));
-    ring_keeper_refused(d->control, d->received->epoch);
+              LOG_STR(d->cluster->links.peers[node]->name), d->received->epoch,
+              ring_epoch(d->cluster->ring), LOG_STR(why));
+    ring_keeper_refused(d->cluster, d->received->epoch);
 }
 
 static const char *const state_text[] = {"not heard of yet", "member is there",
@@ -59,7 +59,7 @@ static void tell_workers(struct membership_driver *d, uint32_t node, enum wire_m
 {
     struct event event = {.type = EVENT_NODE_SEEN, .u.node_seen = {.node = node, .state = state}};
 
-    (void)control_feed_all(d->control, &event); /* on failure their own links tell them */
+    (void)control_feed_all(d->cluster, &event); /* on failure their own links tell them */
 }
 
 /* Records the address that a node gossips. Control and the workers dial it there. */
@@ -68,7 +68,7 @@ static void take_address(struct membership_driver *d, uint32_t node, struct slic
     struct address address;
 
     if (address_parse(said, 0, &address) == 0)
-        directory_set_address(d->control->node->directory, node, &address);
+        directory_set_address(d->cluster->node->directory, node, &address);
 }
 
 static void node_changed(struct membership_driver *d, uint32_t node)
@@ -78,7 +78,7 @@ static void node_changed(struct membership_driver *d, uint32_t node)
 
     if (!membership_view(d->core, node, &view))
         return;
-    p = control_links_peer(&d->control->links, node, &view.id);
+    p = control_links_peer(&d->cluster->links, node, &view.id);
     if (!p)
         return;
     if (view.profile) {
@@ -86,12 +86,12 @@ static void node_changed(struct membership_driver *d, uint32_t node)
                  (const char *)view.profile->member.name.data);
         take_address(d, node, view.profile->member.peer_address);
     }
-    bool member = ring_member_of(d->control->ring, &p->id) >= 0;
+    bool member = ring_member_of(d->cluster->ring, &p->id) >= 0;
     if (p->state == view.state || (!member && !p->name[0])) /* its name comes with its profile */
         return;
     p->state = view.state;
-    d->hooks->on_state(d->control, node, &view);
-    log_write(&d->control->node->log, member && view.state == MEMBER_DOWN ? LOG_WARN : LOG_INFO,
+    d->hooks->on_state(d->cluster, node, &view);
+    log_write(&d->cluster->node->log, member && view.state == MEMBER_DOWN ? LOG_WARN : LOG_INFO,
               member ? state_text[view.state] : outside_text[view.state],
               "node=%s id=%s boot=%" PRIu64, LOG_STR(p->name), LOG_ID(&p->id), view.boot);
     tell_workers(d, node, view.state);
@@ -99,7 +99,7 @@ static void node_changed(struct membership_driver *d, uint32_t node)
 
 static void tell_clock(struct membership_driver *d, const struct membership_effect *e)
 {
-    struct control *c = d->control;
+    struct cluster *c = d->cluster;
     bool off = !e->clock.right || e->clock.behind_ms > 0;
     struct event event = {.type = EVENT_CLOCK,
                           .u.clock = {.right = e->clock.right,
@@ -110,13 +110,13 @@ static void tell_clock(struct membership_driver *d, const struct membership_effe
     if (!e->clock.right)
         log_error(&c->node->log,
                   "this node's clock is ahead: it stamps no writes until it is right",
-                  "wall_ms=%" PRIu64, loop_wall_ms(&c->loop));
+                  "wall_ms=%" PRIu64, loop_wall_ms(c->loop));
     else if (off)
         log_error(&c->node->log, "this node's clock is behind", "by_ms=%" PRIu64,
                   e->clock.behind_ms);
     else if (d->clock_off)
         log_info(&c->node->log, "this node's clock is right again", "wall_ms=%" PRIu64,
-                 loop_wall_ms(&c->loop));
+                 loop_wall_ms(c->loop));
     d->clock_off = off;
     if (!control_feed_all(c, &event)) /* the workers would wait for this event for ever */
         log_die("out of memory.");
@@ -138,10 +138,10 @@ static void carry_out(struct membership_driver *d)
             tell_clock(d, e);
             break;
         case MEMBERSHIP_RING_ASK:
-            ring_transfer_ask(d->control, e->node, d->patch_failed);
+            ring_transfer_ask(d->cluster, e->node, d->patch_failed);
             break;
         case MEMBERSHIP_RING_TELL:
-            ring_transfer_reply(d->control, &d->request, e->error);
+            ring_transfer_reply(d->cluster, &d->request, e->error);
             break;
         case MEMBERSHIP_RING_TAKE:
             take_ring(d, e->node);
@@ -150,9 +150,9 @@ static void carry_out(struct membership_driver *d)
             log_refused(d, e->node, e->why);
             break;
         case MEMBERSHIP_OUTDATED:
-            log_warn(&d->control->node->log, "this node has been started later elsewhere",
-                     "boot=%" PRIu64 " ours=%" PRIu64, e->boot, d->control->node->disk.boot);
-            control_die_outdated(d->control);
+            log_warn(&d->cluster->node->log, "this node has been started later elsewhere",
+                     "boot=%" PRIu64 " ours=%" PRIu64, e->boot, d->cluster->node->disk.boot);
+            control_die_outdated(d->cluster);
         }
     }
 }
@@ -165,7 +165,7 @@ static void on_membership_timer(uv_timer_t *timer)
     struct membership_driver *d = timer->data;
 
     feed(d, &event);
-    d->hooks->on_tick(d->control);
+    d->hooks->on_tick(d->cluster);
 }
 
 static void feed(struct membership_driver *d, struct membership_event *event)
@@ -174,9 +174,9 @@ static void feed(struct membership_driver *d, struct membership_event *event)
 
     if (!d->core || d->stopped)
         return;
-    loop_catch_up(&d->control->loop); /* records expire by the difference of the two clocks */
-    event->now_ms = loop_now_ms(&d->control->loop);
-    event->wall_ms = loop_wall_ms(&d->control->loop);
+    loop_catch_up(d->cluster->loop); /* records expire by the difference of the two clocks */
+    event->now_ms = loop_now_ms(d->cluster->loop);
+    event->wall_ms = loop_wall_ms(d->cluster->loop);
     do {
         r = membership_step(d->core, event, &d->effects);
         carry_out(d);
@@ -189,7 +189,7 @@ static void feed(struct membership_driver *d, struct membership_event *event)
     loop_set_timer(&d->timer, on_membership_timer, membership_deadline_ms(d->core));
 }
 
-void membership_driver_link_up(struct control *c, const struct control_peer *p,
+void membership_driver_link_up(struct cluster *c, const struct control_peer *p,
                                const struct wire_hello *hello)
 {
     struct membership_event event = {
@@ -200,7 +200,7 @@ void membership_driver_link_up(struct control *c, const struct control_peer *p,
     feed(&c->membership, &event);
 }
 
-void membership_driver_link_down(struct control *c, const struct control_peer *p)
+void membership_driver_link_down(struct cluster *c, const struct control_peer *p)
 {
     struct membership_event event = {.type = MEMBERSHIP_LINK_DOWN, .u.link.node = p->node};
 
@@ -236,9 +236,9 @@ void membership_driver_recv_ring(struct membership_driver *d, uint32_t node,
                                      .u.reply = {.node = node, .ring = ring}};
 
     if (ring)
-        levels_check_ring(d->control, ring);
+        levels_check_ring(d->cluster, ring);
     d->patch_failed = false;
-    d->control->counts.n_rings += ring != NULL;
+    d->cluster->counts.n_rings += ring != NULL;
     d->received = ring;
     feed(d, &event);
     d->received = NULL;
@@ -254,12 +254,12 @@ void membership_driver_recv_ring_patch(struct membership_driver *d, uint32_t nod
 
     buf_init(&packed);
     arena_init(&arena, WIRE_ARENA_BUDGET_RING);
-    r = ring_shelf_patch(&d->control->shelf, patch, &packed);
+    r = ring_shelf_patch(&d->cluster->shelf, patch, &packed);
     if (r == 0)
         r = wire_ring_unpack(buf_slice(&packed), &arena, &ring);
     if (r == -ERR_LEVEL)
-        levels_die(d->control, 0);
-    d->control->counts.n_patches += r == 0;
+        levels_die(d->cluster, 0);
+    d->cluster->counts.n_patches += r == 0;
     if (r == 0)
         membership_driver_recv_ring(d, node, &ring);
     else if (r != -ERR_NOT_YET) /* NOT_YET: we lack the base ring, and ask on seeing the epoch */
@@ -283,28 +283,28 @@ static uint32_t intern(void *ctx, const struct wire_id *id)
     return directory_intern(ctx, id);
 }
 
-static int start(struct membership_driver *d, struct control *c)
+static int start(struct membership_driver *d, struct cluster *c)
 {
     struct membership_config config = {.boot = c->node->disk.boot,
-                                       .seed = prng_next(&c->loop.prng),
+                                       .seed = prng_next(&c->loop->prng),
                                        .intern = intern,
                                        .ctx = c->node->directory};
 
-    d->control = c;
+    d->cluster = c;
     control_self(c, &config.profile.member);
     config.profile.software = slice_str("quoitd " QUOIT_VERSION);
     config.profile.candidate = c->node->disk.candidate;
-    config.now_ms = loop_now_ms(&d->control->loop);
+    config.now_ms = loop_now_ms(d->cluster->loop);
     d->core = membership_new(&config);
     if (!d->core)
         return -ERR_NO_MEMORY;
-    uv_timer_init(&c->loop.uv, &d->timer);
+    uv_timer_init(&c->loop->uv, &d->timer);
     d->timer.data = d;
-    membership_driver_set_load(d, &c->load.now); /* a new node measured it before it had a ring */
+    membership_driver_set_load(d, c->own_load); /* a new node measured it before it had a ring */
     return 0;
 }
 
-int membership_driver_set_ring(struct membership_driver *d, struct control *c)
+int membership_driver_set_ring(struct membership_driver *d, struct cluster *c)
 {
     const struct wire_ring *w = ring_wire(c->ring);
     struct membership_event event = {.type = MEMBERSHIP_EXPECT,

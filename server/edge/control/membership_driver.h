@@ -9,17 +9,17 @@
 #include "server/edge/control/control_links.h"
 #include "server/edge/control/ring_transfer.h"
 
-struct control;
+struct cluster;
 
 struct membership_driver_hooks {
     /* A node's state has changed. */
-    void (*on_state)(struct control *c, uint32_t node, const struct membership_view *view);
+    void (*on_state)(struct cluster *c, uint32_t node, const struct membership_view *view);
     /* After each timer tick: loads and ring epochs of nodes may have changed. */
-    void (*on_tick)(struct control *c);
+    void (*on_tick)(struct cluster *c);
 };
 
 struct membership_driver {
-    struct control *control;
+    struct cluster *cluster;
     const struct membership_driver_hooks *hooks;
     struct membership *core; /* NULL: there is no ring yet */
     struct membership_effects effects;
@@ -35,7 +35,7 @@ struct membership_driver {
 };
 
 /* Call with the first ring and with each newer one. 0 or -ERR_NO_MEMORY. */
-int membership_driver_set_ring(struct membership_driver *d, struct control *c);
+int membership_driver_set_ring(struct membership_driver *d, struct cluster *c);
 /* Sets this node's load, which goes out with the next messages. */
 void membership_driver_set_load(struct membership_driver *d, const struct wire_load *load);
 /* This node was a member in an earlier run, and may have missed writes. */
@@ -44,9 +44,9 @@ void membership_driver_is_back(struct membership_driver *d);
 void membership_driver_ring_lost(struct membership_driver *d);
 
 /* The hooks of control_links.h. */
-void membership_driver_link_up(struct control *c, const struct control_peer *p,
+void membership_driver_link_up(struct cluster *c, const struct control_peer *p,
                                const struct wire_hello *hello);
-void membership_driver_link_down(struct control *c, const struct control_peer *p);
+void membership_driver_link_down(struct cluster *c, const struct control_peer *p);
 
 /* Messages, from dispatch.c. ring NULL: the node has refused to send its ring. */
 void membership_driver_recv_gossip(struct membership_driver *d, uint32_t node,

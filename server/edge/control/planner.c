@@ -25,7 +25,7 @@
 #include "server/core/placement/refusal.h"
 #include "server/core/value/buckets.h"
 #include "server/core/value/ring.h"
-#include "server/edge/control/control.h"
+#include "server/edge/control/admin.h"
 #include "server/edge/control/maps.h"
 
 #include <stdio.h>
@@ -33,7 +33,7 @@
 
 /* A plan while it is being made. */
 struct work {
-    struct control *c;
+    struct cluster *c;
     struct planned *out;
     const struct wire_plan_request *request;
     const struct sizes *sizes;
@@ -626,7 +626,7 @@ static int prepare(struct work *w)
                                 .partition_bytes = w->partition_bytes,
                                 .sizes = w->row_sizes,
                                 .loads = w->sizes ? w->sizes->loads : NULL,
-                                .wall_ms = loop_wall_ms(&w->c->loop)};
+                                .wall_ms = loop_wall_ms(w->c->loop)};
     w->out->told.epoch = ring->epoch;
     w->out->told.refusals = w->refusals;
     return describe(w);
@@ -645,18 +645,18 @@ static int make(struct work *w)
     return rc < 0 ? rc : tell(w);
 }
 
-int planner_make(struct control *c, const struct wire_plan_request *request,
+int planner_make(struct admin *admin, const struct wire_plan_request *request,
                  const struct sizes *sizes, struct planned **ret)
 {
-    struct planned *p = c->serving ? calloc(1, sizeof(*p)) : NULL;
-    struct work w = {.c = c, .out = p, .request = request, .sizes = sizes};
+    struct planned *p = admin->cluster->serving ? calloc(1, sizeof(*p)) : NULL;
+    struct work w = {.c = admin->cluster, .out = p, .request = request, .sizes = sizes};
     int rc;
 
     if (!p)
-        return c->serving ? -ERR_NO_MEMORY : -ERR_NOT_READY;
-    load_look(&c->load); /* so that a plan after an import sees the imported data */
+        return admin->cluster->serving ? -ERR_NO_MEMORY : -ERR_NOT_READY;
+    load_look(&admin->usage->load); /* so that a plan after an import sees the imported data */
     arena_init(&p->arena, PLANNER_ARENA_BYTES);
-    p->ring = ring_ref(c->decided);
+    p->ring = ring_ref(admin->cluster->decided);
     rc = make(&w);
     if (rc < 0) {
         planned_free(p);

@@ -4,7 +4,7 @@
 
 #include "server/core/placement/plan.h"
 
-struct control;
+struct admin;
 struct sizes;
 
 /* Room for a plan of the largest ring, and for its description to the client. */
@@ -30,7 +30,7 @@ struct wire_sizes planner_question(const struct wire_ring *ring,
                                    const struct wire_plan_request *request, struct arena *arena);
 /* Plans the changes against the ring that is served; `sizes` may be NULL. 0, -ERR_NOT_READY without
  * one, -ERR_NO_MEMORY. Give it back with planned_free, which accepts NULL. */
-int planner_make(struct control *c, const struct wire_plan_request *request,
+int planner_make(struct admin *admin, const struct wire_plan_request *request,
                  const struct sizes *sizes, struct planned **ret);
 void planned_free(struct planned *p);
 

@@ -9,8 +9,9 @@
 #include "server/core/limits/ledger.h"
 #include <uv.h>
 
-struct control;
+struct cluster;
 struct letter;
+struct usage_tracker;
 
 /* How often new figures reach the gates. */
 #define QUOTAS_TICK_MS 100u
@@ -40,14 +41,14 @@ struct quotas {
 };
 
 /* Call when c->ring and the gates have changed. */
-void quotas_set_ring(struct control *c);
+void quotas_set_ring(struct usage_tracker *u);
 /* A LETTER_CENSUS is back. */
-void quotas_counted(struct control *c, const struct letter *letter);
-void quotas_recv(struct control *c, uint32_t node, const struct wire_census *told);
+void quotas_counted(struct usage_tracker *u, const struct letter *letter);
+void quotas_recv(struct usage_tracker *u, uint32_t node, const struct wire_census *told);
 /* True if that member of c->ring is up and reached, so that its figures count. */
-bool quotas_hears(const struct control *c, uint32_t member);
+bool quotas_hears(const struct cluster *c, uint32_t member);
 /* A static sentence about what the use of a limit of c->ring leaves out, or NULL. */
-const char *quotas_why(const struct control *c, const struct wire_limit *limit);
+const char *quotas_why(const struct usage_tracker *u, const struct wire_limit *limit);
 /* After the workers have ended. */
 void quotas_deinit(struct quotas *q);
 

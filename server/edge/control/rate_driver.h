@@ -10,7 +10,7 @@
 #include "server/core/limits/keeper.h"
 #include <uv.h>
 
-struct control;
+struct usage_tracker;
 
 struct rate_driver {
     uv_timer_t timer;
@@ -19,10 +19,10 @@ struct rate_driver {
 };
 
 /* Call after the node's gates have got a new ring. */
-void rate_driver_set_ring(struct control *c);
+void rate_driver_set_ring(struct usage_tracker *u);
 /* Call when control is woken: asks at once for the gates that hurry. */
-void rate_driver_woken(struct control *c);
+void rate_driver_woken(struct usage_tracker *u);
 /* PEER_RATES and PEER_RATES_REPLY. */
-void rate_driver_recv(struct control *c, uint32_t node, const struct wire_peer *msg);
+void rate_driver_recv(struct usage_tracker *u, uint32_t node, const struct wire_peer *msg);
 
 #endif

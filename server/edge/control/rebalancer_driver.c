@@ -20,7 +20,8 @@
 #include "server/core/membership/verdict.h"
 #include "server/core/register/register_recover.h"
 #include "server/core/value/ring.h"
-#include "server/edge/control/control.h"
+#include "server/edge/control/cluster.h"
+#include "server/edge/control/sizes.h"
 #include "server/edge/worker/worker_loop.h"
 
 #include <inttypes.h>
@@ -42,20 +43,20 @@ static uint64_t share_of(uint64_t per_s, uint32_t n_workers)
 
 static void tell_permit(const struct rebalancer_driver *j, const struct rebalancer_effect *e)
 {
-    uint32_t n_workers = j->control->node->n_workers;
+    uint32_t n_workers = j->cluster->node->n_workers;
     struct event event = {.type = EVENT_PERMIT, .u.permit = e->permit};
 
     event.u.permit.limit_per_s = share_of(e->permit.limit_per_s, n_workers);
     event.u.permit.least_per_s = share_of(e->permit.least_per_s, n_workers);
-    (void)control_feed_all(j->control, &event); /* on failure the next permit comes soon */
+    (void)control_feed_all(j->cluster, &event); /* on failure the next permit comes soon */
 }
 
-static void on_changed(struct control *c, enum register_outcome outcome, const char *why);
+static void on_changed(void *ctx, enum register_outcome outcome, const char *why);
 static void begin_mark(struct rebalancer_driver *j, uint32_t level);
 
 static void carry_out(struct rebalancer_driver *j)
 {
-    struct control *c = j->control;
+    struct cluster *c = j->cluster;
 
     for (uint32_t i = 0; i < j->effects.n; i++) {
         const struct rebalancer_effect *e = &j->effects.list[i];
@@ -65,10 +66,11 @@ static void carry_out(struct rebalancer_driver *j)
             control_links_send_to(&c->links, &e->to, &e->msg);
             break;
         case REBALANCER_CHANGE:
-            register_driver_change(&c->ring_register, e->ring, e->until_ms, on_changed);
+            register_driver_change(&c->ring_register, e->ring, e->until_ms, on_changed, j);
             break;
         case REBALANCER_READ:
-            register_driver_change(&c->ring_register, (struct slice){0}, e->until_ms, on_changed);
+            register_driver_change(&c->ring_register, (struct slice){0}, e->until_ms, on_changed,
+                                   j);
             break;
         case REBALANCER_PERMIT:
             tell_permit(j, e);
@@ -77,10 +79,10 @@ static void carry_out(struct rebalancer_driver *j)
             begin_mark(j, e->level);
             break;
         case REBALANCER_ASK_WORKERS:
-            sizes_ask_workers(c);
+            sizes_ask_workers(j->usage);
             break;
         case REBALANCER_ASK_SIZES:
-            sizes_ask_round(c, ring_wire(c->decided)->auto_balance.by != BALANCE_BY_NONE);
+            sizes_ask_round(j->usage, ring_wire(c->decided)->auto_balance.by != BALANCE_BY_NONE);
             break;
         case REBALANCER_DONE:
             j->on_done(c, e);
@@ -102,8 +104,8 @@ static void on_rebalancer_timer(uv_timer_t *timer)
 
 static void step(struct rebalancer_driver *j, struct rebalancer_event *event)
 {
-    event->now_ms = loop_now_ms(&j->control->loop);
-    event->wall_ms = loop_wall_ms(&j->control->loop);
+    event->now_ms = loop_now_ms(j->cluster->loop);
+    event->wall_ms = loop_wall_ms(j->cluster->loop);
     j->stepping = true;
     rebalancer_step(j->core, event, &j->effects);
     carry_out(j);
@@ -118,7 +120,7 @@ static void feed(struct rebalancer_driver *j, struct rebalancer_event *event)
     while (j->has_outcome) {
         struct rebalancer_event changed = {.type = REBALANCER_CHANGED,
                                            .u.changed = {.outcome = j->outcome,
-                                                         .epoch = j->control->ring_register.epoch,
+                                                         .epoch = j->cluster->ring_register.epoch,
                                                          .why = j->why}};
 
         j->has_outcome = false;
@@ -127,12 +129,12 @@ static void feed(struct rebalancer_driver *j, struct rebalancer_event *event)
     loop_set_timer(&j->timer, on_rebalancer_timer, rebalancer_deadline_ms(j->core));
 }
 
-static void on_changed(struct control *c, enum register_outcome outcome, const char *why)
+static void on_changed(void *ctx, enum register_outcome outcome, const char *why)
 {
-    struct rebalancer_driver *j = &c->rebalancer;
+    struct rebalancer_driver *j = ctx;
     struct rebalancer_event event = {
         .type = REBALANCER_CHANGED,
-        .u.changed = {.outcome = outcome, .epoch = c->ring_register.epoch, .why = why}};
+        .u.changed = {.outcome = outcome, .epoch = j->cluster->ring_register.epoch, .why = why}};
 
     if (!j->stepping) {
         feed(j, &event);
@@ -149,7 +151,7 @@ static void on_changed(struct control *c, enum register_outcome outcome, const c
 static void write_mark(uv_work_t *work)
 {
     struct rebalancer_driver *j = work->data;
-    struct store *s = j->control->node->store;
+    struct store *s = j->cluster->node->store;
 
     j->mark_error = s->ops->mark(s, STORE_FORMAT_RELEASED + j->mark_level, j->mark_why);
 }
@@ -161,10 +163,10 @@ static void on_marked(uv_work_t *work, int status)
                                      .u.marked = {.level = j->mark_level, .error = j->mark_error}};
 
     if (j->mark_error < 0)
-        log_error(&j->control->node->log, "the directory cannot be marked for a higher level",
+        log_error(&j->cluster->node->log, "the directory cannot be marked for a higher level",
                   "level=%u why=%s", j->mark_level, LOG_STR(j->mark_why));
     else
-        log_info(&j->control->node->log,
+        log_info(&j->cluster->node->log,
                  "the directory is marked: no older version of quoit starts on it any more",
                  "level=%u", j->mark_level);
     feed(j, &event);
@@ -175,7 +177,7 @@ static void begin_mark(struct rebalancer_driver *j, uint32_t level)
 {
     j->mark_level = level;
     j->mark.data = j;
-    uv_queue_work(&j->control->loop.uv, &j->mark, write_mark, on_marked);
+    uv_queue_work(&j->cluster->loop->uv, &j->mark, write_mark, on_marked);
 }
 
 void rebalancer_driver_filling(struct rebalancer_driver *j, const struct wire_filling *filling)
@@ -196,14 +198,14 @@ void rebalancer_driver_sizes(struct rebalancer_driver *j, const struct sizes *si
 {
     const uint32_t unfit =
         LOAD_NO_SPACE | LOAD_LOW_SPACE | LOAD_HANGS | LOAD_UPROOTED | LOAD_WAS_SUSPECT;
-    const struct ring *ring = j->control->decided;
+    const struct ring *ring = j->cluster->decided;
     bool is_unfit[LIMIT_MEMBERS_MAX] = {false};
     uint64_t room_bytes[LIMIT_MEMBERS_MAX] = {0};
     struct rebalancer_event event = {.type = REBALANCER_SIZES,
                                      .u.sizes = {.rows = sizes->rows,
                                                  .n_rows = sizes->n_rows,
                                                  .loads = sizes->loads,
-                                                 .now_ms = loop_now_ms(&j->control->loop),
+                                                 .now_ms = loop_now_ms(j->cluster->loop),
                                                  .is_unfit = is_unfit,
                                                  .room_bytes = room_bytes,
                                                  .time_ms = sizes->agreed_ms,
@@ -211,7 +213,7 @@ void rebalancer_driver_sizes(struct rebalancer_driver *j, const struct sizes *si
     struct membership_view view;
 
     for (uint32_t i = 0; i < ring_wire(ring)->n_members; i++) {
-        if (!membership_driver_view(&j->control->membership, ring_member_node(ring, i), &view))
+        if (!membership_driver_view(&j->cluster->membership, ring_member_node(ring, i), &view))
             continue;
         is_unfit[i] = view.load.flags & unfit;
         room_bytes[i] = minus_u64(view.load.disk_bytes / 1000 * STEWARD_DISK_PERMILLE,
@@ -242,9 +244,9 @@ const char *rebalancer_driver_why(const struct rebalancer_driver *j, const struc
                                   char *text, size_t bytes)
 {
     struct membership_view view;
-    bool known = step && step->member < ring_wire(j->control->decided)->n_members &&
-                 membership_driver_view(&j->control->membership,
-                                        ring_member_node(j->control->decided, step->member), &view);
+    bool known = step && step->member < ring_wire(j->cluster->decided)->n_members &&
+                 membership_driver_view(&j->cluster->membership,
+                                        ring_member_node(j->cluster->decided, step->member), &view);
 
     return j->core ? rebalancer_why(j->core, step, known ? &view.load : NULL, text, bytes) : NULL;
 }
@@ -257,7 +259,7 @@ const char *rebalancer_driver_why(const struct rebalancer_driver *j, const struc
  * decide would conflict with it. */
 static bool is_apart(const struct rebalancer_driver *j, const struct membership_view *view)
 {
-    uint64_t ours = ring_epoch(j->control->decided), theirs = view->ring_epoch;
+    uint64_t ours = ring_epoch(j->cluster->decided), theirs = view->ring_epoch;
 
     return theirs && (theirs > ours ? theirs - ours : ours - theirs) > REGISTER_RECOVER_EPOCHS / 2;
 }
@@ -268,10 +270,10 @@ void rebalancer_driver_seen(struct rebalancer_driver *j, uint32_t node,
     struct rebalancer_event event = {.type = REBALANCER_SEEN, .u.seen = {.id = view->id}};
     enum seen seen;
 
-    if (!j->core || node >= LIMIT_NODES_MAX || ring_member_of(j->control->decided, &view->id) < 0)
+    if (!j->core || node >= LIMIT_NODES_MAX || ring_member_of(j->cluster->decided, &view->id) < 0)
         return;
     event.u.seen.up = verdict_is_up(view->state) && !is_apart(j, view);
-    event.u.seen.cut = event.u.seen.up && !control_reaches(j->control, node);
+    event.u.seen.cut = event.u.seen.up && !control_reaches(j->cluster, node);
     seen = event.u.seen.cut ? SEEN_CUT : event.u.seen.up ? SEEN_UP : SEEN_DOWN;
     if (j->seen[node] == seen)
         return;
@@ -282,7 +284,7 @@ void rebalancer_driver_seen(struct rebalancer_driver *j, uint32_t node,
 /* Also forgets nodes that are no longer members. */
 void rebalancer_driver_look(struct rebalancer_driver *j)
 {
-    const struct ring *ring = j->core ? j->control->decided : NULL;
+    const struct ring *ring = j->core ? j->cluster->decided : NULL;
     bool is_member[LIMIT_NODES_MAX] = {false};
     struct membership_view view;
 
@@ -294,7 +296,7 @@ void rebalancer_driver_look(struct rebalancer_driver *j)
         if (node >= LIMIT_NODES_MAX)
             continue;
         is_member[node] = true;
-        if (membership_driver_view(&j->control->membership, node, &view))
+        if (membership_driver_view(&j->cluster->membership, node, &view))
             rebalancer_driver_seen(j, node, &view);
     }
     for (uint32_t node = 0; node < LIMIT_NODES_MAX; node++)
@@ -320,7 +322,7 @@ static uint32_t replaced_by(const struct wire_ring *ring, const struct wire_job 
 /* Logs a change of the last job's state. */
 static void tell_job(struct rebalancer_driver *j)
 {
-    const struct wire_ring *ring = ring_wire(j->control->decided);
+    const struct wire_ring *ring = ring_wire(j->cluster->decided);
     const struct wire_job *job = ring->n_jobs ? &ring->jobs[ring->n_jobs - 1] : NULL;
     bool first = j->state == JOB_NONE && j->number == 0;
 
@@ -329,27 +331,27 @@ static void tell_job(struct rebalancer_driver *j)
     j->number = job->number;
     j->state = job->state;
     if (!first || !wire_job_has_ended(job)) /* jobs that ended before this start are not logged */
-        log_info(&j->control->node->log, state_text[job->state],
+        log_info(&j->cluster->node->log, state_text[job->state],
                  "job=%u what=%s by=%s epoch=%" PRIu64 " slots=%u left=%zu replaces=%u",
                  job->number, LOG_SLICE(job->text), LOG_SLICE(job->by), ring->epoch, job->n_steps,
                  ring->n_steps, replaced_by(ring, job));
 }
 
-static int start(struct rebalancer_driver *j, struct control *c)
+static int start(struct rebalancer_driver *j, struct cluster *c)
 {
-    j->control = c;
-    j->core = rebalancer_new(&c->node->disk.node_id, prng_next(&c->loop.prng));
+    j->cluster = c;
+    j->core = rebalancer_new(&c->node->disk.node_id, prng_next(&c->loop->prng));
     if (!j->core)
         return -ERR_NO_MEMORY;
     rebalancer_set_addresses(j->core, slice_str(c->node->client_text),
                              slice_str(c->node->peer_text));
     rebalancer_set_steward(j->core, c->node->config.steward_every_ms);
-    uv_timer_init(&c->loop.uv, &j->timer);
+    uv_timer_init(&c->loop->uv, &j->timer);
     j->timer.data = j;
     return 0;
 }
 
-int rebalancer_driver_set_ring(struct rebalancer_driver *j, struct control *c)
+int rebalancer_driver_set_ring(struct rebalancer_driver *j, struct cluster *c)
 {
     struct rebalancer_event event = {.type = REBALANCER_RING, .u.ring = c->decided};
     int rc = j->core ? 0 : start(j, c);

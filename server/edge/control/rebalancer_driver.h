@@ -7,13 +7,15 @@
 #include "storage/store.h"
 #include <uv.h>
 
-struct control;
+struct cluster;
 struct sizes;
+struct usage_tracker;
 
 struct rebalancer_driver {
-    struct control *control;
+    struct cluster *cluster;
+    struct usage_tracker *usage; /* collects the sizes that the core asks for */
     /* Called with the outcome of an order: REBALANCER_DONE. */
-    void (*on_done)(struct control *c, const struct rebalancer_effect *done);
+    void (*on_done)(struct cluster *c, const struct rebalancer_effect *done);
     struct rebalancer *core; /* NULL: no ring has named this node */
     struct rebalancer_effects effects;
     uv_timer_t timer;
@@ -32,7 +34,7 @@ struct rebalancer_driver {
 };
 
 /* Call with each ring that is served. 0 or -ERR_NO_MEMORY. */
-int rebalancer_driver_set_ring(struct rebalancer_driver *j, struct control *c);
+int rebalancer_driver_set_ring(struct rebalancer_driver *j, struct cluster *c);
 /* Call when membership reports a new state of a node. */
 void rebalancer_driver_seen(struct rebalancer_driver *j, uint32_t node,
                             const struct membership_view *view);

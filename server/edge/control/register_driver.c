@@ -21,7 +21,7 @@
 #include "proto/err.h"
 #include "server/core/register/register_facts.h"
 #include "server/core/value/ring.h"
-#include "server/edge/control/control.h"
+#include "server/edge/control/cluster.h"
 #include "server/edge/control/ring_transfer.h"
 
 #include <inttypes.h>
@@ -38,7 +38,7 @@ static void feed(struct register_driver *r, struct register_event *event);
 
 static void store(struct register_driver *r, const struct register_effect *e)
 {
-    int rc = ring_keeper_submit(r->control, e->name, e->value, REGISTER_DRIVER_COOKIES | e->cookie);
+    int rc = ring_keeper_submit(r->cluster, e->name, e->value, REGISTER_DRIVER_COOKIES | e->cookie);
 
     if (rc < 0) {
         r->lost_cookie = e->cookie; /* one fact is written at a time */
@@ -49,15 +49,15 @@ static void store(struct register_driver *r, const struct register_effect *e)
 /* Also called for the ring in an outcome: another node may have decided it and told nobody. */
 static void publish(struct register_driver *r, const struct register_effect *e)
 {
-    struct control *c = r->control;
+    struct cluster *c = r->cluster;
 
     if (e->type == REGISTER_PUBLISH && e->epoch == ring_epoch(c->decided))
         ring_keeper_correct(&c->keeper, c, e->ring);
     if (e->epoch <= r->epoch)
         return;
     r->epoch = e->epoch;
-    log_debug(&r->control->node->log, "a ring has been decided", "epoch=%" PRIu64, e->epoch);
-    ring_keeper_publish(&r->control->keeper, r->control, e->epoch, e->ring);
+    log_debug(&r->cluster->node->log, "a ring has been decided", "epoch=%" PRIu64, e->epoch);
+    ring_keeper_publish(&r->cluster->keeper, r->cluster, e->epoch, e->ring);
     ring_transfer_push(c, e->epoch, e->ring);
 }
 
@@ -68,7 +68,7 @@ static void carry_out(struct register_driver *r)
 
         switch (e->type) {
         case REGISTER_SEND:
-            control_links_send_to(&r->control->links, &e->to, &e->msg);
+            control_links_send_to(&r->cluster->links, &e->to, &e->msg);
             break;
         case REGISTER_STORE:
             store(r, e);
@@ -104,7 +104,7 @@ static void tell_forgotten(struct register_driver *r)
     if (r->has_told_forgotten || register_driver_stats(r).n_forgotten == 0)
         return;
     r->has_told_forgotten = true;
-    log_error(&r->control->node->log,
+    log_error(&r->cluster->node->log,
               "voters do not know the ring that was decided: their disks were set back. If "
               "changes of the cluster go on failing, `quoitd recover` helps",
               "epoch=%" PRIu64, r->epoch);
@@ -112,7 +112,7 @@ static void tell_forgotten(struct register_driver *r)
 
 static void step(struct register_driver *r, struct register_event *event)
 {
-    event->now_ms = loop_now_ms(&r->control->loop);
+    event->now_ms = loop_now_ms(r->cluster->loop);
     register_step(r->core, event, &r->effects);
     carry_out(r);
     tell_forgotten(r);
@@ -134,12 +134,12 @@ static void feed(struct register_driver *r, struct register_event *event)
     loop_set_timer(&r->timer, on_register_timer, register_deadline_ms(r->core));
     if (r->has_outcome) {
         r->has_outcome = false;
-        r->told(r->control, r->outcome, r->why);
+        r->told(r->told_ctx, r->outcome, r->why);
     }
 }
 
 void register_driver_change(struct register_driver *r, struct slice ring, uint64_t until_ms,
-                            register_driver_told *told)
+                            register_driver_told *told, void *ctx)
 {
     struct register_event event = {.type = REGISTER_READ,
                                    .u.read = {.id = REGISTER_DRIVER_ASKED, .until_ms = until_ms}};
@@ -149,6 +149,7 @@ void register_driver_change(struct register_driver *r, struct slice ring, uint64
             .type = REGISTER_CHANGE,
             .u.change = {.id = REGISTER_DRIVER_ASKED, .until_ms = until_ms, .ring = ring}};
     r->told = told;
+    r->told_ctx = ctx;
     feed(r, &event);
 }
 
@@ -183,15 +184,15 @@ struct register_stats register_driver_stats(const struct register_driver *r)
 /* ---- life ---------------------------------------------------------------------------------- */
 
 /* Empty: it was never written. 0 or negative. */
-static int read_fact(struct control *c, const char *name, struct buf *ret)
+static int read_fact(struct cluster *c, const char *name, struct buf *ret)
 {
-    int rc = store_read_fact(c->node->store, c->loop.index, name, ret);
+    int rc = store_read_fact(c->node->store, c->loop->index, name, ret);
 
     return rc < 0 ? rc : 0;
 }
 
 /* Whether what was accepted is later than the ring that is served. */
-static bool is_later(const struct control *c, struct slice fact)
+static bool is_later(const struct cluster *c, struct slice fact)
 {
     struct register_accepted accepted;
     struct wire_ring ring;
@@ -212,22 +213,22 @@ static void find_out(struct register_driver *r)
     struct register_event event = {.type = REGISTER_READ,
                                    .u.read = {.id = REGISTER_DRIVER_START, .until_ms = UINT64_MAX}};
 
-    log_info(&r->control->node->log, "asking which ring holds", "served=%" PRIu64,
-             ring_epoch(r->control->decided));
+    log_info(&r->cluster->node->log, "asking which ring holds", "served=%" PRIu64,
+             ring_epoch(r->cluster->decided));
     feed(r, &event);
 }
 
-static int start(struct register_driver *r, struct control *c, struct slice ring)
+static int start(struct register_driver *r, struct cluster *c, struct slice ring)
 {
     struct register_config config = {.self = c->node->disk.node_id,
                                      .boot = c->node->disk.boot,
-                                     .seed = prng_next(&c->loop.prng),
+                                     .seed = prng_next(&c->loop->prng),
                                      .ring = ring};
     struct buf promise, accepted;
     bool later;
     int rc;
 
-    r->control = c;
+    r->cluster = c;
     buf_init(&promise);
     buf_init(&accepted);
     rc = read_fact(c, REGISTER_FACT_PROMISE, &promise);
@@ -242,14 +243,14 @@ static int start(struct register_driver *r, struct control *c, struct slice ring
     buf_deinit(&accepted);
     if (rc < 0)
         return rc;
-    uv_timer_init(&c->loop.uv, &r->timer);
+    uv_timer_init(&c->loop->uv, &r->timer);
     r->timer.data = r;
     if (later)
         find_out(r);
     return 0;
 }
 
-int register_driver_set_ring(struct register_driver *r, struct control *c)
+int register_driver_set_ring(struct register_driver *r, struct cluster *c)
 {
     struct register_event event = {.type = REGISTER_RING};
     uint64_t epoch = ring_epoch(c->decided);

@@ -6,19 +6,19 @@
 #include "storage/store.h"
 #include <uv.h>
 
-struct control;
+struct cluster;
 
 /* Called with the outcome of an operation. why: the reason of a refusal, a static string. */
-typedef void register_driver_told(struct control *c, enum register_outcome outcome,
-                                  const char *why);
+typedef void register_driver_told(void *ctx, enum register_outcome outcome, const char *why);
 
 struct register_driver {
-    struct control *control;
+    struct cluster *cluster;
     struct ring_register *core; /* NULL: there is no ring yet */
     struct register_effects effects;
     uv_timer_t timer;
     uint64_t epoch; /* of the newest ring that the core knows to be decided */
     register_driver_told *told;
+    void *told_ctx;
     /* Valid during one step. */
     bool has_outcome;
     enum register_outcome outcome;
@@ -31,12 +31,12 @@ struct register_driver {
 
 /* Call with the first decided ring and with each newer one, on a candidate too. 0, or negative: the
  * stored facts cannot be read, or there is no memory. */
-int register_driver_set_ring(struct register_driver *r, struct control *c);
+int register_driver_set_ring(struct register_driver *r, struct cluster *c);
 /* Proposes a packed ring to the register; an empty slice only reads the decided ring. `told` is
  * called with the outcome, perhaps before this returns. One operation at a time. until_ms: the
  * deadline, on the loop's clock. */
 void register_driver_change(struct register_driver *r, struct slice ring, uint64_t until_ms,
-                            register_driver_told *told);
+                            register_driver_told *told, void *ctx);
 /* A message of the register that a node has sent over its control link. */
 void register_driver_recv(struct register_driver *r, const struct wire_id *from,
                           const struct wire_peer *msg);

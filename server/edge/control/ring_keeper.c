@@ -25,7 +25,7 @@
 #include "server/core/membership/form.h"
 #include "server/core/register/register_facts.h"
 #include "server/core/value/ring.h"
-#include "server/edge/control/control.h"
+#include "server/edge/control/cluster.h"
 #include "server/edge/control/levels.h"
 #include <inttypes.h>
 
@@ -34,14 +34,14 @@
 #define REFUSED_COOKIE 3u /* nobody waits for it */
 #define CORRECT_COOKIE 4u
 
-int ring_keeper_submit(struct control *c, const char *name, struct slice bytes, uint64_t cookie)
+int ring_keeper_submit(struct cluster *c, const char *name, struct slice bytes, uint64_t cookie)
 {
     struct store *s = c->node->store;
     struct store_op op = {
         .type = STORE_OP_META, .cookie = cookie, .name = slice_str(name), .value = bytes};
     uint64_t lsn;
 
-    return s->ops->submit(s, c->loop.index, &op, 1, &lsn);
+    return s->ops->submit(s, c->loop->index, &op, 1, &lsn);
 }
 
 static void drop(struct kept_ring *ring)
@@ -53,7 +53,7 @@ static void drop(struct kept_ring *ring)
 /* ---- what may follow ------------------------------------------------------------------------ */
 
 /* Why a ring must not take the place of the one served; NULL: it may. */
-static const char *fault_of(const struct control *c, const struct wire_ring *wire)
+static const char *fault_of(const struct cluster *c, const struct wire_ring *wire)
 {
     struct ring *ring;
     const char *fault;
@@ -67,7 +67,7 @@ static const char *fault_of(const struct control *c, const struct wire_ring *wir
 
 /* Most rings derive from the served one. But a recovered ring, and the rings after it, may derive
  * from an older one, so even decided rings are checked. */
-static bool may_follow(const struct control *c, uint64_t epoch, struct slice bytes)
+static bool may_follow(const struct cluster *c, uint64_t epoch, struct slice bytes)
 {
     const char *fault = "it cannot be read";
     struct wire_ring wire;
@@ -86,25 +86,25 @@ static bool may_follow(const struct control *c, uint64_t epoch, struct slice byt
     return !fault;
 }
 
-static uint64_t served_epoch(const struct control *c)
+static uint64_t served_epoch(const struct cluster *c)
 {
     return c->decided ? ring_epoch(c->decided) : 0;
 }
 
 /* ---- writing ------------------------------------------------------------------------------- */
 
-static void write_next(struct ring_keeper *k, struct control *c);
+static void write_next(struct ring_keeper *k, struct cluster *c);
 
 static void on_ring_keeper_timer(uv_timer_t *timer)
 {
-    struct control *c = timer->data;
+    struct cluster *c = timer->data;
 
     c->keeper.resting = false;
     write_next(&c->keeper, c);
 }
 
 /* Queues a ring that was decided here for a retry, unless a newer one is queued. */
-static void try_later(struct ring_keeper *k, struct control *c)
+static void try_later(struct ring_keeper *k, struct cluster *c)
 {
     if (k->next.epoch < k->now.epoch) {
         drop(&k->next);
@@ -113,13 +113,13 @@ static void try_later(struct ring_keeper *k, struct control *c)
     }
     drop(&k->now);
     if (!k->has_timer)
-        uv_timer_init(&c->loop.uv, &k->timer);
+        uv_timer_init(&c->loop->uv, &k->timer);
     k->has_timer = k->resting = true;
     k->timer.data = c;
     uv_timer_start(&k->timer, on_ring_keeper_timer, RING_KEEPER_RETRY_MS, 0);
 }
 
-static int write_now(struct ring_keeper *k, struct control *c)
+static int write_now(struct ring_keeper *k, struct cluster *c)
 {
     levels_mark(c, k->now.level);
     int r = ring_keeper_submit(c, FORM_META_RING, buf_slice(&k->now.bytes), RING_KEEPER_COOKIE);
@@ -129,7 +129,7 @@ static int write_now(struct ring_keeper *k, struct control *c)
     return r;
 }
 
-static void lost(struct ring_keeper *k, struct control *c)
+static void lost(struct ring_keeper *k, struct cluster *c)
 {
     if (k->now.ours) {
         try_later(k, c);
@@ -139,7 +139,7 @@ static void lost(struct ring_keeper *k, struct control *c)
     k->hooks->on_lost(c);
 }
 
-static void write_next(struct ring_keeper *k, struct control *c)
+static void write_next(struct ring_keeper *k, struct cluster *c)
 {
     while (!k->now.epoch && k->next.epoch && !k->resting) {
         k->now = k->next;
@@ -153,7 +153,7 @@ static void write_next(struct ring_keeper *k, struct control *c)
 }
 
 /* True if the epoch is newer than the rings served, being written and queued. */
-static bool is_news(const struct ring_keeper *k, const struct control *c, uint64_t epoch)
+static bool is_news(const struct ring_keeper *k, const struct cluster *c, uint64_t epoch)
 {
     return epoch > k->now.epoch && epoch > k->next.epoch && epoch > served_epoch(c);
 }
@@ -161,7 +161,7 @@ static bool is_news(const struct ring_keeper *k, const struct control *c, uint64
 /* A member of a version without excerpts sends the whole ring to a candidate too. It keeps only the
  * excerpt, or it would refuse those of the other members. A candidate of such a version passes its
  * excerpt on: a node that the ring names refuses that. */
-static int pack_own(const struct control *c, const struct wire_ring *ring, struct buf *out)
+static int pack_own(const struct cluster *c, const struct wire_ring *ring, struct buf *out)
 {
     struct wire_ring own = *ring;
     struct buf excerpt = {0};
@@ -176,7 +176,7 @@ static int pack_own(const struct control *c, const struct wire_ring *ring, struc
     return r;
 }
 
-int ring_keeper_take(struct ring_keeper *k, struct control *c, const struct wire_ring *ring)
+int ring_keeper_take(struct ring_keeper *k, struct cluster *c, const struct wire_ring *ring)
 {
     struct kept_ring *to = k->now.epoch || k->resting ? &k->next : &k->now;
     struct buf bytes;
@@ -200,7 +200,7 @@ int ring_keeper_take(struct ring_keeper *k, struct control *c, const struct wire
     return r;
 }
 
-bool ring_keeper_hear(struct ring_keeper *k, struct control *c, const struct wire_ring *ring)
+bool ring_keeper_hear(struct ring_keeper *k, struct cluster *c, const struct wire_ring *ring)
 {
     const char *fault;
 
@@ -219,7 +219,7 @@ bool ring_keeper_hear(struct ring_keeper *k, struct control *c, const struct wir
     return true;
 }
 
-void ring_keeper_refused(struct control *c, uint64_t epoch)
+void ring_keeper_refused(struct cluster *c, uint64_t epoch)
 {
     uint8_t bytes[REGISTER_REFUSED_BYTES];
 
@@ -228,7 +228,7 @@ void ring_keeper_refused(struct control *c, uint64_t epoch)
                              REFUSED_COOKIE); /* on failure a later refusal is stored */
 }
 
-void ring_keeper_publish(struct ring_keeper *k, struct control *c, uint64_t epoch,
+void ring_keeper_publish(struct ring_keeper *k, struct cluster *c, uint64_t epoch,
                          struct slice ring)
 {
     if (!is_news(k, c, epoch) || !may_follow(c, epoch, ring))
@@ -247,7 +247,7 @@ void ring_keeper_publish(struct ring_keeper *k, struct control *c, uint64_t epoc
  * not know. Everything in the node identifies rings by epoch, so a served ring cannot be exchanged,
  * and the process must end. A newer ring that is on its way replaces it anyway, and must not be
  * overwritten. */
-void ring_keeper_correct(struct ring_keeper *k, struct control *c, struct slice ring)
+void ring_keeper_correct(struct ring_keeper *k, struct cluster *c, struct slice ring)
 {
     const struct shelved_ring *ours = ring_shelf_find(&c->shelf, ring_epoch(c->decided));
     bool is_there = ours && ours->epoch == ring_epoch(c->decided) &&
@@ -257,7 +257,7 @@ void ring_keeper_correct(struct ring_keeper *k, struct control *c, struct slice 
         k->corrects = ring_keeper_submit(c, FORM_META_RING, ring, CORRECT_COOKIE) == 0;
 }
 
-static void corrected(struct ring_keeper *k, struct control *c, int error)
+static void corrected(struct ring_keeper *k, struct cluster *c, int error)
 {
     k->corrects = false; /* after a failure the register reports it again */
     if (error == 0)
@@ -268,7 +268,7 @@ static void corrected(struct ring_keeper *k, struct control *c, int error)
 
 /* ---- serving ------------------------------------------------------------------------------- */
 
-static void serve(struct ring_keeper *k, struct control *c)
+static void serve(struct ring_keeper *k, struct cluster *c)
 {
     struct wire_ring ring;
     struct arena arena;
@@ -282,7 +282,7 @@ static void serve(struct ring_keeper *k, struct control *c)
     arena_deinit(&arena);
 }
 
-void ring_keeper_synced(struct ring_keeper *k, struct control *c, const struct store_done *done)
+void ring_keeper_synced(struct ring_keeper *k, struct cluster *c, const struct store_done *done)
 {
     if (done->cookie == CORRECT_COOKIE)
         corrected(k, c, done->error);

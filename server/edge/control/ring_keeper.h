@@ -6,7 +6,7 @@
 #include "storage/store.h"
 #include <uv.h>
 
-struct control;
+struct cluster;
 
 /* Pause before a failed write of a ring that was decided here is retried. It must be retried,
  * because no other node may know that ring. */
@@ -22,11 +22,11 @@ struct kept_ring {
 
 struct ring_keeper_hooks {
     /* A newer ring is durable, and is to be served. ours: this node has decided it. */
-    void (*on_durable)(struct control *c, const struct wire_ring *ring, bool ours);
+    void (*on_durable)(struct cluster *c, const struct wire_ring *ring, bool ours);
     /* A ring from another node could not be written, and has been dropped. */
-    void (*on_lost)(struct control *c);
+    void (*on_lost)(struct cluster *c);
     /* A write has ended, and no other ring waits. */
-    void (*on_idle)(struct control *c);
+    void (*on_idle)(struct cluster *c);
 };
 
 struct ring_keeper {
@@ -40,24 +40,24 @@ struct ring_keeper {
 
 /* Submits a packed ring, or another small record, to the store under `name`. The bytes are copied,
  * and the done event carries the cookie. Control thread. 0; or negative, and no event follows. */
-int ring_keeper_submit(struct control *c, const char *name, struct slice bytes, uint64_t cookie);
+int ring_keeper_submit(struct cluster *c, const char *name, struct slice bytes, uint64_t cookie);
 /* Copies a checked ring from another node and starts to write it, or queues it behind the present
  * write. 0; or negative, and nothing was started. */
-int ring_keeper_take(struct ring_keeper *k, struct control *c, const struct wire_ring *ring);
+int ring_keeper_take(struct ring_keeper *k, struct cluster *c, const struct wire_ring *ring);
 /* Like ring_keeper_take, for an unchecked reply to control_ask_ring. False: the ring may not follow
  * ours. */
-bool ring_keeper_hear(struct ring_keeper *k, struct control *c, const struct wire_ring *ring);
+bool ring_keeper_hear(struct ring_keeper *k, struct cluster *c, const struct wire_ring *ring);
 /* Stores the epoch of a refused ring, for `quoitd recover` on this node. */
-void ring_keeper_refused(struct control *c, uint64_t epoch);
+void ring_keeper_refused(struct cluster *c, uint64_t epoch);
 /* Like ring_keeper_take, for a packed ring that was decided here. A failed write is retried for as
  * long as this process lives. */
-void ring_keeper_publish(struct ring_keeper *k, struct control *c, uint64_t epoch,
+void ring_keeper_publish(struct ring_keeper *k, struct cluster *c, uint64_t epoch,
                          struct slice ring);
 /* The served ring differs in its bytes from what the voters decided for that epoch. Writes the
  * voters' ring in its place, and then ends the process. */
-void ring_keeper_correct(struct ring_keeper *k, struct control *c, struct slice ring);
+void ring_keeper_correct(struct ring_keeper *k, struct cluster *c, struct slice ring);
 /* A store operation of control has ended. A ring that is now durable goes to on_durable. */
-void ring_keeper_synced(struct ring_keeper *k, struct control *c, const struct store_done *done);
+void ring_keeper_synced(struct ring_keeper *k, struct cluster *c, const struct store_done *done);
 /* True if no ring is being written or queued. */
 static inline bool ring_keeper_is_idle(const struct ring_keeper *k)
 {

@@ -3,9 +3,9 @@
 
 #include "server/core/access/excerpt.h"
 #include "server/core/membership/verdict.h"
-#include "server/edge/control/control.h"
+#include "server/edge/control/cluster.h"
 
-static void push_whole(struct control *c, struct slice ring)
+static void push_whole(struct cluster *c, struct slice ring)
 {
     struct wire_ring wire;
     struct wire_peer msg = {.type = PEER_RING_REPLY, .u.ring_reply = &wire};
@@ -17,7 +17,7 @@ static void push_whole(struct control *c, struct slice ring)
     arena_deinit(&arena);
 }
 
-void ring_transfer_push(struct control *c, uint64_t epoch, struct slice ring)
+void ring_transfer_push(struct cluster *c, uint64_t epoch, struct slice ring)
 {
     const struct shelved_ring *from = ring_shelf_find(&c->shelf, epoch - 1);
     size_t each_max = RING_TRANSFER_PUSH_BYTES_MAX / ring_wire(c->ring)->n_members;
@@ -34,7 +34,7 @@ void ring_transfer_push(struct control *c, uint64_t epoch, struct slice ring)
     buf_deinit(&patch);
 }
 
-void ring_transfer_announce(struct control *c)
+void ring_transfer_announce(struct cluster *c)
 {
     static const struct wire_gossip nothing = {.kind = GOSSIP_RUMOURS};
     struct wire_peer msg = {.type = PEER_GOSSIP, .u.gossip = &nothing};
@@ -45,14 +45,14 @@ void ring_transfer_announce(struct control *c)
 }
 
 /* The ring of exactly this epoch; NULL: not on the shelf. */
-static const struct shelved_ring *shelved(const struct control *c, uint64_t epoch)
+static const struct shelved_ring *shelved(const struct cluster *c, uint64_t epoch)
 {
     const struct shelved_ring *ring = ring_shelf_find(&c->shelf, epoch);
 
     return ring && ring->epoch == epoch ? ring : NULL;
 }
 
-void ring_transfer_ask(struct control *c, uint32_t node, bool whole)
+void ring_transfer_ask(struct cluster *c, uint32_t node, bool whole)
 {
     const struct shelved_ring *ours = shelved(c, ring_epoch(c->decided));
     struct wire_peer msg = {.type = PEER_RING_ASK,
@@ -62,7 +62,7 @@ void ring_transfer_ask(struct control *c, uint32_t node, bool whole)
 }
 
 /* False: no patch was sent, mostly because the requester's ring is not on the shelf. */
-static bool reply_with_patch(struct control *c, const struct ring_request *request)
+static bool reply_with_patch(struct cluster *c, const struct ring_request *request)
 {
     const struct shelved_ring *from = shelved(c, request->epoch);
     const struct shelved_ring *to = shelved(c, ring_epoch(c->decided));
@@ -81,7 +81,7 @@ static bool reply_with_patch(struct control *c, const struct ring_request *reque
 }
 
 /* A node that has a ring, and is no candidate, is a member or has been one. */
-static bool was_member(const struct control *c, const struct ring_request *request)
+static bool was_member(const struct cluster *c, const struct ring_request *request)
 {
     uint32_t node = directory_find(c->node->directory, &request->from);
     const struct control_peer *p = node < LIMIT_NODES_MAX ? c->links.peers[node] : NULL;
@@ -89,7 +89,7 @@ static bool was_member(const struct control *c, const struct ring_request *reque
     return request->epoch > 0 && !(p && p->is_candidate);
 }
 
-void ring_transfer_reply(struct control *c, const struct ring_request *request, int error)
+void ring_transfer_reply(struct cluster *c, const struct ring_request *request, int error)
 {
     struct wire_peer msg = {.type = PEER_RING_REPLY, .ring_epoch = ring_epoch(c->decided)};
     struct buf excerpt = {0};

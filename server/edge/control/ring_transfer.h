@@ -5,8 +5,8 @@
 
 #include "proto/wire.h"
 
+struct cluster;
 struct conn;
-struct control;
 
 /* Bytes that pushing one ring to all members may take: a whole ring of 1024 partitions to 50
  * members, or a patch of a few slots to a thousand. */
@@ -23,13 +23,13 @@ struct ring_request {
  * is durable here, so that all sync it at the same time. Sends a patch against the previous ring if
  * it can, else the whole ring. Beyond RING_TRANSFER_PUSH_BYTES_MAX it sends nothing: members ask
  * for the ring when they see its epoch. */
-void ring_transfer_push(struct control *c, uint64_t epoch, struct slice ring);
+void ring_transfer_push(struct cluster *c, uint64_t epoch, struct slice ring);
 /* Sends our ring's epoch to every member and candidate that is up. One with an older ring asks. */
-void ring_transfer_announce(struct control *c);
+void ring_transfer_announce(struct cluster *c);
 /* Asks a node for its ring. whole: a patch is not accepted. */
-void ring_transfer_ask(struct control *c, uint32_t node, bool whole);
+void ring_transfer_ask(struct cluster *c, uint32_t node, bool whole);
 /* Replies with a patch, with the ring, or with `error` if that is not 0. A node that the ring does
  * not name is not told the users: see server/core/access/excerpt.h. */
-void ring_transfer_reply(struct control *c, const struct ring_request *request, int error);
+void ring_transfer_reply(struct cluster *c, const struct ring_request *request, int error);
 
 #endif

@@ -64,7 +64,7 @@ static uint64_t pause_after(const struct scrub *s, uint64_t cost_bytes)
 
     if (config->given.scrub_rate)
         return scrub_pause_ms(cost_bytes, config->scrub_rate);
-    ms = scrub_pause_ms(cost_bytes, scrub_rate_of(s->control->load.store.used_bytes));
+    ms = scrub_pause_ms(cost_bytes, scrub_rate_of(s->control->usage.load.store.used_bytes));
     return ms < PAUSE_MAX_MS ? ms : PAUSE_MAX_MS;
 }
 
@@ -100,7 +100,7 @@ static void begin_round(struct scrub *s)
 /* after: a store key, or empty. A note that is lost only makes a start begin elsewhere. */
 static void note(struct scrub *s, struct slice after)
 {
-    (void)ring_keeper_submit(s->control, SCRUB_FACT, after, SCRUB_COOKIE);
+    (void)ring_keeper_submit(&s->control->cluster, SCRUB_FACT, after, SCRUB_COOKIE);
     s->has_note = after.len > 0;
 }
 
@@ -160,7 +160,7 @@ static void report_bad(const struct scrub *s, const struct store_scrub *found)
         struct blob *key = blob_copy(cursor);
 
         event.u.damaged.store_key = blob_slice(key);
-        if (!key || !control_feed(c, owner, &event, key))
+        if (!key || !control_feed(&c->cluster, owner, &event, key))
             return; /* the next comparison finds them again */
     }
 }
@@ -174,7 +174,7 @@ static void report_remade(const struct scrub *s, uint32_t zone)
                           .u.remade.range = {first, first + UINT64_MAX / STORE_ZONES}};
 
     /* on failure the zone is still compared within a round */
-    (void)control_feed(c, token_worker(first, c->node->n_workers), &event, NULL);
+    (void)control_feed(&c->cluster, token_worker(first, c->node->n_workers), &event, NULL);
 }
 
 /* This damage cannot be healed: the rest of the zone is skipped in every round. */

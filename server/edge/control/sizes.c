@@ -16,10 +16,9 @@
 #include "proto/number.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/value/indexes.h"
-#include "server/edge/control/change_audit.h"
-#include "server/edge/control/control.h"
 #include "server/edge/control/index_shares.h"
 #include "server/edge/control/slot_loads.h"
+#include "server/edge/control/usage_tracker.h"
 #include "server/edge/worker/tour.h"
 #include "server/edge/worker/worker_loop.h"
 
@@ -27,64 +26,65 @@
 
 /* ---- tours --------------------------------------------------------------------------------- */
 
-static void send_round(struct control *c, struct letter *letter)
+static void send_round(struct cluster *c, struct letter *letter)
 {
     loop_post_one(&c->node->workers[0]->loop, letter);
 }
 
-static bool count(struct control *c, uint32_t node, const struct wire_peer *msg)
+static bool count(struct usage_tracker *u, uint32_t node, const struct wire_peer *msg)
 {
-    struct letter *letter = c->serving && !c->stopping && c->sizes.n_tours < SIZES_TOURS_MAX
-                                ? tour_new(c->loop.index, &msg->u.sizes, ring_wire(c->decided))
-                                : NULL;
+    struct letter *letter =
+        u->cluster->serving && !u->cluster->stopping && u->sizes.n_tours < SIZES_TOURS_MAX
+            ? tour_new(u->loop->index, &msg->u.sizes, ring_wire(u->cluster->decided))
+            : NULL;
 
     if (!letter)
         return false;
     letter->u.question.id = msg->id;
     tour_of(letter)->node = node;
-    tour_of(letter)->until_ms = loop_now_ms(&c->loop) + COUNTS_MS_MAX;
-    c->sizes.n_tours++;
-    send_round(c, letter);
+    tour_of(letter)->until_ms = loop_now_ms(u->loop) + COUNTS_MS_MAX;
+    u->sizes.n_tours++;
+    send_round(u->cluster, letter);
     return true;
 }
 
-void sizes_ask_workers(struct control *c)
+void sizes_ask_workers(struct usage_tracker *u)
 {
     struct letter *letter =
-        c->sizes.is_reaching || c->stopping ? NULL : tour_new(c->loop.index, NULL, NULL);
+        u->sizes.is_reaching || u->cluster->stopping ? NULL : tour_new(u->loop->index, NULL, NULL);
 
     if (!letter)
         return;
-    c->sizes.is_reaching = true;
-    send_round(c, letter);
+    u->sizes.is_reaching = true;
+    send_round(u->cluster, letter);
 }
 
 /* No question has the id 0, so nobody gets the answer. */
-void sizes_ask_feedings(struct control *c)
+void sizes_ask_feedings(struct usage_tracker *u)
 {
-    if (c->serving && ring_hides_any(c->decided))
-        count(c, 0, &(struct wire_peer){.u.sizes.indexes = true});
+    if (u->cluster->serving && ring_hides_any(u->cluster->decided))
+        count(u, 0, &(struct wire_peer){.u.sizes.indexes = true});
 }
 
-static void answer_indexes(struct control *c, const struct tour *t, uint64_t id)
+static void answer_indexes(struct usage_tracker *u, const struct tour *t, uint64_t id)
 {
     struct wire_peer reply = {.type = PEER_SIZES_REPLY, .id = id};
     struct wire_index_share *shares;
     struct arena arena;
 
-    c->sizes.feedings = *t->feedings;
+    u->sizes.feedings = *t->feedings;
     arena_init(&arena, INDEX_SHARES_ARENA_BYTES);
-    if (id && index_shares_look(c, &arena, &shares, &reply.u.sizes_reply.n_indexes) == 0) {
+    if (id && index_shares_look(u, &arena, &shares, &reply.u.sizes_reply.n_indexes) == 0) {
         reply.u.sizes_reply.indexes = shares;
         if (t->node != 0)
-            control_links_send(&c->links, t->node, &reply);
+            control_links_send(&u->cluster->links, t->node, &reply);
         else
-            sizes_recv(c, 0, &reply);
+            sizes_recv(u, 0, &reply);
     }
     arena_deinit(&arena);
 }
 
-static void answer(struct control *c, const struct tour *t, uint64_t id)
+static void answer(struct usage_tracker *u, const struct tour *t, uint64_t id)
 {
     struct wire_peer reply = {.type = PEER_SIZES_REPLY,
                               .id = id,
@@ -94,34 +94,34 @@ static void answer(struct control *c, const struct tour *t, uint64_t id)
 
     if (t->served) {
         reply.u.sizes_reply.served = t->served;
-        reply.u.sizes_reply.n_served = slot_loads_end(c, t->served, t->n_served);
+        reply.u.sizes_reply.n_served = slot_loads_end(u, t->served, t->n_served);
         reply.u.sizes_reply.window_ms = t->window_ms;
     }
     if (t->node != 0) {
-        control_links_send(&c->links, t->node, &reply);
+        control_links_send(&u->cluster->links, t->node, &reply);
         return;
     }
-    for (struct sizes *s = c->sizes.asked; s; s = s->next)
+    for (struct sizes *s = u->sizes.asked; s; s = s->next)
         if (s->id == id) {
             s->agreed_ms = t->agreed_ms;
             s->is_steady = t->is_steady;
         }
-    sizes_recv(c, 0, &reply);
+    sizes_recv(u, 0, &reply);
 }
 
-void sizes_toured(struct control *c, struct letter *letter)
+void sizes_toured(struct usage_tracker *u, struct letter *letter)
 {
     const struct tour *t = tour_of(letter);
 
     if (t->report) {
-        c->sizes.n_tours--;
-        answer(c, t, letter->u.question.id);
+        u->sizes.n_tours--;
+        answer(u, t, letter->u.question.id);
     } else if (t->feedings) {
-        c->sizes.n_tours--;
-        answer_indexes(c, t, letter->u.question.id);
+        u->sizes.n_tours--;
+        answer_indexes(u, t, letter->u.question.id);
     } else {
-        c->sizes.is_reaching = false;
-        c->sizes.on_reached(&c->rebalancer, &t->workers);
+        u->sizes.is_reaching = false;
+        u->sizes.on_reached(u, &t->workers);
     }
     letter_free(letter);
 }
@@ -137,45 +137,45 @@ static void sizes_free(struct sizes *s)
     free(s);
 }
 
-static void set_timer(struct control *c)
+static void set_timer(struct usage_tracker *u)
 {
     uint64_t first_ms = UINT64_MAX;
 
-    for (const struct sizes *s = c->sizes.asked; s; s = s->next)
+    for (const struct sizes *s = u->sizes.asked; s; s = s->next)
         first_ms = min_u64(first_ms, s->n_awaited ? s->wait_ms : 0);
-    if (!c->closing)
-        loop_set_timer(&c->sizes.timer, on_sizes_timer, first_ms);
+    if (!u->cluster->closing)
+        loop_set_timer(&u->sizes.timer, on_sizes_timer, first_ms);
 }
 
 /* One question at a time, as in answers.c. */
 static void on_sizes_timer(uv_timer_t *timer)
 {
-    struct control *c = timer->data;
-    struct sizes **at = &c->sizes.asked, *s;
+    struct usage_tracker *u = timer->data;
+    struct sizes **at = &u->sizes.asked, *s;
 
-    while (*at && (*at)->n_awaited > 0 && loop_now_ms(&c->loop) < (*at)->wait_ms)
+    while (*at && (*at)->n_awaited > 0 && loop_now_ms(u->loop) < (*at)->wait_ms)
         at = &(*at)->next;
     if ((s = *at)) {
         *at = s->next;
         if (s->letter)
-            c->sizes.on_sized(c, s);
+            u->sizes.on_sized(u, s);
         else
-            c->sizes.on_round(&c->rebalancer, s);
+            u->sizes.on_round(u, s);
         sizes_free(s);
     }
-    set_timer(c);
+    set_timer(u);
 }
 
-static bool ask_node(struct control *c, uint32_t node, const struct wire_peer *msg)
+static bool ask_node(struct usage_tracker *u, uint32_t node, const struct wire_peer *msg)
 {
     struct membership_view view;
 
     if (node == 0)
-        return count(c, 0, msg);
-    if (node >= LIMIT_NODES_MAX || !membership_driver_view(&c->membership, node, &view) ||
+        return count(u, 0, msg);
+    if (node >= LIMIT_NODES_MAX || !membership_driver_view(&u->cluster->membership, node, &view) ||
         !verdict_is_up(view.state))
         return false;
-    control_links_send(&c->links, node, msg);
+    control_links_send(&u->cluster->links, node, msg);
     return true;
 }
 
@@ -206,17 +206,17 @@ struct index_sum sizes_of_index(const struct sizes *sizes, uint32_t id)
     return sum ? *sum : none;
 }
 
-bool sizes_ask(struct control *c, struct letter *letter, const struct wire_sizes *question,
+bool sizes_ask(struct usage_tracker *u, struct letter *letter, const struct wire_sizes *question,
                uint64_t until_ms, uint64_t newcomer_ms)
 {
-    const struct wire_ring *ring = ring_wire(c->decided);
+    const struct wire_ring *ring = ring_wire(u->cluster->decided);
     struct sizes *s = calloc(1, sizeof(*s) + ring->n_rows * sizeof(s->rows[0]));
-    struct wire_peer msg = {.type = PEER_SIZES, .id = ++c->sizes.last_id, .u.sizes = *question};
-    uint64_t now_ms = loop_now_ms(&c->loop);
+    struct wire_peer msg = {.type = PEER_SIZES, .id = ++u->sizes.last_id, .u.sizes = *question};
+    uint64_t now_ms = loop_now_ms(u->loop);
 
     if (!s)
         return false;
-    *s = (struct sizes){.next = c->sizes.asked,
+    *s = (struct sizes){.next = u->sizes.asked,
                         .id = msg.id,
                         .epoch = ring->epoch,
                         .wait_ms = now_ms + min_u64(SIZES_WAIT_MS, minus_u64(until_ms, now_ms) / 2),
@@ -235,30 +235,30 @@ bool sizes_ask(struct control *c, struct letter *letter, const struct wire_sizes
                             slice_of(s->high, question->high.len)};
     slice_put(s->low, question->low);
     slice_put(s->high, question->high);
-    c->sizes.asked = s;
+    u->sizes.asked = s;
     for (uint32_t i = 0; i < ring->n_members; i++) {
-        uint32_t node = ring_member_node(c->decided, i);
+        uint32_t node = ring_member_node(u->cluster->decided, i);
 
-        if (ask_node(c, node, &msg)) {
+        if (ask_node(u, node, &msg)) {
             s->nodes[node] = SIZES_AWAITED;
             s->n_awaited++;
         }
     }
-    if (!c->sizes.has_timer)
-        uv_timer_init(&c->loop.uv, &c->sizes.timer);
-    c->sizes.has_timer = true;
-    c->sizes.timer.data = c;
-    set_timer(c);
+    if (!u->sizes.has_timer)
+        uv_timer_init(&u->loop->uv, &u->sizes.timer);
+    u->sizes.has_timer = true;
+    u->sizes.timer.data = u;
+    set_timer(u);
     return true;
 }
 
-void sizes_ask_round(struct control *c, bool with_loads)
+void sizes_ask_round(struct usage_tracker *u, bool with_loads)
 {
-    for (const struct sizes *s = c->sizes.asked; s; s = s->next)
+    for (const struct sizes *s = u->sizes.asked; s; s = s->next)
         if (!s->letter)
             return;
-    if (c->serving && !c->stopping)
-        (void)sizes_ask(c, NULL, &(struct wire_sizes){.is_round = true, .loads = with_loads},
+    if (u->cluster->serving && !u->cluster->stopping)
+        (void)sizes_ask(u, NULL, &(struct wire_sizes){.is_round = true, .loads = with_loads},
                         UINT64_MAX, 0);
 }
 
@@ -282,16 +282,16 @@ static void take_reply(struct sizes *s, uint32_t node, const struct wire_sizes_r
     }
 }
 
-void sizes_recv(struct control *c, uint32_t node, const struct wire_peer *msg)
+void sizes_recv(struct usage_tracker *u, uint32_t node, const struct wire_peer *msg)
 {
     if (msg->type == PEER_SIZES) {
-        count(c, node, msg);
+        count(u, node, msg);
         return;
     }
-    for (struct sizes *s = c->sizes.asked; s; s = s->next)
+    for (struct sizes *s = u->sizes.asked; s; s = s->next)
         if (s->id == msg->id && s->nodes[node] == SIZES_AWAITED) {
             take_reply(s, node, &msg->u.sizes_reply);
-            set_timer(c);
+            set_timer(u);
         }
 }
 
@@ -307,16 +307,14 @@ const struct wire_size *sizes_of(const struct sizes *sizes, const struct wire_ri
                : NULL;
 }
 
-void sizes_deinit(struct control *c)
+void sizes_deinit(struct usage_tracker *u)
 {
-    while (c->sizes.asked) {
-        struct sizes *s = c->sizes.asked;
+    while (u->sizes.asked) {
+        struct sizes *s = u->sizes.asked;
 
-        c->sizes.asked = s->next;
-        if (s->letter) {
-            change_audit_unanswered(c, s->letter);
+        u->sizes.asked = s->next;
+        if (s->letter)
             letter_free(s->letter);
-        }
         sizes_free(s);
     }
 }

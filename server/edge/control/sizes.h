@@ -10,9 +10,8 @@
 #include "server/core/value/ring.h"
 #include "server/edge/worker/counts.h"
 
-struct control;
 struct letter;
-struct rebalancer_driver;
+struct usage_tracker;
 
 /* Longest wait for the members' answers: the time that counting may take, and some for the way. */
 #define SIZES_WAIT_MS (COUNTS_MS_MAX + 500u)
@@ -51,11 +50,11 @@ struct sizes {
 
 struct sizes_driver {
     /* Called when the members have answered sizes_ask, or its time is over. Takes the letter. */
-    void (*on_sized)(struct control *c, const struct sizes *sizes);
+    void (*on_sized)(struct usage_tracker *u, const struct sizes *sizes);
     /* The same for sizes_ask_round. */
-    void (*on_round)(struct rebalancer_driver *j, const struct sizes *sizes);
+    void (*on_round)(struct usage_tracker *u, const struct sizes *sizes);
     /* Called with the result of sizes_ask_workers. */
-    void (*on_reached)(struct rebalancer_driver *j, const struct wire_reached *workers);
+    void (*on_reached)(struct usage_tracker *u, const struct wire_reached *workers);
     struct sizes *asked;
     struct feedings feedings; /* of this node, from the last tour */
     uint64_t last_id;
@@ -67,10 +66,10 @@ struct sizes_driver {
 
 /* Asks the members that are up. Takes the letter, and gives it back by on_sized. False: no memory,
  * and the letter is not taken. */
-bool sizes_ask(struct control *c, struct letter *letter, const struct wire_sizes *question,
+bool sizes_ask(struct usage_tracker *u, struct letter *letter, const struct wire_sizes *question,
                uint64_t until_ms, uint64_t newcomer_ms);
 /* Carries out REBALANCER_ASK_SIZES, unless the last round is still under way. */
-void sizes_ask_round(struct control *c, bool with_loads);
+void sizes_ask_round(struct usage_tracker *u, bool with_loads);
 /* The size of a partition of this ring; NULL if it is not known. `sizes` may be NULL. */
 const struct wire_size *sizes_of(const struct sizes *sizes, const struct wire_ring *ring,
                                  uint32_t partition);
@@ -78,14 +77,14 @@ const struct wire_size *sizes_of(const struct sizes *sizes, const struct wire_ri
 /* What the members have told of an index. */
 struct index_sum sizes_of_index(const struct sizes *sizes, uint32_t id);
 /* Renews c->sizes.feedings soon, if the ring has a global index. */
-void sizes_ask_feedings(struct control *c);
+void sizes_ask_feedings(struct usage_tracker *u);
 
 /* PEER_SIZES and PEER_SIZES_REPLY. */
-void sizes_recv(struct control *c, uint32_t node, const struct wire_peer *msg);
+void sizes_recv(struct usage_tracker *u, uint32_t node, const struct wire_peer *msg);
 /* Carries out REBALANCER_ASK_WORKERS. */
-void sizes_ask_workers(struct control *c);
+void sizes_ask_workers(struct usage_tracker *u);
 /* A tour has come back. Takes the letter. */
-void sizes_toured(struct control *c, struct letter *letter);
-void sizes_deinit(struct control *c);
+void sizes_toured(struct usage_tracker *u, struct letter *letter);
+void sizes_deinit(struct usage_tracker *u);
 
 #endif

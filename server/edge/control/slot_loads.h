@@ -7,10 +7,10 @@
 
 #include "proto/wire.h"
 
-struct control;
+struct usage_tracker;
 
 /* all: [n] by partition, as the workers have left it. Moves the entries that tell anything to the
  * front, and returns their number. Without memory nothing is added. */
-size_t slot_loads_end(struct control *c, struct wire_served *all, uint32_t n);
+size_t slot_loads_end(struct usage_tracker *u, struct wire_served *all, uint32_t n);
 
 #endif

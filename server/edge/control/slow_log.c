@@ -1,9 +1,9 @@
 /* slow_log: see slow_log.h. */
 #include "server/edge/control/slow_log.h"
 
-#include "server/edge/control/control.h"
+#include "server/edge/control/cluster.h"
 
-int slow_look(struct control *c, const struct wire_activity_request *req, struct arena *arena,
+int slow_look(struct cluster *c, const struct wire_activity_request *req, struct arena *arena,
               struct wire_activity_result *ret)
 {
     ((struct wire_node_activity *)ret->nodes)->slow_ms = c->node->config.slow_ms;

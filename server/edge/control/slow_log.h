@@ -4,11 +4,11 @@
 
 #include "proto/wire.h"
 
-struct control;
+struct cluster;
 
 /* Fills in ret->nodes[0].slow_ms and, if the request asks for that part, ret->slow, with all keys
  * shown. Waits for no worker. 0 or -ERR_NO_MEMORY. */
-int slow_look(struct control *c, const struct wire_activity_request *req, struct arena *arena,
+int slow_look(struct cluster *c, const struct wire_activity_request *req, struct arena *arena,
               struct wire_activity_result *ret);
 
 #endif

@@ -9,9 +9,10 @@
 #include "server/core/membership/trouble.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/value/ring.h"
+#include "server/edge/control/admin.h"
 #include "server/edge/control/answers.h"
-#include "server/edge/control/control.h"
 #include "server/edge/control/levels.h"
+#include "server/edge/control/levels_survey.h"
 #include "server/edge/worker/worker_loop.h"
 
 /* ---- the picture --------------------------------------------------------------------------- */
@@ -25,10 +26,10 @@ static void take_addresses(const struct wire_profile *profile, struct wire_membe
         ret->peer_address = profile->member.peer_address;
 }
 
-static void take_view(const struct control *c, uint32_t node, const struct membership_view *view,
+static void take_view(const struct cluster *c, uint32_t node, const struct membership_view *view,
                       struct wire_member_status *ret)
 {
-    uint64_t now_ms = loop_now_ms(&c->loop);
+    uint64_t now_ms = loop_now_ms(c->loop);
 
     ret->state = view->state;
     ret->state_ms = now_ms > view->since_ms ? now_ms - view->since_ms : 0;
@@ -41,7 +42,7 @@ static void take_view(const struct control *c, uint32_t node, const struct membe
         ret->heard_ms = 1 + (now_ms > view->heard_ms ? now_ms - view->heard_ms : 0);
 }
 
-static void look_at_member(const struct control *c, uint32_t index, struct wire_member_status *ret)
+static void look_at_member(const struct cluster *c, uint32_t index, struct wire_member_status *ret)
 {
     uint32_t node = ring_member_node(c->ring, index);
     struct membership_view view;
@@ -56,14 +57,14 @@ static void look_at_member(const struct control *c, uint32_t index, struct wire_
     ret->is_usurped = control_links_is_usurped(&c->links, node);
 }
 
-static bool is_candidate(const struct control *c, const struct membership_view *view)
+static bool is_candidate(const struct cluster *c, const struct membership_view *view)
 {
     return view->profile && view->profile->candidate && verdict_is_up(view->state) &&
            ring_member_of(c->ring, &view->id) < 0;
 }
 
 /* Lists the candidates that are up in ret[LIMIT_CANDIDATES_MAX]. Returns their number. */
-static size_t look_for_candidates(struct control *c, struct wire_member_status *ret)
+static size_t look_for_candidates(struct cluster *c, struct wire_member_status *ret)
 {
     struct membership_view view;
     size_t n = 0;
@@ -90,7 +91,7 @@ static void count_slots(const struct wire_ring *wire, struct wire_member_status 
 }
 
 /* Marks the members that run a version which this one does not talk to, and notes that version. */
-static int note_foreign(const struct control *c, struct arena *arena,
+static int note_foreign(const struct cluster *c, struct arena *arena,
                         struct wire_member_status *members)
 {
     for (uint32_t i = 0; i < ring_wire(c->ring)->n_members; i++) {
@@ -111,7 +112,7 @@ static int note_foreign(const struct control *c, struct arena *arena,
 }
 
 /* One entry for each member of the ring; NULL: no memory. */
-static struct wire_member_status *look_at_members(const struct control *c, struct arena *arena)
+static struct wire_member_status *look_at_members(const struct cluster *c, struct arena *arena)
 {
     size_t n = ring_wire(c->ring)->n_members;
     struct wire_member_status *members = arena_alloc(arena, n * sizeof(*members));
@@ -121,7 +122,7 @@ static struct wire_member_status *look_at_members(const struct control *c, struc
     return members && note_foreign(c, arena, members) == 0 ? members : NULL;
 }
 
-static int judge_members(const struct control *c, struct arena *arena,
+static int judge_members(const struct cluster *c, struct arena *arena,
                          const struct wire_member_status *members, struct verdict *ret)
 {
     size_t n = ring_wire(c->ring)->n_members;
@@ -136,7 +137,7 @@ static int judge_members(const struct control *c, struct arena *arena,
     return 0;
 }
 
-int status_judge(const struct control *c, struct verdict *ret)
+int status_judge(const struct cluster *c, struct verdict *ret)
 {
     const struct wire_member_status *members;
     struct arena arena;
@@ -150,7 +151,7 @@ int status_judge(const struct control *c, struct verdict *ret)
     return rc;
 }
 
-static int judge(const struct control *c, struct arena *arena,
+static int judge(const struct cluster *c, struct arena *arena,
                  const struct wire_member_status *members, struct wire_status_result *ret)
 {
     char *text = arena_alloc(arena, LIMIT_ERROR_TEXT_BYTES);
@@ -172,20 +173,20 @@ static int judge(const struct control *c, struct arena *arena,
     return 0;
 }
 
-struct capacity status_capacity(struct control *c)
+struct capacity status_capacity(struct cluster *c)
 {
     uint64_t generation;
     struct access *access = access_shelf_take(&c->node->access, &generation);
-    struct capacity capacity = capacity_of(ring_wire(c->ring), access ? access_wire(access) : NULL,
-                                           loop_wall_ms(&c->loop));
+    struct capacity capacity =
+        capacity_of(ring_wire(c->ring), access ? access_wire(access) : NULL, loop_wall_ms(c->loop));
 
     access_unref(access);
     return capacity;
 }
 
-int status_look(struct control *c, struct arena *arena, struct wire_status_result *ret)
+int status_look(struct admin *admin, struct arena *arena, struct wire_status_result *ret)
 {
-    const struct wire_ring *wire = c->ring ? ring_wire(c->ring) : NULL;
+    const struct wire_ring *wire = admin->cluster->ring ? ring_wire(admin->cluster->ring) : NULL;
     struct wire_member_status *members, *candidates;
     struct wire_problem *problems;
     struct capacity capacity;
@@ -193,37 +194,38 @@ int status_look(struct control *c, struct arena *arena, struct wire_status_resul
 
     if (!wire)
         return -ERR_NOT_READY;
-    members = look_at_members(c, arena);
+    members = look_at_members(admin->cluster, arena);
     problems = arena_alloc(arena, LIMIT_PROBLEMS_MAX * sizeof(*problems));
     candidates = arena_alloc(arena, LIMIT_CANDIDATES_MAX * sizeof(*candidates));
     if (!members || !problems || !candidates)
         return -ERR_NO_MEMORY;
     count_slots(wire, members);
-    *ret = (struct wire_status_result){.node_id = c->node->disk.node_id,
-                                       .cluster_id = wire->cluster_id,
-                                       .epoch = wire->epoch,
-                                       .members = members,
-                                       .n_members = wire->n_members,
-                                       .problems = problems,
-                                       .candidates = candidates,
-                                       .n_candidates = look_for_candidates(c, candidates),
-                                       .level = wire->level,
-                                       .level_possible = levels_possible(c)};
-    n = judge(c, arena, members, ret);
+    *ret =
+        (struct wire_status_result){.node_id = admin->node->disk.node_id,
+                                    .cluster_id = wire->cluster_id,
+                                    .epoch = wire->epoch,
+                                    .members = members,
+                                    .n_members = wire->n_members,
+                                    .problems = problems,
+                                    .candidates = candidates,
+                                    .n_candidates = look_for_candidates(admin->cluster, candidates),
+                                    .level = wire->level,
+                                    .level_possible = levels_possible(admin->cluster)};
+    n = judge(admin->cluster, arena, members, ret);
     for (size_t i = 0; n == 0 && i < wire->n_members; i++)
         if (wire_id_equal(&wire->members[i].id, &ret->node_id) &&
             !(members[i].load.flags & LOAD_CLOCK))
-            ret->now_ms = loop_wall_ms(&c->loop);
+            ret->now_ms = loop_wall_ms(admin->loop);
     if (n == 0)
-        n = trouble_list(ret, wire, !ring_job(c->ring), arena, problems);
+        n = trouble_list(ret, wire, !ring_job(admin->cluster->ring), arena, problems);
     if (n < 0)
         return n;
     ret->n_problems = (size_t)n;
     if (ret->n_problems < LIMIT_PROBLEMS_MAX)
-        ret->n_problems += skew_note(&c->load.skew, &problems[n]);
+        ret->n_problems += skew_note(&admin->usage->load.skew, &problems[n]);
     if (ret->n_problems < LIMIT_PROBLEMS_MAX)
-        ret->n_problems += uses_note(c, arena, &problems[ret->n_problems]);
-    capacity = status_capacity(c);
+        ret->n_problems += uses_note(admin->usage, arena, &problems[ret->n_problems]);
+    capacity = status_capacity(admin->cluster);
     n = capacity_notes(&capacity, arena, &problems[ret->n_problems],
                        LIMIT_PROBLEMS_MAX - ret->n_problems);
     if (n < 0)
@@ -235,7 +237,7 @@ int status_look(struct control *c, struct arena *arena, struct wire_status_resul
 
 /* ---- the answer ---------------------------------------------------------------------------- */
 
-int status_list_buckets(const struct control *c, const struct letter *letter, struct arena *arena,
+int status_list_buckets(const struct cluster *c, const struct letter *letter, struct arena *arena,
                         struct wire_status_result *ret)
 {
     const struct wire_ring *ring = ring_wire(c->ring);
@@ -257,7 +259,7 @@ int status_list_buckets(const struct control *c, const struct letter *letter, st
     return 0;
 }
 
-void status_answer(struct control *c, struct letter *letter)
+void status_answer(struct admin *admin, struct letter *letter)
 {
     struct wire_status_result status;
     struct wire_response res = {.type = RESULT_STATUS, .u.status = &status};
@@ -265,12 +267,12 @@ void status_answer(struct control *c, struct letter *letter)
     int rc;
 
     arena_init(&arena, STATUS_ARENA_BYTES);
-    rc = status_look(c, &arena, &status);
+    rc = status_look(admin, &arena, &status);
     if (rc == 0)
-        rc = status_list_buckets(c, letter, &arena, &status);
+        rc = status_list_buckets(admin->cluster, letter, &arena, &status);
     if (rc < 0)
-        question_refuse(c, letter, rc, (struct slice){0});
+        question_refuse(admin->cluster, letter, rc, (struct slice){0});
     else
-        question_answer(c, letter, &res);
+        question_answer(admin->cluster, letter, &res);
     arena_deinit(&arena);
 }

@@ -5,7 +5,8 @@
 #include "server/core/membership/capacity.h"
 #include "server/core/membership/verdict.h"
 
-struct control;
+struct admin;
+struct cluster;
 struct letter;
 
 /* Most memory that one status takes, for its members and the texts of its problems. */
@@ -14,20 +15,20 @@ struct letter;
 /* Fills *ret from the ring and the members' states and loads. Its arrays and texts live in the
  * arena; names and addresses are valid until the loop goes on. Control thread. 0, -ERR_NOT_READY
  * without a ring, -ERR_NO_MEMORY. */
-int status_look(struct control *c, struct arena *arena, struct wire_status_result *ret);
+int status_look(struct admin *admin, struct arena *arena, struct wire_status_result *ret);
 
 /* Adds the buckets to such a status, and what the workers have counted for the letter, which may be
  * NULL. 0 or -ERR_NO_MEMORY. */
-int status_list_buckets(const struct control *c, const struct letter *letter, struct arena *arena,
+int status_list_buckets(const struct cluster *c, const struct letter *letter, struct arena *arena,
                         struct wire_status_result *ret);
 
 /* Computes only the verdict. There must be a ring. 0 or -ERR_NO_MEMORY. */
-int status_judge(const struct control *c, struct verdict *ret);
+int status_judge(const struct cluster *c, struct verdict *ret);
 
 /* Answers a client's question for the status. Takes the letter (answers.c). */
-void status_answer(struct control *c, struct letter *letter);
+void status_answer(struct admin *admin, struct letter *letter);
 
 /* The use of the cluster-wide limits. The node has a ring. */
-struct capacity status_capacity(struct control *c);
+struct capacity status_capacity(struct cluster *c);
 
 #endif

@@ -10,7 +10,7 @@
 #include "server/edge/control/traffic.h"
 #include "proto/err.h"
 #include "proto/number.h"
-#include "server/edge/control/control.h"
+#include "server/edge/control/usage_tracker.h"
 
 void traffic_deinit(struct traffic *t)
 {
@@ -30,12 +30,12 @@ static uint32_t find_total(const struct traffic *t, uint32_t bucket)
     return i;
 }
 
-struct traffic_total traffic_of_bucket(const struct control *c, uint32_t bucket)
+struct traffic_total traffic_of_bucket(const struct usage_tracker *u, uint32_t bucket)
 {
-    uint32_t i = find_total(&c->traffic, bucket);
+    uint32_t i = find_total(&u->traffic, bucket);
 
-    if (i < c->traffic.n_totals)
-        return c->traffic.totals[i];
+    if (i < u->traffic.n_totals)
+        return u->traffic.totals[i];
     return (struct traffic_total){.bucket = bucket};
 }
 
@@ -53,27 +53,27 @@ static void add_total(struct traffic *t, uint32_t bucket, const struct usage *u)
     total->took_us += usage_latency_us(u) * usage_weight(u, RANK_REQUESTS);
 }
 
-void traffic_set_ring(struct control *c)
+void traffic_set_ring(struct usage_tracker *u)
 {
-    struct traffic *t = &c->traffic;
+    struct traffic *t = &u->traffic;
 
-    history_set_ring(&t->history, c->ring);
+    history_set_ring(&t->history, u->cluster->ring);
     for (uint32_t i = t->n_totals; i-- > 0;)
-        if (!ring_has_bucket(c->ring, t->totals[i].bucket))
+        if (!ring_has_bucket(u->cluster->ring, t->totals[i].bucket))
             t->totals[i] = t->totals[--t->n_totals];
 }
 
-void traffic_take(struct control *c, uint32_t worker, struct blob *sheet)
+void traffic_take(struct usage_tracker *u, uint32_t worker, struct blob *sheet)
 {
     const struct sheet *s = sheet_of(sheet);
 
-    recent_add(&c->traffic.recent, worker, sheet);
-    history_add(&c->traffic.history, s);
+    recent_add(&u->traffic.recent, worker, sheet);
+    history_add(&u->traffic.history, s);
     for (uint32_t i = 0; i < s->n_rows[SHEET_BUCKETS]; i++) {
         const struct usage_row *row = &s->rows[SHEET_BUCKETS][i];
 
-        if (recent_row_holds(c->ring, SHEET_BUCKETS, row))
-            add_total(&c->traffic, (uint32_t)row->id, &row->usage);
+        if (recent_row_holds(u->cluster->ring, SHEET_BUCKETS, row))
+            add_total(&u->traffic, (uint32_t)row->id, &row->usage);
     }
 }
 
@@ -91,13 +91,13 @@ static uint64_t between(const struct mark *from, const struct mark *to, uint64_t
     return more.n_errors;
 }
 
-void traffic_tick(struct control *c)
+void traffic_tick(struct usage_tracker *u)
 {
-    struct traffic *t = &c->traffic;
+    struct traffic *t = &u->traffic;
     struct mark *now = &t->seconds[0], *before = &t->seconds[1];
 
     memmove(before, now, RECENT_SHEETS * sizeof *now);
-    mark_take(c->node, loop_now_ms(&c->loop), now);
+    mark_take(u->node, loop_now_ms(u->loop), now);
     if (before->at_ms == 0) { /* the start */
         for (uint32_t i = 1; i <= RECENT_SHEETS; i++)
             t->seconds[i] = *now;
@@ -105,7 +105,7 @@ void traffic_tick(struct control *c)
     }
     for (enum history_scale scale = 0; scale < HISTORY_SCALES; scale++) {
         uint64_t ms = now->at_ms - before->at_ms;
-        struct history_step *step = history_tick(&t->history, scale, loop_wall_ms(&c->loop), ms);
+        struct history_step *step = history_tick(&t->history, scale, loop_wall_ms(u->loop), ms);
 
         if (step->ms == ms)
             t->steps[scale] = *before;
@@ -115,25 +115,25 @@ void traffic_tick(struct control *c)
 
 /* ---- answers ------------------------------------------------------------------------------- */
 
-int traffic_look(struct control *c, const struct wire_activity_request *req, struct arena *arena,
-                 struct wire_activity_result *ret)
+int traffic_look(struct usage_tracker *u, const struct wire_activity_request *req,
+                 struct arena *arena, struct wire_activity_result *ret)
 {
-    const struct traffic *t = &c->traffic;
+    const struct traffic *t = &u->traffic;
     const struct mark *from = &t->seconds[RECENT_SHEETS], *to = &t->seconds[0];
     struct wire_node_activity *node = (struct wire_node_activity *)ret->nodes;
 
-    if (recent_look(&t->recent, c->ring, loop_now_ms(&c->loop), req, arena, ret) < 0)
+    if (recent_look(&t->recent, u->cluster->ring, loop_now_ms(u->loop), req, arena, ret) < 0)
         return -ERR_NO_MEMORY;
     node->traffic = ret->total;
     node->errors = between(from, to, &node->p50_us, &node->p99_us) * USAGE_MINUTE_MS /
                    max_u64(to->at_ms - from->at_ms, 1);
     if (!(req->parts & ACTIVITY_HISTORY))
         return 0;
-    ret->history = history_look(&t->history, loop_wall_ms(&c->loop), req, arena);
+    ret->history = history_look(&t->history, loop_wall_ms(u->loop), req, arena);
     return ret->history ? 0 : -ERR_NO_MEMORY;
 }
 
-struct traffic_skew traffic_skew(const struct control *c)
+struct traffic_skew traffic_skew(const struct usage_tracker *u)
 {
-    return recent_skew(&c->traffic.recent, c->ring, loop_now_ms(&c->loop));
+    return recent_skew(&u->traffic.recent, u->cluster->ring, loop_now_ms(u->loop));
 }

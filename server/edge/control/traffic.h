@@ -7,7 +7,7 @@
 #include "server/core/activity/recent.h"
 #include "server/edge/control/mark.h"
 
-struct control;
+struct usage_tracker;
 
 /* The requests for records of one bucket, since the node's start. Up to a second old. */
 struct traffic_total {
@@ -29,18 +29,18 @@ struct traffic {
 
 void traffic_deinit(struct traffic *t);
 /* Call when c->ring has changed. */
-void traffic_set_ring(struct control *c);
+void traffic_set_ring(struct usage_tracker *u);
 /* Call at the start, and then every second before the workers are asked for their sheets. */
-void traffic_tick(struct control *c);
+void traffic_tick(struct usage_tracker *u);
 /* Takes the sheet of a LETTER_SHEET. */
-void traffic_take(struct control *c, uint32_t worker, struct blob *sheet);
+void traffic_take(struct usage_tracker *u, uint32_t worker, struct blob *sheet);
 
 /* Fills total and nodes[0], which the caller has allocated, and those of keys, partitions, buckets,
  * users and history that req->parts names. Lists are in no order. 0 or -ERR_NO_MEMORY. */
-int traffic_look(struct control *c, const struct wire_activity_request *req, struct arena *arena,
-                 struct wire_activity_result *ret);
-struct traffic_total traffic_of_bucket(const struct control *c, uint32_t bucket);
+int traffic_look(struct usage_tracker *u, const struct wire_activity_request *req,
+                 struct arena *arena, struct wire_activity_result *ret);
+struct traffic_total traffic_of_bucket(const struct usage_tracker *u, uint32_t bucket);
 /* Of the last two seconds. All 0 if memory is short. */
-struct traffic_skew traffic_skew(const struct control *c);
+struct traffic_skew traffic_skew(const struct usage_tracker *u);
 
 #endif

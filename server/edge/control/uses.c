@@ -4,7 +4,7 @@
 #include "proto/chars.h"
 #include "proto/number.h"
 #include "server/core/membership/trouble.h"
-#include "server/edge/control/control.h"
+#include "server/edge/control/usage_tracker.h"
 
 #include <stdlib.h>
 
@@ -28,17 +28,17 @@ static struct wire_use take_use(struct gate *gate, uint64_t ms)
                              .n_over_quota = now.n_over_quota};
 }
 
-void uses_tick(struct control *c)
+void uses_tick(struct usage_tracker *u)
 {
-    const struct gates *g = c->node->gates.gates;
-    uint64_t ms = loop_now_ms(&c->loop) - c->uses.told_ms;
+    const struct gates *g = u->node->gates.gates;
+    uint64_t ms = loop_now_ms(u->loop) - u->uses.told_ms;
     struct wire_peer msg = {.type = PEER_USES};
     struct wire_use *list;
 
     if (ms < USES_TELL_MS)
         return;
-    c->uses.told_ms += ms;
-    list = g && c->serving ? malloc(g->n * sizeof(*list)) : NULL;
+    u->uses.told_ms += ms;
+    list = g && u->cluster->serving ? malloc(g->n * sizeof(*list)) : NULL;
     if (!list)
         return;
     msg.u.uses.uses = list;
@@ -48,15 +48,15 @@ void uses_tick(struct control *c)
         if (use.rate || use.byte_rate || use.n_over_rate || use.n_over_quota)
             list[msg.u.uses.n_uses++] = use;
     }
-    uses_take(c, 0, &msg.u.uses);
-    control_links_broadcast(&c->links, &msg);
+    uses_take(u, 0, &msg.u.uses);
+    control_links_broadcast(&u->cluster->links, &msg);
     free(list);
 }
 
-void uses_take(struct control *c, uint32_t node, const struct wire_uses *told)
+void uses_take(struct usage_tracker *u, uint32_t node, const struct wire_uses *told)
 {
-    blob_unref(c->uses.told[node]);
-    c->uses.told[node] = blob_copy(slice_of(told->uses, told->n_uses * sizeof(*told->uses)));
+    blob_unref(u->uses.told[node]);
+    u->uses.told[node] = blob_copy(slice_of(told->uses, told->n_uses * sizeof(*told->uses)));
 }
 
 void uses_deinit(struct uses *u)
@@ -67,10 +67,10 @@ void uses_deinit(struct uses *u)
 
 /* ---- showing ------------------------------------------------------------------------------- */
 
-struct wire_limit_use uses_of_quota(const struct control *c, const struct wire_limit *limit)
+struct wire_limit_use uses_of_quota(const struct usage_tracker *u, const struct wire_limit *limit)
 {
-    struct gate *gate = gates_find(c->node->gates.gates, limit->id);
-    const char *why = quotas_why(c, limit);
+    struct gate *gate = gates_find(u->node->gates.gates, limit->id);
+    const char *why = quotas_why(u, limit);
     struct quota quota;
 
     if (!gate)
@@ -91,19 +91,19 @@ static int compare_uses(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-struct wire_limit_use uses_of(const struct control *c, const struct wire_limit *limit)
+struct wire_limit_use uses_of(const struct usage_tracker *u, const struct wire_limit *limit)
 {
-    struct wire_limit_use sum = uses_of_quota(c, limit);
+    struct wire_limit_use sum = uses_of_quota(u, limit);
     const struct wire_use sought = {.id = limit->id};
 
-    for (uint32_t i = 0; i < ring_wire(c->ring)->n_members; i++) {
-        uint32_t node = ring_member_node(c->ring, i);
-        const struct blob *told = node < LIMIT_NODES_MAX ? c->uses.told[node] : NULL;
+    for (uint32_t i = 0; i < ring_wire(u->cluster->ring)->n_members; i++) {
+        uint32_t node = ring_member_node(u->cluster->ring, i);
+        const struct blob *told = node < LIMIT_NODES_MAX ? u->uses.told[node] : NULL;
         const struct wire_use *use = told ? bsearch(&sought, told->data, told->len / sizeof(*use),
                                                     sizeof(*use), compare_uses)
                                           : NULL;
 
-        if (!use || !quotas_hears(c, i))
+        if (!use || !quotas_hears(u->cluster, i))
             continue;
         sum.rate += use->rate;
         sum.byte_rate += use->byte_rate;
@@ -113,15 +113,15 @@ struct wire_limit_use uses_of(const struct control *c, const struct wire_limit *
     return sum;
 }
 
-bool uses_note(const struct control *c, struct arena *arena, struct wire_problem *ret)
+bool uses_note(const struct usage_tracker *u, struct arena *arena, struct wire_problem *ret)
 {
-    const struct wire_ring *ring = ring_wire(c->ring);
+    const struct wire_ring *ring = ring_wire(u->cluster->ring);
     char text[TROUBLE_TEXT_BYTES], advice[TROUBLE_TEXT_BYTES] = "delete records there, or ";
     const char *kept_text, *kept_advice;
     uint32_t n = 0;
 
     for (size_t i = 0; i < ring->n_limits; i++) {
-        struct wire_limit_use use = uses_of_quota(c, &ring->limits[i]);
+        struct wire_limit_use use = uses_of_quota(u, &ring->limits[i]);
 
         if (!use.is_full || n++ > 0)
             continue;

@@ -8,7 +8,7 @@
 
 #include "proto/wire.h"
 
-struct control;
+struct usage_tracker;
 
 /* Least time between two messages: a bit less than two ticks. Rates are means over it. */
 #define USES_TELL_MS 1500u
@@ -20,14 +20,14 @@ struct uses {
 };
 
 /* Call every second. */
-void uses_tick(struct control *c);
-void uses_take(struct control *c, uint32_t node, const struct wire_uses *told);
+void uses_tick(struct usage_tracker *u);
+void uses_take(struct usage_tracker *u, uint32_t node, const struct wire_uses *told);
 void uses_deinit(struct uses *u);
 
 /* Of a limit of c->ring: only what its quota has, which is cheap; and all. */
-struct wire_limit_use uses_of_quota(const struct control *c, const struct wire_limit *limit);
-struct wire_limit_use uses_of(const struct control *c, const struct wire_limit *limit);
+struct wire_limit_use uses_of_quota(const struct usage_tracker *u, const struct wire_limit *limit);
+struct wire_limit_use uses_of(const struct usage_tracker *u, const struct wire_limit *limit);
 /* The note for the status. False: no quota is full, or there is no memory. */
-bool uses_note(const struct control *c, struct arena *arena, struct wire_problem *ret);
+bool uses_note(const struct usage_tracker *u, struct arena *arena, struct wire_problem *ret);
 
 #endif

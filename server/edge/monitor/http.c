@@ -146,22 +146,22 @@ static bool lacks_quorum(const struct control *c)
 {
     struct verdict v;
 
-    return status_judge(c, &v) == 0 && v.lacks_most;
+    return status_judge(&c->cluster, &v) == 0 && v.lacks_most;
 }
 
 const char *http_not_ready(const struct control *c)
 {
     uint64_t now_ms = loop_now_ms(&c->loop);
 
-    if (c->stopping)
+    if (c->cluster.stopping)
         return "not ready: the node is stopping\n";
-    if (!c->ring)
+    if (!c->cluster.ring)
         return "not ready: the node belongs to no ring yet\n";
-    if (!c->serving)
+    if (!c->cluster.serving)
         return "not ready: the node waits to be added to its cluster\n";
-    if ((c->load.now.flags & LOAD_EXPIRES) && c->load.now.certificate_left_s == 0)
+    if ((c->usage.load.now.flags & LOAD_EXPIRES) && c->usage.load.now.certificate_left_s == 0)
         return "not ready: the node's certificate or its authority has expired\n";
-    if (c->load.uprooted)
+    if (c->usage.load.uprooted)
         return "not ready: the data directory is gone from its place, writes are refused\n";
     for (uint32_t i = 0; i < c->node->n_workers; i++) {
         const struct meters *m = &c->node->workers[i]->meters;

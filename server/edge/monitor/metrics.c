@@ -37,10 +37,10 @@
 #define OF_WORKERS(field, kind, name, help) prom_##kind(p, name, help, WORKERS_SUM(n, field));
 #define OF_INDEXES(field, kind, name, help)                                                        \
     prom_head(p, METRIC_COUNTER, name, help);                                                      \
-    if (c->ring && indexes_any(ring_wire(c->ring)))                                                \
+    if (c->cluster.ring && indexes_any(ring_wire(c->cluster.ring)))                                \
         prom_series(p, " %" PRIu64, WORKERS_SUM(n, field));
 #define OF_STORE(field, kind, name, help) prom_##kind(p, name, help, store->field);
-#define OF_CONTROL(field, kind, name, help) prom_##kind(p, name, help, c->counts.field);
+#define OF_CONTROL(field, kind, name, help) prom_##kind(p, name, help, c->cluster.counts.field);
 
 /* ---- the node and its requests ------------------------------------------------------------- */
 
@@ -148,7 +148,7 @@ static void write_requests(struct prometheus *p, const struct control *c)
     write_unsettled(p, n);
     prom_gauge(p, "quoit_clock_off",
                "1 while this node's clock is off, so that it stamps no write.",
-               (c->load.now.flags & LOAD_CLOCK) != 0);
+               (c->usage.load.now.flags & LOAD_CLOCK) != 0);
 }
 
 /* ---- TLS, passwords and the audit log ------------------------------------------------------ */
@@ -212,9 +212,9 @@ static void write_encryption(struct prometheus *p, const struct http *h)
     prom_labelled(p, "outcome", "failed", failed);
     prom_labelled(p, "outcome", "refused", refused);
     of_tls(p, n, METRIC_GAUGE, "quoit_tls_plain_left_seconds",
-           "Time for which plain text is still taken beside TLS.", c->load.now.plain_left_s);
+           "Time for which plain text is still taken beside TLS.", c->usage.load.now.plain_left_s);
     of_tls(p, n, METRIC_GAUGE, "quoit_tls_plain_connections",
-           "Connections of clients and nodes in plain text beside TLS.", c->load.now.n_plain);
+           "Connections of clients and nodes in plain text beside TLS.", c->usage.load.now.n_plain);
     of_tls(p, n, METRIC_COUNTER, "quoit_monitor_plain_requests_total",
            "Requests in plain HTTP that the HTTPS port has served.", h->n_plain);
     of_tls(p, n, METRIC_COUNTER, "quoit_monitor_refusals_total",
@@ -353,24 +353,26 @@ static void write_scrub(struct prometheus *p, const struct scrub *s)
 
 static void write_ring(struct prometheus *p, const struct control *c)
 {
-    struct register_stats rounds = register_driver_stats(&c->ring_register);
+    struct register_stats rounds = register_driver_stats(&c->cluster.ring_register);
 
     prom_gauge(p, "quoit_ring_epoch", "Epoch of the ring; 0 while there is none.",
-               c->ring ? ring_epoch(c->ring) : 0);
+               c->cluster.ring ? ring_epoch(c->cluster.ring) : 0);
     prom_counter(p, "quoit_register_rounds_total",
                  "Attempts to read or change the ring, from here.", rounds.n_rounds);
     prom_counter(p, "quoit_register_failed_rounds_total",
                  "Attempts to read or change the ring that met a conflict or timed out.",
                  rounds.n_failed);
     prom_gauge(p, "quoit_job_running", "1 while the cluster is being changed.",
-               c->decided && ring_job(c->decided));
+               c->cluster.decided && ring_job(c->cluster.decided));
     prom_gauge(p, "quoit_job_steps_left", "Slots that are still to change hands.",
-               c->decided && ring_job(c->decided) ? ring_wire(c->decided)->n_steps : 0);
+               c->cluster.decided && ring_job(c->cluster.decided)
+                   ? ring_wire(c->cluster.decided)->n_steps
+                   : 0);
     prom_gauge(p, "quoit_slots_filling", "Slots that this node is taking over.",
-               load_slots_filling(c));
+               load_slots_filling(&c->cluster));
     prom_real(p, METRIC_GAUGE, "quoit_slot_pause_seconds",
               "99th percentile of the time unserved, of slots that moved here in the last minute.",
-              (double)c->load.now.pause_us / 1e6);
+              (double)c->usage.load.now.pause_us / 1e6);
 }
 
 static void write_partitions(struct prometheus *p, const struct wire_ring *ring)
@@ -402,8 +404,8 @@ static void write_partitions(struct prometheus *p, const struct wire_ring *ring)
 
 static void write_capacity(struct prometheus *p, struct control *c)
 {
-    struct capacity all = c->ring ? status_capacity(c) : (struct capacity){0};
-    size_t n = c->ring ? CAPACITY_RESOURCES : 0;
+    struct capacity all = c->cluster.ring ? status_capacity(&c->cluster) : (struct capacity){0};
+    size_t n = c->cluster.ring ? CAPACITY_RESOURCES : 0;
 
     prom_head(p, METRIC_GAUGE, "quoit_capacity_used", "What is used of each cluster-wide limit.");
     for (size_t i = 0; i < n; i++)
@@ -446,7 +448,7 @@ static void write_status(struct prometheus *p, const struct wire_status_result *
 
 static void write_gossip(struct prometheus *p, const struct control *c)
 {
-    struct membership_stats gossip = membership_driver_stats(&c->membership);
+    struct membership_stats gossip = membership_driver_stats(&c->cluster.membership);
 
     prom_counter(p, "quoit_gossip_messages_total", "Gossip messages sent.", gossip.n_sent);
     prom_counter(p, "quoit_gossip_probes_total", "Members asked whether they are there.",
@@ -473,17 +475,17 @@ int metrics_write(const struct http *h, bool shows_names, struct buf *out)
     write_encryption(&p, h);
     write_logins(&p, c->node);
     write_redis(&p, c->node);
-    write_strong(&p, c->node, &c->load.waits);
-    write_store(&p, c->node, &c->load);
+    write_strong(&p, c->node, &c->usage.load.waits);
+    write_store(&p, c->node, &c->usage.load);
     write_scrub(&p, &c->scrub);
     write_ring(&p, c);
-    write_partitions(&p, c->decided ? ring_wire(c->decided) : NULL);
+    write_partitions(&p, c->cluster.decided ? ring_wire(c->cluster.decided) : NULL);
     write_capacity(&p, c);
     arena_init(&arena, STATUS_ARENA_BYTES);
     metrics_write_buckets(&p, c, &arena);
     metrics_write_indexes(&p, c);
     metrics_write_limits(&p, c, shows_names);
-    write_status(&p, status_look(c, &arena, &status) == 0 ? &status : NULL);
+    write_status(&p, status_look(&c->admin, &arena, &status) == 0 ? &status : NULL);
     arena_deinit(&arena);
     write_gossip(&p, c);
     return p.rc;

@@ -20,7 +20,7 @@ static void write_traffic(struct prometheus *p, const struct control *c,
     prom_head(p, METRIC_COUNTER, "quoit_bucket_requests_total",
               "Requests for records that clients have sent to this node.");
     for (size_t i = 0; i < n; i++) {
-        totals[i] = traffic_of_bucket(c, buckets[i].bucket);
+        totals[i] = traffic_of_bucket(&c->usage, buckets[i].bucket);
         write_kinds(p, buckets[i].name, totals[i].reads, totals[i].writes);
     }
     prom_head(p, METRIC_COUNTER, "quoit_bucket_value_bytes_total",
@@ -51,10 +51,11 @@ static void write_sizes(struct prometheus *p, const struct wire_hot_bucket *buck
 
 void metrics_write_buckets(struct prometheus *p, struct control *c, struct arena *arena)
 {
-    struct traffic_skew hot = traffic_skew(c);
+    struct traffic_skew hot = traffic_skew(&c->usage);
     struct wire_activity_result held = {0};
 
-    if (holdings_look(c, &(struct wire_activity_request){.parts = ACTIVITY_BUCKETS}, arena, &held))
+    if (holdings_look(&c->usage, &(struct wire_activity_request){.parts = ACTIVITY_BUCKETS}, arena,
+                      &held))
         p->rc = -ERR_NO_MEMORY;
     write_traffic(p, c, held.buckets, held.n_buckets);
     write_sizes(p, held.buckets, held.n_buckets);
@@ -65,5 +66,5 @@ void metrics_write_buckets(struct prometheus *p, struct control *c, struct arena
               "Share of the most requested partition in the last requests to this node.",
               hot.partition_permille / 1e3);
     prom_gauge(p, "quoit_cluster_skewed", "1 while `quoit admin status` has its note of skew.",
-               c->load.skew.is_noted);
+               c->usage.load.skew.is_noted);
 }

@@ -59,12 +59,12 @@ void metrics_write_indexes(struct prometheus *p, struct control *c)
     size_t n = 0;
 
     arena_init(&arena, INDEX_SHARES_ARENA_BYTES);
-    if (index_shares_look(c, &arena, &shares, &n) < 0)
+    if (index_shares_look(&c->usage, &arena, &shares, &n) < 0)
         p->rc = -ERR_NO_MEMORY;
     for (size_t i = 0; i < sizeof(gauges) / sizeof(gauges[0]); i++) {
         prom_head(p, METRIC_GAUGE, gauges[i].name, gauges[i].help);
         if (n > 0)
-            write_series(p, ring_wire(c->ring), shares, i);
+            write_series(p, ring_wire(c->cluster.ring), shares, i);
     }
     arena_deinit(&arena);
 }

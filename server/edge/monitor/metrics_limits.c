@@ -44,9 +44,9 @@ static struct prom_text label_of(struct slice name, bool is_shown)
 static void write_series(struct prometheus *p, const struct control *c, size_t index, size_t metric,
                          bool shows_names)
 {
-    const struct wire_ring *ring = ring_wire(c->ring);
+    const struct wire_ring *ring = ring_wire(c->cluster.ring);
     const struct wire_limit *l = &ring->limits[index];
-    struct wire_limit_use quota = uses_of_quota(c, l);
+    struct wire_limit_use quota = uses_of_quota(&c->usage, l);
     struct gate_use here = gate_use(c->node->gates.gates->list[index]);
     struct slice bucket = ring_limits_bucket_name(ring, l);
     const struct {
@@ -71,7 +71,7 @@ void metrics_write_limits(struct prometheus *p, const struct control *c, bool sh
 
     for (size_t metric = 0; metric < sizeof(heads) / sizeof(heads[0]); metric++) {
         prom_head(p, heads[metric].kind, heads[metric].name, heads[metric].help);
-        for (size_t i = 0; g && c->serving && i < g->n; i++)
+        for (size_t i = 0; g && c->cluster.serving && i < g->n; i++)
             write_series(p, c, i, metric, shows_names);
     }
 }

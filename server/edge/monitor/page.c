@@ -105,7 +105,7 @@ void page_answer_free(struct page_answer *answer)
 {
     if (!answer)
         return;
-    activity_cancel(answer->page->control, answer);
+    activity_cancel(&answer->page->control->admin, answer);
     buf_deinit(&answer->body);
     free(answer);
 }
@@ -162,7 +162,7 @@ static bool take_bucket(const struct page_request *req, struct page_answer *a, u
 {
     if (!take_number(req, "bucket", UINT32_MAX, a, ret))
         return false;
-    if (*ret == 0 || ring_has_bucket(a->page->control->ring, *ret))
+    if (*ret == 0 || ring_has_bucket(a->page->control->cluster.ring, *ret))
         return true;
     answer_text(a, HTTP_NOT_FOUND, "no bucket has this id: /api/status lists the buckets");
     return false;
@@ -173,7 +173,7 @@ static bool take_bucket(const struct page_request *req, struct page_answer *a, u
 /* The rate comes from the looks of all browsers. An old look, or another limit, would spoil it. */
 static void follow_job(struct page *p, const struct wire_job_result *jobs)
 {
-    const struct wire_job *job = ring_job(p->control->decided);
+    const struct wire_job *job = ring_job(p->control->cluster.decided);
     uint64_t now_ms = loop_now_ms(&p->control->loop);
 
     if (!job)
@@ -189,7 +189,7 @@ static void follow_job(struct page *p, const struct wire_job_result *jobs)
 /* False: no memory. */
 static bool look_at_limits(const struct control *c, struct arena *arena, struct page_facts *ret)
 {
-    const struct wire_ring *ring = ring_wire(c->ring);
+    const struct wire_ring *ring = ring_wire(c->cluster.ring);
     struct wire_limit_use *uses = arena_alloc(arena, (ring->n_limits + 1) * sizeof(*uses));
 
     ret->limits = arena_alloc(arena, (ring->n_limits + 1) * sizeof(*ret->limits));
@@ -197,7 +197,7 @@ static bool look_at_limits(const struct control *c, struct arena *arena, struct 
     for (size_t i = 0; uses && ret->limits && i < ring->n_limits; i++) {
         const struct wire_limit *l = &ring->limits[i];
 
-        uses[i] = uses_of(c, l);
+        uses[i] = uses_of(&c->usage, l);
         ret->limits[i] = (struct wire_limit_status){
             .limit = *l, .bucket_name = ring_limits_bucket_name(ring, l), .use = &uses[i]};
     }
@@ -217,10 +217,10 @@ static json_t *look_at_cluster(struct page *p, const struct page_viewer *viewer,
     struct wire_status_result status;
     struct wire_job_result jobs;
 
-    if (c->serving) {
-        if (status_look(c, arena, &status) < 0 ||
-            status_list_buckets(c, NULL, arena, &status) < 0 ||
-            admin_look_at_jobs(c, arena, &jobs) < 0 || !look_at_limits(c, arena, &facts))
+    if (c->cluster.serving) {
+        if (status_look(&c->admin, arena, &status) < 0 ||
+            status_list_buckets(&c->cluster, NULL, arena, &status) < 0 ||
+            admin_look_at_jobs(&c->admin, arena, &jobs) < 0 || !look_at_limits(c, arena, &facts))
             return NULL;
         follow_job(p, &jobs);
         facts.status = &status;
@@ -240,7 +240,7 @@ static void get_status(const struct page_request *req, struct page_answer *a)
 
 static void get_ring(const struct page_request *req, struct page_answer *a)
 {
-    const struct wire_ring *ring = ring_wire(a->page->control->ring);
+    const struct wire_ring *ring = ring_wire(a->page->control->cluster.ring);
     uint32_t bucket = 0;
 
     if (take_bucket(req, a, &bucket))
@@ -287,7 +287,7 @@ static bool take_ranking(const struct page_request *req, struct page_answer *a,
     return ranking >= 0;
 }
 
-static void on_activity(struct control *c, void *ctx, const struct wire_activity_result *result)
+static void on_activity(struct cluster *c, void *ctx, const struct wire_activity_result *result)
 {
     struct quoit_activity activity = {.size = sizeof(activity)};
     uint64_t since_ns = clock_thread_ns();
@@ -317,7 +317,7 @@ static void get_activity(const struct page_request *req, struct page_answer *a)
     if (req->viewer.rights.user)
         chars_copy(viewer.user, sizeof(viewer.user), req->viewer.rights.user->wire->name);
     pay(a->page, PAGE_ASK_NS);
-    int rc = activity_ask(a->page->control, &ask, &viewer, on_activity, a);
+    int rc = activity_ask(&a->page->control->admin, &ask, &viewer, on_activity, a);
 
     if (rc < 0)
         answer_text(a, HTTP_UNAVAILABLE, err_text(rc));
@@ -356,7 +356,7 @@ bool page_has(const char *path)
 
 bool page_needs_viewer(const struct page *p, const char *path)
 {
-    return find_api(path) && p->control->serving;
+    return find_api(path) && p->control->cluster.serving;
 }
 
 struct page_answer *page_ask(struct page *p, const struct page_request *req)
@@ -371,7 +371,7 @@ struct page_answer *page_ask(struct page *p, const struct page_request *req)
     buf_init(&a->body);
     if (file)
         answer_with(a, HTTP_OK, file->type, file->bytes);
-    else if (api && (p->control->serving || !api->needs_cluster))
+    else if (api && (p->control->cluster.serving || !api->needs_cluster))
         api->get(req, a);
     else
         answer_text(a, HTTP_UNAVAILABLE, http_not_ready(p->control));

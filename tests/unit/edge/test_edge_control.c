@@ -352,7 +352,7 @@ static int call_as_a_peer(struct rig *r)
     int fds[2];
 
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
-    caller_accept(&r->control, fds[1]);
+    caller_accept(&r->control.cluster, fds[1]);
     return fds[0];
 }
 
@@ -456,8 +456,8 @@ static void form(struct rig *r, const char *address)
     directory_init(r->node.directory, &members[0].id, 1, 1);
     arena_init(&arena, WIRE_ARENA_BUDGET_RING);
     assert_int_equal(ring_form(&in, &arena, &ring), 0);
-    assert_int_equal(ring_new(&ring, intern, r->node.directory, &r->control.decided), 0);
-    r->control.ring = ring_ref(r->control.decided);
+    assert_int_equal(ring_new(&ring, intern, r->node.directory, &r->control.cluster.decided), 0);
+    r->control.cluster.ring = ring_ref(r->control.cluster.decided);
     arena_deinit(&arena);
 }
 
@@ -476,17 +476,18 @@ static void a_ring_that_could_not_be_written_is_asked_for_again(void **state)
     snprintf(text, sizeof(text), "127.0.0.1:%u", ntohs(at.sin_port));
     assert_int_equal(address_parse(slice_str(text), 0, &address), 0);
     form(r, text);
-    s.ring = *ring_wire(r->control.decided);
+    s.ring = *ring_wire(r->control.cluster.decided);
     s.ring.epoch++;
-    assert_int_equal(membership_driver_set_ring(&r->control.membership, &r->control), 0);
+    assert_int_equal(
+        membership_driver_set_ring(&r->control.cluster.membership, &r->control.cluster), 0);
     for (int turns = 0; s.n_asked < 2; turns++) {
         assert_true(turns < TURNS_MAX);
-        control_links_found(&r->control.links, &(struct wire_id){{2}}, &address);
+        control_links_found(&r->control.cluster.links, &(struct wire_id){{2}}, &address);
         uv_run(&r->control.loop.uv, UV_RUN_NOWAIT);
         successor_turn(&s);
     }
-    membership_driver_close(&r->control.membership);
-    control_links_close(&r->control.links);
+    membership_driver_close(&r->control.cluster.membership);
+    control_links_close(&r->control.cluster.links);
     loop_resolve_cancel(&r->control.loop.uv);
     rig_free(r);
     directory_deinit(&directory);
@@ -510,7 +511,7 @@ static void a_member_without_a_number_has_said_nothing(void **state)
         assert_int_equal(directory_intern(&directory, &id),
                          n < DIRECTORY_NODES_MAX ? n : DIRECTORY_NONE);
     }
-    assert_false(levels_is_foreign(&r->control, DIRECTORY_NONE, software));
+    assert_false(levels_is_foreign(&r->control.cluster, DIRECTORY_NONE, software));
     assert_string_equal(software, "");
     rig_free(r);
     directory_deinit(&directory);
@@ -535,7 +536,7 @@ static void ask_for(struct rig *r, struct wire_change change, uint32_t deadline_
     letter->u.question.request = blob_copy(body);
     letter->u.question.encode = wire_response_pack;
     buf_deinit(&frame);
-    admin_take(&r->control, letter);
+    admin_take(&r->control.admin, letter);
 }
 
 static void ask_to_add(struct rig *r, const char *name, uint32_t deadline_ms)
@@ -567,10 +568,10 @@ static void a_plan_waits_for_a_node_that_is_not_there_yet(void **state)
 
     r->node.directory = &directory;
     form(r, "127.0.0.1:1");
-    r->control.serving = true;
-    r->control.load.control = &r->control;
+    r->control.cluster.serving = true;
+    r->control.usage.load.usage = &r->control.usage;
     ask_to_add(r, "n3", 60000);
-    admin_look(&r->control.admin, &r->control);
+    admin_look(&r->control.admin);
     assert_false(is_answered(r));
     ask_to_add(r, "n2", 60000); /* is a member: there is nothing to wait for */
     assert_true(is_answered(r));
@@ -590,7 +591,7 @@ static void a_plan_waits_for_a_node_that_is_not_there_yet(void **state)
     directory_deinit(&directory);
 }
 
-static void count_activity(struct control *c, void *n, const struct wire_activity_result *result)
+static void count_activity(struct cluster *c, void *n, const struct wire_activity_result *result)
 {
     assert_non_null(result);
     ++*(unsigned *)n;
@@ -605,9 +606,9 @@ static void questions_about_activity_are_answered_one_in_each_wake_up(void **sta
 
     r->node.directory = &directory;
     form(r, "127.0.0.1:1");
-    r->control.serving = true;
+    r->control.cluster.serving = true;
     for (int i = 0; i < 3; i++)
-        assert_int_equal(activity_ask(&r->control, &(struct wire_activity_request){0},
+        assert_int_equal(activity_ask(&r->control.admin, &(struct wire_activity_request){0},
                                       &(struct activity_viewer){0}, count_activity, &n),
                          0);
     while (n == 0)
@@ -624,17 +625,17 @@ static void a_newer_ring_is_not_replaced_by_other_bytes_of_the_last_one(void **s
 {
     static struct directory directory;
     struct rig *r = rig_new();
-    struct ring_keeper *keeper = &r->control.keeper;
+    struct ring_keeper *keeper = &r->control.cluster.keeper;
     struct wire_ring next;
 
     r->node.directory = &directory;
     r->takes = true;
     form(r, "127.0.0.1:1");
-    next = *ring_wire(r->control.decided);
+    next = *ring_wire(r->control.cluster.decided);
     next.epoch++;
-    assert_int_equal(ring_keeper_take(keeper, &r->control, &next), 0);
+    assert_int_equal(ring_keeper_take(keeper, &r->control.cluster, &next), 0);
     assert_int_equal(r->n_taken, 1);
-    ring_keeper_correct(keeper, &r->control, slice_str("a ring"));
+    ring_keeper_correct(keeper, &r->control.cluster, slice_str("a ring"));
     assert_int_equal(r->n_taken, 1);
     rig_free(r);
     directory_deinit(&directory);

@@ -79,8 +79,9 @@ static struct rig *rig_start(uint64_t rate, uint64_t used_bytes, struct slice fa
     r->node.store = &r->store;
     r->node.config.given.scrub_rate = rate != RATE_NOT_GIVEN;
     r->node.config.scrub_rate = rate != RATE_NOT_GIVEN ? rate : 0;
-    r->control.node = &r->node;
-    r->control.load.store.used_bytes = used_bytes;
+    r->control.node = r->control.cluster.node = &r->node;
+    r->control.cluster.loop = &r->control.loop;
+    r->control.usage.load.store.used_bytes = used_bytes;
     log_init(&r->node.log, LOG_ERROR, 2);
     assert_int_equal(loop_init(&r->control.loop, 0, &hooks, &limits, &r->node.log), 0);
     scrub_start(&r->control.scrub, &r->control);
@@ -137,7 +138,7 @@ static void the_pace_follows_the_store_within_a_round(void **state)
     const uint64_t grown = 20ull << 30, longest_ms = (uint64_t)SCRUB_ROUND_S * 1000 / STORE_ZONES;
 
     assert_int_equal(pause_after_a_slice(r), longest_ms);
-    r->control.load.store.used_bytes = grown;
+    r->control.usage.load.store.used_bytes = grown;
     assert_int_equal(pause_after_a_slice(r), pause_at(scrub_rate_of(grown)));
     assert_true(pause_at(scrub_rate_of(grown)) * 10 < longest_ms);
     assert_int_equal(r->control.scrub.n_rounds, 0);
@@ -149,7 +150,7 @@ static void a_rate_that_was_set_holds_whatever_is_stored(void **state)
     struct rig *r = rig_new(5u << 20, 0);
 
     assert_int_equal(pause_after_a_slice(r), pause_at(5u << 20));
-    r->control.load.store.used_bytes = 20ull << 30;
+    r->control.usage.load.store.used_bytes = 20ull << 30;
     assert_int_equal(pause_after_a_slice(r), pause_at(5u << 20));
     r->node.config.scrub_rate = 1000; /* slow: kept as well */
     assert_int_equal(pause_after_a_slice(r), pause_at(1000));
