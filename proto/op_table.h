@@ -16,8 +16,8 @@
 enum op_handler {
     OP_BY_WORKER,  /* server/core/request/coordinator.c */
     OP_BY_DOOR,    /* server/edge/front/door.c */
-    OP_BY_CONTROL, /* server/edge/control/answers.c */
-    OP_BY_ADMIN    /* server/edge/control/admin.c, which gets the request as the client packed it */
+    OP_BY_CONTROL, /* server/edge/control/admin/answers.c */
+    OP_BY_ADMIN    /* server/edge/control/admin/admin.c, which gets the request still packed */
 };
 
 enum op_access {

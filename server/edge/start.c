@@ -6,7 +6,7 @@
  *   2. the listening sockets
  *   3. the store, and the guard against damaged files
  *   4. the workers, which answer NOT_READY until there is a ring
- *   5. the stored ring; without one, control/form_driver.c forms or joins a cluster
+ *   5. the stored ring; without one, control/cluster/form_driver.c forms or joins a cluster
  *   6. the directory's mark, if an earlier version wrote the directory
  *
  * A failure is a sentence on stderr and status 1, or 2 if the certificates are wrong.

@@ -96,14 +96,26 @@ ROOMS = {
     "server/edge/redis": ("server/edge/worker", "server/edge/front", "server/edge/loop",
                           "server/edge/process", "server/core/value", "server/core/seam",
                           "server/core/redis", "proto/tls"),
-    "server/edge/control": ("server/edge/security", "server/edge/worker", "server/edge/loop",
-                            "server/edge/process", "server/core/rebalancer",
-                            "server/core/membership", "server/core/register",
-                            "server/core/placement", "server/core/seam", "server/core/value",
-                            "server/core/report/report.h", "storage/store.h",
-                            "server/core/report/index_sum.h", "server/core/limits",
-                            "server/core/access", "server/core/activity", "proto/tls"),
-    "server/edge/monitor": ("server/edge/security", "server/edge/control", "server/edge/worker",
+    "server/edge/control/cluster": (
+        "server/core/access", "server/core/membership", "server/core/register", "server/core/value",
+        "server/edge/loop", "server/edge/process", "server/edge/worker", "storage/store.h"),
+    "server/edge/control/usage": (
+        "server/edge/control/cluster", "server/core/activity", "server/core/limits",
+        "server/core/membership", "server/core/placement", "server/core/report/index_sum.h",
+        "server/core/seam", "server/core/value", "server/edge/process", "server/edge/worker",
+        "storage/store.h"),
+    "server/edge/control/admin": (
+        "server/edge/control/cluster", "server/edge/control/usage", "proto/tls",
+        "server/core/access", "server/core/activity", "server/core/membership",
+        "server/core/placement", "server/core/rebalancer", "server/core/register",
+        "server/core/seam", "server/core/value", "server/edge/security", "server/edge/worker",
+        "storage/store.h"),
+    "server/edge/control": (
+        "server/edge/control/admin", "server/edge/control/cluster", "server/edge/control/usage",
+        "server/core/placement", "server/core/value", "server/edge/loop", "server/edge/process",
+        "server/edge/worker", "storage/store.h"),
+    "server/edge/monitor": ("server/edge/security", "server/edge/control/*",
+                            "server/edge/worker",
                             "server/edge/loop", "server/edge/process", "proto/tls",
                             "server/core/value", "server/core/membership/verdict.h",
                             "client/json", "client/library/status.h", "client/library/activity.h",
@@ -195,9 +207,9 @@ THIRD_PARTY = {
     "protobuf-c/protobuf-c.h": r"(proto/wire.*|tests/unit/proto/test_descriptor\.c)",
     "isa-l.h": r"storage/.*",
     "isa-l/crc.h": r"storage/.*",
-    "xxhash.h": r"(storage/.*|server/edge/control/ring_shelf\.c|"
+    "xxhash.h": r"(storage/.*|server/edge/control/cluster/ring_shelf\.c|"
                 r"client/command/copy/mend\.c|tests/.*)",
-    "zstd.h": r"(server/edge/control/ring_shelf\.c|client/command/import/unpack\.c|"
+    "zstd.h": r"(server/edge/control/cluster/ring_shelf\.c|client/command/import/unpack\.c|"
               r"client/command/backup/packer\.c|tests/.*)",
     "zlib.h": r"(client/command/import/unpack\.c|tests/.*)",
     "hiredis/": r"client/command/import/redis_link\.h",
@@ -373,6 +385,9 @@ PLANTED_BAD = [
     ("server/edge/worker/x.c", '#include "server/core/request/op.h"'),
     ("server/edge/control/x.c", '#include "server/edge/monitor/http.h"'),
     ("server/edge/control/x.c", '#include "storage/engine/store_log.h"'),
+    ("server/edge/control/admin/x.c", '#include "server/edge/control/control.h"'),
+    ("server/edge/control/usage/x.c", '#include "server/edge/control/admin/admin.h"'),
+    ("server/edge/control/cluster/x.c", '#include "server/edge/control/usage/load.h"'),
     ("server/edge/monitor/x.c", '#include "server/edge/start.h"'),
     ("server/edge/x.c", '#include "client/quoit.h"'),
     ("server/edge/x.c", "#include <lmdb.h>"),

@@ -85,7 +85,7 @@ static struct need of_bucket(const struct wire_bucket_request *req)
     return of_no_right(NEED_ALL_RIGHTS, "an unknown action");
 }
 
-/* A list is cut to what the user may know: edge/control/index_list.h. */
+/* A list is cut to what the user may know: edge/control/admin/index_list.h. */
 static struct need of_index(const struct wire_index_request *req)
 {
     struct need need = {.scope = NEED_BUCKET, .rights = RIGHT_ADMIN, .bucket = req->bucket};
@@ -130,7 +130,7 @@ struct need rights_needed(const struct wire_request *req)
         return of_no_right(NEED_NOTHING, op_table[req->op].label);
     case OP_RING:
         return of_no_right(NEED_USER, "fetching the ring");
-    case OP_MAP: /* the answer is cut to what the user may know: edge/control/maps.h */
+    case OP_MAP: /* the answer is cut to what the user may know: edge/control/admin/maps.h */
         return of_no_right(NEED_USER, "fetching a bucket's map");
     case OP_GET: /* this WATCH stores a tombstone for an absent key */
         return req->is_watch ? of_key(READ_AND_WRITE, req, "WATCH")
@@ -167,7 +167,7 @@ struct need rights_needed(const struct wire_request *req)
         return of_bucket(&req->u.bucket);
     case OP_INDEX:
         return of_index(req->u.index);
-    case OP_LIMITS: /* a list is cut to what the user may know: edge/control/limit_list.h */
+    case OP_LIMITS: /* a list is cut to what the user may know: edge/control/admin/limit_list.h */
         return req->u.limits->order == LIMITS_LIST ? of_no_right(NEED_USER, "listing limits")
                                                    : of_cluster(RIGHT_ADMIN, "changing a limit");
     case OP_ACCESS:

@@ -24,7 +24,7 @@
 #include "proto/err.h"
 #include "server/core/value/ring.h"
 #include "server/core/value/store_indexes.h"
-#include "server/edge/control/answers.h"
+#include "server/edge/control/admin/answers.h"
 #include "server/edge/control/bucket_log.h"
 #include "server/edge/control/dispatch.h"
 #include "server/edge/loop/loop_resolve.h"

@@ -3,11 +3,11 @@
 #ifndef QUOIT_EDGE_CONTROL_H
 #define QUOIT_EDGE_CONTROL_H
 
-#include "server/edge/control/admin.h"
-#include "server/edge/control/cluster.h"
+#include "server/edge/control/admin/admin.h"
+#include "server/edge/control/cluster/cluster.h"
 #include "server/edge/control/scrub.h"
 #include "server/edge/control/tls_watch.h"
-#include "server/edge/control/usage_tracker.h"
+#include "server/edge/control/usage/usage_tracker.h"
 #include "server/edge/loop/listener.h"
 
 struct control {

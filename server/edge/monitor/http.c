@@ -28,8 +28,8 @@
 #include "proto/err.h"
 #include "proto/os/clocks.h"
 #include "proto/tls/secret.h"
+#include "server/edge/control/admin/status.h"
 #include "server/edge/control/control.h"
-#include "server/edge/control/status.h"
 #include "server/edge/monitor/metrics.h"
 #include "server/edge/worker/worker_loop.h"
 #include <microhttpd.h>

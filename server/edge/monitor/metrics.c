@@ -1,8 +1,8 @@
 /* metrics: this node's figures, in the order of /metrics. prometheus.c has the format.
  *
  * A counter is one row in the table of whoever counts it: core/seam/figures.h, worker/meter.h,
- * control/control.h or storage/store.h. It needs nothing in this file. A figure that the node has
- * anyway is one call here, with its name, help and value.
+ * control/cluster/cluster.h or storage/store.h. It needs nothing in this file.
+ * A figure that the node has anyway is one call here, with its name, help and value.
  *
  * Names have the prefix quoit_ and base units, and counters end in _total. Figures are per node
  * or per bucket, never per partition, so that a large ring does not make a scrape larger.
@@ -16,8 +16,8 @@
 #include "server/core/value/buckets.h"
 #include "server/core/value/indexes.h"
 #include "server/core/value/ring.h"
+#include "server/edge/control/admin/status.h"
 #include "server/edge/control/control.h"
-#include "server/edge/control/status.h"
 #include "server/edge/monitor/http.h"
 #include "server/edge/monitor/metrics_buckets.h"
 #include "server/edge/monitor/metrics_indexes.h"

@@ -2,7 +2,7 @@
 #include "server/edge/monitor/metrics_buckets.h"
 
 #include "server/edge/control/control.h"
-#include "server/edge/control/traffic.h"
+#include "server/edge/control/usage/traffic.h"
 
 #include <inttypes.h>
 

@@ -2,7 +2,7 @@
 #include "server/edge/monitor/metrics_indexes.h"
 
 #include "server/edge/control/control.h"
-#include "server/edge/control/index_shares.h"
+#include "server/edge/control/usage/index_shares.h"
 
 static double built_of(const struct wire_index_share *s)
 {

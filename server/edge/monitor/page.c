@@ -18,8 +18,8 @@
 #include "proto/number.h"
 #include "proto/os/clocks.h"
 #include "server/core/value/ring_limits.h"
+#include "server/edge/control/admin/status.h"
 #include "server/edge/control/control.h"
-#include "server/edge/control/status.h"
 #include "server/edge/monitor/http.h"
 #include "server/edge/monitor/page_files.h"
 

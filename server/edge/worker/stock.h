@@ -1,5 +1,5 @@
 /* stock: a worker counts what it holds of each partition and each bucket, in the background, and
- * sends the result to control (control/holdings.h). Nobody waits for it. See stock.c. */
+ * sends the result to control (control/usage/holdings.h). Nobody waits for it. See stock.c. */
 #ifndef QUOIT_EDGE_STOCK_H
 #define QUOIT_EDGE_STOCK_H
 

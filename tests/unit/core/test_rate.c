@@ -1,5 +1,5 @@
 /* The rates of one limit on up to 50 nodes, with a virtual clock and network. The nodes do what
- * edge/control/rate_driver.c does. Clients ignore the pause, unless a test says otherwise. */
+ * edge/control/usage/rate_driver.c does. Clients ignore the pause, unless a test says otherwise. */
 #include "tests/unit/test.h"
 
 #include "proto/number.h"

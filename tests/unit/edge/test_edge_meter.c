@@ -3,7 +3,7 @@
 #include "server/edge/worker/worker_loop.h"
 
 #include "proto/err.h"
-#include "server/edge/control/load.h"
+#include "server/edge/control/usage/load.h"
 #include "tests/unit/test.h"
 
 static void buckets_follow_each_other_without_gaps(void **state)

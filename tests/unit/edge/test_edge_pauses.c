@@ -1,5 +1,5 @@
 /* test_edge_pauses: the 99th percentile is one of those that were, and old ones are forgotten. */
-#include "server/edge/control/pauses.h"
+#include "server/edge/control/usage/pauses.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* What has changed from one ring to the next: made, carried, and put together again. */
 #include <zstd.h>
 
-#include "server/edge/control/ring_shelf.h"
+#include "server/edge/control/cluster/ring_shelf.h"
 #include "tests/unit/proto/wire_sample.h"
 #include "tests/unit/test.h"
 

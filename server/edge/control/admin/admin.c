@@ -1,0 +1,768 @@
+/* admin: carries out operators' requests: plans, orders to jobs, upgrades, buckets.
+ *
+ *     OP_PLAN, dry run       --> planner.c --> answered at once
+ *     OP_JOB, to look        --> answered at once
+ *     OP_UPGRADE, to look    --> levels_survey.c --> answered at once
+ *     OP_BUCKET, to look     --> answered at once, unless the name is unknown here
+ *     OP_MAP                 --> maps.c --> answered at once
+ *     OP_INDEX, to look      --> index_list.c --> answered at once
+ *     OP_LIMITS, to look     --> limit_list.c --> answered at once
+ *     OP_ACCESS, OP_JOIN     --> access_orders.c
+ *     OP_PLAN, to commit     --> planner.c --+
+ *     change a bucket, an index or a limit --+
+ *     pause, cancel ..., raise the level ----+--> the rebalancer --> the register --> admin_ordered
+ *
+ * A plan is made again when it is committed. A balance by load or size measures anew, within the
+ * bounds of the plan that was shown. Any other equals what the operator saw unless another plan was
+ * committed in between; then it is refused as stale. Steps of a running job do not make it stale:
+ * they go on while the operator reads, and the plan replaces the job's remaining steps. If such a
+ * step reaches the register first, the plan is made again from the newer ring, until the deadline.
+ *
+ * If buckets have partitions of their own, a plan, and a map with details, first wait for their
+ * sizes (sizes.c). So does a list of indexes with details.
+ *
+ * A plan that adds a node which is not known here yet waits up to ADMIN_NEWCOMER_MS for it:
+ * operators add a node right after starting it.
+ *
+ * An order is answered once this node serves the ring that holds its change, so that the next
+ * request sees the change.
+ */
+#include "server/edge/control/admin/admin.h"
+
+#include "proto/err.h"
+#include "proto/level.h"
+#include "server/core/placement/partitions.h"
+#include "server/core/placement/periods.h"
+#include "server/core/seam/worker.h"
+#include "server/core/value/buckets.h"
+#include "server/core/value/deeds.h"
+#include "server/core/value/indexes.h"
+#include "server/core/value/ring.h"
+#include "server/edge/control/admin/answers.h"
+#include "server/edge/control/admin/change_audit.h"
+#include "server/edge/control/admin/index_list.h"
+#include "server/edge/control/admin/levels_survey.h"
+#include "server/edge/control/admin/limit_list.h"
+#include "server/edge/control/admin/maps.h"
+#include "server/edge/control/admin/planner.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+/* Room for the reported steps of a job, with their reasons. */
+#define ADMIN_ARENA_BYTES (1u << 20)
+/* Only this many steps at the head of the list are asked why they wait, because each such question
+ * scans the other steps. */
+#define ADMIN_STEPS_ASKED 4096u
+
+/* A request that is being taken. Its handler takes the letter. */
+struct asked {
+    struct letter *letter;
+    struct wire_request req;
+    uint64_t until_ms;
+    uint64_t newcomer_ms; /* the time until which a plan waits for nodes that are to be added */
+    const struct sizes *sizes; /* NULL: the members have not been asked */
+};
+
+/* Answers an order that has succeeded, and takes its letter. */
+typedef void (*admin_answer)(struct admin *a, struct letter *letter);
+
+struct admin_order {
+    struct admin_order *next;
+    uint64_t id, until_ms;
+    struct letter *letter;
+    struct planned *planned; /* OP_PLAN */
+    admin_answer answer;     /* any other */
+    uint32_t level;          /* BUCKET, INDEX, TENANT: the level that the order needs */
+    bool done;               /* the next three fields are set */
+    int error;
+    char why[LIMIT_ERROR_TEXT_BYTES];
+    uint32_t job;
+};
+
+/* A plan that waits for a newcomer. */
+struct admin_wait {
+    struct admin_wait *next;
+    struct letter *letter;
+    uint64_t until_ms, newcomer_ms;
+};
+
+/* ---- reporting a job ----------------------------------------------------------------------- */
+
+/* Name of the member that a step moves a slot from. Empty for a new or a lost slot. */
+static struct slice holder_of(const struct wire_ring *ring, const struct wire_step *step)
+{
+    size_t at = (size_t)step->partition * ring->n_slots + step->slot;
+
+    if (step->kind == STEP_GROW || ring->slot_state[at] != SLOT_READY)
+        return (struct slice){0};
+    return ring->members[ring->slot_member[at]].name;
+}
+
+/* NULL on the shared ring, or without memory. */
+static const struct wire_interval *interval_of(const struct ring *ring, uint32_t partition,
+                                               struct arena *arena)
+{
+    const struct wire_bound *bound = ring_bound(ring, partition);
+    struct wire_interval *interval = bound ? arena_alloc(arena, sizeof(*interval)) : NULL;
+
+    if (interval)
+        *interval = maps_interval(ring_wire(ring), (size_t)(bound - ring_wire(ring)->bounds), NULL);
+    return interval;
+}
+
+/* The largest number of remaining steps that lead to one member. */
+static uint32_t most_steps(const struct wire_ring *ring)
+{
+    uint32_t n[LIMIT_MEMBERS_MAX] = {0}, most = 0;
+
+    for (size_t i = 0; i < ring->n_steps; i++)
+        if (++n[ring->steps[i].member] > most)
+            most = n[ring->steps[i].member];
+    return most;
+}
+
+/* Lists the steps that have begun, and those that have a reason to wait. */
+static int tell_steps(struct admin *a, struct arena *arena, struct wire_job_result *ret)
+{
+    const struct wire_ring *ring = ring_wire(a->cluster->decided);
+    struct wire_job_step *steps = arena_alloc(arena, LIMIT_JOB_STEPS_MAX * sizeof(*steps));
+    char *text = NULL;
+
+    if (!steps)
+        return -ERR_NO_MEMORY;
+    ret->steps = steps;
+    ret->n_left = (uint32_t)ring->n_steps;
+    ret->n_left_most = most_steps(ring);
+    for (size_t i = 0; i < ring->n_steps; i++) {
+        const struct wire_step *step = &ring->steps[i];
+        const char *why;
+
+        ret->n_begun += step->incarnation != 0;
+        if (ret->n_steps == LIMIT_JOB_STEPS_MAX || i >= ADMIN_STEPS_ASKED)
+            continue;
+        text = text ? text : arena_alloc(arena, LIMIT_ERROR_TEXT_BYTES);
+        if (!text)
+            return -ERR_NO_MEMORY;
+        why = rebalancer_driver_why(&a->rebalancer, step, text, LIMIT_ERROR_TEXT_BYTES);
+        if (!step->incarnation && !why)
+            continue;
+        text = why == text ? NULL : text; /* the buffer is in use now */
+        steps[ret->n_steps++] = (struct wire_job_step){
+            .kind = step->kind,
+            .partition = step->partition,
+            .slot = step->slot,
+            .from = holder_of(ring, step),
+            .to = ring->members[step->member].name,
+            .begun = step->incarnation != 0,
+            .why = slice_str(why ? why : ""),
+            .interval = interval_of(a->cluster->decided, step->partition, arena)};
+    }
+    return 0;
+}
+
+static uint64_t longest_pause_us(struct cluster *c)
+{
+    struct membership_view view;
+    uint64_t us = 0;
+
+    for (uint32_t i = 0; i < ring_wire(c->decided)->n_members; i++)
+        if (membership_driver_view(&c->membership, ring_member_node(c->decided, i), &view) &&
+            view.load.pause_us > us)
+            us = view.load.pause_us;
+    return us;
+}
+
+int admin_look_at_jobs(struct admin *a, struct arena *arena, struct wire_job_result *ret)
+{
+    const struct wire_ring *ring = ring_wire(a->cluster->decided);
+    char *text = arena_alloc(arena, LIMIT_ERROR_TEXT_BYTES);
+
+    if (!text)
+        return -ERR_NO_MEMORY;
+    const char *why = rebalancer_driver_why(&a->rebalancer, NULL, text, LIMIT_ERROR_TEXT_BYTES);
+
+    *ret = (struct wire_job_result){.epoch = ring->epoch,
+                                    .jobs = ring->jobs,
+                                    .n_jobs = ring->n_jobs,
+                                    .pause_us = longest_pause_us(a->cluster),
+                                    .why = slice_str(why ? why : "")};
+    if (deeds_tell(ring, arena, ret) < 0)
+        return -ERR_NO_MEMORY;
+    return ring_job(a->cluster->decided) ? tell_steps(a, arena, ret) : 0; /* not the steward's */
+}
+
+static void answer_job(struct admin *a, struct letter *letter)
+{
+    struct wire_job_result job;
+    struct wire_response res = {.type = RESULT_JOB, .u.job = &job};
+    struct arena arena;
+    int rc;
+
+    arena_init(&arena, ADMIN_ARENA_BYTES);
+    rc = admin_look_at_jobs(a, &arena, &job);
+    if (rc < 0)
+        question_refuse(a->cluster, letter, rc, (struct slice){0});
+    else
+        question_answer(a->cluster, letter, &res);
+    arena_deinit(&arena);
+}
+
+/* ---- outcomes ------------------------------------------------------------------------------ */
+
+static void answer_plan(struct cluster *c, struct letter *letter, const struct planned *planned)
+{
+    struct wire_response res = {.type = RESULT_PLAN, .u.plan = &planned->told};
+
+    question_answer(c, letter, &res);
+}
+
+/* Writes the warning for the bucket that the letter's order has created, or given a policy. */
+static void warn_of_bucket(const struct wire_ring *ring, const struct letter *letter,
+                           uint64_t wall_ms, char ret[CUTS_WHY_BYTES])
+{
+    struct slice body = blob_slice(letter->u.question.request);
+    struct wire_request req;
+    struct arena arena;
+    int at = -1;
+
+    arena_init(&arena, WIRE_ARENA_BUDGET(body.len));
+    if (wire_request_unpack(body, &arena, &req) == 0 && req.u.bucket.order >= BUCKET_CREATE_OWN)
+        at = wire_ring_find_bucket(ring, req.u.bucket.bucket.name);
+    if (at >= 0 && bucket_is_own(ring->buckets[at]))
+        periods_warn(ring, ring->buckets[at], wall_ms, ret);
+    if (at >= 0 && bucket_is_own(ring->buckets[at]) && !ret[0] &&
+        req.u.bucket.order == BUCKET_CREATE_OWN)
+        partitions_warn(ring, (struct cut){.bucket = ring->buckets[at]}, ret);
+    arena_deinit(&arena);
+}
+
+static void answer_buckets(struct admin *a, struct letter *letter)
+{
+    char warning[CUTS_WHY_BYTES] = "";
+    const struct wire_ring *ring = ring_wire(a->cluster->decided);
+    struct bucket shown[LIMIT_BUCKETS_MAX];
+    struct wire_response res = {.type = RESULT_BUCKET};
+
+    warn_of_bucket(ring, letter, loop_wall_ms(a->loop), warning);
+    res.u.bucket.warning = slice_str(warning);
+    if (a->node->config.redis_listen.host[0])
+        res.u.bucket.redis_bucket = slice_str(a->node->config.redis_bucket);
+    res.u.bucket.epoch = ring->epoch;
+    res.u.bucket.buckets = shown;
+    res.u.bucket.n_buckets = indexes_list_shown(ring, shown);
+    question_answer(a->cluster, letter, &res);
+}
+
+static void answer_levels(struct admin *a, struct letter *letter)
+{
+    levels_answer(a->cluster, letter);
+}
+
+static void answer_list(struct admin *a, struct letter *letter)
+{
+    struct slice body = blob_slice(letter->u.question.request);
+    struct wire_request req;
+    struct arena arena;
+
+    arena_init(&arena, WIRE_ARENA_BUDGET(body.len));
+    if (wire_request_unpack(body, &arena, &req) < 0)
+        question_refuse(a->cluster, letter, ERR_UNKNOWN_OUTCOME, (struct slice){0});
+    else if (req.op == OP_LIMITS)
+        limit_list_answer(a->usage, letter, &req);
+    else
+        index_list_answer(a->cluster, letter, &req, NULL);
+    arena_deinit(&arena);
+}
+
+static void answer(struct admin *a, struct admin_order *o)
+{
+    if (o->error == -ERR_NO_QUORUM && !*o->why) {
+        question_refuse(a->cluster, o->letter, o->error, slice_str(QUESTION_NO_VOTERS));
+    } else if (o->error == -ERR_LEVEL_LOW) {
+        levels_refuse_low(a->cluster, o->letter, o->level);
+    } else if (o->error) {
+        question_refuse(a->cluster, o->letter, o->error, slice_str(o->why));
+    } else if (o->planned) {
+        o->planned->told.job = o->job;
+        answer_plan(a->cluster, o->letter, o->planned);
+    } else {
+        o->answer(a, o->letter);
+    }
+    planned_free(o->planned);
+    free(o);
+}
+
+/* True if another ring was decided before the plan's ring. */
+static bool is_beaten(const struct admin_order *o)
+{
+    return o->done && o->planned && o->error == -ERR_STALE_PLAN;
+}
+
+static void answer_done(struct admin *a)
+{
+    struct admin_order **at = &a->orders;
+
+    while (*at) {
+        struct admin_order *o = *at;
+
+        if (!o->done || is_beaten(o) || (!o->error && !ring_keeper_is_idle(&a->cluster->keeper))) {
+            at = &o->next;
+            continue;
+        }
+        *at = o->next;
+        answer(a, o);
+    }
+}
+
+void admin_ordered(struct admin *a, const struct rebalancer_effect *done)
+{
+    for (struct admin_order *o = a->orders; o; o = o->next)
+        if (o->id == done->id) {
+            o->done = true;
+            o->error = done->error;
+            snprintf(o->why, sizeof(o->why), "%s", done->why ? done->why : "");
+            o->job = done->job;
+        }
+    answer_done(a);
+}
+
+/* ---- orders -------------------------------------------------------------------------------- */
+
+static struct slice host_of(const struct asker *asker)
+{
+    const char *port = strrchr(asker->from, ':');
+
+    return slice_of(asker->from, port ? (size_t)(port - asker->from) : strlen(asker->from));
+}
+
+/* The requester of a change: "user@host" as this node has seen it, or `said` if nobody is logged
+ * in. */
+static struct slice requester(const struct asker *asker, struct slice said,
+                              char text[LIMIT_JOB_BY_BYTES + 1])
+{
+    int host_len = (int)host_of(asker).len;
+
+    if (!asker->user[0])
+        return said;
+    if (snprintf(text, LIMIT_JOB_BY_BYTES + 1, "%s@%.*s", asker->user, host_len, asker->from) < 0)
+        return slice_str(asker->user);
+    return slice_str(text);
+}
+
+/* Takes the letter. A plan, which is taken too, is its own answer. */
+static void order(struct admin *a, const struct asked *asked, struct rebalancer_event event,
+                  struct planned *planned, admin_answer then)
+{
+    const struct asker *asker = &asked->letter->u.question.asker;
+    struct admin_order *o = calloc(1, sizeof(*o));
+    char text[LIMIT_JOB_TEXT_BYTES + 1], by[LIMIT_JOB_BY_BYTES + 1];
+    int rc;
+
+    if (!o) {
+        question_refuse(a->cluster, asked->letter, ERR_NO_MEMORY, (struct slice){0});
+        planned_free(planned);
+        return;
+    }
+    *o = (struct admin_order){.next = a->orders,
+                              .id = ++a->last_id,
+                              .until_ms = asked->until_ms,
+                              .letter = asked->letter,
+                              .planned = planned,
+                              .answer = then,
+                              .level = event.u.order.order == ORDER_BUCKET
+                                           ? buckets_order_level(&event.u.order.bucket)
+                                           : op_table[asked->req.op].since};
+    a->orders = o;
+    if (!planned) {
+        change_audit_words(a->cluster, asked->letter, text, sizeof(text));
+        event.u.order.text = slice_str(text);
+        event.u.order.by = requester(asker, host_of(asker), by);
+    }
+    event.u.order.id = o->id;
+    event.u.order.until_ms = asked->until_ms;
+    rc = rebalancer_driver_order(&a->rebalancer, &event);
+    if (rc < 0) {
+        struct rebalancer_effect refused = {.id = a->last_id, .error = rc};
+
+        admin_ordered(a, &refused);
+    }
+}
+
+/* The job that was committed after the plan was made, or NULL. */
+static const struct wire_job *find_rival(const struct ring *ring, uint64_t made)
+{
+    const struct wire_ring *w = ring_wire(ring);
+    const struct wire_job *last = w->n_jobs ? &w->jobs[w->n_jobs - 1] : NULL;
+
+    return last && last->epoch > made ? last : NULL;
+}
+
+static void refuse_stale(struct cluster *c, struct letter *letter, uint64_t made,
+                         const struct wire_job *rival)
+{
+    char text[LIMIT_ERROR_TEXT_BYTES];
+
+    snprintf(text, sizeof(text),
+             "this plan was made at epoch %" PRIu64 ", and job %u (%.*s) was committed at %" PRIu64
+             ". Nothing was changed. Ask for a new plan",
+             made, rival->number, (int)rival->text.len, (const char *)rival->text.data,
+             rival->epoch);
+    question_refuse(c, letter, ERR_STALE_PLAN, slice_str(text));
+}
+
+/* An open, split or merge makes no job. But a drop might now destroy records that its plan has not
+ * shown, and the number of a partition might mean other keys. */
+static bool touches_unseen(const struct planned *planned, const struct wire_plan_request *request)
+{
+    const struct wire_ring *ring = ring_wire(planned->ring), *shown = &planned->plan.shown;
+    uint64_t made = request->commit_epoch;
+
+    for (size_t i = 0; made && i < request->n_changes; i++) {
+        const struct wire_change *change = &request->changes[i];
+        uint32_t named = change->keys.partition;
+
+        if (named < ring->n_partitions && wire_ring_row(ring, named) &&
+            wire_own_row(ring, named)->cut_epoch > made)
+            return true;
+        for (uint32_t p = 0;
+             change->kind == CHANGE_DROP && planned->plan.is_named && p < shown->n_partitions; p++)
+            if (planned->plan.is_named[p] && wire_own_row(shown, p)->open_epoch > made)
+                return true;
+    }
+    return false;
+}
+
+/* False: out of memory. */
+static bool await_newcomer(struct admin *a, const struct asked *asked)
+{
+    struct admin_wait *wait = malloc(sizeof(*wait));
+
+    if (!wait)
+        return false;
+    *wait = (struct admin_wait){.next = a->waits,
+                                .letter = asked->letter,
+                                .until_ms = asked->until_ms,
+                                .newcomer_ms = asked->newcomer_ms};
+    a->waits = wait;
+    return true;
+}
+
+/* Takes the letter. */
+static void await_sizes(struct admin *a, const struct asked *asked, struct wire_sizes question)
+{
+    if (!sizes_ask(a->usage, asked->letter, &question, asked->until_ms, asked->newcomer_ms))
+        question_refuse(a->cluster, asked->letter, ERR_NO_MEMORY, (struct slice){0});
+}
+
+static void make_plan(struct admin *a, const struct asked *asked)
+{
+    const struct wire_plan_request *plan = &asked->req.u.plan;
+    struct letter *letter = asked->letter;
+    uint64_t commit = plan->commit_epoch;
+    struct rebalancer_event event = {.u.order.order = ORDER_COMMIT};
+    struct planned *planned = NULL;
+    char by[LIMIT_JOB_BY_BYTES + 1];
+    int rc = planner_make(a, plan, asked->sizes, &planned);
+    const struct wire_job *rival =
+        rc == 0 && commit && !planned->plan.at_once ? find_rival(planned->ring, commit) : NULL;
+
+    if (rc < 0) {
+        question_refuse(a->cluster, letter, rc, (struct slice){0});
+    } else if (commit > planned->told.epoch || /* the client knows of a newer ring */
+               (planned->plan.why && asked->req.ring_epoch > planned->told.epoch)) {
+        question_refuse(a->cluster, letter, ERR_NOT_YET, (struct slice){0});
+    } else if (rival) {
+        refuse_stale(a->cluster, letter, commit, rival);
+    } else if (planned->plan.why && planned->plan.is_early) {
+        question_refuse(a->cluster, letter, ERR_NOT_YET, slice_str(planned->plan.why));
+    } else if (touches_unseen(planned, plan)) {
+        question_refuse(
+            a->cluster, letter, ERR_STALE_PLAN,
+            slice_str(
+                "these partitions were opened, split or merged after this plan was made. Nothing "
+                "was changed. Ask for a new plan"));
+    } else if (planned->n_missing > 0 && planned->n_missing == planned->told.n_refusals &&
+               loop_now_ms(a->loop) < asked->newcomer_ms && await_newcomer(a, asked)) {
+        /* admin_look retries it */
+    } else if (commit && planned->told.n_refusals > 0) {
+        question_refuse(a->cluster, letter, ERR_REFUSED, planned->told.refusals[0]);
+    } else if (commit) {
+        event.u.order.plan = &planned->plan;
+        event.u.order.text = planned->text;
+        event.u.order.by = requester(&letter->u.question.asker, plan->by, by);
+        order(a, asked, event, planned, NULL);
+        return;
+    } else {
+        answer_plan(a->cluster, letter, planned);
+    }
+    planned_free(planned);
+}
+
+static void take_plan(struct admin *a, const struct asked *asked)
+{
+    struct wire_sizes question;
+    struct arena arena;
+
+    if (!a->cluster->serving || asked->sizes) {
+        make_plan(a, asked);
+        return;
+    }
+    arena_init(&arena, PLANNER_ARENA_BYTES);
+    question = planner_question(ring_wire(a->cluster->decided), &asked->req.u.plan, &arena);
+    if (question.loads || ring_wire(a->cluster->decided)->n_bounds > 0)
+        await_sizes(a, asked, question);
+    else
+        make_plan(a, asked);
+    arena_deinit(&arena);
+}
+
+static void take_map(struct admin *a, const struct asked *asked)
+{
+    if (!a->cluster->serving)
+        question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
+    else if (!asked->sizes && maps_need_sizes(a->cluster, asked->letter, &asked->req))
+        await_sizes(a, asked, (struct wire_sizes){.bucket = asked->req.u.map.bucket});
+    else
+        maps_answer(a->cluster, asked->letter, &asked->req, asked->sizes);
+}
+
+static void take_activity(struct admin *a, const struct asked *asked)
+{
+    activity_answer(a, asked->letter, &asked->req);
+}
+
+static void take_job(struct admin *a, const struct asked *asked)
+{
+    static const enum rebalancer_order orders[] = {
+        [JOB_PAUSE] = ORDER_PAUSE, [JOB_RESUME] = ORDER_RESUME, [JOB_CANCEL] = ORDER_CANCEL,
+        [JOB_LIMIT] = ORDER_LIMIT, [JOB_LEAST] = ORDER_LEAST,   [JOB_SLOTS] = ORDER_SLOTS};
+    struct rebalancer_event event = {
+        .u.order = {.number = asked->req.u.job.number, .value = asked->req.u.job.value}};
+
+    if (!a->cluster->serving) {
+        question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
+    } else if (asked->req.u.job.order == JOB_LOOK) {
+        answer_job(a, asked->letter);
+    } else {
+        event.u.order.order = orders[asked->req.u.job.order];
+        order(a, asked, event, NULL, answer_job);
+    }
+}
+
+/* Members that are too old or down are reported before any directory is marked, because a mark
+ * cannot be undone. */
+static void take_upgrade(struct admin *a, const struct asked *asked)
+{
+    uint32_t level = asked->req.u.upgrade_level;
+    struct rebalancer_event event = {.u.order = {.order = ORDER_LEVEL, .value = level}};
+    char text[LIMIT_ERROR_TEXT_BYTES];
+
+    if (level == 0)
+        levels_answer(a->cluster, asked->letter);
+    else if (!a->cluster->serving)
+        question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
+    else if (!levels_allow(a->cluster, level, text) || !levels_all_there(a->cluster, text))
+        question_refuse(a->cluster, asked->letter, ERR_REFUSED, slice_str(text));
+    else
+        order(a, asked, event, NULL, answer_levels);
+}
+
+static bool shows_bucket(const struct ring *ring, struct slice name)
+{
+    int at = wire_ring_find_bucket(ring_wire(ring), name);
+
+    return at >= 0 && !ring_hides(ring, ring_wire(ring)->buckets[at]);
+}
+
+/* The client has seen a newer ring than ours, and plans its queries by the answer. */
+static bool may_lack_index(const struct cluster *c, const struct asked *asked)
+{
+    const struct wire_ring *ring = ring_wire(c->decided);
+
+    return ring->level >= LEVEL_QUERIES && asked->req.ring_epoch > ring->epoch;
+}
+
+static void take_bucket(struct admin *a, const struct asked *asked)
+{
+    const struct wire_bucket_request *req = &asked->req.u.bucket;
+    struct rebalancer_event event = {.u.order = {.order = ORDER_BUCKET, .bucket = *req}};
+
+    if (!a->cluster->serving)
+        question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
+    else if (req->order == BUCKET_LIST ||
+             (req->order == BUCKET_FIND && shows_bucket(a->cluster->decided, req->bucket.name) &&
+              !may_lack_index(a->cluster, asked)))
+        answer_buckets(a, asked->letter);
+    else
+        order(a, asked, event, NULL, answer_buckets);
+}
+
+static void take_index(struct admin *a, const struct asked *asked)
+{
+    struct rebalancer_event event = {
+        .u.order = {.order = ORDER_INDEX, .index = *asked->req.u.index}};
+
+    if (!a->cluster->serving)
+        question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
+    else if (asked->req.u.index->order != INDEX_LIST)
+        order(a, asked, event, NULL, answer_list);
+    else if (!asked->sizes && index_list_needs_sizes(a->cluster, asked->letter, &asked->req))
+        await_sizes(a, asked, (struct wire_sizes){.indexes = true});
+    else
+        index_list_answer(a->cluster, asked->letter, &asked->req, asked->sizes);
+}
+
+static void take_limits(struct admin *a, const struct asked *asked)
+{
+    struct rebalancer_event event = {
+        .u.order = {.order = ORDER_TENANT, .limits = asked->req.u.limits}};
+
+    if (!a->cluster->serving)
+        question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
+    else if (asked->req.u.limits->order != LIMITS_LIST)
+        order(a, asked, event, NULL, answer_list);
+    else
+        limit_list_answer(a->usage, asked->letter, &asked->req);
+}
+
+static void take_access(struct admin *a, const struct asked *asked)
+{
+    access_orders_take(&a->access_orders, a, asked->letter, asked->until_ms);
+}
+
+/* A write that the level of a worker's ring forbids. Our ring or the client's may be newer. */
+static void refuse_write(struct admin *a, const struct asked *asked)
+{
+    if (asked->req.ring_epoch > ring_epoch(a->cluster->decided) ||
+        !worker_lacks_level(a->cluster->decided, &asked->req))
+        question_refuse(a->cluster, asked->letter, ERR_NOT_YET, (struct slice){0});
+    else
+        levels_refuse_low(a->cluster, asked->letter,
+                          asked->req.op == OP_PUT ? LEVEL_BUCKETS : LEVEL_TXN);
+}
+
+/* Each operation with OP_BY_ADMIN has one. */
+static void (*const handlers[OP_TABLE_LINES])(struct admin *a, const struct asked *asked) = {
+    [OP_PUT] = refuse_write,   [OP_UPDATE] = refuse_write,    [OP_TXN] = refuse_write,
+    [OP_PLAN] = take_plan,     [OP_JOB] = take_job,           [OP_UPGRADE] = take_upgrade,
+    [OP_BUCKET] = take_bucket, [OP_ACCESS] = take_access,     [OP_JOIN] = take_access,
+    [OP_MAP] = take_map,       [OP_ACTIVITY] = take_activity, [OP_INDEX] = take_index,
+    [OP_LIMITS] = take_limits,
+};
+
+/* Waits at most half of the request's time-out, because the plan needs time too. */
+static uint64_t newcomer_until_ms(uint64_t now_ms, uint64_t until_ms)
+{
+    uint64_t half_ms = (until_ms - now_ms) / 2;
+
+    return now_ms + (half_ms < ADMIN_NEWCOMER_MS ? half_ms : ADMIN_NEWCOMER_MS);
+}
+
+/* until_ms 0: the deadline is the request's time-out from now. */
+static void take(struct admin *a, struct letter *letter, uint64_t until_ms, uint64_t newcomer_ms,
+                 const struct sizes *sizes)
+{
+    struct asked asked = {
+        .letter = letter, .until_ms = until_ms, .newcomer_ms = newcomer_ms, .sizes = sizes};
+    struct slice body = blob_slice(letter->u.question.request);
+    struct arena arena;
+    int rc;
+
+    arena_init(&arena, WIRE_ARENA_BUDGET(body.len));
+    rc = wire_request_unpack(body, &arena, &asked.req);
+    if (until_ms == 0) {
+        asked.until_ms = loop_now_ms(a->loop) + worker_patience_ms(&asked.req);
+        asked.newcomer_ms = newcomer_until_ms(loop_now_ms(a->loop), asked.until_ms);
+    }
+    if (rc == 0 && handlers[asked.req.op])
+        handlers[asked.req.op](a, &asked);
+    else
+        question_refuse(a->cluster, letter, rc < 0 ? rc : ERR_UNSUPPORTED, (struct slice){0});
+    arena_deinit(&arena);
+}
+
+void admin_take(struct admin *a, struct letter *letter)
+{
+    take(a, letter, 0, 0, NULL);
+}
+
+void admin_sized(struct admin *a, const struct sizes *sizes)
+{
+    take(a, sizes->letter, sizes->until_ms, sizes->newcomer_ms, sizes);
+}
+
+void admin_look(struct admin *a)
+{
+    struct admin_wait *wait = a->waits, *next;
+
+    a->waits = NULL; /* plans that must wait longer are added again */
+    for (; wait; wait = next) {
+        next = wait->next;
+        take(a, wait->letter, wait->until_ms, wait->newcomer_ms, NULL);
+        free(wait);
+    }
+}
+
+/* ---- once more ----------------------------------------------------------------------------- */
+
+/* Unlinks and returns the orders whose plans were made from an outdated ring. They are collected
+ * first, because a retried order may be beaten again at once. */
+static struct admin_order *take_beaten(struct admin *a)
+{
+    struct admin_order **at = &a->orders, *beaten = NULL;
+
+    while (*at) {
+        struct admin_order *o = *at;
+
+        if (!is_beaten(o) || o->planned->told.epoch == ring_epoch(a->cluster->decided)) {
+            at = &o->next;
+            continue;
+        }
+        *at = o->next;
+        o->next = beaten;
+        beaten = o;
+    }
+    return beaten;
+}
+
+void admin_ring_kept(struct admin *a)
+{
+    struct admin_order *o, *next;
+
+    answer_done(a);
+    for (o = take_beaten(a); o; o = next) {
+        next = o->next;
+        if (loop_now_ms(a->loop) < o->until_ms)
+            take(a, o->letter, o->until_ms, 0, NULL);
+        else
+            question_refuse(a->cluster, o->letter, ERR_DEADLINE, (struct slice){0});
+        planned_free(o->planned);
+        free(o);
+    }
+}
+
+void admin_deinit(struct admin *a)
+{
+    while (a->waits) {
+        struct admin_wait *wait = a->waits;
+
+        a->waits = wait->next;
+        change_audit_unanswered(a->cluster, wait->letter);
+        letter_free(wait->letter);
+        free(wait);
+    }
+    while (a->orders) {
+        struct admin_order *o = a->orders;
+
+        a->orders = o->next;
+        change_audit_unanswered(a->cluster, o->letter);
+        letter_free(o->letter);
+        planned_free(o->planned);
+        free(o);
+    }
+    for (const struct sizes *s = a->usage->sizes.asked; s; s = s->next)
+        if (s->letter) /* sizes_deinit frees it */
+            change_audit_unanswered(a->cluster, s->letter);
+}

@@ -1,0 +1,54 @@
+/* cut_off_driver: see cut_off_driver.h. In a large cluster gossip alone lets two nodes talk only
+ * once in minutes. So each voter announces its epoch to all nodes at intervals. */
+#include "server/edge/control/cluster/cut_off_driver.h"
+
+#include "server/edge/control/cluster/cluster.h"
+
+#include <inttypes.h>
+
+/* Announcements within the time after which a node is cut off: most of them may be lost. */
+#define CUT_OFF_ANNOUNCEMENTS 6u
+
+static struct cut_off_voter last_heard(struct cluster *c, uint32_t member)
+{
+    struct membership_view view = {0};
+
+    (void)membership_driver_view(&c->membership, ring_member_node(c->decided, member), &view);
+    return (struct cut_off_voter){view.heard_ms, view.ring_epoch};
+}
+
+static void tell(struct cluster *c, bool is_cut_off)
+{
+    struct node *n = c->node;
+
+    if (atomic_exchange(&n->access.is_cut_off, is_cut_off) == is_cut_off || !n->tls)
+        return;
+    log_write(&n->log, is_cut_off ? LOG_WARN : LOG_INFO,
+              is_cut_off ? "no majority of the voters is heard: administrators are refused here"
+                         : "a majority of the voters is heard again",
+              "epoch=%" PRIu64, ring_epoch(c->decided));
+}
+
+void cut_off_driver_look(struct cut_off_driver *d, struct cluster *c)
+{
+    const struct wire_ring *ring = ring_wire(c->decided);
+    int self = ring_member_of(c->decided, &c->node->disk.node_id);
+    struct cut_off_voter voters[LIMIT_VOTERS_MAX];
+    uint64_t now_ms = loop_now_ms(c->loop);
+    bool votes = false;
+
+    if (d->rule.limit_ms == 0)
+        *d = (struct cut_off_driver){{c->node->config.cut_off_ms, now_ms}, now_ms};
+    for (size_t i = 0; i < ring->n_voters; i++) {
+        voters[i] = last_heard(c, ring->voters[i]);
+        if ((int)ring->voters[i] == self) {
+            voters[i] = (struct cut_off_voter){now_ms, ring->epoch};
+            votes = true;
+        }
+    }
+    tell(c, cut_off_look(&d->rule, ring->epoch, voters, ring->n_voters, now_ms));
+    if (votes && now_ms >= d->announced_ms + d->rule.limit_ms / CUT_OFF_ANNOUNCEMENTS) {
+        d->announced_ms = now_ms;
+        ring_transfer_announce(c);
+    }
+}

@@ -1,0 +1,139 @@
+/* traffic: what clients have asked of this node, added up over its workers.
+ *
+ *   load's timer --> traffic_tick --> LETTER_LOOK --> a worker ends its second
+ *                                                              |
+ *   recent, history, totals <-- traffic_take <-- LETTER_SHEET <-'
+ *
+ * Control never waits for a worker: questions are answered from the sheets that have come. An idle
+ * worker sends none. Errors and the quantiles of latency come from the workers' meters.
+ */
+#include "server/edge/control/usage/traffic.h"
+#include "proto/err.h"
+#include "proto/number.h"
+#include "server/edge/control/usage/usage_tracker.h"
+
+void traffic_deinit(struct traffic *t)
+{
+    recent_deinit(&t->recent);
+    history_deinit(&t->history);
+}
+
+/* ---- buckets ------------------------------------------------------------------------------- */
+
+/* Its index in t->totals, or t->n_totals. */
+static uint32_t find_total(const struct traffic *t, uint32_t bucket)
+{
+    uint32_t i = 0;
+
+    while (i < t->n_totals && t->totals[i].bucket != bucket)
+        i++;
+    return i;
+}
+
+struct traffic_total traffic_of_bucket(const struct usage_tracker *u, uint32_t bucket)
+{
+    uint32_t i = find_total(&u->traffic, bucket);
+
+    if (i < u->traffic.n_totals)
+        return u->traffic.totals[i];
+    return (struct traffic_total){.bucket = bucket};
+}
+
+/* The ring has the bucket, so there is room for it. */
+static void add_total(struct traffic *t, uint32_t bucket, const struct usage *u)
+{
+    struct traffic_total *total = &t->totals[find_total(t, bucket)];
+
+    if (total == &t->totals[t->n_totals])
+        t->totals[t->n_totals++] = (struct traffic_total){.bucket = bucket};
+    total->reads += u->n[USAGE_READS];
+    total->writes += u->n[USAGE_WRITES];
+    total->read_bytes += u->bytes[USAGE_READS];
+    total->write_bytes += u->bytes[USAGE_WRITES];
+    total->took_us += usage_latency_us(u) * usage_weight(u, RANK_REQUESTS);
+}
+
+void traffic_set_ring(struct usage_tracker *u)
+{
+    struct traffic *t = &u->traffic;
+
+    history_set_ring(&t->history, u->cluster->ring);
+    for (uint32_t i = t->n_totals; i-- > 0;)
+        if (!ring_has_bucket(u->cluster->ring, t->totals[i].bucket))
+            t->totals[i] = t->totals[--t->n_totals];
+}
+
+void traffic_take(struct usage_tracker *u, uint32_t worker, struct blob *sheet)
+{
+    const struct sheet *s = sheet_of(sheet);
+
+    recent_add(&u->traffic.recent, worker, sheet);
+    history_add(&u->traffic.history, s);
+    for (uint32_t i = 0; i < s->n_rows[SHEET_BUCKETS]; i++) {
+        const struct usage_row *row = &s->rows[SHEET_BUCKETS][i];
+
+        if (recent_row_holds(u->cluster->ring, SHEET_BUCKETS, row))
+            add_total(&u->traffic, (uint32_t)row->id, &row->usage);
+    }
+}
+
+/* ---- errors and latency -------------------------------------------------------------------- */
+
+/* Returns the number of errors between two marks. */
+static uint64_t between(const struct mark *from, const struct mark *to, uint64_t *ret_p50_us,
+                        uint64_t *ret_p99_us)
+{
+    struct mark more = *to;
+
+    mark_since(from, &more);
+    *ret_p50_us = meter_quantile_us(more.took, 0.5);
+    *ret_p99_us = meter_quantile_us(more.took, 0.99);
+    return more.n_errors;
+}
+
+void traffic_tick(struct usage_tracker *u)
+{
+    struct traffic *t = &u->traffic;
+    struct mark *now = &t->seconds[0], *before = &t->seconds[1];
+
+    memmove(before, now, RECENT_SHEETS * sizeof *now);
+    mark_take(u->node, loop_now_ms(u->loop), now);
+    if (before->at_ms == 0) { /* the start */
+        for (uint32_t i = 1; i <= RECENT_SHEETS; i++)
+            t->seconds[i] = *now;
+        return;
+    }
+    for (enum history_scale scale = 0; scale < HISTORY_SCALES; scale++) {
+        uint64_t ms = now->at_ms - before->at_ms;
+        struct history_step *step = history_tick(&t->history, scale, loop_wall_ms(u->loop), ms);
+
+        if (step->ms == ms)
+            t->steps[scale] = *before;
+        step->n_errors = between(&t->steps[scale], now, &step->p50_us, &step->p99_us);
+    }
+}
+
+/* ---- answers ------------------------------------------------------------------------------- */
+
+int traffic_look(struct usage_tracker *u, const struct wire_activity_request *req,
+                 struct arena *arena, struct wire_activity_result *ret)
+{
+    const struct traffic *t = &u->traffic;
+    const struct mark *from = &t->seconds[RECENT_SHEETS], *to = &t->seconds[0];
+    struct wire_node_activity *node = (struct wire_node_activity *)ret->nodes;
+
+    if (recent_look(&t->recent, u->cluster->ring, loop_now_ms(u->loop), req, arena, ret) < 0)
+        return -ERR_NO_MEMORY;
+    node->traffic = ret->total;
+    node->errors = between(from, to, &node->p50_us, &node->p99_us) * USAGE_MINUTE_MS /
+                   max_u64(to->at_ms - from->at_ms, 1);
+    if (!(req->parts & ACTIVITY_HISTORY))
+        return 0;
+    ret->history = history_look(&t->history, loop_wall_ms(u->loop), req, arena);
+    return ret->history ? 0 : -ERR_NO_MEMORY;
+}
+
+struct traffic_skew traffic_skew(const struct usage_tracker *u)
+{
+    return recent_skew(&u->traffic.recent, u->cluster->ring, loop_now_ms(u->loop));
+}

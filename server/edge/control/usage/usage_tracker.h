@@ -1,0 +1,30 @@
+/* usage_tracker: the state of everything that measures load and stored data, and that keeps rate
+ * limits and quotas up to date across the cluster. control.c owns it. Control thread. */
+#ifndef QUOIT_EDGE_USAGE_TRACKER_H
+#define QUOIT_EDGE_USAGE_TRACKER_H
+
+#include "server/edge/control/cluster/cluster.h"
+#include "server/edge/control/usage/full_nodes.h"
+#include "server/edge/control/usage/holdings.h"
+#include "server/edge/control/usage/load.h"
+#include "server/edge/control/usage/quotas.h"
+#include "server/edge/control/usage/rate_driver.h"
+#include "server/edge/control/usage/sizes.h"
+#include "server/edge/control/usage/traffic.h"
+#include "server/edge/control/usage/uses.h"
+
+struct usage_tracker {
+    struct node *node;
+    struct loop *loop; /* of the control thread */
+    struct cluster *cluster;
+    struct sizes_driver sizes;
+    struct load load;
+    struct holdings holdings;
+    struct quotas quotas;
+    struct uses uses;
+    struct traffic traffic;
+    struct rate_driver rates;
+    struct full_nodes full_nodes;
+};
+
+#endif
