@@ -38,7 +38,7 @@ wire_generated = custom_target('wire',
 wire_headers = [wire_generated[0], wire_generated[1], wire_generated[2], wire_generated[3]]
 
 proto_lib = static_library('proto',
-  ['address.c', 'bucket.c', 'err.c', 'level.c', 'slice.c', 'state.c', 'tables.c', 'token.c',
+  ['address.c', 'attempt.c', 'bucket.c', 'err.c', 'level.c', 'slice.c', 'state.c', 'tables.c', 'token.c',
    'spread_key.c', 'collection.c',
    'chars.c', 'unit.c', 'frame.c', 'identity.c', 'lookup.c', 'order.c',
    'order_span.c', 'order_words.c', 'period.c', 'cursor.c', 'range.c', 'resolve.c',

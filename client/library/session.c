@@ -321,7 +321,7 @@ void slot_again(struct session *s, struct session_slot *r, uint64_t now_ms, uint
 uint32_t slot_doubt(struct session_slot *r, uint64_t now_ms)
 {
     if (r->is_strong) {
-        strong_doubt(r, 0);
+        strong_doubt(r);
         return 0;
     }
     r->lost = true;
@@ -738,7 +738,7 @@ static void abandon(struct session_slot *r)
         return;
     r->lost = true;
     if (r->is_strong) /* a transaction's ticket must cover this attempt */
-        strong_doubt(r, 0);
+        strong_doubt(r);
 }
 
 void session_stop(struct session *s, uint64_t now_ms, quoit_callback callback, const void *ctx)

@@ -224,8 +224,8 @@ void strong_note_kinds(struct session *s);
 void strong_watch(struct session *s, struct session_slot *r);
 /* Probes a quiet connection, and leaves a silent one. */
 void strong_tick(struct session *s, struct session_slot *r, uint64_t now_ms);
-/* The attempt in flight is in doubt. `first` stands for its mark in doubt_first, unless it is 0. */
-void strong_doubt(struct session_slot *r, uint64_t first);
+/* The attempt in flight gets no answer, so it is in doubt. */
+void strong_doubt(struct session_slot *r);
 /* Sees every refusal first. True if it has retried or failed the request. */
 bool strong_refused(struct session *s, uint64_t now_ms, struct session_slot *r,
                     const struct wire_error *e);

@@ -1,10 +1,6 @@
 /* session_strong: requests to strong buckets: how a write is sent again without being done twice,
- * and when a silent node is given up. proto/README.md has the rules of attempts.
+ * and when a silent node is given up. proto/attempt.h has the at-most-once rule.
  *
- * All attempts of a write carry one random id, and each its own mark (mark.h). An attempt whose
- * outcome is unknown is *in doubt*. Later attempts name the marks of those in doubt, and the leader
- * then either finds that the write was done, or makes sure that they never will be and does it now.
- * Only such an answer lifts the doubt; after any other the request can only end as UNKNOWN_OUTCOME.
  * A late reply to an attempt that was given up is ignored: even if it says that nothing was
  * written, the next attempt may have been.
  *
@@ -13,10 +9,8 @@
  * SESSION_SILENT_MS, the connection is *probed* with a ping. The node is silent if nothing arrives
  * in the other half either.
  *
- * A transaction follows the same rules, with an id of 128 bits. That id chooses the partition of
- * its decision, which may be down, so each attempt takes a new one until one is in doubt. A
- * transaction that only reads is never in doubt, nor is the question for an outcome, but both carry
- * a mark.
+ * A transaction follows the same rules, with an id of 128 bits. One that only reads is never in
+ * doubt, nor is the question for an outcome, but both carry a mark.
  *
  * A handle that routes may write to a bucket before its ring has told the bucket's kind. Such a
  * write carries an attempt too, which other buckets ignore, and follows these rules as soon as the
@@ -25,6 +19,7 @@
 #include <stdio.h>
 
 #include "client/library/session_slot.h"
+#include "proto/attempt.h"
 #include "proto/bytes.h"
 #include "proto/chars.h"
 #include "proto/number.h"
@@ -163,7 +158,7 @@ void strong_prepare(struct session *s, struct session_slot *r, uint64_t now_ms)
     }
     if (!r->wire.attempt.id)
         r->wire.attempt.id = next_id(s);
-    if (r->wire.op == OP_TXN && !r->wire.attempt.doubt_last && !r->named.hlc) /* TERM: of this id */
+    if (r->wire.op == OP_TXN && attempt_needs_txn_id(&r->wire.attempt, r->named.hlc))
         r->wire.u.txn.id = next_txn_id(s);
     mark = r->named.hlc ? mark_named(&s->mark, &s->pool, target_of(s, r), now_ms, r->named)
                         : mark_guess(&s->mark, &s->pool, target_of(s, r), now_ms);
@@ -183,7 +178,7 @@ int strong_check_sender(struct session *s, struct session_slot *r)
     struct slice user = login_is_set(&s->login) ? login_user(&s->login) : slice_str(certified);
     struct ticket_sender we = ticket_sender_of(user, &s->cluster_id);
 
-    if (!r->wire.attempt.doubt_last) {
+    if (!attempt_is_in_doubt(&r->wire.attempt)) {
         r->sender = we;
     } else if (we.cluster && r->sender.cluster && we.cluster != r->sender.cluster) {
         slot_fail(s, r, ERR_WRONG_CLUSTER, SESSION_OTHER_CLUSTER);
@@ -208,28 +203,25 @@ void strong_note_kinds(struct session *s)
     }
 }
 
-void strong_doubt(struct session_slot *r, uint64_t first)
+static void note_doubt(struct session_slot *r)
 {
-    struct wire_attempt *a = &r->wire.attempt;
-
-    if (!first)
-        first = a->mark;
-    if (!a->doubt_first || first < a->doubt_first)
-        a->doubt_first = first;
-    if (a->mark > a->doubt_last)
-        a->doubt_last = a->mark;
-    if (a->doubt_first > a->doubt_last) /* a higher doubt_last only asks for a higher term */
-        a->doubt_last = a->doubt_first;
     r->lost = true;
     r->flags &= ~(uint32_t)SESSION_FAIL_FAST; /* a node that comes back can still tell */
 }
 
+void strong_doubt(struct session_slot *r)
+{
+    attempt_unanswered(&r->wire.attempt);
+    note_doubt(r);
+}
+
 /* ---- answers ------------------------------------------------------------------------------- */
 
-/* True if what it writes may depend on what the keys hold. */
-static bool is_update(const struct session_slot *r)
+/* True if the program allows a put or delete whose outcome is unknown to be applied twice. */
+static bool may_restart(const struct session_slot *r, const struct wire_error *e)
 {
-    return r->wire.op == OP_UPDATE || r->wire.op == OP_TXN;
+    return r->flags & SESSION_REPEAT && e->code != ERR_INTERNAL && r->wire.op != OP_UPDATE &&
+           r->wire.op != OP_TXN;
 }
 
 static uint32_t pause_ms(struct session *s, const struct session_slot *r, uint32_t n, uint32_t free)
@@ -252,12 +244,12 @@ static void recv_term(struct session *s, uint64_t now_ms, struct session_slot *r
 }
 
 static void recv_unknown(struct session *s, uint64_t now_ms, struct session_slot *r,
-                         const struct wire_error *e)
+                         const struct wire_error *e, bool is_final)
 {
     slot_note_refusal(r, &(struct wire_error){.code = e->code, .text = e->text});
-    strong_doubt(r, e->retryable && r->wire.op != OP_TXN ? e->limit : 0);
-    if (!e->retryable) {
-        if (is_update(r) || !(r->flags & SESSION_REPEAT)) {
+    note_doubt(r);
+    if (is_final) {
+        if (!may_restart(r, e)) {
             slot_fail(s, r, e->code, r->text);
             return;
         }
@@ -270,22 +262,16 @@ static void recv_unknown(struct session *s, uint64_t now_ms, struct session_slot
 bool strong_refused(struct session *s, uint64_t now_ms, struct session_slot *r,
                     const struct wire_error *e)
 {
-    if (e->code == ERR_TERM) {
+    enum attempt_verdict verdict =
+        attempt_answered(&r->wire.attempt, r->wire.op, r->is_strong && slot_is_write(r), e);
+
+    if (verdict == ATTEMPT_NEW_MARK)
         recv_term(s, now_ms, r, e);
-        return true;
-    }
-    if (!r->is_strong || !slot_is_write(r))
-        return false;
-    if (e->code == ERR_UNKNOWN_OUTCOME) {
-        recv_unknown(s, now_ms, r, e);
-        return true;
-    }
-    /* The first three come from a leader that has ruled out the earlier attempts. The last holds
-     * for those as well. */
-    if (is_update(r) && (e->code == ERR_NOT_NUMBER || e->code == ERR_OVERFLOW ||
-                         e->code == ERR_WRONG_TYPE || e->code == ERR_NOT_STRONG))
+    else if (verdict == ATTEMPT_IN_DOUBT || verdict == ATTEMPT_UNKNOWN)
+        recv_unknown(s, now_ms, r, e, verdict == ATTEMPT_UNKNOWN);
+    else if (verdict == ATTEMPT_REFUSED)
         r->lost = false;
-    return false;
+    return verdict != ATTEMPT_NO_EFFECT && verdict != ATTEMPT_REFUSED;
 }
 
 static uint64_t latest_hlc(const struct wire_response *res)

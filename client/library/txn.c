@@ -6,6 +6,7 @@
 #include "client/library/sized.h"
 #include "client/library/ticket.h"
 #include "client/library/update.h"
+#include "proto/attempt.h"
 #include "proto/chars.h"
 #include "proto/number.h"
 
@@ -271,14 +272,14 @@ static int tell_answer(struct quoit *q, const struct session_done *done, struct 
 /* It covers the attempts in doubt, and the last one, which may have been answered. */
 static void write_ticket(const struct session_done *done, char ret[QUOIT_TICKET_BYTES])
 {
-    const struct wire_attempt *a = &done->asked->attempt;
-    struct ticket ticket = {.id = done->asked->u.txn.id,
-                            .sender = done->sender,
-                            .doubt_first =
-                                a->doubt_first ? min_u64(a->doubt_first, a->mark) : a->mark,
-                            .doubt_last = max_u64(a->doubt_last, a->mark)};
+    struct wire_attempt a = done->asked->attempt;
 
-    ticket_write(&ticket, ret);
+    attempt_unanswered(&a);
+    ticket_write(&(struct ticket){.id = done->asked->u.txn.id,
+                                  .sender = done->sender,
+                                  .doubt_first = a.doubt_first,
+                                  .doubt_last = a.doubt_last},
+                 ret);
 }
 
 void txn_tell(struct quoit *q, const struct session_done *done, struct quoit_result *out)

@@ -96,6 +96,8 @@ TXN_MUTANTS = {
         ("a repeat runs without a bar", TXN,
          "attempt->doubt_last && (txn->writes || txn->n_keys == 0);",
          "attempt->doubt_last && txn->n_keys == 0;", 2),
+        ("a transaction in doubt is retried with a new id", "proto",
+         "!attempt_is_in_doubt(a) && !new_mark", "!new_mark", 1),
         ("a forgotten outcome is told as not done", TXN,
          " || decision_may_have_expired(decision, first_mark))", ")", 24),
         # X8: who holds intents waits only in key order

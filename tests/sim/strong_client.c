@@ -1,18 +1,14 @@
 /* strong_client: the clients of the strong bucket. See strong.h.
  *
- * A task is one operation. Most writes have attempts, by the rules of proto/README.md:
- *
- *   a result, NOT_NUMBER, OVERFLOW       the task ends
- *   TERM                                 again at once, with the mark that the refusal names
- *   no answer, or "ask again"            the attempt is in doubt; again, through any node
- *   UNKNOWN_OUTCOME for good             the task ends, unknown
- *   another refusal                      again, or the task ends: unknown if there is a doubt
+ * A task is one operation. Most writes have attempts, and proto/attempt.c decides what their
+ * answers mean, as it does for real clients. A task retries on any node, and may give up early.
  *
  * Any mark must be safe, so marks are also old, ahead, or absurd. Hasty clients give an attempt up
  * after some milliseconds, and some of those attempts reach their node seconds later.
  */
 #include "tests/sim/txn.h"
 
+#include "proto/attempt.h"
 #include "proto/err.h"
 #include "tests/sim/queries.h"
 
@@ -350,26 +346,24 @@ void strong_attempt(struct world *w, uint64_t name)
 
 /* ---- answers ----------------------------------------------------------------------------- */
 
-static void doubt(struct task *t, uint64_t limit)
+/* False for a read, and for a request for a transaction's outcome. */
+static bool sends_write(const struct task *t)
 {
-    struct wire_attempt *a = &t->attempt;
-    uint64_t first = limit ? limit : a->mark;
+    return t->what.kind != UPDATE_GET && !(t->txn && t->txn->asks);
+}
 
-    t->is_in_doubt = t->what.kind != UPDATE_GET;
-    if (t->txn && (!t->is_in_doubt || t->txn->asks))
+static void doubt(struct task *t)
+{
+    if (!sends_write(t))
         return;
-    if (!a->doubt_first || first < a->doubt_first)
-        a->doubt_first = first;
-    if (a->mark > a->doubt_last)
-        a->doubt_last = a->mark;
-    if (a->doubt_first > a->doubt_last)
-        a->doubt_last = a->doubt_first;
+    t->is_in_doubt = true;
+    attempt_unanswered(&t->attempt);
 }
 
 /* The answer is lost, and the next attempt comes after a pause. */
 static void lose_answer(struct world *w, struct task *t, uint64_t pause_us)
 {
-    doubt(t, 0);
+    doubt(t);
     sim_push(w, w->now_us + pause_us, (struct item){.type = ITEM_ATTEMPT, .a = t->what.name});
 }
 
@@ -390,21 +384,35 @@ static bool is_outrun(const struct world *w, const struct task *t, const struct 
            version_wall_ms(t->attempt.mark) + w->purge_age_ms <= verdict_true_ms(w) + SKEW_MS;
 }
 
+/* True if the task ends after an attempt that had no effect. */
+static bool stops_early(struct world *w, const struct task *t, const struct wire_error *error)
+{
+    if (error->code == ERR_UNKNOWN_OUTCOME)
+        return !error->retryable;
+    return !t->is_in_doubt && !t->must_succeed && sim_chance(w, 600);
+}
+
 void strong_answer(struct world *w, uint64_t id, const struct wire_response *answer)
 {
     struct task *t = &w->strong->tasks[w->history.calls[id].task - 1];
     struct wire_response room;
     const struct wire_response *res = strong_read_reply(w, t, answer, &room);
     int code = res ? res->error.code : ERR_UNKNOWN_OUTCOME;
-    bool is_result = code == 0 || code == ERR_NOT_NUMBER || code == ERR_OVERFLOW;
+    enum attempt_verdict verdict = ATTEMPT_IN_DOUBT;
+    bool is_result;
 
-    if (t->txn && is_result)
-        txn_check_outcome(w, t, res);
     if (t->loses_answer) {
-        doubt(t, 0);
+        doubt(t);
         w->strong->n_open--;
         return;
     }
+    if (!res)
+        doubt(t);
+    else if (code)
+        verdict = attempt_answered(&t->attempt, t->op, sends_write(t), &res->error);
+    is_result = code == 0 || (verdict == ATTEMPT_REFUSED && code != ERR_NOT_STRONG);
+    if (t->txn && is_result)
+        txn_check_outcome(w, t, res);
     if (code == 0 && t->attempt.id && !t->must_succeed && parts_strike(w, t->key)) {
         lose_answer(w, t, 300 * MS + sim_below(w, 3 * SECOND)); /* until after the open */
         return;
@@ -433,15 +441,13 @@ void strong_answer(struct world *w, uint64_t id, const struct wire_response *ans
                  res ? (const char *)res->error.text.data : "");
     if (t->txn && res && code == ERR_UNKNOWN_OUTCOME && !res->error.retryable)
         txn_check_forgotten(w, t);
-    if (code == ERR_UNKNOWN_OUTCOME)
-        doubt(t, res ? res->error.limit : 0);
-    if (code == ERR_TERM) {
+    t->is_in_doubt |= sends_write(t) && (verdict == ATTEMPT_IN_DOUBT || verdict == ATTEMPT_UNKNOWN);
+    if (res && verdict == ATTEMPT_NEW_MARK) {
         w->stats.covers[COVER_STRONG_MARK]++;
         t->next_mark = res->error.limit;
     }
-    if (code == ERR_UNKNOWN_OUTCOME
-            ? res && !res->error.retryable
-            : code != ERR_TERM && !t->is_in_doubt && !t->must_succeed && sim_chance(w, 600))
+    if (verdict == ATTEMPT_UNKNOWN ||
+        (res && verdict == ATTEMPT_NO_EFFECT && stops_early(w, t, &res->error)))
         give_up(w, t);
     else
         retry(w, t);

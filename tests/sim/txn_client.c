@@ -11,6 +11,7 @@
  */
 #include "tests/sim/txn.h"
 
+#include "proto/attempt.h"
 #include "proto/bytes.h"
 #include "server/core/value/decision.h"
 
@@ -166,12 +167,10 @@ void txn_prepare(struct world *w, struct task *t)
 {
     struct wire_id *id = &t->txn->id;
 
-    if (t->is_in_doubt) {
+    if (t->is_in_doubt)
         t->txn->asks |= sim_chance(w, 200);
+    if (!attempt_needs_txn_id(&t->attempt, t->next_mark))
         return;
-    }
-    if (t->next_mark)
-        return; /* which holds for the partition of this id's decision */
     t->txn->was_barred = false;
     t->txn->commit = (struct version){0};
     bytes_put_le(id->b + WIRE_ID_BYTES - NAME_BYTES, t->what.name, NAME_BYTES);

@@ -31,6 +31,7 @@ endforeach
 unit_tests = {
   'proto': {
     'address': proto_dep,
+    'attempt': proto_dep,
     'bucket': proto_dep,
     'collection': proto_dep,
     'common': tls_dep,

@@ -1,11 +1,11 @@
 /* retry: sends the requests of jobs, and retries them until they have an outcome.
  *
- * Writes follow the rules of attempts in proto/README.md, so none is done twice. The worker is in
- * this thread and answers every attempt, so one is in doubt only if the answer says so. A request
- * that is given up in doubt ends as UNKNOWN_OUTCOME, whatever its last error was. Each attempt
- * carries the deadline as `until`, so one that lies in a paused node is not begun after its
- * command was answered.
+ * Writes follow the rule of proto/attempt.h, so none is applied twice. The worker is in this thread
+ * and answers every attempt, so one is in doubt only if the answer says so. Each attempt carries
+ * the deadline as `until`, so one that waits in a paused node does not start after its command was
+ * answered.
  */
+#include "proto/attempt.h"
 #include "proto/bytes.h"
 #include "proto/chars.h"
 #include "server/edge/loop/backoff.h"
@@ -46,7 +46,7 @@ static bool writes(const struct wire_request *req)
 
 static bool is_in_doubt(const struct redis_request *r)
 {
-    return r->wire.attempt.doubt_last != 0;
+    return attempt_is_in_doubt(&r->wire.attempt);
 }
 
 void redis_job_ask(struct redis_job *job, const struct wire_request *req, redis_then *then,
@@ -114,15 +114,6 @@ static void give_up(struct redis_request *r, const struct wire_error *error)
     finish(r, &res);
 }
 
-static void note_doubt(struct redis_request *r, const struct wire_error *e)
-{
-    struct wire_attempt *a = &r->wire.attempt;
-    uint64_t first = e->retryable && e->limit && r->wire.op != OP_TXN ? e->limit : a->mark;
-
-    a->doubt_first = a->doubt_first ? min_u64(a->doubt_first, first) : first;
-    a->doubt_last = max_u64(max_u64(a->doubt_last, a->mark), a->doubt_first);
-}
-
 /* A connection that has waited for a majority in vain does not wait again with each command. */
 static bool may_pass(const struct redis_request *r, const struct wire_error *e)
 {
@@ -135,7 +126,7 @@ static bool may_pass(const struct redis_request *r, const struct wire_error *e)
     case ERR_NO_QUORUM:
         return is_in_doubt(r) || !r->job->rc->ask.requests.lacks_quorum;
     case ERR_UNKNOWN_OUTCOME:
-        return e->retryable || !writes(&r->wire);
+        return true; /* a read, or a write that a retry can resolve */
     default:
         return e->retryable || err_retryable(e->code);
     }
@@ -167,12 +158,13 @@ static bool plan_retry(struct redis_request *r, const struct wire_error *e)
 static void take_error(struct redis_request *r, const struct wire_error *e)
 {
     struct redis_conn *rc = r->job->rc;
+    enum attempt_verdict verdict =
+        attempt_answered(&r->wire.attempt, r->wire.op, writes(&r->wire), e);
 
-    if ((e->code == ERR_UNKNOWN_OUTCOME || e->code == ERR_INTERNAL) && writes(&r->wire))
-        note_doubt(r, e);
-    if (e->code == ERR_TERM)
+    if (verdict == ATTEMPT_NEW_MARK)
         r->named = e->limit;
-    if (may_pass(r, e) && !rc->client.wl->stopping && plan_retry(r, e)) {
+    if (verdict != ATTEMPT_UNKNOWN && may_pass(r, e) && !rc->client.wl->stopping &&
+        plan_retry(r, e)) {
         list_append(&rc->ask.requests.unsent, &r->link);
         rc->ask.has_news = true;
         return;
@@ -238,8 +230,6 @@ static bool aim(struct redis_request *r, uint32_t bucket)
     return true;
 }
 
-/* The id of a transaction chooses the partition of its decision, which may be down. So each attempt
- * takes a new one, unless the answer before was about the old one. */
 static void mark(struct redis_request *r, struct worker_loop *wl)
 {
     struct wire_request *req = &r->wire;
@@ -247,7 +237,7 @@ static void mark(struct redis_request *r, struct worker_loop *wl)
 
     while (!req->attempt.id)
         req->attempt.id = prng_next(&wl->loop.prng);
-    if (req->op == OP_TXN && !is_in_doubt(r) && !r->named) {
+    if (req->op == OP_TXN && attempt_needs_txn_id(&req->attempt, r->named)) {
         bytes_put_le(req->u.txn.id.b, prng_next(&wl->loop.prng), 8);
         bytes_put_le(req->u.txn.id.b + 8, prng_next(&wl->loop.prng), 8);
     }
