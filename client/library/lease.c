@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "client/library/sized.h"
+#include "proto/backoff.h"
 
 #define CLOCKS_MS 1000u  /* two nodes may disagree by this about a moment of expiry */
 #define DRIFT_SHARE 100u /* this machine's clock may run slow by one part in this number */
@@ -306,7 +307,7 @@ static bool pause_until(struct quoit *q, uint64_t until_ms)
 int quoit_lease_take(struct quoit_lease *l, uint64_t wait_ms, quoit_lease_callback tell, void *ctx,
                      struct quoit_result *ret)
 {
-    uint64_t now_ms = lease_now_ms(), pause_ms = PAUSE_MS_FIRST, next_ms;
+    uint64_t now_ms = lease_now_ms(), next_ms;
     uint64_t last_ms = wait_ms < NEVER - now_ms ? now_ms + wait_ms : NEVER;
     const char *why = why_wrong(l);
     struct quoit_result own = {0}, *r = ret ? ret : &own;
@@ -317,7 +318,7 @@ int quoit_lease_take(struct quoit_lease *l, uint64_t wait_ms, quoit_lease_callba
     if (!l->q->session.route) /* the lease is to outlast the endpoint that it was taken through */
         session_ring_want(&l->q->session, client_uv_clock());
     handle_begin_wait(l->q);
-    while (try_to_take(l, r) != 0) {
+    for (uint32_t n = 0; try_to_take(l, r) != 0; n++) {
         bool is_limited = r->code == -ERR_OVERLOADED && r->limit;
 
         now_ms = lease_now_ms();
@@ -325,12 +326,12 @@ int quoit_lease_take(struct quoit_lease *l, uint64_t wait_ms, quoit_lease_callba
         if (!l->q->stop.has_said && (!may_pass(r->code, had_answer) || now_ms >= last_ms))
             break;
         had_answer |= r->code == QUOIT_CONFLICT;
-        next_ms = now_ms + pause_ms / 2 + (l->random ^ now_ms) % (pause_ms / 2);
+        next_ms = now_ms +
+                  backoff_jitter(backoff_ms(PAUSE_MS_FIRST, PAUSE_MS_MAX, n), l->random ^ now_ms);
         next_ms += is_limited ? r->actual : 0;
         if (l->q->stop.has_said || (tell && !tell(r, ctx)) ||
             !pause_until(l->q, next_ms < last_ms ? next_ms : last_ms) || (tell && !tell(r, ctx)))
             return conclude(l->may_hold ? -ERR_UNKNOWN_OUTCOME : -ERR_CLOSED, SESSION_STOPPED, ret);
-        pause_ms = pause_ms < PAUSE_MS_MAX ? 2 * pause_ms : PAUSE_MS_MAX;
     }
     return r->code;
 }

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/backoff.h"
+
 void pool_init(struct pool *p, uint32_t lanes, uint64_t seed)
 {
     *p = (struct pool){.lanes = lanes, .random = seed | 1};
@@ -203,17 +205,14 @@ void pool_refused(struct pool *p, uint32_t conn, struct pool_refusal refusal, co
                   uint64_t now_ms)
 {
     struct pool_target *t = pool_target_of(p, conn);
-    uint32_t shift = t->failures < 8 ? t->failures : 8;
-    uint32_t delay = POOL_BACKOFF_FIRST_MS << shift;
+    uint32_t delay = backoff_ms(POOL_BACKOFF_FIRST_MS, POOL_BACKOFF_MAX_MS, t->failures);
 
     conn_end(p, pool_conn(p, conn), POOL_BACKOFF);
     t->failed_ms = now_ms;
-    if (delay > POOL_BACKOFF_MAX_MS)
-        delay = POOL_BACKOFF_MAX_MS;
     /* Several lanes that fail together are one failure, of which a refusal tells most. */
     if (!pool_backing_off(p, conn, now_ms)) {
         t->failures++;
-        t->retry_at_ms = now_ms + delay / 2 + pool_random(p, delay / 2 + 1);
+        t->retry_at_ms = now_ms + backoff_jitter(delay, pool_random(p, UINT32_MAX));
     } else if (t->refusal.code && !refusal.code) {
         return;
     }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "client/library/session_slot.h"
+#include "proto/backoff.h"
 #include "proto/chars.h"
 #include "proto/level.h"
 #include "proto/number.h"
@@ -239,14 +240,11 @@ static void repeat_earn(struct session *s)
 
 uint32_t slot_pause_ms(struct session *s, const struct session_slot *r)
 {
-    uint32_t shift = min_u32(slot_n_tries(r), 8);
-    uint32_t pause = SESSION_BACKOFF_FIRST_MS << shift;
+    uint32_t pause = backoff_ms(SESSION_BACKOFF_FIRST_MS, SESSION_BACKOFF_MAX_MS, slot_n_tries(r));
 
-    if (pause > SESSION_BACKOFF_MAX_MS)
-        pause = SESSION_BACKOFF_MAX_MS;
     if (r->code == ERR_OVERLOADED && !repeat_take(s))
         pause = SESSION_OVERLOADED_MS;
-    return pause / 2 + pool_random(&s->pool, pause / 2 + 1);
+    return backoff_jitter(pause, pool_random(&s->pool, UINT32_MAX));
 }
 
 /* True if a record newer than `until` blocked the write; e->actual is the version needed. The retry

@@ -15,6 +15,7 @@
 #include "client/library/spread.h"
 #include "client/library/txn.h"
 #include "client/library/update.h"
+#include "proto/backoff.h"
 #include "proto/chars.h"
 #include "proto/number.h"
 
@@ -405,10 +406,9 @@ static bool pause_for(struct quoit_tx *tx, uint32_t ms)
 
 static void run(struct quoit_tx *tx, quoit_tx_body body, void *ctx)
 {
-    uint32_t bound_ms = PAUSE_FIRST_MS;
-
-    while (!run_once(tx, body, ctx)) {
-        uint32_t pause_ms = pool_random(&tx->q->session.pool, bound_ms);
+    for (uint32_t n = 0; !run_once(tx, body, ctx); n++) {
+        uint32_t pause_ms =
+            pool_random(&tx->q->session.pool, backoff_ms(PAUSE_FIRST_MS, PAUSE_MAX_MS, n));
 
         if (!pause_for(tx, min_u32(pause_ms, left_ms(tx)))) {
             end_with_code(tx, -ERR_CLOSED, SESSION_STOPPED);
@@ -418,7 +418,6 @@ static void run(struct quoit_tx *tx, quoit_tx_body body, void *ctx)
             end_with_code(tx, -ERR_DEADLINE, TEXT_TOO_BUSY);
             return;
         }
-        bound_ms = min_u32(2 * bound_ms, PAUSE_MAX_MS);
     }
 }
 

@@ -179,7 +179,8 @@ static int make_watcher(struct quoit_watch *w, const struct quoit_watch_how *how
                                     .replica = how->replica,
                                     .timeout_ms = w->options.timeout_ms,
                                     .requests_max = (w->q->session.config.requests_max + 1) / 2,
-                                    .bytes_max = w->q->config.max_bytes};
+                                    .bytes_max = w->q->config.max_bytes,
+                                    .jitter = pool_random(&w->q->session.pool, UINT32_MAX)};
     char text[sizeof(NO_FEED) + LIMIT_NAME_BYTES] = "";
     const char *why;
     int e;

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "client/library/watcher_state.h"
+#include "proto/backoff.h"
 #include "proto/chars.h"
 #include "proto/number.h"
 
@@ -107,8 +108,9 @@ void watcher_fail(struct watcher *w, int code, struct slice text)
 
 static void pause_stretch(struct watcher *w, struct stretch *s, uint64_t now_ms, uint32_t n_before)
 {
-    s->again_ms = now_ms + min_u64((uint64_t)WATCHER_PAUSE_FIRST_MS << min_u32(n_before, 16),
-                                   WATCHER_PAUSE_MAX_MS);
+    uint32_t pause_ms = backoff_ms(WATCHER_PAUSE_FIRST_MS, WATCHER_PAUSE_MAX_MS, n_before);
+
+    s->again_ms = now_ms + backoff_jitter(pause_ms, w->config.jitter);
     stretch_line_append(&w->windows[WATCHER_RETRIES].line, s);
 }
 

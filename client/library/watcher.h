@@ -45,6 +45,7 @@ struct watcher_config {
     uint32_t page_records; /* most records in a page; 0: as many as a node gives */
     uint32_t timeout_ms;   /* of a request, beyond the time for which it waits for news */
     size_t bytes_max;      /* of answers that are read ahead */
+    uint32_t jitter;       /* a random number that varies the pauses after failures; 0: none */
 };
 
 struct watcher_ask {

@@ -32,6 +32,7 @@ unit_tests = {
   'proto': {
     'address': proto_dep,
     'attempt': proto_dep,
+    'backoff': proto_dep,
     'bucket': proto_dep,
     'collection': proto_dep,
     'common': tls_dep,

@@ -14,6 +14,7 @@
 #ifndef QUOIT_CORE_FEEDER_H
 #define QUOIT_CORE_FEEDER_H
 
+#include "proto/backoff.h"
 #include "proto/number.h"
 #include "server/core/index/token.h"
 #include "server/core/seam/core.h"
@@ -92,7 +93,7 @@ struct feeders {
 
 static inline uint64_t feeder_pause_ms(uint32_t n_failures)
 {
-    return min_u64((uint64_t)FEEDER_PAUSE_MS << min_u32(n_failures, 16), FEEDER_PAUSE_MAX_MS);
+    return backoff_ms(FEEDER_PAUSE_MS, FEEDER_PAUSE_MAX_MS, n_failures);
 }
 
 /* The puts that following may have in flight, and those of passes. Clients keep the rest. */

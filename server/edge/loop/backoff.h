@@ -3,6 +3,7 @@
 #ifndef QUOIT_EDGE_BACKOFF_H
 #define QUOIT_EDGE_BACKOFF_H
 
+#include "proto/backoff.h"
 #include "server/base/prng.h"
 
 struct backoff {
@@ -17,7 +18,7 @@ static inline void backoff_failed(struct backoff *b, uint64_t now_ms, struct prn
     uint32_t pause = b->ms ? b->ms : min_ms;
 
     b->retry_ms = now_ms + pause / 2 + prng_below(prng, pause);
-    b->ms = 2 * pause < max_ms ? 2 * pause : max_ms;
+    b->ms = backoff_ms(pause, max_ms, 1);
 }
 
 #endif
