@@ -3,167 +3,166 @@
 #
 #     quoitd --config /etc/quoit/quoit.yaml --check-config
 #
-# As it stands, this is a store of one node that only this machine can reach.
+# Unchanged, this file runs a single node that only this machine can reach.
 
 # ---- node ----------------------------------------------------------------------------------------
 
-# Directory of the node's data; made if it does not exist. This key has no default.
+# Data directory; created if it does not exist. This key has no default.
 data: /var/lib/quoit
 
-# Name of the node, unique in the cluster; taken at the first start. By default "n-" and the
-# beginning of the node's id; with tls, the name in the certificate. Example:
+# Node name, unique in the cluster; fixed at the first start. The default is "n-" followed by the
+# start of the node's id or, with tls, the name in the certificate. Example:
 #name: n1
 
 # ---- addresses -----------------------------------------------------------------------------------
 
-# Address for clients.
+# Address for client connections.
 #listen: 127.0.0.1:7400
 
-# Address for the other nodes. With tls, and without plain-until, the default is port 7401 on the
-# hosts of listen and advertise, unless listen is loopback.
+# Address for connections from other nodes. With tls and without plain-until, the default is port
+# 7401 on the hosts of listen and advertise, unless listen is a loopback address.
 #peer-listen: 127.0.0.1:7401
 
-# Address for monitors (/metrics, /healthz, /readyz) and for the page in the
-# browser (/), or off. Without TLS the page shows keys.
+# Address for monitoring (/metrics, /healthz, /readyz) and the web console (/), or off. Without TLS,
+# the web console shows keys.
 #http-listen: 127.0.0.1:7402
 
-# Hosts under which the web console is served without TLS, besides localhost and loopback
-# addresses. By default it is served under any host, except over loopback. Example:
+# Host names at which the web console is served without TLS, besides localhost and loopback
+# addresses. By default any host name is accepted, except over loopback. Example:
 #allowed-hosts: quoit.example.com
 
 # Address for Redis clients, such as 127.0.0.1:6379, or off.
 #redis-listen: off
 
-# Bucket that holds the keys of Redis clients. It is made at its first use. Use the same name on
-# all nodes.
+# Bucket that stores the keys of Redis clients; created on first use. Use the same name on all
+# nodes.
 #redis-bucket: redis
 
-# Address that clients are told to dial; by default that of listen. Needed when listen is 0.0.0.0
-# or [::]. Example:
+# Address advertised to clients; defaults to listen. Required when listen is 0.0.0.0 or [::].
+# Example:
 #advertise: 10.0.0.1:7400
 
-# Address that other nodes are told to dial; by default that of peer-listen. Needed when
-# peer-listen is 0.0.0.0 or [::]. Example:
+# Address advertised to other nodes; defaults to peer-listen. Required when peer-listen is 0.0.0.0
+# or [::]. Example:
 #peer-advertise: 10.0.0.1:7401
 
 # ---- security: addresses other than loopback need tls or insecure --------------------------------
 
-# Folder with this node's certificates: ca.crt, tls.crt, tls.key, and optionally ca.crl. "quoit cert"
-# makes it; the node's user must be able to read it. Connections are then encrypted, and only known
-# users and nodes get in. Changed files are read within a second. Example:
+# Enables TLS and authentication of users and nodes. The directory holds this node's ca.crt,
+# tls.crt, tls.key and optionally ca.crl, as created by "quoit cert". The node's user must be able
+# to read it. Changed files are reloaded within a second. Example:
 #tls: /etc/quoit/tls
 
-# With tls: the date until which anybody also gets in by plain text, so that a running cluster can
-# be switched over node by node. At most 30 days ahead; a past date does no harm. Example:
+# With tls: also accept unauthenticated plain text until this date, so that a running cluster can
+# migrate to TLS node by node. At most 30 days ahead; a past date is harmless. Example:
 #plain-until: 2025-01-31T18:00:00Z
 
-# Allows addresses other than loopback without tls. There is no encryption and no authentication:
-# anyone who reaches the ports can read and change all data. For private networks only.
+# Allows non-loopback addresses without tls. There is no encryption and no authentication: anyone
+# who can reach the ports can read and change all data. For private networks only.
 #insecure: false
 
-# File to which logins, refusals and changes are appended. By default they go to the node's log.
-# /dev/stdout is standard output.
-# Example:
+# File to which logins, denied requests and administrative changes are appended. By default they go
+# to the node's log. Use /dev/stdout for standard output. Example:
 #audit-log: /var/lib/quoit/audit.log
 
-# Largest number of connections to this node of one user, unless the user has a limit of its own.
-# By default seven eighths of max-connections. Example:
+# Connection limit per user on this node, for users without their own limit. The default is 7/8 of
+# max-connections. Example:
 #max-user-connections: 1000
 
 # ---- cluster: set these before the first start ---------------------------------------------------
 
-# Peer addresses of the nodes that form a new cluster together, this node's included. Give each of
-# them the same list. Not together with join. With neither, the node forms a cluster of its own.
-# A node that the list does not name joins the cluster of those in it, if they have one. Example:
+# Peer addresses of the nodes that bootstrap a new cluster, including this node. Give each of them
+# the same list. A node that is not in the list joins the listed nodes' cluster, if they have one.
+# Cannot be combined with join; with neither, the node forms a single-node cluster. Example:
 #cluster: [10.0.0.1:7401, 10.0.0.2:7401, 10.0.0.3:7401]
 
-# Peer addresses of some nodes of an existing cluster. This node waits there until
-# "quoit admin add" gives it data. Example:
+# Peer addresses of some nodes of an existing cluster. This node joins it, and stores no data until
+# you run "quoit admin add". Example:
 #join: [10.0.0.1:7401, 10.0.0.2:7401]
 
-# File with a token of "quoit cert token". It brings the node's name, its certificates (into
-# DATA/tls), the peers to join, and the host to listen on. A used token is ignored; a new one for
-# the same node replaces its certificates. Example:
+# File with a join token from "quoit cert token". The join token provides the node's name, its
+# certificates (saved in DATA/tls), the peers to join, and the host to listen on. A used join token
+# is ignored; a new one for the same node replaces its certificates. Example:
 #join-token: /etc/quoit/join.token
 
-# Number of nodes that hold each key, 1 to 7.
+# Replication factor: the number of nodes that store each key, 1 to 7.
 #replicas: 3
 
-# Rack or site of the node: the replicas of a key go to different zones. By default none. Example:
+# Failure domain of the node, such as a rack or site. The replicas of a key are placed in different
+# zones. By default the node has no zone. Example:
 #zone: rack1
 
-# Share of the data that this node holds, relative to the other nodes.
+# This node's share of the data, relative to the other nodes.
 #weight: 1
 
 # ---- resources -----------------------------------------------------------------------------------
 
-# Number of threads that serve requests. By default one less than the processors that the process
-# may use. Example:
+# Number of worker threads that serve requests. The default is the number of CPUs available to the
+# process, minus one. Example:
 #workers: 4
 
-# Memory that the node sizes its buffers by; not a hard limit. By default all that the machine or
-# the control group allows. Example:
+# Memory budget, used to size the node's buffers; not a hard limit. The default is all the memory of
+# the machine or the cgroup. Example:
 #memory: 4GiB
 
-# Directory of the write-ahead log, to put the log on a device of its own. By default the log is in
-# the data directory. The systemd unit must be allowed to write there: see quoitd(8). Example:
+# Directory of the write-ahead log, to put it on a separate device. By default the log is in the
+# data directory. The systemd unit must be allowed to write there: see quoitd(8). Example:
 #log-dir: /srv/quoit-log
 
-# Largest size of the data file. Puts are refused when it is 85 % full. It costs address space, not
-# memory, and may be raised at any start.
+# Maximum size of the data file. Puts are refused when it is 85 % full. It reserves address space,
+# not memory, and can be raised at any restart.
 #map-size: 64GiB
 
-# Least time for which a deleted or expired record stays on disk (on a full node only seconds). It
-# is then removed once all replicas agree. Use the same value on all nodes.
+# Minimum retention of tombstones and expired records (only seconds on a full node). After that they
+# are purged once all replicas agree. Use the same value on all nodes.
 #purge-age: 10m
 
-# Time for which the outcome of a transaction can be asked for, and between two searches for
-# unfinished transactions. Use the same value on all nodes.
+# Retention of transaction outcomes, and the interval between scans for unfinished transactions. Use
+# the same value on all nodes.
 #outcome-age: 10m
 
-# Time for which this node's clock must run without a jump, and agree with the other nodes, before
-# it lets expired records be removed from disk. A wrong clock would remove live ones.
+# How long this node's clock must run without a jump, and agree with the other nodes, before expired
+# records may be purged from disk. This keeps a wrong clock from purging live records.
 #clock-trust: 1h
 
-# Time between two looks at the partitions of buckets, after which the cluster may split, merge,
-# move, open or drop some. A partition is split after 6 looks that find it busy, and merged after 60
-# that find it small. Use the same value on all nodes.
+# Check interval of the steward, which automatically splits, merges, moves, opens and drops the
+# partitions of buckets. A partition is split after 6 checks find it busy, and merged after 60 find
+# it small. Use the same value on all nodes.
 #steward-every: 10s
 
-# Bytes per second at which stored records are read again and checked: 4KiB or more, or 0 for never.
-# By default all records in a day, at no more than 1MiB per second. Example:
+# Bytes per second at which the background scrub verifies checksums: 4KiB or more, or 0 for off. By
+# default it reads all records once a day, at no more than 1MiB per second. Example:
 #scrub-rate: 10MiB
 
-# ---- messages on standard error ------------------------------------------------------------------
+# ---- logging (to standard error) -----------------------------------------------------------------
 
-# A request that takes this node so long is logged, and listed by `quoit admin slow`: 10ms or more,
-# or off.
+# Threshold above which a request is logged, and listed by `quoit admin slow`: 10ms or more, or off.
 #slow-request: 100ms
 
-# Least severity that is logged: error, warn, info or debug.
+# Minimum severity to log: error, warn, info or debug.
 #log-level: info
 
-# Format of a line: logfmt, or json for one object per line.
+# Log format: logfmt, or json for one object per line.
 #log-format: logfmt
 
-# ---- limits that rarely need a change ------------------------------------------------------------
+# ---- rarely changed limits -----------------------------------------------------------------------
 
-# Time after which an idle client connection is closed.
+# An idle client connection is closed after this time.
 #idle-timeout: 10m
 
-# Time within which a message must arrive whole once it has begun, plus one second per MiB.
+# Time allowed to receive a whole message once it has started, plus one second per MiB.
 #frame-timeout: 10s
 
-# Time after which a connection is closed that reads nothing of its pending replies.
+# A connection is closed if it reads none of its pending replies for this long.
 #stall-timeout: 10s
 
-# Time that requests in flight get to finish when the node stops. Keep it well below TimeoutStopSec
-# of the systemd unit.
+# Grace period for requests in flight when the node stops. Keep it well below TimeoutStopSec of the
+# systemd unit.
 #stop-timeout: 5s
 
-# Time without a majority of the voters after which this node refuses administrators, because it
-# may not know of a dismissal.
+# After this long without contact to a majority of the voters, the node refuses administrators,
+# because their permissions may have been revoked without its knowledge.
 #cut-off-time: 1m
 
-# Largest number of client connections. Clients never get more than half of the file descriptors.
+# Maximum number of client connections. Clients never get more than half of the file descriptors.
 #max-connections: 16384

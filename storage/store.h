@@ -373,16 +373,16 @@ struct store_purge {
  * places of /metrics. */
 #define STORE_PURGE_FIGURES(X)                                                                     \
     X(n_purged, counter, "quoit_store_purged_total",                                               \
-      "Records that were purged: deleted, expired, or of a dropped bucket.")
+      "Records purged because they were deleted, expired, or in a dropped bucket.")
 #define STORE_WORK_FIGURES(X)                                                                      \
-    X(n_ops, counter, "quoit_store_operations_total", "Operations that the store was given.")      \
-    X(n_syncs, counter, "quoit_store_syncs_total", "Syncs of the log.")                            \
+    X(n_ops, counter, "quoit_store_operations_total", "Operations submitted to the store.")        \
+    X(n_syncs, counter, "quoit_store_syncs_total", "Syncs of the write-ahead log.")                \
     X(n_fetched, counter, "quoit_store_deferred_reads_total",                                      \
-      "Reads that waited for the disk elsewhere.")                                                 \
+      "Reads that missed memory and waited for the disk on another thread.")                       \
     X(n_sifted, counter, "quoit_store_index_pages_total",                                          \
-      "Pages of queries and catch-ups that an index has served alone.")                            \
+      "Pages of queries and change feed catch-ups served from an index alone.")                    \
     X(n_unsifted, counter, "quoit_store_index_fallbacks_total",                                    \
-      "Pages that asked for an index and scanned: it was not built, or selected too much.")
+      "Pages that fell back to a scan because the index was not built or not selective enough.")
 #define STORE_FIGURES(X) STORE_PURGE_FIGURES(X) STORE_WORK_FIGURES(X)
 #define STORE_STATS_FIELD(field, ...) uint64_t field;
 

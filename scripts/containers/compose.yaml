@@ -3,8 +3,8 @@
 # INSECURE: no encryption, no passwords. Every program on this machine and every container in this
 # network can read, change and delete all data. Publish the ports on 127.0.0.1 only.
 #
-# Each node publishes its ports for clients, for the web console and for Redis clients. The last is
-# not 6379 on the machine, where a Redis may be running.
+# Each node publishes its ports for clients, for the web console and for Redis clients. The Redis
+# port on the host is not 6379, in case a Redis server is running there.
 name: quoit
 
 x-node: &node
@@ -14,12 +14,12 @@ x-node: &node
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  mem_limit: 1g  # the node sizes its buffers by this
-  stop_grace_period: 2m  # a node that stops writes its recent records to the data file
+  mem_limit: 1g  # the node sizes its buffers from this limit
+  stop_grace_period: 2m  # on shutdown a node flushes recent writes to the data file
   healthcheck:
     test: [CMD, quoit, ping]
     interval: 5s
-    start_period: 5m  # after a crash the node first replays its log
+    start_period: 5m  # after a crash the node first replays its write-ahead log
 
 services:
   quoit-0:

@@ -1,7 +1,7 @@
-# Three nodes with TLS, in any namespace. docs/operate/containers.md says how to make their
+# Three nodes with TLS, in any namespace. docs/operate/containers.md shows how to create their
 # certificates.
 apiVersion: v1
-kind: Service  # for clients: leads to a node that is ready
+kind: Service  # for clients: routes to a ready node
 metadata:
   name: quoit
   labels: {app.kubernetes.io/name: quoit}
@@ -11,7 +11,7 @@ spec:
     - {name: clients, port: 7400}
 ---
 apiVersion: v1
-kind: Service  # gives each pod its name
+kind: Service  # headless: gives each pod its DNS name
 metadata:
   name: quoit-nodes
   labels: {app.kubernetes.io/name: quoit}
@@ -42,12 +42,12 @@ metadata:
 spec:
   replicas: 3
   serviceName: quoit-nodes
-  podManagementPolicy: Parallel  # a pod alone never gets ready
+  podManagementPolicy: Parallel  # a single pod never becomes ready
   # With Parallel, a rolling update deletes a pod even while another is down, and ignores the
-  # disruption budget. So the script `rollout` replaces the pods, by evictions, which obey it.
+  # disruption budget. So the `rollout` script replaces pods through evictions, which respect it.
   updateStrategy:
     type: OnDelete
-    rollingUpdate: null  # removes the default from a StatefulSet that exists
+    rollingUpdate: null  # removes the default from an existing StatefulSet
   selector:
     matchLabels: {app.kubernetes.io/name: quoit}
   template:
@@ -56,7 +56,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 120  # a node that stops writes its recent records out
+      terminationGracePeriodSeconds: 120  # on shutdown a node flushes recent writes
       securityContext:
         runAsNonRoot: true
         runAsUser: 7400
@@ -78,7 +78,7 @@ spec:
             matchLabels: {app.kubernetes.io/name: quoit}
       containers:
         - name: quoitd
-          image: quoit  # put the name and the tag under which you have pushed it
+          image: quoit  # replace with the name and tag that you pushed
           imagePullPolicy: IfNotPresent
           env:
             - name: POD
@@ -94,7 +94,7 @@ spec:
             - --advertise=$(POD).$(NODES):7400
             # The first three form the cluster. Later pods, and one that has lost its volume, join.
             - --cluster=quoit-0.$(NODES):7401,quoit-1.$(NODES):7401,quoit-2.$(NODES):7401
-            # Without a CPU limit the node would plan with all processors of the machine.
+            # Without a CPU limit the node would size itself for all CPUs of the machine.
             - --workers=2
           ports:
             - {name: clients, containerPort: 7400}
@@ -102,18 +102,18 @@ spec:
             - {name: monitors, containerPort: 7402}
           resources:
             requests: {cpu: "1", memory: 2Gi}
-            limits: {memory: 2Gi}  # the node sizes its buffers by this
+            limits: {memory: 2Gi}  # the node sizes its buffers from this limit
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
-          # A node answers only when it has replayed its log. It gets half an hour for that.
+          # A node answers only after replaying its write-ahead log. Allow 30 minutes for that.
           startupProbe:
             httpGet: {scheme: HTTPS, port: monitors, path: /healthz}
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 360
-          # /healthz does not depend on other nodes, so their failure restarts nobody.
+          # /healthz does not depend on other nodes, so their failure causes no restarts.
           livenessProbe:
             httpGet: {scheme: HTTPS, port: monitors, path: /healthz}
             periodSeconds: 10

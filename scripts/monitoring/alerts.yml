@@ -1,4 +1,4 @@
-# Alert rules of quoit for Prometheus. Name this file under rule_files, and scrape all nodes of a
+# Prometheus alert rules for quoit. List this file under rule_files, and scrape all nodes of a
 # cluster in one job. "critical": requests fail, or data is in danger. "warning": it can wait until
 # morning. The thresholds suit most clusters; change them in a copy.
 groups:
@@ -9,44 +9,44 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: Some keys of {{ $labels.job }} have no quorum, as at least one node sees it
-          description: Run `quoit admin status` at two nodes. It says what is wrong and what to do.
+          summary: Some keys of {{ $labels.job }} have no quorum, according to at least one node
+          description: Run `quoit admin status` on two nodes. It shows the problem and the fix.
       - alert: QuoitDegraded
         expr: max by (job) (quoit_cluster_verdict{verdict="degraded"}) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Something is wrong in {{ $labels.job }}, but every key has a quorum
-          description: Run `quoit admin status`. It says what is wrong and what to do.
+          summary: Cluster {{ $labels.job }} is degraded, but every key has a quorum
+          description: Run `quoit admin status`. It shows the problem and the fix.
       - alert: QuoitNodeSilent
         expr: up == 0 and on (job, instance) last_over_time(quoit_info[1d])
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot be scraped, so its other alerts are silent too"
-          description: See whether quoitd runs there, and what Prometheus says of the target.
+          description: Check that quoitd is running there, and the target's status in Prometheus.
       - alert: QuoitNodeNotReady
         expr: quoit_ready == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} runs, but is not ready for clients"
-          description: Its page /readyz says why.
+          summary: "{{ $labels.instance }} is running, but is not ready for clients"
+          description: Its /readyz endpoint gives the reason.
       - alert: QuoitClockOff
         expr: quoit_clock_off == 1
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: The clock of {{ $labels.instance }} is off, so it takes no writes from clients
-          description: Set its clock right (NTP).
+          summary: The clock of {{ $labels.instance }} is out of sync, so it refuses client writes
+          description: Correct its clock (NTP).
       - alert: QuoitJobStuck
         expr: >-
           max by (job) (quoit_job_steps_left > 0 and changes(quoit_job_steps_left[30m]) == 0)
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: The job of {{ $labels.job }} has moved no slot for an hour
-          description: "`quoit admin job` says whether it is paused, or what it waits for."
+          summary: Rebalancing in {{ $labels.job }} has not moved a slot for an hour
+          description: "`quoit admin job` shows whether the job is paused, or what blocks it."
       - alert: QuoitCapacityNearlyUsed
         expr: max by (job, resource) (quoit_capacity_used / quoit_capacity_limit) >= 0.8
         for: 5m
@@ -68,7 +68,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.job }} fail"
-          description: The label outcome of quoit_requests_total says how. Run `quoit admin status`.
+          description: See the outcome label of quoit_requests_total, and run `quoit admin status`.
       - alert: QuoitRequestsSlow
         expr: >-
           rate(quoit_slow_requests_total[5m])
@@ -77,15 +77,16 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} answers {{ $value | humanizePercentage }} slowly"
+          summary: >-
+            {{ $value | humanizePercentage }} of the requests to {{ $labels.instance }} are slow
           description: "`quoit admin slow` shows where their time went."
       - alert: QuoitSkew
         expr: max by (job) (quoit_cluster_skewed) == 1
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: One key, partition or node of {{ $labels.job }} has far more than its share
-          description: "`quoit admin hot` says which, and what helps."
+          summary: One key, partition or node of {{ $labels.job }} is a hot spot
+          description: "`quoit admin hot` identifies it and suggests a fix."
       - alert: QuoitQuotaNearlyFull
         expr: >-
           max by (job, limit, bucket, first_part, user)
@@ -103,28 +104,28 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The global index {{ $labels.index }} of {{ $labels.bucket }} lacks recent writes
-          description: Queries that use it miss rows. `quoit admin status` says what to do.
+          summary: The global index {{ $labels.index }} of {{ $labels.bucket }} is lagging
+          description: Queries that use it miss recent writes. `quoit admin status` shows the fix.
       - alert: QuoitIndexPaused
         expr: quoit_index_paused == 1
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has too little space to build {{ $labels.index }}"
-          description: Make room there, and the build goes on; or drop the index.
+          description: Free space there and the build continues, or drop the index.
       - alert: QuoitConnectionsRefused
         expr: increase(quoit_client_connections_refused_total[5m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: More clients connect to {{ $labels.instance }} than its limit allows
+          summary: Node {{ $labels.instance }} refuses clients at its connection limit
           description: "`quoit admin clients` lists the connections."
       - alert: QuoitStrongRequestsWait
         expr: quoit_strong_longest_wait_seconds > 1
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: Requests to strong buckets wait at {{ $labels.instance }}
-          description: "`quoit admin status` says for which node."
+          summary: Requests to strong buckets are stalled on {{ $labels.instance }}
+          description: "`quoit admin status` shows which node they are waiting for."
       - alert: QuoitTransactionsBlock
         expr: >-
           quoit_strong_longest_wait_seconds > 2
@@ -132,7 +133,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: Transactions hold keys at {{ $labels.instance }}, and do not let them go
+          summary: Unfinished transactions are blocking keys on {{ $labels.instance }}
           description: "`quoit admin status` names a node that is down and must come back."
       - alert: QuoitTransactionsBarred
         expr: >-
@@ -141,15 +142,15 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: Transactions of {{ $labels.job }} stall again and again while they hold keys
-          description: A node, its disk or a link pauses for seconds. Look at `quoit admin slow`.
+          summary: Transactions in {{ $labels.job }} repeatedly stall while holding keys
+          description: A node, disk or network link pauses for seconds. Check `quoit admin slow`.
       - alert: QuoitLeadersChange
         expr: increase(quoit_strong_terms_total[5m]) > 3 * quoit_strong_led_partitions + 100
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} becomes leader of the same partitions again and again"
-          description: A node or a link is unsteady. Look at `quoit admin status` and at the logs.
+          summary: "{{ $labels.instance }} repeatedly takes over leadership of the same partitions"
+          description: A node or network link is flapping. Check `quoit admin status` and the logs.
 
   - name: quoit-data
     rules:
@@ -159,36 +160,36 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is out of space, and refuses writes"
           description: >-
-            quoit_store_missing_bytes must become free. Make room, add a node, or delete records.
+            Free at least quoit_store_missing_bytes: add disk space or a node, or delete records.
       - alert: QuoitDiskFillsUp
         expr: quoit_store_room_low == 1 unless quoit_store_space_low == 1
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has little room left for writes"
-          description: quoit_store_room_bytes is what is left. Make room, or add a node.
+          summary: "{{ $labels.instance }} is running out of space for writes"
+          description: quoit_store_room_bytes shows what is left. Free space, or add a node.
       - alert: QuoitRecordsDamaged
         expr: >-
           increase(quoit_corrupt_records_total[1h]) + increase(quoit_scrub_bad_records_total[1h])
           > 0
         labels: {severity: warning}
         annotations:
-          summary: The disk of {{ $labels.instance }} damages records
+          summary: Corrupt records were found on {{ $labels.instance }}
           description: >-
-            They are healed from other replicas; quoit_repair_damaged_records counts those that
-            still wait. Check the disk.
+            They are repaired from other replicas; quoit_repair_damaged_records counts those that
+            are still waiting. Check the disk.
       - alert: QuoitDiskUnreadable
         expr: quoit_scrub_unreadable_parts_total > 0
         labels: {severity: critical}
         annotations:
-          summary: The data file of {{ $labels.instance }} has damage that cannot be healed
+          summary: The data file of {{ $labels.instance }} has corruption that cannot be repaired
           description: Stop the node, and replace it with `quoit admin replace`.
       - alert: QuoitSnapshotHeld
         expr: quoit_store_snapshot_age_commits > 100
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: A reader holds on to old pages of {{ $labels.instance }}, whose data file grows
+          summary: An old read snapshot makes the data file of {{ $labels.instance }} grow
           description: Look for another process that has the file open, such as mdb_copy.
       - alert: QuoitPartitionUnsplittable
         expr: max by (job) (quoit_partitions_unsplittable) > 0
@@ -205,7 +206,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }} splits, merges or moves all the time, and its data stays"
+          summary: "{{ $labels.job }} keeps splitting, merging or moving, though its data is stable"
           description: "`quoit admin history` says why."
 
   - name: quoit-security
@@ -216,7 +217,7 @@ groups:
         annotations:
           summary: >-
             The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}
-          description: Renew it with `quoit cert node`. The verdict changes only when it is over.
+          description: Renew it with `quoit cert node`. Cluster health changes only on expiry.
       - alert: QuoitUserCertificateExpires
         expr: >-
           min by (job, user) (quoit_tls_user_certificate_expiry_timestamp_seconds) - time()
@@ -230,15 +231,15 @@ groups:
         expr: min by (job) (quoit_tls_authority_expiry_timestamp_seconds) - time() < 60 * 86400
         labels: {severity: warning}
         annotations:
-          summary: The authority of {{ $labels.job }} expires in {{ $value | humanizeDuration }}
-          description: Change to a new authority.
+          summary: The CA of {{ $labels.job }} expires in {{ $value | humanizeDuration }}
+          description: Rotate to a new CA.
       - alert: QuoitTlsFilesStale
         expr: quoit_tls_files_stale == 1
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot use the files in its --tls folder"
-          description: It goes on with the earlier ones. Its log says why.
+          summary: "{{ $labels.instance }} cannot use the files in its --tls directory"
+          description: It keeps using the previous files. Its log gives the reason.
       - alert: QuoitHandshakesFail
         expr: >-
           sum without (outcome) (rate(quoit_tls_handshakes_total{outcome=~"failed|refused"}[5m]))
@@ -246,7 +247,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: Handshakes fail at {{ $labels.instance }}
+          summary: TLS handshakes are failing on {{ $labels.instance }}
           description: Clients or nodes have a wrong certificate or no TLS, or connect too fast.
       - alert: QuoitPlainTextEnds
         expr: >-
@@ -254,8 +255,8 @@ groups:
           and quoit_tls_plain_left_seconds > 0 and quoit_tls_plain_left_seconds < 3600
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} is about to shut out those who have no TLS"
-          description: Give them TLS, or start the node with a later --plain-until.
+          summary: "{{ $labels.instance }} will soon refuse plain-text connections that are in use"
+          description: Move them to TLS, or restart the node with a later --plain-until.
       - alert: QuoitAccessRefused
         expr: >-
           sum without (outcome) (rate(quoit_password_checks_total{outcome=~"wrong|blocked"}[5m]))
@@ -265,7 +266,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} keeps refusing passwords or requests"
-          description: Somebody guesses, or a client is set up wrongly. The audit log says who.
+          description: Password guessing, or a misconfigured client. The audit log shows who.
       - alert: QuoitAuditLogIncomplete
         expr: >-
           quoit_audit_file_failing == 1
@@ -273,4 +274,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The audit log of {{ $labels.instance }} cannot be written, or is flooded
-          description: Look at the file of --audit-log, and at the entries of the kind left_out.
+          description: Check the --audit-log file, and its entries of the kind left_out.

@@ -174,7 +174,7 @@ def every_list_and_every_heat_map_can_be_clicked(b, c):
         b.shows("#ring-legend", "on n1 1,024")
         b.click("1 hour")
         ActionChains(b.driver).move_to_element(b.find("#heat-picture")).perform()
-        b.shows(".tip", ":00 – ", "no node that was heard ran then")
+        b.shows(".tip", ":00 – ", "no reporting node was running then")
         b.is_quiet()
 
 
@@ -470,7 +470,7 @@ def a_job_and_a_killed_node_are_shown_with_what_to_do(b, c):
     b.shows("#todo", "n1 is down", "To do")
     b.shows("#todo code", "quoit admin")
     b.shows("#nodes tbody tr", "n1", "down")
-    b.shows("#notices", "lack the share of n1")
+    b.shows("#notices", "lists exclude n1")
     b.shows("#ring-legend", "a replica is down")
     is_sound(b)
     c.start([1])

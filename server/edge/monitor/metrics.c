@@ -51,14 +51,16 @@ static void write_node(struct prometheus *p, const struct control *c)
 
     if (!wire_id_is_zero(&n->disk.cluster_id))
         disk_id_text(&n->disk.cluster_id, cluster);
-    prom_head(p, METRIC_GAUGE, "quoit_info", "Always 1; the labels tell what runs here.");
+    prom_head(p, METRIC_GAUGE, "quoit_info",
+              "Always 1; the labels identify this node and its version.");
     prom_series(p, "{version=\"%s\",node=\"%s\",cluster=\"%s\"} 1", QUOIT_VERSION,
                 prom_escape(slice_str(n->disk.name)).s, cluster);
-    prom_gauge(p, "quoit_ready", "1 while /readyz says so.", http_not_ready(c) == NULL);
-    prom_gauge(p, "quoit_boot", "Starts of this data directory.", n->disk.boot);
-    prom_gauge(p, "quoit_workers", "Threads that serve requests.", n->n_workers);
+    prom_gauge(p, "quoit_ready", "1 while /readyz reports ready.", http_not_ready(c) == NULL);
+    prom_gauge(p, "quoit_boot", "Number of times that a node has started on this data directory.",
+               n->disk.boot);
+    prom_gauge(p, "quoit_workers", "Worker threads that serve requests.", n->n_workers);
     prom_real(p, METRIC_COUNTER, "process_cpu_seconds_total",
-              "User and system time of the process.", clock_cpu_seconds());
+              "User and system CPU time of the process, in seconds.", clock_cpu_seconds());
 }
 
 static const char *const outcome_names[METER_OUTCOMES] = {[METER_OK] = "ok",
@@ -120,7 +122,7 @@ static void write_unsettled(struct prometheus *p, const struct node *n)
         most_ms = ms > most_ms ? ms : most_ms;
     }
     prom_real(p, METRIC_GAUGE, "quoit_feed_unsettled_seconds",
-              "Age of the oldest settled floor among this node's partitions with a feed.",
+              "Age of the oldest change feed watermark among this node's partitions.",
               (double)most_ms / 1e3);
 }
 
@@ -128,26 +130,25 @@ static void write_requests(struct prometheus *p, const struct control *c)
 {
     const struct node *n = c->node;
 
-    prom_head(p, METRIC_COUNTER, "quoit_requests_total",
-              "Requests of clients that were answered, by outcome.");
+    prom_head(p, METRIC_COUNTER, "quoit_requests_total", "Client requests answered, by outcome.");
     for (uint32_t verb = 1; verb < METER_VERBS; verb++)
         write_outcomes(p, n, verb);
     prom_head(p, METRIC_HISTOGRAM, "quoit_request_seconds",
-              "From the wake-up that read a request to the write of its answer.");
+              "Request latency inside the node, from reading the request to writing the response.");
     for (uint32_t verb = 1; verb < METER_VERBS; verb++)
         if (op_touches_records((enum wire_op)verb) && verb != OP_CHANGES)
             write_times(p, n, verb);
     WORKER_FLIGHT_FIGURES(OF_WORKERS)
-    prom_gauge(p, "quoit_client_connections", "Connections of clients.",
+    prom_gauge(p, "quoit_client_connections", "Open client connections.",
                atomic_load_explicit(&n->n_clients, memory_order_relaxed));
     prom_gauge(p, "quoit_client_connections_limit",
-               "Most connections of clients; more are refused.", n->clients_max);
+               "Maximum number of client connections; more are refused.", n->clients_max);
     METER_FIGURES(OF_WORKERS)
     WORKER_REPLICA_FIGURES(OF_WORKERS)
     WORKER_INDEX_FIGURES(OF_INDEXES)
     write_unsettled(p, n);
     prom_gauge(p, "quoit_clock_off",
-               "1 while this node's clock is off, so that it stamps no write.",
+               "1 while this node's clock is out of sync, so that it timestamps no writes.",
                (c->usage.load.now.flags & LOAD_CLOCK) != 0);
 }
 
@@ -177,19 +178,20 @@ static void write_certificates(struct prometheus *p, const struct http *h)
     if (n->tls)
         tls_files_state(n->tls, &tls);
     of_tls(p, n, METRIC_GAUGE, "quoit_tls_certificate_expiry_timestamp_seconds",
-           "When this node's certificate, or another in its chain, expires.",
+           "Expiry time of this node's certificate, or the earliest in its chain.",
            tls.self.expires_ms / 1000);
     of_tls(p, n, METRIC_GAUGE, "quoit_tls_authority_expiry_timestamp_seconds",
-           "When the authority of this node's certificate expires.",
+           "Expiry time of the CA that issued this node's certificate.",
            tls.authority_expires_ms / 1000);
     prom_head(p, METRIC_GAUGE, "quoit_tls_user_certificate_expiry_timestamp_seconds",
-              "When a user's certificate that is in use here expires, if that is within 30 days.");
+              "Expiry time of a user certificate in use on this node, if it is within 30 days.");
     user_expiry_walk(&n->user_expiry, access, loop_wall_ms(&h->control->loop), write_user_expiry,
                      p);
     access_unref(access);
-    of_tls(p, n, METRIC_GAUGE, "quoit_tls_files_stale",
-           "1 while the files in the --tls folder cannot be used, and earlier ones are.",
-           tls.is_stale || h->https.is_stale);
+    of_tls(
+        p, n, METRIC_GAUGE, "quoit_tls_files_stale",
+        "1 while the files in the --tls directory are unusable and the previous ones stay in use.",
+        tls.is_stale || h->https.is_stale);
 }
 
 static void write_encryption(struct prometheus *p, const struct http *h)
@@ -207,19 +209,22 @@ static void write_encryption(struct prometheus *p, const struct http *h)
     }
     prom_head(
         p, METRIC_COUNTER, "quoit_tls_handshakes_total",
-        "Handshakes with clients and nodes. Refused: by a limit, or because one side has no TLS.");
+        "TLS handshakes with clients and nodes. Refused: a limit was hit, or one side has no TLS.");
     prom_labelled(p, "outcome", "done", done);
     prom_labelled(p, "outcome", "failed", failed);
     prom_labelled(p, "outcome", "refused", refused);
     of_tls(p, n, METRIC_GAUGE, "quoit_tls_plain_left_seconds",
-           "Time for which plain text is still taken beside TLS.", c->usage.load.now.plain_left_s);
+           "Time left until this TLS node stops accepting plain text (--plain-until).",
+           c->usage.load.now.plain_left_s);
     of_tls(p, n, METRIC_GAUGE, "quoit_tls_plain_connections",
-           "Connections of clients and nodes in plain text beside TLS.", c->usage.load.now.n_plain);
+           "Plain-text connections from clients and nodes to this TLS node.",
+           c->usage.load.now.n_plain);
     of_tls(p, n, METRIC_COUNTER, "quoit_monitor_plain_requests_total",
-           "Requests in plain HTTP that the HTTPS port has served.", h->n_plain);
-    of_tls(p, n, METRIC_COUNTER, "quoit_monitor_refusals_total",
-           "Requests that the HTTPS port refused, and connections that it closed unserved.",
-           h->n_refused + h->porch.n_turned_away);
+           "Plain HTTP requests served on the HTTPS port.", h->n_plain);
+    of_tls(
+        p, n, METRIC_COUNTER, "quoit_monitor_refusals_total",
+        "Requests refused on the HTTPS port, and connections that it closed without serving them.",
+        h->n_refused + h->porch.n_turned_away);
 }
 
 /* A node without --redis-listen has no such series. */
@@ -233,15 +238,14 @@ static void of_redis(struct prometheus *p, const struct node *n, enum metric_kin
 
 static void write_redis(struct prometheus *p, const struct node *n)
 {
-    of_redis(p, n, METRIC_GAUGE, "quoit_redis_connections", "Open connections of Redis clients.",
+    of_redis(p, n, METRIC_GAUGE, "quoit_redis_connections", "Open Redis client connections.",
              WORKERS_SUM(n, redis_conns));
     of_redis(p, n, METRIC_COUNTER, "quoit_redis_connections_total",
-             "Connections that Redis clients have made.", WORKERS_SUM(n, redis_accepted));
-    of_redis(p, n, METRIC_COUNTER, "quoit_redis_commands_total", "Commands of Redis clients.",
+             "Redis client connections accepted.", WORKERS_SUM(n, redis_accepted));
+    of_redis(p, n, METRIC_COUNTER, "quoit_redis_commands_total", "Redis commands received.",
              WORKERS_SUM(n, redis_commands));
     of_redis(p, n, METRIC_COUNTER, "quoit_redis_protocol_errors_total",
-             "Connections of the Redis port that were closed for what they sent.",
-             WORKERS_SUM(n, redis_broken));
+             "Redis connections closed because of a protocol error.", WORKERS_SUM(n, redis_broken));
 }
 
 static void write_logins(struct prometheus *p, const struct node *n)
@@ -251,21 +255,20 @@ static void write_logins(struct prometheus *p, const struct node *n)
 
     passwords_count(n->passwords, &passwords);
     audit_count(n->audit, &audit);
-    prom_head(p, METRIC_COUNTER, "quoit_password_checks_total",
-              "Passwords that were given, by outcome.");
+    prom_head(p, METRIC_COUNTER, "quoit_password_checks_total", "Password checks, by outcome.");
     prom_labelled(p, "outcome", "right", passwords.verdicts[PASSWORD_RIGHT]);
     prom_labelled(p, "outcome", "wrong", passwords.verdicts[PASSWORD_WRONG]);
     prom_labelled(p, "outcome", "blocked", passwords.verdicts[PASSWORD_BLOCKED]);
     prom_labelled(p, "outcome", "busy", passwords.verdicts[PASSWORD_BUSY]);
     prom_counter(p, "quoit_password_hashes_total",
-                 "Passwords that were not remembered, and cost a run of scrypt.", passwords.hashes);
-    prom_gauge(p, "quoit_password_checks_waiting", "Passwords that wait for their check.",
+                 "Password checks that missed the cache and ran scrypt.", passwords.hashes);
+    prom_gauge(p, "quoit_password_checks_waiting", "Password checks waiting in the queue.",
                passwords.n_waiting);
     prom_head(p, METRIC_COUNTER, "quoit_audit_entries_total",
-              "Entries of the audit log: written, or left out.");
+              "Audit log entries, by whether they were written or left out.");
     prom_labelled(p, "outcome", "written", audit.written);
     prom_labelled(p, "outcome", "left_out", audit.left_out);
-    prom_gauge(p, "quoit_audit_file_failing", "1 while the file of --audit-log cannot be written.",
+    prom_gauge(p, "quoit_audit_file_failing", "1 while the --audit-log file cannot be written.",
                audit.file_fails);
 }
 
@@ -276,14 +279,14 @@ static void write_strong(struct prometheus *p, const struct node *n,
 {
     WORKER_STRONG_FIGURES(OF_WORKERS)
     prom_head(p, METRIC_GAUGE, "quoit_strong_waiting_requests",
-              "Requests to strong buckets under way, by what they wait for.");
+              "Strong bucket requests in flight, by what they are waiting for.");
     prom_labelled(p, "reason", "leader", waits->n_waiting[STRONG_WAIT_LEADER]);
     prom_labelled(p, "reason", "term", waits->n_waiting[STRONG_WAIT_TERM]);
     prom_labelled(p, "reason", "key", waits->n_waiting[STRONG_WAIT_KEY]);
     prom_labelled(p, "reason", "replicas", waits->n_waiting[STRONG_WAIT_REPLICAS]);
     prom_labelled(p, "reason", "transaction", waits->n_waiting[STRONG_WAIT_TRANSACTION]);
     prom_real(p, METRIC_GAUGE, "quoit_strong_longest_wait_seconds",
-              "Time so far of the request to a strong bucket that has waited longest.",
+              "Age of the strong bucket request that has been waiting longest.",
               (double)waits->longest_ms / 1e3);
 }
 
@@ -291,59 +294,61 @@ static void write_store(struct prometheus *p, const struct node *n, const struct
 {
     const struct store_stats *store = &load->store;
 
-    prom_gauge(p, "quoit_store_keys", "Records, deleted ones included until they are purged.",
+    prom_gauge(p, "quoit_store_keys", "Records stored, including tombstones until they are purged.",
                load->now.n_keys);
-    prom_gauge(
-        p, "quoit_store_tombstones",
-        "Deleted records, and expired ones without their value, in the data file, to be purged.",
-        store->n_tombstones);
+    prom_gauge(p, "quoit_store_tombstones",
+               "Tombstones (deleted records, and expired ones without a value) in the data file.",
+               store->n_tombstones);
     STORE_PURGE_FIGURES(OF_STORE)
-    prom_gauge(p, "quoit_store_map_bytes", "The map size, which limits the data file.",
+    prom_gauge(p, "quoit_store_map_bytes", "Size limit of the data file (--map-size).",
                store->map_bytes);
-    prom_gauge(p, "quoit_store_used_bytes", "Pages of the data file in use.", store->used_bytes);
-    prom_gauge(p, "quoit_store_free_bytes", "Pages of the data file to be used again.",
+    prom_gauge(p, "quoit_store_used_bytes", "Bytes in used pages of the data file.",
+               store->used_bytes);
+    prom_gauge(p, "quoit_store_free_bytes", "Bytes in free, reusable pages of the data file.",
                store->free_bytes);
-    prom_gauge(
-        p, "quoit_store_snapshot_age_commits",
-        "Commits since the oldest snapshot being read, by any process; it keeps what they freed.",
-        store->snapshot_age);
+    prom_gauge(p, "quoit_store_snapshot_age_commits",
+               "Commits since the oldest open read snapshot of any process, which pins the pages "
+               "they freed.",
+               store->snapshot_age);
     prom_gauge(p, "quoit_store_memory_records",
-               "Records on their way from the log to the data file.",
+               "Records in the memtable: in the write-ahead log, but not yet in the data file.",
                WORKERS_SUM(n, records_in_memory));
     prom_gauge(p, "quoit_store_memory_bytes",
-               "Bytes that the records in memory may take in the data file.",
+               "Bytes that the records in the memtable may need in the data file.",
                store->in_memory_bytes);
-    prom_gauge(p, "quoit_store_waiting_operations",
-               "Operations that the store had no room for yet.", WORKERS_SUM(n, store_waiting));
+    prom_gauge(p, "quoit_store_waiting_operations", "Operations waiting for room in the store.",
+               WORKERS_SUM(n, store_waiting));
     STORE_WORK_FIGURES(OF_STORE)
-    prom_gauge(p, "quoit_store_space_low", "1 while puts are refused for want of space.",
+    prom_gauge(p, "quoit_store_space_low", "1 while puts are refused for lack of space.",
                store->space_low);
-    prom_gauge(p, "quoit_store_room_low", "1 while little room is left for puts, or none.",
+    prom_gauge(p, "quoit_store_room_low", "1 while the space left for puts is low or exhausted.",
                load->disk.state != DISK_HAS_ROOM);
     prom_gauge(p, "quoit_store_room_bytes",
-               "Bytes that puts may still add, within the limits of map and disk.",
+               "Bytes that puts can still add, within the map size and the free disk space.",
                store->room_bytes);
     prom_gauge(p, "quoit_store_missing_bytes",
-               "Bytes that must become free before puts are accepted again.", store->missing_bytes);
+               "Bytes that must be freed before puts are accepted again.", store->missing_bytes);
     prom_real(p, METRIC_GAUGE, "quoit_disk_used_ratio",
-              "DISK of `quoit admin status`: used part of the room for puts; 1: puts are refused.",
+              "Used fraction of the space for puts (DISK in `quoit admin status`); at 1, puts are "
+              "refused.",
               load->disk.percent / 100.0);
-    prom_gauge(p, "quoit_filesystem_bytes", "Size of the file system of the data.",
-               store->fs_bytes);
-    prom_gauge(p, "quoit_filesystem_free_bytes", "Free bytes in the file system of the data.",
+    prom_gauge(p, "quoit_filesystem_bytes",
+               "Size of the file system that holds the data directory.", store->fs_bytes);
+    prom_gauge(p, "quoit_filesystem_free_bytes",
+               "Free bytes in the file system that holds the data directory.",
                store->fs_free_bytes);
 }
 
 static void write_scrub(struct prometheus *p, const struct scrub *s)
 {
-    prom_counter(p, "quoit_scrub_records_total", "Records that were read again in the background.",
+    prom_counter(p, "quoit_scrub_records_total", "Records checked by the background scrub.",
                  s->total.n_records);
-    prom_counter(p, "quoit_scrub_bytes_total", "Bytes of keys and values that the scrub has read.",
+    prom_counter(p, "quoit_scrub_bytes_total", "Bytes of keys and values checked by the scrub.",
                  s->total.n_bytes);
-    prom_counter(p, "quoit_scrub_bad_records_total", "Records that the scrub has found damaged.",
+    prom_counter(p, "quoit_scrub_bad_records_total", "Corrupt records found by the scrub.",
                  s->total.n_bad);
     prom_counter(p, "quoit_scrub_unreadable_parts_total",
-                 "Parts of the data file that could not be read: the node is to be replaced.",
+                 "Unreadable regions of the data file; if there are any, replace the node.",
                  s->total.n_unreadable);
     prom_counter(p, "quoit_scrub_rounds_total", "Complete passes of the scrub over all records.",
                  s->n_rounds);
@@ -355,23 +360,24 @@ static void write_ring(struct prometheus *p, const struct control *c)
 {
     struct register_stats rounds = register_driver_stats(&c->cluster.ring_register);
 
-    prom_gauge(p, "quoit_ring_epoch", "Epoch of the ring; 0 while there is none.",
+    prom_gauge(p, "quoit_ring_epoch", "Epoch (version) of the ring; 0 while the node has none.",
                c->cluster.ring ? ring_epoch(c->cluster.ring) : 0);
     prom_counter(p, "quoit_register_rounds_total",
-                 "Attempts to read or change the ring, from here.", rounds.n_rounds);
+                 "Consensus rounds that this node started to read or change the ring.",
+                 rounds.n_rounds);
     prom_counter(p, "quoit_register_failed_rounds_total",
-                 "Attempts to read or change the ring that met a conflict or timed out.",
-                 rounds.n_failed);
-    prom_gauge(p, "quoit_job_running", "1 while the cluster is being changed.",
+                 "Consensus rounds on the ring that hit a conflict or timed out.", rounds.n_failed);
+    prom_gauge(p, "quoit_job_running",
+               "1 while a job (a cluster change, such as rebalancing) is running.",
                c->cluster.decided && ring_job(c->cluster.decided));
-    prom_gauge(p, "quoit_job_steps_left", "Slots that are still to change hands.",
-               c->cluster.decided && ring_job(c->cluster.decided)
-                   ? ring_wire(c->cluster.decided)->n_steps
-                   : 0);
-    prom_gauge(p, "quoit_slots_filling", "Slots that this node is taking over.",
+    prom_gauge(
+        p, "quoit_job_steps_left", "Slots (partition replicas) that the job has yet to move.",
+        c->cluster.decided && ring_job(c->cluster.decided) ? ring_wire(c->cluster.decided)->n_steps
+                                                           : 0);
+    prom_gauge(p, "quoit_slots_filling", "Slots (partition replicas) being copied to this node.",
                load_slots_filling(&c->cluster));
     prom_real(p, METRIC_GAUGE, "quoit_slot_pause_seconds",
-              "99th percentile of the time unserved, of slots that moved here in the last minute.",
+              "99th percentile of the handover pause of slots that moved here in the last minute.",
               (double)c->usage.load.now.pause_us / 1e6);
 }
 
@@ -380,7 +386,7 @@ static void write_partitions(struct prometheus *p, const struct wire_ring *ring)
     uint64_t n = 0, n_unsplit = 0;
 
     prom_head(p, METRIC_GAUGE, "quoit_bucket_partitions",
-              "Partitions of each bucket that has its own.");
+              "Partitions of each bucket that is not on the shared ring.");
     for (size_t i = 0; ring && i < ring->n_bounds; i++) {
         const struct wire_bound *b = &ring->bounds[i];
 
@@ -396,10 +402,9 @@ static void write_partitions(struct prometheus *p, const struct wire_ring *ring)
     prom_gauge(p, "quoit_partitions_unsplittable",
                "Partitions of buckets that are too large or too busy, and cannot be split.",
                n_unsplit);
-    prom_counter(
-        p, "quoit_steward_deeds_total",
-        "Splits, merges, moves, opens, pins and drops that the cluster has made by itself.",
-        ring && ring->n_deeds ? ring->deeds[ring->n_deeds - 1].number : 0);
+    prom_counter(p, "quoit_steward_deeds_total",
+                 "Automatic actions of the steward: splits, merges, moves, opens, pins and drops.",
+                 ring && ring->n_deeds ? ring->deeds[ring->n_deeds - 1].number : 0);
 }
 
 static void write_capacity(struct prometheus *p, struct control *c)
@@ -407,10 +412,10 @@ static void write_capacity(struct prometheus *p, struct control *c)
     struct capacity all = c->cluster.ring ? status_capacity(&c->cluster) : (struct capacity){0};
     size_t n = c->cluster.ring ? CAPACITY_RESOURCES : 0;
 
-    prom_head(p, METRIC_GAUGE, "quoit_capacity_used", "What is used of each cluster-wide limit.");
+    prom_head(p, METRIC_GAUGE, "quoit_capacity_used", "Usage of each cluster-wide limit.");
     for (size_t i = 0; i < n; i++)
         prom_labelled(p, "resource", all.uses[i].name, all.uses[i].used);
-    prom_head(p, METRIC_GAUGE, "quoit_capacity_limit", "Each cluster-wide limit.");
+    prom_head(p, METRIC_GAUGE, "quoit_capacity_limit", "Value of each cluster-wide limit.");
     for (size_t i = 0; i < n; i++)
         prom_labelled(p, "resource", all.uses[i].name, all.uses[i].limit);
 }
@@ -423,21 +428,21 @@ static void write_status(struct prometheus *p, const struct wire_status_result *
     unsigned n_in_state[sizeof(states) / sizeof(states[0])] = {0};
 
     prom_head(p, METRIC_GAUGE, "quoit_cluster_verdict",
-              "1 for the verdict of `quoit admin status`.");
+              "1 for the current cluster health, as `quoit admin status` reports it.");
     for (uint32_t v = VERDICT_HEALTHY; status && v <= VERDICT_UNAVAILABLE; v++)
         prom_labelled(p, "verdict", verdicts[v], status->verdict == v);
     prom_head(p, METRIC_GAUGE, "quoit_cluster_members",
-              "Members of the ring, by state as seen from here.");
+              "Cluster members, by their state as this node sees it.");
     for (size_t i = 0; status && i < status->n_members; i++)
         n_in_state[status->members[i].state]++;
     for (size_t i = 0; i < sizeof(states) / sizeof(states[0]); i++)
         prom_labelled(p, "state", states[i], n_in_state[i]);
     prom_head(p, METRIC_GAUGE, "quoit_cluster_partitions",
-              "Partitions by how many live replicas they have.");
+              "Partitions, by how many of their replicas are up.");
     for (uint32_t i = 0; status && i <= status->n_replicas && i <= LIMIT_SLOTS_MAX; i++)
         prom_series(p, "{live=\"%u\"} %u", i, status->n_by_live[i]);
     prom_head(p, METRIC_GAUGE, "quoit_peer_up",
-              "1 for each member that is up, and that this node reaches.");
+              "1 for each member that is up and reachable from this node.");
     for (size_t i = 0; status && i < status->n_members; i++) {
         const struct wire_member_status *m = &status->members[i];
 
@@ -451,15 +456,16 @@ static void write_gossip(struct prometheus *p, const struct control *c)
     struct membership_stats gossip = membership_driver_stats(&c->cluster.membership);
 
     prom_counter(p, "quoit_gossip_messages_total", "Gossip messages sent.", gossip.n_sent);
-    prom_counter(p, "quoit_gossip_probes_total", "Members asked whether they are there.",
+    prom_counter(p, "quoit_gossip_probes_total", "Failure detector probes sent to other members.",
                  gossip.n_probes);
-    prom_counter(p, "quoit_gossip_failed_probes_total", "Probes that got no answer.",
-                 gossip.n_failed_probes);
-    prom_counter(p, "quoit_gossip_refuted_total", "Suspicions of this node that it refuted.",
-                 gossip.n_refuted);
+    prom_counter(p, "quoit_gossip_failed_probes_total",
+                 "Failure detector probes that got no answer.", gossip.n_failed_probes);
+    prom_counter(p, "quoit_gossip_refuted_total",
+                 "Times that this node refuted a suspicion that it was down.", gossip.n_refuted);
     CONTROL_FIGURES(OF_CONTROL)
     prom_gauge(p, "quoit_gossip_slowness",
-               "0 while this node is quick enough to judge others; up to 8.", gossip.health);
+               "Local health score of the failure detector, from 0 (this node is responsive) to 8.",
+               gossip.health);
 }
 
 int metrics_write(const struct http *h, bool shows_names, struct buf *out)

@@ -18,17 +18,17 @@ static void write_traffic(struct prometheus *p, const struct control *c,
     struct traffic_total totals[LIMIT_BUCKETS_MAX];
 
     prom_head(p, METRIC_COUNTER, "quoit_bucket_requests_total",
-              "Requests for records that clients have sent to this node.");
+              "Data requests that clients sent to this node, by bucket.");
     for (size_t i = 0; i < n; i++) {
         totals[i] = traffic_of_bucket(&c->usage, buckets[i].bucket);
         write_kinds(p, buckets[i].name, totals[i].reads, totals[i].writes);
     }
     prom_head(p, METRIC_COUNTER, "quoit_bucket_value_bytes_total",
-              "Bytes of the values that those requests have read and written.");
+              "Bytes of values read and written by data requests, by bucket.");
     for (size_t i = 0; i < n; i++)
         write_kinds(p, buckets[i].name, totals[i].read_bytes, totals[i].write_bytes);
     prom_head(p, METRIC_COUNTER, "quoit_bucket_request_seconds_total",
-              "Time that those requests have taken together, estimated from a sample.");
+              "Total latency of data requests, by bucket, estimated from a sample.");
     for (size_t i = 0; i < n; i++)
         prom_series(p, "{bucket=\"%s\"} %.6f", prom_escape(buckets[i].name).s,
                     (double)totals[i].took_us / 1e6);
@@ -38,12 +38,12 @@ static void write_traffic(struct prometheus *p, const struct control *c,
 static void write_sizes(struct prometheus *p, const struct wire_hot_bucket *buckets, size_t n)
 {
     prom_head(p, METRIC_GAUGE, "quoit_bucket_records",
-              "Records in this node's replicas, expired ones included until they are purged.");
+              "Records in this node's replicas, including expired ones until they are purged.");
     for (size_t i = 0; i < n && buckets[i].counted; i++)
         prom_series(p, "{bucket=\"%s\"} %" PRIu64, prom_escape(buckets[i].name).s,
                     buckets[i].n_records);
     prom_head(p, METRIC_GAUGE, "quoit_bucket_disk_bytes",
-              "The bucket's share of this node's data, estimated.");
+              "Estimated disk usage of the bucket on this node.");
     for (size_t i = 0; i < n && buckets[i].counted; i++)
         prom_series(p, "{bucket=\"%s\"} %" PRIu64, prom_escape(buckets[i].name).s,
                     buckets[i].disk_bytes);
@@ -60,11 +60,11 @@ void metrics_write_buckets(struct prometheus *p, struct control *c, struct arena
     write_traffic(p, c, held.buckets, held.n_buckets);
     write_sizes(p, held.buckets, held.n_buckets);
     prom_real(p, METRIC_GAUGE, "quoit_hottest_key_ratio",
-              "Share of the most requested key in the last requests to this node.",
+              "Fraction of this node's recent requests that went to its hottest key.",
               hot.key_permille / 1e3);
     prom_real(p, METRIC_GAUGE, "quoit_hottest_partition_ratio",
-              "Share of the most requested partition in the last requests to this node.",
+              "Fraction of this node's recent requests that went to its hottest partition.",
               hot.partition_permille / 1e3);
-    prom_gauge(p, "quoit_cluster_skewed", "1 while `quoit admin status` has its note of skew.",
+    prom_gauge(p, "quoit_cluster_skewed", "1 while `quoit admin status` reports skewed load.",
                c->usage.load.skew.is_noted);
 }

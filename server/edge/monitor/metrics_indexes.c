@@ -33,13 +33,14 @@ static const struct {
     const char *name, *help;
     double (*of)(const struct wire_index_share *s);
 } gauges[] = {
-    {"quoit_index_built_ratio", "The share of its part of the index that this node has built.",
+    {"quoit_index_built_ratio", "Fraction of its part of the index that this node has built.",
      built_of},
     {"quoit_index_paused", "1 while this node lacks the space to build the index.", paused_of},
     {"quoit_index_lag_seconds",
-     "Age of the oldest write that this node has yet to feed to a global index.", lag_of},
-    {"quoit_index_entries", "Entries in this node's replicas, stale ones included.", entries_of},
-    {"quoit_index_disk_bytes", "The index's share of this node's data, estimated.", bytes_of},
+     "Age of the oldest write that this node has not yet applied to a global index.", lag_of},
+    {"quoit_index_entries", "Index entries in this node's replicas, including stale ones.",
+     entries_of},
+    {"quoit_index_disk_bytes", "Estimated disk usage of the index on this node.", bytes_of},
 };
 
 /* The shares are in the order of the ring. */

@@ -11,21 +11,22 @@
 /* X(name, kind, help, whether the limit `l` has the series, its value). `quota` is the use of its
  * quota, `here` that through this node. */
 #define LIMIT_METRICS(X)                                                                           \
-    X("quoit_limit_quota_bytes", GAUGE, "The quota.", l->quota_bytes, l->quota_bytes)              \
-    X("quoit_limit_used_bytes", GAUGE, "What the quota covers in the whole cluster, one replica.", \
+    X("quoit_limit_quota_bytes", GAUGE, "Storage quota.", l->quota_bytes, l->quota_bytes)          \
+    X("quoit_limit_used_bytes", GAUGE,                                                             \
+      "Bytes that count against the quota in the whole cluster, for one replica.",                 \
       quota.has_bytes, quota.n_bytes)                                                              \
-    X("quoit_limit_requests_per_second", GAUGE, "The rate of requests that is allowed.", l->rate,  \
-      l->rate)                                                                                     \
-    X("quoit_limit_bytes_per_second", GAUGE, "The rate of bytes that is allowed.", l->byte_rate,   \
-      l->byte_rate)                                                                                \
-    X("quoit_limit_requests_total", COUNTER, "Requests that this node has let pass.", true,        \
-      here.n_requests)                                                                             \
-    X("quoit_limit_bytes_total", COUNTER, "Bytes of those requests and their answers.", true,      \
-      here.n_bytes)                                                                                \
-    X("quoit_limit_over_rate_total", COUNTER, "Requests that this node has refused for a rate.",   \
-      l->rate || l->byte_rate, here.n_refused)                                                     \
+    X("quoit_limit_requests_per_second", GAUGE, "Request rate limit.", l->rate, l->rate)           \
+    X("quoit_limit_bytes_per_second", GAUGE, "Byte rate limit.", l->byte_rate, l->byte_rate)       \
+    X("quoit_limit_requests_total", COUNTER, "Requests that this node admitted under the limit.",  \
+      true, here.n_requests)                                                                       \
+    X("quoit_limit_bytes_total", COUNTER, "Bytes of the admitted requests and their responses.",   \
+      true, here.n_bytes)                                                                          \
+    X("quoit_limit_over_rate_total", COUNTER,                                                      \
+      "Requests that this node refused because of a rate limit.", l->rate || l->byte_rate,         \
+      here.n_refused)                                                                              \
     X("quoit_limit_over_quota_total", COUNTER,                                                     \
-      "Writes that this node has refused for a full quota.", l->quota_bytes, here.n_over_quota)
+      "Writes that this node refused because the quota was full.", l->quota_bytes,                 \
+      here.n_over_quota)
 
 static const struct {
     const char *name, *help;

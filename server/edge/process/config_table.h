@@ -32,104 +32,108 @@
 
 #define CONFIG_TABLE(HEADING, OPTION)                                                              \
     HEADING("This node")                                                                           \
-    OPTION("data", path, data, "DIR", "Directory for the node's data; made if it does not exist")  \
-    OPTION("name", name, name, "NAME", "Name shown to people, unique in the cluster [n-<id>]")     \
+    OPTION("data", path, data, "DIR", "Data directory; created if it does not exist")              \
+    OPTION("name", name, name, "NAME", "Node name, unique in the cluster [n-<id>]")                \
     OPTION("config", path, file, "FILE",                                                           \
-           "YAML file with any of these options, without the dashes", .only = CONFIG_AS_FLAG)      \
+           "YAML configuration file; its keys are these options without the dashes",               \
+           .only = CONFIG_AS_FLAG)                                                                 \
                                                                                                    \
     HEADING("Addresses")                                                                           \
-    OPTION("listen", address, listen, "HOST:PORT", "Where clients connect",                        \
+    OPTION("listen", address, listen, "HOST:PORT", "Address for client connections",               \
            .preset = "127.0.0.1:7400")                                                             \
-    OPTION("peer-listen", address, peer_listen, "HOST:PORT", "Where other nodes connect",          \
-           .preset = "127.0.0.1:7401")                                                             \
+    OPTION("peer-listen", address, peer_listen, "HOST:PORT",                                       \
+           "Address for connections from other nodes", .preset = "127.0.0.1:7401")                 \
     OPTION("http-listen", address, http_listen, "HOST:PORT",                                       \
-           "Where the page for browsers, /metrics, /healthz and /readyz are served, or off",       \
+           "Address for the web console, /metrics, /healthz and /readyz, or off",                  \
            .preset = "127.0.0.1:7402", .may_be_off = true)                                         \
     OPTION("allowed-hosts", hosts, allowed_hosts, "HOST,...",                                      \
-           "Without TLS, serve the web console only under these hosts, localhost and loopback "    \
-           "addresses [any host, except over loopback]")                                           \
+           "Host names at which the web console is served without TLS, besides localhost and "     \
+           "loopback addresses [any host, except over loopback]")                                  \
     OPTION("redis-listen", address, redis_listen, "HOST:PORT",                                     \
-           "Where Redis clients connect, as in 127.0.0.1:6379", .preset = "off",                   \
+           "Address for Redis clients, such as 127.0.0.1:6379", .preset = "off",                   \
            .may_be_off = true)                                                                     \
     OPTION("redis-bucket", bucket, redis_bucket, "NAME",                                           \
-           "Bucket for the keys of Redis clients; made at its first use",                          \
+           "Bucket that stores the keys of Redis clients; created on first use",                   \
            .preset = BUCKET_REDIS_NAME)                                                            \
     OPTION("advertise", address, advertise, "HOST:PORT",                                           \
-           "Address given to clients, if it differs from --listen")                                \
+           "Address advertised to clients, if it differs from --listen")                           \
     OPTION("peer-advertise", address, peer_advertise, "HOST:PORT",                                 \
-           "Address given to other nodes, if it differs from --peer-listen")                       \
+           "Address advertised to other nodes, if it differs from --peer-listen")                  \
                                                                                                    \
-    HEADING("Security (addresses that are not loopback need --tls or --insecure)")                 \
+    HEADING("Security (non-loopback addresses need --tls or --insecure)")                          \
     OPTION("tls", path, tls, "DIR",                                                                \
-           "Encrypt, and let only known users and nodes in. DIR holds ca.crt, tls.crt and "        \
-           "tls.key, as quoit cert makes them; changes are read within a second")                  \
+           "Enable TLS and authenticate users and nodes. DIR holds ca.crt, tls.crt and tls.key, "  \
+           "as created by quoit cert; changed files are reloaded within a second")                 \
     OPTION("plain-until", date, plain_until_ms, "DATE",                                            \
-           "With --tls: also let anybody in by plain text until then, to switch a running "        \
-           "cluster over. As in 2027-01-31T18:00:00Z; at most 30 days ahead")                      \
+           "With --tls: also accept unauthenticated plain text until DATE, to migrate a running "  \
+           "cluster to TLS. At most 30 days ahead; example: 2027-01-31T18:00:00Z")                 \
     OPTION("insecure", flag, insecure, NULL,                                                       \
-           "Allow non-loopback addresses, although connections are not encrypted or "              \
-           "authenticated")                                                                        \
+           "Allow non-loopback addresses without encryption or authentication")                    \
     OPTION("audit-log", path, audit_log, "FILE",                                                   \
-           "File to which logins, refusals and changes are appended; - is standard output "        \
-           "[in the node's log]")                                                                  \
+           "Append logins, denied requests and administrative changes to FILE; - is standard "     \
+           "output [the node's log]")                                                              \
     OPTION("max-user-connections", number, user_connections_max, "N",                              \
-           "Connections to this node of a user that has no limit of its own "                      \
-           "[seven eighths of all]",                                                               \
+           "Connection limit per user on this node, for users without their own limit [7/8 of "    \
+           "max-connections]",                                                                     \
            .min = 1, .max = CONFIG_CONNECTIONS_MAX)                                                \
                                                                                                    \
     HEADING("Cluster (used only while the data directory is empty)")                               \
     OPTION("cluster", addresses, cluster, "PEER,PEER,...",                                         \
-           "Form a new cluster of these peer addresses; give every one of these nodes the same "   \
+           "Bootstrap a new cluster from these peer addresses; give each of these nodes the same " \
            "list")                                                                                 \
     OPTION("join", addresses, join, "PEER,...",                                                    \
-           "Join the cluster of these peers and wait to be added")                                 \
+           "Join an existing cluster through these peers, and wait to be added")                   \
     OPTION("join-token", token_path, join_token, "FILE",                                           \
-           "Join with a token of quoit cert token (-: standard input). It brings the node's "      \
-           "name, its certificates (into DATA/tls), the peers, and the host to listen on")         \
-    OPTION("replicas", number, replicas, "N", "Nodes that hold each key", .preset = "3", .min = 1, \
+           "Join with a join token from quoit cert token (- is standard input). It provides the "  \
+           "name, the certificates (saved in DATA/tls), the peers and the listen host")            \
+    OPTION("replicas", number, replicas, "N",                                                      \
+           "Replication factor: the number of nodes that store each key", .preset = "3", .min = 1, \
            .max = LIMIT_REPLICAS_MAX)                                                              \
-    OPTION("zone", name, zone, "ZONE", "Rack or site: replicas of a key go to different zones")    \
-    OPTION("weight", number, weight, "N", "Share of the data relative to other nodes",             \
-           .preset = "1", .min = 1, .max = CONFIG_WEIGHT_MAX)                                      \
+    OPTION("zone", name, zone, "ZONE",                                                             \
+           "Failure domain, such as a rack or site; the replicas of a key are placed in "          \
+           "different zones")                                                                      \
+    OPTION("weight", number, weight, "N",                                                          \
+           "This node's share of the data, relative to other nodes", .preset = "1", .min = 1,      \
+           .max = CONFIG_WEIGHT_MAX)                                                               \
                                                                                                    \
     HEADING("Running")                                                                             \
     OPTION("workers", number, workers, "N",                                                        \
-           "Threads that serve requests [one less than the processors that this process may use]", \
-           .min = 1, .max = LIMIT_WORKERS_MAX)                                                     \
+           "Worker threads that serve requests [available CPUs minus one]", .min = 1,              \
+           .max = LIMIT_WORKERS_MAX)                                                               \
     OPTION("memory", size, memory_bytes, "SIZE",                                                   \
-           "Memory budget, from which the buffers for recent writes, requests and replies are "    \
-           "sized [what the machine or container allows]",                                         \
+           "Memory budget, used to size the memtable and the request and reply buffers [the "      \
+           "memory of the machine or container]",                                                  \
            .min = CONFIG_MEMORY_BYTES_MIN, .max = CONFIG_MEMORY_BYTES_MAX, .example = "2GiB")      \
     OPTION("log-dir", path, log_dir, "DIR",                                                        \
-           "Directory of the write-ahead log, to put it on its own device; made if it does not "   \
-           "exist [in the data directory]")                                                        \
-    OPTION("map-size", size, map_bytes, "SIZE", "Size limit of the data file", .preset = "64GiB",  \
-           .min = STORE_LMDB_MAP_MIN, .max = CONFIG_MAP_BYTES_MAX, .step = CONFIG_MAP_PAGE_BYTES,  \
-           .example = "64GiB")                                                                     \
+           "Directory of the write-ahead log, to put it on a separate device; created if it does " \
+           "not exist [in the data directory]")                                                    \
+    OPTION("map-size", size, map_bytes, "SIZE", "Maximum size of the data file",                   \
+           .preset = "64GiB", .min = STORE_LMDB_MAP_MIN, .max = CONFIG_MAP_BYTES_MAX,              \
+           .step = CONFIG_MAP_PAGE_BYTES, .example = "64GiB")                                      \
     /* Longer than any write is under way: see purge.h. */                                         \
     OPTION("purge-age", duration, purge_age_ms, "TIME",                                            \
-           "Minimum time to keep a deleted or expired record on disk (seconds on a full node); "   \
-           "it is removed once all replicas agree. Use the same value on all nodes",               \
+           "Minimum retention of tombstones and expired records (only seconds on a full node); "   \
+           "they are purged once all replicas agree. Use the same value on all nodes",             \
            .preset = "10m")                                                                        \
     OPTION("outcome-age", duration, outcome_ms, "TIME",                                            \
-           "Time for which the outcome of a transaction can be asked for, and between two "        \
-           "searches for unfinished transactions. Use the same value on all nodes",                \
+           "Retention of transaction outcomes, and the interval between scans for unfinished "     \
+           "transactions. Use the same value on all nodes",                                        \
            .preset = "10m")                                                                        \
     OPTION("clock-trust", duration, clock_trust_ms, "TIME",                                        \
-           "Time for which this node's clock must run without a jump, and agree with the other "   \
-           "nodes, before it lets expired records be removed from disk",                           \
+           "How long this node's clock must run without a jump, and agree with the other nodes, "  \
+           "before expired records may be purged from disk",                                       \
            .preset = "1h")                                                                         \
     OPTION("steward-every", duration, steward_every_ms, "TIME",                                    \
-           "Time between two looks at the partitions of buckets, after which the cluster may "     \
-           "split, merge, move, open or drop some. Use the same value on all nodes",               \
+           "Check interval of the steward, which automatically splits, merges, moves, opens and "  \
+           "drops the partitions of buckets. Use the same value on all nodes",                     \
            .preset = "10s")                                                                        \
     OPTION("scrub-rate", size, scrub_rate, "SIZE",                                                 \
-           "Bytes per second at which stored records are reread and checked: 4KiB or more, or 0 "  \
-           "for off [all records once a day, at most 1MiB]",                                       \
+           "Bytes per second at which the background scrub verifies checksums: 4KiB or more, or "  \
+           "0 for off [all records once a day, at most 1MiB]",                                     \
            .min = CONFIG_SCRUB_RATE_MIN, .max = CONFIG_SCRUB_RATE_MAX, .example = "10MiB",         \
            .may_be_off = true)                                                                     \
     OPTION("slow-request", duration, slow_ms, "TIME",                                              \
-           "Time from which a request is logged and listed as slow: 10ms or more, or off",         \
+           "Threshold above which a request is logged and listed as slow: 10ms or more, or off",   \
            .preset = "100ms", .may_be_off = true)                                                  \
     OPTION("log-level", log_level, log_level, "SEVERITY", "error, warn, info or debug",            \
            .preset = "info")                                                                       \
@@ -137,11 +141,11 @@
            .preset = "logfmt")                                                                     \
     /* In the file it would accept the next failure too. */                                        \
     OPTION("accept-suspect", flag, accept_suspect, NULL,                                           \
-           "Start once on data that saw a failed sync, and log what may be lost; "                 \
-           "command line only",                                                                    \
+           "Start once despite an earlier failed disk sync, and log what may be lost; command "    \
+           "line only",                                                                            \
            .only = CONFIG_AS_FLAG)                                                                 \
-    OPTION("check-config", flag, check_config, NULL, "Check options and file, then exit",          \
-           .only = CONFIG_AS_FLAG)                                                                 \
+    OPTION("check-config", flag, check_config, NULL,                                               \
+           "Validate the options and the configuration file, then exit", .only = CONFIG_AS_FLAG)   \
     OPTION("version", flag, version, NULL, "Print the version and exit", .only = CONFIG_AS_FLAG)   \
                                                                                                    \
     /* An idle client costs only half a kilobyte, so it may stay long. */                          \

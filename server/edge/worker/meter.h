@@ -46,13 +46,13 @@ typedef _Atomic uint64_t meter;
  * is its row and `meter_add(&wl->meters.field, 1)`. */
 #define METER_FIGURES(X)                                                                           \
     X(conns_refused, counter, "quoit_client_connections_refused_total",                            \
-      "Connections beyond the limit.")                                                             \
+      "Client connections refused because of the connection limit.")                               \
     X(slow_requests, counter, "quoit_slow_requests_total",                                         \
-      "Requests for records that took longer than --slow-request.")                                \
+      "Data requests that took longer than --slow-request.")                                       \
     X(conns, gauge, "quoit_connections",                                                           \
-      "Connections of the workers: of clients, and links to other nodes.")                         \
+      "Open worker connections: from clients, and links to other nodes.")                          \
     X(unsent_bytes, gauge, "quoit_unsent_bytes",                                                   \
-      "Bytes queued on the workers' connections that the kernel has not taken yet.")
+      "Bytes queued on worker connections and not yet passed to the kernel.")
 
 #define METER_FIELD(field, ...) meter field;
 struct meters {

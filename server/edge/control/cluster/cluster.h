@@ -26,7 +26,8 @@
 /* What the control thread counts, in rows like those of core/seam/figures.h. A new counter is its
  * row and `c->counts.field++`. */
 #define CONTROL_FIGURES(X)                                                                         \
-    X(n_rings, counter, "quoit_gossip_rings_total", "Rings received from other nodes.")            \
+    X(n_rings, counter, "quoit_gossip_rings_total",                                                \
+      "Rings (cluster metadata) received from other nodes.")                                       \
     X(n_patches, counter, "quoit_gossip_ring_patches_total",                                       \
       "Rings received as a patch against an earlier ring.")
 

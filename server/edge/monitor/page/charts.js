@@ -52,7 +52,7 @@ function card(chart, pointed) {
   const unit = chart.isBinary ? 1024 ** Math.floor(Math.log2(most) / 10) : 1;
   const top = roundUp(most / unit) * unit;
   const step = pointed ?? history.steps.length - 1;
-  const label = `${chart.title}. Arrow keys go through time.`;
+  const label = `${chart.title}. Use the arrow keys to move through time.`;
   const level = (share) => h('span', { style: { top: css(1 - share) } },
     share ? all.flat().some(Boolean) && mark(chart.show(top * share)) : 0);
 

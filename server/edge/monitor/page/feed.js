@@ -111,7 +111,7 @@ export class Feed {
       state.lacking = null;
     } catch (error) {
       if (LOGIN_REFUSED.includes(error.status)) throw error;
-      state.lacking = error instanceof Refusal ? error.message : 'the rest has not come.';
+      state.lacking = error instanceof Refusal ? error.message : 'the rest did not load.';
     }
   }
 

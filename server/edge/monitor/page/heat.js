@@ -128,11 +128,11 @@ function keyLabels({ lines, bucket }, status) {
 }
 
 function emptiness() {
-  if (!map) return 'No history has come yet.';
+  if (!map) return 'No history yet.';
   if (!map.known) {
     return `The nodes have just started. The first column takes ${duration(map.history.step_ms)}.`;
   }
-  return !map.peak.value && `No ${map.kind} in this time.`;
+  return !map.peak.value && `No ${map.kind} in this time range.`;
 }
 
 function cellWords([step, line]) {
@@ -144,7 +144,7 @@ function cellWords([step, line]) {
       shown && partitions > 1 && h('small', ` ${counted(partitions, 'partition')}`)),
     history.steps[step].known
       ? h('span', h('b', rate(reads[step])), ' reads/s, ', h('b', rate(writes[step])), ' writes/s')
-      : h('span', 'no node that was heard ran then'),
+      : h('span', 'no reporting node was running then'),
     h('small', timeOf(history, step)),
   ];
 }
@@ -171,7 +171,7 @@ function choices(status, view) {
     own.length > 0 && h('select', { name: 'bucket', 'aria-label': 'Bucket' },
       option(0, 'Shared ring'), own.map((b) => option(b.id, b.bucket))),
     choice(view, 'kind', 'Requests in the heat map', KINDS),
-    choice(view, 'span', 'Time of the heat map and the charts', SPANS),
+    choice(view, 'span', 'Time range of the heat map and the charts', SPANS),
   ];
 }
 
@@ -180,7 +180,7 @@ export function showHeat({ told, history, view }) {
   const lines = history?.bucket ? `the keys of ${history.bucket}` : 'the shared ring';
 
   cursor.start = peak?.value ? [peak.step, peak.line] : [Infinity, 0];
-  fill(byId('heat-about'), map && `${view.kind} a second across ${lines}`);
+  fill(byId('heat-about'), map && `${view.kind} per second across ${lines}`);
   fill(byId('heat-choices'), choices(told.status, view));
   fill(byId('heat-keys'), map && keyLabels(history, told.status));
   byId('heat-keys').style.width = `${1 + Math.max(3,

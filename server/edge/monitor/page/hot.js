@@ -10,7 +10,7 @@ const RANKINGS = { requests: 'Requests', reads: 'Reads', writes: 'Writes', bytes
 
 const finding = (entry) => entry.finding && h('span.tag.hot', FINDINGS[entry.finding]);
 const bucketBelow = (entry) => h('small.below.phone', entry.bucket);
-const LATENCY = ['Mean time', 'middle.figure.widest', (entry) => micros(entry.latency_us)];
+const LATENCY = ['Mean latency', 'middle.figure.widest', (entry) => micros(entry.latency_us)];
 
 // For each list: the columns before the rates, and those after them.
 const COLUMNS = {
@@ -56,9 +56,9 @@ function rateColumns(entries, by) {
 }
 
 function emptiness(activity, list) {
-  if (!activity) return 'Not known.';
+  if (!activity) return 'No data.';
   return activity.total.requests_per_s ? `None of the ${list} stands out.`
-    : 'The cluster is idle: no client has asked for a record in the last two seconds.';
+    : 'The cluster is idle: no data requests in the last two seconds.';
 }
 
 export function showHot({ activity, view }) {
@@ -67,7 +67,7 @@ export function showHot({ activity, view }) {
   const [rows, more] = shorten(view, 'hot', entries, ROWS);
 
   fill(byId('hot'),
-    head(`Hot ${view.list}`, 'now, in the whole cluster', h('div.choices',
+    head(`Hot ${view.list}`, 'now, cluster-wide', h('div.choices',
       choice(view, 'list', 'What to list', LISTS), choice(view, 'by', 'Rank by', RANKINGS))),
     rows.length ? table([...before, ...rateColumns(entries, view.by), ...after], rows,
       (e) => JSON.stringify([e.bucket, e.partition, e.shown, e.user]))

@@ -14,7 +14,7 @@ function progress(job) {
     fact(count(job.slots_under_way), 'moving now'),
     job.bytes > 0 && fact(bytes(job.bytes_done), `of ${bytes(job.bytes)}`),
     job.bytes_per_s > 0 && fact(`${bytes(job.bytes_per_s)}/s`, ''),
-    job.seconds_left > 0 && fact(duration(job.seconds_left * 1000), 'to go'),
+    job.seconds_left > 0 && fact(duration(job.seconds_left * 1000), 'remaining'),
   ];
 }
 

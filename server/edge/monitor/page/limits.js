@@ -37,7 +37,7 @@ export function showLimits({ told: { limits }, view }) {
 
   byId('limits').hidden = limits.count === 0;
   fill(byId('limits'),
-    head('Limits', isCut ? `the ${limits.list.length} of ${count(limits.count)} most in use`
-      : 'and their use in the whole cluster'),
+    head('Limits', isCut ? `the ${limits.list.length} of ${count(limits.count)} most heavily used`
+      : 'and cluster-wide usage'),
     table(COLUMNS, rows, (l) => l.id), more);
 }

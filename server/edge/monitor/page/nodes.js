@@ -15,7 +15,7 @@ function stateOf(node, filling) {
   if (node.state === 'down' || node.state === 'stopped') return ['bad', `${node.state} ${since}`];
   if (node.state !== 'up') return ['warn', node.state];
   if (node.isCandidate) return ['plain', 'not added'];
-  if (node.load?.hangs) return ['bad', 'hangs'];
+  if (node.load?.hangs) return ['bad', 'hung'];
   if (node.load?.no_space) return ['bad', 'full'];
   if (node.load?.clock_off) return ['warn', 'clock off'];
   if (node.load?.behind) return ['warn', 'behind'];
@@ -61,8 +61,8 @@ export function showNodes({ told: { status }, activity, rings, view }) {
     || (isLong ? load(b) - load(a) : byName(a.node, b.node)));
   const [rows, more] = shorten(view, 'nodes', all, ROWS);
   fill(byId('nodes'),
-    head('Nodes', isLong ? 'those in trouble first, then the busiest'
-      : 'and what clients send to each',
+    head('Nodes', isLong ? 'unhealthy first, then the busiest'
+      : 'and their client traffic',
     h('ul.legend.wide', legendItem('blue', 'reads'), legendItem('teal', 'writes'))),
     table(columns(view, Math.max(...all.map(load)), all.some((n) => n.zone)), rows, (n) => n.id),
     more);

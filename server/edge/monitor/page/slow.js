@@ -27,28 +27,28 @@ function waits(s) {
 }
 
 const COLUMNS = [
-  ['When', 'short.wide', (s) => h('time', clock(s.at_ms))],
+  ['Time', 'short.wide', (s) => h('time', clock(s.at_ms))],
   ['Request', '', request],
   ['Bucket', 'named.wide', (s) => s.bucket ?? UNKNOWN],
   ['Client', 'named.widest', (s) => [s.user && bytesOfUser(s.user),
     s.user ? h('small.below', s.client) : s.client ?? UNKNOWN]],
   ['Node', 'named.wide', (s) => s.node],
-  ['Took', 'middle.figure', (s) => micros(s.took_us)],
+  ['Latency', 'middle.figure', (s) => micros(s.took_us)],
   [h('span.waits', 'Waited for'), 'longest', waits],
 ];
 
 export function showSlow({ activity, view }) {
   const [rows, more] = shorten(view, 'slow', activity?.slow ?? [], ROWS);
   const limits = activity?.nodes.map((n) => n.slow_ms).filter(Boolean) ?? [];
-  const none = limits.length ? 'No request has been slow.'
-    : 'No node keeps slow requests: quoitd --slow-request turns that on.';
+  const none = limits.length ? 'No slow requests.'
+    : 'The slow request log is off on all nodes: enable it with quoitd --slow-request.';
   const legend = Object.entries({ ...WAITS, other: 'part' })
     .map(([wait, colour]) => legendItem(colour, wait));
 
   fill(byId('slow'),
-    head('Slow requests', limits.length > 0 && `from ${Math.min(...limits)} ms on, newest first`,
+    head('Slow requests', limits.length > 0 && `${Math.min(...limits)} ms or more, newest first`,
       rows.length > 0 && h('ul.legend', legend)),
     rows.length ? table(COLUMNS, rows, (s) => `${s.node} ${s.at_ms} ${s.took_us}`)
-      : h('p.empty', activity ? none : 'Not known.'),
+      : h('p.empty', activity ? none : 'No data.'),
     more);
 }

@@ -87,7 +87,7 @@ function draw(element) {
 
 function strip(bucket, { ring }) {
   const n = ring.holders.filter((holders) => holders.length).length;
-  const label = `The partitions of ${bucket.bucket}. Arrow keys go from one to the next.`;
+  const label = `The partitions of ${bucket.bucket}. Arrow keys move between them.`;
 
   return h('div.strip', { key: bucket.id },
     h('p', h('b', bucket.bucket), h('small', `${bucket.scheme}, ${counted(n, 'partition')}`)),
@@ -110,7 +110,7 @@ export function showStrips(state) {
   const placements = buckets.map((b) => new Placement(state.rings.get(b.id), state));
 
   fill(byId('strips'), buckets.length > 0 && [
-    head('Buckets', 'with partitions of their own',
+    head('Buckets', 'with their own partitions',
       h('ul.legend', legendOf(placements, state.view))),
     buckets.map((bucket, i) => strip(bucket, placements[i])), more, lastDeed(state.told)]);
   byId('strips').querySelectorAll('.strip').forEach((element, i) => {

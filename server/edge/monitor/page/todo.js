@@ -7,7 +7,7 @@ const ROWS = 4;
 export const FINDINGS = {
   one_key: 'Hot key',
   many_keys: 'Can be split',
-  movable: 'Can move',
+  movable: 'Can be moved',
   one_user: 'Busy user',
   one_node: 'Busy node',
   other: 'Skew',
@@ -19,7 +19,7 @@ function row(key, tone, label, what, advice) {
 }
 
 function problemRow(p, tone) {
-  return row(`${p.kind} ${p.node}`, p.note ? 'plain' : tone, p.note ? 'Note' : 'Wrong', p.text,
+  return row(`${p.kind} ${p.node}`, p.note ? 'plain' : tone, p.note ? 'Note' : 'Problem', p.text,
     p.advice);
 }
 
@@ -41,5 +41,5 @@ export function showTodo({ told: { status }, activity, view }) {
     ...notes.map(problemRow),
   ], ROWS);
 
-  fill(byId('todo'), rows.length > 0 && [h('h2.unseen', 'What to do'), h('ul', rows), more]);
+  fill(byId('todo'), rows.length > 0 && [h('h2.unseen', 'Problems'), h('ul', rows), more]);
 }

@@ -17,14 +17,14 @@ let spoken = null; // the last verdict that a screen reader was told
 function verdictOf({ told, lost, heardMs, mustLogIn }) {
   if (mustLogIn) return ['plain', 'Log in', ''];
   if (lost !== null && !told) {
-    return ['bad', 'No answer', `${lost || 'The node does not answer.'} The page keeps trying.`];
+    return ['bad', 'No answer', `${lost || 'The node does not answer.'} Retrying.`];
   }
   if (lost !== null) {
     return ['bad', 'No answer', `${told.node} has not answered since ${clock(heardMs)}, for `
-      + `${duration(Date.now() - heardMs)}${lost && ` (${lost})`}. The figures are from then. `
-      + 'The page keeps trying; any other node serves it too.'];
+      + `${duration(Date.now() - heardMs)}${lost && ` (${lost})`}. Showing the last data. `
+      + 'Retrying. Every other node also serves the web console.'];
   }
-  if (!told) return ['plain', 'Asking', 'Waiting for the first answer.'];
+  if (!told) return ['plain', 'Connecting', 'Waiting for the first answer.'];
   if (!told.status) return ['plain', 'Not ready', told.not_ready ?? ''];
   const { verdict, text } = told.status;
   return [TONES[verdict], verdict[0] + verdict.slice(1).toLowerCase(), text];
@@ -52,7 +52,7 @@ function notices({ told, activity, lacking, lost }) {
   return [
     told.viewer.note,
     lacking && lost === null && `Only the status is up to date: ${lacking}`,
-    unheard.length > 0 && `Rates, heat and lists lack the share of ${some(unheard)}, which `
+    unheard.length > 0 && `Rates, heat map and lists exclude ${some(unheard)}, which `
       + `${unheard.length > 1 ? 'have' : 'has'} not answered.`,
   ].filter(Boolean).map((text) => h('li.dot', withCommands(text)));
 }
