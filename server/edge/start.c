@@ -368,7 +368,7 @@ static int start_ring(struct control *c)
     if (rc > 0 && access_shelf_put(&n->access, (struct slice){0}) < 0) /* no ring: only root */
         return log_give_up("out of memory");
     if (rc == 0)
-        rc = form_driver_look(&c->cluster.form, &c->cluster);
+        rc = form_driver_verify(&c->cluster.form, &c->cluster);
     else if (!wire_id_is_zero(&n->disk.cluster_id))
         return log_give_up(
             "quoit.json in %s names cluster %s, but its store has no ring: the store was "
@@ -552,7 +552,7 @@ static int start(struct daemon *d)
         open_store(n) < 0 || settle_name(&d->control) < 0)
         return -1;
     settle_past(&d->control);
-    if (lineage_driver_load(&d->control.cluster) < 0)
+    if (disk_rollback_driver_load(&d->control.cluster) < 0)
         return log_give_up("out of memory");
     if (start_workers(n, &fds) < 0 || start_control(d, &peers, &monitors) < 0)
         return -1;

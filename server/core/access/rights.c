@@ -130,7 +130,7 @@ struct need rights_needed(const struct wire_request *req)
         return of_no_right(NEED_NOTHING, op_table[req->op].label);
     case OP_RING:
         return of_no_right(NEED_USER, "fetching the ring");
-    case OP_MAP: /* the answer is cut to what the user may know: edge/control/admin/maps.h */
+    case OP_MAP: /* filtered by permission in edge/control/admin/partition_list.h */
         return of_no_right(NEED_USER, "fetching a bucket's map");
     case OP_GET: /* this WATCH stores a tombstone for an absent key */
         return req->is_watch ? of_key(READ_AND_WRITE, req, "WATCH")

@@ -130,7 +130,7 @@ static void retire(struct control *c, const struct wire_ring *wire)
     if (disk_set_retired(&n->disk, why) < 0)
         log_die("%s.", why);
     if (!c->cluster.ring)
-        control_die_removed(&c->cluster, wire);
+        cluster_die_removed(&c->cluster, wire);
     log_warn(&n->log, "removed from the cluster; this node can be switched off",
              "cluster=%s epoch=%" PRIu64 " data=%s", LOG_ID(&wire->cluster_id), wire->epoch,
              LOG_STR(n->disk.dir));
@@ -158,7 +158,7 @@ static void spread(struct control *c)
 {
     int rc;
 
-    lineage_driver_set_ring(&c->cluster.lineage, &c->cluster);
+    disk_rollback_driver_set_ring(&c->cluster.disk_rollback, &c->cluster);
     if (c->cluster.serving && gate_shelf_put(&c->node->gates, c->cluster.ring) < 0)
         log_die("out of memory.");
     rate_driver_set_ring(&c->usage);
@@ -166,8 +166,8 @@ static void spread(struct control *c)
         publish(c, c->cluster.ring);
     if (membership_driver_set_ring(&c->cluster.membership, &c->cluster) < 0)
         log_die("out of memory.");
-    lineage_driver_ask(&c->cluster);
-    cut_off_driver_look(&c->cluster.cut_off, &c->cluster);
+    disk_rollback_driver_ask(&c->cluster);
+    stale_access_driver_look(&c->cluster.stale_access, &c->cluster);
     rc = register_driver_set_ring(&c->cluster.ring_register, &c->cluster);
     if (rc < 0)
         log_die("what %s holds of the register cannot be used: %s.", c->node->disk.dir,
@@ -247,7 +247,7 @@ static void close_all(struct control *c)
         worker_loop_join(c->node->workers[i]);
     form_driver_stop(&c->cluster.form);
     membership_driver_close(&c->cluster.membership);
-    lineage_driver_close(&c->cluster.lineage, &c->cluster);
+    disk_rollback_driver_close(&c->cluster.disk_rollback, &c->cluster);
     control_links_close(&c->cluster.links);
     register_driver_close(&c->cluster.ring_register);
     rebalancer_driver_close(&c->admin.rebalancer);
@@ -288,7 +288,7 @@ static void reap(struct control *c)
             form_driver_synced(&c->cluster.form, &done[i]);
             ring_keeper_synced(&c->cluster.keeper, &c->cluster, &done[i]);
             register_driver_synced(&c->cluster.ring_register, &done[i]);
-            lineage_driver_synced(&c->cluster, &done[i]);
+            disk_rollback_driver_synced(&c->cluster, &done[i]);
         }
     } while (n == CONTROL_REAP_MAX);
 }
@@ -325,7 +325,7 @@ static void on_woken(struct loop *l)
     rate_driver_woken(&c->usage);
     scrub_woken(&c->scrub);
     question_next(&c->admin);
-    access_orders_go_on(&c->admin.access_orders, &c->admin);
+    access_requests_go_on(&c->admin.access_requests, &c->admin);
     if (c->n_idle == c->node->n_workers)
         next_stop_step(c);
 }
@@ -421,7 +421,7 @@ static void on_link_up(struct cluster *c, const struct control_peer *p,
                        const struct wire_hello *hello)
 {
     membership_driver_link_up(c, p, hello);
-    lineage_driver_link_up(c, p);
+    disk_rollback_driver_link_up(c, p);
 }
 
 static void on_node_state(struct cluster *c, uint32_t node, const struct membership_view *view)
@@ -435,8 +435,8 @@ static void on_membership_tick(struct cluster *c)
 
     rebalancer_driver_look(&admin->rebalancer); /* for the rings that members serve */
     admin_look(admin);
-    access_orders_go_on(&admin->access_orders, admin);
-    cut_off_driver_look(&c->cut_off, c);
+    access_requests_go_on(&admin->access_requests, admin);
+    stale_access_driver_look(&c->stale_access, c);
 }
 
 static void on_order_done(struct cluster *c, const struct rebalancer_effect *done)
@@ -444,7 +444,7 @@ static void on_order_done(struct cluster *c, const struct rebalancer_effect *don
     struct admin *admin = &control_of(c)->admin;
 
     admin_ordered(admin, done);
-    access_orders_done(&admin->access_orders, c, done);
+    access_requests_done(&admin->access_requests, c, done);
 }
 
 static void on_sized(struct usage_tracker *u, const struct sizes *sizes)
@@ -466,8 +466,8 @@ static void on_reached(struct usage_tracker *u, const struct wire_reached *worke
 static void connect_parts(struct control *c)
 {
     static const struct control_links_hooks links = {.on_up = on_link_up,
-                                                     .on_dialled = lineage_driver_dialled,
-                                                     .is_copy = lineage_driver_is_copy,
+                                                     .on_dialled = disk_rollback_driver_dialled,
+                                                     .is_copy = disk_rollback_driver_is_copy,
                                                      .on_down = membership_driver_link_down,
                                                      .on_message = on_message};
     static const struct ring_keeper_hooks keeper = {
@@ -546,8 +546,8 @@ void control_deinit(struct control *c)
     activity_deinit(&c->admin);
     holdings_deinit(&c->usage.holdings);
     quotas_deinit(&c->usage.quotas);
-    uses_deinit(&c->usage.uses);
-    access_orders_deinit(&c->admin.access_orders, &c->cluster);
+    limit_usage_deinit(&c->usage.limit_usage);
+    access_requests_deinit(&c->admin.access_requests, &c->cluster);
     traffic_deinit(&c->usage.traffic);
     letters_free(&c->admin.questions);
     ring_unref(c->cluster.ring);

@@ -31,7 +31,7 @@ void dispatch_message(struct control *c, struct conn *conn, uint32_t node,
         break;
     case PEER_POSITION:
         if (from)
-            lineage_driver_recv(&c->cluster, from, &msg->u.position);
+            disk_rollback_driver_recv(&c->cluster, from, &msg->u.position);
         break;
     case PEER_SIZES:
     case PEER_SIZES_REPLY:
@@ -49,7 +49,7 @@ void dispatch_message(struct control *c, struct conn *conn, uint32_t node,
         break;
     case PEER_USES:
         if (from)
-            uses_take(&c->usage, node, &msg->u.uses);
+            limit_usage_take(&c->usage, node, &msg->u.uses);
         break;
     case PEER_ACTIVITY:
     case PEER_ACTIVITY_REPLY:

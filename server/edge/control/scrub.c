@@ -160,7 +160,7 @@ static void report_bad(const struct scrub *s, const struct store_scrub *found)
         struct blob *key = blob_copy(cursor);
 
         event.u.damaged.store_key = blob_slice(key);
-        if (!key || !control_feed(&c->cluster, owner, &event, key))
+        if (!key || !cluster_feed(&c->cluster, owner, &event, key))
             return; /* the next comparison finds them again */
     }
 }
@@ -174,7 +174,7 @@ static void report_remade(const struct scrub *s, uint32_t zone)
                           .u.remade.range = {first, first + UINT64_MAX / STORE_ZONES}};
 
     /* on failure the zone is still compared within a round */
-    (void)control_feed(&c->cluster, token_worker(first, c->node->n_workers), &event, NULL);
+    (void)cluster_feed(&c->cluster, token_worker(first, c->node->n_workers), &event, NULL);
 }
 
 /* This damage cannot be healed: the rest of the zone is skipped in every round. */

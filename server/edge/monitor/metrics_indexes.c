@@ -2,7 +2,7 @@
 #include "server/edge/monitor/metrics_indexes.h"
 
 #include "server/edge/control/control.h"
-#include "server/edge/control/usage/index_shares.h"
+#include "server/edge/control/usage/index_stats.h"
 
 static double built_of(const struct wire_index_share *s)
 {
@@ -59,8 +59,8 @@ void metrics_write_indexes(struct prometheus *p, struct control *c)
     struct arena arena;
     size_t n = 0;
 
-    arena_init(&arena, INDEX_SHARES_ARENA_BYTES);
-    if (index_shares_look(&c->usage, &arena, &shares, &n) < 0)
+    arena_init(&arena, INDEX_STATS_ARENA_BYTES);
+    if (index_stats_look(&c->usage, &arena, &shares, &n) < 0)
         p->rc = -ERR_NO_MEMORY;
     for (size_t i = 0; i < sizeof(gauges) / sizeof(gauges[0]); i++) {
         prom_head(p, METRIC_GAUGE, gauges[i].name, gauges[i].help);

@@ -47,7 +47,7 @@ static void write_series(struct prometheus *p, const struct control *c, size_t i
 {
     const struct wire_ring *ring = ring_wire(c->cluster.ring);
     const struct wire_limit *l = &ring->limits[index];
-    struct wire_limit_use quota = uses_of_quota(&c->usage, l);
+    struct wire_limit_use quota = limit_usage_of_quota(&c->usage, l);
     struct gate_use here = gate_use(c->node->gates.gates->list[index]);
     struct slice bucket = ring_limits_bucket_name(ring, l);
     const struct {

@@ -197,7 +197,7 @@ static bool look_at_limits(const struct control *c, struct arena *arena, struct 
     for (size_t i = 0; uses && ret->limits && i < ring->n_limits; i++) {
         const struct wire_limit *l = &ring->limits[i];
 
-        uses[i] = uses_of(&c->usage, l);
+        uses[i] = limit_usage_of(&c->usage, l);
         ret->limits[i] = (struct wire_limit_status){
             .limit = *l, .bucket_name = ring_limits_bucket_name(ring, l), .use = &uses[i]};
     }

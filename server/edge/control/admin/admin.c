@@ -4,10 +4,10 @@
  *     OP_JOB, to look        --> answered at once
  *     OP_UPGRADE, to look    --> levels_survey.c --> answered at once
  *     OP_BUCKET, to look     --> answered at once, unless the name is unknown here
- *     OP_MAP                 --> maps.c --> answered at once
+ *     OP_MAP                 --> partition_list.c --> answered at once
  *     OP_INDEX, to look      --> index_list.c --> answered at once
  *     OP_LIMITS, to look     --> limit_list.c --> answered at once
- *     OP_ACCESS, OP_JOIN     --> access_orders.c
+ *     OP_ACCESS, OP_JOIN     --> access_requests.c
  *     OP_PLAN, to commit     --> planner.c --+
  *     change a bucket, an index or a limit --+
  *     pause, cancel ..., raise the level ----+--> the rebalancer --> the register --> admin_ordered
@@ -43,7 +43,7 @@
 #include "server/edge/control/admin/index_list.h"
 #include "server/edge/control/admin/levels_survey.h"
 #include "server/edge/control/admin/limit_list.h"
-#include "server/edge/control/admin/maps.h"
+#include "server/edge/control/admin/partition_list.h"
 #include "server/edge/control/admin/planner.h"
 
 #include <inttypes.h>
@@ -108,7 +108,8 @@ static const struct wire_interval *interval_of(const struct ring *ring, uint32_t
     struct wire_interval *interval = bound ? arena_alloc(arena, sizeof(*interval)) : NULL;
 
     if (interval)
-        *interval = maps_interval(ring_wire(ring), (size_t)(bound - ring_wire(ring)->bounds), NULL);
+        *interval = partition_list_interval(ring_wire(ring),
+                                            (size_t)(bound - ring_wire(ring)->bounds), NULL);
     return interval;
 }
 
@@ -522,10 +523,10 @@ static void take_map(struct admin *a, const struct asked *asked)
 {
     if (!a->cluster->serving)
         question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
-    else if (!asked->sizes && maps_need_sizes(a->cluster, asked->letter, &asked->req))
+    else if (!asked->sizes && partition_list_needs_sizes(a->cluster, asked->letter, &asked->req))
         await_sizes(a, asked, (struct wire_sizes){.bucket = asked->req.u.map.bucket});
     else
-        maps_answer(a->cluster, asked->letter, &asked->req, asked->sizes);
+        partition_list_answer(a->cluster, asked->letter, &asked->req, asked->sizes);
 }
 
 static void take_activity(struct admin *a, const struct asked *asked)
@@ -629,7 +630,7 @@ static void take_limits(struct admin *a, const struct asked *asked)
 
 static void take_access(struct admin *a, const struct asked *asked)
 {
-    access_orders_take(&a->access_orders, a, asked->letter, asked->until_ms);
+    access_requests_take(&a->access_requests, a, asked->letter, asked->until_ms);
 }
 
 /* A write that the level of a worker's ring forbids. Our ring or the client's may be newer. */

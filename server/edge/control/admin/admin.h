@@ -3,7 +3,7 @@
 #define QUOIT_EDGE_ADMIN_H
 
 #include "server/core/rebalancer/rebalancer.h"
-#include "server/edge/control/admin/access_orders.h"
+#include "server/edge/control/admin/access_requests.h"
 #include "server/edge/control/admin/activity.h"
 #include "server/edge/control/admin/rebalancer_driver.h"
 #include "server/edge/control/usage/usage_tracker.h"
@@ -24,11 +24,11 @@ struct admin {
     struct usage_tracker *usage;
     struct rebalancer_driver rebalancer;
     struct activity activity;
-    struct access_orders access_orders;
+    struct access_requests access_requests;
     struct list questions;      /* letters from workers, oldest first */
     struct admin_order *orders; /* awaiting their outcome; at most QUESTIONS_MAX a worker */
     struct admin_wait *waits;   /* plans that wait for a new node; the same limit */
-    uint64_t last_id;           /* of orders to the rebalancer, also those of access_orders.c */
+    uint64_t last_id;           /* of orders to the rebalancer, also those of access_requests.c */
 };
 
 /* Takes a question with a packed request, and answers now or when the register has decided. */

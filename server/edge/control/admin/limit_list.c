@@ -39,7 +39,7 @@ static int tell_use(struct work *w, struct wire_limit_status *ret)
 {
     ret->use = arena_alloc(&w->arena, sizeof(*ret->use));
     if (ret->use)
-        *(struct wire_limit_use *)ret->use = uses_of(w->usage, &ret->limit);
+        *(struct wire_limit_use *)ret->use = limit_usage_of(w->usage, &ret->limit);
     return ret->use ? 0 : -ERR_NO_MEMORY;
 }
 

@@ -26,7 +26,7 @@
 #include "server/core/value/buckets.h"
 #include "server/core/value/ring.h"
 #include "server/edge/control/admin/admin.h"
-#include "server/edge/control/admin/maps.h"
+#include "server/edge/control/admin/partition_list.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -467,7 +467,7 @@ static struct wire_interval interval_at(const struct work *w, const struct wire_
                                         size_t index)
 {
     const struct wire_ring *old = wire_of(w);
-    struct wire_interval v = maps_interval(ring, index, w->sizes);
+    struct wire_interval v = partition_list_interval(ring, index, w->sizes);
     size_t at = wire_bounds_find(old->bounds, old->n_bounds, v.bucket, v.low);
     const struct wire_size *size = sizes_of(w->sizes, old, old->bounds[at].partition);
     struct cut whole = cuts_at(old, at), named;

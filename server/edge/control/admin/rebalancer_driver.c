@@ -48,7 +48,7 @@ static void tell_permit(const struct rebalancer_driver *j, const struct rebalanc
 
     event.u.permit.limit_per_s = share_of(e->permit.limit_per_s, n_workers);
     event.u.permit.least_per_s = share_of(e->permit.least_per_s, n_workers);
-    (void)control_feed_all(j->cluster, &event); /* on failure the next permit comes soon */
+    (void)cluster_feed_all(j->cluster, &event); /* on failure the next permit comes soon */
 }
 
 static void on_changed(void *ctx, enum register_outcome outcome, const char *why);
@@ -273,7 +273,7 @@ void rebalancer_driver_seen(struct rebalancer_driver *j, uint32_t node,
     if (!j->core || node >= LIMIT_NODES_MAX || ring_member_of(j->cluster->decided, &view->id) < 0)
         return;
     event.u.seen.up = verdict_is_up(view->state) && !is_apart(j, view);
-    event.u.seen.cut = event.u.seen.up && !control_reaches(j->cluster, node);
+    event.u.seen.cut = event.u.seen.up && !cluster_reaches(j->cluster, node);
     seen = event.u.seen.cut ? SEEN_CUT : event.u.seen.up ? SEEN_UP : SEEN_DOWN;
     if (j->seen[node] == seen)
         return;

@@ -52,7 +52,7 @@ static void look_at_member(const struct cluster *c, uint32_t index, struct wire_
         return;
     take_addresses(view.profile, &ret->member);
     take_view(c, node, &view, ret);
-    if (!control_reaches(c, node))
+    if (!cluster_reaches(c, node))
         ret->load.flags |= LOAD_UNREACHED;
     ret->is_usurped = control_links_is_usurped(&c->links, node);
 }
@@ -224,7 +224,7 @@ int status_look(struct admin *admin, struct arena *arena, struct wire_status_res
     if (ret->n_problems < LIMIT_PROBLEMS_MAX)
         ret->n_problems += skew_note(&admin->usage->load.skew, &problems[n]);
     if (ret->n_problems < LIMIT_PROBLEMS_MAX)
-        ret->n_problems += uses_note(admin->usage, arena, &problems[ret->n_problems]);
+        ret->n_problems += limit_usage_note(admin->usage, arena, &problems[ret->n_problems]);
     capacity = status_capacity(admin->cluster);
     n = capacity_notes(&capacity, arena, &problems[ret->n_problems],
                        LIMIT_PROBLEMS_MAX - ret->n_problems);

@@ -38,7 +38,7 @@ static void move(struct caller *caller, enum belonging_role role)
 
 static void send_reply(struct caller *caller, int error)
 {
-    control_say_hello(caller->cluster, &caller->conn, caller->node, PEER_HELLO_REPLY, error);
+    cluster_say_hello(caller->cluster, &caller->conn, caller->node, PEER_HELLO_REPLY, error);
 }
 
 /* Once for each connection. */
@@ -89,13 +89,13 @@ static int check_hello(struct caller *caller, const struct wire_hello *hello,
                        enum belonging_role *ret_role)
 {
     struct cluster *c = caller->cluster;
-    struct belonging_self self = control_identity(c);
+    struct belonging_self self = cluster_identity(c);
     struct belonging_verdict verdict = belonging_check_hello(&self, hello);
 
     if (hello->protocol != WIRE_PEER_PROTOCOL)
         levels_foreign(c, hello);
     if (verdict.outdated)
-        control_die_outdated(c);
+        cluster_die_outdated(c);
     if (verdict.error)
         return verdict.error;
     *ret_role = verdict.role;
@@ -104,7 +104,7 @@ static int check_hello(struct caller *caller, const struct wire_hello *hello,
     caller->node = handle_of(c, &hello->node_id, verdict.role);
     if (caller->node == DIRECTORY_NONE)
         return ERR_OVERLOADED;
-    if (lineage_driver_is_copy(c, hello) ||
+    if (disk_rollback_driver_is_copy(c, hello) ||
         directory_check_boot(c->node->directory, caller->node, hello->boot, hello->start) < 0)
         return ERR_STALE_BOOT;
     if (verdict.role == BELONGING_WORKER && lineage_is_asking(&c->node->directory->lineage))
@@ -115,7 +115,7 @@ static int check_hello(struct caller *caller, const struct wire_hello *hello,
 /* The operator can do nothing about this refusal, or levels_foreign has logged it. */
 static bool needs_no_warning(const struct cluster *c, const struct wire_hello *hello, int error)
 {
-    struct belonging_self self = control_identity(c);
+    struct belonging_self self = cluster_identity(c);
 
     return err_retryable(error) || belonging_is_self(&self, hello) ||
            (hello->protocol != WIRE_PEER_PROTOCOL && c->decided &&
@@ -126,7 +126,7 @@ static bool needs_no_warning(const struct cluster *c, const struct wire_hello *h
 static bool is_proven(struct caller *caller, const struct wire_peer *msg)
 {
     char why[TLS_WHY_BYTES];
-    int error = control_check_proof(caller->cluster, &caller->conn, msg, why);
+    int error = cluster_check_proof(caller->cluster, &caller->conn, msg, why);
 
     if (!error)
         return true;
@@ -183,7 +183,7 @@ static void on_move(struct conn *conn, struct slice unread)
     letter->u.socket.node = caller->node;
     letter->u.socket.worker_from = caller->worker_from;
     loop_post_one(&c->node->workers[caller->worker_to]->loop, letter);
-    control_nudge(c, caller->node);
+    cluster_nudge(c, caller->node);
 }
 
 /* ---- frames -------------------------------------------------------------------------------- */

@@ -9,13 +9,13 @@
 #include "server/core/membership/belonging.h"
 #include "server/edge/control/cluster/caller.h"
 #include "server/edge/control/cluster/control_links.h"
-#include "server/edge/control/cluster/cut_off_driver.h"
+#include "server/edge/control/cluster/disk_rollback_driver.h"
 #include "server/edge/control/cluster/form_driver.h"
-#include "server/edge/control/cluster/lineage_driver.h"
 #include "server/edge/control/cluster/membership_driver.h"
 #include "server/edge/control/cluster/register_driver.h"
 #include "server/edge/control/cluster/ring_keeper.h"
 #include "server/edge/control/cluster/ring_shelf.h"
+#include "server/edge/control/cluster/stale_access_driver.h"
 #include "server/edge/process/node.h"
 #include "server/edge/worker/link_guard.h"
 
@@ -43,11 +43,11 @@ struct cluster {
     struct control_links links;
     struct form_driver form;
     struct membership_driver membership;
-    struct lineage_driver lineage;
+    struct disk_rollback_driver disk_rollback;
     struct ring_keeper keeper;
     struct ring_shelf shelf;
     struct register_driver ring_register;
-    struct cut_off_driver cut_off;
+    struct stale_access_driver stale_access;
     struct link_guard guard;
     struct control_counts counts;
     struct ring *ring;    /* the decided ring with our present addresses; NULL: there is none */
@@ -58,44 +58,44 @@ struct cluster {
     bool closing;                        /* the loop's handles are being closed: start no timer */
 };
 
-/* ---- control_hello.c ------------------------------------------------------------------------- */
+/* ---- cluster_hello.c ------------------------------------------------------------------------- */
 
 /* This node as a member of a ring. The slices borrow from c->node. */
-void control_self(const struct cluster *c, struct wire_member *ret);
+void cluster_self(const struct cluster *c, struct wire_member *ret);
 /* This node as the rules of belonging.h see it. Valid until the next ring is set. */
-struct belonging_self control_identity(const struct cluster *c);
+struct belonging_self cluster_identity(const struct cluster *c);
 /* link_guard_check, with what control knows. Call before anything of a hello is believed. */
-int control_check_proof(const struct cluster *c, const struct conn *conn,
+int cluster_check_proof(const struct cluster *c, const struct conn *conn,
                         const struct wire_peer *msg, char why[TLS_WHY_BYTES]);
 /* Packs and sends a message. It is dropped if the link is closing or memory is short. */
-void control_send(struct conn *conn, const struct wire_peer *msg);
+void cluster_send(struct conn *conn, const struct wire_peer *msg);
 /* Sends HELLO, or HELLO_REPLY with an error or 0, on a control link. node: the handle of the other
  * end, or DIRECTORY_NONE. */
-void control_say_hello(const struct cluster *c, struct conn *conn, uint32_t node,
+void cluster_say_hello(const struct cluster *c, struct conn *conn, uint32_t node,
                        enum wire_peer_type type, int error);
 /* Asks the other end for its whole ring. */
-void control_ask_ring(const struct cluster *c, struct conn *conn);
+void cluster_ask_ring(const struct cluster *c, struct conn *conn);
 
-/* ---- control_workers.c ----------------------------------------------------------------------- */
+/* ---- cluster_workers.c ----------------------------------------------------------------------- */
 
 /* Posts an event to the core of one worker. Takes `owner`, a reference to the event's bytes or
  * NULL. False: out of memory. */
-bool control_feed(struct cluster *c, uint32_t worker, const struct event *event,
+bool cluster_feed(struct cluster *c, uint32_t worker, const struct event *event,
                   struct blob *owner);
 /* Posts an event to every worker. False: out of memory, and some workers did not get it. */
-bool control_feed_all(struct cluster *c, const struct event *event);
+bool cluster_feed_all(struct cluster *c, const struct event *event);
 /* Tells every worker that a node is up, so that they dial it at once. */
-void control_nudge(struct cluster *c, uint32_t node);
+void cluster_nudge(struct cluster *c, uint32_t node);
 /* False: a worker has had no link to the node for CONTROL_MISSED_MS. Gossip does not show this,
  * because other nodes relay it around a cut. */
-bool control_reaches(const struct cluster *c, uint32_t node);
+bool cluster_reaches(const struct cluster *c, uint32_t node);
 
-/* ---- control_die.c --------------------------------------------------------------------------- */
+/* ---- cluster_die.c --------------------------------------------------------------------------- */
 
 /* This node has had a later state. Marks the directory so that it cannot be started again, and
  * ends the process. */
-__attribute__((noreturn)) void control_die_outdated(struct cluster *c);
+__attribute__((noreturn)) void cluster_die_outdated(struct cluster *c);
 /* Ends the process: the ring no longer names this node, and no request is left to finish. */
-__attribute__((noreturn)) void control_die_removed(struct cluster *c, const struct wire_ring *ring);
+__attribute__((noreturn)) void cluster_die_removed(struct cluster *c, const struct wire_ring *ring);
 
 #endif

@@ -103,7 +103,7 @@ static bool is_proven(struct control_link *link, const struct wire_peer *msg)
 {
     char why[TLS_WHY_BYTES];
 
-    if (control_check_proof(link->links->cluster, &link->conn, msg, why) == 0)
+    if (cluster_check_proof(link->links->cluster, &link->conn, msg, why) == 0)
         return true;
     tell_tls(link, why);
     conn_close(&link->conn, 0);
@@ -118,7 +118,7 @@ static void on_open(struct conn *conn)
     link->usurped =
         conn->other && belonging_is_other_cluster(&c->node->disk.cluster_id, &conn->other->cluster);
     if (is_proven(link, NULL))
-        control_say_hello(c, conn, link->peer->node, PEER_HELLO, 0);
+        cluster_say_hello(c, conn, link->peer->node, PEER_HELLO, 0);
 }
 
 /* 0 or a positive error. The order of the checks is explained in belonging.h. */
@@ -161,7 +161,7 @@ static bool is_successor(const struct belonging_self *self, const struct control
 static void recv_hello_reply(struct control_link *link, const struct wire_peer *msg)
 {
     struct cluster *c = link->links->cluster;
-    struct belonging_self self = control_identity(c);
+    struct belonging_self self = cluster_identity(c);
     struct control_peer *p = link->peer;
     struct buf *out = conn_out(&link->conn);
 
@@ -170,11 +170,11 @@ static void recv_hello_reply(struct control_link *link, const struct wire_peer *
     int error = check_reply(c, p, msg);
     link->usurped = belonging_is_foreign(&self, &msg->u.hello);
     if (belonging_is_outdated(&self, msg))
-        control_die_outdated(c);
+        cluster_die_outdated(c);
     log_refused(c, p, error);
     if (error && is_successor(&self, p, msg)) {
         link->asked = true;
-        control_ask_ring(c, &link->conn);
+        cluster_ask_ring(c, &link->conn);
         return;
     }
     if (error || !out) {
@@ -370,7 +370,7 @@ void control_links_closed(struct control_links *l, const struct conn *conn, uint
 void control_links_reply(struct conn *conn, const struct wire_peer *msg)
 {
     if (conn_unsent(conn) < CONTROL_LINK_UNSENT_BYTES_MAX)
-        control_send(conn, msg);
+        cluster_send(conn, msg);
 }
 
 /* The link on which messages to the peer go; NULL: there is none yet. */

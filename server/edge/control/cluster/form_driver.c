@@ -10,7 +10,7 @@
  * The sender of a message on a caller is found by its node id, known from the hello on our own link
  * to it. Before that link is up, it is found by the peer address in the message.
  *
- * form_driver_join.c and form_driver_look.c use the same links without the machine.
+ * form_driver_join.c and form_driver_verify.c use the same links without the machine.
  */
 #include "server/edge/control/cluster/form_driver_impl.h"
 
@@ -36,7 +36,7 @@ static void run_send(struct form_driver *f, const struct form_effect *e)
     struct wire_peer msg = {.type = PEER_FORM, .u.form = &e->message};
 
     if (p->phase == LISTED_UP)
-        control_send(&p->link->conn, &msg);
+        cluster_send(&p->link->conn, &msg);
 }
 
 static void run_persist(struct form_driver *f, const struct form_effect *e)
@@ -107,7 +107,7 @@ static void join_instead(struct form_driver *f)
 {
     form_free(f->core);
     f->core = NULL;
-    f->look_until_ms = UINT64_MAX;
+    f->verify_until_ms = UINT64_MAX;
     log_warn(&f->cluster->node->log, "a listed node belongs to a cluster: joining that",
              "peers=%zu", f->n);
     forget_peers(f);
@@ -153,13 +153,13 @@ static void on_open(struct conn *conn)
     if (link->index == SIZE_MAX)
         return;
     struct listed_peer *p = &f->peers[link->index];
-    if (proof_check_link(f, p, NULL)) {
-        control_say_hello(f->cluster, conn, DIRECTORY_NONE, PEER_HELLO, 0);
+    if (listed_check_link(f, p, NULL)) {
+        cluster_say_hello(f->cluster, conn, DIRECTORY_NONE, PEER_HELLO, 0);
     } else if (!f->core && !f->joining &&
                belonging_is_other_cluster(&f->cluster->node->disk.cluster_id,
                                           &conn->other->cluster)) {
-        /* It would refuse our hello, but its certificate has told what looking asks for. */
-        look_recv_hello(f, p, &(struct wire_hello){.cluster_id = conn->other->cluster});
+        /* It would refuse our hello, but its certificate has told what verifying asks for. */
+        verify_recv_hello(f, p, &(struct wire_hello){.cluster_id = conn->other->cluster});
     } else {
         conn_close(conn, 0);
     }
@@ -172,13 +172,13 @@ static void recv_reply(struct form_driver *f, size_t index, const struct wire_pe
     struct listed_peer *p = &f->peers[index];
     const struct wire_hello *hello = &msg->u.hello;
 
-    if (!proof_check_link(f, p, msg)) {
+    if (!listed_check_link(f, p, msg)) {
         conn_close(&p->link->conn, 0);
         return;
     }
     p->tls_told = 0;
     if (!f->core && !f->joining) {
-        look_recv_hello(f, p, hello);
+        verify_recv_hello(f, p, hello);
         return;
     }
     bool self = wire_id_equal(&hello->node_id, &f->cluster->node->disk.node_id);
@@ -213,7 +213,7 @@ static void recv_form(struct form_driver *f, size_t index, const struct conn *co
                       const struct wire_id *sender, const struct wire_form *msg)
 {
     struct form_event event = {.type = FORM_EVENT_MESSAGE, .from = index, .message = msg};
-    if (f->core && proof_check_form(f, conn, sender, msg))
+    if (f->core && listed_check_form(f, conn, sender, msg))
         step(f, &event);
 }
 
@@ -222,7 +222,7 @@ static void recv_ring(struct form_driver *f, struct listed_peer *p, const struct
     if (f->joining)
         join_recv_ring(f, p, msg);
     else if (!f->core)
-        look_recv_ring(f, p, msg->u.ring_reply);
+        verify_recv_ring(f, p, msg->u.ring_reply);
 }
 
 static enum conn_verdict on_frame(struct conn *conn, struct slice body)
@@ -270,7 +270,7 @@ static void on_closed(struct conn *conn)
         struct form_event event = {.type = FORM_EVENT_LINK_DOWN, .from = link->index};
         bool was_up = p->phase == LISTED_UP;
         if (conn->error == -ERR_TLS)
-            proof_tell(f, p, conn_why(conn));
+            listed_log_tls(f, p, conn_why(conn));
         p->link = NULL;
         join_log_silent(f, p,
                         conn->os_error
@@ -352,15 +352,15 @@ static void on_form_timer(uv_timer_t *timer)
     }
     if (f->core && form_deadline_ms(f->core) <= now_ms)
         step(f, &tick);
-    if (f->active && !f->core && now_ms >= f->look_until_ms)
-        look_end_round(f);
+    if (f->active && !f->core && now_ms >= f->verify_until_ms)
+        verify_end_round(f);
     if (f->active)
         set_timer(f);
 }
 
 static void set_timer(struct form_driver *f)
 {
-    uint64_t first_ms = f->core ? form_deadline_ms(f->core) : f->look_until_ms;
+    uint64_t first_ms = f->core ? form_deadline_ms(f->core) : f->verify_until_ms;
 
     for (size_t i = 0; i < f->n; i++)
         if (f->peers[i].phase == LISTED_WAITING && f->peers[i].backoff.retry_ms < first_ms)
@@ -392,10 +392,10 @@ void form_driver_recv(struct form_driver *f, struct caller *caller, const struct
         struct wire_peer out = {.type = PEER_FORM, .u.form = &answer};
         struct buf excerpt = {0};
         struct wire_ring ring;
-        control_self(c, &self);
+        cluster_self(c, &self);
         if (excerpt_for(ring_wire(c->decided), &caller->node_id, false, &excerpt, &ring) == 0 &&
             form_answer(&ring, &self, msg, &answer))
-            control_send(&caller->conn, &out);
+            cluster_send(&caller->conn, &out);
         buf_deinit(&excerpt);
         return;
     }
@@ -471,7 +471,7 @@ static int begin_joining(struct form_driver *f)
     if (f->n == 1 && f->self_index == 0)
         log_die("--join lists only this node: give the peer addresses of cluster members.");
     f->joining = true;
-    f->look_until_ms = UINT64_MAX;
+    f->verify_until_ms = UINT64_MAX;
     log_info(&n->log, "looking for a cluster to join", "peers=%zu", f->n);
     set_timer(f);
     return 0;
@@ -494,7 +494,7 @@ int form_driver_start(struct form_driver *f, struct cluster *c)
     }
     for (size_t i = 0; i < f->n; i++)
         list[i] = f->peers[i].text;
-    control_self(c, &fc.self);
+    cluster_self(c, &fc.self);
     fc.list = list;
     fc.n_list = f->n;
     fc.self_index = f->self_index;
@@ -525,7 +525,7 @@ int form_driver_join(struct form_driver *f, struct cluster *c)
     return rc < 0 ? rc : begin_joining(f);
 }
 
-int form_driver_look(struct form_driver *f, struct cluster *c)
+int form_driver_verify(struct form_driver *f, struct cluster *c)
 {
     const struct config *config = &c->node->config;
     const struct config_addresses *list = config->cluster.n ? &config->cluster : &config->join;
@@ -542,7 +542,7 @@ int form_driver_look(struct form_driver *f, struct cluster *c)
         return rc;
     for (size_t i = 0; i < f->n; i++)
         f->answers[i].in_ring = belonging_has_address(c->decided, slice_str(f->peers[i].text));
-    f->look_until_ms = loop_now_ms(c->loop) + FORM_DRIVER_LOOK_MS;
+    f->verify_until_ms = loop_now_ms(c->loop) + FORM_DRIVER_VERIFY_MS;
     set_timer(f);
     return 0;
 }

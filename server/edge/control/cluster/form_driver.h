@@ -2,7 +2,7 @@
  *
  *   empty directory, --cluster or no list   form_driver_start: runs server/core/membership/form.h
  *   empty directory, --join                 form_driver_join: fetches the ring of a running cluster
- *   directory with a ring                   form_driver_look: checks that list and directory fit
+ *   directory with a ring                   form_driver_verify: checks that list and directory fit
  */
 #ifndef QUOIT_EDGE_FORM_DRIVER_H
 #define QUOIT_EDGE_FORM_DRIVER_H
@@ -21,8 +21,8 @@ struct listed_peer;
 #define FORM_DRIVER_BACKOFF_MAX_MS 1000u
 /* Time-out for connecting and the hello together. */
 #define FORM_DRIVER_HELLO_MS 3000u
-/* Length of one round of looking. Rounds repeat while a member is missing. */
-#define FORM_DRIVER_LOOK_MS 3000u
+/* Length of one round of verifying. Rounds repeat while a member is missing. */
+#define FORM_DRIVER_VERIFY_MS 3000u
 /* Time after forming alone, without a list, in which the cluster can prove a mistake even if it
  * stores records. Nodes that miss a member dial it every second. */
 #define FORM_DRIVER_ALONE_MS 30000u
@@ -37,7 +37,7 @@ struct form_driver {
     bool active; /* started, and not stopped yet */
 
     /* Forming. */
-    struct form *core; /* NULL: joining or looking */
+    struct form *core; /* NULL: joining or verifying */
     struct form_effects *effects;
     bool writing;            /* a write of the machine is under way */
     int write_error;         /* the store refused that write; the machine has not been told yet */
@@ -49,11 +49,11 @@ struct form_driver {
     struct listed_peer *asked; /* for its ring; NULL: none */
     bool taking;               /* that ring is being made durable */
 
-    /* Looking. */
+    /* Verifying. */
     struct belonging_listed *answers; /* one for each of peers */
     bool confirmed;                   /* a member of our ring has answered, or dialled us */
     bool judged;                      /* the first round is over: no answer ends the process now */
-    uint64_t look_until_ms;           /* end of the present round */
+    uint64_t verify_until_ms;         /* end of the present round */
 };
 
 /* Forms a cluster of the listed peers, or of this node alone; joins theirs if the list does not
@@ -62,11 +62,11 @@ int form_driver_start(struct form_driver *f, struct cluster *c);
 /* Makes this node a candidate of the cluster of the peers in --join. 0 or negative. */
 int form_driver_join(struct form_driver *f, struct cluster *c);
 /* Finds out whether the listed peers belong to another cluster. 0 or negative. */
-int form_driver_look(struct form_driver *f, struct cluster *c);
+int form_driver_verify(struct form_driver *f, struct cluster *c);
 
 /* Joining: the fetched ring could not be made durable. */
 void form_driver_ring_lost(struct form_driver *f);
-/* Looking: a member of our ring has dialled us, so the directory is the right one. */
+/* Verifying: a member of our ring has dialled us, so the directory is the right one. */
 void form_driver_confirm(struct form_driver *f);
 /* A worker of another cluster has dialled our address for one of its members. Ends the process if
  * this node has become a cluster alone by mistake. */

@@ -34,7 +34,7 @@ struct listed_peer {
     struct wire_id cluster_id; /* joining: from its hello */
     uint32_t ring_seed;        /* joining: from its hello */
     bool tried;                /* joining: it has answered, or the attempt has failed */
-    bool stranger;             /* looking: the node that answered is not of our cluster */
+    bool stranger;             /* verifying: the node that answered is not of our cluster */
 };
 
 /* ---- form_driver_list.c */
@@ -46,16 +46,16 @@ void listed_move(struct listed_peer *p, enum listed_phase to);
 /* Moves to DONE, and closes the link after its last bytes are sent. */
 void listed_finish(struct listed_peer *p);
 
-/* ---- form_driver_proof.c */
+/* ---- form_driver_tls.c */
 
 /* Logs why TLS has failed with a listed peer, unless that was logged last. */
-void proof_tell(struct form_driver *f, struct listed_peer *p, const char *why);
+void listed_log_tls(struct form_driver *f, struct listed_peer *p, const char *why);
 /* Checks the certificate on our link, and with it a HELLO_REPLY unless msg is NULL. False: it was
  * refused and logged. */
-bool proof_check_link(struct form_driver *f, struct listed_peer *p, const struct wire_peer *msg);
+bool listed_check_link(struct form_driver *f, struct listed_peer *p, const struct wire_peer *msg);
 /* Checks a FORM message on a link whose hello had the id `sender`. False: as above. */
-bool proof_check_form(struct form_driver *f, const struct conn *conn, const struct wire_id *sender,
-                      const struct wire_form *msg);
+bool listed_check_form(struct form_driver *f, const struct conn *conn, const struct wire_id *sender,
+                       const struct wire_form *msg);
 
 /* ---- form_driver_join.c */
 
@@ -68,11 +68,12 @@ void join_ask_for_ring(struct form_driver *f);
 /* Logs, once for each peer, that it does not answer. Only while joining. */
 void join_log_silent(const struct form_driver *f, struct listed_peer *p, const char *why);
 
-/* ---- form_driver_look.c */
+/* ---- form_driver_verify.c */
 
-void look_recv_hello(struct form_driver *f, struct listed_peer *p, const struct wire_hello *hello);
-void look_recv_ring(struct form_driver *f, struct listed_peer *p, const struct wire_ring *ring);
+void verify_recv_hello(struct form_driver *f, struct listed_peer *p,
+                       const struct wire_hello *hello);
+void verify_recv_ring(struct form_driver *f, struct listed_peer *p, const struct wire_ring *ring);
 /* Ends the process on a mismatch. Else begins another round, or stops the driver. */
-void look_end_round(struct form_driver *f);
+void verify_end_round(struct form_driver *f);
 
 #endif

@@ -78,7 +78,7 @@ void join_ask_for_ring(struct form_driver *f)
     if (!has_cluster)
         join_refuse_unlisted(f);
     if (f->asked)
-        control_ask_ring(f->cluster, &f->asked->link->conn);
+        cluster_ask_ring(f->cluster, &f->asked->link->conn);
 }
 
 void join_recv_hello(struct form_driver *f, struct listed_peer *p, const struct wire_peer *msg)
@@ -105,7 +105,7 @@ void join_recv_ring(struct form_driver *f, struct listed_peer *p, const struct w
 {
     struct cluster *c = f->cluster;
     const struct wire_ring *wire = msg->u.ring_reply;
-    struct belonging_self self = control_identity(c);
+    struct belonging_self self = cluster_identity(c);
     bool is_copy = false;
     int error;
 

@@ -35,7 +35,7 @@ void levels_die(struct cluster *c, uint32_t level)
 
 int levels_meet(struct cluster *c, uint32_t node, const struct wire_hello *hello)
 {
-    struct belonging_self self = control_identity(c);
+    struct belonging_self self = cluster_identity(c);
 
     if (node != DIRECTORY_NONE)
         (void)directory_set_speech(c->node->directory, node, hello);
@@ -44,12 +44,12 @@ int levels_meet(struct cluster *c, uint32_t node, const struct wire_hello *hello
 
 void levels_check_ring(struct cluster *c, const struct wire_ring *ring)
 {
-    struct belonging_self self = control_identity(c);
+    struct belonging_self self = cluster_identity(c);
 
     if (ring->level <= level_max())
         return;
     if (belonging_was_removed(&self, ring))
-        control_die_removed(c, ring);
+        cluster_die_removed(c, ring);
     levels_die(c, ring->level);
 }
 

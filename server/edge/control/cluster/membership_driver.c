@@ -59,7 +59,7 @@ static void tell_workers(struct membership_driver *d, uint32_t node, enum wire_m
 {
     struct event event = {.type = EVENT_NODE_SEEN, .u.node_seen = {.node = node, .state = state}};
 
-    (void)control_feed_all(d->cluster, &event); /* on failure their own links tell them */
+    (void)cluster_feed_all(d->cluster, &event); /* on failure their own links tell them */
 }
 
 /* Records the address that a node gossips. Control and the workers dial it there. */
@@ -118,7 +118,7 @@ static void tell_clock(struct membership_driver *d, const struct membership_effe
         log_info(&c->node->log, "this node's clock is right again", "wall_ms=%" PRIu64,
                  loop_wall_ms(c->loop));
     d->clock_off = off;
-    if (!control_feed_all(c, &event)) /* the workers would wait for this event for ever */
+    if (!cluster_feed_all(c, &event)) /* the workers would wait for this event for ever */
         log_die("out of memory.");
 }
 
@@ -152,7 +152,7 @@ static void carry_out(struct membership_driver *d)
         case MEMBERSHIP_OUTDATED:
             log_warn(&d->cluster->node->log, "this node has been started later elsewhere",
                      "boot=%" PRIu64 " ours=%" PRIu64, e->boot, d->cluster->node->disk.boot);
-            control_die_outdated(d->cluster);
+            cluster_die_outdated(d->cluster);
         }
     }
 }
@@ -291,7 +291,7 @@ static int start(struct membership_driver *d, struct cluster *c)
                                        .ctx = c->node->directory};
 
     d->cluster = c;
-    control_self(c, &config.profile.member);
+    cluster_self(c, &config.profile.member);
     config.profile.software = slice_str("quoitd " QUOIT_VERSION);
     config.profile.candidate = c->node->disk.candidate;
     config.now_ms = loop_now_ms(d->cluster->loop);

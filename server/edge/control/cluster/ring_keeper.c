@@ -165,7 +165,7 @@ static int pack_own(const struct cluster *c, const struct wire_ring *ring, struc
 {
     struct wire_ring own = *ring;
     struct buf excerpt = {0};
-    struct belonging_self self = control_identity(c);
+    struct belonging_self self = cluster_identity(c);
     int r = belonging_was_removed(&self, ring)
                 ? 0
                 : excerpt_for(ring, &self.node_id, false, &excerpt, &own);

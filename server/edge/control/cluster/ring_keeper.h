@@ -44,7 +44,7 @@ int ring_keeper_submit(struct cluster *c, const char *name, struct slice bytes, 
 /* Copies a checked ring from another node and starts to write it, or queues it behind the present
  * write. 0; or negative, and nothing was started. */
 int ring_keeper_take(struct ring_keeper *k, struct cluster *c, const struct wire_ring *ring);
-/* Like ring_keeper_take, for an unchecked reply to control_ask_ring. False: the ring may not follow
+/* Like ring_keeper_take, for an unchecked reply to cluster_ask_ring. False: the ring may not follow
  * ours. */
 bool ring_keeper_hear(struct ring_keeper *k, struct cluster *c, const struct wire_ring *ring);
 /* Stores the epoch of a refused ring, for `quoitd recover` on this node. */

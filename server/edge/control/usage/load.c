@@ -8,7 +8,7 @@
 #include "server/edge/control/usage/load.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/value/ring.h"
-#include "server/edge/control/usage/index_shares.h"
+#include "server/edge/control/usage/index_stats.h"
 #include "server/edge/control/usage/traffic.h"
 #include "server/edge/control/usage/usage_tracker.h"
 #include "server/edge/worker/worker_loop.h"
@@ -146,14 +146,14 @@ bool load_disk_hangs(const struct meters *m, uint64_t now_ms)
 
 static void look_at_work(struct load *l, const struct node *n, uint64_t now_ms)
 {
-    struct mark now;
+    struct latency_snapshot now;
 
-    mark_take(n, now_ms, &now);
+    latency_snapshot_take(n, now_ms, &now);
     if (now_ms - l->next.at_ms >= LOAD_WINDOW_MS) {
         l->from = l->next;
         l->next = now;
     }
-    uint64_t ms = now_ms - l->from.at_ms, n_ops = mark_since(&l->from, &now);
+    uint64_t ms = now_ms - l->from.at_ms, n_ops = latency_snapshot_since(&l->from, &now);
     l->now.ops_per_s = ms > 0 ? n_ops * 1000 / ms : 0;
     l->now.p99_us = meter_quantile_us(now.took, 0.99);
     l->now.n_behind = (uint32_t)WORKERS_SUM(n, n_behind);
@@ -266,7 +266,7 @@ static void look_at_anchors(struct load *l)
 
     if (l->uprooted == (lost != NULL))
         return;
-    if (!control_feed_all(u->cluster, &event))
+    if (!cluster_feed_all(u->cluster, &event))
         return; /* no memory: retry in a second */
     l->uprooted = lost != NULL;
     if (lost)
@@ -362,10 +362,10 @@ static void measure(struct load *l, bool ends_second)
     look_at_users(l, u->node);
     l->now.pause_us = pauses_p99_us(&l->pauses, loop_now_ms(u->loop));
     look_at_shares(l);
-    index_shares_gossip(u, &l->now);
+    index_stats_gossip(u, &l->now);
     membership_driver_set_load(&u->cluster->membership, &l->now);
     look_at_skew(l, u);
-    full_nodes_look(&u->full_nodes, u->cluster);
+    peer_health_look(&u->peer_health, u->cluster);
     if (ends_second)
         traffic_tick(u);
     ask_workers(u, ends_second);
@@ -380,13 +380,13 @@ void load_look(struct load *l)
 static void on_load_timer(uv_timer_t *timer)
 {
     measure(timer->data, true);
-    uses_tick(((struct load *)timer->data)->usage);
+    limit_usage_tick(((struct load *)timer->data)->usage);
 }
 
 void load_start(struct load *l, struct usage_tracker *u)
 {
     l->usage = u;
-    mark_take(u->node, loop_now_ms(u->loop), &l->from);
+    latency_snapshot_take(u->node, loop_now_ms(u->loop), &l->from);
     l->next = l->from;
     uv_timer_init(&u->loop->uv, &l->timer);
     l->timer.data = l;

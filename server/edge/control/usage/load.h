@@ -4,7 +4,7 @@
 
 #include "server/core/membership/skew.h"
 #include "server/core/value/disk_watch.h"
-#include "server/edge/control/usage/mark.h"
+#include "server/edge/control/usage/latency_snapshot.h"
 #include "server/edge/control/usage/pauses.h"
 #include "server/edge/process/anchor.h"
 #include "server/edge/worker/meter.h"
@@ -24,9 +24,9 @@ struct usage_tracker;
 struct load {
     struct usage_tracker *usage;
     uv_timer_t timer;
-    struct mark from, next;   /* the window's start, and its start LOAD_WINDOW_MS later */
-    struct store_stats store; /* of the last measurement; all zero before the first */
-    struct disk_watch disk;   /* how full the disk is */
+    struct latency_snapshot from, next; /* the window's start, and its start LOAD_WINDOW_MS later */
+    struct store_stats store;           /* of the last measurement; all zero before the first */
+    struct disk_watch disk;             /* how full the disk is */
     struct pauses pauses;
     struct skew skew;          /* of the whole cluster */
     struct strong_waits waits; /* of all workers together */

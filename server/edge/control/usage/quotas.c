@@ -39,7 +39,7 @@ bool quotas_hears(const struct cluster *c, uint32_t member)
 
     return node == 0 ||
            (node < LIMIT_NODES_MAX && membership_driver_view(&c->membership, node, &view) &&
-            verdict_is_up(view.state) && control_reaches(c, node));
+            verdict_is_up(view.state) && cluster_reaches(c, node));
 }
 
 /* Returns the number of members that are up. */

@@ -16,7 +16,7 @@
 #include "proto/number.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/value/indexes.h"
-#include "server/edge/control/usage/index_shares.h"
+#include "server/edge/control/usage/index_stats.h"
 #include "server/edge/control/usage/slot_loads.h"
 #include "server/edge/control/usage/usage_tracker.h"
 #include "server/edge/worker/tour.h"
@@ -73,8 +73,8 @@ static void answer_indexes(struct usage_tracker *u, const struct tour *t, uint64
     struct arena arena;
 
     u->sizes.feedings = *t->feedings;
-    arena_init(&arena, INDEX_SHARES_ARENA_BYTES);
-    if (id && index_shares_look(u, &arena, &shares, &reply.u.sizes_reply.n_indexes) == 0) {
+    arena_init(&arena, INDEX_STATS_ARENA_BYTES);
+    if (id && index_stats_look(u, &arena, &shares, &reply.u.sizes_reply.n_indexes) == 0) {
         reply.u.sizes_reply.indexes = shares;
         if (t->node != 0)
             control_links_send(&u->cluster->links, t->node, &reply);

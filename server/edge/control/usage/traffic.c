@@ -79,13 +79,13 @@ void traffic_take(struct usage_tracker *u, uint32_t worker, struct blob *sheet)
 
 /* ---- errors and latency -------------------------------------------------------------------- */
 
-/* Returns the number of errors between two marks. */
-static uint64_t between(const struct mark *from, const struct mark *to, uint64_t *ret_p50_us,
-                        uint64_t *ret_p99_us)
+/* Returns the number of errors between two snapshots. */
+static uint64_t between(const struct latency_snapshot *from, const struct latency_snapshot *to,
+                        uint64_t *ret_p50_us, uint64_t *ret_p99_us)
 {
-    struct mark more = *to;
+    struct latency_snapshot more = *to;
 
-    mark_since(from, &more);
+    latency_snapshot_since(from, &more);
     *ret_p50_us = meter_quantile_us(more.took, 0.5);
     *ret_p99_us = meter_quantile_us(more.took, 0.99);
     return more.n_errors;
@@ -94,10 +94,10 @@ static uint64_t between(const struct mark *from, const struct mark *to, uint64_t
 void traffic_tick(struct usage_tracker *u)
 {
     struct traffic *t = &u->traffic;
-    struct mark *now = &t->seconds[0], *before = &t->seconds[1];
+    struct latency_snapshot *now = &t->seconds[0], *before = &t->seconds[1];
 
     memmove(before, now, RECENT_SHEETS * sizeof *now);
-    mark_take(u->node, loop_now_ms(u->loop), now);
+    latency_snapshot_take(u->node, loop_now_ms(u->loop), now);
     if (before->at_ms == 0) { /* the start */
         for (uint32_t i = 1; i <= RECENT_SHEETS; i++)
             t->seconds[i] = *now;
@@ -119,7 +119,7 @@ int traffic_look(struct usage_tracker *u, const struct wire_activity_request *re
                  struct arena *arena, struct wire_activity_result *ret)
 {
     const struct traffic *t = &u->traffic;
-    const struct mark *from = &t->seconds[RECENT_SHEETS], *to = &t->seconds[0];
+    const struct latency_snapshot *from = &t->seconds[RECENT_SHEETS], *to = &t->seconds[0];
     struct wire_node_activity *node = (struct wire_node_activity *)ret->nodes;
 
     if (recent_look(&t->recent, u->cluster->ring, loop_now_ms(u->loop), req, arena, ret) < 0)

@@ -5,7 +5,7 @@
 
 #include "server/core/activity/history.h"
 #include "server/core/activity/recent.h"
-#include "server/edge/control/usage/mark.h"
+#include "server/edge/control/usage/latency_snapshot.h"
 
 struct usage_tracker;
 
@@ -21,8 +21,8 @@ struct traffic_total {
 struct traffic {
     struct recent recent;
     struct history history;
-    struct mark seconds[RECENT_SHEETS + 1]; /* the newest first */
-    struct mark steps[HISTORY_SCALES];      /* before the step under way */
+    struct latency_snapshot seconds[RECENT_SHEETS + 1]; /* the newest first */
+    struct latency_snapshot steps[HISTORY_SCALES];      /* before the step under way */
     struct traffic_total totals[LIMIT_BUCKETS_MAX];
     uint32_t n_totals;
 };

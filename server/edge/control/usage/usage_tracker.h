@@ -4,14 +4,14 @@
 #define QUOIT_EDGE_USAGE_TRACKER_H
 
 #include "server/edge/control/cluster/cluster.h"
-#include "server/edge/control/usage/full_nodes.h"
 #include "server/edge/control/usage/holdings.h"
+#include "server/edge/control/usage/limit_usage.h"
 #include "server/edge/control/usage/load.h"
+#include "server/edge/control/usage/peer_health.h"
 #include "server/edge/control/usage/quotas.h"
 #include "server/edge/control/usage/rate_driver.h"
 #include "server/edge/control/usage/sizes.h"
 #include "server/edge/control/usage/traffic.h"
-#include "server/edge/control/usage/uses.h"
 
 struct usage_tracker {
     struct node *node;
@@ -21,10 +21,10 @@ struct usage_tracker {
     struct load load;
     struct holdings holdings;
     struct quotas quotas;
-    struct uses uses;
+    struct limit_usage limit_usage;
     struct traffic traffic;
     struct rate_driver rates;
-    struct full_nodes full_nodes;
+    struct peer_health peer_health;
 };
 
 #endif

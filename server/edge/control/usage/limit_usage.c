@@ -1,5 +1,5 @@
-/* uses: see uses.h. */
-#include "server/edge/control/usage/uses.h"
+/* limit_usage: see limit_usage.h. */
+#include "server/edge/control/usage/limit_usage.h"
 
 #include "proto/chars.h"
 #include "proto/number.h"
@@ -28,16 +28,16 @@ static struct wire_use take_use(struct gate *gate, uint64_t ms)
                              .n_over_quota = now.n_over_quota};
 }
 
-void uses_tick(struct usage_tracker *u)
+void limit_usage_tick(struct usage_tracker *u)
 {
     const struct gates *g = u->node->gates.gates;
-    uint64_t ms = loop_now_ms(u->loop) - u->uses.told_ms;
+    uint64_t ms = loop_now_ms(u->loop) - u->limit_usage.told_ms;
     struct wire_peer msg = {.type = PEER_USES};
     struct wire_use *list;
 
-    if (ms < USES_TELL_MS)
+    if (ms < LIMIT_USAGE_TELL_MS)
         return;
-    u->uses.told_ms += ms;
+    u->limit_usage.told_ms += ms;
     list = g && u->cluster->serving ? malloc(g->n * sizeof(*list)) : NULL;
     if (!list)
         return;
@@ -48,18 +48,18 @@ void uses_tick(struct usage_tracker *u)
         if (use.rate || use.byte_rate || use.n_over_rate || use.n_over_quota)
             list[msg.u.uses.n_uses++] = use;
     }
-    uses_take(u, 0, &msg.u.uses);
+    limit_usage_take(u, 0, &msg.u.uses);
     control_links_broadcast(&u->cluster->links, &msg);
     free(list);
 }
 
-void uses_take(struct usage_tracker *u, uint32_t node, const struct wire_uses *told)
+void limit_usage_take(struct usage_tracker *u, uint32_t node, const struct wire_uses *told)
 {
-    blob_unref(u->uses.told[node]);
-    u->uses.told[node] = blob_copy(slice_of(told->uses, told->n_uses * sizeof(*told->uses)));
+    blob_unref(u->limit_usage.told[node]);
+    u->limit_usage.told[node] = blob_copy(slice_of(told->uses, told->n_uses * sizeof(*told->uses)));
 }
 
-void uses_deinit(struct uses *u)
+void limit_usage_deinit(struct limit_usage *u)
 {
     for (uint32_t node = 0; node < LIMIT_NODES_MAX; node++)
         blob_unref(u->told[node]);
@@ -67,7 +67,8 @@ void uses_deinit(struct uses *u)
 
 /* ---- showing ------------------------------------------------------------------------------- */
 
-struct wire_limit_use uses_of_quota(const struct usage_tracker *u, const struct wire_limit *limit)
+struct wire_limit_use limit_usage_of_quota(const struct usage_tracker *u,
+                                           const struct wire_limit *limit)
 {
     struct gate *gate = gates_find(u->node->gates.gates, limit->id);
     const char *why = quotas_why(u, limit);
@@ -91,14 +92,14 @@ static int compare_uses(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-struct wire_limit_use uses_of(const struct usage_tracker *u, const struct wire_limit *limit)
+struct wire_limit_use limit_usage_of(const struct usage_tracker *u, const struct wire_limit *limit)
 {
-    struct wire_limit_use sum = uses_of_quota(u, limit);
+    struct wire_limit_use sum = limit_usage_of_quota(u, limit);
     const struct wire_use sought = {.id = limit->id};
 
     for (uint32_t i = 0; i < ring_wire(u->cluster->ring)->n_members; i++) {
         uint32_t node = ring_member_node(u->cluster->ring, i);
-        const struct blob *told = node < LIMIT_NODES_MAX ? u->uses.told[node] : NULL;
+        const struct blob *told = node < LIMIT_NODES_MAX ? u->limit_usage.told[node] : NULL;
         const struct wire_use *use = told ? bsearch(&sought, told->data, told->len / sizeof(*use),
                                                     sizeof(*use), compare_uses)
                                           : NULL;
@@ -113,7 +114,7 @@ struct wire_limit_use uses_of(const struct usage_tracker *u, const struct wire_l
     return sum;
 }
 
-bool uses_note(const struct usage_tracker *u, struct arena *arena, struct wire_problem *ret)
+bool limit_usage_note(const struct usage_tracker *u, struct arena *arena, struct wire_problem *ret)
 {
     const struct wire_ring *ring = ring_wire(u->cluster->ring);
     char text[TROUBLE_TEXT_BYTES], advice[TROUBLE_TEXT_BYTES] = "delete records there, or ";
@@ -121,7 +122,7 @@ bool uses_note(const struct usage_tracker *u, struct arena *arena, struct wire_p
     uint32_t n = 0;
 
     for (size_t i = 0; i < ring->n_limits; i++) {
-        struct wire_limit_use use = uses_of_quota(u, &ring->limits[i]);
+        struct wire_limit_use use = limit_usage_of_quota(u, &ring->limits[i]);
 
         if (!use.is_full || n++ > 0)
             continue;

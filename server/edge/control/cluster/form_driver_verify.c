@@ -1,6 +1,6 @@
-/* form_driver_look: a node whose directory has a ring checks who answers at the listed addresses.
+/* form_driver_verify: a node whose directory has a ring checks who answers at the listed addresses.
  *
- * Each listed peer gets one hello. The first round takes at most FORM_DRIVER_LOOK_MS, and further
+ * Each listed peer gets one hello. The first round takes at most FORM_DRIVER_VERIFY_MS, and further
  * rounds follow while a member is missing. They ask strangers again, because a member may still be
  * started at such an address. This finds members that moved to an address that the ring does not
  * have yet, and a newer ring in which all members that this node knows have been replaced.
@@ -28,7 +28,7 @@ static size_t find_mismatch(const struct form_driver *f)
 /* The answers would end this process, but a member still has time to dial us. */
 static bool waits_for_members(const struct form_driver *f)
 {
-    return loop_now_ms(f->cluster->loop) < f->look_until_ms && find_mismatch(f) < f->n;
+    return loop_now_ms(f->cluster->loop) < f->verify_until_ms && find_mismatch(f) < f->n;
 }
 
 static bool is_done(const struct form_driver *f)
@@ -60,7 +60,7 @@ static void ask_strangers_again(struct form_driver *f)
             listed_move(&f->peers[i], LISTED_WAITING);
 }
 
-void look_end_round(struct form_driver *f)
+void verify_end_round(struct form_driver *f)
 {
     const struct wire_id *ours = &f->cluster->node->disk.cluster_id;
     size_t i = find_mismatch(f);
@@ -78,7 +78,7 @@ void look_end_round(struct form_driver *f)
         log_info(&f->cluster->node->log, "the listed peers have been looked at", "confirmed=%s",
                  f->confirmed ? "yes" : "no");
     f->judged = true;
-    f->look_until_ms = loop_now_ms(f->cluster->loop) + FORM_DRIVER_LOOK_MS;
+    f->verify_until_ms = loop_now_ms(f->cluster->loop) + FORM_DRIVER_VERIFY_MS;
     ask_strangers_again(f);
     if (is_done(f) || !misses_member(f))
         form_driver_stop(f);
@@ -88,7 +88,7 @@ static void looked_at(struct form_driver *f, struct listed_peer *p)
 {
     listed_finish(p);
     if (!f->judged && is_done(f) && !waits_for_members(f))
-        look_end_round(f);
+        verify_end_round(f);
 }
 
 void form_driver_confirm(struct form_driver *f)
@@ -96,10 +96,10 @@ void form_driver_confirm(struct form_driver *f)
     f->confirmed = true;
 }
 
-void look_recv_hello(struct form_driver *f, struct listed_peer *p, const struct wire_hello *hello)
+void verify_recv_hello(struct form_driver *f, struct listed_peer *p, const struct wire_hello *hello)
 {
     struct node *n = f->cluster->node;
-    struct belonging_self self = control_identity(f->cluster);
+    struct belonging_self self = cluster_identity(f->cluster);
     struct belonging_listed *answer = &f->answers[p - f->peers];
     bool ours = wire_id_equal(&hello->cluster_id, &n->disk.cluster_id) &&
                 !belonging_is_foreign(&self, hello);
@@ -117,13 +117,13 @@ void look_recv_hello(struct form_driver *f, struct listed_peer *p, const struct 
     }
     if (belonging_is_outrun(&self, hello)) {
         listed_move(p, LISTED_UP); /* until its ring has come */
-        control_ask_ring(f->cluster, &p->link->conn);
+        cluster_ask_ring(f->cluster, &p->link->conn);
         return;
     }
     looked_at(f, p);
 }
 
-void look_recv_ring(struct form_driver *f, struct listed_peer *p, const struct wire_ring *ring)
+void verify_recv_ring(struct form_driver *f, struct listed_peer *p, const struct wire_ring *ring)
 {
     if (ring)
         (void)ring_keeper_hear(&f->cluster->keeper, f->cluster, ring);
@@ -146,7 +146,7 @@ static bool stores_nothing(const struct cluster *c)
 void form_driver_missed(struct form_driver *f, const struct wire_hello *hello)
 {
     struct cluster *c = f->cluster;
-    struct belonging_self self = control_identity(c);
+    struct belonging_self self = cluster_identity(c);
     struct disk *d = &c->node->disk;
     char why[DISK_WHY_BYTES] = "";
 

@@ -1,7 +1,7 @@
-/* full_nodes: tells the workers which members refuse puts for lack of room. Tombstones are purged
+/* peer_health: tells the workers which members refuse puts for lack of room. Tombstones are purged
  * sooner there (server/core/upkeep/purge.h). And whose clock is off: others drive its rounds. */
-#ifndef QUOIT_EDGE_FULL_NODES_H
-#define QUOIT_EDGE_FULL_NODES_H
+#ifndef QUOIT_EDGE_PEER_HEALTH_H
+#define QUOIT_EDGE_PEER_HEALTH_H
 
 #include <stdint.h>
 
@@ -9,11 +9,11 @@
 
 struct cluster;
 
-struct full_nodes {
+struct peer_health {
     uint8_t told[LIMIT_NODES_MAX]; /* by handle: LOAD_NO_SPACE and LOAD_CLOCK, as last told */
 };
 
 /* Call once a second. Tells the workers of the members that have changed. */
-void full_nodes_look(struct full_nodes *f, struct cluster *c);
+void peer_health_look(struct peer_health *f, struct cluster *c);
 
 #endif

@@ -1,18 +1,18 @@
-/* control_die: ends the process when it cannot go on. See cluster.h.
+/* cluster_die: ends the process when it cannot go on. See cluster.h.
  *
  * Nothing is cleaned up: the store is built to survive a kill. */
 #include "server/edge/control/cluster/cluster.h"
 
 #include <inttypes.h>
 
-void control_die_removed(struct cluster *c, const struct wire_ring *ring)
+void cluster_die_removed(struct cluster *c, const struct wire_ring *ring)
 {
     log_die("this node was removed from cluster %s; the data in %s is not needed any more: "
             "remove it to use this machine again.",
             LOG_ID(&ring->cluster_id), c->node->disk.dir);
 }
 
-void control_die_outdated(struct cluster *c)
+void cluster_die_outdated(struct cluster *c)
 {
     struct disk *d = &c->node->disk;
     char why[DISK_WHY_BYTES] = "";

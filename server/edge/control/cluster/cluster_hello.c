@@ -1,7 +1,7 @@
-/* control_hello: who this node is, and the first messages on a control link. See cluster.h. */
+/* cluster_hello: who this node is, and the first messages on a control link. See cluster.h. */
 #include "server/edge/control/cluster/cluster.h"
 
-void control_send(struct conn *conn, const struct wire_peer *msg)
+void cluster_send(struct conn *conn, const struct wire_peer *msg)
 {
     struct buf *out = conn_out(conn);
 
@@ -9,7 +9,7 @@ void control_send(struct conn *conn, const struct wire_peer *msg)
         conn_sent(conn);
 }
 
-void control_self(const struct cluster *c, struct wire_member *ret)
+void cluster_self(const struct cluster *c, struct wire_member *ret)
 {
     const struct node *n = c->node;
     *ret = (struct wire_member){.id = n->disk.node_id,
@@ -20,7 +20,7 @@ void control_self(const struct cluster *c, struct wire_member *ret)
                                 .weight = n->config.weight};
 }
 
-struct belonging_self control_identity(const struct cluster *c)
+struct belonging_self cluster_identity(const struct cluster *c)
 {
     const struct disk *d = &c->node->disk;
 
@@ -35,10 +35,10 @@ struct belonging_self control_identity(const struct cluster *c)
                                    .certified_cluster = c->node->certified_cluster};
 }
 
-int control_check_proof(const struct cluster *c, const struct conn *conn,
+int cluster_check_proof(const struct cluster *c, const struct conn *conn,
                         const struct wire_peer *msg, char why[TLS_WHY_BYTES])
 {
-    struct belonging_self self = control_identity(c);
+    struct belonging_self self = cluster_identity(c);
     uint32_t node =
         msg ? directory_find(c->node->directory, &msg->u.hello.node_id) : DIRECTORY_NONE;
     const struct control_peer *known = node < LIMIT_NODES_MAX ? c->links.peers[node] : NULL;
@@ -46,7 +46,7 @@ int control_check_proof(const struct cluster *c, const struct conn *conn,
     return link_guard_check(c->node, &self, conn, msg, slice_str(known ? known->name : ""), why);
 }
 
-void control_say_hello(const struct cluster *c, struct conn *conn, uint32_t node,
+void cluster_say_hello(const struct cluster *c, struct conn *conn, uint32_t node,
                        enum wire_peer_type type, int error)
 {
     struct wire_peer msg = {.type = type, .error = error};
@@ -56,13 +56,13 @@ void control_say_hello(const struct cluster *c, struct conn *conn, uint32_t node
     msg.u.hello.link = LINK_CONTROL;
     msg.u.hello.cluster_id = c->node->disk.cluster_id;
     msg.u.hello.candidate = c->node->disk.candidate;
-    control_send(conn, &msg);
+    cluster_send(conn, &msg);
 }
 
-void control_ask_ring(const struct cluster *c, struct conn *conn)
+void cluster_ask_ring(const struct cluster *c, struct conn *conn)
 {
     struct wire_peer ask = {.type = PEER_RING_ASK,
                             .ring_epoch = c->decided ? ring_epoch(c->decided) : 0};
 
-    control_send(conn, &ask);
+    cluster_send(conn, &ask);
 }

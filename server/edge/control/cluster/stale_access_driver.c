@@ -1,6 +1,6 @@
-/* cut_off_driver: see cut_off_driver.h. In a large cluster gossip alone lets two nodes talk only
+/* stale_access_driver: see stale_access_driver.h. In a large cluster gossip alone lets two nodes talk only
  * once in minutes. So each voter announces its epoch to all nodes at intervals. */
-#include "server/edge/control/cluster/cut_off_driver.h"
+#include "server/edge/control/cluster/stale_access_driver.h"
 
 #include "server/edge/control/cluster/cluster.h"
 
@@ -29,7 +29,7 @@ static void tell(struct cluster *c, bool is_cut_off)
               "epoch=%" PRIu64, ring_epoch(c->decided));
 }
 
-void cut_off_driver_look(struct cut_off_driver *d, struct cluster *c)
+void stale_access_driver_look(struct stale_access_driver *d, struct cluster *c)
 {
     const struct wire_ring *ring = ring_wire(c->decided);
     int self = ring_member_of(c->decided, &c->node->disk.node_id);
@@ -38,7 +38,7 @@ void cut_off_driver_look(struct cut_off_driver *d, struct cluster *c)
     bool votes = false;
 
     if (d->rule.limit_ms == 0)
-        *d = (struct cut_off_driver){{c->node->config.cut_off_ms, now_ms}, now_ms};
+        *d = (struct stale_access_driver){{c->node->config.cut_off_ms, now_ms}, now_ms};
     for (size_t i = 0; i < ring->n_voters; i++) {
         voters[i] = last_heard(c, ring->voters[i]);
         if ((int)ring->voters[i] == self) {

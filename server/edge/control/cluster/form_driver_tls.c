@@ -1,4 +1,4 @@
-/* form_driver_proof: checks what listed peers say against their certificates, and against ours.
+/* form_driver_tls: checks what listed peers say against their certificates, and against ours.
  *
  * A refusal does not end the process: files may be mended at either end, and the peer is dialled
  * again. The log has the sentence under the words that this node uses for its present wait.
@@ -9,7 +9,7 @@
 
 #include <stdio.h>
 
-void proof_tell(struct form_driver *f, struct listed_peer *p, const char *why)
+void listed_log_tls(struct form_driver *f, struct listed_peer *p, const char *why)
 {
     struct node *n = f->cluster->node;
     char to[ADDRESS_TEXT_BYTES];
@@ -36,26 +36,26 @@ static void explain_cluster(const struct wire_id *cluster_id, char why[TLS_WHY_B
              text);
 }
 
-bool proof_check_link(struct form_driver *f, struct listed_peer *p, const struct wire_peer *msg)
+bool listed_check_link(struct form_driver *f, struct listed_peer *p, const struct wire_peer *msg)
 {
-    struct belonging_self self = control_identity(f->cluster);
+    struct belonging_self self = cluster_identity(f->cluster);
     char why[TLS_WHY_BYTES];
 
-    if (control_check_proof(f->cluster, &p->link->conn, msg, why) == 0) {
+    if (cluster_check_proof(f->cluster, &p->link->conn, msg, why) == 0) {
         /* Only a peer in plain text can have come this far with another cluster. */
         if (!msg || self.ring || wire_id_is_zero(&msg->u.hello.cluster_id) ||
             belonging_may_enter(&self, &msg->u.hello.cluster_id))
             return true;
         explain_cluster(&msg->u.hello.cluster_id, why);
     }
-    proof_tell(f, p, why);
+    listed_log_tls(f, p, why);
     return false;
 }
 
-bool proof_check_form(struct form_driver *f, const struct conn *conn, const struct wire_id *sender,
-                      const struct wire_form *msg)
+bool listed_check_form(struct form_driver *f, const struct conn *conn, const struct wire_id *sender,
+                       const struct wire_form *msg)
 {
-    struct belonging_self self = control_identity(f->cluster);
+    struct belonging_self self = cluster_identity(f->cluster);
     enum belonging_proof proof = belonging_check_form(&self, conn->other, sender, msg);
     char why[TLS_WHY_BYTES] = "it speaks for another node than that of its certificate and hello";
     char from[ADDRESS_TEXT_BYTES];

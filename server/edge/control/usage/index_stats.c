@@ -1,5 +1,5 @@
-/* index_shares: see index_shares.h. */
-#include "server/edge/control/usage/index_shares.h"
+/* index_stats: see index_stats.h. */
+#include "server/edge/control/usage/index_stats.h"
 
 #include "proto/number.h"
 #include "server/core/report/index_sum.h"
@@ -52,8 +52,8 @@ static struct wire_index_share global_share(const struct usage_tracker *u, uint3
                                      .n_bytes = held->disk_bytes};
 }
 
-int index_shares_look(struct usage_tracker *u, struct arena *arena, struct wire_index_share **ret,
-                      size_t *ret_n)
+int index_stats_look(struct usage_tracker *u, struct arena *arena, struct wire_index_share **ret,
+                     size_t *ret_n)
 {
     const struct wire_ring *ring = u->cluster->serving ? ring_wire(u->cluster->ring) : NULL;
     size_t n = ring ? indexes_count(ring) : 0;
@@ -76,7 +76,7 @@ int index_shares_look(struct usage_tracker *u, struct arena *arena, struct wire_
     return 0;
 }
 
-void index_shares_gossip(struct usage_tracker *u, struct wire_load *ret)
+void index_stats_gossip(struct usage_tracker *u, struct wire_load *ret)
 {
     struct wire_index_share *shares = NULL;
     struct arena arena;
@@ -86,8 +86,8 @@ void index_shares_gossip(struct usage_tracker *u, struct wire_load *ret)
     ret->index_lag_s = ret->lagging_index = 0;
     if (!u->cluster->serving || indexes_count(ring_wire(u->cluster->ring)) == 0)
         return;
-    arena_init(&arena, INDEX_SHARES_ARENA_BYTES);
-    (void)index_shares_look(u, &arena, &shares, &n);
+    arena_init(&arena, INDEX_STATS_ARENA_BYTES);
+    (void)index_stats_look(u, &arena, &shares, &n);
     for (size_t i = 0; i < n; i++) {
         uint32_t lag_s = (uint32_t)min_u64(shares[i].lag_ms / 1000, UINT32_MAX);
         const struct bucket *b = NULL;

@@ -1,10 +1,10 @@
-/* mark: see mark.h. */
-#include "server/edge/control/usage/mark.h"
+/* latency_snapshot: see latency_snapshot.h. */
+#include "server/edge/control/usage/latency_snapshot.h"
 #include "server/edge/worker/worker_loop.h"
 
-void mark_take(const struct node *n, uint64_t now_ms, struct mark *ret)
+void latency_snapshot_take(const struct node *n, uint64_t now_ms, struct latency_snapshot *ret)
 {
-    *ret = (struct mark){.at_ms = now_ms};
+    *ret = (struct latency_snapshot){.at_ms = now_ms};
     for (uint32_t verb = 0; verb < METER_VERBS; verb++) {
         if (!op_touches_records((enum wire_op)verb))
             continue;
@@ -16,7 +16,7 @@ void mark_take(const struct node *n, uint64_t now_ms, struct mark *ret)
     }
 }
 
-uint64_t mark_since(const struct mark *from, struct mark *to)
+uint64_t latency_snapshot_since(const struct latency_snapshot *from, struct latency_snapshot *to)
 {
     uint64_t n = 0;
 

@@ -1,13 +1,13 @@
-/* lineage_driver: see lineage_driver.h.
+/* disk_rollback_driver: see disk_rollback_driver.h.
  *
  * Only control changes the lineage, under the directory's lock. So control reads it without. */
-#include "server/edge/control/cluster/lineage_driver.h"
+#include "server/edge/control/cluster/disk_rollback_driver.h"
 
 #include "proto/err.h"
 #include "server/edge/control/cluster/cluster.h"
 
 /* form_driver.c and ring_keeper.c have the cookies 1 to 4 on the same queue. */
-#define LINEAGE_DRIVER_COOKIE 5u
+#define DISK_ROLLBACK_DRIVER_COOKIE 5u
 
 static const struct lineage *lineage_of(const struct cluster *c)
 {
@@ -21,11 +21,12 @@ static void write_fact(struct cluster *c)
     struct directory *d = c->node->directory;
     struct store *s = c->node->store;
     uint8_t fact[LINEAGE_FACT_BYTES];
-    struct store_op op = {
-        .type = STORE_OP_META, .cookie = LINEAGE_DRIVER_COOKIE, .name = slice_str(LINEAGE_FACT)};
+    struct store_op op = {.type = STORE_OP_META,
+                          .cookie = DISK_ROLLBACK_DRIVER_COOKIE,
+                          .name = slice_str(LINEAGE_FACT)};
     uint64_t lsn;
 
-    if (!c->lineage.is_running)
+    if (!c->disk_rollback.is_running)
         return;
     op.value = slice_of(fact, lineage_write(directory_lock_lineage(d), s->ops->durable(s), fact));
     directory_unlock(d);
@@ -49,11 +50,11 @@ static void tell(struct cluster *c, const struct wire_id *witness)
         control_links_send_to(&c->links, witness, &msg);
 }
 
-void lineage_driver_synced(struct cluster *c, const struct store_done *done)
+void disk_rollback_driver_synced(struct cluster *c, const struct store_done *done)
 {
     struct directory *d = c->node->directory;
 
-    if (done->cookie != LINEAGE_DRIVER_COOKIE)
+    if (done->cookie != DISK_ROLLBACK_DRIVER_COOKIE)
         return;
     bool is_news = lineage_written(directory_lock_lineage(d), done->error);
 
@@ -62,14 +63,14 @@ void lineage_driver_synced(struct cluster *c, const struct store_done *done)
         tell(c, &lineage_of(c)->witnesses[i]);
 }
 
-void lineage_driver_link_up(struct cluster *c, const struct control_peer *p)
+void disk_rollback_driver_link_up(struct cluster *c, const struct control_peer *p)
 {
     if (lineage_is_witness(lineage_of(c), &p->id))
         tell(c, &p->id);
 }
 
-void lineage_driver_recv(struct cluster *c, const struct control_peer *from,
-                         const struct wire_position *at)
+void disk_rollback_driver_recv(struct cluster *c, const struct control_peer *from,
+                               const struct wire_position *at)
 {
     struct directory *d = c->node->directory;
     bool is_urgent = lineage_hear(directory_lock_lineage(d), &from->id, at);
@@ -81,12 +82,12 @@ void lineage_driver_recv(struct cluster *c, const struct control_peer *from,
 
 /* ---- hellos -------------------------------------------------------------------------------- */
 
-bool lineage_driver_is_copy(struct cluster *c, const struct wire_hello *hello)
+bool disk_rollback_driver_is_copy(struct cluster *c, const struct wire_hello *hello)
 {
     enum lineage_verdict verdict = lineage_check(lineage_of(c), hello);
 
     if (verdict == LINEAGE_WE_ARE_COPY)
-        control_die_outdated(c);
+        cluster_die_outdated(c);
     if (verdict == LINEAGE_TOLERATED && hello->link == LINK_CONTROL)
         log_warn(&c->node->log,
                  "the data directory of that node, or of this one, has gone back to an earlier "
@@ -102,11 +103,11 @@ static void unlock_and_go_on(struct cluster *c, bool was_asking)
     if (!was_asking || lineage_is_asking(lineage_of(c)))
         return;
     for (uint32_t i = 0; i < ring_wire(c->ring)->n_members; i++)
-        control_nudge(c, ring_member_node(c->ring, i));
+        cluster_nudge(c, ring_member_node(c->ring, i));
     write_fact(c);
 }
 
-void lineage_driver_dialled(struct cluster *c, const struct control_peer *p)
+void disk_rollback_driver_dialled(struct cluster *c, const struct control_peer *p)
 {
     bool was_asking = lineage_is_asking(lineage_of(c));
 
@@ -114,7 +115,7 @@ void lineage_driver_dialled(struct cluster *c, const struct control_peer *p)
     unlock_and_go_on(c, was_asking);
 }
 
-void lineage_driver_ask(struct cluster *c)
+void disk_rollback_driver_ask(struct cluster *c)
 {
     const struct lineage *l = lineage_of(c);
 
@@ -125,7 +126,7 @@ void lineage_driver_ask(struct cluster *c)
 
 /* ---- life ---------------------------------------------------------------------------------- */
 
-static void on_lineage_timer(uv_timer_t *timer)
+static void on_disk_rollback_timer(uv_timer_t *timer)
 {
     struct cluster *c = timer->data;
     bool was_asking = lineage_is_asking(lineage_of(c));
@@ -135,7 +136,7 @@ static void on_lineage_timer(uv_timer_t *timer)
     write_fact(c);
 }
 
-void lineage_driver_set_ring(struct lineage_driver *d, struct cluster *c)
+void disk_rollback_driver_set_ring(struct disk_rollback_driver *d, struct cluster *c)
 {
     bool was_asking = lineage_is_asking(lineage_of(c));
 
@@ -147,10 +148,10 @@ void lineage_driver_set_ring(struct lineage_driver *d, struct cluster *c)
     d->is_running = true;
     uv_timer_init(&c->loop->uv, &d->timer);
     d->timer.data = c;
-    uv_timer_start(&d->timer, on_lineage_timer, LINEAGE_TICK_MS, LINEAGE_TICK_MS);
+    uv_timer_start(&d->timer, on_disk_rollback_timer, LINEAGE_TICK_MS, LINEAGE_TICK_MS);
 }
 
-int lineage_driver_load(struct cluster *c)
+int disk_rollback_driver_load(struct cluster *c)
 {
     struct node *n = c->node;
     struct buf fact;
@@ -165,7 +166,7 @@ int lineage_driver_load(struct cluster *c)
     return rc == -ERR_NO_MEMORY ? rc : 0;
 }
 
-void lineage_driver_close(struct lineage_driver *d, struct cluster *c)
+void disk_rollback_driver_close(struct disk_rollback_driver *d, struct cluster *c)
 {
     write_fact(c);
     if (d->is_running)

@@ -1,5 +1,5 @@
-/* full_nodes: see full_nodes.h. Members say by gossip whether they have room. */
-#include "server/edge/control/usage/full_nodes.h"
+/* peer_health: see peer_health.h. Members say by gossip whether they have room. */
+#include "server/edge/control/usage/peer_health.h"
 #include "server/edge/control/cluster/cluster.h"
 
 static uint8_t flags_of(const struct cluster *c, uint32_t node)
@@ -11,7 +11,7 @@ static uint8_t flags_of(const struct cluster *c, uint32_t node)
     return view.load.flags & (LOAD_NO_SPACE | LOAD_CLOCK);
 }
 
-void full_nodes_look(struct full_nodes *f, struct cluster *c)
+void peer_health_look(struct peer_health *f, struct cluster *c)
 {
     for (uint32_t i = 0; c->ring && i < ring_wire(c->ring)->n_members; i++) {
         struct event event = {.type = EVENT_NODE_FULL};
@@ -23,7 +23,7 @@ void full_nodes_look(struct full_nodes *f, struct cluster *c)
         event.u.node_full.node = node;
         event.u.node_full.full = flags & LOAD_NO_SPACE;
         event.u.node_full.clock_off = flags & LOAD_CLOCK;
-        if (control_feed_all(c, &event)) /* else retry in a second */
+        if (cluster_feed_all(c, &event)) /* else retry in a second */
             f->told[node] = flags;
     }
 }

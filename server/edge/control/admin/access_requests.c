@@ -1,4 +1,4 @@
-/* access_orders: carries out orders about users, roles, keys and join tokens.
+/* access_requests: carries out orders about users, roles, keys and join tokens.
  *
  *     a change, a join --> WAITING --> ORDERED --> DONE --> answered once its ring is served here
  *                             ^           |         ^
@@ -11,7 +11,7 @@
  * that is being written here, which may hold a change that another node has just answered. A client
  * that knows a still newer ring gets NOT_YET, so that no list lacks the client's own change.
  */
-#include "server/edge/control/admin/access_orders.h"
+#include "server/edge/control/admin/access_requests.h"
 
 #include "proto/level.h"
 #include "proto/tls/secret.h"
@@ -29,8 +29,8 @@ enum held_phase {
     HELD_DONE
 };
 
-struct access_held {
-    struct access_held *next;
+struct access_pending {
+    struct access_pending *next;
     enum held_phase phase;
     uint64_t id, until_ms;
     struct letter *letter;
@@ -42,12 +42,12 @@ struct access_held {
     char why[ACCESS_WHY_BYTES];
 };
 
-static bool is_list(const struct access_held *h)
+static bool is_list(const struct access_pending *h)
 {
     return !h->order.is_join && access_order_lists(h->order.request.order);
 }
 
-static void held_free(struct access_held *h)
+static void held_free(struct access_pending *h)
 {
     arena_deinit(&h->arena);
     secret_wipe(&h->order, sizeof(h->order));
@@ -56,7 +56,7 @@ static void held_free(struct access_held *h)
 
 /* ---- answers ------------------------------------------------------------------------------- */
 
-static void answer_list(struct cluster *c, struct access_held *h)
+static void answer_list(struct cluster *c, struct access_pending *h)
 {
     struct wire_access list;
     struct wire_response res = {.type = RESULT_ACCESS,
@@ -72,7 +72,7 @@ static void answer_list(struct cluster *c, struct access_held *h)
 }
 
 /* The parcel is given only if the served ring says that this machine has used the token. */
-static void answer_join(struct cluster *c, struct access_held *h)
+static void answer_join(struct cluster *c, struct access_pending *h)
 {
     const struct wire_join_token *use = &h->order.request.token, *token;
     struct wire_response res = {.type = RESULT_JOIN};
@@ -88,7 +88,7 @@ static void answer_join(struct cluster *c, struct access_held *h)
     question_answer(c, h->letter, &res);
 }
 
-static void answer(struct cluster *c, struct access_held *h)
+static void answer(struct cluster *c, struct access_pending *h)
 {
     uint64_t epoch = h->epoch > ring_epoch(c->decided) ? h->epoch : ring_epoch(c->decided);
     struct wire_response res = {.type = RESULT_ACCESS, .u.access.epoch = epoch};
@@ -109,7 +109,7 @@ static void answer(struct cluster *c, struct access_held *h)
 
 /* ---- orders -------------------------------------------------------------------------------- */
 
-static void finish(struct access_held *h, int error, const char *why, uint64_t epoch)
+static void finish(struct access_pending *h, int error, const char *why, uint64_t epoch)
 {
     h->phase = HELD_DONE;
     h->error = error;
@@ -117,7 +117,7 @@ static void finish(struct access_held *h, int error, const char *why, uint64_t e
     snprintf(h->why, sizeof(h->why), "%s", why ? why : "");
 }
 
-static int read_order(struct access_held *h)
+static int read_order(struct access_pending *h)
 {
     struct access_order *o = &h->order;
     struct wire_request req;
@@ -140,7 +140,7 @@ static int read_order(struct access_held *h)
     return rc < 0 ? rc : secret_random(o->cursor_key, ACCESS_SECRET_BYTES);
 }
 
-static void finish_list(struct cluster *c, struct access_held *h)
+static void finish_list(struct cluster *c, struct access_pending *h)
 {
     uint64_t coming = c->keeper.next.epoch ? c->keeper.next.epoch : c->keeper.now.epoch;
     bool is_behind = h->client_epoch > coming && h->client_epoch > ring_epoch(c->decided);
@@ -148,11 +148,11 @@ static void finish_list(struct cluster *c, struct access_held *h)
     finish(h, is_behind ? -ERR_NOT_YET : 0, NULL, coming);
 }
 
-void access_orders_take(struct access_orders *a, struct admin *admin, struct letter *letter,
-                        uint64_t until_ms)
+void access_requests_take(struct access_requests *a, struct admin *admin, struct letter *letter,
+                          uint64_t until_ms)
 {
-    struct access_held *h = admin->cluster->serving ? calloc(1, sizeof(*h)) : NULL,
-                       **end = &a->first;
+    struct access_pending *h = admin->cluster->serving ? calloc(1, sizeof(*h)) : NULL,
+                          **end = &a->first;
     int rc;
 
     if (!h) {
@@ -174,12 +174,12 @@ void access_orders_take(struct access_orders *a, struct admin *admin, struct let
     *end = h;
 }
 
-void access_orders_done(struct access_orders *a, struct cluster *c,
-                        const struct rebalancer_effect *done)
+void access_requests_done(struct access_requests *a, struct cluster *c,
+                          const struct rebalancer_effect *done)
 {
     bool is_busy = done->error == -ERR_OVERLOADED;
 
-    for (struct access_held *h = a->first; h; h = h->next) {
+    for (struct access_pending *h = a->first; h; h = h->next) {
         if (h->id == done->id && is_busy)
             h->phase = HELD_WAITING;
         else if (h->id == done->id)
@@ -189,9 +189,9 @@ void access_orders_done(struct access_orders *a, struct cluster *c,
         loop_wake(c->loop);
 }
 
-static void order_next(struct access_orders *a, struct admin *admin)
+static void order_next(struct access_requests *a, struct admin *admin)
 {
-    struct access_held *h = a->first;
+    struct access_pending *h = a->first;
     struct rebalancer_event event = {.u.order.order = ORDER_ACCESS};
     int rc;
 
@@ -208,17 +208,17 @@ static void order_next(struct access_orders *a, struct admin *admin)
         finish(h, rc, NULL, 0);
 }
 
-void access_orders_go_on(struct access_orders *a, struct admin *admin)
+void access_requests_go_on(struct access_requests *a, struct admin *admin)
 {
     uint64_t now_ms = loop_now_ms(admin->loop);
-    struct access_held **at = &a->first;
+    struct access_pending **at = &a->first;
 
-    for (struct access_held *h = a->first; h; h = h->next)
+    for (struct access_pending *h = a->first; h; h = h->next)
         if (h->phase == HELD_WAITING && now_ms >= h->until_ms)
             finish(h, -ERR_OVERLOADED, "other changes were under way; nothing was changed", 0);
     order_next(a, admin);
     while (*at) {
-        struct access_held *h = *at;
+        struct access_pending *h = *at;
 
         if (h->phase != HELD_DONE ||
             (h->epoch > ring_epoch(admin->cluster->decided) && now_ms < h->until_ms)) {
@@ -231,10 +231,10 @@ void access_orders_go_on(struct access_orders *a, struct admin *admin)
     }
 }
 
-void access_orders_deinit(struct access_orders *a, struct cluster *c)
+void access_requests_deinit(struct access_requests *a, struct cluster *c)
 {
     while (a->first) {
-        struct access_held *h = a->first;
+        struct access_pending *h = a->first;
 
         a->first = h->next;
         change_audit_unanswered(c, h->letter);

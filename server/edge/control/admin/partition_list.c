@@ -1,5 +1,5 @@
-/* maps: see maps.h. */
-#include "server/edge/control/admin/maps.h"
+/* partition_list: see partition_list.h. */
+#include "server/edge/control/admin/partition_list.h"
 
 #include "server/core/access/rights.h"
 #include "server/core/placement/cuts.h"
@@ -64,7 +64,8 @@ static bool is_asked_for(const struct wire_map_request *request, uint32_t bucket
     return bucket_is_own(bucket) && (request->bucket == 0 || request->bucket == bucket);
 }
 
-bool maps_need_sizes(struct cluster *c, const struct letter *letter, const struct wire_request *req)
+bool partition_list_needs_sizes(struct cluster *c, const struct letter *letter,
+                                const struct wire_request *req)
 {
     const struct wire_ring *ring = ring_wire(c->decided);
     struct work w = {.ring = ring};
@@ -95,8 +96,8 @@ static struct wire_interval interval_at(const struct wire_ring *ring, size_t ind
                                   .waits = row && row->waits_for};
 }
 
-struct wire_interval maps_interval(const struct wire_ring *ring, size_t index,
-                                   const struct sizes *sizes)
+struct wire_interval partition_list_interval(const struct wire_ring *ring, size_t index,
+                                             const struct sizes *sizes)
 {
     struct wire_interval v = interval_at(ring, index);
     const struct wire_size *size = sizes_of(sizes, ring, v.partition);
@@ -143,7 +144,8 @@ static int add_cut(struct work *w, struct cut cut, const struct sizes *sizes)
     for (size_t i = first; i < end && w->n < w->n_max; i++) {
         struct wire_interval *v = &w->intervals[w->n++];
 
-        *v = w->request->details ? maps_interval(w->ring, i, sizes) : interval_at(w->ring, i);
+        *v = w->request->details ? partition_list_interval(w->ring, i, sizes)
+                                 : interval_at(w->ring, i);
         if (i == first)
             v->low = cut.low;
         if (i + 1 == end)
@@ -240,15 +242,15 @@ static int make(struct work *w, const struct ring *ring, struct wire_map_result 
     return rc;
 }
 
-void maps_answer(struct cluster *c, struct letter *letter, const struct wire_request *req,
-                 const struct sizes *sizes)
+void partition_list_answer(struct cluster *c, struct letter *letter, const struct wire_request *req,
+                           const struct sizes *sizes)
 {
     struct work w = {.ring = ring_wire(c->decided), .request = &req->u.map, .sizes = sizes};
     struct wire_map_result map;
     struct wire_response res = {.type = RESULT_MAP, .u.map = &map};
     int rc = req->ring_epoch > w.ring->epoch ? -ERR_NOT_YET : -ERR_UNKNOWN_BUCKET;
 
-    arena_init(&w.arena, MAPS_ARENA_BYTES);
+    arena_init(&w.arena, PARTITION_LIST_ARENA_BYTES);
     find_user(&w, c, letter);
     if (req->u.map.bucket == 0 || ring_has_bucket(c->decided, req->u.map.bucket))
         rc = make(&w, c->decided, &map);

@@ -1,8 +1,8 @@
-/* control_workers: what control posts to the workers, and reads of them. See cluster.h. */
+/* cluster_workers: what control posts to the workers, and reads of them. See cluster.h. */
 #include "server/edge/control/cluster/cluster.h"
 #include "server/edge/worker/worker_loop.h"
 
-bool control_feed(struct cluster *c, uint32_t worker, const struct event *event, struct blob *owner)
+bool cluster_feed(struct cluster *c, uint32_t worker, const struct event *event, struct blob *owner)
 {
     struct letter *letter = letter_new(LETTER_EVENT, c->loop->index);
 
@@ -16,15 +16,15 @@ bool control_feed(struct cluster *c, uint32_t worker, const struct event *event,
     return true;
 }
 
-bool control_feed_all(struct cluster *c, const struct event *event)
+bool cluster_feed_all(struct cluster *c, const struct event *event)
 {
     for (uint32_t i = 0; i < c->node->n_workers; i++)
-        if (!control_feed(c, i, event, NULL))
+        if (!cluster_feed(c, i, event, NULL))
             return false;
     return true;
 }
 
-void control_nudge(struct cluster *c, uint32_t node)
+void cluster_nudge(struct cluster *c, uint32_t node)
 {
     for (uint32_t i = 0; i < c->node->n_workers; i++) {
         struct letter *letter = letter_new(LETTER_DIAL, c->loop->index);
@@ -36,7 +36,7 @@ void control_nudge(struct cluster *c, uint32_t node)
 }
 
 /* One worker without a link is enough: every worker has requests for that node. */
-bool control_reaches(const struct cluster *c, uint32_t node)
+bool cluster_reaches(const struct cluster *c, uint32_t node)
 {
     uint64_t now_ms = loop_now_ms(c->loop);
 

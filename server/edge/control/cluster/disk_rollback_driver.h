@@ -1,0 +1,36 @@
+/* disk_rollback_driver: writes this node's position, tells it to the witnesses, and keeps the positions
+ * of others (server/core/membership/lineage.h). Control thread. The lineage itself lies in the
+ * directory, because workers exchange hellos too. */
+#ifndef QUOIT_EDGE_DISK_ROLLBACK_DRIVER_H
+#define QUOIT_EDGE_DISK_ROLLBACK_DRIVER_H
+
+#include "server/edge/control/cluster/control_links.h"
+#include "storage/store.h"
+
+struct disk_rollback_driver {
+    uv_timer_t timer;
+    bool is_running;
+};
+
+/* Reads the lineage from the store. Call before any thread exchanges a hello. 0 or negative. */
+int disk_rollback_driver_load(struct cluster *c);
+/* Call with each ring, before the workers get it. */
+void disk_rollback_driver_set_ring(struct disk_rollback_driver *d, struct cluster *c);
+/* Dials the witnesses that this start waits for. Call when the links know the ring. */
+void disk_rollback_driver_ask(struct cluster *c);
+
+/* Checks the hello of a member or a candidate. True: the sender runs on an old copy. Ends the
+ * process if this node does. */
+bool disk_rollback_driver_is_copy(struct cluster *c, const struct wire_hello *hello);
+/* Our own dial has ended: the node has accepted our hello, or was not reached. */
+void disk_rollback_driver_dialled(struct cluster *c, const struct control_peer *p);
+void disk_rollback_driver_link_up(struct cluster *c, const struct control_peer *p);
+void disk_rollback_driver_recv(struct cluster *c, const struct control_peer *from,
+                               const struct wire_position *at);
+/* Takes every outcome of control's queue, and ignores those of others. */
+void disk_rollback_driver_synced(struct cluster *c, const struct store_done *done);
+
+/* Hands the store what is not written yet. Call before the loop's handles are closed. */
+void disk_rollback_driver_close(struct disk_rollback_driver *d, struct cluster *c);
+
+#endif

@@ -1,0 +1,20 @@
+/* index_stats: how far this node is with each index. Control thread. Nothing here waits: the store
+ * knows the local indexes, and a tour (sizes.c) has brought what the workers feed.
+ */
+#ifndef QUOIT_EDGE_INDEX_STATS_H
+#define QUOIT_EDGE_INDEX_STATS_H
+
+#include "proto/wire.h"
+
+struct usage_tracker;
+
+/* Room for the shares of the most indexes, and for the holdings of the most buckets. */
+#define INDEX_STATS_ARENA_BYTES (1u << 20)
+
+/* One share for each index of c->ring, in its order. 0 or -ERR_NO_MEMORY. */
+int index_stats_look(struct usage_tracker *u, struct arena *arena, struct wire_index_share **ret,
+                     size_t *ret_n);
+/* Sets what a load says of indexes. */
+void index_stats_gossip(struct usage_tracker *u, struct wire_load *ret);
+
+#endif

@@ -1,0 +1,34 @@
+/* limit_usage: what the tenants make of their limits in the whole cluster, to be shown. Control thread.
+ *
+ * While the ring has limits, each node tells all members its own rates and refusals every other
+ * second. So a list of limits, the page and the status are answered without asking anybody.
+ */
+#ifndef QUOIT_EDGE_LIMIT_USAGE_H
+#define QUOIT_EDGE_LIMIT_USAGE_H
+
+#include "proto/wire.h"
+
+struct usage_tracker;
+
+/* Least time between two messages: a bit less than two ticks. Rates are means over it. */
+#define LIMIT_USAGE_TELL_MS 1500u
+
+/* All zero at first. */
+struct limit_usage {
+    struct blob *told[LIMIT_NODES_MAX]; /* by handle: struct wire_use each, ascending; or NULL */
+    uint64_t told_ms;
+};
+
+/* Call every second. */
+void limit_usage_tick(struct usage_tracker *u);
+void limit_usage_take(struct usage_tracker *u, uint32_t node, const struct wire_uses *told);
+void limit_usage_deinit(struct limit_usage *u);
+
+/* Of a limit of c->ring: only what its quota has, which is cheap; and all. */
+struct wire_limit_use limit_usage_of_quota(const struct usage_tracker *u,
+                                           const struct wire_limit *limit);
+struct wire_limit_use limit_usage_of(const struct usage_tracker *u, const struct wire_limit *limit);
+/* The note for the status. False: no quota is full, or there is no memory. */
+bool limit_usage_note(const struct usage_tracker *u, struct arena *arena, struct wire_problem *ret);
+
+#endif
