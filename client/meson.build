@@ -20,8 +20,10 @@ foreach macro : ['QUOIT_VERSION "@0@"'.format(meson.project_version()),
 endforeach
 
 libquoit_sources = files(
-  'select/condition.c', 'select/findings.c', 'select/items.c', 'select/join.c', 'select/key_set.c',
-  'select/lacks.c', 'select/lexer.c', 'select/operands.c', 'select/prepare.c', 'select/report.c',
+  'select/condition.c', 'select/diagnostics.c', 'select/columns.c', 'select/join.c',
+  'select/key_set.c',
+  'select/unsupported.c', 'select/lexer.c', 'select/operands.c', 'select/prepare.c',
+  'select/explain_progress.c',
   'select/rows.c', 'select/select.c', 'select/select_plan.c', 'select/statement.c',
   'library/partitions.c', 'library/explain.c', 'library/maps.c', 'library/pieces.c',
   'library/admin.c', 'library/blocking.c', 'library/client.c', 'library/client_uv.c',

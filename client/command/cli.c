@@ -11,9 +11,9 @@
 
 #include "client/command/condition.h"
 #include "client/command/login.h"
-#include "client/command/text/life.h"
-#include "client/command/text/quoted.h"
+#include "client/command/text/shell_quote.h"
 #include "client/command/text/text.h"
+#include "client/command/text/ttl.h"
 #include "proto/bucket.h"
 #include "proto/limits.h"
 
@@ -90,7 +90,7 @@ static int set_level(struct cli *cli)
 
 static int set_life(struct cli *cli, const char *text)
 {
-    const char *why = life_parse(text, &cli->life);
+    const char *why = ttl_parse(text, &cli->life);
 
     return why ? report_usage(cli, "--ttl %s: %s", text, why) : CLI_OK;
 }
@@ -435,7 +435,7 @@ int cli_value(const struct cli *cli, const char *arg, bool literal, struct buf *
     fd = open(arg + 1, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
         report_at(cli, "%s: %s. A value that starts with @ itself: --value %s", arg + 1,
-                  strerror(errno), quoted_word(arg).s);
+                  strerror(errno), shell_quote_word(arg).s);
         return CLI_ERROR;
     }
     r = read_all(cli, fd, arg + 1, out);

@@ -47,10 +47,10 @@ verbs = {
   'admin_user': 'users/cmd_user.c',
   'admin_role': 'users/cmd_role.c',
   'whoami': 'users/cmd_whoami.c',
-  'cert_init': 'cert/cmd_make.c',
-  'cert_authority': 'cert/cmd_make.c',
-  'cert_node': 'cert/cmd_make.c',
-  'cert_user': 'cert/cmd_make.c',
+  'cert_init': 'cert/cmd_create.c',
+  'cert_authority': 'cert/cmd_create.c',
+  'cert_node': 'cert/cmd_create.c',
+  'cert_user': 'cert/cmd_create.c',
   'cert_token': 'cert/cmd_token.c',
   'cert_revoke': 'cert/cmd_revoke.c',
   'cert_crl': 'cert/cmd_crl.c',
@@ -59,26 +59,30 @@ verbs = {
 
 # All of the command that is neither a verb's file nor in one of the libraries below.
 quoit_sources = files(
-  'admin/activity.c', 'admin/record.c',
-  'admin/change.c', 'admin/endpoints.c', 'admin/job.c', 'admin/layout.c', 'admin/plan_view.c',
+  'admin/activity.c', 'admin/request_recorder.c',
+  'admin/change.c', 'admin/endpoint_check.c', 'admin/job.c', 'admin/partition_options.c',
+  'admin/plan_view.c',
   'admin/balance_view.c',
-  'admin/member_view.c', 'admin/policy.c',
-  'backup/inspect.c', 'backup/packer.c', 'backup/pass.c', 'backup/share.c', 'backup/stage.c',
-  'backup/scope.c',
-  'ask.c', 'bench/bench_run.c', 'bench/bench_sum.c', 'help.c', 'lock/family.c',
-  'lock/keeper.c', 'many/cmd_many.c', 'quoit.c', 'range/cmd_del_range.c',
-  'range/ending.c', 'range/explain.c', 'range/meter.c', 'range/rows.c', 'range/selection.c',
-  'range/stream.c', 'users/order.c', 'verbs.c',
-  'query/grid.c', 'query/printer.c', 'query/sql_text.c',
-  'simulate/intake.c', 'simulate/view.c',
+  'admin/member_view.c', 'admin/bucket_policy.c',
+  'backup/inspect.c', 'backup/compressor.c', 'backup/dump.c', 'backup/bucket_backup.c',
+  'backup/staging.c',
+  'backup/backup_args.c',
+  'confirm.c', 'bench/bench_run.c', 'bench/bench_sum.c', 'help.c', 'lock/process_tree.c',
+  'lock/supervisor.c', 'many/cmd_many.c', 'quoit.c', 'range/cmd_del_range.c',
+  'range/scan_summary.c', 'range/explain.c', 'range/scan_progress.c', 'range/rows.c',
+  'range/selection.c',
+  'range/stream.c', 'users/access_cmd.c', 'verbs.c',
+  'query/result_table.c', 'query/printer.c', 'query/sql_text.c',
+  'simulate/workload_reader.c', 'simulate/view.c',
   'watch/event_line.c', 'watch/state_file.c',
-  'copy/cmd_copy.c', 'copy/compare.c', 'copy/copy.c', 'copy/follow.c', 'copy/handover.c',
-  'copy/rival.c', 'copy/target.c',
-  'copy/indexes.c', 'copy/mend.c', 'index/build.c', 'index/view.c', 'restore/indexes.c',
+  'copy/cmd_copy.c', 'copy/compare.c', 'copy/copy.c', 'copy/follow_feed.c', 'copy/cutover.c',
+  'copy/concurrent_copy.c', 'copy/target.c',
+  'copy/indexes.c', 'copy/key_sync.c', 'index/build.c', 'index/view.c', 'restore/indexes.c',
   'limit/view.c', 'restore/limits.c',
-  'restore/fill.c', 'restore/needs.c', 'restore/outcome.c', 'restore/people.c',
+  'restore/load.c', 'restore/preflight.c', 'restore/outcome.c', 'restore/users.c',
   'keys/spread.c',
-  'keys/update_parse.c', 'txn/script.c', 'txn/script_file.c', 'txn/txn_verbs.c', 'txn/txn_view.c')
+  'keys/update_parse.c', 'txn/script.c', 'txn/script_file.c', 'txn/txn_subcommands.c',
+  'txn/txn_view.c')
 
 verb_names = []
 foreach name, file : verbs
@@ -92,11 +96,11 @@ configure_file(output: 'verb_list.h', configuration: {
 math_dep = cc.find_library('m')
 cli_lib = static_library('quoitcli', [
     'admin/job_view.c', 'bench/bench_assert.c', 'bench/bench_keys.c', 'cli.c',
-    'condition.c', 'histogram.c', 'intervals.c',
+    'condition.c', 'histogram.c', 'partition_view.c',
     'keys/kv_view.c', 'login.c', 'opt.c', 'password.c',
-    'progress.c', 'report.c', 'screen.c', 'text/life.c', 'text/lines.c', 'text/magic.c',
-    'admin/activity_view.c', 'text/bounds.c', 'text/sampled.c', 'text/typed.c',
-    'text/quoted.c', 'text/typography.c', 'tenants.c'],
+    'progress.c', 'report.c', 'screen.c', 'text/ttl.c', 'text/lines.c', 'text/file_magic.c',
+    'admin/activity_view.c', 'text/bounds.c', 'text/request_sample.c', 'text/type_inference.c',
+    'text/shell_quote.c', 'text/smart_quotes.c', 'tenant_args.c'],
   dependencies: [json_dep, tls_dep, math_dep], include_directories: root_inc)
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: [json_dep, tls_dep, math_dep],
   include_directories: root_inc)
@@ -106,12 +110,12 @@ zlib_dep = dependency('zlib')
 hiredis_dep = dependency('hiredis') # only the command links it
 import_lib = static_library('quoitimport', [
     'import/columns.c', 'import/csv.c', 'import/format.c', 'import/json_record.c',
-    'import/inlet.c', 'import/json_text.c', 'import/look.c', 'import/mistakes.c',
-    'import/reader.c', 'import/redis_info.c', 'import/redis_keys.c', 'import/redis_link.c',
+    'import/input_file.c', 'import/json_text.c', 'import/precheck.c', 'import/rejects.c',
+    'import/reader.c', 'import/redis_info.c', 'import/redis_keys.c', 'import/redis_connection.c',
     'import/redis_socket.c',
-    'import/remarks.c', 'import/repeats.c', 'import/sender.c', 'import/source.c',
-    'import/summary.c', 'import/unpack.c', 'import/whole.c',
-    'import/advice.c', 'import/date.c', 'import/numeral.c', 'import/types.c',
+    'import/warnings.c', 'import/duplicates.c', 'import/sender.c', 'import/source.c',
+    'import/summary.c', 'import/decompress.c', 'import/text_file.c',
+    'import/type_hints.c', 'import/date.c', 'import/number_format.c', 'import/types.c',
     'import/types_view.c'],
   dependencies: [cli_dep, zlib_dep, zstd_dep, hiredis_dep], include_directories: root_inc)
 import_dep = declare_dependency(link_with: import_lib, dependencies: [cli_dep, zlib_dep, zstd_dep],
@@ -119,48 +123,50 @@ import_dep = declare_dependency(link_with: import_lib, dependencies: [cli_dep, z
 
 # The pure part of the verb simulate. It runs the nodes' placement, which libquoit never links.
 simulate_lib = static_library('quoitsimulate', [
-    'simulate/census.c', 'simulate/forecast.c', 'simulate/model.c'],
+    'simulate/key_stats.c', 'simulate/forecast.c', 'simulate/model.c'],
   dependencies: [import_dep, core_dep], include_directories: root_inc)
 simulate_dep = declare_dependency(link_with: simulate_lib, dependencies: [import_dep, core_dep])
 
 # The files of a backup.
 backup_lib = static_library('quoitbackup', [
-    'backup/archive.c', 'backup/archive_links.c', 'backup/checksum.c', 'backup/manifest.c',
-    'backup/definition.c', 'backup/limit.c', 'backup/members.c', 'backup/users.c',
-    'backup/difference.c', 'backup/readiness.c', 'backup/replay.c'],
+    'backup/archive.c', 'backup/archive_chain.c', 'backup/checksum.c', 'backup/manifest.c',
+    'backup/definition.c', 'backup/limit_json.c', 'backup/json_members.c', 'backup/users.c',
+    'backup/definition_diff.c', 'backup/restore_check.c', 'backup/replay.c'],
   dependencies: import_dep, include_directories: root_inc)
 backup_dep = declare_dependency(link_with: backup_lib, dependencies: import_dep)
 
 # What get, put and del of many keys are made of, for their tests.
 many_lib = static_library('quoitmany', [
-    'many/batch.c', 'many/listing.c', 'many/outcomes.c'],
+    'many/batch.c', 'many/line_parser.c', 'many/outcomes.c'],
   dependencies: cli_dep, include_directories: root_inc)
 many_dep = declare_dependency(link_with: many_lib, dependencies: cli_dep)
 
 # What the shell is made of, for its tests. Only the command links libedit.
 shell_lib = static_library('quoitshell', [
-    'shell/child.c', 'shell/complete.c', 'shell/draft.c', 'shell/editor.c', 'shell/history.c',
-    'shell/input.c', 'shell/line.c', 'shell/secret.c', 'shell/shell.c', 'shell/wide.c',
+    'shell/child.c', 'shell/complete.c', 'shell/txn_buffer.c', 'shell/editor.c', 'shell/history.c',
+    'shell/input.c', 'shell/line_parse.c', 'shell/history_filter.c', 'shell/shell.c',
+    'shell/wide_chars.c',
     'shell/sql.c', 'shell/words.c'],
   dependencies: [cli_dep, dependency('libedit')], include_directories: root_inc)
 shell_dep = declare_dependency(link_with: shell_lib, dependencies: cli_dep)
 
 # The verb top. Only the command links ncurses.
 top_lib = static_library('quoittop', [
-    'top/charts.c', 'top/desk.c', 'top/feed.c', 'top/list.c', 'top/overview.c',
-    'top/rows_clients.c', 'top/rows_hot.c', 'top/rows_nodes.c', 'top/sheet.c', 'top/terminal.c'],
+    'top/charts.c', 'top/dashboard.c', 'top/poller.c', 'top/list.c', 'top/overview.c',
+    'top/rows_clients.c', 'top/rows_hot.c', 'top/rows_nodes.c', 'top/text_pane.c',
+    'top/terminal.c'],
   dependencies: [cli_dep, dependency('ncursesw')], include_directories: root_inc)
 top_dep = declare_dependency(link_with: top_lib, dependencies: cli_dep)
 
 # What the verbs for certificates are made of.
 cert_lib = static_library('quoitcert', [
-    'cert/authority.c', 'cert/cert_view.c', 'cert/certificate.c', 'cert/cluster.c', 'cert/crl.c',
-    'cert/folder.c', 'cert/hosts.c', 'cert/issue.c', 'cert/signer.c'],
+    'cert/ca.c', 'cert/cert_view.c', 'cert/certificate.c', 'cert/cluster.c', 'cert/crl.c',
+    'cert/atomic_dir.c', 'cert/hosts.c', 'cert/issue.c', 'cert/signer.c'],
   dependencies: [cli_dep, tls_dep], include_directories: root_inc)
 cert_dep = declare_dependency(link_with: cert_lib, dependencies: [cli_dep, tls_dep])
 
 # How users and rights are read and shown, for their tests.
 users_lib = static_library('quoitusers', [
-    'users/rights.c', 'users/view.c'],
+    'users/permissions.c', 'users/view.c'],
   dependencies: cli_dep, include_directories: root_inc)
 users_dep = declare_dependency(link_with: users_lib, dependencies: cli_dep)

@@ -1,7 +1,7 @@
 /* opt: see opt.h. */
 #include "client/command/opt.h"
 
-#include "client/command/text/typography.h"
+#include "client/command/text/smart_quotes.h"
 #include "proto/chars.h"
 
 #include <stdio.h>

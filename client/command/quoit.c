@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "client/command/cli.h"
-#include "client/command/text/typography.h"
+#include "client/command/text/smart_quotes.h"
 
 static int unknown_verb(const char *word)
 {

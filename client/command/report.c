@@ -9,7 +9,7 @@
 
 #include "client/command/cli.h"
 #include "client/command/condition.h"
-#include "client/command/text/quoted.h"
+#include "client/command/text/shell_quote.h"
 #include "client/command/text/text.h"
 
 #define REPORT_BYTES_MAX 2048
@@ -228,8 +228,8 @@ static void report_unknown(const struct cli *cli, const char *head, struct slice
                            const struct quoit_result *r)
 {
     struct text why = text_shown(slice_str(r->text), CLI_REASON_BYTES), look = {""};
-    struct text get =
-        quoted_command("get", cli->opt.of[OPT_BUCKET], key, slice_of(cli->sort, cli->sort_len));
+    struct text get = shell_quote_command("get", cli->opt.of[OPT_BUCKET], key,
+                                          slice_of(cli->sort, cli->sort_len));
 
     if (strcmp(r->text, "no answer in time") == 0)
         why = text_format("no answer in %g s", cli->config.timeout_ms / 1e3);

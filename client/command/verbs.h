@@ -69,8 +69,8 @@ const char *verb_hint(const char *word);
 const char *verb_suggest(const char *word);
 bool verb_is_group(const char *word); /* true for the first word of a two-word verb: "admin" */
 
-/* txn/txn_verbs.c: the verbs of a transaction's lines. The last entry has no name. */
-extern const struct verb txn_verbs[];
+/* txn/txn_subcommands.c: the verbs of a transaction's lines. The last entry has no name. */
+extern const struct verb txn_subcommands[];
 
 /* help.c */
 void verb_help(const struct verb *verb);

@@ -3,8 +3,8 @@
  * Operators wait on a stack until one that binds less closely comes (Dijkstra's shunting yard), so
  * nothing recurses.
  */
-#include "client/select/lacks.h"
 #include "client/select/parser.h"
+#include "client/select/unsupported.h"
 
 /* Each NOT, AND and OR becomes an instruction; the rest is for parentheses. */
 #define WAITING_MAX (2 * PROGRAM_INSTRUCTIONS_MAX)
@@ -76,7 +76,7 @@ static bool take_value(struct parser *p, struct test *t)
     if (l->now.kind == LEXEME_PATH && !parser_is_at_constant(p) &&
         !lexeme_is_among(l->now, "AND OR GROUP ORDER LIMIT")) {
         if (lexeme_is(l->now, "SELECT"))
-            return lexer_fail(l, l->now.text, LACKS_SUBQUERIES);
+            return lexer_fail(l, l->now.text, UNSUPPORTED_SUBQUERIES);
         return parser_take_path(p, &text) &&
                lexer_fail(l, text,
                           "%.*s is a field, and comparing two fields is not supported; a string "

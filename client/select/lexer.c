@@ -4,7 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "client/select/lacks.h"
+#include "client/select/unsupported.h"
 #include "proto/chars.h"
 #include "proto/query/decimal.h"
 #include "proto/query/path.h"
@@ -239,11 +239,11 @@ bool lexer_fail(struct lexer *l, struct slice place, const char *format, ...)
 
 bool lexer_fail_here(struct lexer *l)
 {
-    const char *lack = l->now.kind == LEXEME_BAD ? l->now.why : lacks_explain(l);
+    const char *unsupported = l->now.kind == LEXEME_BAD ? l->now.why : unsupported_explain(l);
     char list[sizeof(l->mistake->text)] = "";
 
-    if (lack)
-        return lexer_fail(l, slice_from(l->now.text, l->now.at), "%s", lack);
+    if (unsupported)
+        return lexer_fail(l, slice_from(l->now.text, l->now.at), "%s", unsupported);
     for (size_t i = 0; i < l->n_expected; i++) {
         const char *quote = begins_name((uint8_t)l->expected[i][0]) ? "" : "`";
 

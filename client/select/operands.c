@@ -1,8 +1,8 @@
 /* operands: the paths, constants and names of a select. See parser.h. */
 #include <math.h>
 
-#include "client/select/lacks.h"
 #include "client/select/parser.h"
+#include "client/select/unsupported.h"
 #include "proto/err.h"
 #include "proto/query/decimal.h"
 
@@ -67,7 +67,7 @@ bool parser_name_path(struct parser *p, struct slice text, struct slice *ret)
 static bool fail_call(struct lexer *l)
 {
     if (lexeme_is(l->now, "EXISTS"))
-        return lexer_fail(l, l->now.text, LACKS_SUBQUERIES);
+        return lexer_fail(l, l->now.text, UNSUPPORTED_SUBQUERIES);
     if (lexeme_is_among(l->now, "COUNT SUM MIN MAX AVG"))
         return lexer_fail(l, l->now.text,
                           "an aggregate may stand only among the items and after ORDER BY");
@@ -88,10 +88,10 @@ bool parser_take_path(struct parser *p, struct slice *ret_text)
         return fail_call(l);
     if (lexeme_is(l->now, "CASE") && next.kind == LEXEME_PATH &&
         !lexeme_is_among(next, "FROM AS IS IN NOT BETWEEN LIKE ASC DESC WHERE GROUP ORDER LIMIT"))
-        return lexer_fail(l, l->now.text, LACKS_CASE);
+        return lexer_fail(l, l->now.text, UNSUPPORTED_CASE);
     if (lexeme_is(l->now, "SELECT") && (lexeme_is(next, "*") || next.kind == LEXEME_PATH) &&
         !lexeme_is_among(next, "FROM AS IS IN NOT BETWEEN LIKE ASC DESC WHERE GROUP ORDER LIMIT"))
-        return lexer_fail(l, l->now.text, LACKS_SUBQUERIES);
+        return lexer_fail(l, l->now.text, UNSUPPORTED_SUBQUERIES);
     *ret_text = l->now.text;
     lexer_step(l);
     return true;

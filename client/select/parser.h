@@ -75,7 +75,7 @@ bool parser_take_alias(struct parser *p, struct slice *ret);
 /* ---- condition.c: what follows WHERE ---- */
 bool parser_take_condition(struct parser *p);
 
-/* ---- items.c ---- */
+/* ---- columns.c ---- */
 bool parser_take_items(struct parser *p);
 /* Makes outputs of the items, once the buckets are known. */
 bool parser_name_columns(struct parser *p);

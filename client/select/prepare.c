@@ -24,9 +24,9 @@ void select_forget_plan(struct quoit_select *s)
     s->reader = NULL;
     s->fold = NULL;
     s->plan.match.n_points = 0;
-    s->findings.tally = (struct wire_tally){0};
-    s->findings.n_matches = 0;
-    s->findings.has_old_page = false;
+    s->diagnostics.tally = (struct wire_tally){0};
+    s->diagnostics.n_matches = 0;
+    s->diagnostics.has_old_page = false;
     s->is_asking = s->has_plan = s->has_page = false;
 }
 

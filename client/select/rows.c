@@ -142,7 +142,7 @@ static void take_page(void *ctx, const struct wire_scan_result *page)
     struct quoit_select *s = ctx;
 
     s->has_page = true;
-    findings_add(&s->findings, page);
+    diagnostics_add(&s->diagnostics, page);
     if (s->fold && page->folded.len > 0)
         check_folded(s, fold_merge(s->fold, page->folded));
 }
@@ -152,7 +152,7 @@ static void note_simplified(void *ctx, const struct session_done *done, uint64_t
 {
     struct quoit_select *s = ctx;
 
-    s->findings.has_old_page |= done->is_simplified;
+    s->diagnostics.has_old_page |= done->is_simplified;
 }
 
 static void end_reading(struct quoit_select *s)
@@ -173,7 +173,7 @@ static void end_reading(struct quoit_select *s)
     }
     s->code = code < 0 && s->code < 0 ? s->code : code;
     s->phase = s->fold && (s->has_page || code == 0) ? SELECT_GIVING : SELECT_ENDED;
-    findings_remark(&s->findings, &s->statement);
+    diagnostics_warn(&s->diagnostics, &s->statement);
     if (s->phase == SELECT_GIVING)
         check_folded(s, fold_finish(s->fold, &s->n_folded_rows));
 }
@@ -230,7 +230,7 @@ static int use_record(struct quoit_select *s, const struct key *key, struct slic
     struct datum own[PROGRAM_ITEMS_MAX];
 
     if (s->fold) {
-        findings_add_match(&s->findings, p, key, value);
+        diagnostics_add_match(&s->diagnostics, p, key, value);
         check_folded(s, s->plan.may_repeat ? fold_add(s->fold, key, value) : -ERR_BAD_REQUEST);
         return QUOIT_END;
     }

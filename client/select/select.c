@@ -98,7 +98,7 @@ void quoit_select_close(struct quoit_select *select)
         return;
     select_forget_plan(select);
     statement_deinit(&select->statement);
-    arena_deinit(&select->findings.arena);
+    arena_deinit(&select->diagnostics.arena);
     free(select->page);
     free(select);
 }

@@ -12,7 +12,7 @@
 #define QUOIT_CLIENT_SELECT_SELECT_STATE_H
 
 #include "client/library/reader.h"
-#include "client/select/findings.h"
+#include "client/select/diagnostics.h"
 #include "client/select/key_set.h"
 #include "client/select/select_plan.h"
 #include "proto/query/decimal.h"
@@ -79,7 +79,7 @@ struct quoit_select {
     struct reader *reader; /* NULL: there is no plan, or an empty one */
 
     bool has_page; /* some page has been read */
-    struct findings findings;
+    struct diagnostics diagnostics;
     struct fold *fold;
     size_t n_folded_rows;
     struct key_set seen;
@@ -124,7 +124,7 @@ void select_reach(const struct quoit_select *s, uint32_t *ret_all, uint32_t *ret
  * 0, SELECT_WAIT, or a failure with its sentence in join.text. */
 int select_join(struct quoit_select *s, const struct datum *by, struct datum *ret);
 
-/* ---- report.c ---- */
+/* ---- explain_progress.c ---- */
 /* Writes `text` for a walk that has gaps. */
 void select_describe_gaps(struct quoit_select *s);
 /* Fills `explained`, once the select is prepared. */

@@ -1,8 +1,8 @@
 /* statement: see statement.h. This file has the clauses, and writes the programs. */
 #include <stdlib.h>
 
-#include "client/select/lacks.h"
 #include "client/select/parser.h"
+#include "client/select/unsupported.h"
 #include "proto/bucket.h"
 #include "proto/chars.h"
 #include "proto/err.h"
@@ -122,7 +122,7 @@ static bool take_from(struct parser *p)
         (take_clause(l, "USE", "USE INDEX") && !take_index(p)))
         return false;
     if (lexeme_is(l->now, ","))
-        return lexer_fail(l, l->now.text, LACKS_JOINS);
+        return lexer_fail(l, l->now.text, UNSUPPORTED_JOINS);
     if ((take_clause(l, "LEFT", "LEFT JOIN") && !take_join(p, &by)) || !parser_name_columns(p))
         return false;
     if (p->statement->other[0])
@@ -141,7 +141,7 @@ static bool take_limit(struct parser *p)
     if (n.type != DATUM_INTEGER || n.integer < 0)
         return lexer_fail(l, place, "LIMIT takes a whole number from 0 to 2^63 - 1");
     p->statement->limit = (uint64_t)n.integer;
-    return !lexeme_is(l->now, ",") || lexer_fail(l, l->now.text, LACKS_OFFSET);
+    return !lexeme_is(l->now, ",") || lexer_fail(l, l->now.text, UNSUPPORTED_OFFSET);
 }
 
 static bool take_end(struct parser *p)

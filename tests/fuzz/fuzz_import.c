@@ -2,7 +2,7 @@
  * second how it is cut into pieces. What is read whole and what is read in pieces must be the same
  * records and mistakes. Finding a format, cells, and the ends of JSON values is code of our own.
  */
-#include "client/command/import/look.h"
+#include "client/command/import/precheck.h"
 #include "client/command/import/reader.h"
 #include "proto/query/document.h"
 #include "tests/fuzz/fuzz_check.h"
@@ -66,7 +66,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         "a=date", "a=date-serial",        "a=number:kg",     "decimal-comma,date-mdy"};
     struct format_wish wish = {0};
     struct slice text;
-    struct look look;
+    struct precheck precheck;
 
     if (size < 2)
         return 0;
@@ -76,8 +76,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     wish.columns.sort = data[0] & 32 ? "b.d" : NULL;
     wish.columns.no_header = data[0] & 16;
     text = slice_of(data + 2, size - 2);
-    if (look_at(&look, &wish, text, true, false) == 0) {
-        struct columns *c = &look.format.columns;
+    if (precheck_run(&precheck, &wish, text, true, false) == 0) {
+        struct columns *c = &precheck.format.columns;
         struct types types = {0};
 
         if (data[0] & 64 && c->value == COLUMNS_ROW &&
@@ -85,14 +85,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             types_bind(&types, c->names, c->n_columns) == 0)
             c->types = &types;
 
-        struct told whole = read_in_pieces(&look.format, text, text.len + 1);
-        struct told pieces = read_in_pieces(&look.format, text, 1 + data[1]);
+        struct told whole = read_in_pieces(&precheck.format, text, text.len + 1);
+        struct told pieces = read_in_pieces(&precheck.format, text, 1 + data[1]);
 
         FUZZ_CHECK(whole.n == pieces.n && whole.hash == pieces.hash);
         types_deinit(&types);
     } else {
-        FUZZ_CHECK(look.why[0]);
+        FUZZ_CHECK(precheck.why[0]);
     }
-    look_deinit(&look);
+    precheck_deinit(&precheck);
     return 0;
 }

@@ -142,19 +142,19 @@ ROOMS = {
     "client/command/admin": COMMAND + ("client/command/index/view.h",
                                        "client/command/limit/view.h",),
     "client/command/backup": COMMAND + (
-        "client/command/import", "client/command/users/rights.h", "proto/tls/secret_file.h"),
+        "client/command/import", "client/command/users/permissions.h", "proto/tls/secret_file.h"),
     "client/command/bench": COMMAND,
     "client/command/cert": COMMAND + ("proto/tls",),
     "client/command/copy": COMMAND + ("client/command/import/sender.h", "client/command/index",
                                       "client/command/limit/view.h", "client/command/backup",
-                                      "client/command/admin/policy.h"),
+                                      "client/command/admin/bucket_policy.h"),
     "client/command/import": COMMAND + ("proto/tls/tls_files.h",),
     "client/command/index": COMMAND,
     "client/command/limit": COMMAND,
     "client/command/keys": COMMAND,
     "client/command/lock": COMMAND,
     "client/command/many": COMMAND + ("client/command/import", "client/command/keys/kv_view.h"),
-    "client/command/query": COMMAND + ("client/command/import/whole.h", "client/command/range"),
+    "client/command/query": COMMAND + ("client/command/import/text_file.h", "client/command/range"),
     "client/command/range": COMMAND,
     "client/command/restore": COMMAND + (
         "client/command/index", "client/command/limit/view.h",
@@ -163,15 +163,16 @@ ROOMS = {
     "client/command/shell": COMMAND,
     # The one room of the client that runs pure code of the nodes. libquoit never links that.
     "client/command/simulate": COMMAND + (
-        "client/command/import", "client/command/admin/layout.h", "client/command/shell/words.h",
+        "client/command/import", "client/command/admin/partition_options.h",
+        "client/command/shell/words.h",
         "server/base/prng.h", "server/core/placement", "server/core/value",
         "server/core/steward/steward.h", "server/core/report/sample.h"),
     "client/command/top": COMMAND + (
         "client/command/admin/activity_view.h", "client/command/admin/job.h",
         "client/command/admin/member_view.h", "client/command/shell/input.h"),
     "client/command/txn": COMMAND + (
-        "client/command/import/whole.h", "client/command/keys/update_parse.h",
-        "client/command/shell/line.h"),
+        "client/command/import/text_file.h", "client/command/keys/update_parse.h",
+        "client/command/shell/line_parse.h"),
     "client/command/users": COMMAND + ("client/command/limit/view.h",),
     "client/command/watch": COMMAND + ("client/command/range/selection.h",
                                        "proto/tls/secret_file.h"),

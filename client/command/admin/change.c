@@ -7,7 +7,7 @@
 #include "client/command/admin/balance_view.h"
 #include "client/command/admin/job.h"
 #include "client/command/admin/plan_view.h"
-#include "client/command/ask.h"
+#include "client/command/confirm.h"
 #include "client/command/progress.h"
 
 #define OPEN_LOOK_MS 50    /* between looks at partitions that were opened */
@@ -223,7 +223,7 @@ static int refuse_node_as_tag(const struct change *c, const struct quoit_plan *p
 
 static int can_ask(const struct change *c)
 {
-    return ask_possible(c->cli, "commits the plan", "shows it and changes nothing");
+    return confirm_possible(c->cli, "commits the plan", "shows it and changes nothing");
 }
 
 /* Shows the plan, and asks unless that is a dry run. */
@@ -237,7 +237,8 @@ static int show_and_ask(const struct change *c, const struct quoit_plan *plan)
     if (code != CLI_OK || c->cli->opt.of[OPT_DRY_RUN] || balance_is_empty(plan))
         return code;
     code = plan->is_at_once ? CLI_OK : refuse_unnamed(c, plan);
-    return code == CLI_OK ? ask(c->cli, drops ? "Drop these records?" : "Commit this plan?") : code;
+    return code == CLI_OK ? confirm(c->cli, drops ? "Drop these records?" : "Commit this plan?")
+                          : code;
 }
 
 int change_run(const struct change *c)

@@ -4,13 +4,13 @@
  * the same name while the question is open stays. A set names the id too, since the right admin
  * for one bucket is given by id.
  */
-#include "client/command/admin/layout.h"
-#include "client/command/ask.h"
+#include "client/command/admin/partition_options.h"
+#include "client/command/confirm.h"
 #include "client/command/index/view.h"
 #include "client/command/limit/view.h"
 #include "client/command/login.h"
-#include "client/command/text/life.h"
 #include "client/command/text/text.h"
+#include "client/command/text/ttl.h"
 #include "client/json/status_json.h"
 #include "proto/bucket.h"
 #include "proto/number.h"
@@ -25,11 +25,11 @@
 
 struct task {
     struct cli *cli;
-    const char *name;            /* NULL for list */
-    char what[128];              /* "admin bucket drop orders", for messages */
-    enum quoit_bucket_kind kind; /* of --kind */
-    struct layout layout;        /* of --by and its options */
-    uint64_t feed_ms;            /* of --feed; 0: off */
+    const char *name;                /* NULL for list */
+    char what[128];                  /* "admin bucket drop orders", for messages */
+    enum quoit_bucket_kind kind;     /* of --kind */
+    struct partition_options layout; /* of --by and its options */
+    uint64_t feed_ms;                /* of --feed; 0: off */
     struct quoit_buckets told;
     const struct quoit_policy *policy;      /* of the bucket that was found, in `told` */
     const struct quoit_bucket_state *state; /* likewise */
@@ -168,7 +168,7 @@ static struct text show_records(const struct bucket_view *v)
 
 static struct text show_feed(uint64_t feed_ms)
 {
-    return feed_ms ? life_show(feed_ms) : text_format("off");
+    return feed_ms ? ttl_show(feed_ms) : text_format("off");
 }
 
 static bool any_feed(const struct quoit_bucket_state *const *states, size_t n)
@@ -220,7 +220,7 @@ static void print_buckets(const struct task *task, const struct quoit_bucket *bu
 
         has_mark |= w.may_have_expired;
         table_row(&t, "%s\t%u\t%s\t%s\t%s\t%s%s%s%s%s\t%s%s", v.bucket.name, v.bucket.id,
-                  bucket_view_kind(&v), life_show(v.bucket.ttl_ms).s, show_records(&v).s,
+                  bucket_view_kind(&v), ttl_show(v.bucket.ttl_ms).s, show_records(&v).s,
                   v.is_counted ? text_bytes(v.n_bytes).s : "?", has_own ? "\t" : "",
                   has_own ? bucket_scheme_word(v.bucket.id, v.policy) : "", has_feed ? "\t" : "",
                   has_feed ? show_feed(v.state->feed_ms).s : "",
@@ -294,7 +294,7 @@ static int show(struct task *t)
     print_buckets(t, &bucket, &t->policy, &t->state, 1);
     if (t->policy) {
         putchar('\n');
-        policy_print(t->policy);
+        bucket_policy_print(t->policy);
     }
     if (t->indexes.n_indexes > 0) {
         putchar('\n');
@@ -311,7 +311,7 @@ static void print_life(const struct quoit_bucket *bucket, const char *state)
     printf("%s %s is %s: values put without --ttl %s%s.\n",
            bucket->kind == QUOIT_BUCKET_STRONG ? "Strong bucket" : "Bucket", bucket->name, state,
            bucket->ttl_ms ? "expire after " : "never expire",
-           bucket->ttl_ms ? life_show(bucket->ttl_ms).s : "");
+           bucket->ttl_ms ? ttl_show(bucket->ttl_ms).s : "");
 }
 
 static int end_definition(const struct task *t, const struct quoit_bucket *bucket)
@@ -323,7 +323,7 @@ static int end_definition(const struct task *t, const struct quoit_bucket *bucke
     else if (cli_talks(t->cli) && t->cli->opt.of[OPT_FEED])
         printf("It has no feed.\n");
     if (cli_talks(t->cli) && t->policy)
-        policy_print(t->policy);
+        bucket_policy_print(t->policy);
     return cli_is_json(t->cli) ? cli_json_print(t->cli, bucket_view_json(&v)) : CLI_OK;
 }
 
@@ -387,13 +387,13 @@ static int ask_about_old(struct task *t, const struct quoit_bucket *bucket)
         return CLI_OK;
     report("warning: with --keep %s the periods before %s are to be dropped for good, with %s%s "
            "record%s.",
-           life_show(keep_ms).s, oldest.s, is_counted ? "" : "at least ", text_count(n_records).s,
+           ttl_show(keep_ms).s, oldest.s, is_counted ? "" : "at least ", text_count(n_records).s,
            text_plural(n_records));
     if (t->cli->opt.of[OPT_DRY_RUN])
         return CLI_OK;
-    if (ask_possible(t->cli, "sets it", "changes nothing") != CLI_OK)
+    if (confirm_possible(t->cli, "sets it", "changes nothing") != CLI_OK)
         return CLI_USAGE;
-    return ask(t->cli, "Set it?");
+    return confirm(t->cli, "Set it?");
 }
 
 /* The time to live goes last, since only the others can be refused for what was typed. */
@@ -404,7 +404,7 @@ static int set(struct task *t)
     int code = give_and_find(t, BUCKET_FIND, 0, &bucket);
 
     if (code == CLI_OK && t->policy && t->policy->every)
-        code = policy_confirm_keep(t->cli, t->policy->every, t->layout.policy.keep_ms);
+        code = bucket_policy_confirm_keep(t->cli, t->policy->every, t->layout.policy.keep_ms);
     if (code == CLI_OK && t->policy)
         code = ask_about_old(t, &bucket);
     if (t->cli->opt.of[OPT_DRY_RUN])
@@ -487,7 +487,7 @@ static int drop(struct task *t)
         screen_words("", 0, "It also drops %s.", index_names(&t->indexes).s);
     if (t->cli->opt.of[OPT_DRY_RUN])
         return json ? drop_json(t, &v, false) : CLI_OK;
-    code = ask(t->cli, text_format("Drop bucket %s?", t->name).s);
+    code = confirm(t->cli, text_format("Drop bucket %s?", t->name).s);
     if (code == CLI_OK)
         code = give(t, BUCKET_DROP, bucket.id);
     if (code != CLI_OK)
@@ -512,7 +512,7 @@ static int copy(struct task *t)
 {
     struct copy_asked asked = {.layout = &t->layout.asked, .kind = t->kind, .feed_ms = t->feed_ms};
 
-    if (policy_read(t->cli, &asked.policy, &asked.fields) != CLI_OK)
+    if (bucket_policy_read(t->cli, &asked.policy, &asked.fields) != CLI_OK)
         return CLI_USAGE;
     return cmd_bucket_copy(t->cli, &asked);
 }
@@ -561,7 +561,7 @@ static int check_line(const struct task *t, const struct action *action)
     if (cli_bucket_name(cli, t->name) != CLI_OK)
         return CLI_USAGE;
     if (action->run == drop)
-        return ask_possible(cli, "drops the bucket", "counts its records and changes nothing");
+        return confirm_possible(cli, "drops the bucket", "counts its records and changes nothing");
     return CLI_OK;
 }
 
@@ -580,7 +580,7 @@ static int read_feed(struct task *t)
 
 static int read_setting(struct task *t)
 {
-    if (policy_read(t->cli, &t->layout.policy, &t->layout.fields) != CLI_OK)
+    if (bucket_policy_read(t->cli, &t->layout.policy, &t->layout.fields) != CLI_OK)
         return CLI_USAGE;
     if (!t->layout.fields && !t->cli->opt.of[OPT_TTL] && !t->cli->opt.of[OPT_FEED])
         return report_usage(
@@ -612,14 +612,14 @@ static int cmd_admin_bucket(struct cli *cli)
     if (code == CLI_OK)
         code = read_feed(&t);
     if (code == CLI_OK && (action->run != copy || names_scheme(cli)))
-        code = action->run == set ? read_setting(&t) : layout_read(cli, &t.layout);
+        code = action->run == set ? read_setting(&t) : partition_options_read(cli, &t.layout);
     if (code == CLI_OK && action->run == create)
-        code = policy_confirm_keep(cli, t.layout.policy.every, t.layout.policy.keep_ms);
+        code = bucket_policy_confirm_keep(cli, t.layout.policy.every, t.layout.policy.keep_ms);
     if (code == CLI_OK && action->run != copy) /* which has a time-out of its own */
         code = cli_connect(cli);
     if (code == CLI_OK)
         code = action->run(&t);
-    layout_deinit(&t.layout);
+    partition_options_deinit(&t.layout);
     return code;
 }
 

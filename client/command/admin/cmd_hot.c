@@ -3,7 +3,7 @@
  * The nodes rank, and find the causes of skew; this only lays them out.
  */
 #include "client/command/admin/activity.h"
-#include "client/command/admin/record.h"
+#include "client/command/admin/request_recorder.h"
 #include "proto/chars.h"
 #include "proto/limits.h"
 
@@ -153,7 +153,7 @@ static int cmd_admin_hot(struct cli *cli)
     int code;
 
     if (cli->opt.of[OPT_RECORD])
-        return record_requests(cli);
+        return recorder_run(cli);
     if (cli->opt.of[OPT_DURATION])
         return report_usage(cli, "--duration goes with --record FILE");
     if (word && list < 0)

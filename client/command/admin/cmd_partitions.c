@@ -5,9 +5,9 @@
  * other changes stand alone in theirs, so each of the KEYS gets one.
  */
 #include "client/command/admin/change.h"
-#include "client/command/admin/layout.h"
-#include "client/command/intervals.h"
-#include "client/command/tenants.h"
+#include "client/command/admin/partition_options.h"
+#include "client/command/partition_view.h"
+#include "client/command/tenant_args.h"
 #include "client/json/status_json.h"
 #include "proto/order.h"
 
@@ -58,7 +58,7 @@ static int find_bucket(struct task *t)
 static void print_bucket(struct quoit *q, const struct quoit_interval *const *list, size_t n)
 {
     struct bucket_view sum = bucket_view_sum(list, n, 0);
-    const char *scheme = intervals_scheme(q, list[0]->bucket);
+    const char *scheme = partition_view_scheme(q, list[0]->bucket);
     size_t n_open = 0;
 
     for (size_t i = 0; i < n; i++)
@@ -68,7 +68,7 @@ static void print_bucket(struct quoit *q, const struct quoit_interval *const *li
     if (sum.is_counted)
         printf(", %s, %s", text_counted(sum.n_records, "record").s, text_bytes(sum.n_bytes).s);
     printf("\n\n");
-    intervals_print(list, n, scheme);
+    partition_view_print(list, n, scheme);
     putchar('\n');
 }
 
@@ -120,12 +120,13 @@ static int show(struct task *t)
                                                 : report_request(t->cli, t->what.s, &r);
     if (cli_is_json(t->cli))
         return cli_json_print(
-            t->cli, FIELDS({
-                        field_int("epoch", map.epoch),
-                        field_json("partitions", intervals_json(map.intervals, map.n_intervals)),
-                        field_texts("unheard", map.unheard.names, map.unheard.n),
-                        field_texts("untidy", map.untidy.names, map.untidy.n),
-                    }));
+            t->cli,
+            FIELDS({
+                field_int("epoch", map.epoch),
+                field_json("partitions", partition_view_json(map.intervals, map.n_intervals)),
+                field_texts("unheard", map.unheard.names, map.unheard.n),
+                field_texts("untidy", map.untidy.names, map.untidy.n),
+            }));
     if (map.n_intervals > 0)
         print_map(t->cli->q, &map);
     else if (bucket_is_own(t->edit.bucket))
@@ -182,7 +183,7 @@ static int read_keys(struct task *t)
         cli_number(t->cli, OPT_PARTITION, 1, LIMIT_PARTITIONS_MAX - 1, &partition) != CLI_OK)
         return CLI_USAGE;
     if (t->edit.start.len && t->edit.end.len && !of[OPT_HEX])
-        layout_warn_numeric(t->edit.start, t->edit.end);
+        partition_options_warn_numeric(t->edit.start, t->edit.end);
     t->edit.partition = (uint32_t)partition;
     if (partition)
         text_append(&t->asked, " --partition %u", t->edit.partition);
@@ -196,7 +197,7 @@ static int read_placing(struct task *t)
     struct quoit_policy l;
     uint32_t given;
 
-    if (policy_read(t->cli, &l, &given) != CLI_OK ||
+    if (bucket_policy_read(t->cli, &l, &given) != CLI_OK ||
         cli_tag(t->cli, OPT_INDEX_ON, &t->edit.index_tag) != CLI_OK)
         return CLI_USAGE;
     if (t->edit.kind == QUOIT_CHANGE_PIN && !given && !t->edit.index_tag)
@@ -220,7 +221,7 @@ static int read_cuts(struct task *t)
 {
     struct quoit_edit *e = &t->edit;
 
-    if (layout_read_bounds(t->cli, OPT_AT, &t->at) != CLI_OK)
+    if (partition_options_read_bounds(t->cli, OPT_AT, &t->at) != CLI_OK)
         return CLI_USAGE;
     e->at = t->at.items;
     e->n_at = t->at.n;
@@ -237,7 +238,7 @@ static int read_cuts(struct task *t)
 /* Runs one plan for these prefixes; without any, for the keys that the options name. */
 static int plan(const struct task *t, const struct slice *prefixes, size_t n)
 {
-    struct quoit_edit edits[TENANTS_MAX] = {t->edit};
+    struct quoit_edit edits[TENANT_ARGS_MAX] = {t->edit};
     struct change c = {.cli = t->cli,
                        .edits = edits,
                        .n = n > 0 ? n : 1,
@@ -261,11 +262,11 @@ static int plan_one(void *ctx, struct slice prefix)
 static int plan_all(struct task *t)
 {
     const struct opt_values *o = &t->cli->opt;
-    CLEANUP(tenants_deinit) struct tenants keys = {.cli = t->cli, .what = t->what.s};
+    CLEANUP(tenant_args_deinit) struct tenant_args keys = {.cli = t->cli, .what = t->what.s};
     int code;
 
     keys.never_splits = t->edit.kind == QUOIT_CHANGE_DROP || t->edit.kind == QUOIT_CHANGE_OPEN;
-    code = tenants_read(&keys, o->n_args - t->n_keys, t->edit.bucket);
+    code = tenant_args_read(&keys, o->n_args - t->n_keys, t->edit.bucket);
     for (size_t i = 0; i < keys.n && code == CLI_OK; i++)
         code = check_key(t, "KEYS", keys.names[i].len);
     if (code != CLI_OK)
@@ -274,7 +275,7 @@ static int plan_all(struct task *t)
         return plan(t, keys.names, keys.n);
     if (o->of[OPT_DETACH]) /* each job would replace the one before */
         return report_usage(t->cli, "%s takes --detach only with one prefix", t->what.s);
-    return tenants_each(&keys, !o->of[OPT_DRY_RUN], plan_one, t);
+    return tenant_args_each(&keys, !o->of[OPT_DRY_RUN], plan_one, t);
 }
 
 static int change(struct task *t)
@@ -369,6 +370,6 @@ const struct verb verb_admin_partitions = {
     .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),
     .exits = CHANGE_EXITS ", 3 no such bucket",
     .see_also = "quoit admin bucket, quoit admin tag, quoit admin job",
-    .max_args = 2 + TENANTS_MAX,
+    .max_args = 2 + TENANT_ARGS_MAX,
     .run = cmd_admin_partitions,
 };

@@ -10,11 +10,11 @@
 #include <string.h>
 
 #include "client/command/admin/balance_view.h"
-#include "client/command/admin/endpoints.h"
+#include "client/command/admin/endpoint_check.h"
 #include "client/command/admin/job.h"
 #include "client/command/admin/member_view.h"
 #include "client/command/cli.h"
-#include "client/command/text/quoted.h"
+#include "client/command/text/shell_quote.h"
 #include "client/command/text/text.h"
 #include "client/json/status_json.h"
 
@@ -315,7 +315,7 @@ static void print_candidates(const struct quoit_status *s)
 
     for (size_t i = 0; i < s->n_candidates; i++)
         if (status_is_up(&s->candidates[i]) && !has_name_of_member(s, &s->candidates[i]))
-            text_append(&names, " %s", quoted_word(s->candidates[i].name).s);
+            text_append(&names, " %s", shell_quote_word(s->candidates[i].name).s);
     if (*names.s)
         screen_words("NEW", LABEL_COLUMNS,
                      "in no ring yet, so without data:%s. To use: quoit admin add%s", names.s,
@@ -478,7 +478,7 @@ static int show_with_endpoints(struct cli *cli, const struct quoit_status *s)
     struct quoit_problem *problems;
     int code;
 
-    if (!endpoints_find_foreign(cli, s, endpoint))
+    if (!endpoint_check_find_foreign(cli, s, endpoint))
         return show(cli, s);
     problems = calloc(s->n_problems + 1, sizeof(*problems));
     if (!problems)

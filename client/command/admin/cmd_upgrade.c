@@ -11,8 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/command/ask.h"
 #include "client/command/cli.h"
+#include "client/command/confirm.h"
 #include "client/command/text/text.h"
 
 #define NAME_BYTES 36 /* a name on the screen, with its NUL; longer ones are cut */
@@ -290,7 +290,7 @@ static int raise_level(struct upgrade *u)
         print_raise(u);
     if (dry_run)
         return CLI_OK;
-    code = ask(u->cli, text_format("Raise the level to %u?", u->wanted).s);
+    code = confirm(u->cli, text_format("Raise the level to %u?", u->wanted).s);
     if (code == CLI_OK)
         code = call(u, u->wanted);
     return code == CLI_OK ? show_done(u, "now") : code;
@@ -316,7 +316,7 @@ static int read_level(const struct cli *cli, uint32_t *ret)
     if (text_size(cli->opt.args[1], &value) < 0 || value < 1 || value > UINT32_MAX)
         return report_usage(cli, "%s: a level is a number, from 1", cli->opt.args[1]);
     *ret = (uint32_t)value;
-    return ask_possible(cli, "raises the level", "shows what follows and changes nothing");
+    return confirm_possible(cli, "raises the level", "shows what follows and changes nothing");
 }
 
 static int cmd_admin_upgrade(struct cli *cli)

@@ -1,6 +1,6 @@
 /* job_view: a job's progress in words, and the nodes that it takes away. Pure. */
 #include "client/command/admin/job.h"
-#include "client/command/text/quoted.h"
+#include "client/command/text/shell_quote.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -97,7 +97,7 @@ static struct text show_node(struct slice node)
 
     if (node.len == 32 && strspn(name.s, "0123456789abcdefABCDEF") == node.len)
         return text_format("NAME");
-    return quoted_word(name.s);
+    return shell_quote_word(name.s);
 }
 
 void job_print_keys(FILE *to, const char *asked)

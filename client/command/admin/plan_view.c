@@ -11,7 +11,7 @@
 
 #include "client/command/admin/balance_view.h"
 #include "client/command/admin/job.h"
-#include "client/command/intervals.h"
+#include "client/command/partition_view.h"
 #include "client/json/status_json.h"
 
 #define LABEL_COLUMNS 9
@@ -462,6 +462,6 @@ json_t *plan_json(const struct quoit_plan *p, const char *asked, bool is_committ
         field_json("auto_balance", status_auto_balance_json(&p->auto_balance)),
         field_json("nodes", nodes),
         field_json("steps", steps),
-        field_json("partitions", intervals_json(p->intervals, p->n_intervals)),
+        field_json("partitions", partition_view_json(p->intervals, p->n_intervals)),
     });
 }

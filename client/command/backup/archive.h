@@ -1,7 +1,7 @@
 /* archive: reads the folder of a backup: its runs, and which of them make up a bucket.
  *
  *     DIR/run-000007/manifest.json, 001-orders.jsonl.zst, 001-orders.token, users.json
- *     DIR/run-000008.unfinished/     being written (stage.h); never counts
+ *     DIR/run-000008.unfinished/     being written (staging.h); never counts
  *
  * A finished run never changes and is never removed by the command, so readers take no lock.
  * Entries with other names are passed over. Manifests are read when they are first needed, so a
@@ -62,7 +62,7 @@ bool archive_fail(struct archive *a, const char *format, ...) __attribute__((for
 /* The manifest of a run; with 0, that of the newest. */
 const struct manifest *archive_manifest(struct archive *a, uint32_t run);
 
-/* ---- chains: archive_links.c ---- */
+/* ---- chains: archive_chain.c ---- */
 
 /* Fills the empty *ret with the last part of each bucket as of `run`; with a name, of that bucket
  * alone. For a bucket that had gone by then, `why` names the last run that holds it. */

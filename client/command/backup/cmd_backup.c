@@ -9,9 +9,9 @@
 #include <signal.h>
 #include <stdlib.h>
 
+#include "client/command/backup/backup_args.h"
+#include "client/command/backup/bucket_backup.h"
 #include "client/command/backup/inspect.h"
-#include "client/command/backup/scope.h"
-#include "client/command/backup/share.h"
 #include "client/command/backup/users.h"
 #include "proto/chars.h"
 #include "proto/tls/secret_file.h"
@@ -25,20 +25,20 @@
 #define UNKNOWN_NAME "no-such-bucket.asked-by-backup"
 
 struct shares {
-    struct share *at;
+    struct bucket_backup *at;
     size_t n;
 };
 
 static void shares_deinit(struct shares *shares)
 {
     for (size_t i = 0; i < shares->n; i++)
-        share_deinit(&shares->at[i]);
+        bucket_backup_deinit(&shares->at[i]);
     free(shares->at);
 }
 
 static void backup_deinit(struct backup *b)
 {
-    stage_deinit(&b->stage);
+    staging_deinit(&b->staging);
     archive_close(&b->archive);
     manifest_deinit(&b->manifest);
 }
@@ -83,17 +83,17 @@ static int list_buckets(struct backup *b, struct shares *ret)
     if (!ret->at)
         return out_of_memory();
     for (size_t i = 0; i < told.n_buckets; i++) {
-        struct share *s = &ret->at[ret->n];
+        struct bucket_backup *s = &ret->at[ret->n];
 
         if (one.name && strcmp(one.name, told.buckets[i].name) != 0)
             continue;
         first = one.name ? i : 0;
-        *s = (struct share){.backup = b, .place = (unsigned)++ret->n};
+        *s = (struct bucket_backup){.backup = b, .place = (unsigned)++ret->n};
         s->part.bucket = strdup(told.buckets[i].name);
         if (!s->part.bucket)
             return out_of_memory();
     }
-    return share_check_rights(cli, told.buckets + first, ret->n);
+    return bucket_backup_check_permissions(cli, told.buckets + first, ret->n);
 }
 
 static int connect_to_cluster(struct backup *b)
@@ -146,7 +146,7 @@ static int write_users(struct backup *b, struct text *said)
         report("backup: %s", users.note.s);
     if (code == CLI_OK && users.bytes.len > 0) {
         b->manifest.users.name = strdup(USERS_NAME);
-        code = stage_put(&b->stage, &b->manifest.users, buf_slice(&users.bytes));
+        code = staging_put(&b->staging, &b->manifest.users, buf_slice(&users.bytes));
     }
     if (users.n_users + users.n_roles + users.n_revoked > 0)
         text_append(said, "It also holds %s, %s and %s.", text_counted(users.n_users, "user").s,
@@ -163,10 +163,10 @@ static int write_all(const struct shares *shares, const char **ret_changed)
 
     *ret_changed = NULL;
     for (size_t i = 0; i < shares->n && code == CLI_OK; i++) {
-        struct share *s = &shares->at[i];
+        struct bucket_backup *s = &shares->at[i];
         uint64_t before = s->digest;
 
-        code = interrupted() ? CLI_INTERRUPTED : share_write(s);
+        code = interrupted() ? CLI_INTERRUPTED : bucket_backup_write(s);
         if (s->digest != before)
             *ret_changed = s->part.bucket;
     }
@@ -185,7 +185,7 @@ static int write_buckets(struct backup *b, const struct shares *shares)
         b->horizon_ms = clock_wall_ms() + 2 * (clock_ms() - start_ms) + EXACT_SLACK_MS;
         start_ms = clock_ms();
         for (size_t i = 0; i < shares->n && code == CLI_OK; i++)
-            code = share_look(&shares->at[i]);
+            code = bucket_backup_digest(&shares->at[i]);
         if (code == CLI_OK)
             code = write_all(shares, &changed);
         if (!changed)
@@ -208,7 +208,7 @@ static int collect(struct backup *b, const struct shares *shares)
     m->parts = calloc(shares->n + 1, sizeof(*m->parts));
     if (!m->parts)
         return out_of_memory();
-    for (struct share *s = shares->at; s < shares->at + shares->n; s++) {
+    for (struct bucket_backup *s = shares->at; s < shares->at + shares->n; s++) {
         if (s->is_gone) {
             report("backup: the bucket %s was dropped meanwhile.", s->part.bucket);
             continue;
@@ -216,7 +216,7 @@ static int collect(struct backup *b, const struct shares *shares)
         m->parts[m->n_parts++] = s->part;
         s->part = (struct part){0};
     }
-    m->run = b->stage.run;
+    m->run = b->staging.run;
     m->ended_ms = clock_wall_ms();
     return m->n_parts > 0 ? CLI_OK : CLI_ERROR;
 }
@@ -232,7 +232,7 @@ static int write_run(struct backup *b, const struct shares *shares, struct text 
     if (code == CLI_OK)
         code = interrupted() ? CLI_INTERRUPTED : collect(b, shares);
     interrupt_catch_all(true); /* the exit code must tell whether the run counts */
-    return code == CLI_OK ? stage_finish(&b->stage, &b->archive, &b->manifest) : code;
+    return code == CLI_OK ? staging_finish(&b->staging, &b->archive, &b->manifest) : code;
 }
 
 static int add_run(struct backup *b, struct shares *shares, const char *path)
@@ -247,8 +247,8 @@ static int add_run(struct backup *b, struct shares *shares, const char *path)
         code = list_buckets(b, shares);
     if (code != CLI_OK)
         return code;
-    scope_warn_of_place(path);
-    code = stage_begin(&b->stage, &b->archive, path);
+    backup_args_warn_of_place(path);
+    code = staging_begin(&b->staging, &b->archive, path);
     if (code != CLI_OK)
         return code;
     code = write_run(b, shares, &users);
@@ -257,17 +257,17 @@ static int add_run(struct backup *b, struct shares *shares, const char *path)
                            code == CLI_INTERRUPTED ? "interrupted; " : "",
                            b->archive.n_runs > 0 ? ", and the earlier runs are as they were" : "");
     /* Also with --quiet: such a run would pass for a backup of all. */
-    if (scope_implied(cli))
+    if (backup_args_implied(cli))
         report("backup: this run holds only the bucket %s, which %s.", cli->opt.of[OPT_BUCKET],
-               scope_implied(cli));
+               backup_args_implied(cli));
     code = inspect_tell_run(cli, &b->manifest, users.s);
-    inspect_tell_readiness(cli, path);
+    inspect_report_restore_check(cli, path);
     return code;
 }
 
 static int back_up(struct cli *cli, const char *path)
 {
-    struct backup b = {.cli = cli, .stage = STAGE_NONE};
+    struct backup b = {.cli = cli, .staging = STAGING_NONE};
     struct shares shares = {0};
     int code = add_run(&b, &shares, path);
 
@@ -281,7 +281,7 @@ static int cmd_backup(struct cli *cli)
     const char *const *of = cli->opt.of;
     const char *path = cli->opt.args[1];
 
-    if (scope_check(cli) != CLI_OK)
+    if (backup_args_check(cli) != CLI_OK)
         return CLI_USAGE;
     if (!of[OPT_VERIFY] && !of[OPT_LIST])
         return back_up(cli, path);

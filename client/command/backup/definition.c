@@ -1,10 +1,10 @@
 /* definition: see definition.h. */
 #include "client/command/backup/definition.h"
 
-#include "client/command/backup/limit.h"
-#include "client/command/backup/members.h"
+#include "client/command/backup/json_members.h"
+#include "client/command/backup/limit_json.h"
 #include "client/command/login.h"
-#include "client/command/text/life.h"
+#include "client/command/text/ttl.h"
 #include "client/json/status_json.h"
 #include "proto/chars.h"
 #include "proto/level.h"
@@ -78,7 +78,7 @@ static json_t *limits_json(const struct quoit_limits *told)
     json_t *list = json_array();
 
     for (size_t i = 0; list && i < told->n_limits; i++)
-        json_array_append_new(list, limit_saved_json(told->limits[i]));
+        json_array_append_new(list, limit_json_build(told->limits[i]));
     return list;
 }
 
@@ -100,7 +100,7 @@ int definition_fetch(struct quoit *q, const struct quoit_buckets *told, size_t i
     if (quoit_index_list(q, bucket->id, false, &indexes, NULL, ret_result) < 0 &&
         ret_result->code != -QUOIT_ERR_UNSUPPORTED)
         return ret_result->code;
-    if (limit_saved_fetch(q, &subject, &limits, ret_result) < 0)
+    if (limit_json_fetch(q, &subject, &limits, ret_result) < 0)
         return ret_result->code;
     json = FIELDS({
         field_text("name", bucket->name),
@@ -201,7 +201,7 @@ static bool read_limits(const json_t *list, struct definition *d)
 
     d->limits = arena_alloc(&d->arena, (n + 1) * sizeof(*d->limits));
     while (d->limits && d->n_limits < n &&
-           limit_saved_read(json_array_get(list, d->n_limits), &d->arena, &d->limits[d->n_limits]))
+           limit_json_read(json_array_get(list, d->n_limits), &d->arena, &d->limits[d->n_limits]))
         d->n_limits++;
     return d->n_limits == n;
 }
@@ -378,8 +378,8 @@ struct text definition_difference(const struct definition *wanted, const struct 
                            period_word((enum period)there->policy.every),
                            period_word((enum period)wanted->policy.every));
     if (wanted->ttl_ms != there->ttl_ms)
-        return text_format("its --ttl is %s, not %s", life_show(there->ttl_ms).s,
-                           life_show(wanted->ttl_ms).s);
+        return text_format("its --ttl is %s, not %s", ttl_show(there->ttl_ms).s,
+                           ttl_show(wanted->ttl_ms).s);
     return keys.s[0] ? text_format("its keys %s lack their pin", keys.s) : keys;
 }
 

@@ -5,13 +5,13 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "client/command/backup/readiness.h"
-#include "client/command/backup/scope.h"
+#include "client/command/backup/backup_args.h"
+#include "client/command/backup/restore_check.h"
 #include "client/command/progress.h"
 
 static const char *bucket_of(const struct cli *cli)
 {
-    return scope_implied(cli) ? NULL : cli->opt.of[OPT_BUCKET];
+    return backup_args_implied(cli) ? NULL : cli->opt.of[OPT_BUCKET];
 }
 
 static bool is_wanted(const struct cli *cli, const struct part *part)
@@ -89,7 +89,7 @@ static struct text part_text(const struct part *part)
 }
 
 /* Warnings are printed also with --quiet, which is how a timer runs the command. */
-static void tell_readiness(const struct cli *cli, const struct readiness *r)
+static void report_restore_check(const struct cli *cli, const struct restore_check *r)
 {
     for (size_t i = 0; cli_talks(cli) && i < json_array_size(r->needs); i++)
         screen_words("", 0, "A restore needs %s.", json_string_value(json_array_get(r->needs, i)));
@@ -98,14 +98,14 @@ static void tell_readiness(const struct cli *cli, const struct readiness *r)
         report("backup: warning: %s.", json_string_value(json_array_get(r->warnings, i)));
 }
 
-void inspect_tell_readiness(const struct cli *cli, const char *path)
+void inspect_report_restore_check(const struct cli *cli, const char *path)
 {
     CLEANUP(archive_close) struct archive a = {0};
-    CLEANUP(readiness_deinit) struct readiness r = {0};
+    CLEANUP(restore_check_deinit) struct restore_check r = {0};
 
     if (archive_open(&a, path))
-        r = readiness_of(&a, cli->opt.of[OPT_BUCKET], clock_wall_ms());
-    tell_readiness(cli, &r);
+        r = restore_check_of(&a, cli->opt.of[OPT_BUCKET], clock_wall_ms());
+    report_restore_check(cli, &r);
 }
 
 int inspect_tell_run(const struct cli *cli, const struct manifest *run, const char *users)
@@ -351,8 +351,8 @@ static void check_runs(struct check *c)
 
 static int tell_check(struct check *c)
 {
-    CLEANUP(readiness_deinit)
-    struct readiness r = readiness_of(&c->archive, bucket_of(c->cli), clock_wall_ms());
+    CLEANUP(restore_check_deinit)
+    struct restore_check r = restore_check_of(&c->archive, bucket_of(c->cli), clock_wall_ms());
     int code = c->n_faults > 0 ? CLI_ERROR : CLI_OK;
 
     if (c->n_faults > 0)
@@ -362,7 +362,7 @@ static int tell_check(struct check *c)
     else if (cli_talks(c->cli))
         printf("The backup is sound: %s, %s, %s.\n", text_counted(c->n_runs, "run").s,
                text_counted(c->n_files, "file").s, text_bytes(c->n_bytes).s);
-    tell_readiness(c->cli, &r);
+    report_restore_check(c->cli, &r);
     if (cli_is_json(c->cli) &&
         cli_json_print(c->cli, FIELDS({
                                    field_bool("sound", c->n_faults == 0),

@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-#include "client/command/backup/members.h"
+#include "client/command/backup/json_members.h"
 #include "proto/bucket.h"
 #include "proto/chars.h"
 #include "proto/err.h"

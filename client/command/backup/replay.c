@@ -3,8 +3,8 @@
 
 #include <inttypes.h>
 
+#include "client/command/import/decompress.h"
 #include "client/command/import/reader.h"
-#include "client/command/import/unpack.h"
 #include "proto/err.h"
 
 struct player {
@@ -13,11 +13,11 @@ struct player {
     bool has_drops;                /* this part has some, or a later one */
     replay_take take;
     void *ctx;
-    struct unpack *unpack;
+    struct decompressor *decompressor;
     struct buf text, scratch;
     size_t n_searched; /* bytes of `text` that have no newline */
     uint64_t n_lines;  /* of this part, before the present one */
-    struct remarks remarks;
+    struct warnings warnings;
 };
 
 static bool drop_has(const struct drop *drop, struct slice key)
@@ -64,7 +64,7 @@ static bool play_line(struct player *p, struct slice line)
     struct json_names names = {.value = is_delete ? "deleted" : NULL};
     struct line_record record;
     const char *why = "";
-    int r = json_record(line, &names, &p->scratch, &p->remarks, &record, &why);
+    int r = json_record(line, &names, &p->scratch, &p->warnings, &record, &why);
 
     if (r < 0)
         return fail(p, r, why);
@@ -101,7 +101,7 @@ static bool play_bytes(void *ctx, struct slice bytes)
     int r;
 
     do {
-        r = unpack_some(p->unpack, &bytes, &p->text);
+        r = decompressor_run(p->decompressor, &bytes, &p->text);
         if (r < 0)
             return fail(p, r, "it cannot be unpacked");
         if (!play_lines(p))
@@ -120,7 +120,7 @@ static bool play_part(struct player *p)
     p->n_lines = 0;
     if (!archive_read(p->archive, p->link->run, &part->lines, play_bytes, p))
         return false;
-    if (!unpack_is_whole(p->unpack) || p->text.len > 0 ||
+    if (!decompressor_is_whole(p->decompressor) || p->text.len > 0 ||
         p->n_lines != part->n_puts + part->n_deletes)
         return fail(p, -ERR_CORRUPT, "the manifest counts other lines");
     return true;
@@ -132,12 +132,12 @@ bool replay(struct archive *a, const struct links *chain, replay_take take, void
                        .end = chain->at + chain->n,
                        .take = take,
                        .ctx = ctx,
-                       .unpack = unpack_new(PACKING_ZST)};
-    bool is_sound = p.unpack || archive_fail(a, "out of memory");
+                       .decompressor = decompressor_new(PACKING_ZST)};
+    bool is_sound = p.decompressor || archive_fail(a, "out of memory");
 
     for (p.link = chain->at; is_sound && p.link < p.end; p.link++)
         is_sound = play_part(&p);
-    unpack_free(p.unpack);
+    decompressor_free(p.decompressor);
     buf_deinit(&p.text);
     buf_deinit(&p.scratch);
     return is_sound;

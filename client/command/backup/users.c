@@ -1,10 +1,10 @@
 /* users: see users.h. */
 #include "client/command/backup/users.h"
 
-#include "client/command/backup/limit.h"
-#include "client/command/backup/members.h"
+#include "client/command/backup/json_members.h"
+#include "client/command/backup/limit_json.h"
 #include "client/command/login.h"
-#include "client/command/users/rights.h"
+#include "client/command/users/permissions.h"
 
 /* Several times what the largest access value needs. */
 #define USERS_BYTES_MAX (8u << 20)
@@ -23,7 +23,7 @@ static struct field field_limit(const struct quoit_limits *told, const char *use
 {
     for (size_t i = 0; i < told->n_limits && *told->limits[i]->user; i++)
         if (!strcmp(told->limits[i]->user, user))
-            return field_json("limit", limit_saved_json(told->limits[i]));
+            return field_json("limit", limit_json_build(told->limits[i]));
     return (struct field){0};
 }
 
@@ -59,7 +59,7 @@ static json_t *grants_json(const struct quoit_role *role, const struct quoit_buc
             bucket = told->buckets[i].id == g->bucket ? told->buckets[i].name : bucket;
         if (bucket || !g->bucket)
             json_array_append_new(
-                list, FIELDS({field_text("rights", rights_show(g->rights).s),
+                list, FIELDS({field_text("rights", permissions_show(g->rights).s),
                               field_text("bucket", bucket),
                               field_bytes("prefix", slice_of(g->prefix, g->prefix_len))}));
     }
@@ -161,7 +161,7 @@ int users_fetch(struct quoit *q, struct users_text *ret, struct quoit_result *r)
                                 "them only over TLS: add --tls with an administrator's folder.");
         return 0;
     }
-    if (limit_saved_fetch(q, NULL, &limits, r) < 0)
+    if (limit_json_fetch(q, NULL, &limits, r) < 0)
         return r->code;
     if (write_text(&access, &told, &limits, ret))
         return 0;
@@ -193,7 +193,7 @@ static bool read_user(const json_t *json, struct arena *arena, struct saved_user
         if (!roles[i] || !access_name_is_valid(slice_str(roles[i])))
             return false;
     }
-    if (limit && !limit_saved_read(limit, arena, &to->limit))
+    if (limit && !limit_json_read(limit, arena, &to->limit))
         return false;
     to->limit.user = to->user.name;
     return !hash || (member_hex(hash, "salt", to->hash.salt, sizeof(to->hash.salt)) &&
@@ -211,7 +211,7 @@ static bool read_role(const json_t *json, struct arena *arena, struct saved_role
         const json_t *grant = json_array_get(list, i);
         struct slice prefix;
 
-        if (!rights_parse(member_text(grant, "rights"), &to->grants[i].rights) ||
+        if (!permissions_parse(member_text(grant, "rights"), &to->grants[i].rights) ||
             !member_bytes(grant, "prefix", arena, &prefix) || !json_object_get(grant, "bucket"))
             return false;
         to->grants[i].prefix = prefix.data;

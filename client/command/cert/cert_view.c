@@ -37,11 +37,11 @@ void cert_view_say(FILE *to, const char *format, ...)
     screen_words_to(to, "", 0, shown);
 }
 
-struct text cert_view_dir(const struct authority *a)
+struct text cert_view_dir(const struct ca *a)
 {
-    if (!strcmp(a->dir, AUTHORITY_DIR_DEFAULT))
+    if (!strcmp(a->dir, CA_DIR_DEFAULT))
         return (struct text){""};
-    return text_format(" --dir %s", quoted_word(a->dir).s);
+    return text_format(" --dir %s", shell_quote_word(a->dir).s);
 }
 
 struct text cert_view_reach(const struct cli *cli)
@@ -49,9 +49,9 @@ struct text cert_view_reach(const struct cli *cli)
     struct text t = {""};
 
     if (cli->opt.of[OPT_TLS] && !cli->opt.from_env[OPT_TLS])
-        text_append(&t, " --tls %.500s", quoted_word(cli->opt.of[OPT_TLS]).s);
+        text_append(&t, " --tls %.500s", shell_quote_word(cli->opt.of[OPT_TLS]).s);
     if (cli->opt.of[OPT_ENDPOINTS] && !cli->opt.from_env[OPT_ENDPOINTS])
-        text_append(&t, " -e %.500s", quoted_word(cli->opt.of[OPT_ENDPOINTS]).s);
+        text_append(&t, " -e %.500s", shell_quote_word(cli->opt.of[OPT_ENDPOINTS]).s);
     return t;
 }
 
@@ -62,7 +62,7 @@ struct text cert_view_address(const struct certificate *node, unsigned port)
 
     certificate_hosts(node, &hosts);
     host = hosts.n > 0 && !host_is_wildcard(hosts.list[0]) ? hosts.list[0] : "HOST";
-    return quoted_word(text_format(strchr(host, ':') ? "[%s]:%u" : "%s:%u", host, port).s);
+    return shell_quote_word(text_format(strchr(host, ':') ? "[%s]:%u" : "%s:%u", host, port).s);
 }
 
 void cert_view_details(const struct certificate *c, const char *path, const struct wire_id *cluster)
@@ -73,7 +73,7 @@ void cert_view_details(const struct certificate *c, const char *path, const stru
     if (c->who.kind == IDENTITY_NODE)
         cluster = &c->who.cluster;
     if (path)
-        screen_words("  in", DETAIL_INDENT, "%s", quoted_word(path).s);
+        screen_words("  in", DETAIL_INDENT, "%s", shell_quote_word(path).s);
     certificate_hosts(c, &hosts);
     for (size_t i = 0; i < hosts.n; i++)
         chars_append(text, sizeof(text), "%s%s", i ? " " : "", hosts.list[i]);

@@ -2,9 +2,9 @@
 #ifndef QUOIT_CLIENT_CERT_VIEW_H
 #define QUOIT_CLIENT_CERT_VIEW_H
 
-#include "client/command/cert/authority.h"
+#include "client/command/cert/ca.h"
 #include "client/command/cli.h"
-#include "client/command/text/quoted.h"
+#include "client/command/text/shell_quote.h"
 
 /* "2027-03-01 12:00 UTC" */
 struct text cert_view_time(uint64_t ms);
@@ -14,7 +14,7 @@ const char *cert_view_state(const struct certificate *c);
 /* Prints a sentence on `to`, wrapped, with unprintable bytes escaped. */
 void cert_view_say(FILE *to, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* " --dir DIR", or "" for the default. */
-struct text cert_view_dir(const struct authority *a);
+struct text cert_view_dir(const struct ca *a);
 /* " --tls DIR -e HOST:PORT", as far as this command was given them as flags. */
 struct text cert_view_reach(const struct cli *cli);
 /* "HOST:PORT" of a node's first host, as a word for the shell. */

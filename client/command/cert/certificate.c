@@ -7,7 +7,7 @@
 #include <openssl/x509v3.h>
 #include <time.h>
 
-#include "client/command/cert/folder.h"
+#include "client/command/cert/atomic_dir.h"
 #include "client/command/cli.h"
 #include "client/command/text/text.h"
 #include "proto/tls/tls_x509.h"
@@ -154,7 +154,7 @@ int certificates_read(struct certificates *all, const char *file)
 {
     CLEANUP(secret_file_forget) struct buf pem = {0};
     size_t before = all->n;
-    int code = folder_read_pem(file, &pem);
+    int code = atomic_dir_read_pem(file, &pem);
 
     if (code == CLI_OK && pem.len > 0 && !parse(all, buf_slice(&pem))) {
         report("%s has a certificate that is damaged or cut off. Copy the file again.", file);

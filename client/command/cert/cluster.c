@@ -1,7 +1,7 @@
 /* cluster: see cluster.h. */
 #include "client/command/cert/cluster.h"
 
-#include "client/command/cert/folder.h"
+#include "client/command/cert/atomic_dir.h"
 #include "proto/tls/tls_call.h"
 #include "proto/wire_access.h"
 
@@ -23,7 +23,7 @@ int cluster_order(struct cluster *c, enum quoit_access_order order,
     return lists ? report_request(c->cli, what, &r) : report_change(c->cli, what, &r);
 }
 
-static int check_cluster(const struct cluster *c, const struct authority *a)
+static int check_cluster(const struct cluster *c, const struct ca *a)
 {
     if (wire_id_is_zero(&a->cluster) ||
         memcmp(a->cluster.b, c->status->cluster_id, WIRE_ID_BYTES) == 0)
@@ -34,15 +34,15 @@ static int check_cluster(const struct cluster *c, const struct authority *a)
     return CLI_SAFETY;
 }
 
-int cluster_open(struct cluster *c, struct cli *cli, const struct authority *a)
+int cluster_open(struct cluster *c, struct cli *cli, const struct ca *a)
 {
     static const struct identity root = {.kind = IDENTITY_USER, .name = ACCESS_ROOT};
     struct quoit_result r;
     int code;
 
     *c = (struct cluster){.cli = cli, .access.size = sizeof(c->access)};
-    authority_folder_of(a, &root, c->root);
-    if (!cli->opt.of[OPT_TLS] && !cli->opt.of[OPT_USER] && folder_has(c->root, TLS_FILE_KEY))
+    ca_folder_of(a, &root, c->root);
+    if (!cli->opt.of[OPT_TLS] && !cli->opt.of[OPT_USER] && atomic_dir_has(c->root, TLS_FILE_KEY))
         cli->opt.of[OPT_TLS] = c->root;
     code = cli_connect(cli);
     if (code == CLI_OK)
@@ -88,7 +88,7 @@ bool cluster_own_key(const struct cli *cli, struct fingerprint *ret)
     const char *tls = cli->opt.of[OPT_TLS];
     char file[FILE_PATH_BYTES];
 
-    if (!tls || !folder_has(tls, TLS_FILE_CERTIFICATE) ||
+    if (!tls || !atomic_dir_has(tls, TLS_FILE_CERTIFICATE) ||
         file_path(tls, TLS_FILE_CERTIFICATE, file) < 0 || certificates_read(&own, file) != CLI_OK)
         return false;
     *ret = own.list[0].who.key;

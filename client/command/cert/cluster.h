@@ -3,7 +3,7 @@
 #ifndef QUOIT_CLIENT_CERT_CLUSTER_H
 #define QUOIT_CLIENT_CERT_CLUSTER_H
 
-#include "client/command/cert/authority.h"
+#include "client/command/cert/ca.h"
 #include "client/command/cli.h"
 #include "client/json/status_json.h"
 #include "client/quoit_access.h"
@@ -18,7 +18,7 @@ struct cluster {
 /* Connects, and lists. Without --tls and --user it logs in with root's folder in the authority's
  * DIR, if there is one. Refuses a cluster that is not the authority's, if that has been read.
  * cluster_close must follow, also after a failure; it accepts a struct that is all zero. */
-int cluster_open(struct cluster *c, struct cli *cli, const struct authority *a);
+int cluster_open(struct cluster *c, struct cli *cli, const struct ca *a);
 void cluster_close(struct cluster *c);
 /* Ends c->status. */
 int cluster_order(struct cluster *c, enum quoit_access_order order,

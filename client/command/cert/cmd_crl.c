@@ -12,7 +12,7 @@
 
 struct task {
     struct cli *cli;
-    struct authority a;
+    struct ca a;
     struct cluster cluster;
     struct certificates listed;
 };
@@ -72,7 +72,7 @@ static int tell(const struct task *t)
 
 static int run(struct task *t)
 {
-    int code = authority_open(&t->a), added, written;
+    int code = ca_open(&t->a), added, written;
 
     if (code == CLI_OK && crl_is_foreign(t->a.folder)) {
         report("refused, nothing was changed: %s has a " TLS_FILE_REVOKED " that this command has "
@@ -89,7 +89,7 @@ static int run(struct task *t)
     if (code != CLI_OK)
         return code;
     added = add_revoked(t);
-    written = added == CLI_ERROR ? added : authority_write_crl(&t->a, &t->listed);
+    written = added == CLI_ERROR ? added : ca_write_crl(&t->a, &t->listed);
     if (written == CLI_ERROR || tell(t) != CLI_OK)
         return CLI_ERROR;
     return added == CLI_OK ? written : added;
@@ -98,13 +98,13 @@ static int run(struct task *t)
 static int cmd_cert_crl(struct cli *cli)
 {
     struct task t = {.cli = cli};
-    int code = authority_init(&t.a, cli->opt.of[OPT_DIR]);
+    int code = ca_init(&t.a, cli->opt.of[OPT_DIR]);
 
     if (code == CLI_OK)
         code = run(&t);
     cluster_close(&t.cluster);
     certificates_deinit(&t.listed);
-    authority_deinit(&t.a);
+    ca_deinit(&t.a);
     return code;
 }
 

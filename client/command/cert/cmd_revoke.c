@@ -7,18 +7,18 @@
  */
 #include <sys/stat.h>
 
-#include "client/command/ask.h"
+#include "client/command/cert/atomic_dir.h"
 #include "client/command/cert/cert_view.h"
 #include "client/command/cert/cluster.h"
-#include "client/command/cert/folder.h"
 #include "client/command/cert/issue.h"
+#include "client/command/confirm.h"
 #include "client/command/text/text.h"
 #include "proto/tls/tls_files.h"
 #include "proto/wire_access.h"
 
 struct task {
     struct cli *cli;
-    struct authority a;
+    struct ca a;
     struct cluster cluster;
     struct identity holder;
     struct certificates chosen; /* to be revoked, the oldest first */
@@ -57,7 +57,8 @@ static int read_file(struct task *t, const char *path, struct certificates *ret)
     if (stat(path, &st) < 0 && !strpbrk(path, "./"))
         return report_usage(t->cli,
                             "cert revoke needs user NAME, node NAME, or a FILE that exists");
-    if (folder_has(path, TLS_FILE_CERTIFICATE) && file_path(path, TLS_FILE_CERTIFICATE, file) == 0)
+    if (atomic_dir_has(path, TLS_FILE_CERTIFICATE) &&
+        file_path(path, TLS_FILE_CERTIFICATE, file) == 0)
         path = file;
     code = certificates_read(ret, path);
     if (code != CLI_OK)
@@ -81,7 +82,7 @@ static int read_holder(struct task *t, const char *kind, const char *name)
         return report_usage(t->cli, "cert revoke needs user NAME, node NAME, or one FILE");
     code = issue_name(t->cli, is_node ? IDENTITY_NODE : IDENTITY_USER, name, &t->holder);
     if (code == CLI_OK)
-        code = authority_read(&t->a);
+        code = ca_read(&t->a);
     if (code == CLI_OK)
         code = issue_read_record(&t->a);
     if (code != CLI_OK || issue_newest(&t->a, &t->holder))
@@ -123,7 +124,7 @@ static void check_own(struct task *t)
     const char *tls = t->cli->opt.of[OPT_TLS];
     char file[FILE_PATH_BYTES];
 
-    if (tls && folder_has(tls, TLS_FILE_CERTIFICATE) &&
+    if (tls && atomic_dir_has(tls, TLS_FILE_CERTIFICATE) &&
         file_path(tls, TLS_FILE_CERTIFICATE, file) == 0 &&
         certificates_read(&t->own, file) == CLI_OK && is_chosen(t, &t->own.list[0].who.key))
         warn(t, "this command is logged in with one of these keys, and would lock itself out.");
@@ -300,7 +301,7 @@ static void print_done(const struct task *t)
                           "%s can still log in by password; `quoit admin user drop` ends that.",
                           t->holder.name);
     }
-    if (authority_state(&t->a) == AUTHORITY_READY)
+    if (ca_state(&t->a) == CA_READY)
         printf("Only this cluster knows that. Next, for clients and for any later cluster:\n"
                "  quoit cert crl%s%s\n",
                cert_view_reach(t->cli).s, cert_view_dir(&t->a).s);
@@ -320,7 +321,7 @@ static int revoke_chosen(struct task *t)
         print_chosen(t);
     code = check_dangers(t);
     if (code == CLI_OK && !is_dry)
-        code = ask(t->cli, t->chosen.n == 1 ? "Revoke this key?" : "Revoke these keys?");
+        code = confirm(t->cli, t->chosen.n == 1 ? "Revoke this key?" : "Revoke these keys?");
     if (code == CLI_OK && !is_dry)
         code = give_orders(t);
     if (code == CLI_OK && !is_dry && talks)
@@ -338,10 +339,10 @@ static int run(struct task *t, struct certificates *of_file)
         return report_usage(t->cli, "--older goes with user NAME or node NAME, not with a FILE");
     code =
         is_file ? read_file(t, opt->args[1], of_file) : read_holder(t, opt->args[1], opt->args[2]);
-    if (code == CLI_OK && is_file && authority_state(&t->a) == AUTHORITY_READY)
+    if (code == CLI_OK && is_file && ca_state(&t->a) == CA_READY)
         code = issue_read_record(&t->a);
     if (code == CLI_OK)
-        code = ask_possible(t->cli, "revokes the keys", "lists them and changes nothing");
+        code = confirm_possible(t->cli, "revokes the keys", "lists them and changes nothing");
     if (code == CLI_OK)
         code = cluster_open(&t->cluster, t->cli, &t->a);
     if (code != CLI_OK)
@@ -359,14 +360,14 @@ static int cmd_cert_revoke(struct cli *cli)
 {
     CLEANUP(certificates_deinit) struct certificates of_file = {0};
     struct task t = {.cli = cli};
-    int code = authority_init(&t.a, cli->opt.of[OPT_DIR]);
+    int code = ca_init(&t.a, cli->opt.of[OPT_DIR]);
 
     if (code == CLI_OK)
         code = run(&t, &of_file);
     cluster_close(&t.cluster);
     certificates_deinit(&t.chosen);
     certificates_deinit(&t.own);
-    authority_deinit(&t.a);
+    ca_deinit(&t.a);
     return code;
 }
 

@@ -2,8 +2,8 @@
  * It asks no cluster, so it does not know what is revoked. */
 #include <sys/stat.h>
 
+#include "client/command/cert/atomic_dir.h"
 #include "client/command/cert/cert_view.h"
-#include "client/command/cert/folder.h"
 #include "client/command/cert/issue.h"
 #include "proto/tls/tls_files.h"
 #include "proto/wire.h"
@@ -65,7 +65,7 @@ static int show_holder(const struct cli *cli, const char *dir, json_t *list)
     char file[FILE_PATH_BYTES];
     int code = CLI_OK;
 
-    if (folder_has(dir, TLS_FILE_CERTIFICATE)) {
+    if (atomic_dir_has(dir, TLS_FILE_CERTIFICATE)) {
         file_path(dir, TLS_FILE_CERTIFICATE, file);
         code = show_file(cli, file, list, &kind);
     }
@@ -76,7 +76,7 @@ static int show_holder(const struct cli *cli, const char *dir, json_t *list)
     return code == CLI_OK ? check_usable(dir, kind) : code;
 }
 
-static const char *note_on(const struct authority *a, const struct certificate *c)
+static const char *note_on(const struct ca *a, const struct certificate *c)
 {
     const char *soon = expires_soon(c) ? "EXPIRES SOON" : "";
 
@@ -89,15 +89,14 @@ static const char *note_on(const struct authority *a, const struct certificate *
     return c->is_authority ? soon : "AUTHORITY RETIRED";
 }
 
-static void list_one(const struct authority *a, const struct certificate *c, json_t *list,
-                     struct table *t)
+static void list_one(const struct ca *a, const struct certificate *c, json_t *list, struct table *t)
 {
     char folder[FILE_PATH_BYTES];
     const char *path = a->folder;
 
     if (!c->is_authority) {
-        authority_folder_of(a, &c->who, folder);
-        path = folder_has(folder, TLS_FILE_CERTIFICATE) ? folder : NULL;
+        ca_folder_of(a, &c->who, folder);
+        path = atomic_dir_has(folder, TLS_FILE_CERTIFICATE) ? folder : NULL;
     }
     json_array_append_new(list, cert_view_json(c, path, c->is_authority ? &a->cluster : NULL));
     if (t)
@@ -107,12 +106,12 @@ static void list_one(const struct authority *a, const struct certificate *c, jso
 /* The authorities, and the last certificate of each holder. */
 static int show_authority(const struct cli *cli, const char *dir, json_t *list)
 {
-    struct authority a;
-    int code = authority_init(&a, dir);
+    struct ca a;
+    int code = ca_init(&a, dir);
     struct table table = cert_view_table(), *t = cli_is_json(cli) ? NULL : &table;
 
     if (code == CLI_OK)
-        code = authority_read(&a);
+        code = ca_read(&a);
     if (code == CLI_OK)
         code = issue_read_record(&a);
     for (size_t i = 0; code == CLI_OK && i < a.trusted.n; i++)
@@ -126,7 +125,7 @@ static int show_authority(const struct cli *cli, const char *dir, json_t *list)
         putchar('\n');
         table_print(t);
     }
-    authority_deinit(&a);
+    ca_deinit(&a);
     return code;
 }
 
@@ -141,7 +140,7 @@ static int cmd_cert_show(struct cli *cli)
         code = show_authority(cli, cli->opt.of[OPT_DIR], list);
     else if (stat(path, &st) < 0 || !S_ISDIR(st.st_mode))
         code = show_file(cli, path, list, NULL);
-    else if (folder_has(path, "authority"))
+    else if (atomic_dir_has(path, "authority"))
         code = show_authority(cli, path, list);
     else
         code = show_holder(cli, path, list);

@@ -21,7 +21,7 @@
 struct task {
     struct cli *cli;
     const char *file; /* of --file, or NULL */
-    struct authority a;
+    struct ca a;
     struct cluster cluster;
     struct wish wish;
     struct pair pair;
@@ -133,7 +133,7 @@ static int leave_parcel(struct task *t)
 {
     struct quoit_access_change change = {.size = sizeof(change), .name = t->token.name};
     CLEANUP(buf_deinit) struct buf authorities = {0}, parcel = {0};
-    int code = authority_pem(&t->a, &authorities);
+    int code = ca_pem(&t->a, &authorities);
     int rc = code == CLI_OK ? seal(t, buf_slice(&authorities), &parcel, change.lock) : 0;
 
     if (rc < 0) {
@@ -217,9 +217,9 @@ static void advise(const struct task *t)
     fprintf(to,
             "\nNext, %s that machine, and there:\n  quoitd --data /var/lib/quoit --join-token %s\n",
             t->file ? "copy the file to" : "put the token into a file on",
-            quoted_word(slash ? slash + 1 : file).s);
+            shell_quote_word(slash ? slash + 1 : file).s);
     fprintf(to, "Then give the node its share of the data:\n  quoit%s admin add %s\n",
-            cert_view_reach(t->cli).s, quoted_word(t->token.name).s);
+            cert_view_reach(t->cli).s, shell_quote_word(t->token.name).s);
 }
 
 static int hand_over(struct task *t)
@@ -246,7 +246,7 @@ static int make(struct task *t)
     if (code == CLI_OK)
         code = issue_wish(t->cli, IDENTITY_NODE, &t->wish);
     if (code == CLI_OK)
-        code = authority_open(&t->a);
+        code = ca_open(&t->a);
     if (code == CLI_OK)
         code = issue_read_record(&t->a);
     if (code == CLI_OK)
@@ -306,13 +306,13 @@ static int drop(struct task *t)
 static int cmd_cert_token(struct cli *cli)
 {
     struct task t = {.cli = cli, .file = cli->opt.of[OPT_FILE]};
-    int code = authority_init(&t.a, cli->opt.of[OPT_DIR]);
+    int code = ca_init(&t.a, cli->opt.of[OPT_DIR]);
 
     if (code == CLI_OK)
         code = cli->opt.of[OPT_DROP] ? drop(&t) : make(&t);
     cluster_close(&t.cluster);
     pair_deinit(&t.pair);
-    authority_deinit(&t.a);
+    ca_deinit(&t.a);
     secret_wipe(&t, sizeof(t));
     return code;
 }

@@ -5,7 +5,7 @@
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
-#include "client/command/cert/folder.h"
+#include "client/command/cert/atomic_dir.h"
 #include "client/command/cli.h"
 #include "proto/tls/tls_files.h"
 #include "proto/tls/tls_x509.h"
@@ -17,10 +17,10 @@ static int read_text(const char *folder, struct buf *ret)
 {
     char file[FILE_PATH_BYTES];
 
-    if (!folder_has(folder, TLS_FILE_REVOKED))
+    if (!atomic_dir_has(folder, TLS_FILE_REVOKED))
         return CLI_OK;
     file_path(folder, TLS_FILE_REVOKED, file);
-    return folder_read_pem(file, ret);
+    return atomic_dir_read_pem(file, ret);
 }
 
 bool crl_is_foreign(const char *folder)

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "client/command/cert/folder.h"
+#include "client/command/cert/atomic_dir.h"
 #include "client/command/text/text.h"
 #include "proto/tls/tls_files.h"
 #include "proto/wire_access.h"
@@ -81,7 +81,7 @@ static int is_record(const struct dirent *e)
     return isdigit((unsigned char)e->d_name[0]) && len > 4 && !strcmp(e->d_name + len - 4, ".crt");
 }
 
-int issue_read_record(struct authority *a)
+int issue_read_record(struct ca *a)
 {
     char folder[FILE_PATH_BYTES], file[FILE_PATH_BYTES];
     struct dirent **entries = NULL;
@@ -104,7 +104,7 @@ int issue_read_record(struct authority *a)
     return code;
 }
 
-const struct certificate *issue_newest(const struct authority *a, const struct identity *who)
+const struct certificate *issue_newest(const struct ca *a, const struct identity *who)
 {
     for (size_t i = a->issued.n; i > 0; i--) {
         if (certificate_same_holder(&a->issued.list[i - 1].who, who))
@@ -114,7 +114,7 @@ const struct certificate *issue_newest(const struct authority *a, const struct i
 }
 
 /* The name in issued/ of the last record, which is `c`. */
-static void name_record(const struct authority *a, const struct certificate *c,
+static void name_record(const struct ca *a, const struct certificate *c,
                         char ret[RECORD_NAME_BYTES])
 {
     char name[NAME_ENCODED_BYTES];
@@ -123,7 +123,7 @@ static void name_record(const struct authority *a, const struct certificate *c,
     snprintf(ret, RECORD_NAME_BYTES, "%06lu-%s-%s.crt", a->last_number, certificate_kind(c), name);
 }
 
-void issue_unrecord(const struct authority *a, const struct pair *pair)
+void issue_unrecord(const struct ca *a, const struct pair *pair)
 {
     char folder[FILE_PATH_BYTES], name[RECORD_NAME_BYTES], file[FILE_PATH_BYTES];
 
@@ -133,7 +133,7 @@ void issue_unrecord(const struct authority *a, const struct pair *pair)
         unlink(file);
 }
 
-int issue_record(struct authority *a, const struct pair *pair)
+int issue_record(struct ca *a, const struct pair *pair)
 {
     char folder[FILE_PATH_BYTES], file[RECORD_NAME_BYTES];
     const struct certificate *c = &pair->chain.list[0];
@@ -144,13 +144,13 @@ int issue_record(struct authority *a, const struct pair *pair)
     file_path(a->dir, "issued", folder);
     if (!certificate_pem(c, &pem) || !certificates_add(&a->issued, c->x509))
         return report_exit(CLI_ERROR, "out of memory");
-    return folder_put(folder, file, buf_slice(&pem));
+    return atomic_dir_put(folder, file, buf_slice(&pem));
 }
 
 /* ---- making ------------------------------------------------------------------------------- */
 
 /* No certificate outlives an authority that it depends on. */
-static int limit_expiry(const struct cli *cli, const struct authority *a, uint64_t *expires_ms)
+static int limit_expiry(const struct cli *cli, const struct ca *a, uint64_t *expires_ms)
 {
     uint64_t end_ms = UINT64_MAX;
 
@@ -174,8 +174,7 @@ static int limit_expiry(const struct cli *cli, const struct authority *a, uint64
     return CLI_OK;
 }
 
-int issue_make(const struct cli *cli, const struct authority *a, const struct wish *wish,
-               struct pair *ret)
+int issue_make(const struct cli *cli, const struct ca *a, const struct wish *wish, struct pair *ret)
 {
     const struct certificate *last = issue_newest(a, &wish->who);
     struct wish w = *wish;
@@ -202,7 +201,7 @@ int issue_make(const struct cli *cli, const struct authority *a, const struct wi
     return code == CLI_OK ? signer_make_holder(&a->signer, &w.who, &w.hosts, ret) : code;
 }
 
-int issue_to_folder(const struct cli *cli, struct authority *a, const struct wish *wish)
+int issue_to_folder(const struct cli *cli, struct ca *a, const struct wish *wish)
 {
     char folder[FILE_PATH_BYTES];
     CLEANUP(buf_deinit) struct buf authorities = {0};
@@ -210,16 +209,16 @@ int issue_to_folder(const struct cli *cli, struct authority *a, const struct wis
     int code = issue_make(cli, a, wish, &pair);
 
     if (code == CLI_OK)
-        code = authority_pem(a, &authorities);
+        code = ca_pem(a, &authorities);
     if (code == CLI_OK)
         code = issue_record(a, &pair);
     if (code == CLI_OK) {
-        const struct folder_file files[] = {{TLS_FILE_AUTHORITY, buf_slice(&authorities)},
-                                            {TLS_FILE_CERTIFICATE, buf_slice(&pair.chain_pem)},
-                                            {TLS_FILE_KEY, buf_slice(&pair.key_pem)}};
+        const struct atomic_dir_file files[] = {{TLS_FILE_AUTHORITY, buf_slice(&authorities)},
+                                                {TLS_FILE_CERTIFICATE, buf_slice(&pair.chain_pem)},
+                                                {TLS_FILE_KEY, buf_slice(&pair.key_pem)}};
 
-        authority_folder_of(a, &wish->who, folder);
-        code = folder_replace(folder, files, sizeof(files) / sizeof(files[0]));
+        ca_folder_of(a, &wish->who, folder);
+        code = atomic_dir_replace(folder, files, sizeof(files) / sizeof(files[0]));
     }
-    return code == CLI_OK ? authority_copy_crl(a, folder) : code;
+    return code == CLI_OK ? ca_copy_crl(a, folder) : code;
 }

@@ -3,7 +3,7 @@
 #ifndef QUOIT_CLIENT_CERT_ISSUE_H
 #define QUOIT_CLIENT_CERT_ISSUE_H
 
-#include "client/command/cert/authority.h"
+#include "client/command/cert/ca.h"
 #include "client/command/cli.h"
 
 #define ISSUE_YEAR_MS (365ull * 86400000u)
@@ -27,18 +27,18 @@ int issue_name(const struct cli *cli, enum identity_kind kind, const char *name,
 int issue_wish(const struct cli *cli, enum identity_kind kind, struct wish *ret);
 
 /* Fills a->issued. */
-int issue_read_record(struct authority *a);
+int issue_read_record(struct ca *a);
 /* The holder's last certificate in a->issued, or NULL. */
-const struct certificate *issue_newest(const struct authority *a, const struct identity *who);
+const struct certificate *issue_newest(const struct ca *a, const struct identity *who);
 
 /* Makes a pair with an open authority whose record has been read. Writes nothing. */
-int issue_make(const struct cli *cli, const struct authority *a, const struct wish *wish,
+int issue_make(const struct cli *cli, const struct ca *a, const struct wish *wish,
                struct pair *ret);
 /* Adds the pair's certificate to issued/. */
-int issue_record(struct authority *a, const struct pair *pair);
+int issue_record(struct ca *a, const struct pair *pair);
 /* Undoes the last issue_record, for a key that nobody has got. Leaves a->issued as it is. */
-void issue_unrecord(const struct authority *a, const struct pair *pair);
+void issue_unrecord(const struct ca *a, const struct pair *pair);
 /* Makes and records a pair, and writes the holder's folder. It is the last of a->issued then. */
-int issue_to_folder(const struct cli *cli, struct authority *a, const struct wish *wish);
+int issue_to_folder(const struct cli *cli, struct ca *a, const struct wish *wish);
 
 #endif

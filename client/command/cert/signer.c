@@ -6,7 +6,7 @@
 #include <openssl/x509v3.h>
 #include <unistd.h>
 
-#include "client/command/cert/folder.h"
+#include "client/command/cert/atomic_dir.h"
 #include "client/command/cli.h"
 #include "proto/tls/tls_x509.h"
 
@@ -27,7 +27,7 @@ static int read_key(const char *file, EVP_PKEY **ret)
     bool was_asked = false;
     BIO *bio;
 
-    if (folder_read_pem(file, &pem) != CLI_OK)
+    if (atomic_dir_read_pem(file, &pem) != CLI_OK)
         return CLI_ERROR;
     bio = BIO_new_mem_buf(pem.data, (int)pem.len);
     *ret = bio ? PEM_read_bio_PrivateKey(bio, NULL, ask_pass_phrase, &was_asked) : NULL;

@@ -2,7 +2,7 @@
  * steps, and says how it has ended. ../admin/cmd_bucket.c has its help, and reads its options. */
 #include <stdlib.h>
 
-#include "client/command/ask.h"
+#include "client/command/confirm.h"
 #include "client/command/copy/copy.h"
 #include "client/command/limit/view.h"
 #include "proto/bucket.h"
@@ -104,7 +104,7 @@ static int end_old_pause(struct task *t)
                            "%s: refused: %s is paused for a switch. Wait for its end; if its "
                            "command has died, type: quoit admin bucket resume %s",
                            c->what.s, c->source.bucket.name, c->source.bucket.name);
-    code = handover_resume(c);
+    code = cutover_resume(c);
     if (code == CLI_OK)
         copy_say(c, "Resumed",
                  text_format("an earlier run had left %s paused", c->source.bucket.name));
@@ -193,7 +193,7 @@ static int check(struct task *t)
     int code = find(t);
 
     if (code == CLI_OK)
-        code = rival_check(&t->copy);
+        code = concurrent_copy_check(&t->copy);
     if (code == CLI_OK)
         code = end_old_pause(t);
     if (code == CLI_OK)
@@ -321,8 +321,8 @@ static int copy_all(struct task *t)
     int code;
 
     c->suspects = calloc(COPY_BATCH_KEYS, sizeof(*c->suspects));
-    if (!c->suspects || mistakes_init(&c->mistakes, 1) < 0 ||
-        sender_init(&c->sender, COPY_IN_FLIGHT, c->cli->config.timeout_ms, &c->mistakes) < 0)
+    if (!c->suspects || rejects_init(&c->rejects, 1) < 0 ||
+        sender_init(&c->sender, COPY_IN_FLIGHT, c->cli->config.timeout_ms, &c->rejects) < 0)
         return copy_failed(c, -QUOIT_ERR_NO_MEMORY, "");
     c->sender.q = c->cli->q;
     c->sender.bucket = id_for_writes(&c->target);
@@ -332,7 +332,7 @@ static int copy_all(struct task *t)
     code = follow_listing(c);
     if (code == CLI_OK) {
         copy_say(c, "Copied", text_counted(c->n_copied, "record"));
-        code = t->switches ? handover_run(c) : compare_buckets(c);
+        code = t->switches ? cutover_run(c) : compare_buckets(c);
     }
     follow_end(c);
     quoit_stop_when(c->cli->q, NULL, NULL);
@@ -392,10 +392,10 @@ static int run(struct task *t)
     target_tell_differences(c);
     if (has(t, OPT_DRY_RUN))
         return end_well(t);
-    code = ask(c->cli, t->switches ? "Copy and switch?" : "Copy?");
+    code = confirm(c->cli, t->switches ? "Copy and switch?" : "Copy?");
     interrupt_catch_hangup();
     if (code == CLI_OK && !has(t, OPT_YES)) /* nodes close a connection that was idle for long */
-        code = rival_check(c);
+        code = concurrent_copy_check(c);
     if (code == CLI_OK) /* first, so that a cluster without feeds is left without a target */
         code = begin_feed(t);
     if (code == CLI_OK && defines_target(t))
@@ -407,7 +407,7 @@ static int run(struct task *t)
     end_feed(t);
     if (code == CLI_OK)
         return end_well(t);
-    if (t->has_begun && !mend_is_overtaken(c))
+    if (t->has_begun && !key_sync_is_overtaken(c))
         tell_how_to_go_on(t, code);
     return code;
 }
@@ -434,7 +434,7 @@ static int check_line(const struct task *t)
                            "it without its name. Stop its writers, copy it without --switch, and "
                            "give them the copy's name.",
                            t->copy.what.s);
-    return ask_possible(cli, "copies the bucket", "tells what it would do");
+    return confirm_possible(cli, "copies the bucket", "tells what it would do");
 }
 
 int cmd_bucket_copy(struct cli *cli, const struct copy_asked *asked)
@@ -454,13 +454,13 @@ int cmd_bucket_copy(struct cli *cli, const struct copy_asked *asked)
         cli->config.level = QUOIT_QUORUM;
     progress_init(&t.copy.progress, cli, "");
     if (code == CLI_OK && !has(&t, OPT_DRY_RUN))
-        code = rival_claim(&t.copy);
+        code = concurrent_copy_claim(&t.copy);
     if (code == CLI_OK)
         code = cli_connect(cli);
     if (code == CLI_OK)
         code = run(&t);
     sender_deinit(&t.copy.sender);
-    mistakes_deinit(&t.copy.mistakes);
+    rejects_deinit(&t.copy.rejects);
     free(t.copy.suspects);
     target_deinit(&t.copy);
     return code;

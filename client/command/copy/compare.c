@@ -39,11 +39,11 @@ static int visit(struct comparison *m, const struct quoit_iter *it, const struct
 
     if (m->pass == 0)
         copy_note_version(m->copy, from->version.hlc);
-    cell = &m->cells[mend_digest(&key) % COMPARE_CELLS];
+    cell = &m->cells[key_sync_digest(&key) % COMPARE_CELLS];
     if (!folds(m))
-        return *cell ? mend_suspect(m->copy, &key) : CLI_OK;
+        return *cell ? key_sync_suspect(m->copy, &key) : CLI_OK;
     m->n_unequal -= *cell != 0;
-    *cell ^= mend_digest(&record);
+    *cell ^= key_sync_digest(&record);
     m->n_unequal += *cell != 0;
     return CLI_OK;
 }
@@ -86,7 +86,7 @@ static int read_bucket(struct comparison *m)
     if (r < 0)
         code = report_gap(c, it, r);
     quoit_iter_free(it);
-    return code == CLI_OK ? mend_all(c) : code;
+    return code == CLI_OK ? key_sync_all(c) : code;
 }
 
 int compare_buckets(struct copy *c)
@@ -96,7 +96,7 @@ int compare_buckets(struct copy *c)
 
     if (!m.cells)
         return copy_failed(c, -QUOIT_ERR_NO_MEMORY, "");
-    code = mend_all(c);
+    code = key_sync_all(c);
     c->needs_comparison = false;
     c->progress.what = "Comparing";
     for (; code == CLI_OK && m.pass < COMPARE_PASSES && (folds(&m) || m.n_unequal); m.pass++)

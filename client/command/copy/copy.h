@@ -38,7 +38,7 @@ struct copy {
     json_t *differences;        /* between these two, as the JSON result lists them */
     struct progress progress;
     struct sender sender; /* of all writes to the target */
-    struct mistakes mistakes;
+    struct rejects rejects;
     struct copy_suspect *suspects; /* [COPY_BATCH_KEYS] */
     size_t n_suspects;
     struct quoit_watch *watches[QUOIT_OWNERS_MAX];
@@ -78,12 +78,12 @@ int copy_check_members(struct copy *c);
 /* Refuses a user to whom records of either bucket are hidden. */
 int copy_check_rights(struct copy *c);
 
-/* ---- rival.c ---- */
+/* ---- concurrent_copy.c ---- */
 
 /* Before the command connects: names its connections after the target. */
-int rival_claim(struct copy *c);
+int concurrent_copy_claim(struct copy *c);
 /* Refuses while another copy has claimed the target. */
-int rival_check(const struct copy *c);
+int concurrent_copy_check(const struct copy *c);
 
 /* ---- target.c ---- */
 
@@ -99,20 +99,20 @@ struct quoit_layout target_layout(const struct copy *c, const struct copy_asked 
 int target_check_source(struct copy *c);
 void target_deinit(struct copy *c);
 
-/* ---- mend.c: writing the target ---- */
+/* ---- key_sync.c: writing the target ---- */
 
 /* A hash of key, sort key, value, type and moment; never 0. */
-uint64_t mend_digest(const struct line_record *record);
+uint64_t key_sync_digest(const struct line_record *record);
 /* True if a write was refused because another copy has put the target in use. */
-bool mend_is_overtaken(const struct copy *c);
+bool key_sync_is_overtaken(const struct copy *c);
 /* Begins to put a record. */
-int mend_put(struct copy *c, const struct line_record *record);
+int key_sync_put(struct copy *c, const struct line_record *record);
 /* Notes a key that may differ. There must be room; a batch that is full now is mended. */
-int mend_suspect(struct copy *c, const struct line_record *record);
+int key_sync_suspect(struct copy *c, const struct line_record *record);
 /* Gives each noted key the state that it has in the source, and waits for all writes. */
-int mend_all(struct copy *c);
+int key_sync_all(struct copy *c);
 
-/* ---- follow.c: the source's feed ---- */
+/* ---- follow_feed.c: the source's feed ---- */
 
 /* Copies all records, and the changes that are made meanwhile. */
 int follow_listing(struct copy *c);
@@ -136,11 +136,11 @@ int indexes_carry(struct copy *c);
 /* Follows the source until the target's indexes are ready, and have all that was copied so far. */
 int indexes_await(struct copy *c);
 
-/* ---- handover.c: the pause and the switch ---- */
+/* ---- cutover.c: the pause and the switch ---- */
 
 /* Ends the pause that the source's state names; if that has none, any. Works after Ctrl-C too. */
-int handover_resume(struct copy *c);
+int cutover_resume(struct copy *c);
 /* Compares, pauses, catches up and switches. */
-int handover_run(struct copy *c);
+int cutover_run(struct copy *c);
 
 #endif

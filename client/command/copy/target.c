@@ -4,9 +4,9 @@
  * change only what they name. --by makes new partitions, which can inherit a pin or a number of
  * replicas only if all of the old ones have the same; otherwise an option must decide.
  */
-#include "client/command/admin/policy.h"
-#include "client/command/backup/difference.h"
-#include "client/command/backup/members.h"
+#include "client/command/admin/bucket_policy.h"
+#include "client/command/backup/definition_diff.h"
+#include "client/command/backup/json_members.h"
 #include "client/command/copy/copy.h"
 #include "proto/bucket.h"
 
@@ -84,7 +84,7 @@ static int refuse_mixed(const struct copy *c, enum property property, const char
     const char *to = c->target.bucket.name;
     struct difference d;
 
-    difference_find(property, &c->planned, &c->planned, &d);
+    definition_diff_find(property, &c->planned, &c->planned, &d);
     return report_exit(CLI_SAFETY,
                        "%s: refused: the partitions of %s differ in their %s (%s), and the new "
                        "ones of --by cannot inherit that. %s. Or leave --by out; or first create "
@@ -185,7 +185,7 @@ static int take_options(struct copy *c, const struct copy_asked *asked)
     else if (is_new && !definition_open_hashes(d)) /* another bucket hashes in another way */
         code = copy_failed(c, -QUOIT_ERR_NO_MEMORY, "");
     if (code == CLI_OK)
-        code = policy_confirm_keep(c->cli, d->policy.every, asked->policy.keep_ms);
+        code = bucket_policy_confirm_keep(c->cli, d->policy.every, asked->policy.keep_ms);
     if (code != CLI_OK)
         return code;
     if (is_new && !has(c, OPT_SWITCH)) /* it may be meant to outlast the periods of the source */
@@ -250,7 +250,7 @@ static int check_redis(const struct copy *c, const char *name)
 
 static bool find_difference(const struct copy *c, enum property property, struct difference *ret)
 {
-    bool differs = difference_find(property, &c->original, &c->planned, ret);
+    bool differs = definition_diff_find(property, &c->original, &c->planned, ret);
 
     if (has(c, OPT_BY) && property == PROPERTY_PARTITIONS) {
         ret->to = text_format("those of --by and its options");
@@ -347,7 +347,7 @@ static bool is_changed(enum property p, const struct definition *then, const str
     if (p == PROPERTY_PARTITIONS || p == PROPERTY_CLOSED || p == PROPERTY_INDEXES ||
         p == PROPERTY_FEED || (p == PROPERTY_PINS && !*definition_difference(now, then).s))
         return false;
-    return difference_find(p, then, now, ret);
+    return definition_diff_find(p, then, now, ret);
 }
 
 int target_check_source(struct copy *c)

@@ -4,8 +4,8 @@
  *
  * A running Redis takes the place of the stages before the sender (redis_keys.h).
  *
- * Text arrives in pieces. The start of the file is checked (look.h) before anything is stored, and
- * then becomes the first piece. While the input is idle, replies are read; while the sender is
+ * Text arrives in pieces. The start of the file is checked (precheck.h) before anything is stored,
+ * and then becomes the first piece. While the input is idle, replies are read; while the sender is
  * full, the input waits. So memory is bounded by the longest record plus the records under way.
  */
 #include <errno.h>
@@ -15,7 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "client/command/import/inlet.h"
+#include "client/command/import/input_file.h"
 #include "client/command/import/reader.h"
 #include "client/command/import/redis_keys.h"
 #include "client/command/import/summary.h"
@@ -32,17 +32,17 @@
 #define IMPORT_LOOK_MS 50    /* between two looks at the time-out of a Redis */
 #define IMPORT_PEEK_MS 1000u /* a note is not worth a longer search for records in the bucket */
 
-#define OPTS_OF_FILES OPTS_OF_INLET, OPT_REJECTS, OPT_JSONL
+#define OPTS_OF_FILES OPTS_OF_INPUT_FILE, OPT_REJECTS, OPT_JSONL
 
 struct import {
     struct cli *cli;
-    struct inlet in;
+    struct input_file in;
     struct reader reader;
     struct redis_keys *redis; /* NULL: the input is a file */
-    struct mistakes mistakes;
+    struct rejects rejects;
     uint64_t stop_after; /* the number of mistakes that ends the import; 0: none does */
     struct sender sender;
-    struct repeats repeats;
+    struct duplicates duplicates;
     bool is_strong;     /* the bucket's kind */
     uint64_t n_skipped; /* expired records that were not put into it */
     uint64_t n_tried,
@@ -58,7 +58,7 @@ static bool is_trial(const struct import *im)
 
 static bool had_enough(const struct import *im)
 {
-    return im->stop_after > 0 && mistakes_all(&im->mistakes) >= im->stop_after;
+    return im->stop_after > 0 && rejects_all(&im->rejects) >= im->stop_after;
 }
 
 static bool goes_on(const struct import *im)
@@ -134,7 +134,7 @@ static int read_all(struct import *im)
         if (!goes_on(im) || im->reader.lost || im->in.is_end)
             break;
         show_progress(im);
-    } while (inlet_read(&im->in, &code));
+    } while (input_file_read(&im->in, &code));
     if (!is_trial(im))
         sender_finish(&im->sender);
     progress_clear(&im->progress);
@@ -156,7 +156,7 @@ static bool on_record(void *ctx, uint64_t line, const struct line_record *r, str
         im->n_skipped++; /* it would delete its key, which may be the lock of a later holder */
     } else {
         if (!im->redis)
-            repeats_add(&im->repeats, line, r);
+            duplicates_add(&im->duplicates, line, r);
         sender_add(&im->sender, line, r, source);
     }
     return goes_on(im);
@@ -166,7 +166,7 @@ static bool on_mistake(void *ctx, uint64_t line, const char *why, struct slice s
 {
     struct import *im = ctx;
 
-    mistakes_refused(&im->mistakes, line, why, source);
+    rejects_refused(&im->rejects, line, why, source);
     return goes_on(im);
 }
 
@@ -174,7 +174,7 @@ static void on_heading(void *ctx, struct slice source)
 {
     const struct import *im = ctx;
 
-    fwrite(source.data, 1, source.len, im->mistakes.rejects);
+    fwrite(source.data, 1, source.len, im->rejects.file);
 }
 
 /* ---- without storing anything -------------------------------------------------------------- */
@@ -198,12 +198,12 @@ static void show_record(const struct import *im, const struct line_record *r)
 static bool on_trial(void *ctx, uint64_t line, const struct line_record *r, struct slice source)
 {
     struct import *im = ctx;
-    const char *why = inlet_fault(r);
+    const char *why = input_file_fault(r);
 
     if (why)
         return on_mistake(ctx, line, why, source);
     if (!im->redis) {
-        repeats_add(&im->repeats, line, r);
+        duplicates_add(&im->duplicates, line, r);
         im->n_tried_expired += has_expired(r);
     }
     if (im->n_tried++ < IMPORT_SHOWN)
@@ -215,7 +215,7 @@ static bool on_trial(void *ctx, uint64_t line, const struct line_record *r, stru
 
 static int empty_rejects(struct import *im)
 {
-    FILE *f = im->mistakes.rejects;
+    FILE *f = im->rejects.file;
 
     if (!f || ftruncate(fileno(f), 0) == 0 || errno == EINVAL) /* EINVAL: a pipe or a terminal */
         return CLI_OK;
@@ -247,14 +247,14 @@ static int run(struct import *im)
 {
     struct reader_to to = {.record = is_trial(im) ? on_trial : on_record,
                            .mistake = on_mistake,
-                           .heading = im->mistakes.rejects ? on_heading : NULL,
+                           .heading = im->rejects.file ? on_heading : NULL,
                            .ctx = im};
     struct summary summary = {.cli = im->cli,
                               .sender = &im->sender,
-                              .mistakes = &im->mistakes,
-                              .repeats = &im->repeats,
-                              .remarks = &im->reader.remarks,
-                              .columns = &im->in.look.format.columns};
+                              .rejects = &im->rejects,
+                              .duplicates = &im->duplicates,
+                              .warnings = &im->reader.warnings,
+                              .columns = &im->in.precheck.format.columns};
     int code, said;
 
     interrupt_catch();
@@ -264,27 +264,27 @@ static int run(struct import *im)
         im->redis->to = to;
         return run_redis(im, &summary);
     }
-    code = inlet_begin(&im->in);
+    code = input_file_begin(&im->in);
     if (code == CLI_OK && im->in.has_begun)
-        code = inlet_look(&im->in, " Nothing was stored.");
+        code = input_file_precheck(&im->in, " Nothing was stored.");
     if (code == CLI_OK)
         code = empty_rejects(im);
     if (code != CLI_OK) {
-        im->mistakes.n_refused = im->in.look.n_bad > 0 ? im->in.look.n_bad : 1;
+        im->rejects.n_refused = im->in.precheck.n_bad > 0 ? im->in.precheck.n_bad : 1;
         summary_print_nothing(&summary);
         return code;
     }
-    reader_init(&im->reader, &im->in.look.format, &to);
+    reader_init(&im->reader, &im->in.precheck.format, &to);
     code = read_all(im);
     summary.line = im->reader.line;
-    summary.has_columns = im->in.look.format.kind != FORMAT_EXPORT;
-    summary.is_json = im->in.look.format.kind == FORMAT_JSON;
+    summary.has_columns = im->in.precheck.format.kind != FORMAT_EXPORT;
+    summary.is_json = im->in.precheck.format.kind == FORMAT_JSON;
     summary.is_by_lines =
-        !im->in.source.unpack && !im->in.source.decodes &&
-        (im->in.look.format.kind == FORMAT_EXPORT ||
-         (im->in.look.format.kind == FORMAT_JSON && !im->in.look.format.is_document));
+        !im->in.source.decompressor && !im->in.source.decodes &&
+        (im->in.precheck.format.kind == FORMAT_EXPORT ||
+         (im->in.precheck.format.kind == FORMAT_JSON && !im->in.precheck.format.is_document));
     summary.is_lost = im->reader.lost || code != CLI_OK;
-    summary.rejects_how = format_how(&im->in.look.format, &im->in.wish);
+    summary.rejects_how = format_how(&im->in.precheck.format, &im->in.wish);
     summary.is_decoded = im->in.source.decodes && im->in.source.encoding;
     said = say(im, &summary);
     return code == CLI_OK || im->sender.stored > 0 ? said : code;
@@ -312,8 +312,8 @@ static int open_rejects(struct import *im)
     if (!path)
         return CLI_OK;
     fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
-    im->mistakes.rejects = fd >= 0 ? fdopen(fd, "w") : NULL;
-    if (im->mistakes.rejects)
+    im->rejects.file = fd >= 0 ? fdopen(fd, "w") : NULL;
+    if (im->rejects.file)
         return CLI_OK;
     report("import: %s: %s", path, strerror(errno));
     if (fd >= 0)
@@ -323,7 +323,7 @@ static int open_rejects(struct import *im)
 
 static int close_rejects(struct import *im, int code)
 {
-    FILE *f = im->mistakes.rejects;
+    FILE *f = im->rejects.file;
     bool is_broken = f && ferror(f);
 
     if (!f || (fclose(f) == 0 && !is_broken))
@@ -443,8 +443,8 @@ static int open_redis(struct import *im, const char *url)
     if (!cli->opt.of[OPT_BUCKET])
         cli->opt.of[OPT_BUCKET] = BUCKET_REDIS_NAME;
     cli->needs_strong = true;
-    im->redis->link =
-        (struct redis_link){.cli = cli, .progress = &im->progress, .wait = wait_redis, .ctx = im};
+    im->redis->link = (struct redis_connection){
+        .cli = cli, .progress = &im->progress, .wait = wait_redis, .ctx = im};
     return redis_keys_open(im->redis, url);
 }
 
@@ -457,29 +457,29 @@ static int cmd_import(struct cli *cli)
     struct redis_keys redis = {0};
     int code = numbers(&im, &in_flight, &max_errors);
 
-    if (redis_link_is_url(input))
+    if (redis_connection_is_url(input))
         im.redis = &redis;
     else if (code == CLI_OK && cli->opt.of[OPT_REDIS_TLS])
         code = report_usage(cli, "--redis-tls is for a URL that begins with rediss://");
     if (code == CLI_OK)
-        code = im.redis ? open_redis(&im, input) : inlet_open(&im.in, input);
+        code = im.redis ? open_redis(&im, input) : input_file_open(&im.in, input);
     if (code == CLI_OK &&
-        (mistakes_init(&im.mistakes, max_errors) < 0 || repeats_init(&im.repeats) < 0 ||
-         sender_init(&im.sender, in_flight, cli->config.timeout_ms, &im.mistakes) < 0)) {
+        (rejects_init(&im.rejects, max_errors) < 0 || duplicates_init(&im.duplicates) < 0 ||
+         sender_init(&im.sender, in_flight, cli->config.timeout_ms, &im.rejects) < 0)) {
         report("import: out of memory");
         code = CLI_ERROR;
     }
-    im.mistakes.is_by_key = im.redis != NULL;
+    im.rejects.is_by_key = im.redis != NULL;
     if (code == CLI_OK)
         code = check_rejects(&im);
     if (code == CLI_OK)
         code = connect_and_run(&im);
-    redis_link_close(&redis.link);
+    redis_connection_close(&redis.link);
     reader_deinit(&im.reader);
-    inlet_deinit(&im.in);
+    input_file_deinit(&im.in);
     sender_deinit(&im.sender);
-    repeats_deinit(&im.repeats);
-    mistakes_deinit(&im.mistakes);
+    duplicates_deinit(&im.duplicates);
+    rejects_deinit(&im.rejects);
     return code;
 }
 

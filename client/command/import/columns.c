@@ -622,7 +622,7 @@ static bool looks_like_rows(const struct columns *c, const struct csv *row)
 }
 
 /* Columns that have a name are told of before the import begins. */
-static void remark_left_out(const struct columns *c, const struct csv *row, struct remarks *remarks)
+static void warn_left_out(const struct columns *c, const struct csv *row, struct warnings *warnings)
 {
     bool any = false;
     char name[32];
@@ -632,11 +632,11 @@ static void remark_left_out(const struct columns *c, const struct csv *row, stru
             (i < c->n_columns && *c->names[i]))
             continue;
         snprintf(name, sizeof(name), "column %zu", i + 1);
-        remarks_name(remarks, REMARK_LEFT_OUT, slice_str(name));
+        warnings_name(warnings, WARNING_LEFT_OUT, slice_str(name));
         any = true;
     }
     if (any)
-        remarks_add(remarks, REMARK_LEFT_OUT);
+        warnings_add(warnings, WARNING_LEFT_OUT);
 }
 
 /* The last row of many spreadsheets. As a record it doubles every sum. */
@@ -651,24 +651,24 @@ static bool is_total(struct slice cell)
     return false;
 }
 
-static void remark_on(const struct columns *c, const struct csv *row, const struct line_record *r,
-                      struct remarks *remarks)
+static void warn_about(const struct columns *c, const struct csv *row, const struct line_record *r,
+                       struct warnings *warnings)
 {
     if (csv_n_cells(row) <= last_stored(c))
-        remarks_add(remarks, REMARK_SHORT);
+        warnings_add(warnings, WARNING_SHORT);
     if (looks_like_rows(c, row))
-        remarks_add(remarks, REMARK_SWALLOWED);
+        warnings_add(warnings, WARNING_SWALLOWED);
     if (csv_trimmed(r->key).len < r->key.len || csv_trimmed(r->sort_key).len < r->sort_key.len)
-        remarks_add(remarks, REMARK_BLANK);
+        warnings_add(warnings, WARNING_BLANK);
     if (c->value == COLUMNS_ROW && is_total(r->key)) {
-        remarks_add(remarks, REMARK_TOTAL);
-        remarks_name(remarks, REMARK_TOTAL, r->key);
+        warnings_add(warnings, WARNING_TOTAL);
+        warnings_name(warnings, WARNING_TOTAL, r->key);
     }
-    remark_left_out(c, row, remarks);
+    warn_left_out(c, row, warnings);
 }
 
 int columns_record(const struct columns *c, const struct csv *row, struct buf *scratch,
-                   struct remarks *remarks, struct line_record *ret, const char **ret_why)
+                   struct warnings *warnings, struct line_record *ret, const char **ret_why)
 {
     int r = 0;
 
@@ -690,6 +690,6 @@ int columns_record(const struct columns *c, const struct csv *row, struct buf *s
             ret->sort_key = types_key(c->types, c->sort, ret->sort_key);
     }
     if (r == 0)
-        remark_on(c, row, ret, remarks);
+        warn_about(c, row, ret, warnings);
     return r;
 }

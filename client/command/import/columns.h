@@ -8,8 +8,8 @@
 #define QUOIT_CLIENT_COLUMNS_H
 
 #include "client/command/import/csv.h"
-#include "client/command/import/remarks.h"
 #include "client/command/import/types.h"
+#include "client/command/import/warnings.h"
 #include "client/command/text/lines.h"
 
 /* The options from the command line. The strings must outlive the struct columns made from them. */
@@ -57,6 +57,6 @@ bool columns_is_torn(const struct columns *c, const struct csv *row);
  * gives no record; -ERR_NO_MEMORY; -ERR_BAD_REQUEST with the reason in *ret_why, valid until the
  * next call. */
 int columns_record(const struct columns *c, const struct csv *row, struct buf *scratch,
-                   struct remarks *remarks, struct line_record *ret, const char **ret_why);
+                   struct warnings *warnings, struct line_record *ret, const char **ret_why);
 
 #endif

@@ -6,7 +6,7 @@
 #include <strings.h>
 #include <time.h>
 
-#include "client/command/import/numeral.h"
+#include "client/command/import/number_format.h"
 #include "proto/chars.h"
 
 #define TEXT_BYTES_MAX 63u    /* a longer text is no date */

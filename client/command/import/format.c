@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "client/command/import/json_text.h"
-#include "client/command/text/magic.h"
+#include "client/command/text/file_magic.h"
 #include "client/command/text/text.h"
 #include "client/quoit.h"
 #include "proto/err.h"
@@ -129,7 +129,7 @@ static bool is_document(struct slice text)
 
 const char *format_binary(struct slice text)
 {
-    const char *what = magic_of(text);
+    const char *what = file_magic_of(text);
 
     if (what)
         return what;

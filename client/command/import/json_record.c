@@ -282,9 +282,9 @@ static bool is_used(const struct used *used, const char *name, struct used *ret)
 }
 
 /* Names the members that are not used. True if there is one. */
-static bool name_left_out(json_t *object, const struct used *used, struct remarks *remarks)
+static bool name_left_out(json_t *object, const struct used *used, struct warnings *warnings)
 {
-    char path[REMARK_NAMES_BYTES];
+    char path[WARNING_NAMES_BYTES];
     const char *name;
     struct used within;
     json_t *value;
@@ -295,18 +295,18 @@ static bool name_left_out(json_t *object, const struct used *used, struct remark
         if (is_used(used, name, &within))
             continue;
         if (within.n > 0 && json_is_object(value)) {
-            any = name_left_out(value, &within, remarks) || any;
+            any = name_left_out(value, &within, warnings) || any;
             continue;
         }
         snprintf(path, sizeof(path), "%.*s%s", (int)used->at, used->paths[0], name);
-        remarks_name(remarks, REMARK_LEFT_OUT, slice_str(path));
+        warnings_name(warnings, WARNING_LEFT_OUT, slice_str(path));
         any = true;
     }
     return any;
 }
 
-static void remark_left_out(json_t *object, const struct json_names *names, bool has_type,
-                            struct remarks *remarks)
+static void warn_left_out(json_t *object, const struct json_names *names, bool has_type,
+                          struct warnings *warnings)
 {
     struct used used = {
         .paths = {names->key ? names->key : "key", names->value ? names->value : "value"},
@@ -321,12 +321,12 @@ static void remark_left_out(json_t *object, const struct json_names *names, bool
         used.paths[used.n++] = "expires_ms";
     if (has_type)
         used.paths[used.n++] = "type";
-    if (name_left_out(object, &used, remarks))
-        remarks_add(remarks, REMARK_LEFT_OUT);
+    if (name_left_out(object, &used, warnings))
+        warnings_add(warnings, WARNING_LEFT_OUT);
 }
 
 int json_record(struct slice text, const struct json_names *names, struct buf *scratch,
-                struct remarks *remarks, struct line_record *ret, const char **ret_why)
+                struct warnings *warnings, struct line_record *ret, const char **ret_why)
 {
     json_t *value = json_loadb(text.len ? (const char *)text.data : "", text.len, JSON_FLAGS, NULL);
     struct member object = {.value = value, .text = text};
@@ -356,12 +356,12 @@ int json_record(struct slice text, const struct json_names *names, struct buf *s
         has_type = take_type(json_object_get(value, "type"),
                              slice_from(buf_slice(scratch), value_at), &type);
     if (r == 0)
-        remark_left_out(value, names, has_type, remarks);
+        warn_left_out(value, names, has_type, warnings);
     json_decref(value);
     if (r < 0)
         return r;
     if (parts.lacks_value)
-        remarks_add(remarks, REMARK_NO_VALUE);
+        warnings_add(warnings, WARNING_NO_VALUE);
     ret->expires_ms = expires_ms;
     ret->type = type;
     ret->key = slice_of(scratch->data, parts.key_len);

@@ -11,7 +11,7 @@
 #ifndef QUOIT_CLIENT_JSON_RECORD_H
 #define QUOIT_CLIENT_JSON_RECORD_H
 
-#include "client/command/import/remarks.h"
+#include "client/command/import/warnings.h"
 #include "client/command/text/lines.h"
 
 /* Other stores whose exports have members key and value, but in base64. */
@@ -31,7 +31,7 @@ struct json_names {
 /* The record's bytes are in `scratch` (emptied first) or in `text`. 0; -ERR_NO_MEMORY;
  * -ERR_BAD_REQUEST with a static reason in *ret_why. */
 int json_record(struct slice text, const struct json_names *names, struct buf *scratch,
-                struct remarks *remarks, struct line_record *ret, const char **ret_why);
+                struct warnings *warnings, struct line_record *ret, const char **ret_why);
 
 /* Lists the object's member names, as "_id, name, age"; "" if the text is not an object. */
 void json_member_names(struct slice text, char *ret, size_t size);

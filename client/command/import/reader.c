@@ -46,8 +46,8 @@ static bool take_json(struct reader *r, uint64_t line, struct slice text, struct
         text.len--;
     if (text.len == 0)
         return true;
-    r->remarks.line = line;
-    if (json_record(text, &r->format->names, &r->scratch, &r->remarks, &record, &why) < 0)
+    r->warnings.line = line;
+    if (json_record(text, &r->format->names, &r->scratch, &r->warnings, &record, &why) < 0)
         return mistake(r, line, why, source);
     return r->to.record(r->to.ctx, line, &record, source);
 }
@@ -174,9 +174,9 @@ static size_t take_outer(struct reader *r, struct slice text)
         if (len == 0)
             return 0;
         r->end = (struct json_end){0};
-        r->remarks.line = r->line + 1 + n_lines(slice_of(text.data, text.len - rest.len));
-        remarks_add(&r->remarks, REMARK_OUTER);
-        remarks_name(&r->remarks, REMARK_OUTER, name);
+        r->warnings.line = r->line + 1 + n_lines(slice_of(text.data, text.len - rest.len));
+        warnings_add(&r->warnings, WARNING_OUTER);
+        warnings_name(&r->warnings, WARNING_OUTER, name);
     }
     r->within = true;
     return text.len - rest.len + len;
@@ -238,8 +238,8 @@ static void take_heading(struct reader *r, struct slice source)
         r->to.heading(r->to.ctx, source);
     if (is_header || csv_is_blank(&r->csv) || (r->n_rows == 1 && c->has_sep_line))
         return;
-    remarks_add(&r->remarks, REMARK_TITLE);
-    remarks_name(&r->remarks, REMARK_TITLE, csv_cell(&r->csv, 0));
+    warnings_add(&r->warnings, WARNING_TITLE);
+    warnings_name(&r->warnings, WARNING_TITLE, csv_cell(&r->csv, 0));
 }
 
 static bool take_row(struct reader *r)
@@ -254,7 +254,7 @@ static bool take_row(struct reader *r)
     source = buf_slice(&r->row);
     r->row.len = 0; /* its bytes stay until the next row */
     r->n_rows++;
-    r->remarks.line = r->csv.row_line;
+    r->warnings.line = r->csv.row_line;
     if (r->csv.stray != SIZE_MAX && r->csv.last_line > r->csv.row_line)
         return refuse_lines(r, source);
     if (r->n_rows <= r->format->columns.n_skip) {
@@ -263,7 +263,7 @@ static bool take_row(struct reader *r)
     }
     if (columns_is_torn(&r->format->columns, &r->csv))
         return refuse_lines(r, source);
-    code = columns_record(&r->format->columns, &r->csv, &r->scratch, &r->remarks, &record, &why);
+    code = columns_record(&r->format->columns, &r->csv, &r->scratch, &r->warnings, &record, &why);
     if (code < 0)
         return mistake(r, r->csv.row_line, why, source);
     return code == 1 || r->to.record(r->to.ctx, r->csv.row_line, &record, source);

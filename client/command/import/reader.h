@@ -39,7 +39,7 @@ struct reader {
     uint64_t n_rows;
     struct buf row; /* csv: source text of the current row */
     struct buf scratch;
-    struct remarks remarks;
+    struct warnings warnings;
 };
 
 void reader_init(struct reader *r, const struct format *format, const struct reader_to *to);

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "client/command/import/mistakes.h"
+#include "client/command/import/rejects.h"
 #include "proto/collection.h"
 #include "proto/err.h"
 #include "proto/number.h"
@@ -69,7 +69,7 @@ static void end_item(struct redis_keys *r, struct item *it, enum redis_fate fate
         r->link.is_over |= !r->to.record(r->to.ctx, r->n_keys, &it->record, (struct slice){0});
     else if (fate != FATE_GONE)
         r->link.is_over |= !r->to.mistake(
-            r->to.ctx, r->n_keys, mistakes_of_key(it->record.key, words).s, (struct slice){0});
+            r->to.ctx, r->n_keys, rejects_of_key(it->record.key, words).s, (struct slice){0});
 }
 
 static void take_type(struct redis_keys *r, struct item *it, const char *name)
@@ -138,7 +138,7 @@ static void hand_on(struct redis_keys *r, struct item *it, const redisReply *rep
     it->record.value = buf_slice(&value);
     r->n_hyperloglogs += type == TYPE_STRING && is_hyperloglog(it->record.value);
     if (rc == -ERR_NO_MEMORY)
-        redis_link_fail(&r->link, "cannot be read: out of memory");
+        redis_connection_fail(&r->link, "cannot be read: out of memory");
     else
         end_item(r, it, rc < 0 ? FATE_LARGE_STRING + type : type);
 }
@@ -156,14 +156,14 @@ static void take_value(struct redis_keys *r, struct item *it, const redisReply *
     if (ttl_ms < -1 || (it->record.type && reply->elements == 0)) {
         end_item(r, it, FATE_GONE);
     } else if (it->record.type == TYPE_HASH && may_have_field_ttls(r)) {
-        it->fields = redis_link_keep(&r->link);
+        it->fields = redis_connection_keep(&r->link);
         it->step = STEP_FIELDS;
     } else {
         hand_on(r, it, reply);
     }
 }
 
-static void ask_fields(struct redis_link *l, const struct item *it)
+static void ask_fields(struct redis_connection *l, const struct item *it)
 {
     size_t n = it->fields->elements / 2;
     struct text count = text_format("%zu", n);
@@ -180,9 +180,9 @@ static void ask_fields(struct redis_link *l, const struct item *it)
         lens[i] = word.len;
     }
     if (words && lens)
-        redis_link_send_words(l, n_head + n, words, lens);
+        redis_connection_send_words(l, n_head + n, words, lens);
     else
-        redis_link_fail(l, "cannot be asked: out of memory");
+        redis_connection_fail(l, "cannot be asked: out of memory");
     free(words);
     free(lens);
 }
@@ -213,13 +213,13 @@ static void take_fields(struct redis_keys *r, struct item *it, const redisReply 
 
 static void take_reply(struct redis_keys *r, struct item *it, uint64_t asked_ms)
 {
-    struct redis_link *l = &r->link;
-    const redisReply *reply = redis_link_read(l);
+    struct redis_connection *l = &r->link;
+    const redisReply *reply = redis_connection_read(l);
     long long ttl_ms = -1;
 
-    if (it->step == STEP_VALUE && redis_link_expects(l, reply, REDIS_REPLY_INTEGER)) {
+    if (it->step == STEP_VALUE && redis_connection_expects(l, reply, REDIS_REPLY_INTEGER)) {
         ttl_ms = reply->integer;
-        reply = redis_link_read(l);
+        reply = redis_connection_read(l);
     }
     if (!reply || l->is_over)
         return;
@@ -233,11 +233,12 @@ static void take_reply(struct redis_keys *r, struct item *it, uint64_t asked_ms)
         it->step = STEP_TYPE;
     else if (it->n_tries == TRIES || reply->type == REDIS_REPLY_NIL)
         end_item(r, it, it->n_tries == TRIES ? FATE_CHANGING : FATE_GONE);
-    else if (it->step == STEP_TYPE && redis_link_expects(l, reply, REDIS_REPLY_STATUS))
+    else if (it->step == STEP_TYPE && redis_connection_expects(l, reply, REDIS_REPLY_STATUS))
         take_type(r, it, reply->str);
-    else if (it->step < STEP_VALUE && redis_link_expects(l, reply, REDIS_REPLY_INTEGER))
+    else if (it->step < STEP_VALUE && redis_connection_expects(l, reply, REDIS_REPLY_INTEGER))
         take_size(r, it, (uint64_t)reply->integer);
-    else if (redis_link_expects(l, reply, it->record.type ? REDIS_REPLY_ARRAY : REDIS_REPLY_STRING))
+    else if (redis_connection_expects(l, reply,
+                                      it->record.type ? REDIS_REPLY_ARRAY : REDIS_REPLY_STRING))
         take_value(r, it, reply, ttl_ms, asked_ms);
 }
 
@@ -256,11 +257,11 @@ static size_t run_step(struct redis_keys *r, struct item *items, size_t n)
             continue;
         bytes += COMMAND_BYTES + key.len + (it->step >= STEP_VALUE ? it->size : 0);
         if (it->step == STEP_VALUE)
-            redis_link_send(&r->link, "PTTL %b", key.data, key.len);
+            redis_connection_send(&r->link, "PTTL %b", key.data, key.len);
         if (it->step == STEP_FIELDS)
             ask_fields(&r->link, it);
         else
-            redis_link_send(&r->link, commands[it->step][it->record.type], key.data, key.len);
+            redis_connection_send(&r->link, commands[it->step][it->record.type], key.data, key.len);
     }
     for (size_t i = 0; i < n_asked; i++)
         if (items[i].step != STEP_DONE)
@@ -275,7 +276,7 @@ static void read_batch(struct redis_keys *r, const redisReply *keys)
     struct item *items = calloc(keys->elements + 1, sizeof(*items));
 
     if (!items) {
-        redis_link_fail(&r->link, "cannot be read: out of memory");
+        redis_connection_fail(&r->link, "cannot be read: out of memory");
         return;
     }
     for (size_t i = 0; i < keys->elements && !r->link.is_over; i++) {
@@ -293,42 +294,44 @@ static void read_batch(struct redis_keys *r, const redisReply *keys)
 
 static void read_info(struct redis_keys *r)
 {
-    struct redis_link *l = &r->link;
+    struct redis_connection *l = &r->link;
     const redisReply *reply;
 
-    redis_link_send(l, "INFO");
-    reply = redis_link_read(l);
+    redis_connection_send(l, "INFO");
+    reply = redis_connection_read(l);
     if (redis_reply_is_error(reply, "NOPERM") || redis_reply_is_error(reply, "ERR unknown") ||
-        !redis_link_expects(l, reply, REDIS_REPLY_STRING))
+        !redis_connection_expects(l, reply, REDIS_REPLY_STRING))
         return;
     r->info_ns = clock_ns();
     redis_info_read(reply->str, l->database, &r->info);
     r->was_cut_off |= r->info.role == REDIS_REPLICA_CUT_OFF;
     if (r->info.is_cluster)
-        redis_link_fail(l,
-                        "is a node of a Redis Cluster, which import cannot read. Load the "
-                        "dump.rdb of each master into a plain redis-server, and import from those");
+        redis_connection_fail(
+            l, "is a node of a Redis Cluster, which import cannot read. Load the "
+               "dump.rdb of each master into a plain redis-server, and import from those");
     if (r->info.role == REDIS_REPLICA_SYNCING)
-        redis_link_fail(l, "is a replica in the middle of a full sync, so its keys are old or "
-                           "missing. Wait for master_link_status:up, or import from its master");
+        redis_connection_fail(l,
+                              "is a replica in the middle of a full sync, so its keys are old or "
+                              "missing. Wait for master_link_status:up, or import from its master");
 }
 
 void redis_keys_read(struct redis_keys *r)
 {
-    struct redis_link *l = &r->link;
+    struct redis_connection *l = &r->link;
     struct text cursor = {"0"};
     redisReply *page;
 
     do {
-        redis_link_send(l, "SCAN %s COUNT %u", cursor.s,
-                        (unsigned)min_u64(r->info.pipeline_bytes / SCAN_KEY_BYTES, SCAN_COUNT_MAX));
-        if (!redis_link_expects(l, redis_link_read(l), REDIS_REPLY_ARRAY))
+        redis_connection_send(
+            l, "SCAN %s COUNT %u", cursor.s,
+            (unsigned)min_u64(r->info.pipeline_bytes / SCAN_KEY_BYTES, SCAN_COUNT_MAX));
+        if (!redis_connection_expects(l, redis_connection_read(l), REDIS_REPLY_ARRAY))
             return;
-        page = redis_link_keep(l); /* its keys have to outlast the next replies */
+        page = redis_connection_keep(l); /* its keys have to outlast the next replies */
         if (page->elements != 2) {
-            redis_link_fail(l, "has given an answer of the wrong type");
-        } else if (redis_link_expects(l, page->element[0], REDIS_REPLY_STRING) &&
-                   redis_link_expects(l, page->element[1], REDIS_REPLY_ARRAY)) {
+            redis_connection_fail(l, "has given an answer of the wrong type");
+        } else if (redis_connection_expects(l, page->element[0], REDIS_REPLY_STRING) &&
+                   redis_connection_expects(l, page->element[1], REDIS_REPLY_ARRAY)) {
             cursor = text_format("%s", page->element[0]->str);
             read_batch(r, page->element[1]);
         }
@@ -340,8 +343,8 @@ void redis_keys_read(struct redis_keys *r)
 
 int redis_keys_open(struct redis_keys *r, const char *url)
 {
-    struct redis_link *l = &r->link;
-    int code = redis_link_open(l, url);
+    struct redis_connection *l = &r->link;
+    int code = redis_connection_open(l, url);
 
     if (code != CLI_OK)
         return code;
@@ -349,8 +352,8 @@ int redis_keys_open(struct redis_keys *r, const char *url)
     read_info(r);
     r->first = r->info;
     if (l->database > 0) {
-        redis_link_send(l, "SELECT %s", text_format("%" PRIu64, l->database).s);
-        redis_link_expects(l, redis_link_read(l), REDIS_REPLY_STATUS);
+        redis_connection_send(l, "SELECT %s", text_format("%" PRIu64, l->database).s);
+        redis_connection_expects(l, redis_connection_read(l), REDIS_REPLY_STATUS);
     }
     return l->is_over ? CLI_ERROR : CLI_OK;
 }

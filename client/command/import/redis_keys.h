@@ -13,8 +13,8 @@
 #define QUOIT_CLIENT_REDIS_KEYS_H
 
 #include "client/command/import/reader.h"
+#include "client/command/import/redis_connection.h"
 #include "client/command/import/redis_info.h"
-#include "client/command/import/redis_link.h"
 
 /* What has become of a key: X(ID, name in JSON, words for people). The first three are its type, in
  * the order of enum value_type, and it was handed on. The next three are types too. */
@@ -44,7 +44,7 @@ enum redis_fate {
 };
 
 struct redis_keys {
-    struct redis_link link;
+    struct redis_connection link;
     struct reader_to to;           /* gets no source text, and the number of a key as its line */
     struct redis_info first, info; /* at the start, and the latest */
     uint64_t info_ns;              /* when that was read; 0: Redis refuses INFO */
@@ -55,7 +55,7 @@ struct redis_keys {
 };
 
 /* Opens the link, refuses a Redis Cluster or a syncing replica, and selects the database. As
- * redis_link_open. */
+ * redis_connection_open. */
 int redis_keys_open(struct redis_keys *r, const char *url);
 /* Hands on all keys, or fewer if the link is over. A false from `to` ends the link. */
 void redis_keys_read(struct redis_keys *r);

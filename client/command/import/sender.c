@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "client/command/cli.h"
-#include "client/command/import/repeats.h"
+#include "client/command/import/duplicates.h"
 #include "client/command/progress.h"
 #include "client/command/text/text.h"
 #include "proto/err.h"
@@ -26,10 +26,9 @@ struct flight {
     bool maybe_stored; /* an attempt had an unknown outcome */
 };
 
-int sender_init(struct sender *s, uint64_t in_flight, uint32_t timeout_ms,
-                struct mistakes *mistakes)
+int sender_init(struct sender *s, uint64_t in_flight, uint32_t timeout_ms, struct rejects *rejects)
 {
-    *s = (struct sender){.mistakes = mistakes,
+    *s = (struct sender){.rejects = rejects,
                          .life.size = sizeof(s->life),
                          .timeout_ns = timeout_ms * 1000000ull,
                          .in_flight = in_flight,
@@ -221,16 +220,16 @@ static struct slice source_of(const struct flight *f)
 static void count_mistake(struct sender *s, const struct flight *f, const char *why)
 {
     struct slice key = slice_of(f->bytes.data, f->key_len);
-    struct text named = mistakes_of_key(key, why);
+    struct text named = rejects_of_key(key, why);
 
-    if (s->mistakes->is_by_key)
+    if (s->rejects->is_by_key)
         why = named.s;
     if (!*s->refused_key)
         text_show(key, s->refused_key, sizeof(s->refused_key));
     if (f->maybe_stored)
-        mistakes_unknown(s->mistakes, f->line, why, source_of(f));
+        rejects_unknown(s->rejects, f->line, why, source_of(f));
     else
-        mistakes_refused(s->mistakes, f->line, why, source_of(f));
+        rejects_refused(s->rejects, f->line, why, source_of(f));
 }
 
 static void leave(struct sender *s, const struct flight *f)
@@ -256,7 +255,7 @@ static void count_stored(struct sender *s, const struct flight *f)
     s->stored_bytes += f->key_len + f->sort_key_len + f->value_len;
     s->stored_ns = clock_ns();
     s->full_ns = 0;
-    if (!s->stopped && mistakes_all(s->mistakes) == s->mistakes->n_named)
+    if (!s->stopped && rejects_all(s->rejects) == s->rejects->n_named)
         s->first_left = 0; /* what was refused is named */
     histogram_add(s->latency, s->stored_ns - f->start_ns);
 }
@@ -384,14 +383,14 @@ static bool has_room(struct sender *s, uint64_t hash)
 static void add(struct sender *s, uint64_t line, const struct line_record *record,
                 struct slice source, bool is_delete)
 {
-    uint64_t hash = repeats_hash(record); /* equal hashes of different keys only cost a wait */
+    uint64_t hash = duplicates_hash(record); /* equal hashes of different keys only cost a wait */
     struct flight *f, *first;
 
     while (!has_room(s, hash))
         sender_poll(s, -1);
     f = s->free;
-    if (fill(f, record, s->mistakes->rejects ? source : slice_of(NULL, 0)) < 0) {
-        mistakes_refused(s->mistakes, line, quoit_error_text(-QUOIT_ERR_NO_MEMORY), source);
+    if (fill(f, record, s->rejects->file ? source : slice_of(NULL, 0)) < 0) {
+        rejects_refused(s->rejects, line, quoit_error_text(-QUOIT_ERR_NO_MEMORY), source);
         return;
     }
     s->free = f->next;

@@ -30,7 +30,7 @@
 #define QUOIT_CLIENT_SENDER_H
 
 #include "client/command/histogram.h"
-#include "client/command/import/mistakes.h"
+#include "client/command/import/rejects.h"
 #include "client/command/text/lines.h"
 #include "client/quoit.h"
 
@@ -43,7 +43,7 @@ struct flight;
 
 struct sender {
     struct quoit *q;
-    struct mistakes *mistakes;
+    struct rejects *rejects;
     uint32_t bucket;        /* id; 0: the default */
     struct quoit_life life; /* of records without a moment */
     uint64_t timeout_ns;
@@ -77,8 +77,7 @@ struct sender {
 };
 
 /* 0 or -ERR_NO_MEMORY. `mistakes` and the handle in s->q must outlive the sender. */
-int sender_init(struct sender *s, uint64_t in_flight, uint32_t timeout_ms,
-                struct mistakes *mistakes);
+int sender_init(struct sender *s, uint64_t in_flight, uint32_t timeout_ms, struct rejects *rejects);
 void sender_deinit(struct sender *s);
 
 /* Copies the record; blocks while there is no room. `source` is the record's text in the file, kept

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "client/command/text/magic.h"
+#include "client/command/text/file_magic.h"
 #include "proto/err.h"
 
 /* Compression and encoding are detected once this many bytes, a line or the whole file are read. */
@@ -20,7 +20,7 @@ void source_deinit(struct source *s)
 {
     buf_deinit(&s->raw);
     buf_deinit(&s->plain);
-    unpack_free(s->unpack);
+    decompressor_free(s->decompressor);
     if (s->decodes)
         iconv_close(s->decode);
 }
@@ -71,19 +71,20 @@ static bool ends_in(const char *name, const char *ending)
  * gives any text. A file that is damaged further on is packed all the same. */
 static bool is_packed(struct slice in)
 {
-    enum packing kind = unpack_kind(in);
-    struct unpack *u = kind == PACKING_NONE ? NULL : unpack_new(kind);
+    enum packing kind = decompressor_kind(in);
+    struct decompressor *u = kind == PACKING_NONE ? NULL : decompressor_new(kind);
     struct buf out = {0};
-    bool is = u ? unpack_some(u, &in, &out) != -ERR_CORRUPT || out.len > 0 : kind != PACKING_NONE;
+    bool is =
+        u ? decompressor_run(u, &in, &out) != -ERR_CORRUPT || out.len > 0 : kind != PACKING_NONE;
 
     buf_deinit(&out);
-    unpack_free(u);
+    decompressor_free(u);
     return is;
 }
 
 static int look_at_packing(struct source *s)
 {
-    enum packing kind = unpack_kind(buf_slice(&s->raw));
+    enum packing kind = decompressor_kind(buf_slice(&s->raw));
     bool named = ends_in(s->name, ".gz") || ends_in(s->name, ".zst");
 
     s->packing_known = true;
@@ -91,8 +92,8 @@ static int look_at_packing(struct source *s)
         return cannot(s, "its name says that it is packed, and it is not");
     if (kind == PACKING_NONE || (!named && !is_packed(buf_slice(&s->raw))))
         return 0;
-    s->unpack = unpack_new(kind);
-    return s->unpack ? 0 : cannot(s, "out of memory");
+    s->decompressor = decompressor_new(kind);
+    return s->decompressor ? 0 : cannot(s, "out of memory");
 }
 
 static int make_plain(struct source *s)
@@ -100,18 +101,18 @@ static int make_plain(struct source *s)
     struct slice in = buf_slice(&s->raw);
     int r = 0;
 
-    if (!s->unpack)
+    if (!s->decompressor)
         r = buf_append_slice(&s->plain, in);
     else if (in.len > 0 || s->unpack_more)
-        r = unpack_some(s->unpack, &in, &s->plain);
+        r = decompressor_run(s->decompressor, &in, &s->plain);
     if (r == -ERR_CORRUPT)
         return cannot(s, "it is damaged, and cannot be unpacked further");
     if (r < 0)
         return cannot(s, "out of memory");
-    buf_consume(&s->raw, s->unpack ? s->raw.len - in.len : s->raw.len);
+    buf_consume(&s->raw, s->decompressor ? s->raw.len - in.len : s->raw.len);
     s->unpack_more = r == 1;
     s->plain_end = s->raw_end && !s->unpack_more;
-    if (s->plain_end && s->unpack && !unpack_is_whole(s->unpack))
+    if (s->plain_end && s->decompressor && !decompressor_is_whole(s->decompressor))
         return cannot(s, "it ends in the middle of its packed data: cut off?");
     return 0;
 }
@@ -120,9 +121,9 @@ static int make_plain(struct source *s)
 static int look_at_magic(struct source *s)
 {
     struct slice first = buf_slice(&s->plain);
-    const char *what = s->as_it_is ? magic_of_tar(first) : magic_of(first);
+    const char *what = s->as_it_is ? file_magic_of_tar(first) : file_magic_of(first);
 
-    if (s->unpack && !s->as_it_is && is_packed(first))
+    if (s->decompressor && !s->as_it_is && is_packed(first))
         what = "packed twice: unpack it once";
     if (!what)
         return 0;

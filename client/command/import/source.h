@@ -4,14 +4,14 @@
  *
  * The first bytes select the steps, but only if the step then works: an export whose first key
  * happens to begin like a compressed file is still text. Data passes through in pieces and is read
- * only once, so the input may be a pipe. Archives and other packings (magic.h) are refused.
+ * only once, so the input may be a pipe. Archives and other packings (file_magic.h) are refused.
  */
 #ifndef QUOIT_CLIENT_SOURCE_H
 #define QUOIT_CLIENT_SOURCE_H
 
 #include <iconv.h>
 
-#include "client/command/import/unpack.h"
+#include "client/command/import/decompress.h"
 
 #define SOURCE_READ_BYTES (256u << 10)
 
@@ -24,8 +24,8 @@ struct source {
     uint64_t bytes_read; /* of the file */
     bool raw_end, plain_end;
     bool packing_known, encoding_known;
-    struct unpack *unpack; /* NULL: not packed */
-    bool unpack_more;      /* `unpack` has more output without more input */
+    struct decompressor *decompressor; /* NULL: not packed */
+    bool unpack_more;                  /* `unpack` has more output without more input */
     iconv_t decode;
     bool decodes, is_utf16, had_mark;
     bool has_begun; /* some text was decoded */

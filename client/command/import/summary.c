@@ -24,12 +24,12 @@ static const char *again(const struct summary *s)
 
 static void report_mistakes(const struct summary *s)
 {
-    const struct mistakes *m = s->mistakes;
+    const struct rejects *m = s->rejects;
 
     report("import: %s of %s stored, %s refused%s:", text_count(s->sender->stored).s,
-           text_counted(s->sender->stored + mistakes_all(m), unit(s)).s, text_count(m->n_refused).s,
+           text_counted(s->sender->stored + rejects_all(m), unit(s)).s, text_count(m->n_refused).s,
            m->n_unknown > 0 ? text_format(", %" PRIu64 " of unknown outcome", m->n_unknown).s : "");
-    mistakes_print(m);
+    rejects_print(m);
 }
 
 static void report_end(const struct summary *s)
@@ -43,17 +43,16 @@ static void report_end(const struct summary *s)
 /* The --rejects file lacks lines that were not read, or whose text is not known. */
 static void report_advice(const struct summary *s)
 {
-    bool is_all = !s->is_lost && !s->had_enough && !s->mistakes->rejects_lack &&
+    bool is_all = !s->is_lost && !s->had_enough && !s->rejects->rejects_lack &&
                   !s->sender->stopped && !interrupted();
 
-    if (s->mistakes->rejects && is_all)
+    if (s->rejects->file && is_all)
         report("Correct what --rejects has written, and import that%s%s.", s->rejects_how,
                s->is_decoded ? ", without --encoding: it is UTF-8" : "");
     else
         report("Correct that%s and run it again: %s.",
-               s->mistakes->rejects
-                   ? " in the file itself (--rejects lacks some of the missing lines)"
-                   : "",
+               s->rejects->file ? " in the file itself (--rejects lacks some of the missing lines)"
+                                : "",
                again(s));
 }
 
@@ -71,7 +70,7 @@ static void report_stop(const struct summary *s)
                  sender->first_left);
     report("import stopped: %s. What comes before line %" PRIu64 " is stored%s. %s%s: %s.",
            sender->stop_text, sender->first_left,
-           mistakes_all(s->mistakes) > 0 ? ", or named above" : "",
+           rejects_all(s->rejects) > 0 ? ", or named above" : "",
            sender->n_left_unknown > 0 ? "Some lines after it may be stored, too. " : "", from,
            again(s));
 }
@@ -93,15 +92,15 @@ static void report_lives(const struct summary *s)
 }
 
 /* Told with -q too: a wrong key column would pass for a complete import. */
-static void report_repeats(const struct summary *s, uint64_t n_records, bool is_trial)
+static void report_duplicates(const struct summary *s, uint64_t n_records, bool is_trial)
 {
-    const struct repeats *r = s->repeats;
+    const struct duplicates *r = s->duplicates;
     struct text remain = {""};
 
     if (r->n == 0)
         return;
     if (!r->has_forgotten && n_records > r->n &&
-        (is_trial || (mistakes_all(s->mistakes) + s->sender->n_left == 0 && !interrupted())))
+        (is_trial || (rejects_all(s->rejects) + s->sender->n_left == 0 && !interrupted())))
         remain = text_format(", which leaves %s", text_counted(n_records - r->n, "record").s);
     report(
         "import: %s%s %s the same key as an earlier one and %s it%s. The first is in line %s, key "
@@ -116,7 +115,7 @@ static void report_repeats(const struct summary *s, uint64_t n_records, bool is_
 
 static void report_left_out(const struct summary *s)
 {
-    const struct remark *r = &s->remarks->of[REMARK_LEFT_OUT];
+    const struct warning *r = &s->warnings->of[WARNING_LEFT_OUT];
     bool are_many = strstr(r->names, ", ") != NULL;
     const char *noun = are_many ? "the members " : "the member ";
 
@@ -126,33 +125,33 @@ static void report_left_out(const struct summary *s)
 }
 
 /* Short rows, swallowed ones and totals are told of with -q too: results may be wrong. */
-static void report_remarks(const struct summary *s)
+static void report_warnings(const struct summary *s)
 {
     static const struct {
         const char *what, *noun, *advice;
-    } texts[REMARK_KINDS] = {
-        [REMARK_TITLE] = {"taken for a title, and not stored: ", "row", ""},
-        [REMARK_OUTER] = {"beside the array, and not stored: ", "member", ""},
-        [REMARK_SHORT] = {"fewer cells than the header has", "row",
-                          " The last ones are taken as empty."},
-        [REMARK_SWALLOWED] = {"a quoted cell has lines that look like rows", "record",
-                              " They are stored in that cell. If they are rows, a quote is not "
-                              "closed."},
-        [REMARK_BLANK] = {"a key or sort key begins or ends with a blank", "row",
-                          " The blank is a part of it."},
-        [REMARK_NO_VALUE] = {"no value, or null in place of base64", "record",
-                             " The value is taken as empty."},
-        [REMARK_TOTAL] = {"may be a row of totals, and is stored like the others: ", "row",
-                          " A query counts it and adds it to sums; `quoit del` removes it."},
+    } texts[WARNING_KINDS] = {
+        [WARNING_TITLE] = {"taken for a title, and not stored: ", "row", ""},
+        [WARNING_OUTER] = {"beside the array, and not stored: ", "member", ""},
+        [WARNING_SHORT] = {"fewer cells than the header has", "row",
+                           " The last ones are taken as empty."},
+        [WARNING_SWALLOWED] = {"a quoted cell has lines that look like rows", "record",
+                               " They are stored in that cell. If they are rows, a quote is not "
+                               "closed."},
+        [WARNING_BLANK] = {"a key or sort key begins or ends with a blank", "row",
+                           " The blank is a part of it."},
+        [WARNING_NO_VALUE] = {"no value, or null in place of base64", "record",
+                              " The value is taken as empty."},
+        [WARNING_TOTAL] = {"may be a row of totals, and is stored like the others: ", "row",
+                           " A query counts it and adds it to sums; `quoit del` removes it."},
     };
 
-    for (size_t i = 0; i < REMARK_KINDS; i++) {
-        const struct remark *r = &s->remarks->of[i];
+    for (size_t i = 0; i < WARNING_KINDS; i++) {
+        const struct warning *r = &s->warnings->of[i];
 
         if (r->n == 0 ||
-            (s->cli->quiet && i != REMARK_SHORT && i != REMARK_SWALLOWED && i != REMARK_TOTAL))
+            (s->cli->quiet && i != WARNING_SHORT && i != WARNING_SWALLOWED && i != WARNING_TOTAL))
             continue;
-        if (i == REMARK_LEFT_OUT)
+        if (i == WARNING_LEFT_OUT)
             report_left_out(s);
         else
             report("import: %s%s (%s, %sin line %s).%s", texts[i].what, r->names,
@@ -188,15 +187,15 @@ static int summary_json(const struct summary *s)
         field_int("bytes", sender->stored_bytes),
         field_some("records_expired", sender->n_expired + s->n_skipped),
         field_some("records_skipped", s->n_skipped),
-        field_some("records_replaced", s->repeats->n),
-        field_some("records_short", s->remarks->of[REMARK_SHORT].n),
-        field_some("records_with_rows_inside", s->remarks->of[REMARK_SWALLOWED].n),
+        field_some("records_replaced", s->duplicates->n),
+        field_some("records_short", s->warnings->of[WARNING_SHORT].n),
+        field_some("records_with_rows_inside", s->warnings->of[WARNING_SWALLOWED].n),
         field_some("records_with_bucket_ttl", sender->n_bucket_ttl),
         FIELD_IF(has_types(s), field_json("columns", types_json(s->columns->types))),
         FIELD_IF(s->redis, field_json("redis", redis_keys_json(s->redis))),
         field_real("seconds", s->seconds),
         field_real("ops_per_s", (double)sender->stored / s->seconds),
-        field_int("errors", mistakes_all(s->mistakes) + sender->n_left),
+        field_int("errors", rejects_all(s->rejects) + sender->n_left),
         field_real("p50_us", (double)histogram_quantile(sender->latency, 0.5) / 1e3),
         field_real("p99_us", (double)histogram_quantile(sender->latency, 0.99) / 1e3),
         field_real("max_us", (double)sender->latency->max / 1e3),
@@ -218,11 +217,11 @@ static int exit_code(const struct summary *s)
 {
     const struct sender *sender = s->sender;
 
-    if (mistakes_all(s->mistakes) + sender->n_left == 0 && !s->is_lost)
+    if (rejects_all(s->rejects) + sender->n_left == 0 && !s->is_lost)
         return CLI_OK;
     if (sender->stored > 0)
         return CLI_PARTIAL;
-    if (s->mistakes->n_unknown + sender->n_left_unknown > 0)
+    if (s->rejects->n_unknown + sender->n_left_unknown > 0)
         return CLI_UNKNOWN;
     if (sender->n_denied > 0)
         return CLI_DENIED;
@@ -241,13 +240,13 @@ int summary_print(const struct summary *s)
     if (!s->cli->quiet)
         summary_line(s);
     report_types(s);
-    report_repeats(s, s->sender->stored, false);
-    report_remarks(s);
+    report_duplicates(s, s->sender->stored, false);
+    report_warnings(s);
     report_lives(s);
-    if (mistakes_all(s->mistakes) > 0)
+    if (rejects_all(s->rejects) > 0)
         report_mistakes(s);
     report_end(s);
-    if (mistakes_all(s->mistakes) > 0 && !s->redis)
+    if (rejects_all(s->rejects) > 0 && !s->redis)
         report_advice(s);
     if (s->sender->n_denied > 0)
         report(CLI_SEE_RIGHTS);
@@ -285,21 +284,21 @@ static void report_trial_lives(const struct summary *s, uint64_t n_expired)
 
 int summary_print_trial(const struct summary *s, uint64_t n_records, uint64_t n_expired)
 {
-    if (!s->cli->quiet || s->mistakes->n_refused > 0)
+    if (!s->cli->quiet || s->rejects->n_refused > 0)
         report("import: %s can be stored, %s cannot; nothing was stored",
-               text_counted(n_records, "record").s, text_count(s->mistakes->n_refused).s);
+               text_counted(n_records, "record").s, text_count(s->rejects->n_refused).s);
     report_types(s);
-    report_repeats(s, n_records, true);
-    report_remarks(s);
+    report_duplicates(s, n_records, true);
+    report_warnings(s);
     report_trial_lives(s, n_expired);
-    if (s->mistakes->n_refused > 0)
-        mistakes_print(s->mistakes);
+    if (s->rejects->n_refused > 0)
+        rejects_print(s->rejects);
     report_end(s);
     if (interrupted()) {
         report("interrupted at %s %" PRIu64 ": what follows was not looked at.", unit(s), s->line);
         return CLI_INTERRUPTED;
     }
-    if (s->mistakes->n_refused == 0 && !(s->redis && s->is_lost))
+    if (s->rejects->n_refused == 0 && !(s->redis && s->is_lost))
         return CLI_OK;
     return n_records > 0 ? CLI_PARTIAL : CLI_ERROR;
 }

@@ -4,18 +4,18 @@
 
 #include "client/command/cli.h"
 #include "client/command/import/columns.h"
-#include "client/command/import/remarks.h"
-#include "client/command/import/repeats.h"
+#include "client/command/import/duplicates.h"
 #include "client/command/import/sender.h"
+#include "client/command/import/warnings.h"
 
 struct redis_keys;
 
 struct summary {
     const struct cli *cli;
     const struct sender *sender;
-    const struct mistakes *mistakes;
-    const struct repeats *repeats;
-    const struct remarks *remarks;
+    const struct rejects *rejects;
+    const struct duplicates *duplicates;
+    const struct warnings *warnings;
     const struct columns *columns;  /* for what --types made of them; may be NULL */
     const struct redis_keys *redis; /* NULL: the input is a file */
     uint64_t n_skipped;             /* expired records that were not put into a strong bucket */

@@ -6,8 +6,8 @@
 #include <strings.h>
 
 #include "client/command/import/csv.h"
-#include "client/command/import/numeral.h"
-#include "client/command/text/typed.h"
+#include "client/command/import/number_format.h"
+#include "client/command/text/type_inference.h"
 #include "proto/chars.h"
 #include "proto/err.h"
 #include "proto/query/datum.h"
@@ -310,7 +310,7 @@ static struct slice digits_of(enum type type, struct slice cell, struct reading 
 
 static void read_auto(const struct types *t, struct slice cell, struct reading *r)
 {
-    struct quoit_value value = typed_read(cell);
+    struct quoit_value value = type_inference_parse(cell);
     struct slice number = cell;
 
     if (value.kind == QUOIT_VALUE_BOOL) {
@@ -322,7 +322,7 @@ static void read_auto(const struct types *t, struct slice cell, struct reading *
             cell.data[0] == '+' || (cell.len > 1 && cell.data[0] == '0' && isdigit(cell.data[1]));
 
         number = is_code ? slice_str("") : digits_of(t->numbers, cell, r);
-        value = typed_read(number);
+        value = type_inference_parse(number);
     }
     if (value.kind != QUOIT_VALUE_STRING)
         set(r, BECAME_NUMBER, number);
@@ -464,7 +464,7 @@ static void count_number(const struct types *t, struct types_hints *h, struct sl
     uint8_t digits[NUMERAL_BYTES_MAX + 1];
 
     if (n_whole == strlen("45657")) {
-        int64_t days = typed_read(slice_of(number.data, n_whole)).integer;
+        int64_t days = type_inference_parse(slice_of(number.data, n_whole)).integer;
 
         h->n_like_serials += days >= LIKE_SERIAL_MIN && days <= LIKE_SERIAL_MAX;
     }

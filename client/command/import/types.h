@@ -1,10 +1,10 @@
 /* types: what the cells of a row become in its JSON, by --types and --null; and counts of that.
  * Pure.
  *
- * `auto` judges each cell alone (text/typed.h), so a row is stored alike whichever rows come with
- * it. It guesses nothing that could change a value: 1,5 and 3/4/2024 stay text, unless the option
- * names the file's style. It counts such cells, so that advice.h can name the option. A named type
- * makes a cell that does not fit a mistake.
+ * `auto` judges each cell alone (text/type_inference.h), so a row is stored alike whichever rows
+ * come with it. It guesses nothing that could change a value: 1,5 and 3/4/2024 stay text, unless
+ * the option names the file's style. It counts such cells, so that type_hints.h can name the
+ * option. A named type makes a cell that does not fit a mistake.
  */
 #ifndef QUOIT_CLIENT_TYPES_H
 #define QUOIT_CLIENT_TYPES_H

@@ -2,7 +2,7 @@
 #include "client/command/import/types_view.h"
 
 #include "client/command/cli.h"
-#include "client/command/import/advice.h"
+#include "client/command/import/type_hints.h"
 
 #define LIST_BYTES 300u
 /* A wide table must not bury the rest of the summary. */
@@ -46,7 +46,7 @@ static void report_kinds(const struct types *t)
 
         for (size_t i = 0; i < t->n_columns; i++)
             if (is_stored(&t->columns[i]) && label_of(&t->columns[i]) == label)
-                text_append(&names, "%s%s", *names.s ? ", " : "", advice_name(&t->columns[i]).s);
+                text_append(&names, "%s%s", *names.s ? ", " : "", type_hint_name(&t->columns[i]).s);
         if (*names.s)
             report("import: %s: %s", labels[label], text_shown(slice_str(names.s), LIST_BYTES).s);
     }
@@ -59,7 +59,7 @@ static void report_kinds(const struct types *t)
 
 void types_report(const struct types *t, char separator, bool is_quiet)
 {
-    struct text on_nulls = advice_on_nulls(t);
+    struct text on_nulls = type_hint_on_nulls(t);
     bool may_have_commas = separator == ';';
     uint64_t n_warnings = 0;
 
@@ -73,10 +73,10 @@ void types_report(const struct types *t, char separator, bool is_quiet)
         may_have_commas |= t->columns[i].type == TYPE_COMMA || marked->comma.n > marked->point.n;
     }
     for (size_t i = 0; i < t->n_columns; i++) {
-        struct text warning = advice_on_column(&t->columns[i], may_have_commas);
+        struct text warning = type_hint_on_column(&t->columns[i], may_have_commas);
 
         if (*warning.s && n_warnings++ < WARNINGS_MAX)
-            report("import: the column %s %s.", advice_name(&t->columns[i]).s, warning.s);
+            report("import: the column %s %s.", type_hint_name(&t->columns[i]).s, warning.s);
     }
     if (n_warnings > WARNINGS_MAX)
         report("import: and %s of that kind.",

@@ -4,7 +4,7 @@
 #include <poll.h>
 
 #include "client/command/index/view.h"
-#include "client/command/intervals.h"
+#include "client/command/partition_view.h"
 #include "proto/number.h"
 
 /* Between two looks, each of which asks all members. The pause doubles, so that a small build is

@@ -3,10 +3,10 @@
  * A drop and a rebuild name the id of the index that they have asked about. So one that somebody
  * makes under the same name while the question is open stays as it is.
  */
-#include "client/command/ask.h"
+#include "client/command/confirm.h"
 #include "client/command/index/build.h"
 #include "client/command/index/view.h"
-#include "client/command/intervals.h"
+#include "client/command/partition_view.h"
 #include "proto/bucket.h"
 
 struct task {
@@ -221,7 +221,7 @@ static int rebuild(struct task *t)
     if (code != CLI_OK)
         return code;
     if (index->is_global &&
-        ask_possible(t->cli, "rebuilds the index", "tells what that means") != CLI_OK)
+        confirm_possible(t->cli, "rebuilds the index", "tells what that means") != CLI_OK)
         return CLI_USAGE;
     if (cli_talks(t->cli))
         screen_words("", 0, "Until the index %s is built anew, %s.", t->index.name,
@@ -230,7 +230,7 @@ static int rebuild(struct task *t)
         return cli_is_json(t->cli) ? print_json(t, index) : CLI_OK;
     fflush(stdout);
     interrupt_catch();
-    code = index->is_global ? ask(t->cli, "Rebuild it?") : CLI_OK;
+    code = index->is_global ? confirm(t->cli, "Rebuild it?") : CLI_OK;
     if (code != CLI_OK)
         return code;
     if (quoit_index_rebuild(t->cli->q, &t->index, &t->told, &cli_at_once, &r) < 0)
@@ -255,7 +255,7 @@ static int drop(struct task *t)
                      text_safe(index->path).s,
                      index->is_global ? "queries that name it fail" : "queries read more records");
     json = fields_add(index_json(index), field_bool("dropped", !is_trial));
-    code = is_trial ? CLI_OK : ask(t->cli, "Drop it?");
+    code = is_trial ? CLI_OK : confirm(t->cli, "Drop it?");
     if (code == CLI_OK && !is_trial &&
         quoit_index_drop(t->cli->q, &t->index, NULL, &cli_at_once, &r) < 0)
         code = report_order(t, &r);
@@ -320,7 +320,7 @@ static int read_line(struct task *t, const struct action *action)
     if (t->index.tag && !t->index.is_global)
         return report_usage(cli, "--index-on needs --global: a local index lies with its records");
     text_append(&t->what, " %s", t->index.name);
-    return action->run == drop ? ask_possible(cli, "drops the index", "tells what that means")
+    return action->run == drop ? confirm_possible(cli, "drops the index", "tells what that means")
                                : CLI_OK;
 }
 

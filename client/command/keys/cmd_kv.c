@@ -11,9 +11,9 @@
 #include "client/command/keys/update_parse.h"
 #include "client/command/login.h"
 #include "client/command/progress.h"
-#include "client/command/text/life.h"
-#include "client/command/text/quoted.h"
+#include "client/command/text/shell_quote.h"
 #include "client/command/text/text.h"
+#include "client/command/text/ttl.h"
 
 #define HINT_KEYS_MAX 16 /* each costs a request, and more keys are not typed by hand */
 
@@ -49,7 +49,7 @@ static int print_ttl(struct cli *cli, struct slice key, const struct quoit_resul
 
     if (!cli_is_json(cli)) {
         if (r->code == 0)
-            puts(life_show(e->ttl_ms).s);
+            puts(ttl_show(e->ttl_ms).s);
         return CLI_OK;
     }
     object = FIELDS({
@@ -88,9 +88,10 @@ static void report_sort_keys(const struct cli *cli, struct slice key)
 {
     bool is_del = cli_is_verb(cli, "del");
 
-    report("the key %s records with sort keys:\n`%s%s` %s them.", is_del ? "still has" : "has",
-           quoted_command(is_del ? "del" : "scan", cli->opt.of[OPT_BUCKET], key, slice_str("")).s,
-           is_del ? " --all" : "", is_del ? "deletes" : "shows");
+    report(
+        "the key %s records with sort keys:\n`%s%s` %s them.", is_del ? "still has" : "has",
+        shell_quote_command(is_del ? "del" : "scan", cli->opt.of[OPT_BUCKET], key, slice_str("")).s,
+        is_del ? " --all" : "", is_del ? "deletes" : "shows");
 }
 
 /* A miss has a message and an exit code of its own, so only a person gets this hint for it. */

@@ -2,8 +2,8 @@
 #include "client/command/keys/kv_view.h"
 
 #include "client/command/condition.h"
-#include "client/command/text/life.h"
 #include "client/command/text/text.h"
+#include "client/command/text/ttl.h"
 
 #define SHOWN_BYTES 512 /* of a key or a value in a table */
 
@@ -54,7 +54,7 @@ void kv_view_table(const struct cli *cli, struct slice key, const struct quoit_r
     printf("SIZE       %s\n", text_bytes(r->value_len).s);
     printf("VERSION    %s\n", condition_show_version(&r->version).s);
     if (e->expires_ms)
-        printf("EXPIRES    %s, in %s\n", text_moment(e->expires_ms).s, life_show(e->ttl_ms).s);
+        printf("EXPIRES    %s, in %s\n", text_moment(e->expires_ms).s, ttl_show(e->ttl_ms).s);
     printf("REPLICAS   %u answered\n", r->replicas);
 }
 

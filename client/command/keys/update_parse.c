@@ -2,7 +2,7 @@
 #include "client/command/keys/update_parse.h"
 
 #include "client/command/condition.h"
-#include "client/command/text/life.h"
+#include "client/command/text/ttl.h"
 
 static int parse_if_value(const struct cli *cli, struct quoit_update *u, struct buf *bytes)
 {
@@ -84,7 +84,7 @@ static int parse_time(struct cli *cli)
 {
     const char *text = cli->opt.args[2];
 
-    if (!life_parse(text, &cli->life))
+    if (!ttl_parse(text, &cli->life))
         return CLI_OK;
     return report_usage(
         cli,

@@ -1,7 +1,7 @@
 /* cmd_limit: `quoit admin limit` lists, sets and removes the limits for tenants. */
 #include "client/command/limit/view.h"
 #include "client/command/login.h"
-#include "client/command/tenants.h"
+#include "client/command/tenant_args.h"
 #include "proto/chars.h"
 #include "proto/order.h"
 
@@ -203,16 +203,17 @@ static int refuse_lone_unit(const struct task *t)
 
 static int run_for_subjects(struct task *t)
 {
-    CLEANUP(tenants_deinit) struct tenants parts = {.cli = t->cli, .what = t->what.s};
+    CLEANUP(tenant_args_deinit) struct tenant_args parts = {.cli = t->cli, .what = t->what.s};
     int code = refuse_lone_unit(t);
 
     if (code == CLI_OK)
-        code = tenants_read(&parts, 3, t->limit.bucket);
+        code = tenant_args_read(&parts, 3, t->limit.bucket);
     for (size_t i = 0; i < parts.n && code == CLI_OK; i++)
         code = check_first_part(t, parts.names[i]);
     if (code != CLI_OK)
         return code;
-    return parts.n > 0 ? tenants_each(&parts, t->run != list, run_for_first_part, t) : t->run(t);
+    return parts.n > 0 ? tenant_args_each(&parts, t->run != list, run_for_first_part, t)
+                       : t->run(t);
 }
 
 static int read_subject(struct task *t, bool is_needed)
@@ -303,6 +304,6 @@ const struct verb verb_admin_limit = {
              "      (run it again), 7 a right is missing, 8 no quorum, 9 refused,\n"
              "      10 only some first parts are done",
     .see_also = "quoit admin bucket, quoit admin user, quoit admin hot",
-    .max_args = 2 + TENANTS_MAX,
+    .max_args = 2 + TENANT_ARGS_MAX,
     .run = cmd_admin_limit,
 };

@@ -1,7 +1,7 @@
 /* view: see view.h. */
 #include "client/command/limit/view.h"
 
-#include "client/command/intervals.h"
+#include "client/command/partition_view.h"
 #include "proto/bucket.h"
 
 struct quoit_limits limit_fetch(const struct cli *cli, const struct quoit_limit *of)

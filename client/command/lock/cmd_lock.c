@@ -1,5 +1,5 @@
 /* cmd_lock: `quoit lock NAME -- COMMAND` waits for the lock, renews it while the command runs, and
- * releases it. Requests block here; keeper.h says who stops the command meanwhile.
+ * releases it. Requests block here; supervisor.h says who stops the command meanwhile.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -10,9 +10,9 @@
 #include <unistd.h>
 
 #include "client/command/cli.h"
-#include "client/command/lock/keeper.h"
-#include "client/command/text/life.h"
+#include "client/command/lock/supervisor.h"
 #include "client/command/text/text.h"
+#include "client/command/text/ttl.h"
 
 #define TTL_MS_DEFAULT 15000u
 #define NAP_MS_MAX 1000u /* poll does not count the time for which the machine is suspended */
@@ -22,7 +22,7 @@ struct lock {
     const char *name;
     uint64_t ttl_ms, wait_ms;
     struct quoit_lease *lease;
-    struct keeper keeper;
+    struct supervisor supervisor;
     bool had_answer, had_failure; /* while waiting */
     bool is_lost;                 /* the cluster has said that the key is not ours */
     struct text why;              /* if so */
@@ -30,20 +30,20 @@ struct lock {
 
 /* ---- signals ------------------------------------------------------------------------------- */
 
-static const struct keeper *_Atomic running; /* while the command runs */
-static atomic_int early_signal;              /* that came while it did not */
+static const struct supervisor *_Atomic running; /* while the command runs */
+static atomic_int early_signal;                  /* that came while it did not */
 
 static void on_signal(int number, siginfo_t *info, void *context)
 {
-    const struct keeper *keeper = running;
+    const struct supervisor *supervisor = running;
     int errno_before = errno;
 
     (void)context;
-    if (!keeper && atomic_exchange(&early_signal, number) != 0)
+    if (!supervisor && atomic_exchange(&early_signal, number) != 0)
         _exit(128 + number); /* the second one does not wait for a request */
     /* The terminal sends Ctrl-C to the command too, but a hangup only to a session's leader. */
-    if (keeper && (info->si_code != SI_KERNEL || number == SIGHUP))
-        keeper_signal(keeper, number);
+    if (supervisor && (info->si_code != SI_KERNEL || number == SIGHUP))
+        supervisor_signal(supervisor, number);
     errno = errno_before;
 }
 
@@ -53,7 +53,7 @@ static void catch_signals(void)
     sigset_t passed;
 
     sigemptyset(&action.sa_mask);
-    keeper_passed_signals(&passed);
+    supervisor_passed_signals(&passed);
     for (int number = 1; number < NSIG; number++) {
         if (sigismember(&passed, number) == 1)
             sigaction(number, &action, NULL);
@@ -63,10 +63,10 @@ static void catch_signals(void)
 /* Sleeps until the moment, a signal or NAP_MS_MAX. True if the keeper has ended. */
 static bool nap(const struct lock *l, uint64_t until_ms)
 {
-    struct pollfd keeper = {.fd = l->keeper.socket, .events = POLLIN};
+    struct pollfd supervisor = {.fd = l->supervisor.socket, .events = POLLIN};
     uint64_t now_ms = lease_now_ms(), left_ms = until_ms > now_ms ? until_ms - now_ms : 0;
 
-    return poll(&keeper, 1, (int)(left_ms < NAP_MS_MAX ? left_ms : NAP_MS_MAX)) > 0;
+    return poll(&supervisor, 1, (int)(left_ms < NAP_MS_MAX ? left_ms : NAP_MS_MAX)) > 0;
 }
 
 /* ---- taking the lock ----------------------------------------------------------------------- */
@@ -120,7 +120,7 @@ static int give_up(const struct lock *l, const struct quoit_result *r)
     if (!l->cli->quiet)
         report("lock %s: %sheld by %s%s%s. The command was not run.", l->name,
                l->wait_ms ? "still " : "", show_holder(l, r).s, l->wait_ms ? " after " : "",
-               l->wait_ms ? life_show(l->wait_ms).s : "");
+               l->wait_ms ? ttl_show(l->wait_ms).s : "");
     return CLI_CONFLICT;
 }
 
@@ -166,18 +166,18 @@ static void renew(struct lock *l)
 
     quoit_lease_renew(l->lease, &r);
     m = moments_of(l);
-    keeper_set(&l->keeper, &m);
+    supervisor_set(&l->supervisor, &m);
     if (r.code == QUOIT_CONFLICT || r.code == -QUOIT_ERR_UNKNOWN_BUCKET)
         note_loss(l, &r);
 }
 
-static struct keeper_end hold(struct lock *l)
+static struct supervisor_end hold(struct lock *l)
 {
     while (!l->is_lost && !nap(l, state_of(l).renew_ms) && quoit_lease_is_held(l->lease)) {
         if (lease_now_ms() >= state_of(l).renew_ms)
             renew(l);
     }
-    return keeper_wait(&l->keeper);
+    return supervisor_wait(&l->supervisor);
 }
 
 /* Starts the command, unless a signal has come. */
@@ -192,14 +192,14 @@ static bool start(struct lock *l)
     sigfillset(&all);
     sigprocmask(SIG_BLOCK, &all, &before);
     if (!early_signal) {
-        keeper_start(&l->keeper, &version, &m);
-        running = &l->keeper;
+        supervisor_start(&l->supervisor, &version, &m);
+        running = &l->supervisor;
     }
     sigprocmask(SIG_SETMASK, &before, NULL);
     return running != NULL;
 }
 
-static int finish(struct lock *l, struct keeper_end end)
+static int finish(struct lock *l, struct supervisor_end end)
 {
     struct quoit_result r = {0};
 
@@ -238,7 +238,7 @@ static int run(struct lock *l)
     catch_signals();
     code = take(l);
     if (code == CLI_OK && start(l)) {
-        struct keeper_end end = hold(l);
+        struct supervisor_end end = hold(l);
 
         running = NULL;
         return finish(l, end);
@@ -283,7 +283,7 @@ static int prepare(struct lock *l)
 
     if (argv) {
         memcpy((void *)argv, (const void *)(l->cli->opt.args + 2), n_words * sizeof(*argv));
-        r = keeper_init(&l->keeper, l->name, argv);
+        r = supervisor_init(&l->supervisor, l->name, argv);
     }
     free((void *)argv);
     if (r < 0)
@@ -303,7 +303,7 @@ static int cmd_lock(struct cli *cli)
     if (code == CLI_OK)
         code = run(&l);
     quoit_lease_free(l.lease);
-    keeper_deinit(&l.keeper);
+    supervisor_deinit(&l.supervisor);
     return code;
 }
 

@@ -9,7 +9,7 @@
 
 #include "client/command/import/source.h"
 #include "client/command/many/batch.h"
-#include "client/command/many/listing.h"
+#include "client/command/many/line_parser.h"
 #include "client/command/progress.h"
 
 /* ---- arguments ----------------------------------------------------------------------------- */
@@ -37,23 +37,23 @@ static int run_arguments(const struct cli *cli, struct batch *b)
 /* ---- standard input ------------------------------------------------------------------------ */
 
 /* Sends the whole lines of the text, and leaves the rest in it. */
-static void send_lines(struct batch *b, struct listing *listing, struct buf *text, bool is_end)
+static void send_lines(struct batch *b, struct line_parser *parser, struct buf *text, bool is_end)
 {
     struct slice rest = buf_slice(text);
     struct line_record record;
     const char *why;
 
     while (batch_goes_on(b)) {
-        enum listing_next next = listing_next(listing, &rest, is_end, &record, &why);
+        enum line_parser_next next = line_parser_next(parser, &rest, is_end, &record, &why);
 
-        if (next == LISTING_MORE)
+        if (next == LINE_PARSER_MORE)
             break;
-        if (next == LISTING_RECORD) {
-            batch_add(b, listing->line, &record);
+        if (next == LINE_PARSER_RECORD) {
+            batch_add(b, parser->line, &record);
         } else {
             batch_send(b); /* outcomes are told in order */
             if (!b->has_left_out)
-                outcomes_mistake(b->outcomes, listing->line, why);
+                outcomes_mistake(b->outcomes, parser->line, why);
         }
     }
     batch_send(b);
@@ -62,10 +62,10 @@ static void send_lines(struct batch *b, struct listing *listing, struct buf *tex
 
 static int run_input(const struct cli *cli, struct batch *b)
 {
-    CLEANUP(listing_deinit)
-    struct listing listing = {.has_values = b->outcomes->op == MANY_PUT,
-                              .hex_keys = cli->opt.of[OPT_HEX] != NULL,
-                              .hex_values = cli->opt.of[OPT_HEX_VALUE] != NULL};
+    CLEANUP(line_parser_deinit)
+    struct line_parser parser = {.has_values = b->outcomes->op == MANY_PUT,
+                                 .hex_keys = cli->opt.of[OPT_HEX] != NULL,
+                                 .hex_values = cli->opt.of[OPT_HEX_VALUE] != NULL};
     CLEANUP(source_deinit) struct source source;
     CLEANUP(buf_deinit) struct buf text = {0};
     int more = 1;
@@ -76,8 +76,8 @@ static int run_input(const struct cli *cli, struct batch *b)
     while (more == 1 && batch_goes_on(b) &&
            (!source_waits(&source) || interrupt_wait_input(STDIN_FILENO))) {
         more = source_read(&source, &text);
-        listing.had_mark = source.had_mark;
-        send_lines(b, &listing, &text, more == 0);
+        parser.had_mark = source.had_mark;
+        send_lines(b, &parser, &text, more == 0);
     }
     if (more < 0)
         report("%s: cannot read standard input: %s.", cli->verb->name, source.why);

@@ -4,8 +4,8 @@
 
 #include "client/command/query/printer.h"
 #include "client/command/query/sql_text.h"
-#include "client/command/range/ending.h"
-#include "client/command/range/meter.h"
+#include "client/command/range/scan_progress.h"
+#include "client/command/range/scan_summary.h"
 
 #define QUERY_TICK_MS 100 /* between two looks at Ctrl-C, and two writes of collected rows */
 #define QUERY_HOLD_MS 700 /* a table waits this long behind its first row for more of its widths */
@@ -18,9 +18,9 @@ struct run {
     struct quoit_select_progress progress;
     struct quoit_result result;
     struct selection selection; /* has what `ending` needs: the name of the verb, and the bucket */
-    struct ending ending;
+    struct scan_summary scan_summary;
     struct printer printer;
-    struct meter meter;
+    struct scan_progress progress_line;
     uint64_t tick_ns, first_row_ns;
 };
 
@@ -140,13 +140,13 @@ static int look_at_progress(struct run *run)
     const struct quoit_select_progress *p = &run->progress;
     int r = quoit_select_progress(run->select, &run->progress);
 
-    run->ending.progress = (struct quoit_progress){.n_records = p->n_rows,
-                                                   .n_partitions = p->n_partitions,
-                                                   .n_done = p->n_done,
-                                                   .gaps = p->gaps,
-                                                   .n_gaps = p->n_gaps,
-                                                   .text = p->text,
-                                                   .page = p->page};
+    run->scan_summary.progress = (struct quoit_progress){.n_records = p->n_rows,
+                                                         .n_partitions = p->n_partitions,
+                                                         .n_done = p->n_done,
+                                                         .gaps = p->gaps,
+                                                         .n_gaps = p->n_gaps,
+                                                         .text = p->text,
+                                                         .page = p->page};
     return r;
 }
 
@@ -170,9 +170,9 @@ static int tick(struct run *run)
     if (run->printer.n_rows > 0 && (run->printer.format != OUTPUT_TABLE ||
                                     now_ns - run->first_row_ns >= QUERY_HOLD_MS * 1000000ull))
         r = printer_flush(&run->printer);
-    if (r == 0 && run->meter.progress.shown && (r = look_at_progress(run)) == 0) {
-        run->ending.progress.n_records = run->progress.n_read;
-        meter_tell(&run->ending.progress, &run->meter);
+    if (r == 0 && run->progress_line.progress.shown && (r = look_at_progress(run)) == 0) {
+        run->scan_summary.progress.n_records = run->progress.n_read;
+        scan_progress_update(&run->scan_summary.progress, &run->progress_line);
     }
     return r == 0 && is_output_closed() ? -QUOIT_ERR_IO : r;
 }
@@ -184,8 +184,8 @@ static int begin_rows(struct run *run)
     run->first_row_ns = clock_ns();
     run->printer.is_partial = !run->plan.streams && run->progress.n_gaps > 0;
     if (run->cli->out_tty) { /* no progress line between rows on a terminal */
-        progress_clear(&run->meter.progress);
-        run->meter.progress.shown = false;
+        progress_clear(&run->progress_line.progress);
+        run->progress_line.progress.shown = false;
     }
     return r;
 }
@@ -196,12 +196,12 @@ static int print_rows(struct run *run)
     const struct quoit_value *row;
     int r = 0;
 
-    meter_init(&run->meter, run->cli, "query");
+    scan_progress_init(&run->progress_line, run->cli, "query");
     while (r == 0 && !interrupted()) {
         int code = quoit_select_next(run->select, QUERY_TICK_MS, &row, &run->result);
 
         if (code != 0 && code != QUOIT_NOT_FOUND) {
-            run->ending.code = code < 0 ? code : 0;
+            run->scan_summary.code = code < 0 ? code : 0;
             break;
         }
         if (code == 0 && run->printer.n_rows == 0)
@@ -211,7 +211,7 @@ static int print_rows(struct run *run)
         if (r == 0)
             r = tick(run);
     }
-    progress_clear(&run->meter.progress);
+    progress_clear(&run->progress_line.progress);
     return r < 0 ? r : printer_flush(&run->printer);
 }
 
@@ -221,7 +221,7 @@ static json_t *outcome_json(const struct run *run)
 {
     const struct quoit_select_progress *p = &run->progress;
 
-    return FIELDS({ending_field(&run->ending), field_text("page", p->page),
+    return FIELDS({scan_summary_field(&run->scan_summary), field_text("page", p->page),
                    field_int("read", p->n_read), field_int("not_json", p->n_not_json),
                    field_texts("remarks", p->remarks, p->n_remarks)});
 }
@@ -231,13 +231,13 @@ static void judge_gaps(struct run *run)
 {
     struct quoit_options hint = {.timeout_ms = CLI_HINT_TIMEOUT_MS, .flags = QUOIT_FAIL_FAST};
 
-    run->ending.gaps_are_relative =
+    run->scan_summary.gaps_are_relative =
         run->plan.n_needed != run->plan.n_partitions || run->plan.is_global ||
         quoit_bucket_id(run->cli->q, run->plan.bucket, &run->selection.options.bucket, &hint,
                         NULL) < 0;
 }
 
-static int tell_ending(struct run *run)
+static int report_summary(struct run *run)
 {
     const struct quoit_select_progress *p = &run->progress;
     const struct cli *cli = run->cli;
@@ -249,18 +249,18 @@ static int tell_ending(struct run *run)
         report("query: %s.", p->remarks[i]);
     if (p->n_gaps > 0)
         judge_gaps(run);
-    code = ending_report(&run->ending);
+    code = scan_summary_report(&run->scan_summary);
     if (run->printer.is_partial)
         report("query: the rows are computed from the other partitions alone.");
     if (cli->output != OUTPUT_JSON && (code != CLI_OK || !cli->quiet))
-        ending_tell_page(&run->ending,
-                         code != CLI_OK ? "to fetch the rest later" : "more may follow");
+        scan_summary_report_page(&run->scan_summary,
+                                 code != CLI_OK ? "to fetch the rest later" : "more may follow");
     return code;
 }
 
 static int run_select(struct run *run)
 {
-    struct ending *e = &run->ending;
+    struct scan_summary *e = &run->scan_summary;
     int r = print_rows(run), code;
     /* Partitions that were read before the lookup do not make that a partial result. */
     bool is_join_denied = *run->plan.joined && exit_of_code(e->code) == CLI_DENIED;
@@ -273,13 +273,13 @@ static int run_select(struct run *run)
         return report_failure(run);
     if (is_join_denied)
         e->progress.n_done = 0;
-    if (r == 0 && ending_is_refusal(e))
-        return ending_report(e);
+    if (r == 0 && scan_summary_is_refusal(e))
+        return scan_summary_report(e);
     if (r == 0)
         r = printer_end(&run->printer, outcome_json(run));
     if (r == -QUOIT_ERR_NO_MEMORY)
         report("query: out of memory"); /* cli_finish reports errors of stdout */
-    code = r < 0 ? CLI_ERROR : tell_ending(run);
+    code = r < 0 ? CLI_ERROR : report_summary(run);
     return code == CLI_PARTIAL && is_join_denied ? CLI_DENIED : code;
 }
 
@@ -293,7 +293,7 @@ static int cmd_query(struct cli *cli)
                       .printer = {.cli = cli}};
     int code = open_select(&run);
 
-    run.ending = ending_of(cli, &run.selection);
+    run.scan_summary = scan_summary_of(cli, &run.selection);
     if (code == CLI_OK)
         code = find_plan(&run);
     if (code != CLI_OK)

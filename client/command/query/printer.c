@@ -10,7 +10,7 @@
 
 void printer_deinit(struct printer *p)
 {
-    grid_deinit(&p->grid);
+    result_table_deinit(&p->table);
     buf_deinit(&p->lines);
     buf_deinit(&p->scratch);
 }
@@ -178,7 +178,7 @@ static void begin(struct printer *p)
                 : cli->out_tty                ? OUTPUT_TABLE
                                               : OUTPUT_TSV;
     if (p->format == OUTPUT_TABLE)
-        note(p, grid_init(&p->grid, has_heading ? p->names : NULL, p->n_columns));
+        note(p, result_table_init(&p->table, has_heading ? p->names : NULL, p->n_columns));
     for (size_t i = 0; p->format == OUTPUT_CSV && has_heading && i < p->n_columns; i++) {
         put_csv(p, slice_str(p->names[i]));
         put_byte(p, i + 1 < p->n_columns ? ',' : '\n');
@@ -207,7 +207,7 @@ int printer_add(struct printer *p, const struct quoit_value *row)
     if (p->code < 0)
         return p->code;
     if (p->format == OUTPUT_TABLE)
-        note(p, grid_add(&p->grid, row, &p->lines));
+        note(p, result_table_add(&p->table, row, &p->lines));
     else if (cli_is_json(p->cli))
         put_object(p, row);
     else
@@ -219,7 +219,7 @@ int printer_add(struct printer *p, const struct quoit_value *row)
 int printer_flush(struct printer *p)
 {
     if (p->format == OUTPUT_TABLE && p->code == 0)
-        note(p, grid_release(&p->grid, &p->lines));
+        note(p, result_table_release(&p->table, &p->lines));
     return write_lines(p);
 }
 

@@ -15,7 +15,7 @@
 #define QUOIT_CLIENT_PRINTER_H
 
 #include "client/command/cli.h"
-#include "client/command/query/grid.h"
+#include "client/command/query/result_table.h"
 
 /* Set the first three fields; the others begin as zero. */
 struct printer {
@@ -25,7 +25,7 @@ struct printer {
     bool is_partial; /* the rows are aggregates of some partitions only; JSON says so in each */
     enum cli_output format;
     uint64_t n_rows;
-    struct grid grid;
+    struct result_table table;
     struct buf lines, scratch;
     int code; /* the first failure */
 };

@@ -8,9 +8,9 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "client/command/import/whole.h"
+#include "client/command/import/text_file.h"
 #include "client/command/progress.h"
-#include "client/command/text/typed.h"
+#include "client/command/text/type_inference.h"
 #include "proto/utf8.h"
 
 #define SQL_TEXT_BYTES_MAX (1u << 20) /* of a file: room for any query, with all its comments */
@@ -29,12 +29,12 @@ void sql_text_deinit(struct sql_text *s)
 
 static int read_file(const struct cli *cli, const char *path, struct buf *out)
 {
-    struct whole w = {.fd = path ? open(path, O_RDONLY | O_CLOEXEC) : STDIN_FILENO,
-                      .path = path,
-                      .bytes_max = SQL_TEXT_BYTES_MAX,
-                      .verb = "query",
-                      .why_max = "so it is no query. `quoit import` stores records.",
-                      .with_file = "@FILE"};
+    struct text_file w = {.fd = path ? open(path, O_RDONLY | O_CLOEXEC) : STDIN_FILENO,
+                          .path = path,
+                          .bytes_max = SQL_TEXT_BYTES_MAX,
+                          .verb = "query",
+                          .why_max = "so it is no query. `quoit import` stores records.",
+                          .with_file = "@FILE"};
     int code;
 
     if (w.fd < 0)
@@ -42,7 +42,7 @@ static int read_file(const struct cli *cli, const char *path, struct buf *out)
     interrupt_catch();
     if (isatty(w.fd) && !cli->quiet)
         report("query: type the query; Ctrl-D runs it.");
-    code = whole_read(&w, out);
+    code = text_file_read(&w, out);
     if (path)
         close(w.fd);
     if (code == CLI_OK && out->len > 0 && memchr(out->data, 0, out->len))
@@ -76,7 +76,7 @@ static struct quoit_value parameter_of(const char *argument)
     struct slice text = slice_str(argument);
 
     if (!slice_take_text(&text, STRING_PREFIX))
-        return typed_read(text);
+        return type_inference_parse(text);
     return (struct quoit_value){
         .kind = QUOIT_VALUE_STRING, .text = (const char *)text.data, .text_len = text.len};
 }

@@ -1,8 +1,8 @@
 /* sql_text: the text of a query and its parameters, as the command line gives them.
  *
  * The text is the first argument, standard input for `-`, or a file for @FILE. EXPLAIN in front of
- * it means --explain. A parameter has the type that text/typed.h reads from it; what follows the
- * prefix `text:` is a string in any case.
+ * it means --explain. A parameter has the type that text/type_inference.h reads from it; what
+ * follows the prefix `text:` is a string in any case.
  */
 #ifndef QUOIT_CLIENT_SQL_TEXT_H
 #define QUOIT_CLIENT_SQL_TEXT_H

@@ -1,47 +1,47 @@
 /* cmd_count: `quoit count` and `quoit scan --count` print the number of records. */
 #include <inttypes.h>
 
-#include "client/command/range/ending.h"
 #include "client/command/range/explain.h"
-#include "client/command/range/meter.h"
+#include "client/command/range/scan_progress.h"
+#include "client/command/range/scan_summary.h"
 
-static int print_count(const struct ending *e)
+static int print_count(const struct scan_summary *e)
 {
     json_t *object;
 
     if (!cli_is_json(e->cli)) {
         /* A 0 would look like an answer where nothing was read. */
-        if (e->code == 0 || ending_is_partial(e))
+        if (e->code == 0 || scan_summary_is_partial(e))
             printf("%" PRIu64 "\n", e->progress.n_records);
         return CLI_OK;
     }
-    object = FIELDS({field_int("records", e->progress.n_records), ending_field(e),
+    object = FIELDS({field_int("records", e->progress.n_records), scan_summary_field(e),
                      field_text("page", e->progress.page)});
     return cli_json_print(e->cli, object);
 }
 
 static int count(const struct cli *cli, const struct selection *selection)
 {
-    struct ending e = ending_of(cli, selection);
-    struct meter meter;
+    struct scan_summary e = scan_summary_of(cli, selection);
+    struct scan_progress progress_line;
     int code, printed;
 
     if (cli->opt.of[OPT_EXPLAIN])
         return explain(cli, selection);
     interrupt_catch();
-    meter_init(&meter, cli, "count");
-    e.code = quoit_count(cli->q, &selection->asked, &selection->options, meter_tell, &meter,
-                         &e.progress);
-    progress_clear(&meter.progress);
+    scan_progress_init(&progress_line, cli, "count");
+    e.code = quoit_count(cli->q, &selection->asked, &selection->options, scan_progress_update,
+                         &progress_line, &e.progress);
+    progress_clear(&progress_line.progress);
     if (interrupted())
         return CLI_INTERRUPTED;
-    if (ending_is_refusal(&e))
-        return ending_report(&e);
+    if (scan_summary_is_refusal(&e))
+        return scan_summary_report(&e);
     printed = print_count(&e);
     fflush(stdout); /* the number comes before what is said about it */
-    code = ending_report(&e);
+    code = scan_summary_report(&e);
     if (!cli_is_json(cli))
-        ending_tell_page(&e, "to count the rest later");
+        scan_summary_report_page(&e, "to count the rest later");
     if (code == CLI_OK && e.progress.n_records == 0)
         selection_hint_nothing(selection, cli);
     return code == CLI_OK ? printed : code;
@@ -79,7 +79,7 @@ const struct verb verb_count = {
     .options = OPTIONS(OPT_START_KEY, OPT_END_KEY, OPT_FROM, OPT_TO, OPT_EXPLAIN, OPT_PAGE,
                        OPT_DEADLINE, OPT_HEX),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
-    .exits = ENDING_EXITS,
+    .exits = SCAN_SUMMARY_EXITS,
     .see_also = "quoit ls, quoit scan, quoit admin bucket",
     .max_args = 1,
     .run = cmd_count,

@@ -6,14 +6,14 @@
  * three replicas, and the delete also finds records that only the third holds. With --yes nothing
  * is counted, which would read all these keys once more.
  */
-#include "client/command/ask.h"
+#include "client/command/confirm.h"
 #include "client/command/login.h"
-#include "client/command/range/ending.h"
 #include "client/command/range/explain.h"
-#include "client/command/range/meter.h"
+#include "client/command/range/scan_progress.h"
+#include "client/command/range/scan_summary.h"
 #include "client/command/text/text.h"
 
-static bool lacks_quorum(const struct ending *e)
+static bool lacks_quorum(const struct scan_summary *e)
 {
     for (size_t i = 0; i < e->progress.n_gaps; i++) {
         if (e->progress.gaps[i].code == -QUOIT_ERR_NO_QUORUM)
@@ -47,7 +47,7 @@ static struct text show_keys(const struct selection *s)
     return shown;
 }
 
-static void print_loss(const struct ending *e)
+static void print_loss(const struct scan_summary *e)
 {
     const char *bucket = e->cli->opt.of[OPT_BUCKET];
 
@@ -59,22 +59,22 @@ static void print_loss(const struct ending *e)
 
 static int count(const struct cli *cli, const struct selection *selection)
 {
-    struct ending e = ending_of(cli, selection);
-    struct meter meter;
+    struct scan_summary e = scan_summary_of(cli, selection);
+    struct scan_progress progress_line;
     int code, printed = CLI_OK;
 
-    meter_init(&meter, cli, "count");
-    e.code = quoit_count(cli->q, &selection->asked, &selection->options, meter_tell, &meter,
-                         &e.progress);
-    progress_clear(&meter.progress);
+    scan_progress_init(&progress_line, cli, "count");
+    e.code = quoit_count(cli->q, &selection->asked, &selection->options, scan_progress_update,
+                         &progress_line, &e.progress);
+    progress_clear(&progress_line.progress);
     if (interrupted())
         return report_exit(CLI_INTERRUPTED, "nothing was changed");
-    if (cli_is_json(cli) && !ending_is_refusal(&e))
+    if (cli_is_json(cli) && !scan_summary_is_refusal(&e))
         printed = cli_json_print(
-            cli, FIELDS({field_int("records", e.progress.n_records), ending_field(&e)}));
-    else if (cli_talks(cli) && (e.code == 0 || ending_is_partial(&e)))
+            cli, FIELDS({field_int("records", e.progress.n_records), scan_summary_field(&e)}));
+    else if (cli_talks(cli) && (e.code == 0 || scan_summary_is_partial(&e)))
         print_loss(&e);
-    code = ending_report(&e);
+    code = scan_summary_report(&e);
     if (code == CLI_NO_QUORUM)
         report("Nothing was deleted. Run the command again when all nodes are up.");
     if (code == CLI_OK && e.progress.n_records == 0)
@@ -84,7 +84,7 @@ static int count(const struct cli *cli, const struct selection *selection)
 
 /* ---- the delete ---------------------------------------------------------------------------- */
 
-static int print_deleted(const struct ending *e)
+static int print_deleted(const struct scan_summary *e)
 {
     const struct quoit_progress *p = &e->progress;
 
@@ -94,7 +94,7 @@ static int print_deleted(const struct ending *e)
             field_int("newer", p->n_newer),
             field_int("failed", p->n_failed),
             field_text("unheard", p->unheard && *p->unheard ? p->unheard : NULL),
-            ending_field(e),
+            scan_summary_field(e),
         });
 
         return cli_json_print(e->cli, object);
@@ -108,12 +108,12 @@ static int print_deleted(const struct ending *e)
 }
 
 /* Says what is left to do after a delete that is not complete. Returns the exit code. */
-static int report_rest(const struct ending *e)
+static int report_rest(const struct scan_summary *e)
 {
     const struct quoit_progress *p = &e->progress;
     const char *what = e->selection->what;
     bool has_unheard = p->unheard && *p->unheard;
-    int code = ending_report(e);
+    int code = scan_summary_report(e);
 
     if (code == CLI_INTERRUPTED)
         report("%s: interrupted; deletes that were on their way may be done too.", what);
@@ -142,18 +142,18 @@ static int report_denied(const struct selection *selection, const char *which)
 static int delete_records(const struct cli *cli, const struct selection *selection,
                           bool has_counted)
 {
-    struct ending e = ending_of(cli, selection);
-    struct meter meter;
+    struct scan_summary e = scan_summary_of(cli, selection);
+    struct scan_progress progress_line;
     int printed;
 
-    meter_init(&meter, cli, "del");
-    e.code = quoit_del_range(cli->q, &selection->asked, &selection->options, meter_tell, &meter,
-                             &e.progress);
-    progress_clear(&meter.progress);
+    scan_progress_init(&progress_line, cli, "del");
+    e.code = quoit_del_range(cli->q, &selection->asked, &selection->options, scan_progress_update,
+                             &progress_line, &e.progress);
+    progress_clear(&progress_line.progress);
     if (e.code == -QUOIT_ERR_DENIED && e.progress.n_records == 0)
         return report_denied(selection, "read or write for these records; both are needed");
-    if (ending_is_refusal(&e))
-        return ending_report(&e);
+    if (scan_summary_is_refusal(&e))
+        return scan_summary_report(&e);
     printed = print_deleted(&e);
     fflush(stdout); /* the number comes before what is said about it */
     if (e.code != 0)
@@ -180,7 +180,7 @@ static int run(const struct cli *cli, const struct selection *selection)
     if (asks)
         code = count(cli, selection);
     if (asks && (code == CLI_OK || code == CLI_PARTIAL))
-        code = ask(cli, "Delete for good?");
+        code = confirm(cli, "Delete for good?");
     return code == CLI_OK ? delete_records(cli, selection, asks) : code;
 }
 
@@ -220,7 +220,7 @@ int cmd_del_range(struct cli *cli)
     if (code == CLI_OK)
         code = selection_read(&selection, cli, key, cli->opt.of[OPT_PREFIX]);
     if (code == CLI_OK && !key && !cli->opt.of[OPT_EXPLAIN])
-        code = ask_possible(cli, "deletes the records", "counts them and changes nothing");
+        code = confirm_possible(cli, "deletes the records", "counts them and changes nothing");
     if (code == CLI_OK)
         code = selection_connect(&selection, cli);
     return code == CLI_OK ? run(cli, &selection) : code;

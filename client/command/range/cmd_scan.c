@@ -1,7 +1,7 @@
 /* cmd_scan: `quoit scan` prints the records of one key in order, `quoit ls` those of all keys that
  * have a prefix or lie between two bounds. */
-#include "client/command/range/ending.h"
 #include "client/command/range/explain.h"
+#include "client/command/range/scan_summary.h"
 #include "client/command/range/stream.h"
 
 static int scan(struct cli *cli, const char *key, const char *prefix, bool keys_only)
@@ -65,7 +65,7 @@ const struct verb verb_scan = {
     .options = OPTIONS(OPT_FROM, OPT_TO, OPT_PREFIX, OPT_REVERSE, OPT_LIMIT, OPT_KEYS_ONLY,
                        OPT_COUNT_ONLY, OPT_SPREAD, OPT_PAGE, OPT_DEADLINE, OPT_HEX),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
-    .exits = ENDING_EXITS,
+    .exits = SCAN_SUMMARY_EXITS,
     .see_also = "quoit put, quoit ls, quoit del",
     .max_args = 1,
     .run = cmd_scan,
@@ -102,7 +102,7 @@ const struct verb verb_ls = {
     .options = OPTIONS(OPT_START_KEY, OPT_END_KEY, OPT_FROM, OPT_TO, OPT_REVERSE, OPT_LIMIT,
                        OPT_VALUES, OPT_EXPLAIN, OPT_PAGE, OPT_DEADLINE, OPT_HEX),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
-    .exits = ENDING_EXITS,
+    .exits = SCAN_SUMMARY_EXITS,
     .see_also = "quoit scan, quoit count, quoit del, quoit export",
     .max_args = 1,
     .run = cmd_ls,

@@ -1,8 +1,8 @@
 /* explain: see explain.h. */
 #include "client/command/range/explain.h"
 
-#include "client/command/intervals.h"
-#include "client/command/range/ending.h"
+#include "client/command/partition_view.h"
+#include "client/command/range/scan_summary.h"
 
 /* How much of its partitions the query reads, and in which order it gives the records. */
 static const char *manner(const struct cli *cli, const struct selection *selection)
@@ -30,20 +30,20 @@ static json_t *reach_json(const char *scheme, const struct quoit_reach *reach)
         field_int("needed", reach->n_needed),
         field_int("total", reach->n_partitions),
         field_bool("ordered", reach->is_ordered),
-        field_json("partitions", intervals_json(reach->intervals, reach->n_intervals)),
+        field_json("partitions", partition_view_json(reach->intervals, reach->n_intervals)),
     });
 }
 
 int explain(const struct cli *cli, const struct selection *selection)
 {
     struct quoit_reach reach = {.size = sizeof(reach)};
-    struct ending e = ending_of(cli, selection);
-    const char *scheme = intervals_scheme(cli->q, cli->bucket);
+    struct scan_summary e = scan_summary_of(cli, selection);
+    const char *scheme = partition_view_scheme(cli->q, cli->bucket);
     struct quoit_result r;
 
     e.code = quoit_explain(cli->q, &selection->asked, &reach, &selection->options, &r);
     if (e.code == -QUOIT_ERR_KEY_TOO_LARGE)
-        return ending_report(&e);
+        return scan_summary_report(&e);
     if (e.code < 0)
         return report_request(cli, selection->what, &r);
     if (cli_is_json(cli))
@@ -52,7 +52,7 @@ int explain(const struct cli *cli, const struct selection *selection)
            text_plural(reach.n_partitions));
     if (reach.n_intervals > 0) {
         putchar('\n');
-        intervals_print(reach.intervals, reach.n_intervals, scheme);
+        partition_view_print(reach.intervals, reach.n_intervals, scheme);
     }
     if (!cli->quiet) {
         putchar('\n');

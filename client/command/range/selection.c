@@ -1,7 +1,7 @@
 /* selection: see selection.h. */
 #include "client/command/range/selection.h"
 
-#include "client/command/text/quoted.h"
+#include "client/command/text/shell_quote.h"
 #include "client/command/text/text.h"
 
 void selection_deinit(struct selection *selection)
@@ -164,7 +164,7 @@ void selection_hint_nothing(const struct selection *selection, const struct cli 
         return;
     if (in_key || key->len == 0)
         report("%s: no record; * and ? are no wildcards here. `%s` lists %s.", selection->what,
-               quoted_command("ls", cli->opt.of[OPT_BUCKET], start, slice_str("")).s,
+               shell_quote_command("ls", cli->opt.of[OPT_BUCKET], start, slice_str("")).s,
                start.len > 0 ? "the keys with that prefix" : "all keys");
     else
         report("%s: no record; * and ? are no wildcards here. --prefix takes the start of the "

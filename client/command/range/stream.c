@@ -5,16 +5,16 @@
  */
 #include "client/command/range/stream.h"
 
-#include "client/command/range/ending.h"
-#include "client/command/range/meter.h"
+#include "client/command/range/scan_progress.h"
+#include "client/command/range/scan_summary.h"
 
 #define STREAM_TICK_NS 100000000ull /* time between writing collected lines and showing progress */
 
 struct stream {
     struct quoit_iter *it;
     struct rows *rows;
-    struct meter meter;
-    struct ending ending;
+    struct scan_progress progress_line;
+    struct scan_summary scan_summary;
     uint64_t tick_ns; /* of the last tick */
 };
 
@@ -26,8 +26,9 @@ static int tick(struct stream *s)
     if (now_ns - s->tick_ns < STREAM_TICK_NS)
         return 0;
     s->tick_ns = now_ns;
-    if (s->meter.progress.shown && quoit_iter_progress(s->it, &s->ending.progress) == 0)
-        meter_tell(&s->ending.progress, &s->meter);
+    if (s->progress_line.progress.shown &&
+        quoit_iter_progress(s->it, &s->scan_summary.progress) == 0)
+        scan_progress_update(&s->scan_summary.progress, &s->progress_line);
     return rows_flush(s->rows);
 }
 
@@ -43,7 +44,7 @@ static int print_records(struct stream *s)
 
         interrupt_ends_process(false);
         if (code != 0) {
-            s->ending.code = code < 0 ? code : 0;
+            s->scan_summary.code = code < 0 ? code : 0;
             break;
         }
         record = line_record_of(&from, quoit_iter_expires_ms(s->it), quoit_iter_type(s->it));
@@ -51,34 +52,34 @@ static int print_records(struct stream *s)
         if (r == 0)
             r = tick(s);
     }
-    progress_clear(&s->meter.progress);
+    progress_clear(&s->progress_line.progress);
     return r < 0 ? r : rows_flush(s->rows);
 }
 
 /* The last line of -o json, if something is left. */
-static int print_rest(const struct ending *e)
+static int print_rest(const struct scan_summary *e)
 {
     struct cli compact = *e->cli;
-    json_t *object = FIELDS({field_text("page", e->progress.page), ending_field(e)});
+    json_t *object = FIELDS({field_text("page", e->progress.page), scan_summary_field(e)});
 
     compact.output = OUTPUT_JSONL;
     json_object_del(object, "complete"); /* this line itself says that it is not */
     return cli_json_print(&compact, object);
 }
 
-static int finish(const struct ending *e)
+static int finish(const struct scan_summary *e)
 {
     const struct cli *cli = e->cli;
-    int code = ending_report(e), printed = CLI_OK;
+    int code = scan_summary_report(e), printed = CLI_OK;
 
-    if (ending_is_refusal(e))
+    if (scan_summary_is_refusal(e))
         return code;
     if (cli->output == OUTPUT_JSON && e->progress.page)
         printed = print_rest(e);
     else if (code != CLI_OK)
-        ending_tell_page(e, "to fetch the rest later");
+        scan_summary_report_page(e, "to fetch the rest later");
     else if (!cli->quiet)
-        ending_tell_page(e, "more may follow");
+        scan_summary_report_page(e, "more may follow");
     if (code == CLI_OK && e->progress.n_records == 0)
         selection_hint_nothing(e->selection, cli);
     return code == CLI_OK ? printed : code;
@@ -87,21 +88,22 @@ static int finish(const struct ending *e)
 int stream_print(const struct selection *selection, struct rows *rows)
 {
     const struct cli *cli = rows->cli;
-    struct stream s = {.rows = rows, .ending = ending_of(cli, selection)};
+    struct stream s = {.rows = rows, .scan_summary = scan_summary_of(cli, selection)};
     int r, code;
 
-    s.ending.code = quoit_iter_new(cli->q, &selection->asked, &selection->options, &s.it);
-    if (s.ending.code < 0)
-        return ending_report(&s.ending);
+    s.scan_summary.code = quoit_iter_new(cli->q, &selection->asked, &selection->options, &s.it);
+    if (s.scan_summary.code < 0)
+        return scan_summary_report(&s.scan_summary);
     interrupt_catch();
-    meter_init(&s.meter, cli, cli->verb->name);
-    s.meter.progress.shown &= !cli->out_tty; /* no progress line between records on a terminal */
+    scan_progress_init(&s.progress_line, cli, cli->verb->name);
+    s.progress_line.progress.shown &=
+        !cli->out_tty; /* no progress line between records on a terminal */
     r = print_records(&s);
     if (r == 0)
-        r = quoit_iter_progress(s.it, &s.ending.progress);
+        r = quoit_iter_progress(s.it, &s.scan_summary.progress);
     if (r == -QUOIT_ERR_NO_MEMORY)
         report("%s: out of memory", selection->what); /* cli_finish reports errors of stdout */
-    code = interrupted() ? CLI_INTERRUPTED : r < 0 ? CLI_ERROR : finish(&s.ending);
+    code = interrupted() ? CLI_INTERRUPTED : r < 0 ? CLI_ERROR : finish(&s.scan_summary);
     quoit_iter_free(s.it);
     return code;
 }

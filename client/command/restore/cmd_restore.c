@@ -6,7 +6,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "client/command/backup/scope.h"
+#include "client/command/backup/backup_args.h"
 #include "client/command/import/sender.h"
 #include "client/command/restore/restore.h"
 #include "proto/number.h"
@@ -20,7 +20,7 @@ static void restore_deinit(struct restore *r)
     }
     free(r->targets);
     users_deinit(&r->users);
-    json_decref(r->lacks);
+    json_decref(r->blockers);
     json_decref(r->notes);
     archive_close(&r->archive);
 }
@@ -98,9 +98,9 @@ static void note_choice(struct restore *r)
     const struct cli *cli = r->cli;
     uint32_t foreign = cli->opt.of[OPT_RUN] ? 0 : archive_foreign_run(&r->archive);
 
-    if (scope_implied(cli))
+    if (backup_args_implied(cli))
         outcome_note(r, "only the bucket %s is restored, which %s", cli->opt.of[OPT_BUCKET],
-                     scope_implied(cli));
+                     backup_args_implied(cli));
     if (foreign)
         outcome_note(r,
                      "run %" PRIu32 " is of another cluster than the newest, and is not used; "
@@ -152,11 +152,11 @@ static int check(struct restore *r)
     interrupt_catch();
     interrupt_catch_hangup();
     quoit_stop_when(r->cli->q, interrupt_stops, NULL);
-    code = needs_check(r);
+    code = preflight_check(r);
     if (code == CLI_OK)
         code = outcome_refuse(r);
     for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
-        fill_note_omissions(r, &r->targets[i]);
+        load_note_omissions(r, &r->targets[i]);
     return code == CLI_OK ? check_files(r) : code;
 }
 
@@ -166,19 +166,19 @@ static int change(struct restore *r)
     int code;
 
     r->start_ms = clock_ms();
-    code = people_revoke_keys(r);
+    code = restore_users_revoke_keys(r);
     for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
-        code = interrupted() ? CLI_INTERRUPTED : fill_make_bucket(r, &r->targets[i]);
+        code = interrupted() ? CLI_INTERRUPTED : load_create_bucket(r, &r->targets[i]);
     for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
         code = indexes_make_first(r, &r->targets[i]);
     for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
-        code = fill_bucket(r, &r->targets[i]);
+        code = load_bucket(r, &r->targets[i]);
     for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++) {
         code = indexes_make_last(r, &r->targets[i]);
         is_whole &= r->targets[i].is_done;
     }
     if (code == CLI_OK)
-        code = people_put(r);
+        code = restore_users_put(r);
     if (code == CLI_OK)
         code = limits_put(r);
     return code == CLI_OK && !is_whole ? CLI_PARTIAL : code;
@@ -191,7 +191,7 @@ static int read_options(struct restore *r, uint64_t *ret_run)
     struct cli *cli = r->cli;
     const char *as = cli->opt.of[OPT_AS];
 
-    if (scope_check(cli) != CLI_OK)
+    if (backup_args_check(cli) != CLI_OK)
         return CLI_USAGE;
     if (as && !cli->opt.of[OPT_BUCKET])
         return report_usage(cli, "--as gives one bucket another name: say which, with -b NAME");
@@ -214,7 +214,7 @@ static int cmd_restore(struct cli *cli)
                         .overwrites = cli->opt.of[OPT_OVERWRITE] != NULL,
                         .who = {.size = sizeof(r.who), .user = ""},
                         .access.size = sizeof(r.access),
-                        .lacks = json_array(),
+                        .blockers = json_array(),
                         .notes = json_array(),
                         .in_flight = SENDER_IN_FLIGHT_DEFAULT};
     uint64_t run = 0;

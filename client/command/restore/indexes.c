@@ -36,7 +36,7 @@ void indexes_compare(struct restore *r, struct target *t, const struct definitio
         else if (kept && strcmp(kept->tag, index.tag) != 0)
             outcome_note(r, "the index %s of the bucket %s keeps its own --index-on", kept->name,
                          t->name);
-        else if (!kept && !needs_has_right(r, QUOIT_RIGHT_ADMIN, t->id))
+        else if (!kept && !preflight_has_permission(r, QUOIT_RIGHT_ADMIN, t->id))
             outcome_note(r, "the bucket %s gets no index %s, since you lack the right admin",
                          t->name, index.name);
         else if (!kept)
@@ -44,8 +44,8 @@ void indexes_compare(struct restore *r, struct target *t, const struct definitio
     }
     d->n_indexes = n;
     if (there->n_indexes + n > QUOIT_INDEXES_MAX)
-        outcome_lack(r, "the bucket %s needs %zu more indexes, and has room for %zu: drop some",
-                     t->name, n, QUOIT_INDEXES_MAX - there->n_indexes);
+        outcome_blocker(r, "the bucket %s needs %zu more indexes, and has room for %zu: drop some",
+                        t->name, n, QUOIT_INDEXES_MAX - there->n_indexes);
 }
 
 static bool comes_first(const struct target *t, const struct quoit_index *index)

@@ -3,7 +3,7 @@
  * They are set last of all, so that they refuse none of the records: a tenant may have been above
  * its quota. A bucket keeps the limits that it has, as it keeps its definition.
  */
-#include "client/command/backup/limit.h"
+#include "client/command/backup/limit_json.h"
 #include "client/command/limit/view.h"
 #include "client/command/restore/restore.h"
 #include "proto/bucket.h"
@@ -17,7 +17,7 @@ void limits_compare(struct restore *r, struct target *t, const struct definition
                      "the bucket %s has limits, which hold for the restore too: `quoit admin limit "
                      "list %s` shows them",
                      t->name, t->name);
-    if (d->n_limits > 0 && !needs_has_right(r, QUOIT_RIGHT_ADMIN, 0)) {
+    if (d->n_limits > 0 && !preflight_has_permission(r, QUOIT_RIGHT_ADMIN, 0)) {
         outcome_note(r, "the bucket %s gets no limits, since you lack the right admin", t->name);
         d->n_limits = 0;
     }
@@ -67,7 +67,7 @@ int limits_put(struct restore *r)
     struct quoit_result result;
     int code = CLI_OK;
 
-    if (limit_saved_fetch(r->cli->q, NULL, &held, &result) < 0)
+    if (limit_json_fetch(r->cli->q, NULL, &held, &result) < 0)
         return outcome_failed(r, "listing the limits", &result);
     for (const struct target *t = r->targets; t < r->targets + r->n_targets; t++)
         for (size_t i = 0; i < t->definition.n_limits && code == CLI_OK; i++) {

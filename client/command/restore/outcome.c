@@ -15,14 +15,14 @@ __attribute__((format(printf, 2, 0))) static struct text keep(json_t *list, cons
     return text;
 }
 
-void outcome_lack(struct restore *r, const char *format, ...)
+void outcome_blocker(struct restore *r, const char *format, ...)
 {
     va_list args;
 
     va_start(args, format);
-    keep(r->lacks, format, args);
+    keep(r->blockers, format, args);
     va_end(args);
-    r->n_lacks++;
+    r->n_blockers++;
 }
 
 void outcome_note(struct restore *r, const char *format, ...)
@@ -50,12 +50,12 @@ int outcome_failed(struct restore *r, const char *doing, const struct quoit_resu
 
 int outcome_refuse(const struct restore *r)
 {
-    if (r->n_lacks == 0)
+    if (r->n_blockers == 0)
         return CLI_OK;
     report("restore: refused, nothing was changed:");
-    for (size_t i = 0; i < json_array_size(r->lacks); i++)
+    for (size_t i = 0; i < json_array_size(r->blockers); i++)
         screen_words_to(stderr, "  -", 4,
-                        text_format("%s.", json_string_value(json_array_get(r->lacks, i))).s);
+                        text_format("%s.", json_string_value(json_array_get(r->blockers, i))).s);
     return r->lacks_right ? CLI_DENIED : CLI_SAFETY;
 }
 
@@ -144,7 +144,7 @@ int outcome_end(struct restore *r, int code)
                                              field_bool("complete", code == CLI_OK && !is_trial),
                                              field_json("buckets", buckets_json(r)),
                                              field_json("users", users_json(r)),
-                                             field_json("missing", json_incref(r->lacks)),
+                                             field_json("missing", json_incref(r->blockers)),
                                              field_json("notes", json_incref(r->notes)),
                                          }));
     if (code == CLI_OK || code == CLI_INTERRUPTED)

@@ -38,8 +38,8 @@ struct restore {
     struct quoit_whoami who;
     struct quoit_access access;         /* as the cluster had it */
     size_t n_users, n_roles, n_revoked; /* of the backup, that the cluster has as they were */
-    json_t *lacks, *notes;              /* sentences */
-    size_t n_lacks;
+    json_t *blockers, *notes;           /* sentences */
+    size_t n_blockers;
     bool lacks_right;                      /* one of the lacks is a right */
     uint64_t in_flight, n_lines, n_passed; /* lines of all targets; those that were sent */
     uint64_t start_ms; /* of the first change, on clock_ms; 0: nothing was changed */
@@ -51,22 +51,22 @@ static inline struct link target_last(const struct target *t)
     return t->chain.at[t->chain.n - 1];
 }
 
-/* ---- needs.c ---- */
+/* ---- preflight.c ---- */
 
 /* Notes the lacks of the buckets, and what the cluster has of each. Changes nothing. */
-int needs_check(struct restore *r);
+int preflight_check(struct restore *r);
 /* True if the user has the right for a whole bucket, or with 0 for the cluster. */
-bool needs_has_right(const struct restore *r, enum quoit_right right, uint32_t bucket);
+bool preflight_has_permission(const struct restore *r, enum quoit_right right, uint32_t bucket);
 
-/* ---- fill.c ---- */
+/* ---- load.c ---- */
 
 /* Notes what the bucket will not get back, before anything is changed. */
-void fill_note_omissions(struct restore *r, const struct target *t);
-int fill_make_bucket(struct restore *r, struct target *t);
+void load_note_omissions(struct restore *r, const struct target *t);
+int load_create_bucket(struct restore *r, struct target *t);
 /* Stores the records, and turns the feed on. Records that are refused for good only count. */
-int fill_bucket(struct restore *r, struct target *t);
+int load_bucket(struct restore *r, struct target *t);
 /* How long the cluster's time has yet to run before the bucket may be written. */
-uint64_t fill_wait_ms(const struct restore *r, const struct target *t);
+uint64_t load_wait_ms(const struct restore *r, const struct target *t);
 
 /* ---- indexes.c ---- */
 
@@ -81,20 +81,21 @@ int indexes_make_last(struct restore *r, struct target *t);
 
 /* Leaves in the target's definition only those limits that the bucket `there` can get. */
 void limits_compare(struct restore *r, struct target *t, const struct definition *there);
-/* Sets those of the buckets, and of the users that people_put has restored. */
+/* Sets those of the buckets, and of the users that restore_users_put has restored. */
 int limits_put(struct restore *r);
 
-/* ---- people.c: they do nothing without r->users_run ---- */
+/* ---- users.c: they do nothing without r->users_run ---- */
 
 /* `status` may be NULL if the user is no administrator. */
-int people_check(struct restore *r, const struct quoit_status *status);
-int people_revoke_keys(struct restore *r);
-int people_put(struct restore *r);
+int restore_users_check(struct restore *r, const struct quoit_status *status);
+int restore_users_revoke_keys(struct restore *r);
+int restore_users_put(struct restore *r);
 
 /* ---- outcome.c ---- */
 
 /* Sentences without a full stop. A note is printed at once, also with --quiet. */
-void outcome_lack(struct restore *r, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void outcome_blocker(struct restore *r, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 void outcome_note(struct restore *r, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Reports a request that has failed while the restore was `doing` something. */
 int outcome_failed(struct restore *r, const char *doing, const struct quoit_result *result);

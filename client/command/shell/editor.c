@@ -13,7 +13,7 @@
 
 #include "client/command/cli.h"
 #include "client/command/shell/complete.h"
-#include "client/command/shell/wide.h"
+#include "client/command/shell/wide_chars.h"
 
 #define RECALLED_LINES_MAX 2000
 /* While a verb runs, Linux collects the typed line, and drops what exceeds this length. */

@@ -3,7 +3,7 @@
  * Each line is appended when it is entered, under a lock, so shells can share the file and a killed
  * one loses nothing. A file that is full loses its older half. The file has mode 0600; one that
  * belongs to somebody else, or is no regular file, is left alone. Whether a line may be written at
- * all is for secret.h to say.
+ * all is for history_filter.h to say.
  */
 #ifndef QUOIT_CLIENT_HISTORY_H
 #define QUOIT_CLIENT_HISTORY_H

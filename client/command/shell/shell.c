@@ -4,11 +4,11 @@
 #include <stdlib.h>
 
 #include "client/command/shell/child.h"
-#include "client/command/shell/draft.h"
 #include "client/command/shell/editor.h"
 #include "client/command/shell/history.h"
-#include "client/command/shell/secret.h"
+#include "client/command/shell/history_filter.h"
 #include "client/command/shell/sql.h"
+#include "client/command/shell/txn_buffer.h"
 #include "client/command/text/text.h"
 #include "proto/bucket.h"
 
@@ -18,7 +18,7 @@ struct shell {
     struct input input;
     struct editor *editor;
     struct history_file history;
-    struct draft draft;
+    struct txn_buffer txn_buffer;
     char bucket[128]; /* of `use` */
     bool is_done;
     int signal; /* that ends the shell */
@@ -91,41 +91,42 @@ static bool use(struct shell *s, const struct words *w, size_t first)
 }
 
 /* `draft` is NULL, or has the lines for the verb txn. Returns the exit code. */
-static int run_line(struct shell *s, const struct line *l, const struct draft *draft, bool commits)
+static int run_line(struct shell *s, const struct line *l, const struct txn_buffer *txn_buffer,
+                    bool commits)
 {
     struct password own = {0}; /* only the child fills it */
     struct cli cli = {.opt = l->opt,
                       .password = l->has_own_login ? &own : s->start->password,
                       .in_shell = true,
                       .shell_bucket = s->start->opt.of[OPT_BUCKET],
-                      .txn_lines = draft ? &draft->lines : NULL,
-                      .only_checks_lines = draft && !commits};
+                      .txn_lines = txn_buffer ? &txn_buffer->lines : NULL,
+                      .only_checks_lines = txn_buffer && !commits};
 
     return child_run(&s->input, s->dispatch, &cli, &s->signal);
 }
 
 /* Has the verb txn parse the lines so far. A mistake spoils the draft. */
-static void check_draft(struct shell *s)
+static void check_txn_buffer(struct shell *s)
 {
-    if (run_line(s, &s->draft.begin, &s->draft, false) != CLI_OK)
-        draft_refuse_line(&s->draft);
+    if (run_line(s, &s->txn_buffer.begin, &s->txn_buffer, false) != CLI_OK)
+        txn_buffer_refuse_line(&s->txn_buffer);
 }
 
-static void run_in_draft(struct shell *s, struct slice text, const struct words *w, size_t first)
+static void run_in_txn(struct shell *s, struct slice text, const struct words *w, size_t first)
 {
-    struct draft *d = &s->draft;
+    struct txn_buffer *d = &s->txn_buffer;
     bool is_alone = w->n == first + 1;
 
     if (is_alone && (words_is(w, first, "discard") || words_is(w, first, "rollback"))) {
-        draft_discard(d);
+        txn_buffer_discard(d);
     } else if (is_alone && words_is(w, first, "commit") && d->is_spoilt) {
         report("txn: not committed, since a line was refused.");
-        draft_discard(d);
+        txn_buffer_discard(d);
     } else if (is_alone && words_is(w, first, "commit")) {
         run_line(s, &d->begin, d, true);
-        draft_deinit(d);
-    } else if (draft_add(d, text)) {
-        check_draft(s);
+        txn_buffer_deinit(d);
+    } else if (txn_buffer_add(d, text)) {
+        check_txn_buffer(s);
     }
 }
 
@@ -138,23 +139,24 @@ static void run_verb(struct shell *s, struct slice text, const struct words *w)
 
     if (r < 0)
         report("%s", l.why);
-    else if (!secret_may_be_in(&l))
+    else if (!history_filter_excludes(&l))
         keep(s, text, w);
-    if (r == 0 && is_txn && draft_is_begun_by(&l)) {
-        if (draft_begin(&s->draft, text, &s->start->opt))
-            check_draft(s);
-        if (!s->draft.is_spoilt && !l.opt.of[OPT_QUIET])
+    if (r == 0 && is_txn && txn_buffer_is_begun_by(&l)) {
+        if (txn_buffer_begin(&s->txn_buffer, text, &s->start->opt))
+            check_txn_buffer(s);
+        if (!s->txn_buffer.is_spoilt && !l.opt.of[OPT_QUIET])
             report("txn: lines are collected until `commit` or `discard`");
         return;
     }
     if (r == 0)
         code = run_line(s, &l, NULL, false);
-    if (is_txn && r < 0 && draft_is_begun_by(&l))
-        draft_begin(&s->draft, text, &s->start->opt); /* its lines must not run one by one */
+    if (is_txn && r < 0 && txn_buffer_is_begun_by(&l))
+        txn_buffer_begin(&s->txn_buffer, text,
+                         &s->start->opt); /* its lines must not run one by one */
     else if (is_txn && code == CLI_USAGE && input_drop(&s->input))
         report("the lines behind `txn` were not run: they may have been meant as one transaction");
     else if (!is_txn && !l.verb && l.opt.n_args > 0)
-        draft_begin_if_meant(&s->draft, l.opt.args[0]);
+        txn_buffer_begin_if_meant(&s->txn_buffer, l.opt.args[0]);
 }
 
 static bool is_own_word(const struct words *w, size_t index)
@@ -165,7 +167,7 @@ static bool is_own_word(const struct words *w, size_t index)
 }
 
 /* True for a line that runs at once, although a transaction is open. */
-static bool passes_draft(const struct words *w, size_t first)
+static bool bypasses_txn_buffer(const struct words *w, size_t first)
 {
     return words_is(w, first, "help") ||
            (w->n == first + 1 && (words_is(w, first, "clear") || words_is(w, first, "exit") ||
@@ -184,8 +186,8 @@ static void run_words(struct shell *s, struct slice text, struct words *w)
         if (w->n == first + 1)
             help_main(NULL);
         help_shell_words();
-    } else if (s->draft.is_open && !passes_draft(w, first)) {
-        run_in_draft(s, text, w, first);
+    } else if (s->txn_buffer.is_open && !bypasses_txn_buffer(w, first)) {
+        run_in_txn(s, text, w, first);
     } else if (!is_own_word(w, first)) {
         run_verb(s, text, w);
     } else if (words_is(w, first, "commit") || words_is(w, first, "discard")) {
@@ -213,7 +215,7 @@ static void run_words(struct shell *s, struct slice text, struct words *w)
 static void show_prompt(const struct shell *s, char *ret, size_t size)
 {
     const char *endpoints = s->start->config.endpoints, *bucket = s->start->opt.of[OPT_BUCKET];
-    const struct draft *d = &s->draft;
+    const struct txn_buffer *d = &s->txn_buffer;
     size_t len = strcspn(endpoints, ",");
     char first[64];
 
@@ -221,7 +223,7 @@ static void show_prompt(const struct shell *s, char *ret, size_t size)
     if (d->is_open && d->begin.opt.of[OPT_BUCKET] && !d->is_spoilt)
         bucket = d->begin.opt.of[OPT_BUCKET];
     snprintf(ret, size, "%s%s/%.64s%.20s> ", first, endpoints[len] ? ",..." : "",
-             bucket ? bucket : "default", draft_prompt(d).s);
+             bucket ? bucket : "default", txn_buffer_prompt(d).s);
 }
 
 /* Reads lines until no quote or JSON is open. `w` has their words if the outcome is EDITOR_LINE. */
@@ -262,7 +264,7 @@ static void refuse_words(struct shell *s, struct words *w)
     report("%s", w->why);
     line_lower_verb(w);
     if (first < w->n)
-        draft_begin_if_meant(&s->draft, words_text(w, first)); /* as in `BEGIN;` */
+        txn_buffer_begin_if_meant(&s->txn_buffer, words_text(w, first)); /* as in `BEGIN;` */
 }
 
 static void run_command(struct shell *s)
@@ -288,8 +290,8 @@ static void run_command(struct shell *s)
             run_words(s, buf_slice(&text), &w);
     }
     if (outcome == EDITOR_CUT || (outcome == EDITOR_LINE && *w.why))
-        draft_spoil(&s->draft);
-    editor_offer(s->editor, s->draft.is_open ? txn_verbs : NULL);
+        txn_buffer_invalidate(&s->txn_buffer);
+    editor_offer(s->editor, s->txn_buffer.is_open ? txn_subcommands : NULL);
     fflush(stdout);
 }
 
@@ -350,7 +352,7 @@ int shell_main(struct cli *start, int (*dispatch)(struct cli *cli))
         report("version %s; `help` lists the verbs, Ctrl-D leaves", quoit_version_string());
     while (!s.is_done && !s.signal)
         run_command(&s);
-    draft_discard(&s.draft);
+    txn_buffer_discard(&s.txn_buffer);
     editor_free(s.editor);
     input_deinit(&s.input);
     return s.signal ? 128 + s.signal : CLI_OK;

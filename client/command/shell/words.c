@@ -7,7 +7,7 @@
 #include <strings.h>
 
 #include "client/command/shell/sql.h"
-#include "client/command/text/typography.h"
+#include "client/command/text/smart_quotes.h"
 
 struct splitter {
     struct slice text;

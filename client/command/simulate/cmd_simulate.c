@@ -5,8 +5,8 @@
  */
 #include <stdlib.h>
 
-#include "client/command/admin/layout.h"
-#include "client/command/import/inlet.h"
+#include "client/command/admin/partition_options.h"
+#include "client/command/import/input_file.h"
 #include "client/command/shell/words.h"
 #include "client/command/simulate/view.h"
 #include "proto/err.h"
@@ -17,7 +17,7 @@
 struct scheme_words {
     struct words words;
     char **argv;
-    struct layout layout; /* points into the two above */
+    struct partition_options layout; /* points into the two above */
 };
 
 struct simulation {
@@ -62,7 +62,7 @@ static int read_scheme(const struct cli *cli, const char *text, const char *name
     if (own.opt.n_args == 1 && strcmp(own.opt.args[0], "shared") != 0)
         own.opt.of[OPT_BY] = own.opt.args[0];
     note_left_out(&own, name);
-    return layout_read(&own, &s->layout);
+    return partition_options_read(&own, &s->layout);
 }
 
 static int try_all(const struct cli *cli, struct simulation *s, const struct workload *w)
@@ -110,14 +110,14 @@ static int run(const struct cli *cli, struct simulation *s)
     if (code == CLI_OK) /* without keys, for what the nodes would refuse */
         code = try_all(cli, s, &c->workload);
     if (code == CLI_OK)
-        code = intake_read(cli, &c->workload, &c->intake);
+        code = workload_reader_read(cli, &c->workload, &c->loader);
     if (code == CLI_OK)
         code = try_all(cli, s, &c->workload);
     if (code == CLI_OK && cli_is_json(cli))
         code = cli_json_print(cli, comparison_json(c));
     else if (code == CLI_OK)
         comparison_print(cli, c);
-    return code == CLI_OK && c->intake.n_bad > 0 ? CLI_PARTIAL : code;
+    return code == CLI_OK && c->loader.n_bad > 0 ? CLI_PARTIAL : code;
 }
 
 static int cmd_simulate(struct cli *cli)
@@ -129,12 +129,12 @@ static int cmd_simulate(struct cli *cli)
         return report_exit(CLI_ERROR, "simulate: out of memory");
     code = run(cli, s);
     for (size_t i = 0; i < s->c.n; i++) {
-        layout_deinit(&s->schemes[i].layout);
+        partition_options_deinit(&s->schemes[i].layout);
         words_deinit(&s->schemes[i].words);
         free(s->schemes[i].argv);
     }
-    census_deinit(&s->c.workload.keys);
-    census_deinit(&s->c.workload.scans);
+    key_stats_deinit(&s->c.workload.keys);
+    key_stats_deinit(&s->c.workload.scans);
     free(s);
     return code;
 }
@@ -160,7 +160,7 @@ const struct verb verb_simulate = {
                 "  quoit export -b shop | quoit simulate - --requests shop.sample\n",
     .outputs = "table|json|jsonl",
     .options = OPTIONS(OPT_NODES, OPT_REPLICAS, OPT_COUNTS, OPT_READS, OPT_REQUESTS, OPT_SEED,
-                       OPTS_OF_INLET, OPT_JSONL),
+                       OPTS_OF_INPUT_FILE, OPT_JSONL),
     .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_OUTPUT, OPT_QUIET),
     .wordings = WORDINGS({OPT_REPLICAS, "N", "replicas of the cluster [3]"},
                          {OPT_READS, "PERCENT", "share of reads in --counts [50]"},

@@ -45,13 +45,13 @@ static void note(struct forecast *f, enum figure figure, double value)
 /* Returns the bytes of the largest partition. */
 static double place_keys(struct trial *t)
 {
-    const struct census *keys = &t->w->keys;
+    const struct key_stats *keys = &t->w->keys;
     double most = 0;
 
     t->f->n_refused = 0;
     for (size_t p = 0; p < LIMIT_PARTITIONS_MAX; p++)
         t->bytes[p] = t->reads[p] = t->writes[p] = 0;
-    for (const struct census_entry *e = keys->entries; e < keys->entries + keys->n; e++) {
+    for (const struct key_stats_entry *e = keys->entries; e < keys->entries + keys->n; e++) {
         uint32_t p = model_partition(&t->model, e);
 
         if (p != RING_CLOSED) {
@@ -90,10 +90,10 @@ static uint32_t read_span(struct trial *t, struct order_span span, double n_read
 
 static void place_scans(struct trial *t)
 {
-    const struct census *scans = &t->w->scans;
+    const struct key_stats *scans = &t->w->scans;
     double n_scans = 0, n_read = 0;
 
-    for (const struct census_entry *e = scans->entries; e < scans->entries + scans->n; e++) {
+    for (const struct key_stats_entry *e = scans->entries; e < scans->entries + scans->n; e++) {
         struct slice list = e->name, prefix = {0};
         struct order_span keys = {0};
         struct order_room room;
@@ -192,8 +192,8 @@ static int by_bytes(const void *a, const void *b)
  * four fifths of the older ones lie among them. If they grow, hardly any do. */
 static bool is_growing(struct trial *t)
 {
-    const struct census *keys = &t->w->keys;
-    const struct census_entry *e, *end = keys->entries + keys->n;
+    const struct key_stats *keys = &t->w->keys;
+    const struct key_stats_entry *e, *end = keys->entries + keys->n;
     uint64_t n_old = keys->n_born - keys->n_born / NEWEST_ONE_IN, n_seen = 0, n_among = 0;
     struct slice newest[NEWEST_MAX];
     size_t n = 0;

@@ -9,16 +9,16 @@
 #ifndef QUOIT_CLIENT_FORECAST_H
 #define QUOIT_CLIENT_FORECAST_H
 
-#include "client/command/simulate/census.h"
+#include "client/command/simulate/key_stats.h"
 #include "client/command/text/text.h"
 #include "client/quoit.h"
 #include "proto/limits.h"
 
 /* What all schemes are tried on. */
 struct workload {
-    struct census keys;
-    struct census scans; /* each name is a list (proto/range.h) of prefix, start and end */
-    bool scans_are_load; /* they were recorded, and not made up */
+    struct key_stats keys;
+    struct key_stats scans; /* each name is a list (proto/range.h) of prefix, start and end */
+    bool scans_are_load;    /* they were recorded, and not made up */
     uint32_t n_nodes, n_replicas;
     enum quoit_level level;
     uint64_t seed;

@@ -133,7 +133,7 @@ static int by_number(const void *a, const void *b)
 }
 
 /* Creates the bucket in the first period that has a key, and opens each later run of such. */
-static int create_timed(struct model *m, const struct quoit_layout *l, const struct census *keys)
+static int create_timed(struct model *m, const struct quoit_layout *l, const struct key_stats *keys)
 {
     enum period every = (enum period)l->policy->every;
     uint32_t *periods = calloc(keys->n + 1, sizeof(*periods));
@@ -160,7 +160,7 @@ static int create_timed(struct model *m, const struct quoit_layout *l, const str
 }
 
 int model_init(struct model *m, uint32_t n_nodes, uint32_t n_replicas,
-               const struct quoit_layout *layout, const struct census *keys, uint64_t seed)
+               const struct quoit_layout *layout, const struct key_stats *keys, uint64_t seed)
 {
     int r;
 
@@ -182,21 +182,21 @@ void model_deinit(struct model *m)
 /* ---- keys ---------------------------------------------------------------------------------- */
 
 /* Of the sort key only the length counts. */
-static struct key key_of(const struct model *m, const struct census_entry *e)
+static struct key key_of(const struct model *m, const struct key_stats_entry *e)
 {
     static const uint8_t any[LIMIT_KEY_BYTES];
 
     return (struct key){m->bucket, e->name, slice_of(any, e->sort_len)};
 }
 
-uint32_t model_partition(const struct model *m, const struct census_entry *e)
+uint32_t model_partition(const struct model *m, const struct key_stats_entry *e)
 {
     struct key key = key_of(m, e);
 
     return ring_locate(m->ring, &key).partition;
 }
 
-const char *model_refusal(const struct model *m, const struct census_entry *e)
+const char *model_refusal(const struct model *m, const struct key_stats_entry *e)
 {
     struct key key = key_of(m, e);
     const char *fault = order_key_fault(&key);
@@ -237,13 +237,13 @@ static int by_order(const void *a, const void *b)
     return slice_compare(((const struct stored *)a)->order, ((const struct stored *)b)->order);
 }
 
-static int store_keys(const struct model *m, const struct census *keys, struct settling *s)
+static int store_keys(const struct model *m, const struct key_stats *keys, struct settling *s)
 {
     double before = 0;
 
     if (!(s->list = calloc(keys->n + 1, sizeof(*s->list))))
         return -ERR_NO_MEMORY;
-    for (const struct census_entry *e = keys->entries; e < keys->entries + keys->n; e++) {
+    for (const struct key_stats_entry *e = keys->entries; e < keys->entries + keys->n; e++) {
         uint8_t room[ORDER_KEY_BYTES], *to;
         struct slice order = model_order(m, e->name, room);
 
@@ -344,7 +344,7 @@ static int run_round(struct model *m, struct settling *s)
     return r < 0 ? r : 1;
 }
 
-int model_settle(struct model *m, const struct census *keys)
+int model_settle(struct model *m, const struct key_stats *keys)
 {
     struct settling *s = calloc(1, sizeof(*s));
     int r;

@@ -7,7 +7,7 @@
 #ifndef QUOIT_CLIENT_MODEL_H
 #define QUOIT_CLIENT_MODEL_H
 
-#include "client/command/simulate/census.h"
+#include "client/command/simulate/key_stats.h"
 #include "client/quoit.h"
 #include "server/core/placement/cuts.h"
 #include "server/core/value/ring.h"
@@ -24,18 +24,18 @@ struct model {
  * left out. 0, -ERR_NO_MEMORY, or -ERR_REFUSED with the nodes' sentence in m->why. Call
  * model_deinit after a failure too. */
 int model_init(struct model *m, uint32_t n_nodes, uint32_t n_replicas,
-               const struct quoit_layout *layout, const struct census *keys, uint64_t seed);
+               const struct quoit_layout *layout, const struct key_stats *keys, uint64_t seed);
 void model_deinit(struct model *m);
 
 /* RING_CLOSED: the bucket refuses the key. */
-uint32_t model_partition(const struct model *m, const struct census_entry *e);
+uint32_t model_partition(const struct model *m, const struct key_stats_entry *e);
 /* Why it does. A static sentence. */
-const char *model_refusal(const struct model *m, const struct census_entry *e);
+const char *model_refusal(const struct model *m, const struct key_stats_entry *e);
 /* The key's order key (proto/order.h), which may lie in `room`. Not on the shared ring. */
 struct slice model_order(const struct model *m, struct slice key, uint8_t room[ORDER_KEY_BYTES]);
 
 /* Lets the steward split by size and move, until it rests. 0 or a negative error. */
-int model_settle(struct model *m, const struct census *keys);
+int model_settle(struct model *m, const struct key_stats *keys);
 /* The bytes that the plan for one more node copies. bytes: of each partition. */
 int model_add_node(struct model *m, const uint64_t *bytes, uint64_t *ret_moved);
 

@@ -42,7 +42,7 @@ static void warn(json_t *list, const char *kind, struct slice key, struct text t
 static json_t *key_warnings(const struct comparison *c)
 {
     const struct workload *w = &c->workload;
-    const struct census_entry *hot = w->keys.entries, *large = hot;
+    const struct key_stats_entry *hot = w->keys.entries, *large = hot;
     double share_max = 1.0 / w->n_nodes;
     json_t *list = json_array();
 
@@ -53,23 +53,23 @@ static json_t *key_warnings(const struct comparison *c)
              text_format("too few distinct keys: %s for %u nodes. The records of a key stay "
                          "together, so move the start of the sort key into the key.",
                          text_count(w->keys.n).s, w->n_nodes));
-    for (const struct census_entry *e = hot; e < w->keys.entries + w->keys.n; e++) {
-        hot = census_requests(e) > census_requests(hot) ? e : hot;
+    for (const struct key_stats_entry *e = hot; e < w->keys.entries + w->keys.n; e++) {
+        hot = key_stats_requests(e) > key_stats_requests(hot) ? e : hot;
         large = e->n_bytes > large->n_bytes ? e : large;
     }
-    if (census_requests(hot) > c->intake.n_requests * share_max)
+    if (key_stats_requests(hot) > c->loader.n_requests * share_max)
         warn(list, "hot_key", hot->name,
              text_format("the key %s has %.0f %% of the requests, and no scheme parts them: %s.",
                          text_shown(hot->name, KEY_SHOWN_BYTES).s,
-                         100 * census_requests(hot) / c->intake.n_requests,
+                         100 * key_stats_requests(hot) / c->loader.n_requests,
                          hot->n_reads > hot->n_writes
                              ? "most are reads, so keep its value in the clients for a moment"
                              : "spread the key with --spread"));
-    if (large->n_bytes > (double)c->intake.n_bytes * share_max)
+    if (large->n_bytes > (double)c->loader.n_bytes * share_max)
         warn(list, "large_key", large->name,
              text_format("the key %s has %.0f %% of the bytes, and no scheme parts them.",
                          text_shown(large->name, KEY_SHOWN_BYTES).s,
-                         100 * large->n_bytes / (double)c->intake.n_bytes));
+                         100 * large->n_bytes / (double)c->loader.n_bytes));
     return list;
 }
 
@@ -136,11 +136,11 @@ json_t *comparison_json(const struct comparison *c)
     for (size_t i = 0; i < c->n; i++)
         json_array_append_new(schemes, scheme_json(c, i));
     return FIELDS({
-        field_int("records", c->intake.n_records),
+        field_int("records", c->loader.n_records),
         field_known("keys", !w->keys.is_thinned, w->keys.n),
-        field_int("bytes", c->intake.n_bytes),
-        field_int("requests", (uint64_t)llround(c->intake.n_requests)),
-        field_int("bad_lines", c->intake.n_bad),
+        field_int("bytes", c->loader.n_bytes),
+        field_int("requests", (uint64_t)llround(c->loader.n_requests)),
+        field_int("bad_lines", c->loader.n_bad),
         field_int("nodes", w->n_nodes),
         field_int("replicas", w->n_replicas),
         field_int("clusters", c->forecasts[0].n_clusters),
@@ -258,7 +258,7 @@ static void print_notes(struct page p, const struct comparison *c)
     if (!c->workload.scans_are_load)
         text_append(&notes, " No scan was recorded: one is taken to read a key's first part, or "
                             "without a ':' its first half.");
-    if (c->intake.is_sample_alone)
+    if (c->loader.is_sample_alone)
         text_append(&notes, " Sizes are those of the sampled keys alone: for true ones, simulate "
                             "an export with --requests SAMPLE.");
     if (c->workload.keys.is_thinned)
@@ -273,9 +273,9 @@ void comparison_print(const struct cli *cli, const struct comparison *c)
     struct page p = page_of(cli);
 
     say(p, "",
-        text_format("%s, %s, %s; on %s with %s", text_counted(c->intake.n_records, "record").s,
-                    text_bytes(c->intake.n_bytes).s,
-                    text_counted((uint64_t)llround(c->intake.n_requests), "request").s,
+        text_format("%s, %s, %s; on %s with %s", text_counted(c->loader.n_records, "record").s,
+                    text_bytes(c->loader.n_bytes).s,
+                    text_counted((uint64_t)llround(c->loader.n_requests), "request").s,
                     text_counted(w->n_nodes, "node").s,
                     text_counted(min_u64(w->n_replicas, w->n_nodes), "replica").s)
             .s);

@@ -2,14 +2,14 @@
 #ifndef QUOIT_CLIENT_SIMULATE_VIEW_H
 #define QUOIT_CLIENT_SIMULATE_VIEW_H
 
-#include "client/command/simulate/intake.h"
+#include "client/command/simulate/workload_reader.h"
 
 /* Each has a letter, and a line in each chart. */
 #define COMPARISON_SCHEMES_MAX 12
 
 struct comparison {
     struct workload workload;
-    struct intake intake;
+    struct workload_reader loader;
     size_t n;
     struct text names[COMPARISON_SCHEMES_MAX];
     struct forecast forecasts[COMPARISON_SCHEMES_MAX];

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "client/command/text/magic.h"
+#include "client/command/text/file_magic.h"
 #include "client/command/text/text.h"
 #include "proto/chars.h"
 #include "proto/err.h"
@@ -53,7 +53,7 @@ bool line_misleads(struct slice line)
     }
     if (line.len >= 4 && !memcmp(line.data + 1, "\x2a\x4d\x18", 3))
         return true; /* a skippable frame of zstd */
-    return magic_of(line) != NULL;
+    return file_magic_of(line) != NULL;
 }
 
 static int unescape_part(struct slice part, struct buf *scratch, size_t *ret_at)

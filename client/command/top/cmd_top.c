@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "client/command/shell/input.h"
-#include "client/command/top/desk.h"
+#include "client/command/top/dashboard.h"
 #include "proto/os/clocks.h"
 
 #define INTERVAL_US_MIN 100000u /* each answer costs every node a little */
@@ -19,9 +19,9 @@
 #define INSTEAD "`quoit admin hot` and `quoit admin status` print the same figures once."
 
 /* True if the first request has failed: then the command ends as any other does. */
-static bool has_failed(const struct feed *f)
+static bool has_failed(const struct poller *f)
 {
-    return !f->status && f->asks[FEED_STATUS].code < 0;
+    return !f->status && f->asks[POLLER_STATUS].code < 0;
 }
 
 static int take_signals(struct input *input)
@@ -38,7 +38,7 @@ static int take_signals(struct input *input)
     return GO_ON;
 }
 
-static int take_keys(struct desk *d)
+static int take_keys(struct dashboard *d)
 {
     for (int i = 0, key; i < KEYS_PER_PICTURE && (key = terminal_press()) != PRESS_NONE; i++) {
         if (key == 'q' || key == PRESS_CTRL_C)
@@ -50,16 +50,16 @@ static int take_keys(struct desk *d)
         }
         if (key == PRESS_CTRL_L)
             terminal_measure();
-        desk_press(d, key);
+        dashboard_press(d, key);
     }
     return GO_ON;
 }
 
-static int loop(struct desk *d, struct input *input)
+static int loop(struct dashboard *d, struct input *input)
 {
     struct pollfd fds[] = {{.fd = STDIN_FILENO, .events = POLLIN},
                            {.fd = input->signals, .events = POLLIN},
-                           {.fd = quoit_fd(d->feed->q), .events = POLLIN}};
+                           {.fd = quoit_fd(d->poller->q), .events = POLLIN}};
     uint64_t drawn_ms = 0;
 
     for (;;) {
@@ -72,21 +72,21 @@ static int loop(struct desk *d, struct input *input)
             code = take_signals(input);
         if (code != GO_ON)
             return code;
-        if (feed_run(d->feed) || has_input || clock_ms() - drawn_ms >= TICK_MS) {
-            if (has_failed(d->feed))
+        if (poller_run(d->poller) || has_input || clock_ms() - drawn_ms >= TICK_MS) {
+            if (has_failed(d->poller))
                 return CLI_ERROR;
-            desk_draw(d);
+            dashboard_draw(d);
             drawn_ms = clock_ms();
         }
-        poll(fds, sizeof(fds) / sizeof(fds[0]), feed_wait_ms(d->feed, TICK_MS));
+        poll(fds, sizeof(fds) / sizeof(fds[0]), poller_wait_ms(d->poller, TICK_MS));
     }
 }
 
-static int run_on_screen(struct feed *feed, struct input *input)
+static int run_on_screen(struct poller *poller, struct input *input)
 {
     struct terminal *terminal = terminal_open();
     const char *name = getenv("TERM");
-    struct desk desk;
+    struct dashboard dashboard;
     int code;
 
     if (!terminal)
@@ -94,17 +94,17 @@ static int run_on_screen(struct feed *feed, struct input *input)
                            "top cannot draw on a terminal with TERM=%s. Try "
                            "TERM=xterm, or: " INSTEAD,
                            name ? name : "");
-    desk_init(&desk, feed);
-    code = loop(&desk, input);
-    desk_deinit(&desk);
+    dashboard_init(&dashboard, poller);
+    code = loop(&dashboard, input);
+    dashboard_deinit(&dashboard);
     terminal_close(terminal);
     return code;
 }
 
 static int cmd_top(struct cli *cli)
 {
-    struct feed feed = {0};
-    const struct feed_ask *first = &feed.asks[FEED_STATUS];
+    struct poller poller = {0};
+    const struct poller_request *first = &poller.asks[POLLER_STATUS];
     struct input input;
     uint64_t us = 1000000;
     int code = cli_duration_us(cli, OPT_INTERVAL, &us);
@@ -122,12 +122,12 @@ static int cmd_top(struct cli *cli)
     code = input_init(&input);
     if (code < 0)
         return report_exit(CLI_ERROR, "top cannot wait for signals: %s", strerror(-code));
-    feed.q = cli->q;
-    feed.interval_ms = us / 1000;
-    code = run_on_screen(&feed, &input);
+    poller.q = cli->q;
+    poller.interval_ms = us / 1000;
+    code = run_on_screen(&poller, &input);
     cli_disconnect(cli);
     input_deinit(&input);
-    if (!has_failed(&feed))
+    if (!has_failed(&poller))
         return code;
     return report_request(
         cli, "top",

@@ -53,7 +53,7 @@ static int n_columns(const struct list *l)
     return n;
 }
 
-static void fill(const struct list *l, const struct feed *f, size_t i, struct list_row *ret)
+static void fill(const struct list *l, const struct poller *f, size_t i, struct list_row *ret)
 {
     *ret = (struct list_row){.id = 0xcbf29ce484222325u};
     l->kind->fill(f, i, ret);
@@ -83,7 +83,7 @@ static int compare(const void *a, const void *b, void *ctx)
 }
 
 /* Sorts the rows, and finds the chosen one among them. Without memory there are none. */
-static struct order put_in_order(struct list *l, const struct feed *f)
+static struct order put_in_order(struct list *l, const struct poller *f)
 {
     size_t n = l->kind->count(f);
     struct order o = {.entries = calloc(n + 1, sizeof(*o.entries))};
@@ -113,7 +113,7 @@ static struct order put_in_order(struct list *l, const struct feed *f)
     return o;
 }
 
-bool list_move(struct list *l, const struct feed *f, int n)
+bool list_move(struct list *l, const struct poller *f, int n)
 {
     struct order o = put_in_order(l, f);
 
@@ -139,15 +139,15 @@ void list_sort_next(struct list *l, int step)
     l->at = 0;
 }
 
-bool list_describe(const struct list *l, const struct feed *f, struct buf *sheet)
+bool list_describe(const struct list *l, const struct poller *f, struct buf *pane)
 {
     struct list_row row;
 
     for (size_t i = 0; i < l->kind->count(f); i++) {
         fill(l, f, i, &row);
         if (row.id == l->id) {
-            sheet->len = 0;
-            l->kind->describe(f, i, sheet);
+            pane->len = 0;
+            l->kind->describe(f, i, pane);
             return true;
         }
     }
@@ -239,7 +239,7 @@ static void draw_row(const struct list *l, const struct list_row *row, int y, co
     }
 }
 
-void list_draw(struct list *l, const struct feed *f, struct pen *pen, bool shows_choice)
+void list_draw(struct list *l, const struct poller *f, struct pen *pen, bool shows_choice)
 {
     struct order o = put_in_order(l, f);
     int widths[LIST_COLUMNS_MAX] = {0}, n_lines = pen->end - pen->y - 1;
@@ -262,7 +262,7 @@ void list_draw(struct list *l, const struct feed *f, struct pen *pen, bool shows
         terminal_put(pen->y++, MARGIN, INT_MAX, STYLE_FAINT,
                      text_format("%s %d to %d of %s%d", l->kind->name, l->first + 1,
                                  l->first + n_lines,
-                                 l->kind->part && o.n == FEED_ROWS ? "the first " : "", o.n)
+                                 l->kind->part && o.n == POLLER_ROWS ? "the first " : "", o.n)
                          .s);
     l->n_rows = o.n;
     l->n_drawn = n_lines;

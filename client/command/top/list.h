@@ -6,7 +6,7 @@
 #ifndef QUOIT_CLIENT_LIST_H
 #define QUOIT_CLIENT_LIST_H
 
-#include "client/command/top/feed.h"
+#include "client/command/top/poller.h"
 #include "client/command/top/terminal.h"
 
 #define LIST_COLUMNS_MAX 14
@@ -38,10 +38,10 @@ struct list_kind {
     const char *name;
     struct list_column columns[LIST_COLUMNS_MAX];
     int first_sort; /* a column */
-    size_t (*count)(const struct feed *f);
-    void (*fill)(const struct feed *f, size_t i, struct list_row *row);
+    size_t (*count)(const struct poller *f);
+    void (*fill)(const struct poller *f, size_t i, struct list_row *row);
     /* Adds the details of row i with sheet_line. */
-    void (*describe)(const struct feed *f, size_t i, struct buf *sheet);
+    void (*describe)(const struct poller *f, size_t i, struct buf *pane);
     uint32_t part;     /* of the activity, that has the rows; 0: the status has them */
     const char *empty; /* stands in the place of no rows */
 };
@@ -63,12 +63,12 @@ void list_blank(struct list_row *row, int n_cells); /* of figures that are not k
 void list_identify(struct list_row *row, const void *bytes, size_t n);
 
 /* Draws the titles and the rows that fit, and moves the pen behind them. */
-void list_draw(struct list *l, const struct feed *f, struct pen *pen, bool shows_choice);
+void list_draw(struct list *l, const struct poller *f, struct pen *pen, bool shows_choice);
 /* Chooses the row that is n places further down, or the nearest. False: there are no rows. */
-bool list_move(struct list *l, const struct feed *f, int n);
+bool list_move(struct list *l, const struct poller *f, int n);
 /* Sorts by the next column on the screen to the right (1) or left (-1). */
 void list_sort_next(struct list *l, int step);
 /* Replaces the sheet by the details of the row `id`. False: it is gone, and the sheet is kept. */
-bool list_describe(const struct list *l, const struct feed *f, struct buf *sheet);
+bool list_describe(const struct list *l, const struct poller *f, struct buf *pane);
 
 #endif

@@ -30,7 +30,7 @@ static void draw_sentence(struct pen *pen, enum style style, const char *label, 
 }
 
 /* The first problem, which is the gravest. */
-static void draw_problem(const struct feed *f, struct pen *pen)
+static void draw_problem(const struct poller *f, struct pen *pen)
 {
     const struct quoit_status *s = f->status;
 
@@ -46,7 +46,7 @@ static void draw_problem(const struct feed *f, struct pen *pen)
         draw_sentence(pen, STYLE_WARNING, "TO DO", p->advice);
 }
 
-static bool has_job(const struct feed *f)
+static bool has_job(const struct poller *f)
 {
     return f->job &&
            (!job_has_ended(f->job->job) || clock_wall_ms() < f->job->job->ended_ms + JOB_SHOWN_MS);
@@ -59,7 +59,7 @@ static struct text show_progress(const struct job_view *v)
     return text_format("%.0f %%  %s", v->fraction * 100, job_show(v).s);
 }
 
-static void draw_job(const struct feed *f, struct pen *pen)
+static void draw_job(const struct poller *f, struct pen *pen)
 {
     const struct job_view *v = f->job;
     int x = OVERVIEW_INDENT;
@@ -86,7 +86,7 @@ static void draw_finding(const struct quoit_activity *a, struct pen *pen)
     draw_sentence(pen, STYLE_WARNING, "CURE", a->findings[0]->advice);
 }
 
-void overview_draw(const struct feed *f, struct list *nodes, struct list *keys, bool is_on_nodes,
+void overview_draw(const struct poller *f, struct list *nodes, struct list *keys, bool is_on_nodes,
                    struct pen *pen)
 {
     struct pen finding = {0}, part = {0};
@@ -122,22 +122,22 @@ void overview_draw(const struct feed *f, struct list *nodes, struct list *keys, 
     draw_finding(&f->activity, pen);
 }
 
-void overview_describe(const struct feed *f, struct buf *sheet)
+void overview_describe(const struct poller *f, struct buf *pane)
 {
-    sheet_line(sheet, "verdict", "%s: %s", status_verdict_word(f->status->verdict),
-               f->status->text);
-    rows_describe_problems(f, NULL, sheet);
+    text_pane_line(pane, "verdict", "%s: %s", status_verdict_word(f->status->verdict),
+                   f->status->text);
+    rows_describe_problems(f, NULL, pane);
     for (size_t i = 0; i < f->activity.n_findings; i++)
-        rows_describe_finding(f->activity.findings[i], sheet);
+        rows_describe_finding(f->activity.findings[i], pane);
     if (f->status->n_problems + f->activity.n_findings == 0)
-        sheet_line(sheet, "to do", "nothing");
+        text_pane_line(pane, "to do", "nothing");
     if (!has_job(f))
         return;
-    sheet_gap(sheet);
-    sheet_line(sheet, text_format("job %u", f->job->job->number).s, "%s: %s",
-               discreet_job(f->job->job->text, f->reads_all).s, job_state_word(f->job->job));
+    text_pane_gap(pane);
+    text_pane_line(pane, text_format("job %u", f->job->job->number).s, "%s: %s",
+                   discreet_job(f->job->job->text, f->reads_all).s, job_state_word(f->job->job));
     if (!job_has_ended(f->job->job))
-        sheet_line(sheet, "", "%s", show_progress(f->job).s);
+        text_pane_line(pane, "", "%s", show_progress(f->job).s);
     if (f->job->why)
-        sheet_line(sheet, "WAITS", "%s", f->job->why);
+        text_pane_line(pane, "WAITS", "%s", f->job->why);
 }

@@ -11,9 +11,9 @@
 #define OVERVIEW_INDENT 10 /* of the sentences behind labels, as of the verdict's */
 
 /* The user chooses in one of the two lists. The feed has a status. */
-void overview_draw(const struct feed *f, struct list *nodes, struct list *keys, bool is_on_nodes,
+void overview_draw(const struct poller *f, struct list *nodes, struct list *keys, bool is_on_nodes,
                    struct pen *pen);
 /* Adds all the sentences, of which the overview has room for the first only. */
-void overview_describe(const struct feed *f, struct buf *sheet);
+void overview_describe(const struct poller *f, struct buf *pane);
 
 #endif

@@ -4,7 +4,7 @@
 
 #include "client/command/admin/activity_view.h"
 #include "client/command/top/list.h"
-#include "client/command/top/sheet.h"
+#include "client/command/top/text_pane.h"
 
 #define ROWS_NODES_BY_RATE 2 /* the column of requests in rows_nodes */
 
@@ -15,17 +15,17 @@ extern const struct list_kind rows_slow, rows_clients; /* rows_clients.c */
 /* rows_hot.c. A figure of 0 in a time means that none was measured. */
 void rows_rate(struct list_row *row, double per_s);
 void rows_time(struct list_row *row, uint64_t us);
-void rows_describe_traffic(const struct quoit_traffic *t, struct buf *sheet);
+void rows_describe_traffic(const struct quoit_traffic *t, struct buf *pane);
 /* The key or user of a finding, and its sentence: "user:42: one key has ..." */
 struct text rows_show_finding(const struct quoit_finding *finding);
-void rows_describe_finding(const struct quoit_finding *finding, struct buf *sheet);
-void rows_describe_key(struct quoit_bytes key, bool is_hidden, struct buf *sheet);
+void rows_describe_finding(const struct quoit_finding *finding, struct buf *pane);
+void rows_describe_key(struct quoit_bytes key, bool is_hidden, struct buf *pane);
 
 /* rows_nodes.c. NULL if the member has told no activity, or long ago. */
-const struct quoit_node_activity *rows_activity_of(const struct feed *f,
+const struct quoit_node_activity *rows_activity_of(const struct poller *f,
                                                    const struct quoit_member *m);
 /* The problems of one member, or with NULL all, each with its advice. */
-void rows_describe_problems(const struct feed *f, const struct quoit_member *only,
-                            struct buf *sheet);
+void rows_describe_problems(const struct poller *f, const struct quoit_member *only,
+                            struct buf *pane);
 
 #endif

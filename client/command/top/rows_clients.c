@@ -9,12 +9,12 @@ static const char *or_dash(const char *text)
 
 /* ---- slow requests ------------------------------------------------------------------------- */
 
-static size_t count_slow(const struct feed *f)
+static size_t count_slow(const struct poller *f)
 {
     return f->activity.n_slow;
 }
 
-static void fill_slow(const struct feed *f, size_t i, struct list_row *row)
+static void fill_slow(const struct poller *f, size_t i, struct list_row *row)
 {
     const struct quoit_slow *s = f->activity.slow[i];
     uint64_t now_ms = f->activity.now_ms;
@@ -39,40 +39,40 @@ static void fill_slow(const struct feed *f, size_t i, struct list_row *row)
 }
 
 static void describe_time(const struct quoit_slow *s, const char *label, uint64_t us,
-                          const char *words, struct buf *sheet)
+                          const char *words, struct buf *pane)
 {
     if (us > 0)
-        sheet_line(sheet, label, "%8s %4.0f %%  %s", text_us(us).s,
-                   100.0 * (double)us / (double)(s->took_us > us ? s->took_us : us), words);
+        text_pane_line(pane, label, "%8s %4.0f %%  %s", text_us(us).s,
+                       100.0 * (double)us / (double)(s->took_us > us ? s->took_us : us), words);
 }
 
-static void describe_slow(const struct feed *f, size_t i, struct buf *sheet)
+static void describe_slow(const struct poller *f, size_t i, struct buf *pane)
 {
     const struct quoit_slow *s = f->activity.slow[i];
     uint64_t known_us = s->queue_us + s->disk_us + s->replica_us + s->leader_us;
 
-    sheet_line(sheet, "request", "%s at %s, with %s of values", s->op, s->node,
-               text_bytes(s->n_bytes).s);
-    rows_describe_key(s->key, s->is_hidden, sheet);
+    text_pane_line(pane, "request", "%s at %s, with %s of values", s->op, s->node,
+                   text_bytes(s->n_bytes).s);
+    rows_describe_key(s->key, s->is_hidden, pane);
     if (s->sort_key.len > 0)
-        sheet_bytes(sheet, "sort key", slice_of(s->sort_key.data, s->sort_key.len));
-    sheet_line(sheet, "bucket", "%s", s->bucket_name);
+        text_pane_bytes(pane, "sort key", slice_of(s->sort_key.data, s->sort_key.len));
+    text_pane_line(pane, "bucket", "%s", s->bucket_name);
     if (s->partition != UINT32_MAX)
-        sheet_line(sheet, "partition", "%u", s->partition);
-    sheet_line(sheet, "client", "%s%s%s", s->client, *s->user ? ", user " : "", s->user);
-    sheet_line(sheet, "answered", "%s: %s", text_moment(s->at_ms).s,
-               s->code ? quoit_error_text(s->code) : "success");
+        text_pane_line(pane, "partition", "%u", s->partition);
+    text_pane_line(pane, "client", "%s%s%s", s->client, *s->user ? ", user " : "", s->user);
+    text_pane_line(pane, "answered", "%s: %s", text_moment(s->at_ms).s,
+                   s->code ? quoit_error_text(s->code) : "success");
     if (s->trace_id)
-        sheet_line(sheet, "trace id", "%s", text_id(s->trace_id).s);
-    sheet_gap(sheet);
-    sheet_line(sheet, "took", "%8s", text_us(s->took_us).s);
-    describe_time(s, "  queue", s->queue_us, "before the node began with it", sheet);
-    describe_time(s, "  disk", s->disk_us, "waiting for the node's own disk", sheet);
-    describe_time(s, "  replicas", s->replica_us, "waiting for other replicas", sheet);
-    describe_time(s, "  leader", s->leader_us, "waiting for the leader of the key", sheet);
-    describe_time(s, "  other", s->took_us > known_us ? s->took_us - known_us : 0, "", sheet);
+        text_pane_line(pane, "trace id", "%s", text_id(s->trace_id).s);
+    text_pane_gap(pane);
+    text_pane_line(pane, "took", "%8s", text_us(s->took_us).s);
+    describe_time(s, "  queue", s->queue_us, "before the node began with it", pane);
+    describe_time(s, "  disk", s->disk_us, "waiting for the node's own disk", pane);
+    describe_time(s, "  replicas", s->replica_us, "waiting for other replicas", pane);
+    describe_time(s, "  leader", s->leader_us, "waiting for the leader of the key", pane);
+    describe_time(s, "  other", s->took_us > known_us ? s->took_us - known_us : 0, "", pane);
     if (*s->waited_for)
-        sheet_line(sheet, "waited for", "%s, which answered last or not at all", s->waited_for);
+        text_pane_line(pane, "waited for", "%s, which answered last or not at all", s->waited_for);
 }
 
 const struct list_kind rows_slow = {
@@ -96,7 +96,7 @@ const struct list_kind rows_slow = {
 
 /* ---- connections --------------------------------------------------------------------------- */
 
-static size_t count_clients(const struct feed *f)
+static size_t count_clients(const struct poller *f)
 {
     return f->activity.n_clients;
 }
@@ -106,7 +106,7 @@ static struct text show_software(const struct quoit_connection *c)
     return text_shown(slice_of(c->software.data, c->software.len), TEXT_BYTES);
 }
 
-static void fill_client(const struct feed *f, size_t i, struct list_row *row)
+static void fill_client(const struct poller *f, size_t i, struct list_row *row)
 {
     const struct quoit_connection *c = f->activity.clients[i];
 
@@ -123,20 +123,20 @@ static void fill_client(const struct feed *f, size_t i, struct list_row *row)
     list_cell(row, c->unsent_bytes, text_bytes(c->unsent_bytes).s);
 }
 
-static void describe_client(const struct feed *f, size_t i, struct buf *sheet)
+static void describe_client(const struct poller *f, size_t i, struct buf *pane)
 {
     const struct quoit_connection *c = f->activity.clients[i];
 
-    sheet_line(sheet, "client", "%s, %s TLS", c->address, c->is_tls ? "with" : "without");
-    sheet_line(sheet, "software", "%s", show_software(c).s);
-    sheet_line(sheet, "user", "%s", *c->user ? c->user : "nobody is logged in");
-    sheet_line(sheet, "node", "%s, worker %u", c->node, c->worker);
-    sheet_line(sheet, "connected", "for %s; idle for %s", text_seconds(c->age_ms / 1000).s,
-               member_show_duration(c->idle_ms).s);
-    sheet_line(sheet, "requests", "%s; %u not answered yet", text_count(c->n_requests).s,
-               c->n_waiting);
-    sheet_line(sheet, "unsent", "%s of answers that it has not taken",
-               text_bytes(c->unsent_bytes).s);
+    text_pane_line(pane, "client", "%s, %s TLS", c->address, c->is_tls ? "with" : "without");
+    text_pane_line(pane, "software", "%s", show_software(c).s);
+    text_pane_line(pane, "user", "%s", *c->user ? c->user : "nobody is logged in");
+    text_pane_line(pane, "node", "%s, worker %u", c->node, c->worker);
+    text_pane_line(pane, "connected", "for %s; idle for %s", text_seconds(c->age_ms / 1000).s,
+                   member_show_duration(c->idle_ms).s);
+    text_pane_line(pane, "requests", "%s; %u not answered yet", text_count(c->n_requests).s,
+                   c->n_waiting);
+    text_pane_line(pane, "unsent", "%s of answers that it has not taken",
+                   text_bytes(c->unsent_bytes).s);
 }
 
 const struct list_kind rows_clients = {

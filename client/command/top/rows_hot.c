@@ -47,16 +47,17 @@ static void fill_bar(const struct quoit_traffic *t, struct list_row *row)
     list_cell(row, (uint64_t)(activity_requests(t) * 1000), "");
 }
 
-void rows_describe_traffic(const struct quoit_traffic *t, struct buf *sheet)
+void rows_describe_traffic(const struct quoit_traffic *t, struct buf *pane)
 {
-    sheet_line(sheet, "requests", "%s per second, %s of all in the cluster",
-               activity_show_rate(activity_requests(t)).s, activity_show_share(t->share).s);
-    sheet_line(sheet, "reads", "%s per second, with %s/s", activity_show_rate(t->reads_per_s).s,
-               text_bytes((uint64_t)t->read_bytes_per_s).s);
-    sheet_line(sheet, "writes", "%s per second, with %s/s", activity_show_rate(t->writes_per_s).s,
-               text_bytes((uint64_t)t->write_bytes_per_s).s);
+    text_pane_line(pane, "requests", "%s per second, %s of all in the cluster",
+                   activity_show_rate(activity_requests(t)).s, activity_show_share(t->share).s);
+    text_pane_line(pane, "reads", "%s per second, with %s/s", activity_show_rate(t->reads_per_s).s,
+                   text_bytes((uint64_t)t->read_bytes_per_s).s);
+    text_pane_line(pane, "writes", "%s per second, with %s/s",
+                   activity_show_rate(t->writes_per_s).s,
+                   text_bytes((uint64_t)t->write_bytes_per_s).s);
     if (t->latency_us)
-        sheet_line(sheet, "latency", "%s in the mean", text_us(t->latency_us).s);
+        text_pane_line(pane, "latency", "%s in the mean", text_us(t->latency_us).s);
 }
 
 struct text rows_show_finding(const struct quoit_finding *finding)
@@ -66,21 +67,21 @@ struct text rows_show_finding(const struct quoit_finding *finding)
     return text_format("%s%s%s", name.s, *name.s ? ": " : "", finding->text);
 }
 
-void rows_describe_finding(const struct quoit_finding *finding, struct buf *sheet)
+void rows_describe_finding(const struct quoit_finding *finding, struct buf *pane)
 {
     if (!finding)
         return;
-    sheet_gap(sheet);
-    sheet_line(sheet, "HOT", "%s", rows_show_finding(finding).s);
-    sheet_line(sheet, "CURE", "%s", finding->advice);
+    text_pane_gap(pane);
+    text_pane_line(pane, "HOT", "%s", rows_show_finding(finding).s);
+    text_pane_line(pane, "CURE", "%s", finding->advice);
 }
 
-void rows_describe_key(struct quoit_bytes key, bool is_hidden, struct buf *sheet)
+void rows_describe_key(struct quoit_bytes key, bool is_hidden, struct buf *pane)
 {
     if (is_hidden)
-        sheet_line(sheet, "key", "(hidden): you may not read it. " CLI_SEE_RIGHTS);
+        text_pane_line(pane, "key", "(hidden): you may not read it. " CLI_SEE_RIGHTS);
     else if (key.len > 0)
-        sheet_bytes(sheet, "key", slice_of(key.data, key.len));
+        text_pane_bytes(pane, "key", slice_of(key.data, key.len));
 }
 
 /* ---- partitions ---------------------------------------------------------------------------- */
@@ -94,12 +95,12 @@ static struct text show_holders(const struct quoit_hot_partition *p)
     return t;
 }
 
-static size_t count_partitions(const struct feed *f)
+static size_t count_partitions(const struct poller *f)
 {
     return f->activity.n_partitions;
 }
 
-static void fill_partition(const struct feed *f, size_t i, struct list_row *row)
+static void fill_partition(const struct poller *f, size_t i, struct list_row *row)
 {
     const struct quoit_hot_partition *p = f->activity.partitions[i];
 
@@ -114,10 +115,10 @@ static void fill_partition(const struct feed *f, size_t i, struct list_row *row)
     fill_bar(&p->traffic, row);
 }
 
-static void describe_place(const struct quoit_hot_partition *p, struct buf *sheet)
+static void describe_place(const struct quoit_hot_partition *p, struct buf *pane)
 {
-    sheet_line(sheet, "partition", "%u (%s)", p->partition, activity_show_partition(p).s);
-    sheet_line(sheet, "holders", "%s (the primary first)", show_holders(p).s);
+    text_pane_line(pane, "partition", "%u (%s)", p->partition, activity_show_partition(p).s);
+    text_pane_line(pane, "holders", "%s (the primary first)", show_holders(p).s);
 }
 
 static bool is_in(const struct quoit_hot_key *k, const struct quoit_hot_partition *p)
@@ -126,8 +127,8 @@ static bool is_in(const struct quoit_hot_key *k, const struct quoit_hot_partitio
 }
 
 /* The hottest keys of the partition, or if that is NULL, of the bucket. */
-static void describe_keys(const struct feed *f, const struct quoit_hot_partition *p,
-                          uint32_t bucket, struct buf *sheet)
+static void describe_keys(const struct poller *f, const struct quoit_hot_partition *p,
+                          uint32_t bucket, struct buf *pane)
 {
     for (size_t i = 0, n = 0; i < f->activity.n_keys && n < KEYS_IN_DETAILS; i++) {
         const struct quoit_hot_key *k = f->activity.keys[i];
@@ -135,25 +136,25 @@ static void describe_keys(const struct feed *f, const struct quoit_hot_partition
         if (p ? !is_in(k, p) : k->bucket != bucket)
             continue;
         if (n == 0)
-            sheet_gap(sheet);
-        sheet_line(sheet, n++ ? "" : "hot keys", "%6s/s  %s",
-                   activity_show_rate(activity_requests(&k->traffic)).s,
-                   activity_show_key(k->key, k->is_hidden).s);
+            text_pane_gap(pane);
+        text_pane_line(pane, n++ ? "" : "hot keys", "%6s/s  %s",
+                       activity_show_rate(activity_requests(&k->traffic)).s,
+                       activity_show_key(k->key, k->is_hidden).s);
     }
 }
 
-static void describe_partition(const struct feed *f, size_t i, struct buf *sheet)
+static void describe_partition(const struct poller *f, size_t i, struct buf *pane)
 {
     const struct quoit_hot_partition *p = f->activity.partitions[i];
 
-    describe_place(p, sheet);
+    describe_place(p, pane);
     if (p->is_counted)
-        sheet_line(sheet, "size", "%s in %s, in one replica",
-                   text_counted(p->n_records, "record").s, text_bytes(p->n_bytes).s);
-    sheet_gap(sheet);
-    rows_describe_traffic(&p->traffic, sheet);
-    describe_keys(f, p, 0, sheet);
-    rows_describe_finding(p->finding, sheet);
+        text_pane_line(pane, "size", "%s in %s, in one replica",
+                       text_counted(p->n_records, "record").s, text_bytes(p->n_bytes).s);
+    text_pane_gap(pane);
+    rows_describe_traffic(&p->traffic, pane);
+    describe_keys(f, p, 0, pane);
+    rows_describe_finding(p->finding, pane);
 }
 
 const struct list_kind rows_partitions = {
@@ -175,12 +176,12 @@ const struct list_kind rows_partitions = {
 
 /* ---- keys ---------------------------------------------------------------------------------- */
 
-static size_t count_keys(const struct feed *f)
+static size_t count_keys(const struct poller *f)
 {
     return f->activity.n_keys;
 }
 
-static void fill_key(const struct feed *f, size_t i, struct list_row *row)
+static void fill_key(const struct poller *f, size_t i, struct list_row *row)
 {
     const struct quoit_hot_key *k = f->activity.keys[i];
 
@@ -194,22 +195,22 @@ static void fill_key(const struct feed *f, size_t i, struct list_row *row)
     fill_bar(&k->traffic, row);
 }
 
-static void describe_key(const struct feed *f, size_t i, struct buf *sheet)
+static void describe_key(const struct poller *f, size_t i, struct buf *pane)
 {
     const struct quoit_hot_key *k = f->activity.keys[i];
     const struct quoit_hot_partition *p = NULL;
 
     for (size_t j = 0; !p && j < f->activity.n_partitions; j++)
         p = is_in(k, f->activity.partitions[j]) ? f->activity.partitions[j] : NULL;
-    rows_describe_key(k->key, k->is_hidden, sheet);
-    sheet_line(sheet, "bucket", "%s", k->bucket_name);
+    rows_describe_key(k->key, k->is_hidden, pane);
+    text_pane_line(pane, "bucket", "%s", k->bucket_name);
     if (p)
-        describe_place(p, sheet);
+        describe_place(p, pane);
     else
-        sheet_line(sheet, "partition", "%u; `quoit where KEY` tells its holders", k->partition);
-    sheet_gap(sheet);
-    rows_describe_traffic(&k->traffic, sheet);
-    rows_describe_finding(k->finding || !p ? k->finding : p->finding, sheet);
+        text_pane_line(pane, "partition", "%u; `quoit where KEY` tells its holders", k->partition);
+    text_pane_gap(pane);
+    rows_describe_traffic(&k->traffic, pane);
+    rows_describe_finding(k->finding || !p ? k->finding : p->finding, pane);
 }
 
 const struct list_kind rows_keys = {
@@ -229,12 +230,12 @@ const struct list_kind rows_keys = {
 
 /* ---- buckets ------------------------------------------------------------------------------- */
 
-static size_t count_buckets(const struct feed *f)
+static size_t count_buckets(const struct poller *f)
 {
     return f->activity.n_buckets;
 }
 
-static void fill_bucket(const struct feed *f, size_t i, struct list_row *row)
+static void fill_bucket(const struct poller *f, size_t i, struct list_row *row)
 {
     const struct quoit_hot_bucket *b = f->activity.buckets[i];
 
@@ -245,20 +246,20 @@ static void fill_bucket(const struct feed *f, size_t i, struct list_row *row)
     fill_bar(&b->traffic, row);
 }
 
-static void describe_bucket(const struct feed *f, size_t i, struct buf *sheet)
+static void describe_bucket(const struct poller *f, size_t i, struct buf *pane)
 {
     const struct quoit_hot_bucket *b = f->activity.buckets[i];
 
-    sheet_line(sheet, "bucket", "%s", b->name);
+    text_pane_line(pane, "bucket", "%s", b->name);
     if (b->is_counted) {
-        sheet_line(sheet, "size", "%s in %s, in all replicas together%s",
-                   text_counted(b->n_records, "record").s, text_bytes(b->n_bytes).s,
-                   b->may_have_expired ? "; expired ones count until they are purged" : "");
-        sheet_line(sheet, "on disk", "about %s", text_bytes(b->disk_bytes).s);
+        text_pane_line(pane, "size", "%s in %s, in all replicas together%s",
+                       text_counted(b->n_records, "record").s, text_bytes(b->n_bytes).s,
+                       b->may_have_expired ? "; expired ones count until they are purged" : "");
+        text_pane_line(pane, "on disk", "about %s", text_bytes(b->disk_bytes).s);
     }
-    sheet_gap(sheet);
-    rows_describe_traffic(&b->traffic, sheet);
-    describe_keys(f, NULL, b->bucket, sheet);
+    text_pane_gap(pane);
+    rows_describe_traffic(&b->traffic, pane);
+    describe_keys(f, NULL, b->bucket, pane);
 }
 
 const struct list_kind rows_buckets = {
@@ -274,7 +275,7 @@ const struct list_kind rows_buckets = {
 
 /* ---- users --------------------------------------------------------------------------------- */
 
-static size_t count_users(const struct feed *f)
+static size_t count_users(const struct poller *f)
 {
     return f->activity.n_users;
 }
@@ -284,7 +285,7 @@ static const char *name_of(const struct quoit_hot_user *u)
     return *u->name ? u->name : "(no login)";
 }
 
-static void fill_user(const struct feed *f, size_t i, struct list_row *row)
+static void fill_user(const struct poller *f, size_t i, struct list_row *row)
 {
     const struct quoit_hot_user *u = f->activity.users[i];
 
@@ -294,14 +295,14 @@ static void fill_user(const struct feed *f, size_t i, struct list_row *row)
     fill_bar(&u->traffic, row);
 }
 
-static void describe_user(const struct feed *f, size_t i, struct buf *sheet)
+static void describe_user(const struct poller *f, size_t i, struct buf *pane)
 {
     const struct quoit_hot_user *u = f->activity.users[i];
 
-    sheet_line(sheet, "user", "%s", name_of(u));
-    sheet_gap(sheet);
-    rows_describe_traffic(&u->traffic, sheet);
-    rows_describe_finding(u->finding, sheet);
+    text_pane_line(pane, "user", "%s", name_of(u));
+    text_pane_gap(pane);
+    rows_describe_traffic(&u->traffic, pane);
+    rows_describe_finding(u->finding, pane);
 }
 
 const struct list_kind rows_users = {

@@ -5,15 +5,15 @@
 #include "client/command/top/rows.h"
 #include "client/json/status_json.h"
 
-static size_t count(const struct feed *f)
+static size_t count(const struct poller *f)
 {
     return f->status ? f->status->n_members + f->status->n_candidates : 0;
 }
 
-const struct quoit_node_activity *rows_activity_of(const struct feed *f,
+const struct quoit_node_activity *rows_activity_of(const struct poller *f,
                                                    const struct quoit_member *m)
 {
-    if (m->candidate || (feed_is_stale(f, FEED_ACTIVITY) && !feed_is_stale(f, FEED_STATUS)))
+    if (m->candidate || (poller_is_stale(f, POLLER_ACTIVITY) && !poller_is_stale(f, POLLER_STATUS)))
         return NULL;
     for (size_t i = 0; i < f->activity.n_nodes; i++)
         if (f->activity.nodes[i]->is_heard && !strcmp(f->activity.nodes[i]->name, m->name))
@@ -21,7 +21,7 @@ const struct quoit_node_activity *rows_activity_of(const struct feed *f,
     return NULL;
 }
 
-static const struct job_view *running_job(const struct feed *f)
+static const struct job_view *running_job(const struct poller *f)
 {
     return f->job && !job_has_ended(f->job->job) ? f->job : NULL;
 }
@@ -55,7 +55,7 @@ static void fill_rates(const struct quoit_member *m, const struct quoit_node_act
     list_blank(row, 2);
 }
 
-static void fill(const struct feed *f, size_t i, struct list_row *row)
+static void fill(const struct poller *f, size_t i, struct list_row *row)
 {
     const struct quoit_member *m = status_node(f->status, i);
     const struct quoit_node_activity *a = rows_activity_of(f, m);
@@ -77,8 +77,8 @@ static void fill(const struct feed *f, size_t i, struct list_row *row)
     list_cell(row, row->figures[ROWS_NODES_BY_RATE], "");
 }
 
-void rows_describe_problems(const struct feed *f, const struct quoit_member *only,
-                            struct buf *sheet)
+void rows_describe_problems(const struct poller *f, const struct quoit_member *only,
+                            struct buf *pane)
 {
     for (size_t i = 0; i < f->status->n_problems; i++) {
         struct quoit_problem shown = discreet_problem(&f->status->problems[i], f->reads_all);
@@ -86,36 +86,36 @@ void rows_describe_problems(const struct feed *f, const struct quoit_member *onl
 
         if (!status_concerns(p->member, only))
             continue;
-        sheet_gap(sheet);
-        sheet_line(sheet, status_is_note(p) ? "NOTE" : "WRONG", "%s", p->text);
+        text_pane_gap(pane);
+        text_pane_line(pane, status_is_note(p) ? "NOTE" : "WRONG", "%s", p->text);
         if (*p->advice)
-            sheet_line(sheet, "TO DO", "%s", p->advice);
+            text_pane_line(pane, "TO DO", "%s", p->advice);
     }
 }
 
-static void add_detail(void *sheet, const char *label, const char *text)
+static void add_detail(void *pane, const char *label, const char *text)
 {
-    sheet_line(sheet, label, "%s", text);
+    text_pane_line(pane, label, "%s", text);
 }
 
-static void describe(const struct feed *f, size_t i, struct buf *sheet)
+static void describe(const struct poller *f, size_t i, struct buf *pane)
 {
     const struct quoit_member *m = status_node(f->status, i);
     const struct quoit_node_activity *a = rows_activity_of(f, m);
     struct text tags = member_show_tags(status_tags_of(f->status, m));
 
-    member_details(m, running_job(f), add_detail, sheet);
+    member_details(m, running_job(f), add_detail, pane);
     if (*tags.s)
-        sheet_line(sheet, "tags", "%s", tags.s);
+        text_pane_line(pane, "tags", "%s", tags.s);
     if (a) {
-        sheet_gap(sheet);
-        rows_describe_traffic(&a->traffic, sheet);
+        text_pane_gap(pane);
+        rows_describe_traffic(&a->traffic, pane);
         if (a->p99_us)
-            sheet_line(sheet, "", "p50 %s, p99 %s", text_us(a->p50_us).s, text_us(a->p99_us).s);
-        sheet_line(sheet, "errors", "%s per second", activity_show_rate(a->errors_per_s).s);
-        sheet_line(sheet, "connected", "%s", text_counted(a->n_clients, "client").s);
+            text_pane_line(pane, "", "p50 %s, p99 %s", text_us(a->p50_us).s, text_us(a->p99_us).s);
+        text_pane_line(pane, "errors", "%s per second", activity_show_rate(a->errors_per_s).s);
+        text_pane_line(pane, "connected", "%s", text_counted(a->n_clients, "client").s);
     }
-    rows_describe_problems(f, m, sheet);
+    rows_describe_problems(f, m, pane);
 }
 
 const struct list_kind rows_nodes = {

@@ -107,7 +107,7 @@ static int parse_line(struct script *s, struct script_line *l)
     const struct quoit_update *u = &l->update.u;
     int code, n_keys;
 
-    if (line_parse_of(&l->words, txn_verbs, &l->parsed) < 0)
+    if (line_parse_of(&l->words, txn_subcommands, &l->parsed) < 0)
         return report_usage(at, "%s", l->parsed.why);
     own.opt = l->parsed.opt;
     own.verb = at->verb = l->parsed.verb;

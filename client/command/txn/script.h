@@ -1,14 +1,14 @@
 /* script: the lines of a transaction as its items. Asks no node.
  *
- * A line is a command of the shell with one of txn_verbs, and gives an item for each of its keys.
- * Blank lines and comments give none. As in the shell, the lines may stand between `txn` and
+ * A line is a command of the shell with one of txn_subcommands, and gives an item for each of its
+ * keys. Blank lines and comments give none. As in the shell, the lines may stand between `txn` and
  * `commit`; after `txn`, a text that lacks `commit` was cut off, and is refused.
  */
 #ifndef QUOIT_CLIENT_SCRIPT_H
 #define QUOIT_CLIENT_SCRIPT_H
 
 #include "client/command/keys/update_parse.h"
-#include "client/command/shell/line.h"
+#include "client/command/shell/line_parse.h"
 
 struct script_line {
     struct cli cli; /* the line's number, verb, options, sort key and bucket */

@@ -5,7 +5,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "client/command/import/whole.h"
+#include "client/command/import/text_file.h"
 #include "client/command/progress.h"
 
 /* Bytes of text: more than QUOIT_TXN_ITEMS_MAX lines of the greatest length. */
@@ -26,13 +26,13 @@ int script_file_read(const struct cli *cli, const char *path, struct buf *out)
     interrupt_catch();
     if (isatty(fd) && !cli->quiet)
         report("txn: type lines like `add KEY 1`. Ctrl-D commits them, Ctrl-C sends nothing.");
-    code = whole_read(&(struct whole){.fd = fd,
-                                      .path = path,
-                                      .bytes_max = SCRIPT_BYTES_MAX,
-                                      .verb = "txn",
-                                      .why_max = why_max.s,
-                                      .with_file = "FILE"},
-                      out);
+    code = text_file_read(&(struct text_file){.fd = fd,
+                                              .path = path,
+                                              .bytes_max = SCRIPT_BYTES_MAX,
+                                              .verb = "txn",
+                                              .why_max = why_max.s,
+                                              .with_file = "FILE"},
+                          out);
     if (path)
         close(fd);
     return code;

@@ -4,8 +4,8 @@
  * the user may mean that one or all, so the command line must say which.
  */
 #include "client/command/text/text.h"
-#include "client/command/users/order.h"
-#include "client/command/users/rights.h"
+#include "client/command/users/access_cmd.h"
+#include "client/command/users/permissions.h"
 #include "client/command/users/view.h"
 
 /* ---- the grant of the command line --------------------------------------------------------- */
@@ -17,7 +17,7 @@ struct typed_grant {
     char text[VIEW_GRANT_BYTES];
 };
 
-static int choose_bucket(const struct order *o, struct typed_grant *t)
+static int choose_bucket(const struct access_cmd *o, struct typed_grant *t)
 {
     const struct cli *cli = o->cli;
     const char *named = cli->opt.of[OPT_BUCKET];
@@ -36,7 +36,7 @@ static int choose_bucket(const struct order *o, struct typed_grant *t)
                         current, current);
 }
 
-static int read_prefix(const struct order *o, struct typed_grant *t)
+static int read_prefix(const struct access_cmd *o, struct typed_grant *t)
 {
     CLEANUP(buf_deinit) struct buf prefix = {0};
     int code = cli_key(o->cli, o->cli->opt.of[OPT_PREFIX], &prefix);
@@ -53,7 +53,7 @@ static int read_prefix(const struct order *o, struct typed_grant *t)
     return CLI_OK;
 }
 
-static int find_bucket(struct order *o, struct typed_grant *t)
+static int find_bucket(struct access_cmd *o, struct typed_grant *t)
 {
     struct quoit_result r;
     int code = cli_bucket_name(o->cli, t->bucket);
@@ -70,18 +70,18 @@ static int find_bucket(struct order *o, struct typed_grant *t)
 }
 
 /* Puts the grant into the change. */
-static int read_grant(struct order *o, struct typed_grant *t)
+static int read_grant(struct access_cmd *o, struct typed_grant *t)
 {
     const char *prefix = o->cli->opt.of[OPT_PREFIX], *misfit;
     int code;
 
-    if (!rights_parse(o->more[0], &t->grant.rights))
+    if (!permissions_parse(o->more[0], &t->grant.rights))
         return report_usage(o->cli,
                             "%s: '%s' is no list of rights. There are read, write, admin and "
                             "monitor; several have commas between them",
                             o->what, o->more[0]);
     code = choose_bucket(o, t);
-    misfit = rights_misfit(t->grant.rights, t->bucket != NULL, prefix != NULL);
+    misfit = permissions_misfit(t->grant.rights, t->bucket != NULL, prefix != NULL);
     if (code == CLI_OK && misfit)
         code = report_usage(o->cli, "%s: %s", o->what, misfit);
     if (code == CLI_OK && prefix)
@@ -98,7 +98,7 @@ static int read_grant(struct order *o, struct typed_grant *t)
 
 /* ---- actions ------------------------------------------------------------------------------- */
 
-static int print_roles(struct order *o, const struct quoit_role *roles, size_t n)
+static int print_roles(struct access_cmd *o, const struct quoit_role *roles, size_t n)
 {
     struct quoit_buckets buckets = {.size = sizeof(buckets)};
     struct quoit_result r;
@@ -115,36 +115,36 @@ static int print_roles(struct order *o, const struct quoit_role *roles, size_t n
     return cli_json_print(o->cli, object);
 }
 
-static int list(struct order *o)
+static int list(struct access_cmd *o)
 {
-    int code = order_list(o);
+    int code = access_cmd_list(o);
 
     return code == CLI_OK ? print_roles(o, o->list.roles, o->list.n_roles) : code;
 }
 
-static int give_grant(struct order *o, enum quoit_access_order order)
+static int give_grant(struct access_cmd *o, enum quoit_access_order order)
 {
     struct typed_grant t = {0};
     int code = read_grant(o, &t);
 
     if (code == CLI_OK)
-        code = order_give(o, order);
+        code = access_cmd_send(o, order);
     if (code != CLI_OK)
         return code;
-    order_say(o, "Role %s has %s now.", o->change.name, t.text);
+    access_cmd_report(o, "Role %s has %s now.", o->change.name, t.text);
     if (t.grant.prefix_len > 0 && t.prefix[t.grant.prefix_len - 1] == '*' && !o->cli->quiet)
         report("* is no wildcard here: the keys must begin with exactly these characters.");
     if (memchr(t.prefix, ',', t.grant.prefix_len) && !o->cli->quiet)
         report("the comma is part of the prefix. For several prefixes, grant each by itself.");
-    return order_end(o, view_grant_json(&t.grant, t.bucket));
+    return access_cmd_end(o, view_grant_json(&t.grant, t.bucket));
 }
 
-static int grant_rights(struct order *o)
+static int grant_rights(struct access_cmd *o)
 {
     return give_grant(o, QUOIT_ACCESS_ROLE_GRANT);
 }
 
-static int add(struct order *o)
+static int add(struct access_cmd *o)
 {
     const struct opt_values *v = &o->cli->opt;
     int code;
@@ -154,12 +154,12 @@ static int add(struct order *o)
     if (v->of[OPT_PREFIX] || v->of[OPT_ALL_BUCKETS] || opt_is_typed(v, OPT_BUCKET))
         return report_usage(o->cli, "%s: a bucket or prefix needs RIGHTS, such as read,write",
                             o->what);
-    code = order_give(o, QUOIT_ACCESS_ROLE_ADD);
+    code = access_cmd_send(o, QUOIT_ACCESS_ROLE_ADD);
     if (code != CLI_OK)
         return code;
-    order_say(o, "Role %s is ready. `quoit admin role grant %s RIGHTS` gives it rights.",
-              o->change.name, o->change.name);
-    return order_end(o, NULL);
+    access_cmd_report(o, "Role %s is ready. `quoit admin role grant %s RIGHTS` gives it rights.",
+                      o->change.name, o->change.name);
+    return access_cmd_end(o, NULL);
 }
 
 /* True if the role has some of the rights for exactly this bucket and prefix. */
@@ -178,7 +178,7 @@ static bool has_grant(const struct quoit_role *role, const struct quoit_grant *w
 
 /* Another grant may give the same right, so what is left is shown. The revoke is done, whether
  * that works or not. */
-static void print_rest(struct order *o)
+static void print_rest(struct access_cmd *o)
 {
     struct quoit_buckets buckets = {.size = sizeof(buckets)};
     const struct quoit_role *role;
@@ -187,33 +187,34 @@ static void print_rest(struct order *o)
         quoit_access(o->cli->q, QUOIT_ACCESS_LIST, NULL, &o->list, &cli_at_once, NULL) < 0 ||
         quoit_buckets(o->cli->q, QUOIT_BUCKET_LIST, NULL, &buckets, &cli_at_once, NULL) < 0)
         return;
-    role = order_find_role(o);
+    role = access_cmd_find_role(o);
     if (!role || o->list.epoch < o->epoch)
         return;
     printf("It still has:\n\n");
     view_roles(role, 1, &buckets);
 }
 
-static int revoke_rights(struct order *o)
+static int revoke_rights(struct access_cmd *o)
 {
     struct typed_grant t = {0};
     int code = read_grant(o, &t);
 
     if (code == CLI_OK)
-        code = order_list(o);
+        code = access_cmd_list(o);
     if (code == CLI_OK)
-        code = order_take(o, QUOIT_ACCESS_ROLE_REVOKE,
-                          has_grant(order_find_role(o), &t.grant)
-                              ? NULL
-                              : "the role has no such grant with exactly this bucket and prefix");
+        code =
+            access_cmd_take(o, QUOIT_ACCESS_ROLE_REVOKE,
+                            has_grant(access_cmd_find_role(o), &t.grant)
+                                ? NULL
+                                : "the role has no such grant with exactly this bucket and prefix");
     if (code != CLI_OK)
         return code;
-    order_say(o, "Role %s has lost its grant of %s.", o->change.name, t.text);
+    access_cmd_report(o, "Role %s has lost its grant of %s.", o->change.name, t.text);
     print_rest(o);
-    return order_end(o, view_grant_json(&t.grant, t.bucket));
+    return access_cmd_end(o, view_grant_json(&t.grant, t.bucket));
 }
 
-static size_t count_holders(const struct order *o)
+static size_t count_holders(const struct access_cmd *o)
 {
     size_t n = 0;
 
@@ -224,18 +225,18 @@ static size_t count_holders(const struct order *o)
     return n;
 }
 
-static int drop(struct order *o)
+static int drop(struct access_cmd *o)
 {
     const struct quoit_role *role;
     char loss[256];
     size_t n;
-    int code = order_list(o);
+    int code = access_cmd_list(o);
 
     if (code != CLI_OK)
         return code;
-    role = order_find_role(o);
+    role = access_cmd_find_role(o);
     if (!role)
-        return order_drop(o, QUOIT_ACCESS_ROLE_DROP, NULL);
+        return access_cmd_drop(o, QUOIT_ACCESS_ROLE_DROP, NULL);
     n = count_holders(o);
     if (n > 0) { /* the nodes would refuse it too, but only after the question */
         report("%s: refused, nothing was changed: %zu user%s this role. `quoit admin user list` "
@@ -245,7 +246,7 @@ static int drop(struct order *o)
     }
     snprintf(loss, sizeof(loss), "Role %s has %zu grant%s, and no user has the role.", role->name,
              role->n_grants, text_plural(role->n_grants));
-    return order_drop(o, QUOIT_ACCESS_ROLE_DROP, loss);
+    return access_cmd_drop(o, QUOIT_ACCESS_ROLE_DROP, loss);
 }
 
 #define OF_A_GRANT OPT_ALL_BUCKETS, OPT_PREFIX, OPT_HEX
@@ -253,7 +254,7 @@ static int drop(struct order *o)
 
 static int cmd_admin_role(struct cli *cli)
 {
-    static const struct order_action actions[] = {
+    static const struct access_cmd_action actions[] = {
         {"list", "no argument", 0, 0, list, {OPT_END}},
         {"add", "NAME, or " WITH_RIGHTS, 1, 2, add, {OF_A_GRANT}},
         {"drop", "one NAME", 1, 1, drop, {OPT_YES, OPT_DRY_RUN}},
@@ -261,7 +262,7 @@ static int cmd_admin_role(struct cli *cli)
         {"revoke", WITH_RIGHTS, 2, 2, revoke_rights, {OF_A_GRANT}},
     };
 
-    return order_run(cli, "role", actions, sizeof(actions) / sizeof(actions[0]));
+    return access_cmd_run(cli, "role", actions, sizeof(actions) / sizeof(actions[0]));
 }
 
 const struct verb verb_admin_role = {
@@ -287,8 +288,8 @@ const struct verb verb_admin_role = {
                 "  quoit admin role drop shop                        asks; scripts give --yes\n",
     .options = OPTIONS(OPT_ALL_BUCKETS, OPT_PREFIX, OPT_HEX, OPT_YES, OPT_DRY_RUN),
     .outputs = "table|json|jsonl",
-    .common = ORDER_OPTIONS,
-    .exits = ORDER_EXITS,
+    .common = ACCESS_CMD_OPTIONS,
+    .exits = ACCESS_CMD_EXITS,
     .max_args = INT_MAX,
     .see_also = "quoit admin user, quoit whoami",
     .run = cmd_admin_role,

@@ -5,7 +5,7 @@
 #include "client/command/limit/view.h"
 #include "client/command/login.h"
 #include "client/command/text/text.h"
-#include "client/command/users/order.h"
+#include "client/command/users/access_cmd.h"
 #include "client/command/users/view.h"
 #include "proto/chars.h"
 #include "proto/wire.h"
@@ -19,7 +19,8 @@ struct roles {
 };
 
 /* Puts the roles of some words, each "a" or "a,b", into the change. */
-static int read_roles(struct order *o, const char *const *words, size_t n_words, struct roles *r)
+static int read_roles(struct access_cmd *o, const char *const *words, size_t n_words,
+                      struct roles *r)
 {
     size_t n = 0;
 
@@ -47,24 +48,24 @@ static int read_roles(struct order *o, const char *const *words, size_t n_words,
     return CLI_OK;
 }
 
-static int grant_roles(struct order *o)
+static int grant_roles(struct access_cmd *o)
 {
     struct roles roles;
     int code = read_roles(o, o->more, o->n_more, &roles);
 
     if (code == CLI_OK)
-        code = order_give(o, QUOIT_ACCESS_USER_GRANT);
+        code = access_cmd_send(o, QUOIT_ACCESS_USER_GRANT);
     if (code != CLI_OK)
         return code;
-    order_say(o, "User %s has the role%s %s now.", o->change.name, text_plural(o->change.n_roles),
-              roles.text.s);
-    return order_end(o, NULL);
+    access_cmd_report(o, "User %s has the role%s %s now.", o->change.name,
+                      text_plural(o->change.n_roles), roles.text.s);
+    return access_cmd_end(o, NULL);
 }
 
 /* The first role of the change that the user lacks, or NULL. *ret_n: how many it has. */
-static const char *lacking_role(const struct order *o, size_t *ret_n)
+static const char *lacking_role(const struct access_cmd *o, size_t *ret_n)
 {
-    const struct quoit_user *user = order_find_user(o);
+    const struct quoit_user *user = access_cmd_find_user(o);
     const char *lacking = NULL;
 
     *ret_n = 0;
@@ -77,7 +78,7 @@ static const char *lacking_role(const struct order *o, size_t *ret_n)
     return lacking;
 }
 
-static int revoke_roles(struct order *o)
+static int revoke_roles(struct access_cmd *o)
 {
     struct roles roles;
     const char *lacking;
@@ -85,27 +86,28 @@ static int revoke_roles(struct order *o)
     int code = read_roles(o, o->more, o->n_more, &roles);
 
     if (code == CLI_OK)
-        code = order_list(o);
+        code = access_cmd_list(o);
     if (code != CLI_OK)
         return code;
     lacking = lacking_role(o, &n_held);
-    code = order_take(o, QUOIT_ACCESS_USER_REVOKE, n_held ? NULL : "the user has no such role");
+    code =
+        access_cmd_take(o, QUOIT_ACCESS_USER_REVOKE, n_held ? NULL : "the user has no such role");
     if (code != CLI_OK)
         return code;
     if (lacking && n_held > 0) {
         report("%s: the user had no role %s; those that it had of these are revoked.", o->what,
                lacking);
-        order_end(o, NULL);
+        access_cmd_end(o, NULL);
         return CLI_PARTIAL;
     }
-    order_say(o, "User %s no longer has the role%s %s.", o->change.name,
-              text_plural(o->change.n_roles), roles.text.s);
-    return order_end(o, NULL);
+    access_cmd_report(o, "User %s no longer has the role%s %s.", o->change.name,
+                      text_plural(o->change.n_roles), roles.text.s);
+    return access_cmd_end(o, NULL);
 }
 
 /* ---- passwords ----------------------------------------------------------------------------- */
 
-static int check_new(const struct order *o, const struct password *p)
+static int check_new(const struct access_cmd *o, const struct password *p)
 {
     const char *why = password_check_new(p);
 
@@ -114,7 +116,7 @@ static int check_new(const struct order *o, const struct password *p)
                : CLI_OK;
 }
 
-static int ask_twice(const struct order *o, struct password *ret)
+static int ask_twice(const struct access_cmd *o, struct password *ret)
 {
     CLEANUP(password_wipe) struct password again = {0};
     int code;
@@ -133,7 +135,7 @@ static int ask_twice(const struct order *o, struct password *ret)
 }
 
 /* Logs in first, so that nobody types a password twice for a node that cannot be reached. */
-static int read_new_password(struct order *o, struct password *ret)
+static int read_new_password(struct access_cmd *o, struct password *ret)
 {
     const char *file = o->cli->opt.of[OPT_NEW_PASSWORD_FILE];
     struct quoit_result r;
@@ -152,31 +154,32 @@ static int read_new_password(struct order *o, struct password *ret)
     return code == CLI_OK ? ask_twice(o, ret) : code;
 }
 
-static int give_with_password(struct order *o, enum quoit_access_order order, bool has_password)
+static int give_with_password(struct access_cmd *o, enum quoit_access_order order,
+                              bool has_password)
 {
     CLEANUP(password_wipe) struct password password = {0};
     int code = has_password ? read_new_password(o, &password) : CLI_OK;
 
     if (code == CLI_OK)
-        code = order_give(o, order);
+        code = access_cmd_send(o, order);
     o->change.password = NULL;
     return code;
 }
 
-static bool names_password(const struct order *o)
+static bool names_password(const struct access_cmd *o)
 {
     return o->cli->opt.of[OPT_ASK_PASSWORD] || o->cli->opt.of[OPT_NEW_PASSWORD_FILE];
 }
 
 /* Root is built in, and the nodes would refuse only after the questions. */
-static int refuse_root(const struct order *o, const char *why)
+static int refuse_root(const struct access_cmd *o, const char *why)
 {
     if (strcmp(o->change.name, ACCESS_ROOT) != 0)
         return CLI_OK;
     return report_exit(CLI_SAFETY, "%s: refused, nothing was changed: %s.", o->what, why);
 }
 
-static int set_password(struct order *o)
+static int set_password(struct access_cmd *o)
 {
     const char *self = o->cli->opt.of[OPT_USER];
     bool is_none = o->cli->opt.of[OPT_NONE] != NULL;
@@ -192,18 +195,19 @@ static int set_password(struct order *o)
         code = give_with_password(o, QUOIT_ACCESS_USER_PASSWORD, !is_none);
     if (code != CLI_OK)
         return code;
-    order_say(o, "User %s has %s.", o->change.name,
-              is_none ? "no password now, and logs in by certificate only" : "a new password");
+    access_cmd_report(o, "User %s has %s.", o->change.name,
+                      is_none ? "no password now, and logs in by certificate only"
+                              : "a new password");
     if (o->cli->in_shell && self && !strcmp(self, o->change.name))
         report("if this shell has logged in with the old password, start it again.");
-    return order_end(o, NULL);
+    return access_cmd_end(o, NULL);
 }
 
 /* ---- users --------------------------------------------------------------------------------- */
 
-static int list(struct order *o)
+static int list(struct access_cmd *o)
 {
-    int code = order_list(o);
+    int code = access_cmd_list(o);
     struct quoit_limits limits;
 
     if (code != CLI_OK)
@@ -216,7 +220,7 @@ static int list(struct order *o)
     return CLI_OK;
 }
 
-static int add(struct order *o)
+static int add(struct access_cmd *o)
 {
     const char *const *role = &o->cli->opt.of[OPT_ROLE], *name = o->change.name;
     struct roles roles;
@@ -230,28 +234,29 @@ static int add(struct order *o)
     if (code != CLI_OK)
         return code;
     if (*role)
-        order_say(o, "User %s is ready, with the role%s %s.", name, text_plural(o->change.n_roles),
-                  roles.text.s);
+        access_cmd_report(o, "User %s is ready, with the role%s %s.", name,
+                          text_plural(o->change.n_roles), roles.text.s);
     else
-        order_say(o,
-                  "User %s is ready. It may do nothing until it has a role: `quoit admin user "
-                  "grant %s ROLE`.",
-                  name, name);
+        access_cmd_report(
+            o,
+            "User %s is ready. It may do nothing until it has a role: `quoit admin user "
+            "grant %s ROLE`.",
+            name, name);
     if (names_password(o))
-        order_say(o, "It logs in with --user %s and its password.", name);
+        access_cmd_report(o, "It logs in with --user %s and its password.", name);
     else
-        order_say(o, "It logs in by certificate; `quoit cert user %s` makes one.", name);
-    return order_end(o, NULL);
+        access_cmd_report(o, "It logs in by certificate; `quoit cert user %s` makes one.", name);
+    return access_cmd_end(o, NULL);
 }
 
-static int drop(struct order *o)
+static int drop(struct access_cmd *o)
 {
     const char *name = o->change.name;
     char loss[512];
     int code = refuse_root(o, "root is built in; `quoit cert revoke` ends a certificate of it");
 
     if (code == CLI_OK)
-        code = order_list(o);
+        code = access_cmd_list(o);
     if (code != CLI_OK)
         return code;
     snprintf(loss, sizeof(loss),
@@ -259,10 +264,10 @@ static int drop(struct order *o)
              "would work again for a new user of that name, unless they are revoked: `quoit cert "
              "revoke user %s`.",
              name, name);
-    return order_drop(o, QUOIT_ACCESS_USER_DROP, order_find_user(o) ? loss : NULL);
+    return access_cmd_drop(o, QUOIT_ACCESS_USER_DROP, access_cmd_find_user(o) ? loss : NULL);
 }
 
-static int limit(struct order *o)
+static int limit(struct access_cmd *o)
 {
     uint64_t n = 0;
     int code;
@@ -273,20 +278,21 @@ static int limit(struct order *o)
         return report_usage(o->cli, "%s: the limit is a number of connections from 1, or `default`",
                             o->what);
     o->change.connections = (uint32_t)n;
-    code = order_give(o, QUOIT_ACCESS_USER_LIMIT);
+    code = access_cmd_send(o, QUOIT_ACCESS_USER_LIMIT);
     if (code != CLI_OK)
         return code;
     if (n > 0)
-        order_say(o, "User %s may have %u connection%s to each node.", o->change.name,
-                  o->change.connections, text_plural(n));
+        access_cmd_report(o, "User %s may have %u connection%s to each node.", o->change.name,
+                          o->change.connections, text_plural(n));
     else
-        order_say(o, "User %s has the nodes' default limit of connections.", o->change.name);
-    return order_end(o, NULL);
+        access_cmd_report(o, "User %s has the nodes' default limit of connections.",
+                          o->change.name);
+    return access_cmd_end(o, NULL);
 }
 
 static int cmd_admin_user(struct cli *cli)
 {
-    static const struct order_action actions[] = {
+    static const struct access_cmd_action actions[] = {
         {"list", "no argument", 0, 0, list, {OPT_END}},
         {"add", "NAME", 1, 1, add, {OPT_ROLE, OPT_ASK_PASSWORD, OPT_NEW_PASSWORD_FILE}},
         {"drop", "one NAME", 1, 1, drop, {OPT_YES, OPT_DRY_RUN}},
@@ -301,7 +307,7 @@ static int cmd_admin_user(struct cli *cli)
         {"limit", "NAME and a number of connections, or `default`", 2, 2, limit, {OPT_END}},
     };
 
-    return order_run(cli, "user", actions, sizeof(actions) / sizeof(actions[0]));
+    return access_cmd_run(cli, "user", actions, sizeof(actions) / sizeof(actions[0]));
 }
 
 const struct verb verb_admin_user = {
@@ -329,8 +335,8 @@ const struct verb verb_admin_user = {
     .options =
         OPTIONS(OPT_ROLE, OPT_ASK_PASSWORD, OPT_NEW_PASSWORD_FILE, OPT_NONE, OPT_YES, OPT_DRY_RUN),
     .outputs = "table|json|jsonl",
-    .common = ORDER_OPTIONS,
-    .exits = ORDER_EXITS,
+    .common = ACCESS_CMD_OPTIONS,
+    .exits = ACCESS_CMD_EXITS,
     .max_args = INT_MAX,
     .see_also = "quoit admin role, quoit admin limit, quoit whoami, quoit cert user",
     .run = cmd_admin_user,

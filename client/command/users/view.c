@@ -2,7 +2,7 @@
 #include "client/command/users/view.h"
 
 #include "client/command/text/text.h"
-#include "client/command/users/rights.h"
+#include "client/command/users/permissions.h"
 #include "proto/wire.h"
 
 #define KEY_BYTES_SHOWN 8u /* of a fingerprint in a table; JSON has all */
@@ -143,7 +143,7 @@ static struct text bucket_of(const struct quoit_grant *g, const struct quoit_buc
 static void add_grant(struct table *t, const char *role, const struct quoit_grant *g,
                       const struct quoit_buckets *buckets)
 {
-    struct text cells = text_format("%s\t%s\t%s", role, rights_show(g->rights).s,
+    struct text cells = text_format("%s\t%s\t%s", role, permissions_show(g->rights).s,
                                     g->bucket ? bucket_of(g, buckets).s : ALL);
     char prefix[VIEW_PREFIX_BYTES];
 
@@ -173,7 +173,7 @@ void view_roles(const struct quoit_role *roles, size_t n, const struct quoit_buc
 
 json_t *view_grant_json(const struct quoit_grant *grant, const char *bucket)
 {
-    struct text rights = rights_show(grant->rights);
+    struct text rights = permissions_show(grant->rights);
     json_t *list = json_array();
 
     for (char *rest = rights.s; rest;)
@@ -208,7 +208,7 @@ json_t *view_roles_json(const struct quoit_role *roles, size_t n,
 
 void view_grant(const struct quoit_grant *grant, const char *bucket, char ret[VIEW_GRANT_BYTES])
 {
-    struct text rights = rights_show(grant->rights);
+    struct text rights = permissions_show(grant->rights);
     struct text where = bucket ? text_format("bucket %s", bucket) : text_format("ALL buckets");
     char prefix[VIEW_PREFIX_BYTES];
     bool has_keys = grant->rights & (QUOIT_RIGHT_READ | QUOIT_RIGHT_WRITE);

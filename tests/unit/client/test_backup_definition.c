@@ -1,7 +1,7 @@
 /* Definitions of buckets: what another cluster is to make of them, and how two differ. */
 #include "tests/unit/test.h"
 
-#include "client/command/backup/difference.h"
+#include "client/command/backup/definition_diff.h"
 #include "proto/level.h"
 
 static char text[1024];
@@ -96,7 +96,7 @@ static const char *differences(const char *intervals, const char *more, const ch
     assert_true(read_as("range", other_intervals, other_more, &to));
     text[0] = '\0';
     for (enum property p = 0; p < N_PROPERTIES; p++)
-        if (difference_find(p, &from, &to, &d))
+        if (definition_diff_find(p, &from, &to, &d))
             test_note(text, sizeof(text), "[%s: %s -> %s]", d.property, d.from.s, d.to.s);
     return text;
 }

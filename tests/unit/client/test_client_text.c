@@ -6,12 +6,12 @@
 
 #include "client/command/import/json_record.h"
 #include "client/command/opt.h"
-#include "client/command/text/life.h"
 #include "client/command/text/lines.h"
-#include "client/command/text/quoted.h"
+#include "client/command/text/shell_quote.h"
+#include "client/command/text/smart_quotes.h"
 #include "client/command/text/text.h"
-#include "client/command/text/typed.h"
-#include "client/command/text/typography.h"
+#include "client/command/text/ttl.h"
+#include "client/command/text/type_inference.h"
 #include "proto/err.h"
 
 /* ---- options ----------------------------------------------------------------------------- */
@@ -110,7 +110,7 @@ static void test_a_suggested_command_names_exactly_its_key(void **state)
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(cases); i++)
         assert_string_equal(
-            quoted_command("get", "b", slice_str(cases[i][0]), slice_str(cases[i][1])).s,
+            shell_quote_command("get", "b", slice_str(cases[i][0]), slice_str(cases[i][1])).s,
             cases[i][2]);
 }
 
@@ -501,7 +501,7 @@ static int read_json(struct slice line, struct buf *scratch, struct line_record 
 {
     static const struct json_names as_exported;
 
-    return json_record(line, &as_exported, scratch, &(struct remarks){0}, ret, ret_why);
+    return json_record(line, &as_exported, scratch, &(struct warnings){0}, ret, ret_why);
 }
 
 static void round_trip(line_writer write, line_reader read, bool sort_keys)
@@ -653,13 +653,13 @@ static void test_a_time_to_live_has_a_unit_or_is_never(void **state)
 
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(good); i++) {
-        assert_null(life_parse(good[i].text, &life));
+        assert_null(ttl_parse(good[i].text, &life));
         assert_int_equal(life.ttl_ms, good[i].ms);
         assert_int_equal(life.forever, good[i].ms == 0);
-        assert_string_equal(life_show(life.ttl_ms).s, good[i].shown);
+        assert_string_equal(ttl_show(life.ttl_ms).s, good[i].shown);
     }
     for (size_t i = 0; i < ARRAY_LEN(bad); i++) {
-        const char *why = life_parse(bad[i][0], &life);
+        const char *why = ttl_parse(bad[i][0], &life);
 
         assert_true(why && strstr(why, bad[i][1]));
     }
@@ -690,19 +690,19 @@ static void test_a_text_is_a_number_only_if_nothing_is_lost(void **state)
         double number;
     } doubles[] = {{"-1.5", -1.5},   {"19.90", 19.9}, {"0.0", 0},
                    {"2.5e9", 2.5e9}, {"1E-7", 1e-7},  {"0.30000000000000004", 0.30000000000000004}};
-    struct quoit_value v = typed_read(slice_str("-9223372036854775808"));
+    struct quoit_value v = type_inference_parse(slice_str("-9223372036854775808"));
 
     assert_true(v.kind == QUOIT_VALUE_INTEGER && v.integer == INT64_MIN);
-    v = typed_read(slice_str("TRUE"));
+    v = type_inference_parse(slice_str("TRUE"));
     assert_true(v.kind == QUOIT_VALUE_BOOL && v.integer == 1);
-    v = typed_read(slice_str("false"));
+    v = type_inference_parse(slice_str("false"));
     assert_true(v.kind == QUOIT_VALUE_BOOL && v.integer == 0);
     for (size_t i = 0; i < ARRAY_LEN(strings); i++) {
-        if (typed_read(slice_str(strings[i])).kind != QUOIT_VALUE_STRING)
+        if (type_inference_parse(slice_str(strings[i])).kind != QUOIT_VALUE_STRING)
             fail_msg("no string: %s", strings[i]);
     }
     for (size_t i = 0; i < ARRAY_LEN(doubles); i++) {
-        v = typed_read(slice_str(doubles[i].text));
+        v = type_inference_parse(slice_str(doubles[i].text));
         if (v.kind != QUOIT_VALUE_DOUBLE || v.number != doubles[i].number)
             fail_msg("not that double: %s", doubles[i].text);
     }

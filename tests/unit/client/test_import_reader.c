@@ -2,13 +2,13 @@
  * and what is told. Each text is read whole and in pieces, which must make no difference. */
 #include "tests/unit/test.h"
 
-#include "client/command/import/look.h"
+#include "client/command/import/precheck.h"
 #include "client/command/import/reader.h"
 
 static char
     said[4096]; /* "key=value " or "key/sort=value " for records, "LINE: why " for mistakes */
-static struct remarks remarks; /* of the last reading */
-static struct types types;     /* with which a table is read, if it has an option */
+static struct warnings warnings; /* of the last reading */
+static struct types types;       /* with which a table is read, if it has an option */
 
 static bool on_record(void *ctx, uint64_t line, const struct line_record *r, struct slice source)
 {
@@ -44,29 +44,29 @@ static void read_in_pieces(const struct format *format, struct slice text, size_
         end = end + piece < text.len ? end + piece : text.len;
         at += reader_take(&reader, slice_of(text.data + at, end - at), end == text.len);
     } while (end < text.len);
-    remarks = reader.remarks;
+    warnings = reader.warnings;
     reader_deinit(&reader);
 }
 
-static void look(struct look *l, const struct format_wish *wish, const char *text)
+static void precheck(struct precheck *l, const struct format_wish *wish, const char *text)
 {
     const char *why;
 
     said[0] = '\0';
     types_deinit(&types);
-    if (look_at(l, wish, slice_str(text), true, false) < 0)
+    if (precheck_run(l, wish, slice_str(text), true, false) < 0)
         why = l->why;
     else
-        why = look_at_types(l, wish, &types, slice_str(text), true);
+        why = check_types(l, wish, &types, slice_str(text), true);
     if (why)
         test_note(said, sizeof(said), "refused: %s", why);
 }
 
 static void check(const struct format_wish *wish, const char *text, const char *expected)
 {
-    struct look l;
+    struct precheck l;
 
-    look(&l, wish, text);
+    precheck(&l, wish, text);
     if (said[0]) {
         if (strncmp(said, expected, strlen(expected)) != 0 || !*expected)
             fail_msg("%s\nsays      %s\nexpected  %s", text, said, expected);
@@ -78,16 +78,16 @@ static void check(const struct format_wish *wish, const char *text, const char *
                          said, expected);
         }
     }
-    look_deinit(&l);
+    precheck_deinit(&l);
 }
 
 /* The last check has made this remark, and no other. */
-static void check_remark(enum remark_kind kind, uint64_t n, uint64_t line, const char *names)
+static void check_remark(enum warning_kind kind, uint64_t n, uint64_t line, const char *names)
 {
-    for (size_t i = 0; i < REMARK_KINDS; i++)
-        assert_int_equal(remarks.of[i].n, i == kind ? n : 0);
-    assert_int_equal(remarks.of[kind].first_line, line);
-    assert_string_equal(remarks.of[kind].names, names);
+    for (size_t i = 0; i < WARNING_KINDS; i++)
+        assert_int_equal(warnings.of[i].n, i == kind ? n : 0);
+    assert_int_equal(warnings.of[kind].first_line, line);
+    assert_string_equal(warnings.of[kind].names, names);
 }
 
 /* ---- exports -------------------------------------------------------------------------------- */
@@ -141,17 +141,17 @@ static void test_a_file_with_an_at_is_an_export(void **state)
 static void check_stream(const struct format_wish *wish, const char *text, const char *expected)
 {
     size_t len = strlen(text), known;
-    struct look l;
+    struct precheck l;
 
     for (size_t cut = 1; cut <= len; cut++) {
-        known = look_is_enough(wish, slice_of(text, cut)) ? cut : len;
-        if (look_at(&l, wish, slice_of(text, known), known == len, false) < 0)
+        known = precheck_is_enough(wish, slice_of(text, cut)) ? cut : len;
+        if (precheck_run(&l, wish, slice_of(text, known), known == len, false) < 0)
             fail_msg("%s\nis refused: %s", text, l.why);
         read_in_pieces(&l.format, slice_str(text), len);
         if (strcmp(said, expected) != 0)
             fail_msg("%s\nwith a pause after %zu bytes\ngives     %s\nexpected  %s", text, cut,
                      said, expected);
-        look_deinit(&l);
+        precheck_deinit(&l);
     }
 }
 
@@ -192,9 +192,9 @@ static void test_ten_lines_with_cr_are_enough_of_a_stream(void **state)
                        "a\t1\r\na\t1\r\na\t1\r\na\t1\r\na\t1\r\n";
 
     (void)state;
-    assert_true(look_is_enough(&pipe, slice_str(text)));
-    assert_false(look_is_enough(&pipe, slice_of(text, strlen(text) - 1)));
-    assert_true(look_is_enough(&pipe, slice_str("a\t1\n")));
+    assert_true(precheck_is_enough(&pipe, slice_str(text)));
+    assert_false(precheck_is_enough(&pipe, slice_of(text, strlen(text) - 1)));
+    assert_true(precheck_is_enough(&pipe, slice_str("a\t1\n")));
 }
 
 /* ---- tables --------------------------------------------------------------------------------- */
@@ -273,17 +273,17 @@ static void test_the_last_line_before_an_open_quote_is_known(void **state)
     const char *text = "key,value\na,1\nb,2\nc,\"3\nd,4\n";
     struct reader_to to = {.record = on_record, .mistake = on_mistake};
     struct reader reader;
-    struct look l;
+    struct precheck l;
 
     (void)state;
-    look(&l, &file, text);
+    precheck(&l, &file, text);
     reader_init(&reader, &l.format, &to);
     reader_take(&reader, slice_str(text), true);
     assert_string_equal(said, "a=1 b=2 4: a quote that is never closed ");
     assert_true(reader.lost);
     assert_int_equal(reader.line, 3);
     reader_deinit(&reader);
-    look_deinit(&l);
+    precheck_deinit(&l);
 }
 
 static void test_a_separator_that_separates_nothing_is_refused(void **state)
@@ -382,7 +382,7 @@ static void test_a_row_of_totals_is_named(void **state)
 
     (void)state;
     check(&file, "k,n\nTOTAL,1\n", "TOTAL={\"k\":\"TOTAL\",\"n\":\"1\"} ");
-    check_remark(REMARK_TOTAL, 1, 2, "TOTAL");
+    check_remark(WARNING_TOTAL, 1, 2, "TOTAL");
 }
 
 static void test_a_sort_key_comes_from_a_column(void **state)
@@ -417,16 +417,16 @@ static void test_a_stray_quote_swallows_no_row_silently(void **state)
           "2: text behind a closing quote: put the cell in quotes, and double those in it b=2 ");
     check(&file, "key,value,unused\na,1,\"x\" y\n", "a=1 ");
     check(&file, "key,value\na,\"1\nb,2\nc,3\"\n", "a=1\nb,2\nc,3 "); /* valid, and suspect */
-    check_remark(REMARK_SWALLOWED, 1, 2, "");
+    check_remark(WARNING_SWALLOWED, 1, 2, "");
     check(&file, "key,value\na,\"two\nlines\"\n", "a=two\nlines ");
-    check_remark(REMARK_SWALLOWED, 0, 0, "");
+    check_remark(WARNING_SWALLOWED, 0, 0, "");
     check(&file, "key,value\n1,\"x\n\n2,C\n4,27\"\n5,D\n", "1=x\n\n2,C\n4,27 5=D ");
-    check_remark(REMARK_SWALLOWED, 1, 2, "");
+    check_remark(WARNING_SWALLOWED, 1, 2, "");
     check(&file, "key,value,n\n1,\"x,1\n2,C\n3,M,1\n4,27\",2\n", "1=x,1\n2,C\n3,M,1\n4,27 ");
-    check_remark(REMARK_SWALLOWED, 1, 2, "");
+    check_remark(WARNING_SWALLOWED, 1, 2, "");
     check(&file, "value,key\n\"two\nlines\",a\n\"Ada,\nso, long\nand\nthanks\",b\n",
           "a=two\nlines b=Ada,\nso, long\nand\nthanks ");
-    check_remark(REMARK_SWALLOWED, 0, 0, "");
+    check_remark(WARNING_SWALLOWED, 0, 0, "");
 }
 
 static void test_a_short_row_over_several_lines_is_refused(void **state)
@@ -449,7 +449,7 @@ static void test_blanks_behind_separators_are_dropped_if_the_header_has_them(voi
     check(&file, "value, key\n1, a\n2,  \" b, c\"\n", "a=1  b, c=2 ");
     check(&file, "\"value\", \"key\"\n\"1\", \"a\"\n", "a=1 ");
     check(&file, "value,key\n 1, a\n2,b \n", " a= 1 b =2 ");
-    check_remark(REMARK_BLANK, 2, 2, "");
+    check_remark(WARNING_BLANK, 2, 2, "");
     check(&file, "id,value, key\n0, 1,a\n", "a= 1 ");
     file.columns.separator = ',';
     check(&file, "value, key\n1, a\n", " a=1 ");
@@ -463,7 +463,7 @@ static void test_a_row_may_leave_out_its_last_cells(void **state)
     check(&file, "a,b,c\n1,2\n(1 row)\n3,4",
           "1={\"a\":\"1\",\"b\":\"2\",\"c\":\"\"} 3: too few cells "
           "4: too few cells, and no newline at its end: cut off? ");
-    check_remark(REMARK_SHORT, 1, 2, "");
+    check_remark(WARNING_SHORT, 1, 2, "");
     file.columns.value = "c";
     check(&file, "a,b,c\n1,2\n", "1= ");
     file.columns.key = "c";
@@ -476,11 +476,11 @@ static void test_rows_and_cells_that_are_not_stored_are_named(void **state)
 
     (void)state;
     check(&file, "sep=,\nReport\n\nof May,\nkey,value\na,1\n", "a=1 ");
-    check_remark(REMARK_TITLE, 2, 2, "Report, of May");
+    check_remark(WARNING_TITLE, 2, 2, "Report, of May");
     check(&file, "a,1\nb,2,5\nc,3,5\n", "a=1 b=2 c=3 ");
-    check_remark(REMARK_LEFT_OUT, 2, 2, "column 3");
+    check_remark(WARNING_LEFT_OUT, 2, 2, "column 3");
     check(&file, "key,value,\na,1,\nb,2,5\n", "a=1 b=2 ");
-    check_remark(REMARK_LEFT_OUT, 1, 3, "column 3");
+    check_remark(WARNING_LEFT_OUT, 1, 3, "column 3");
     check(&file, "key,value\na,1\nkey,value\nb,2\n", "a=1 3: the header again b=2 ");
 }
 
@@ -559,29 +559,29 @@ static void test_members_that_are_not_stored_are_named(void **state)
           "{\"key\":\"b\",\"value\":2,\"values\":3}\n{\"key\":\"c\",\"value\":3,\"ttl\":1,"
           "\"values\":3}",
           "a/s=1 b=2 c=3 ");
-    check_remark(REMARK_LEFT_OUT, 2, 2, "values, ttl");
+    check_remark(WARNING_LEFT_OUT, 2, 2, "values, ttl");
     file.columns =
         (struct columns_wish){.key = "Item.id.S", .sort = "Item.at.N", .value = "Item.v"};
     check(&file, items, "a/1=2 ");
-    check_remark(REMARK_LEFT_OUT, 1, 1, "Item.w");
+    check_remark(WARNING_LEFT_OUT, 1, 1, "Item.w");
     file.columns.value = "Item";
     check(&file, items, "a/1={\"id\":{\"S\":\"a\"},\"at\":{\"N\":1},\"v\":2,\"w\":3} ");
-    check_remark(REMARK_LEFT_OUT, 0, 0, "");
+    check_remark(WARNING_LEFT_OUT, 0, 0, "");
     file.columns.sort = "at";
     check(&file, items, "refused: none of its records can be read (line 1: it lacks the member of");
 }
 
 static void test_a_long_list_of_names_says_that_it_is_cut(void **state)
 {
-    struct remarks many = {0};
+    struct warnings many = {0};
     char name[8];
 
     (void)state;
     for (int i = 100; i < 200; i++) {
         snprintf(name, sizeof(name), "m%d", i);
-        remarks_name(&many, REMARK_LEFT_OUT, slice_str(name));
+        warnings_name(&many, WARNING_LEFT_OUT, slice_str(name));
     }
-    assert_string_equal(strrchr(many.of[REMARK_LEFT_OUT].names, 'm'), "m131, ...");
+    assert_string_equal(strrchr(many.of[WARNING_LEFT_OUT].names, 'm'), "m131, ...");
 }
 
 static void test_records_are_found_in_an_array_inside_an_object(void **state)
@@ -592,7 +592,7 @@ static void test_records_are_found_in_an_array_inside_an_object(void **state)
 
     (void)state;
     check(&file, page, "1=2 3: no such key ");
-    check_remark(REMARK_OUTER, 2, 1, "\"links\", \"n\"");
+    check_remark(WARNING_OUTER, 2, 1, "\"links\", \"n\"");
     check(&file, "{\"r\":[{\"id\":1,\"v\":2}]}\n{\"r\":[], }\n{\"r\":[{\"id\":3,\"v\":4}]}\n",
           "1=2 3=4 ");
     check(&file, "{\"r\":[{\"id\":1,\"v\":2}]", "1=2 1: the file ends within it: cut off? ");
@@ -615,9 +615,9 @@ static void test_the_first_object_is_read_to_its_end_before_it_is_judged(void **
     struct json_end end = {0};
 
     (void)state;
-    assert_false(look_is_within_first(&lines, slice_of(text, 16), &end));
-    assert_true(look_is_within_first(&file, slice_of(text, 16), &end));
-    assert_false(look_is_within_first(&file, slice_str(text), &end));
+    assert_false(precheck_is_within_first(&lines, slice_of(text, 16), &end));
+    assert_true(precheck_is_within_first(&file, slice_of(text, 16), &end));
+    assert_false(precheck_is_within_first(&file, slice_str(text), &end));
 }
 
 static void test_exports_of_consul_and_etcd_are_decoded(void **state)
@@ -629,7 +629,7 @@ static void test_exports_of_consul_and_etcd_are_decoded(void **state)
 
     (void)state;
     check(&file, consul, "a=on b/= ");
-    check_remark(REMARK_LEFT_OUT, 2, 1, "flags");
+    check_remark(WARNING_LEFT_OUT, 2, 1, "flags");
     check(&file, "[{\"key\":\"a\",\"flags\":0,\"value\":\"no base64!\"}]", "a=no base64! ");
     check(&pipe,
           "{\"header\":{},\"kvs\":[{\"key\":\"YQ==\",\"create_revision\":2,\"mod_revision\":2},"
@@ -637,7 +637,7 @@ static void test_exports_of_consul_and_etcd_are_decoded(void **state)
           "a= b=on ");
     check(&pipe, "{\"key_b64\":\"YQ==\",\"value_b64\":null}\n{\"key_b64\":null,\"value\":1}\n",
           "a= 2: no key ");
-    check_remark(REMARK_NO_VALUE, 1, 1, "");
+    check_remark(WARNING_NO_VALUE, 1, 1, "");
     file.columns.value = "value";
     check(&file, consul, "a=b24= b/= ");
 }
@@ -647,15 +647,15 @@ static void test_exports_of_consul_and_etcd_are_decoded(void **state)
 /* A warning begins with "!". */
 static void check_notes(const struct format_wish *wish, const char *text, const char *expected)
 {
-    struct look l;
+    struct precheck l;
 
-    look(&l, wish, text);
+    precheck(&l, wish, text);
     assert_string_equal(said, "");
     for (uint64_t i = 0; i < l.n_notes; i++)
         test_note(said, sizeof(said), "%s%s|", l.is_warning[i] ? "!" : "", l.notes[i]);
     if (*expected ? !strstr(said, expected) : *said)
         fail_msg("%s\nnotes     %s\nexpected  %s", text, said, expected);
-    look_deinit(&l);
+    precheck_deinit(&l);
 }
 
 static void test_what_could_mean_something_else_is_told(void **state)
@@ -720,22 +720,23 @@ static void test_base64_is_decoded_only_if_it_gives_text(void **state)
 static void test_binary_files_are_refused(void **state)
 {
     const struct format_wish file = {.file = "x.tsv"}, pipe = {0};
-    struct look l;
+    struct precheck l;
 
     (void)state;
     check(&file, "PK\3\4 and so on\nand on\n", "refused: it is a ZIP archive or a workbook");
     check(&pipe, "%PDF-1.4\n", "refused: it is a PDF");
     check(&pipe, "%PDF\t1\n", "%PDF=1 ");
-    assert_int_equal(look_at(&l, &pipe, slice_of("\0\n\1\n", 4), true, false), -1);
+    assert_int_equal(precheck_run(&l, &pipe, slice_of("\0\n\1\n", 4), true, false), -1);
     assert_string_equal(l.why, "it is no text: it has NUL bytes");
-    look_deinit(&l);
+    precheck_deinit(&l);
     assert_int_equal(
-        look_at(&l, &pipe, slice_of("\0\t\na\nb\nc\nd\ne\nf\ng\nh\ni\nj\n", 23), false, false), -1);
-    look_deinit(&l);
-    assert_int_equal(look_at(&l, &pipe, slice_of("\0\t\1\n", 4), true, false), 0);
-    look_deinit(&l);
-    assert_int_equal(look_at(&l, &pipe, slice_of("{\"a\":1}\nk\t\0\n", 12), true, false), 0);
-    look_deinit(&l);
+        precheck_run(&l, &pipe, slice_of("\0\t\na\nb\nc\nd\ne\nf\ng\nh\ni\nj\n", 23), false, false),
+        -1);
+    precheck_deinit(&l);
+    assert_int_equal(precheck_run(&l, &pipe, slice_of("\0\t\1\n", 4), true, false), 0);
+    precheck_deinit(&l);
+    assert_int_equal(precheck_run(&l, &pipe, slice_of("{\"a\":1}\nk\t\0\n", 12), true, false), 0);
+    precheck_deinit(&l);
 }
 
 int main(void)

@@ -91,7 +91,7 @@ const char *quoit_error_text(int code)
 
 /* ---- a sender -------------------------------------------------------------------------------- */
 
-static struct mistakes mistakes;
+static struct rejects rejects;
 static struct sender sender;
 
 static void begin(uint64_t in_flight, uint32_t timeout_ms)
@@ -100,14 +100,14 @@ static void begin(uint64_t in_flight, uint32_t timeout_ms)
     said[0] = '\0';
     next_code = 0;
     next_expires_ms = 0;
-    assert_int_equal(mistakes_init(&mistakes, 10), 0);
-    assert_int_equal(sender_init(&sender, in_flight, timeout_ms, &mistakes), 0);
+    assert_int_equal(rejects_init(&rejects, 10), 0);
+    assert_int_equal(sender_init(&sender, in_flight, timeout_ms, &rejects), 0);
 }
 
 static void end(void)
 {
     sender_deinit(&sender);
-    mistakes_deinit(&mistakes);
+    rejects_deinit(&rejects);
 }
 
 static void add(uint64_t line, const char *key, const char *value)
@@ -178,9 +178,9 @@ static void test_what_may_be_stored_is_never_called_refused(void **state)
     answer(1, -QUOIT_ERR_NO_SPACE);
     add(2, "b", "1");
     answer(2, -QUOIT_ERR_NO_SPACE);
-    assert_int_equal(mistakes.n_unknown, 1);
-    assert_int_equal(mistakes.n_refused, 1);
-    assert_string_equal(mistakes.named[0].text,
+    assert_int_equal(rejects.n_unknown, 1);
+    assert_int_equal(rejects.n_refused, 1);
+    assert_string_equal(rejects.named[0].text,
                         "OUTCOME UNKNOWN, it may be stored: as the test wants");
     end();
 }

@@ -3,30 +3,30 @@
 
 #include <signal.h>
 
-#include "client/command/import/look.h"
+#include "client/command/import/precheck.h"
 #include "client/command/import/reader.h"
 #include "client/command/import/summary.h"
 #include "client/command/progress.h"
 
 static struct cli cli = {.quiet = true};
-static struct mistakes mistakes;
-static struct repeats repeats;
-static struct remarks remarks;
+static struct rejects rejects;
+static struct duplicates duplicates;
+static struct warnings warnings;
 static struct histogram latency;
 static struct sender sender = {.latency = &latency, .stored = 1};
 static char said[4000]; /* words, with one space between them */
 
 static void begin(void)
 {
-    assert_int_equal(mistakes_init(&mistakes, 10), 0);
-    mistakes.rejects = fopen("/dev/null", "we");
-    assert_non_null(mistakes.rejects);
+    assert_int_equal(rejects_init(&rejects, 10), 0);
+    rejects.file = fopen("/dev/null", "we");
+    assert_non_null(rejects.file);
 }
 
 static void end(void)
 {
-    fclose(mistakes.rejects);
-    mistakes_deinit(&mistakes);
+    fclose(rejects.file);
+    rejects_deinit(&rejects);
 }
 
 /* Its exit code. */
@@ -39,9 +39,9 @@ static int print(struct summary s, bool is_trial)
 
     s.cli = &cli;
     s.sender = &sender;
-    s.mistakes = &mistakes;
-    s.repeats = &repeats;
-    s.remarks = &remarks;
+    s.rejects = &rejects;
+    s.duplicates = &duplicates;
+    s.warnings = &warnings;
     s.seconds = 1;
     memset(raw, 0, sizeof(raw));
     stderr = fmemopen(raw, sizeof(raw) - 1, "w");
@@ -72,7 +72,7 @@ static void test_rejects_are_imported_if_they_are_all_that_is_missing(void **sta
 
     (void)state;
     begin();
-    mistakes_refused(&mistakes, 2, "too few cells", slice_str("a\n"));
+    rejects_refused(&rejects, 2, "too few cells", slice_str("a\n"));
     assert_int_equal(print(s, false), CLI_PARTIAL);
     check_said(advice, true);
     check_said("--encoding", false);
@@ -89,7 +89,7 @@ static void test_rejects_are_imported_if_they_are_all_that_is_missing(void **sta
     check_said(advice, false);
     check_said("From line 4 on nothing was read.", true);
     s.is_lost = false;
-    mistakes_refused(&mistakes, 3, "no newline at its end: cut off?", slice_of(NULL, 0));
+    rejects_refused(&rejects, 3, "no newline at its end: cut off?", slice_of(NULL, 0));
     print(s, false);
     check_said(advice, false);
     end();
@@ -97,8 +97,8 @@ static void test_rejects_are_imported_if_they_are_all_that_is_missing(void **sta
 
 static void add_key(uint64_t line, const char *key, const char *sort_key)
 {
-    repeats_add(&repeats, line,
-                &(struct line_record){.key = slice_str(key), .sort_key = slice_str(sort_key)});
+    duplicates_add(&duplicates, line,
+                   &(struct line_record){.key = slice_str(key), .sort_key = slice_str(sort_key)});
 }
 
 static void test_rows_that_replace_others_are_counted_with_the_cure(void **state)
@@ -107,7 +107,7 @@ static void test_rows_that_replace_others_are_counted_with_the_cure(void **state
 
     (void)state;
     begin();
-    assert_int_equal(repeats_init(&repeats), 0);
+    assert_int_equal(duplicates_init(&duplicates), 0);
     add_key(1, "ab", "");
     add_key(2, "a", "b");
     add_key(3, "a", "c");
@@ -124,34 +124,34 @@ static void test_rows_that_replace_others_are_counted_with_the_cure(void **state
     print(s, true);
     check_said("would replace it", true);
     sender.stored = 1;
-    repeats_deinit(&repeats);
-    repeats.n = 0;
+    duplicates_deinit(&duplicates);
+    duplicates.n = 0;
     end();
 }
 
 static void add_numbers(uint32_t from, uint32_t to)
 {
     for (uint32_t i = from; i < to; i++)
-        repeats_add(&repeats, 1, &(struct line_record){.key = slice_of(&i, sizeof(i))});
+        duplicates_add(&duplicates, 1, &(struct line_record){.key = slice_of(&i, sizeof(i))});
 }
 
 static void test_beyond_its_memory_the_count_of_repeats_is_a_lower_bound(void **state)
 {
     (void)state;
     begin();
-    assert_int_equal(repeats_init(&repeats), 0);
-    add_numbers(0, REPEATS_EXACT_KEYS);
+    assert_int_equal(duplicates_init(&duplicates), 0);
+    add_numbers(0, DUPLICATES_EXACT_KEYS);
     add_numbers(0, 1000);
-    assert_int_equal(repeats.n, 1000);
-    assert_false(repeats.has_forgotten);
-    add_numbers(REPEATS_EXACT_KEYS, REPEATS_SLOTS);
-    assert_int_equal(repeats.n, 1000);
+    assert_int_equal(duplicates.n, 1000);
+    assert_false(duplicates.has_forgotten);
+    add_numbers(DUPLICATES_EXACT_KEYS, DUPLICATES_SLOTS);
+    assert_int_equal(duplicates.n, 1000);
     add_numbers(0, 1000);
-    assert_in_range(repeats.n, 1500, 2000);
+    assert_in_range(duplicates.n, 1500, 2000);
     print((struct summary){0}, false);
     check_said("at least", true);
-    repeats_deinit(&repeats);
-    repeats.n = 0;
+    duplicates_deinit(&duplicates);
+    duplicates.n = 0;
     end();
 }
 
@@ -159,9 +159,9 @@ static void test_remarks_are_told_with_their_names_and_first_line(void **state)
 {
     (void)state;
     begin();
-    remarks.line = 7;
-    remarks_add(&remarks, REMARK_LEFT_OUT);
-    remarks_name(&remarks, REMARK_LEFT_OUT, slice_str("flags\x1b"));
+    warnings.line = 7;
+    warnings_add(&warnings, WARNING_LEFT_OUT);
+    warnings_name(&warnings, WARNING_LEFT_OUT, slice_str("flags\x1b"));
     cli.quiet = false;
     assert_int_equal(print((struct summary){.is_json = true}, true), CLI_OK);
     cli.quiet = true;
@@ -173,9 +173,9 @@ static void test_possible_loss_is_told_with_quiet_too(void **state)
 {
     (void)state;
     begin();
-    remarks_add(&remarks, REMARK_LEFT_OUT);
-    remarks_add(&remarks, REMARK_SHORT);
-    remarks_add(&remarks, REMARK_SWALLOWED);
+    warnings_add(&warnings, WARNING_LEFT_OUT);
+    warnings_add(&warnings, WARNING_SHORT);
+    warnings_add(&warnings, WARNING_SWALLOWED);
     assert_int_equal(print((struct summary){0}, false), CLI_OK);
     check_said("fewer cells", true);
     check_said("look like rows", true);
@@ -189,7 +189,7 @@ static void test_a_trial_says_how_far_it_came(void **state)
 
     (void)state;
     begin();
-    mistakes_refused(&mistakes, 7, "no TAB", slice_str("a\n"));
+    rejects_refused(&rejects, 7, "no TAB", slice_str("a\n"));
     assert_int_equal(print(s, true), CLI_PARTIAL);
     check_said("Ended at line 7, because of --stop-after.", true);
     end();

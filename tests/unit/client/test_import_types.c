@@ -1,7 +1,7 @@
 /* What --types makes of cells, and which texts of the option it takes. */
 #include "tests/unit/test.h"
 
-#include "client/command/import/advice.h"
+#include "client/command/import/type_hints.h"
 #include "proto/err.h"
 
 /* Pairs of a cell and its JSON; NULL: it does not fit. */
@@ -145,7 +145,8 @@ static void check_advice(const char *option, const char *name, const char *cells
         assert_int_equal(types_write(&t, 0, slice_of(at, len), 2, &json), 0);
         at += len + (at[len] == '|');
     }
-    said = text_format("%s%s", advice_on_nulls(&t).s, advice_on_column(&t.columns[0], false).s);
+    said =
+        text_format("%s%s", type_hint_on_nulls(&t).s, type_hint_on_column(&t.columns[0], false).s);
     if (*expected ? !strstr(said.s, expected) : *said.s)
         fail_msg("%s\nsays      %s\nexpected  %s", cells, said.s, expected);
     buf_deinit(&json);

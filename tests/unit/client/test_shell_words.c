@@ -2,7 +2,7 @@
 #include "tests/unit/test.h"
 
 #include "client/command/shell/sql.h"
-#include "client/command/shell/wide.h"
+#include "client/command/shell/wide_chars.h"
 #include "client/command/shell/words.h"
 
 /* `wanted` has each word in brackets, with unprintable bytes as %NN. */

@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "client/command/login.h"
-#include "client/command/users/rights.h"
+#include "client/command/users/permissions.h"
 
 #define BYTES(text) slice_of(text, sizeof(text) - 1)
 
@@ -107,14 +107,14 @@ static void rights_are_read_as_they_are_shown(void **state)
     uint32_t rights = 0;
 
     for (uint32_t set = 1; set < 16; set++) {
-        assert_true(rights_parse(rights_show(set).s, &rights));
+        assert_true(permissions_parse(permissions_show(set).s, &rights));
         assert_int_equal(rights, set);
     }
-    assert_true(rights_parse("write,read,write", &rights));
+    assert_true(permissions_parse("write,read,write", &rights));
     assert_int_equal(rights, QUOIT_RIGHT_READ | QUOIT_RIGHT_WRITE);
-    assert_string_equal(rights_show(31).s, "read,write,admin,monitor,other");
+    assert_string_equal(permissions_show(31).s, "read,write,admin,monitor,other");
     for (size_t i = 0; i < ARRAY_LEN(wrong); i++)
-        assert_false(rights_parse(wrong[i], &rights));
+        assert_false(permissions_parse(wrong[i], &rights));
 }
 
 static void roles_reach_all_keys_some_or_none(void **state)

@@ -1,0 +1,132 @@
+/* archive_chain: see archive.h. This file finds the parts that belong together. */
+#include "client/command/backup/archive.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+void links_deinit(struct links *links)
+{
+    free(links->at);
+    *links = (struct links){0};
+}
+
+static bool insert(struct archive *a, struct links *links, size_t place, struct link link)
+{
+    struct link *at = realloc(links->at, (links->n + 1) * sizeof(*at));
+
+    if (!at)
+        return archive_fail(a, "out of memory");
+    memmove(at + place + 1, at + place, (links->n++ - place) * sizeof(*at));
+    at[place] = link;
+    links->at = at;
+    return true;
+}
+
+static bool has_bucket(const struct links *links, const char *name)
+{
+    for (size_t i = 0; i < links->n; i++) {
+        if (!strcmp(links->at[i].part->bucket, name))
+            return true;
+    }
+    return false;
+}
+
+static bool lacks_bucket(struct archive *a, const struct manifest *run, const char *name)
+{
+    for (size_t i = a->n_runs; i-- > 0;) {
+        const struct manifest *m = archive_manifest(a, a->runs[i].number);
+
+        if (m && manifest_find(m, name))
+            return archive_fail(a,
+                                "as of run %" PRIu32 " the backup has no bucket %s; the last run "
+                                "that holds it is run %" PRIu32,
+                                run->run, name, m->run);
+    }
+    return archive_fail(a, "no run in %s holds a bucket %s", a->path, name);
+}
+
+bool archive_find(struct archive *a, const struct manifest *run, const char *name,
+                  struct links *ret)
+{
+    for (size_t i = a->n_runs; i-- > 0;) {
+        const struct manifest *m;
+
+        if (a->runs[i].number > run->run)
+            continue;
+        m = archive_manifest(a, a->runs[i].number);
+        if (!m)
+            return false;
+        if (!manifest_same_cluster(m, run))
+            break;
+        for (size_t j = 0; j < m->n_parts; j++) {
+            const char *bucket = m->parts[j].bucket;
+
+            if ((name ? !strcmp(bucket, name) : !has_bucket(ret, bucket)) &&
+                !insert(a, ret, ret->n, (struct link){m, &m->parts[j]}))
+                return false;
+        }
+        if (m->has_all_buckets || (name && ret->n > 0))
+            break;
+    }
+    return true;
+}
+
+bool archive_buckets(struct archive *a, const struct manifest *run, const char *name,
+                     struct links *ret)
+{
+    return archive_find(a, run, name, ret) && (!name || ret->n > 0 || lacks_bucket(a, run, name));
+}
+
+bool archive_parent(struct archive *a, struct link child, struct link *ret)
+{
+    const struct part *part = child.part;
+    const struct manifest *m = archive_manifest(a, part->parent);
+    const struct part *parent = m ? manifest_find(m, part->bucket) : NULL;
+
+    if (parent && checksum_equal(&m->sum, &part->parent_sum)) {
+        *ret = (struct link){m, parent};
+        return true;
+    }
+    if (m)
+        archive_fail(a, "%s is another run with that number", archive_run_path(a, m->run, "").s);
+    return archive_fail(a, "run %" PRIu32 " builds on run %" PRIu32 ", but %s", child.run->run,
+                        part->parent, a->why.s);
+}
+
+bool archive_chain(struct archive *a, struct link last, struct links *ret)
+{
+    while (insert(a, ret, 0, last)) {
+        if (last.part->parent == 0)
+            return true;
+        if (!archive_parent(a, last, &last))
+            break;
+    }
+    return false;
+}
+
+bool archive_users(struct archive *a, const struct manifest *run, const struct manifest **ret)
+{
+    *ret = NULL;
+    for (size_t i = a->n_runs; i-- > 0 && !*ret;) {
+        const struct manifest *m = archive_manifest(a, a->runs[i].number);
+
+        if (!m)
+            return false;
+        if (m->users.name && manifest_same_cluster(m, run))
+            *ret = m;
+    }
+    return true;
+}
+
+uint32_t archive_foreign_run(struct archive *a)
+{
+    const struct manifest *newest = archive_manifest(a, 0);
+
+    for (size_t i = a->n_runs; newest && i-- > 0;) {
+        const struct manifest *m = archive_manifest(a, a->runs[i].number);
+
+        if (m && !manifest_same_cluster(m, newest))
+            return m->run;
+    }
+    return 0;
+}

@@ -1,0 +1,15 @@
+/* backup_args: the folder and the bucket that a line of `backup` or `restore` names. Neither may be
+ * taken otherwise than it was meant, since the mistake would show only when the data is needed. */
+#ifndef QUOIT_CLIENT_BACKUP_BACKUP_ARGS_H
+#define QUOIT_CLIENT_BACKUP_BACKUP_ARGS_H
+
+#include "client/command/cli.h"
+
+/* CLI_OK, or CLI_USAGE after a message. */
+int backup_args_check(const struct cli *cli);
+/* Before a run is written: warns if the folder may lie elsewhere than the user thinks. */
+void backup_args_warn_of_place(const char *path);
+/* If the bucket does not stand on the line, where it comes from: "the shell is in". Else NULL. */
+const char *backup_args_implied(const struct cli *cli);
+
+#endif

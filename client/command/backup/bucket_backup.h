@@ -1,0 +1,44 @@
+/* bucket_backup: one bucket's share of a run. Decides whether its part is full or builds on an
+ * earlier run, and begins it anew if the token is refused, or the name gets another bucket
+ * meanwhile.
+ *
+ * Functions return CLI_OK, or an exit code after a message.
+ */
+#ifndef QUOIT_CLIENT_BACKUP_BUCKET_BACKUP_H
+#define QUOIT_CLIENT_BACKUP_BUCKET_BACKUP_H
+
+#include "client/command/backup/dump.h"
+
+/* What the shares of a run have in common. */
+struct backup {
+    struct cli *cli;
+    struct archive archive;
+    struct staging staging;
+    struct manifest manifest; /* gets the parts at the end */
+    uint64_t horizon_ms;      /* as in struct dump */
+};
+
+struct bucket_backup {
+    struct backup *backup;
+    unsigned place;        /* among the shares, from 1 */
+    struct part part;      /* `bucket` is set by the caller */
+    struct summer *summer; /* of its lines; NULL: none were written */
+    uint32_t request_id;   /* these two of the bucket that had the name when it was last found */
+    bool has_feed;
+    bool is_gone;    /* the bucket was dropped during the run */
+    uint64_t digest; /* of the last pass */
+};
+
+void bucket_backup_deinit(struct bucket_backup *s);
+
+/* Writes the part. A later call brings it up to date: it appends the changes since the last call,
+ * or without a feed writes it anew. */
+int bucket_backup_write(struct bucket_backup *s);
+/* After bucket_backup_write: only computes the digest that the next bucket_backup_write would
+ * have. */
+int bucket_backup_digest(struct bucket_backup *s);
+
+/* Refuses a user who may not read all keys of each of these buckets. */
+int bucket_backup_check_permissions(struct cli *cli, const struct quoit_bucket *buckets, size_t n);
+
+#endif

@@ -1,0 +1,17 @@
+/* limit_json: a limit for a tenant, as JSON within the definition of its bucket or within its user.
+ *
+ *     {"first_part": "acme", "quota_bytes": 10737418240, "rate": 500, "byte_rate": 0}
+ */
+#ifndef QUOIT_CLIENT_BACKUP_LIMIT_JSON_H
+#define QUOIT_CLIENT_BACKUP_LIMIT_JSON_H
+
+#include "client/command/cli.h"
+
+/* As quoit_limit_list without details, but a node that is too old has none. */
+int limit_json_fetch(struct quoit *q, const struct quoit_limit *of, struct quoit_limits *ret,
+                     struct quoit_result *ret_result);
+json_t *limit_json_build(const struct quoit_limit *limit);
+/* Fills all but bucket and user. False: it is no such object, or memory lacks. */
+bool limit_json_read(const json_t *json, struct arena *arena, struct quoit_limit *ret);
+
+#endif

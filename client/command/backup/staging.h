@@ -1,0 +1,44 @@
+/* staging: the folder of the run that is being written.
+ *
+ * It is called run-N.unfinished until all its files, the manifest last, are synced. One rename then
+ * makes it a run. So a crash leaves a whole run or none, and a run that has lost its manifest is
+ * not mistaken for an unfinished one. The next stage removes what a crash has left.
+ *
+ * A lock on a file in the archive keeps out a second backup; it ends with the process. Functions
+ * return CLI_OK, or an exit code after a message.
+ */
+#ifndef QUOIT_CLIENT_BACKUP_STAGING_H
+#define QUOIT_CLIENT_BACKUP_STAGING_H
+
+#include "client/command/backup/archive.h"
+
+struct staging {
+    uint32_t run;
+    struct text path;
+    int lock_fd, dir_fd; /* -1: not open */
+};
+
+#define STAGING_NONE                                                                               \
+    {                                                                                              \
+        .lock_fd = -1, .dir_fd = -1                                                                \
+    }
+
+/* Makes the folder `path` if need be, locks it, and opens *archive with the runs that it has. */
+int staging_begin(struct staging *s, struct archive *archive, const char *path);
+/* Writes the manifest, and makes the stage a run. */
+int staging_finish(struct staging *s, const struct archive *archive, struct manifest *m);
+/* Removes the stage unless it is finished, and gives up the lock. */
+void staging_deinit(struct staging *s);
+
+/* Opens a file of the stage for writing: at its end, or emptied. */
+int staging_open(const struct staging *s, const char *name, bool appends, int *ret_fd);
+/* Writes and syncs a small file, whose name is set, and sets its size and checksum. */
+int staging_put(const struct staging *s, struct stored *file, struct slice bytes);
+/* Fills the empty *ret with a file of staging_put; there is room for one more byte. */
+int staging_get(const struct staging *s, const struct stored *file, struct buf *ret);
+/* Removes the file if it has a name, and forgets that. */
+void staging_remove(const struct staging *s, struct stored *file);
+/* Reports errno of a write to the file. */
+int staging_cannot_write(const struct staging *s, const char *name);
+
+#endif

@@ -1,0 +1,178 @@
+/* follow_feed: reads the source's feed.
+ *
+ * The listing is one watch, whose events are put as they come. Before a switch there is a watch for
+ * each replica. A watch tells at once what its replica stores, but a write that this replica has
+ * missed only after its repair. Together they tell every write that any replica has, and bringing
+ * them up to date costs no more for a large bucket than for a small one.
+ */
+#include "client/command/copy/copy.h"
+#include "proto/number.h"
+
+#define FOLLOW_CHECK_MS 1000u /* between two looks at the members, while a replica is awaited */
+
+static int open_watch(struct copy *c, const struct quoit_watch_how *how)
+{
+    struct quoit_query all = {.size = sizeof(all), .keys_only = !how->initial};
+    struct quoit_options options = {.bucket = c->source.state.request_id};
+    struct quoit_result r;
+
+    if (quoit_watch_open(c->cli->q, &all, how, &options, &c->watches[c->n_watches], &r) < 0)
+        return copy_failed(c, r.code, r.text);
+    c->is_ready[c->n_watches++] = false;
+    return CLI_OK;
+}
+
+void follow_end(struct copy *c)
+{
+    while (c->n_watches > 0)
+        quoit_watch_close(c->watches[--c->n_watches]);
+}
+
+/* Takes the next event of watch i, if one has arrived. `puts` says that it has its value. */
+static int take(struct copy *c, uint32_t i, bool puts, bool *ret_has_come)
+{
+    struct quoit_event event = {.size = sizeof(event)};
+    struct quoit_result r;
+    int outcome = quoit_watch_next(c->watches[i], 0, &event, &r);
+    struct line_record record = line_record_of(&event.record, event.expires_ms, event.type);
+
+    *ret_has_come = outcome == 0;
+    if (outcome != 0)
+        return outcome < 0 ? copy_failed(c, outcome, r.text) : CLI_OK;
+    c->is_ready[i] |= event.kind == QUOIT_EVENT_READY;
+    c->needs_comparison |= event.kind == QUOIT_EVENT_DROP;
+    if (event.kind != QUOIT_EVENT_PUT && event.kind != QUOIT_EVENT_DEL)
+        return CLI_OK;
+    copy_note_version(c, event.record.version.hlc);
+    if (!puts || event.kind == QUOIT_EVENT_DEL)
+        return key_sync_suspect(c, &record);
+    c->n_copied++;
+    return key_sync_put(c, &record);
+}
+
+/* Takes up to a batch of events, from the watches in turn. */
+static int take_some(struct copy *c, bool puts, uint32_t *ret_n)
+{
+    *ret_n = 0;
+    for (uint32_t i = 0; i < c->n_watches; i++) {
+        bool has_come = true;
+
+        for (uint32_t n = 0; n < COPY_BATCH_KEYS / c->n_watches && has_come; n++) {
+            int code = take(c, i, puts, &has_come);
+
+            if (code != CLI_OK)
+                return code;
+            *ret_n += has_come;
+        }
+    }
+    return copy_check_time(c);
+}
+
+int follow_some(struct copy *c)
+{
+    uint32_t n;
+
+    return take_some(c, false, &n);
+}
+
+static void show_listing(struct copy *c, uint64_t start_ms)
+{
+    struct quoit_progress p = {.size = sizeof(p)};
+
+    if (c->progress.shown && quoit_watch_progress(c->watches[0], &p) == 0)
+        progress_show(&c->progress, p.n_partitions > 1 ? (double)p.n_done / p.n_partitions : -1,
+                      c->n_copied, (double)c->n_copied * 1e3 / (double)(clock_ms() - start_ms + 1));
+}
+
+/* Without this, the watch of a replica that has died would fail only after a whole time-out. */
+static int look_around(struct copy *c, uint64_t *checked_ms)
+{
+    progress_text(&c->progress, -1,
+                  text_format("Following  %s", text_counted(c->n_mended, "change").s).s);
+    if (clock_ms() - *checked_ms < FOLLOW_CHECK_MS)
+        return CLI_OK;
+    *checked_ms = clock_ms();
+    return copy_check_members(c);
+}
+
+static bool are_ready(const struct copy *c)
+{
+    for (uint32_t i = 0; i < c->n_watches; i++)
+        if (!c->is_ready[i])
+            return false;
+    return true;
+}
+
+static int follow_until_ready(struct copy *c, bool is_listing)
+{
+    uint64_t start_ms = clock_ms(), checked_ms = start_ms;
+
+    while (!are_ready(c)) {
+        uint32_t n;
+        int code = take_some(c, is_listing, &n);
+
+        if (code == CLI_OK && is_listing)
+            show_listing(c, start_ms);
+        else if (code == CLI_OK && !c->deadline_ms)
+            code = look_around(c, &checked_ms);
+        if (code != CLI_OK)
+            return code;
+        if (n == 0)
+            sender_poll(&c->sender, COPY_POLL_MS);
+    }
+    return key_sync_all(c);
+}
+
+int follow_listing(struct copy *c)
+{
+    struct quoit_watch_how how = {.size = sizeof(how), .initial = true};
+    int code = open_watch(c, &how);
+
+    c->progress.what = "Copying";
+    if (code == CLI_OK)
+        code = follow_until_ready(c, true);
+    follow_end(c);
+    return code;
+}
+
+/* The most replicas that any partition of the source has. */
+static int count_replicas(struct copy *c, uint32_t *ret)
+{
+    struct quoit_map map = {.size = sizeof(map)};
+    struct quoit_result r;
+
+    *ret = c->n_shared;
+    if (quoit_bucket_scheme(c->source.bucket.id) == QUOIT_SCHEME_SHARED)
+        return CLI_OK;
+    if (quoit_map(c->cli->q, c->source.bucket.id, false, &map, NULL, &r) < 0)
+        return copy_failed(c, r.code, r.text);
+    *ret = 1;
+    for (size_t i = 0; i < map.n_intervals; i++)
+        *ret = (uint32_t)max_u64(*ret, map.intervals[i]->nodes.n);
+    return CLI_OK;
+}
+
+int follow_replicas(struct copy *c)
+{
+    uint32_t n = 0;
+    int code = copy_check_members(c);
+
+    if (code == CLI_OK)
+        code = count_replicas(c, &n);
+    while (code == CLI_OK && c->n_watches < min_u32(n, QUOIT_OWNERS_MAX)) {
+        struct quoit_watch_how how = {.size = sizeof(how), .replica = c->n_watches + 1};
+
+        code = open_watch(c, &how);
+        c->needs_comparison = true; /* a watch tells nothing of what came before it */
+    }
+    return code;
+}
+
+int follow_to_now(struct copy *c)
+{
+    for (uint32_t i = 0; i < c->n_watches; i++) {
+        c->is_ready[i] = false;
+        quoit_watch_sync(c->watches[i]);
+    }
+    return follow_until_ready(c, false);
+}

@@ -1,0 +1,21 @@
+/* text_file: reads a short text from a file or standard input to its end, as UTF-8 with LF as the
+ * end of a line. It takes what source.h takes. */
+#ifndef QUOIT_CLIENT_TEXT_FILE_H
+#define QUOIT_CLIENT_TEXT_FILE_H
+
+#include "client/command/cli.h"
+
+struct text_file {
+    int fd;
+    const char *path; /* NULL: standard input */
+    size_t bytes_max;
+    /* For messages: */
+    const char *verb;
+    const char *why_max;   /* follows "FILE has more than 8 MiB, " */
+    const char *with_file; /* the verb's argument that names a file */
+};
+
+/* Call interrupt_catch first. CLI_OK; CLI_INTERRUPTED; or CLI_USAGE after a message. */
+int text_file_read(const struct text_file *w, struct buf *out);
+
+#endif

@@ -1,0 +1,21 @@
+/* partition_view: the partitions of a bucket as a table, and as JSON with the names of
+ * docs/reference/json.md. */
+#ifndef QUOIT_CLIENT_PARTITION_VIEW_H
+#define QUOIT_CLIENT_PARTITION_VIEW_H
+
+#include "client/command/cli.h"
+
+/* The cells KEYS, RECORDS, SIZE and TAG of a table's row. */
+struct text interval_cells(const struct quoit_interval *v);
+/* A row for each: its number, those cells, its requests and its nodes. Notes stand below. The
+ * closed keys of a time bucket get none, since some lie between any two periods. */
+void partition_view_print(const struct quoit_interval *const *list, size_t n, const char *scheme);
+json_t *partition_view_json(const struct quoit_interval *const *list, size_t n); /* an array */
+
+/* The scheme of a bucket as --by has it, or "shared". May ask a node for the buckets. */
+const char *partition_view_scheme(struct quoit *q, uint32_t bucket);
+
+/* "n2 n10", in that order. */
+struct text names_show(struct quoit_names names);
+
+#endif

@@ -1,0 +1,33 @@
+/* result_table: the rows of a query as a table for people. Pure.
+ *
+ * A result may have no end, so only its first rows are held, and decide the widths of the columns.
+ * A later cell that is wider pushes the rest of its row aside. A column whose first rows have only
+ * numbers and NULL stands at the right. Cells are escaped as by text_shown, which cuts very long
+ * ones.
+ */
+#ifndef QUOIT_CLIENT_RESULT_TABLE_H
+#define QUOIT_CLIENT_RESULT_TABLE_H
+
+#include "client/quoit.h"
+#include "proto/slice.h"
+
+struct result_table_column;
+
+/* All zero is empty. */
+struct result_table {
+    struct result_table_column *columns;
+    size_t n_columns;
+    struct buf held; /* cells, each ended by a 0 */
+    bool is_fixed;   /* the widths are decided, and no row is held any more */
+};
+
+/* `names` is NULL for a table without a heading. All functions return 0 or -ERR_NO_MEMORY. */
+int result_table_init(struct result_table *g, const char *const *names, size_t n_columns);
+void result_table_deinit(struct result_table *g);
+
+/* Holds the row, or appends it to `out`, behind those that were held. */
+int result_table_add(struct result_table *g, const struct quoit_value *row, struct buf *out);
+/* Decides the widths now, and appends what is held. */
+int result_table_release(struct result_table *g, struct buf *out);
+
+#endif

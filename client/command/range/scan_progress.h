@@ -1,0 +1,18 @@
+/* scan_progress: the progress line of a query. It appears only when the query has run for a
+ * while. */
+#ifndef QUOIT_CLIENT_SCAN_PROGRESS_H
+#define QUOIT_CLIENT_SCAN_PROGRESS_H
+
+#include "client/command/progress.h"
+#include "client/quoit.h"
+
+struct scan_progress {
+    struct progress progress;
+    uint64_t start_ns;
+};
+
+void scan_progress_init(struct scan_progress *m, const struct cli *cli, const char *what);
+/* A quoit_progress_callback, whose ctx is the meter. False after Ctrl-C. */
+bool scan_progress_update(const struct quoit_progress *p, void *ctx);
+
+#endif

@@ -1,0 +1,213 @@
+/* load: makes the buckets of a restore, and stores their records.
+ *
+ * A record is put with the moment that it had, also if that has passed: the put then deletes what
+ * an earlier run has stored under its key. The feed comes last, because it slows puts down, and
+ * nobody can have a token of it yet.
+ */
+#include <inttypes.h>
+#include <poll.h>
+
+#include "client/command/backup/replay.h"
+#include "client/command/fencing.h"
+#include "client/command/import/sender.h"
+#include "client/command/restore/restore.h"
+#include "proto/number.h"
+
+#define LOAD_CHECK_MS 100u   /* between two looks at the cluster's time */
+#define LOAD_SHOW_LINES 256u /* between two looks at the clock, for the progress line */
+
+struct filling {
+    struct restore *r;
+    struct target *t;
+    struct sender sender;
+    struct rejects rejects;
+    uint64_t n_lines, n_closed;
+};
+
+/* ---- the bucket ---------------------------------------------------------------------------- */
+
+/* --keep is left off, since it would drop old periods at once. */
+static int create(struct quoit *q, const struct target *t, struct quoit_buckets *told,
+                  struct quoit_result *ret)
+{
+    const struct definition *d = &t->definition;
+    struct quoit_bucket bucket = {.kind = d->kind, .name = t->name, .ttl_ms = d->ttl_ms};
+    struct quoit_policy policy = d->policy;
+    struct quoit_layout layout = {.size = sizeof(layout),
+                                  .scheme = d->scheme,
+                                  .policy = d->scheme ? &policy : NULL,
+                                  .intervals = (const struct quoit_interval *const *)d->intervals,
+                                  .n_intervals = d->n_intervals};
+
+    policy.keep_ms = 0;
+    if (t->existed)
+        return quoit_buckets(q, QUOIT_BUCKET_SET, &bucket, told, NULL, ret);
+    return quoit_bucket_create(q, &bucket, &layout, told, NULL, ret);
+}
+
+int load_create_bucket(struct restore *r, struct target *t)
+{
+    struct quoit_buckets told = {.size = sizeof(told)};
+    struct quoit_result result;
+
+    if (t->existed && !t->gets_ttl)
+        return CLI_OK;
+    if (create(r->cli->q, t, &told, &result) < 0 ||
+        quoit_bucket_id(r->cli->q, t->name, &t->id, NULL, &result) < 0)
+        return outcome_failed(r, text_format("making the bucket %s", t->name).s, &result);
+    t->has_ttl = t->definition.ttl_ms > 0;
+    t->gets_feed = t->definition.feed_ms > 0 && (t->gets_feed || !t->existed);
+    return CLI_OK;
+}
+
+/* "90d", as an option takes it. */
+static struct text typed_time(uint64_t ms)
+{
+    static const struct {
+        uint64_t ms;
+        const char *name;
+    } units[] = {{86400000, "d"}, {3600000, "h"}, {60000, "m"}, {1000, "s"}, {1, "ms"}};
+    size_t i = 0;
+
+    while (ms % units[i].ms != 0)
+        i++;
+    return text_format("%" PRIu64 "%s", ms / units[i].ms, units[i].name);
+}
+
+void load_note_omissions(struct restore *r, const struct target *t)
+{
+    if (t->existed ? t->lacks_keep : t->definition.policy.keep_ms > 0)
+        outcome_note(r,
+                     "the bucket %s keeps all its periods, so that none is dropped at once; `quoit "
+                     "admin bucket set %s --keep %s` lets old ones go as before",
+                     t->name, t->name, typed_time(t->definition.policy.keep_ms).s);
+    if (!t->existed && r->cli->opt.of[OPT_BUCKET] && cli_logs_in(r->cli))
+        outcome_note(r,
+                     "-b restores no roles, so the bucket %s gets none of its former grants: "
+                     "`quoit admin role grant` gives them",
+                     t->name);
+}
+
+static int finish_bucket(struct restore *r, const struct target *t)
+{
+    struct quoit_bucket bucket = {.id = t->id, .name = t->name};
+    struct quoit_result result;
+
+    if (t->gets_feed &&
+        quoit_bucket_set_feed(r->cli->q, &bucket, t->definition.feed_ms, NULL, NULL, &result) < 0)
+        return outcome_failed(r, text_format("turning on the feed of %s", t->name).s, &result);
+    return CLI_OK;
+}
+
+/* ---- the cluster's time -------------------------------------------------------------------- */
+
+uint64_t load_wait_ms(const struct restore *r, const struct target *t)
+{
+    uint64_t now_ms = quoit_time_ms(r->cli->q);
+
+    if (t->definition.kind != QUOIT_BUCKET_STRONG || now_ms == 0)
+        return 0;
+    return fencing_wait_ms(t->newest_ms, now_ms);
+}
+
+static void wait_for_time(struct restore *r, const struct target *t)
+{
+    uint64_t left_ms;
+
+    while (!interrupted() && (left_ms = load_wait_ms(r, t)) > 0) {
+        progress_text(
+            &r->progress, -1,
+            text_format("waiting %s for the cluster's time", text_seconds(left_ms / 1000 + 1).s).s);
+        poll(NULL, 0, (int)min_u64(left_ms, LOAD_CHECK_MS));
+    }
+}
+
+/* ---- the records --------------------------------------------------------------------------- */
+
+static bool on_line(void *ctx, const struct line_record *record, bool is_delete)
+{
+    struct filling *f = ctx;
+    struct restore *r = f->r;
+
+    f->n_lines++;
+    if (definition_closes(&f->t->definition, record->key))
+        f->n_closed += !is_delete;
+    else if (is_delete)
+        sender_del(&f->sender, f->n_lines, record);
+    else
+        sender_add(&f->sender, f->n_lines, record, (struct slice){0});
+    if (f->n_lines % LOAD_SHOW_LINES == 0) {
+        uint64_t n = r->n_passed + f->n_lines;
+
+        progress_show(&r->progress, (double)n / (double)r->n_lines, n,
+                      (double)n * 1e3 / (double)(clock_ms() - r->start_ms + 1));
+    }
+    return !f->sender.stopped && !interrupted();
+}
+
+static int judge(struct filling *f, bool is_read)
+{
+    struct restore *r = f->r;
+    const char *name = f->t->name;
+
+    progress_clear(&r->progress);
+    if (interrupted())
+        return CLI_INTERRUPTED;
+    if (f->sender.stopped)
+        return report_exit(CLI_PARTIAL,
+                           "restore: the bucket %s takes no more records: %s. `quoit admin status` "
+                           "says what helps.",
+                           name, f->sender.stop_text);
+    if (!is_read)
+        return report_exit(CLI_ERROR, "restore: %s.", r->archive.why.s);
+    if (f->n_closed > 0)
+        outcome_note(
+            r, "%s of the bucket %s stay out: their partitions were dropped during the backup",
+            text_counted(f->n_closed, "record").s, name);
+    if (f->t->n_failed > 0)
+        outcome_note(r, "the bucket %s has not taken %s; the first has the key %s: %s", name,
+                     text_counted(f->t->n_failed, "record").s, f->sender.refused_key,
+                     f->rejects.named[0].text);
+    return CLI_OK;
+}
+
+static int send_lines(struct filling *f)
+{
+    struct restore *r = f->r;
+    struct target *t = f->t;
+    bool is_read;
+
+    f->sender.q = r->cli->q;
+    f->sender.bucket = t->id;
+    f->sender.life.forever = t->has_ttl;
+    is_read = replay(&r->archive, &t->chain, on_line, f);
+    sender_finish(&f->sender);
+    r->n_passed += t->n_lines;
+    t->n_puts = f->sender.stored - f->sender.n_deleted;
+    t->n_deletes = f->sender.n_deleted;
+    t->n_expired = f->sender.n_expired;
+    t->n_failed = rejects_all(&f->rejects) + f->sender.n_left;
+    return judge(f, is_read);
+}
+
+int load_bucket(struct restore *r, struct target *t)
+{
+    struct filling f = {.r = r, .t = t};
+    int code;
+
+    r->progress.what = t->name;
+    wait_for_time(r, t);
+    if (rejects_init(&f.rejects, 1) < 0 ||
+        sender_init(&f.sender, r->in_flight, r->cli->config.timeout_ms, &f.rejects) < 0)
+        code = report_exit(CLI_ERROR, "restore: out of memory");
+    else
+        code = interrupted() ? CLI_INTERRUPTED : send_lines(&f);
+    sender_deinit(&f.sender);
+    rejects_deinit(&f.rejects);
+    if (code != CLI_OK)
+        return code;
+    outcome_of_bucket(r, t);
+    code = finish_bucket(r, t);
+    t->is_done = code == CLI_OK && t->n_failed == 0;
+    return code;
+}

@@ -1,0 +1,371 @@
+/* preflight: what the cluster lacks for the buckets of a restore.
+ *
+ * The nodes judge each order again. These checks repeat their rules only to tell all lacks at once,
+ * and before the first bucket is made.
+ */
+#include <inttypes.h>
+
+#include "client/command/backup/definition_diff.h"
+#include "client/command/fencing.h"
+#include "client/command/login.h"
+#include "client/command/restore/restore.h"
+#include "proto/bucket.h"
+#include "proto/level.h"
+#include "proto/limits.h"
+#include "proto/number.h"
+
+bool preflight_has_permission(const struct restore *r, enum quoit_right right, uint32_t bucket)
+{
+    return login_reach_of(&r->who, right, bucket_plain_id(bucket)) == LOGIN_REACH_ALL;
+}
+
+/* ---- buckets that exist -------------------------------------------------------------------- */
+
+static int find_record(struct restore *r, struct target *t)
+{
+    struct quoit_query query = {.size = sizeof(query), .keys_only = true, .limit = 1};
+    struct quoit_progress progress = {.size = sizeof(progress), .text = ""};
+    struct quoit_options options = {.flags = QUOIT_BULK, .bucket = t->id};
+    struct quoit_record record;
+    struct quoit_iter *it = NULL;
+    int found = quoit_iter_new(r->cli->q, &query, &options, &it), code = CLI_OK;
+
+    if (found == 0)
+        found = quoit_iter_next(it, &record);
+    if (found < 0 && it)
+        quoit_iter_progress(it, &progress);
+    if (found < 0)
+        code = outcome_failed(
+            r, text_format("looking for records in the bucket %s", t->name).s,
+            &(struct quoit_result){.code = found,
+                                   .text = *progress.text ? progress.text : quoit_error_text(found),
+                                   .node = ""});
+    quoit_iter_free(it);
+    t->has_records = found == 0;
+    return code;
+}
+
+/* Indexes, and a feed or a --keep that the bucket lacks, are dealt with elsewhere. */
+static void note_differences(struct restore *r, const struct target *t,
+                             const struct definition *there)
+{
+    for (enum property p = 0; p < N_PROPERTIES; p++) {
+        struct difference d;
+
+        if (p != PROPERTY_INDEXES && !(p == PROPERTY_KEEP && t->lacks_keep) &&
+            !(p == PROPERTY_FEED && !there->feed_ms) &&
+            definition_diff_find(p, &t->definition, there, &d))
+            outcome_note(r, "the bucket %s keeps its own %s: %s (the backup has %s)", t->name,
+                         d.property, d.to.s, d.from.s);
+    }
+}
+
+static void compare(struct restore *r, struct target *t, struct definition *there)
+{
+    struct text closed = definition_closed(&t->definition, there), difference;
+    bool is_admin = preflight_has_permission(r, QUOIT_RIGHT_ADMIN, t->id);
+    const char *drop = t->id == QUOIT_BUCKET_DEFAULT ? "" : "drop it, or ";
+
+    /* Every cluster has that bucket, so it cannot be made as it was. */
+    t->gets_ttl = t->id == QUOIT_BUCKET_DEFAULT && !there->ttl_ms && t->definition.ttl_ms &&
+                  !t->has_records && is_admin;
+    there->ttl_ms = t->gets_ttl ? t->definition.ttl_ms : there->ttl_ms;
+    t->has_ttl = there->ttl_ms > 0;
+    t->lacks_keep = t->definition.policy.keep_ms && there->policy.every && !there->policy.keep_ms;
+    t->gets_feed = t->definition.feed_ms && !there->feed_ms && is_admin;
+    if (t->definition.feed_ms && !there->feed_ms && !is_admin)
+        outcome_note(r, "the bucket %s gets no feed, since you lack the right admin", t->name);
+    indexes_compare(r, t, there);
+    limits_compare(r, t, there);
+    difference = definition_difference(&t->definition, there);
+    if (t->has_records && !r->overwrites)
+        outcome_blocker(r,
+                        "the bucket %s has records: %srestore it under another name (-b %s --as "
+                        "NAME), or write over it with --overwrite",
+                        t->name, drop, target_last(t).part->bucket);
+    if (difference.s[0] && !r->overwrites)
+        outcome_blocker(r,
+                        "the bucket %s exists with another definition (%s): %sadd "
+                        "--overwrite to fill it as it is",
+                        t->name, difference.s, drop);
+    else if (r->overwrites || !t->has_records)
+        note_differences(r, t, there);
+    if (closed.s[0])
+        outcome_blocker(r,
+                        "the bucket %s has closed keys that the backup needs (%s): open them with "
+                        "`quoit admin partitions open %s`, or use another name",
+                        t->name, closed.s, t->name);
+}
+
+static int check_existing(struct restore *r, struct target *t, const struct quoit_buckets *told,
+                          size_t index)
+{
+    CLEANUP(definition_deinit) struct definition there = {0};
+    struct quoit_result result;
+    json_t *json;
+    int code;
+
+    t->existed = true;
+    t->id = told->states[index]->request_id;
+    if (!preflight_has_permission(r, QUOIT_RIGHT_READ, t->id) ||
+        !preflight_has_permission(r, QUOIT_RIGHT_WRITE, t->id)) {
+        r->lacks_right = true;
+        outcome_blocker(r, "you need the rights read and write for the whole bucket %s", t->name);
+        return CLI_OK;
+    }
+    if (told->states[index]->pause && told->states[index]->paused_for)
+        outcome_blocker(
+            r,
+            "the bucket %s is paused for a switch: wait for its end, or run `quoit admin "
+            "bucket resume %s`",
+            t->name, t->name);
+    if (definition_fetch(r->cli->q, told, index, &json, &result) < 0)
+        return outcome_failed(r, text_format("looking at the bucket %s", t->name).s, &result);
+    if (!definition_read(json, &there))
+        return report_exit(CLI_ERROR, "restore: the bucket %s is of a later version of quoit.",
+                           t->name);
+    code = find_record(r, t);
+    if (code == CLI_OK)
+        compare(r, t, &there);
+    return code;
+}
+
+/* ---- buckets to be made -------------------------------------------------------------------- */
+
+/* The members that may hold a partition with this tag, or with none (""); with NULL, any. */
+static uint32_t count_nodes(const struct quoit_status *s, const char *tag)
+{
+    uint32_t n = 0;
+
+    for (size_t i = 0; i < s->n_members; i++) {
+        bool fits = !tag || (!*tag && !s->tags[i].is_only);
+
+        for (size_t j = 0; tag && j < s->tags[i].n_tags; j++)
+            fits |= !strcmp(s->tags[i].tags[j], tag);
+        n += fits && s->members[i].weight > 0;
+    }
+    return n;
+}
+
+/* The most replicas that the intervals with this tag want, or the periods to come. */
+static uint32_t count_wanted(const struct definition *d, const char *tag, uint32_t n_shared)
+{
+    uint32_t n = 0;
+
+    if (d->policy.every && (!strcmp(tag, d->policy.tag) || (*tag && !strcmp(tag, d->policy.cold))))
+        n = d->policy.n_replicas ? d->policy.n_replicas : n_shared;
+    for (size_t i = 0; i < d->n_intervals; i++) {
+        const struct quoit_interval *v = d->intervals[i];
+
+        if (!v->is_closed && !strcmp(v->tag, tag))
+            n = (uint32_t)max_u64(n, v->n_replicas ? v->n_replicas : n_shared);
+    }
+    return n;
+}
+
+/* As in the cluster, a partition may have fewer replicas only for a lack of nodes, not of tags. */
+static void check_tag(struct restore *r, const struct target *t, const struct quoit_status *s,
+                      const char *tag, bool is_used)
+{
+    uint32_t n_wanted = count_wanted(&t->definition, tag, s->n_replicas);
+    uint32_t n_needed = min_u32(n_wanted, count_nodes(s, NULL)), n_fit = count_nodes(s, tag);
+
+    if (*tag && n_fit < n_needed && is_used)
+        outcome_blocker(r,
+                        "the bucket %s needs %s with the tag %s, and the cluster has %" PRIu32
+                        ": `quoit admin tag NODE %s` gives it to a node",
+                        t->name, text_counted(n_needed, "node").s, tag, n_fit, tag);
+    else if (*tag && n_fit < n_needed)
+        outcome_note(r,
+                     "the steward cannot place periods of the bucket %s until %" PRIu32 " nodes "
+                     "have the tag %s",
+                     t->name, n_needed, tag);
+    else if (n_fit == 0 && n_wanted > 0)
+        outcome_blocker(r, "the bucket %s needs a node that is not tagged with --only", t->name);
+    else if (n_fit < n_wanted && n_wanted > s->n_replicas)
+        outcome_note(r,
+                     "the bucket %s wants %" PRIu32 " replicas, and gets %" PRIu32 " until nodes "
+                     "are added",
+                     t->name, n_wanted, n_fit);
+}
+
+static void check_tags(struct restore *r, const struct target *t, const struct quoit_status *s)
+{
+    const struct definition *d = &t->definition;
+    json_t *seen = json_object();
+
+    for (size_t i = 0; i < d->n_intervals + 2; i++) {
+        bool is_used = i < d->n_intervals;
+        const char *tag = is_used               ? d->intervals[i]->tag
+                          : i == d->n_intervals ? d->policy.tag
+                                                : d->policy.cold;
+
+        if ((is_used && d->intervals[i]->is_closed) || json_object_get(seen, tag))
+            continue;
+        json_object_set_new(seen, tag, json_true());
+        check_tag(r, t, s, tag, is_used);
+    }
+    json_decref(seen);
+}
+
+static void check_index_tags(struct restore *r, const struct target *t,
+                             const struct quoit_status *s)
+{
+    uint32_t n_needed = min_u32(s->n_replicas, count_nodes(s, NULL));
+
+    for (size_t i = 0; i < t->definition.n_indexes; i++) {
+        const struct quoit_index *index = &t->definition.indexes[i];
+        const char *tag = index->tag;
+
+        if (*tag && strcmp(tag, "any") != 0 && count_nodes(s, tag) < n_needed)
+            outcome_blocker(
+                r,
+                "the index %s of the bucket %s needs %s with the tag %s, and the cluster "
+                "has %" PRIu32 ": `quoit admin tag NODE %s` gives it to a node",
+                index->name, t->name, text_counted(n_needed, "node").s, tag, count_nodes(s, tag),
+                tag);
+    }
+}
+
+/* Each global index takes the place of a bucket. */
+static size_t count_hidden(struct restore *r)
+{
+    struct quoit_indexes told = {.size = sizeof(told)};
+    size_t n = 0;
+
+    quoit_index_list(r->cli->q, 0, false, &told, NULL, NULL);
+    for (size_t i = 0; i < told.n_indexes; i++)
+        n += told.indexes[i]->is_global;
+    return n;
+}
+
+static void check_room(struct restore *r, const struct quoit_status *s)
+{
+    size_t n_free = minus_u64(LIMIT_BUCKETS_MAX, s->n_buckets + count_hidden(r));
+    size_t n_buckets = 0, n_partitions = 0;
+    size_t n_left = LIMIT_PARTITIONS_MAX - s->n_partitions - s->n_own_partitions;
+
+    for (const struct target *t = r->targets; t < r->targets + r->n_targets; t++) {
+        n_buckets += !t->existed;
+        for (size_t i = 0; i < t->definition.n_indexes; i++)
+            n_buckets += t->definition.indexes[i].is_global;
+        if (!t->existed && t->definition.n_intervals > DEFINITION_INTERVALS_MAX)
+            outcome_blocker(
+                r,
+                "the bucket %s has more than %s open and closed intervals: create it and "
+                "open its keys yourself, then add --overwrite",
+                t->name, text_count(DEFINITION_INTERVALS_MAX).s);
+        for (size_t i = 0; !t->existed && i < t->definition.n_intervals; i++)
+            n_partitions += !t->definition.intervals[i]->is_closed;
+    }
+    if (n_buckets > n_free)
+        outcome_blocker(r, "it needs %s more, and the cluster has room for %zu: drop some",
+                        text_counted(n_buckets, "bucket").s, n_free);
+    if (n_partitions > n_left)
+        outcome_blocker(r,
+                        "the buckets need %s of their own, and the cluster has room for %s: drop "
+                        "or merge some",
+                        text_counted(n_partitions, "partition").s, text_count(n_left).s);
+}
+
+static void check_level(struct restore *r, const struct quoit_status *s)
+{
+    uint64_t level = r->users_run ? LEVEL_ACCESS : LEVEL_FIRST,
+             held = max_u64(s->level, LEVEL_FIRST);
+
+    if (r->users.has_limits)
+        level = LEVEL_LIMITS;
+    for (const struct target *t = r->targets; t < r->targets + r->n_targets; t++) {
+        if (!t->existed || t->gets_ttl || t->gets_feed || t->definition.n_indexes > 0 ||
+            t->definition.n_limits > 0)
+            level = max_u64(level, definition_level(&t->definition));
+        if (t->has_types)
+            level = max_u64(level, LEVEL_TYPES);
+    }
+    if (level > held)
+        outcome_blocker(r,
+                        "it needs level %" PRIu64 ", and the cluster has level %" PRIu64
+                        ": run this "
+                        "version on all nodes, then `quoit admin upgrade %" PRIu64 "`",
+                        level, held, level);
+}
+
+static void check_cluster(struct restore *r, const struct quoit_status *s)
+{
+    check_level(r, s);
+    check_room(r, s);
+    for (const struct target *t = r->targets; t < r->targets + r->n_targets; t++) {
+        if (!t->existed)
+            check_tags(r, t, s);
+        check_index_tags(r, t, s);
+    }
+    if (s->verdict != QUOIT_HEALTHY)
+        outcome_note(r, "the cluster is not healthy: `quoit admin status` says why");
+}
+
+/* ---- all ----------------------------------------------------------------------------------- */
+
+static void check_time(struct restore *r, struct target *t)
+{
+    struct text fact;
+
+    if (load_wait_ms(r, t) <= FENCING_WAIT_MS_MAX)
+        return;
+    fact =
+        text_format("the strong bucket %s has versions of %s, and the cluster's time is %s",
+                    t->name, text_moment(t->newest_ms).s, text_moment(quoit_time_ms(r->cli->q)).s);
+    if (!r->cli->opt.of[OPT_RESET_FENCING]) {
+        outcome_blocker(r,
+                        "%s, so fencing tokens would fall: correct the clocks, wait, or add "
+                        "--reset-fencing-tokens",
+                        fact.s);
+        return;
+    }
+    outcome_note(r, "%s. It is restored without waiting; " FENCING_RESET_EFFECT, fact.s);
+    t->newest_ms = 0;
+}
+
+static int check_buckets(struct restore *r)
+{
+    struct quoit_buckets told = {.size = sizeof(told)};
+    struct quoit_result result;
+    size_t n_new = 0;
+    int code = CLI_OK;
+
+    if (quoit_buckets(r->cli->q, QUOIT_BUCKET_LIST, NULL, &told, NULL, &result) < 0)
+        return outcome_failed(r, "listing the buckets", &result);
+    for (struct target *t = r->targets; t < r->targets + r->n_targets && code == CLI_OK; t++) {
+        for (size_t i = 0; i < told.n_buckets && !t->existed; i++) {
+            if (!strcmp(told.buckets[i].name, t->name))
+                code = check_existing(r, t, &told, i);
+        }
+        n_new += !t->existed;
+        check_time(r, t);
+    }
+    if (n_new > 0 && (!preflight_has_permission(r, QUOIT_RIGHT_ADMIN, 0) ||
+                      !preflight_has_permission(r, QUOIT_RIGHT_WRITE, 0))) {
+        r->lacks_right = true;
+        outcome_blocker(r,
+                        "you need the rights admin and write for all buckets, to make and fill %s",
+                        text_counted(n_new, "bucket").s);
+    }
+    return code;
+}
+
+int preflight_check(struct restore *r)
+{
+    struct quoit_result result;
+    int code;
+
+    if (quoit_ping(r->cli->q, NULL, &result) < 0 ||
+        (quoit_whoami(r->cli->q, &r->who, NULL, &result) < 0 &&
+         result.code != -QUOIT_ERR_UNSUPPORTED))
+        return outcome_failed(r, "asking the cluster", &result);
+    code = check_buckets(r);
+    if (code != CLI_OK || !preflight_has_permission(r, QUOIT_RIGHT_MONITOR, 0))
+        return code == CLI_OK ? restore_users_check(r, NULL) : code;
+    if (quoit_status(r->cli->q, false, NULL, &result) < 0)
+        return outcome_failed(r, "asking the cluster", &result);
+    check_cluster(r, result.status);
+    return restore_users_check(r, result.status);
+}

@@ -1,0 +1,293 @@
+/* users: restores revoked keys, roles and users.
+ *
+ * Revoked keys come before the records, so that none of them can read those. Users come last, so
+ * that programs do not meet half a bucket. ADD succeeds for what exists as it was, and is refused
+ * for anything else of that name; only then, and with --overwrite, is it changed. A change takes
+ * away before it gives, so nobody has more in between than before or afterwards.
+ *
+ * The user who restores, and its roles, are never changed: it may have to run the command again.
+ */
+#include "client/command/cert/cluster.h"
+#include "client/command/restore/restore.h"
+
+static int order(struct restore *r, enum quoit_access_order what, struct quoit_access_change change,
+                 struct quoit_result *ret)
+{
+    change.size = sizeof(change);
+    return quoit_access(r->cli->q, what, &change, NULL, NULL, ret);
+}
+
+static const struct quoit_user *find_user(const struct quoit_access *a, const char *name)
+{
+    for (size_t i = 0; i < a->n_users; i++) {
+        if (!strcmp(a->users[i].name, name))
+            return &a->users[i];
+    }
+    return NULL;
+}
+
+static const struct quoit_role *find_role(const struct quoit_role *roles, size_t n,
+                                          const char *name)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (!strcmp(roles[i].name, name))
+            return &roles[i];
+    }
+    return NULL;
+}
+
+static bool lists_key(const struct quoit_revoked *list, size_t n, const uint8_t *key)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (!memcmp(list[i].key, key, QUOIT_FINGERPRINT_BYTES))
+            return true;
+    }
+    return false;
+}
+
+/* ---- before anything is changed ------------------------------------------------------------ */
+
+static void check_keys(struct restore *r, const struct quoit_status *s)
+{
+    const struct users *u = &r->users;
+    struct fingerprint key;
+
+    if (cluster_own_key(r->cli, &key) && lists_key(u->revoked, u->n_revoked, key.b))
+        outcome_blocker(r,
+                        "the backup revokes the key in --tls, so you would lock yourself out: use "
+                        "another one (`quoit cert user`)");
+    for (const struct quoit_member *m = s->members; m < s->members + s->n_members; m++) {
+        if (status_is_up(m) && cluster_node_key(r->cli, m, &key) &&
+            lists_key(u->revoked, u->n_revoked, key.b))
+            outcome_blocker(
+                r,
+                "the backup revokes the key with which the node %s runs, which would cut "
+                "it off: give it a new folder (`quoit cert node %s`)",
+                m->name, m->name);
+    }
+}
+
+static void check_room(struct restore *r)
+{
+    const struct quoit_access *a = &r->access;
+    const struct users *u = &r->users;
+    size_t n_users = a->n_users, n_roles = 0, n_revoked = a->n_revoked;
+
+    for (size_t i = 0; i < a->n_roles; i++)
+        n_roles += !users_role_is_built_in(a->roles[i].name);
+    for (size_t i = 0; i < u->n_users; i++)
+        n_users += !find_user(a, u->users[i].user.name);
+    for (size_t i = 0; i < u->n_roles; i++)
+        n_roles += !find_role(a->roles, a->n_roles, u->roles[i].name);
+    for (size_t i = 0; i < u->n_revoked; i++)
+        n_revoked += !lists_key(a->revoked, a->n_revoked, u->revoked[i].key);
+    if (n_users > ACCESS_USERS_MAX || n_roles > ACCESS_ROLES_MAX || n_revoked > ACCESS_REVOKED_MAX)
+        outcome_blocker(r,
+                        "the cluster would have %zu users, %zu roles and %zu revoked keys, and has "
+                        "room for %u, %u and %u: drop some, or add --no-users",
+                        n_users, n_roles, n_revoked, ACCESS_USERS_MAX, ACCESS_ROLES_MAX,
+                        ACCESS_REVOKED_MAX);
+}
+
+static bool has_hashes(const struct users *u)
+{
+    for (size_t i = 0; i < u->n_users; i++) {
+        if (u->users[i].hash.cost)
+            return true;
+    }
+    return false;
+}
+
+/* Hashes travel the same way in both directions, so asking for them tells if they can be sent. */
+int restore_users_check(struct restore *r, const struct quoit_status *status)
+{
+    struct quoit *q = r->cli->q;
+    struct quoit_result result = {0};
+
+    if (!r->users_run)
+        return CLI_OK;
+    if (!status || !preflight_has_permission(r, QUOIT_RIGHT_ADMIN, 0)) {
+        r->lacks_right = true;
+        outcome_blocker(r, "you need the right admin for users, roles and revoked keys; --no-users "
+                           "leaves them out");
+        return CLI_OK;
+    }
+    if (has_hashes(&r->users) && !r->cli->opt.of[OPT_TLS])
+        quoit_access(q, QUOIT_ACCESS_LIST_HASHES, NULL, NULL, NULL, &result);
+    if (result.code != -QUOIT_ERR_TLS)
+        quoit_access(q, QUOIT_ACCESS_LIST, NULL, &r->access, NULL, &result);
+    if (result.code == -QUOIT_ERR_TLS || result.code == -QUOIT_ERR_LOGIN) {
+        r->lacks_right = true;
+        outcome_blocker(r, "the cluster takes these users only over TLS: add --tls, or --no-users");
+    } else if (result.code < 0 && result.code != -QUOIT_ERR_UNSUPPORTED) { /* the level tells */
+        return outcome_failed(r, "listing the users", &result);
+    }
+    check_room(r);
+    if (r->users.n_revoked > 0)
+        check_keys(r, status);
+    return CLI_OK;
+}
+
+/* ---- revoked keys -------------------------------------------------------------------------- */
+
+int restore_users_revoke_keys(struct restore *r)
+{
+    struct quoit_result result = {0};
+
+    for (; r->users_run && r->n_revoked < r->users.n_revoked; r->n_revoked++) {
+        const struct quoit_revoked *key = &r->users.revoked[r->n_revoked];
+        struct quoit_access_change change = {.name = key->name, .expires_ms = key->expires_ms};
+
+        memcpy(change.key, key->key, sizeof(change.key));
+        if (interrupted() || order(r, QUOIT_ACCESS_KEY_REVOKE, change, &result) < 0)
+            return outcome_failed(r, "revoking keys", &result);
+    }
+    return CLI_OK;
+}
+
+/* ---- roles and users ----------------------------------------------------------------------- */
+
+/* True if something that exists otherwise is to be changed. If not, it says so. */
+static bool replaces(struct restore *r, const char *kind, const char *name, bool is_own)
+{
+    if (is_own)
+        outcome_note(r,
+                     "the %s %s differs from the backup's, and stays as it is, so that you are not "
+                     "locked out",
+                     kind, name);
+    else if (!r->overwrites)
+        outcome_note(r,
+                     "the %s %s differs from the backup's, and stays as it is; --overwrite "
+                     "replaces it",
+                     kind, name);
+    return r->overwrites && !is_own;
+}
+
+/* Gives the grants their buckets' ids, and returns their number. */
+static size_t find_buckets(struct restore *r, const struct saved_role *role,
+                           const struct quoit_buckets *told, struct quoit_grant *ret)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < role->n_grants; i++) {
+        ret[n] = role->grants[i];
+        for (size_t k = 0; k < told->n_buckets; k++) {
+            if (!strcmp(told->buckets[k].name, role->buckets[i]))
+                ret[n].bucket = told->buckets[k].id;
+        }
+        if (ret[n].bucket || !*role->buckets[i])
+            n++;
+        else
+            outcome_note(r, "a grant of the role %s is left out: there is no bucket %s", role->name,
+                         role->buckets[i]);
+    }
+    return n;
+}
+
+static int replace_role(struct restore *r, const struct quoit_role *held,
+                        struct quoit_access_change wanted, struct quoit_result *ret)
+{
+    struct quoit_grant surplus[ACCESS_ROLE_GRANTS_MAX];
+    struct quoit_access_change less = {.name = wanted.name, .grants = surplus};
+
+    for (size_t i = 0; i < held->n_grants; i++) {
+        struct quoit_grant g = held->grants[i];
+
+        for (const struct quoit_grant *w = wanted.grants; w < wanted.grants + wanted.n_grants; w++)
+            if (w->bucket == g.bucket &&
+                slice_equal(slice_of(w->prefix, w->prefix_len), slice_of(g.prefix, g.prefix_len)))
+                g.rights &= ~w->rights;
+        if (g.rights)
+            surplus[less.n_grants++] = g;
+    }
+    if (less.n_grants > 0 && order(r, QUOIT_ACCESS_ROLE_REVOKE, less, ret) < 0)
+        return ret->code;
+    return wanted.n_grants > 0 ? order(r, QUOIT_ACCESS_ROLE_GRANT, wanted, ret) : 0;
+}
+
+static int put_role(struct restore *r, const struct saved_role *role,
+                    const struct quoit_buckets *told, struct quoit_result *ret)
+{
+    const struct quoit_role *held = find_role(r->access.roles, r->access.n_roles, role->name);
+    struct quoit_grant grants[ACCESS_ROLE_GRANTS_MAX];
+    struct quoit_access_change change = {
+        .name = role->name, .grants = grants, .n_grants = find_buckets(r, role, told, grants)};
+    int code = order(r, QUOIT_ACCESS_ROLE_ADD, change, ret);
+
+    if (code == -QUOIT_ERR_REFUSED && held) {
+        if (!replaces(r, "role", role->name, find_role(r->who.roles, r->who.n_roles, role->name)))
+            return 0;
+        code = replace_role(r, held, change, ret);
+    }
+    r->n_roles += code == 0;
+    return code;
+}
+
+/* A password that the backup does not know is left as it is. */
+static int replace_user(struct restore *r, const struct quoit_user *held,
+                        struct quoit_access_change wanted, struct quoit_result *ret)
+{
+    const char *surplus[ACCESS_USER_ROLES_MAX];
+    struct quoit_access_change less = {.name = wanted.name, .roles = surplus};
+
+    for (size_t i = 0; i < held->n_roles; i++) {
+        bool is_wanted = false;
+
+        for (size_t k = 0; k < wanted.n_roles; k++)
+            is_wanted |= !strcmp(wanted.roles[k], held->roles[i]);
+        if (!is_wanted)
+            surplus[less.n_roles++] = held->roles[i];
+    }
+    if ((less.n_roles > 0 && order(r, QUOIT_ACCESS_USER_REVOKE, less, ret) < 0) ||
+        (wanted.hash && order(r, QUOIT_ACCESS_USER_PASSWORD, wanted, ret) < 0) ||
+        order(r, QUOIT_ACCESS_USER_LIMIT, wanted, ret) < 0)
+        return ret->code;
+    return wanted.n_roles > 0 ? order(r, QUOIT_ACCESS_USER_GRANT, wanted, ret) : 0;
+}
+
+static int put_user(struct restore *r, struct saved_user *saved, struct quoit_result *ret)
+{
+    const struct quoit_user *user = &saved->user, *held = find_user(&r->access, user->name);
+    bool is_lost = user->has_password && saved->hash.cost == 0;
+    struct quoit_access_change change = {.name = user->name,
+                                         .roles = user->roles,
+                                         .n_roles = user->n_roles,
+                                         .connections = user->connections,
+                                         .hash = is_lost ? NULL : &saved->hash};
+    int code = order(r, QUOIT_ACCESS_USER_ADD, change, ret);
+
+    if (code == 0 && is_lost)
+        outcome_note(r,
+                     "the backup lacks the password of %s: `quoit admin user password %s` sets one",
+                     user->name, user->name);
+    if (code == -QUOIT_ERR_REFUSED && held) {
+        if (!replaces(r, "user", user->name, !strcmp(r->who.user, user->name)))
+            return 0;
+        code = replace_user(r, held, change, ret);
+    }
+    r->n_users += code == 0;
+    saved->is_restored = code == 0;
+    return code;
+}
+
+int restore_users_put(struct restore *r)
+{
+    const struct users *u = &r->users;
+    struct quoit_buckets told = {.size = sizeof(told)};
+    struct quoit_result result = {0};
+
+    if (!r->users_run)
+        return CLI_OK;
+    if (quoit_buckets(r->cli->q, QUOIT_BUCKET_LIST, NULL, &told, NULL, &result) < 0 ||
+        quoit_access(r->cli->q, QUOIT_ACCESS_LIST, NULL, &r->access, NULL, &result) < 0)
+        return outcome_failed(r, "listing the users", &result);
+    for (const struct saved_role *role = u->roles; role < u->roles + u->n_roles; role++) {
+        if (interrupted() || put_role(r, role, &told, &result) < 0)
+            return outcome_failed(r, text_format("the role %s", role->name).s, &result);
+    }
+    for (struct saved_user *user = u->users; user < u->users + u->n_users; user++) {
+        if (interrupted() || put_user(r, user, &result) < 0)
+            return outcome_failed(r, text_format("the user %s", user->user.name).s, &result);
+    }
+    return CLI_OK;
+}

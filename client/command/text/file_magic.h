@@ -1,0 +1,16 @@
+/* file_magic: knows archives, packed files and other stores' dumps by their first bytes. Pure.
+ *
+ * Read as lines, such a file would give some records that nobody meant. Each signature is long
+ * enough that no key begins with it by chance.
+ */
+#ifndef QUOIT_CLIENT_FILE_MAGIC_H
+#define QUOIT_CLIENT_FILE_MAGIC_H
+
+#include "proto/slice.h"
+
+/* Words that follow "it is": the kind of file, and how to get at its records. NULL: none known. */
+const char *file_magic_of(struct slice first);
+/* The same for tar alone. Its header has a checksum, so this answer is certain. */
+const char *file_magic_of_tar(struct slice first);
+
+#endif

@@ -1,0 +1,15 @@
+/* shell_quote: words for commands that a message suggests, and that a person may paste. Pure. */
+#ifndef QUOIT_CLIENT_SHELL_QUOTE_H
+#define QUOIT_CLIENT_SHELL_QUOTE_H
+
+#include "client/command/text/text.h"
+
+/* The word as a shell needs it: in quotes if it has special characters. Unprintable bytes are
+ * escaped, and a long word is cut. */
+struct text shell_quote_word(const char *word);
+/* "quoit get -b orders 'a b' --sort 1", which names exactly these bytes: with --hex if quotes
+ * cannot. bucket may be NULL, and key and sort may be empty. */
+struct text shell_quote_command(const char *verb, const char *bucket, struct slice key,
+                                struct slice sort);
+
+#endif

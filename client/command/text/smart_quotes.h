@@ -1,0 +1,26 @@
+/* smart_quotes: what a word processor or a chat makes of the dashes, quotes and blanks of a
+ * command. Such characters are also ordinary data, so callers refuse them only where they stand as
+ * syntax would. Pure. */
+#ifndef QUOIT_CLIENT_SMART_QUOTES_H
+#define QUOIT_CLIENT_SMART_QUOTES_H
+
+#include "proto/slice.h"
+
+#define TYPOGRAPHY_BYTES 3          /* of each such dash and quote, in UTF-8 */
+#define TYPOGRAPHY_BLANK "\xc2\xa0" /* the no-break space */
+
+/* True if the text begins with a typographic hyphen, dash or minus. */
+bool typography_is_dash(struct slice text);
+/* True if the text begins with a typographic quote, single or double, opening or closing. */
+bool typography_is_quote(struct slice text);
+
+enum typography_quoting {
+    TYPOGRAPHY_NONE,
+    TYPOGRAPHY_WRAPPED, /* such quotes enclose one argument */
+    TYPOGRAPHY_TORN     /* they enclose several, which were meant as one */
+};
+
+/* Looks at the arguments before `--`, as a Unix shell has split them. */
+enum typography_quoting typography_of_args(int argc, char *const *argv);
+
+#endif

@@ -1,0 +1,39 @@
+/* dashboard: what the user looks at, and how keys change that. It draws the whole screen:
+ *
+ *     the verdict, or that there is no answer; why figures are missing
+ *     a view: the overview or a list; or over it a sheet: details, all that is wrong, the help
+ *     the names of the views
+ *     the keys that work here
+ */
+#ifndef QUOIT_CLIENT_DASHBOARD_H
+#define QUOIT_CLIENT_DASHBOARD_H
+
+#include "client/command/top/list.h"
+
+#define DASHBOARD_VIEWS 8
+
+enum dashboard_pane {
+    DASHBOARD_NO_PANE,
+    DASHBOARD_DETAILS,
+    DASHBOARD_WRONG,
+    DASHBOARD_HELP
+};
+
+struct dashboard {
+    struct poller *poller;
+    int view;                           /* 0 is the overview */
+    struct list lists[DASHBOARD_VIEWS]; /* of each view */
+    struct list nodes;                  /* of the overview, above its keys */
+    bool is_on_nodes;                   /* the choice is there */
+    enum dashboard_pane over;
+    struct buf pane;
+    int scroll; /* lines of the sheet above the screen */
+};
+
+void dashboard_init(struct dashboard *d, struct poller *poller);
+void dashboard_deinit(struct dashboard *d);
+/* Obeys a key (enum press), and tells the feed what is needed now. Other keys do nothing. */
+void dashboard_press(struct dashboard *d, int key);
+void dashboard_draw(struct dashboard *d);
+
+#endif

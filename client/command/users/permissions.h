@@ -1,0 +1,15 @@
+/* permissions: a set of enum quoit_right as text, "read,write". Pure. */
+#ifndef QUOIT_CLIENT_PERMISSIONS_H
+#define QUOIT_CLIENT_PERMISSIONS_H
+
+#include "client/command/text/text.h"
+#include "client/quoit_access.h"
+
+/* False if an item is no right, or is empty. */
+bool permissions_parse(const char *text, uint32_t *ret);
+/* Rights of a newer version appear as "other". */
+struct text permissions_show(uint32_t rights);
+/* NULL, or why no grant can have these rights together with a bucket or a prefix. */
+const char *permissions_misfit(uint32_t rights, bool has_bucket, bool has_prefix);
+
+#endif
