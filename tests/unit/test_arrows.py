@@ -209,11 +209,11 @@ THIRD_PARTY = {
     "isa-l.h": r"storage/.*",
     "isa-l/crc.h": r"storage/.*",
     "xxhash.h": r"(storage/.*|server/edge/control/cluster/ring_shelf\.c|"
-                r"client/command/copy/mend\.c|tests/.*)",
-    "zstd.h": r"(server/edge/control/cluster/ring_shelf\.c|client/command/import/unpack\.c|"
-              r"client/command/backup/packer\.c|tests/.*)",
-    "zlib.h": r"(client/command/import/unpack\.c|tests/.*)",
-    "hiredis/": r"client/command/import/redis_link\.h",
+                r"client/command/copy/key_sync\.c|tests/.*)",
+    "zstd.h": r"(server/edge/control/cluster/ring_shelf\.c|client/command/import/decompress\.c|"
+              r"client/command/backup/compressor\.c|tests/.*)",
+    "zlib.h": r"(client/command/import/decompress\.c|tests/.*)",
+    "hiredis/": r"client/command/import/redis_connection\.h",
     "histedit.h": r"client/command/shell/editor\.c",
     "curses.h": r"client/command/top/terminal\.c",
     "microhttpd.h": r"server/edge/monitor/http\.c",
