@@ -1,6 +1,6 @@
-/* bucket_log: logs the buckets that were created, changed or dropped between two rings, and
- * the partitions that were dropped or opened. Every member does, so a drop leaves a trace in each
- * log. */
+/* bucket_log: logs the schema changes between two rings: buckets and indexes that were created,
+ * changed or dropped, partitions that were opened or dropped, and the steward's actions. Every
+ * member logs them, so a drop leaves a trace on each node. */
 #ifndef QUOIT_EDGE_BUCKET_LOG_H
 #define QUOIT_EDGE_BUCKET_LOG_H
 

@@ -1,4 +1,5 @@
-/* dispatch: hands each message from a control link to its driver. Control thread. */
+/* dispatch: routes each message that another node sends on a control link to the module that
+ * handles its type. Control thread. */
 #ifndef QUOIT_EDGE_DISPATCH_H
 #define QUOIT_EDGE_DISPATCH_H
 

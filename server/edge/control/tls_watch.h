@@ -1,4 +1,5 @@
-/* tls_watch: reads changed certificates, and logs how long plain text is taken. Control thread. */
+/* tls_watch: polls the certificate files and reloads them when they change. It also logs when the
+ * period ends in which the node accepts plain text beside TLS (--plain-until). Control thread. */
 #ifndef QUOIT_EDGE_TLS_WATCH_H
 #define QUOIT_EDGE_TLS_WATCH_H
 

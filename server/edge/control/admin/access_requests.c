@@ -1,15 +1,17 @@
-/* access_requests: carries out orders about users, roles, keys and join tokens.
+/* access_requests: queues access requests and passes them to the rebalancer, which commits them as
+ * a new ring.
  *
  *     a change, a join --> WAITING --> ORDERED --> DONE --> answered once its ring is served here
  *                             ^           |         ^
  *                             +-- busy ---+         +------ LIST
  *
- * The rebalancer takes one order at a time. The others wait here in turn until their deadlines, so
- * that a script, or machines that join at once, need not repeat theirs.
+ * The rebalancer accepts one change at a time. The others wait here in order until their deadlines,
+ * so that a script, or several machines that join at once, do not have to retry.
  *
- * A LIST does not read the register: it must work while most voters are down. It waits for a ring
- * that is being written here, which may hold a change that another node has just answered. A client
- * that knows a still newer ring gets NOT_YET, so that no list lacks the client's own change.
+ * A LIST does not go through consensus, because it must work while most voters are down. It does
+ * wait for a ring that this node is writing to disk, which may hold a change that another node has
+ * just acknowledged. A client that knows a still newer ring gets NOT_YET, so a client always sees
+ * its own changes.
  */
 #include "server/edge/control/admin/access_requests.h"
 

@@ -1,4 +1,5 @@
-/* access_requests: carries out OP_ACCESS and OP_JOIN. Control thread. See access_requests.c. */
+/* access_requests: handles requests that list or change users, roles, revoked keys and join tokens
+ * (OP_ACCESS), and requests that redeem a join token (OP_JOIN). Control thread. */
 #ifndef QUOIT_EDGE_ACCESS_REQUESTS_H
 #define QUOIT_EDGE_ACCESS_REQUESTS_H
 

@@ -1,11 +1,12 @@
-/* activity: asks all members what they are doing, for a client or for the page. Control thread.
+/* activity: collects live activity from all members (hot keys, request rates, sizes, slow requests
+ * and connections) for a client such as `quoit top`, or for the web console. Control thread.
  *
  *     activity_ask --> ACTIVITY, to each member that is up --> its counts, sizes and slow requests;
  *                                                              its workers list their connections,
  *                                                              and give the sample of a recording
  *     done         <-- ACTIVITY_REPLY from all, or ACTIVITY_WAIT_MS have passed
  *
- * How the shares are added up, and who sees which key, is in core/activity.
+ * core/activity merges the replies, and removes the keys that the viewer may not see.
  */
 #ifndef QUOIT_EDGE_ACTIVITY_H
 #define QUOIT_EDGE_ACTIVITY_H

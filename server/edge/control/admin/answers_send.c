@@ -1,4 +1,5 @@
-/* answers_send: packs the response to a question, and posts it to the worker. See answers.h. */
+/* answers_send: encodes the response to a client's request, and posts it to the worker that has the
+ * client's connection. See answers.h. */
 #include "server/edge/control/admin/answers.h"
 
 #include "proto/err.h"

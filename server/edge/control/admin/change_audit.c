@@ -1,5 +1,6 @@
-/* change_audit: see change_audit.h. An entry words the request much like the command that sends it,
- * "user grant ann writer", and is cut where it is too long. It names no hash, lock or proof. */
+/* change_audit: see change_audit.h. An entry describes the request much like the command that sends
+ * it, such as "user grant ann writer", and is truncated if it is too long. It never contains a
+ * password hash or the secret of a join token. */
 #include "server/edge/control/admin/change_audit.h"
 
 #include "proto/chars.h"

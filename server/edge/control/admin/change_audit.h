@@ -1,6 +1,6 @@
-/* change_audit: an entry of the audit log for each change that control is asked for, with its
- * outcome. Requests that only look get none, but for a list of the hashes of passwords.
- * Control thread. */
+/* change_audit: writes an audit log entry, with the outcome, for each request that changes the
+ * cluster. Read-only requests are not logged, except for a listing of password hashes. Control
+ * thread. */
 #ifndef QUOIT_EDGE_CHANGE_AUDIT_H
 #define QUOIT_EDGE_CHANGE_AUDIT_H
 

@@ -1,4 +1,5 @@
-/* index_list: tells a client of the indexes, as far as its user may know. Control thread.
+/* index_list: answers a client's request for the list of secondary indexes. What the list shows
+ * depends on the user's permissions. Control thread.
  *
  *     the user                      definitions   state   progress, lag and sizes
  *     reads the bucket, or monitor  yes           yes     yes

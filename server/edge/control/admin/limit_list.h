@@ -1,5 +1,5 @@
-/* limit_list: tells a client of the limits for tenants, as far as its user may know. Control
- * thread.
+/* limit_list: answers a client's request for the list of rate limits and quotas. What the list
+ * shows depends on the user's permissions. Control thread.
  *
  *     the user                                          the limit   its use
  *     has monitor, or is the limit's user               yes         yes

@@ -1,8 +1,9 @@
-/* partition_list: tells clients where the keys of buckets with their own partitions lie. Control thread.
+/* partition_list: answers a client's request for a partition map (OP_MAP): the key ranges of a
+ * bucket that has its own partitions, and the nodes that store them. Control thread.
  *
- * Bounds are pieces of keys. A monitor of the cluster gets the whole map, and so does the
- * administrator of a hash or time bucket. Any other user gets it cut to the prefixes that it may
- * read, and gets sizes only if it may read the whole bucket.
+ * Partition bounds can reveal parts of keys. The whole map goes to a user who may monitor the
+ * cluster or read the whole bucket, and to the administrator of a hash or time bucket. Any other
+ * user gets only the key prefixes that it may read, without sizes.
  */
 #ifndef QUOIT_EDGE_PARTITION_LIST_H
 #define QUOIT_EDGE_PARTITION_LIST_H

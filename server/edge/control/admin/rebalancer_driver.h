@@ -1,4 +1,6 @@
-/* rebalancer_driver: runs server/core/rebalancer on the control thread. */
+/* rebalancer_driver: runs the rebalancer (server/core/rebalancer) on the control thread. That state
+ * machine turns operators' requests into new rings, and advances the jobs that move slots between
+ * nodes. */
 #ifndef QUOIT_EDGE_REBALANCER_DRIVER_H
 #define QUOIT_EDGE_REBALANCER_DRIVER_H
 

@@ -1,4 +1,4 @@
-/* slow_log: this node's slow requests, as its share of an answer about activity. */
+/* slow_log: adds this node's recent slow requests to an activity report (activity.h). */
 #ifndef QUOIT_EDGE_SLOW_LOG_H
 #define QUOIT_EDGE_SLOW_LOG_H
 

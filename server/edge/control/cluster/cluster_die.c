@@ -1,4 +1,5 @@
-/* cluster_die: ends the process when it cannot go on. See cluster.h.
+/* cluster_die: exits the process with an explanation when this node was removed from the cluster,
+ * or runs on an outdated copy of its data. See cluster.h.
  *
  * Nothing is cleaned up: the store is built to survive a kill. */
 #include "server/edge/control/cluster/cluster.h"

@@ -1,4 +1,5 @@
-/* cluster_hello: who this node is, and the first messages on a control link. See cluster.h. */
+/* cluster_hello: describes this node to others, and sends and checks the hello, the handshake
+ * message that opens a control link. See cluster.h. */
 #include "server/edge/control/cluster/cluster.h"
 
 void cluster_send(struct conn *conn, const struct wire_peer *msg)

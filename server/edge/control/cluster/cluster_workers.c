@@ -1,4 +1,5 @@
-/* cluster_workers: what control posts to the workers, and reads of them. See cluster.h. */
+/* cluster_workers: posts cluster events to the worker threads, and checks whether the workers can
+ * reach a node. See cluster.h. */
 #include "server/edge/control/cluster/cluster.h"
 #include "server/edge/worker/worker_loop.h"
 

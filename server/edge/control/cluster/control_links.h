@@ -1,4 +1,5 @@
-/* control_links: the links that carry control messages to members and candidates. Control thread.
+/* control_links: the control-plane connections to the other members, and to candidates (nodes that
+ * wait to be added). Data travels on the workers' own connections. Control thread.
  *
  * Gossip, rings and the messages of the register and the rebalancer all use these links. Any
  * message may be lost. See control_links.c for how links are made.

@@ -1,6 +1,8 @@
 /* disk_rollback_driver: see disk_rollback_driver.h.
  *
- * Only control changes the lineage, under the directory's lock. So control reads it without. */
+ * Only the control thread changes the protocol's state, and holds the directory's lock to do so. It
+ * can therefore read that state without the lock.
+ */
 #include "server/edge/control/cluster/disk_rollback_driver.h"
 
 #include "proto/err.h"

@@ -1,6 +1,11 @@
-/* disk_rollback_driver: writes this node's position, tells it to the witnesses, and keeps the positions
- * of others (server/core/membership/lineage.h). Control thread. The lineage itself lies in the
- * directory, because workers exchange hellos too. */
+/* disk_rollback_driver: runs the protocol of server/core/membership that detects a node whose disk
+ * was restored to an earlier state. Control thread.
+ *
+ * The driver stores this node's position (a counter of its durable writes), sends it to a few other
+ * nodes, its witnesses, and stores the positions that other nodes send. The protocol's state is
+ * kept in the node directory (process/directory.h), because workers need it for their handshakes
+ * too.
+ */
 #ifndef QUOIT_EDGE_DISK_ROLLBACK_DRIVER_H
 #define QUOIT_EDGE_DISK_ROLLBACK_DRIVER_H
 

@@ -1,4 +1,5 @@
-/* form_driver: what a node does with the peers listed in --cluster or --join. Control thread.
+/* form_driver: bootstraps a node: it forms a new cluster or joins a running one, with the seed
+ * nodes listed in --cluster or --join. Control thread.
  *
  *   empty directory, --cluster or no list   form_driver_start: runs server/core/membership/form.h
  *   empty directory, --join                 form_driver_join: fetches the ring of a running cluster

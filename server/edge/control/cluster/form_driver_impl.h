@@ -1,4 +1,4 @@
-/* form_driver_impl: what the files of form_driver share. No other file includes it. */
+/* form_driver_impl: declarations that are private to the form_driver*.c files. */
 #ifndef QUOIT_EDGE_FORM_DRIVER_IMPL_H
 #define QUOIT_EDGE_FORM_DRIVER_IMPL_H
 

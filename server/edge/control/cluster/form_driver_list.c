@@ -1,4 +1,5 @@
-/* form_driver_list: the listed peers, and the phase of our link to each. */
+/* form_driver_list: the table of seed nodes from --cluster or --join, and the state of our
+ * connection to each. */
 #include "server/edge/control/cluster/form_driver_impl.h"
 
 #include "proto/err.h"

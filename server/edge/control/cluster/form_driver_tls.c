@@ -1,7 +1,8 @@
-/* form_driver_tls: checks what listed peers say against their certificates, and against ours.
+/* form_driver_tls: checks that the node and cluster that a seed node claims match its TLS
+ * certificate, and ours.
  *
- * A refusal does not end the process: files may be mended at either end, and the peer is dialled
- * again. The log has the sentence under the words that this node uses for its present wait.
+ * A mismatch does not end the process: the certificates may be fixed at either end, and the peer is
+ * dialled again. The log reports the reason, and whether this node is trying to form or to join.
  */
 #include "server/edge/control/cluster/form_driver_impl.h"
 

@@ -1,4 +1,5 @@
-/* form_driver_verify: a node whose directory has a ring checks who answers at the listed addresses.
+/* form_driver_verify: on a restart, checks that the nodes listed in --cluster or --join belong to
+ * the same cluster as this node's data directory.
  *
  * Each listed peer gets one hello. The first round takes at most FORM_DRIVER_VERIFY_MS, and further
  * rounds follow while a member is missing. They ask strangers again, because a member may still be

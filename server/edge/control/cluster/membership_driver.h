@@ -1,4 +1,5 @@
-/* membership_driver: runs server/core/membership/membership.h on the control thread.
+/* membership_driver: runs gossip and failure detection (server/core/membership/membership.h) on the
+ * control thread.
  *
  * The machine starts with the first ring. Until then, and after membership_driver_close, events are
  * ignored. */

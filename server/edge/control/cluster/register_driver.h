@@ -1,4 +1,5 @@
-/* register_driver: runs server/core/register on the control thread. */
+/* register_driver: runs the register (server/core/register) on the control thread. The register is
+ * the Paxos-based consensus by which the voters agree on each new ring. */
 #ifndef QUOIT_EDGE_REGISTER_DRIVER_H
 #define QUOIT_EDGE_REGISTER_DRIVER_H
 

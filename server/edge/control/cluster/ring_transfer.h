@@ -1,5 +1,6 @@
-/* ring_transfer: sends rings to other nodes, whole or as a patch, and asks for theirs. Control
- * thread. server/core/membership/membership_ring.c decides whom to ask and whom to answer. */
+/* ring_transfer: distributes the ring: sends it to other nodes, whole or as a patch, and requests
+ * theirs. server/core/membership/membership_ring.c decides whom to ask and whom to answer. Control
+ * thread. */
 #ifndef QUOIT_EDGE_RING_TRANSFER_H
 #define QUOIT_EDGE_RING_TRANSFER_H
 

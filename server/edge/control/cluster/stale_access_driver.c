@@ -1,5 +1,6 @@
-/* stale_access_driver: see stale_access_driver.h. In a large cluster gossip alone lets two nodes talk only
- * once in minutes. So each voter announces its epoch to all nodes at intervals. */
+/* stale_access_driver: see stale_access_driver.h. In a large cluster, gossip may connect two given
+ * nodes only once in several minutes. So each voter also announces its ring epoch to all nodes at
+ * intervals. */
 #include "server/edge/control/cluster/stale_access_driver.h"
 
 #include "server/edge/control/cluster/cluster.h"

@@ -1,5 +1,6 @@
-/* stale_access_driver: keeps node.access.is_cut_off right (server/core/access/cut_off.h). Control
- * thread. */
+/* stale_access_driver: detects that this node has not heard from a majority of the voters for so
+ * long that its copy of the users and permissions may be stale. It then sets a flag in node.access,
+ * and administrators are refused here. The rule is in server/core/access. Control thread. */
 #ifndef QUOIT_EDGE_STALE_ACCESS_DRIVER_H
 #define QUOIT_EDGE_STALE_ACCESS_DRIVER_H
 

@@ -1,7 +1,7 @@
 /* holdings: see holdings.h.
  *
- * The store does not know which pages belong to which bucket. So the node's DATA is shared out by
- * what the records of each bucket would take in full pages.
+ * The store does not know which pages belong to which bucket. So the node's disk usage is divided
+ * among the buckets in proportion to what their records would take in full pages.
  */
 #include "server/edge/control/usage/holdings.h"
 

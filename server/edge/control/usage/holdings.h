@@ -1,6 +1,6 @@
-/* holdings: the records and bytes of each partition and each bucket on this node, from the last
- * count of each worker (worker/stock.h). Control thread. Nothing here waits or reads the store.
- */
+/* holdings: the number of records and bytes that this node stores for each partition and each
+ * bucket, from each worker's latest count (worker/stock.h). Nothing here blocks or reads the store.
+ * Control thread. */
 #ifndef QUOIT_EDGE_HOLDINGS_H
 #define QUOIT_EDGE_HOLDINGS_H
 

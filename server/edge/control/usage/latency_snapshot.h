@@ -1,5 +1,6 @@
-/* latency_snapshot: the workers' meters of requests for records, added up at one time. The difference of two
- * marks tells of the time between them. Control thread. */
+/* latency_snapshot: a snapshot of the latency histogram and the error count of data requests,
+ * summed over all workers. The difference of two snapshots describes the interval between them.
+ * Control thread. */
 #ifndef QUOIT_EDGE_LATENCY_SNAPSHOT_H
 #define QUOIT_EDGE_LATENCY_SNAPSHOT_H
 

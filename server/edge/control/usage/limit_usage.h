@@ -1,7 +1,8 @@
-/* limit_usage: what the tenants make of their limits in the whole cluster, to be shown. Control thread.
+/* limit_usage: how much of each rate limit and quota is in use across the cluster. This is only for
+ * display; rate_driver.h and quotas.h feed the enforcement. Control thread.
  *
- * While the ring has limits, each node tells all members its own rates and refusals every other
- * second. So a list of limits, the page and the status are answered without asking anybody.
+ * While the ring has limits, each node broadcasts its own rates and rejections every two seconds.
+ * So any node can answer a listing of limits, the status and the web console from memory.
  */
 #ifndef QUOIT_EDGE_LIMIT_USAGE_H
 #define QUOIT_EDGE_LIMIT_USAGE_H

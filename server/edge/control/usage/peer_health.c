@@ -1,4 +1,4 @@
-/* peer_health: see peer_health.h. Members say by gossip whether they have room. */
+/* peer_health: see peer_health.h. Members report both conditions by gossip. */
 #include "server/edge/control/usage/peer_health.h"
 #include "server/edge/control/cluster/cluster.h"
 

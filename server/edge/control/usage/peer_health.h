@@ -1,5 +1,6 @@
-/* peer_health: tells the workers which members refuse puts for lack of room. Tombstones are purged
- * sooner there (server/core/upkeep/purge.h). And whose clock is off: others drive its rounds. */
+/* peer_health: tells the workers which members are out of disk space or have a wrong clock.
+ * Tombstones are purged sooner on a full node, and other nodes take over the purge rounds of a node
+ * with a wrong clock (server/core/upkeep/purge.h). Control thread. */
 #ifndef QUOIT_EDGE_PEER_HEALTH_H
 #define QUOIT_EDGE_PEER_HEALTH_H
 

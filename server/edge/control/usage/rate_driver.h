@@ -1,8 +1,9 @@
-/* rate_driver: settles the rates of this node's gates with their keeper, and answers other nodes as
- * their keeper (core/limits/rate.h). Control thread.
+/* rate_driver: coordinates the cluster-wide rate limits (core/limits/rate.h). One member holds the
+ * token buckets. This driver requests tokens from it for the local rate limiters, and grants tokens
+ * to other nodes when they ask this one. Control thread.
  *
- * Its timer runs only while a limit has a rate, and it sends only while one is in use. Such a ring
- * has a level at which all members know the messages.
+ * Its timer runs only while some limit has a rate, and it sends messages only while one is in use.
+ * A ring with such a limit has a level at which all members understand the messages.
  */
 #ifndef QUOIT_EDGE_RATE_DRIVER_H
 #define QUOIT_EDGE_RATE_DRIVER_H

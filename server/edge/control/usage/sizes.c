@@ -1,15 +1,15 @@
-/* sizes: asks all members what they hold of the partitions that belong to buckets.
+/* sizes: a scatter-gather query over the members, each of which polls its workers in turn (a tour).
  *
  *     a plan, a map, the steward --> SIZES, to each member that is up --> a tour of its workers
  *     on_sized, on_round         <-- SIZES_REPLY from all, or SIZES_WAIT_MS have passed
  *
- * These partitions are unequal, and a node may hold none of a bucket's. So their sizes cannot be
- * estimated like those of the shared ring. They are too many for gossip, and only one node needs
- * them. What a node tells, and how the answers are merged, is in core/report.
+ * A bucket's own partitions differ in size, and a node may store none of them, so their sizes
+ * cannot be estimated like those of the shared ring. There are too many for gossip, and only one
+ * node needs them. core/report defines what a node reports and how the replies are merged.
  *
- * The same tour, without the counting, tells the rebalancer which ring all workers have, or finds
- * out how far they have fed the global indexes. A list of indexes takes this way too,
- * and so do the figures of all slots that a balance needs.
+ * A tour without counting tells the rebalancer which ring all workers have, or collects their
+ * progress on global indexes. Index listings and the per-slot load for a balance use the same
+ * query.
  */
 #include "server/edge/control/usage/sizes.h"
 

@@ -1,5 +1,6 @@
-/* sizes: how large and how busy the partitions of buckets are, as their holders tell. Control
- * thread. See sizes.c. */
+/* sizes: asks all members for the size and request rate of partitions, or for their progress on
+ * indexes, and merges the replies. Plans, partition maps and the steward use the result. Control
+ * thread. */
 #ifndef QUOIT_EDGE_SIZES_H
 #define QUOIT_EDGE_SIZES_H
 

@@ -1,7 +1,6 @@
-/* slot_loads: completes this node's figures for a balance. The workers tell what their slots serve;
- * control knows the sizes (holdings.h) and what clients ask of the hottest keys (traffic.h). No key
- * leaves the node this way. Control thread.
- */
+/* slot_loads: completes this node's per-slot report for load balancing. The workers supply each
+ * slot's request rate; this module adds its size (holdings.h) and the rate of its hottest key
+ * (traffic.h). The report contains no keys. Control thread. */
 #ifndef QUOIT_EDGE_SLOT_LOADS_H
 #define QUOIT_EDGE_SLOT_LOADS_H
 

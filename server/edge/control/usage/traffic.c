@@ -1,11 +1,11 @@
-/* traffic: what clients have asked of this node, added up over its workers.
+/* traffic: merges the statistics that each worker sends once a second (a sheet).
  *
  *   load's timer --> traffic_tick --> LETTER_LOOK --> a worker ends its second
  *                                                              |
  *   recent, history, totals <-- traffic_take <-- LETTER_SHEET <-'
  *
- * Control never waits for a worker: questions are answered from the sheets that have come. An idle
- * worker sends none. Errors and the quantiles of latency come from the workers' meters.
+ * The control thread never waits for a worker: it answers from the sheets that have arrived. An
+ * idle worker sends none. Error counts and latency quantiles come from the workers' meters.
  */
 #include "server/edge/control/usage/traffic.h"
 #include "proto/err.h"

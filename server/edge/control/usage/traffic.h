@@ -1,5 +1,5 @@
-/* traffic: what clients have asked of this node, added up over its workers. Control thread. See
- * traffic.c. */
+/* traffic: statistics of the client requests that this node has served, summed over its workers:
+ * the last few seconds in detail, a history, and totals for each bucket. Control thread. */
 #ifndef QUOIT_EDGE_TRAFFIC_H
 #define QUOIT_EDGE_TRAFFIC_H
 
