@@ -1,7 +1,7 @@
 /* collection: see collection.h. */
 #include "proto/collection.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #include <stdlib.h>
 

@@ -13,8 +13,8 @@
 #ifndef QUOIT_PROTO_COLLECTION_H
 #define QUOIT_PROTO_COLLECTION_H
 
-#include "proto/limits.h"
-#include "proto/slice.h"
+#include "proto/base/limits.h"
+#include "proto/base/slice.h"
 
 struct collection_entry {
     struct slice name;  /* a field or a member; may be empty */

@@ -1,7 +1,7 @@
 /* cursor: see cursor.h. */
 #include "proto/cursor.h"
 
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 
 #define BUCKET_AT 8u
 #define LENGTH_AT 12u

@@ -3,7 +3,7 @@
 #ifndef QUOIT_PROTO_HOLDER_H
 #define QUOIT_PROTO_HOLDER_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 #include <inttypes.h>
 
 /* For printf: user, host, process id, and a random number. */

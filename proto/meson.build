@@ -22,7 +22,7 @@ foreach t : pb_generated
   pb_headers += t[1]
 endforeach
 # Only wire*.c and the test that walks the descriptors may use this one. It adds the build folder to
-# the include path, not the source folder: there proto/limits.h would hide the system's limits.h.
+# the include path, not the source folder: headers of the project are included from its root.
 pb_dep = declare_dependency(link_with: pb_lib, sources: pb_headers, dependencies: pbc_dep,
   compile_args: ['-isystem', meson.current_build_dir()])
 
@@ -38,18 +38,20 @@ wire_generated = custom_target('wire',
 wire_headers = [wire_generated[0], wire_generated[1], wire_generated[2], wire_generated[3]]
 
 proto_lib = static_library('proto',
-  ['address.c', 'attempt.c', 'bucket.c', 'err.c', 'level.c', 'slice.c', 'state.c', 'tables.c', 'token.c',
-   'spread_key.c', 'collection.c',
-   'chars.c', 'unit.c', 'frame.c', 'identity.c', 'lookup.c', 'order.c',
-   'order_span.c', 'order_words.c', 'period.c', 'cursor.c', 'range.c', 'resolve.c',
-   'utf8.c', 'query/aggregate.c', 'query/datum.c', 'query/decimal.c', 'query/document.c',
-   'query/fold.c', 'query/groups.c', 'query/index_value.c', 'query/path.c', 'query/program.c',
+  ['bucket.c', 'collection.c', 'cursor.c', 'level.c', 'order.c', 'order_span.c', 'order_words.c',
+   'period.c', 'range.c', 'spread_key.c', 'state.c', 'token.c',
+   'base/address.c', 'base/chars.c', 'base/err.c', 'base/slice.c', 'base/unit.c', 'base/utf8.c',
+   'os/clocks.c', 'os/file.c', 'os/lookup.c', 'os/resolve.c', 'os/thread.c',
+   'query/aggregate.c', 'query/datum.c', 'query/decimal.c', 'query/document.c', 'query/fold.c',
+   'query/groups.c', 'query/index_value.c', 'query/path.c', 'query/program.c',
    'query/program_build.c', 'query/program_read.c', 'query/program_terms.c', 'query/ranking.c',
    'query/row.c', 'query/siphash.c',
-   'os/clocks.c', 'os/file.c', 'os/thread.c',
-   'wire.c', 'wire_access.c', 'wire_access_request.c', 'wire_copy.c', 'wire_data.c', 'wire_gap.c',
-   'wire_lead.c', 'wire_page.c', 'wire_peer.c', 'wire_request.c', 'wire_response.c',
-   'wire_limit.c', 'wire_ring.c', 'wire_status.c', 'wire_update.c', wire_generated],
+   'wire/attempt.c', 'wire/frame.c', 'wire/identity.c', 'wire/tables.c', 'wire/wire.c',
+   'wire/wire_access.c', 'wire/wire_access_request.c', 'wire/wire_copy.c', 'wire/wire_data.c',
+   'wire/wire_gap.c', 'wire/wire_lead.c', 'wire/wire_limit.c', 'wire/wire_page.c',
+   'wire/wire_peer.c', 'wire/wire_request.c', 'wire/wire_response.c', 'wire/wire_ring.c',
+   'wire/wire_status.c', 'wire/wire_update.c',
+   wire_generated],
   dependencies: [pb_dep, murmur_dep, threads_dep], include_directories: root_inc, pic: true,
   implicit_include_directories: false)
 proto_dep = declare_dependency(link_with: [proto_lib, pb_lib], sources: wire_headers,

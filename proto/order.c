@@ -1,7 +1,7 @@
 /* order: see order.h. */
 #include "proto/order.h"
 
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 
 const char *scheme_name(enum scheme scheme)
 {

@@ -22,7 +22,7 @@
 #ifndef QUOIT_PROTO_ORDER_H
 #define QUOIT_PROTO_ORDER_H
 
-#include "proto/limits.h"
+#include "proto/base/limits.h"
 #include "proto/state.h"
 #include "proto/token.h"
 

@@ -8,8 +8,8 @@
 #ifndef QUOIT_PROTO_PERIOD_H
 #define QUOIT_PROTO_PERIOD_H
 
+#include "proto/base/slice.h"
 #include "proto/enums.wire.h"
-#include "proto/slice.h"
 
 struct period_name {
     char s[sizeof("2026-12-29T13")];

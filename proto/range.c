@@ -1,7 +1,7 @@
 /* range: see range.h. */
 #include "proto/range.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 int range_check(const struct range *range)
 {

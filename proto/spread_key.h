@@ -11,8 +11,8 @@
 #ifndef QUOIT_PROTO_SPREAD_KEY_H
 #define QUOIT_PROTO_SPREAD_KEY_H
 
-#include "proto/limits.h"
-#include "proto/slice.h"
+#include "proto/base/limits.h"
+#include "proto/base/slice.h"
 
 #define SPREAD_KEYS_MIN 2u
 #define SPREAD_KEYS_MAX LIMIT_TXN_ITEMS /* a sum is one transaction */

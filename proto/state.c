@@ -6,8 +6,8 @@
  */
 #include "proto/state.h"
 
-#include "proto/err.h"
-#include "proto/limits.h"
+#include "proto/base/err.h"
+#include "proto/base/limits.h"
 
 int key_check(const struct key *key)
 {

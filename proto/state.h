@@ -7,9 +7,9 @@
 #ifndef QUOIT_PROTO_STATE_H
 #define QUOIT_PROTO_STATE_H
 
+#include "proto/base/limits.h"
+#include "proto/base/slice.h"
 #include "proto/enums.wire.h"
-#include "proto/limits.h"
-#include "proto/slice.h"
 #include "proto/version.h"
 
 #define BUCKET_DEFAULT 1u

@@ -7,8 +7,8 @@
  */
 #include "proto/token.h"
 
-#include "proto/bytes.h"
-#include "proto/limits.h"
+#include "proto/base/bytes.h"
+#include "proto/base/limits.h"
 
 #include <assert.h>
 #include <murmurhash.h>

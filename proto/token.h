@@ -11,7 +11,7 @@
 #ifndef QUOIT_PROTO_TOKEN_H
 #define QUOIT_PROTO_TOKEN_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 #define TOKEN_SECRET_BYTES 16
 #define TOKEN_WORKER_BITS 6 /* owner worker = top six bits modulo the number of workers */

@@ -22,7 +22,7 @@
  */
 #include "storage/merge.h"
 
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 
 #include <stdlib.h>
 #include <xxhash.h>

@@ -12,7 +12,7 @@
 #define QUOIT_STORAGE_MERGE_H
 
 #include "proto/state.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* Compares the incoming state `new` with the stored state `old`. Either may be STATE_NONE (absent).
  * Returns OUTCOME_STORED: keep new; OUTCOME_DUPLICATE: same version, or new is absent, keep old;

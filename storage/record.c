@@ -8,14 +8,14 @@
  * Deliberately not done: no compression, no padding, no length field (the store knows the length).
  */
 #include "storage/record.h"
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 #include "proto/order.h"
 #include "storage/store.h"
 
 #include <assert.h>
 #include <isa-l/crc.h>
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #define RECORD_FLAG_DELETED 0x01u
 #define RECORD_FLAG_MOMENT 0x02u

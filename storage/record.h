@@ -44,7 +44,7 @@
 #ifndef QUOIT_STORAGE_RECORD_H
 #define QUOIT_STORAGE_RECORD_H
 
-#include "proto/limits.h"
+#include "proto/base/limits.h"
 #include "proto/order.h"
 #include "proto/state.h"
 

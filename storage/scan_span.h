@@ -5,7 +5,7 @@
 #ifndef QUOIT_STORAGE_SCAN_SPAN_H
 #define QUOIT_STORAGE_SCAN_SPAN_H
 
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 #include "storage/store.h"
 
 struct scan_span {

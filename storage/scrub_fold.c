@@ -1,7 +1,7 @@
 /* scrub_fold: see scrub_fold.h. */
 #include "storage/scrub_fold.h"
 
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 #include "storage/merge.h"
 #include "storage/range_fold.h"
 #include "storage/record.h"

@@ -35,13 +35,13 @@
 #ifndef QUOIT_STORAGE_STORE_H
 #define QUOIT_STORAGE_STORE_H
 
-#include "proto/bytes.h"
-#include "proto/err.h"
+#include "proto/base/bytes.h"
+#include "proto/base/err.h"
+#include "proto/base/limits.h"
 #include "proto/level.h"
-#include "proto/limits.h"
 #include "proto/order.h"
 #include "proto/state.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 #define STORE_SPACE_PERCENT 85u
 

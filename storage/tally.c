@@ -6,7 +6,7 @@
  */
 #include "storage/tally.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 /* ---- buckets ------------------------------------------------------------------------------- */
 

@@ -27,7 +27,7 @@
 #include <assert.h>
 #include <stddef.h>
 
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 #include "storage/merge.h"
 #include "storage/range_fold.h"
 #include "storage/record.h"

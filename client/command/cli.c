@@ -14,8 +14,8 @@
 #include "client/command/text/shell_quote.h"
 #include "client/command/text/text.h"
 #include "client/command/text/ttl.h"
+#include "proto/base/limits.h"
 #include "proto/bucket.h"
-#include "proto/limits.h"
 
 const struct quoit_options cli_at_once = {.flags = QUOIT_FAIL_FAST};
 

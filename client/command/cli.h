@@ -12,7 +12,7 @@
 #include "client/command/verbs.h"
 #include "client/json/fields.h"
 #include "client/quoit.h"
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 /* Exit codes. Each has the same meaning for all verbs. */
 enum cli_exit {

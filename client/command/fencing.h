@@ -9,8 +9,8 @@
 
 #include <stdbool.h>
 
-#include "proto/limits.h"
-#include "proto/number.h"
+#include "proto/base/limits.h"
+#include "proto/base/number.h"
 
 /* Versions lie ahead of a right clock by half a second at most. A longer wait than this means a
  * wrong clock, which the operator should hear of. */

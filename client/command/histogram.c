@@ -1,7 +1,7 @@
 /* histogram: see histogram.h. */
 #include "client/command/histogram.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 void histogram_add(struct histogram *h, uint64_t value)
 {

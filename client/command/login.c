@@ -8,7 +8,7 @@
 
 #include "client/command/text/text.h"
 #include "proto/bucket.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* ---- options ------------------------------------------------------------------------------- */
 

@@ -14,7 +14,7 @@
 #include <stdint.h>
 
 #include "client/command/opt_table.h"
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 #define OPT_ID_OF(id, ...) id,
 

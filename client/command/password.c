@@ -11,7 +11,7 @@
 
 #include "client/command/cli.h"
 #include "client/command/text/text.h"
-#include "proto/utf8.h"
+#include "proto/base/utf8.h"
 
 /* Room for the longest line of a terminal, and for the longest password in UTF-16. */
 #define RAW_BYTES_MAX 4096u

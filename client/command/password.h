@@ -8,7 +8,7 @@
 #define QUOIT_CLIENT_PASSWORD_H
 
 #include "client/quoit_access.h"
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 #define PASSWORD_CHARACTERS_MIN 8u /* of a new password; the minimum of NIST SP 800-63B-3 */
 #define PASSWORD_NO_TERMINAL (-1)

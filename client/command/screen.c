@@ -1,6 +1,6 @@
 /* screen: see screen.h. */
 #include "client/command/screen.h"
-#include "proto/utf8.h"
+#include "proto/base/utf8.h"
 
 #include <assert.h>
 #include <locale.h>

@@ -15,7 +15,7 @@
 #define QUOIT_CLIENT_TENANT_ARGS_H
 
 #include "client/command/cli.h"
-#include "proto/limits.h"
+#include "proto/base/limits.h"
 
 #define TENANT_ARGS_MAX ((int)LIMIT_CHANGES_MAX) /* they may go into one plan */
 

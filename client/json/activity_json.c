@@ -1,7 +1,7 @@
 /* activity_json: see activity_json.h. */
 #include "client/json/activity_json.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/order_words.h"
 
 const char *activity_finding_word(enum quoit_finding_kind kind)

@@ -1,7 +1,7 @@
 /* discreet: see discreet.h. */
 #include "client/json/discreet.h"
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 #include <assert.h>
 

@@ -2,7 +2,7 @@
 #include "client/json/fields.h"
 
 #include "client/command/text/text.h"
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 
 #define ID_BYTES 16
 

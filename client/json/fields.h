@@ -17,7 +17,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 struct field {
     const char *name; /* NULL: `value` is an object, and the row stands for all its members */

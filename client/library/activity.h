@@ -4,7 +4,7 @@
 #define QUOIT_CLIENT_ACTIVITY_H
 
 #include "client/quoit.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* Fills the program's struct up to its `size` field; its lists are deep copies in the arena. 0, or
  * -ERR_NO_MEMORY with nothing written. */

@@ -3,7 +3,7 @@
 #define QUOIT_CLIENT_ADMIN_H
 
 #include "client/quoit.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* Converts n changes for the wire; `to` borrows the strings of `from`. */
 void admin_changes(const struct quoit_change *from, size_t n, struct wire_change *to);

@@ -9,7 +9,7 @@
 #include "client/library/spread.h"
 #include "client/library/status.h"
 #include "client/library/update.h"
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 #include "proto/level.h"
 
 /* A larger buffer of a blocking result is not reused. */

@@ -20,7 +20,7 @@
 #include "client/library/txn.h"
 #include "client/library/update.h"
 #include "client/library/users.h"
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 #include "proto/tls/secret.h"
 
 #define AS_FLAGS (QUOIT_AS_HASH | QUOIT_AS_SET)

@@ -8,8 +8,8 @@
 
 #include <stdlib.h>
 
-#include "proto/frame.h"
 #include "proto/tls/secret.h"
+#include "proto/wire/frame.h"
 
 #define READ_BYTES_FIRST (16u << 10) /* first size of a connection's read buffer */
 

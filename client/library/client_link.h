@@ -11,7 +11,7 @@
 #include <uv.h>
 
 #include "client/library/client_uv.h"
-#include "proto/lookup.h"
+#include "proto/os/lookup.h"
 #include "proto/tls/tls_session.h"
 
 #define OUT_BYTES_HIGH (256u << 10) /* above it the session holds requests back */

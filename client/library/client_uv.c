@@ -23,8 +23,8 @@
 #include <unistd.h>
 
 #include "client/library/client_link.h"
-#include "proto/frame.h"
 #include "proto/os/file.h"
+#include "proto/wire/frame.h"
 
 #define READ_BYTES_KEEP (256u << 10) /* a larger read buffer becomes a spare when empty */
 #define ACTIONS_PER_TURN 16384u      /* actions before the sockets are polled again */

@@ -4,7 +4,7 @@
  * positive numbers of errors are taken for those errors.
  */
 #include "client/quoit.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 const char *quoit_error_name(int code)
 {

@@ -12,7 +12,7 @@
 #include "client/library/reader.h"
 #include "client/library/sized.h"
 #include "client/library/sweep.h"
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 
 #define DEL_RANGE_WINDOW 256u
 /* Time that deletes in flight get after the deadline, or after the program has stopped the call. */

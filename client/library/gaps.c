@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "proto/array.h"
-#include "proto/chars.h"
-#include "proto/err.h"
+#include "proto/base/array.h"
+#include "proto/base/chars.h"
+#include "proto/base/err.h"
 
 void gaps_deinit(struct gaps *g)
 {

@@ -10,8 +10,8 @@
 
 #include "client/library/reader.h"
 #include "client/library/users.h"
-#include "proto/address.h"
-#include "proto/chars.h"
+#include "proto/base/address.h"
+#include "proto/base/chars.h"
 
 #define CLIENT_ENDPOINTS_DEFAULT "127.0.0.1:7400"
 #define CLIENT_REQUESTS_DEFAULT 4096u

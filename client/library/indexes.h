@@ -3,7 +3,7 @@
 #define QUOIT_CLIENT_INDEXES_H
 
 #include "client/quoit.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* Fills the program's struct up to its `size` field. 0, or -ERR_NO_MEMORY with nothing written. */
 int indexes_fill(const struct wire_index_result *from, struct arena *arena,

@@ -3,7 +3,7 @@
 #define QUOIT_CLIENT_JOBS_H
 
 #include "client/quoit.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* Everything in *ret lives in the arena. 0 or -ERR_NO_MEMORY. */
 int jobs_fill(const struct wire_job_result *from, struct arena *arena,

@@ -1,7 +1,7 @@
 /* kinds: see kinds.h. */
 #include "client/library/kinds.h"
 
-#include "proto/array.h"
+#include "proto/base/array.h"
 
 /* Empties the list for one of this epoch. False: ours is newer. */
 static bool begin(struct kinds *k, uint64_t epoch)

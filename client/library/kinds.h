@@ -7,7 +7,7 @@
 #ifndef QUOIT_CLIENT_KINDS_H
 #define QUOIT_CLIENT_KINDS_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 enum kinds_answer {
     KINDS_NOT_KNOWN,

@@ -7,7 +7,7 @@
 #ifndef QUOIT_CLIENT_LOGIN_H
 #define QUOIT_CLIENT_LOGIN_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 #define LOGIN_NO_USERS "the node runs an older quoitd, which has no users: upgrade every node"
 #define LOGIN_NO_HASHES                                                                            \

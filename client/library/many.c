@@ -17,7 +17,7 @@
 
 #include "client/library/handle.h"
 #include "client/library/sized.h"
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 
 #define MANY_WINDOW 256u      /* requests; a larger window gains no rate */
 #define MANY_WINDOW_FIRST 32u /* gets, until a value has come */

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "proto/array.h"
+#include "proto/base/array.h"
 #include "proto/cursor.h"
 
 /* ---- the list ------------------------------------------------------------------------------ */

@@ -6,7 +6,7 @@
 #define QUOIT_CLIENT_PAGE_H
 
 #include "client/quoit.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 struct page {
     struct page *next;   /* of the same partition */

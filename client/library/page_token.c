@@ -1,8 +1,8 @@
 /* page_token: see page_token.h. */
 #include "client/library/page_token.h"
 
-#include "proto/bytes.h"
-#include "proto/err.h"
+#include "proto/base/bytes.h"
+#include "proto/base/err.h"
 #include "proto/tls/base64.h"
 
 #define HEAD_BYTES 11u

@@ -4,7 +4,7 @@
 #define QUOIT_CLIENT_PARTITIONS_H
 
 #include "client/quoit.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* These three borrow the program's bytes, and keep their lists in the arena. They return 0,
  * -ERR_NO_MEMORY, or -ERR_BAD_REQUEST with a static sentence in *ret_why. */

@@ -1,7 +1,7 @@
 /* patience: see patience.h. */
 #include "client/library/patience.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 static uint64_t polled_ms(const struct patience *p, uint64_t now_ms)
 {

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "proto/array.h"
+#include "proto/base/array.h"
 
 void pieces_deinit(struct pieces *p)
 {

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "proto/backoff.h"
+#include "proto/base/backoff.h"
 
 void pool_init(struct pool *p, uint32_t lanes, uint64_t seed)
 {

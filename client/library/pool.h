@@ -37,7 +37,7 @@
 #ifndef QUOIT_CLIENT_POOL_H
 #define QUOIT_CLIENT_POOL_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 #define POOL_NONE UINT32_MAX
 #define POOL_ENDPOINTS_MAX 64u

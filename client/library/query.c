@@ -2,7 +2,7 @@
 #include "client/library/query.h"
 
 #include "client/library/sized.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 static int wrong(const char **ret_why, const char *why)
 {

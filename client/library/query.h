@@ -10,7 +10,7 @@
 #include "client/quoit.h"
 #include "proto/range.h"
 #include "proto/spread_key.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 #define QUERY_OTHER_SELECT                                                                         \
     "the page token belongs to another query: all but LIMIT must stay the same, also the "         \

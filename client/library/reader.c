@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "client/library/sized.h"
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 #define OTHER_CLUSTER "the page token belongs to another cluster"
 

@@ -8,7 +8,7 @@
 #ifndef QUOIT_CLIENT_ROUTE_H
 #define QUOIT_CLIENT_ROUTE_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 struct route;
 

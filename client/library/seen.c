@@ -4,9 +4,9 @@
 #include <murmurhash.h>
 #include <stdlib.h>
 
-#include "proto/bytes.h"
-#include "proto/limits.h"
-#include "proto/number.h"
+#include "proto/base/bytes.h"
+#include "proto/base/limits.h"
+#include "proto/base/number.h"
 
 #define CAP_FIRST 256u
 #define HEAD_BYTES 27u /* of what is hashed, before the keys */

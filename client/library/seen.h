@@ -7,7 +7,7 @@
 #define QUOIT_CLIENT_SEEN_H
 
 #include "client/quoit.h"
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 struct seen_hash {
     uint64_t words[2];

@@ -52,7 +52,7 @@
 #include "client/library/spares.h"
 #include "client/library/ticket.h"
 #include "client/quoit.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 #define SESSION_ATTEMPTS_MAX 64u /* per request; with back-off, not reached in practice */
 /* Attempts of a request that is refused with NO_QUORUM; about 250 ms with their pauses. Another

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 
 #include "client/library/session_slot.h"
-#include "proto/backoff.h"
-#include "proto/chars.h"
+#include "proto/base/backoff.h"
+#include "proto/base/chars.h"
+#include "proto/base/number.h"
 #include "proto/level.h"
-#include "proto/number.h"
 
 /* ---- connections ------------------------------------------------------------------------- */
 

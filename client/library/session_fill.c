@@ -1,6 +1,6 @@
 /* session_fill: copies a request into its slot. */
 #include "client/library/session_slot.h"
-#include "proto/wire_copy.h"
+#include "proto/wire/wire_copy.h"
 
 static void copy_request(struct copier *c, struct wire_request *req)
 {

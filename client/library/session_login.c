@@ -17,7 +17,7 @@
 #include <stdio.h>
 
 #include "client/library/session_slot.h"
-#include "proto/address.h"
+#include "proto/base/address.h"
 
 #define ENTRY_LOGIN_MS 5000u /* time-out of a login: the node may have a queue of passwords */
 /* Logins under way to a target that has a connection up. Fewer than the wrong passwords that a node

@@ -1,5 +1,5 @@
 /* session_strong: requests to strong buckets: how a write is sent again without being done twice,
- * and when a silent node is given up. proto/attempt.h has the at-most-once rule.
+ * and when a silent node is given up. proto/wire/attempt.h has the at-most-once rule.
  *
  * A late reply to an attempt that was given up is ignored: even if it says that nothing was
  * written, the next attempt may have been.
@@ -19,10 +19,10 @@
 #include <stdio.h>
 
 #include "client/library/session_slot.h"
-#include "proto/attempt.h"
-#include "proto/bytes.h"
-#include "proto/chars.h"
-#include "proto/number.h"
+#include "proto/base/bytes.h"
+#include "proto/base/chars.h"
+#include "proto/base/number.h"
+#include "proto/wire/attempt.h"
 
 static uint32_t target_of(const struct session *s, const struct session_slot *r)
 {

@@ -4,8 +4,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "proto/array.h"
-#include "proto/err.h"
+#include "proto/base/array.h"
+#include "proto/base/err.h"
 
 void position_at_cursor(struct position *p, struct slice cursor)
 {

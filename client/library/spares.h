@@ -7,7 +7,7 @@
 #ifndef QUOIT_CLIENT_SPARES_H
 #define QUOIT_CLIENT_SPARES_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 #define SPARES_LARGE_BYTES ((size_t)128 << 10) /* malloc keeps smaller blocks by itself */
 #define SPARES_BYTES_MAX ((size_t)16 << 20)    /* of all; fits the largest frame */

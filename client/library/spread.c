@@ -8,7 +8,7 @@
 #include "client/library/query.h"
 #include "client/library/txn.h"
 #include "client/library/update.h"
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 #include "proto/spread_key.h"
 
 /* NOLINTNEXTLINE(misc-redundant-expression): equal by value, which is the point */

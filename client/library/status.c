@@ -2,9 +2,9 @@
 #include "client/library/status.h"
 
 #include "proto/order.h"
-#include "proto/policy.h"
+#include "proto/wire/policy.h"
 
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 
 const char *status_text(struct arena *arena, struct slice from, bool *ok)
 {

@@ -3,8 +3,8 @@
 
 #include <stdlib.h>
 
-#include "proto/array.h"
-#include "proto/chars.h"
+#include "proto/base/array.h"
+#include "proto/base/chars.h"
 
 /* The span may borrow from the stretch. 0 or -ERR_NO_MEMORY. */
 static int set_span(struct stretch *s, struct order_span span)

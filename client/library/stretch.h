@@ -15,7 +15,7 @@
 #define QUOIT_CLIENT_STRETCH_H
 
 #include "proto/order_span.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 enum stretch_step {
     STRETCH_PROBE,

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "client/library/patience.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/version.h"
 
 void sweep_deinit(struct sweep *s)

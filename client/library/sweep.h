@@ -11,7 +11,7 @@
 #ifndef QUOIT_CLIENT_SWEEP_H
 #define QUOIT_CLIENT_SWEEP_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 /* Lead that no right clock has over another: twice LIMIT_CLOCK_AHEAD_MS. */
 #define SWEEP_AHEAD_MS 1000u

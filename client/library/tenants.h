@@ -3,7 +3,7 @@
 #define QUOIT_CLIENT_TENANTS_H
 
 #include "client/quoit.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* Fills the program's struct, with lists and texts in the arena. 0 or -ERR_NO_MEMORY. */
 int tenants_fill(const struct wire_limits_result *from, struct arena *arena,

@@ -4,7 +4,7 @@
 #include <assert.h>
 
 #include "client/library/page_token.h"
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 
 #define FIRST_AT WIRE_ID_BYTES
 #define LAST_AT (FIRST_AT + 8u)

@@ -16,7 +16,7 @@
 #ifndef QUOIT_CLIENT_TICKET_H
 #define QUOIT_CLIENT_TICKET_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 #define TICKET_CHARS 64u
 

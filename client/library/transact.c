@@ -15,9 +15,9 @@
 #include "client/library/spread.h"
 #include "client/library/txn.h"
 #include "client/library/update.h"
-#include "proto/backoff.h"
-#include "proto/chars.h"
-#include "proto/number.h"
+#include "proto/base/backoff.h"
+#include "proto/base/chars.h"
+#include "proto/base/number.h"
 
 /* The pause after a void run is random, up to a bound that doubles from the first to the last. */
 #define PAUSE_FIRST_MS 4u

@@ -6,9 +6,9 @@
 #include "client/library/sized.h"
 #include "client/library/ticket.h"
 #include "client/library/update.h"
-#include "proto/attempt.h"
-#include "proto/chars.h"
-#include "proto/number.h"
+#include "proto/base/chars.h"
+#include "proto/base/number.h"
+#include "proto/wire/attempt.h"
 
 /* equal by value, which is the point: NOLINTBEGIN(misc-redundant-expression) */
 static_assert(QUOIT_TXN_ITEMS_MAX == LIMIT_TXN_ITEMS && QUOIT_TXN_BYTES_MAX == LIMIT_TXN_BYTES &&

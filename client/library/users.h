@@ -4,7 +4,7 @@
 #define QUOIT_CLIENT_USERS_H
 
 #include "client/quoit_access.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* An order for the wire. It points into itself, and borrows the program's strings. */
 struct users_order {

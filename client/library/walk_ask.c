@@ -2,9 +2,9 @@
 #include <stdio.h>
 
 #include "client/library/walk.h"
-#include "proto/chars.h"
+#include "proto/base/chars.h"
+#include "proto/base/number.h"
 #include "proto/cursor.h"
-#include "proto/number.h"
 #include "proto/order_words.h"
 
 /* Factor by which the limit of a request grows after a short page: a node counts deleted records

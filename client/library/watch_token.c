@@ -19,8 +19,8 @@
  */
 #include "client/library/page_token.h"
 #include "client/library/watcher_state.h"
-#include "proto/bytes.h"
-#include "proto/number.h"
+#include "proto/base/bytes.h"
+#include "proto/base/number.h"
 
 #define FORMAT 0x58u
 #define FORMAT_LAST 0x5bu /* the highest that begins with 'W' */

@@ -2,9 +2,9 @@
 #include <stdlib.h>
 
 #include "client/library/watcher_state.h"
-#include "proto/backoff.h"
-#include "proto/chars.h"
-#include "proto/number.h"
+#include "proto/base/backoff.h"
+#include "proto/base/chars.h"
+#include "proto/base/number.h"
 
 #define BYTES_MAX ((size_t)16 << 20) /* that are read ahead, whatever the program allows */
 #define SWITCHED_TEXT "the bucket has been switched to a copy of it, which has another feed"

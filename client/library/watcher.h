@@ -22,7 +22,7 @@
 
 #include "client/quoit.h"
 #include "proto/order_span.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 #define WATCHER_NEVER UINT64_MAX
 #define WATCHER_REMEMBERED 65536u /* events whose repeats are dropped, unless the program says */

@@ -6,7 +6,7 @@
  */
 #include "client/library/walk.h"
 #include "client/library/watcher_state.h"
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 /* Failures in a row after which a stretch no longer asks for the replica that it has followed. */
 #define FAITHFUL_FAILURES 2u

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 
 #include "client/library/watcher_state.h"
-#include "proto/array.h"
-#include "proto/number.h"
+#include "proto/base/array.h"
+#include "proto/base/number.h"
 
 void following_deinit(struct watcher *w)
 {

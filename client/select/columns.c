@@ -1,7 +1,7 @@
 /* columns: what follows SELECT, GROUP BY and ORDER BY. See parser.h. */
 #include "client/select/parser.h"
 #include "client/select/unsupported.h"
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 #include "proto/query/decimal.h"
 
 #define TOO_MANY_COLUMNS "a query has at most %u columns: select _value, or an object as a whole"

@@ -5,7 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 
 #define COUNT_BYTES sizeof("18,446,744,073,709,551,615")
 #define RECORDS_BYTES (COUNT_BYTES + sizeof(" records"))

@@ -8,7 +8,7 @@
 #define QUOIT_CLIENT_SELECT_DIAGNOSTICS_H
 
 #include "client/select/statement.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 #define DIAGNOSTICS_SUMMARY_BYTES 512u
 

@@ -8,7 +8,7 @@
 #include <stdio.h>
 
 #include "client/select/select_state.h"
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 #include "proto/query/row.h"
 
 /* The first batch may meet values of any size. */

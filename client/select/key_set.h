@@ -5,7 +5,7 @@
 #ifndef QUOIT_CLIENT_SELECT_KEY_SET_H
 #define QUOIT_CLIENT_SELECT_KEY_SET_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 /* All but `key` is the user's, and zero at first. */
 struct key_entry {

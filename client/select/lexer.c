@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "client/select/unsupported.h"
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 #include "proto/query/decimal.h"
 #include "proto/query/path.h"
 

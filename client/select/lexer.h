@@ -12,7 +12,7 @@
 #define QUOIT_CLIENT_SELECT_LEXER_H
 
 #include "client/quoit.h"
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 #define LEXER_EXPECTED_MAX 16u /* more than the grammar has at any place */
 #define LEXER_SHOWN_BYTES 40   /* of a token that a sentence quotes */

@@ -3,7 +3,7 @@
 
 #include "client/select/parser.h"
 #include "client/select/unsupported.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/query/decimal.h"
 
 bool parser_fail_memory(struct parser *p)

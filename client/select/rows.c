@@ -7,9 +7,9 @@
 #include <stdio.h>
 
 #include "client/select/select_state.h"
-#include "proto/bytes.h"
-#include "proto/chars.h"
-#include "proto/number.h"
+#include "proto/base/bytes.h"
+#include "proto/base/chars.h"
+#include "proto/base/number.h"
 #include "proto/query/row.h"
 
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"

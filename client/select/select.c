@@ -3,8 +3,8 @@
 
 #include "client/library/sized.h"
 #include "client/select/select_state.h"
-#include "proto/chars.h"
-#include "proto/number.h"
+#include "proto/base/chars.h"
+#include "proto/base/number.h"
 
 static int refuse(struct quoit_mistake *mistake, int code, const char *why)
 {

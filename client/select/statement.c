@@ -3,9 +3,9 @@
 
 #include "client/select/parser.h"
 #include "client/select/unsupported.h"
+#include "proto/base/chars.h"
+#include "proto/base/err.h"
 #include "proto/bucket.h"
-#include "proto/chars.h"
-#include "proto/err.h"
 
 /* Words that may follow a bucket's name, here or in other SQL, and so are no alias without AS. */
 #define CLAUSES                                                                                    \

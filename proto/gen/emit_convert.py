@@ -2,7 +2,7 @@
 
 For each message there are pb_read_NAME and pb_write_NAME. Where the schema says @hand, that
 function is only declared, and what would be its body is pb_read_NAME_fields or
-pb_write_NAME_fields. proto/wire_pb.h has the functions that the generated ones call.
+pb_write_NAME_fields. proto/wire/wire_pb.h has the functions that the generated ones call.
 """
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 """Writes deep copies: for each message that a request or a message between nodes can hold, a
-function that moves whatever its struct points to into a copier (proto/copier.h)."""
+function that moves whatever its struct points to into a copier (proto/wire/copier.h)."""
 from __future__ import annotations
 
 from names import (block, column, function, indented, is_array, is_flat, leads_column, length,

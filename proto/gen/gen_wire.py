@@ -25,10 +25,10 @@ def text(name: str, includes: list[str], lines: list[str]) -> str:
 def files(schemas: list[Schema]) -> dict[str, str]:
     parts: dict[str, tuple[list[str], list[str]]] = {
         "enums.wire.h": ([], emit_structs.enums(schemas)),
-        "convert.wire.h": (["wire.h"], emit_convert.header(schemas)),
-        "convert.wire.c": (["wire_pb.h"], emit_convert.source(schemas)),
-        "copy.wire.c": (["wire_copy.h"], emit_copy.source(schemas)),
-        "direct.wire.c": (["wire_direct.h"], emit_direct.source(schemas)),
+        "convert.wire.h": (["wire/wire.h"], emit_convert.header(schemas)),
+        "convert.wire.c": (["wire/wire_pb.h"], emit_convert.source(schemas)),
+        "copy.wire.c": (["wire/wire_copy.h"], emit_copy.source(schemas)),
+        "direct.wire.c": (["wire/wire_direct.h"], emit_direct.source(schemas)),
     }
     above = "enums.wire.h"
     for schema in schemas:

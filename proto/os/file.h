@@ -3,7 +3,7 @@
 #ifndef QUOIT_PROTO_OS_FILE_H
 #define QUOIT_PROTO_OS_FILE_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 #include <sys/types.h>
 

@@ -5,7 +5,7 @@
 #include <sched.h>
 #include <signal.h>
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 int thread_start(pthread_t *ret, const char *name, void *(*run)(void *), void *arg)
 {

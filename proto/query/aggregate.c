@@ -7,7 +7,7 @@
  */
 #include "proto/query/aggregate.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/query/row.h"
 
 #include <stdlib.h>

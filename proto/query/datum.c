@@ -4,9 +4,9 @@
  */
 #include "proto/query/datum.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
+#include "proto/base/utf8.h"
 #include "proto/query/decimal.h"
-#include "proto/utf8.h"
 
 #include <stdio.h>
 

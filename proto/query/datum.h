@@ -10,7 +10,7 @@
 #ifndef QUOIT_PROTO_QUERY_DATUM_H
 #define QUOIT_PROTO_QUERY_DATUM_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 enum datum_type {
     DATUM_NULL, /* also a missing field */

@@ -10,9 +10,9 @@
  */
 #include "proto/query/document.h"
 
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
+#include "proto/base/utf8.h"
 #include "proto/query/decimal.h"
-#include "proto/utf8.h"
 
 #define EACH_BYTE(byte) (0x0101010101010101u * (byte))
 #define for_each_path(i, mask)                                                                     \

@@ -6,7 +6,7 @@
  */
 #include "proto/query/fold.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/query/groups.h"
 #include "proto/query/ranking.h"
 #include "proto/query/row.h"

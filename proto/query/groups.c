@@ -1,7 +1,7 @@
 /* groups: see groups.h. */
 #include "proto/query/groups.h"
 
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 #include "proto/query/siphash.h"
 
 #include <stdlib.h>

@@ -1,8 +1,8 @@
 /* index_value: encoded and hashed values; see index_value.h, and README.md for the bytes. */
 #include "proto/query/index_value.h"
 
-#include "proto/bytes.h"
-#include "proto/number.h"
+#include "proto/base/bytes.h"
+#include "proto/base/number.h"
 #include "proto/query/document.h"
 #include "proto/query/row.h"
 #include "proto/query/siphash.h"

@@ -1,8 +1,8 @@
 /* path: checks, parses and prints packed paths; see path.h. */
 #include "proto/query/path.h"
 
-#include "proto/bytes.h"
-#include "proto/utf8.h"
+#include "proto/base/bytes.h"
+#include "proto/base/utf8.h"
 
 #include <inttypes.h>
 #include <stdio.h>

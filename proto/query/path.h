@@ -9,8 +9,8 @@
 #ifndef QUOIT_PROTO_QUERY_PATH_H
 #define QUOIT_PROTO_QUERY_PATH_H
 
-#include "proto/limits.h"
-#include "proto/slice.h"
+#include "proto/base/limits.h"
+#include "proto/base/slice.h"
 
 /* A printed path with its NUL: no packed byte takes more than four characters. */
 #define PATH_TEXT_BYTES (4 * LIMIT_PATH_BYTES)

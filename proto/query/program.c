@@ -5,9 +5,9 @@
  */
 #include "proto/query/program.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "proto/query/row.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 enum truth {
     IS_FALSE,

@@ -4,8 +4,8 @@
  */
 #include "proto/query/program_build.h"
 
-#include "proto/bytes.h"
-#include "proto/err.h"
+#include "proto/base/bytes.h"
+#include "proto/base/err.h"
 #include "proto/query/row.h"
 
 #include <stdlib.h>

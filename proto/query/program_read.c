@@ -3,7 +3,7 @@
  * What passes here is run without a further check: every index is within its list, each test has
  * the constants that it needs, and the condition leaves exactly one truth.
  */
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 #include "proto/query/program.h"
 #include "proto/query/row.h"
 

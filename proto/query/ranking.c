@@ -1,8 +1,8 @@
 /* ranking: a top n; see ranking.h. */
 #include "proto/query/ranking.h"
 
-#include "proto/array.h"
-#include "proto/err.h"
+#include "proto/base/array.h"
+#include "proto/base/err.h"
 #include "proto/query/row.h"
 
 /* Its place in an array that doubles, and what malloc takes besides. */

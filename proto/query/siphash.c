@@ -1,7 +1,7 @@
 /* siphash: see siphash.h. */
 #include "proto/query/siphash.h"
 
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 
 static inline uint64_t rotate(uint64_t word, unsigned n)
 {

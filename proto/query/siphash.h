@@ -6,7 +6,7 @@
 #ifndef QUOIT_PROTO_QUERY_SIPHASH_H
 #define QUOIT_PROTO_QUERY_SIPHASH_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 #define SIPHASH_BYTES 16u /* of a key, and of a hash */
 

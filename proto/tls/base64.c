@@ -2,7 +2,7 @@
  * read is written again, and must be the same text. */
 #include "proto/tls/base64.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "proto/tls/secret.h"
 #include <openssl/evp.h>
 

@@ -2,7 +2,7 @@
 #ifndef QUOIT_PROTO_TLS_BASE64_H
 #define QUOIT_PROTO_TLS_BASE64_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 /* Room for the text of n bytes, with its NUL. */
 #define BASE64_TEXT_BYTES(n) (((n) + 2) / 3 * 4 + 1)

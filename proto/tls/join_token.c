@@ -1,8 +1,8 @@
 /* join_token: see join_token.h. */
 #include "proto/tls/join_token.h"
 
-#include "proto/bytes.h"
-#include "proto/err.h"
+#include "proto/base/bytes.h"
+#include "proto/base/err.h"
 #include "proto/tls/base64.h"
 #include "proto/tls/secret.h"
 #include <assert.h>

@@ -19,8 +19,8 @@
 #ifndef QUOIT_PROTO_TLS_JOIN_TOKEN_H
 #define QUOIT_PROTO_TLS_JOIN_TOKEN_H
 
-#include "proto/address.h"
-#include "proto/wire_access.h"
+#include "proto/base/address.h"
+#include "proto/wire/wire_access.h"
 
 #define JOIN_TOKEN_PREFIX "quoit-join-"
 #define JOIN_TOKEN_AUTHORITIES_MAX 4u /* two chains of two, during a change of the authority */

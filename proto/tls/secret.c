@@ -1,7 +1,7 @@
 /* secret: see secret.h. */
 #include "proto/tls/secret.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include <limits.h>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>

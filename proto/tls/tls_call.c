@@ -1,10 +1,10 @@
 /* tls_call: see tls_call.h. */
 #include "proto/tls/tls_call.h"
 
-#include "proto/err.h"
-#include "proto/frame.h"
+#include "proto/base/err.h"
 #include "proto/os/clocks.h"
 #include "proto/tls/secret.h"
+#include "proto/wire/frame.h"
 #include <errno.h>
 #include <netdb.h>
 #include <poll.h>

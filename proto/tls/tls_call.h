@@ -7,9 +7,9 @@
 #ifndef QUOIT_PROTO_TLS_CALL_H
 #define QUOIT_PROTO_TLS_CALL_H
 
-#include "proto/address.h"
+#include "proto/base/address.h"
 #include "proto/tls/tls_session.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 #define TLS_CALL_READ_BYTES 4096u
 /* Size limit of an answer: a sealed parcel, and room for the rest of the message. */

@@ -7,7 +7,7 @@
  */
 #include "proto/tls/tls_impl.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/tls/secret.h"
 #include "proto/tls/tls_x509.h"
 #include <errno.h>

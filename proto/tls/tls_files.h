@@ -12,7 +12,7 @@
 #ifndef QUOIT_PROTO_TLS_FILES_H
 #define QUOIT_PROTO_TLS_FILES_H
 
-#include "proto/identity.h"
+#include "proto/wire/identity.h"
 
 #define TLS_FILE_AUTHORITY "ca.crt"
 #define TLS_FILE_CERTIFICATE "tls.crt"

@@ -12,7 +12,7 @@
  */
 #include "proto/tls/tls_impl.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include <arpa/inet.h>
 #include <limits.h>
 #include <openssl/err.h>

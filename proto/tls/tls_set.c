@@ -6,7 +6,7 @@
  */
 #include "proto/tls/tls_impl.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>

@@ -1,7 +1,7 @@
 /* tls_x509: see tls_x509.h. */
 #include "proto/tls/tls_x509.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/tls/secret.h"
 #include <openssl/x509v3.h>
 #include <time.h>

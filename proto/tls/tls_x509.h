@@ -2,8 +2,8 @@
 #ifndef QUOIT_PROTO_TLS_X509_H
 #define QUOIT_PROTO_TLS_X509_H
 
-#include "proto/identity.h"
 #include "proto/os/clocks.h"
+#include "proto/wire/identity.h"
 #include <openssl/x509.h>
 
 /* Of its public key. 0 or -ERR_NO_MEMORY. */

@@ -2,7 +2,7 @@
  * / 2^64, too small to matter for any choice made here. */
 #include "server/base/prng.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 static uint64_t rotl(uint64_t x, int k)
 {

@@ -6,7 +6,7 @@
  * left to the batch's last step (event.h). Nothing in here waits: work that needs time arms a
  * timer, and work that needs the disk or a peer comes back as an event.
  */
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/feed/feed.h"
 #include "server/core/index/index.h"
 #include "server/core/index/ready.h"

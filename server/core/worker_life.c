@@ -1,5 +1,5 @@
 /* worker_life: makes and frees a worker, and tells its state to the edge. worker.c has its step. */
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 #include "server/core/feed/feed.h"
 #include "server/core/index/index.h"
 #include "server/core/replica/kept.h"

@@ -7,8 +7,8 @@
  */
 #include "server/edge/recover.h"
 
-#include "proto/bytes.h"
-#include "proto/err.h"
+#include "proto/base/bytes.h"
+#include "proto/base/err.h"
 #include "server/core/membership/form.h"
 #include "server/core/register/register_facts.h"
 #include "server/core/register/register_recover.h"

@@ -14,7 +14,7 @@
  * yet, and the kernel frees everything.
  */
 #include "server/edge/start.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/core/access/excerpt.h"
 #include "server/core/value/ring.h"
 #include "server/edge/control/control.h"

@@ -23,7 +23,7 @@
  */
 #include "storage/disk/room.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "storage/store.h"
 
 /* 1/LEAST_PART of the margin must be free on the file system, even if the data file has room. */

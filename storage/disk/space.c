@@ -24,7 +24,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/os/clocks.h"
 #include "proto/os/file.h"
 

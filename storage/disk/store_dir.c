@@ -30,7 +30,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/os/file.h"
 #include "storage/disk/fs_kind.h"
 #include "storage/store.h"

@@ -5,7 +5,7 @@
  */
 #include "storage/engine/cell_writer.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "storage/tally.h"
 
 /* Sizes in eighths of the largest cell. A recount ends a cell above CUT, so one that has just

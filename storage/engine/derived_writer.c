@@ -1,7 +1,7 @@
 /* derived_writer: see derived_writer.h. */
 #include "storage/engine/derived_writer.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 static const uint8_t damaged[] = {DERIVED_DAMAGED};
 

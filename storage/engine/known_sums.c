@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "proto/array.h"
+#include "proto/base/array.h"
 
 void known_sums_clear(struct known_sums *k)
 {

@@ -36,7 +36,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "storage/derived.h"
 #include "storage/record.h"
 #include "storage/store.h"

@@ -3,8 +3,8 @@
 
 #include <assert.h>
 
-#include "proto/bytes.h"
-#include "proto/err.h"
+#include "proto/base/bytes.h"
+#include "proto/base/err.h"
 
 void pass_place_raise(struct pass_place *p, uint32_t zone, uint64_t seq)
 {

@@ -5,7 +5,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/os/thread.h"
 
 struct reader_request {

@@ -15,7 +15,7 @@
 
 #include <pthread.h>
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 /* Number of threads: a disk gives most of its throughput with 8 reads in flight. */
 #define READER_POOL_THREADS 8u

@@ -18,7 +18,7 @@
 #include <sched.h>
 #include <stdio.h>
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "proto/os/clocks.h"
 #include "storage/disk/fault_guard.h"
 #include "storage/tally.h"

@@ -15,8 +15,8 @@
  * The apply thread does not hold that lock while it writes to the data file, which may wait for the
  * disk. It alone takes facts off the dirty list; other threads only add at the head.
  */
-#include "proto/array.h"
-#include "proto/bytes.h"
+#include "proto/base/array.h"
+#include "proto/base/bytes.h"
 #include "storage/engine/store_log_impl.h"
 
 #include <assert.h>

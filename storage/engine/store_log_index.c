@@ -13,7 +13,7 @@
 
 #include <stdlib.h>
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 void indexes_init(struct indexes *x)
 {

@@ -8,7 +8,7 @@
  */
 #include "storage/engine/store_log_impl.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "storage/merge.h"
 #include "storage/range_fold.h"
 #include "storage/store_check.h"

@@ -11,7 +11,7 @@
  * between two transactions of the apply thread, because a whole pass may take minutes. On a full
  * disk the reserve file (space.c) is given up.
  */
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "storage/engine/store_log_impl.h"
 
 #include <stdio.h>

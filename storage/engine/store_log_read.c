@@ -11,7 +11,7 @@
  * a moment. Everything read from disk is durable. A table entry reveals its LSN, and so does a wipe
  * that hides a key.
  */
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 #include "storage/engine/store_log_impl.h"
 
 #include <stdlib.h>

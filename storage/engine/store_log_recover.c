@@ -11,7 +11,7 @@
  * that do not belong together are refused. A new log counts its groups from 1 on: the same
  * transaction resets the applied positions of the old log.
  */
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 #include "storage/engine/store_log_impl.h"
 
 #include <stdio.h>

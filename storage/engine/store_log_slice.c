@@ -23,8 +23,8 @@
  * to be newer, or is a heal (store.h), and the zone is then recounted. A load's records are not
  * known to be newer, so a load leaves damaged records in place and reports an error.
  */
-#include "proto/bytes.h"
-#include "proto/number.h"
+#include "proto/base/bytes.h"
+#include "proto/base/number.h"
 #include "storage/engine/store_log_impl.h"
 
 #include "storage/disk/fault_guard.h"

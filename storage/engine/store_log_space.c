@@ -9,7 +9,7 @@
  * The estimate assumes that each record in the tables takes new space, though some replace records
  * and many share a page. The true size shows only in the data file.
  */
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "proto/os/clocks.h"
 #include "storage/engine/store_log_impl.h"
 

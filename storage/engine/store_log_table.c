@@ -11,8 +11,8 @@
  * nearly all of the budget before it is frozen. The fuller the table, the more of its records share
  * a page on disk, and pages written are the cost of a put.
  */
-#include "proto/array.h"
-#include "proto/number.h"
+#include "proto/base/array.h"
+#include "proto/base/number.h"
 #include "storage/engine/store_log_impl.h"
 
 #include <assert.h>

@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "proto/array.h"
+#include "proto/base/array.h"
 #include "storage/disk/fault_guard.h"
 #include "storage/lmdb/store_lmdb_impl.h"
 

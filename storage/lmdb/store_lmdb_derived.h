@@ -2,7 +2,7 @@
  * their marks in "meta". The database is made for the first index, and then stays. Whoever has
  * found a mark may rely on it being there.
  *
- * Functions named lmdb_txn_* return LMDB's codes, the others errors of proto/err.h. */
+ * Functions named lmdb_txn_* return LMDB's codes, the others errors of proto/base/err.h. */
 #ifndef QUOIT_STORAGE_STORE_LMDB_DERIVED_H
 #define QUOIT_STORAGE_STORE_LMDB_DERIVED_H
 

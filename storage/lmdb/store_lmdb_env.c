@@ -15,7 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 #include "storage/disk/fault_guard.h"
 #include "storage/disk/fs_kind.h"
 #include "storage/disk/store_dir.h"

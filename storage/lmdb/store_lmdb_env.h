@@ -16,7 +16,7 @@
  *
  * Databases: "kv" (store key -> record), "meta" (name -> fact), "zones" (number -> summary,
  * zone.h; bound -> cell, cell.h) and "derived" (derived.h). Sifts and the functions under "writing"
- * return LMDB's codes; the others return errors of proto/err.h.
+ * return LMDB's codes; the others return errors of proto/base/err.h.
  */
 #ifndef QUOIT_STORAGE_STORE_LMDB_ENV_H
 #define QUOIT_STORAGE_STORE_LMDB_ENV_H

@@ -7,7 +7,7 @@
  * After each delete it seeks again, as wipes do (store_lmdb_txn.c). `after` only rises: if a
  * damaged key breaks the order, the walk skips the records that it cannot reach, and still ends.
  */
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 #include "storage/lmdb/store_lmdb_impl.h"
 
 #define PAGE_BYTES 4096

@@ -26,7 +26,7 @@
  *
  * A sift cannot find entries in pages that no index page leads to.
  */
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 #include "storage/lmdb/store_lmdb_impl.h"
 
 #include "storage/record.h"

@@ -17,7 +17,7 @@
  * A wipe seeks again after each delete: LMDB 0.9.24 has had bugs in going on with a cursor that
  * deleted.
  */
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 #include "storage/lmdb/store_lmdb_impl.h"
 
 #include <errno.h>

@@ -5,7 +5,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 #include "proto/os/file.h"
 #include "storage/record.h"
 

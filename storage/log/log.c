@@ -32,7 +32,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 void log_publish_used(struct log *l)
 {

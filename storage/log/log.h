@@ -33,7 +33,7 @@
 #ifndef QUOIT_STORAGE_LOG_H
 #define QUOIT_STORAGE_LOG_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 #define LOG_SEGMENT_BYTES_DEFAULT (64u << 20)
 #define LOG_BLOCK_BYTES 4096u

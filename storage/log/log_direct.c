@@ -23,7 +23,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 int log_direct_init(struct log_direct *d)
 {

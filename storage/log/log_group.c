@@ -12,8 +12,8 @@
 
 #include <isa-l/crc.h>
 
-#include "proto/bytes.h"
-#include "proto/err.h"
+#include "proto/base/bytes.h"
+#include "proto/base/err.h"
 
 #define CRC_OFFSET 12u
 #define CRC_STEP (1u << 30)

@@ -18,7 +18,7 @@
 
 #include <stdio.h>
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "storage/disk/fs_kind.h"
 
 #define RETRY_S 1

@@ -13,13 +13,13 @@
  * piece: at most 2 per 4 KiB referenced, plus one per chunk (two neighbouring chunks hold at least
  * a chunk's worth of bytes). That is below 600 for a piece of 1 MiB.
  */
-#include "proto/array.h"
+#include "proto/base/array.h"
 #include "storage/log/log_impl.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #define SPARE_ITEMS_MAX 1024u
 

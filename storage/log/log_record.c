@@ -12,8 +12,8 @@
 
 #include <assert.h>
 
-#include "proto/bytes.h"
-#include "proto/err.h"
+#include "proto/base/bytes.h"
+#include "proto/base/err.h"
 #include "storage/store_check.h"
 
 #define STATE_LENGTH_BYTES 2u

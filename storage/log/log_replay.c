@@ -34,7 +34,7 @@
  * Generations may only grow along the walk. Of two groups of one sequence the higher generation
  * counts: the other is a torn one that a later write elsewhere happened to complete.
  */
-#include "proto/array.h"
+#include "proto/base/array.h"
 #include "storage/log/log_impl.h"
 
 #include <errno.h>
@@ -45,7 +45,7 @@
 #include <sys/mman.h>
 #include <sys/random.h>
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #define LARGE_PAGE_BYTES ((size_t)2 << 20)
 

@@ -26,7 +26,7 @@
  * counts as long as it, or something about as large, is outstanding.
  */
 #include "storage/log/log_room.h"
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "storage/log/log_group.h"
 
 #include <assert.h>

@@ -36,7 +36,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #define NAME_PREFIX "log."
 #define NAME_NEW ".new"

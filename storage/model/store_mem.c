@@ -28,8 +28,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "proto/array.h"
-#include "proto/bytes.h"
+#include "proto/base/array.h"
+#include "proto/base/bytes.h"
 #include "storage/merge.h"
 #include "storage/model/store_mem_index.h"
 #include "storage/range_fold.h"

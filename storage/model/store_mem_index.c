@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "storage/derived.h"
 #include "storage/zone.h"
 

@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 #include "storage/fate.h"
 #include "storage/merge.h"
 #include "storage/model/store_mem_index.h"

@@ -8,8 +8,8 @@
  */
 #include "client/json/activity_json.h"
 #include "client/library/activity.h"
-#include "proto/chars.h"
-#include "proto/number.h"
+#include "proto/base/chars.h"
+#include "proto/base/number.h"
 #include "proto/os/clocks.h"
 #include "server/core/activity/sum.h"
 #include "server/core/membership/trouble.h"

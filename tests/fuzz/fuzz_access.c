@@ -1,6 +1,6 @@
 /* the access value as it lies in a ring. The property is in fuzz_message.h.
  */
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 #define FUZZ_STRUCT wire_access
 #define FUZZ_UNPACK wire_access_unpack

@@ -2,9 +2,9 @@
  * length arrive one after the other. The frames must be those of the whole stream at once, lie
  * inside it, and whatever breaks the stream must break it in both.
  */
-#include "proto/err.h"
-#include "proto/frame.h"
-#include "proto/limits.h"
+#include "proto/base/err.h"
+#include "proto/base/limits.h"
+#include "proto/wire/frame.h"
 #include "tests/fuzz/fuzz_check.h"
 
 #include <sanitizer/asan_interface.h>

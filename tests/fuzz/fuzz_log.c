@@ -4,7 +4,7 @@
  * input, and a group that is accepted must be one that this code would have written. So must
  * a wipe, and the key of a state.
  */
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "storage/log/log_group.h"
 #include "storage/log/log_record.h"
 #include "tests/fuzz/fuzz_check.h"

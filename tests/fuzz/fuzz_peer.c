@@ -1,6 +1,6 @@
 /* what another node may send. The property is in fuzz_message.h.
  */
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 #define FUZZ_STRUCT wire_peer
 #define FUZZ_UNPACK wire_peer_unpack

@@ -5,7 +5,7 @@
 #include "proto/query/fold.h"
 #include "proto/query/program_terms.h"
 #include "proto/query/row.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 #include "tests/fuzz/fuzz_check.h"
 
 static const struct key key = {1, {(const uint8_t *)"a", 1}};

@@ -3,8 +3,8 @@
  * are. A record that is accepted must be one that this code would have written, and a peek at it
  * must show the same header.
  */
-#include "proto/bytes.h"
-#include "proto/err.h"
+#include "proto/base/bytes.h"
+#include "proto/base/err.h"
 #include "storage/record.h"
 #include "tests/fuzz/fuzz_check.h"
 

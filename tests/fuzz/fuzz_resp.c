@@ -5,7 +5,7 @@
  * or flaw as one that gets everything. The words lie inside the request, and those of an array
  * give its bytes again. Each call gets a copy of exactly its bytes, so ASan sees any over-read.
  */
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/redis/request.h"
 #include "server/core/redis/resp.h"
 #include "tests/fuzz/fuzz_check.h"

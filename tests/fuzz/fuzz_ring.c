@@ -1,6 +1,6 @@
 /* the ring as it lies on the disk. The property is in fuzz_message.h.
  */
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 #define FUZZ_STRUCT wire_ring
 #define FUZZ_UNPACK wire_ring_unpack

@@ -4,7 +4,7 @@
  * and take the input as edits to what they say. The first byte chooses the way. An edit has four
  * bytes: the flight that it changes, a position in two, and a mask (0: the flight is cut there).
  */
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/tls/tls_x509.h"
 #include "tests/fuzz/fuzz_check.h"
 #include "tests/unit/proto/tls_rig.h"

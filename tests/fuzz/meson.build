@@ -26,7 +26,8 @@ if cc.get_id() == 'clang' and get_option('b_sanitize').contains('address')
   executable('fuzz_tls', 'fuzz_tls.c', '../unit/proto/tls_rig.c', dependencies: tls_dep,
     include_directories: root_inc, link_args: '-fsanitize=fuzzer')
   # fuzz_frame with an over-read of one byte planted in frame.c, which the fuzzer must find.
-  executable('fuzz_frame_planted', 'fuzz_frame.c', '../../proto/frame.c', '../../proto/slice.c',
+  executable('fuzz_frame_planted', 'fuzz_frame.c', '../../proto/wire/frame.c',
+    '../../proto/base/slice.c',
     include_directories: root_inc, c_args: '-DQUOIT_PLANT_OVERREAD',
     link_args: '-fsanitize=fuzzer')
   executable('fuzz_corpus', 'fuzz_corpus.c', '../unit/proto/wire_sample.c',

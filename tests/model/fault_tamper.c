@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 #include "storage/zone.h"
 
 #define MAP_BYTES (64ull << 30) /* room for any store that tests make */

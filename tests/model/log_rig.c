@@ -9,7 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "tests/model/store_rig.h"
 
 /* ---- callbacks ---------------------------------------------------------------------------- */

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <sys/resource.h>
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "tests/model/log_rig.h"
 
 static void a_new_log_is_empty_and_has_an_id(void **state)

@@ -18,7 +18,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "tests/model/log_disk.h"
 #include "tests/model/log_rig.h"
 #include "tests/model/store_rig.h"

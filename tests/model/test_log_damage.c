@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "tests/model/log_rig.h"
 
 #define BLOCK LOG_BLOCK_BYTES

@@ -14,7 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 #include "storage/engine/cold.h"
 #include "storage/engine/store_log_impl.h"
 #include "storage/lmdb/store_lmdb_env.h"

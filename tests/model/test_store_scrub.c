@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 #include "storage/log/clean_mark.h"
 #include "storage/zone.h"
 #include "tests/model/log_disk.h"

@@ -34,7 +34,7 @@
  */
 #include "tests/sim/sim.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "tests/sim/queries_values.h"
 
 #include <stdlib.h>

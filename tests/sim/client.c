@@ -6,7 +6,7 @@
 #include "tests/sim/feed.h"
 #include "tests/sim/queries.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #include <stdio.h>
 #include <stdlib.h>

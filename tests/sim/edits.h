@@ -7,7 +7,7 @@
 #ifndef QUOIT_SIM_EDITS_H
 #define QUOIT_SIM_EDITS_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 #include "server/base/prng.h"
 
 /* Partitions of buckets, beyond which an open asks for no more parts. */

@@ -19,8 +19,8 @@
 #include "tests/sim/feed.h"
 
 #include "client/library/watcher_state.h"
-#include "proto/err.h"
-#include "proto/number.h"
+#include "proto/base/err.h"
+#include "proto/base/number.h"
 #include "tests/sim/txn.h"
 
 #include <inttypes.h>

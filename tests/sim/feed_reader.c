@@ -10,8 +10,8 @@
  */
 #include "tests/sim/feed.h"
 
-#include "proto/err.h"
-#include "proto/number.h"
+#include "proto/base/err.h"
+#include "proto/base/number.h"
 #include "tests/sim/strong.h"
 
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #ifndef QUOIT_SIM_HEAP_H
 #define QUOIT_SIM_HEAP_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 struct read;
 

@@ -9,8 +9,8 @@
  */
 #include "tests/sim/parts.h"
 
+#include "proto/base/number.h"
 #include "proto/level.h"
-#include "proto/number.h"
 #include "server/core/placement/job.h"
 #include "server/core/placement/partitions.h"
 #include "server/core/value/buckets.h"

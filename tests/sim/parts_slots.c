@@ -16,7 +16,7 @@
  */
 #include "tests/sim/parts.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/seam/id.h"
 #include "server/core/upkeep/fill.h"
 

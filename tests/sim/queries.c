@@ -8,9 +8,9 @@
  */
 #include "tests/sim/queries.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
+#include "proto/base/number.h"
 #include "proto/level.h"
-#include "proto/number.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

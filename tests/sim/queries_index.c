@@ -9,8 +9,8 @@
  * In half of the runs the writes of entries are late, so that deletes and puts cross. At times all
  * disks refuse entries for seconds, and go on taking tokens.
  */
-#include "proto/bytes.h"
-#include "proto/number.h"
+#include "proto/base/bytes.h"
+#include "proto/base/number.h"
 #include "server/core/index/token.h"
 #include "server/core/index/tokens.h"
 #include "server/core/placement/index_edit.h"

@@ -2,7 +2,7 @@
 #ifndef QUOIT_SIM_REGISTERS_H
 #define QUOIT_SIM_REGISTERS_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 #include "server/core/register/register.h"
 #include "tests/sim/seeds.h"
 

@@ -19,7 +19,7 @@
 #ifndef QUOIT_SIM_SEARCH_H
 #define QUOIT_SIM_SEARCH_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* As slack_us: the clocks may be wrong by any time. */
 #define SEARCH_ANY_TIME (UINT64_MAX / 4)

@@ -14,8 +14,8 @@
  */
 #include "tests/sim/txn.h"
 
+#include "proto/base/err.h"
 #include "proto/cursor.h"
-#include "proto/err.h"
 
 #include <inttypes.h>
 

@@ -1,6 +1,6 @@
 /* strong_client: the clients of the strong bucket. See strong.h.
  *
- * A task is one operation. Most writes have attempts, and proto/attempt.c decides what their
+ * A task is one operation. Most writes have attempts, and proto/wire/attempt.c decides what their
  * answers mean, as it does for real clients. A task retries on any node, and may give up early.
  *
  * Any mark must be safe, so marks are also old, ahead, or absurd. Hasty clients give an attempt up
@@ -8,8 +8,8 @@
  */
 #include "tests/sim/txn.h"
 
-#include "proto/attempt.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
+#include "proto/wire/attempt.h"
 #include "tests/sim/queries.h"
 
 #include <inttypes.h>

@@ -19,7 +19,7 @@
  */
 #include "tests/sim/txn.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/core/value/decision.h"
 #include "server/core/value/intent.h"
 

@@ -11,8 +11,8 @@
  */
 #include "tests/sim/txn.h"
 
-#include "proto/attempt.h"
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
+#include "proto/wire/attempt.h"
 #include "server/core/value/decision.h"
 
 #include <inttypes.h>

@@ -6,8 +6,8 @@ fails on an include that ROOMS does not allow, on a file in a folder that ROOMS 
 on rooms that use each other in a circle. Third-party headers stay in the one place that is allowed
 to know them.
 
-Includes of the project are written from its root ("proto/slice.h"), those of the same folder may be
-written without it.
+Includes of the project are written from its root ("proto/base/slice.h"), those of the same folder
+may be written without it.
 
 Prints TAP. `test_arrows.py ROOT`.
 """
@@ -18,18 +18,22 @@ import sys
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*(?:"([^"]+)"|<([^>]+)>)', re.M)
 
+# The pure rooms of proto.
+COMMON = ("proto/base", "proto", "proto/wire", "proto/query")
 # What every room of the command may include.
 COMMAND = ("client", "client/json", "client/command", "client/command/text")
 
 # Room -> what its files may include besides files of the same room. A room stands for all of its
 # headers, a header for itself alone, "server/core/*" for server/core and every room in it.
-# Every room may also include proto and proto/query, and every room of the server server/base.
-# Every room but those of NO_OS may include proto/os.
+# Every room outside proto may also include those of COMMON, and proto/os unless it is in NO_OS.
+# Every room of the server may include server/base.
 ROOMS = {
-    "proto": (),
-    "proto/os": (),
-    "proto/query": (),
-    "proto/tls": (),
+    "proto/base": (),
+    "proto/os": ("proto/base",),
+    "proto": ("proto/base",),
+    "proto/wire": ("proto/base", "proto"),
+    "proto/query": ("proto/base", "proto", "proto/wire"),
+    "proto/tls": ("proto/base", "proto/os", "proto", "proto/wire"),
 
     "storage": (),
     "storage/disk": ("storage",),
@@ -205,7 +209,7 @@ THIRD_PARTY = {
     "lmdb.h": r"(storage/lmdb/.*|tests/.*)",
     "murmurhash.h": r"(proto/(token|spread_key)\.c|client/library/seen\.c"
                     r"|tests/unit/proto/test_token\.c)",
-    "protobuf-c/protobuf-c.h": r"(proto/wire.*|tests/unit/proto/test_descriptor\.c)",
+    "protobuf-c/protobuf-c.h": r"(proto/wire/wire.*|tests/unit/proto/test_descriptor\.c)",
     "isa-l.h": r"storage/.*",
     "isa-l/crc.h": r"storage/.*",
     "xxhash.h": r"(storage/.*|server/edge/control/cluster/ring_shelf\.c|"
@@ -225,28 +229,33 @@ THIRD_PARTY = {
     "Python.h": r"client/python/native/native\.h",
     "cmocka.h": r"tests/.*",
 }
-GENERATED = re.compile(r"(proto/wire[a-z_]*\.[ch]|tests/unit/proto/test_(descriptor|tables)\.c)")
+GENERATED = re.compile(r"(proto/wire/wire[a-z_]*\.[ch]"
+                       r"|tests/unit/proto/test_(descriptor|tables)\.c)")
+# Headers that proto/gen writes into proto/ of the build, and that belong to proto/wire.
+WIRE_STRUCTS = re.compile(r"proto/(ring|quoit|peer|convert)\.wire\.h")
 
 # What a pure room must not even know.
-PURE = re.compile(r"proto(/query)?|server/(base|core)(/.*)?")
+PURE = re.compile(r"proto(/base|/wire|/query)?|server/(base|core)(/.*)?")
 # The core calls into these two rooms of the store, and the simulator runs them.
 NO_OS = re.compile(PURE.pattern + r"|storage|storage/model")
 IMPURE = re.compile(
     r"(pthread|threads|time|sys/time|sys/socket|sys/stat|sys/mman|unistd|fcntl|poll|signal|syslog"
     r"|netinet/.*|arpa/.*|netdb|sys/random)\.h")
-# Both ends ask the system's resolver, which blocks; nothing else of proto may use it. address.c
-# needs inet_pton, a function of its arguments.
+# address.c needs inet_pton, a function of its arguments.
 # period.c takes the calendar from time.h, and reads no clock.
-IMPURE_ALLOWED = re.compile(r"proto/(resolve\.[ch]|address\.c|period\.c)")
+IMPURE_ALLOWED = re.compile(r"proto/(base/address\.c|period\.c)")
 
 
 def allows(room, target):
     """Whether files of a room may include this file."""
-    there = os.path.dirname(target)
-    if there == "proto/os":
-        return not NO_OS.fullmatch(room)
-    if there in (room, "proto", "proto/query"):
+    there = "proto/wire" if WIRE_STRUCTS.fullmatch(target) else os.path.dirname(target)
+    if there == room:
         return True
+    if not room.startswith("proto"):
+        if there == "proto/os":
+            return not NO_OS.fullmatch(room)
+        if there in COMMON:
+            return True
     if there == "server/base" and room.startswith("server/"):
         return True
     return any(entry in (there, target) or (entry.endswith("/*") and
@@ -294,7 +303,7 @@ def resolve(root, path, name):
 
 def third_party(path, name):
     if name.endswith(".pb-c.h"):
-        return None if GENERATED.fullmatch(path) else f"{path}: {name} belongs in proto/wire*.c"
+        return None if GENERATED.fullmatch(path) else f"{path}: {name} belongs in proto/wire/"
     allowed = THIRD_PARTY.get(name) or THIRD_PARTY.get(os.path.dirname(name) + "/")
     if allowed:
         return None if re.fullmatch(allowed, path) else f"{path}: {name} belongs in {allowed}"
@@ -343,8 +352,12 @@ def sources(root):
 PLANTED_BAD = [
     ("proto/x.c", '#include "storage/store.h"'),
     ("proto/x.c", '#include "server/base/list.h"'),
-    ("proto/frame.c", '#include "quoit.pb-c.h"'),
+    ("proto/wire/frame.c", '#include "quoit.pb-c.h"'),
     ("proto/x.c", "#include <unistd.h>"),
+    ("proto/x.c", '#include "proto/wire/wire.h"'),
+    ("proto/x.c", '#include "proto/quoit.wire.h"'),
+    ("proto/base/x.c", '#include "proto/state.h"'),
+    ("proto/wire/x.c", '#include "proto/os/clocks.h"'),
     ("storage/x.c", '#include "server/core/value/ring.h"'),
     ("storage/x.c", '#include "storage/log/log.h"'),
     ("storage/x.c", '#include "server/base/list.h"'),
@@ -405,7 +418,7 @@ PLANTED_BAD = [
     ("tests/unit/client/x.c", '#include "server/core/value/ring.h"'),
 ]
 PLANTED_GOOD = [
-    ("proto/wire_peer.c", '#include "peer.pb-c.h"'),
+    ("proto/wire/wire_peer.c", '#include "peer.pb-c.h"'),
     ("proto/token.c", "#include <murmurhash.h>"),
     ("storage/log/x.c", '#include "proto/os/thread.h"'),
     ("storage/lmdb/store_lmdb_env.c", "#include <lmdb.h>"),

@@ -12,12 +12,12 @@
 #include "client/command/text/text.h"
 #include "client/command/text/ttl.h"
 #include "client/json/status_json.h"
+#include "proto/base/number.h"
 #include "proto/bucket.h"
-#include "proto/number.h"
 #include "proto/order.h"
 #include "proto/os/clocks.h"
 #include "proto/period.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 #define OPTS_OF_COPY                                                                               \
     OPT_KIND, OPT_TTL, OPT_FEED, OPTS_OF_LAYOUT, OPT_SWITCH, OPT_OVERWRITE, OPT_BACK, OPT_YES,     \

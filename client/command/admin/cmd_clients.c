@@ -3,7 +3,7 @@
 
 #include "client/command/admin/activity.h"
 #include "client/command/admin/member_view.h"
-#include "proto/limits.h"
+#include "proto/base/limits.h"
 
 #define ROWS_DEFAULT 50
 #define FIGURE (COLUMN_RIGHT | COLUMN_GROWS | COLUMN_CLOSE)

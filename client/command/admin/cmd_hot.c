@@ -4,8 +4,8 @@
  */
 #include "client/command/admin/activity.h"
 #include "client/command/admin/request_recorder.h"
-#include "proto/chars.h"
-#include "proto/limits.h"
+#include "proto/base/chars.h"
+#include "proto/base/limits.h"
 
 #define OVERVIEW_ROWS 5 /* of each list: all of them and a finding fill about one screen */
 #define SUBJECT_COLUMNS (SCREEN_COLUMNS - ACTIVITY_LABEL_COLUMNS - 12) /* behind "many keys: " */

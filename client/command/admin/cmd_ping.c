@@ -4,8 +4,8 @@
 
 #include "client/command/cli.h"
 #include "client/command/text/text.h"
-#include "proto/address.h"
-#include "proto/err.h"
+#include "proto/base/address.h"
+#include "proto/base/err.h"
 #include "proto/os/clocks.h"
 
 struct ping {

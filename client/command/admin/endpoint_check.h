@@ -8,7 +8,7 @@
 #define QUOIT_CLIENT_ENDPOINT_CHECK_H
 
 #include "client/command/cli.h"
-#include "proto/address.h"
+#include "proto/base/address.h"
 
 /* True if a node that serves, and that the status does not know, answers at an endpoint. That
  * endpoint is then in `ret`. Endpoints that do not answer soon are passed over. */

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "client/command/text/text.h"
-#include "proto/limits.h"
+#include "proto/base/limits.h"
 
 struct text job_show(const struct job_view *v)
 {

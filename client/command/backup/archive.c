@@ -10,9 +10,9 @@
 #include <unistd.h>
 
 #include "client/command/progress.h"
-#include "proto/array.h"
-#include "proto/chars.h"
-#include "proto/err.h"
+#include "proto/base/array.h"
+#include "proto/base/chars.h"
+#include "proto/base/err.h"
 #include "proto/os/file.h"
 
 #define RUN_PREFIX "run-"

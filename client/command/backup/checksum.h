@@ -2,7 +2,7 @@
 #ifndef QUOIT_CLIENT_BACKUP_CHECKSUM_H
 #define QUOIT_CLIENT_BACKUP_CHECKSUM_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 #define CHECKSUM_DIGITS 64u
 

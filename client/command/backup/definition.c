@@ -6,7 +6,7 @@
 #include "client/command/login.h"
 #include "client/command/text/ttl.h"
 #include "client/json/status_json.h"
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 #include "proto/level.h"
 #include "proto/order.h"
 #include "proto/order_words.h"

@@ -5,7 +5,7 @@
 #include "client/json/status_json.h"
 #include "proto/order_words.h"
 #include "proto/period.h"
-#include "proto/policy.h"
+#include "proto/wire/policy.h"
 
 #define DEFINITION_DIFF_SHOWN_BYTES 140u /* of each value: two lines of a screen */
 

@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "client/command/backup/compressor.h"
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 /* A catch-up repeats up to two minutes of changes. The token carries those that were stored, up to
  * this number, so that the next run leaves them out. Each takes 40 bytes of memory. */

@@ -5,7 +5,7 @@
 
 #include <jansson.h>
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 /* "" and 0 for a member that is missing or null. */
 const char *member_text(const json_t *object, const char *name);

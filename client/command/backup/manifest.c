@@ -5,9 +5,9 @@
 #include <stdlib.h>
 
 #include "client/command/backup/json_members.h"
+#include "proto/base/chars.h"
+#include "proto/base/err.h"
 #include "proto/bucket.h"
-#include "proto/chars.h"
-#include "proto/err.h"
 
 /* The end of the file, around its checksum. */
 #define SUM_HEAD ",\n  \"sha256\": \""

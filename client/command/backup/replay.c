@@ -5,7 +5,7 @@
 
 #include "client/command/import/decompress.h"
 #include "client/command/import/reader.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 struct player {
     struct archive *archive;

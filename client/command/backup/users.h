@@ -15,7 +15,7 @@
 #define QUOIT_CLIENT_BACKUP_USERS_H
 
 #include "client/command/cli.h"
-#include "proto/wire_access.h"
+#include "proto/wire/wire_access.h"
 
 struct users_text {
     struct buf bytes; /* JSON; secret_file_forget wipes and frees it */

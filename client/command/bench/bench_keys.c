@@ -1,7 +1,7 @@
 /* bench_keys: see bench_keys.h. */
 #include "client/command/bench/bench_keys.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 #include <math.h>
 #include <string.h>

@@ -3,7 +3,7 @@
 
 #include "client/command/cert/atomic_dir.h"
 #include "proto/tls/tls_call.h"
-#include "proto/wire_access.h"
+#include "proto/wire/wire_access.h"
 
 /* Time for a node to show its certificate. */
 #define LOOK_MS 2000u

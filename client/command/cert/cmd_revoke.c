@@ -14,7 +14,7 @@
 #include "client/command/confirm.h"
 #include "client/command/text/text.h"
 #include "proto/tls/tls_files.h"
-#include "proto/wire_access.h"
+#include "proto/wire/wire_access.h"
 
 struct task {
     struct cli *cli;

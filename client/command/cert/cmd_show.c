@@ -6,7 +6,7 @@
 #include "client/command/cert/cert_view.h"
 #include "client/command/cert/issue.h"
 #include "proto/tls/tls_files.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 static bool expires_soon(const struct certificate *c)
 {

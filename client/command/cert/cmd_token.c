@@ -14,7 +14,7 @@
 #include "client/command/cert/cluster.h"
 #include "client/command/cert/issue.h"
 #include "client/command/text/text.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/tls/join_token.h"
 #include "proto/tls/secret.h"
 

@@ -2,7 +2,7 @@
 #ifndef QUOIT_CLIENT_CERT_HOSTS_H
 #define QUOIT_CLIENT_CERT_HOSTS_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 #define HOST_BYTES 254u     /* the longest DNS name, and a NUL */
 #define HOSTS_GIVEN_MAX 32u /* a certificate with as many long names still fits a join token */

@@ -10,7 +10,7 @@
 #include "client/command/cert/atomic_dir.h"
 #include "client/command/text/text.h"
 #include "proto/tls/tls_files.h"
-#include "proto/wire_access.h"
+#include "proto/wire/wire_access.h"
 
 #define VALID_MS_MIN 1000u /* a certificate counts in seconds */
 #define VALID_YEARS_MAX 100u

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 
 #include "client/command/copy/copy.h"
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 /* 32 MiB. With ten million records, a key that differs has two or three others read with it. */
 #define COMPARE_CELLS (4u << 20)

@@ -13,7 +13,7 @@
 #include <sys/random.h>
 
 #include "client/command/copy/copy.h"
-#include "proto/limits.h"
+#include "proto/base/limits.h"
 
 /* Time for which the nodes may still list a command that has just ended. A node keeps a closed
  * connection until it has answered its watches, which wait for up to 5 s (WATCHER_WAIT_MS). */

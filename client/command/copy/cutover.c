@@ -11,8 +11,8 @@
 
 #include "client/command/copy/copy.h"
 #include "client/command/fencing.h"
-#include "proto/limits.h"
-#include "proto/number.h"
+#include "proto/base/limits.h"
+#include "proto/base/number.h"
 #include "proto/version.h"
 
 /* From the order to pause until the order to exchange. Writes wait for up to 3 s: the rest is for

@@ -6,7 +6,7 @@
  * them up to date costs no more for a large bucket than for a small one.
  */
 #include "client/command/copy/copy.h"
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 #define FOLLOW_CHECK_MS 1000u /* between two looks at the members, while a replica is awaited */
 

@@ -11,7 +11,7 @@
 #include <xxhash.h>
 
 #include "client/command/copy/copy.h"
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 uint64_t key_sync_digest(const struct line_record *record)
 {

@@ -22,8 +22,8 @@
 #include "client/command/login.h"
 #include "client/command/progress.h"
 #include "client/command/text/text.h"
+#include "proto/base/number.h"
 #include "proto/bucket.h"
-#include "proto/number.h"
 
 #define IMPORT_ERRORS_DEFAULT 20u
 #define IMPORT_ERRORS_MAX 10000u

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "client/command/text/text.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/query/datum.h"
 
 #define LOOK_ROWS 100u  /* enough to tell separators apart */

@@ -1,7 +1,7 @@
 /* csv: see csv.h. */
 #include "client/command/import/csv.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 void csv_init(struct csv *c, char separator, size_t row_bytes_max)
 {

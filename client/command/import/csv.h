@@ -11,7 +11,7 @@
 #ifndef QUOIT_CLIENT_CSV_H
 #define QUOIT_CLIENT_CSV_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 enum csv_state {
     CSV_ROW,    /* between rows */

@@ -10,7 +10,7 @@
 #ifndef QUOIT_CLIENT_DATE_H
 #define QUOIT_CLIENT_DATE_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 /* Years of two digits mean this year and the 99 after it, as in POSIX. */
 #define DATE_SHORT_YEAR_FIRST 1969

@@ -6,7 +6,7 @@
 #include <zstd.h>
 #include <zstd_errors.h>
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #define DECOMPRESSOR_BYTES (256u << 10) /* most output of one call */
 #define GZ_WINDOW_BITS (15 + 16)        /* zlib: the largest window, and a gzip header */

@@ -7,7 +7,7 @@
 #ifndef QUOIT_CLIENT_DECOMPRESS_H
 #define QUOIT_CLIENT_DECOMPRESS_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 enum packing {
     PACKING_NONE,

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "client/command/text/text.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #define ROW_SLOTS 64u /* long rows fill evenly, and this many are still searched quickly */
 #define N_ROWS (DUPLICATES_SLOTS / ROW_SLOTS)

@@ -8,7 +8,7 @@
 #include "client/command/text/file_magic.h"
 #include "client/command/text/text.h"
 #include "client/quoit.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 enum format_kind format_named(const char *word)
 {

@@ -8,8 +8,8 @@
 #include "client/command/import/json_text.h"
 #include "client/command/text/text.h"
 #include "client/quoit.h"
+#include "proto/base/err.h"
 #include "proto/collection.h"
-#include "proto/err.h"
 
 /* JSON_DECODE_INT_AS_REAL: numbers of more than 64 bits are JSON, too, and we take their text. */
 #define JSON_FLAGS (JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES | JSON_DECODE_INT_AS_REAL)

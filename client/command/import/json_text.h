@@ -7,7 +7,7 @@
 #ifndef QUOIT_CLIENT_JSON_TEXT_H
 #define QUOIT_CLIENT_JSON_TEXT_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 /* State of a search for the end of the first value in a text that may still grow. */
 struct json_end {

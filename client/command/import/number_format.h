@@ -2,7 +2,7 @@
 #ifndef QUOIT_CLIENT_NUMBER_FORMAT_H
 #define QUOIT_CLIENT_NUMBER_FORMAT_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 /* A longer text is no number that a table holds. */
 #define NUMERAL_BYTES_MAX 100u

@@ -9,7 +9,7 @@
 #include "client/command/import/reader.h"
 #include "client/command/import/type_hints.h"
 #include "client/command/text/text.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #define PRECHECK_LINES 10u         /* enough to detect a table's columns, and the line ends */
 #define SORT_KEY_NAME "\"sort_key" /* or sort_key_b64 */

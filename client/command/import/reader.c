@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "client/command/import/json_text.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 void reader_init(struct reader *r, const struct format *format, const struct reader_to *to)
 {

@@ -12,7 +12,7 @@
 #include "client/command/cli.h"
 #include "client/command/import/redis_socket.h"
 #include "client/command/progress.h"
-#include "proto/address.h"
+#include "proto/base/address.h"
 
 /* The caller sets the first four, and zeroes the rest. */
 struct redis_connection {

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 /* A pipeline takes this part of the free memory. The rest is for other clients, and for a reply
  * that is larger than its value in Redis, as that of a set of integers. */

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 
 #include "client/command/import/rejects.h"
+#include "proto/base/err.h"
+#include "proto/base/number.h"
 #include "proto/collection.h"
-#include "proto/err.h"
-#include "proto/number.h"
 
 #define SCAN_COUNT_MAX 1000u
 #define SCAN_KEY_BYTES 128u /* a generous mean, to size a batch by */

@@ -6,7 +6,7 @@
 
 #include "client/command/screen.h"
 #include "client/command/text/text.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #define REJECTS_COLUMNS 80u
 #define REJECTS_KEY_BYTES 60u

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "client/command/text/file_magic.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 /* Compression and encoding are detected once this many bytes, a line or the whole file are read. */
 #define SOURCE_LOOK_BYTES 4096u

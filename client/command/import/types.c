@@ -8,8 +8,8 @@
 #include "client/command/import/csv.h"
 #include "client/command/import/number_format.h"
 #include "client/command/text/type_inference.h"
-#include "proto/chars.h"
-#include "proto/err.h"
+#include "proto/base/chars.h"
+#include "proto/base/err.h"
 #include "proto/query/datum.h"
 
 /* Serial numbers of the years 1930 to 2099. */

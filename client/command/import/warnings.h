@@ -6,7 +6,7 @@
 #ifndef QUOIT_CLIENT_WARNINGS_H
 #define QUOIT_CLIENT_WARNINGS_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 #define WARNING_NAMES_BYTES 200u
 

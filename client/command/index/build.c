@@ -5,7 +5,7 @@
 
 #include "client/command/index/view.h"
 #include "client/command/partition_view.h"
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 /* Between two looks, each of which asks all members. The pause doubles, so that a small build is
  * not waited for longer than it takes. */

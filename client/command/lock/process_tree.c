@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "proto/base/slice.h"
 #include "proto/os/file.h"
-#include "proto/slice.h"
 
 #define GENERATIONS_MAX 1024
 

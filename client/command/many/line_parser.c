@@ -2,7 +2,7 @@
 #include "client/command/many/line_parser.h"
 
 #include "client/command/text/text.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #define TOO_LONG "longer than the largest key and value"
 #define JSON_START "{\"key" /* of a record in JSON, with key or key_b64 */

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "client/command/text/lines.h"
-#include "proto/utf8.h"
+#include "proto/base/utf8.h"
 
 #define PRINTER_FLUSH_BYTES (64u << 10)
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "client/command/screen.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #define RESULT_TABLE_HELD_BYTES (256u << 10) /* thousands of usual rows */
 #define RESULT_TABLE_WIDTH_MAX 60            /* one long cell must not move a column out of sight */

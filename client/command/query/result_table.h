@@ -9,7 +9,7 @@
 #define QUOIT_CLIENT_RESULT_TABLE_H
 
 #include "client/quoit.h"
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 struct result_table_column;
 

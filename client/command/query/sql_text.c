@@ -11,7 +11,7 @@
 #include "client/command/import/text_file.h"
 #include "client/command/progress.h"
 #include "client/command/text/type_inference.h"
-#include "proto/utf8.h"
+#include "proto/base/utf8.h"
 
 #define SQL_TEXT_BYTES_MAX (1u << 20) /* of a file: room for any query, with all its comments */
 #define STRING_PREFIX "text:"

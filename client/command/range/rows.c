@@ -2,7 +2,7 @@
 #include "client/command/range/rows.h"
 
 #include "client/command/text/text.h"
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 
 #define ROWS_FLUSH_BYTES (64u << 10)
 #define ROWS_COLUMN_WIDTH 24u /* a longer key pushes the rest of its row aside */

@@ -9,7 +9,7 @@
 #include "client/command/backup/backup_args.h"
 #include "client/command/import/sender.h"
 #include "client/command/restore/restore.h"
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "proto/tls/secret_file.h"
 
 static void restore_deinit(struct restore *r)

@@ -11,7 +11,7 @@
 #include "client/command/fencing.h"
 #include "client/command/import/sender.h"
 #include "client/command/restore/restore.h"
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 #define LOAD_CHECK_MS 100u   /* between two looks at the cluster's time */
 #define LOAD_SHOW_LINES 256u /* between two looks at the clock, for the progress line */

@@ -9,10 +9,10 @@
 #include "client/command/fencing.h"
 #include "client/command/login.h"
 #include "client/command/restore/restore.h"
+#include "proto/base/limits.h"
+#include "proto/base/number.h"
 #include "proto/bucket.h"
 #include "proto/level.h"
-#include "proto/limits.h"
-#include "proto/number.h"
 
 bool preflight_has_permission(const struct restore *r, enum quoit_right right, uint32_t bucket)
 {

@@ -2,8 +2,8 @@
 #ifndef QUOIT_CLIENT_COMPLETE_H
 #define QUOIT_CLIENT_COMPLETE_H
 
-#include "proto/limits.h"
-#include "proto/slice.h"
+#include "proto/base/limits.h"
+#include "proto/base/slice.h"
 
 /* The names of buckets are the most, and the longest. */
 #define COMPLETE_WORDS_MAX (LIMIT_BUCKETS_MAX + 1u)

@@ -10,7 +10,7 @@
 
 #include <limits.h>
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 #define HISTORY_FILE_BYTES_MAX (128u << 10)
 #define HISTORY_LINE_BYTES_MAX 4096u

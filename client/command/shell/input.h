@@ -9,7 +9,7 @@
 
 #include <signal.h>
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 #define INPUT_AHEAD_BYTES_MAX (1u << 20)
 

@@ -5,7 +5,7 @@
 #ifndef QUOIT_CLIENT_SQL_H
 #define QUOIT_CLIENT_SQL_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 #define SQL_VERB "query"
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "client/command/text/text.h"
-#include "proto/utf8.h"
+#include "proto/base/utf8.h"
 
 /* The number of bytes that a first byte announces. */
 static size_t announced(uint8_t first)

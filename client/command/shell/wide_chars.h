@@ -10,7 +10,7 @@
 
 #include <wchar.h>
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 #define WIDE_BYTE 0xdc00 /* plus the byte */
 

@@ -19,7 +19,7 @@
 #ifndef QUOIT_CLIENT_WORDS_H
 #define QUOIT_CLIENT_WORDS_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 #define WORDS_LINE_BYTES_MAX (64u << 10)
 

@@ -9,7 +9,7 @@
 #include "client/command/import/input_file.h"
 #include "client/command/shell/words.h"
 #include "client/command/simulate/view.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #define NODES_DEFAULT 5u
 #define REPLICAS_DEFAULT 3u

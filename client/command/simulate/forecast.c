@@ -6,7 +6,7 @@
 
 #include "client/command/simulate/model.h"
 #include "client/command/text/bounds.h"
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "proto/order_span.h"
 #include "proto/range.h"
 

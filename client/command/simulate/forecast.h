@@ -12,7 +12,7 @@
 #include "client/command/simulate/key_stats.h"
 #include "client/command/text/text.h"
 #include "client/quoit.h"
-#include "proto/limits.h"
+#include "proto/base/limits.h"
 
 /* What all schemes are tried on. */
 struct workload {

@@ -7,7 +7,7 @@
 #ifndef QUOIT_CLIENT_KEY_STATS_H
 #define QUOIT_CLIENT_KEY_STATS_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 #include "server/base/prng.h"
 
 /* Room for the name of an entry, on average. Longer names fill a census sooner. */

@@ -8,7 +8,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 #define COLUMNS_MIN 30 /* for a letter, a short bar and the widest figure */
 #define BAR_COLUMNS_MAX 30

@@ -15,8 +15,8 @@
 #include "client/command/import/reader.h"
 #include "client/command/import/rejects.h"
 #include "client/command/text/request_sample.h"
-#include "proto/err.h"
-#include "proto/number.h"
+#include "proto/base/err.h"
+#include "proto/base/number.h"
 #include "proto/range.h"
 
 /* Entries of the censuses: 60 MB. A sum over a tenth of the keys is then off by under 1 %. */

@@ -6,7 +6,7 @@
 #ifndef QUOIT_CLIENT_FILE_MAGIC_H
 #define QUOIT_CLIENT_FILE_MAGIC_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 /* Words that follow "it is": the kind of file, and how to get at its records. NULL: none known. */
 const char *file_magic_of(struct slice first);

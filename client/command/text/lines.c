@@ -6,8 +6,8 @@
 
 #include "client/command/text/file_magic.h"
 #include "client/command/text/text.h"
-#include "proto/chars.h"
-#include "proto/err.h"
+#include "proto/base/chars.h"
+#include "proto/base/err.h"
 
 struct line_record line_record_of(const struct quoit_record *record, uint64_t expires_ms,
                                   enum quoit_type type)

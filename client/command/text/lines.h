@@ -12,8 +12,8 @@
 #define QUOIT_CLIENT_LINES_H
 
 #include "client/quoit.h"
+#include "proto/base/slice.h"
 #include "proto/enums.wire.h"
-#include "proto/slice.h"
 
 #define LINE_BAD_ESCAPE "a backslash that is not \\t, \\n, \\r or \\\\"
 #define LINE_DELETED ",\"deleted\":true}\n"

@@ -6,8 +6,8 @@
 
 #include "client/command/text/lines.h"
 #include "client/command/text/text.h"
+#include "proto/base/chars.h"
 #include "proto/bucket.h"
-#include "proto/chars.h"
 
 static const char *const ops[] = {"", "read", "write", "scan"};
 

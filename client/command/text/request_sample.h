@@ -11,7 +11,7 @@
 #define QUOIT_CLIENT_REQUEST_SAMPLE_H
 
 #include "client/quoit.h"
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 #define REQUEST_SAMPLE_MARK "{\"quoit_sample\":"
 #define REQUEST_SAMPLE_HEADING REQUEST_SAMPLE_MARK "1}\n"

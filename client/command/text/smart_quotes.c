@@ -1,7 +1,7 @@
 /* smart_quotes: see smart_quotes.h. */
 #include "client/command/text/smart_quotes.h"
 
-#include "proto/utf8.h"
+#include "proto/base/utf8.h"
 
 /* 0 if the text is empty, or begins with no UTF-8. */
 static uint32_t first_code(struct slice text)

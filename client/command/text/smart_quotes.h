@@ -4,7 +4,7 @@
 #ifndef QUOIT_CLIENT_SMART_QUOTES_H
 #define QUOIT_CLIENT_SMART_QUOTES_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 #define TYPOGRAPHY_BYTES 3          /* of each such dash and quote, in UTF-8 */
 #define TYPOGRAPHY_BLANK "\xc2\xa0" /* the no-break space */

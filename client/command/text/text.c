@@ -5,12 +5,12 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "proto/chars.h"
-#include "proto/err.h"
+#include "proto/base/chars.h"
+#include "proto/base/err.h"
+#include "proto/base/unit.h"
+#include "proto/base/utf8.h"
 #include "proto/os/clocks.h"
 #include "proto/tls/base64.h"
-#include "proto/unit.h"
-#include "proto/utf8.h"
 
 #define JOINERS_MAX 2 /* in a row: an emoji may have a variation selector and a joiner */
 #define DAY_MS 86400000ull

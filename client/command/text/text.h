@@ -3,7 +3,7 @@
 #ifndef QUOIT_CLIENT_TEXT_H
 #define QUOIT_CLIENT_TEXT_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 /* Durations: 250us, 5ms, 5s, 2m, 1h; a bare number is seconds; fractions are allowed (0.5s).
  * In microseconds. 0 or -ERR_CONFIG. */

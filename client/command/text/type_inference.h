@@ -9,7 +9,7 @@
 #define QUOIT_CLIENT_TYPE_INFERENCE_H
 
 #include "client/quoit.h"
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 /* The kind is STRING, INTEGER, DOUBLE, or BOOL for true and false in any case of letters. `text`
  * of the result is the argument, whatever the kind. */

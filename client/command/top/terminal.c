@@ -13,7 +13,7 @@
 #include <wchar.h>
 
 #include "client/command/text/text.h"
-#include "proto/utf8.h"
+#include "proto/base/utf8.h"
 
 #define ESCAPE_WAIT_MS 30 /* for the rest of an arrow key's bytes; a person does not notice it */
 #define EIGHTHS 8         /* of a cell: the steps of Unicode's blocks */

@@ -7,7 +7,7 @@
 #define QUOIT_CLIENT_TEXT_PANE_H
 
 #include "client/command/top/terminal.h"
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 /* A label in capitals stands out. Without memory the line is left out. */
 void text_pane_line(struct buf *pane, const char *label, const char *format, ...)

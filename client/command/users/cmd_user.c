@@ -7,8 +7,8 @@
 #include "client/command/text/text.h"
 #include "client/command/users/access_cmd.h"
 #include "client/command/users/view.h"
-#include "proto/chars.h"
-#include "proto/wire.h"
+#include "proto/base/chars.h"
+#include "proto/wire/wire.h"
 
 /* ---- roles --------------------------------------------------------------------------------- */
 

@@ -2,7 +2,7 @@
 #include "client/command/limit/view.h"
 #include "client/command/text/text.h"
 #include "client/command/users/view.h"
-#include "proto/wire_access.h"
+#include "proto/wire/wire_access.h"
 
 static const char *by_word(enum quoit_login_by by)
 {

@@ -3,7 +3,7 @@
 
 #include "client/command/text/text.h"
 #include "client/command/users/permissions.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 #define KEY_BYTES_SHOWN 8u /* of a fingerprint in a table; JSON has all */
 #define ALL "(all)"        /* no name of a bucket has brackets, and a prefix has quotes */

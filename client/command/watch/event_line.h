@@ -11,7 +11,7 @@
 #define QUOIT_CLIENT_EVENT_LINE_H
 
 #include "client/quoit.h"
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 /* Both append a whole line or nothing. The event is no READY. 0 or -QUOIT_ERR_NO_MEMORY. */
 int event_line_raw(const struct quoit_event *event, bool has_values, bool is_terminal,

@@ -6,7 +6,7 @@
 #ifndef QUOIT_CORE_ACCESS_H
 #define QUOIT_CORE_ACCESS_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 struct access;
 

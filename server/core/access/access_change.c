@@ -2,7 +2,7 @@
  * packed: only that shows whether it fits. */
 #include "server/core/access/access_change.h"
 
-#include "proto/array.h"
+#include "proto/base/array.h"
 #include "proto/level.h"
 #include "server/core/access/access_edit.h"
 

@@ -5,7 +5,7 @@
  * one. A REVOKE that would take nothing although the role has the right for some of those keys is
  * therefore refused.
  */
-#include "proto/array.h"
+#include "proto/base/array.h"
 #include "server/core/access/access.h"
 #include "server/core/access/access_edit.h"
 

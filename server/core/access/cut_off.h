@@ -8,7 +8,7 @@
 #ifndef QUOIT_CORE_CUT_OFF_H
 #define QUOIT_CORE_CUT_OFF_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* The last message of a voter. A node that votes itself has heard itself just now. */
 struct cut_off_voter {

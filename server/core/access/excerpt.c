@@ -1,7 +1,7 @@
 /* excerpt: see excerpt.h. */
 #include "server/core/access/excerpt.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 static bool is_named(const struct wire_ring *ring, const struct wire_id *id)
 {

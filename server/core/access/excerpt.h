@@ -13,7 +13,7 @@
 #ifndef QUOIT_CORE_EXCERPT_H
 #define QUOIT_CORE_EXCERPT_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* The ring as node `to` may have it. *ret borrows from `ring`, and an excerpt from the empty
  * `room`, which stays empty if nothing is left out. 0; -ERR_NOT_YET: `ring` has only an excerpt

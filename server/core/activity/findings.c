@@ -1,9 +1,9 @@
 /* findings: see findings.h. */
 #include "server/core/activity/findings.h"
 
-#include "proto/array.h"
-#include "proto/chars.h"
-#include "proto/number.h"
+#include "proto/base/array.h"
+#include "proto/base/chars.h"
+#include "proto/base/number.h"
 #include "proto/order_span.h"
 #include "proto/spread_key.h"
 #include "server/core/placement/cuts.h"

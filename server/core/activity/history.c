@@ -1,7 +1,7 @@
 /* history: see history.h. */
 #include "server/core/activity/history.h"
-#include "proto/err.h"
-#include "proto/number.h"
+#include "proto/base/err.h"
+#include "proto/base/number.h"
 #include "proto/order.h"
 #include "server/core/activity/recent.h"
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* recent: see recent.h. */
 #include "server/core/activity/recent.h"
-#include "proto/err.h"
-#include "proto/number.h"
+#include "proto/base/err.h"
+#include "proto/base/number.h"
 #include <stdlib.h>
 
 /* The sheets that count now, each with the time that all sheets of its worker cover. */

@@ -1,8 +1,8 @@
 /* recorder: see recorder.h. */
 #include "server/core/activity/recorder.h"
 
-#include "proto/err.h"
-#include "proto/number.h"
+#include "proto/base/err.h"
+#include "proto/base/number.h"
 #include "proto/order_span.h"
 #include "server/base/prng.h"
 

@@ -1,6 +1,6 @@
 /* sketch: see sketch.h. */
 #include "server/core/activity/sketch.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/core/value/ring.h"
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* sum: takes the shares in. See sum.h; sum_end.c gives the result. */
 #include "server/core/activity/sum.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/value/buckets.h"
 
 void *sum_alloc(struct sum *s, size_t n, size_t item_bytes)

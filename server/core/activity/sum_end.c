@@ -1,8 +1,8 @@
 /* sum_end: folds, ranks and cuts the lists of a sum, and describes them by the ring. See sum.h. */
 #include "server/core/activity/sum.h"
 
-#include "proto/err.h"
-#include "proto/number.h"
+#include "proto/base/err.h"
+#include "proto/base/number.h"
 #include "server/core/activity/findings.h"
 #include "server/core/activity/recorder.h"
 #include "server/core/placement/cuts.h"

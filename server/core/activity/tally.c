@@ -1,7 +1,7 @@
 /* tally: see tally.h. */
 #include "server/core/activity/tally.h"
-#include "proto/err.h"
-#include "proto/number.h"
+#include "proto/base/err.h"
+#include "proto/base/number.h"
 #include <assert.h>
 #include <stdlib.h>
 

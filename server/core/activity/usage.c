@@ -1,7 +1,7 @@
 /* usage: see usage.h. The table has open addressing, and hashes by multiplying and shifting. */
 #include "server/core/activity/usage.h"
-#include "proto/err.h"
-#include "proto/number.h"
+#include "proto/base/err.h"
+#include "proto/base/number.h"
 #include <stdlib.h>
 
 uint64_t usage_weight(const struct usage *u, enum wire_ranking ranking)

@@ -2,7 +2,7 @@
 #ifndef QUOIT_CORE_USAGE_H
 #define QUOIT_CORE_USAGE_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 #define USAGE_MINUTE_MS 60000u
 

@@ -8,7 +8,7 @@
  * there. A key that cannot be read makes its span *lost*, so that it does not hold up the others.
  * So does a followed worker that is down or silent, for all spans.
  */
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/feed/feed.h"
 #include "server/core/request/feed_read.h"
 #include "server/core/request/pause.h"

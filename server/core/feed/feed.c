@@ -1,7 +1,7 @@
 /* feed: the state that changes.c and listen.c share, and which of them has work. */
 #include "server/core/feed/feed.h"
 
-#include "proto/wire_copy.h"
+#include "proto/wire/wire_copy.h"
 
 #include <stdlib.h>
 

@@ -4,7 +4,7 @@
  * entries, so one that is not concerned never falls behind the journal's tail. A reply has either
  * lost spans or entries.
  */
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "proto/order_span.h"
 #include "server/core/feed/feed.h"
 #include "server/core/replica/replica.h"

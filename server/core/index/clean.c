@@ -1,7 +1,7 @@
 /* clean: see clean.h. */
 #include "server/core/index/clean.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/request/inside.h"
 #include "server/core/upkeep/purge.h"
 #include "server/core/value/indexes.h"

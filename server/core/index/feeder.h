@@ -14,8 +14,8 @@
 #ifndef QUOIT_CORE_FEEDER_H
 #define QUOIT_CORE_FEEDER_H
 
-#include "proto/backoff.h"
-#include "proto/number.h"
+#include "proto/base/backoff.h"
+#include "proto/base/number.h"
 #include "server/core/index/token.h"
 #include "server/core/seam/core.h"
 

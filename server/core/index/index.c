@@ -1,7 +1,7 @@
 /* index: see index.h. It passes each call on to the parts of this room. */
 #include "server/core/index/index.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/index/clean.h"
 #include "server/core/index/feeder.h"
 

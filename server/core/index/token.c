@@ -1,8 +1,8 @@
 /* token: see token.h. */
 #include "server/core/index/token.h"
 
-#include "proto/bytes.h"
-#include "proto/number.h"
+#include "proto/base/bytes.h"
+#include "proto/base/number.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* census: see census.h. */
 #include "server/core/limits/census.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 static bool holds(const struct census *c, uint32_t partition)
 {

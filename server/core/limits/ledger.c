@@ -1,7 +1,7 @@
 /* ledger: see ledger.h. */
 #include "server/core/limits/ledger.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 #include <stdlib.h>
 

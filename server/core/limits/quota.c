@@ -1,7 +1,7 @@
 /* quota: see quota.h. */
 #include "server/core/limits/quota.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/redis/run.h"
 
 /* The longest value that an add writes: "-9223372036854775808". */

@@ -17,7 +17,7 @@
 #ifndef QUOIT_CORE_QUOTA_H
 #define QUOIT_CORE_QUOTA_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* The slack is this part of the quota, and at least so large that small quotas take a few hundred
  * overwrites a second. */

@@ -1,8 +1,8 @@
 /* quota_map: see quota_map.h. */
 #include "server/core/limits/quota_map.h"
 
-#include "proto/array.h"
-#include "proto/number.h"
+#include "proto/base/array.h"
+#include "proto/base/number.h"
 #include "proto/order_span.h"
 
 /* Ample for the largest map: LIMIT_PIECES_MAX pieces, and all grants of all users. */

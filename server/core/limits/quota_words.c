@@ -1,7 +1,7 @@
 /* quota_words: the sentences about a full quota. See quota.h. */
 #include "server/core/limits/quota.h"
 
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 #include "server/core/placement/cuts.h"
 #include "server/core/value/amount.h"
 #include "server/core/value/ring_limits.h"

@@ -1,7 +1,7 @@
 /* rate: see rate.h. */
 #include "server/core/limits/rate.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 /* If a node's share of the pool is less than one token, it may still overdraw by one, provided that
  * the pool pays for all nodes within this time. Otherwise it must ask before its first request. */

@@ -27,7 +27,7 @@
 #ifndef QUOIT_CORE_RATE_H
 #define QUOIT_CORE_RATE_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* The mean length of a round. Ten messages a second are little, and a pool holds five rounds. */
 #define RATE_ROUND_MS 100u

@@ -1,7 +1,7 @@
 /* rate_words: the sentence about a rate that is reached. See rate.h. */
 #include "server/core/limits/rate.h"
 
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 #include "server/core/placement/cuts.h"
 #include "server/core/value/amount.h"
 #include "server/core/value/ring_limits.h"

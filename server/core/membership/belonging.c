@@ -15,7 +15,7 @@
  */
 #include "server/core/membership/belonging.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 bool belonging_is_other_cluster(const struct wire_id *ours, const struct wire_id *theirs)
 {

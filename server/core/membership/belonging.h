@@ -18,7 +18,7 @@
 #ifndef QUOIT_CORE_BELONGING_H
 #define QUOIT_CORE_BELONGING_H
 
-#include "proto/identity.h"
+#include "proto/wire/identity.h"
 #include "server/core/value/ring.h"
 
 /* Node handles that no candidate gets. They are kept for members of future rings: more than one

@@ -1,8 +1,8 @@
 /* capacity: see capacity.h. */
 #include "server/core/membership/capacity.h"
 
-#include "proto/chars.h"
-#include "proto/wire_access.h"
+#include "proto/base/chars.h"
+#include "proto/wire/wire_access.h"
 #include "server/core/membership/trouble.h"
 
 #include <inttypes.h>

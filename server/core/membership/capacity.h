@@ -6,7 +6,7 @@
 #ifndef QUOIT_CORE_CAPACITY_H
 #define QUOIT_CORE_CAPACITY_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 #define CAPACITY_RESOURCES 10u
 /* From here on the status has a note. scripts/monitoring/alerts.yml has the same figure. */

@@ -9,7 +9,7 @@
 #ifndef QUOIT_CORE_FORM_H
 #define QUOIT_CORE_FORM_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 #define FORM_WHY_BYTES 512
 #define FORM_NODES_MAX 64u

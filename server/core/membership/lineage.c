@@ -11,8 +11,8 @@
  */
 #include "server/core/membership/lineage.h"
 
-#include "proto/bytes.h"
-#include "proto/number.h"
+#include "proto/base/bytes.h"
+#include "proto/base/number.h"
 
 #define SEEN_BYTES (WIRE_ID_BYTES + LINEAGE_POSITION_BYTES)
 

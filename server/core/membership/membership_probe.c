@@ -8,7 +8,7 @@
  * that hears from neither the target nor its helpers may be the slow one itself. It lengthens its
  * time-outs (`health`, Lifeguard's local health multiplier), and shortens them with each success.
  */
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/membership/membership_impl.h"
 
 /* A helper sends NACK when 1/FAVOUR_NACK_PART of the probe's remaining time is left. */

@@ -17,7 +17,7 @@
  * Candidates count like members, both in the cluster's size and as confirmers. They probe, are
  * probed, suspect and pass rumours on, and rumours must reach them too.
  */
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/membership/membership_impl.h"
 
 #include <assert.h>

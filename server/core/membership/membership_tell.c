@@ -5,7 +5,7 @@
  * messages, and also get messages of their own (membership.c). A rumour about the receiver comes
  * first, so that a suspect learns of the suspicion (Lifeguard's "buddy system").
  */
-#include "proto/array.h"
+#include "proto/base/array.h"
 #include "server/core/membership/membership_impl.h"
 
 #include <stdlib.h>

@@ -1,8 +1,8 @@
 /* skew: see skew.h. */
 #include "server/core/membership/skew.h"
 
-#include "proto/number.h"
-#include "proto/policy.h"
+#include "proto/base/number.h"
+#include "proto/wire/policy.h"
 #include "server/core/placement/cuts.h"
 #include "server/core/value/buckets.h"
 

@@ -3,7 +3,7 @@
  * what might have caused it. */
 #include "server/core/membership/trouble.h"
 
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/value/amount.h"
 #include "server/core/value/voters.h"

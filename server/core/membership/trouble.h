@@ -4,7 +4,7 @@
 #ifndef QUOIT_CORE_TROUBLE_H
 #define QUOIT_CORE_TROUBLE_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* Size of one text or advice: ample for a name, an address and a duration. Longer ones are cut. */
 #define TROUBLE_TEXT_BYTES 512u

@@ -1,7 +1,7 @@
 /* trouble_index: a global index that lags, and builds that wait for space. See trouble.h. */
 #include "server/core/membership/trouble.h"
 
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/value/indexes.h"
 

@@ -1,8 +1,8 @@
 /* trouble_pause: the problem of a bucket whose pause does not end. See trouble.h. */
 #include "server/core/membership/trouble.h"
 
-#include "proto/chars.h"
-#include "proto/number.h"
+#include "proto/base/chars.h"
+#include "proto/base/number.h"
 
 #include <stdio.h>
 

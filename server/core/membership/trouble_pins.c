@@ -4,8 +4,8 @@
  */
 #include "server/core/membership/trouble.h"
 
-#include "proto/chars.h"
-#include "proto/number.h"
+#include "proto/base/chars.h"
+#include "proto/base/number.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/placement/cuts.h"
 #include "server/core/placement/partitions.h"

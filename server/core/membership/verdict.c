@@ -1,8 +1,8 @@
 /* verdict: see verdict.h. */
 #include "server/core/membership/verdict.h"
 
-#include "proto/chars.h"
-#include "proto/number.h"
+#include "proto/base/chars.h"
+#include "proto/base/number.h"
 #include "server/core/placement/spread.h"
 #include "server/core/value/quorum.h"
 

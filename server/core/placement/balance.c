@@ -21,7 +21,7 @@
  */
 #include "server/core/placement/balance_impl.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #include <stdlib.h>
 

@@ -15,7 +15,7 @@
 #ifndef QUOIT_CORE_BALANCE_H
 #define QUOIT_CORE_BALANCE_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 struct loads;
 

@@ -7,9 +7,9 @@
  */
 #include "server/core/placement/balance_impl.h"
 
-#include "proto/chars.h"
-#include "proto/err.h"
-#include "proto/number.h"
+#include "proto/base/chars.h"
+#include "proto/base/err.h"
+#include "proto/base/number.h"
 #include "server/core/placement/partitions_impl.h"
 
 /* Pools that are poured. The partitions of further tags count as the share of their holders. */

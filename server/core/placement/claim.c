@@ -28,7 +28,7 @@
  */
 #include "server/core/placement/claim_impl.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -19,7 +19,7 @@
 #ifndef QUOIT_CORE_CLAIM_H
 #define QUOIT_CORE_CLAIM_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 #define CLAIM_NONE UINT32_MAX
 

@@ -21,7 +21,7 @@
  */
 #include "server/core/placement/claim_impl.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 /* Most candidates examined for one seat: enough that one of them fits well. */
 #define FILL_CANDIDATES 32u

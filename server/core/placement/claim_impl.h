@@ -9,9 +9,9 @@
 #ifndef QUOIT_CORE_CLAIM_IMPL_H
 #define QUOIT_CORE_CLAIM_IMPL_H
 
-#include "proto/limits.h"
-#include "proto/number.h"
-#include "proto/slice.h"
+#include "proto/base/limits.h"
+#include "proto/base/number.h"
+#include "proto/base/slice.h"
 #include "server/core/placement/claim.h"
 
 #define NOBODY UINT16_MAX

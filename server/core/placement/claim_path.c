@@ -36,7 +36,7 @@
  */
 #include "server/core/placement/claim_path_impl.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #include <assert.h>
 

@@ -20,10 +20,10 @@
  * All arithmetic is 128-bit fixed point, so every compiler computes the same table. With at most
  * 2^14 partitions, weights below 2^32 and 2^10 nodes, the largest sum is 2^(14 + 60 + 32 + 10).
  */
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/placement/claim_impl.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #define SHIFT 60
 /* Bisection leaves an error below weight * 2^-60. A share within EPSILON of an integer counts as

@@ -16,7 +16,7 @@
  */
 #include "server/core/placement/claim_impl.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #define NONE UINT32_MAX
 

@@ -1,8 +1,8 @@
 /* cuts: see cuts.h. */
 #include "server/core/placement/cuts.h"
 
-#include "proto/bytes.h"
-#include "proto/chars.h"
+#include "proto/base/bytes.h"
+#include "proto/base/chars.h"
 #include "proto/order_span.h"
 #include "proto/order_words.h"
 #include "server/core/placement/periods.h"

@@ -10,7 +10,7 @@
 #ifndef QUOIT_CORE_CUTS_H
 #define QUOIT_CORE_CUTS_H
 
-#include "proto/policy.h"
+#include "proto/wire/policy.h"
 
 #define CUTS_WHY_BYTES LIMIT_ERROR_TEXT_BYTES
 /* In place of a partition's number: the interval is to get a new one. */

@@ -1,8 +1,8 @@
 /* index_edit: see index_edit.h. */
 #include "server/core/placement/index_edit.h"
 
+#include "proto/base/number.h"
 #include "proto/level.h"
-#include "proto/number.h"
 #include "proto/query/path.h"
 #include "server/core/placement/spread.h"
 #include "server/core/value/buckets.h"

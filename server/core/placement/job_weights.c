@@ -9,8 +9,8 @@
  * The list is stored as bytes (struct wire_job): per member, its id and its weight. Member indices
  * would not do, because they change whenever a member joins or leaves.
  */
-#include "proto/array.h"
-#include "proto/bytes.h"
+#include "proto/base/array.h"
+#include "proto/base/bytes.h"
 #include "server/core/placement/job.h"
 
 #define ENTRY_BYTES (WIRE_ID_BYTES + sizeof(uint32_t))

@@ -5,7 +5,7 @@
  */
 #include "server/core/placement/partitions_impl.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/periods.h"
 #include "server/core/placement/spread.h"

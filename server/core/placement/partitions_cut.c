@@ -10,7 +10,7 @@
  */
 #include "server/core/placement/partitions_impl.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/value/ring.h"
 
 /* ---- what both need ------------------------------------------------------------------------ */

@@ -1,7 +1,7 @@
 /* periods: see periods.h. */
 #include "server/core/placement/periods.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/placement/spread.h"
 #include "server/core/value/policies.h"
 

@@ -1,9 +1,9 @@
 /* placed: see placed.h. Two nodes with the same hash could only make shares a little uneven. */
 #include "server/core/placement/placed.h"
 
-#include "proto/bytes.h"
-#include "proto/err.h"
-#include "proto/number.h"
+#include "proto/base/bytes.h"
+#include "proto/base/err.h"
+#include "proto/base/number.h"
 #include "server/core/placement/spread.h"
 
 static uint32_t hash_of(const struct wire_id *id)

@@ -13,7 +13,7 @@
  * incoming bytes on top of its current data. Most plans have the fewest steps that their shares
  * allow. Then no node both gives and takes slots, so this estimate is exact, in any order of steps.
  */
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 #include "server/core/placement/partitions.h"
 #include "server/core/placement/plan_impl.h"
 

@@ -4,9 +4,9 @@
  */
 #include "server/core/placement/plan_impl.h"
 
-#include "proto/chars.h"
+#include "proto/base/chars.h"
+#include "proto/base/number.h"
 #include "proto/level.h"
-#include "proto/number.h"
 #include "server/core/placement/placed.h"
 #include "server/core/value/loads.h"
 

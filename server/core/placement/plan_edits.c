@@ -4,9 +4,9 @@
  * Each of the last four stands alone in its request. The rest of the plan starts from the edited
  * ring, because a pin may have split partitions.
  */
-#include "proto/chars.h"
+#include "proto/base/chars.h"
+#include "proto/base/number.h"
 #include "proto/level.h"
-#include "proto/number.h"
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/periods.h"
 #include "server/core/placement/plan_impl.h"

@@ -7,8 +7,8 @@
  */
 #include "server/core/placement/plan_impl.h"
 
-#include "proto/array.h"
-#include "proto/chars.h"
+#include "proto/base/array.h"
+#include "proto/base/chars.h"
 #include "server/core/placement/placed.h"
 
 int plan_placed_begin(struct plan_work *w)

@@ -13,7 +13,7 @@
  * that did not fit before this plan either stays where it is, if its holder is down or no member
  * fits. Otherwise one pin that cannot be kept would block the plans that mend another.
  */
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/placement/plan_impl.h"
 
 struct rows {

@@ -7,7 +7,7 @@
  */
 #include "server/core/placement/plan_impl.h"
 
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 
 #include <stdlib.h>
 

@@ -20,7 +20,7 @@
  * The simulation also picks a source for each REPLACE and GROW: the holder with the fewest copies
  * read from it.
  */
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/placement/plan_impl.h"
 
 #include <stdlib.h>

@@ -11,7 +11,7 @@
  * then claimed anew (claim.h). That holds for the shared ring, which members with `is_only` stay
  * out of; plan_rows.c places the other partitions.
  */
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/placement/placed.h"
 #include "server/core/placement/plan_impl.h"
 

@@ -6,8 +6,8 @@
  */
 #include "server/core/placement/spread.h"
 
-#include "proto/array.h"
-#include "proto/number.h"
+#include "proto/base/array.h"
+#include "proto/base/number.h"
 #include "server/core/placement/placed.h"
 
 /* A pass moves at most one slot of each partition, so LIMIT_SLOTS_MAX passes do nearly all that can

@@ -16,7 +16,7 @@
 #ifndef QUOIT_CORE_SPREAD_H
 #define QUOIT_CORE_SPREAD_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 #define SPREAD_NONE UINT32_MAX
 

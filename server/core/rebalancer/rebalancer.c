@@ -12,7 +12,7 @@
  * A step first records its event; then every part advances as far as it can. So nothing depends on
  * the order of events, and a later event makes up for a lost one.
  */
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/rebalancer/rebalancer_impl.h"
 
 #include <assert.h>

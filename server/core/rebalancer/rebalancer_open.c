@@ -16,7 +16,7 @@
  * A pause (../value/switches.h) waits in the same way. A worker has reached its epoch only once it
  * has answered the writes that it took before, so a member asks its workers again until they have.
  */
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/placement/partitions.h"
 #include "server/core/rebalancer/rebalancer_impl.h"
 #include "server/core/value/switches.h"

@@ -36,8 +36,8 @@
  */
 #include "server/core/rebalancer/rebalancer_impl.h"
 
-#include "proto/chars.h"
-#include "proto/wire_copy.h"
+#include "proto/base/chars.h"
+#include "proto/wire/wire_copy.h"
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/partitions.h"
 #include "server/core/value/buckets.h"

@@ -6,7 +6,7 @@
  * whether the order waits for answers, or is refused at once. */
 #include "server/core/rebalancer/rebalancer_impl.h"
 
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 #include "server/core/value/switches.h"
 
 #include <stdio.h>

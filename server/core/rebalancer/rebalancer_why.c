@@ -5,8 +5,8 @@
  * the step's target announces. Only the driver knows which nodes it cannot reach, and that the
  * voters come to no decision.
  */
-#include "proto/array.h"
-#include "proto/chars.h"
+#include "proto/base/array.h"
+#include "proto/base/chars.h"
 #include "server/core/rebalancer/rebalancer_impl.h"
 
 #include <stdio.h>

@@ -2,7 +2,7 @@
  * mismatch it is enough to let the last star take one byte more. */
 #include "server/core/redis/glob.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 /* *at is behind the `[`. A class that is not closed ends with the pattern. The ends of a range may
  * come in either order. */

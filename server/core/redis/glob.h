@@ -6,7 +6,7 @@
 #ifndef QUOIT_CORE_GLOB_H
 #define QUOIT_CORE_GLOB_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 /* Length of a pattern that commands take: a key of 400 bytes with every byte escaped fits. */
 #define GLOB_PATTERN_BYTES_MAX 1024u

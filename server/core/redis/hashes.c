@@ -3,8 +3,8 @@
  * The text of both is sorted (proto/collection.h). So a change sorts its arguments and merges them
  * in, and no command walks the text more than three times, however many arguments it has.
  */
+#include "proto/base/err.h"
 #include "proto/collection.h"
-#include "proto/err.h"
 #include "server/base/prng.h"
 #include "server/core/redis/glob.h"
 #include "server/core/redis/scan_words.h"

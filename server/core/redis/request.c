@@ -11,8 +11,8 @@
  */
 #include "server/core/redis/request.h"
 
-#include "proto/chars.h"
-#include "proto/number.h"
+#include "proto/base/chars.h"
+#include "proto/base/number.h"
 
 enum stage {
     BEGIN = 0,

@@ -9,7 +9,7 @@
 #ifndef QUOIT_CORE_REDIS_REQUEST_H
 #define QUOIT_CORE_REDIS_REQUEST_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 /* Words of one request: about as many as fit a frame. */
 #define REQUEST_WORDS_MAX (1u << 20)

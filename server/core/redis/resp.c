@@ -1,8 +1,8 @@
 /* resp: see resp.h. */
 #include "server/core/redis/resp.h"
 
-#include "proto/err.h"
-#include "proto/limits.h"
+#include "proto/base/err.h"
+#include "proto/base/limits.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -6,8 +6,8 @@
 #ifndef QUOIT_CORE_RESP_H
 #define QUOIT_CORE_RESP_H
 
-#include "proto/number.h"
-#include "proto/slice.h"
+#include "proto/base/number.h"
+#include "proto/base/slice.h"
 
 /* Length of the longest decimal number of 64 bits, with its sign. */
 #define RESP_NUMBER_BYTES 20u

@@ -1,8 +1,8 @@
 /* run: see run.h. */
 #include "server/core/redis/run.h"
 
-#include "proto/bytes.h"
-#include "proto/err.h"
+#include "proto/base/bytes.h"
+#include "proto/base/err.h"
 #include "server/core/redis/turn.h"
 
 #include <ctype.h>

@@ -13,7 +13,7 @@
 #define QUOIT_CORE_REDIS_RUN_H
 
 #include "proto/state.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 #include "server/core/redis/command.h"
 
 #define REDIS_HEAD_BYTES 9u

@@ -2,7 +2,7 @@
  * same sums give the same text. */
 #include "server/core/redis/turn.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #include <ctype.h>
 #include <errno.h>

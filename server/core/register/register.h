@@ -68,7 +68,7 @@
 #ifndef QUOIT_CORE_REGISTER_H
 #define QUOIT_CORE_REGISTER_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* Time-out of one phase of an attempt. It is longer than the largest ring needs to reach seven
  * voters and their logs over a network of 100 Mbit/s. */

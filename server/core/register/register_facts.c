@@ -24,7 +24,7 @@
  */
 #include "server/core/register/register_facts.h"
 
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 
 #define FORMAT 1u
 

@@ -2,7 +2,7 @@
 #ifndef QUOIT_CORE_REGISTER_FACTS_H
 #define QUOIT_CORE_REGISTER_FACTS_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 #define REGISTER_FACT_PROMISE "register.promise"
 #define REGISTER_FACT_ACCEPTED "register.accepted"

@@ -30,8 +30,8 @@
  */
 #include "server/core/register/register_recover.h"
 
+#include "proto/base/number.h"
 #include "proto/level.h"
-#include "proto/number.h"
 #include "server/core/register/register_facts.h"
 #include "server/core/value/buckets.h"
 #include "server/core/value/indexes.h"

@@ -3,7 +3,7 @@
 #ifndef QUOIT_CORE_REGISTER_RECOVER_H
 #define QUOIT_CORE_REGISTER_RECOVER_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* Epochs that one jump skips: more than the lost voters can have decided without this node. At a
  * thousand rings a second they would need over a quarter of an hour. */

@@ -1,8 +1,8 @@
 /* kept: see kept.h. A direct-mapped table of fingerprints: a later write replaces an earlier one
  * with the same index. */
 #include "server/core/replica/kept.h"
-#include "proto/err.h"
-#include "proto/number.h"
+#include "proto/base/err.h"
+#include "proto/base/number.h"
 #include "server/core/upkeep/floor.h"
 #include <stdlib.h>
 

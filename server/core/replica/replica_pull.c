@@ -5,7 +5,7 @@
  * in one scan. Scans go on until the reply is full or enough records were examined; the cursor says
  * up to where, and the asker continues there. A record of ours that fails its checksum is left out.
  */
-#include "proto/array.h"
+#include "proto/base/array.h"
 #include "server/core/replica/replica.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"

@@ -4,7 +4,7 @@
  * first pages are small, and all pages take turns at a fixed rate. A page is charged in full when
  * it begins, and gets back what it has not read: one that an index has thinned out costs little.
  */
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/replica/sieve.h"
 
 /* Time after a get for which the worker counts as serving gets. */

@@ -1,8 +1,8 @@
 /* gauge: see gauge.h. */
 #include "server/core/report/gauge.h"
 
-#include "proto/number.h"
-#include "proto/policy.h"
+#include "proto/base/number.h"
+#include "proto/wire/policy.h"
 #include "server/core/value/buckets.h"
 
 #include <stdlib.h>

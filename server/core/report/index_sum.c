@@ -1,7 +1,7 @@
 /* index_sum: see index_sum.h. */
 #include "server/core/report/index_sum.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 void index_sum_add(struct index_sum *sum, uint32_t node, const struct wire_index_share *share)
 {

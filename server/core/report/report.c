@@ -5,8 +5,8 @@
  */
 #include "server/core/report/report.h"
 
-#include "proto/number.h"
-#include "proto/policy.h"
+#include "proto/base/number.h"
+#include "proto/wire/policy.h"
 #include "server/core/report/gauge.h"
 
 #include <stdlib.h>

@@ -5,7 +5,7 @@
  */
 #include "server/core/report/sample.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "storage/store.h"
 
 #include <assert.h>

@@ -14,7 +14,7 @@
 #define QUOIT_CORE_SAMPLE_H
 
 #include "proto/order.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* Four keys for each part of the finest split. The middle of random ones is off by some 4 %. */
 #define SAMPLE_KEYS (4u * LIMIT_SPLIT_PARTS_MAX)

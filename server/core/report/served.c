@@ -1,7 +1,7 @@
 /* served: see served.h. */
 #include "server/core/report/served.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/report/gauge.h"
 
 #include <stdlib.h>

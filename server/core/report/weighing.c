@@ -1,7 +1,7 @@
 /* weighing: see weighing.h. */
 #include "server/core/report/weighing.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 static void begin_pass(struct weighing *g, size_t exact_work)
 {

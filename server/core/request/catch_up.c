@@ -1,7 +1,7 @@
 /* catch_up: see catch_up.h. */
 #include "server/core/request/catch_up.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/request/feed_read.h"
 #include "server/core/request/scan_aim.h"
 

@@ -1,7 +1,7 @@
 /* delay: see delay.h. The time since `open_ms` is not booked yet: a later reply of the same round
  * may take it over. */
 #include "server/core/request/delay.h"
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include <assert.h>
 
 /* An operation is watched after this part of the threshold. What it has waited for until then is

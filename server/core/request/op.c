@@ -5,7 +5,7 @@
  * worker's wheel, armed for its next retry or its deadline, whichever comes first.
  */
 #include "server/core/request/op.h"
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 #include "server/core/request/delay.h"
 #include "server/core/request/hedge.h"
 #include "server/core/request/match.h"

@@ -6,11 +6,11 @@
  */
 #include "server/core/request/own.h"
 
+#include "proto/base/chars.h"
+#include "proto/base/number.h"
 #include "proto/bucket.h"
-#include "proto/chars.h"
-#include "proto/number.h"
 #include "proto/period.h"
-#include "proto/policy.h"
+#include "proto/wire/policy.h"
 #include "server/core/value/buckets.h"
 
 #define TEXT_WAITS                                                                                 \

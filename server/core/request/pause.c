@@ -1,7 +1,7 @@
 /* pause: see pause.h. */
 #include "server/core/request/pause.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/value/indexes.h"
 #include "server/core/value/switches.h"
 

@@ -31,7 +31,7 @@
 #ifndef QUOIT_CORE_EVENT_H
 #define QUOIT_CORE_EVENT_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 #include "server/core/seam/slow.h"
 #include "server/core/seam/summed.h"
 #include "server/core/value/clock.h"

@@ -2,7 +2,7 @@
 #ifndef QUOIT_CORE_FEEDING_H
 #define QUOIT_CORE_FEEDING_H
 
-#include "proto/limits.h"
+#include "proto/base/limits.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -2,7 +2,7 @@
 #ifndef QUOIT_CORE_SLOW_H
 #define QUOIT_CORE_SLOW_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* What a request can wait for, as in the message Slow. */
 enum slow_part {

@@ -1,7 +1,7 @@
 /* steward: one round. See steward.h. */
 #include "server/core/steward/steward_impl.h"
 
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 #include "server/core/value/buckets.h"
 #include "server/core/value/deeds.h"
 #include "server/core/value/voters.h"

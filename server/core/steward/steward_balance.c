@@ -12,7 +12,7 @@
  */
 #include "server/core/steward/steward_impl.h"
 
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 #include "server/core/placement/balance.h"
 
 #define HOUR_MS 3600000u

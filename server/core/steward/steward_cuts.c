@@ -8,8 +8,8 @@
  */
 #include "server/core/steward/steward_impl.h"
 
-#include "proto/chars.h"
-#include "proto/number.h"
+#include "proto/base/chars.h"
+#include "proto/base/number.h"
 
 /* Rows that are left to operators and to periods; and the same for the bytes of bounds. */
 #define ROWS_SPARED (LIMIT_PARTITIONS_MAX / 16)

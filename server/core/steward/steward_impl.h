@@ -2,7 +2,7 @@
 #ifndef QUOIT_CORE_STEWARD_IMPL_H
 #define QUOIT_CORE_STEWARD_IMPL_H
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/placement/partitions.h"
 #include "server/core/placement/placed.h"
 #include "server/core/steward/steward.h"

@@ -18,9 +18,9 @@
  */
 #include "server/core/steward/steward_impl.h"
 
-#include "proto/array.h"
-#include "proto/chars.h"
-#include "proto/number.h"
+#include "proto/base/array.h"
+#include "proto/base/chars.h"
+#include "proto/base/number.h"
 #include "server/core/placement/spread.h"
 
 /* Slots per member that one round moves for even shares: splits and busy halves wait meanwhile. */

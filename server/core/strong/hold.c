@@ -10,7 +10,7 @@
  */
 #include "server/core/strong/strong_impl.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/txn/txn.h"
 
 /* A request that waits looks this often whether we still lead: the intent may have been finished

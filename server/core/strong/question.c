@@ -11,7 +11,7 @@
  */
 #include "server/core/strong/strong_impl.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/request/own.h"
 #include "server/core/upkeep/floor.h"
 

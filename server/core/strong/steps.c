@@ -6,7 +6,7 @@
  */
 #include "server/core/strong/strong_impl.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/strong/verdict.h"
 #include "server/core/value/decision.h"
 #include "server/core/value/intent.h"

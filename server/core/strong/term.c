@@ -7,7 +7,7 @@
  *
  * Clocks only suggest numbers and stamps. Any higher number is as safe.
  */
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/strong/strong_impl.h"
 
 #include "server/core/request/own.h"

@@ -1,7 +1,7 @@
 /* verdict: see verdict.h. rule.h decides; this file brings it the time, and adds the version. */
 #include "server/core/strong/verdict.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/strong/commands.h"
 #include "server/core/strong/strong_impl.h"
 #include "server/core/upkeep/floor.h"

@@ -5,7 +5,7 @@
  */
 #include "server/core/txn/txn_impl.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/redis/run.h"
 #include "server/core/value/intent.h"
 

@@ -9,7 +9,7 @@
  */
 #include "server/core/txn/txn_impl.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "proto/order.h"
 #include "server/core/request/delay.h"
 

@@ -1,7 +1,7 @@
 /* reply: gathers what a transaction's client is to hear, and answers it once. */
 #include "server/core/txn/txn_impl.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 #include <assert.h>
 

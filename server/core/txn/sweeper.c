@@ -7,7 +7,7 @@
  */
 #include "server/core/txn/sweeper.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/txn/step.h"
 #include "server/core/value/decision.h"

@@ -10,7 +10,7 @@
  */
 #include "server/core/upkeep/fill.h"
 
-#include "proto/array.h"
+#include "proto/base/array.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"

@@ -28,7 +28,7 @@
  * No reply counts whose request was sent before the slot's floor was frozen or closed.
  */
 #include "server/core/upkeep/heal.h"
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/seam/settle.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"

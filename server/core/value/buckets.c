@@ -10,7 +10,7 @@
  */
 #include "server/core/value/buckets.h"
 
-#include "proto/array.h"
+#include "proto/base/array.h"
 #include "proto/level.h"
 #include "server/core/value/indexes.h"
 #include "server/core/value/policies.h"

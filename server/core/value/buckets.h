@@ -2,7 +2,7 @@
 #ifndef QUOIT_CORE_BUCKETS_H
 #define QUOIT_CORE_BUCKETS_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* True if ids, definitions, next id and dropped ids of the ring agree with each other. */
 bool buckets_are_sound(const struct wire_ring *ring);

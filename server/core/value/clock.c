@@ -1,6 +1,6 @@
 /* clock: see clock.h. The state is plain numbers; this file never reads a system clock. */
 #include "server/core/value/clock.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 void clock_init(struct clock *c, uint64_t actor, uint64_t bound_ms)
 {

@@ -41,7 +41,7 @@
 #ifndef QUOIT_CORE_CLOCK_H
 #define QUOIT_CORE_CLOCK_H
 
-#include "proto/limits.h"
+#include "proto/base/limits.h"
 #include "proto/version.h"
 
 #define CLOCK_LEASE_MS 1000u

@@ -1,7 +1,7 @@
 /* decision: see decision.h. */
 #include "server/core/value/decision.h"
 
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 
 #define COMMITTED_HEAD_BYTES 9u
 #define INTENT_HEAD_BYTES 25u

@@ -15,7 +15,7 @@
 #ifndef QUOIT_CORE_DECISION_H
 #define QUOIT_CORE_DECISION_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* Partition keys of BUCKET_DECISIONS: enough to reach nearly all partitions of a default ring. */
 #define DECISION_LISTS 4096u

@@ -8,7 +8,7 @@
 #ifndef QUOIT_CORE_DEEDS_H
 #define QUOIT_CORE_DEEDS_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* Appends an action of the steward, and numbers it. In a full list, the kind that has more than
  * half of the entries loses its oldest. Texts are borrowed. 0 or -ERR_NO_MEMORY. */

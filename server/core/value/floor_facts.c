@@ -17,7 +17,7 @@
  * a part of its band's legacy (upkeep/floor.h).
  */
 #include "server/core/value/floor_facts.h"
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 #include "server/core/value/ring.h"
 #include <stdio.h>
 #include <stdlib.h>

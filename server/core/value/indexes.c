@@ -1,7 +1,7 @@
 /* indexes: see indexes.h. */
 #include "server/core/value/indexes.h"
 
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 #include "proto/level.h"
 #include "server/core/value/buckets.h"
 #include "server/core/value/switches.h"

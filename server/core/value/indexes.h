@@ -6,7 +6,7 @@
 #ifndef QUOIT_CORE_INDEXES_H
 #define QUOIT_CORE_INDEXES_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* No index gets this id or a higher one. */
 #define INDEXES_ID_END (1u << 31)

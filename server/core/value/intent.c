@@ -1,8 +1,8 @@
 /* intent: see intent.h. */
 #include "server/core/value/intent.h"
 
-#include "proto/bytes.h"
-#include "proto/number.h"
+#include "proto/base/bytes.h"
+#include "proto/base/number.h"
 
 #include <assert.h>
 

@@ -16,7 +16,7 @@
 #ifndef QUOIT_CORE_INTENT_H
 #define QUOIT_CORE_INTENT_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 struct intent {
     struct wire_id id;

@@ -1,7 +1,7 @@
 /* items: see items.h. */
 #include "server/core/value/items.h"
 
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 
 #define ITEM_BYTES 60u
 

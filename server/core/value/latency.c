@@ -1,7 +1,7 @@
 /* latency: see latency.h. */
 #include "server/core/value/latency.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 #define SCALE_BITS 2u /* four buckets for each power of two */
 

@@ -1,7 +1,7 @@
 /* loads: see loads.h. */
 #include "server/core/value/loads.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 #include <stdlib.h>
 

@@ -7,7 +7,7 @@
 #ifndef QUOIT_CORE_LOADS_H
 #define QUOIT_CORE_LOADS_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* Requests that were counted for a shorter time say too little. */
 #define LOADS_WINDOW_MIN_MS 1000u

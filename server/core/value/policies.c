@@ -1,7 +1,7 @@
 /* policies: see policies.h. */
 #include "server/core/value/policies.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "proto/period.h"
 
 /* What the administrator of a bucket may ask for. The longest retention of any feed holds for the

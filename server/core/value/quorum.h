@@ -5,7 +5,7 @@
 #ifndef QUOIT_CORE_QUORUM_H
 #define QUOIT_CORE_QUORUM_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* Slots that a level needs: 1, n/2 + 1 or n. n counts the READY and the REPLACING slots. */
 uint32_t quorum_need(enum wire_level level, uint32_t n);

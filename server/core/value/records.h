@@ -3,7 +3,7 @@
 #ifndef QUOIT_CORE_RECORDS_H
 #define QUOIT_CORE_RECORDS_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* Bytes of a record's key and value. */
 static inline size_t record_bytes(const struct wire_record *r)

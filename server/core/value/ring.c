@@ -15,7 +15,7 @@
 #include "server/core/value/ring.h"
 
 #include "proto/level.h"
-#include "proto/policy.h"
+#include "proto/wire/policy.h"
 #include "server/core/value/buckets.h"
 #include "server/core/value/indexes.h"
 #include "server/core/value/ring_check.h"

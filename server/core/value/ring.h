@@ -1,6 +1,6 @@
 /* ring: the placement of one epoch, as an immutable, reference-counted value.
  *
- * Wraps the plain struct of proto/wire.h with the indexes that lookups need. A ring never changes
+ * Wraps the plain struct of wire/wire.h with the indexes that lookups need. A ring never changes
  * after ring_new; a new epoch is a new ring, published to the workers as a message.
  *
  * A `node` is a handle: a small number that the process assigns, for the rest of its life, to every
@@ -10,7 +10,7 @@
 #ifndef QUOIT_CORE_RING_H
 #define QUOIT_CORE_RING_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 #include "storage/store.h"
 
 struct ring;

@@ -19,7 +19,7 @@
 #ifndef QUOIT_CORE_RING_CHECK_H
 #define QUOIT_CORE_RING_CHECK_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* Counts, members, voters, buckets, jobs and rows. The other functions need a ring that has
  * passed. */

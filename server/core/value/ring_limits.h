@@ -10,7 +10,7 @@
 #ifndef QUOIT_CORE_RING_LIMITS_H
 #define QUOIT_CORE_RING_LIMITS_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* The limit with the bucket, first part and user of `subject`, or NULL. A binary search. */
 const struct wire_limit *ring_limits_find(const struct wire_ring *ring,

@@ -12,7 +12,7 @@
 #ifndef QUOIT_CORE_ROWS_H
 #define QUOIT_CORE_ROWS_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* The ring's counts and buckets have been checked. */
 bool rows_are_sound(const struct wire_ring *ring);

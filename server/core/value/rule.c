@@ -2,7 +2,7 @@
  * optional minus sign and digits, nothing before or after. */
 #include "server/core/value/rule.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #include <inttypes.h>
 #include <stdio.h>

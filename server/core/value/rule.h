@@ -2,7 +2,7 @@
 #ifndef QUOIT_CORE_RULE_H
 #define QUOIT_CORE_RULE_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 struct rule_input {
     const struct wire_update *update;

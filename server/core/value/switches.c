@@ -1,8 +1,8 @@
 /* switches: see switches.h. */
 #include "server/core/value/switches.h"
 
+#include "proto/base/number.h"
 #include "proto/level.h"
-#include "proto/number.h"
 #include "server/core/value/buckets.h"
 #include "server/core/value/indexes.h"
 #include "server/core/value/quorum.h"

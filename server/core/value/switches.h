@@ -30,7 +30,7 @@
 #ifndef QUOIT_CORE_SWITCHES_H
 #define QUOIT_CORE_SWITCHES_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 #define SWITCHES_BUSY                                                                              \
     "the bucket is part of a switch that is under way: wait for its end, or end it with `quoit "   \

@@ -17,7 +17,7 @@
  */
 #include "server/core/value/voters.h"
 
-#include "proto/array.h"
+#include "proto/base/array.h"
 
 uint32_t voters_count(size_t n_usable)
 {

@@ -3,7 +3,7 @@
 #ifndef QUOIT_CORE_VOTERS_H
 #define QUOIT_CORE_VOTERS_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* Numbers of usable members from which a cluster has three, five and seven voters. A majority of 1,
  * 3, 5 or 7 voters survives the loss of 0, 1, 2 or 3. With two members, a second voter would only

@@ -3,7 +3,7 @@
 
 #include <inttypes.h>
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/placement/cuts.h"
 #include "server/core/value/indexes.h"
 #include "server/core/value/policies.h"

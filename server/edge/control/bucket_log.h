@@ -4,7 +4,7 @@
 #ifndef QUOIT_EDGE_BUCKET_LOG_H
 #define QUOIT_EDGE_BUCKET_LOG_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 #include "server/edge/process/log.h"
 
 void bucket_log_changes(struct logger *log, const struct wire_ring *before,

@@ -21,7 +21,7 @@
  *      closed, the threads are joined, and the store is closed.
  */
 #include "server/edge/control/control.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/core/value/ring.h"
 #include "server/core/value/store_indexes.h"
 #include "server/edge/control/admin/answers.h"

@@ -3,7 +3,7 @@
 #ifndef QUOIT_EDGE_DISPATCH_H
 #define QUOIT_EDGE_DISPATCH_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 struct conn;
 struct control;

@@ -14,7 +14,7 @@
 
 #include <inttypes.h>
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/edge/control/control.h"
 #include "server/edge/worker/worker_loop.h"
 

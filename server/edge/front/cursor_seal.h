@@ -12,7 +12,7 @@
 #ifndef QUOIT_EDGE_CURSOR_SEAL_H
 #define QUOIT_EDGE_CURSOR_SEAL_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 bool cursor_is_sealed(struct slice cursor);
 /* cursor: a store key. *ret lies in `to`. 0, -ERR_NO_MEMORY or -ERR_IO. */

@@ -9,9 +9,9 @@
  */
 #include "server/edge/front/door_impl.h"
 
-#include "proto/array.h"
+#include "proto/base/array.h"
+#include "proto/base/number.h"
 #include "proto/holder.h"
-#include "proto/number.h"
 #include "server/core/value/ring_limits.h"
 
 /* ---- which limits apply -------------------------------------------------------------------- */

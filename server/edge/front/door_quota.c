@@ -5,7 +5,7 @@
  */
 #include "server/edge/front/door_impl.h"
 
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 #include "server/core/value/amount.h"
 
 /* The bytes that the request may add under this bill's quota; 0: none, or it has no quota. Sets

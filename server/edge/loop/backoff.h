@@ -3,7 +3,7 @@
 #ifndef QUOIT_EDGE_BACKOFF_H
 #define QUOIT_EDGE_BACKOFF_H
 
-#include "proto/backoff.h"
+#include "proto/base/backoff.h"
 #include "server/base/prng.h"
 
 struct backoff {

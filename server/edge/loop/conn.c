@@ -33,9 +33,9 @@
  * freed only in libuv's close callback.
  */
 #include "server/edge/loop/conn.h"
-#include "proto/err.h"
-#include "proto/frame.h"
-#include "proto/number.h"
+#include "proto/base/err.h"
+#include "proto/base/number.h"
+#include "proto/wire/frame.h"
 #include "server/edge/loop/conn_impl.h"
 #include <assert.h>
 #include <linux/sockios.h>

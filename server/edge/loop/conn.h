@@ -3,7 +3,7 @@
 #define QUOIT_EDGE_CONN_H
 
 #include "proto/tls/tls_session.h"
-#include "proto/wire_gap.h"
+#include "proto/wire/wire_gap.h"
 #include "server/edge/loop/loop.h"
 
 /* A frame larger than this is received straight into a buffer of its final size; smaller ones are
@@ -104,7 +104,7 @@ struct conn_handler {
     /* A dialled connection is established, its handshake included. If dialling fails, only
      * on_closed is called. */
     void (*on_open)(struct conn *c);
-    /* For a protocol whose frames do not begin with their length; no callback: proto/frame.h. True:
+    /* For a protocol whose frames do not begin with their length; no callback: frame.h. True:
      * `in` begins with a whole frame of *ret_len bytes, and on_frame gets them all. False: the
      * frame has at least *ret_len >= in.len bytes, and the next call gets it again from its start.
      * If on_large or on_crowded refuse it, these bytes (c->want) are discarded. on_large is asked

@@ -13,9 +13,9 @@
  * of its room, and moves to a room for larger frames when that is too small. It keeps the smaller
  * buffer while it waits; nobody waits the other way, so no circle forms.
  */
-#include "proto/err.h"
-#include "proto/limits.h"
-#include "proto/number.h"
+#include "proto/base/err.h"
+#include "proto/base/limits.h"
+#include "proto/base/number.h"
 #include "server/edge/loop/conn_impl.h"
 
 bool conn_is_waited_for(const struct conn *c)

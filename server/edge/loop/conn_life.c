@@ -5,7 +5,7 @@
  * To dial again in plain text, the handle is closed while the state stays CONNECTING, and made anew
  * in the close callback. The owner sees one connection and one time limit.
  */
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/edge/loop/conn_impl.h"
 #include <fcntl.h>
 #include <netinet/in.h>

@@ -16,7 +16,7 @@
  * An accepted connection is OPEN all the while. Frames that its owner appends wait for the end of
  * the handshake, even after conn_finish: so "too many connections" reaches a client through TLS.
  */
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/edge/loop/conn_impl.h"
 #include <assert.h>
 #include <stdlib.h>

@@ -8,7 +8,7 @@
  * count as kept bytes, as does a part of a record inside the session. Such a part also starts the
  * time limit of a frame.
  */
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/edge/loop/conn_impl.h"
 #include <stdlib.h>
 

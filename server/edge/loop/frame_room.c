@@ -9,7 +9,7 @@
  * room with and without its envelope.
  */
 #include "server/edge/loop/frame_room.h"
-#include "proto/limits.h"
+#include "proto/base/limits.h"
 
 void frame_rooms_init(struct frame_room *rooms, unsigned percent)
 {

@@ -16,7 +16,7 @@
  * connections.
  */
 #include "server/edge/loop/listener.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include <errno.h>
 #include <netinet/in.h>
 #include <unistd.h>

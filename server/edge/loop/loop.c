@@ -16,7 +16,7 @@
  * no connection instead of the slot's next user.
  */
 #include "server/edge/loop/loop.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/os/clocks.h"
 #include "server/edge/loop/conn.h"
 #include <assert.h>

@@ -2,7 +2,7 @@
 #ifndef QUOIT_EDGE_LOOP_H
 #define QUOIT_EDGE_LOOP_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 #include "server/base/list.h"
 #include "server/base/prng.h"
 #include "server/edge/loop/frame_room.h"

@@ -6,8 +6,8 @@
  * is identified by two numbers, not by a pointer.
  */
 #include "server/edge/loop/loop_resolve.h"
-#include "proto/err.h"
-#include "proto/lookup.h"
+#include "proto/base/err.h"
+#include "proto/os/lookup.h"
 #include <stdlib.h>
 
 struct requester {

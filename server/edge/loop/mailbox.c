@@ -13,7 +13,7 @@
  * (MAILBOX_PAYLOAD_MAX), unless the reply tells what became of a write.
  */
 #include "server/edge/loop/mailbox.h"
-#include "proto/wire_copy.h"
+#include "proto/wire/wire_copy.h"
 #include "server/core/value/ring.h"
 #include "server/edge/loop/conn.h"
 #include <assert.h>

@@ -2,7 +2,7 @@
 #ifndef QUOIT_EDGE_MAILBOX_H
 #define QUOIT_EDGE_MAILBOX_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 #include "server/base/list.h"
 #include "server/core/seam/event.h"
 #include "server/edge/security/passwords.h"

@@ -1,7 +1,7 @@
 /* shaker: see shaker.h. */
 #include "server/edge/loop/shaker.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/os/thread.h"
 #include <sched.h>
 #include <stdlib.h>

@@ -5,7 +5,7 @@
  * Only refusals go to the audit log, since a monitor comes every few seconds.
  */
 #include "server/edge/monitor/guard.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/tls/secret.h"
 #include "server/edge/security/audit.h"
 #include "server/edge/security/passwords.h"

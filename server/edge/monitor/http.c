@@ -25,7 +25,7 @@
  * no more checks of certificates than the porch allows handshakes.
  */
 #include "server/edge/monitor/http.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/os/clocks.h"
 #include "proto/tls/secret.h"
 #include "server/edge/control/admin/status.h"

@@ -8,7 +8,7 @@
  * tls_files_verify, as on the other ports; a refusal can then be a sentence instead of an alert.
  */
 #include "server/edge/monitor/https.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/tls/secret.h"
 #include <gnutls/abstract.h>
 #include <gnutls/gnutls.h>

@@ -2,7 +2,7 @@
 #ifndef QUOIT_EDGE_METRICS_H
 #define QUOIT_EDGE_METRICS_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 #define METRICS_CONTENT_TYPE "text/plain; version=0.0.4; charset=utf-8"
 

@@ -13,9 +13,9 @@
 
 #include "client/json/activity_json.h"
 #include "client/library/activity.h"
-#include "proto/chars.h"
-#include "proto/err.h"
-#include "proto/number.h"
+#include "proto/base/chars.h"
+#include "proto/base/err.h"
+#include "proto/base/number.h"
 #include "proto/os/clocks.h"
 #include "server/core/value/ring_limits.h"
 #include "server/edge/control/admin/status.h"

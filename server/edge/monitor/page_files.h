@@ -2,7 +2,7 @@
 #ifndef QUOIT_EDGE_PAGE_FILES_H
 #define QUOIT_EDGE_PAGE_FILES_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 struct page_file {
     const char *path; /* as in a request; NULL ends the table */

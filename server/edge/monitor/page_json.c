@@ -6,7 +6,7 @@
 #include "client/json/status_json.h"
 #include "client/library/jobs.h"
 #include "client/library/status.h"
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 #include "proto/order_words.h"
 #include "server/core/placement/cuts.h"
 

@@ -6,7 +6,7 @@
  * to be closed when the porch is full: a flood from one machine does not keep a health check out.
  */
 #include "server/edge/monitor/porch.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/tls/tls_session.h"
 #include <errno.h>
 #include <sys/epoll.h>

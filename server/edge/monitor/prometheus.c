@@ -1,6 +1,6 @@
 /* prometheus: the text format of metrics. See prometheus.h. */
 #include "server/edge/monitor/prometheus.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>

@@ -6,8 +6,8 @@
 #ifndef QUOIT_EDGE_PROMETHEUS_H
 #define QUOIT_EDGE_PROMETHEUS_H
 
-#include "proto/limits.h"
-#include "proto/slice.h"
+#include "proto/base/limits.h"
+#include "proto/base/slice.h"
 
 enum metric_kind {
     METRIC_COUNTER,

@@ -8,7 +8,7 @@
  */
 #include "server/edge/process/certificate.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #include <stdio.h>
 

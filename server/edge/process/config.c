@@ -10,7 +10,7 @@
  * A few bounds (idle-timeout ...) stand only in the file: operators rarely need them, tests do.
  */
 #include "server/edge/process/config.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/edge/process/joining.h"
 #include "server/edge/process/test_env.h"
 #include <argp.h>

@@ -4,7 +4,7 @@
  * Some checks also depend on the machine: its resolver and its clock. After a power cut
  * these may come up later than the node. Such a failure is -ERR_NOT_YET, so that the service
  * manager tries again. */
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/os/file.h"
 #include "server/edge/process/config.h"
 #include <stdio.h>

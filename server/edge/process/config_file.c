@@ -13,9 +13,9 @@
  * An unquoted null, ~ or empty value leaves the option at its default. Errors are reported with
  * line and column. A second document is an error, because it would be ignored.
  */
-#include "proto/chars.h"
-#include "proto/err.h"
-#include "proto/slice.h"
+#include "proto/base/chars.h"
+#include "proto/base/err.h"
+#include "proto/base/slice.h"
 #include "server/edge/process/config.h"
 #include <stdarg.h>
 #include <stdio.h>

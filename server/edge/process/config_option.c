@@ -2,9 +2,9 @@
  * config_table.h. Defaults, the file and the command line all go through it, so a text means the
  * same in each. A reader that refuses a text says what is needed, and leaves the field as it was.
  */
+#include "proto/base/chars.h"
+#include "proto/base/err.h"
 #include "proto/bucket.h"
-#include "proto/chars.h"
-#include "proto/err.h"
 #include "server/edge/process/config.h"
 #include "server/edge/process/joining.h"
 #include "storage/lmdb/store_lmdb.h"

@@ -4,8 +4,8 @@
  * 64 bytes; "5" is no duration. Anything left over after the value is an error, so that "10 s" and
  * "3,5" are rejected instead of half understood.
  */
-#include "proto/err.h"
-#include "proto/unit.h"
+#include "proto/base/err.h"
+#include "proto/base/unit.h"
 #include "server/edge/process/config.h"
 #include <string.h>
 #include <strings.h>

@@ -13,7 +13,7 @@
  * caught by the lineage (server/core/membership/lineage.h), which is kept on disk.
  */
 #include "server/edge/process/directory.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #include <stdio.h>
 

@@ -2,7 +2,7 @@
 #ifndef QUOIT_EDGE_DIRECTORY_H
 #define QUOIT_EDGE_DIRECTORY_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 #include "server/core/membership/lineage.h"
 #include "server/edge/process/sockaddr.h"
 #include <pthread.h>

@@ -22,8 +22,8 @@
  * ends.
  */
 #include "server/edge/process/disk.h"
-#include "proto/chars.h"
-#include "proto/err.h"
+#include "proto/base/chars.h"
+#include "proto/base/err.h"
 #include "proto/os/file.h"
 #include "server/edge/process/test_env.h"
 #include <errno.h>

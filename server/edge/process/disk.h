@@ -2,7 +2,7 @@
 #ifndef QUOIT_EDGE_DISK_H
 #define QUOIT_EDGE_DISK_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 #define DISK_FORMAT 1
 #define DISK_WHY_BYTES 1024

@@ -1,7 +1,7 @@
 /* gates: see gates.h. */
 #include "server/edge/process/gates.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 #include <stdlib.h>
 

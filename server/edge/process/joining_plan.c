@@ -1,6 +1,6 @@
 /* joining_plan: the options that follow from a join token. See joining.h. */
-#include "proto/chars.h"
-#include "proto/err.h"
+#include "proto/base/chars.h"
+#include "proto/base/err.h"
 #include "proto/tls/secret.h"
 #include "proto/tls/secret_file.h"
 #include "server/edge/process/disk.h"

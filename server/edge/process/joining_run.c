@@ -3,7 +3,7 @@
  * A token works once, so all that can be checked here is checked before a member sees it. No thread
  * runs yet, and SIGINT and SIGTERM end the process at any point: the next start goes on.
  */
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/os/clocks.h"
 #include "proto/os/file.h"
 #include "proto/tls/secret.h"

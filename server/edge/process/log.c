@@ -15,8 +15,8 @@
  * Deliberately not done: files, rotation, syslog. stderr is what service managers collect.
  */
 #include "server/edge/process/log.h"
-#include "proto/chars.h"
-#include "proto/err.h"
+#include "proto/base/chars.h"
+#include "proto/base/err.h"
 #include "proto/os/clocks.h"
 #include "server/edge/process/log_json.h"
 #include <limits.h>

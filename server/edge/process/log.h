@@ -2,8 +2,8 @@
 #ifndef QUOIT_EDGE_LOG_H
 #define QUOIT_EDGE_LOG_H
 
-#include "proto/slice.h"
-#include "proto/wire.h"
+#include "proto/base/slice.h"
+#include "proto/wire/wire.h"
 #include <pthread.h>
 
 enum log_level {

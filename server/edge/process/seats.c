@@ -2,7 +2,7 @@
  * user that is connected, about a thousand at most. */
 #include "server/edge/process/seats.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 #ifndef QUOIT_EDGE_SEATS_H
 #define QUOIT_EDGE_SEATS_H
 
-#include "proto/limits.h"
+#include "proto/base/limits.h"
 #include "server/base/list.h"
 #include <pthread.h>
 #include <stdint.h>

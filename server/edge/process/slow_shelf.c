@@ -1,8 +1,8 @@
 /* slow_shelf: see slow_shelf.h. */
 #include "server/edge/process/slow_shelf.h"
 
-#include "proto/err.h"
-#include "proto/number.h"
+#include "proto/base/err.h"
+#include "proto/base/number.h"
 #include <stdlib.h>
 
 void slow_shelf_init(struct slow_shelf *s)

@@ -6,7 +6,7 @@
 #ifndef QUOIT_EDGE_SLOW_SHELF_H
 #define QUOIT_EDGE_SLOW_SHELF_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 #include <pthread.h>
 
 /* As many as one answer can have: less than 2 MiB with the longest keys. */

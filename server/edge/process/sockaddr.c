@@ -1,6 +1,6 @@
-/* sockaddr: an address (proto/address.h) as a socket address. */
+/* sockaddr: an address (proto/base/address.h) as a socket address. */
 #include "server/edge/process/sockaddr.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include <arpa/inet.h>
 #include <netdb.h>
 #include <netinet/in.h>

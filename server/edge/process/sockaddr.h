@@ -1,8 +1,8 @@
-/* sockaddr: an address (proto/address.h) as a socket address. */
+/* sockaddr: an address (proto/base/address.h) as a socket address. */
 #ifndef QUOIT_EDGE_SOCKADDR_H
 #define QUOIT_EDGE_SOCKADDR_H
 
-#include "proto/address.h"
+#include "proto/base/address.h"
 #include <sys/socket.h>
 
 /* Returns 0 and fills *ret if the host is numeric, 1 if it is a name. */

@@ -1,7 +1,7 @@
 /* test_env: see test_env.h. The environment of quoitd never changes, so each call reads it. */
 #include "server/edge/process/test_env.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/base/prng.h"
 
 #include <stdlib.h>

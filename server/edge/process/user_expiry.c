@@ -2,7 +2,7 @@
  * for each user at most. */
 #include "server/edge/process/user_expiry.h"
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 #include <stdlib.h>
 
 void user_expiry_init(struct user_expiry *u)

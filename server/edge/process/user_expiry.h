@@ -8,7 +8,7 @@
 #ifndef QUOIT_EDGE_USER_EXPIRY_H
 #define QUOIT_EDGE_USER_EXPIRY_H
 
-#include "proto/identity.h"
+#include "proto/wire/identity.h"
 #include "server/base/list.h"
 #include "server/core/access/access.h"
 #include <pthread.h>

@@ -2,7 +2,7 @@
 #ifndef QUOIT_EDGE_REDIS_ASK_H
 #define QUOIT_EDGE_REDIS_ASK_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 #include "server/base/list.h"
 #include "server/edge/redis/bucket.h"
 

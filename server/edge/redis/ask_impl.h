@@ -2,7 +2,7 @@
 #ifndef QUOIT_EDGE_REDIS_ASK_IMPL_H
 #define QUOIT_EDGE_REDIS_ASK_IMPL_H
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/core/redis/run.h"
 #include "server/edge/redis/connection.h"
 #include "server/edge/redis/job.h"

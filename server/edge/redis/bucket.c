@@ -2,7 +2,7 @@
  * Nobody waits for its answer: the commands come again, and find the bucket in a later ring. */
 #include "server/edge/redis/bucket.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/level.h"
 #include "server/edge/worker/question.h"
 #include <stdarg.h>

@@ -8,7 +8,7 @@
  * then an error tells why. A client takes every reply for that of its oldest command, so nothing is
  * sent out of turn, not even a goodbye.
  */
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/edge/redis/greet.h"
 #include <inttypes.h>
 #include <stdlib.h>

@@ -4,8 +4,8 @@
  * gives the connection a new door: it is then what a new connection with its certificate would be.
  */
 #include "server/edge/redis/greet.h"
-#include "proto/chars.h"
-#include "proto/err.h"
+#include "proto/base/chars.h"
+#include "proto/base/err.h"
 #include <inttypes.h>
 #include <stdio.h>
 

@@ -3,7 +3,7 @@
  * Every user may ask them, so they tell nothing for which `quoit status` needs a right: no counts
  * of keys, clients or bytes, and no other node.
  */
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 #include "proto/os/clocks.h"
 #include "server/core/redis/glob.h"
 #include "server/edge/redis/greet.h"

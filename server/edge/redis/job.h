@@ -10,7 +10,7 @@
 #ifndef QUOIT_EDGE_REDIS_JOB_H
 #define QUOIT_EDGE_REDIS_JOB_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 #include "server/base/list.h"
 #include "server/core/redis/command.h"
 

@@ -16,7 +16,7 @@
  */
 #include "server/edge/redis/walk.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/core/redis/glob.h"
 #include "server/core/redis/scan_words.h"
 #include "server/edge/front/cursor_seal.h"

@@ -13,8 +13,8 @@
  * lost only if nothing at all can be written until that room is full or the node stops.
  */
 #include "server/edge/security/audit.h"
-#include "proto/chars.h"
-#include "proto/err.h"
+#include "proto/base/chars.h"
+#include "proto/base/err.h"
 #include "proto/os/clocks.h"
 #include "proto/os/thread.h"
 #include "server/base/list.h"

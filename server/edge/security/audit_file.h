@@ -2,7 +2,7 @@
 #ifndef QUOIT_EDGE_AUDIT_FILE_H
 #define QUOIT_EDGE_AUDIT_FILE_H
 
-#include "proto/slice.h"
+#include "proto/base/slice.h"
 
 struct audit_file {
     const char *path; /* borrowed */

@@ -10,7 +10,7 @@
  */
 #include "server/edge/security/guesses.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include <netinet/in.h>
 #include <stddef.h>
 #include <string.h>

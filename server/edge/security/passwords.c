@@ -16,7 +16,7 @@
  *   - Only wrong passwords count, so any number of right ones may come from one address.
  */
 #include "server/edge/security/passwords.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/os/clocks.h"
 #include "proto/os/thread.h"
 #include "proto/tls/secret.h"

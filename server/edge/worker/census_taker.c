@@ -1,7 +1,7 @@
 /* census_taker: see census_taker.h. */
 #include "server/edge/worker/census_taker.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "proto/os/clocks.h"
 #include "server/core/limits/census.h"
 #include "server/edge/worker/worker_loop.h"

@@ -4,8 +4,8 @@
  * Every request passes the door (front/door.h) before the core or control sees it. A connection on
  * which nobody is logged in gets no memory for large frames, and is the first to make room.
  */
-#include "proto/err.h"
-#include "proto/number.h"
+#include "proto/base/err.h"
+#include "proto/base/number.h"
 #include "server/edge/process/sockaddr.h"
 #include "server/edge/security/audit.h"
 #include "server/edge/security/guesses.h"

@@ -9,8 +9,8 @@
  * worker answers. A connection stays if the core has already seen a request from it, or if its
  * hello was received as a large frame.
  */
-#include "proto/err.h"
-#include "proto/number.h"
+#include "proto/base/err.h"
+#include "proto/base/number.h"
 #include "server/edge/worker/client_base.h"
 #include <inttypes.h>
 

@@ -14,7 +14,7 @@
  */
 #include "server/edge/worker/counts.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/value/buckets.h"
 #include "server/core/value/ring.h"
 #include "server/core/value/tree.h"

@@ -5,7 +5,7 @@
  * The buffer restarts at index 0 whenever it is empty, so that it stays in pages already touched.
  */
 #include "server/edge/worker/dones.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/edge/loop/mailbox.h"
 #include <assert.h>
 #include <stdlib.h>

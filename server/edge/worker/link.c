@@ -8,7 +8,7 @@
  * link: two nodes that do not understand each other must not guess.
  */
 #include "server/edge/worker/link.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/core/value/ring.h"
 #include "server/edge/worker/worker_loop.h"
 #include <stdlib.h>

@@ -14,7 +14,7 @@
  */
 #include "server/edge/worker/link_guard.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/edge/security/audit.h"
 
 #include <stdio.h>

@@ -11,8 +11,8 @@
  * Log-linear buckets: below 4 us one each, above four for each power of two.
  */
 #include "server/edge/worker/meter.h"
-#include "proto/err.h"
-#include "proto/number.h"
+#include "proto/base/err.h"
+#include "proto/base/number.h"
 #include <uv.h>
 
 #define SCALE_BITS 2u

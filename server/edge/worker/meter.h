@@ -2,7 +2,7 @@
 #ifndef QUOIT_EDGE_METER_H
 #define QUOIT_EDGE_METER_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 #include "server/core/seam/worker.h"
 #include <stdatomic.h>
 

@@ -13,7 +13,7 @@
  * longest back-off, because the other side may get repaired.
  */
 #include "server/edge/worker/peers.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/core/membership/belonging.h"
 #include "server/core/value/ring.h"
 #include "server/edge/loop/loop_resolve.h"

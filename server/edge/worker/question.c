@@ -12,8 +12,8 @@
  */
 #include "server/edge/worker/question.h"
 
-#include "proto/err.h"
-#include "proto/limits.h"
+#include "proto/base/err.h"
+#include "proto/base/limits.h"
 #include "server/edge/worker/client.h"
 #include "server/edge/worker/worker_loop.h"
 #include <stdio.h>

@@ -2,7 +2,7 @@
 #ifndef QUOIT_EDGE_QUESTION_H
 #define QUOIT_EDGE_QUESTION_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 struct conn;
 struct letter;

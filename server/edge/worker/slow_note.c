@@ -1,8 +1,8 @@
 /* slow_note: see slow_note.h. */
 #include "server/edge/worker/slow_note.h"
 
-#include "proto/chars.h"
-#include "proto/err.h"
+#include "proto/base/chars.h"
+#include "proto/base/err.h"
 #include "server/core/value/buckets.h"
 #include "server/edge/worker/client.h"
 #include "server/edge/worker/worker_loop.h"

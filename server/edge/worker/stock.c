@@ -11,7 +11,7 @@
  */
 #include "server/edge/worker/stock.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "proto/os/clocks.h"
 #include "server/core/report/weighing.h"
 #include "server/core/value/ring.h"

@@ -1,7 +1,7 @@
 /* tour: see tour.h. */
 #include "server/edge/worker/tour.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/value/ring.h"
 #include "server/edge/worker/worker_loop.h"
 

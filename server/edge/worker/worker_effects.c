@@ -16,7 +16,7 @@
  * unsent bytes) comes back as a done event with the error. An effect whose connection or link is
  * gone is dropped: the core learns of that by itself.
  */
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/core/seam/counted.h"
 #include "server/edge/worker/client.h"
 #include "server/edge/worker/worker_loop.h"

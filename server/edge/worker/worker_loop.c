@@ -16,8 +16,8 @@
  * LETTER_CLOSE may come at any time and waits for nothing.
  */
 #include "server/edge/worker/worker_loop.h"
-#include "proto/err.h"
-#include "proto/number.h"
+#include "proto/base/err.h"
+#include "proto/base/number.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/report/served.h"
 #include "server/core/value/floor_facts.h"

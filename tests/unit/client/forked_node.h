@@ -15,8 +15,8 @@
 #include <unistd.h>
 
 #include "client/quoit.h"
-#include "proto/frame.h"
-#include "proto/wire.h"
+#include "proto/wire/frame.h"
+#include "proto/wire/wire.h"
 
 struct node {
     pid_t pid;

@@ -9,7 +9,7 @@
 #include "client/command/bench/bench_assert.h"
 #include "client/command/bench/bench_keys.h"
 #include "client/command/histogram.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #define N 20000
 

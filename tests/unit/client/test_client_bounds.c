@@ -2,7 +2,7 @@
 #include "tests/unit/test.h"
 
 #include "client/command/text/bounds.h"
-#include "proto/bytes.h"
+#include "proto/base/bytes.h"
 #include "proto/order.h"
 
 #define BYTES(text)                                                                                \

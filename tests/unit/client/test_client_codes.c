@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "client/quoit.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 /* "internal error: please report it" is also what unknown codes get. */
 static void assert_own_text(int code)

@@ -17,8 +17,8 @@
 
 #include "client/library/spares.h"
 #include "client/quoit.h"
-#include "proto/frame.h"
-#include "proto/wire.h"
+#include "proto/wire/frame.h"
+#include "proto/wire/wire.h"
 #include "tests/unit/client/forked_node.h"
 #include "tests/unit/client/nobody.h"
 #include "tests/unit/proto/wire_sample.h"

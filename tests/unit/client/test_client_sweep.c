@@ -2,7 +2,7 @@
 #include "tests/unit/test.h"
 
 #include "client/library/sweep.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/version.h"
 
 #define WALL_MS 1800000000000 /* the right time when the client's clock reads 0 */

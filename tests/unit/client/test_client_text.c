@@ -12,7 +12,7 @@
 #include "client/command/text/text.h"
 #include "client/command/text/ttl.h"
 #include "client/command/text/type_inference.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 /* ---- options ----------------------------------------------------------------------------- */
 

@@ -2,7 +2,7 @@
 #include "tests/unit/test.h"
 
 #include "client/library/query.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #define BYTES(text) slice_of(text, sizeof(text) - 1)
 #define HEAD "\1hashhash"

@@ -3,8 +3,8 @@
 #include "tests/unit/client/forked_node.h"
 
 #include "client/library/ticket.h"
-#include "proto/array.h"
-#include "proto/chars.h"
+#include "proto/base/array.h"
+#include "proto/base/chars.h"
 
 #define BUCKET 7u
 #define PATIENT_MS 60000u

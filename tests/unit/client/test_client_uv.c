@@ -15,7 +15,7 @@
 
 #include "client/library/client_uv.h"
 #include "client/library/handle.h"
-#include "proto/lookup.h"
+#include "proto/os/lookup.h"
 
 #define TURNS_MAX 1000
 #define HANG_SECONDS 60u /* then SIGALRM ends the program */

@@ -2,7 +2,7 @@
 #include "tests/unit/test.h"
 
 #include "client/command/import/type_hints.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 /* Pairs of a cell and its JSON; NULL: it does not fit. */
 static void check(const char *option, const char *const (*cases)[2], size_t n)

@@ -3,7 +3,7 @@
  * A program is written as its condition in postfix, then `|`, its items, groups and orders.
  */
 #include "client/select/statement.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "tests/unit/test.h"
 
 #define TEXT_BYTES 16384u

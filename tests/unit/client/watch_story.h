@@ -10,7 +10,7 @@
 #include "tests/unit/test.h"
 
 #include "client/library/watcher_state.h"
-#include "proto/number.h"
+#include "proto/base/number.h"
 
 #define PART_KEYS 8u
 #define N_KEYS 48u

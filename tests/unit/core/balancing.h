@@ -5,8 +5,8 @@
 
 #include "tests/unit/test.h"
 
+#include "proto/base/number.h"
 #include "proto/level.h"
-#include "proto/number.h"
 #include "server/core/placement/job.h"
 #include "server/core/placement/partitions.h"
 #include "server/core/placement/placed.h"

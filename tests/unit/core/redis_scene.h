@@ -3,8 +3,8 @@
 #ifndef QUOIT_TESTS_UNIT_REDIS_SCENE_H
 #define QUOIT_TESTS_UNIT_REDIS_SCENE_H
 
+#include "proto/base/err.h"
 #include "proto/collection.h"
-#include "proto/err.h"
 #include "tests/unit/core/redis_rig.h"
 #include "tests/unit/test.h"
 

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "proto/frame.h"
+#include "proto/wire/frame.h"
 #include "server/core/register/register_facts.h"
 #include "server/core/value/ring.h"
 

@@ -1,7 +1,7 @@
 /* test_belonging: each rule for who belongs to a cluster, at its boundaries.
  *
  * This node is 1, at boot 5, a member of cluster 7 with nodes 1 to 3, at epoch 1. */
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/core/membership/belonging.h"
 
 #include "tests/unit/test.h"

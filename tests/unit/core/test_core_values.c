@@ -1,6 +1,6 @@
 /* test_core_values: the small pure parts: clock, quorum, wheel. */
-#include "proto/err.h"
-#include "proto/limits.h"
+#include "proto/base/err.h"
+#include "proto/base/limits.h"
 #include "server/base/wheel.h"
 #include "server/core/seam/worker.h"
 #include "server/core/value/clock.h"

@@ -6,7 +6,7 @@
  * all decide the same. */
 #include "tests/unit/test.h"
 
-#include "proto/frame.h"
+#include "proto/wire/frame.h"
 #include "server/base/prng.h"
 #include "server/core/membership/form.h"
 #include "server/core/value/ring.h"

@@ -1,7 +1,7 @@
 /* test_lineage: which histories of a node its witness refuses, and which it must never refuse.
  *
  * `node` is member 1, `witness` member 2. A disk is the fact and the number of boots. */
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/core/membership/lineage.h"
 
 #include "tests/unit/core/own_ring.h"

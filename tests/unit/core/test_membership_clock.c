@@ -3,7 +3,7 @@
  * their own. */
 #include "tests/unit/test.h"
 
-#include "proto/limits.h"
+#include "proto/base/limits.h"
 #include "server/core/membership/membership.h"
 
 #define TRUE_MS 1700000000000u /* the true time when the story begins */

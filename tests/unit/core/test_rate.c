@@ -2,7 +2,7 @@
  * edge/control/usage/rate_driver.c does. Clients ignore the pause, unless a test says otherwise. */
 #include "tests/unit/test.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/limits/keeper.h"
 
 #define NODES_MAX 50u

@@ -1,5 +1,5 @@
 /* test_strong_rule: what an update makes of a value, as tables. */
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/core/value/rule.h"
 #include "tests/unit/test.h"
 

@@ -1,7 +1,7 @@
 /* Shares of nodes are added up, ranked, explained and screened. The ring has six members, and the
  * range bucket `orders` with the partitions `.. g`, `g .. n` and `n ..` on the first three. */
 #include "own_ring.h"
-#include "proto/array.h"
+#include "proto/base/array.h"
 #include "server/core/activity/findings.h"
 #include "server/core/activity/screen.h"
 #include "server/core/placement/cuts.h"

@@ -3,7 +3,7 @@
  * `g .. n` and `n ..`. */
 #include "cluster.h"
 #include "own_ring.h"
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/activity/recent.h"
 
 #define WORKERS 3u

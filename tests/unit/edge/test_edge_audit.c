@@ -1,7 +1,7 @@
 /* test_edge_audit: what an entry looks like, where it goes, and which are left out in a flood. */
 #include "server/edge/security/audit.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/edge/security/audit_file.h"
 #include "server/edge/security/audit_quota.h"
 #include "tests/unit/test.h"

@@ -1,7 +1,7 @@
 /* Options and the YAML file: what is taken, what wins, and what each mistake is told. */
 #include "tests/unit/test.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/core/seam/worker.h"
 #include "server/core/steward/steward.h"
 #include "server/edge/process/config.h"

@@ -1,8 +1,8 @@
 /* Framed connections over socket pairs: cutting frames, back-pressure, limits in time. */
 #include "tests/unit/test.h"
 
-#include "proto/err.h"
-#include "proto/frame.h"
+#include "proto/base/err.h"
+#include "proto/wire/frame.h"
 #include "server/edge/loop/conn.h"
 #include <errno.h>
 #include <fcntl.h>

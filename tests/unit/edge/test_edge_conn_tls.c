@@ -2,8 +2,8 @@
  * The test plays the other end with a session of its own, and runs both loops in its thread. */
 #include "tests/unit/test.h"
 
-#include "proto/err.h"
-#include "proto/frame.h"
+#include "proto/base/err.h"
+#include "proto/wire/frame.h"
 #include "server/edge/loop/conn_impl.h"
 #include "tests/unit/proto/tls_rig.h"
 #include <netinet/in.h>

@@ -2,8 +2,8 @@
  * of a worker, and monitors; and what it hears of the store and of other nodes. */
 #include "tests/unit/test.h"
 
-#include "proto/frame.h"
 #include "proto/os/clocks.h"
+#include "proto/wire/frame.h"
 #include "server/core/value/ring.h"
 #include "server/edge/control/cluster/caller.h"
 #include "server/edge/control/cluster/levels.h"

@@ -1,7 +1,7 @@
 /* The data directory: identity, lock, and what is refused. */
 #include "tests/unit/test.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/edge/process/disk.h"
 #include <fcntl.h>
 #include <stdio.h>

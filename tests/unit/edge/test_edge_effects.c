@@ -2,8 +2,8 @@
  * thread: the effects are written by hand, the store is a counter of bytes. */
 #include "tests/unit/test.h"
 
-#include "proto/err.h"
-#include "proto/frame.h"
+#include "proto/base/err.h"
+#include "proto/wire/frame.h"
 #include "server/edge/process/directory.h"
 #include "server/edge/worker/client.h"
 #include "server/edge/worker/link.h"

@@ -1,7 +1,7 @@
 /* Letters between loops: copies that outlive their originals, order, room. */
 #include "tests/unit/test.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/edge/loop/mailbox.h"
 #include <fcntl.h>
 #include <stdlib.h>

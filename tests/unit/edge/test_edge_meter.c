@@ -2,7 +2,7 @@
 #include "server/edge/monitor/prometheus.h"
 #include "server/edge/worker/worker_loop.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/edge/control/usage/load.h"
 #include "tests/unit/test.h"
 

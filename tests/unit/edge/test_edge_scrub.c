@@ -2,7 +2,7 @@
  * is looked at, none is waited for. */
 #include "tests/unit/test.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/edge/control/control.h"
 #include <stdlib.h>
 

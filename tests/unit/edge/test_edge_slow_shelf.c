@@ -1,7 +1,7 @@
 /* The shelf of slow requests: what it keeps, and in which order it gives it. */
 #include "tests/unit/test.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/edge/process/slow_shelf.h"
 
 #define N_ADDED (SLOW_SHELF_MAX + 500u)

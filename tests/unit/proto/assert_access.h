@@ -2,7 +2,7 @@
 #ifndef QUOIT_TESTS_UNIT_ASSERT_ACCESS_H
 #define QUOIT_TESTS_UNIT_ASSERT_ACCESS_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 #include "tests/unit/test.h"
 
 static inline void assert_roles(const struct wire_role *a, const struct wire_role *b, size_t n)

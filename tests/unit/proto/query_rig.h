@@ -6,7 +6,7 @@
 
 #include "tests/unit/test.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/query/program_build.h"
 #include "proto/query/row.h"
 

@@ -1,8 +1,8 @@
 /* Addresses as people and rings write them. */
 #include "tests/unit/test.h"
 
-#include "proto/address.h"
-#include "proto/err.h"
+#include "proto/base/address.h"
+#include "proto/base/err.h"
 
 static void what_is_read_is_written_back(void **state)
 {

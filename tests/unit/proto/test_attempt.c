@@ -1,7 +1,7 @@
 /* The at-most-once rule: what each error means for a write, and which marks stay in doubt. */
 #include "tests/unit/test.h"
 
-#include "proto/attempt.h"
+#include "proto/wire/attempt.h"
 
 static const enum wire_op write_ops[] = {OP_PUT, OP_DELETE, OP_UPDATE, OP_TXN};
 

@@ -1,7 +1,7 @@
 /* Exponential backoff: its bounds, with and without jitter. */
 #include "tests/unit/test.h"
 
-#include "proto/backoff.h"
+#include "proto/base/backoff.h"
 
 static void the_pause_doubles_up_to_the_maximum_and_never_overflows(void **state)
 {

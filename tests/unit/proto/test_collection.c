@@ -1,6 +1,6 @@
 /* The text of hashes and sets. */
+#include "proto/base/err.h"
 #include "proto/collection.h"
-#include "proto/err.h"
 #include "tests/unit/test.h"
 
 static void only_the_canonical_form_is_sound(void **state)

@@ -1,14 +1,14 @@
 /* The small functions that rooms share: text, bytes, numbers, arrays, files and waiting. */
-#include "proto/array.h"
-#include "proto/bytes.h"
-#include "proto/chars.h"
-#include "proto/err.h"
-#include "proto/number.h"
+#include "proto/base/array.h"
+#include "proto/base/bytes.h"
+#include "proto/base/chars.h"
+#include "proto/base/err.h"
+#include "proto/base/number.h"
+#include "proto/base/unit.h"
 #include "proto/os/clocks.h"
 #include "proto/os/file.h"
 #include "proto/os/thread.h"
 #include "proto/tls/base64.h"
-#include "proto/unit.h"
 #include "tests/unit/test.h"
 
 #include <errno.h>

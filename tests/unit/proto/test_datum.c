@@ -1,7 +1,7 @@
 /* Paths, numbers, the order of data, rows, and the values of indexes. */
 #include "tests/unit/proto/query_rig.h"
 
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 #include "proto/query/decimal.h"
 #include "proto/query/index_value.h"
 #include "proto/query/siphash.h"

@@ -69,7 +69,7 @@ static void a_planted_recursion_is_found(void **state)
     assert_true(recurses_from(&outer, &n));
 }
 
-/* Which messages repeat at all: each needs its bound in proto/wire*.c, so a new one must be
+/* Which messages repeat at all: each needs its bound in proto/wire/, so a new one must be
  * noticed. */
 static size_t count_repeated(const ProtobufCMessageDescriptor *type)
 {

@@ -4,7 +4,7 @@
  */
 #include "tests/unit/test.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #include <limits.h>
 #include <stdio.h>

@@ -3,9 +3,9 @@
  */
 #include "tests/unit/test.h"
 
-#include "proto/err.h"
-#include "proto/frame.h"
-#include "proto/limits.h"
+#include "proto/base/err.h"
+#include "proto/base/limits.h"
+#include "proto/wire/frame.h"
 
 #include <stdlib.h>
 

@@ -116,8 +116,8 @@ message B { // @struct(wire_s)
 
 
 PROGRAM = r"""
-#include "proto/wire_copy.h"
-#include "proto/wire_gap.h"
+#include "proto/wire/wire_copy.h"
+#include "proto/wire/wire_gap.h"
 #include "tests/unit/proto/both_ways.h"
 #include <stdio.h>
 
@@ -208,10 +208,10 @@ def a_new_field_is_one_line_of_the_schema():
         (out / "main.c").write_text(PROGRAM)
         subprocess.run([sys.executable, "-B", gen_wire.__file__, out, *schemas], check=True)
         subprocess.run(["protoc", f"--proto_path={out}", f"--c_out={out}", *schemas], check=True)
-        sources = [*out.glob("*.c"), *ROOT.glob("proto/wire*.c"),
+        sources = [*out.glob("*.c"), *ROOT.glob("proto/wire/wire*.c"),
                    *(ROOT / f"proto/{name}.c" for name in
-                     ("bucket", "collection", "err", "frame", "level", "range", "slice", "state",
-                      "tables"))]
+                     ("base/err", "base/slice", "bucket", "collection", "level", "range", "state",
+                      "wire/frame", "wire/tables"))]
         subprocess.run([*shlex.split(os.environ.get("CC", "cc")), "-D_GNU_SOURCE", "-I", folder,
                         "-I", ROOT, "-isystem", out, *sources, "-lprotobuf-c", "-o", out / "main"],
                        check=True)

@@ -1,7 +1,7 @@
 /* Join tokens as text that people copy, and the parcels that they open. */
 #include "tests/unit/test.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/tls/join_token.h"
 #include "proto/tls/secret.h"
 #include <stdio.h>

@@ -2,7 +2,7 @@
 #include "tests/unit/proto/query_rig.h"
 
 #include "proto/query/program_terms.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 #include "tests/unit/readme.h"
 
 static const struct key key = {1, {(const uint8_t *)"ann", 3}, {(const uint8_t *)"2024", 4}};

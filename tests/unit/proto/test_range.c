@@ -1,5 +1,5 @@
 /* Which keys a range has, where a prefix ends, and which ranges are refused. */
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/range.h"
 #include "tests/unit/test.h"
 

@@ -1,7 +1,7 @@
 /* test_select: spans of order keys, cursors of own buckets, and selects on the wire. */
 #include "proto/cursor.h"
 #include "proto/order_span.h"
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 #include "tests/unit/test.h"
 
 #define BYTES(text) slice_of(text, sizeof(text) - 1)

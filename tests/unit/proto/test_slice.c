@@ -2,11 +2,11 @@
  */
 #include "tests/unit/test.h"
 
-#include "proto/copier.h"
-#include "proto/err.h"
-#include "proto/limits.h"
-#include "proto/slice.h"
+#include "proto/base/err.h"
+#include "proto/base/limits.h"
+#include "proto/base/slice.h"
 #include "proto/state.h"
+#include "proto/wire/copier.h"
 
 #include <pthread.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* The tables of operations and of peer messages agree with themselves and with the schema. */
 #include "tests/unit/test.h"
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 #include "quoit.pb-c.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 /* Folders of certificates: what is taken, what is refused, and what a change does. */
 #include "tests/unit/test.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/tls/tls_x509.h"
 #include "tests/unit/proto/tls_rig.h"
 #include <sys/stat.h>

@@ -1,7 +1,7 @@
 /* TLS sessions: who is accepted, the sentence of each refusal on both sides, and records. */
 #include "tests/unit/test.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/tls/tls_impl.h"
 #include "tests/unit/proto/tls_rig.h"
 

@@ -4,7 +4,7 @@
  */
 #include "tests/unit/test.h"
 
-#include "proto/limits.h"
+#include "proto/base/limits.h"
 #include "proto/token.h"
 
 #include <murmurhash.h>

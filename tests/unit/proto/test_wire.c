@@ -3,8 +3,8 @@
  */
 #include "tests/unit/test.h"
 
-#include "proto/frame.h"
 #include "proto/level.h"
+#include "proto/wire/frame.h"
 #include "tests/unit/proto/assert_access.h"
 #include "tests/unit/proto/wire_sample.h"
 #include "tests/unit/readme.h"

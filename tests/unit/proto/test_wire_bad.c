@@ -4,7 +4,7 @@
  */
 #include "tests/unit/test.h"
 
-#include "proto/frame.h"
+#include "proto/wire/frame.h"
 #include "tests/unit/proto/wire_sample.h"
 
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* Frames with a gap: filled, they are the bytes of the usual packers. */
 #include "tests/unit/test.h"
 
-#include "proto/wire_gap.h"
+#include "proto/wire/wire_gap.h"
 
 /* Around each size at which a length needs another byte, also that of the result. */
 static const size_t lens[] = {0,     1,     100,     127,     128,     16360,

@@ -1,7 +1,7 @@
 /* The messages about partitions that belong to buckets: layouts, edits, maps, sizes. */
 #include "tests/unit/test.h"
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 static struct buf frame;
 static struct arena arena;

@@ -3,7 +3,7 @@
  *
  * What the helpers return lives until the next call of one.
  */
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 #include "tests/unit/readme.h"
 
 #define BYTES(text) slice_of(text, sizeof(text) - 1)

@@ -4,7 +4,7 @@
 #ifndef QUOIT_TESTS_UNIT_WIRE_SAMPLE_H
 #define QUOIT_TESTS_UNIT_WIRE_SAMPLE_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 #define SAMPLE_STRONG_REQUESTS 9
 #define SAMPLE_STRONG_RESPONSES 9

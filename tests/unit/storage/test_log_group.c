@@ -2,7 +2,7 @@
  */
 #include <stdlib.h>
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "storage/log/log_group.h"
 #include "tests/unit/test.h"
 

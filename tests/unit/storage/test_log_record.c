@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "storage/log/log_group.h"
 #include "storage/log/log_record.h"
 #include "tests/unit/readme.h"

@@ -12,7 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "storage/engine/memtable.h"
 #include "storage/record.h"
 #include "storage/store.h"

@@ -2,7 +2,7 @@
  * states apart. */
 #include <stdlib.h>
 
-#include "proto/limits.h"
+#include "proto/base/limits.h"
 #include "storage/merge.h"
 #include "tests/unit/test.h"
 

@@ -1,7 +1,7 @@
 /* What of the log is on disk, as bytes and as an answer. */
 #include "tests/unit/test.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "storage/engine/pass_place.h"
 
 static struct pass_place some(void)

@@ -1,5 +1,5 @@
 /* test_record: the formats on disk, byte for byte, and what becomes of damaged ones. */
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "storage/record.h"
 #include "tests/unit/readme.h"
 

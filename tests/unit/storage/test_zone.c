@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "storage/merge.h"
 #include "storage/range_fold.h"
 #include "storage/zone.h"

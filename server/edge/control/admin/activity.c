@@ -1,8 +1,8 @@
 /* activity: see activity.h. */
 #include "server/edge/control/admin/activity.h"
 
+#include "proto/base/number.h"
 #include "proto/level.h"
-#include "proto/number.h"
 #include "server/core/activity/screen.h"
 #include "server/core/activity/sum.h"
 #include "server/core/membership/verdict.h"

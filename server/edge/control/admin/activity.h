@@ -11,7 +11,7 @@
 #ifndef QUOIT_EDGE_ACTIVITY_H
 #define QUOIT_EDGE_ACTIVITY_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 #include <uv.h>
 

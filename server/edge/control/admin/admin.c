@@ -29,7 +29,7 @@
  */
 #include "server/edge/control/admin/admin.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/level.h"
 #include "server/core/placement/partitions.h"
 #include "server/core/placement/periods.h"

@@ -14,7 +14,7 @@
  */
 #include "server/edge/control/admin/answers.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/core/value/ring.h"
 #include "server/edge/control/admin/admin.h"
 #include "server/edge/control/admin/status.h"

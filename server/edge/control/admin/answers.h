@@ -3,7 +3,7 @@
 #ifndef QUOIT_EDGE_ANSWERS_H
 #define QUOIT_EDGE_ANSWERS_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 struct admin;
 struct cluster;

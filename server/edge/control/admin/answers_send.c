@@ -2,7 +2,7 @@
  * client's connection. See answers.h. */
 #include "server/edge/control/admin/answers.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/edge/control/admin/change_audit.h"
 #include "server/edge/control/cluster/cluster.h"
 #include "server/edge/worker/worker_loop.h"

@@ -3,11 +3,11 @@
  * password hash or the secret of a join token. */
 #include "server/edge/control/admin/change_audit.h"
 
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 #include "proto/period.h"
-#include "proto/policy.h"
 #include "proto/query/path.h"
 #include "proto/tls/secret.h"
+#include "proto/wire/policy.h"
 #include "server/core/access/access_change.h"
 #include "server/core/access/rights.h"
 #include "server/core/placement/cuts.h"

@@ -4,7 +4,7 @@
 #ifndef QUOIT_EDGE_CHANGE_AUDIT_H
 #define QUOIT_EDGE_CHANGE_AUDIT_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 struct cluster;
 struct letter;

@@ -1,7 +1,7 @@
 /* index_list: see index_list.h. */
 #include "server/edge/control/admin/index_list.h"
 
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 #include "server/core/access/rights.h"
 #include "server/core/value/indexes.h"
 #include "server/edge/control/admin/answers.h"

@@ -9,7 +9,7 @@
 #ifndef QUOIT_EDGE_INDEX_LIST_H
 #define QUOIT_EDGE_INDEX_LIST_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 struct cluster;
 struct letter;

@@ -1,8 +1,8 @@
 /* levels_survey: see levels_survey.h. */
 #include "server/edge/control/admin/levels_survey.h"
-#include "proto/chars.h"
+#include "proto/base/chars.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/level.h"
 #include "server/core/membership/verdict.h"
 #include "server/edge/control/admin/answers.h"

@@ -3,7 +3,7 @@
 #ifndef QUOIT_EDGE_LEVELS_SURVEY_H
 #define QUOIT_EDGE_LEVELS_SURVEY_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 struct cluster;
 struct letter;

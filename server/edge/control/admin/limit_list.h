@@ -10,7 +10,7 @@
 #ifndef QUOIT_EDGE_LIMIT_LIST_H
 #define QUOIT_EDGE_LIMIT_LIST_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 struct letter;
 struct usage_tracker;

@@ -14,11 +14,11 @@
  */
 #include "server/edge/control/admin/planner.h"
 
-#include "proto/chars.h"
-#include "proto/err.h"
+#include "proto/base/chars.h"
+#include "proto/base/err.h"
+#include "proto/base/number.h"
 #include "proto/level.h"
-#include "proto/number.h"
-#include "proto/wire_copy.h"
+#include "proto/wire/wire_copy.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/placement/cuts.h"
 #include "server/core/placement/placed.h"

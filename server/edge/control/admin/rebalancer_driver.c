@@ -15,8 +15,8 @@
  */
 #include "server/edge/control/admin/rebalancer_driver.h"
 
-#include "proto/err.h"
-#include "proto/number.h"
+#include "proto/base/err.h"
+#include "proto/base/number.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/register/register_recover.h"
 #include "server/core/value/ring.h"

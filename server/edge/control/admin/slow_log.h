@@ -2,7 +2,7 @@
 #ifndef QUOIT_EDGE_SLOW_LOG_H
 #define QUOIT_EDGE_SLOW_LOG_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 struct cluster;
 

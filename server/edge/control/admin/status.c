@@ -5,7 +5,7 @@
  * core (verdict.c, trouble.c).
  */
 #include "server/edge/control/admin/status.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/core/membership/trouble.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/value/ring.h"

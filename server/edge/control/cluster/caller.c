@@ -8,7 +8,7 @@
  * one. If all have sent a hello, the new one is closed unread. Both cases are logged.
  */
 #include "server/edge/control/cluster/caller.h"
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/core/value/ring.h"
 #include "server/edge/control/cluster/cluster.h"
 #include "server/edge/control/cluster/levels.h"

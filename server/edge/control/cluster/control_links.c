@@ -14,7 +14,7 @@
  */
 #include "server/edge/control/cluster/control_links.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/level.h"
 #include "server/core/membership/verdict.h"
 #include "server/edge/control/cluster/cluster.h"

@@ -7,7 +7,7 @@
 #ifndef QUOIT_EDGE_CONTROL_LINKS_H
 #define QUOIT_EDGE_CONTROL_LINKS_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 #include "server/edge/loop/backoff.h"
 #include "server/edge/loop/conn.h"
 #include "server/edge/process/sockaddr.h"

@@ -5,7 +5,7 @@
  */
 #include "server/edge/control/cluster/disk_rollback_driver.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/edge/control/cluster/cluster.h"
 
 /* form_driver.c and ring_keeper.c have the cookies 1 to 4 on the same queue. */

@@ -14,7 +14,7 @@
  */
 #include "server/edge/control/cluster/form_driver_impl.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/core/access/excerpt.h"
 #include "server/edge/control/cluster/levels.h"
 #include "server/edge/loop/loop_resolve.h"

@@ -10,7 +10,7 @@
  */
 #include "server/edge/control/cluster/form_driver_impl.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/level.h"
 #include "server/edge/control/cluster/levels.h"
 

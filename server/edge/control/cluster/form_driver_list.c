@@ -2,7 +2,7 @@
  * connection to each. */
 #include "server/edge/control/cluster/form_driver_impl.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #include <assert.h>
 #include <stdlib.h>

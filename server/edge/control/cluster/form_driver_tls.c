@@ -6,7 +6,7 @@
  */
 #include "server/edge/control/cluster/form_driver_impl.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 #include <stdio.h>
 

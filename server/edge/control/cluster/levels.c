@@ -14,7 +14,7 @@
  */
 #include "server/edge/control/cluster/levels.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "proto/level.h"
 #include "server/core/value/ring.h"
 #include "server/edge/control/cluster/cluster.h"

@@ -9,7 +9,7 @@
  */
 #include "server/edge/control/cluster/membership_driver.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/edge/control/cluster/cluster.h"
 #include "server/edge/control/cluster/levels.h"
 

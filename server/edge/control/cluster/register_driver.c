@@ -18,7 +18,7 @@
  */
 #include "server/edge/control/cluster/register_driver.h"
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 #include "server/core/register/register_facts.h"
 #include "server/core/value/ring.h"
 #include "server/edge/control/cluster/cluster.h"

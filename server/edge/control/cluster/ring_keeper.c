@@ -19,8 +19,8 @@
  */
 #include "server/edge/control/cluster/ring_keeper.h"
 
-#include "proto/bytes.h"
-#include "proto/err.h"
+#include "proto/base/bytes.h"
+#include "proto/base/err.h"
 #include "server/core/access/excerpt.h"
 #include "server/core/membership/form.h"
 #include "server/core/register/register_facts.h"

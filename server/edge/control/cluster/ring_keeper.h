@@ -2,7 +2,7 @@
 #ifndef QUOIT_EDGE_RING_KEEPER_H
 #define QUOIT_EDGE_RING_KEEPER_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 #include "storage/store.h"
 #include <uv.h>
 

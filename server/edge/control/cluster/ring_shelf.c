@@ -15,7 +15,7 @@
 #include <xxhash.h>
 #include <zstd.h>
 
-#include "proto/err.h"
+#include "proto/base/err.h"
 
 /* Speed matters more than the last byte: this thread also gossips. With 1000 members and 16384
  * partitions a patch takes 0.3 ms to make and 0.04 ms to apply. */

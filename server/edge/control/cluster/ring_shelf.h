@@ -2,7 +2,7 @@
 #ifndef QUOIT_EDGE_RING_SHELF_H
 #define QUOIT_EDGE_RING_SHELF_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 /* Rings kept. A job decides some fifty rings a second; a node that lags by more than the time of a
  * sync gets a whole ring. */

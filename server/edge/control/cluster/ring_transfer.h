@@ -4,7 +4,7 @@
 #ifndef QUOIT_EDGE_RING_TRANSFER_H
 #define QUOIT_EDGE_RING_TRANSFER_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 struct cluster;
 struct conn;

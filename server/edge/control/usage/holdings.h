@@ -4,7 +4,7 @@
 #ifndef QUOIT_EDGE_HOLDINGS_H
 #define QUOIT_EDGE_HOLDINGS_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 struct letter;
 struct usage_tracker;

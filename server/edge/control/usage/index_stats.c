@@ -1,7 +1,7 @@
 /* index_stats: see index_stats.h. */
 #include "server/edge/control/usage/index_stats.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/report/index_sum.h"
 #include "server/core/value/buckets.h"
 #include "server/core/value/indexes.h"

@@ -7,7 +7,7 @@
 #ifndef QUOIT_EDGE_LIMIT_USAGE_H
 #define QUOIT_EDGE_LIMIT_USAGE_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 struct usage_tracker;
 

@@ -6,7 +6,7 @@
 
 #include <stdint.h>
 
-#include "proto/limits.h"
+#include "proto/base/limits.h"
 
 struct cluster;
 

@@ -1,7 +1,7 @@
 /* quotas: see quotas.h. */
 #include "server/edge/control/usage/quotas.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/value/ring_limits.h"
 #include "server/edge/control/usage/usage_tracker.h"

@@ -13,7 +13,7 @@
  */
 #include "server/edge/control/usage/sizes.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/value/indexes.h"
 #include "server/edge/control/usage/index_stats.h"

@@ -1,7 +1,7 @@
 /* slot_loads: see slot_loads.h. */
 #include "server/edge/control/usage/slot_loads.h"
 
-#include "proto/number.h"
+#include "proto/base/number.h"
 #include "server/core/activity/sum.h"
 #include "server/edge/control/usage/usage_tracker.h"
 

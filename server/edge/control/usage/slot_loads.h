@@ -4,7 +4,7 @@
 #ifndef QUOIT_EDGE_SLOT_LOADS_H
 #define QUOIT_EDGE_SLOT_LOADS_H
 
-#include "proto/wire.h"
+#include "proto/wire/wire.h"
 
 struct usage_tracker;
 

@@ -8,8 +8,8 @@
  * idle worker sends none. Error counts and latency quantiles come from the workers' meters.
  */
 #include "server/edge/control/usage/traffic.h"
-#include "proto/err.h"
-#include "proto/number.h"
+#include "proto/base/err.h"
+#include "proto/base/number.h"
 #include "server/edge/control/usage/usage_tracker.h"
 
 void traffic_deinit(struct traffic *t)

@@ -1,0 +1,16 @@
+/* wire_copy: deep copies of requests and of messages between nodes. */
+#ifndef QUOIT_PROTO_WIRE_COPY_H
+#define QUOIT_PROTO_WIRE_COPY_H
+
+#include "proto/wire/copier.h"
+#include "proto/wire/wire.h"
+
+/* One of the two walks of copier.h. */
+void wire_request_copy(struct copier *c, struct wire_request *req);
+void wire_peer_copy(struct copier *c, struct wire_peer *msg);
+
+/* Generated: the walks over all that is a field of a schema. */
+void wire_request_copy_fields(struct copier *c, struct wire_request *v);
+void wire_peer_copy_fields(struct copier *c, struct wire_peer *v);
+
+#endif

@@ -1,0 +1,223 @@
+/* wire_direct: protobuf's encoding of single fields. Private to the code that gen/emit_direct.py
+ * writes; wire_ways.h says what that is for.
+ *
+ * A tag is the one or two bytes before a field, read as a little-endian number. The generator
+ * passes it as a constant.
+ *
+ * No function that takes bytes returns an error. It gives up instead: the reader gets an error, the
+ * input ends, and the value is zero.
+ */
+#ifndef QUOIT_PROTO_WIRE_DIRECT_H
+#define QUOIT_PROTO_WIRE_DIRECT_H
+
+#include "proto/wire/wire_fixed.h"
+#include "proto/wire/wire_pb.h"
+#include "proto/wire/wire_ways.h"
+
+#include <assert.h>
+
+/* A call would cost more than most of these functions, and would force the cursor into memory. */
+#ifdef __OPTIMIZE__
+#define DIRECT_INLINE static inline __attribute__((always_inline, unused))
+#else
+#define DIRECT_INLINE static inline __attribute__((unused))
+#endif
+
+#define VARINT_MORE 0x80u /* in a byte of a varint: another byte follows */
+#define VARINT_BITS 7u    /* of the number, in each byte */
+
+/* ---- reading ------------------------------------------------------------------------------- */
+
+/* The largest struct of an operation or a result. Each message zeroes room for it, so a larger one
+ * must be a @pointer. */
+#define DIRECT_UNION_BYTES_MAX 192u
+
+_Static_assert(sizeof((struct wire_request){0}.u) <= DIRECT_UNION_BYTES_MAX &&
+                   sizeof((struct wire_response){0}.u) <= DIRECT_UNION_BYTES_MAX,
+               "a new operation must not make gets slower");
+
+struct direct_in {
+    const uint8_t *at, *end;
+    struct pb_reader *reader;
+};
+
+DIRECT_INLINE struct direct_in direct_in_of(struct slice bytes, struct pb_reader *r)
+{
+    return (struct direct_in){bytes.data, bytes.len ? bytes.data + bytes.len : bytes.data, r};
+}
+
+DIRECT_INLINE void direct_give_up(struct direct_in *in)
+{
+    in->reader->error = -ERR_BAD_REQUEST;
+    in->at = in->end;
+}
+
+/* Gives up if fewer bytes are left than the count that is given. */
+DIRECT_INLINE bool direct_has(struct direct_in *in, uint64_t len)
+{
+    if (__builtin_expect(len <= (size_t)(in->end - in->at), 1))
+        return true;
+    direct_give_up(in);
+    return false;
+}
+
+/* A byte must be left. The start of a longer tag equals the tag of no field. */
+DIRECT_INLINE unsigned direct_take_tag(struct direct_in *in)
+{
+    unsigned tag = *in->at++;
+
+    return tag < VARINT_MORE || in->at == in->end ? tag : tag | (unsigned)*in->at++ << CHAR_BIT;
+}
+
+/* Takes only the shortest form of a number of 64 bits. What protobuf-c makes of the others depends
+ * on the field's type. */
+DIRECT_INLINE uint64_t direct_take_varint(struct direct_in *in)
+{
+    uint64_t value = direct_has(in, 1) ? *in->at++ : 0;
+
+    if (__builtin_expect(value < VARINT_MORE, 1))
+        return value;
+    value -= VARINT_MORE;
+    for (unsigned shift = VARINT_BITS; shift < 64 && in->at != in->end; shift += VARINT_BITS) {
+        uint64_t byte = *in->at++;
+
+        value |= (byte & (VARINT_MORE - 1)) << shift;
+        if (byte >= VARINT_MORE)
+            continue;
+        if (byte != 0 && value >> shift == byte)
+            return value;
+        break;
+    }
+    direct_give_up(in);
+    return 0;
+}
+
+DIRECT_INLINE int64_t direct_take_zigzag(struct direct_in *in)
+{
+    uint64_t value = direct_take_varint(in);
+
+    return (int64_t)(value >> 1 ^ -(value & 1));
+}
+
+DIRECT_INLINE uint32_t direct_take_fixed32(struct direct_in *in)
+{
+    return direct_has(in, sizeof(uint32_t)) ? take_u32(&in->at) : 0;
+}
+
+DIRECT_INLINE uint64_t direct_take_fixed64(struct direct_in *in)
+{
+    return direct_has(in, sizeof(uint64_t)) ? take_u64(&in->at) : 0;
+}
+
+DIRECT_INLINE struct slice direct_take_slice(struct direct_in *in)
+{
+    uint64_t len = direct_take_varint(in);
+
+    if (!direct_has(in, len))
+        return (struct slice){0};
+    in->at += len;
+    return slice_of(in->at - len, (size_t)len);
+}
+
+/* No bytes are NULL, as with protobuf-c. */
+DIRECT_INLINE ProtobufCBinaryData direct_take_bytes(struct direct_in *in)
+{
+    struct slice bytes = direct_take_slice(in);
+
+    return pb_array(bytes.len ? bytes.data : NULL, bytes.len);
+}
+
+/* message->data is NULL until the message has come. A second one would have to be merged. */
+DIRECT_INLINE void direct_take_message(struct direct_in *in, struct slice *message)
+{
+    if (message->data)
+        direct_give_up(in);
+    else
+        *message = direct_take_slice(in);
+}
+
+/* ---- writing: the size of a field with its tag, and its bytes -------------------------------- */
+
+DIRECT_INLINE size_t direct_size_tag(unsigned tag)
+{
+    return tag < VARINT_MORE ? 1 : 2;
+}
+
+DIRECT_INLINE uint8_t *direct_put_tag(uint8_t *to, unsigned tag)
+{
+    if (tag >= VARINT_MORE)
+        return put_u16(to, tag);
+    *to = (uint8_t)tag;
+    return to + 1;
+}
+
+DIRECT_INLINE size_t direct_size_varint(unsigned tag, uint64_t value)
+{
+    size_t len = direct_size_tag(tag) + 1;
+
+    for (; value >= VARINT_MORE; value >>= VARINT_BITS)
+        len++;
+    return len;
+}
+
+DIRECT_INLINE uint8_t *direct_put_varint(uint8_t *to, unsigned tag, uint64_t value)
+{
+    to = direct_put_tag(to, tag);
+    for (; value >= VARINT_MORE; value >>= VARINT_BITS)
+        *to++ = (uint8_t)(value | VARINT_MORE);
+    *to = (uint8_t)value;
+    return to + 1;
+}
+
+DIRECT_INLINE uint64_t direct_zigzag(int64_t value)
+{
+    return (uint64_t)value << 1 ^ -((uint64_t)value >> 63);
+}
+
+DIRECT_INLINE size_t direct_size_zigzag(unsigned tag, int64_t value)
+{
+    return direct_size_varint(tag, direct_zigzag(value));
+}
+
+DIRECT_INLINE uint8_t *direct_put_zigzag(uint8_t *to, unsigned tag, int64_t value)
+{
+    return direct_put_varint(to, tag, direct_zigzag(value));
+}
+
+DIRECT_INLINE size_t direct_size_fixed32(unsigned tag, uint32_t value)
+{
+    return direct_size_tag(tag) + sizeof(value);
+}
+
+DIRECT_INLINE uint8_t *direct_put_fixed32(uint8_t *to, unsigned tag, uint32_t value)
+{
+    return put_u32(direct_put_tag(to, tag), value);
+}
+
+DIRECT_INLINE size_t direct_size_fixed64(unsigned tag, uint64_t value)
+{
+    return direct_size_tag(tag) + sizeof(value);
+}
+
+DIRECT_INLINE uint8_t *direct_put_fixed64(uint8_t *to, unsigned tag, uint64_t value)
+{
+    return put_u64(direct_put_tag(to, tag), value);
+}
+
+/* A message begins with its length, which direct_put_varint writes. */
+DIRECT_INLINE size_t direct_size_message(unsigned tag, size_t len)
+{
+    return direct_size_varint(tag, len) + len;
+}
+
+DIRECT_INLINE size_t direct_size_bytes(unsigned tag, ProtobufCBinaryData bytes)
+{
+    return direct_size_message(tag, bytes.len);
+}
+
+DIRECT_INLINE uint8_t *direct_put_bytes(uint8_t *to, unsigned tag, ProtobufCBinaryData bytes)
+{
+    return slice_put(direct_put_varint(to, tag, bytes.len), pb_slice(bytes));
+}
+
+#endif
