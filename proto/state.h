@@ -42,7 +42,7 @@ struct state {
      * (storage/merge.h). It is still the same write, with the same digest. */
     bool hollow;
     /* STATE_STRONG only: a transaction holds the key. The value is a head of STATE_INTENT_BYTES and
-     * the key's old and new value (server/core/value/intent.h). It has no moment. */
+     * the key's old and new value (server/core/record/intent.h). It has no moment. */
     bool intent;
     /* enum value_type; proto/collection.h has the form of a hash or set. A hollow record keeps its
      * type. A tombstone and an intent are TYPE_STRING. */

@@ -3,7 +3,7 @@
  * A ring is rare and large (a few MiB at 16384 partitions), so it is checked thoroughly. The user
  * of an unpacked ring may index its arrays by partition and slot, and its members by slot_member of
  * existing slots, without further checks. Rules that span several entries (distinct ids, a READY
- * primary, one slot per node) are checked by server/core/value/ring_check.c.
+ * primary, one slot per node) are checked by server/core/ring/ring_check.c.
  *
  * While a cluster forms, nodes also exchange a ring without its table: the five arrays are then
  * empty, and NULL in the plain struct. To send a ring so, it is enough that `fence` is NULL.

@@ -18,6 +18,7 @@
 #include "server/core/request/op.h"
 #include "server/core/request/pause.h"
 #include "server/core/request/write_back.h"
+#include "server/core/ring/switches.h"
 #include "server/core/seam/settle.h"
 #include "server/core/short_way.h"
 #include "server/core/strong/strong.h"
@@ -30,7 +31,6 @@
 #include "server/core/upkeep/heal.h"
 #include "server/core/upkeep/purge.h"
 #include "server/core/upkeep/tidy.h"
-#include "server/core/value/switches.h"
 #include <assert.h>
 
 /* ---- messages ------------------------------------------------------------------------------ */

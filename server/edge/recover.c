@@ -12,7 +12,7 @@
 #include "server/core/membership/form.h"
 #include "server/core/register/register_facts.h"
 #include "server/core/register/register_recover.h"
-#include "server/core/value/indexes.h"
+#include "server/core/ring/indexes.h"
 #include "server/edge/process/config.h"
 #include "server/edge/process/disk.h"
 #include "server/edge/process/log.h"

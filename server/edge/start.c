@@ -16,7 +16,7 @@
 #include "server/edge/start.h"
 #include "proto/base/err.h"
 #include "server/core/access/excerpt.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 #include "server/edge/control/control.h"
 #include "server/edge/monitor/http.h"
 #include "server/edge/process/certificate.h"

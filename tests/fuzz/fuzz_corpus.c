@@ -1,9 +1,9 @@
 /* Writes the seed corpus: fuzz_corpus DIR makes DIR/frame, DIR/request ... with one file for each
  * sample message, in the form that the fuzzers read (a byte of choice, then the bytes).
  */
-#include "server/core/value/decision.h"
-#include "server/core/value/intent.h"
-#include "server/core/value/items.h"
+#include "server/core/record/decision.h"
+#include "server/core/record/intent.h"
+#include "server/core/record/items.h"
 #include "storage/log/log_group.h"
 #include "storage/log/log_record.h"
 #include "storage/record.h"

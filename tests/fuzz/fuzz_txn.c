@@ -2,9 +2,9 @@
  * value of an intent, of a decision, or the items for one key. What is read lies within the bytes,
  * and is the same after it has been written and read again.
  */
-#include "server/core/value/decision.h"
-#include "server/core/value/intent.h"
-#include "server/core/value/items.h"
+#include "server/core/record/decision.h"
+#include "server/core/record/intent.h"
+#include "server/core/record/items.h"
 #include "tests/fuzz/fuzz_check.h"
 
 static bool lies_in(struct slice part, struct slice whole)

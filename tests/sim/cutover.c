@@ -1,5 +1,5 @@
 /* cutover: the mode `sim --cutover`. The strong bucket is switched to a copy, and back, again and
- * again (server/core/value/switches.h).
+ * again (server/core/ring/switches.h).
  *
  *     PAUSE --> all have reached it --> SWITCH --> RESUME, as early as the nodes allow --> a rest
  *
@@ -16,8 +16,8 @@
 
 #include "proto/level.h"
 #include "server/core/placement/job.h"
-#include "server/core/value/buckets.h"
-#include "server/core/value/switches.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/switches.h"
 
 #include <stdlib.h>
 

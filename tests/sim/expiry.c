@@ -14,7 +14,7 @@
 #include "tests/sim/queries.h"
 
 #include "proto/level.h"
-#include "server/core/value/buckets.h"
+#include "server/core/ring/buckets.h"
 
 #include <stdlib.h>
 

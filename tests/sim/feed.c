@@ -11,7 +11,7 @@
 
 #include "proto/level.h"
 #include "server/core/placement/job.h"
-#include "server/core/value/buckets.h"
+#include "server/core/ring/buckets.h"
 #include "tests/sim/queries.h"
 
 #include <stdlib.h>

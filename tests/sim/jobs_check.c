@@ -20,7 +20,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "server/core/value/voters.h"
+#include "server/core/ring/voters.h"
 #include "tests/sim/edits.h"
 
 uint32_t plan_of(const struct wire_job *job)

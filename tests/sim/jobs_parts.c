@@ -20,7 +20,7 @@
 
 #include "proto/level.h"
 #include "server/core/placement/cuts.h"
-#include "server/core/value/buckets.h"
+#include "server/core/ring/buckets.h"
 #include "tests/sim/edits.h"
 
 /* A node's strong stamps lie ahead of its clock by a multiple of this. */

@@ -13,7 +13,7 @@
 #include "proto/level.h"
 #include "server/core/placement/job.h"
 #include "server/core/placement/partitions.h"
-#include "server/core/value/buckets.h"
+#include "server/core/ring/buckets.h"
 #include "tests/sim/edits.h"
 
 #include <stdlib.h>

@@ -16,8 +16,8 @@
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/job.h"
 #include "server/core/request/entry.h"
-#include "server/core/value/buckets.h"
-#include "server/core/value/indexes.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/indexes.h"
 #include "tests/sim/queries.h"
 #include "tests/sim/strong.h"
 

@@ -5,7 +5,7 @@
  * asked for indexes that they do not have, or must not use.
  */
 #include "client/select/select_plan.h"
-#include "server/core/value/buckets.h"
+#include "server/core/ring/buckets.h"
 #include "tests/sim/queries.h"
 
 #include <stdlib.h>

@@ -9,7 +9,7 @@
 #define QUOIT_SIM_QUIET_H
 
 #include "server/base/prng.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 
 struct quiet {
     struct ring *ring; /* the last one; the caller owns this reference */

@@ -29,7 +29,7 @@
 
 #include "server/base/prng.h"
 #include "server/core/register/register_facts.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 #include "tests/sim/heap.h"
 
 #define FAULTS_MS 20000u

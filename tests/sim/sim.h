@@ -23,10 +23,10 @@
 #define QUOIT_SIM_H
 
 #include "server/base/prng.h"
+#include "server/core/ring/floor_facts.h"
+#include "server/core/ring/ring.h"
 #include "server/core/seam/worker.h"
 #include "server/core/value/clock.h"
-#include "server/core/value/floor_facts.h"
-#include "server/core/value/ring.h"
 #include "storage/model/store_mem.h"
 #include "tests/sim/heap.h"
 

@@ -8,7 +8,7 @@
 #include "tests/sim/txn.h"
 
 #include "proto/level.h"
-#include "server/core/value/buckets.h"
+#include "server/core/ring/buckets.h"
 #include "tests/sim/feed.h"
 #include "tests/sim/queries.h"
 

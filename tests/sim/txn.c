@@ -19,10 +19,10 @@
  */
 #include "tests/sim/txn.h"
 
+#include "server/core/record/decision.h"
 #include "server/core/strong/keys.h"
 #include "server/core/txn/step.h"
 #include "server/core/txn/txn.h"
-#include "server/core/value/decision.h"
 #include "tests/sim/queries.h"
 
 #include <stdio.h>

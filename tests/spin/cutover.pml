@@ -1,5 +1,5 @@
 /* cutover: a copy takes the place of a bucket while members are cut off
- * (server/core/value/switches.h). No read at quorum misses a write to the copy.
+ * (server/core/ring/switches.h). No read at quorum misses a write to the copy.
  *
  * One key of the old bucket, on nodes 0, 1 and 2. Node 3 holds no replica. A node takes a ring at
  * any time or never, and may skip one. Any message may be lost or late, so every partition of the

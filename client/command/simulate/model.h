@@ -10,7 +10,7 @@
 #include "client/command/simulate/key_stats.h"
 #include "client/quoit.h"
 #include "server/core/placement/cuts.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 
 struct model {
     struct ring *ring;

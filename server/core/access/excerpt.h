@@ -7,7 +7,7 @@
  * A member must never take an excerpt for the value, also not from a candidate of a version that
  * knows no excerpts and passes its ring on. Members of that version cannot tell one. So a
  * candidate's excerpt counts no changes, and every node that has seen a change refuses it
- * (../value/ring_next.c). Only a former member is told the true count: it must take the ring to
+ * (../ring/ring_next.c). Only a former member is told the true count: it must take the ring to
  * learn that it has been removed, and then stops.
  */
 #ifndef QUOIT_CORE_EXCERPT_H

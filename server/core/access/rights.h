@@ -2,7 +2,7 @@
  *
  * This is the whole table; proto/README.md and docs/operate/security.md repeat it for their
  * readers. An operation that is added to op_table.h does not compile here until it has its line.
- * Only policies_shared_cost (../value/policies.h) adds to it, because that needs the ring.
+ * Only policies_shared_cost (../ring/policies.h) adds to it, because that needs the ring.
  */
 #ifndef QUOIT_CORE_RIGHTS_H
 #define QUOIT_CORE_RIGHTS_H

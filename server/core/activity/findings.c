@@ -7,7 +7,7 @@
 #include "proto/order_span.h"
 #include "proto/spread_key.h"
 #include "server/core/placement/cuts.h"
-#include "server/core/value/buckets.h"
+#include "server/core/ring/buckets.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* sketch: see sketch.h. */
 #include "server/core/activity/sketch.h"
 #include "proto/base/err.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 #include <stdlib.h>
 
 int sketch_init(struct sketch *s, uint64_t seed)

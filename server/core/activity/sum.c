@@ -2,7 +2,7 @@
 #include "server/core/activity/sum.h"
 
 #include "proto/base/number.h"
-#include "server/core/value/buckets.h"
+#include "server/core/ring/buckets.h"
 
 void *sum_alloc(struct sum *s, size_t n, size_t item_bytes)
 {

@@ -9,7 +9,7 @@
 #ifndef QUOIT_CORE_SUM_H
 #define QUOIT_CORE_SUM_H
 
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 
 /* Entries of a list if the request names no limit: they fit a terminal. */
 #define SUM_LIMIT_USUAL 20u

@@ -12,7 +12,7 @@
 #define QUOIT_CORE_TALLY_H
 
 #include "server/core/activity/sketch.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 
 /* Timing a request costs four times as much as counting it. So a second's first request is timed,
  * then one in two, one in three and so on, up to one in this many. */

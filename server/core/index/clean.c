@@ -3,8 +3,8 @@
 
 #include "proto/base/number.h"
 #include "server/core/request/inside.h"
+#include "server/core/ring/indexes.h"
 #include "server/core/upkeep/purge.h"
-#include "server/core/value/indexes.h"
 
 #include <stdlib.h>
 

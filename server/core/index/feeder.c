@@ -6,10 +6,10 @@
  */
 #include "server/core/index/feeder.h"
 
+#include "server/core/ring/indexes.h"
 #include "server/core/seam/feeding.h"
 #include "server/core/upkeep/journal.h"
 #include "server/core/upkeep/purge.h"
-#include "server/core/value/indexes.h"
 
 #include <stdlib.h>
 

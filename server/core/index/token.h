@@ -16,7 +16,7 @@
 #define QUOIT_CORE_TOKEN_H
 
 #include "proto/order_span.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 
 #define TOKEN_MARK_BYTES 4u
 #define TOKEN_SORT_BYTES 16u

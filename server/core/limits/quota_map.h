@@ -15,7 +15,7 @@
 
 #include "server/core/access/access.h"
 #include "server/core/placement/cuts.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 
 struct quota_region {
     struct cut cut;    /* first: regions are compared as cuts */

@@ -3,8 +3,8 @@
 
 #include "proto/base/chars.h"
 #include "server/core/placement/cuts.h"
+#include "server/core/ring/ring_limits.h"
 #include "server/core/value/amount.h"
-#include "server/core/value/ring_limits.h"
 
 #include <inttypes.h>
 

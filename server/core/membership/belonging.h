@@ -19,7 +19,7 @@
 #define QUOIT_CORE_BELONGING_H
 
 #include "proto/wire/identity.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 
 /* Node handles that no candidate gets. They are kept for members of future rings: more than one
  * plan can add. */

@@ -4,7 +4,7 @@
 #define QUOIT_CORE_FORM_PEERS_H
 
 #include "server/core/membership/form.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 
 /* Room for this node's strings, one member for each listed node, and one ring of the default size
  * while it is built. */

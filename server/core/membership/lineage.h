@@ -33,7 +33,7 @@
 #ifndef QUOIT_CORE_LINEAGE_H
 #define QUOIT_CORE_LINEAGE_H
 
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 
 /* The store's fact that holds all of this. */
 #define LINEAGE_FACT "lineage"

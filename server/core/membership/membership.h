@@ -12,9 +12,9 @@
 #ifndef QUOIT_CORE_MEMBERSHIP_H
 #define QUOIT_CORE_MEMBERSHIP_H
 
+#include "server/core/ring/ring.h"
 #include "server/core/seam/event.h"
 #include "server/core/value/clock.h"
-#include "server/core/value/ring.h"
 
 /* ---- parameters; the table of tests/sim/README.md shows what they lead to -------------------- */
 

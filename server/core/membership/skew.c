@@ -4,7 +4,7 @@
 #include "proto/base/number.h"
 #include "proto/wire/policy.h"
 #include "server/core/placement/cuts.h"
-#include "server/core/value/buckets.h"
+#include "server/core/ring/buckets.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -10,7 +10,7 @@
 #define QUOIT_CORE_SKEW_H
 
 #include "server/core/membership/trouble.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 
 /* Skew that lasts this long gets the note, which goes SKEW_FADE times as fast. */
 #define SKEW_LASTING_MS 60000u

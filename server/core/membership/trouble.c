@@ -5,8 +5,8 @@
 
 #include "proto/base/chars.h"
 #include "server/core/membership/verdict.h"
+#include "server/core/ring/voters.h"
 #include "server/core/value/amount.h"
-#include "server/core/value/voters.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
 
 #include "proto/base/chars.h"
 #include "server/core/membership/verdict.h"
-#include "server/core/value/indexes.h"
+#include "server/core/ring/indexes.h"
 
 #include <stdio.h>
 

@@ -7,8 +7,8 @@
 #include "proto/base/chars.h"
 #include "proto/base/number.h"
 #include "server/core/placement/periods.h"
+#include "server/core/ring/indexes.h"
 #include "server/core/value/amount.h"
-#include "server/core/value/indexes.h"
 
 #include <stdio.h>
 

@@ -14,7 +14,7 @@
 #ifndef QUOIT_CORE_VERDICT_H
 #define QUOIT_CORE_VERDICT_H
 
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 
 /* How a member is seen. */
 struct verdict_member {

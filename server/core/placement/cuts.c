@@ -6,8 +6,8 @@
 #include "proto/order_span.h"
 #include "proto/order_words.h"
 #include "server/core/placement/periods.h"
-#include "server/core/value/buckets.h"
-#include "server/core/value/indexes.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/indexes.h"
 
 #include <stdarg.h>
 #include <stdio.h>

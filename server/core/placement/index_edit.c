@@ -5,8 +5,8 @@
 #include "proto/level.h"
 #include "proto/query/path.h"
 #include "server/core/placement/spread.h"
-#include "server/core/value/buckets.h"
-#include "server/core/value/indexes.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/indexes.h"
 
 #define ANY slice_str("any")
 

@@ -11,7 +11,7 @@
 #include "server/core/placement/partitions.h"
 
 /* Compares the ring with an order other than LIST, and leaves it as it is. 0: it is as ordered.
- * BUCKETS_TO_CHANGE (../value/buckets.h): index_edit_change will make it so. -ERR_UNKNOWN_BUCKET,
+ * BUCKETS_TO_CHANGE (../ring/buckets.h): index_edit_change will make it so. -ERR_UNKNOWN_BUCKET,
  * -ERR_LEVEL_LOW, -ERR_NO_MEMORY, or -ERR_REFUSED. */
 int index_edit_judge(struct partitions_edit *e, const struct wire_index_request *order);
 /* Carries out an order that was judged BUCKETS_TO_CHANGE. */

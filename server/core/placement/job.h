@@ -16,8 +16,8 @@
 #define QUOIT_CORE_JOB_H
 
 #include "server/core/placement/plan.h"
-#include "server/core/value/ring.h"
-#include "server/core/value/voters.h"
+#include "server/core/ring/ring.h"
+#include "server/core/ring/voters.h"
 
 /* Bytes that an edit may allocate: the largest ring, a second copy of its table and steps if
  * members change, and a claim of its primaries. */

@@ -9,8 +9,8 @@
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/periods.h"
 #include "server/core/placement/spread.h"
-#include "server/core/value/buckets.h"
-#include "server/core/value/switches.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/switches.h"
 
 #include <stdio.h>
 

@@ -24,7 +24,7 @@ struct partitions_edit {
     char why[CUTS_WHY_BYTES];
 };
 
-/* As buckets_judge (../value/buckets.h), but it also judges a layout. Leaves the ring as it is. */
+/* As buckets_judge (../ring/buckets.h), but it also judges a layout. Leaves the ring as it is. */
 int partitions_judge_bucket(struct partitions_edit *e, const struct wire_bucket_request *order);
 /* As buckets_change, but it also makes the partitions of a new bucket, and frees those of a dropped
  * one. */

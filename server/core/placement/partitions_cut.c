@@ -11,7 +11,7 @@
 #include "server/core/placement/partitions_impl.h"
 
 #include "proto/base/number.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 
 /* ---- what both need ------------------------------------------------------------------------ */
 

@@ -3,7 +3,7 @@
 
 #include "proto/base/number.h"
 #include "server/core/placement/spread.h"
-#include "server/core/value/policies.h"
+#include "server/core/ring/policies.h"
 
 #include <inttypes.h>
 

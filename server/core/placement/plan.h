@@ -34,7 +34,7 @@
 #define QUOIT_CORE_PLAN_H
 
 #include "server/core/placement/balance.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 
 #define PLAN_NONE UINT32_MAX
 

@@ -10,8 +10,8 @@
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/periods.h"
 #include "server/core/placement/plan_impl.h"
-#include "server/core/value/buckets.h"
-#include "server/core/value/indexes.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/indexes.h"
 
 struct edits {
     struct plan_work *w;

@@ -7,8 +7,8 @@
  * start at 1.
  */
 #include "server/core/placement/claim.h"
-#include "server/core/value/ring.h"
-#include "server/core/value/voters.h"
+#include "server/core/ring/ring.h"
+#include "server/core/ring/voters.h"
 
 #include <stdlib.h>
 

@@ -32,9 +32,9 @@
 #include "server/core/access/access_change.h"
 #include "server/core/placement/plan.h"
 #include "server/core/register/register.h"
+#include "server/core/ring/ring.h"
 #include "server/core/seam/event.h"
 #include "server/core/steward/steward.h"
-#include "server/core/value/ring.h"
 
 enum rebalancer_event_type {
     REBALANCER_TICK = 1,

@@ -6,7 +6,7 @@
  */
 #include "server/core/rebalancer/rebalancer_impl.h"
 
-#include "server/core/value/ring_limits.h"
+#include "server/core/ring/ring_limits.h"
 
 #include <stdio.h>
 

@@ -13,13 +13,13 @@
  * The wait stands in the ring and the answers only in memory, so a new driver simply asks again. An
  * answer stays true, because a ring is on disk before a worker gets it.
  *
- * A pause (../value/switches.h) waits in the same way. A worker has reached its epoch only once it
+ * A pause (../ring/switches.h) waits in the same way. A worker has reached its epoch only once it
  * has answered the writes that it took before, so a member asks its workers again until they have.
  */
 #include "proto/base/number.h"
 #include "server/core/placement/partitions.h"
 #include "server/core/rebalancer/rebalancer_impl.h"
-#include "server/core/value/switches.h"
+#include "server/core/ring/switches.h"
 
 /* ---- the driver ---------------------------------------------------------------------------- */
 

@@ -40,10 +40,10 @@
 #include "proto/wire/wire_copy.h"
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/partitions.h"
-#include "server/core/value/buckets.h"
-#include "server/core/value/deeds.h"
-#include "server/core/value/indexes.h"
-#include "server/core/value/ring_limits.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/deeds.h"
+#include "server/core/ring/indexes.h"
+#include "server/core/ring/ring_limits.h"
 
 #include <assert.h>
 #include <stdio.h>

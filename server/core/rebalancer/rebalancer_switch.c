@@ -1,4 +1,4 @@
-/* rebalancer_switch: what the orders of a switch (../value/switches.h) need beyond the buckets'
+/* rebalancer_switch: what the orders of a switch (../ring/switches.h) need beyond the buckets'
  * definitions: the members' states, and the grants.
  *
  * A RESUME after the exchange needs members to have confirmed that (C1). The node that holds the
@@ -7,7 +7,7 @@
 #include "server/core/rebalancer/rebalancer_impl.h"
 
 #include "proto/base/chars.h"
-#include "server/core/value/switches.h"
+#include "server/core/ring/switches.h"
 
 #include <stdio.h>
 

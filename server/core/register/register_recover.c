@@ -33,9 +33,9 @@
 #include "proto/base/number.h"
 #include "proto/level.h"
 #include "server/core/register/register_facts.h"
-#include "server/core/value/buckets.h"
-#include "server/core/value/indexes.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/indexes.h"
+#include "server/core/ring/ring.h"
 
 #include <stdlib.h>
 

@@ -2,7 +2,7 @@
  * is unpacked and checked once, on arrival. After that only its packed bytes are kept, because the
  * register stores, compares and sends bytes. */
 #include "server/core/register/register_impl.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 
 #include <stdlib.h>
 

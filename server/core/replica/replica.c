@@ -29,7 +29,7 @@
  *
  * A dropped bucket is refused, also after the read: its records may be gone here already, and a
  * coordinator with an older ring must not take that for an answer. A retired bucket is refused to a
- * sender with an older ring, which may take it for the bucket in use (../value/switches.h, C2).
+ * sender with an older ring, which may take it for the bucket in use (../ring/switches.h, C2).
  *
  * A first-hand put (stamped by a coordinator for a client) is refused if its clock is too far ahead
  * of ours. A record that arrives as state is merged whatever its time, and moves no clock.
@@ -37,12 +37,12 @@
 #include "server/core/replica/replica.h"
 #include "server/core/replica/kept.h"
 #include "server/core/report/gauge.h"
+#include "server/core/ring/switches.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
 #include "server/core/upkeep/journal.h"
-#include "server/core/value/switches.h"
 #include <assert.h>
 
 /* ---- pending table ------------------------------------------------------------------------- */

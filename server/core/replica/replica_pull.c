@@ -6,11 +6,11 @@
  * up to where, and the asker continues there. A record of ours that fails its checksum is left out.
  */
 #include "proto/base/array.h"
+#include "server/core/record/records.h"
 #include "server/core/replica/replica.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
-#include "server/core/value/records.h"
 #include "storage/merge.h"
 #include <stdlib.h>
 

@@ -9,6 +9,7 @@
  * slot may have missed them, and its older value would win the merge. The exceptions are a catch-up
  * (../request/catch_up.h), which drops by the stamp too, and a match page (sieve.h).
  */
+#include "server/core/record/records.h"
 #include "server/core/replica/replica.h"
 #include "server/core/replica/sieve.h"
 #include "server/core/report/gauge.h"
@@ -16,7 +17,6 @@
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
 #include "server/core/upkeep/journal.h"
-#include "server/core/value/records.h"
 
 #include <assert.h>
 

@@ -2,9 +2,9 @@
 #include "server/core/replica/sieve.h"
 
 #include "proto/query/program_terms.h"
+#include "server/core/record/records.h"
+#include "server/core/ring/indexes.h"
 #include "server/core/upkeep/floor.h"
-#include "server/core/value/indexes.h"
-#include "server/core/value/records.h"
 #include "storage/merge.h"
 
 /* A slot that follows may read 1.5 times the page of the first, so that it reaches the same place

@@ -3,7 +3,7 @@
 
 #include "proto/base/number.h"
 #include "proto/wire/policy.h"
-#include "server/core/value/buckets.h"
+#include "server/core/ring/buckets.h"
 
 #include <stdlib.h>
 

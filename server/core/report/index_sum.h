@@ -2,7 +2,7 @@
 #ifndef QUOIT_CORE_INDEX_SUM_H
 #define QUOIT_CORE_INDEX_SUM_H
 
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 
 /* A node's share of a local index has this n_all. */
 #define INDEX_SUM_WHOLE 1000u

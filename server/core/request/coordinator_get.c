@@ -24,12 +24,12 @@
  * purged (get_contradiction), a newer write that arrives during the write-back (get_recv), a slow
  * fetch (get_review_fetch).
  */
+#include "server/core/record/intent.h"
 #include "server/core/request/expiry.h"
 #include "server/core/request/feed_read.h"
 #include "server/core/request/hedge.h"
 #include "server/core/request/look.h"
 #include "server/core/request/write_back.h"
-#include "server/core/value/intent.h"
 
 static void get_decide(struct worker *w, struct op *op, struct effects *out);
 

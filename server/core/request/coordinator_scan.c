@@ -20,6 +20,7 @@
  * rounds, so that neither the page's end nor its cursor depends on them. Only after SCAN_ROUNDS_MAX
  * rounds, or a quarter of its time, may it end at such a key, which the edge seals.
  */
+#include "server/core/record/records.h"
 #include "server/core/request/catch_up.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/request/expiry.h"
@@ -28,7 +29,6 @@
 #include "server/core/request/scan_aim.h"
 #include "server/core/request/scan_lookup.h"
 #include "server/core/request/scan_patch.h"
-#include "server/core/value/records.h"
 
 /* Rounds of one page: 8 MiB of each slot, and too few for op.round to wrap. */
 #define SCAN_ROUNDS_MAX 32u

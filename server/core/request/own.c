@@ -11,7 +11,7 @@
 #include "proto/bucket.h"
 #include "proto/period.h"
 #include "proto/wire/policy.h"
-#include "server/core/value/buckets.h"
+#include "server/core/ring/buckets.h"
 
 #define TEXT_WAITS                                                                                 \
     "the key's partition was just opened, and takes writes once all nodes know of it: try again. " \

@@ -2,8 +2,8 @@
 #include "server/core/request/pause.h"
 
 #include "proto/base/number.h"
-#include "server/core/value/indexes.h"
-#include "server/core/value/switches.h"
+#include "server/core/ring/indexes.h"
+#include "server/core/ring/switches.h"
 
 #define TEXT_PAUSED                                                                                \
     "the bucket is paused for a switch to its copy; nothing was written. If this lasts, `quoit "   \

@@ -3,7 +3,7 @@
 
 #include "server/core/request/match.h"
 #include "server/core/request/scan_merge.h"
-#include "server/core/value/indexes.h"
+#include "server/core/ring/indexes.h"
 
 int scan_lookup_refusal(const struct worker *w, const struct wire_request *req)
 {

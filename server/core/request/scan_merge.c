@@ -2,12 +2,12 @@
  * round takes the head that comes first in the scan's direction, and the equal ones of other pages.
  */
 #include "server/core/request/scan_merge.h"
+#include "server/core/record/intent.h"
+#include "server/core/record/records.h"
 #include "server/core/request/entry.h"
 #include "server/core/request/expiry.h"
 #include "server/core/request/match.h"
 #include "server/core/request/scan_aim.h"
-#include "server/core/value/intent.h"
-#include "server/core/value/records.h"
 
 /* A position in the order of store keys (storage/record.h). */
 struct scan_place {

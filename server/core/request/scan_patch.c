@@ -6,7 +6,7 @@
 #include "server/core/request/match.h"
 #include "server/core/request/scan_lookup.h"
 
-#include "server/core/value/records.h"
+#include "server/core/record/records.h"
 
 struct patch_place {
     uint32_t record; /* index into the page */

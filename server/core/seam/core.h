@@ -21,13 +21,13 @@
 #include "server/base/list.h"
 #include "server/base/prng.h"
 #include "server/base/wheel.h"
+#include "server/core/ring/ring.h"
 #include "server/core/seam/id.h"
 #include "server/core/seam/worker.h"
 #include "server/core/value/admission.h"
 #include "server/core/value/clock.h"
 #include "server/core/value/latency.h"
 #include "server/core/value/quorum.h"
-#include "server/core/value/ring.h"
 
 #include <assert.h>
 

@@ -4,9 +4,9 @@
 #ifndef QUOIT_CORE_WORKER_H
 #define QUOIT_CORE_WORKER_H
 
+#include "server/core/ring/ring.h"
 #include "server/core/seam/event.h"
 #include "server/core/seam/figures.h"
-#include "server/core/value/ring.h"
 
 struct worker;
 

@@ -2,9 +2,9 @@
 #include "server/core/steward/steward_impl.h"
 
 #include "proto/base/chars.h"
-#include "server/core/value/buckets.h"
-#include "server/core/value/deeds.h"
-#include "server/core/value/voters.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/deeds.h"
+#include "server/core/ring/voters.h"
 
 #include <stdarg.h>
 #include <stdio.h>

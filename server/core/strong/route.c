@@ -18,10 +18,10 @@
  */
 #include "server/core/strong/strong_impl.h"
 
+#include "server/core/record/rule.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/request/own.h"
 #include "server/core/seam/settle.h"
-#include "server/core/value/rule.h"
 
 /* A node that refuses for a temporary reason is asked again until the pauses add up to this time,
  * which outlasts the seal of a move. Then the next one is asked. */

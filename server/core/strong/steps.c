@@ -7,10 +7,10 @@
 #include "server/core/strong/strong_impl.h"
 
 #include "proto/base/number.h"
+#include "server/core/record/decision.h"
+#include "server/core/record/intent.h"
+#include "server/core/record/items.h"
 #include "server/core/strong/verdict.h"
-#include "server/core/value/decision.h"
-#include "server/core/value/intent.h"
-#include "server/core/value/items.h"
 
 /* The answer is kept in the operation. */
 struct step_verdict {

@@ -6,12 +6,12 @@
  */
 #include "server/core/strong/strong_impl.h"
 
+#include "server/core/record/decision.h"
+#include "server/core/record/intent.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/request/delay.h"
 #include "server/core/request/own.h"
 #include "server/core/strong/verdict.h"
-#include "server/core/value/decision.h"
-#include "server/core/value/intent.h"
 
 #include <stdlib.h>
 

@@ -7,8 +7,8 @@
 #ifndef QUOIT_CORE_VERDICT_H
 #define QUOIT_CORE_VERDICT_H
 
+#include "server/core/record/rule.h"
 #include "server/core/request/op.h"
-#include "server/core/value/rule.h"
 
 struct verdict {
     struct ruling ruling;

@@ -6,8 +6,8 @@
 #include "server/core/txn/txn_impl.h"
 
 #include "proto/base/number.h"
+#include "server/core/record/intent.h"
 #include "server/core/redis/run.h"
-#include "server/core/value/intent.h"
 
 /* The new values of all keys: what the transaction may read, and what it may send. */
 #define AMEND_BYTES_MAX (2u * LIMIT_TXN_BYTES)

@@ -1,9 +1,9 @@
 /* resolver: finishes an intent whose coordinator is silent, for the leader of its key. It bars the
  * attempt, and goes by the decision that is chosen then (X3, X4). */
+#include "server/core/record/decision.h"
+#include "server/core/record/intent.h"
 #include "server/core/txn/step.h"
 #include "server/core/txn/txn.h"
-#include "server/core/value/decision.h"
-#include "server/core/value/intent.h"
 
 /* Lies in a blob that its steps hold. */
 struct resolver {

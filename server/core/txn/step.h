@@ -6,7 +6,7 @@
  *   LOOK    gives_old: with the value. waits. With attempt.id it is only a sign of life of
  *           that pass, for which others then wait longer
  *           -> the key's state; or only `intent`: it is held
- *   TAKE    value: the items (../value/items.h). gives_old, waits. attempt: the pass's id, the mark
+ *   TAKE    value: the items (record/items.h). gives_old, waits. attempt: the pass's id, the mark
  *           -> done, `intent` and the state before. Else as LOOK: it is held, or an item is refused
  *   AMEND   if_version: the intent's origin. attempt.id: of its pass. value: an intent, of which
  *           only the state after counts

@@ -8,9 +8,9 @@
 #include "server/core/txn/sweeper.h"
 
 #include "proto/base/number.h"
+#include "server/core/record/decision.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/txn/step.h"
-#include "server/core/value/decision.h"
 
 #include <stdlib.h>
 

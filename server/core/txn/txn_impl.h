@@ -6,10 +6,10 @@
 #ifndef QUOIT_CORE_TXN_IMPL_H
 #define QUOIT_CORE_TXN_IMPL_H
 
+#include "server/core/record/decision.h"
+#include "server/core/record/items.h"
 #include "server/core/txn/step.h"
 #include "server/core/txn/txn.h"
-#include "server/core/value/decision.h"
-#include "server/core/value/items.h"
 
 /*   [BAR] --> TAKE --> CHECK --> COMMIT --> APPLY or UNDO --> OVER
  *              ^---------'   after a conflict            any stage may lead here */

@@ -23,13 +23,13 @@
  * beside clients' writes; so large replies are loaded in one piece (store.h). The few records
  * fetched from a sealed source go through the log, which is quicker for them.
  */
+#include "server/core/record/records.h"
 #include "server/core/seam/settle.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
 #include "server/core/upkeep/journal.h"
-#include "server/core/value/records.h"
 #include "storage/merge.h"
 #include <assert.h>
 

@@ -9,9 +9,9 @@
  * still has nothing that its source lacks, so a record that lands after that comparison changes
  * nothing.
  */
+#include "server/core/record/records.h"
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
-#include "server/core/value/records.h"
 
 /* ---- the source ---------------------------------------------------------------------------- */
 

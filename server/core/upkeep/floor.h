@@ -44,9 +44,9 @@
 #ifndef QUOIT_CORE_FLOOR_H
 #define QUOIT_CORE_FLOOR_H
 
+#include "server/core/ring/floor_facts.h"
 #include "server/core/seam/core.h"
 #include "server/core/upkeep/birth.h"
-#include "server/core/value/floor_facts.h"
 
 /* Time after which a frozen slot thaws. Longer than the driver waits for all to freeze and
  * close. */

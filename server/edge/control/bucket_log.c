@@ -5,8 +5,8 @@
 
 #include "proto/base/number.h"
 #include "server/core/placement/cuts.h"
-#include "server/core/value/indexes.h"
-#include "server/core/value/policies.h"
+#include "server/core/ring/indexes.h"
+#include "server/core/ring/policies.h"
 
 static bool find(const struct wire_ring *ring, uint32_t id, struct bucket *ret)
 {

@@ -22,8 +22,8 @@
  */
 #include "server/edge/control/control.h"
 #include "proto/base/err.h"
-#include "server/core/value/ring.h"
-#include "server/core/value/store_indexes.h"
+#include "server/core/ring/ring.h"
+#include "server/core/ring/store_indexes.h"
 #include "server/edge/control/admin/answers.h"
 #include "server/edge/control/bucket_log.h"
 #include "server/edge/control/dispatch.h"

@@ -20,7 +20,7 @@
 #ifndef QUOIT_EDGE_DOOR_H
 #define QUOIT_EDGE_DOOR_H
 
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 #include "server/edge/loop/conn.h"
 #include "server/edge/process/node.h"
 

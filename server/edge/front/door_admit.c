@@ -8,10 +8,10 @@
 
 #include "proto/cursor.h"
 #include "proto/tls/secret.h"
-#include "server/core/value/buckets.h"
-#include "server/core/value/indexes.h"
-#include "server/core/value/policies.h"
-#include "server/core/value/switches.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/indexes.h"
+#include "server/core/ring/policies.h"
+#include "server/core/ring/switches.h"
 #include "server/edge/front/cursor_seal.h"
 #include <stdio.h>
 

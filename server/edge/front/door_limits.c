@@ -12,7 +12,7 @@
 #include "proto/base/array.h"
 #include "proto/base/number.h"
 #include "proto/holder.h"
-#include "server/core/value/ring_limits.h"
+#include "server/core/ring/ring_limits.h"
 
 /* ---- which limits apply -------------------------------------------------------------------- */
 

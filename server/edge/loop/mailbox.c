@@ -14,7 +14,7 @@
  */
 #include "server/edge/loop/mailbox.h"
 #include "proto/wire/wire_copy.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 #include "server/edge/loop/conn.h"
 #include <assert.h>
 #include <stdlib.h>

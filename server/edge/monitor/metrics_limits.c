@@ -3,7 +3,7 @@
 #include "server/edge/monitor/metrics_limits.h"
 
 #include "client/command/text/text.h"
-#include "server/core/value/ring_limits.h"
+#include "server/core/ring/ring_limits.h"
 #include "server/edge/control/control.h"
 
 #include <inttypes.h>

@@ -17,7 +17,7 @@
 #include "proto/base/err.h"
 #include "proto/base/number.h"
 #include "proto/os/clocks.h"
-#include "server/core/value/ring_limits.h"
+#include "server/core/ring/ring_limits.h"
 #include "server/edge/control/admin/status.h"
 #include "server/edge/control/control.h"
 #include "server/edge/monitor/http.h"

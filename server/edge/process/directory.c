@@ -1,6 +1,6 @@
 /* directory: the process-wide numbers of nodes, the highest boot heard of each, and where it is.
  *
- * The core refers to nodes by small numbers (server/core/value/ring.h), which are assigned here. A
+ * The core refers to nodes by small numbers (server/core/ring/ring.h), which are assigned here. A
  * number is never released: only the members of rings seen by this process and some candidates
  * (caller.c) get one. The linear search runs once per link and per ring, never per message.
  *

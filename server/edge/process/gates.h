@@ -8,7 +8,7 @@
 
 #include "server/core/limits/quota.h"
 #include "server/core/limits/rate.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 #include <pthread.h>
 #include <stdatomic.h>
 

@@ -15,8 +15,8 @@
 #include "server/edge/worker/counts.h"
 
 #include "proto/base/number.h"
-#include "server/core/value/buckets.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/ring.h"
 #include "server/core/value/tree.h"
 #include "server/edge/worker/tour.h"
 #include "server/edge/worker/worker_loop.h"

@@ -15,7 +15,7 @@
 #include "server/edge/worker/peers.h"
 #include "proto/base/err.h"
 #include "server/core/membership/belonging.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 #include "server/edge/loop/loop_resolve.h"
 #include "server/edge/worker/worker_loop.h"
 #include <assert.h>

@@ -3,7 +3,7 @@
 
 #include "proto/base/chars.h"
 #include "proto/base/err.h"
-#include "server/core/value/buckets.h"
+#include "server/core/ring/buckets.h"
 #include "server/edge/worker/client.h"
 #include "server/edge/worker/worker_loop.h"
 #include <inttypes.h>

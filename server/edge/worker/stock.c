@@ -14,7 +14,7 @@
 #include "proto/base/number.h"
 #include "proto/os/clocks.h"
 #include "server/core/report/weighing.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 #include "server/edge/worker/worker_loop.h"
 
 #include <stdlib.h>

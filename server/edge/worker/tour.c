@@ -2,7 +2,7 @@
 #include "server/edge/worker/tour.h"
 
 #include "proto/base/number.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 #include "server/edge/worker/worker_loop.h"
 
 _Static_assert((offsetof(struct blob, data) + sizeof(struct tour)) % _Alignof(struct report) == 0,

@@ -5,10 +5,10 @@
  */
 #include "tests/unit/core/cluster.h"
 #include "proto/level.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/floor_facts.h"
+#include "server/core/ring/store_indexes.h"
 #include "server/core/seam/counted.h"
-#include "server/core/value/buckets.h"
-#include "server/core/value/floor_facts.h"
-#include "server/core/value/store_indexes.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -15,8 +15,8 @@
 #ifndef QUOIT_TESTS_CLUSTER_H
 #define QUOIT_TESTS_CLUSTER_H
 
+#include "server/core/ring/ring.h"
 #include "server/core/seam/worker.h"
-#include "server/core/value/ring.h"
 #include "storage/model/store_mem.h"
 #include "tests/unit/test.h"
 

@@ -6,8 +6,8 @@
 #include "proto/query/path.h"
 #include "server/core/index/token.h"
 #include "server/core/request/entry.h"
-#include "server/core/value/buckets.h"
-#include "server/core/value/indexes.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/indexes.h"
 
 #define BUCKETS 8u
 

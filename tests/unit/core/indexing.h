@@ -4,8 +4,8 @@
 
 #include "placing.h"
 
-#include "server/core/value/indexes.h"
-#include "server/core/value/switches.h"
+#include "server/core/ring/indexes.h"
+#include "server/core/ring/switches.h"
 
 #define AGE slice_of("\0\1\3age", 6)
 

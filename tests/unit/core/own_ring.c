@@ -2,7 +2,7 @@
 #include "tests/unit/core/own_ring.h"
 
 #include "proto/level.h"
-#include "server/core/value/buckets.h"
+#include "server/core/ring/buckets.h"
 #include "tests/unit/test.h"
 
 #define ADDED_MAX 64u /* rows, bounds or buckets that one change adds */

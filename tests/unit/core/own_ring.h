@@ -7,7 +7,7 @@
 #ifndef QUOIT_TESTS_OWN_RING_H
 #define QUOIT_TESTS_OWN_RING_H
 
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 
 struct own_bucket {
     const char *name;

@@ -5,7 +5,7 @@
 
 #include "proto/wire/frame.h"
 #include "server/core/register/register_facts.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 
 /* ---- rings --------------------------------------------------------------------------------- */
 

@@ -15,8 +15,8 @@
 #ifndef QUOIT_TESTS_STORY_H
 #define QUOIT_TESTS_STORY_H
 
+#include "server/core/ring/ring.h"
 #include "server/core/seam/worker.h"
-#include "server/core/value/ring.h"
 
 #define STORY_SENT_MAX 256
 #define STORY_STORES_MAX 128 /* effects of each kind of store call in one story */

@@ -6,8 +6,8 @@
 #include "server/core/access/access.h"
 #include "server/core/access/access_change.h"
 #include "server/core/access/excerpt.h"
-#include "server/core/value/buckets.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/ring.h"
 
 #define CHANGED ACCESS_TO_CHANGE
 #define NOW_MS 1800000000000ull

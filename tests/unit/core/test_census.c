@@ -4,7 +4,7 @@
 #include "server/core/limits/census.h"
 
 #include "server/core/limits/ledger.h"
-#include "server/core/value/ring_limits.h"
+#include "server/core/ring/ring_limits.h"
 #include "storage/model/store_mem.h"
 #include "tests/unit/core/own_ring.h"
 #include "tests/unit/test.h"

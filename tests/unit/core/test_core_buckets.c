@@ -1,11 +1,11 @@
-/* The rules of server/core/value/buckets.h: which rings are sound, which may follow each other, and
+/* The rules of server/core/ring/buckets.h: which rings are sound, which may follow each other, and
  * what each order makes of a ring. Every ring that an order makes is packed, read and checked. */
 #include "tests/unit/test.h"
 
 #include "proto/level.h"
 #include "server/core/register/register_recover.h"
-#include "server/core/value/buckets.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/ring.h"
 
 #define ARENA_BYTES (256u << 20)
 

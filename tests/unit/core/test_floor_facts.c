@@ -1,6 +1,6 @@
 /* test_floor_facts: purge floors as facts in a store.
  */
-#include "server/core/value/floor_facts.h"
+#include "server/core/ring/floor_facts.h"
 #include "tests/unit/core/cluster.h"
 
 #include <stdlib.h>

@@ -9,7 +9,7 @@
 #include "proto/wire/frame.h"
 #include "server/base/prng.h"
 #include "server/core/membership/form.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 #include <stdio.h>
 #include <stdlib.h>
 

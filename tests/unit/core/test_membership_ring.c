@@ -1,5 +1,5 @@
 /* Stories of server/core/membership/membership_ring.c: who is behind asks for the ring, and what it
- * takes of what it is told. And of server/core/value/ring_next.c: which ring may follow which. */
+ * takes of what it is told. And of server/core/ring/ring_next.c: which ring may follow which. */
 #include "tests/unit/test.h"
 
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /* Orders about indexes: their ids, their hidden buckets, and where those lie. */
 #include "indexing.h"
 
-#include "server/core/value/buckets.h"
-#include "server/core/value/ring_check.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/ring_check.h"
 
 static int by_name(enum wire_bucket_order order, const char *name)
 {

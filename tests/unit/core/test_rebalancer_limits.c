@@ -1,9 +1,9 @@
 /* Orders about limits for tenants, and how limits follow their buckets. */
 #include "indexing.h"
 
-#include "server/core/value/buckets.h"
-#include "server/core/value/ring_check.h"
-#include "server/core/value/ring_limits.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/ring_check.h"
+#include "server/core/ring/ring_limits.h"
 
 static struct wire_limit of(uint32_t bucket, const char *first_part, uint64_t rate)
 {

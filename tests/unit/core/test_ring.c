@@ -1,7 +1,7 @@
 /* test_ring: what ring_new refuses, that it copies, and that lookups say what the wire said.
  *
  * The base of every case is a small ring that is right; a case breaks one thing. */
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 
 #include <pthread.h>
 #include <setjmp.h>

@@ -1,6 +1,6 @@
 /* test_ring_form: the first ring of a cluster keeps the promises of its calculation, for hand-made
  * clusters and for some hundred random ones, and never changes from one build to the next. */
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 
 #include "server/base/prng.h"
 #include "tests/unit/test.h"

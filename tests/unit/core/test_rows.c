@@ -4,7 +4,7 @@
  *     range bucket   "" -> 64    "g" -> 65    "n" closed    "t" -> 66
  *     list bucket    "" closed   "eu" -> 67   behind "eu" closed            68 is free
  */
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 
 #include "storage/record.h"
 

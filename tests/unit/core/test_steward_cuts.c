@@ -1,7 +1,7 @@
 /* The steward splits, spreads and merges a range bucket whose keys are "0000" to "9999". */
 #include "rounds.h"
 
-#include "server/core/value/deeds.h"
+#include "server/core/ring/deeds.h"
 
 #include "server/core/register/register_recover.h"
 

@@ -1,7 +1,7 @@
 /* The steward and the periods of a time bucket. The rig's clocks begin on 2023-11-14. */
 #include "rounds.h"
 
-#include "server/core/value/policies.h"
+#include "server/core/ring/policies.h"
 
 #include "server/core/placement/periods.h"
 

@@ -1,6 +1,6 @@
 /* test_strong_rule: what an update makes of a value, as tables. */
 #include "proto/base/err.h"
-#include "server/core/value/rule.h"
+#include "server/core/record/rule.h"
 #include "tests/unit/test.h"
 
 #define NOW_MS 5000u

@@ -1,5 +1,5 @@
 /* test_txn_outcomes: dead coordinators, late steps, repeats, and questions for the outcome. */
-#include "server/core/value/intent.h"
+#include "server/core/record/intent.h"
 #include "tests/unit/core/txn_scene.h"
 
 #define BOTH "add a 1; add b 1"

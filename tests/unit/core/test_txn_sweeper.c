@@ -2,8 +2,8 @@
  * request meets. B sweeps their decisions.
  */
 #include "proto/level.h"
+#include "server/core/ring/buckets.h"
 #include "server/core/txn/sweeper.h"
-#include "server/core/value/buckets.h"
 #include "tests/unit/core/txn_scene.h"
 
 #define PERIOD_MS 3200u

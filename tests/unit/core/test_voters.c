@@ -2,7 +2,7 @@
  * from anywhere. */
 #include "tests/unit/test.h"
 
-#include "server/core/value/voters.h"
+#include "server/core/ring/voters.h"
 
 #define MEMBERS 60u
 

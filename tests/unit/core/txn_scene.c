@@ -2,9 +2,9 @@
 #include "tests/unit/core/txn_scene.h"
 
 #include "proto/base/chars.h"
+#include "server/core/record/intent.h"
 #include "server/core/redis/run.h"
 #include "server/core/upkeep/purge.h"
-#include "server/core/value/intent.h"
 
 #define ANSWER_MS 70000u /* longer than any deadline */
 #define SHOWN_BYTES 24u  /* a longer value is shown as its length */

@@ -4,7 +4,7 @@
 
 #include "proto/os/clocks.h"
 #include "proto/wire/frame.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 #include "server/edge/control/cluster/caller.h"
 #include "server/edge/control/cluster/levels.h"
 #include "server/edge/control/control.h"

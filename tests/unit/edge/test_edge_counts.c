@@ -3,7 +3,7 @@
 #include "tests/unit/test.h"
 
 #include "proto/level.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 #include "server/edge/control/control.h"
 #include "server/edge/worker/worker_loop.h"
 #include <stdlib.h>

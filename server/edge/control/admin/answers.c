@@ -15,7 +15,7 @@
 #include "server/edge/control/admin/answers.h"
 
 #include "proto/base/err.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 #include "server/edge/control/admin/admin.h"
 #include "server/edge/control/admin/status.h"
 #include "server/edge/worker/worker_loop.h"

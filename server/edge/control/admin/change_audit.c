@@ -11,7 +11,7 @@
 #include "server/core/access/access_change.h"
 #include "server/core/access/rights.h"
 #include "server/core/placement/cuts.h"
-#include "server/core/value/switches.h"
+#include "server/core/ring/switches.h"
 #include "server/edge/control/cluster/cluster.h"
 #include "server/edge/security/audit.h"
 

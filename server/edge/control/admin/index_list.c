@@ -3,7 +3,7 @@
 
 #include "proto/base/chars.h"
 #include "server/core/access/rights.h"
-#include "server/core/value/indexes.h"
+#include "server/core/ring/indexes.h"
 #include "server/edge/control/admin/answers.h"
 #include "server/edge/control/cluster/cluster.h"
 #include "server/edge/control/usage/sizes.h"

@@ -2,7 +2,7 @@
 #include "server/edge/control/admin/limit_list.h"
 
 #include "server/core/access/rights.h"
-#include "server/core/value/buckets.h"
+#include "server/core/ring/buckets.h"
 #include "server/edge/control/admin/answers.h"
 #include "server/edge/control/usage/usage_tracker.h"
 

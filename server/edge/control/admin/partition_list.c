@@ -3,9 +3,9 @@
 
 #include "server/core/access/rights.h"
 #include "server/core/placement/cuts.h"
-#include "server/core/value/buckets.h"
-#include "server/core/value/indexes.h"
-#include "server/core/value/switches.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/indexes.h"
+#include "server/core/ring/switches.h"
 #include "server/edge/control/admin/answers.h"
 #include "server/edge/control/cluster/cluster.h"
 

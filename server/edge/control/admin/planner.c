@@ -23,8 +23,8 @@
 #include "server/core/placement/cuts.h"
 #include "server/core/placement/placed.h"
 #include "server/core/placement/refusal.h"
-#include "server/core/value/buckets.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/ring.h"
 #include "server/edge/control/admin/admin.h"
 #include "server/edge/control/admin/partition_list.h"
 

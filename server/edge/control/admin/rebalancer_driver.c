@@ -19,7 +19,7 @@
 #include "proto/base/number.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/register/register_recover.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 #include "server/edge/control/cluster/cluster.h"
 #include "server/edge/control/usage/sizes.h"
 #include "server/edge/worker/worker_loop.h"

@@ -8,7 +8,7 @@
 #include "proto/base/err.h"
 #include "server/core/membership/trouble.h"
 #include "server/core/membership/verdict.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 #include "server/edge/control/admin/admin.h"
 #include "server/edge/control/admin/answers.h"
 #include "server/edge/control/admin/levels_survey.h"

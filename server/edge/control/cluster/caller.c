@@ -9,7 +9,7 @@
  */
 #include "server/edge/control/cluster/caller.h"
 #include "proto/base/err.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 #include "server/edge/control/cluster/cluster.h"
 #include "server/edge/control/cluster/levels.h"
 #include "server/edge/worker/worker_loop.h"

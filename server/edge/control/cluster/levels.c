@@ -16,7 +16,7 @@
 
 #include "proto/base/err.h"
 #include "proto/level.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 #include "server/edge/control/cluster/cluster.h"
 
 #include <stdio.h>

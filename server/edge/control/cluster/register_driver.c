@@ -20,7 +20,7 @@
 
 #include "proto/base/err.h"
 #include "server/core/register/register_facts.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 #include "server/edge/control/cluster/cluster.h"
 #include "server/edge/control/cluster/ring_transfer.h"
 

@@ -24,7 +24,7 @@
 #include "server/core/access/excerpt.h"
 #include "server/core/membership/form.h"
 #include "server/core/register/register_facts.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 #include "server/edge/control/cluster/cluster.h"
 #include "server/edge/control/cluster/levels.h"
 #include <inttypes.h>

@@ -5,8 +5,8 @@
  */
 #include "server/edge/control/usage/holdings.h"
 
-#include "server/core/value/buckets.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/ring.h"
 #include "server/edge/control/usage/usage_tracker.h"
 #include "server/edge/worker/stock.h"
 

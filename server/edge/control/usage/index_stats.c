@@ -3,8 +3,8 @@
 
 #include "proto/base/number.h"
 #include "server/core/report/index_sum.h"
-#include "server/core/value/buckets.h"
-#include "server/core/value/indexes.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/indexes.h"
 #include "server/edge/control/usage/usage_tracker.h"
 
 static struct store_index_info ask_store(const struct cluster *c, uint32_t bucket, uint32_t id)

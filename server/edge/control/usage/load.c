@@ -7,7 +7,7 @@
  */
 #include "server/edge/control/usage/load.h"
 #include "server/core/membership/verdict.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 #include "server/edge/control/usage/index_stats.h"
 #include "server/edge/control/usage/traffic.h"
 #include "server/edge/control/usage/usage_tracker.h"

@@ -3,7 +3,7 @@
 
 #include "proto/base/number.h"
 #include "server/core/membership/verdict.h"
-#include "server/core/value/ring_limits.h"
+#include "server/core/ring/ring_limits.h"
 #include "server/edge/control/usage/usage_tracker.h"
 #include "server/edge/worker/worker_loop.h"
 

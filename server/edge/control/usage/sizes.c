@@ -15,7 +15,7 @@
 
 #include "proto/base/number.h"
 #include "server/core/membership/verdict.h"
-#include "server/core/value/indexes.h"
+#include "server/core/ring/indexes.h"
 #include "server/edge/control/usage/index_stats.h"
 #include "server/edge/control/usage/slot_loads.h"
 #include "server/edge/control/usage/usage_tracker.h"

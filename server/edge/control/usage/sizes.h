@@ -6,9 +6,9 @@
 
 #include "server/core/placement/cuts.h"
 #include "server/core/report/index_sum.h"
+#include "server/core/ring/ring.h"
 #include "server/core/seam/feeding.h"
 #include "server/core/value/loads.h"
-#include "server/core/value/ring.h"
 #include "server/edge/worker/counts.h"
 
 struct letter;

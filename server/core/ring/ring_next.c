@@ -22,9 +22,9 @@
  * had. A recovered ring must neither undo a split, nor bring back a dropped area, nor pass for the
  * drop of a partition that it has never heard of.
  */
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 
-#include "server/core/value/buckets.h"
+#include "server/core/ring/buckets.h"
 
 static bool same_space(const struct wire_ring *a, const struct wire_ring *b)
 {

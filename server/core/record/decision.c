@@ -1,5 +1,5 @@
 /* decision: see decision.h. */
-#include "server/core/value/decision.h"
+#include "server/core/record/decision.h"
 
 #include "proto/base/bytes.h"
 

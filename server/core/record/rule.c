@@ -1,6 +1,6 @@
 /* rule: see rule.h. A counter is decimal text, so that any client can read it with a get: an
  * optional minus sign and digits, nothing before or after. */
-#include "server/core/value/rule.h"
+#include "server/core/record/rule.h"
 
 #include "proto/base/err.h"
 

@@ -1,10 +1,10 @@
 /* ring_check: see ring_check.h. */
-#include "server/core/value/ring_check.h"
+#include "server/core/ring/ring_check.h"
 
 #include "proto/level.h"
-#include "server/core/value/buckets.h"
-#include "server/core/value/ring_limits.h"
-#include "server/core/value/rows.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/ring_limits.h"
+#include "server/core/ring/rows.h"
 
 static bool text_ok(struct slice s, size_t len_min, size_t len_max)
 {

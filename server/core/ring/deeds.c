@@ -1,5 +1,5 @@
 /* deeds: see deeds.h. */
-#include "server/core/value/deeds.h"
+#include "server/core/ring/deeds.h"
 
 #include "proto/level.h"
 

@@ -1,5 +1,5 @@
 /* store_indexes: see store_indexes.h. */
-#include "server/core/value/store_indexes.h"
+#include "server/core/ring/store_indexes.h"
 
 #include <stdlib.h>
 

@@ -12,7 +12,7 @@
 #ifndef QUOIT_CORE_ITEMS_H
 #define QUOIT_CORE_ITEMS_H
 
-#include "server/core/value/rule.h"
+#include "server/core/record/rule.h"
 
 #define ITEMS_HEAD_BYTES 25u
 

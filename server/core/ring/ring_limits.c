@@ -1,9 +1,9 @@
 /* ring_limits: see ring_limits.h. */
-#include "server/core/value/ring_limits.h"
+#include "server/core/ring/ring_limits.h"
 
 #include "proto/level.h"
-#include "server/core/value/buckets.h"
-#include "server/core/value/indexes.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/indexes.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* items: see items.h. */
-#include "server/core/value/items.h"
+#include "server/core/record/items.h"
 
 #include "proto/base/bytes.h"
 

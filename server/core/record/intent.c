@@ -1,5 +1,5 @@
 /* intent: see intent.h. */
-#include "server/core/value/intent.h"
+#include "server/core/record/intent.h"
 
 #include "proto/base/bytes.h"
 #include "proto/base/number.h"

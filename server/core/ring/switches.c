@@ -1,12 +1,12 @@
 /* switches: see switches.h. */
-#include "server/core/value/switches.h"
+#include "server/core/ring/switches.h"
 
 #include "proto/base/number.h"
 #include "proto/level.h"
-#include "server/core/value/buckets.h"
-#include "server/core/value/indexes.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/indexes.h"
+#include "server/core/ring/ring_limits.h"
 #include "server/core/value/quorum.h"
-#include "server/core/value/ring_limits.h"
 
 #define SWITCHES_LIMITED                                                                           \
     "limits follow the name, and those of first parts need a list bucket, which only one of the "  \

@@ -8,14 +8,14 @@
  * Orders say how a bucket is to be, not what to do to it, so each may be repeated after an unknown
  * outcome.
  */
-#include "server/core/value/buckets.h"
+#include "server/core/ring/buckets.h"
 
 #include "proto/base/array.h"
 #include "proto/level.h"
-#include "server/core/value/indexes.h"
-#include "server/core/value/policies.h"
-#include "server/core/value/ring_limits.h"
-#include "server/core/value/switches.h"
+#include "server/core/ring/indexes.h"
+#include "server/core/ring/policies.h"
+#include "server/core/ring/ring_limits.h"
+#include "server/core/ring/switches.h"
 
 /* ---- rules --------------------------------------------------------------------------------- */
 

@@ -16,9 +16,9 @@
  * The fact of a row is read whatever its incarnation, also if the node has no slot there: it holds
  * a part of its band's legacy (upkeep/floor.h).
  */
-#include "server/core/value/floor_facts.h"
+#include "server/core/ring/floor_facts.h"
 #include "proto/base/bytes.h"
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
 /* rows: see rows.h. */
-#include "server/core/value/rows.h"
+#include "server/core/ring/rows.h"
 
 #include "proto/level.h"
 

@@ -12,13 +12,13 @@
  *
  * The reference count is atomic, and nothing else ever changes: all threads may share a ring.
  */
-#include "server/core/value/ring.h"
+#include "server/core/ring/ring.h"
 
 #include "proto/level.h"
 #include "proto/wire/policy.h"
-#include "server/core/value/buckets.h"
-#include "server/core/value/indexes.h"
-#include "server/core/value/ring_check.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/indexes.h"
+#include "server/core/ring/ring_check.h"
 #include "server/core/value/tree.h"
 
 #include <assert.h>

@@ -15,7 +15,7 @@
  * But the cluster should not stay at an even number: of two voters both must be up, and four
  * survive no more losses than three.
  */
-#include "server/core/value/voters.h"
+#include "server/core/ring/voters.h"
 
 #include "proto/base/array.h"
 

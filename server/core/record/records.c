@@ -1,5 +1,5 @@
 /* records: see records.h. */
-#include "server/core/value/records.h"
+#include "server/core/record/records.h"
 
 size_t records_size(const struct wire_record *records, size_t n)
 {

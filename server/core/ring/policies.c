@@ -1,5 +1,5 @@
 /* policies: see policies.h. */
-#include "server/core/value/policies.h"
+#include "server/core/ring/policies.h"
 
 #include "proto/base/number.h"
 #include "proto/period.h"

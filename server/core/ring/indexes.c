@@ -1,10 +1,10 @@
 /* indexes: see indexes.h. */
-#include "server/core/value/indexes.h"
+#include "server/core/ring/indexes.h"
 
 #include "proto/base/chars.h"
 #include "proto/level.h"
-#include "server/core/value/buckets.h"
-#include "server/core/value/switches.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/switches.h"
 
 #include <stdio.h>
 
