@@ -252,3 +252,8 @@ int admin_fill_buckets(const struct wire_bucket_result *from, struct arena *aren
     sized_write(theirs, &ours, sizeof(ours));
     return 0;
 }
+
+enum quoit_scheme quoit_bucket_scheme(uint32_t id)
+{
+    return (enum quoit_scheme)bucket_scheme(id);
+}

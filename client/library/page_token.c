@@ -3,37 +3,31 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/err.h"
+#include "proto/base/fnv.h"
 #include "proto/tls/base64.h"
 
 #define HEAD_BYTES 11u
 #define SPAN_BYTES 8u /* of a span or a piece, without the bytes of its position and bounds */
 #define CHECKSUM_BYTES 4u
 
-uint32_t page_token_hash(uint32_t hash, struct slice bytes)
-{
-    for (size_t i = 0; i < bytes.len; i++)
-        hash = (hash ^ bytes.data[i]) * 0x01000193u;
-    return hash;
-}
-
 static uint32_t hash_number(uint32_t hash, size_t number)
 {
     uint8_t bytes[] = {(uint8_t)(number >> 24), (uint8_t)(number >> 16), (uint8_t)(number >> 8),
                        (uint8_t)number};
 
-    return page_token_hash(hash, slice_of(bytes, sizeof(bytes)));
+    return fnv_hash(hash, slice_of(bytes, sizeof(bytes)));
 }
 
 static uint32_t hash_part(uint32_t hash, struct slice part)
 {
-    return page_token_hash(hash_number(hash, part.len), part);
+    return fnv_hash(hash_number(hash, part.len), part);
 }
 
 /* Start and end count only if they are set, because released tokens have a hash without them. */
 uint32_t page_token_hash_query(uint32_t bucket, const struct range *range, struct order_span keys)
 {
     const struct slice parts[] = {range->key, range->prefix, range->from, range->to};
-    uint32_t hash = hash_number(PAGE_TOKEN_HASH_FIRST, bucket);
+    uint32_t hash = hash_number(FNV_BASIS, bucket);
 
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
         hash = hash_part(hash, parts[i]);
@@ -105,7 +99,7 @@ int page_token_seal(struct buf *bytes, struct buf *out)
 {
     if (buf_reserve(bytes, CHECKSUM_BYTES) < 0)
         return -ERR_NO_MEMORY;
-    put_number(bytes, page_token_hash(PAGE_TOKEN_HASH_FIRST, buf_slice(bytes)), CHECKSUM_BYTES);
+    put_number(bytes, fnv_hash(FNV_BASIS, buf_slice(bytes)), CHECKSUM_BYTES);
     out->len = 0;
     if (buf_reserve(out, BASE64_TEXT_BYTES(bytes->len)) < 0)
         return -ERR_NO_MEMORY;
@@ -133,8 +127,7 @@ int page_token_unseal(struct slice text, struct buf *out)
     if (!base64_read(text, BASE64_URL, out->data, &out->len) || out->len < CHECKSUM_BYTES)
         return -ERR_BAD_REQUEST;
     out->len -= CHECKSUM_BYTES;
-    return bytes_get_be(out->data + out->len, CHECKSUM_BYTES) ==
-                   page_token_hash(PAGE_TOKEN_HASH_FIRST, buf_slice(out))
+    return bytes_get_be(out->data + out->len, CHECKSUM_BYTES) == fnv_hash(FNV_BASIS, buf_slice(out))
                ? 0
                : -ERR_BAD_REQUEST;
 }

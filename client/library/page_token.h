@@ -34,7 +34,6 @@
 /* Length of the longest text: each piece has the longest bounds and position. */
 #define PAGE_TOKEN_TEXT_MAX                                                                        \
     ((15 + (size_t)PIECES_MAX * (8 + 2 * LIMIT_KEY_BYTES + LIMIT_CURSOR_BYTES)) * 4 / 3 + 1)
-#define PAGE_TOKEN_HASH_FIRST 0x811c9dc5u
 
 struct page_token {
     uint32_t query_hash, cluster_hash;
@@ -47,8 +46,6 @@ struct page_token {
 
 void page_token_deinit(struct page_token *token);
 
-/* Continues a hash (FNV-1a) that began with PAGE_TOKEN_HASH_FIRST. It is part of the format. */
-uint32_t page_token_hash(uint32_t hash, struct slice bytes);
 /* The hash that binds a token to its query. keys: start and end. */
 uint32_t page_token_hash_query(uint32_t bucket, const struct range *range, struct order_span keys);
 

@@ -13,11 +13,6 @@ static_assert((int)QUOIT_SCHEME_HASH == SCHEME_HASH && (int)QUOIT_CHANGE_MERGE =
                   (int)QUOIT_OBSTACLE_NO_ROOM == OBSTACLE_NO_ROOM,
               "the enums of quoit.h are those of the wire");
 
-enum quoit_scheme quoit_bucket_scheme(uint32_t id)
-{
-    return (enum quoit_scheme)bucket_scheme(id);
-}
-
 /* ---- asking ------------------------------------------------------------------------------ */
 
 #define WRONG_SIZE(name)                                                                           \

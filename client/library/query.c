@@ -2,6 +2,7 @@
 #include "client/library/query.h"
 
 #include "client/library/sized.h"
+#include "proto/base/fnv.h"
 #include "proto/wire/wire.h"
 
 static int wrong(const char **ret_why, const char *why)
@@ -138,7 +139,7 @@ static int begin_token(struct query *query)
 /* The points follow from the program. A local index changes no position, so it does not count. */
 static uint32_t hash_match(uint32_t hash, const struct query_match *match)
 {
-    return page_token_hash(hash ^ match->question.entries, match->question.program);
+    return fnv_hash(hash ^ match->question.entries, match->question.program);
 }
 
 int query_init(struct query *query, const struct quoit_query *theirs, uint32_t bucket,

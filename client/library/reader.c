@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "client/library/sized.h"
+#include "proto/base/fnv.h"
 #include "proto/base/number.h"
 
 #define OTHER_CLUSTER "the page token belongs to another cluster"
@@ -17,7 +18,7 @@ static uint32_t cluster_hash(const struct reader *r)
 
     if (wire_id_is_zero(id))
         return 0;
-    return page_token_hash(PAGE_TOKEN_HASH_FIRST, slice_of(id->b, WIRE_ID_BYTES)) | 1;
+    return fnv_hash(FNV_BASIS, slice_of(id->b, WIRE_ID_BYTES)) | 1;
 }
 
 /* False if the token is of another cluster, as far as the handle knows by now. */

@@ -3,8 +3,8 @@
 
 #include <assert.h>
 
-#include "client/library/page_token.h"
 #include "proto/base/bytes.h"
+#include "proto/base/fnv.h"
 
 #define FIRST_AT WIRE_ID_BYTES
 #define LAST_AT (FIRST_AT + 8u)
@@ -24,7 +24,7 @@ static const char digits[] = "0123456789abcdefghjkmnpqrstvwxyz";
 /* A number of n bytes, and never 0. */
 static uint32_t hash_of(struct slice bytes, unsigned n)
 {
-    return 1 + page_token_hash(PAGE_TOKEN_HASH_FIRST, bytes) % ((1u << 8 * n) - 1);
+    return 1 + fnv_hash(FNV_BASIS, bytes) % ((1u << 8 * n) - 1);
 }
 
 struct ticket_sender ticket_sender_of(struct slice user, const struct wire_id *cluster)
