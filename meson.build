@@ -14,7 +14,7 @@ cc = meson.get_compiler('c')
 fs = import('fs')
 add_project_arguments(
   '-D_GNU_SOURCE',
-  # The server does not include quoit.h, which has the same definition (client/meson.build checks).
+  # For files that do not include quoit.h. proto/api/meson.build checks that the two agree.
   '-DQUOIT_VERSION="@0@"'.format(meson.project_version()),
   '-fvisibility=hidden',
   '-fno-strict-aliasing',
@@ -51,8 +51,8 @@ isal_dep = dependency('libisal')
 xxhash_dep = dependency('libxxhash')
 zstd_dep = dependency('libzstd', version: '>= 1.4')
 
+subdir('proto/json')  # the Python package does not need it, nor jansson
 subdir('storage')
-subdir('client/json')  # before the server, which may link it
 subdir('server')
 subdir('client')
 subdir('client/python')

@@ -1,49 +1,25 @@
 # libquoit, and the command `quoit` on top of its public header.
-install_headers('quoit.h', 'quoit_access.h')
-topic_headers = files(
-  'quoit_api/activity.h', 'quoit_api/transactions.h', 'quoit_api/watch.h', 'quoit_api/select.h',
-  'quoit_api/buckets.h', 'quoit_api/cluster.h', 'quoit_api/codes.h', 'quoit_api/handle.h',
-  'quoit_api/leases.h', 'quoit_api/login.h', 'quoit_api/many.h', 'quoit_api/partitions.h',
-  'quoit_api/indexes.h',
-  'quoit_api/tenants.h',
-  'quoit_api/spread.h',
-  'quoit_api/requests.h', 'quoit_api/scans.h', 'quoit_api/status.h', 'quoit_api/users.h')
-install_headers(topic_headers, subdir: 'quoit_api')
-
-# Programs outside the tree get the version from quoit.h; it must be the project's.
-version_parts = meson.project_version().split('.')
-foreach macro : ['QUOIT_VERSION "@0@"'.format(meson.project_version()),
-    'QUOIT_VERSION_MAJOR ' + version_parts[0], 'QUOIT_VERSION_MINOR ' + version_parts[1],
-    'QUOIT_VERSION_PATCH ' + version_parts[2]]
-  assert(fs.read('quoit.h').contains('#define ' + macro + '\n'),
-    'client/quoit.h must say: #define ' + macro)
-endforeach
 
 libquoit_sources = files(
-  'select/condition.c', 'select/diagnostics.c', 'select/columns.c', 'select/join.c',
-  'select/key_set.c',
-  'select/unsupported.c', 'select/lexer.c', 'select/operands.c', 'select/prepare.c',
-  'select/explain_progress.c',
+  'library/admin.c', 'library/blocking.c', 'library/client.c', 'library/client_dial.c',
+  'library/client_link.c', 'library/client_tls.c', 'library/client_uv.c', 'library/codes.c',
+  'library/del_range.c', 'library/explain.c', 'library/gaps.c', 'library/handle.c', 'library/hot.c',
+  'library/indexes.c', 'library/iter.c', 'library/kinds.c', 'library/lease.c',
+  'library/lease_keep.c', 'library/login.c', 'library/many.c', 'library/maps.c', 'library/mark.c',
+  'library/merge.c', 'library/page.c', 'library/page_token.c', 'library/patience.c',
+  'library/pieces.c', 'library/pool.c', 'library/query.c', 'library/reader.c', 'library/route.c',
+  'library/seen.c', 'library/session.c', 'library/session_answer.c', 'library/session_choose.c',
+  'library/session_fill.c', 'library/session_login.c', 'library/session_pack.c',
+  'library/session_strong.c', 'library/session_switch.c', 'library/span.c', 'library/spares.c',
+  'library/spread.c', 'library/stop.c', 'library/stretch.c', 'library/sweep.c', 'library/tenants.c',
+  'library/ticket.c', 'library/trace.c', 'library/transact.c', 'library/txn.c', 'library/update.c',
+  'library/users.c', 'library/walk.c', 'library/walk_ask.c', 'library/watch.c',
+  'library/watch_token.c', 'library/watcher.c', 'library/watcher_catch_up.c',
+  'library/watcher_drop.c', 'library/watcher_follow.c',
+  'select/columns.c', 'select/condition.c', 'select/diagnostics.c', 'select/explain_progress.c',
+  'select/join.c', 'select/key_set.c', 'select/lexer.c', 'select/operands.c', 'select/prepare.c',
   'select/rows.c', 'select/select.c', 'select/select_plan.c', 'select/statement.c',
-  'library/partitions.c', 'library/explain.c', 'library/maps.c', 'library/pieces.c',
-  'library/admin.c', 'library/blocking.c', 'library/client.c', 'library/client_uv.c',
-  'library/codes.c', 'library/del_range.c', 'library/gaps.c', 'library/hot.c', 'library/iter.c',
-  'library/kinds.c', 'library/many.c', 'library/mark.c', 'library/session_strong.c',
-  'library/update.c', 'library/page.c', 'library/page_token.c', 'library/patience.c',
-  'library/pool.c', 'library/query.c', 'library/reader.c', 'library/route.c', 'library/session.c',
-  'library/session_fill.c', 'library/session_switch.c',
-  'library/session_answer.c', 'library/session_choose.c', 'library/session_pack.c',
-  'library/span.c', 'library/status.c', 'library/sweep.c', 'library/walk.c', 'library/walk_ask.c',
-  'library/client_dial.c', 'library/client_link.c', 'library/client_tls.c', 'library/handle.c',
-  'library/login.c', 'library/session_login.c', 'library/spares.c', 'library/users.c',
-  'library/seen.c', 'library/stretch.c', 'library/watch.c', 'library/watch_token.c',
-  'library/watcher.c', 'library/watcher_catch_up.c', 'library/watcher_drop.c',
-  'library/watcher_follow.c',
-  'library/merge.c', 'library/spread.c',
-  'library/indexes.c',
-  'library/tenants.c',
-  'library/activity.c', 'library/jobs.c', 'library/ticket.c', 'library/transact.c', 'library/txn.c',
-  'library/lease.c', 'library/lease_keep.c', 'library/stop.c', 'library/trace.c')
+  'select/unsupported.c')
 # Everything, hidden symbols included: for the command and for unit tests.
 client_lib = static_library('quoitclient', libquoit_sources, pic: true,
   dependencies: [proto_dep, tls_dep, uv_dep, threads_dep], include_directories: root_inc)
@@ -102,7 +78,7 @@ gen_docs = files(man / 'gen_docs.py')
 # page: its section, and the program or file that gen_docs.py fills the template from
 pages = {
   'quoit': ['1', quoit_exe],
-  'libquoit': ['3', files('quoit.h')],
+  'libquoit': ['3', quoit_header],
   'quoit.yaml': ['5', sample_config],
   'quoitd': ['8', quoitd],
 }
@@ -110,7 +86,7 @@ foreach name, how : pages
   page = name + '.' + how[0]
   scd = custom_target(page + '.scd', input: man / page + '.scd.in', output: page + '.scd',
     command: [python, gen_docs, how[1], 'man', '@INPUT@', meson.project_version()],
-    depend_files: [gen_docs, 'quoit_access.h', topic_headers], capture: true,
+    depend_files: [gen_docs, access_header, topic_headers], capture: true,
     build_by_default: scdoc.found())
   if scdoc.found()
     custom_target(page, input: scd, output: page, command: scdoc, feed: true, capture: true,

@@ -5,6 +5,8 @@ find_program('protoc-gen-c')
 # For clients in other languages. The peer protocol is not for them.
 install_data('quoit.proto', 'ring.proto', install_dir: get_option('datadir') / 'quoit/proto')
 
+subdir('api')
+
 pb_generated = []
 foreach name : ['ring', 'quoit', 'peer']
   pb_generated += custom_target(name + '-pb',
@@ -46,6 +48,7 @@ proto_lib = static_library('proto',
    'query/groups.c', 'query/index_value.c', 'query/path.c', 'query/program.c',
    'query/program_build.c', 'query/program_read.c', 'query/program_terms.c', 'query/ranking.c',
    'query/row.c', 'query/siphash.c',
+   'results/activity.c', 'results/jobs.c', 'results/partitions.c', 'results/status.c',
    'wire/attempt.c', 'wire/frame.c', 'wire/identity.c', 'wire/tables.c', 'wire/wire.c',
    'wire/wire_access.c', 'wire/wire_access_request.c', 'wire/wire_copy.c', 'wire/wire_data.c',
    'wire/wire_gap.c', 'wire/wire_lead.c', 'wire/wire_limit.c', 'wire/wire_page.c',

@@ -12,10 +12,10 @@
 #include "client/command/condition.h"
 #include "client/command/login.h"
 #include "client/command/text/shell_quote.h"
-#include "client/command/text/text.h"
 #include "client/command/text/ttl.h"
 #include "proto/base/limits.h"
 #include "proto/bucket.h"
+#include "proto/text/text.h"
 
 const struct quoit_options cli_at_once = {.flags = QUOIT_FAIL_FAST};
 

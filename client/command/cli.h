@@ -8,11 +8,11 @@
 
 #include "client/command/password.h"
 #include "client/command/screen.h"
-#include "client/command/text/text.h"
 #include "client/command/verbs.h"
-#include "client/json/fields.h"
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/base/slice.h"
+#include "proto/json/fields.h"
+#include "proto/text/text.h"
 
 /* Exit codes. Each has the same meaning for all verbs. */
 enum cli_exit {

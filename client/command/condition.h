@@ -3,8 +3,8 @@
 #define QUOIT_CLIENT_CONDITION_H
 
 #include "client/command/opt.h"
-#include "client/command/text/text.h"
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
+#include "proto/text/text.h"
 
 /* The name of an option that is given and needs a strong bucket, without the dashes; or NULL. */
 const char *condition_option(const struct opt_values *opt);

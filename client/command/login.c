@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "client/command/text/text.h"
 #include "proto/bucket.h"
+#include "proto/text/text.h"
 #include "proto/wire/wire.h"
 
 /* ---- options ------------------------------------------------------------------------------- */

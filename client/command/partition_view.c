@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "client/command/text/bounds.h"
-#include "client/json/status_json.h"
 #include "proto/bucket.h"
+#include "proto/json/status_json.h"
 #include "proto/order.h"
 
 #define KEYS_BYTES 200 /* of the bounds in a table; the JSON has them whole */

@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "client/command/cli.h"
-#include "client/command/text/text.h"
 #include "proto/base/utf8.h"
+#include "proto/text/text.h"
 
 /* Room for the longest line of a terminal, and for the longest password in UTF-16. */
 #define RAW_BYTES_MAX 4096u

@@ -7,7 +7,7 @@
 #ifndef QUOIT_CLIENT_PASSWORD_H
 #define QUOIT_CLIENT_PASSWORD_H
 
-#include "client/quoit_access.h"
+#include "proto/api/quoit_access.h"
 #include "proto/base/slice.h"
 
 #define PASSWORD_CHARACTERS_MIN 8u /* of a new password; the minimum of NIST SP 800-63B-3 */

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "client/command/cli.h"
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 
 #define PROGRESS_NS 100000000ull
 #define PROGRESS_CELLS 20

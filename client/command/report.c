@@ -10,7 +10,7 @@
 #include "client/command/cli.h"
 #include "client/command/condition.h"
 #include "client/command/text/shell_quote.h"
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 
 #define REPORT_BYTES_MAX 2048
 #define REPORT_INDENT 7 /* strlen("quoit: ") */

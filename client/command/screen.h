@@ -14,7 +14,7 @@
 
 #include <stdio.h>
 
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 
 #define SCREEN_COLUMNS 80
 #define SCREEN_NAME_COLUMNS 11 /* of a node's name in a wide table; a longer one is cut */

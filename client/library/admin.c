@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "client/library/jobs.h"
-#include "client/library/partitions.h"
-#include "client/library/sized.h"
-#include "client/library/status.h"
+#include "proto/results/jobs.h"
+#include "proto/results/partitions.h"
+#include "proto/results/sized.h"
+#include "proto/results/status.h"
 #include "proto/tls/secret.h"
 
 static_assert((int)QUOIT_CHANGE_REPLACE == CHANGE_REPLACE && (int)QUOIT_STEP_GROW == STEP_GROW &&

@@ -2,7 +2,7 @@
 #ifndef QUOIT_CLIENT_ADMIN_H
 #define QUOIT_CLIENT_ADMIN_H
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/wire/wire.h"
 
 /* Converts n changes for the wire; `to` borrows the strings of `from`. */

@@ -7,10 +7,10 @@
  */
 #include "client/library/handle.h"
 #include "client/library/spread.h"
-#include "client/library/status.h"
 #include "client/library/update.h"
 #include "proto/base/chars.h"
 #include "proto/level.h"
+#include "proto/results/status.h"
 
 /* A larger buffer of a blocking result is not reused. */
 #define BLOCKING_KEEP_BYTES ((size_t)256 << 10)

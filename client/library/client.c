@@ -7,20 +7,20 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "client/library/activity.h"
 #include "client/library/admin.h"
 #include "client/library/handle.h"
 #include "client/library/indexes.h"
-#include "client/library/jobs.h"
-#include "client/library/partitions.h"
-#include "client/library/sized.h"
 #include "client/library/spread.h"
-#include "client/library/status.h"
 #include "client/library/tenants.h"
 #include "client/library/txn.h"
 #include "client/library/update.h"
 #include "client/library/users.h"
 #include "proto/base/chars.h"
+#include "proto/results/activity.h"
+#include "proto/results/jobs.h"
+#include "proto/results/partitions.h"
+#include "proto/results/sized.h"
+#include "proto/results/status.h"
 #include "proto/tls/secret.h"
 
 #define AS_FLAGS (QUOIT_AS_HASH | QUOIT_AS_SET)

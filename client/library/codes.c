@@ -3,7 +3,7 @@
  * Calls return errors negated, so 1 is the outcome of a get and not an internal error. The other
  * positive numbers of errors are taken for those errors.
  */
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/base/err.h"
 
 const char *quoit_error_name(int code)

@@ -10,9 +10,9 @@
 #include <stdio.h>
 
 #include "client/library/reader.h"
-#include "client/library/sized.h"
 #include "client/library/sweep.h"
 #include "proto/base/chars.h"
+#include "proto/results/sized.h"
 
 #define DEL_RANGE_WINDOW 256u
 /* Time that deletes in flight get after the deadline, or after the program has stopped the call. */

@@ -7,7 +7,7 @@
 #define QUOIT_CLIENT_GAPS_H
 
 #include "client/library/span.h"
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 
 #define GAPS_NAMED_MAX 8u /* gaps that a sentence lists */
 

@@ -7,7 +7,7 @@
 
 #include "client/library/client_uv.h"
 #include "client/library/session.h"
-#include "client/quoit_access.h"
+#include "proto/api/quoit_access.h"
 
 #define HANDLE_POLL_MS_MAX 60000u /* longest single wait; a longer one is split */
 #define HANDLE_ASK_MS 100u        /* between calls of a program's quoit_stop_callback */

@@ -6,9 +6,9 @@
 #include <stdio.h>
 
 #include "client/library/handle.h"
-#include "client/library/sized.h"
-#include "client/library/status.h"
 #include "proto/query/path.h"
+#include "proto/results/sized.h"
+#include "proto/results/status.h"
 
 /* equal by value, which is the point: NOLINTNEXTLINE(misc-redundant-expression) */
 static_assert(QUOIT_INDEXES_MAX == LIMIT_INDEXES_MAX, "limit");

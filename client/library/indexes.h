@@ -2,7 +2,7 @@
 #ifndef QUOIT_CLIENT_INDEXES_H
 #define QUOIT_CLIENT_INDEXES_H
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/wire/wire.h"
 
 /* Fills the program's struct up to its `size` field. 0, or -ERR_NO_MEMORY with nothing written. */

@@ -5,7 +5,7 @@
  * first record of a page, it sends the requests for the following ones.
  */
 #include "client/library/merge.h"
-#include "client/library/sized.h"
+#include "proto/results/sized.h"
 
 /* struct quoit_iter is the public name of a reader. */
 static struct reader *reader_of(struct quoit_iter *it)

@@ -11,8 +11,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "client/library/sized.h"
 #include "proto/base/backoff.h"
+#include "proto/results/sized.h"
 
 #define CLOCKS_MS 1000u  /* two nodes may disagree by this about a moment of expiry */
 #define DRIFT_SHARE 100u /* this machine's clock may run slow by one part in this number */

@@ -16,8 +16,8 @@
 #include <stdlib.h>
 
 #include "client/library/handle.h"
-#include "client/library/sized.h"
 #include "proto/base/chars.h"
+#include "proto/results/sized.h"
 
 #define MANY_WINDOW 256u      /* requests; a larger window gains no rate */
 #define MANY_WINDOW_FIRST 32u /* gets, until a value has come */

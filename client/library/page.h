@@ -5,7 +5,7 @@
 #ifndef QUOIT_CLIENT_PAGE_H
 #define QUOIT_CLIENT_PAGE_H
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/wire/wire.h"
 
 struct page {

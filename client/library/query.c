@@ -1,8 +1,8 @@
 /* query: see query.h. */
 #include "client/library/query.h"
 
-#include "client/library/sized.h"
 #include "proto/base/fnv.h"
+#include "proto/results/sized.h"
 #include "proto/wire/wire.h"
 
 static int wrong(const char **ret_why, const char *why)

@@ -7,7 +7,7 @@
 #define QUOIT_CLIENT_QUERY_H
 
 #include "client/library/page_token.h"
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/range.h"
 #include "proto/spread_key.h"
 #include "proto/wire/wire.h"

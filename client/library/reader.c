@@ -3,9 +3,9 @@
 
 #include <stdlib.h>
 
-#include "client/library/sized.h"
 #include "proto/base/fnv.h"
 #include "proto/base/number.h"
+#include "proto/results/sized.h"
 
 #define OTHER_CLUSTER "the page token belongs to another cluster"
 

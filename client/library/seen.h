@@ -6,7 +6,7 @@
 #ifndef QUOIT_CLIENT_SEEN_H
 #define QUOIT_CLIENT_SEEN_H
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/base/slice.h"
 
 struct seen_hash {

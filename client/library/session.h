@@ -51,7 +51,7 @@
 #include "client/library/route.h"
 #include "client/library/spares.h"
 #include "client/library/ticket.h"
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/wire/wire.h"
 
 #define SESSION_ATTEMPTS_MAX 64u /* per request; with back-off, not reached in practice */

@@ -4,8 +4,8 @@
 #include <assert.h>
 
 #include "client/library/handle.h"
-#include "client/library/sized.h"
-#include "client/library/status.h"
+#include "proto/results/sized.h"
+#include "proto/results/status.h"
 
 static_assert((int)QUOIT_LIMIT_QUOTA == SETS_QUOTA && (int)QUOIT_LIMIT_RATE == SETS_RATE &&
                   (int)QUOIT_LIMIT_BYTE_RATE == SETS_BYTE_RATE && (int)QUOIT_LIMIT_ALL == SETS_ALL,

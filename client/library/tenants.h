@@ -2,7 +2,7 @@
 #ifndef QUOIT_CLIENT_TENANTS_H
 #define QUOIT_CLIENT_TENANTS_H
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/wire/wire.h"
 
 /* Fills the program's struct, with lists and texts in the arena. 0 or -ERR_NO_MEMORY. */

@@ -11,13 +11,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/library/sized.h"
 #include "client/library/spread.h"
 #include "client/library/txn.h"
 #include "client/library/update.h"
 #include "proto/base/backoff.h"
 #include "proto/base/chars.h"
 #include "proto/base/number.h"
+#include "proto/results/sized.h"
 
 /* The pause after a void run is random, up to a bound that doubles from the first to the last. */
 #define PAUSE_FIRST_MS 4u

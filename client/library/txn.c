@@ -3,11 +3,11 @@
 
 #include <assert.h>
 
-#include "client/library/sized.h"
 #include "client/library/ticket.h"
 #include "client/library/update.h"
 #include "proto/base/chars.h"
 #include "proto/base/number.h"
+#include "proto/results/sized.h"
 #include "proto/wire/attempt.h"
 
 /* equal by value, which is the point: NOLINTBEGIN(misc-redundant-expression) */

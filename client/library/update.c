@@ -6,8 +6,8 @@
 #include <stdlib.h>
 
 #include "client/library/handle.h"
-#include "client/library/sized.h"
 #include "proto/base/chars.h"
+#include "proto/results/sized.h"
 
 static_assert((int)QUOIT_UPDATE_DEL == UPDATE_DELETE && (int)QUOIT_UPDATE_ADD == UPDATE_ADD &&
                   (int)QUOIT_UPDATE_EXPIRE == UPDATE_EXPIRE && (int)QUOIT_IF_ABSENT == IF_ABSENT &&

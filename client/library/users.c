@@ -3,8 +3,8 @@
 
 #include <assert.h>
 
-#include "client/library/sized.h"
-#include "client/library/status.h"
+#include "proto/results/sized.h"
+#include "proto/results/status.h"
 #include "proto/tls/secret.h"
 
 #define NAME_RULE "1 to 64 letters, digits, '-', '_', '.' and '@', a letter or digit first"

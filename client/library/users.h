@@ -3,7 +3,7 @@
 #ifndef QUOIT_CLIENT_USERS_H
 #define QUOIT_CLIENT_USERS_H
 
-#include "client/quoit_access.h"
+#include "proto/api/quoit_access.h"
 #include "proto/wire/wire.h"
 
 /* An order for the wire. It points into itself, and borrows the program's strings. */

@@ -8,12 +8,12 @@
 
 #include "client/library/handle.h"
 #include "client/library/query.h"
-#include "client/library/sized.h"
 #include "client/library/watcher.h"
 #include "proto/base/array.h"
 #include "proto/base/chars.h"
 #include "proto/base/number.h"
 #include "proto/level.h"
+#include "proto/results/sized.h"
 
 #define STALE_PAUSE_MS 20u /* before the ring is asked for again, if a node's was too old */
 #define NO_FEED "the bucket has no feed: `quoit admin bucket set %.*s --feed 1d` turns it on"

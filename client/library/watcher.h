@@ -20,7 +20,7 @@
 #ifndef QUOIT_CLIENT_WATCHER_H
 #define QUOIT_CLIENT_WATCHER_H
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/order_span.h"
 #include "proto/wire/wire.h"
 

@@ -1,7 +1,7 @@
 /* explain_progress: what a select tells beside its rows: its progress, its gaps and its plan. */
-#include "client/library/sized.h"
 #include "client/select/select_state.h"
 #include "proto/base/chars.h"
+#include "proto/results/sized.h"
 
 #define NAMED_BYTES_MAX 32 /* of a key or value that a sentence names */
 

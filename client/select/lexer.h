@@ -11,7 +11,7 @@
 #ifndef QUOIT_CLIENT_SELECT_LEXER_H
 #define QUOIT_CLIENT_SELECT_LEXER_H
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/base/slice.h"
 
 #define LEXER_EXPECTED_MAX 16u /* more than the grammar has at any place */

@@ -4,9 +4,9 @@
  * and for a bucket a node is asked to find it: it may just have been made through another node. A
  * plan that an old ring has misled fails at its first pages, and is made anew.
  */
-#include "client/library/status.h"
 #include "client/select/select_state.h"
 #include "proto/level.h"
+#include "proto/results/status.h"
 
 /* One for an old ring, one for a denied index, and one for a ring that changes meanwhile. */
 #define REPLANS_MAX 3u

@@ -1,10 +1,10 @@
 /* select: the quoit_select functions: their checks, and their waiting. See select_state.h. */
 #include <stdlib.h>
 
-#include "client/library/sized.h"
 #include "client/select/select_state.h"
 #include "proto/base/chars.h"
 #include "proto/base/number.h"
+#include "proto/results/sized.h"
 
 static int refuse(struct quoit_mistake *mistake, int code, const char *why)
 {

@@ -10,7 +10,7 @@
 #ifndef QUOIT_CLIENT_SELECT_STATEMENT_H
 #define QUOIT_CLIENT_SELECT_STATEMENT_H
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/query/program.h"
 
 #define STATEMENT_COLUMNS_MAX PROGRAM_ITEMS_MAX

@@ -13,7 +13,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 
 #define KEY_BYTES 16
 #define VALUE_BYTES 100

@@ -18,7 +18,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 
 #define KEY_BYTES 16
 #define VALUE_BYTES_MAX 4000

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 
 #define KEYS 10000
 #define AT_ONCE 100

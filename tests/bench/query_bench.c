@@ -10,7 +10,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 
 #define TIMES_MAX (1u << 20) /* that are kept: 100 s at 100 us each */
 #define PATIENCE_MS 60000

@@ -6,11 +6,11 @@
  * Only the figures are made up. The ring, the plan, the verdict, the sum of the nodes' activity and
  * the JSON come from the node's own code.
  */
-#include "client/json/activity_json.h"
-#include "client/library/activity.h"
 #include "proto/base/chars.h"
 #include "proto/base/number.h"
+#include "proto/json/activity_json.h"
 #include "proto/os/clocks.h"
+#include "proto/results/activity.h"
 #include "server/core/activity/sum.h"
 #include "server/core/membership/trouble.h"
 #include "server/core/membership/verdict.h"

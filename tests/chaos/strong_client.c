@@ -30,7 +30,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/quoit_access.h"
+#include "proto/api/quoit_access.h"
 
 #define HANDLES_MAX 16
 #define INPUT_BYTES 65536u

@@ -23,7 +23,7 @@ COMMON = ("proto/base", "proto", "proto/wire", "proto/query")
 # The rooms of the core that have no state machine.
 VALUES = ("server/core/value", "server/core/record", "server/core/ring")
 # What every room of the command may include.
-COMMAND = ("client", "client/json", "client/command", "client/command/text")
+COMMAND = ("proto/api", "proto/text", "proto/json", "client/command", "client/command/text")
 
 # Room -> what its files may include besides files of the same room. A room stands for all of its
 # headers, a header for itself alone, "server/core/*" for server/core and every room in it.
@@ -36,6 +36,11 @@ ROOMS = {
     "proto/wire": ("proto/base", "proto"),
     "proto/query": ("proto/base", "proto", "proto/wire"),
     "proto/tls": ("proto/base", "proto/os", "proto", "proto/wire"),
+    "proto/api/quoit_api": (),
+    "proto/api": ("proto/api/quoit_api",),
+    "proto/results": (*COMMON, "proto/api"),
+    "proto/text": ("proto/base", "proto/os", "proto/tls/base64.h"),
+    "proto/json": (*COMMON, "proto/api", "proto/text"),
 
     "storage": (),
     "storage/disk": ("storage",),
@@ -120,9 +125,9 @@ ROOMS = {
                             "storage/store.h"),
     "server/edge/monitor": ("server/edge/security", "server/edge/control/*", "server/edge/worker",
                             "server/edge/loop", "server/edge/process", "proto/tls", *VALUES,
-                            "server/core/membership/verdict.h", "client/json",
-                            "client/library/status.h", "client/library/activity.h",
-                            "client/library/jobs.h", "client/command/text/text.h",
+                            "server/core/membership/verdict.h", "proto/json",
+                            "proto/results/status.h", "proto/results/activity.h",
+                            "proto/results/jobs.h", "proto/text/text.h",
                             "server/core/activity/screen.h", "server/core/placement/cuts.h"),
     # start.c and recover.c
     "server/edge": ("server/edge/*", "server/core/membership", "server/core/register",
@@ -130,17 +135,13 @@ ROOMS = {
     # main.c
     "server": ("server/edge", "server/edge/process"),
 
-    # quoit.h
-    "client": ("client/quoit_api",),
-    "client/quoit_api": (),
-    "client/library": ("client", "proto/tls"),
-    "client/select": ("client", "client/library"),
-    "client/json": ("client", "client/command/text/text.h"),
+    "client/library": ("proto/api", "proto/results", "proto/tls"),
+    "client/select": ("proto/api", "proto/results", "client/library"),
     "client/python/backend": (),
-    "client/python/native": ("client",),
-    "client/command/text": ("client", "proto/tls/base64.h"),
+    "client/python/native": ("proto/api",),
+    "client/command/text": ("proto/api", "proto/text", "proto/tls/base64.h"),
     # The frame. It knows the verbs, which lie in the rooms below, by name only.
-    "client/command": ("client", "client/json", "client/command/text"),
+    "client/command": ("proto/api", "proto/text", "proto/json", "client/command/text"),
     "client/command/admin": COMMAND + ("client/command/index/view.h",
                                        "client/command/limit/view.h",),
     "client/command/backup": COMMAND + (
@@ -186,7 +187,7 @@ ROOMS = {
                         "storage/model"),
     "tests/unit/edge": ("tests/unit", "tests/unit/proto", "server/edge/*", "server/core/*",
                         "storage/*", "proto/tls"),
-    "tests/unit/client": ("tests/unit", "tests/unit/proto", "client/*"),
+    "tests/unit/client": ("tests/unit", "tests/unit/proto", "client/*", "proto/*"),
     "tests/model": ("tests/unit", "storage/*", "server/core/*"),
     "tests/sim": ("tests/unit", "server/core/*", "server/base", "storage", "storage/model",
                   "client/library/watcher.h", "client/library/watcher_state.h",
@@ -194,11 +195,11 @@ ROOMS = {
     "tests/fuzz": ("tests/unit/proto", "proto/tls", "storage/*", "client/command/import",
                    "client/library", "client/select", *VALUES, "server/core/redis",
                    "tests/unit/core/redis_rig.h"),
-    "tests/bench": ("server/core/*", "storage/*", "client"),
-    "tests/browser": ("server/core/*", "server/edge/monitor", "client/json", "client/library"),
-    "tests/e2e/library": ("client",),
-    "tests/e2e/promise": ("client",),
-    "tests/chaos": ("client",),
+    "tests/bench": ("server/core/*", "storage/*", "proto/api"),
+    "tests/browser": ("server/core/*", "server/edge/monitor", "proto/json", "proto/results"),
+    "tests/e2e/library": ("proto/api",),
+    "tests/e2e/promise": ("proto/api",),
+    "tests/chaos": ("proto/api",),
 }
 
 # Third-party header -> who may include it. The rest of what is not listed is libc's.
@@ -223,7 +224,7 @@ THIRD_PARTY = {
                 r"|tests/.*)",
     "gnutls/": r"server/edge/monitor/https\.c",
     "argp.h": r"(server/edge/.*|server/main\.c|client/.*|tests/.*)",
-    "jansson.h": r"(server/edge/.*|client/.*|tests/.*)",
+    "jansson.h": r"(proto/json/.*|server/edge/.*|client/.*|tests/.*)",
     "Python.h": r"client/python/native/native\.h",
     "cmocka.h": r"tests/.*",
 }
@@ -233,7 +234,7 @@ GENERATED = re.compile(r"(proto/wire/wire[a-z_]*\.[ch]"
 WIRE_STRUCTS = re.compile(r"proto/(ring|quoit|peer|convert)\.wire\.h")
 
 # What a pure room must not even know.
-PURE = re.compile(r"proto(/base|/wire|/query)?|server/(base|core)(/.*)?")
+PURE = re.compile(r"proto(/base|/wire|/query|/results)?|server/(base|core)(/.*)?")
 # The core calls into these two rooms of the store, and the simulator runs them.
 NO_OS = re.compile(PURE.pattern + r"|storage|storage/model")
 IMPURE = re.compile(
@@ -403,7 +404,10 @@ PLANTED_BAD = [
     ("server/edge/control/usage/x.c", '#include "server/edge/control/admin/admin.h"'),
     ("server/edge/control/cluster/x.c", '#include "server/edge/control/usage/load.h"'),
     ("server/edge/monitor/x.c", '#include "server/edge/start.h"'),
-    ("server/edge/x.c", '#include "client/quoit.h"'),
+    ("server/edge/x.c", '#include "proto/api/quoit.h"'),
+    ("server/edge/monitor/x.c", '#include "client/library/admin.h"'),
+    ("server/edge/monitor/x.c", '#include "client/command/text/bounds.h"'),
+    ("proto/json/x.c", '#include "client/command/text/bounds.h"'),
     ("server/edge/x.c", "#include <lmdb.h>"),
     ("server/main.c", "#include <lmdb.h>"),
     ("client/library/x.c", '#include "storage/store.h"'),
@@ -436,7 +440,7 @@ PLANTED_GOOD = [
     ("server/edge/control/x.c", '#include "server/edge/worker/worker_loop.h"'),
     ("server/edge/x.c", '#include "server/edge/monitor/http.h"'),
     ("client/library/client_link.h", "#include <uv.h>"),
-    ("client/library/x.c", '#include "client/quoit.h"'),
+    ("client/library/x.c", '#include "proto/api/quoit.h"'),
     ("client/command/x.c", "#include <argp.h>"),
     ("tests/sim/x.c", '#include "server/core/seam/worker.h"'),
 ]

@@ -4,7 +4,7 @@
 #ifndef QUOIT_CLIENT_ACTIVITY_VIEW_H
 #define QUOIT_CLIENT_ACTIVITY_VIEW_H
 
-#include "client/json/activity_json.h"
+#include "proto/json/activity_json.h"
 
 /* At most 5 columns: "0", "0.5", "930", "13.6k", "1.2M" */
 struct text activity_show_rate(double n);

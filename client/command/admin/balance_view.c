@@ -1,7 +1,7 @@
 /* balance_view: see balance_view.h. */
 #include "client/command/admin/balance_view.h"
 
-#include "client/json/status_json.h"
+#include "proto/json/status_json.h"
 
 bool balance_is_empty(const struct quoit_plan *p)
 {

@@ -1,7 +1,7 @@
 /* cmd_balance: `quoit admin balance`. Without an option it evens out the numbers of slots; --by,
  * --auto and --forget are one change each. */
 #include "client/command/admin/change.h"
-#include "client/json/status_json.h"
+#include "proto/json/status_json.h"
 
 static int read_budget(const struct cli *cli, uint64_t *ret)
 {

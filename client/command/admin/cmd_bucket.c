@@ -9,14 +9,14 @@
 #include "client/command/index/view.h"
 #include "client/command/limit/view.h"
 #include "client/command/login.h"
-#include "client/command/text/text.h"
 #include "client/command/text/ttl.h"
-#include "client/json/status_json.h"
 #include "proto/base/number.h"
 #include "proto/bucket.h"
+#include "proto/json/status_json.h"
 #include "proto/order.h"
 #include "proto/os/clocks.h"
 #include "proto/period.h"
+#include "proto/text/text.h"
 #include "proto/wire/wire.h"
 
 #define OPTS_OF_COPY                                                                               \

@@ -8,7 +8,7 @@
 #include "client/command/admin/partition_options.h"
 #include "client/command/partition_view.h"
 #include "client/command/tenant_args.h"
-#include "client/json/status_json.h"
+#include "proto/json/status_json.h"
 #include "proto/order.h"
 
 #define LABEL_COLUMNS 9

@@ -3,10 +3,10 @@
 #include <stdio.h>
 
 #include "client/command/cli.h"
-#include "client/command/text/text.h"
 #include "proto/base/address.h"
 #include "proto/base/err.h"
 #include "proto/os/clocks.h"
+#include "proto/text/text.h"
 
 struct ping {
     struct quoit_result r;

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "client/command/cli.h"
-#include "client/json/status_json.h"
+#include "proto/json/status_json.h"
 
 struct voters {
     size_t n, n_up, n_unheard;

@@ -15,8 +15,8 @@
 #include "client/command/admin/member_view.h"
 #include "client/command/cli.h"
 #include "client/command/text/shell_quote.h"
-#include "client/command/text/text.h"
-#include "client/json/status_json.h"
+#include "proto/json/status_json.h"
+#include "proto/text/text.h"
 
 #define COUNT_TIMEOUT_MS 1500u /* a node counts for one second at most */
 #define LABEL_COLUMNS 8

@@ -13,7 +13,7 @@
 
 #include "client/command/cli.h"
 #include "client/command/confirm.h"
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 
 #define NAME_BYTES 36 /* a name on the screen, with its NUL; longer ones are cut */
 #define SOFTWARE_BYTES 28

@@ -3,8 +3,8 @@
 
 #include <stdio.h>
 
-#include "client/json/status_json.h"
-#include "client/quoit_access.h"
+#include "proto/api/quoit_access.h"
+#include "proto/json/status_json.h"
 
 /* Time for a handshake and a ping. A machine that is off delays the status by this much. */
 #define PING_MS 500u

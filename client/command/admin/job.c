@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "client/command/progress.h"
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 
 #define JOB_LOOK_MS 500u          /* between polls while a job is followed */
 #define JOB_RATE_MS 1000          /* between polls that measure a rate */

@@ -3,7 +3,7 @@
 #define QUOIT_CLIENT_JOB_H
 
 #include "client/command/cli.h"
-#include "client/json/job_json.h"
+#include "proto/json/job_json.h"
 
 /* ---- job_view.c */
 

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/command/text/text.h"
 #include "proto/base/limits.h"
+#include "proto/text/text.h"
 
 struct text job_show(const struct job_view *v)
 {

@@ -3,7 +3,7 @@
 
 #include <inttypes.h>
 
-#include "client/json/status_json.h"
+#include "proto/json/status_json.h"
 
 bool member_has_load(const struct quoit_member *m)
 {

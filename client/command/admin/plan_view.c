@@ -12,7 +12,7 @@
 #include "client/command/admin/balance_view.h"
 #include "client/command/admin/job.h"
 #include "client/command/partition_view.h"
-#include "client/json/status_json.h"
+#include "proto/json/status_json.h"
 
 #define LABEL_COLUMNS 9
 #define PARTITIONS_SHOWN 20 /* more do not fit a screen; the JSON has all */

@@ -2,7 +2,7 @@
 #include "client/command/backup/definition_diff.h"
 
 #include "client/command/text/ttl.h"
-#include "client/json/status_json.h"
+#include "proto/json/status_json.h"
 #include "proto/order_words.h"
 #include "proto/period.h"
 #include "proto/wire/policy.h"

@@ -1,4 +1,4 @@
-/* json_members: reads the members of a JSON object that client/json/fields.h has written. Pure. The
+/* json_members: reads the members of a JSON object that proto/json/fields.h has written. Pure. The
  * object may be NULL, or no object: it then has no members. */
 #ifndef QUOIT_CLIENT_BACKUP_JSON_MEMBERS_H
 #define QUOIT_CLIENT_BACKUP_JSON_MEMBERS_H

@@ -9,8 +9,8 @@
 #include "client/command/bench/bench_assert.h"
 #include "client/command/bench/bench_sum.h"
 #include "client/command/progress.h"
-#include "client/command/text/text.h"
 #include "proto/os/clocks.h"
+#include "proto/text/text.h"
 
 #define BENCH_CLIENTS_MAX 4096u
 #define BENCH_DEPTH_MAX 1024u

@@ -11,7 +11,7 @@
 #include "client/command/cert/atomic_dir.h"
 #include "client/command/cert/crl.h"
 #include "client/command/cli.h"
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 #include "proto/tls/tls_files.h"
 
 #define FILE_KEY "ca.key"

@@ -3,8 +3,8 @@
 
 #include <stdarg.h>
 
-#include "client/command/text/text.h"
 #include "proto/base/chars.h"
+#include "proto/text/text.h"
 
 #define DETAIL_INDENT 11
 #define KEY_DIGITS 16 /* of a fingerprint in a table: enough to tell keys apart */

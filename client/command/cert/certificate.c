@@ -9,7 +9,7 @@
 
 #include "client/command/cert/atomic_dir.h"
 #include "client/command/cli.h"
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 #include "proto/tls/tls_x509.h"
 
 uint64_t certificate_now_ms(void)

@@ -3,7 +3,7 @@
 #define QUOIT_CLIENT_CERT_CERTIFICATE_H
 
 #include "client/command/cert/hosts.h"
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 #include "proto/wire/identity.h"
 
 #define NAME_ENCODED_BYTES (3u * LIMIT_NAME_BYTES + 1u)

@@ -5,8 +5,8 @@
 
 #include "client/command/cert/ca.h"
 #include "client/command/cli.h"
-#include "client/json/status_json.h"
-#include "client/quoit_access.h"
+#include "proto/api/quoit_access.h"
+#include "proto/json/status_json.h"
 
 struct cluster {
     struct cli *cli;

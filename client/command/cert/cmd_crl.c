@@ -7,7 +7,7 @@
 #include "client/command/cert/cluster.h"
 #include "client/command/cert/crl.h"
 #include "client/command/cert/issue.h"
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 #include "proto/tls/tls_files.h"
 
 struct task {

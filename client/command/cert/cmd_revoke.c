@@ -12,7 +12,7 @@
 #include "client/command/cert/cluster.h"
 #include "client/command/cert/issue.h"
 #include "client/command/confirm.h"
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 #include "proto/tls/tls_files.h"
 #include "proto/wire/wire_access.h"
 

@@ -13,8 +13,8 @@
 #include "client/command/cert/cert_view.h"
 #include "client/command/cert/cluster.h"
 #include "client/command/cert/issue.h"
-#include "client/command/text/text.h"
 #include "proto/base/err.h"
+#include "proto/text/text.h"
 #include "proto/tls/join_token.h"
 #include "proto/tls/secret.h"
 

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "client/command/cert/atomic_dir.h"
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 #include "proto/tls/tls_files.h"
 #include "proto/wire/wire_access.h"
 

@@ -21,9 +21,9 @@
 #include "client/command/import/summary.h"
 #include "client/command/login.h"
 #include "client/command/progress.h"
-#include "client/command/text/text.h"
 #include "proto/base/number.h"
 #include "proto/bucket.h"
+#include "proto/text/text.h"
 
 #define IMPORT_ERRORS_DEFAULT 20u
 #define IMPORT_ERRORS_MAX 10000u

@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/command/text/text.h"
 #include "proto/base/err.h"
 #include "proto/query/datum.h"
+#include "proto/text/text.h"
 
 #define LOOK_ROWS 100u  /* enough to tell separators apart */
 #define LOOK_TITLES 20u /* rows that may stand above a header */

@@ -3,8 +3,8 @@
 
 #include <stdlib.h>
 
-#include "client/command/text/text.h"
 #include "proto/base/err.h"
+#include "proto/text/text.h"
 
 #define ROW_SLOTS 64u /* long rows fill evenly, and this many are still searched quickly */
 #define N_ROWS (DUPLICATES_SLOTS / ROW_SLOTS)

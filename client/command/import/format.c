@@ -6,9 +6,9 @@
 
 #include "client/command/import/json_text.h"
 #include "client/command/text/file_magic.h"
-#include "client/command/text/text.h"
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/base/err.h"
+#include "proto/text/text.h"
 
 enum format_kind format_named(const char *word)
 {

@@ -6,10 +6,10 @@
 #include <stdlib.h>
 
 #include "client/command/import/json_text.h"
-#include "client/command/text/text.h"
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/base/err.h"
 #include "proto/collection.h"
+#include "proto/text/text.h"
 
 /* JSON_DECODE_INT_AS_REAL: numbers of more than 64 bits are JSON, too, and we take their text. */
 #define JSON_FLAGS (JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES | JSON_DECODE_INT_AS_REAL)

@@ -8,8 +8,8 @@
 #include "client/command/import/duplicates.h"
 #include "client/command/import/reader.h"
 #include "client/command/import/type_hints.h"
-#include "client/command/text/text.h"
 #include "proto/base/err.h"
+#include "proto/text/text.h"
 
 #define PRECHECK_LINES 10u         /* enough to detect a table's columns, and the line ends */
 #define SORT_KEY_NAME "\"sort_key" /* or sort_key_b64 */

@@ -9,7 +9,7 @@
 
 #include "client/command/import/format.h"
 #include "client/command/import/json_text.h"
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 
 /* Longest text of one record. JSON may take six characters for one byte of a value. */
 #define READER_RECORD_BYTES_MAX (6u * QUOIT_VALUE_BYTES_MAX + (64u << 10))

@@ -2,7 +2,7 @@
 #ifndef QUOIT_CLIENT_REDIS_INFO_H
 #define QUOIT_CLIENT_REDIS_INFO_H
 
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 
 /* Bytes of the requests and replies of one pipeline. Redis counts them against maxmemory until they
  * are sent, and evicts keys or refuses writes for them. The least is what it sets aside for a

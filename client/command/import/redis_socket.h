@@ -6,7 +6,7 @@
 #ifndef QUOIT_CLIENT_REDIS_SOCKET_H
 #define QUOIT_CLIENT_REDIS_SOCKET_H
 
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 
 /* A whole record of TLS, so that nothing stays behind which poll would not report. */
 #define REDIS_SOCKET_READ_BYTES (16u << 10)

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 
 #include "client/command/screen.h"
-#include "client/command/text/text.h"
 #include "proto/base/err.h"
+#include "proto/text/text.h"
 
 #define REJECTS_COLUMNS 80u
 #define REJECTS_KEY_BYTES 60u

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 
 #define MISTAKE_TEXT_BYTES 512 /* a node's sentence may end with a command to type */
 

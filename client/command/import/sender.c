@@ -6,8 +6,8 @@
 #include "client/command/cli.h"
 #include "client/command/import/duplicates.h"
 #include "client/command/progress.h"
-#include "client/command/text/text.h"
 #include "proto/base/err.h"
+#include "proto/text/text.h"
 
 #define SENDER_WAIT_MS 1000           /* of one poll, which no signal ends */
 #define SENDER_KEEP_BYTES (16u << 10) /* a larger buffer is freed when its flight ends */

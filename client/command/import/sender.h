@@ -32,7 +32,7 @@
 #include "client/command/histogram.h"
 #include "client/command/import/rejects.h"
 #include "client/command/text/lines.h"
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 
 #define SENDER_IN_FLIGHT_DEFAULT 512u
 #define SENDER_IN_FLIGHT_MAX 65536u

@@ -6,7 +6,7 @@
 #include "client/command/import/redis_keys.h"
 #include "client/command/import/types_view.h"
 #include "client/command/progress.h"
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 
 /* What the input is counted in. */
 static const char *unit(const struct summary *s)

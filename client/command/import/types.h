@@ -10,7 +10,7 @@
 #define QUOIT_CLIENT_TYPES_H
 
 #include "client/command/import/date.h"
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 
 #define TYPES_EXAMPLE_BYTES 40u
 #define TYPES_UNIT_BYTES 8u /* a longer text behind a number is not taken for its unit */

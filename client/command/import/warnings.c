@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 
 #define NAME_BYTES 60u
 #define MORE "..."

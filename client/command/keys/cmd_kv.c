@@ -12,8 +12,8 @@
 #include "client/command/login.h"
 #include "client/command/progress.h"
 #include "client/command/text/shell_quote.h"
-#include "client/command/text/text.h"
 #include "client/command/text/ttl.h"
+#include "proto/text/text.h"
 
 #define HINT_KEYS_MAX 16 /* each costs a request, and more keys are not typed by hand */
 

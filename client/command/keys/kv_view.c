@@ -2,8 +2,8 @@
 #include "client/command/keys/kv_view.h"
 
 #include "client/command/condition.h"
-#include "client/command/text/text.h"
 #include "client/command/text/ttl.h"
+#include "proto/text/text.h"
 
 #define SHOWN_BYTES 512 /* of a key or a value in a table */
 

@@ -7,7 +7,7 @@
 #include "client/command/keys/update_parse.h"
 #include "client/command/progress.h"
 #include "client/command/text/lines.h"
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 
 struct outcome {
     struct cli *cli;

@@ -11,8 +11,8 @@
 
 #include "client/command/cli.h"
 #include "client/command/lock/supervisor.h"
-#include "client/command/text/text.h"
 #include "client/command/text/ttl.h"
+#include "proto/text/text.h"
 
 #define TTL_MS_DEFAULT 15000u
 #define NAP_MS_MAX 1000u /* poll does not count the time for which the machine is suspended */

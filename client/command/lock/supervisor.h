@@ -24,7 +24,7 @@
 #include <signal.h>
 #include <sys/types.h>
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/os/clocks.h"
 
 /* When to send TERM and KILL, as in struct quoit_lease_state. */

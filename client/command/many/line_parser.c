@@ -1,8 +1,8 @@
 /* line_parser: see line_parser.h. */
 #include "client/command/many/line_parser.h"
 
-#include "client/command/text/text.h"
 #include "proto/base/err.h"
+#include "proto/text/text.h"
 
 #define TOO_LONG "longer than the largest key and value"
 #define JSON_START "{\"key" /* of a record in JSON, with key or key_b64 */

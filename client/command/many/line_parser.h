@@ -11,7 +11,7 @@
 #define QUOIT_CLIENT_LINE_PARSER_H
 
 #include "client/command/text/lines.h"
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 
 /* Longest line. A byte takes three characters at most: two hexadecimal digits and a blank. */
 #define LINE_PARSER_LINE_BYTES_MAX (3 * ((size_t)QUOIT_KEY_BYTES_MAX + QUOIT_VALUE_BYTES_MAX) + 2)

@@ -6,7 +6,7 @@
 #include "client/command/keys/kv_view.h"
 #include "client/command/progress.h"
 #include "client/command/text/lines.h"
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 
 void outcomes_deinit(struct outcomes *o)
 {

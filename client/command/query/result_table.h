@@ -8,7 +8,7 @@
 #ifndef QUOIT_CLIENT_RESULT_TABLE_H
 #define QUOIT_CLIENT_RESULT_TABLE_H
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/base/slice.h"
 
 struct result_table_column;

@@ -11,7 +11,7 @@
 #include "client/command/range/explain.h"
 #include "client/command/range/scan_progress.h"
 #include "client/command/range/scan_summary.h"
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 
 static bool lacks_quorum(const struct scan_summary *e)
 {

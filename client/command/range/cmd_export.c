@@ -16,7 +16,7 @@
 #include "client/command/progress.h"
 #include "client/command/range/explain.h"
 #include "client/command/range/stream.h"
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 
 #define EXPORT_WINDOW 16u
 #define EXPORT_AHEAD_BYTES (1u << 20)

@@ -1,8 +1,8 @@
 /* rows: see rows.h. */
 #include "client/command/range/rows.h"
 
-#include "client/command/text/text.h"
 #include "proto/base/chars.h"
+#include "proto/text/text.h"
 
 #define ROWS_FLUSH_BYTES (64u << 10)
 #define ROWS_COLUMN_WIDTH 24u /* a longer key pushes the rest of its row aside */

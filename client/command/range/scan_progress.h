@@ -4,7 +4,7 @@
 #define QUOIT_CLIENT_SCAN_PROGRESS_H
 
 #include "client/command/progress.h"
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 
 struct scan_progress {
     struct progress progress;

@@ -2,7 +2,7 @@
 #include "client/command/range/scan_summary.h"
 
 #include "client/command/progress.h"
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 
 #define SCAN_SUMMARY_REASONS_MAX 4u /* reasons that stderr names; the JSON has all */
 #define SCAN_SUMMARY_GAPS_MAX 8u    /* gaps that are named for one reason */

@@ -2,7 +2,7 @@
 #include "client/command/range/selection.h"
 
 #include "client/command/text/shell_quote.h"
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 
 void selection_deinit(struct selection *selection)
 {

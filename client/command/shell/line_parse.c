@@ -5,7 +5,7 @@
 #include <ctype.h>
 #include <stdlib.h>
 
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 
 /* The options whose values --hex applies to. */
 static const enum opt_id key_options[] = {OPT_SORT,      OPT_FROM,    OPT_TO, OPT_PREFIX,

@@ -9,8 +9,8 @@
 #include "client/command/shell/history_filter.h"
 #include "client/command/shell/sql.h"
 #include "client/command/shell/txn_buffer.h"
-#include "client/command/text/text.h"
 #include "proto/bucket.h"
+#include "proto/text/text.h"
 
 struct shell {
     struct cli *start; /* the options that hold for each line */

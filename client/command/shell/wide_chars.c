@@ -3,8 +3,8 @@
 
 #include <stdlib.h>
 
-#include "client/command/text/text.h"
 #include "proto/base/utf8.h"
+#include "proto/text/text.h"
 
 /* The number of bytes that a first byte announces. */
 static size_t announced(uint8_t first)

@@ -10,9 +10,9 @@
 #define QUOIT_CLIENT_FORECAST_H
 
 #include "client/command/simulate/key_stats.h"
-#include "client/command/text/text.h"
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/base/limits.h"
+#include "proto/text/text.h"
 
 /* What all schemes are tried on. */
 struct workload {

@@ -8,7 +8,7 @@
 #define QUOIT_CLIENT_MODEL_H
 
 #include "client/command/simulate/key_stats.h"
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "server/core/placement/cuts.h"
 #include "server/core/ring/ring.h"
 

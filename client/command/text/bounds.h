@@ -2,8 +2,8 @@
 #ifndef QUOIT_CLIENT_BOUNDS_H
 #define QUOIT_CLIENT_BOUNDS_H
 
-#include "client/command/text/text.h"
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
+#include "proto/text/text.h"
 
 /* The items of an option like --at. Zeroed at first. */
 struct bounds {

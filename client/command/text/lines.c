@@ -5,9 +5,9 @@
 #include <stdio.h>
 
 #include "client/command/text/file_magic.h"
-#include "client/command/text/text.h"
 #include "proto/base/chars.h"
 #include "proto/base/err.h"
+#include "proto/text/text.h"
 
 struct line_record line_record_of(const struct quoit_record *record, uint64_t expires_ms,
                                   enum quoit_type type)

@@ -11,7 +11,7 @@
 #ifndef QUOIT_CLIENT_LINES_H
 #define QUOIT_CLIENT_LINES_H
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/base/slice.h"
 #include "proto/enums.wire.h"
 

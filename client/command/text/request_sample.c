@@ -5,9 +5,9 @@
 #include <jansson.h>
 
 #include "client/command/text/lines.h"
-#include "client/command/text/text.h"
 #include "proto/base/chars.h"
 #include "proto/bucket.h"
+#include "proto/text/text.h"
 
 static const char *const ops[] = {"", "read", "write", "scan"};
 

@@ -10,7 +10,7 @@
 #ifndef QUOIT_CLIENT_REQUEST_SAMPLE_H
 #define QUOIT_CLIENT_REQUEST_SAMPLE_H
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/base/slice.h"
 
 #define REQUEST_SAMPLE_MARK "{\"quoit_sample\":"

@@ -2,7 +2,7 @@
 #ifndef QUOIT_CLIENT_SHELL_QUOTE_H
 #define QUOIT_CLIENT_SHELL_QUOTE_H
 
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 
 /* The word as a shell needs it: in quotes if it has special characters. Unprintable bytes are
  * escaped, and a long word is cut. */

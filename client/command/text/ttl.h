@@ -2,8 +2,8 @@
 #ifndef QUOIT_CLIENT_TTL_H
 #define QUOIT_CLIENT_TTL_H
 
-#include "client/command/text/text.h"
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
+#include "proto/text/text.h"
 
 /* Reads the value of --ttl: a time with its unit, or "never". Returns what is wrong with it, as a
  * static sentence, or NULL. */

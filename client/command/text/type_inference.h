@@ -8,7 +8,7 @@
 #ifndef QUOIT_CLIENT_TYPE_INFERENCE_H
 #define QUOIT_CLIENT_TYPE_INFERENCE_H
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/base/slice.h"
 
 /* The kind is STRING, INTEGER, DOUBLE, or BOOL for true and false in any case of letters. `text`

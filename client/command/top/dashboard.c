@@ -3,7 +3,7 @@
 
 #include "client/command/top/overview.h"
 #include "client/command/top/rows.h"
-#include "client/json/status_json.h"
+#include "proto/json/status_json.h"
 
 #define FOOT_LINES 2
 #define FOOT_HEIGHT_MIN 8 /* a lower screen has no foot */

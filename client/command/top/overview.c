@@ -3,7 +3,7 @@
 
 #include "client/command/top/charts.h"
 #include "client/command/top/rows.h"
-#include "client/json/status_json.h"
+#include "proto/json/status_json.h"
 #include "proto/os/clocks.h"
 
 #define JOB_SHOWN_MS 60000u /* after its end */

@@ -3,7 +3,7 @@
  */
 #include "client/command/admin/member_view.h"
 #include "client/command/top/rows.h"
-#include "client/json/status_json.h"
+#include "proto/json/status_json.h"
 
 static size_t count(const struct poller *f)
 {

@@ -12,8 +12,8 @@
 #include <unistd.h>
 #include <wchar.h>
 
-#include "client/command/text/text.h"
 #include "proto/base/utf8.h"
+#include "proto/text/text.h"
 
 #define ESCAPE_WAIT_MS 30 /* for the rest of an arrow key's bytes; a person does not notice it */
 #define EIGHTHS 8         /* of a cell: the steps of Unicode's blocks */

@@ -5,7 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 
 #define LABEL_COLUMNS 12
 

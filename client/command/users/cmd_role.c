@@ -3,10 +3,10 @@
  * A grant without --bucket is for all buckets. Where QUOIT_BUCKET or the shell has chosen a bucket,
  * the user may mean that one or all, so the command line must say which.
  */
-#include "client/command/text/text.h"
 #include "client/command/users/access_cmd.h"
 #include "client/command/users/permissions.h"
 #include "client/command/users/view.h"
+#include "proto/text/text.h"
 
 /* ---- the grant of the command line --------------------------------------------------------- */
 

@@ -4,10 +4,10 @@
 
 #include "client/command/limit/view.h"
 #include "client/command/login.h"
-#include "client/command/text/text.h"
 #include "client/command/users/access_cmd.h"
 #include "client/command/users/view.h"
 #include "proto/base/chars.h"
+#include "proto/text/text.h"
 #include "proto/wire/wire.h"
 
 /* ---- roles --------------------------------------------------------------------------------- */

@@ -1,7 +1,7 @@
 /* cmd_whoami: `quoit whoami` tells who is logged in, how, and with which rights. */
 #include "client/command/limit/view.h"
-#include "client/command/text/text.h"
 #include "client/command/users/view.h"
+#include "proto/text/text.h"
 #include "proto/wire/wire_access.h"
 
 static const char *by_word(enum quoit_login_by by)

@@ -2,8 +2,8 @@
 #ifndef QUOIT_CLIENT_PERMISSIONS_H
 #define QUOIT_CLIENT_PERMISSIONS_H
 
-#include "client/command/text/text.h"
-#include "client/quoit_access.h"
+#include "proto/api/quoit_access.h"
+#include "proto/text/text.h"
 
 /* False if an item is no right, or is empty. */
 bool permissions_parse(const char *text, uint32_t *ret);

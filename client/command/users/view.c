@@ -1,8 +1,8 @@
 /* view: see view.h. */
 #include "client/command/users/view.h"
 
-#include "client/command/text/text.h"
 #include "client/command/users/permissions.h"
+#include "proto/text/text.h"
 #include "proto/wire/wire.h"
 
 #define KEY_BYTES_SHOWN 8u /* of a fingerprint in a table; JSON has all */

@@ -3,7 +3,7 @@
 
 #include "client/command/condition.h"
 #include "client/command/text/lines.h"
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 
 static const char *const kinds[] = {
     [QUOIT_EVENT_PUT] = "put", [QUOIT_EVENT_DEL] = "del", [QUOIT_EVENT_DROP] = "drop"};

@@ -10,7 +10,7 @@
 #ifndef QUOIT_CLIENT_EVENT_LINE_H
 #define QUOIT_CLIENT_EVENT_LINE_H
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/base/slice.h"
 
 /* Both append a whole line or nothing. The event is no READY. 0 or -QUOIT_ERR_NO_MEMORY. */

@@ -15,7 +15,7 @@
 #include <Python.h>
 #include <string.h>
 
-#include "client/quoit_access.h"
+#include "proto/api/quoit_access.h"
 
 /* Formats of PyArg_ParseTuple, and where their items go. */
 #define NATIVE_OPTIONS "(iIIO&)"

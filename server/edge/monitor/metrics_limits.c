@@ -2,7 +2,7 @@
  * where names are hidden or cut. */
 #include "server/edge/monitor/metrics_limits.h"
 
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 #include "server/core/ring/ring_limits.h"
 #include "server/edge/control/control.h"
 

@@ -11,12 +11,12 @@
  */
 #include "server/edge/monitor/page.h"
 
-#include "client/json/activity_json.h"
-#include "client/library/activity.h"
 #include "proto/base/chars.h"
 #include "proto/base/err.h"
 #include "proto/base/number.h"
+#include "proto/json/activity_json.h"
 #include "proto/os/clocks.h"
+#include "proto/results/activity.h"
 #include "server/core/ring/ring_limits.h"
 #include "server/edge/control/admin/status.h"
 #include "server/edge/control/control.h"

@@ -1,13 +1,13 @@
 /* page_json: see page_json.h. */
 #include "server/edge/monitor/page_json.h"
 
-#include "client/command/text/text.h"
-#include "client/json/discreet.h"
-#include "client/json/status_json.h"
-#include "client/library/jobs.h"
-#include "client/library/status.h"
 #include "proto/base/chars.h"
+#include "proto/json/discreet.h"
+#include "proto/json/status_json.h"
 #include "proto/order_words.h"
+#include "proto/results/jobs.h"
+#include "proto/results/status.h"
+#include "proto/text/text.h"
 #include "server/core/placement/cuts.h"
 
 #include <stdlib.h>

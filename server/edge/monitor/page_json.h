@@ -4,7 +4,7 @@
 #ifndef QUOIT_EDGE_PAGE_JSON_H
 #define QUOIT_EDGE_PAGE_JSON_H
 
-#include "client/json/job_json.h"
+#include "proto/json/job_json.h"
 #include "server/core/activity/screen.h"
 
 /* For json_dump: six digits are more than any figure of the page is good for. */

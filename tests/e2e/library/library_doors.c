@@ -11,7 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "client/quoit_access.h"
+#include "proto/api/quoit_access.h"
 
 #define CHECK(condition)                                                                           \
     do {                                                                                           \

@@ -11,7 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 
 #define CHECK(condition)                                                                           \
     do {                                                                                           \

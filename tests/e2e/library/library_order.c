@@ -11,7 +11,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 
 #define CHECK(condition)                                                                           \
     do {                                                                                           \

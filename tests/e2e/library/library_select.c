@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 
 #define CHECK(condition)                                                                           \
     do {                                                                                           \

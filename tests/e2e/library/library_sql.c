@@ -18,7 +18,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/quoit_access.h"
+#include "proto/api/quoit_access.h"
 
 #define CHECK(condition)                                                                           \
     do {                                                                                           \

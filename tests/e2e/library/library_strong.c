@@ -10,7 +10,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 
 #define CHECK(condition)                                                                           \
     do {                                                                                           \

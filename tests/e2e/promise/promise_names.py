@@ -35,7 +35,8 @@ def fields(body):
 
 def declarations(source):
     """The public headers of a source tree, without comments."""
-    paths = [*sorted(source.glob("client/quoit*.h")), *sorted(source.glob("client/quoit_api/*.h"))]
+    folder = source / ("proto/api" if (source / "proto/api").is_dir() else "client")
+    paths = [*sorted(folder.glob("quoit*.h")), *sorted(folder.glob("quoit_api/*.h"))]
     return re.sub(r"/\*.*?\*/", "", "".join(path.read_text() for path in paths), flags=re.S)
 
 

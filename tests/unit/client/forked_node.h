@@ -14,7 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/wire/frame.h"
 #include "proto/wire/wire.h"
 

@@ -3,9 +3,9 @@
 
 #include "client/library/admin.h"
 #include "client/library/handle.h"
-#include "client/library/jobs.h"
-#include "client/library/partitions.h"
-#include "client/library/sized.h"
+#include "proto/results/jobs.h"
+#include "proto/results/partitions.h"
+#include "proto/results/sized.h"
 #include "tests/unit/proto/wire_sample.h"
 
 static void a_plan_ties_its_steps_to_its_shares(void **state)

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/base/err.h"
 
 /* "internal error: please report it" is also what unknown codes get. */
@@ -29,7 +29,7 @@ static void every_code_of_the_header_has_its_name_and_sentence(void **state)
     size_t n = 0;
     int number;
 
-    snprintf(path, sizeof(path), "%s/client/quoit_api/codes.h", getenv("QUOIT_SOURCE"));
+    snprintf(path, sizeof(path), "%s/proto/api/quoit_api/codes.h", getenv("QUOIT_SOURCE"));
     FILE *f = fopen(path, "r");
     assert_non_null(f);
     while (fgets(line, sizeof(line), f)) {

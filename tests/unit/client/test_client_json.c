@@ -3,8 +3,8 @@
 
 #include <stdlib.h>
 
-#include "client/json/status_json.h"
-#include "client/library/status.h"
+#include "proto/json/status_json.h"
+#include "proto/results/status.h"
 #include "tests/unit/proto/wire_sample.h"
 
 static void expect(json_t *object, const char *text)

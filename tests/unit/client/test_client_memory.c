@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 #include "client/library/spares.h"
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/wire/frame.h"
 #include "proto/wire/wire.h"
 #include "tests/unit/client/forked_node.h"

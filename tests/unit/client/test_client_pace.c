@@ -1,7 +1,7 @@
 /* How fast a job comes on, from looks at what is left of it. */
 #include "tests/unit/test.h"
 
-#include "client/json/pace.h"
+#include "proto/json/pace.h"
 
 static void expect(const struct pace *p, double rate)
 {

@@ -2,7 +2,7 @@
 #include "tests/unit/test.h"
 
 #include "client/library/handle.h"
-#include "client/library/status.h"
+#include "proto/results/status.h"
 #include "tests/unit/proto/wire_sample.h"
 
 /* The sample with a ring, and this said of when its first member was heard. */

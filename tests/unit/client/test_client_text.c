@@ -9,10 +9,10 @@
 #include "client/command/text/lines.h"
 #include "client/command/text/shell_quote.h"
 #include "client/command/text/smart_quotes.h"
-#include "client/command/text/text.h"
 #include "client/command/text/ttl.h"
 #include "client/command/text/type_inference.h"
 #include "proto/base/err.h"
+#include "proto/text/text.h"
 
 /* ---- options ----------------------------------------------------------------------------- */
 

@@ -3,7 +3,7 @@
 #include "tests/unit/test.h"
 
 #include "client/command/import/sender.h"
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 
 #define NOW_MS 1800000000000u /* of the nodes */
 

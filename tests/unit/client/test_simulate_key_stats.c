@@ -2,7 +2,7 @@
 #include "tests/unit/test.h"
 
 #include "client/command/simulate/key_stats.h"
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 
 #define N_MAX 4096u
 

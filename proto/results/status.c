@@ -1,5 +1,5 @@
 /* status: see status.h. A result is a deep copy, because it must outlive its frame. */
-#include "client/library/status.h"
+#include "proto/results/status.h"
 
 #include "proto/order.h"
 #include "proto/wire/policy.h"

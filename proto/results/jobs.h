@@ -1,8 +1,8 @@
 /* jobs: converts the wire's jobs to the structs of quoit.h. */
-#ifndef QUOIT_CLIENT_JOBS_H
-#define QUOIT_CLIENT_JOBS_H
+#ifndef QUOIT_PROTO_RESULTS_JOBS_H
+#define QUOIT_PROTO_RESULTS_JOBS_H
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/wire/wire.h"
 
 /* Everything in *ret lives in the arena. 0 or -ERR_NO_MEMORY. */

@@ -1,5 +1,5 @@
 /* pace: see pace.h. */
-#include "client/json/pace.h"
+#include "proto/json/pace.h"
 
 void pace_look(struct pace *p, uint64_t now_ms, uint32_t n_left)
 {

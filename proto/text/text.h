@@ -1,7 +1,7 @@
 /* text: converts bytes and numbers to and from text: hex, escapes, base64, durations, sizes.
  * Texts for people are returned as values, so that a caller needs no buffer. Pure. */
-#ifndef QUOIT_CLIENT_TEXT_H
-#define QUOIT_CLIENT_TEXT_H
+#ifndef QUOIT_PROTO_TEXT_H
+#define QUOIT_PROTO_TEXT_H
 
 #include "proto/base/slice.h"
 

@@ -3,12 +3,12 @@
  * Rates per minute become rates per second, ids of buckets get their names, and an entry points to
  * the finding that is about it. No index or length that a node sends is trusted.
  */
-#include "client/library/activity.h"
+#include "proto/results/activity.h"
 
 #include <assert.h>
 
-#include "client/library/sized.h"
-#include "client/library/status.h"
+#include "proto/results/sized.h"
+#include "proto/results/status.h"
 
 static_assert((int)QUOIT_ACTIVITY_HISTORY == ACTIVITY_HISTORY &&
                   (int)QUOIT_RANK_BYTES == RANK_BYTES && (int)QUOIT_SAMPLED_SCAN == SAMPLED_SCAN &&

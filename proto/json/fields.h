@@ -10,8 +10,8 @@
  * without a value is left out: that is also what becomes of a text that is not UTF-8, and of a
  * value for which there is no memory.
  */
-#ifndef QUOIT_CLIENT_JSON_FIELDS_H
-#define QUOIT_CLIENT_JSON_FIELDS_H
+#ifndef QUOIT_PROTO_JSON_FIELDS_H
+#define QUOIT_PROTO_JSON_FIELDS_H
 
 #include <jansson.h>
 #include <stdbool.h>

@@ -1,5 +1,5 @@
 /* status_json: see status_json.h. */
-#include "client/json/status_json.h"
+#include "proto/json/status_json.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -3,11 +3,11 @@
  * A sentence is made long before anybody looks, and some have bounds in them, which are pieces of
  * keys. Those are shown as they are only to a viewer who may read all buckets: reads_all.
  */
-#ifndef QUOIT_CLIENT_DISCREET_H
-#define QUOIT_CLIENT_DISCREET_H
+#ifndef QUOIT_PROTO_JSON_DISCREET_H
+#define QUOIT_PROTO_JSON_DISCREET_H
 
-#include "client/command/text/text.h"
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
+#include "proto/text/text.h"
 
 /* The problem itself, or with static sentences in the place of its own. */
 struct quoit_problem discreet_problem(const struct quoit_problem *p, bool reads_all);

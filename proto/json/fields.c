@@ -1,8 +1,8 @@
 /* fields: see fields.h. */
-#include "client/json/fields.h"
+#include "proto/json/fields.h"
 
-#include "client/command/text/text.h"
 #include "proto/base/chars.h"
+#include "proto/text/text.h"
 
 #define ID_BYTES 16
 

@@ -3,8 +3,8 @@
  * The rate covers the last 10 to 20 seconds. A longer period would hide the present speed; between
  * two samples, one slot more or less would make the figure jump.
  */
-#ifndef QUOIT_CLIENT_PACE_H
-#define QUOIT_CLIENT_PACE_H
+#ifndef QUOIT_PROTO_JSON_PACE_H
+#define QUOIT_PROTO_JSON_PACE_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,5 +1,5 @@
 /* activity_json: see activity_json.h. */
-#include "client/json/activity_json.h"
+#include "proto/json/activity_json.h"
 
 #include "proto/base/err.h"
 #include "proto/order_words.h"

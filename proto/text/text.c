@@ -1,5 +1,5 @@
 /* text: see text.h. */
-#include "client/command/text/text.h"
+#include "proto/text/text.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

@@ -4,8 +4,8 @@
  * library's ("ours") if the program was compiled with an older header, and longer with a newer one.
  * Fields that both have are copied; fields that only the program has are zeroed.
  */
-#ifndef QUOIT_CLIENT_SIZED_H
-#define QUOIT_CLIENT_SIZED_H
+#ifndef QUOIT_PROTO_RESULTS_SIZED_H
+#define QUOIT_PROTO_RESULTS_SIZED_H
 
 #include <stdbool.h>
 #include <stddef.h>

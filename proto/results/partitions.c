@@ -1,11 +1,11 @@
 /* partitions: see partitions.h. */
-#include "client/library/partitions.h"
+#include "proto/results/partitions.h"
 
 #include <assert.h>
 
-#include "client/library/sized.h"
-#include "client/library/status.h"
 #include "proto/order.h"
+#include "proto/results/sized.h"
+#include "proto/results/status.h"
 
 static_assert((int)QUOIT_SCHEME_HASH == SCHEME_HASH && (int)QUOIT_CHANGE_MERGE == CHANGE_MERGE &&
                   (int)QUOIT_PERIOD_YEAR == PERIOD_YEAR &&

@@ -1,5 +1,5 @@
 /* job_json: see job_json.h. */
-#include "client/json/job_json.h"
+#include "proto/json/job_json.h"
 
 /* MB/s that a node is assumed to take in, as in plans. A limit up to this rate slows the job. */
 #define JOB_LIMIT_BINDS_MB_S 50

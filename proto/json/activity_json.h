@@ -4,12 +4,12 @@
  * Users' bytes come twice: exactly, as `key` or `key_b64`, and as `shown`, the text that a terminal
  * gets, in which invisible characters and invalid bytes are escaped.
  */
-#ifndef QUOIT_CLIENT_ACTIVITY_JSON_H
-#define QUOIT_CLIENT_ACTIVITY_JSON_H
+#ifndef QUOIT_PROTO_JSON_ACTIVITY_JSON_H
+#define QUOIT_PROTO_JSON_ACTIVITY_JSON_H
 
-#include "client/command/text/text.h"
-#include "client/json/fields.h"
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
+#include "proto/json/fields.h"
+#include "proto/text/text.h"
 
 /* The total, the nodes, and a member for each bit of `parts` (enum quoit_activity_part). */
 json_t *activity_json(const struct quoit_activity *a, uint32_t parts);

@@ -1,9 +1,9 @@
 /* activity: converts the wire's activity to struct quoit_activity. It needs nothing else of the
  * library but status.c, so that a node can link it. */
-#ifndef QUOIT_CLIENT_ACTIVITY_H
-#define QUOIT_CLIENT_ACTIVITY_H
+#ifndef QUOIT_PROTO_RESULTS_ACTIVITY_H
+#define QUOIT_PROTO_RESULTS_ACTIVITY_H
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/wire/wire.h"
 
 /* Fills the program's struct up to its `size` field; its lists are deep copies in the arena. 0, or

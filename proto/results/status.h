@@ -1,8 +1,8 @@
 /* status: converts the wire's status to struct quoit_status. */
-#ifndef QUOIT_CLIENT_STATUS_H
-#define QUOIT_CLIENT_STATUS_H
+#ifndef QUOIT_PROTO_RESULTS_STATUS_H
+#define QUOIT_PROTO_RESULTS_STATUS_H
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/wire/wire.h"
 
 /* Everything in *ret lives in the arena. 0 or -ERR_NO_MEMORY. */

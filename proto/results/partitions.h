@@ -1,9 +1,9 @@
 /* partitions: converts layouts, policies, edits and maps between the structs of quoit.h and the
  * wire's. What a bound, a tag or a number may be is judged by the node. */
-#ifndef QUOIT_CLIENT_PARTITIONS_H
-#define QUOIT_CLIENT_PARTITIONS_H
+#ifndef QUOIT_PROTO_RESULTS_PARTITIONS_H
+#define QUOIT_PROTO_RESULTS_PARTITIONS_H
 
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
 #include "proto/wire/wire.h"
 
 /* These three borrow the program's bytes, and keep their lists in the arena. They return 0,

@@ -1,5 +1,5 @@
 /* discreet: see discreet.h. */
-#include "client/json/discreet.h"
+#include "proto/json/discreet.h"
 
 #include "proto/wire/wire.h"
 

@@ -4,12 +4,12 @@
  * Nodes report how many slots are left. Bytes are estimated from that, since the slots of a cluster
  * are of similar size.
  */
-#ifndef QUOIT_CLIENT_JOB_JSON_H
-#define QUOIT_CLIENT_JOB_JSON_H
+#ifndef QUOIT_PROTO_JSON_JOB_JSON_H
+#define QUOIT_PROTO_JSON_JOB_JSON_H
 
-#include "client/json/fields.h"
-#include "client/json/pace.h"
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
+#include "proto/json/fields.h"
+#include "proto/json/pace.h"
 
 /* A snapshot of one job. */
 struct job_view {

@@ -4,11 +4,11 @@
  * The counts of a status cover only the answering node's replicas. Keys are spread evenly over the
  * partitions, so a bucket's counts are scaled to the whole cluster.
  */
-#ifndef QUOIT_CLIENT_STATUS_JSON_H
-#define QUOIT_CLIENT_STATUS_JSON_H
+#ifndef QUOIT_PROTO_JSON_STATUS_JSON_H
+#define QUOIT_PROTO_JSON_STATUS_JSON_H
 
-#include "client/json/fields.h"
-#include "client/quoit.h"
+#include "proto/api/quoit.h"
+#include "proto/json/fields.h"
 
 /* With `only`, the lists have just that member and its problems. with_vnodes has an effect only if
  * the status has partitions. `map` is as for bucket_view. */

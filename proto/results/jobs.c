@@ -1,8 +1,8 @@
 /* jobs: see jobs.h. */
-#include "client/library/jobs.h"
+#include "proto/results/jobs.h"
 
-#include "client/library/partitions.h"
-#include "client/library/status.h"
+#include "proto/results/partitions.h"
+#include "proto/results/status.h"
 
 void jobs_fill_one(const struct wire_job *from, struct arena *arena, bool *ok, struct quoit_job *to)
 {
