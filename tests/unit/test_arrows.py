@@ -4,7 +4,7 @@
 A room is a folder with C files in it. ROOMS lists them all, with what each may include. The test
 fails on an include that ROOMS does not allow, on a file in a folder that ROOMS does not list, and
 on rooms that use each other in a circle. Third-party headers stay in the one place that is allowed
-to know them.
+to know them. It also fails on a folder of the product that has too many files.
 
 Includes of the project are written from its root ("proto/base/slice.h"), those of the same folder
 may be written without it.
@@ -12,11 +12,15 @@ may be written without it.
 Prints TAP. `test_arrows.py ROOT`.
 """
 
+import collections
 import os
 import re
 import sys
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*(?:"([^"]+)"|<([^>]+)>)', re.M)
+
+PRODUCT = ("proto", "storage", "server", "client")
+FOLDER_FILES_MAX = 60
 
 # The pure rooms of proto.
 COMMON = ("proto/base", "proto", "proto/wire", "proto/query")
@@ -135,6 +139,7 @@ ROOMS = {
     # main.c
     "server": ("server/edge", "server/edge/process"),
 
+    "client": ("proto/api",),
     "client/library": ("proto/api", "proto/results", "proto/tls"),
     "client/select": ("proto/api", "proto/results", "client/library"),
     "client/python/backend": (),
@@ -340,7 +345,7 @@ def check_text(root, path, text):
 
 
 def sources(root):
-    for top in ("proto", "storage", "server", "client", "tests"):
+    for top in (*PRODUCT, "tests"):
         for folder, _, names in os.walk(os.path.join(root, top)):
             for name in sorted(names):
                 if name.endswith((".c", ".h")):
@@ -463,6 +468,10 @@ def self_test(root):
     for room, entry in PLANTED_CIRCLES:
         if not circle({**ROOMS, room: ROOMS[room] + (entry,)}):
             wrong.append(f"no circle found: {room} with {entry}")
+    if not check_server({**ROOMS, "server/edge/monitor": ("client/library/admin.h",)}):
+        wrong.append("not caught: an exception from the server to the client")
+    if not check_sizes(f"proto/{i}.c" for i in range(FOLDER_FILES_MAX + 1)):
+        wrong.append("not caught: a folder with too many files")
     return wrong
 
 
@@ -471,6 +480,26 @@ def check_table(paths):
     complaints = [f"rooms in a circle: {' -> '.join(found)}"] if found else []
     empty = set(ROOMS) - {os.path.dirname(path) for path in paths}
     return complaints + [f"{room}: there is no such room any more" for room in sorted(empty)]
+
+
+def check_server(rooms):
+    """The server, and all that it is built on, may use nothing of the client."""
+    return [f"{room} must not be allowed {entry}" for room, entries in rooms.items()
+            for entry in entries
+            if room.startswith(("proto", "storage", "server")) and entry.startswith("client")]
+
+
+def check_sizes(paths):
+    counts = collections.Counter(os.path.dirname(path) for path in paths)
+    return [f"{folder} has {n} files" for folder, n in sorted(counts.items())
+            if n > FOLDER_FILES_MAX]
+
+
+def product_files(root):
+    for top in PRODUCT:
+        for folder, _, names in os.walk(os.path.join(root, top)):
+            if os.path.basename(folder) != "__pycache__":
+                yield from (os.path.relpath(os.path.join(folder, name), root) for name in names)
 
 
 def report(number, name, complaints):
@@ -490,12 +519,15 @@ def main():
             text = f.read()
         n_includes += len(INCLUDE.findall(text))
         complaints += check_text(root, path, text)
-    print("1..4")
+    print("1..6")
     ok = report(1, "planted includes are caught, good ones are not", self_test(root))
     few = [] if len(paths) > 20 and n_includes > 60 else [f"only {len(paths)} files found"]
     ok &= report(2, f"the tree was read: {len(paths)} files, {n_includes} includes", few)
     ok &= report(3, "the table has no circle, and no room that is gone", check_table(paths))
     ok &= report(4, "every file lies in a room, and includes what its room may", complaints)
+    ok &= report(5, "the server may use nothing of the client", check_server(ROOMS))
+    ok &= report(6, f"no folder of the product has more than {FOLDER_FILES_MAX} files",
+                 check_sizes(product_files(root)))
     return 0 if ok else 1
 
 
