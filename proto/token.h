@@ -28,7 +28,7 @@ struct token_space {
 /* partition_key.len <= LIMIT_KEY_BYTES. */
 uint64_t token_of(const struct token_space *space, uint32_t bucket, struct slice partition_key);
 
-/* For the ring of a node (server/core/ring/ring.h) and of a client (client/library/route.h); all
+/* For the ring of a node (server/core/ring/ring.h) and of a client (session/route.h); all
  * other code asks those. n_partitions is a power of two >= 2. */
 static inline uint32_t token_partition(uint64_t token, uint32_t n_partitions)
 {

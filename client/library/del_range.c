@@ -10,7 +10,7 @@
 #include <stdio.h>
 
 #include "client/library/reader.h"
-#include "client/library/sweep.h"
+#include "client/library/scan/sweep.h"
 #include "proto/base/chars.h"
 #include "proto/results/sized.h"
 

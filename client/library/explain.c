@@ -1,6 +1,6 @@
 /* explain: quoit_explain. It prunes the bucket's map as a node prunes a select. */
 #include "client/library/handle.h"
-#include "client/library/query.h"
+#include "client/library/scan/query.h"
 #include "proto/results/sized.h"
 
 static struct order_span span_of(const struct quoit_interval *interval)

@@ -5,8 +5,8 @@
 #include <pthread.h>
 #include <sys/types.h>
 
-#include "client/library/client_uv.h"
-#include "client/library/session.h"
+#include "client/library/net/client_uv.h"
+#include "client/library/session/session.h"
 #include "proto/api/quoit_access.h"
 
 #define HANDLE_POLL_MS_MAX 60000u /* longest single wait; a longer one is split */

@@ -10,8 +10,8 @@
 #define QUOIT_CLIENT_READER_H
 
 #include "client/library/handle.h"
-#include "client/library/query.h"
-#include "client/library/walk.h"
+#include "client/library/scan/query.h"
+#include "client/library/scan/walk.h"
 
 #define READER_TELL_MS 100u /* between calls of a program's quoit_progress_callback */
 /* Time-outs for which a reader waits while other requests fill the handle. */

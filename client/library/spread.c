@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/library/query.h"
+#include "client/library/scan/query.h"
 #include "client/library/txn.h"
 #include "client/library/update.h"
 #include "proto/base/chars.h"

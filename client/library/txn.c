@@ -3,7 +3,7 @@
 
 #include <assert.h>
 
-#include "client/library/ticket.h"
+#include "client/library/session/ticket.h"
 #include "client/library/update.h"
 #include "proto/base/chars.h"
 #include "proto/base/number.h"

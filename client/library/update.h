@@ -2,7 +2,7 @@
 #ifndef QUOIT_CLIENT_UPDATE_H
 #define QUOIT_CLIENT_UPDATE_H
 
-#include "client/library/session.h"
+#include "client/library/session/session.h"
 
 /* Fills op, value and update of *ret, which borrow the program's bytes. Returns why the update is
  * not valid, or NULL. Static. */

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 
 #include "client/library/handle.h"
-#include "client/library/query.h"
-#include "client/library/watcher.h"
+#include "client/library/scan/query.h"
+#include "client/library/watch/watcher.h"
 #include "proto/base/array.h"
 #include "proto/base/chars.h"
 #include "proto/base/number.h"

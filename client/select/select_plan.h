@@ -18,7 +18,7 @@
 #ifndef QUOIT_CLIENT_SELECT_SELECT_PLAN_H
 #define QUOIT_CLIENT_SELECT_SELECT_PLAN_H
 
-#include "client/library/query.h"
+#include "client/library/scan/query.h"
 #include "client/select/statement.h"
 #include "proto/query/index_value.h"
 

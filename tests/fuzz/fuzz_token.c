@@ -3,8 +3,8 @@
  * a token that says the same, and a page token has spans or pieces that a walk can rely on. The
  * input is read as a cursor too, and as what follows the head in the token of a watch.
  */
-#include "client/library/page_token.h"
-#include "client/library/watcher_state.h"
+#include "client/library/scan/page_token.h"
+#include "client/library/watch/watcher_state.h"
 #include "proto/cursor.h"
 #include "proto/tls/join_token.h"
 #include "proto/tls/secret.h"

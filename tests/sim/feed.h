@@ -1,5 +1,5 @@
 /* feed: `sim --feed`, which goes with every other mode. Buckets have feeds, and readers keep copies
- * of them. A reader is the library's own (client/library/watcher.h), and asks any node.
+ * of them. A reader is the library's own (client/library/watch/watcher.h), and asks any node.
  *
  *   feed         the feeds, and the end                     feed_check  what must hold
  *   feed_reader  the programs that read, stop and resume    feed_pause  pauses of a bucket
@@ -11,7 +11,7 @@
 #ifndef QUOIT_SIM_FEED_H
 #define QUOIT_SIM_FEED_H
 
-#include "client/library/watcher.h"
+#include "client/library/watch/watcher.h"
 #include "tests/sim/sim.h"
 
 #define FEED_READERS 6u

@@ -18,7 +18,7 @@
  */
 #include "tests/sim/feed.h"
 
-#include "client/library/watcher_state.h"
+#include "client/library/watch/watcher_state.h"
 #include "proto/base/err.h"
 #include "proto/base/number.h"
 #include "tests/sim/txn.h"

@@ -11,7 +11,7 @@
 
 #include <stdio.h>
 
-#include "client/library/session_slot.h"
+#include "client/library/session/session_slot.h"
 #include "client/library/update.h"
 #include "proto/level.h"
 

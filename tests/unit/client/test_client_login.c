@@ -1,7 +1,7 @@
 /* Logins, and nodes that refuse a certificate or password, as stories: see session_story.h. */
 #include "tests/unit/client/session_story.h"
 
-#include "client/library/patience.h"
+#include "client/library/scan/patience.h"
 
 #define WRONG "the password is wrong"
 #define BAD_CERTIFICATE "the certificate has expired"

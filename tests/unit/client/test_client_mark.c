@@ -1,7 +1,7 @@
 /* The guess of the cluster's time, from clocks of which one may be wrong. */
 #include "tests/unit/test.h"
 
-#include "client/library/mark.h"
+#include "client/library/session/mark.h"
 
 #define MS(n) version_hlc_from_ms(n)
 #define RIGHT MS(1000000000)

@@ -15,7 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "client/library/spares.h"
+#include "client/library/session/spares.h"
 #include "proto/api/quoit.h"
 #include "proto/wire/frame.h"
 #include "proto/wire/wire.h"

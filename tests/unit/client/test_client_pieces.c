@@ -3,7 +3,7 @@
  * The map is that of a range bucket: `.. g` is on node a, `g .. n` closed, `n .. t` on b, `t ..` on
  * c. Pieces are written as "low-high", with a star if they are begun.
  */
-#include "client/library/page_token.h"
+#include "client/library/scan/page_token.h"
 #include "proto/cursor.h"
 #include "proto/query/index_value.h"
 #include "tests/unit/client/session_story.h"

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/library/route.h"
+#include "client/library/session/route.h"
 
 #define Q LIMIT_PARTITIONS_MIN
 #define SLOTS 3u

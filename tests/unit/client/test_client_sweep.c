@@ -1,7 +1,7 @@
 /* The rules of a range delete: its stamp, which records go, and when it gives up. */
 #include "tests/unit/test.h"
 
-#include "client/library/sweep.h"
+#include "client/library/scan/sweep.h"
 #include "proto/base/err.h"
 #include "proto/version.h"
 

@@ -2,7 +2,7 @@
  * asked: "get k", or the items of a transaction in brackets, such as "[version k, put k]". */
 #include "tests/unit/client/forked_node.h"
 
-#include "client/library/ticket.h"
+#include "client/library/session/ticket.h"
 #include "proto/base/array.h"
 #include "proto/base/chars.h"
 

@@ -2,7 +2,7 @@
  * tickets. */
 #include "tests/unit/client/strong_story.h"
 
-#include "client/library/ticket.h"
+#include "client/library/session/ticket.h"
 
 static const struct wire_update_result two_results[2];
 static const struct ticket a_ticket = {

@@ -13,8 +13,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "client/library/client_uv.h"
 #include "client/library/handle.h"
+#include "client/library/net/client_uv.h"
 #include "proto/os/lookup.h"
 
 #define TURNS_MAX 1000

@@ -6,8 +6,8 @@
  */
 #include "tests/unit/test.h"
 
-#include "client/library/page_token.h"
-#include "client/library/walk.h"
+#include "client/library/scan/page_token.h"
+#include "client/library/scan/walk.h"
 
 #define N_PARTITIONS 64u
 #define PLACES_MAX 200u

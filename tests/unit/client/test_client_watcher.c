@@ -1,7 +1,7 @@
 /* A watcher and its token, as stories; watch_story.h has the cluster and the vocabulary. */
 #include "tests/unit/client/watch_story.h"
 
-#include "client/library/page_token.h"
+#include "client/library/scan/page_token.h"
 
 #define Q LIMIT_PARTITIONS_MIN
 

@@ -9,7 +9,7 @@
 
 #include "tests/unit/test.h"
 
-#include "client/library/watcher_state.h"
+#include "client/library/watch/watcher_state.h"
 #include "proto/base/number.h"
 
 #define PART_KEYS 8u

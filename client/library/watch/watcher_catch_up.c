@@ -1,0 +1,400 @@
+/* watcher_catch_up: a watcher's probes and pages. See watcher.h.
+ *
+ * A probe tells where a stretch lies and which replica can be followed there, with that replica's
+ * position and settled floor. Both are from before the pages. So whatever the pages miss is in the
+ * journal behind the position, and above the floor.
+ */
+#include "client/library/scan/walk.h"
+#include "client/library/watch/watcher_state.h"
+#include "proto/base/number.h"
+
+/* Failures in a row after which a stretch no longer asks for the replica that it has followed. */
+#define FAITHFUL_FAILURES 2u
+
+/* ---- asking -------------------------------------------------------------------------------- */
+
+void catching_line_up(struct watcher *w)
+{
+    memset(w->windows, 0, sizeof(w->windows));
+    for (size_t i = 0; i < w->stretches.n; i++) {
+        struct stretch *s = w->stretches.list[i];
+        enum watcher_lane lane = s->step == STRETCH_PROBE ? WATCHER_PROBES : WATCHER_PAGES;
+
+        if (s->step == STRETCH_PROBE || s->step == STRETCH_PAGES)
+            stretch_line_append(&w->windows[s->code ? WATCHER_RETRIES : lane].line, s);
+    }
+}
+
+void catching_check_closed(struct watcher *w, uint64_t now_ms)
+{
+    bool is_blind = now_ms >= w->closed_ms && w->n_journals == 0;
+
+    if (w->config.once || !watcher_is_open(w))
+        return;
+    if (now_ms >= w->closed_ms)
+        w->closed_ms = now_ms + WATCHER_CLOSED_MS;
+    if (!is_blind && w->epoch <= w->closed_epoch)
+        return;
+    w->closed_epoch = WATCHER_NEVER;
+    for (size_t i = 0; i < w->stretches.n; i++) {
+        struct stretch *s = w->stretches.list[i];
+
+        if (s->step != STRETCH_CLOSED)
+            continue;
+        if (is_blind || s->epoch < w->epoch) {
+            s->step = STRETCH_PROBE;
+            stretch_line_append(&w->windows[WATCHER_PROBES].line, s);
+        } else {
+            w->closed_epoch = min_u64(w->closed_epoch, s->epoch);
+        }
+    }
+}
+
+static bool has_room_for_page(const struct watcher *w)
+{
+    size_t n_asked = w->windows[WATCHER_PAGES].n_flights;
+
+    if (w->is_probing || w->has_dropped)
+        return false;
+    return (n_asked == 0 && !w->first) ||
+           w->bytes + (n_asked + 1) * w->expected_bytes <= w->config.bytes_max;
+}
+
+static bool is_due(const struct watcher *w, enum watcher_lane lane, uint64_t now_ms)
+{
+    const struct stretch *s = w->windows[lane].line.first;
+
+    if (!s || w->windows[lane].n_flights == WATCHER_WINDOW)
+        return false;
+    if (lane == WATCHER_PAGES)
+        return has_room_for_page(w);
+    return lane == WATCHER_PROBES || now_ms >= s->again_ms;
+}
+
+static struct wire_since since_of(const struct watcher *w, const struct stretch *s)
+{
+    bool is_open = s->mark.is_begun && (s->mark.area || !watcher_has_areas(w));
+    struct wire_since since = {.feed = w->config.feed,
+                               .epoch = w->epoch,
+                               .time = s->mark.time,
+                               .lists = s->mark.lists,
+                               .deletes = is_open && !s->is_fresh,
+                               .area = s->mark.area,
+                               .replica = w->config.replica,
+                               .probes = s->step == STRETCH_PROBE};
+
+    if (s->n_failures < FAITHFUL_FAILURES)
+        since.node = s->source.node;
+    if (w->is_quiet) /* a replica that was just born has no settled floor */
+        since.time = max_u64(since.time, s->source.kept);
+    return since;
+}
+
+static struct wire_scan_request request_of(struct watcher *w, const struct stretch *s)
+{
+    const struct watcher_config *c = &w->config;
+    struct wire_scan_request scan = {.is_range = true,
+                                     .range = c->range,
+                                     .gives =
+                                         c->keys_only || w->is_quiet ? GIVES_KEYS : GIVES_VALUES,
+                                     .limit = c->page_records,
+                                     .cursor = buf_slice(&s->cursor),
+                                     .since = &w->since};
+
+    if (c->bytes_max / 2 < LIMIT_SCAN_PAGE_BYTES)
+        scan.page_bytes = (uint32_t)max_u64(c->bytes_max / 2, WALK_PAGE_BYTES_MIN);
+    w->since = since_of(w, s);
+    if (c->range.key.len > 0)
+        return scan;
+    w->select = (struct wire_selection){.key_start = c->keys.low,
+                                        .key_end = c->keys.high,
+                                        .low = s->span.low,
+                                        .high = s->span.high};
+    scan.select = &w->select;
+    if (!watcher_has_areas(w)) {
+        scan.partition = s->partition;
+        scan.n_partitions = c->n_partitions;
+    }
+    return scan;
+}
+
+/* A page that is due again goes back to its line, which minds the memory. */
+static void wake_pages(struct watcher *w, uint64_t now_ms)
+{
+    struct stretch_line *paused = &w->windows[WATCHER_RETRIES].line;
+
+    while (paused->first && paused->first->step == STRETCH_PAGES &&
+           now_ms >= paused->first->again_ms && (w->has_dropped || w->bytes >= w->config.bytes_max))
+        stretch_line_append(&w->windows[WATCHER_PAGES].line, stretch_line_take(paused));
+}
+
+bool catching_ask(struct watcher *w, uint64_t now_ms, struct watcher_ask *ret)
+{
+    wake_pages(w, now_ms);
+    for (enum watcher_lane lane = 0; lane < WATCHER_N_LANES; lane++) {
+        struct watcher_window *window = &w->windows[lane];
+        struct watcher_flight *flight = window->flights;
+
+        if (!is_due(w, lane, now_ms))
+            continue;
+        while (flight->id)
+            flight++;
+        *flight = (struct watcher_flight){
+            .id = ++w->last_id, .stretch = stretch_line_take(&window->line), .epoch = w->epoch};
+        window->n_flights++;
+        *ret = (struct watcher_ask){
+            .id = flight->id,
+            .request = {.op = OP_SCAN, .u.scan = request_of(w, flight->stretch)},
+            .timeout_ms = w->config.timeout_ms};
+        return true;
+    }
+    return false;
+}
+
+bool catching_land(struct watcher *w, uint64_t id, struct watcher_flight *ret)
+{
+    for (size_t i = 0; i < (size_t)WATCHER_N_LANES * WATCHER_WINDOW; i++) {
+        struct watcher_window *window = &w->windows[i / WATCHER_WINDOW];
+        struct watcher_flight *flight = &window->flights[i % WATCHER_WINDOW];
+
+        if (flight->id != id)
+            continue;
+        *ret = *flight;
+        flight->id = 0;
+        window->n_flights--;
+        return true;
+    }
+    return false;
+}
+
+void catching_abandon(struct stretch *s)
+{
+    /* its position is good only with all pages from that replica */
+    if (s->step == STRETCH_PAGES || s->step == STRETCH_TAKING)
+        s->source.journal = 0;
+    if (s->cursor.len > 0)
+        s->is_fresh = false;
+    buf_deinit(&s->cursor);
+    s->step = STRETCH_PROBE;
+}
+
+/* ---- answers to probes --------------------------------------------------------------------- */
+
+/* True if the answer is from the replica that the stretch follows, and its position holds. */
+static bool is_from_source(const struct stretch *s, const struct wire_source *source)
+{
+    return s->source.journal != 0 && source->journal == s->source.journal &&
+           source->partition == s->partition && source->tenure <= s->source.position;
+}
+
+static void note_dropped(struct watcher *w, struct stretch *s)
+{
+    stretch_note_success(s);
+    s->step = STRETCH_DROPPED;
+    w->has_dropped = true;
+}
+
+static void note_closed(struct watcher *w, struct stretch *s, uint64_t now_ms, uint64_t epoch)
+{
+    size_t i = stretches_find(&w->stretches, s->span.low);
+    struct stretch *before = i > 0 ? w->stretches.list[i - 1] : NULL;
+
+    if (s->mark.area && !w->is_quiet) {
+        note_dropped(w, s);
+        return;
+    }
+    stretch_note_success(s);
+    s->mark = (struct stretch_mark){.is_begun = true};
+    s->source = (struct stretch_source){0};
+    s->step = STRETCH_CLOSED;
+    s->epoch = epoch;
+    s->is_fresh = false;
+    watcher_note_caught_up(w, s);
+    w->closed_epoch = min_u64(w->closed_epoch, epoch);
+    if (!w->config.once)
+        w->closed_ms = now_ms + WATCHER_CLOSED_MS;
+    /* or a bucket that drops a period each day would take ever more probes */
+    if (before && before->step == STRETCH_CLOSED && stretches_join(&w->stretches, i - 1, i) == 0)
+        before->epoch = min_u64(before->epoch, epoch);
+}
+
+static void note_open(struct watcher *w, struct stretch *s, const struct wire_source *source)
+{
+    bool has_area = source->area == s->mark.area || !watcher_has_areas(w);
+
+    if (!s->mark.is_begun && w->is_resumed && !watcher_has_areas(w)) {
+        /* after a crash the program has more than its token, so it needs the deletions */
+        s->mark = (struct stretch_mark){true, true, source->area, source->kept};
+    } else if (!s->mark.is_begun || w->is_quiet) {
+        s->mark = (struct stretch_mark){true, s->mark.lists, source->area, source->settled};
+        s->is_fresh = s->mark.lists;
+    } else if (!has_area && s->mark.area) {
+        note_dropped(w, s);
+        return;
+    } else if (!has_area) { /* it has been opened, so all its records are news */
+        s->mark = (struct stretch_mark){true, true, source->area, source->kept};
+    } else if (is_from_source(s, source)) {
+        following_join(w, s);
+        return;
+    }
+    stretch_note_success(s);
+    s->mark.area = source->area;
+    s->partition = source->partition;
+    s->source = (struct stretch_source){source->node, source->journal, source->position,
+                                        source->settled, source->kept};
+    s->has_strayed = false;
+    s->step = STRETCH_PAGES;
+    stretch_line_append(&w->windows[WATCHER_PAGES].line, s);
+}
+
+/* Cuts the stretch if the bound lies within it. *ret_rest is the part behind the bound, or NULL. */
+static bool cut(struct watcher *w, struct stretch *s, struct slice bound, struct stretch **ret_rest)
+{
+    size_t i = stretches_find(&w->stretches, s->span.low);
+
+    *ret_rest = NULL;
+    if (!stretch_is_cut_by(s, bound))
+        return true;
+    if (stretches_cut(&w->stretches, i, bound) < 0) {
+        watcher_fail(w, -ERR_NO_MEMORY, (struct slice){0});
+        return false;
+    }
+    *ret_rest = w->stretches.list[i + 1];
+    (*ret_rest)->is_fresh = s->is_fresh;
+    w->n_behind += s->is_behind;
+    return true;
+}
+
+static void take_probe(struct watcher *w, uint64_t now_ms, const struct watcher_flight *flight,
+                       const struct wire_source *source)
+{
+    struct stretch *s = flight->stretch, *rest = NULL;
+
+    if (watcher_has_areas(w) && source->area == 0) {
+        note_closed(w, s, now_ms, flight->epoch);
+        return;
+    }
+    if (watcher_has_intervals(w)) {
+        struct order_span told = {source->low, source->high};
+
+        if (order_span_is_empty(order_span_common(s->span, told))) {
+            watcher_retry(w, s, now_ms, -ERR_INTERNAL, slice_str("the node has named other keys"));
+            return;
+        }
+        if (!cut(w, s, told.low, &rest))
+            return;
+        if (rest) {
+            note_closed(w, s, now_ms, flight->epoch);
+            s = rest;
+        }
+        if (!cut(w, s, told.high, &rest))
+            return;
+        if (rest)
+            stretch_line_append(&w->windows[WATCHER_PROBES].line, rest);
+    }
+    if (source->journal)
+        note_open(w, s, source);
+    else if (rest) /* the answer had only the bounds */
+        stretch_line_append(&w->windows[WATCHER_PROBES].line, s);
+    else
+        watcher_retry(w, s, now_ms, -ERR_INTERNAL, slice_str("the node has named no replica"));
+}
+
+/* ---- answers to pages ---------------------------------------------------------------------- */
+
+void catching_end(struct watcher *w, struct stretch *s, uint64_t now_ms)
+{
+    s->mark.time = max_u64(s->mark.time, s->source.settled);
+    s->mark.lists = s->is_fresh = false;
+    watcher_note_caught_up(w, s);
+    if (w->config.once) {
+        s->step = STRETCH_DONE;
+    } else if (!s->has_strayed) {
+        following_join(w, s);
+    } else if (w->is_quiet) { /* it is lined up when the watch is open */
+        catching_abandon(s);
+    } else {
+        watcher_lose(w, s, now_ms);
+    }
+}
+
+/* What was written before the watch began is no news, also when a later catch-up meets it. */
+static void remember_quietly(struct watcher *w, const struct wire_scan_result *page)
+{
+    for (size_t i = 0; i < page->n_records; i++) {
+        const struct wire_record *r = &page->records[i];
+        struct quoit_event event = {
+            .kind = r->state.deleted ? QUOIT_EVENT_DEL : QUOIT_EVENT_PUT,
+            .record = {.key = r->key.partition.data,
+                       .key_len = r->key.partition.len,
+                       .sort_key = r->key.sort.data,
+                       .sort_key_len = r->key.sort.len,
+                       .version = {r->state.version.hlc, r->state.version.actor}},
+            .expires_ms = r->state.expires_ms};
+
+        if (r->state.version.hlc > 0 && r->state.version.hlc <= w->begun)
+            seen_add(&w->seen, seen_hash_of(&event), r->state.version.hlc);
+    }
+}
+
+/* False: the watcher has failed. */
+static bool queue_page(struct watcher *w, struct stretch *s, const struct wire_scan_result *page)
+{
+    struct watcher_batch *b;
+
+    if (page->n_records == 0 && page->cursor.len > 0)
+        return true;
+    b = watcher_queue(w, page->records, page->n_records, 0);
+    if (!b)
+        return false;
+    b->settled = max_u64(s->mark.time, s->source.settled);
+    b->is_fresh = s->is_fresh;
+    b->ends = page->cursor.len == 0 ? s : NULL;
+    return true;
+}
+
+static void take_page(struct watcher *w, uint64_t now_ms, struct stretch *s,
+                      const struct wire_scan_result *page)
+{
+    if (page->source->area != s->mark.area) {
+        watcher_lose(w, s, now_ms);
+        return;
+    }
+    if (page->cursor.len > 0 && slice_equal(page->cursor, buf_slice(&s->cursor))) {
+        watcher_retry(w, s, now_ms, -ERR_INTERNAL, slice_str(WALK_STANDS_STILL));
+        return;
+    }
+    stretch_note_success(s);
+    if (!is_from_source(s, page->source)) {
+        s->has_strayed = true;
+    } else if (s->cursor.len == 0 && !w->is_quiet) { /* the probe may lie minutes back */
+        s->source.position = page->source->position;
+        s->source.settled = page->source->settled;
+    }
+    w->expected_bytes = max_u64(w->expected_bytes - w->expected_bytes / 8, page_bytes(page));
+    if (buf_reserve(&s->cursor, page->cursor.len) < 0)
+        watcher_fail(w, -ERR_NO_MEMORY, (struct slice){0});
+    if (w->is_quiet)
+        remember_quietly(w, page);
+    if (w->code || (!w->is_quiet && !queue_page(w, s, page)))
+        return;
+    if (page->cursor.len > 0) {
+        s->cursor.len = 0;
+        buf_append_slice(&s->cursor, page->cursor);
+        stretch_line_prepend(&w->windows[WATCHER_PAGES].line, s);
+        return;
+    }
+    buf_deinit(&s->cursor);
+    s->step = STRETCH_TAKING;
+    if (w->is_quiet)
+        catching_end(w, s, now_ms);
+}
+
+void catching_answer(struct watcher *w, uint64_t now_ms, const struct watcher_flight *flight,
+                     const struct wire_response *res)
+{
+    if (flight->stretch->step == STRETCH_PROBE)
+        take_probe(w, now_ms, flight, res->u.scan.source);
+    else
+        take_page(w, now_ms, flight->stretch, &res->u.scan);
+}

@@ -1,0 +1,179 @@
+/* watcher_state: what a watcher holds, and the functions that its files share. Private to them. */
+#ifndef QUOIT_CLIENT_WATCHER_STATE_H
+#define QUOIT_CLIENT_WATCHER_STATE_H
+
+#include "client/library/scan/gaps.h"
+#include "client/library/scan/page.h"
+#include "client/library/watch/seen.h"
+#include "client/library/watch/stretch.h"
+#include "client/library/watch/watcher.h"
+
+/* Probes, pages and retries that are in flight at a time, of each kind. So retries that take a
+ * whole time-out leave room for the others. */
+#define WATCHER_WINDOW 16u
+#define WATCHER_PAUSE_FIRST_MS 20u /* after a failure; doubles with each one in a row */
+#define WATCHER_PAUSE_MAX_MS 1000u
+#define WATCHER_WAIT_MS 5000u /* of a `changes`, for news */
+/* The same while more stretches are about to join it. A node keeps a withdrawn request until its
+ * wait ends, so one journal's are withdrawn at most once in this time, too. */
+#define WATCHER_BRISK_MS 100u
+#define WATCHER_CLOSED_MS 1000u /* between probes of closed stretches, if no `changes` waits */
+#define WATCHER_TEXT_BYTES 640u
+
+enum watcher_lane {
+    WATCHER_PROBES,
+    WATCHER_PAGES,
+    WATCHER_RETRIES,
+    WATCHER_N_LANES
+};
+
+/* A probe or a page in flight. */
+struct watcher_flight {
+    uint64_t id; /* 0: the place is free */
+    struct stretch *stretch;
+    uint64_t epoch; /* that it has named */
+};
+
+struct watcher_window {
+    struct stretch_line line;
+    struct watcher_flight flights[WATCHER_WINDOW];
+    uint32_t n_flights;
+};
+
+/* The stretches that follow one journal. */
+struct watcher_journal {
+    struct wire_id node;
+    uint64_t id;
+    struct stretch **members;
+    size_t n_members, cap;
+    uint64_t request; /* in flight; 0: none */
+    size_t n_asked;   /* the first members, which it names. They are sorted by partition */
+    bool is_brisk;    /* it waits for WATCHER_BRISK_MS only */
+    bool is_synced;   /* it has been read to its end, for all members, since watcher_sync */
+    uint64_t keep_ms; /* no request is withdrawn before this time */
+};
+
+struct watcher_rise {
+    struct stretch *stretch;
+    uint64_t time;
+};
+
+/* An answer that waits for the program, and what holds once that has taken its records. */
+struct watcher_batch {
+    struct watcher_batch *next;
+    struct page *page;
+    uint64_t settled;     /* no catch-up meets records up to this hlc again */
+    bool is_fresh;        /* the program has none of its records */
+    struct stretch *ends; /* it is the last page of this stretch; or NULL */
+    size_t n_rises;
+    struct watcher_rise rises[];
+};
+
+struct watcher {
+    struct watcher_config config;
+    struct stretches stretches;
+    struct seen seen;
+    uint64_t epoch; /* the highest that it or its token has seen */
+    uint64_t last_id;
+    struct watcher_window windows[WATCHER_N_LANES];
+    struct watcher_journal *journals;
+    size_t n_journals, journals_cap, journal_turn;
+    uint32_t n_following;                      /* `changes` in flight */
+    struct watcher_batch *first, *last, *gone; /* gone: has the bytes of the last event */
+    size_t bytes, expected_bytes;              /* of all batches; of the next page */
+    size_t n_behind;
+    uint64_t n_events;
+    bool is_resumed; /* it has begun with a token */
+    bool is_probing; /* the first probes are under way: no page is asked for, no event given */
+    /* The catch-up of a watch that begins now is under way. It gives no events. Its use is that a
+     * write which only the followed replica holds reaches a majority before the watch is open. */
+    bool is_quiet;
+    uint64_t begun; /* an hlc: the cluster's time at the first answer */
+    bool has_dropped;
+    bool has_told_ready;
+    bool is_syncing; /* the next READY is that of watcher_sync */
+    uint64_t closed_epoch,
+        closed_ms;       /* closed stretches are probed after this ring; at this time */
+    bool has_trouble;    /* that it has not told yet */
+    uint64_t trouble_ms; /* it tells of no more before this time */
+    int code;            /* why it has failed for good */
+    char text[WATCHER_TEXT_BYTES];
+    struct gaps gaps;
+    /* What the last request and the last DROP borrow. */
+    struct wire_since since;
+    struct wire_selection select;
+    struct wire_changes_request changes;
+    struct arena lists;
+    uint8_t drop_start[LIMIT_KEY_BYTES], drop_end[LIMIT_KEY_BYTES + 1];
+};
+
+/* True if the stretches have areas, and so can be closed or dropped. */
+static inline bool watcher_has_areas(const struct watcher *w)
+{
+    return bucket_is_own(w->config.bucket);
+}
+
+/* True if they are intervals of order keys. */
+static inline bool watcher_has_intervals(const struct watcher *w)
+{
+    return watcher_has_areas(w) && w->config.range.key.len == 0;
+}
+
+/* ---- watcher.c ---- */
+/* Ends the watcher, unless it has failed already. An empty text stands for the code's. */
+void watcher_fail(struct watcher *w, int code, struct slice text);
+/* Appends a batch with a copy of the records, and room for n_rises. NULL: the watcher has
+ * failed. */
+struct watcher_batch *watcher_queue(struct watcher *w, const struct wire_record *records,
+                                    size_t n_records, size_t n_rises);
+/* A request about the stretch has failed: pauses it. Its step is PROBE or PAGES. */
+void watcher_retry(struct watcher *w, struct stretch *s, uint64_t now_ms, int code,
+                   struct slice text);
+/* The stretch has lost its source: probes it. If that happens again before it has been followed,
+ * it pauses, and catches up whatever the probe says. */
+void watcher_lose(struct watcher *w, struct stretch *s, uint64_t now_ms);
+void watcher_note_caught_up(struct watcher *w, struct stretch *s);
+
+/* ---- watcher_catch_up.c: probes and pages ---- */
+bool catching_ask(struct watcher *w, uint64_t now_ms, struct watcher_ask *ret);
+/* Takes the request out of its window. False: it is in none. */
+bool catching_land(struct watcher *w, uint64_t id, struct watcher_flight *ret);
+void catching_answer(struct watcher *w, uint64_t now_ms, const struct watcher_flight *flight,
+                     const struct wire_response *res);
+/* The program has taken the stretch's last page. */
+void catching_end(struct watcher *w, struct stretch *s, uint64_t now_ms);
+/* Gives up the catch-up or the following of a stretch: its step is PROBE then, in no line. */
+void catching_abandon(struct stretch *s);
+/* Withdraws all probes and pages, and puts the stretches that need one into their lines anew. */
+void catching_line_up(struct watcher *w);
+/* Probes the closed stretches, if that is due. */
+void catching_check_closed(struct watcher *w, uint64_t now_ms);
+
+/* ---- watcher_follow.c: journals ---- */
+void following_deinit(struct watcher *w);
+void following_join(struct watcher *w, struct stretch *s);
+bool following_ask(struct watcher *w, uint64_t now_ms, struct watcher_ask *ret);
+/* The journal of a request in flight, or NULL. */
+struct watcher_journal *following_find(const struct watcher *w, uint64_t id);
+void following_answer(struct watcher *w, uint64_t now_ms, struct watcher_journal *j,
+                      const struct wire_changes_result *result);
+void following_failed(struct watcher *w, uint64_t now_ms, struct watcher_journal *j, int code,
+                      struct slice text);
+/* Removes the members that have left FOLLOW, and withdraws the requests that name them. */
+void following_prune(struct watcher *w);
+/* Withdraws all requests, and reads each journal to its end without waiting. */
+void following_sync(struct watcher *w);
+bool following_is_synced(const struct watcher *w);
+uint64_t following_wake_ms(const struct watcher *w, uint64_t now_ms);
+
+/* ---- watcher_drop.c ---- */
+/* With no batch waiting: gives the next DROP, and forgets what it names. False: there is none
+ * yet. */
+bool watcher_take_drop(struct watcher *w, struct quoit_event *ret);
+
+/* ---- watch_token.c ---- */
+/* Fills the stretches, the epoch and the remembered events. span: the query's. As watcher_new. */
+int watch_token_read(struct watcher *w, const char *text, struct order_span span,
+                     const char **ret_why);
+
+#endif
