@@ -113,13 +113,16 @@ OPTION = re.compile(r"^ +(?:-., )?--([a-z-]+)(?:=(\S+))? {2,}(\S.*)$")
 GROUP = re.compile(r"^ (\S.*)$")
 
 
-def daemon_parts(quoitd: str) -> dict[str, str]:
+def daemon_help(quoitd: str) -> list[str]:
     """The options of `quoitd --help` under their headings, one per line when its margin is wide."""
     env = {**os.environ, "ARGP_HELP_FMT": "rmargin=1000,opt-doc-col=60", "LC_ALL": "C"}
     told = subprocess.run([quoitd, "--help"], check=True, capture_output=True, env=env)
-    text = told.stdout.decode()
+    return told.stdout.decode().split("Examples:")[0].splitlines()
+
+
+def daemon_parts(quoitd: str) -> dict[str, str]:
     out = []
-    for line in text.split("Examples:")[0].splitlines():
+    for line in daemon_help(quoitd):
         option, group = OPTION.match(line), GROUP.match(line)
         if option:
             name, arg, help_text = option.groups()

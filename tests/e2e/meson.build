@@ -112,14 +112,15 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   if get_option('b_sanitize') == 'none'
     e2e_tests += {
       'levels': [2, [quoitd, quoitd_next[0], quoit_exe, meson.project_source_root()]],
-      'docs': [1, [quoitd, quoit_exe, meson.project_source_root()]],
       'containers': [2, [quoitd, quoit_exe, meson.project_source_root()]],
-      'partitioning_page': [1, [quoitd, quoit_exe, meson.project_source_root()]],
-      'transactions_page': [1, [quoitd, quoit_exe, meson.project_source_root()]],
-      'feed_page': [1, [quoitd, quoit_exe, meson.project_source_root()]],
-      'query_page': [1, [quoitd, quoit_exe, meson.project_source_root()]],
-      'security_page': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     }
+    page_tests = ['docs', 'backup_page', 'c_page', 'data_pages', 'feed_page', 'generated_pages',
+      'hot_spots_page', 'partitioning_page', 'query_page', 'redis_page', 'security_page',
+      'transactions_page']
+    page_tests += python_dep.found() ? ['python_pages', 'tutorial_page'] : []
+    foreach name : page_tests
+      e2e_tests += {name: [1, [quoitd, quoit_exe, meson.project_source_root()]]}
+    endforeach
     if python_dep.found()
       python_folder = meson.project_build_root() / 'client/python'
       e2e_tests += {

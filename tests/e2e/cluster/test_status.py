@@ -339,6 +339,7 @@ def metrics_are_as_many_whatever_the_ring(c):
 
 def the_metrics_that_the_manual_names_are_there(c):
     text = (ROOT / "docs/operate/monitoring.md").read_text()
+    text += (ROOT / "docs/reference/metrics.md").read_text().split("<!-- generated")[0]
     named = set(re.findall(r"quoit_[a-z_]*[a-z]", text))
     told = set(re.findall(r"^# HELP (\S+) ", c.members[0].http("/metrics")[2], re.M))
     check(len(named) > 5, named)

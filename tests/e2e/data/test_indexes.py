@@ -17,7 +17,6 @@ from pathlib import Path
 import rig
 from backup_folder import manifest, part, rewrite_manifest
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
-from pages import Shell, examples
 from partition_nodes import NOT_FOUND, OK, REFUSED, USAGE, Repeating, row
 from terminal import CLEAN, CTRL_C, Terminal
 
@@ -212,17 +211,6 @@ def the_library_does_as_its_header_says(c):
                    timeout=START_S)
 
 
-def the_examples_of_the_page_work(c):
-    shell = Shell(Path(tempfile.mkdtemp(dir=SCRATCH.name)), SOURCE, QUOITD, QUOIT)
-    try:
-        shell.output(f"PATH=$PWD/build/client:$PATH QUOIT_ENDPOINTS={c.host}:{c.clients[0]}; "
-                     "export QUOIT_TIMEOUT=60s")
-        for example in examples(SOURCE / "docs/develop/indexes.md", "Create, list and drop"):
-            shell.run(example)
-    finally:
-        shell.close()
-
-
 # ---- pins, backups and copies ----
 
 
@@ -406,7 +394,7 @@ def indexes_of_the_shared_ring_end_complete(c):
 # Each part has a cluster of its own. Only the first runs in scripts/test.
 PARTS = [[an_index_is_made_listed_rebuilt_and_dropped, wrong_lines_change_nothing,
           a_stale_entry_gives_no_row_and_is_cleaned, the_library_does_as_its_header_says],
-         [the_examples_of_the_page_work, entries_lie_only_where_they_may,
+         [entries_lie_only_where_they_may,
           a_restore_makes_the_indexes, the_indexes_of_a_copy_are_whole_at_its_switch,
           a_dead_node_ends_the_waiting_and_not_the_build],
          [indexes_of_own_partitions_end_complete],

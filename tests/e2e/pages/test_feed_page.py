@@ -10,14 +10,12 @@ import signal
 import sqlite3
 import subprocess
 import sys
-import tempfile
-from pathlib import Path
 
-import rig
-from harness import check, equal, run_all, wait_until
-from pages import blocks
+import rig  # noqa: F401
+from harness import check, equal, wait_until
+from pages import take
 from python_clients import load
-from test_docs import PACKAGE, SOURCE, Reader
+from reader import PACKAGE, SOURCE, main, no_example_was_left_out
 
 PAGE = "docs/develop/change-feed.md"
 DAY_S = 86400
@@ -27,7 +25,7 @@ class Program:
     """The Python under a heading, as a process."""
 
     def __init__(self, reader, heading):
-        text, = blocks(SOURCE / PAGE, "python")[heading]
+        text, = take(SOURCE / PAGE, "python", heading)
         self.root, self.text = reader.root, reader.localized(text)
         self.start()
 
@@ -70,11 +68,8 @@ def renew_feed(db, name):
 
 
 def a_feed_is_turned_on_and_watched(reader):
-    reader.output("PATH=$PWD/build/client:$PATH")
-    reader.output(start := "build/server/quoitd --data /tmp/n1 --name n1 &")
-    reader.wait_started(start)
-    for heading in blocks(SOURCE / PAGE, "console"):
-        reader.follow(PAGE, heading)
+    reader.start_node()
+    reader.follow(PAGE)
 
 
 def the_cache_comes_to_equal_its_bucket(reader):
@@ -148,17 +143,7 @@ def the_relay_delivers_each_message(reader):
             wait_delivered("a drop")
 
 
-def main():
-    tests = [a_feed_is_turned_on_and_watched]
-    if (PACKAGE / "quoit").exists():
-        tests += [the_cache_comes_to_equal_its_bucket, the_relay_delivers_each_message]
-    with tempfile.TemporaryDirectory(dir=rig.scratch()) as scratch:
-        reader = Reader(Path(scratch))
-        try:
-            return run_all(tests, reader)
-        finally:
-            reader.close()
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    programs = [the_cache_comes_to_equal_its_bucket, the_relay_delivers_each_message]
+    main([a_feed_is_turned_on_and_watched, *programs, no_example_was_left_out],
+         needing_python=programs)

@@ -1,37 +1,28 @@
 #!/usr/bin/python3
-"""The examples of docs/develop/queries.md print what the page says.
+"""The examples of the guides to queries and indexes print what the pages say.
 
     test_query_page.py QUOITD QUOIT SOURCE       prints TAP
 """
 
-import sys
-import tempfile
-from pathlib import Path
+import rig  # noqa: F401
+from reader import main, no_example_was_left_out
 
-import rig
-from harness import run_all
-from pages import blocks
-from test_docs import SOURCE, Reader
+QUERIES = "docs/develop/queries.md"
+INDEXES = "docs/develop/indexes.md"
 
-PAGE = "docs/develop/queries.md"
+
+def a_node_starts(reader):
+    reader.start_node()
+
+
+def indexes_are_created_used_and_dropped(reader):
+    reader.follow(INDEXES)
 
 
 def questions_are_asked_of_a_table(reader):
-    reader.output("PATH=$PWD/build/client:$PATH")
-    reader.output(start := "build/server/quoitd --data /tmp/n1 --name n1 &")
-    reader.wait_started(start)
-    for heading in blocks(SOURCE / PAGE, "console"):
-        reader.follow(PAGE, heading)
-
-
-def main():
-    with tempfile.TemporaryDirectory(dir=rig.scratch()) as scratch:
-        reader = Reader(Path(scratch))
-        try:
-            return run_all([questions_are_asked_of_a_table], reader)
-        finally:
-            reader.close()
+    reader.follow(QUERIES)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main([a_node_starts, indexes_are_created_used_and_dropped, questions_are_asked_of_a_table,
+          no_example_was_left_out])

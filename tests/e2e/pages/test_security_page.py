@@ -19,11 +19,11 @@ import rig
 from doors import enter_namespace
 from harness import Skip, equal, run_all, wait_until
 from pages import Shell, blocks, examples
+from reader import QUOIT, QUOITD, SOURCE, no_example_was_left_out
 
 NO_NETWORK = enter_namespace()
 from network import PREFIX, Network  # noqa: E402  in reach since the line above
 
-QUOITD, QUOIT, SOURCE = (Path(a).resolve() for a in sys.argv[1:4])
 PAGE = SOURCE / "docs/operate/security.md"
 SWITCH = "Switching a running cluster to TLS"
 HOSTS = [f"10.0.0.{i}" for i in (1, 2, 3)]
@@ -133,4 +133,5 @@ def a_plain_node_is_switched():
 
 
 if __name__ == "__main__":
-    sys.exit(run_all([three_machines_are_secured_and_kept_so, a_plain_node_is_switched]))
+    sys.exit(run_all([three_machines_are_secured_and_kept_so, a_plain_node_is_switched,
+                      *([] if NO_NETWORK else [no_example_was_left_out])]))

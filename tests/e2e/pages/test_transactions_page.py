@@ -1,24 +1,19 @@
 #!/usr/bin/python3
-"""The examples of docs/develop/transactions.md work, and print what the page says.
+"""The examples of the guide to transactions print what the page says.
 
     test_transactions_page.py QUOITD QUOIT SOURCE       prints TAP
 """
 
-import sys
-import tempfile
-from pathlib import Path
-
-import rig
-from harness import equal, run_all
-from pages import blocks
-from test_docs import PACKAGE, SOURCE, Reader
+import rig  # noqa: F401
+from harness import equal
+from pages import take
+from reader import SOURCE, main, no_example_was_left_out
 
 PAGE = "docs/develop/transactions.md"
 
 
-def the_tour_makes_three_nodes(reader):
-    reader.follow("README.md", "First commands")
-    reader.follow("README.md", "Tour")
+def the_cluster_of_the_tour_starts(reader):
+    reader.start_tour_cluster()
 
 
 def a_bank_moves_money_whole_or_not_at_all(reader):
@@ -38,7 +33,7 @@ def a_step_of_a_saga_runs_once(reader):
 
 
 def c_pays_what_the_account_has(reader):
-    function, = blocks(SOURCE / PAGE, "c")["Read, decide, write"]
+    function, = take(SOURCE / PAGE, "c", "Read, decide, write")
     (reader.root / "pay.c").write_text(function + reader.localized("""
 int main(void)
 {
@@ -59,31 +54,12 @@ int main(void)
 
 
 def python_closes_an_account(reader):
-    program, = blocks(SOURCE / PAGE, "python")["Read, decide, write"]
-    (reader.root / "close.py").write_text(reader.localized(program))
-    (reader.root / "site").symlink_to(PACKAGE)
-    equal(reader.output("PYTHONPATH=site /usr/bin/python3 -B close.py").strip(),
-          program.rpartition("# ")[2].strip())
-
-
-def no_example_was_left_out(reader):
-    equal({heading for page, heading in reader.followed if page == PAGE},
-          set(blocks(SOURCE / PAGE, "console")), "sections with examples")
-
-
-def main():
-    tests = [the_tour_makes_three_nodes, a_bank_moves_money_whole_or_not_at_all,
-             a_name_is_given_once, an_outbox_is_filled_and_emptied, a_step_of_a_saga_runs_once,
-             c_pays_what_the_account_has, python_closes_an_account, no_example_was_left_out]
-    if not (PACKAGE / "quoit").exists():
-        tests.remove(python_closes_an_account)
-    with tempfile.TemporaryDirectory(dir=rig.scratch()) as scratch:
-        reader = Reader(Path(scratch))
-        try:
-            return run_all(tests, reader)
-        finally:
-            reader.close()
+    program = reader.save(PAGE, "python", "Read, decide, write", "close.py")
+    equal(reader.python("close.py"), program.rpartition("# ")[2].strip())
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main([the_cluster_of_the_tour_starts, a_bank_moves_money_whole_or_not_at_all,
+          a_name_is_given_once, an_outbox_is_filled_and_emptied, a_step_of_a_saga_runs_once,
+          c_pays_what_the_account_has, python_closes_an_account, no_example_was_left_out],
+         needing_python=[python_closes_an_account])

@@ -1,23 +1,21 @@
 #!/usr/bin/python3
-"""The programs of client/python/examples, and the Python of the pages.
+"""The programs of client/python/examples.
 
     test_python_examples.py QUOITD QUOIT PYTHONPATH [NAME...]        prints TAP
 """
 
 import array
-import doctest
 import fcntl
 import inspect
 import io
 import os
-import re
 import runpy
 import signal
 import subprocess
 import sys
 import tempfile
 import termios
-from contextlib import ExitStack, chdir, redirect_stdout, suppress
+from contextlib import ExitStack, redirect_stdout
 from pathlib import Path
 from unittest import mock
 
@@ -118,53 +116,6 @@ def the_examples_stay_right_after_unknown_outcomes():
             has(output.getvalue(), told)
 
 
-def follow(page, addresses):
-    """Runs the blocks fenced as `python` and `pycon` in their order, with other addresses than
-    those of the page. Returns the names that they have defined, and the page."""
-    text, names = (SOURCE / page).read_text(), {}
-    for theirs, ours in addresses.items():
-        text = text.replace(theirs, ours)
-    blocks = list(re.finditer(r"^```(python|pycon)\n(.*?)^```$", text, re.M | re.S))
-    check(blocks, f"{page} has no Python")
-    for block in blocks:
-        check(not re.search(r':7400"|connect\(\)', block[2]), f"not a node of the test: {block[2]}")
-        line = text.count("\n", 0, block.start(2))
-        if block[1] == "python":
-            exec(compile("\n" * line + block[2], page, "exec"), names)
-            continue
-        test, told = doctest.DocTestParser().get_doctest(block[2], names, page, page, line), []
-        result = doctest.DocTestRunner(verbose=False, optionflags=doctest.ELLIPSIS).run(
-            test, out=told.append, clear_globs=False)
-        check(result.attempted and not result.failed, "".join(told))
-        names.update(test.globs)
-    return names, text
-
-
-def the_manual_prints_what_it_says():
-    with (quoit.testing.TemporaryNode() as node, chdir(SCRATCH),
-          rig.cluster(1, tls=True) as c):
-        c.authority.user("root", folder=SCRATCH / "quoit-certs/users/shop")
-        names, text = follow("docs/develop/python.md", {
-            "127.0.0.1:7400": node.endpoints,
-            "10.0.0.1:7400,10.0.0.2:7400": f"{c.host}:{c.clients[0]}"})
-        names["db"].close()
-    errors = {name for name, kind in vars(quoit).items()
-              if isinstance(kind, type) and issubclass(kind, quoit.Error)}
-    equal(set(re.findall(r"^\| `([A-Z]\w+)`", text, re.M)), errors - {"Error"}, "table of errors")
-
-
-def each_call_in_the_tables_for_other_stores_works():
-    with quoit.testing.TemporaryNode() as node:
-        names, text = follow("docs/start/migrating.md", {"127.0.0.1:7400": node.endpoints})
-        calls = re.findall(r"`((?:with |list\()?(?:db|strong)\.[^`]+)`", text)
-        check(calls, "no calls were found")
-        with names["db"]:
-            for call in calls:
-                with suppress(quoit.Conflict):
-                    exec(compile(call, call, "exec"), names)
-
-
 if __name__ == "__main__":
     main([the_examples_survive_the_death_of_a_node,
-          the_examples_stay_right_after_unknown_outcomes, the_manual_prints_what_it_says,
-          each_call_in_the_tables_for_other_stores_works], sys.argv[4:])
+          the_examples_stay_right_after_unknown_outcomes], sys.argv[4:])

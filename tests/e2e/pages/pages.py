@@ -4,7 +4,7 @@ An example is a block fenced as `console`. A line that begins with "$ " is a com
 after a backslash, and after <<'END' up to the line END. The lines below it are all that it prints,
 on standard output and standard error.
 In these, "..." alone stands for any lines, and within a line for any text; blanks are not counted.
-Every command must exit with 0.
+Every command must exit with 0. A block directly below a line `<!-- not run: REASON -->` is ignored.
 
 Commands run as they are written, except for two things that would collide with other users of the
 machine: ports 6379 and 7400 to 7499 become free ports, and /tmp/ a directory of the test.
@@ -22,20 +22,41 @@ from harness import START_S, check, equal, free_port, wait_until
 
 Example = namedtuple("Example", "command output")
 DEFAULT_PORTS = {"--listen": "7400", "--peer-listen": "7401", "--http-listen": "7402"}
+BLOCK = re.compile(r"^#+ (?P<heading>[^\n]+)$|(?P<not_run>^<!-- not run: [^\n]+ -->\n)?"
+                   r"^```(?P<language>\w*)\n(?P<text>.*?)^```$", re.M | re.S)
+Block = namedtuple("Block", "page line heading language text")
+
+taken = set()  # the blocks that this test has taken to run them
+
+
+def all_blocks(page, *languages):
+    """The fenced blocks of these languages, in the order of the page."""
+    text, heading = page.read_text(), None
+    for part in BLOCK.finditer(text):
+        heading = part["heading"] or heading
+        if part["language"] in languages and not part["not_run"]:
+            line = text.count("\n", 0, part.start("text"))
+            yield Block(page, line, heading, part["language"], part["text"])
 
 
 def blocks(page, language):
-    """The fenced blocks of that language, as lists by the heading that they stand under."""
-    found, heading = defaultdict(list), None
-    for part in re.finditer(r"^#+ ([^\n]+)$|^```(\w*)\n(.*?)^```$", page.read_text(), re.M | re.S):
-        heading = part[1] or heading
-        if part[2] == language:
-            found[heading].append(part[3])
+    """The texts of the blocks of that language, as lists by their heading."""
+    found = defaultdict(list)
+    for block in all_blocks(page, language):
+        found[block.heading].append(block.text)
     return dict(found)
 
 
+def take(page, language, heading):
+    """The texts of the blocks under a heading, which the caller will run."""
+    found = [block for block in all_blocks(page, language) if block.heading == heading]
+    check(found, f"{page} has no {language} block under {heading!r}")
+    taken.update(found)
+    return [block.text for block in found]
+
+
 def examples(page, heading):
-    text = "".join(blocks(page, "console")[heading]).replace("\\\n", "")
+    text = "".join(take(page, "console", heading)).replace("\\\n", "")
     parts = [part.splitlines() for part in re.split(r"^\$ ", text, flags=re.M)[1:]]
     ends = [lines.index("END") + 1 if "<<'END'" in lines[0] else 1 for lines in parts]
     return [Example("\n".join(lines[:end]), lines[end:]) for lines, end in zip(parts, ends)]
