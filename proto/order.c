@@ -37,14 +37,14 @@ const char *order_key_fault(const struct key *key)
         return "a key of a range bucket may not contain a zero byte: write binary keys in "
                "hexadecimal, which keeps their order";
     if (first.len > LIMIT_FIRST_PART_BYTES)
-        return "in a list bucket the part of a key before its first ':' has at most 64 bytes: "
-               "write keys such as eu:ada";
+        return "in a list bucket the key prefix (up to the first ':') has at most 64 bytes: write "
+               "keys such as eu:ada";
     if (has_zero(first))
-        return "in a list bucket the part of a key before its first ':' may not contain a zero "
-               "byte: write keys such as eu:ada";
+        return "in a list bucket the key prefix (up to the first ':') may not contain a zero byte: "
+               "write keys such as eu:ada";
     if (first.len + key->partition.len + key->sort.len > LIMIT_KEY_BYTES)
-        return "in a list bucket the part of a key before its first ':' counts twice towards the "
-               "400 bytes of key and sort key: use a shorter key";
+        return "in a list bucket the key prefix (up to the first ':') counts twice towards the 400 "
+               "bytes of key and sort key: use a shorter key";
     return NULL;
 }
 

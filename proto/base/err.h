@@ -26,13 +26,13 @@
     X(FRAME_TOO_LARGE, 7, false, "the message is larger than the limit")                           \
     X(UNKNOWN_BUCKET, 8, false, "there is no such bucket")                                         \
     X(OVERLOADED, 9, true,                                                                         \
-      "the node has reached its limit of requests in flight, or a tenant its rate")                \
+      "the node has reached its limit of requests in flight, or a tenant its rate limit")          \
     X(TOO_MANY_CONNECTIONS, 10, true, "the node has reached its limit of connections")             \
     X(DEADLINE, 11, true, "the deadline passed; nothing was written")                              \
-    X(UNKNOWN_OUTCOME, 12, false, "too few answers came: the write may have been stored")          \
+    X(UNKNOWN_OUTCOME, 12, false, "too few replicas answered: the write may have been stored")     \
     X(NO_QUORUM, 13, true, "too few replicas are up; nothing was written")                         \
     X(NO_SPACE, 14, true, "out of space: writes are refused, reads and deletes work")              \
-    X(CLOCK, 15, true, "the node's clock is not sure enough to order a write")                     \
+    X(CLOCK, 15, true, "the node's clock is not reliable enough to order a write")                 \
     X(NOT_OWNER, 16, true, "the node does not own this slot")                                      \
     X(NOT_YET, 17, true, "the node does not know this version of the ring yet")                    \
     X(CORRUPT, 18, false, "the stored record fails its checksum")                                  \
@@ -47,23 +47,24 @@
     X(FORMAT, 27, false, "the data was written by a newer version")                                \
     X(IN_USE, 28, false, "the data directory is in use by another process")                        \
     X(CONFIG, 29, false, "the configuration is not valid")                                         \
-    X(FULL, 30, true, "a bounded queue is full")                                                   \
+    X(FULL, 30, true, "an internal queue is full")                                                 \
     X(SLOW, 31, true, "the peer sends or reads too slowly")                                        \
-    X(SUSPECT, 32, false, "the store saw a failed sync and is not to be trusted")                  \
+    X(SUSPECT, 32, false, "a disk sync failed, so the store cannot be trusted")                    \
     X(STALE_PLAN, 33, false, "another plan was committed since this one was made")                 \
     X(REFUSED, 34, false, "refused by a safety check; nothing was changed")                        \
     X(NO_JOB, 35, false, "there is no such job under way")                                         \
     X(LEVEL, 36, false, "this version of quoit does not know the cluster's level")                 \
     X(LEVEL_LOW, 37, false, "the cluster's level is too low for this request")                     \
     X(NOT_STRONG, 38, false, "this needs a strong bucket; nothing was written")                    \
-    X(NOT_NUMBER, 39, false, "the value is no whole number of 64 bits; nothing was written")       \
+    X(NOT_NUMBER, 39, false, "the value is not a 64-bit integer; nothing was written")             \
     X(OVERFLOW, 40, false, "the sum does not fit 64 bits; nothing was written")                    \
     X(TERM, 41, true, "the partition's leader has begun a new term; nothing was written")          \
-    X(LOGIN, 42, false, "nobody is logged in, or the login was refused")                           \
-    X(DENIED, 43, false, "the user lacks the right to do this")                                    \
+    X(LOGIN, 42, false, "not logged in, or the login was refused")                                 \
+    X(DENIED, 43, false, "the user does not have permission to do this")                           \
     X(TLS, 44, false, "no encrypted connection could be made")                                     \
-    X(TOO_OLD, 45, false, "the token is too old, or of another feed: begin anew")                  \
-    X(SWITCHED, 46, false, "the bucket's name has passed to a copy of it: look the name up again") \
+    X(TOO_OLD, 45, false,                                                                          \
+      "the resume token is too old, or belongs to another change feed: start over")                \
+    X(SWITCHED, 46, false, "the bucket was cut over to its copy: look the name up again")          \
     X(WRONG_TYPE, 47, false, "the key holds a hash or set: use a Redis client, or scan the key")
 
 enum err {

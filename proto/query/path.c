@@ -140,7 +140,7 @@ static const char *parse_bare(struct parser *p)
     if (is_digit(peek(p)))
         return "write an element as [0], and a name that begins with a digit in double quotes";
     if (n == 0)
-        return "the name of a field must stand here, such as age or \"odd name\"";
+        return "expected a field name, such as age or \"odd name\"";
     p->at += n;
     return add(p, p->text.data + p->at - n, n) ? NULL : TOO_LONG;
 }
@@ -169,14 +169,14 @@ static const char *parse_element(struct parser *p)
     uint64_t n = 0;
 
     if (!is_digit(peek(p)))
-        return "the number of an element must stand here; the first is [0]";
+        return "expected an array index; the first is [0]";
     for (; is_digit(peek(p)); p->at++) {
         n = n * 10 + (unsigned)(peek(p) - '0');
         if (n > UINT32_MAX)
-            return "no array has an element with this number";
+            return "this array index is too large";
     }
     if (!skip(p, ']'))
-        return "a ] must stand here";
+        return "expected ]";
     bytes_put_be(step + 1, n, 4);
     return add(p, step, sizeof(step)) ? NULL : TOO_LONG;
 }

@@ -143,9 +143,9 @@ static bool check_groups(struct program_builder *b)
         has_loose |= item->kind == ITEM_STORED ||
                      (item->kind == ITEM_PATH && !memchr(b->groups, item->path, b->n_groups));
     }
-    return require(b, !is_grouped || !has_loose,
-                   "beside count, sum, min, max, avg or GROUP BY, each plain column must be named "
-                   "in GROUP BY");
+    return require(
+        b, !is_grouped || !has_loose,
+        "with count, sum, min, max, avg or GROUP BY, each plain column must be named in GROUP BY");
 }
 
 static uint8_t *put_program(const struct program_builder *b, uint8_t *to)

@@ -176,14 +176,14 @@ static const char *take_beginning(struct slice *text)
     while (text->len > 0 && is_blank(text->data[0]))
         *text = slice_of(text->data + 1, text->len - 1);
     if (text->len == 0)
-        return "it is empty. `quoit cert token` makes a token; has that command failed?";
+        return "it is empty. `quoit cert token` creates a join token; did that command fail?";
     if (slice_take_text(text, BEGINNING))
         return NULL;
     if (slice_take_text(text, JOIN_TOKEN_PREFIX) && text->len > 1 && text->data[0] >= '1' &&
         text->data[0] <= '9')
-        return "the token is of a newer version of quoit. Install that version here";
-    return "it is no join token: that is one line, and begins with " BEGINNING
-           " `quoit cert token` makes one";
+        return "the join token is from a newer version of quoit. Install that version here";
+    return "it is not a join token, which is one line that begins with " BEGINNING
+           " `quoit cert token` creates one";
 }
 
 const char *join_token_read(struct slice text, struct join_token *ret)
@@ -197,7 +197,8 @@ const char *join_token_read(struct slice text, struct join_token *ret)
                    secret_sha256(slice_of(bytes, len - CHECK_BYTES), hash) < 0 ||
                    memcmp(hash, bytes + len - CHECK_BYTES, CHECK_BYTES) != 0 ||
                    !unpack(slice_of(bytes, len - CHECK_BYTES), ret))) {
-        fault = "the token is cut off or was changed. Copy it again, all of it and nothing else";
+        fault =
+            "the join token is cut off or was changed. Copy it again, all of it and nothing else";
         secret_wipe(ret, sizeof(*ret));
     }
     secret_wipe(bytes, sizeof(bytes));

@@ -52,7 +52,7 @@ static const char *blame(struct check *k, const X509 *cert, int depth)
     subject = X509_get_subject_name(cert);
     if (X509_NAME_get_text_by_NID(subject, NID_commonName, name, sizeof(name)) < 0)
         X509_NAME_oneline(subject, name, sizeof(name));
-    snprintf(k->blamed, BLAME_BYTES, "the authority \"%s\" of %s", name, k->whose);
+    snprintf(k->blamed, BLAME_BYTES, "the CA \"%s\" of %s", name, k->whose);
     return k->blamed;
 }
 
@@ -67,8 +67,8 @@ static enum tls_fault say_no_node(const struct check *k)
                 k->whose);
     else
         tls_say(k->why,
-                "%s names no node of quoit: make one with `quoit cert node`, or give it exactly "
-                "one URI quoit://node/CLUSTER/NAME among its alternative names",
+                "%s does not identify a quoit node: create one with `quoit cert node`, or give it "
+                "exactly one URI quoit://node/CLUSTER/NAME among its alternative names",
                 k->whose);
     return TLS_FAULT_NO_NODE;
 }
@@ -77,15 +77,16 @@ static enum tls_fault say_wrong_authority(const struct check *k)
 {
     if (k->set->is_pinned)
         tls_say(k->why,
-                "%s is not signed by the authority that the token names: check the address, or "
-                "make a token with the authority of that node",
+                "%s is not signed by the CA that the join token names: check the address, or "
+                "create a join token with that node's CA",
                 k->whose);
     else
-        tls_say(k->why,
-                "%s is not signed by an authority in " TLS_FILE_AUTHORITY ": use the files of one "
-                "authority on both sides, append the other authority to " TLS_FILE_AUTHORITY
-                ", or append a missing intermediate one to the holder's " TLS_FILE_CERTIFICATE,
-                k->whose);
+        tls_say(
+            k->why,
+            "%s is not signed by a CA in " TLS_FILE_AUTHORITY
+            ": use the files of one CA on both sides, append the other CA to " TLS_FILE_AUTHORITY
+            ", or append a missing intermediate CA to the holder's " TLS_FILE_CERTIFICATE,
+            k->whose);
     return TLS_FAULT_AUTHORITY;
 }
 
@@ -102,8 +103,8 @@ static enum tls_fault say_wrong_time(struct check *k, X509_STORE_CTX *ctx)
                 blamed, tls_x509_time_text(X509_get0_notAfter(cert), when));
     else
         tls_say(k->why,
-                "%s is not valid before %s: correct the clock of this machine or of the one "
-                "that made it, or wait",
+                "%s is not valid before %s: correct the clock of this machine or of the one that "
+                "issued it, or wait",
                 blamed, tls_x509_time_text(X509_get0_notBefore(cert), when));
     return TLS_FAULT_TIME;
 }
@@ -112,8 +113,7 @@ static enum tls_fault say_unverified(struct check *k, X509_STORE_CTX *ctx)
 {
     int error = X509_STORE_CTX_get_error(ctx), depth = X509_STORE_CTX_get_error_depth(ctx);
     const char *blamed = blame(k, X509_STORE_CTX_get_current_cert(ctx), depth);
-    const char *cure =
-        depth > 0 ? "use another authority, or have this one made again" : "have it made again";
+    const char *cure = depth > 0 ? "use another CA, or have this one reissued" : "have it reissued";
 
     switch (error) {
     case X509_V_ERR_OUT_OF_MEM:
@@ -140,9 +140,8 @@ static enum tls_fault say_unverified(struct check *k, X509_STORE_CTX *ctx)
     case X509_V_ERR_PERMITTED_VIOLATION:
     case X509_V_ERR_EXCLUDED_VIOLATION:
         tls_say(k->why,
-                "%s has a name that the name constraints of an authority above it forbid: leave "
-                "out that host, or use an authority that may sign for its hosts and its quoit:// "
-                "URI",
+                "%s has a name that the name constraints of a CA above it forbid: leave out that "
+                "host, or use a CA that may sign for its hosts and its quoit:// URI",
                 blamed);
         return TLS_FAULT_OTHER;
     default:
@@ -163,7 +162,7 @@ static enum tls_fault walk_path(struct check *k, X509_STORE_CTX *ctx)
     if (revoked >= 0) {
         tls_say(k->why, "%s is revoked in " TLS_FILE_REVOKED ": its holder needs a %s",
                 blame(k, sk_X509_value(path, revoked), revoked),
-                revoked > 0 ? "certificate from another authority" : "new certificate");
+                revoked > 0 ? "certificate from another CA" : "new certificate");
         return TLS_FAULT_REVOKED;
     }
     for (int i = 1; i <= last; i++) {
@@ -263,8 +262,8 @@ static enum tls_fault check_node(const struct check *k, X509 *cert)
     }
     if (d->has_host && !tls_check_host(cert, d->host)) {
         tls_say(k->why,
-                "%s does not name the host %.100s: connect by a host that it names, or make it "
-                "again with `quoit cert node` and all its hosts",
+                "%s does not name the host %.100s: connect by a host that it names, or reissue it "
+                "with `quoit cert node` and all its hosts",
                 k->whose, d->host);
         return TLS_FAULT_HOST;
     }

@@ -104,7 +104,8 @@ static int read_file(struct tls_texts *t, enum tls_file file, char why[TLS_WHY_B
     if (!error || error == ENOENT)
         return 0;
     if (error == ENOTDIR)
-        tls_say(why, "%s is no folder: name the folder that holds " TLS_FILE_AUTHORITY, t->dir);
+        tls_say(why, "%s is not a directory: name the directory that holds " TLS_FILE_AUTHORITY,
+                t->dir);
     else
         tls_say(why, "%s: it cannot be read (%s): it must be a PEM file that this user may read",
                 path, strerror(error));
@@ -363,7 +364,7 @@ static int parse_chain(const struct slice *der, size_t n, STACK_OF(X509) * to,
         X509 *cert = d2i_X509(NULL, &at, (long)der[i].len);
 
         if (!cert) {
-            tls_say(why, "the other side's certificate is malformed: have it made again");
+            tls_say(why, "the other side's certificate is malformed: have it reissued");
             return -ERR_TLS;
         }
         if (!sk_X509_push(to, cert)) {

@@ -302,8 +302,8 @@ static bool begins_plain(struct tls_session *s, uint8_t first)
         tls_say(s->why, "the node answered in plain text, so it has no TLS: start it with --tls, "
                         "or connect without --tls");
     else
-        tls_say(s->why, "the other side answered in plain text, and is no node of quoit: check "
-                        "the host and the port");
+        tls_say(s->why, "the other side answered in plain text, and is not a quoit node: check the "
+                        "host and the port");
     return true;
 }
 

@@ -13,8 +13,8 @@
 #include <stdlib.h>
 
 #define TOO_WEAK                                                                                   \
-    " is too weak, or of a kind that TLS cannot use: have it made again with P-256, or RSA of "    \
-    "2048 bits, and SHA-256"
+    " is too weak, or of a kind that TLS cannot use: have it reissued with P-256, or RSA of 2048 " \
+    "bits, and SHA-256"
 
 struct load {
     const struct tls_texts *texts;
@@ -180,17 +180,17 @@ static int load_authorities(const struct load *l)
 
     if (!l->texts->exists[TLS_AUTHORITY])
         return refuse(l, TLS_AUTHORITY,
-                      "there is no such file: name a folder that `quoit cert node` or "
-                      "`quoit cert user` has made (quoit-certs/nodes/NAME, "
-                      "quoit-certs/users/NAME), or put the authority's certificate there");
+                      "there is no such file: name a directory that `quoit cert node` or `quoit "
+                      "cert user` created (quoit-certs/nodes/NAME, quoit-certs/users/NAME), or put "
+                      "the CA certificate there");
     rc = read_certificates(l, TLS_AUTHORITY, set->authorities);
     for (int i = 0; rc == 0 && i < sk_X509_num(set->authorities); i++) {
         X509 *cert = sk_X509_value(set->authorities, i);
 
         if (!X509_check_ca(cert))
-            return refuse(l, TLS_AUTHORITY,
-                          "a certificate in it is not an authority's: put only the certificates "
-                          "of authorities there");
+            return refuse(
+                l, TLS_AUTHORITY,
+                "a certificate in it is not a CA certificate: put only CA certificates there");
         rc = tls_x509_fingerprint(cert, &key);
         if (rc == 0)
             rc = buf_append(&set->trusted, key.b, FINGERPRINT_BYTES);
@@ -256,14 +256,14 @@ static int use_pair(const struct load *l)
     if (X509_check_private_key(cert, set->key) != 1)
         return refuse(l, TLS_KEY,
                       "the key does not match the first certificate in " TLS_FILE_CERTIFICATE
-                      ": copy both from the same folder");
+                      ": copy both from the same directory");
     if (SSL_CTX_use_certificate(set->ctx, cert) != 1 ||
         SSL_CTX_use_PrivateKey(set->ctx, set->key) != 1)
         return refuse(l, TLS_CERTIFICATE, "a key or signature in it" TOO_WEAK);
     for (int i = 1; i < sk_X509_num(set->chain); i++)
         if (SSL_CTX_add1_chain_cert(set->ctx, sk_X509_value(set->chain, i)) != 1)
             return refuse(l, TLS_CERTIFICATE,
-                          "the key or signature of an intermediate authority in it" TOO_WEAK);
+                          "the key or signature of an intermediate CA in it" TOO_WEAK);
     return 0;
 }
 
@@ -275,12 +275,12 @@ static int load_holder(const struct load *l, enum tls_holder holder)
     if (holder == TLS_OF_CLIENT && !exists[TLS_CERTIFICATE] && !exists[TLS_KEY])
         return 0;
     if (!exists[TLS_CERTIFICATE] || !exists[TLS_KEY])
-        return refuse(l, exists[TLS_CERTIFICATE] ? TLS_KEY : TLS_CERTIFICATE,
-                      holder == TLS_OF_NODE
-                          ? "there is no such file: copy the whole folder that `quoit cert node` "
-                            "has made"
-                          : "there is no such file: copy the whole folder that `quoit cert user` "
-                            "has made, or only " TLS_FILE_AUTHORITY " to log in by password");
+        return refuse(
+            l, exists[TLS_CERTIFICATE] ? TLS_KEY : TLS_CERTIFICATE,
+            holder == TLS_OF_NODE
+                ? "there is no such file: copy the whole directory that `quoit cert node` created"
+                : "there is no such file: copy the whole directory that `quoit cert user` created, "
+                  "or only " TLS_FILE_AUTHORITY " to log in by password");
     rc = read_certificates(l, TLS_CERTIFICATE, l->set->chain);
     if (rc == 0)
         rc = read_key(l);

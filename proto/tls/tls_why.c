@@ -64,11 +64,11 @@ static void say_wrong_time(struct tls_session *s, const X509 *own)
         tls_say(s->why, REFUSED ": it expired at %s; replace it with a new one (`quoit cert`)",
                 ends);
     else if (now_ms >= ends_ms)
-        tls_say(s->why, REFUSED ": an authority of it has expired; replace both (`quoit cert`)");
+        tls_say(s->why, REFUSED ": a CA in its chain has expired; replace both (`quoit cert`)");
     else
         tls_say(s->why,
                 REFUSED " as expired or not yet valid, though it is valid from %s to %s: correct "
-                        "the clocks, and see whether its authority has expired",
+                        "the clocks, and check whether its CA has expired",
                 begins, ends);
 }
 
@@ -79,11 +79,11 @@ static const char *refusal_text(const struct tls_session *s, int alert)
 
     switch (alert) {
     case SSL_AD_UNKNOWN_CA:
-        return ": it is not signed by an authority in that side's " TLS_FILE_AUTHORITY
-               "; use the files of one authority on both sides, or append this side's authority "
-               "there, or a missing intermediate one to this side's " TLS_FILE_CERTIFICATE;
+        return ": it is not signed by a CA in that side's " TLS_FILE_AUTHORITY
+               "; use the files of one CA on both sides, or append this side's CA there, or a "
+               "missing intermediate CA to this side's " TLS_FILE_CERTIFICATE;
     case SSL_AD_CERTIFICATE_REVOKED:
-        return ": it is revoked, or an authority of it is; get a new one";
+        return ": it is revoked, or a CA in its chain is; get a new one";
     case SSL_AD_UNSUPPORTED_CERTIFICATE:
         if (s->set->state.self.kind != IDENTITY_NODE)
             return ": it is not a node's, and this is the address for nodes; connect to the "
@@ -95,7 +95,7 @@ static const char *refusal_text(const struct tls_session *s, int alert)
         return ": it expected a node of another cluster; check the addresses on both sides";
     case SSL_AD_BAD_CERTIFICATE:
         if (!dials)
-            return ": most likely it does not name the host that was dialled; make it again with "
+            return ": most likely it does not name the host that was dialled; reissue it with "
                    "`quoit cert node` and all its hosts";
         break;
     case SSL_AD_CERTIFICATE_UNKNOWN:
@@ -106,8 +106,8 @@ static const char *refusal_text(const struct tls_session *s, int alert)
     default:
         return NULL;
     }
-    return ": that side's log says why, and whether the certificate or an authority of it must be "
-           "made again";
+    return ": that side's log says why, and whether the certificate or a CA in its chain must be "
+           "reissued";
 }
 
 static void say_alert(struct tls_session *s, int alert)
@@ -124,7 +124,7 @@ static void say_alert(struct tls_session *s, int alert)
         tls_say(s->why, "the other side demands a certificate, as the address for nodes does: "
                         "connect to the client address");
     else if (alert == SSL_AD_PROTOCOL_VERSION)
-        tls_say(s->why, "the other side takes no version of TLS that this side offers: it speaks "
+        tls_say(s->why, "the other side accepts no version of TLS that this side offers: it speaks "
                         "only one older than 1.2, or the machines' openssl.cnf disagree "
                         "(MinProtocol, MaxProtocol); check the address, and any proxy on the way");
     else
@@ -151,15 +151,15 @@ static const char *reason_text(const struct tls_session *s, int reason)
                "something on the way that interferes with TLS";
     case SSL_R_NO_SHARED_CIPHER:
     case SSL_R_NO_SHARED_SIGNATURE_ALGORITHMS:
-        return "the other side offers no cipher that quoit takes: allow TLS 1.3 there, or TLS 1.2 "
-               "with ECDHE and AES-GCM";
+        return "the other side offers no cipher that quoit accepts: allow TLS 1.3 there, or TLS "
+               "1.2 with ECDHE and AES-GCM";
     case SSL_R_NO_SUITABLE_KEY_SHARE:
     case SSL_R_NO_SHARED_GROUPS:
-        return "the other side offers no key exchange that quoit takes: allow X25519 or P-256 "
+        return "the other side offers no key exchange that quoit accepts: allow X25519 or P-256 "
                "there";
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
-        return "the other side showed no certificate, and this address takes only nodes: a client "
-               "connects to the client address";
+        return "the other side showed no certificate, and this address accepts only nodes: a "
+               "client connects to the client address";
     case SSL_R_DECRYPTION_FAILED_OR_BAD_RECORD_MAC:
         return "encrypted bytes were changed on the way: connect again, and check the network if "
                "it recurs";

@@ -37,7 +37,7 @@ void pb_read_grant(const Quoit__Grant *pb, struct pb_reader *r, struct wire_gran
     pb_need(r, pb->prefix.len == 0 || !(pb->rights & (RIGHT_ADMIN | RIGHT_MONITOR)),
             WIRE_MALFORMED "a prefix goes with read and write only");
     pb_need(r, !pb->bucket || !(pb->rights & RIGHT_MONITOR),
-            WIRE_MALFORMED "monitor is a right for the cluster, not for a bucket");
+            WIRE_MALFORMED "monitor is a permission on the cluster, not on a bucket");
 }
 
 #define WRONG_ROLE_NAME WIRE_MALFORMED "a role's name " ACCESS_NAME_RULE

@@ -11,14 +11,12 @@
 
 static const char help[] =
     "Usage: quoitd accept-loss --data DIR [--yes]\n"
-    "Lets a node serve again whose data directory is an old copy.\n"
-    "\n"
-    "A node that was set back to a backup or to an image of its machine is refused by the others.\n"
-    "Replace it, if a majority of the nodes has kept its disks: then nothing is lost. This\n"
-    "command is for when they have not. Run it on each node that was refused.\n"
-    "\n"
-    "      --data=DIR   Directory of the node; --config FILE is taken as `quoitd` takes it\n"
-    "      --yes        Do it; without this it only says what may be lost\n";
+    "Lets a node serve again although its data directory is an old copy.\n\n"
+    "The cluster refuses a node that was restored from a file backup or a machine image.\n"
+    "If a majority of the nodes still have their disks, replace the node: then nothing is lost.\n"
+    "Use this command only if they do not. Run it on each node that was refused.\n\n"
+    "      --data=DIR   The node's data directory; --config FILE works as for `quoitd`\n"
+    "      --yes        Apply the change; without this, only print what may be lost\n";
 
 static int run(const struct config *k, bool yes)
 {

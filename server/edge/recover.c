@@ -114,7 +114,7 @@ static void print_plan(const struct disk *d, const struct register_recovery *r)
         ".\n"
         "This would make %s the only one that decides, from epoch %" PRIu64 " (it is %" PRIu64
         " now).\n\n"
-        "  Do this only if most voters are lost for good. A voter that comes back later follows\n"
+        "  Do this only if most voters are permanently lost. A voter that returns follows\n"
         "  the new ring, but while the two sides cannot reach each other, both sides decide.\n"
         "  Do this on one node only: the remaining node with the highest epoch. To see the "
         "epochs,\n"
@@ -132,9 +132,9 @@ static void print_plan(const struct disk *d, const struct register_recovery *r)
         printf("  Tags and pins that they changed are as before, and so are partitions that they\n"
                "  dropped or opened: check them afterwards with `quoit admin partitions`.\n");
     if (has_feed(&r->before))
-        printf("  All feeds get new ids: watches begin anew, and the next backup is a full one.\n");
+        printf("  All feeds get new ids: watches start over, and the next backup is a full one.\n");
     if (indexes_count(&r->before) > 0)
-        printf("  All indexes are built anew: a global one serves no query until then.\n");
+        printf("  All indexes are rebuilt: a global one serves no query until then.\n");
     printf("\n");
 }
 
@@ -146,9 +146,8 @@ static void print_done(const struct disk *d, const struct register_recovery *r)
            "  quoit admin replace DEAD NEW      put new ones in their place\n",
            d->name);
     if (r->before.n_steps > 0)
-        printf(
-            "  quoit admin job resume            go on with the job that was under way, once the\n"
-            "                                    others have followed\n");
+        printf("  quoit admin job resume            continue the job that was under way, once the\n"
+               "                                    others have followed\n");
 }
 
 /* ---- the command --------------------------------------------------------------------------- */
@@ -248,19 +247,16 @@ static int open_and_recover(const struct config *k, bool yes)
 
 static const char recover_help[] =
     "Usage: quoitd recover --data DIR [--yes] [OPTION...]\n"
-    "Makes this node the only one that decides about the cluster.\n"
-    "\n"
-    "For a cluster whose voters are gone for good, more than half of them: data is kept and\n"
-    "served where enough replicas are left, but no node can be added, drained or replaced.\n"
-    "`quoit admin recover` says whether that is so, and on which node to run this. Its quoitd\n"
-    "must be stopped. Those that come back follow, and vote again.\n"
-    "\n"
-    "      --data=DIR   Directory of the node\n"
-    "      --yes        Do it; without this it only says what would be done, and what may be\n"
-    "                   lost\n"
-    "\n"
-    "The node's other options, of which --log-dir and --map-size matter here, and --config\n"
-    "FILE are taken as `quoitd` takes them.\n";
+    "Makes this node the only voter, so that the cluster can be changed again.\n\n"
+    "Use it when more than half of the voters are permanently lost. Such a cluster still\n"
+    "serves data that has enough replicas, but no node can be added, drained or replaced.\n"
+    "`quoit admin recover` says whether you need this, and on which node to run it. Stop\n"
+    "quoitd there first. Voters that come back adopt the new ring, and vote again.\n\n"
+    "      --data=DIR   The node's data directory\n"
+    "      --yes        Apply the change; without this, only print what would be done and\n"
+    "                   what may be lost\n\n"
+    "--config FILE and the node's other options work as for `quoitd`. Of those, --log-dir\n"
+    "and --map-size matter here.\n";
 
 int recover_run_with(int argc, char **argv, const char *help,
                      int (*run)(const struct config *k, bool yes))

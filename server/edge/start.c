@@ -291,7 +291,7 @@ static void tell_machine(struct node *n)
 {
     const struct machine *m = &n->machine;
 
-    log_info(&n->log, "processors and memory that this node plans with",
+    log_info(&n->log, "processors and memory available to this node",
              "processors=%u of_processors=%u workers=%u memory_bytes=%" PRIu64
              " of_memory_bytes=%" PRIu64,
              m->processors, m->processors_all, n->n_workers, m->memory_bytes, m->memory_bytes_all);
@@ -308,7 +308,8 @@ static void settle_limits(struct node *n)
     if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur / 2 < n->clients_max)
         n->clients_max = (uint32_t)(limit.rlim_cur / 2);
     if (n->clients_max < n->config.connections_max)
-        log_warn(&n->log, "fewer clients than --max-connections: half of the files it may open",
+        log_warn(&n->log,
+                 "fewer clients than --max-connections: limited to half of the open file limit",
                  "clients=%u max_connections=%u", n->clients_max, n->config.connections_max);
 }
 
@@ -476,10 +477,9 @@ static int start_control(struct daemon *d, struct listener_fds *peers, struct li
     if (rc == 0 && http->n > 0)
         rc = http_start(&d->http, &d->control, http);
     if (rc == -ERR_CONFIG)
-        return log_give_up(
-            "the port for monitors cannot use the certificate and key in %s. Make them "
-            "again with quoit cert node, or put that port on loopback (--http-listen).",
-            n->config.tls);
+        return log_give_up("the HTTP port cannot use the certificate and key in %s. Reissue them "
+                           "with quoit cert node, or put that port on loopback (--http-listen).",
+                           n->config.tls);
     if (rc < 0)
         return cannot_watch(rc);
     tell_listening(n, "clients", &n->client_address);

@@ -341,7 +341,7 @@ static int choose_log_dir(const struct store_log_options *o, char *out, size_t s
         return explain(why, -ERR_IO, o->lmdb.dir, "the name of its log's directory is too long");
     if (mkdir(out, 0700) != 0 && errno != EEXIST)
         return explain(why, errno == ENOSPC ? -ERR_NO_SPACE : -ERR_IO, o->lmdb.dir,
-                       "cannot make the directory of its log");
+                       "cannot create the directory of its log");
     if (file_sync_above(out) < 0)
         return explain(why, -ERR_IO, o->lmdb.dir, "cannot sync the directory of its log");
     return 0;

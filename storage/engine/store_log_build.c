@@ -367,7 +367,7 @@ bool build_give_up(struct store_log *s, const char *cause)
     if (b.step != DOES_GIVE_UP)
         return false;
     snprintf(sentence, sizeof(sentence),
-             "store %.200s: %s. Its indexes are removed and built anew; queries scan until then",
+             "store %.200s: %s. Its indexes are removed and rebuilt; queries scan until then",
              s->dir, cause);
     if (s->config.warn)
         s->config.warn(s->config.ctx, sentence);

@@ -395,7 +395,7 @@ static int judge(struct search *s)
             s, ERR_CORRUPT,
             "the log is gone: the directory holds none. If its device is not mounted, mount it and "
             "start again; if the log is elsewhere, name its directory with --log-dir. Only if it "
-            "is lost for good, remove the node's data and let it be replaced");
+            "is permanently lost, remove the node's data and let it be replaced");
     if (s->n)
         qsort(s->found, s->n, sizeof(*s->found), by_seq);
     drop_doubles(s);

@@ -176,7 +176,8 @@ int log_segment_open(int dir_fd, uint32_t number, struct log_segment **ret, char
         r = explain_errno(why, name, "stat it");
     } else if (st.st_size < (off_t)LOG_SEGMENT_BYTES_MIN || st.st_size > (off_t)UINT32_MAX ||
                st.st_size % LOG_BLOCK_BYTES) {
-        snprintf(why, LOG_WHY_BYTES, "%s: %lld bytes is not a valid segment size: it was cut", name,
+        snprintf(why, LOG_WHY_BYTES,
+                 "%s: %lld bytes is not a valid segment size: the file was truncated", name,
                  (long long)st.st_size);
         r = -ERR_CORRUPT;
     } else {
@@ -260,7 +261,7 @@ int log_segment_make(int dir_fd, uint32_t number, uint64_t size, const atomic_bo
     log_segment_name(number, to);
     fd = openat(dir_fd, from, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0)
-        return explain_errno(why, from, "make it");
+        return explain_errno(why, from, "create it");
     s = segment_new(number, fd, size);
     r = s ? fill(fd, from, size, cancel, why) : -ERR_NO_MEMORY;
     if (r == 0)

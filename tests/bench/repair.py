@@ -144,7 +144,7 @@ class Cluster:
 
 
 FETCHED = "fetched from other replicas what was missing here"
-HEALED = "damaged records were healed"
+HEALED = "damaged records were repaired"
 
 
 class Case:

@@ -477,7 +477,7 @@ static void compare_entries(struct twins *t)
         n += i % 2 ? b.n_entries : 0;
     }
     assert_true(n > 0);
-    assert_false(rig_has_warned(&t->disk, "built anew"));
+    assert_false(rig_has_warned(&t->disk, "rebuilt"));
 }
 
 /* What is on disk differs: in the model it is there at once, with a log it comes later. */

@@ -590,7 +590,7 @@ static void records_are_written_without_entries_that_cannot_be(void **state)
         entry_failure = failures[i];
         put_one(&rig, 1, 11, 77);
         write_tables(&rig);
-        wait_warned(&rig, "Its indexes are removed and built anew");
+        wait_warned(&rig, "Its indexes are removed and rebuilt");
         assert_int_equal(n_given(&rig, &by_n, 77, 77), N_RECORDS);
         entry_failure = 0;
         n_build_slices = -1;

@@ -39,7 +39,7 @@ static int check_asker(struct access_edit *e, const struct access_order *order)
     if (is_allowed)
         return 0;
     return access_edit_refuse(e, ERR_DENIED,
-                              "user %.*s has lost the right to do this: ask an administrator",
+                              "user %.*s no longer has permission to do this: ask an administrator",
                               ACCESS_NAME(order->asker));
 }
 

@@ -52,8 +52,8 @@ int access_revoke_key(struct access_edit *e, const struct wire_revoked *key)
         access_forget_expired_keys(e, &key->key);
     if (e->next.n_revoked == ACCESS_REVOKED_MAX)
         return access_edit_refuse(e, ERR_REFUSED,
-                                  "a cluster lists at most %u revoked keys whose certificates "
-                                  "have not expired: drop the user, or change the authority",
+                                  "a cluster lists at most %u revoked keys whose certificates have "
+                                  "not expired: drop the user, or change the CA",
                                   ACCESS_REVOKED_MAX);
     gap = access_edit_insert(e->revoked, &e->next.n_revoked, sizeof(*gap), key_at(e, &key->key));
     *gap = *key;
@@ -119,17 +119,17 @@ int access_use_token(struct access_edit *e, const struct wire_join_token *use)
     const struct wire_join_token *held = access_find_token(&e->next, use->lock);
 
     if (!held)
-        return access_edit_refuse(e, ERR_LOGIN,
-                                  "the join token has expired or is not known: make a new one "
-                                  "with `quoit cert token`");
+        return access_edit_refuse(
+            e, ERR_LOGIN,
+            "the join token has expired or is not known: create a new one with `quoit cert token`");
     if (wire_id_equal(&held->used_by, &use->used_by))
         return 0;
     if (!wire_id_is_zero(&held->used_by))
-        return access_edit_refuse(e, ERR_LOGIN,
-                                  "the join token has been used: make a new one with `quoit cert "
-                                  "token`. If it was not you who used it, first run `quoit cert "
-                                  "revoke node %.*s`",
-                                  ACCESS_NAME(held->name));
+        return access_edit_refuse(
+            e, ERR_LOGIN,
+            "the join token has been used: create a new one with `quoit cert token`. If it was not "
+            "you who used it, first run `quoit cert revoke node %.*s`",
+            ACCESS_NAME(held->name));
     e->tokens[held - e->tokens].used_by = use->used_by;
     return ACCESS_TO_CHANGE;
 }

@@ -66,8 +66,8 @@ static int grant(struct access_edit *e, struct wire_role *role, const struct wir
                                       g->bucket);
         if (at_bucket >= 0 && wire_ring_bucket(e->ring, (size_t)at_bucket).base)
             return access_edit_refuse(e, ERR_UNKNOWN_BUCKET,
-                                      "bucket %u holds the entries of a global index: grant rights "
-                                      "for the indexed bucket",
+                                      "bucket %u holds the entries of a global index: grant "
+                                      "permissions on the indexed bucket",
                                       g->bucket);
         if (at == role->n_grants)
             grants[role->n_grants++] = (struct wire_grant){0, g->bucket, g->prefix};
@@ -119,10 +119,11 @@ static int revoke(struct access_edit *e, struct wire_role *role, const struct wi
         size_t at = grant_at(role, g);
 
         if (has_it_otherwise(&before, g))
-            return access_edit_refuse(e, ERR_REFUSED,
-                                      "role %.*s has that right by a grant with another bucket or "
-                                      "prefix: revoke it as `quoit admin role list` shows it",
-                                      ACCESS_NAME(role->name));
+            return access_edit_refuse(
+                e, ERR_REFUSED,
+                "role %.*s has that permission through a grant with another bucket or prefix: "
+                "revoke it as `quoit admin role list` shows it",
+                ACCESS_NAME(role->name));
         if (at == role->n_grants)
             continue;
         changes |= (grants[at].rights & g->rights) != 0;

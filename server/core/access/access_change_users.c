@@ -108,10 +108,11 @@ int access_change_user(struct access_edit *e, enum wire_access_order order,
     bool exists = at < e->next.n_users && slice_equal(e->users[at].name, user->name);
 
     if (slice_equal(user->name, slice_str(ACCESS_ROOT)))
-        return access_edit_refuse(e, ERR_REFUSED,
-                                  "user " ACCESS_ROOT " is built in and cannot be changed: it has "
-                                  "all rights and no password. Add another user, or end a key of "
-                                  "it with `quoit cert revoke`");
+        return access_edit_refuse(
+            e, ERR_REFUSED,
+            "user " ACCESS_ROOT
+            " is built in and cannot be changed: it has all permissions and no password. Add "
+            "another user, or revoke one of its keys with `quoit cert revoke`");
     if (order == ACCESS_USER_ADD)
         return add_user(e, exists ? &e->users[at] : NULL, user);
     if (!exists)

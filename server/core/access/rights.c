@@ -36,7 +36,7 @@ static struct need of_update(const struct wire_request *req)
 {
     if (is_plain(&req->u.update, UPDATE_PUT))
         return of_key(RIGHT_WRITE, req, "put");
-    return of_key(READ_AND_WRITE, req, "a write that looks at the value");
+    return of_key(READ_AND_WRITE, req, "a write that reads the value");
 }
 
 static struct need of_range(uint32_t bucket, const struct range *range, const char *what)
@@ -74,7 +74,7 @@ static struct need of_bucket(const struct wire_bucket_request *req)
         return need;
     case BUCKET_PAUSE:
     case BUCKET_SWITCH: /* it changes grants */
-        return of_cluster(RIGHT_ADMIN, "switching a bucket");
+        return of_cluster(RIGHT_ADMIN, "cutting over a bucket");
     case BUCKET_RESUME:
         need.what = "resuming a bucket";
         return need;
@@ -117,7 +117,7 @@ static struct need of_plan(const struct wire_plan_request *plan)
     for (size_t i = 0; i < plan->n_changes; i++)
         if (plan->changes[i].kind >= CHANGE_PIN && plan->changes[i].kind <= CHANGE_MERGE)
             return of_cluster(RIGHT_ADMIN, "a plan for the keys of a bucket");
-    return of_cluster(RIGHT_MONITOR, "making a plan");
+    return of_cluster(RIGHT_MONITOR, "creating a plan");
 }
 
 struct need rights_needed(const struct wire_request *req)
@@ -152,17 +152,17 @@ struct need rights_needed(const struct wire_request *req)
     case OP_STATUS:
         return of_cluster(RIGHT_MONITOR, "status");
     case OP_ACTIVITY: /* keys that the user may not read are hidden: activity/screen.h */
-        return of_cluster(RIGHT_MONITOR, "looking at what the cluster does");
+        return of_cluster(RIGHT_MONITOR, "viewing cluster activity");
     case OP_PLAN:
         return of_plan(&req->u.plan);
     case OP_JOB:
         return req->u.job.order != JOB_LOOK ? of_cluster(RIGHT_ADMIN, "changing a job")
-                                            : of_cluster(RIGHT_MONITOR, "looking at jobs");
+                                            : of_cluster(RIGHT_MONITOR, "viewing jobs");
     case OP_TXN: /* and each item has its own need */
         return of_no_right(NEED_USER, "a transaction");
     case OP_UPGRADE:
         return req->u.upgrade_level ? of_cluster(RIGHT_ADMIN, "raising the level")
-                                    : of_cluster(RIGHT_MONITOR, "looking at levels");
+                                    : of_cluster(RIGHT_MONITOR, "viewing levels");
     case OP_BUCKET:
         return of_bucket(&req->u.bucket);
     case OP_INDEX:
@@ -194,7 +194,7 @@ struct need rights_of_item(const struct wire_txn_item *item)
         need.what = "a transaction's del";
     } else {
         need.rights = READ_AND_WRITE;
-        need.what = "a transaction's write that looks at the value";
+        need.what = "a transaction's write that reads the value";
     }
     return need;
 }

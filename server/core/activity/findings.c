@@ -149,21 +149,21 @@ static void advise_spread(struct search *f, const struct wire_hot_key *k)
 static const char *key_advice(const struct search *f, const struct wire_hot_key *k)
 {
     if (ring_hides(f->sum->ring, k->bucket))
-        return "these are queries for one value of a global index: keep their answer in the "
-               "clients for a moment";
+        return "these are queries for one value of a global index: cache the result client-side "
+               "with a short TTL";
     if (!has_many_requests(f, &k->traffic))
         return "store its value in smaller pieces under several keys, and use only those needed";
     if (k->traffic.writes > k->traffic.reads && spread_key_is_derived(k->key))
-        return "it is one of the keys of a key that spreads: write its busiest record less often, "
-               "or move to a larger --spread";
+        return "it is one shard of a spread key: write its busiest record less often, or move to a "
+               "larger --spread";
     if (k->traffic.writes > k->traffic.reads && bucket_scheme(k->bucket) == SCHEME_RANGE)
-        return "write it less often, or keep it in a bucket without --by range, where a key can "
-               "spread";
+        return "write it less often, or keep it in a bucket without --by range, where --spread "
+               "works";
     if (k->traffic.writes > k->traffic.reads)
         return NULL;
     if (ring_bucket_is_strong(f->sum->ring, k->bucket))
-        return "keep its value in the clients for a moment";
-    return "keep its value in the clients for a moment, or read it at `one` so that each replica "
+        return "cache its value client-side with a short TTL";
+    return "cache its value client-side with a short TTL, or read it at `one` so that each replica "
            "answers alone";
 }
 
@@ -219,7 +219,7 @@ static void advise_split(struct search *f, const struct wire_hot_partition *p, u
     }
     if (wire_own_row(f->ring, p->partition)->obstacle == OBSTACLE_GROWING_END) {
         SAY(f->advice, "they are the newest keys, so a split would not last: put them into a "
-                       "bucket made with --by time --parts N");
+                       "bucket created with --by time --parts N");
         return;
     }
     len = SAY(f->advice, "quoit admin partitions split %s --partition %u --parts %" PRIu64,
@@ -348,7 +348,7 @@ static void find_movable(struct search *f)
     if (permille(traffic_requests(&best->traffic), f->all) >= 10)
         SAY(size, ", which has %u %% of them all",
             percent(traffic_requests(&best->traffic), f->all));
-    SAY(f->text, "%s holds %.1f x its share of the requests; %s could take partition %u of %s%s",
+    SAY(f->text, "%s serves %.1f x its share of the requests; %s could take partition %u of %s%s",
         node_name(f, (uint32_t)busy).s, times, node_name(f, (uint32_t)quiet).s, best->partition,
         best->bucket ? bucket_name(f, best->bucket).s : "the shared ring", size);
     SAY(f->advice, "quoit admin balance --by load");
@@ -369,10 +369,10 @@ static void find_node(struct search *f)
         if (n < FINDING_RATE_MIN || n < f->share / 5 * 9 || n < f->led[m] / 2 * 3 ||
             (f->n_hot > 0 && n <= f->held[m] / 2))
             continue;
-        SAY(f->text, "clients send %u %% of all requests to %s, which passes most of them on",
+        SAY(f->text, "clients send %u %% of all requests to %s, which forwards most of them",
             percent(n, f->all), node_name(f, m).s);
-        SAY(f->advice, "let them reach all nodes at the addresses that these advertise, or "
-                       "spread Redis clients over the nodes; quoit admin clients lists them");
+        SAY(f->advice, "let clients reach every node at its advertised address, or spread Redis "
+                       "clients over the nodes; quoit admin clients lists them");
         add(f, (struct wire_finding){.kind = FINDING_ONE_NODE}, n);
         return;
     }

@@ -10,7 +10,7 @@
 
 #define WHY_PREFIX                                                                                 \
     "keys that the user may write by a prefix count only in a range bucket, or if the prefix "     \
-    "names whole first parts of a list bucket; the others are left out"
+    "names whole key prefixes of a list bucket; the others are left out"
 #define WHY_TOO_MANY "the quotas cover too many partitions, so this one is not measured in full"
 
 /* A map while it is being made. */

@@ -18,7 +18,7 @@ void quota_tell_full(const struct wire_ring *ring, const struct wire_limit *limi
 {
     snprintf(ret, size, "the quota of ");
     if (limit->first_part.len > 0)
-        chars_append(ret, size, "first part %s in ", cuts_show(limit->first_part).s);
+        chars_append(ret, size, "key prefix %s in ", cuts_show(limit->first_part).s);
     if (limit->bucket)
         chars_append(ret, size, "bucket %s is full", bucket_of(ring, limit).s);
     else

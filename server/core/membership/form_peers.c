@@ -120,7 +120,7 @@ bool form_adopt(struct form *f, const struct wire_ring *wire, const char *whence
         return false;
     }
     if (ring_member_of(ring, &form_self(f)->id) != form_member_at(w, f->list[f->self_index])) {
-        form_explain(f, "the first ring %s was made with another data directory at %.*s", whence,
+        form_explain(f, "the first ring %s was created with another data directory at %.*s", whence,
                      TEXT(f->list[f->self_index]));
         ring_unref(ring);
         return false;
@@ -174,7 +174,7 @@ bool form_propose(struct form *f)
         r = ring_form(&in, &f->arena, &wire);
     }
     if (r < 0) {
-        form_explain(f, "cannot make the first ring: %s", err_text(r));
+        form_explain(f, "cannot create the first ring: %s", err_text(r));
         return false;
     }
     return form_adopt(f, &wire, "that these nodes would make");

@@ -113,10 +113,10 @@ static bool tell_hot(const struct scene *s, struct skew *ret)
              cuts_show(bucket).s, rate * 100 / max_u64(s->total, 1), rate);
     ret->advice = ADVICE;
     if (is_key)
-        ret->advice = can_spread(s->ring, h.partition)
-                          ? "quoit admin hot names the key, and says what helps: against writes, "
-                            "--spread"
-                          : "quoit admin hot names the key, and says what helps";
+        ret->advice =
+            can_spread(s->ring, h.partition)
+                ? "quoit admin hot names the key, and suggests a fix: for writes, --spread"
+                : "quoit admin hot names the key, and suggests a fix";
     return true;
 }
 

@@ -118,10 +118,10 @@ static void tell_unreached(const struct subject *s, char *text, char *advice)
     int here_len = (int)s->here.len;
     const char *here = (const char *)s->here.data;
 
-    snprintf(text, TROUBLE_TEXT_BYTES, "%.*s does not reach %.*s at %.*s, which others say is up",
+    snprintf(text, TROUBLE_TEXT_BYTES, "%.*s cannot reach %.*s at %.*s, which others say is up",
              here_len, here, s->name_len, s->name, s->peer_len, s->peer);
     snprintf(advice, TROUBLE_TEXT_BYTES,
-             "repair the network between %.*s and %.*s; until then let clients ask nodes that "
+             "repair the network between %.*s and %.*s; until then let clients use nodes that can "
              "reach all others",
              here_len, here, s->name_len, s->name);
 }
@@ -148,11 +148,10 @@ static bool is_uprooted(const struct wire_member_status *m)
 
 static void tell_uprooted(const struct subject *s, char *text, char *advice)
 {
-    snprintf(
-        text, TROUBLE_TEXT_BYTES,
-        "the data directory of %.*s was deleted, moved or replaced: it refuses writes, and what "
-        "it holds is lost when it ends",
-        s->name_len, s->name);
+    snprintf(text, TROUBLE_TEXT_BYTES,
+             "the data directory of %.*s was deleted, moved or replaced: it refuses writes, and "
+             "what it holds is lost when it stops",
+             s->name_len, s->name);
     snprintf(advice, TROUBLE_TEXT_BYTES,
              "do not stop %.*s yet: put the directory back if it still exists; if not, and no "
              "other node has its records, save them with quoit export. Then start the node with an "
@@ -242,7 +241,7 @@ static void tell_clock(const struct subject *s, char *text, char *advice)
              "the clock of %.*s is off: the node refuses writes from clients, so clients use other "
              "nodes",
              s->name_len, s->name);
-    snprintf(advice, TROUBLE_TEXT_BYTES, "set the clock of %.*s right (NTP), nothing else",
+    snprintf(advice, TROUBLE_TEXT_BYTES, "correct the clock of %.*s (NTP); nothing else is needed",
              s->name_len, s->name);
 }
 
@@ -253,7 +252,8 @@ static bool is_behind(const struct wire_member_status *m)
 
 static void tell_behind(const struct subject *s, char *text, char *advice)
 {
-    snprintf(text, TROUBLE_TEXT_BYTES, "%.*s fetches what it has missed", s->name_len, s->name);
+    snprintf(text, TROUBLE_TEXT_BYTES, "%.*s is catching up on writes that it missed", s->name_len,
+             s->name);
     if (s->m->load.n_behind > 0) /* versions before this do not say */
         chars_append(text, TROUBLE_TEXT_BYTES,
                      ": it still has to compare its data with %u %s of other nodes",
@@ -270,10 +270,10 @@ static bool stays(const struct wire_member_status *m)
 
 static void tell_stays(const struct subject *s, char *text, char *advice)
 {
-    snprintf(text, TROUBLE_TEXT_BYTES, "%.*s was to leave, and still has %u %s", s->name_len,
+    snprintf(text, TROUBLE_TEXT_BYTES, "%.*s was being drained, and still has %u %s", s->name_len,
              s->name, s->m->n_slots, s->m->n_slots == 1 ? "slot" : "slots");
     snprintf(advice, TROUBLE_TEXT_BYTES,
-             "quoit admin drain %.*s goes on emptying it, quoit admin weight %.*s 1 keeps it",
+             "quoit admin drain %.*s resumes emptying it, quoit admin weight %.*s 1 keeps it",
              s->name_len, s->name, s->name_len, s->name);
 }
 
@@ -305,25 +305,25 @@ static bool expires(const struct wire_member_status *m)
 static void tell_expiry(const struct subject *s, char *text, char *advice)
 {
     const struct wire_load *load = &s->m->load;
-    const char *whose = load->flags & LOAD_AUTHORITY ? "authority" : "certificate";
+    const char *whose = load->flags & LOAD_AUTHORITY ? "CA" : "certificate";
     char left[TROUBLE_DURATION_BYTES];
 
     trouble_duration((uint64_t)load->certificate_left_s * SECOND_MS, left);
     if (load->certificate_left_s == 0)
         snprintf(text, TROUBLE_TEXT_BYTES,
-                 "the %s of %.*s has expired: no client or node can connect to it anew", whose,
-                 s->name_len, s->name);
+                 "the %s of %.*s has expired: clients and nodes cannot open new connections to it",
+                 whose, s->name_len, s->name);
     else
         snprintf(text, TROUBLE_TEXT_BYTES, "the %s of %.*s expires in %s", whose, s->name_len,
                  s->name, left);
     if (load->flags & LOAD_AUTHORITY)
         snprintf(advice, TROUBLE_TEXT_BYTES,
-                 "make a new authority, add it to the ca.crt of all nodes and clients, and then "
-                 "give each a certificate from it");
+                 "create a new CA, add it to the ca.crt of all nodes and clients, and then give "
+                 "each a certificate from it");
     else
         snprintf(advice, TROUBLE_TEXT_BYTES,
-                 "make a new certificate (quoit cert node %.*s HOST...) and copy its files into "
-                 "the --tls folder of %.*s; the node needs no restart",
+                 "issue a new certificate (quoit cert node %.*s HOST...) and copy its files into "
+                 "the --tls directory of %.*s; the node needs no restart",
                  s->name_len, s->name, s->name_len, s->name);
 }
 
@@ -335,10 +335,10 @@ static bool has_bad_files(const struct wire_member_status *m)
 static void tell_bad_files(const struct subject *s, char *text, char *advice)
 {
     snprintf(text, TROUBLE_TEXT_BYTES,
-             "%.*s cannot use the files in its --tls folder: it goes on with the earlier ones",
+             "%.*s cannot use the files in its --tls directory: it keeps using the previous ones",
              s->name_len, s->name);
     snprintf(advice, TROUBLE_TEXT_BYTES,
-             "do not restart %.*s yet: its log says which file is wrong; put that right",
+             "do not restart %.*s yet: its log says which file is wrong; fix that file",
              s->name_len, s->name);
 }
 
@@ -438,7 +438,7 @@ static void tell_usurped(const struct subject *s, char *text, char *advice)
 static void tell_foreign(const struct subject *s, char *text, char *advice)
 {
     snprintf(text, TROUBLE_TEXT_BYTES,
-             "%.*s runs %.*s, which the version of %.*s does not talk to: it counts as down",
+             "%.*s runs %.*s, which the version of %.*s is not compatible with: it counts as down",
              s->name_len, s->name, (int)s->m->software.len, (const char *)s->m->software.data,
              (int)s->here.len, (const char *)s->here.data);
     snprintf(advice, TROUBLE_TEXT_BYTES,
@@ -569,8 +569,8 @@ static int tell_voters(uint32_t n, uint32_t n_up, bool foreign, struct arena *ar
              "only %u of %u voters %s up: nodes cannot be added, drained or replaced", n_up, n,
              n_up == 1 ? "is" : "are");
     snprintf(advice, sizeof(advice), "%s",
-             foreign ? "go on with the upgrade of the others"
-                     : "start the others; if they are lost for good: quoit admin recover");
+             foreign ? "continue upgrading the others"
+                     : "start the others; if they are permanently lost: quoit admin recover");
     *ret = (struct wire_problem){.kind = PROBLEM_VOTERS};
     return keep(arena, text, &ret->text) < 0 ? -ERR_NO_MEMORY : keep(arena, advice, &ret->advice);
 }
@@ -672,8 +672,8 @@ static int tell_plain_text(const struct plain_text *p, struct arena *arena,
                  p->n_connections == 1 ? "connection uses" : "connections use",
                  p->busiest->load.n_plain, (int)name.len, (const char *)name.data);
     snprintf(text, sizeof(text), "%u %s plain text without a login for another %s: %s",
-             p->n_members, p->n_members == 1 ? "node with TLS takes" : "nodes with TLS take", left,
-             use);
+             p->n_members, p->n_members == 1 ? "node with TLS accepts" : "nodes with TLS accept",
+             left, use);
     *ret = (struct wire_problem){
         .kind = PROBLEM_PLAIN_TEXT,
         .advice = slice_str("give TLS to all nodes and clients before that time ends; to end it "
@@ -707,9 +707,9 @@ static int tell_user_expiry(const struct wire_member_status *m, struct arena *ar
              m->load.user, (int)m->member.name.len, (const char *)m->member.name.data, left);
     *ret = (struct wire_problem){
         .kind = PROBLEM_USER_EXPIRES,
-        .advice = slice_str("make a new certificate (quoit cert user NAME), copy its files to the "
-                            "user's programs, and let them connect again; the nodes' logs name "
-                            "all such users")};
+        .advice = slice_str(
+            "issue a new certificate (quoit cert user NAME), copy its files to the user's "
+            "programs, and let them connect again; the nodes' logs name all such users")};
     return keep(arena, text, &ret->text);
 }
 

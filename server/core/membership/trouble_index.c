@@ -37,7 +37,7 @@ static void tell_lag(const struct wire_status_result *status, const struct wire_
                  (const char *)b->name.data, lag, (int)m->member.name.len,
                  (const char *)m->member.name.data);
         snprintf(w->advice, sizeof(w->advice),
-                 "mend any other problem first; if quoit admin index list shows that the lag still "
+                 "fix any other problem first; if quoit admin index list shows that the lag still "
                  "grows, write less or add a node");
     }
 }
@@ -61,7 +61,7 @@ static void tell_paused(const struct wire_status_result *status, struct words *w
     if (n > 1)
         chars_append(w->text, sizeof(w->text), " (and %u more like it)", n - 1);
     snprintf(w->advice, sizeof(w->advice),
-             "make room there, and the build goes on; or give the index up: quoit admin index list "
+             "free space there, and the build continues; or drop the index: quoit admin index list "
              "shows which it is");
 }
 

@@ -23,15 +23,16 @@ static void tell_cause(const struct wire_status_result *status, const struct buc
 {
     const struct wire_member *silent = trouble_find_silent(status);
 
-    chars_append(text, TROUBLE_TEXT_BYTES, "bucket %.*s takes no write: it %s", (int)b->name.len,
+    chars_append(text, TROUBLE_TEXT_BYTES, "bucket %.*s refuses writes: it %s", (int)b->name.len,
                  (const char *)b->name.data,
-                 b->pause.copy ? "is paused for a switch to its copy" : "was switched to its copy");
+                 b->pause.copy ? "is paused for a cutover to its copy"
+                               : "was cut over to its copy");
     if (silent)
         chars_append(text, TROUBLE_TEXT_BYTES, ", and %.*s does not answer", (int)silent->name.len,
                      (const char *)silent->name.data);
     else
         chars_append(text, TROUBLE_TEXT_BYTES, "%s",
-                     b->pause.is_reached ? ", and `quoit admin bucket copy` has not gone on"
+                     b->pause.is_reached ? ", and `quoit admin bucket copy` has not continued"
                                          : ", and not all nodes have confirmed that");
 }
 

@@ -101,7 +101,7 @@ static void tell_unkept(const struct wire_ring *ring, uint32_t partition, struct
     chars_append(w->text, sizeof(w->text), " is pinned to %s, which %u %s, and %u should", tag.s, n,
                  n == 1 ? "node has" : "nodes have", n_needed(ring, partition));
     snprintf(w->advice, sizeof(w->advice),
-             "quoit admin tag NODE %s, then quoit admin balance; or end the pin: quoit admin %s",
+             "quoit admin tag NODE %s, then quoit admin balance; or remove the pin: quoit admin %s",
              tag.s, cuts_show_unpin(ring, bound_of(ring, partition)).s);
 }
 
@@ -109,10 +109,10 @@ static void tell_unmet(const struct wire_ring *ring, uint32_t partition, struct 
 {
     struct slice tag = tag_of(ring, partition);
 
-    chars_append(w->text, sizeof(w->text), " still lies on %s, which %s%s, and no job is moving it",
-                 cuts_show(find_misfit(ring, partition)->name).s,
-                 tag.len ? "lacks its tag " : "is to hold only what is pinned to it",
-                 cuts_show(tag).s);
+    chars_append(
+        w->text, sizeof(w->text), " is still stored on %s, which %s%s, and no job is moving it",
+        cuts_show(find_misfit(ring, partition)->name).s,
+        tag.len ? "lacks its tag " : "is reserved for pinned partitions", cuts_show(tag).s);
     snprintf(w->advice, sizeof(w->advice), "quoit admin balance");
 }
 
@@ -121,9 +121,9 @@ static void tell_waits(const struct wire_member *silent, struct words *w)
     struct cuts_text name = cuts_show(silent->name);
 
     chars_append(w->text, sizeof(w->text),
-                 " was opened, and takes no write until %s has heard of that", name.s);
+                 " was opened, and refuses writes until %s has confirmed that", name.s);
     snprintf(w->advice, sizeof(w->advice),
-             "bring %s back; if it is lost for good: quoit admin remove %s", name.s, name.s);
+             "bring %s back; if it is permanently lost: quoit admin remove %s", name.s, name.s);
 }
 
 /* Returns the number of problems that it has written to *ret, 0 or 1, or -ERR_NO_MEMORY. */

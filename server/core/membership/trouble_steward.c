@@ -34,18 +34,18 @@ static bool tell_closed(const struct seen *b, uint32_t number, const char *when,
 
     if (!periods_is_closed(b->ring, b->id, number))
         return false;
-    snprintf(w->text, sizeof(w->text), "%s takes no write for %s, the %s %s: it is not open%s",
+    snprintf(w->text, sizeof(w->text), "%s refuses writes for %s, the %s %s: it is not open%s",
              b->name.s, period.s, when, period_word(b->p->every),
              b->p->is_manual ? ", and the bucket's steward is off" : "");
     snprintf(w->advice, sizeof(w->advice),
-             "quoit admin partitions open %s %s, which opens it or says what is lacking", b->name.s,
+             "quoit admin partitions open %s %s, which opens it or says what is missing", b->name.s,
              period.s);
     return true;
 }
 
 static bool tell_no_period(const struct seen *b, struct words *w)
 {
-    return b->now_ms && tell_closed(b, period_at(b->p->every, b->now_ms), "present", w);
+    return b->now_ms && tell_closed(b, period_at(b->p->every, b->now_ms), "current", w);
 }
 
 static bool tell_next_period(const struct seen *b, struct words *w)
@@ -66,8 +66,8 @@ static bool tell_overdue(const struct seen *b, struct words *w)
     if (due.n <= PERIODS_DROPS_MAX)
         return false;
     snprintf(w->text, sizeof(w->text),
-             "%u periods of %s, from %s to %s, are older than the %s for which they are kept. None "
-             "is dropped, since more than %u at once may be a mistake",
+             "%u periods of %s, from %s to %s, are past their retention of %s. None is dropped, "
+             "since more than %u at once may be a mistake",
              due.n, b->name.s, period_name(b->p->every, due.first).s,
              period_name(b->p->every, due.last).s, amount_of_time(b->p->keep_ms).s,
              PERIODS_DROPS_MAX);
@@ -101,15 +101,15 @@ static bool tell_unsplit(const struct seen *b, struct words *w)
     } obstacles[] = {
         [OBSTACLE_LARGE_KEY] =
             {"too large, and cannot be split: most of its bytes belong to one key",
-             "share that key's records out among several keys, by moving the start of the sort "
-             "key, such as the month, into the key; or raise --split-size"},
+             "spread that key's records over several keys, by moving the start of the sort key, "
+             "such as the month, into the key; or raise --split-size"},
         [OBSTACLE_HOT_KEY] = {"too busy, and no split would help: most requests are for one key",
-                              "keep that key's value in the clients for a moment, or share its "
-                              "writes out among several keys"},
+                              "cache that key's value client-side with a short TTL, or spread its "
+                              "writes over several keys"},
         [OBSTACLE_GROWING_END] = {"too busy, and no split would help: most requests are for the "
                                   "newest keys, at its growing end",
-                                  "put such keys into a bucket made with --by time --parts N, or "
-                                  "begin them with something that varies, such as the device"},
+                                  "put such keys into a bucket created with --by time --parts N, "
+                                  "or begin them with something that varies, such as the device"},
         [OBSTACLE_NO_ROOM] = {"due for a split, but the cluster has nearly all the partitions that "
                               "it may have",
                               "raise --split-size with quoit admin bucket set, so that small "

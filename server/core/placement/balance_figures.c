@@ -233,7 +233,7 @@ static void blame_giant(struct balance_work *w, uint32_t member, char text[CUTS_
     if (is_key)
         cure = by_size ? "Store its records under several keys" : "`quoit admin hot` names the key";
     else if (row)
-        cure = "`quoit admin partitions split` can cut it";
+        cure = "`quoit admin partitions split` can split it";
     else if (by_size)
         cure = "Look for a key with very many records, and store them under several keys";
     w->out.told.end = is_key ? BALANCE_END_KEY : BALANCE_END_PARTITION;
@@ -255,7 +255,7 @@ static void judge(struct balance_work *w, char text[CUTS_WHY_BYTES])
 
     if (told->permille_before == 0) {
         told->end = BALANCE_END_IDLE;
-        cuts_refuse(text, "the nodes have too few %s to go by", what);
+        cuts_refuse(text, "the nodes have too few %s to balance by", what);
     } else if (top < 0 || told->permille_after <= BALANCE_NEAR_PERMILLE) {
         if (told->n_primaries + w->out.n_moves == 0)
             cuts_refuse(text, "no node has more than %.2f times its share of the %s",
@@ -264,13 +264,13 @@ static void judge(struct balance_work *w, char text[CUTS_WHY_BYTES])
         blame_giant(w, (uint32_t)top, text);
     } else {
         told->end = w->is_spent ? BALANCE_END_BUDGET : BALANCE_END_RULES;
-        cuts_refuse(text, "%s stays above its share: %s", cuts_show(w->ring->members[top].name).s,
-                    w->n_marks == LIMIT_PLACED_MAX
-                        ? "the ring has no room to remember more moves. `quoit admin balance "
-                          "--forget` makes room"
-                    : w->is_spent ? "this plan may copy no more. Ask again when it is done"
-                                  : "no other node can take more of its partitions, because of "
-                                    "zones, pins, disks, or what it has already");
+        cuts_refuse(
+            text, "%s stays above its share: %s", cuts_show(w->ring->members[top].name).s,
+            w->n_marks == LIMIT_PLACED_MAX ? "the ring has no room for more placement overrides. "
+                                             "`quoit admin balance --forget` makes room"
+            : w->is_spent ? "this plan has reached its copy budget. Run it again when it is done"
+                          : "no other node can take more of its partitions, because of "
+                            "zones, pins, disks, or what it has already");
     }
 }
 

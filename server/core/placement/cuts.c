@@ -237,8 +237,8 @@ int cuts_add_parts(struct cuts *map, struct cut cut, uint32_t n_parts, struct ar
     uint32_t first = hash_of(cut.low, 0), width = hash_of(cut.high, HASHES) - first;
 
     if (n_parts > 1 && !cuts_is_one_part(cut))
-        return cuts_refuse(why, "--parts cuts one first part of a list bucket, or a hash bucket, "
-                                "by hash: name one first part, or leave --parts out");
+        return cuts_refuse(why, "--parts splits one key prefix of a list bucket, or a hash bucket, "
+                                "by hash: name one key prefix, or leave --parts out");
     if (n_parts > 1 && n_parts > width)
         return cuts_refuse(why, "these keys have only %u hashes: ask for fewer --parts", width);
     cuts_add(map, bound);
@@ -260,13 +260,12 @@ int cuts_bound_of(uint32_t bucket, struct slice typed, struct arena *arena, stru
     if (typed.len == 0)
         return cuts_refuse(why, "a bound is empty: write them like g,n,t");
     if (typed.len > most || cuts_part_of(typed).len < typed.len)
-        return cuts_refuse(why, "`%s` is no %s: that has at most %zu bytes, and no zero byte",
-                           cuts_show(typed).s, is_list ? "first part" : "key of a range bucket",
+        return cuts_refuse(why, "`%s` is not a %s, which has at most %zu bytes, and no zero byte",
+                           cuts_show(typed).s, is_list ? "key prefix" : "key of a range bucket",
                            most);
     if (is_list && order_first_part(bucket, typed).len < typed.len)
         return cuts_refuse(why,
-                           "`%s` is no first part, since that ends before the first ':': "
-                           "type `%s`",
+                           "`%s` is not a key prefix, which ends before the first ':': type `%s`",
                            cuts_show(typed).s, cuts_show(order_first_part(bucket, typed)).s);
     return join(typed, 0, is_list, arena, ret);
 }
@@ -287,15 +286,16 @@ static int check_layout(const struct wire_layout *l, char why[CUTS_WHY_BYTES])
     if (l->scheme != SCHEME_LIST && (l->n_listed || l->only_listed))
         return cuts_refuse(why, "--listed and --only-listed go with --by list");
     if (l->scheme == SCHEME_HASH && l->n_at)
-        return cuts_refuse(why, "a hash bucket is not cut at keys: use --parts N, or --by range");
+        return cuts_refuse(why, "a hash bucket is not split at keys: use --parts N, or --by range");
     if (l->scheme == SCHEME_RANGE && l->parts)
-        return cuts_refuse(why, "a range bucket is cut at keys, as in --at g,n,t: --parts goes "
+        return cuts_refuse(why, "a range bucket is split at keys, as in --at g,n,t: --parts goes "
                                 "with --by list and --by hash");
     if (l->scheme == SCHEME_LIST && l->parts > 1 && !l->n_listed)
-        return cuts_refuse(why, "--parts cuts each listed first part: name some, as in --listed "
-                                "eu,us");
+        return cuts_refuse(
+            why, "--parts splits each listed key prefix: name some, as in --listed eu,us");
     if (l->only_listed && l->n_at)
-        return cuts_refuse(why, "--only-listed closes all that --at would cut: leave one out");
+        return cuts_refuse(
+            why, "--only-listed closes all the keys that --at would split: leave one out");
     if ((l->n_listed + (l->scheme == SCHEME_HASH)) * (uint64_t)l->parts > LIMIT_PARTITIONS_MAX)
         return cuts_refuse(why, "a cluster has at most %u partitions: ask for fewer --parts",
                            LIMIT_PARTITIONS_MAX);
@@ -476,7 +476,8 @@ static int cut_of_ends(const struct wire_keys *keys, struct arena *arena, struct
     if (r == 0 && keys->end.len)
         r = cuts_bound_of(keys->bucket, keys->end, arena, &ret->high, why);
     if (r == 0 && keys->end.len && slice_compare(ret->low, ret->high) >= 0)
-        return cuts_refuse(why, "--end is excluded, and must lie behind --start: no key is named");
+        return cuts_refuse(why,
+                           "--end is exclusive, and must sort after --start: the range is empty");
     return r;
 }
 
@@ -490,8 +491,8 @@ int cuts_of_keys(const struct wire_ring *ring, const struct wire_keys *keys, str
         return cuts_refuse(why, "there is no such bucket: `quoit admin bucket list` lists them");
     if (!bucket_is_own(keys->bucket))
         return cuts_refuse(why,
-                           "the bucket %s lies on the shared ring, and has no partitions of its "
-                           "own: create one with --by range, --by list or --by hash",
+                           "the bucket %s is stored on the shared ring, and has no partitions of "
+                           "its own: create one with --by range, --by list or --by hash",
                            name_of(ring, keys->bucket).s);
     if ((keys->prefix.len > 0) + has_ends + (keys->partition > 0) > 1)
         return cuts_refuse(why, "name the keys in one way: by a prefix, by --start and --end, or "
@@ -502,8 +503,8 @@ int cuts_of_keys(const struct wire_ring *ring, const struct wire_keys *keys, str
         return periods_of_keys(cuts_policy(ring, keys->bucket)->every, keys, arena, ret, why);
     if (bucket_scheme(keys->bucket) == SCHEME_HASH && (keys->prefix.len || has_ends))
         return cuts_refuse(why,
-                           "the keys of a hash bucket lie in all its partitions: name one with "
-                           "--partition N, which `quoit admin partitions %s` lists",
+                           "the keys of a hash bucket are spread over all its partitions: name one "
+                           "with --partition N, which `quoit admin partitions %s` lists",
                            name_of(ring, keys->bucket).s);
     return keys->prefix.len ? cut_of_prefix(keys->prefix, arena, ret, why)
                             : cut_of_ends(keys, arena, ret, why);

@@ -52,7 +52,7 @@ static int choose_tag(struct partitions_edit *e, const struct bucket *b,
         return cuts_refuse(e->why,
                            "the entries of the global index %s hold keys of %s, whose partitions "
                            "do not all belong on the same nodes: add --index-on TAG or --index-on "
-                           "any to say where the entries may lie",
+                           "any to say where the entries may be stored",
                            cuts_show(x->name).s, cuts_show(b->name).s);
     *ret = x->on.len ? x->on : base.tag;
     return 0;
@@ -98,12 +98,12 @@ int index_edit_check(struct partitions_edit *e, uint32_t bucket)
             !(slice_equal(base.tag, ANY) ||
               slice_equal(base.tag,
                           look_at_base(w, &w->definitions[buckets_find(w, x->entries)]).tag)))
-            return cuts_refuse(e->why,
-                               "the entries of the global index %s hold keys of %s, and would not "
-                               "lie on the same nodes as all of those: first say where they may "
-                               "lie, with `quoit admin partitions pin %s --index-on TAG` or "
-                               "`--index-on any`",
-                               cuts_show(x->name).s, cuts_show(b->name).s, cuts_show(b->name).s);
+            return cuts_refuse(
+                e->why,
+                "the entries of the global index %s hold keys of %s, and would not be stored on "
+                "the same nodes as all of those: first say where they may be stored, with `quoit "
+                "admin partitions pin %s --index-on TAG` or `--index-on any`",
+                cuts_show(x->name).s, cuts_show(b->name).s, cuts_show(b->name).s);
     }
     return 0;
 }
@@ -126,8 +126,9 @@ static int lay_out(struct partitions_edit *e, const struct bucket *b, const stru
     if (slice_equal(ret->tag, ANY))
         return spread_n_fit(w->members, w->n_members, (struct slice){0})
                    ? 0
-                   : cuts_refuse(e->why, "all nodes hold only what is pinned to them: add "
-                                         "--index-on TAG");
+                   : cuts_refuse(
+                         e->why,
+                         "all nodes are reserved for pinned partitions: add --index-on TAG");
     n_fit = spread_n_fit(w->members, w->n_members, ret->tag);
     n_needed =
         spread_n_needed(w->members, w->n_members, ret->replicas ? ret->replicas : w->n_replicas);
@@ -205,7 +206,7 @@ static int check_definition(struct partitions_edit *e, const struct wire_index_r
         return cuts_refuse(e->why, "--index-on is for a global index of a bucket with partitions "
                                    "of its own: leave it out");
     if (order->on.len && !wire_tag_is_valid(order->on) && !slice_equal(order->on, ANY))
-        return cuts_refuse(e->why, "`%s` is no tag: --index-on takes the tag of nodes, or `any`",
+        return cuts_refuse(e->why, "`%s` is not a tag: --index-on takes the tag of nodes, or `any`",
                            cuts_show(order->on).s);
     return 0;
 }
@@ -252,7 +253,7 @@ static int judge_held(struct partitions_edit *e, const struct bucket *b,
     if (is_gone && (order->order == INDEX_DROP ? !x : x != NULL))
         return 0;
     return cuts_refuse(e->why,
-                       x ? "the index %s of %s was rebuilt or made anew meanwhile: ask again"
+                       x ? "the index %s of %s was rebuilt or re-created meanwhile: try again"
                          : "there is no index %s of %s: `quoit admin index list` shows the indexes",
                        cuts_show(order->name).s, cuts_show(b->name).s);
 }

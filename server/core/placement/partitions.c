@@ -21,8 +21,8 @@ static int check_tag(struct partitions_edit *e, struct slice tag)
     if (wire_tag_is_valid(tag))
         return 0;
     return cuts_refuse(e->why,
-                       "`%s` is no tag: a tag has 1 to %u letters, digits, '-', '_' and '.', "
-                       "begins with a letter or a digit, and is not `any`",
+                       "`%s` is not a valid tag: a tag has 1 to %u letters, digits, '-', '_' and "
+                       "'.', begins with a letter or a digit, and is not `any`",
                        cuts_show(tag).s, LIMIT_TAG_BYTES);
 }
 
@@ -51,7 +51,7 @@ static int count_seats(struct partitions_edit *e, const struct wire_row *like)
     uint32_t n_needed = spread_n_needed(w->members, w->n_members, n_wanted);
 
     if (n_fit == 0 && like->tag.len == 0)
-        return cuts_refuse(e->why, "all nodes hold only what is pinned to them: add --on TAG");
+        return cuts_refuse(e->why, "all nodes are reserved for pinned partitions: add --on TAG");
     if (like->tag.len == 0 || (n_fit >= n_needed && n_fit > 0))
         return (int)min_u32(n_fit, n_wanted);
     return cuts_refuse(e->why,
@@ -499,8 +499,8 @@ static int pin_row(struct partitions_edit *e, size_t index, struct wire_row *row
 
     if (r == 0 && change->replicas && change->replicas < n_now)
         return cuts_refuse(e->why,
-                           "%s has %u replicas, and their number cannot fall: leave --replicas "
-                           "out, or copy the records to a new bucket",
+                           "%s has %u replicas, and the replication factor cannot be lowered: "
+                           "leave --replicas out, or copy the records to a new bucket",
                            cuts_show_cut(e->ring, cuts_at(e->ring, index)).s, n_now);
     return r;
 }
@@ -636,11 +636,11 @@ void partitions_warn(const struct wire_ring *ring, struct cut cut, char ret[CUTS
         else if (row->n_replicas && row->n_replicas < 3)
             cuts_refuse(ret,
                         "with %u %s a partition is unavailable while one of its nodes is down. If "
-                        "that node is lost for good, the partition must be dropped",
+                        "that node is permanently lost, the partition must be dropped",
                         row->n_replicas, row->n_replicas == 1 ? "replica" : "replicas");
         else if (row->tag.len && n_fit <= wire_ring_replicas(ring, ring->bounds[i].partition))
             cuts_refuse(ret,
-                        "no node with the tag %s is to spare: one of them can be drained or "
+                        "there is no spare node with the tag %s: one of them can be drained or "
                         "replaced only once another node has that tag",
                         cuts_show(row->tag).s);
     }

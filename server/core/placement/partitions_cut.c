@@ -40,12 +40,12 @@ static int refuse_busy(struct partitions_edit *e, size_t index)
 
     if (job)
         return cuts_refuse(e->why,
-                           "job %u has yet to move the partition %s, whose bounds stay meanwhile: "
-                           "ask again when it has ended, which `quoit admin job` shows",
+                           "job %u has yet to move the partition %s, whose bounds cannot change "
+                           "until then: try again when it has ended, which `quoit admin job` shows",
                            job->number, keys.s);
     return cuts_refuse(e->why,
-                       "a replica of the partition %s is unfinished, and its bounds stay "
-                       "meanwhile: `quoit admin balance` finishes it",
+                       "a replica of the partition %s is unfinished, and its bounds cannot change "
+                       "yet: `quoit admin balance` finishes it",
                        keys.s);
 }
 
@@ -214,13 +214,13 @@ const char *partitions_apart(const struct wire_ring *ring, size_t index)
     if (!left || !right)
         return "one side has no partition";
     if (left->area != right->area)
-        return "`create` or `open` has made each by itself, and only the parts of a split can be "
-               "joined again. For other bounds, copy the records to a new bucket";
+        return "`create` or `open` created them separately, and only the parts of a split can be "
+               "merged. For other bounds, copy the records to a new bucket";
     if (!slice_equal(left->tag, right->tag) ||
         wire_ring_replicas(ring, b[-1].partition) != wire_ring_replicas(ring, b->partition))
         return "first give them the same --on and --replicas, with `quoit admin partitions pin`";
     if (table_count_slots(ring, b[-1].partition) != table_count_slots(ring, b->partition))
-        return "one of them lacks a replica, which `quoit admin balance` makes";
+        return "one of them lacks a replica, which `quoit admin balance` creates";
     return NULL;
 }
 

@@ -48,7 +48,7 @@ static int read_typed(enum period every, struct slice typed, uint32_t *ret_first
         *ret_end = period_at(every, period_begin_ms(kind, number + 1));
         return 0;
     }
-    return cuts_refuse(why, "`%s` names no %s in 1970 or later: write it like %s",
+    return cuts_refuse(why, "`%s` is not a valid %s in 1970 or later: write it like %s",
                        cuts_show(typed).s, period_word(every),
                        period_name(every, period_at(every, 1798549200000)).s);
 }
@@ -64,7 +64,7 @@ int periods_of_keys(enum period every, const struct wire_keys *keys, struct aren
     if (r == 0 && keys->end.len)
         r = read_typed(every, keys->end, &end, &unused, why);
     if (r == 0 && (keys->prefix.len || keys->end.len) && first >= end)
-        r = cuts_refuse(why, "--end is excluded, and must lie behind --start: no key is named");
+        r = cuts_refuse(why, "--end is exclusive, and must sort after --start: the range is empty");
     if (r == 0)
         r = periods_cut(keys->bucket, every, first, end ? end : 1, arena, ret);
     if (r == 0 && !keys->prefix.len && !keys->start.len)
@@ -91,8 +91,8 @@ int periods_list(const struct wire_policy *p, struct cut cut, uint64_t now_ms, s
                            period_name(p->every, period_at(p->every, now_ms)).s);
     if (first < oldest && !p->is_manual)
         return cuts_refuse(why,
-                           "%s is older than the bucket keeps its periods, and would be dropped at "
-                           "once: begin with %s, or raise --keep with `quoit admin bucket set`",
+                           "%s is past the bucket's retention, and would be dropped at once: begin "
+                           "with %s, or raise --keep with `quoit admin bucket set`",
                            period_name(p->every, first).s, period_name(p->every, oldest).s);
     if (last - first >= LIMIT_PARTITIONS_MAX)
         return cuts_refuse(why, "a cluster has at most %u partitions: name fewer periods",
@@ -234,7 +234,7 @@ void periods_warn(const struct wire_ring *ring, uint32_t bucket, uint64_t now_ms
         cuts_refuse(ret, "the periods from %s to %s are older than --keep: %s",
                     period_name(p->every, due.first).s, period_name(p->every, due.last).s,
                     due.n > PERIODS_DROPS_MAX ? "`quoit admin status` says how to drop them"
-                                              : "the steward drops them with its next round");
+                                              : "the steward drops them at its next check");
     else if (p->every)
         warn_of_room(p, count_room(ring, bucket), ret);
     if (!ret[0] && !periods_can_cool(ring, p))

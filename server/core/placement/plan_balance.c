@@ -23,23 +23,24 @@ static int check(struct plan_work *w, const struct wire_change *change, char *wh
                            "%u: start this version on all nodes, then `quoit admin upgrade %u`",
                            LEVEL_BALANCE, w->ring->level, LEVEL_BALANCE);
     if (w->in->n_changes + w->in->n_edits > 1)
-        return cuts_refuse(why, "a balance by load or size stands alone: ask for it by itself");
+        return cuts_refuse(
+            why,
+            "a balance by load or size cannot be combined with other changes: run it separately");
     if (change->kind != CHANGE_BALANCE)
         return 0;
     if (job)
-        return cuts_refuse(why,
-                           "job %u is under way: ask again when it has ended, which `quoit admin "
-                           "job` shows",
-                           job->number);
+        return cuts_refuse(
+            why, "job %u is under way: try again when it has ended, which `quoit admin job` shows",
+            job->number);
     for (size_t i = 0; i < w->plan.n_members; i++)
         if (!w->plan.shares[i].up)
             return cuts_refuse(why,
-                               "%s is down, and a balance needs the figures of all nodes: start "
-                               "that node, or remove it first",
+                               "%s is down, and a balance needs metrics from all nodes: start that "
+                               "node, or remove it first",
                                cuts_show(w->plan.members[i].name).s);
     w->plan.is_early = !loads_suffice(w->in->loads, w->ring, change->balance.by == BALANCE_BY_SIZE);
-    return w->plan.is_early ? cuts_refuse(why, "not all nodes have told their figures yet, or "
-                                               "partitions have just changed: ask again")
+    return w->plan.is_early ? cuts_refuse(why, "not all nodes have reported their metrics yet, or "
+                                               "partitions have just changed: try again")
                             : 0;
 }
 
@@ -49,7 +50,7 @@ static int warn_of_difference(struct plan_work *w, const struct wire_balance *as
 
     if (!asked->has_shown || asked->shown_steps == w->plan.balance.n_moves)
         return 0;
-    cuts_refuse(text, "the figures have changed since the plan was shown: it moves %u %s, not %u",
+    cuts_refuse(text, "the metrics have changed since the plan was shown: it moves %u %s, not %u",
                 w->plan.balance.n_moves, w->plan.balance.n_moves == 1 ? "slot" : "slots",
                 asked->shown_steps);
     w->plan.warning = chars_keep(w->arena, slice_str(text));

@@ -57,7 +57,7 @@ static int tag(struct edits *x, const struct wire_change *change)
         if (is_meant(change, m))
             return tag_member(x, m, change);
     return cuts_refuse(x->e.why,
-                       "%s is no member of the cluster: `quoit admin status` lists the members",
+                       "%s is not a member of the cluster: `quoit admin status` lists the members",
                        cuts_show(change->node).s);
 }
 
@@ -161,14 +161,14 @@ static int open_cut(struct edits *x, struct cut cut, const struct wire_change *c
     for (size_t i = 0; i < plan->n_members; i++)
         if (!plan->shares[i].up)
             return cuts_refuse(x->e.why,
-                               "%s is down, and all members must hear of a partition before it "
-                               "takes writes: start that node, or remove it first",
+                               "%s is down, and all members must know of a partition before it "
+                               "accepts writes: start that node, or remove it first",
                                cuts_show(plan->members[i].name).s);
     name(x, cut, first_area);
     if (change->tag.len || !has_tags(plan) || cuts_policy(x->e.ring, cut.bucket)->every)
         return 0;
-    return warn(x, "the new partitions may lie on any node, also if dropped ones were pinned: add "
-                   "--on TAG to pin them, or --on any");
+    return warn(x, "the new partitions may be stored on any node, also if dropped ones were "
+                   "pinned: add --on TAG to pin them, or --on any");
 }
 
 static void show(struct edits *x)
@@ -186,7 +186,7 @@ static int drop_cut(struct edits *x, struct cut cut)
     name(x, cut, 0);
     show(x);
     if (periods_would_reopen(cuts_policy(x->e.ring, cut.bucket), cut, x->e.wall_ms) &&
-        warn(x, "the steward will open the present period and those ahead again, empty") < 0)
+        warn(x, "the steward will open the current period and those ahead again, empty") < 0)
         return -ERR_NO_MEMORY;
     return partitions_drop(&x->e, cut);
 }
@@ -243,7 +243,8 @@ static int merge_cut(struct edits *x, struct cut cut)
     if (n == 0 && text[0])
         return cuts_refuse(x->e.why, "%s", text);
     if (n <= 0)
-        return n ? n : warn(x, "nothing is merged: no two partitions touch within these keys");
+        return n ? n
+                 : warn(x, "nothing is merged: there are no adjacent partitions within these keys");
     show(x);
     if (would_be_large(x, first, end))
         cuts_refuse(text,
@@ -298,8 +299,8 @@ static int edit_cut(struct edits *x, const struct wire_change *change)
     if (change->kind != CHANGE_PIN && change->index_on.len)
         return cuts_refuse(x->e.why, "--index-on goes with `quoit admin partitions pin`");
     if (change->kind != CHANGE_PIN && x->w->in->n_changes + x->w->in->n_edits > 1)
-        return cuts_refuse(x->e.why,
-                           "an open, drop, split or merge stands alone: ask for it by itself");
+        return cuts_refuse(x->e.why, "an open, drop, split or merge cannot be combined with other "
+                                     "changes: run it separately");
     if (change->kind == CHANGE_DROP)
         return drop_cut(x, cut);
     if (change->kind == CHANGE_SPLIT)

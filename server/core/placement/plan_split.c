@@ -22,8 +22,8 @@ static int split_at(struct partitions_edit *e, uint32_t bucket, const struct wir
     int r = at ? 0 : -ERR_NO_MEMORY;
 
     if (bucket_scheme(bucket) == SCHEME_HASH || cuts_policy(e->ring, bucket)->every)
-        return cuts_refuse(e->why, "the partitions of this bucket are cut by hash, not at keys: "
-                                   "use --parts N");
+        return cuts_refuse(
+            e->why, "the partitions of this bucket are split by hash, not at keys: use --parts N");
     for (size_t i = 0; i < change->n_at && r == 0; i++) {
         at[i] = (struct wire_bound){.bucket = bucket};
         r = cuts_bound_of(bucket, change->at[i], e->arena, &at[i].low, e->why);
@@ -50,8 +50,8 @@ static int add_proposed(struct partitions_edit *e, struct cuts *at, const struct
                            LIMIT_SPLIT_PARTS_MAX);
     if (!size || size->fence != old->fence[held] || !size->has_named)
         return cuts_refuse(e->why,
-                           "no node has told what the partition %s holds: ask again, or name the "
-                           "bounds with --at",
+                           "no node has reported what the partition %s holds: try again, or name "
+                           "the bounds with --at",
                            cuts_show_cut(w, cut).s);
     for (size_t i = 0; i < size->n_bounds && i + 1 < n_parts; i++) {
         struct slice low = size->bounds[i];

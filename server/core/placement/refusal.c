@@ -41,7 +41,7 @@ static struct sentence about_node(enum plan_reason reason)
     switch ((int)reason) {
     case PLAN_UNKNOWN_MEMBER:
         return (struct sentence){
-            .front = " is no member of the cluster: `quoit admin status` lists the members"};
+            .front = " is not a member of the cluster: `quoit admin status` lists the members"};
     case PLAN_ALREADY_MEMBER:
         return (struct sentence){.front = " is a member already: there is nothing to add"};
     case PLAN_NAME_TAKEN:
@@ -62,7 +62,7 @@ static struct sentence about_node(enum plan_reason reason)
                      "node and `drain` the old node, in one command"};
     case PLAN_NOT_LOST:
         return (struct sentence){
-            .front = " is up, and only a node that is down for good is removed: `quoit admin "
+            .front = " is up, and only a node that is permanently down is removed: `quoit admin "
                      "drain` moves its data to the others, and lets it leave"};
     case PLAN_TARGET_DOWN:
         return about_slots(" is down, and would get ", ": start it first");
@@ -70,14 +70,14 @@ static struct sentence about_node(enum plan_reason reason)
         return about_slots(" is down, and ", " would be copied from it: start it, or, "
                                              "if its machine is gone, remove or replace it");
     case PLAN_NO_QUORUM:
-        return about_slots(" is down, and ",
-                           " would change hands where too few "
-                           "replicas are up: start it first. If most replicas are "
-                           "lost for good, `quoit export --consistency one` reads "
-                           "what is left");
+        return about_slots(
+            " is down, and ",
+            " would move where too few replicas are up: start it first. If most replicas are "
+            "permanently lost, `quoit export --consistency one` reads what is left");
     case PLAN_NO_SPARE:
-        return about_slots(" is down, and ", " would change hands where no replica is "
-                                             "to spare: start or replace it first");
+        return about_slots(
+            " is down, and ",
+            " would move in partitions that have no spare replica: start or replace it first");
     case PLAN_GROW_NEEDS_ALL:
         return (struct sentence){
             .front = " is down, and ",
@@ -145,8 +145,8 @@ static int tell_rest(struct slice name, const struct plan_refusal *r, char *ret,
     case PLAN_FEW_VOTERS:
         return snprintf(ret, size,
                         "only %" PRIu64 " of %" PRIu64
-                        " %s %s up, too few to commit the plan: start the others; if they are lost "
-                        "for good, `quoit admin recover`",
+                        " %s %s up, too few to commit the plan: start the others; if they are "
+                        "permanently lost, `quoit admin recover`",
                         r->figure, r->limit, r->limit == 1 ? "voter" : "voters",
                         r->figure == 1 ? "is" : "are");
     case PLAN_DISK:
@@ -171,12 +171,11 @@ static int tell_row(const struct plan *plan, struct slice name, const struct pla
         at++;
     cut = cuts_show_cut(ring, cuts_at(ring, at));
     if (r->reason == PLAN_ROW_LOST)
-        return snprintf(
-            ret, size,
-            "%s is down, and %s has no majority of replicas without it: start it. If it "
-            "is lost for good, `quoit export --consistency one` reads what is left, "
-            "and `quoit admin %s` gives the partition up",
-            cuts_show(name).s, cut.s, cuts_show_drop(ring, at).s);
+        return snprintf(ret, size,
+                        "%s is down, and %s has no majority of replicas without it: start it. If "
+                        "it is permanently lost, `quoit export --consistency one` reads what is "
+                        "left, and `quoit admin %s` gives the partition up",
+                        cuts_show(name).s, cut.s, cuts_show_drop(ring, at).s);
     if (!tag.s[0])
         return snprintf(ret, size,
                         "%s has %" PRIu64 " replicas, and only %" PRIu64
@@ -185,7 +184,7 @@ static int tell_row(const struct plan *plan, struct slice name, const struct pla
     return snprintf(ret, size,
                     "%s needs %" PRIu64 " %s with the tag %s, and would have %" PRIu64
                     ": first `quoit admin tag NODE %s`; for a new node, add `tag NODE %s` to this "
-                    "command. `quoit admin %s` ends a pin",
+                    "command. `quoit admin %s` removes a pin",
                     cut.s, r->limit, r->limit == 1 ? "node" : "nodes", tag.s, r->figure, tag.s,
                     tag.s, cuts_show_unpin(ring, at).s);
 }

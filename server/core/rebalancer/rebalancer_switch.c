@@ -12,9 +12,9 @@
 #include <stdio.h>
 
 #define TEXT_UNCONFIRMED                                                                           \
-    "the bucket was switched to its copy, and takes no write while nodes that have not heard of "  \
-    "that could answer reads from the old one. Writes go on when these are back, or are replaced " \
-    "or removed:"
+    "the bucket was cut over to its copy, and refuses writes while nodes that missed the cutover " \
+    "could answer reads from the old one. Writes resume when these are back, or are replaced or "  \
+    "removed:"
 
 static bool is_unconfirmed(const struct rebalancer *r)
 {
@@ -71,7 +71,7 @@ bool switch_lacks_member(struct rebalancer *r)
         if (r->up[i] && !r->cut[i])
             continue;
         snprintf(r->order.why, sizeof(r->order.why),
-                 "a switch needs all nodes, and %.*s is %s: bring it back or replace it first",
+                 "a cutover needs all nodes, and %.*s is %s: bring it back or replace it first",
                  (int)w->members[i].name.len, (const char *)w->members[i].name.data,
                  r->up[i] ? "not reached" : "down");
         return true;

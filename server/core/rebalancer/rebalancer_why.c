@@ -33,7 +33,7 @@ static const char *not_reached(const struct rebalancer *r, uint32_t member, cons
     int self = ring_member_of(r->ring, &r->self);
     struct slice here = self < 0 ? slice_str("this node") : name_of(r, (uint32_t)self);
 
-    snprintf(a.text, a.bytes, "%.*s does not reach %.*s%s: repair the network between the two",
+    snprintf(a.text, a.bytes, "%.*s cannot reach %.*s%s: repair the network between the two",
              (int)here.len, (const char *)here.data, NAME(r, member), more);
     return a.text;
 }
@@ -229,7 +229,7 @@ static const char *why_not_begun(const struct rebalancer *r, const struct wire_s
         return a.text;
     }
     return r->now_ms < r->rests_ms[step->partition]
-               ? "the copy failed, and is tried again after a pause"
+               ? "the copy failed, and is retried after a pause"
                : NULL;
 }
 

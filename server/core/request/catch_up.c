@@ -5,7 +5,8 @@
 #include "server/core/request/feed_read.h"
 #include "server/core/request/scan_aim.h"
 
-#define TEXT_FORGOTTEN "the token is too old: deletes since then are forgotten. Begin anew"
+#define TEXT_FORGOTTEN                                                                             \
+    "the resume token is too old: deletes since then have been purged. Start over"
 
 static bool may_be_source(const struct worker *w, const struct op *op, int slot)
 {

@@ -579,7 +579,8 @@ static struct blob *no_quorum_text(const struct worker *w, const struct op *op)
         !names[0] ? ""
         : starts  ? ". Not yet: "
                   : ". Down: ",
-        names, barred ? ". Suspect, and out of strong buckets until replaced: " : "", barred_names);
+        names, barred ? ". Suspect, and excluded from strong buckets until replaced: " : "",
+        barred_names);
     return blob_copy(slice_of(text, (size_t)n));
 }
 

@@ -14,8 +14,8 @@
 #include "server/core/ring/buckets.h"
 
 #define TEXT_WAITS                                                                                 \
-    "the key's partition was just opened, and takes writes once all nodes know of it: try again. " \
-    "`quoit admin partitions` names the nodes that it waits for"
+    "the key's partition was just opened, and accepts writes once all nodes know of it: try "      \
+    "again. `quoit admin partitions` names the nodes that it waits for"
 
 static bool hears_majority(const struct worker *w)
 {
@@ -38,8 +38,8 @@ int own_closed_refusal(const struct worker *w, uint64_t client_epoch)
 const char *own_closed_text(int err)
 {
     return err == ERR_NO_QUORUM
-               ? "this node reaches no majority of the nodes, so it cannot tell whether these keys "
-                 "are still closed: ask another node"
+               ? "this node cannot reach a majority of the nodes, so it cannot tell whether these "
+                 "keys are still closed: ask another node"
                : "this node cannot tell yet whether these keys are still closed: try again";
 }
 
@@ -103,8 +103,8 @@ static void word_period(const struct worker *w, const struct bucket *bucket, str
     }
     period = period_name(policy->every, number);
     chars_append(text, LIMIT_ERROR_TEXT_BYTES,
-                 "the %s %s is not open, and takes no writes. `quoit admin partitions %.*s` shows "
-                 "which are, and `quoit admin partitions open %.*s %s` opens it",
+                 "the %s %s is not open, and accepts no writes. `quoit admin partitions %.*s` "
+                 "shows which are, and `quoit admin partitions open %.*s %s` opens it",
                  word, period.s, len, name, len, name, period.s);
     if (policy->keep_ms &&
         period_begin_ms(policy->every, number + 1) + policy->keep_ms < w->wall_ms)
@@ -124,12 +124,12 @@ static void word_interval(const struct bucket *bucket, struct slice keys, char *
         keys = slice_str("");
     else if (!bucket_name_is_valid(keys))
         keys = slice_str("FIRST_PART");
-    chars_append(text, LIMIT_ERROR_TEXT_BYTES,
-                 "the key lies in a closed part of the bucket, which takes no writes. "
-                 "`quoit admin partitions %.*s` shows it, and "
-                 "`quoit admin partitions open %.*s%s%.*s` opens it",
-                 (int)name.len, (const char *)name.data, (int)name.len, (const char *)name.data,
-                 keys.len ? " " : "", (int)keys.len, (const char *)keys.data);
+    chars_append(
+        text, LIMIT_ERROR_TEXT_BYTES,
+        "the key is in a closed range of the bucket, which accepts no writes. `quoit admin "
+        "partitions %.*s` shows it, and `quoit admin partitions open %.*s%s%.*s` opens it",
+        (int)name.len, (const char *)name.data, (int)name.len, (const char *)name.data,
+        keys.len ? " " : "", (int)keys.len, (const char *)keys.data);
 }
 
 static struct blob *closed_text(const struct worker *w, const struct key *key)

@@ -6,10 +6,10 @@
 #include "server/core/ring/switches.h"
 
 #define TEXT_PAUSED                                                                                \
-    "the bucket is paused for a switch to its copy; nothing was written. If this lasts, `quoit "   \
+    "the bucket is paused for a cutover to its copy; nothing was written. If this lasts, `quoit "  \
     "admin status` says what to do"
 #define TEXT_NOT_RETIRED                                                                           \
-    "the bucket was switched back since its name was looked up: look the name up again"
+    "the bucket's cutover was reversed since its name was looked up: look the name up again"
 
 static struct wire_error not_yet(const char *text)
 {

@@ -37,7 +37,7 @@ const char *scan_aim_wrong(const struct wire_request *req)
         return WIRE_MALFORMED "cursor does not come from a page of this bucket";
     if (at.kind != CURSOR_NONE && range->key.len > 0 &&
         (at.kind != CURSOR_RECORD || !slice_equal(at.key.partition, range->key)))
-        return WIRE_MALFORMED "the scan is to go on after a record of another partition key";
+        return WIRE_MALFORMED "the scan would resume after a record of another partition key";
     return at.kind == CURSOR_RECORD ? order_key_fault(&at.key) : NULL;
 }
 

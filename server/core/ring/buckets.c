@@ -147,8 +147,8 @@ static int judge_taken(struct bucket held, const struct wire_bucket_request *ord
     struct wire_policy policy = policies_of_order(order, NULL);
 
     if (bucket_scheme(held.id) != scheme_of(order) || policy_of(&held)->every != policy.every)
-        return refuse("a bucket of this name exists and is cut in another way, and a bucket's --by "
-                      "cannot be changed: choose another name",
+        return refuse("a bucket of this name exists and is partitioned differently, and a bucket's "
+                      "--by cannot be changed: choose another name",
                       ret_why);
     if (held.kind != ordered->kind)
         return refuse(held.kind == BUCKET_STRONG
@@ -189,7 +189,7 @@ static const char *creation_fault(const struct wire_bucket_request *order)
     if (l->scheme < SCHEME_RANGE || l->scheme > SCHEME_HASH)
         return "this node knows --by range, --by list, --by time and --by hash";
     if (policy.every && (l->n_at || l->n_listed || l->only_listed))
-        return "a time bucket is cut into its periods: leave --at, --listed and --only-listed out";
+        return "a time bucket is partitioned by period: leave --at, --listed and --only-listed out";
     return policies_fault((enum scheme)l->scheme, &policy);
 }
 

@@ -225,7 +225,7 @@ const char *ring_next_fault(const struct ring *held, const struct ring *next)
     if (b->level < a->level)
         return "its level goes backward";
     if (ring_access_changes(next) < ring_access_changes(held) || (a->access.len && !b->access.len))
-        return "it lacks changes of users and rights: was it recovered from an older ring?";
+        return "it lacks changes of users and permissions: was it recovered from an older ring?";
     fault = table_fault(held, next);
     return fault ? fault : buckets_next_fault(a, b);
 }

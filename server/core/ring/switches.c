@@ -9,8 +9,8 @@
 #include "server/core/value/quorum.h"
 
 #define SWITCHES_LIMITED                                                                           \
-    "limits follow the name, and those of first parts need a list bucket, which only one of the "  \
-    "two is: remove them with `quoit admin limit remove`, and switch again"
+    "limits follow the name, and those on key prefixes need a list bucket, which only one of the " \
+    "two is: remove them with `quoit admin limit remove`, and retry the cutover"
 
 static size_t n_defined(const struct wire_ring *ring)
 {
@@ -94,7 +94,7 @@ const char *switches_next_fault(const struct wire_ring *held, const struct wire_
         const struct bucket *now = switches_bucket(next, held->buckets[i]);
 
         if (now && now->switched < held->definitions[i].switched)
-            return "it does not know of a bucket's switch: was it recovered from an older ring?";
+            return "it does not know of a bucket's cutover: was it recovered from an older ring?";
     }
     return NULL;
 }
@@ -122,14 +122,14 @@ static const char *pause_fault(const struct wire_ring *ring, const struct bucket
     const struct bucket *successor = successor_of(ring, copy->id);
 
     if (old == copy)
-        return "a bucket cannot be switched to itself: name its copy";
+        return "a bucket cannot be cut over to itself: name its copy";
     if (switches_involve(ring, old->id) || switches_involve(ring, copy->id))
         return SWITCHES_BUSY;
     if (successor_of(ring, old->id))
-        return "this bucket is retired: a switch has given its place to another. Copy that one, or "
-               "switch back first";
+        return "this bucket is retired: a cutover has replaced it with another. Copy that one, or "
+               "reverse the cutover first";
     if (copy->n_formers > 0 || (successor && successor != old))
-        return "the copy was part of another bucket's switch, and programs may still know it from "
+        return "the copy was part of another bucket's cutover, and programs may still know it from "
                "that: copy into a new bucket";
     if (find_leaving(ring, old, copy->id) < 0)
         return "too many buckets that once had this name are still there: drop one first";
@@ -176,7 +176,7 @@ int switches_judge(const struct wire_ring *ring, const struct wire_bucket_reques
     if (order->order == BUCKET_SWITCH && copy && order->pause && copy->switched == order->pause)
         return 0;
     if (order->bucket.id == BUCKET_DEFAULT || order->copy == BUCKET_DEFAULT)
-        fault = "the bucket `default` cannot be switched, since programs use it without its name: "
+        fault = "the bucket `default` cannot be cut over, since programs use it without its name: "
                 "copy it, and give them the copy's name";
     else if (!old || !copy)
         return -ERR_UNKNOWN_BUCKET;

@@ -33,8 +33,8 @@
 #include "proto/wire/wire.h"
 
 #define SWITCHES_BUSY                                                                              \
-    "the bucket is part of a switch that is under way: wait for its end, or end it with `quoit "   \
-    "admin bucket resume`"
+    "the bucket is part of a cutover that is under way: wait for it to finish, or end it with "    \
+    "`quoit admin bucket resume`"
 
 /* For a ring with sound definitions. */
 bool switches_are_sound(const struct wire_ring *ring);

@@ -249,8 +249,8 @@ static void add_steps(const struct round *r, struct moves *m, uint32_t partition
 static int tell_moves(struct round *r, uint32_t bucket, const uint32_t n[N_REASONS], size_t n_steps)
 {
     static const char *const reasons[N_REASONS] = {
-        "old periods go to their cold nodes", "busy neighbours had the same nodes",
-        "small neighbours are to be merged", "some nodes had more than their share"};
+        "old periods move to their cold nodes", "busy adjacent partitions were on the same nodes",
+        "small adjacent partitions are to be merged", "some nodes had more than their share"};
     char what[32] = "", why[LIMIT_DEED_TEXT_BYTES + 1] = "";
 
     for (enum reason k = 0; k < N_REASONS; k++)

@@ -73,7 +73,7 @@ static int open_ahead(struct round *r, uint32_t bucket, const struct wire_policy
     }
     return rc <= 0 ? rc
                    : round_tell(r, "open", bucket, show_periods(p->every, first, last).s,
-                                "the present %s and the next %u are to be open",
+                                "the current %s and the next %u are to be open",
                                 period_word(p->every), policy_ahead(p));
 }
 

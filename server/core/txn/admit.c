@@ -12,7 +12,7 @@
     "their own first, and let the transaction write their names"
 #define TEXT_NOT_STRONG                                                                            \
     "a transaction needs strong buckets, and this one is lww; nothing was written. `quoit admin "  \
-    "bucket create NAME --kind strong` makes one"
+    "bucket create NAME --kind strong` creates one"
 #define TEXT_NO_DECISION                                                                           \
     "too few replicas are up for the record of the transaction's outcome; nothing was written. "   \
     "`quoit admin status` names the nodes that are down"

@@ -26,8 +26,7 @@
 #define TXN_SURE_KEYS 2u
 
 #define TEXT_CLOSED                                                                                \
-    "the key lies in a closed part of its bucket, which a transaction can neither read nor "       \
-    "write: "                                                                                      \
+    "the key is in a closed range of its bucket, which a transaction can neither read nor write: " \
     "leave it out. `quoit admin partitions BUCKET` shows what is open"
 
 /* ---- asking -------------------------------------------------------------------------------- */

@@ -19,7 +19,8 @@
     "names"
 #define TEXT_NO_ANSWER "the transaction may have been committed, but the answer did not come"
 #define TEXT_FORGOTTEN "the record of the transaction's outcome may have expired: read its keys"
-#define TEXT_MARK "the attempt was barred, or its mark is far from the time; nothing was written"
+#define TEXT_MARK                                                                                  \
+    "the attempt was aborted, or its timestamp is far from the current time; nothing was written"
 
 /* ---- gathering ----------------------------------------------------------------------------- */
 

@@ -88,13 +88,12 @@ static void tell_switch(struct logger *log, const struct bucket *old, const stru
                         uint64_t epoch)
 {
     if (!slice_equal(old->name, now->name))
-        log_info(log, "a bucket has another name after a switch",
-                 "bucket=%s was=%s id=%u epoch=%" PRIu64, LOG_SLICE(now->name),
-                 LOG_SLICE(old->name), now->id, epoch);
+        log_info(log, "a bucket was renamed by a cutover", "bucket=%s was=%s id=%u epoch=%" PRIu64,
+                 LOG_SLICE(now->name), LOG_SLICE(old->name), now->id, epoch);
     if (!old->pause.epoch && now->pause.epoch)
-        tell(log, "a bucket is paused for a switch: writes wait", now, epoch);
+        tell(log, "a bucket is paused for a cutover: writes wait", now, epoch);
     if (old->pause.epoch && !now->pause.epoch)
-        tell(log, "a bucket takes writes again", now, epoch);
+        tell(log, "a bucket accepts writes again", now, epoch);
 }
 
 static void tell_index(struct logger *log, const char *what, const struct bucket *b,
@@ -114,7 +113,8 @@ static void tell_indexes(struct logger *log, const struct bucket *old, const str
         const struct bucket_index *x = &now->indexes[k], *was = indexes_named(old, x->name);
 
         if (!was || was->id != x->id)
-            tell_index(log, was ? "an index is built anew" : "an index was created", now, x, epoch);
+            tell_index(log, was ? "an index is being rebuilt" : "an index was created", now, x,
+                       epoch);
     }
 }
 

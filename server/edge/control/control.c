@@ -48,8 +48,8 @@ static bool differs_from(struct node *n, const char *whose, struct slice theirs,
 {
     if (slice_equal(theirs, slice_str(ours)))
         return false;
-    log_info(&n->log, "this node has moved: the ring will be told", "for=%s ring=%s now=%s", whose,
-             LOG_SLICE(theirs), LOG_STR(ours));
+    log_info(&n->log, "this node's address has changed: the ring will be updated",
+             "for=%s ring=%s now=%s", whose, LOG_SLICE(theirs), LOG_STR(ours));
     return true;
 }
 
@@ -63,11 +63,11 @@ static bool settle_self(struct control *c, struct wire_member *self)
     bool for_peers = differs_from(n, "peers", self->peer_address, n->peer_text);
 
     if (!slice_equal(self->name, slice_str(n->disk.name)))
-        log_warn(&n->log, "the ring has another name for this node, which stands",
+        log_warn(&n->log, "the ring has another name for this node, which stays in effect",
                  "ring=%s name=%s", LOG_SLICE(self->name), LOG_STR(n->disk.name));
     if (!c->cluster.decided && n->config.zone[0] &&
         !slice_equal(self->zone, slice_str(n->config.zone)))
-        log_warn(&n->log, "the ring has another zone for this node, which stands",
+        log_warn(&n->log, "the ring has another zone for this node, which stays in effect",
                  "ring=%s zone=%s", LOG_SLICE(self->zone), LOG_STR(n->config.zone));
     self->client_address = slice_str(n->client_text);
     self->peer_address = slice_str(n->peer_text);
@@ -200,8 +200,7 @@ void control_set_ring(struct control *c, const struct wire_ring *wire)
         log_die("the users in %s cannot be used: %s.", n->disk.dir, err_text(rc));
     if (!n->tls && wire->access.len > 0 &&
         !(c->cluster.decided && ring_wire(c->cluster.decided)->access.len > 0))
-        log_warn(&n->log,
-                 "the cluster has users, but this node has no TLS and asks nobody to log in",
+        log_warn(&n->log, "the cluster has users, but this node has no TLS and requires no login",
                  "advice=%s", LOG_STR("start it with --tls DIR"));
     if (!first)
         bucket_log_changes(&n->log, ring_wire(c->cluster.decided), wire);
@@ -342,8 +341,8 @@ static const struct loop_hooks hooks = {
 static void on_stop_timeout(uv_timer_t *timer)
 {
     struct control *c = timer->data;
-    log_warn(&c->node->log, "requests were still in flight at the end of the stop time",
-             "stop_ms=%u", c->node->config.stop_ms);
+    log_warn(&c->node->log, "requests were still in flight when stop-timeout expired", "stop_ms=%u",
+             c->node->config.stop_ms);
     close_all(c);
 }
 

@@ -189,8 +189,8 @@ static void tell(const struct scrub *s, const struct store_scrub *found)
         tell_bad(s, found);
     if (found->remade)
         log_warn(log_of(s),
-                 "sums of stored records were wrong and were made anew: some are missing, or not "
-                 "what they were",
+                 "digests of stored records were wrong and were recomputed: some are missing, or "
+                 "not what they were",
                  "zone=%u", found->zone);
     if (is_unreadable(found))
         log_error(log_of(s),
@@ -198,7 +198,7 @@ static void tell(const struct scrub *s, const struct store_scrub *found)
                   "with `quoit admin replace`",
                   "zone=%u error=%s", found->zone, err_name(found->error));
     else if (found->error < 0)
-        log_warn(log_of(s), "stored records could not be checked, which is tried again",
+        log_warn(log_of(s), "stored records could not be checked, which will be retried",
                  "zone=%u error=%s", found->zone, err_name(found->error));
 }
 
@@ -209,7 +209,7 @@ static void end_round(struct scrub *s)
     bool matters = n->n_bad || n->n_remade || n->n_unreadable || ms >= SCRUB_TELL_ROUND_MS;
 
     s->n_rounds++;
-    log_write(log_of(s), matters ? LOG_INFO : LOG_DEBUG, "all stored records were read again",
+    log_write(log_of(s), matters ? LOG_INFO : LOG_DEBUG, "the scrub has checked all stored records",
               "records=%" PRIu64 " bytes=%" PRIu64 " damaged=%" PRIu64 " sums_made_anew=%" PRIu64
               " seconds=%" PRIu64,
               n->n_records, n->n_bytes, n->n_bad, n->n_remade, ms / 1000);

@@ -29,7 +29,7 @@ static void on_tls_timer(uv_timer_t *timer)
     look_at_files(n);
     if (w->takes_plain && loop_wall_ms(w->loop) >= n->config.plain_until_ms) {
         w->takes_plain = false;
-        log_info(&n->log, "plain text is no longer taken", "since=%s",
+        log_info(&n->log, "plain text is no longer accepted", "since=%s",
                  LOG_DATE(n->config.plain_until_ms));
     }
 }
@@ -43,7 +43,7 @@ void tls_watch_start(struct tls_watch *w, struct loop *l, struct node *n)
     w->takes_plain = loop_wall_ms(l) < n->config.plain_until_ms;
     if (w->takes_plain)
         log_warn(&n->log,
-                 "plain text is still taken: until then, whoever reaches the ports can read and "
+                 "plain text is still accepted: until then, whoever reaches the ports can read and "
                  "change all data",
                  "until=%s reason=--plain-until", LOG_DATE(n->config.plain_until_ms));
     certificate_check_hosts(n);

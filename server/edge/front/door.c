@@ -192,20 +192,20 @@ int door_audit_refusal(const struct door *d, const struct need *need, int rc)
 }
 
 static const char *const fault_texts[] = {
-    [DOOR_NO_LOGIN] = "nobody is logged in: use a user's certificate (`quoit cert user NAME` makes "
+    [DOOR_NO_LOGIN] = "not logged in: use a user's certificate (`quoit cert user NAME` creates "
                       "one), or give --user and a password",
     [DOOR_WRONG_PASSWORD] = "the name or the password is wrong; an administrator can set a new one "
                             "with `quoit admin user password NAME`",
     [DOOR_OLD_PASSWORD] = "the user was dropped, or its password was changed: log in again",
-    [DOOR_NODE_CERTIFICATE] = "this is a node's certificate, and a node is no user: use a user's "
-                              "certificate (`quoit cert user NAME` makes one)",
+    [DOOR_NODE_CERTIFICATE] = "this is a node's certificate, and a node is not a user: use a "
+                              "user's certificate (`quoit cert user NAME` creates one)",
     [DOOR_OTHER_CERTIFICATE] = "this certificate names no user: it needs the one URI "
                                "quoit://user/NAME among its subject alternative names",
     [DOOR_EXPIRED] = "the certificate of this connection has expired: renew it with `quoit cert "
                      "user NAME`, and connect again",
     [DOOR_REVOKED] = "this certificate was revoked: get a new one with `quoit cert user NAME`",
-    [DOOR_DISTRUSTED] = "the node no longer trusts the authority of this certificate: get a new "
-                        "one with `quoit cert user NAME`, and connect again"};
+    [DOOR_DISTRUSTED] = "the node no longer trusts the CA of this certificate: get a new one with "
+                        "`quoit cert user NAME`, and connect again"};
 
 static uint32_t connections_max(const struct door *d)
 {

@@ -45,8 +45,8 @@ static int refuse_right(struct door *d, const struct need *need, uint32_t right,
 
     tell_place(need, ring, place);
     return door_refuse(d, ERR_DENIED,
-                       "%s needs the right `%s` for %s, and user %s lacks it. `quoit whoami` shows "
-                       "its rights; an administrator gives more",
+                       "%s needs the permission `%s` for %s, and user %s lacks it. `quoit whoami` "
+                       "shows its permissions; an administrator can grant more",
                        need->what, rights_name((enum access_right)right), place, d->name);
 }
 
@@ -54,7 +54,7 @@ static int refuse_cut_off(struct door *d)
 {
     return door_refuse(d, ERR_DENIED,
                        "this node has lost touch with the majority of the voters, so its users and "
-                       "rights may be out of date, and it refuses `admin`. Ask another node");
+                       "permissions may be out of date, and it refuses `admin`. Ask another node");
 }
 
 /* A client should not have sent it. Refusing at least keeps it from becoming a habit. */
@@ -66,14 +66,14 @@ static int check_password_is_private(struct door *d, const struct wire_request *
         address_is_loopback(&d->conn->remote))
         return 0;
     if (asks)
-        return door_refuse(d, ERR_TLS,
-                           "the hashes of passwords are told over plain text only on loopback: use "
-                           "TLS (--tls DIR)");
+        return door_refuse(
+            d, ERR_TLS,
+            "password hashes are sent over plain text only on loopback: use TLS (--tls DIR)");
     if (req->op == OP_LOGIN)
         door_leave(d, DOOR_NOBODY, DOOR_NO_LOGIN);
     return door_refuse(d, ERR_TLS,
-                       "a password is taken over plain text only on loopback: use TLS (--tls DIR), "
-                       "and change this password, because others may have read it");
+                       "a password is accepted over plain text only on loopback: use TLS (--tls "
+                       "DIR), and change this password, because others may have read it");
 }
 
 /* ---- scans --------------------------------------------------------------------------------- */
@@ -115,10 +115,9 @@ static int narrow_scan(struct door *d, struct wire_request *req, const struct ne
     struct buf *prefixes = &d->way->prefixes;
 
     if (names_hidden_key(d, scan->cursor) || (after.partition.len > 0 && !may_read(d, &after)))
-        return door_refuse(d, ERR_DENIED,
-                           "the scan is to go on after a key that user %s may not read: begin it "
-                           "again",
-                           d->name);
+        return door_refuse(
+            d, ERR_DENIED,
+            "the scan would resume after a key that user %s may not read: start it again", d->name);
     /* The number and time of an index's pages would tell which values hidden records have. */
     scan->reads_part = !access_has(d->user, RIGHT_READ, req->key.bucket, (struct slice){0});
     if (scan->reads_part && scan->is_lookup)
@@ -195,7 +194,7 @@ static int check_free(struct door *d, const struct wire_request *req)
     if (req->op == OP_ACCESS && d->way->node->tls)
         return door_refuse(d, ERR_LOGIN,
                            "this node has TLS, and manages users only over TLS: add --tls with an "
-                           "administrator's folder");
+                           "administrator's certificate directory");
     return 0;
 }
 

@@ -31,7 +31,7 @@ static bool knows_users(const struct door *d)
 static int refuse_blocked(struct door *d)
 {
     return door_refuse(d, ERR_OVERLOADED,
-                       "too many wrong passwords or tokens have come from this address or its "
+                       "too many wrong passwords or join tokens have come from this address or its "
                        "network: try again in a minute");
 }
 
@@ -186,7 +186,7 @@ int door_check_join(struct door *d, const struct wire_join_request *join)
     uint8_t lock[ACCESS_SECRET_BYTES];
 
     if (!d->conn->other)
-        return door_refuse(d, ERR_TLS, "a join token is taken over TLS only");
+        return door_refuse(d, ERR_TLS, "a join token is accepted over TLS only");
     if (!knows_users(d))
         return door_refuse(d, ERR_NOT_READY, "%s", err_text(ERR_NOT_READY));
     if (secret_sha256(slice_of(join->proof, sizeof(join->proof)), lock) < 0)
@@ -201,5 +201,5 @@ int door_check_join(struct door *d, const struct wire_join_request *join)
         return 0;
     return door_refuse(d, ERR_LOGIN,
                        "the cluster does not know this join token: it has expired, or was dropped. "
-                       "Make a new one with `quoit cert token`");
+                       "Create a new one with `quoit cert token`");
 }

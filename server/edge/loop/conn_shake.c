@@ -118,10 +118,10 @@ static void received_plain(struct conn *c, struct slice bytes)
     conn_flush_soon(c);
     if (!is_allowed) {
         c->out.len = 0;
-        conn_shake_refuse(c, of_node ? "this address takes only nodes with TLS: start the node "
+        conn_shake_refuse(c, of_node ? "this address accepts only nodes with TLS: start the node "
                                        "that dials with --tls and its own certificate"
-                                     : "this node takes only TLS: connect with --tls DIR, where "
-                                       "DIR is a folder that `quoit cert user` has made");
+                                     : "this node accepts only TLS: connect with --tls DIR, where "
+                                       "DIR is a directory that `quoit cert user` created");
     } else if (conn_in_append(c, bytes) < 0) {
         conn_close(c, -ERR_NO_MEMORY);
     } else {
@@ -253,8 +253,9 @@ static void make_room(struct loop *l)
         if (loop_now_ms(l) - t->begun_ms < TURNSTILE_YIELDS_MS)
             return;
         if (t->stage == STAGE_LISTENING) {
-            end_by_limit(t->conn, "the other side did not go on with its TLS handshake, and "
-                                  "others were waiting");
+            end_by_limit(
+                t->conn,
+                "the other side did not continue its TLS handshake, and others were waiting");
             return;
         }
     }

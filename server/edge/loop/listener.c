@@ -147,7 +147,7 @@ static void on_readable(uv_poll_t *handle, int status, int events)
 
     if (accept_waiting(s, ((struct listener_socket *)handle)->fd, LISTENER_ACCEPTS_MAX))
         return;
-    log_warn(s->loop->log, "cannot take connections for a moment", "reason=%s",
+    log_warn(s->loop->log, "cannot accept connections temporarily", "reason=%s",
              LOG_STR(strerror(errno)));
     for (uint32_t i = 0; i < s->n; i++)
         uv_poll_stop(&s->sockets[i].poll);

@@ -166,16 +166,16 @@ static enum guard_answer by_certificate(struct guard *g)
     const struct identity *shown = g->req->certificate;
 
     if (shown->kind == IDENTITY_NONE && g->req->is_for_page) { /* as each visit begins */
-        snprintf(g->why, GUARD_WHY_BYTES, "log in as a user with the right monitor");
+        snprintf(g->why, GUARD_WHY_BYTES, "log in as a user with the monitor permission");
         return GUARD_LOGIN;
     }
     if (shown->kind == IDENTITY_NONE)
         return refuse(g, GUARD_LOGIN,
-                      "/metrics needs a user with the right monitor: show its certificate, or give "
-                      "its name and password by Basic authentication");
+                      "/metrics needs a user with the monitor permission: show its certificate, or "
+                      "give its name and password by Basic authentication");
     if (shown->kind != IDENTITY_USER)
         return refuse(g, GUARD_DENIED,
-                      "the certificate is not a user's: `quoit cert user NAME` makes one");
+                      "the certificate is not a user's: `quoit cert user NAME` creates one");
     g->user = access_find_user(g->access, slice_str(shown->name));
     if (!g->user)
         return refuse(g, GUARD_DENIED,
@@ -193,7 +193,7 @@ static enum guard_answer decide(struct guard *g, struct guard_check **check)
         return refuse(g, GUARD_BUSY, "the node has not read its users yet: try again");
     if (shown->kind != IDENTITY_NONE && access_is_revoked(g->access, &shown->key))
         return refuse(g, GUARD_DENIED,
-                      "the certificate of %s was revoked: `quoit cert user NAME` makes a new one",
+                      "the certificate of %s was revoked: `quoit cert user NAME` creates a new one",
                       shown->name[0] ? shown->name : "this client");
     if (access_wire(g->access)->is_excerpt &&
         (g->req->name || (shown->kind == IDENTITY_USER && strcmp(shown->name, ACCESS_ROOT) != 0)))
@@ -208,8 +208,8 @@ static enum guard_answer decide(struct guard *g, struct guard_check **check)
     struct slice name = g->user->wire->name;
 
     return refuse(g, GUARD_DENIED,
-                  "%.*s lacks the right monitor: an administrator gives it with `quoit admin user "
-                  "grant %.*s monitor`",
+                  "%.*s lacks the monitor permission: an administrator grants it with `quoit admin "
+                  "user grant %.*s monitor`",
                   (int)name.len, (const char *)name.data, (int)name.len, (const char *)name.data);
 }
 

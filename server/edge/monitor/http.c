@@ -160,7 +160,7 @@ const char *http_not_ready(const struct control *c)
     if (!c->cluster.serving)
         return "not ready: the node waits to be added to its cluster\n";
     if ((c->usage.load.now.flags & LOAD_EXPIRES) && c->usage.load.now.certificate_left_s == 0)
-        return "not ready: the node's certificate or its authority has expired\n";
+        return "not ready: the node's certificate or its CA has expired\n";
     if (c->usage.load.uprooted)
         return "not ready: the data directory is gone from its place, writes are refused\n";
     for (uint32_t i = 0; i < c->node->n_workers; i++) {
@@ -511,7 +511,7 @@ static enum MHD_Result on_request(void *ctx, struct MHD_Connection *conn, const 
         if (strcmp(path, paths[i].path) == 0)
             return serve_monitor(h, seat, i);
     return say(seat, MHD_HTTP_NOT_FOUND,
-               "there are /metrics, /healthz and /readyz, and the page at /\n");
+               "there are /metrics, /healthz and /readyz, and the web console at /\n");
 }
 
 static void on_answered(void *ctx, struct MHD_Connection *conn, void **seen,

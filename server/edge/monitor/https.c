@@ -81,10 +81,10 @@ void https_look(struct https *s)
     s->generation = generation;
     s->is_stale = rc < 0;
     if (rc < 0) {
-        log_error(&s->node->log,
-                  "the port for monitors cannot use the certificate and key: make them again with "
-                  "quoit cert node",
-                  "tls=%s error=%s", LOG_STR(s->node->config.tls), LOG_STR(gnutls_strerror(rc)));
+        log_error(
+            &s->node->log,
+            "the HTTP port cannot use the certificate and key: reissue them with quoit cert node",
+            "tls=%s error=%s", LOG_STR(s->node->config.tls), LOG_STR(gnutls_strerror(rc)));
         keys_unref(keys);
         return;
     }

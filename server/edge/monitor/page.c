@@ -68,16 +68,17 @@ struct page_viewer page_plain_viewer(const struct page *p, const struct sockaddr
         return (struct page_viewer){.login = PAGE_LOGIN_OFFERED,
                                     .note = "Keys, bounds and user names need a login."};
     if (n->tls)
-        return (struct page_viewer){.login = PAGE_LOGIN_ELSEWHERE,
-                                    .note = "Keys, bounds and user names need a login: open this "
-                                            "page with https://."};
+        return (struct page_viewer){
+            .login = PAGE_LOGIN_ELSEWHERE,
+            .note =
+                "Keys, bounds and user names need a login: open the web console with https://."};
     /* Whoever reaches the page must not learn more than the port for clients would tell it. */
     if (address_all_loopback(&n->config.listen_at) &&
         !address_all_loopback(&n->config.http_listen_at))
-        return (struct page_viewer){.login = PAGE_LOGIN_ELSEWHERE,
-                                    .note = "Keys and bounds are hidden: other machines reach this "
-                                            "page, but not the port for clients. `quoit admin hot "
-                                            "keys` on the node's machine shows them."};
+        return (struct page_viewer){
+            .login = PAGE_LOGIN_ELSEWHERE,
+            .note = "Keys and bounds are hidden: other machines can reach the web console, but not "
+                    "the client port. `quoit admin hot keys` on the node's machine shows them."};
     return (struct page_viewer){.login = PAGE_LOGIN_NONE, .rights = {.is_free = true}};
 }
 

@@ -27,7 +27,7 @@ int certificate_check_disk(struct node *n, char why[DISK_WHY_BYTES])
     disk_id_text(&state.self.cluster, theirs);
     snprintf(why, DISK_WHY_BYTES,
              "%.200s belongs to cluster %s, but the certificate in %.200s to cluster %s. Check "
-             "--data and --tls. To make certificates for this cluster: quoit cert authority "
+             "--data and --tls. To create certificates for this cluster: quoit cert authority "
              "--cluster %s, then quoit cert node %s HOST",
              n->disk.dir, ours, n->config.tls, theirs, ours, n->disk.name);
     return -ERR_WRONG_CLUSTER;
@@ -44,12 +44,12 @@ int certificate_check_ring(struct node *n, const struct wire_ring *ring, char wh
     tls_files_state(n->tls, &state);
     if (slice_equal(name, slice_str(state.self.name)))
         return disk_set_name(&n->disk, state.self.name, why);
-    snprintf(why, DISK_WHY_BYTES,
-             "%.200s is the directory of node %.*s, but the certificate in %.200s is that of node "
-             "%s. Check --data and --tls. To make this node's certificate: quoit cert node %.*s "
-             "HOST",
-             n->disk.dir, (int)name.len, (const char *)name.data, n->config.tls, state.self.name,
-             (int)name.len, (const char *)name.data);
+    snprintf(
+        why, DISK_WHY_BYTES,
+        "%.200s is the directory of node %.*s, but the certificate in %.200s is that of node %s. "
+        "Check --data and --tls. To create this node's certificate: quoit cert node %.*s HOST",
+        n->disk.dir, (int)name.len, (const char *)name.data, n->config.tls, state.self.name,
+        (int)name.len, (const char *)name.data);
     return -ERR_CONFIG;
 }
 
@@ -68,7 +68,7 @@ static void check_host(struct node *n, const char *whom, const char *host)
     if (!tls_files_names_host(n->tls, host))
         log_warn(&n->log,
                  "the certificate does not name this host, so whoever is given this address "
-                 "refuses the node. Make one that does: quoit cert node NAME HOST...",
+                 "refuses the node. Create one that does: quoit cert node NAME HOST...",
                  "for=%s host=%s tls=%s", whom, LOG_STR(host), LOG_STR(n->config.tls));
 }
 

@@ -32,7 +32,7 @@ static const struct {
 static const char doc[] =
     "Runs one node of quoit, a distributed key-value store.\v"
     "Examples:\n"
-    "  quoitd --data /var/lib/quoit          one node, a working store by itself\n"
+    "  quoitd --data /var/lib/quoit          a single node, usable on its own\n"
     "  quoitd --data n1 --listen 127.0.0.1:7410 --peer-listen 127.0.0.1:7411 \\\n"
     "         --http-listen 127.0.0.1:7412 \\\n"
     "         --cluster 127.0.0.1:7411,127.0.0.1:7421,127.0.0.1:7431\n"
@@ -41,15 +41,15 @@ static const char doc[] =
     "  quoitd --data n1 --tls quoit-certs/nodes/n1 --listen 10.0.0.1:7400\n"
     "      a node that other machines can reach, with encryption and users\n"
     "  quoitd --data n2 --join-token n2.token\n"
-    "      a further node, with a token of `quoit cert token`\n"
+    "      an additional node, with a join token from `quoit cert token`\n"
     "  quoitd --config /etc/quoit/quoit.yaml --check-config\n\n"
     "After most nodes have failed: quoitd recover --help, quoitd accept-loss --help.\n\n"
     "The file may also hold limits that rarely need a change:";
 
 static const char doc_end[] =
-    "SIGTERM finishes the requests in flight and exits 0. SIGHUP, SIGUSR1 and SIGUSR2 are "
-    "ignored. The log goes to stderr.\n"
-    "Exit: 0 stopped, 1 cannot run (now), 2 wrong usage or configuration.";
+    "On SIGTERM the node finishes the requests in flight and exits with 0. SIGHUP, SIGUSR1 and "
+    "SIGUSR2 are ignored. The log goes to stderr.\n"
+    "Exit status: 0 stopped, 1 cannot run (may be temporary), 2 usage or configuration error.";
 
 static const struct config_option *option_of(int key)
 {

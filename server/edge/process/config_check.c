@@ -93,17 +93,16 @@ static int check_security(const struct config *c, char why[CONFIG_WHY_BYTES])
 
     if (c->tls[0] && c->insecure)
         return config_refuse(
-            why, "--tls and --insecure exclude each other: leave --insecure out. To take plain "
-                 "text while a running cluster is switched over, give --plain-until DATE");
+            why, "--tls and --insecure exclude each other: leave --insecure out. To accept plain "
+                 "text while a running cluster migrates to TLS, give --plain-until DATE");
     if (c->plain_until_ms && !c->tls[0])
         return config_refuse(why,
-                             "--plain-until is for a node that is switched to TLS: add --tls DIR");
+                             "--plain-until is for a node that is migrating to TLS: add --tls DIR");
     if (c->plain_until_ms > latest_ms)
-        return config_refuse(
-            why,
-            "--plain-until lies more than %u days ahead, and until then anybody can read and "
-            "change all data: give an earlier date",
-            CONFIG_PLAIN_DAYS_MAX);
+        return config_refuse(why,
+                             "--plain-until is more than %u days ahead, and until then anybody can "
+                             "read and change all data: give an earlier date",
+                             CONFIG_PLAIN_DAYS_MAX);
     return 0;
 }
 
@@ -174,7 +173,7 @@ int config_open_tls(const struct config *c, struct tls_files **ret, char why[CON
     if (c->name[0] && strcmp(c->name, state.self.name) != 0) {
         snprintf(why, CONFIG_WHY_BYTES,
                  "--name is %s, but the certificate in %.200s is that of node %s: leave --name "
-                 "out, or give --tls this node's own folder",
+                 "out, or give --tls this node's own directory",
                  c->name, c->tls, state.self.name);
         tls_files_close(tls);
         return -ERR_CONFIG;

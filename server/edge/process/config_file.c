@@ -104,9 +104,8 @@ static int read_value(struct reader *r, const struct config_option *o, yaml_mark
     if (rc < 0)
         return rc;
     return complain(r, at, "%s: %s", o->name,
-                    may_be_list ? "a list of addresses is wanted, or one text with commas between "
-                                  "them"
-                                : "one value is wanted, not a list or a mapping");
+                    may_be_list ? "expected a list of addresses, or one comma-separated string"
+                                : "expected a single value, not a list or a mapping");
 }
 
 static int unknown_key(struct reader *r, const char *name)

@@ -77,7 +77,7 @@ static int make_dir(const char *path, char why[DISK_WHY_BYTES])
     } else if (errno == EEXIST) {
         return 0;
     }
-    say(why, "cannot make the directory %s: %s", path, strerror(errno));
+    say(why, "cannot create the directory %s: %s", path, strerror(errno));
     return -ERR_IO;
 }
 

@@ -11,7 +11,7 @@
 /* What to do with an old copy. A format that takes the node's name twice. */
 #define DISK_OUTDATED_ADVICE                                                                       \
     "Remove it, and its --log-dir if it has one. Start with --join and the peer address of a "     \
-    "member, and run: quoit admin replace %s %s. Only if most nodes were set back, see: "          \
+    "member, and run: quoit admin replace %s %s. Only if most nodes were rolled back, see: "       \
     "quoitd accept-loss --help."
 
 struct disk {

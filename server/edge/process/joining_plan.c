@@ -57,11 +57,10 @@ static const char *source_name(const struct config *c)
 
 static int refuse_unreadable(const struct config *c, char why[CONFIG_WHY_BYTES])
 {
-    return config_refuse(
-        why,
-        "--join-token: cannot read %.200s: %s. It takes a file with the token that "
-        "`quoit cert token` makes",
-        source_name(c), strerror(errno));
+    return config_refuse(why,
+                         "--join-token: cannot read %.200s: %s. It takes a file with a join token "
+                         "from `quoit cert token`",
+                         source_name(c), strerror(errno));
 }
 
 /* Forgets the text. */

@@ -53,7 +53,7 @@ static int write_file(const char *dir, const char *name, struct slice bytes)
         secret_file_write(file, bytes) == 0)
         return 0;
     return log_give_up(
-        "cannot write to %s: %s. Mend that and start again; the join token is not lost.", dir,
+        "cannot write to %s: %s. Fix that and start again; the join token is not lost.", dir,
         strerror(errno));
 }
 
@@ -92,7 +92,7 @@ static int check_host(const struct joining *j)
     struct address_answers peer;
 
     if (!is_of_this_machine(&c->listen_at))
-        fault = "is no address of this machine";
+        fault = "is not an address of this machine";
     else if (!c->given.listen && address_all_loopback(&c->listen_at) &&
              address_resolve(&c->join.list[0], &peer) == 0 && !address_all_loopback(&peer))
         fault = "is a loopback address on this machine, which the cluster cannot reach";
@@ -105,10 +105,9 @@ static int check_host(const struct joining *j)
 
 static int refuse_folder(const struct joining *j)
 {
-    return log_give_up(
-        "%s has a node's key already, which is not overwritten. Start with --tls and "
-        "--join in place of --join-token; or give --tls another folder.",
-        j->config->tls);
+    return log_give_up("%s has a node's key already, which is not overwritten. Start with --tls "
+                       "and --join in place of --join-token; or give --tls another directory.",
+                       j->config->tls);
 }
 
 /* Reads the id of an earlier attempt, or draws one. */
@@ -261,10 +260,9 @@ static int tell_failure(const struct joining *j)
     if (j->code == -ERR_TLS)
         return log_give_up("the join token was not shown to %s.", j->why);
     if (j->code == -ERR_LOGIN && clock_wall_ms() > j->token->made_ms + ACCESS_TOKEN_MS)
-        return log_give_up(
-            "the join token has expired: it holds for an hour. Make a new one with `quoit "
-            "cert token %s`.",
-            name);
+        return log_give_up("the join token has expired: it is valid for an hour. Create a new one "
+                           "with `quoit cert token %s`.",
+                           name);
     if (j->code == -ERR_LOGIN)
         return log_give_up("refused by %s.", j->why);
     return log_give_up("cannot use the join token now: %s. Start again with the same token.",

@@ -21,9 +21,8 @@
 
 static const char revoked[] = "the key of its certificate is revoked. If that node is to come "
                               "back, give it a new one: quoit cert node NAME HOST...";
-static const char untrusted[] =
-    "the authority of its certificate is no longer in this node's "
-    "ca.crt, or ca.crl revokes either: give that node a new certificate";
+static const char untrusted[] = "the CA of its certificate is no longer in this node's ca.crt, or "
+                                "ca.crl revokes either: give that node a new certificate";
 
 /* Why a certificate that passed its handshake no longer holds; NULL: it does. A node without a ring
  * knows of no revoked keys. */
@@ -108,11 +107,11 @@ static void explain(enum belonging_proof proof, const struct belonging_self *sel
 
     if (proof == BELONGING_NO_NODE)
         snprintf(why, TLS_WHY_BYTES,
-                 "its certificate is not that of a node: make one with quoit cert node");
+                 "its certificate is not that of a node: create one with quoit cert node");
     else if (proof == BELONGING_OTHER_CLUSTER)
         snprintf(why, TLS_WHY_BYTES,
                  "its certificate is of cluster %.6s, and this node's of cluster %.6s: check the "
-                 "address, and make the certificates of one cluster from one folder",
+                 "address, and issue all certificates of a cluster from one directory",
                  LOG_ID(&other->cluster), LOG_ID(&self->certified_cluster));
     else
         snprintf(why, TLS_WHY_BYTES,
@@ -127,12 +126,12 @@ static const char *refusal_of(const struct conn *conn, const struct wire_peer *m
     if (!msg || msg->type != PEER_HELLO_REPLY)
         return NULL;
     if (msg->error == ERR_DENIED)
-        return "it refuses this node, whose key is revoked: make a new certificate for this node "
+        return "it refuses this node, whose key is revoked: issue a new certificate for this node "
                "with quoit cert node NAME HOST...";
     if (msg->error != ERR_TLS)
         return NULL;
     return conn->other ? "it refuses this node's certificate or hello: its log says why"
-                       : "it takes only TLS: start this node with --tls DIR, or that node with "
+                       : "it accepts only TLS: start this node with --tls DIR, or that node with "
                          "--plain-until DATE";
 }
 

@@ -682,11 +682,11 @@ static void run_trace(struct worker_loop *wl, const struct effect *e)
                   a, b);
         break;
     case TRACE_RESTAMP:
-        log_debug(log, "a put was stamped anew", "partition=%" PRIu64, a);
+        log_debug(log, "a put got a new timestamp", "partition=%" PRIu64, a);
         break;
     case TRACE_RESTAMP_BLIND:
-        log_debug(log, "a put was stamped anew though it may have been read", "partition=%" PRIu64,
-                  a);
+        log_debug(log, "a put got a new timestamp though it may have been read",
+                  "partition=%" PRIu64, a);
         break;
     case TRACE_READ_REPAIR:
         log_debug(log, "a get repaired replicas", "partition=%" PRIu64 " slots=%" PRIu64, a, b);
@@ -696,7 +696,7 @@ static void run_trace(struct worker_loop *wl, const struct effect *e)
                   "partition=%" PRIu64 " token=%016" PRIx64, a, b);
         break;
     case TRACE_CONTRADICTION:
-        log_error(log, "one replica has a value that the others have deleted for good",
+        log_error(log, "one replica has a value that the others have permanently deleted",
                   "partition=%" PRIu64 " token=%016" PRIx64, a, b);
         break;
     case TRACE_OVERLOADED:

@@ -115,7 +115,7 @@ static void tell_repairs(struct worker_loop *wl)
         return;
     worker_stats(wl->core, &stats);
     if (n_healed)
-        log_info(&wl->node->log, "damaged records were healed from other replicas",
+        log_info(&wl->node->log, "damaged records were repaired from other replicas",
                  "worker=%u records=%" PRIu64 " records_since_start=%" PRIu64, wl->index, n_healed,
                  stats.n_healed);
     if (n_pulled)
@@ -191,7 +191,8 @@ static void take_ring(struct worker_loop *wl, struct ring *ring)
 
     wl->read = true;
     if (rc < 0) /* without them deleted values could come back */
-        log_die("the purge floors in %s cannot be read: %s.", wl->node->disk.dir, err_text(-rc));
+        log_die("the purge watermarks in %s cannot be read: %s.", wl->node->disk.dir,
+                err_text(-rc));
     ring_unref(wl->ring);
     wl->ring = ring_ref(ring);
     doorway_follow(&wl->doorway);

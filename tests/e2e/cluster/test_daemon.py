@@ -270,7 +270,7 @@ def boots_are_counted_and_synced():
 
 
 def a_zone_is_given_once():
-    line = "the ring has another zone for this node, which stands"
+    line = "the ring has another zone for this node, which stays in effect"
     with Node("--zone", "a") as node:
         node.stop()
     for zone, n_lines in ("a", 0), ("b", 1):
@@ -571,7 +571,7 @@ def a_node_that_hangs_is_taken_for_down_and_not_waited_for():
             return sum("node=n3" in line for line in one.lines(text))
         for node in ("n2", "n3"):
             wait_until(f"gossip with {node}", lambda node=node: any(
-                f"node={node}" in line for line in one.lines("member is there")))
+                f"node={node}" in line for line in one.lines("member is up")))
         suspend(three.process.pid, wait_until)
         wait_until("n3 is taken for down", lambda: seen("member is down"))
         with one.client() as c:
@@ -586,7 +586,7 @@ def a_node_that_hangs_is_taken_for_down_and_not_waited_for():
                     equal(e.code, NO_QUORUM)
             equal(c.get(b"k").value, b"quorum")
         three.process.send_signal(signal.SIGCONT)
-        wait_until("n3 has refuted", lambda: seen("member is there") >= 2)
+        wait_until("n3 has refuted", lambda: seen("member is up") >= 2)
         equal(len(three.lines("member is down")), 0, "what n3 believed of others")
         with one.client() as c:
             c.put(b"k", b"all", level=3)
@@ -688,7 +688,7 @@ def a_stray_at_a_members_address_ends_nobody():
             with Node("--peer-listen", at, "--cluster", at) as stray, \
                  Node("--peer-listen", f"127.0.0.1:{cluster.ports[0]}", "--cluster", cluster.list,
                       data=cluster.nodes[0].data) as again:
-                again.wait_line("the listed peers have been looked at")
+                again.wait_line("the listed peers have been checked")
                 equal(len(again.lines(stranger)), 1, "told once")
                 if n == 3:
                     again.wait_line("node up")
@@ -705,7 +705,7 @@ def a_machine_that_has_moved_may_find_another_cluster_where_it_was():
         at = f"127.0.0.1:{cluster.ports[0]}"
         with Node("--peer-listen", at, "--cluster", at), \
              Node("--cluster", cluster.list, data=cluster.nodes[0].data) as moved:
-            moved.wait_line("the listed peers have been looked at")
+            moved.wait_line("the listed peers have been checked")
 
 
 def what_is_no_node_at_a_listed_address_is_told_once():
@@ -766,7 +766,7 @@ def a_machine_that_serves_another_cluster_now_is_no_reason_to_end():
         node.stop()
         with Node("--peer-listen", f"127.0.0.1:{cluster.ports[0]}", "--join",
                   f"127.0.0.1:{foreign.port('peers')}", data=node.data) as again:
-            again.wait_line("the listed peers have been looked at")
+            again.wait_line("the listed peers have been checked")
             with again.client() as c:
                 c.put(b"k", b"v")
             again.stop()
@@ -1244,7 +1244,7 @@ def running_out_of_descriptors():
                 s.setblocking(False)
                 s.connect_ex(("127.0.0.1", node.port("peers")))
                 crowd.append(s)
-            node.wait_line("cannot take connections for a moment")
+            node.wait_line("cannot accept connections temporarily")
         finally:
             for s in crowd:
                 s.close()
@@ -1326,12 +1326,12 @@ def a_damaged_record_is_found_without_being_asked_for():
             for i in range(n):
                 c.put(b"k%d" % i, value if i == 77 else b"sound")
         node.stop()
-        equal(len(node.lines("all stored records were read again")), 0, "rounds")
+        equal(len(node.lines("the scrub has checked all stored records")), 0, "rounds")
     check(flip_where(node.data / "store" / "data.mdb", value) > 0, "the value is in the data file")
     with Node("--scrub-rate", "1GiB", data=node.data) as node:
-        node.wait_line("all stored records were read again")
+        node.wait_line("the scrub has checked all stored records")
         has(node.lines("stored records fail their checksum")[0], "records=1 first=k77 ")
-        has(node.lines("all stored records were read again")[0],
+        has(node.lines("the scrub has checked all stored records")[0],
             f"records={n - 1} bytes={5 * (n - 1) + sum(len(b'k%d' % i) for i in range(n)) - 3} "
             "damaged=1 sums_made_anew=1 ")
         node.stop()

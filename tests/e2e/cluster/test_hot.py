@@ -117,7 +117,7 @@ def the_hottest_key_of_a_bench_is_named_with_its_cure(c):
         equal([u["user"] for u in told["users"]], ["root"])
         screen = c.until("admin hot",
                          f"^HOT +one key is hot.*^WRONG +one key: key {key} in default")
-        has(words(screen), "TO DO keep its value in the clients")
+        has(words(screen), "TO DO cache its value client-side")
         equal(re.findall(r"^ *([A-Z]+) .*READ/S", screen, re.M), ["KEY", "PART", "BUCKET", "USER"])
         screen = c.until("admin hot keys --limit 1", f"^{key} +default [^\n]* one key$")
         equal(len(re.findall("^bench:", screen, re.M)), 1)

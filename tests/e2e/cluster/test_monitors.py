@@ -43,7 +43,7 @@ def health_is_open_and_metrics_need_the_right():
     says(c.get(path="/healthz"), 200, "ok")
     wait_until("it is ready", lambda: c.get(path="/readyz")[0] == 200)
     answer = c.get()
-    says(answer, 401, "needs a user with the right monitor")
+    says(answer, 401, "needs a user with the monitor permission")
     has(answer[2]["WWW-Authenticate"], "Basic")
     says(c.get("root"), 200, "quoit_info")
     says(c.get("nobody"), 403, "quoit admin user add nobody")
@@ -52,7 +52,7 @@ def health_is_open_and_metrics_need_the_right():
                                 ("worker", grant(READ | WRITE), 403),
                                 ("keeper", grant(ADMIN, bucket=1), 403)]:
         c.add_user(name, given)
-        says(c.get(name), status, "quoit_info" if status == 200 else "lacks the right monitor")
+        says(c.get(name), status, "quoit_info" if status == 200 else "lacks the monitor permission")
     c.wait_audit(kind="refusal", who="worker", what="metrics", outcome="DENIED")
     with c.client(0, "watcher") as watcher:
         refused(DENIED, watcher.get, b"a\nkey")
@@ -71,7 +71,7 @@ def a_password_is_checked_once_and_holds_until_it_is_changed():
             says(ask(conn, login=("prom", SECRET)), 200, "quoit_info")
         says(ask(conn), 401, "needs a user")
     equal(c.metric("quoit_password_hashes_total"), before + 1)
-    says(c.get(login=("app", SECRET)), 403, "lacks the right monitor")
+    says(c.get(login=("app", SECRET)), 403, "lacks the monitor permission")
     for login in [("prom", SECRET[:-1]), (SECRET.split(":")[0], "prom"), ("root", "")]:
         says(c.get(login=login), 401, "the name or the password is wrong")
     c.order("USER_PASSWORD", user={"name": b"prom", "password": hashed("another")})
@@ -99,7 +99,7 @@ def certificates_that_do_not_hold_get_a_sentence():
     c = shared()
     foreign = Authority(c.root).user("root")
     shutil.copy(c.folder(0) / "ca.crt", foreign)
-    says(c.get(foreign), 403, "authority")
+    says(c.get(foreign), 403, "signed by a CA")
     says(c.get(foreign, "/healthz"), 200, "ok")
     says(c.get(c.authority.user("root", life_s=-60)), 403, "expired")
     says(c.get(Authority(c.root, parent=c.authority).user("root")), 200, "quoit_info")

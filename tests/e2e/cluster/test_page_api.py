@@ -149,7 +149,7 @@ def each_file_comes_with_the_rules_for_browsers():
         equal([headers[name] for name in ("X-Content-Type-Options", "Referrer-Policy",
                                           "Cache-Control", "Access-Control-Allow-Origin")],
               ["nosniff", "no-referrer", "no-store", None])
-    says(plainly(c, "/meson.build"), 404, "the page at /")
+    says(plainly(c, "/meson.build"), 404, "the web console at /")
 
 
 def the_page_is_only_read():
@@ -243,7 +243,7 @@ def keys_are_shown_to_other_machines_only_if_clients_may_come_from_there():
             equal((seen["viewer"]["login"], hot_keys(seen)), (login, keys))
             if not keys:
                 lacks(seen, PRIVATE)
-                has(seen["viewer"]["note"], "not the port for clients")
+                has(seen["viewer"]["note"], "not the client port")
 
 
 def allowed_hosts_apply_to_every_peer():
@@ -265,7 +265,7 @@ def over_https_a_stranger_gets_the_files_and_is_asked_to_log_in_without_a_pop_up
         answer = c.get(path=path)
         says(answer, 401, "log in")
         check("Basic" not in answer[2]["WWW-Authenticate"], "the browser would ask by itself")
-    says(c.get("carol", "/api/status"), 403, "carol lacks the right monitor")
+    says(c.get("carol", "/api/status"), 403, "carol lacks the monitor permission")
     c.wait_audit(who="carol", what="page", outcome="DENIED")
     equal([entry for entry in c.audit() if entry.get("what") == "page" and not entry["who"]], [])
 

@@ -164,7 +164,7 @@ def first_parts_and_users_have_quotas_of_their_own(c):
         store(ann, bucket, b"us:1", 100)
         for subject, n_bytes in (eu, KIB), (private, 20), (of_ann, 100):
             c.all_count(subject, n_bytes)
-        has(full(root.put, b"eu:2", b"", bucket=bucket).text, "first part eu in bucket tenants")
+        has(full(root.put, b"eu:2", b"", bucket=bucket).text, "key prefix eu in bucket tenants")
         has(full(ann.put, b"us:2", b"", bucket=bucket).text, "limit set --of-user ann --quota")
         has(c.use(ann, of_ann).why, "left out")
         store(root, bucket, b"us:2", 100)

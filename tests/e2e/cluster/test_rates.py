@@ -99,7 +99,7 @@ def a_first_part_and_a_user_are_limited_alone(s):
 
     with s.enter() as root, s.enter("ann") as ann, s.enter("eve") as eve:
         run_into_debt(root, b"eu:1", parts)
-        has(refusal(root.get, b"eu:2", bucket=parts).text, "first part eu of bucket parts has")
+        has(refusal(root.get, b"eu:2", bucket=parts).text, "key prefix eu of bucket parts has")
         check(select(root, key_prefix=b"eu:") and select(root, b"eu:a", b"eu;") and select(eve),
               "a scan of the first part has passed")
         check(not select(root, key_prefix=b"us:") and not select(root), "another scan is refused")
@@ -109,7 +109,7 @@ def a_first_part_and_a_user_are_limited_alone(s):
         equal(code_of(root.get, b"us:1", bucket=parts), 0)
         s.limit("parts --hex ff1b --byte-rate 1")
         run_into_debt(root, b"\xff\x1b:1", parts)
-        has(refusal(root.get, b"\xff\x1b:2", bucket=parts).text, r"first part \xff\x1b of bucket")
+        has(refusal(root.get, b"\xff\x1b:2", bucket=parts).text, r"key prefix \xff\x1b of bucket")
 
 
 def a_transaction_pays_all_its_limits_or_none(s):

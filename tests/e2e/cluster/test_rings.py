@@ -103,7 +103,7 @@ def who_has_heard_of_it_tells_on():
 def it_is_killed_on_the_way_and_comes_back():
     """As soon as it listens, says hello, is asked, or later: wherever that hits."""
     with Cluster() as c:
-        for epoch, words in enumerate(("listening", "serving", "member is there", "epoch="), 2):
+        for epoch, words in enumerate(("listening", "serving", "member is up", "epoch="), 2):
             c.stop()
             c.tamper(0, epoch)
             seen = c.log(0).count(words)
@@ -125,14 +125,14 @@ def a_ring_that_goes_backward_is_taken_by_nobody():
         c.tamper(1, 4, -10)  # decided without them
         c.start()
         for i in (0, 2):
-            wait_until(f"n{i} refuses it", lambda: "is not taken" in c.log(i))
+            wait_until(f"n{i} refuses it", lambda: "was rejected" in c.log(i))
             has(c.log(i), "its next incarnation number goes backward")
             equal(c.epoch(i), 2, f"epoch of n{i}")
         c.stop([1])
         c.tamper(1, 5, 10)
         c.start([1])
         c.all_have(5)
-        equal([c.log(i).count("is not taken") for i in (0, 2)], [1, 1], "times that it is told")
+        equal([c.log(i).count("was rejected") for i in (0, 2)], [1, 1], "times that it is told")
 
 
 def voters_that_have_forgotten_it_are_told_of():

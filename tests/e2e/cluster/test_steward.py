@@ -122,7 +122,7 @@ def status_tells_of_one_large_key_until_the_limit_is_raised(c):
 
 def status_tells_of_one_busy_key(c):
     with load(c, "single", lambda _: 0):
-        has(obstacle(c, "single", "hot_key"), "in the clients")
+        has(obstacle(c, "single", "hot_key"), "client-side")
     equal(list(c.partitions("single")), ["all keys"])
     wait_until("the note is gone with the load", lambda: not c.problems("unsplit"))
 

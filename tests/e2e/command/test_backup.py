@@ -186,7 +186,7 @@ def a_token_that_is_too_old_makes_a_full_run(c, folder):
         return c.why_full("-b", "b")["b"]
     wait_until("the token is too old", is_full)
     equal(part(folder, 2, "b")["why_full"],
-          "the token is too old: deletes since then are forgotten")
+          "the resume token is too old: deletes since then have been purged")
     c.holds(2, "b")
 
 

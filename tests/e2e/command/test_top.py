@@ -94,7 +94,7 @@ def rights_decide_what_is_shown():
             add_user(root, "ann", grant(READ))
         address = f"127.0.0.1:{c.clients[0]}"
         with Terminal(command(address, "--tls", c.folder_of("ann"))) as t:
-            t.until(b"needs the right `monitor`")
+            t.until(b"needs the permission `monitor`")
             t.ends(7)
         with top(address, "--tls", c.folder_of("ops")) as t, load(c.client(0, "ann")):
             t.shows(r"^> \(hidden\) +default")

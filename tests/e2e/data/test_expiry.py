@@ -373,7 +373,7 @@ def is_emptied_by_expiry(c, nodes):
     def has_room(i):
         log = c.log(i)
         return (c.held(i).values < len(FOREVER) + n_fit // 2 and
-                log.rfind("out of space") <= log.rfind("writes are taken again"))
+                log.rfind("out of space") <= log.rfind("writes are accepted again"))
 
     value, codes = bytes(64 << 10), []
     with c.client(0) as client:

@@ -179,7 +179,7 @@ def logs_and_metrics_tell_of_indexes(c):
     wait_until("the audit log has them", lambda: wanted == [
         e["what"] for e in map(json.loads, AUDIT.read_text().split("\n")[:-1])
         if (e.get("who"), e["kind"]) == ("keeper", "change")])
-    for what in "was created", "is built anew", "was dropped":
+    for what in "was created", "is being rebuilt", "was dropped":
         wait_until(f"the log says that it {what}", lambda what=what: re.search(
             f"an index {what}.* index=brief bucket=people", c.log(0)))
     with urllib.request.urlopen(f"http://{c.host}:{MONITOR_PORT}/metrics", timeout=START_S) as page:

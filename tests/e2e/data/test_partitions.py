@@ -101,7 +101,7 @@ def a_pin_shows_its_plan_asks_and_moves_the_records(c):
     c.fill("users", "us:", 20)
     plan = c.asks("admin partitions pin users eu --on eu", "Commit this plan?", "n")
     row(plan, "users", "eu", "30", r"\d+ bytes", "eu", "(n[012] ){3}->( n[345]){3}")
-    has(plan, "no node with the tag eu is to spare")
+    has(plan, "there is no spare node with the tag eu")
     equal((c.partitions("users")["eu"]["tag"], c.holders("users", "eu")), (None, SHARED))
     began = time.monotonic()
     c.asks("admin partitions pin users eu --on eu", "Commit this plan?", "y")
@@ -173,7 +173,7 @@ def plans_tell_that_a_drop_ends_a_pin_and_the_bounds_within(c):
     has(c.run("admin partitions drop shop x --dry-run"), "nothing: these keys are closed already")
     plan = c.run("admin partitions open shop x --dry-run")
     row(plan, "shop", "x", "0", "0 bytes", "-", "-")
-    has(plan, "may lie on any node")
+    has(plan, "may be stored on any node")
     check("Warning" not in c.run("admin partitions open shop x --on any --dry-run"), "--on any")
 
 
@@ -246,7 +246,7 @@ WRONG = [
     (NEW + "--by hash --parts 16383", REFUSED, "ask for fewer"),
     (NEW + "--by hash --replicas 8", USAGE, "a number from 1 to 7"),
     (NEW + "--by hash --on mars", REFUSED, "`quoit admin tag NODE mars`"),
-    (NEW + "--by hash --on eu,us", REFUSED, "is no tag"),
+    (NEW + "--by hash --on eu,us", REFUSED, "is not a valid tag"),
     (NEW + "--by hash --on=", USAGE, "like --on eu"),
     ("admin bucket create orders --by range --at g", REFUSED, "`quoit admin partitions orders`"),
     ("admin bucket create orders --by hash", REFUSED, "exists"),
@@ -275,7 +275,7 @@ WRONG = [
     (CHANGE + "drop users eu --on eu --yes", USAGE, "does not take --on"),
     (CHANGE + "drop -b users eu --yes", USAGE, "BUCKET is an argument"),
     (CHANGE + "drop users eu: --yes", REFUSED, "type `eu`"),
-    (CHANGE + "drop orders --start n --end g --yes", REFUSED, "must lie behind --start"),
+    (CHANGE + "drop orders --start n --end g --yes", REFUSED, "must sort after --start"),
     (CHANGE + "drop orders --partition 7 --yes", REFUSED, "`quoit admin partitions orders`"),
     (CHANGE + "drop thirds k --yes", REFUSED, "--partition N"),
     (CHANGE + "drop default --all --yes", REFUSED, "create one with --by"),
@@ -289,7 +289,7 @@ WRONG = [
     (CHANGE + "pin users eu --replicas 2 --yes", REFUSED, "leave --replicas out"),
     (CHANGE + "pin users eu --replicas 4 --yes", REFUSED, "quoit admin tag NODE eu"),
     (CHANGE + "pin shop x --on eu --yes", REFUSED, "`quoit admin partitions open`"),
-    (CHANGE + "open shop --start x --parts 2 --yes", REFUSED, "name one first part"),
+    (CHANGE + "open shop --start x --parts 2 --yes", REFUSED, "name one key prefix"),
     (CHANGE + "open users us --on eu --yes", REFUSED, "`quoit admin partitions pin users "),
     (CHANGE + "open users asia --replicas 5 --yes", REFUSED, "not placed as asked"),
     (CHANGE + "open users eu --parts 2 --yes", REFUSED, "split` takes --parts"),

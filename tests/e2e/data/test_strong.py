@@ -671,7 +671,8 @@ def a_suspect_store_is_out_of_strong_buckets_until_it_is_replaced(_):
             wait_until("the stop is known", lambda: "stopped" in problems(i))
             for request in ("get", "n"), ("add", "m", "1"):
                 has(quoit(at[i], "--direct", *request, ok=NO_QUORUM).stderr,
-                    f"Down: n{other}. Suspect, and out of strong buckets until replaced: {name}")
+                    f"Down: n{other}. Suspect, and excluded from strong buckets "
+                    f"until replaced: {name}")
         quoit(at[bad], "--direct", "-b", "default", "put", "k", "v")
         c.start([other])
         all_up()

@@ -299,7 +299,7 @@ def a_second_machine_joins_with_one_command():
                 "--peer-listen", f"{OUTSIDE}:7411")
         d.sees("n1")
         elsewhere = d.token("n3", "10.78.0.3")
-        has(d.refuses("n3", "--join-token", elsewhere), "no address of this machine")
+        has(d.refuses("n3", "--join-token", elsewhere), "not an address of this machine")
         token = d.token("n2", OUTSIDE)
         secret = token.read_text().strip()[-40:]
         equal(token.stat().st_mode & 0o777, 0o600)
@@ -351,7 +351,7 @@ def a_token_that_is_dropped_expired_or_foreign_is_told_so():
         d.order("token", "n2", "--drop")
         d.order("token", "n2", "--drop", code=3)
         has(d.refuses("n2", "--join-token", aged(token, 60_000), *at), "was dropped")
-        has(d.refuses("n2", "--join-token", aged(token, HOUR_MS), *at), "it holds for an hour")
+        has(d.refuses("n2", "--join-token", aged(token, HOUR_MS), *at), "it is valid for an hour")
 
         other.cert("init", "n1", "127.0.0.1")
         has(d.order("token", "n2", "db2", "--dir", other.certs, "--tls", d.certs / "users/root",

@@ -220,7 +220,7 @@ def check_refusal_names_its_item(audit, root, ann):
         check(False, "it was not refused")
     except QuoitError as error:
         equal((error.code, error.item), (DENIED, 2), "code and item")
-        has(error.text, "check needs the right `read` for this key in bucket strong")
+        has(error.text, "check needs the permission `read` for this key in bucket strong")
     check(not root.get(b"first", bucket=STRONG).found, "the first item was written")
     wanted = {"who": "ann", "what": "a transaction's check", "key": "second", "outcome": "DENIED"}
     wait_until("the audit log has it", lambda: any(

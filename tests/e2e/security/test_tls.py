@@ -208,7 +208,7 @@ def a_node_that_forgot_to_join_is_told_when_it_tries():
 def a_node_that_cannot_join_says_why():
     with Cluster(1) as c:
         i = c.newcomer("--tls", STRANGE.node("n1", cluster=AUTHORITY.cluster))
-        c.says(i, "cannot join yet", "authority")
+        c.says(i, "cannot join yet", " CA ")
         i = c.newcomer("--tls", AUTHORITY.node("n2", cluster=OTHER_CLUSTER))
         c.says(i, "cannot join yet", "this node's of cluster ababab")
         i = c.newcomer("--replicas", 3)
@@ -358,7 +358,7 @@ def the_authority_is_changed_with_two_in_the_file():
         check("node down" not in c.log(0), c.log(0))
         change(0, c.folder(0), new.root_pem)  # too early for n1
         c.says(0, "node down", "node=n1")
-        c.says(0, "no secure link to a node", "node=n1", "authority")
+        c.says(0, "no secure link to a node", "node=n1", " CA ")
         change(1, new.node("n1"), new.root_pem)
         c.all_links_carry(connect=lambda i: c.client(i, root))
 
@@ -372,7 +372,7 @@ def plain_peers_are_taken_until_the_date():
         c.stop([0])
         c.own[0] = ["--tls", str(c.folder(0)), "--plain-until", date(3600)]
         c.start([0])
-        c.says(0, "plain text is still taken", "until=20")
+        c.says(0, "plain text is still accepted", "until=20")
         c.all_have(1)
         c.all_links_carry()
         i = c.newcomer("--tls", AUTHORITY.node("n2"), "--plain-until", date(3600), by=1)
@@ -385,9 +385,9 @@ def plain_peers_are_taken_until_the_date():
             wait_until("n0 serves", lambda: c.log(0).count("quoitd: serving") > starts)
             if f"until={c.own[0][-1]}" in c.log(0):
                 break
-        c.says(0, "plain text is no longer taken")
+        c.says(0, "plain text is no longer accepted")
         c.says(0, "no secure link to a node", "node=n1")
-        c.says(1, "no secure link to a node", "node=n0", "it takes only TLS")
+        c.says(1, "no secure link to a node", "node=n0", "it accepts only TLS")
         c.stop([1])
         del c.own[1], c.client
         c.start([1])

@@ -1,7 +1,7 @@
 /* What the session does when a limit of the tenant refuses a request. */
 #include "tests/unit/client/strong_story.h"
 
-#define WHY "bucket shop has reached its limit of 5 requests a second: ask more slowly"
+#define WHY "bucket shop has reached its limit of 5 requests a second: slow down"
 
 static void limit(struct story *t, const char *key, uint32_t pause_ms)
 {

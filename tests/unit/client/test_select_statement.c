@@ -270,7 +270,7 @@ static void a_syntax_error_has_its_place_and_what_may_stand_there(void **state)
         {"SELECT * FROM t WHERE a = {\u2018}x\u2019", "typographic"},
         {"SELECT * FROM t WHERE a = {2f}", "no number"},
         {"SELECT {\033}", "found the byte 0x1b"},
-        {"SELECT tags[{x}] FROM t", "the number of an element"},
+        {"SELECT tags[{x}] FROM t", "expected an array index"},
         {"SELECT * FROM t {/*} a", "no closing */"},
         {"SELECT * FROM {_t}", "the name of a bucket has 1 to 64"},
         {"SELECT * FROM t ORDER BY {4}", "there is no column 4: the query has 3"},

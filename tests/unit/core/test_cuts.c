@@ -177,7 +177,8 @@ static void a_partition_is_shown_in_words_that_can_be_typed(void **state)
 static void keys_that_name_nothing_are_refused(void **state)
 {
     lay_out((struct wire_layout){SCHEME_RANGE});
-    assert_refused(name_keys((struct wire_keys){.start = S("g"), .end = S("g")}), "behind");
+    assert_refused(name_keys((struct wire_keys){.start = S("g"), .end = S("g")}),
+                   "must sort after");
     assert_refused(name_keys((struct wire_keys){.prefix = S("g"), .end = S("h")}), "one way");
     assert_refused(name_keys((struct wire_keys){.partition = 65}), "no partition 65");
     lay_out((struct wire_layout){SCHEME_HASH});

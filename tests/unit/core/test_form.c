@@ -583,7 +583,7 @@ static void no_usable_weight_is_refused(void **state)
     (void)state;
     w->nodes[0].member.weight = w->nodes[1].member.weight = 0;
     start_all(w);
-    run_until_failure(w, 0, "cannot make the first ring");
+    run_until_failure(w, 0, "cannot create the first ring");
     world_free(w);
 }
 

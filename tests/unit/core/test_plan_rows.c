@@ -196,7 +196,7 @@ static void a_pin_moves_nothing_else(void **state)
     assert_in_range(plan.n_steps, 1, 3);
     for (size_t i = 0; i < plan.n_steps; i++)
         assert_int_equal(plan.steps[i].partition, partition_of(b, "h"));
-    assert_has(plan.warning, "no node with the tag eu is to spare");
+    assert_has(plan.warning, "there is no spare node with the tag eu");
 }
 
 static void a_pin_is_never_bent(void **state)
@@ -257,9 +257,9 @@ static void replicas_rise_and_do_not_fall(void **state)
 {
     uint32_t b = begin_pinned();
 
-    assert_has(refusal_of(plan_of(pin(b, "", 2))), "cannot fall");
+    assert_has(refusal_of(plan_of(pin(b, "", 2))), "cannot be lowered");
     assert_has(refusal_of(plan_of(pin(b, "", 8))), "at most 7");
-    assert_has(refusal_of(plan_of(pin(b, "e u", 0))), "`e u` is no tag");
+    assert_has(refusal_of(plan_of(pin(b, "e u", 0))), "`e u` is not a valid tag");
     carry_out(plan_of(pin(b, "any", 5)));
     assert_int_equal(strlen(holders(partition_of(b, "h"))), 5);
     assert_int_equal(strlen(holders(0)), 3);
@@ -337,7 +337,7 @@ static void a_cancelled_pin_is_a_problem_until_a_balance(void **state)
     begin_pinning();
     order(&rig, 1, ORDER_CANCEL);
     finish_job(&rig);
-    assert_has(status(), "| b g .. n still lies on n");
+    assert_has(status(), "| b g .. n is still stored on n");
     assert_has(status(), "lacks its tag eu, and no job is moving it: quoit admin balance");
     carry_out(balance());
     assert_null(strchr(status(), '|'));
@@ -455,12 +455,12 @@ static void a_wait_is_a_problem_while_a_member_is_down(void **state)
 
     commit_sound(plan_of(edit(CHANGE_DROP, b, "n", NULL)));
     plan = plan_of(edit(CHANGE_OPEN, b, "x", NULL));
-    assert_has(plan.warning, "may lie on any node");
+    assert_has(plan.warning, "may be stored on any node");
     rig.nodes[3].deaf = true;
     commit_sound(plan);
     assert_null(strchr(status(), '|'));
     set_up(&rig, 3, false);
-    assert_has(status(), "b x .. was opened, and takes no write until n3 has heard");
+    assert_has(status(), "b x .. was opened, and refuses writes until n3 has confirmed");
 }
 
 static void tags_are_kept_in_order_and_once(void **state)
@@ -477,7 +477,7 @@ static void tags_are_kept_in_order_and_once(void **state)
     commit_sound(plan_of((struct wire_change){.kind = CHANGE_UNTAG, .node = change.node}));
     assert_int_equal(ring_wire(rig.ring)->members[0].tags.len, 0);
     assert_null(last_job(&rig));
-    assert_has(refusal_of(plan_of(tag(CHANGE_TAG, 4))), "n4 is no member");
+    assert_has(refusal_of(plan_of(tag(CHANGE_TAG, 4))), "n4 is not a member");
 }
 
 /* ---- at random ----------------------------------------------------------------------------- */
@@ -524,7 +524,7 @@ static void whatever_replaces_what_all_slots_fit_in_the_end(void **state)
                 finish_job_steps(&rig);
         }
         finish_job(&rig);
-        if (strstr(status(), "still lies") || strstr(status(), "was to leave"))
+        if (strstr(status(), "is still stored") || strstr(status(), "was being drained"))
             fail_msg("seed %u: %s", (unsigned int)seed, text);
         carry_out(balance());
         assert_int_equal(balance().n_steps, 0);

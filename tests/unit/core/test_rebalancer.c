@@ -396,7 +396,7 @@ static void who_does_not_reach_most_voters_lets_none_go(void **state)
     assert_true(w->n_steps > 0);
     for (size_t i = 0; i < w->n_steps; i++)
         if (w->steps[i].member == (uint32_t)member_of(&rig, 3)) {
-            assert_begins(why(1, &w->steps[i]), "n1 does not reach n3");
+            assert_begins(why(1, &w->steps[i]), "n1 cannot reach n3");
             n_cut++;
         }
     assert_true(n_cut > 0);
@@ -423,9 +423,9 @@ static void who_does_not_reach_its_source_says_so(void **state)
         bool is_cut = step->incarnation != 0 && w->slot_member[at] == (uint32_t)member_of(&rig, 2);
 
         if (is_cut)
-            assert_begins(why(4, step), "n4 does not reach n2, and the slot is copied from it: ");
+            assert_begins(why(4, step), "n4 cannot reach n2, and the slot is copied from it: ");
         else
-            assert_null(strstr(why(4, step), "does not reach"));
+            assert_null(strstr(why(4, step), "cannot reach"));
         n_cut += is_cut;
     }
     assert_true(n_cut > 0);

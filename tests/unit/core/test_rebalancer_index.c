@@ -55,7 +55,7 @@ static void what_cannot_be_an_index_is_refused(void **state)
     allow_partitions(&rig);
     assert_int_equal(order_index(about_index(INDEX_CREATE, 9, "a")), -ERR_UNKNOWN_BUCKET);
     assert_refused(order_index(global(BUCKET_DEFAULT, "a", "any")), "leave it out");
-    assert_refused(order_index(global(create_three("b", BUCKET_LWW), "a", "e u")), "is no tag");
+    assert_refused(order_index(global(create_three("b", BUCKET_LWW), "a", "e u")), "is not a tag");
     for (size_t len = 0; len < 3; len++) { /* nothing, _key, and a key with half a step */
         order.path = slice_of("\1\1", len);
         assert_refused(order_index(order), "the path of a field");
@@ -79,7 +79,7 @@ static void an_id_is_never_given_again_and_makes_an_order_repeatable(void **stat
     assert_int_equal(obeyed(rebuild).id, 3);
     assert_int_equal(obeyed(rebuild).id, 3);
     assert_int_equal(index_of(BUCKET_DEFAULT, "a").entries, entries);
-    assert_refused(order_index(drop), "rebuilt or made anew meanwhile");
+    assert_refused(order_index(drop), "rebuilt or re-created meanwhile");
     drop.id = 3;
     assert_int_equal(obeyed(drop).id, 0);
     assert_int_equal(obeyed(drop).id, 0);

@@ -301,8 +301,8 @@ static void what_cannot_be_switched_is_refused(void **state)
     assert_refused(by_name(BUCKET_DROP, "b", 0), "under way");
     switch_over(old, copy);
     assert_refused(step(BUCKET_PAUSE, old, third, 0), "is retired");
-    assert_refused(step(BUCKET_PAUSE, third, old, 0), "another bucket's switch");
-    assert_refused(step(BUCKET_PAUSE, third, copy, 0), "another bucket's switch");
+    assert_refused(step(BUCKET_PAUSE, third, old, 0), "another bucket's cutover");
+    assert_refused(step(BUCKET_PAUSE, third, copy, 0), "another bucket's cutover");
 }
 
 static void no_partition_of_a_paused_bucket_is_dropped(void **state)
@@ -400,11 +400,11 @@ static void status_tells_of_a_pause_that_lasts(void **state)
     assert_string_equal(problem(2999, MEMBER_ALIVE), "");
     assert_string_equal(
         problem(3000, MEMBER_ALIVE),
-        "bucket a takes no write: it is paused for a switch to its copy, and `quoit "
-        "admin bucket copy` has not gone on | quoit admin bucket resume a");
+        "bucket a refuses writes: it is paused for a cutover to its copy, and `quoit "
+        "admin bucket copy` has not continued | quoit admin bucket resume a");
     stop_in_the_second_wait();
     assert_string_equal(problem(1, MEMBER_DOWN),
-                        "bucket a takes no write: it was switched to its copy, and n3 does not "
+                        "bucket a refuses writes: it was cut over to its copy, and n3 does not "
                         "answer | quoit admin bucket resume a");
 }
 
@@ -423,7 +423,7 @@ static void a_recovery_renews_feeds_and_pauses_and_undoes_no_switch(void **state
     assert_int_equal(ring_bucket_feed(ring, copy), 0);
     assert_null(ring_next_fault(rig.ring, ring));
     switch_over(old, copy);
-    assert_non_null(strstr(ring_next_fault(rig.ring, ring), "switch"));
+    assert_non_null(strstr(ring_next_fault(rig.ring, ring), "cutover"));
     ring_unref(ring);
 }
 

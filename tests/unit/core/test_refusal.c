@@ -65,10 +65,10 @@ static void what_makes_no_sense_names_whom_the_change_is_about(void **state)
     says(&rig, (struct plan_refusal){.reason = PLAN_STILL_UP, .member = PLAN_NONE, .figure = 1},
          "n2 is up, and only a node that is down is replaced: `quoit admin add` the new node and "
          "`drain` the old node, in one command");
-    says(
-        &rig, (struct plan_refusal){.reason = PLAN_NOT_LOST, .member = PLAN_NONE, .figure = 1},
-        "n2 is up, and only a node that is down for good is removed: `quoit admin drain` moves its "
-        "data to the others, and lets it leave");
+    says(&rig, (struct plan_refusal){.reason = PLAN_NOT_LOST, .member = PLAN_NONE, .figure = 1},
+         "n2 is up, and only a node that is permanently down is removed: `quoit admin drain` moves "
+         "its "
+         "data to the others, and lets it leave");
     tear_down(&rig);
 }
 

@@ -128,7 +128,7 @@ static void status_warns_before_a_period_is_missing(void **state)
     assert_has(status(), "2023-11-17, the next day");
     pass_days(1);
     assert_has(status(),
-               "the present day: it is not open: quoit admin partitions open b 2023-11-17");
+               "the current day: it is not open: quoit admin partitions open b 2023-11-17");
 }
 
 static void a_period_opened_while_a_member_is_down_waits_for_it(void **state)
@@ -136,7 +136,7 @@ static void a_period_opened_while_a_member_is_down_waits_for_it(void **state)
     begin_days(3, (struct wire_policy){0});
     set_up(&rig, 3, false);
     pass_days(1);
-    assert_has(status(), "b 2023-11-17 1/2 was opened, and takes no write until n3");
+    assert_has(status(), "b 2023-11-17 1/2 was opened, and refuses writes until n3");
     set_up(&rig, 3, true);
     rounds(1);
     assert_false(ring_row_waits(rig.ring, day(2)));
@@ -150,7 +150,7 @@ static void past_periods_are_opened_one_by_one_as_the_policy_says(void **state)
     assert_int_equal(partition_of(the_bucket(), "2023-11-0:x"), RING_CLOSED);
     assert_has(refusal_of(plan_of(about_days(CHANGE_OPEN, "2023-09"))), "begin with 2023-09-15");
     assert_has(refusal_of(plan_of(about_days(CHANGE_OPEN, ""))), "name the periods");
-    assert_has(refusal_of(plan_of(about_days(CHANGE_DROP, "2023-11-1"))), "names no day");
+    assert_has(refusal_of(plan_of(about_days(CHANGE_DROP, "2023-11-1"))), "is not a valid day");
     assert_has(refusal_of(plan_of(about_days(CHANGE_OPEN, "1969"))), "1970");
 }
 

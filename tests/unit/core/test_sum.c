@@ -255,7 +255,7 @@ static void a_hot_key_is_not_told_to_be_split(void **state)
     assert_string_equal(findings(),
                         "[one key of orders has 45 % of all requests, mostly writes; a split "
                         "would not help: write it less often, or keep it in a bucket without --by "
-                        "range, where a key can spread]");
+                        "range, where --spread works]");
     assert_true(slice_equal(r.findings[0].name, slice_str("a")));
 }
 
@@ -364,7 +364,8 @@ static void clients_that_know_one_node_are_told(void **state)
         add_partition(p, EVEN);
     for (uint32_t m = 0; m < N; m++)
         hear(m, m == 1 ? Q * EVEN : 0);
-    assert_non_null(strstr(findings(), "[clients send 100 % of all requests to n2, which passes"));
+    assert_non_null(
+        strstr(findings(), "[clients send 100 % of all requests to n2, which forwards"));
 }
 
 static void a_holder_that_stands_in_for_a_dead_primary_is_no_finding(void **state)

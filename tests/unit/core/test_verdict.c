@@ -385,8 +385,9 @@ static void the_gravest_is_told_first(void **state)
                 "(--log-dir), add a node, or delete what is not needed");
     assert_int_equal(got[4].kind, PROBLEM_CLOCK);
     assert_int_equal(got[5].kind, PROBLEM_BEHIND);
-    assert_text(got[5].text, "n3 fetches what it has missed: it still has to compare its data with "
-                             "212 replicas of other nodes");
+    assert_text(got[5].text,
+                "n3 is catching up on writes that it missed: it still has to compare its data with "
+                "212 replicas of other nodes");
     assert_text(got[5].advice, "nothing, but wait for n3 before you stop another node");
     arena_deinit(&arena);
 }
@@ -432,7 +433,7 @@ static void what_is_lost_at_the_next_start_is_told_before_it(void **state)
     assert_int_equal(list_of(members, 1, &arena, got), 1);
     assert_int_equal(got[0].kind, PROBLEM_UPROOTED);
     assert_text(got[0].text, "the data directory of n1 was deleted, moved or replaced: it refuses "
-                             "writes, and what it holds is lost when it ends");
+                             "writes, and what it holds is lost when it stops");
     arena_deinit(&arena);
 }
 
@@ -446,13 +447,14 @@ static void an_expiry_is_a_note_until_it_has_come(void **state)
     members[0].load.certificate_left_s = 29 * 86400;
     arena_init(&arena, 64u << 10);
     assert_int_equal(list_of(members, 2, &arena, got), 1);
-    assert_text(got[0].text, "the authority of n1 expires in 29 days 0 h");
+    assert_text(got[0].text, "the CA of n1 expires in 29 days 0 h");
     assert_int_equal(trouble_count_faults(got, 1), 0);
     members[1].load.flags = LOAD_EXPIRES | LOAD_TLS_FILES;
     assert_int_equal(list_of(members, 2, &arena, got), 3);
     assert_int_equal(got[0].kind, PROBLEM_EXPIRED);
-    assert_text(got[0].text,
-                "the certificate of n2 has expired: no client or node can connect to it anew");
+    assert_text(
+        got[0].text,
+        "the certificate of n2 has expired: clients and nodes cannot open new connections to it");
     assert_int_equal(got[1].kind, PROBLEM_TLS_FILES);
     assert_int_equal(trouble_count_faults(got, 3), 2);
     arena_deinit(&arena);
@@ -490,13 +492,13 @@ static void plain_text_is_one_note_for_all_members(void **state)
     arena_init(&arena, 64u << 10);
     assert_int_equal(list_of(members, 3, &arena, got), 1);
     assert_int_equal(got[0].member, 0);
-    assert_text(got[0].text, "2 nodes with TLS take plain text without a login for another 1 h 0 "
+    assert_text(got[0].text, "2 nodes with TLS accept plain text without a login for another 1 h 0 "
                              "min: 12 connections use it, 8 at n2");
     assert_int_equal(trouble_count_faults(got, 1), 0);
     members[1].state = MEMBER_DOWN;
     members[0].load.n_plain = 0;
     assert_int_equal(list_of(members, 3, &arena, got), 2);
-    assert_text(got[1].text, "1 node with TLS takes plain text without a login for another 1 h 0 "
+    assert_text(got[1].text, "1 node with TLS accepts plain text without a login for another 1 h 0 "
                              "min: no connection uses it now");
     assert_int_equal(trouble_count_faults(got, 2), 1);
     arena_deinit(&arena);
@@ -516,9 +518,9 @@ static void who_is_not_reached_is_told_by_whom(void **state)
     assert_int_equal(trouble_list(&status, NULL, true, &arena, got), 2);
     assert_int_equal(got[1].kind, PROBLEM_UNREACHED);
     assert_int_equal(got[1].member, 2);
-    assert_text(got[1].text, "n1 does not reach n2 at 10.0.0.14:7401, which others say is up");
-    assert_text(got[1].advice, "repair the network between n1 and n2; until then let clients ask "
-                               "nodes that reach all others");
+    assert_text(got[1].text, "n1 cannot reach n2 at 10.0.0.14:7401, which others say is up");
+    assert_text(got[1].advice, "repair the network between n1 and n2; until then let clients use "
+                               "nodes that can reach all others");
     arena_deinit(&arena);
 }
 
@@ -535,9 +537,9 @@ static void who_was_to_leave_is_not_forgotten(void **state)
     assert_int_equal(trouble_list(&status, NULL, false, &arena, got), 1); /* a job sees to it */
     assert_text(got[0].advice, "start quoitd on n2; if the machine is gone: quoit admin remove n2");
     assert_int_equal(trouble_list(&status, NULL, true, &arena, got), 2);
-    assert_text(got[1].text, "n1 was to leave, and still has 464 slots");
+    assert_text(got[1].text, "n1 was being drained, and still has 464 slots");
     assert_text(got[1].advice,
-                "quoit admin drain n1 goes on emptying it, quoit admin weight n1 1 keeps it");
+                "quoit admin drain n1 resumes emptying it, quoit admin weight n1 1 keeps it");
     members[0].n_slots = 0;
     assert_int_equal(trouble_list(&status, NULL, true, &arena, got), 1);
     arena_deinit(&arena);
@@ -614,13 +616,14 @@ static void a_member_of_another_version_is_told_from_one_that_is_down(void **sta
     arena_init(&arena, 64u << 10);
     assert_int_equal(trouble_list(&status, NULL, true, &arena, got), 1);
     assert_int_equal(got[0].kind, PROBLEM_DOWN);
-    assert_text(got[0].text, "n2 runs quoitd 0.1.0, which the version of n1 does not talk to: it "
-                             "counts as down");
+    assert_text(got[0].text,
+                "n2 runs quoitd 0.1.0, which the version of n1 is not compatible with: it "
+                "counts as down");
     assert_text(got[0].advice, "stop quoitd on n2, and start the version there that runs on n1");
     members[0].voter = members[1].voter = true; /* one of two: it cannot decide alone */
     assert_int_equal(trouble_list(&status, NULL, true, &arena, got), 2);
     assert_int_equal(got[0].kind, PROBLEM_VOTERS);
-    assert_text(got[0].advice, "go on with the upgrade of the others");
+    assert_text(got[0].advice, "continue upgrading the others");
     arena_deinit(&arena);
 }
 

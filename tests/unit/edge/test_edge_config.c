@@ -204,14 +204,13 @@ static void lists_of_addresses_may_be_sequences(void **state)
 
 static void other_shapes_are_told_apart(void **state)
 {
-    static const char list[] = "a list of addresses is wanted, or one text with commas between "
-                               "them";
+    static const char list[] = "expected a list of addresses, or one comma-separated string";
     char expect[256];
 
     snprintf(expect, sizeof(expect), "2:1: cluster: %s", list);
     refused_file("weight: 7\ncluster:\n  a: 1\n", expect);
     refused_file("weight: 7\ncluster:\n  - a:1\n  - [b:1]\n", expect);
-    refused_file("weight: [7]\n", "1:1: weight: one value is wanted, not a list or a mapping");
+    refused_file("weight: [7]\n", "1:1: weight: expected a single value, not a list or a mapping");
     refused_file("- weight\n", "1:1: the file must be a mapping: one \"option: value\" a line");
     refused_file("weight: 7\nwieght: [7]\n",
                  "2:1: unknown key \"wieght\"; did you mean \"weight\"?");

@@ -362,7 +362,7 @@ static void plain_text_at_a_tls_port_gets_a_sentence_and_nothing_else(void **sta
     turn();
     send_frame(&e, "hello");
     TALK(&e, e.eof);
-    assert_true(got_text(&e, "takes only TLS") && !got_text(&e, "secret"));
+    assert_true(got_text(&e, "accepts only TLS") && !got_text(&e, "secret"));
     leave(&e);
     assert_true(e.n_frames == 0 && e.broken == ERR_TLS && e.closed_with == -ERR_TLS);
     assert_int_equal(loops[0].shakes.n_refused, 1);

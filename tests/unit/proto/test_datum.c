@@ -59,9 +59,15 @@ static void a_mistake_in_a_path_has_its_place(void **state)
         const char *text, *why;
         size_t at;
     } cases[] = {
-        {"", "name of a field", 0},        {"a..b", "name of a field", 2}, {"a.0", "[0]", 2},
-        {"a.\"b", "never closed", 2},      {"a[-1]", "number of", 2},      {"a[1", "]", 3},
-        {"a[4294967296]", "no array", 11}, {"_key.a", "no fields", 4},     {"a.\xe9", "UTF-8", 2},
+        {"", "field name", 0},
+        {"a..b", "field name", 2},
+        {"a.0", "[0]", 2},
+        {"a.\"b", "never closed", 2},
+        {"a[-1]", "array index", 2},
+        {"a[1", "]", 3},
+        {"a[4294967296]", "index is too large", 11},
+        {"_key.a", "no fields", 4},
+        {"a.\xe9", "UTF-8", 2},
     };
     char name[300];
     struct path path;

@@ -105,7 +105,7 @@ static void other_texts_are_told_what_they_are(void **state)
     char endless[2 * JOIN_TOKEN_TEXT_BYTES] = "quoit-join-1.";
 
     assert_refused(slice_str(" \n"), "empty");
-    assert_refused(slice_str("-----BEGIN CERTIFICATE-----"), "no join token");
+    assert_refused(slice_str("-----BEGIN CERTIFICATE-----"), "not a join token");
     assert_refused(slice_str("quoit-join-2.AAAA"), "newer version");
     assert_refused(slice_str("\xff\xfeq"), "UTF-16");
     memset(endless + strlen(endless), 'A', sizeof(endless) - strlen(endless));

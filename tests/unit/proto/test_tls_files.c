@@ -135,16 +135,16 @@ static void a_node_s_own_certificate_must_pass(void **state)
                  {{NODE_URI, "serverAuth"}, "may not be used for clientAuth"},
                  {{NODE_URI, .rsa_bits = 1024}, "too weak"},
                  {{"URI:quoit://user/ann", "clientAuth"}, "is a user's"},
-                 {{"DNS:db.example"}, "names no node"}};
+                 {{"DNS:db.example"}, "does not identify a quoit node"}};
     const struct rig_cert *ca = rig_authority();
     const struct rig_cert *old = rig_cert(NULL, (struct rig_spec){.begins_s = -9, .ends_s = -5});
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++)
         assert_refused(rig_folder(rig_cert(ca, cases[i].spec), ca), TLS_OF_NODE, cases[i].says);
     assert_refused(rig_folder(rig_node(ca, "n1"), rig_authority()), TLS_OF_NODE,
-                   "tls.crt: the certificate is not signed by an authority in ca.crt");
+                   "tls.crt: the certificate is not signed by a CA in ca.crt");
     assert_refused(rig_folder(rig_node(old, "n1"), old), TLS_OF_NODE,
-                   "the authority \"authority\" of the certificate expired");
+                   "the CA \"authority\" of the certificate expired");
 }
 
 static void the_fault_of_an_authority_is_told_as_that(void **state)
@@ -154,11 +154,11 @@ static void the_fault_of_an_authority_is_told_as_that(void **state)
         const char *says;
     } cases[] = {
         {{.usage = "serverAuth", .subject = "Web CA"},
-         "the authority \"Web CA\" of the certificate may not be used for clientAuth: use another"},
+         "the CA \"Web CA\" of the certificate may not be used for clientAuth: use another"},
         {{.begins_s = 600, .ends_s = 900}, "\"intermediate\" of the certificate is not valid"},
-        {{.rsa_bits = 1024}, "of an intermediate authority in it is too weak"},
-        {{"DNS:a", .subject = "host"}, "the authority \"host\" of the certificate cannot be"},
-        {{.limits = "permitted;DNS:other.example"}, "the name constraints of an authority"}};
+        {{.rsa_bits = 1024}, "of an intermediate CA in it is too weak"},
+        {{"DNS:a", .subject = "host"}, "the CA \"host\" of the certificate cannot be"},
+        {{.limits = "permitted;DNS:other.example"}, "the name constraints of a CA"}};
     const struct rig_cert *ca = rig_authority();
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++)
@@ -187,7 +187,7 @@ static void each_unusable_file_is_named(void **state)
         {"tls.crt", NULL, "tls.crt: there is no such file"},
         {"tls.key", NULL, "tls.key: there is no such file"},
         {"ca.crt", "", "ca.crt: it holds no certificate"},
-        {"ca.crt", rig_pem(n1), "ca.crt: a certificate in it is not an authority's"},
+        {"ca.crt", rig_pem(n1), "ca.crt: a certificate in it is not a CA certificate"},
         {"ca.crt", rig_text("%s%.200s", rig_pem(ca), rig_pem(ca)), "ca.crt: a certificate in it"},
         {"tls.crt", rig_key_pem(n1, NULL), "tls.crt: it holds no certificate"},
         {"tls.key", rig_pem(n1), "tls.key: it holds no private key"},
@@ -209,7 +209,7 @@ static void what_is_no_file_is_refused_without_waiting(void **state)
     const char *dir = rig_folder(NULL, rig_authority());
 
     assert_int_equal(state_of(rig_open(dir, TLS_OF_CLIENT)).self.kind, IDENTITY_NONE);
-    assert_refused(rig_text("%s/ca.crt", dir), TLS_OF_CLIENT, "is no folder");
+    assert_refused(rig_text("%s/ca.crt", dir), TLS_OF_CLIENT, "is not a directory");
     assert_int_equal(mkfifo(rig_text("%s/ca.crl", dir), 0600), 0);
     assert_refused(dir, TLS_OF_CLIENT, "ca.crl: it cannot be read");
 }

@@ -111,7 +111,7 @@ static void both_sides_say_why_a_dialler_is_refused(void **state)
     rig_write(strict, TLS_FILE_REVOKED, rig_crl_pem(ca, bob));
     const struct refusal cases[] = {
         {files_of(rig_user(rig_authority(), "eve")), n1, any_node, false, "in that side's ca.crt",
-         "of user eve is not signed by an authority in ca.crt"},
+         "of user eve is not signed by a CA in ca.crt"},
         {files_of(rig_cert(ca, (struct rig_spec){ANN_URI, NULL, -9, -5})), n1, any_node, false,
          "certificate: it expired at 20", "of user ann expired at 20"},
         {files_of(rig_cert(ca, (struct rig_spec){ANN_URI, NULL, 600, 900})), n1, any_node, false,
@@ -120,7 +120,7 @@ static void both_sides_say_why_a_dialler_is_refused(void **state)
          "of user bob is revoked in ca.crl"},
         {ann, n1, any_node, true, "it is not a node's", "of user ann is a user's"},
         {files_of(rig_cert(ca, (struct rig_spec){"DNS:n2"})), n1, any_node, true,
-         "it is not a node's", "names no node"},
+         "it is not a node's", "does not identify a quoit node"},
         {files_of(NULL), n1, any_node, true, "demands a certificate", "showed no certificate"},
         {files_of(rig_cert(ca, stranger)), n1, any_node, true, "a node of another cluster",
          "is for cluster " RIG_OTHER_CLUSTER ", not for cluster " RIG_CLUSTER}};
@@ -131,7 +131,7 @@ static void both_sides_say_why_an_acceptor_is_refused(void **state)
 {
     const struct refusal cases[] = {
         {ann, files_of(rig_node(rig_authority(), "n2")), any_node, false,
-         "of node n2 is not signed by an authority", "in that side's ca.crt"},
+         "of node n2 is not signed by a CA", "in that side's ca.crt"},
         {ann, files_of(rig_cert(ca, (struct rig_spec){N2_URI, NULL, -9, -5})), any_node, false,
          "of node n2 expired at", "it expired at"},
         {ann, files_of(rig_cert(ca, (struct rig_spec){N2_URI, NULL, 600, 900})), any_node, false,
@@ -219,7 +219,7 @@ static void an_answer_in_plain_text_is_recognised(void **state)
         rig_step(&t.dialler, &t.acceptor);
         assert_int_equal(buf_append_slice(&t.dialler.heard, answers[i]), 0);
         rig_step(&t.dialler, &t.acceptor);
-        assert_says(&t.dialler, i == 0 ? "it has no TLS" : "is no node of quoit");
+        assert_says(&t.dialler, i == 0 ? "it has no TLS" : "is not a quoit node");
         assert_true(tls_session_met_plain(t.dialler.session));
         rig_talk_deinit(&t);
     }
@@ -264,7 +264,7 @@ static void a_fingerprint_is_trust_enough(void **state)
     /* showing the authority's certificate is not being signed by it */
     rig_write(forged, TLS_FILE_CERTIFICATE, rig_text("%s%s", rig_pem(n2), rig_pem(ca)));
     assert_refusals(&(struct refusal){pinned, rig_open(forged, TLS_OF_NODE), any_node, false,
-                                      "the authority that the token names", "not signed"},
+                                      "the CA that the join token names", "not signed"},
                     1);
     tls_files_close(pinned);
 }

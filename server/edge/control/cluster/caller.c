@@ -203,8 +203,8 @@ static enum conn_verdict on_frame(struct conn *conn, struct slice body)
     if (rc == -ERR_LEVEL && caller->state == CALLER_GOSSIP)
         levels_die(caller->cluster, 0);
     if (rc < 0 || caller->state == CALLER_NEW) {
-        log_warn(conn->loop->log, "somebody who is no node came to the peer address", "error=%s",
-                 err_name(rc ? rc : ERR_BAD_REQUEST));
+        log_warn(conn->loop->log, "a connection to the peer address did not come from a node",
+                 "error=%s", err_name(rc ? rc : ERR_BAD_REQUEST));
         conn_close(conn, rc);
         return CONN_NEXT;
     }

@@ -145,8 +145,8 @@ static void log_refused(struct cluster *c, struct control_peer *p, int error)
 {
     if (error && error != p->refused)
         log_write(&c->node->log, err_retryable(error) ? LOG_INFO : LOG_WARN,
-                  "a node does not talk to this one", "node=%s id=%s why=%s", LOG_STR(p->name),
-                  LOG_ID(&p->id), err_name(error));
+                  "a node is not compatible with this one", "node=%s id=%s why=%s",
+                  LOG_STR(p->name), LOG_ID(&p->id), err_name(error));
     p->refused = error;
 }
 

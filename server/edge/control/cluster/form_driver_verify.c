@@ -76,7 +76,7 @@ void verify_end_round(struct form_driver *f)
                 "--cluster or --join, or a used --data directory?",
                 f->peers[i].text, LOG_ID(&f->answers[i].other_cluster), LOG_ID(ours));
     if (!f->judged)
-        log_info(&f->cluster->node->log, "the listed peers have been looked at", "confirmed=%s",
+        log_info(&f->cluster->node->log, "the listed peers have been checked", "confirmed=%s",
                  f->confirmed ? "yes" : "no");
     f->judged = true;
     f->verify_until_ms = loop_now_ms(f->cluster->loop) + FORM_DRIVER_VERIFY_MS;

@@ -63,8 +63,8 @@ void levels_foreign(struct cluster *c, const struct wire_hello *hello)
         ring_member_of(c->decided, &hello->node_id) < 0 || !directory_set_speech(d, node, hello))
         return;
     log_warn(&c->node->log,
-             "a member runs a version that this one does not talk to, and counts as down: start "
-             "the new version there",
+             "a member runs a version that is not compatible with this one, and counts as down: "
+             "start the new version there",
              "node=%s software=%s", LOG_SLICE(hello->name), LOG_SLICE(hello->software));
 }
 

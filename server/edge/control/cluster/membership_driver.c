@@ -41,17 +41,17 @@ static void take_ring(struct membership_driver *d, uint32_t node)
 
 static void log_refused(struct membership_driver *d, uint32_t node, const char *why)
 {
-    log_error(&d->cluster->node->log, "the ring that a member has is not taken",
+    log_error(&d->cluster->node->log, "a member's ring was rejected",
               "node=%s epoch=%" PRIu64 " ours=%" PRIu64 " why=%s",
               LOG_STR(d->cluster->links.peers[node]->name), d->received->epoch,
               ring_epoch(d->cluster->ring), LOG_STR(why));
     ring_keeper_refused(d->cluster, d->received->epoch);
 }
 
-static const char *const state_text[] = {"not heard of yet", "member is there",
+static const char *const state_text[] = {"not heard of yet", "member is up",
                                          "member is suspected to be down", "member is down",
                                          "member has stopped"};
-static const char *const outside_text[] = {"not heard of yet", "candidate is there",
+static const char *const outside_text[] = {"not heard of yet", "candidate is up",
                                            "candidate is suspected to be down", "candidate is down",
                                            "candidate has stopped"};
 
@@ -109,13 +109,13 @@ static void tell_clock(struct membership_driver *d, const struct membership_effe
 
     if (!e->clock.right)
         log_error(&c->node->log,
-                  "this node's clock is ahead: it stamps no writes until it is right",
+                  "this node's clock is ahead: it timestamps no writes until the clock is correct",
                   "wall_ms=%" PRIu64, loop_wall_ms(c->loop));
     else if (off)
         log_error(&c->node->log, "this node's clock is behind", "by_ms=%" PRIu64,
                   e->clock.behind_ms);
     else if (d->clock_off)
-        log_info(&c->node->log, "this node's clock is right again", "wall_ms=%" PRIu64,
+        log_info(&c->node->log, "this node's clock is correct again", "wall_ms=%" PRIu64,
                  loop_wall_ms(c->loop));
     d->clock_off = off;
     if (!cluster_feed_all(c, &event)) /* the workers would wait for this event for ever */
@@ -150,7 +150,7 @@ static void carry_out(struct membership_driver *d)
             log_refused(d, e->node, e->why);
             break;
         case MEMBERSHIP_OUTDATED:
-            log_warn(&d->cluster->node->log, "this node has been started later elsewhere",
+            log_warn(&d->cluster->node->log, "a later instance of this node was started elsewhere",
                      "boot=%" PRIu64 " ours=%" PRIu64, e->boot, d->cluster->node->disk.boot);
             cluster_die_outdated(d->cluster);
         }

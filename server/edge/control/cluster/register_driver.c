@@ -105,8 +105,8 @@ static void tell_forgotten(struct register_driver *r)
         return;
     r->has_told_forgotten = true;
     log_error(&r->cluster->node->log,
-              "voters do not know the ring that was decided: their disks were set back. If "
-              "changes of the cluster go on failing, `quoitd recover` helps",
+              "voters do not know the ring that was decided: their disks were rolled back. If "
+              "changes of the cluster keep failing, `quoitd recover` helps",
               "epoch=%" PRIu64, r->epoch);
 }
 
@@ -213,7 +213,7 @@ static void find_out(struct register_driver *r)
     struct register_event event = {.type = REGISTER_READ,
                                    .u.read = {.id = REGISTER_DRIVER_START, .until_ms = UINT64_MAX}};
 
-    log_info(&r->cluster->node->log, "asking which ring holds", "served=%" PRIu64,
+    log_info(&r->cluster->node->log, "asking the voters for the current ring", "served=%" PRIu64,
              ring_epoch(r->cluster->decided));
     feed(r, &event);
 }

@@ -80,7 +80,7 @@ static bool may_follow(const struct cluster *c, uint64_t epoch, struct slice byt
         fault = fault_of(c, &wire);
     arena_deinit(&arena);
     if (fault)
-        log_error(&c->node->log, "the ring that was decided is not taken",
+        log_error(&c->node->log, "the ring that was decided was rejected",
                   "epoch=%" PRIu64 " ours=%" PRIu64 " why=%s", epoch, ring_epoch(c->decided),
                   LOG_STR(fault));
     return !fault;
@@ -208,7 +208,7 @@ bool ring_keeper_hear(struct ring_keeper *k, struct cluster *c, const struct wir
         return true;
     fault = fault_of(c, ring);
     if (fault) {
-        log_error(&c->node->log, "the ring that a node has is not taken",
+        log_error(&c->node->log, "another node's ring was rejected",
                   "epoch=%" PRIu64 " ours=%" PRIu64 " why=%s", ring->epoch, ring_epoch(c->decided),
                   LOG_STR(fault));
         return false;

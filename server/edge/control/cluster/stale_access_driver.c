@@ -25,8 +25,8 @@ static void tell(struct cluster *c, bool is_cut_off)
     if (atomic_exchange(&n->access.is_cut_off, is_cut_off) == is_cut_off || !n->tls)
         return;
     log_write(&n->log, is_cut_off ? LOG_WARN : LOG_INFO,
-              is_cut_off ? "no majority of the voters is heard: administrators are refused here"
-                         : "a majority of the voters is heard again",
+              is_cut_off ? "cannot reach a majority of the voters: administrators are refused here"
+                         : "a majority of the voters is reachable again",
               "epoch=%" PRIu64, ring_epoch(c->decided));
 }
 

@@ -73,7 +73,7 @@ static void tell_room(const struct load *l, enum disk_state before)
     const struct store_stats *s = &l->store;
 
     if (before == DISK_FULL) {
-        log_info(log, "writes are taken again", "room_bytes=%" PRIu64 " used_percent=%u",
+        log_info(log, "writes are accepted again", "room_bytes=%" PRIu64 " used_percent=%u",
                  s->room_bytes, l->disk.percent);
         return;
     }
@@ -272,10 +272,10 @@ static void look_at_anchors(struct load *l)
     if (lost)
         log_error(&u->node->log,
                   "the data of this node was deleted, moved or replaced while it runs: it refuses "
-                  "writes. What it holds is lost when it ends; quoit export still reads it",
+                  "writes. What it holds is lost when it stops; quoit export still reads it",
                   "missing=%s", LOG_STR(lost));
     else
-        log_info(&u->node->log, "the data of this node is in its place again: it takes writes",
+        log_info(&u->node->log, "the data of this node is back in place: it accepts writes",
                  "data=%s", LOG_STR(u->node->disk.dir));
 }
 

@@ -3,7 +3,7 @@ import { bytesOfUser, h } from './dom.js';
 import { count } from './words.js';
 
 // A command stands in backticks, or runs to the end of its clause.
-const COMMAND = /`([^`]+)`|(quoit admin .+?)(?=[,;] |\.?$| (?:goes|keeps|chooses) )/;
+const COMMAND = /`([^`]+)`|(quoit admin .+?)(?=[,;] |\.?$| (?:resumes|keeps|chooses) )/;
 
 export const css = (share) => `${(share * 100).toFixed(2)}%`;
 
