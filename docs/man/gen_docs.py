@@ -327,11 +327,12 @@ def zsh(tables: Json) -> str:
             if " " not in v["name"]]
     out += [f"    {quote(word + ':' + members[0]['summary'])}"
             for word, members in groups(tables).items()]
-    out += ["    'help:Explain a verb, exit-codes or environment.'", "  )", "  _arguments -C \\"]
+    out += ["    'help:Explain a subcommand, exit-codes or environment.'", "  )",
+            "  _arguments -C \\"]
     for option in tables["common"]:
         out += [f"    {spec} \\" for spec in zsh_spec(option, None)]
-    out += ["    '1:verb:->verb' '*::argument:->rest'", "  case $state in",
-            "  verb) _describe verb verbs ;;", "  rest)", "    case $line[1] in"]
+    out += ["    '1:subcommand:->verb' '*::argument:->rest'", "  case $state in",
+            "  verb) _describe subcommand verbs ;;", "  rest)", "    case $line[1] in"]
     for word, members in groups(tables).items():
         taken = " ".join(v["name"].split()[1] for v in members)
         out.append(f"    {word}) case $line[2] in")
@@ -340,7 +341,7 @@ def zsh(tables: Json) -> str:
         for pattern, some in cases + [("*", [v for v in members if not v["wordings"]])]:
             specs = list(dict.fromkeys(s for v in some for o in verb_options(tables, v)
                                        for s in zsh_spec(o, v)))
-            out.append(f"      {pattern}) _arguments {' '.join(specs)} '1:verb:({taken})'"
+            out.append(f"      {pattern}) _arguments {' '.join(specs)} '1:subcommand:({taken})'"
                        " '*:argument:_quoit_names' ;;")
         out.append("      esac ;;")
     for verb in tables["verbs"]:
@@ -367,7 +368,7 @@ def fish(tables: Json) -> str:
         seconds = " ".join(v["name"].split()[1] for v in members)
         out.append(f"complete -c quoit -n '__fish_seen_subcommand_from {word};"
                    f" and not __fish_seen_subcommand_from {seconds}' -a '{seconds}'")
-    out.append(f"complete -c quoit -n {quote(none)} -a help -d 'Explain a verb'")
+    out.append(f"complete -c quoit -n {quote(none)} -a help -d 'Explain a subcommand'")
     out.append(f"complete -c quoit -n '__fish_seen_subcommand_from help' -a '{verbs} exit-codes"
                " environment login'")
 
