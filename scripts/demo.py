@@ -642,7 +642,7 @@ Stop it and remove its data: scripts/demo --stop            Next: README, "Tour\
 
 
 def print_ending():
-    print("""Nodes stopped; data removed. Your figures depend on this machine's disk.
+    print("""Nodes stopped; data removed. Your results depend on this machine's disk.
 Keep a cluster to play with: scripts/demo --keep       Next: README, "Tour\"""")
 
 

@@ -49,7 +49,7 @@ enum cli_output {
 
 #define CLI_REASON_BYTES 300     /* of a node's sentence within a message; a longer one is cut */
 #define CLI_HINT_TIMEOUT_MS 500u /* of a request that only serves a hint; a person waits for it */
-#define CLI_SEE_RIGHTS "`quoit whoami` shows your rights."
+#define CLI_SEE_RIGHTS "`quoit whoami` shows your permissions."
 
 struct cli {
     const struct verb *verb;

@@ -18,8 +18,8 @@
 
 /* The consequence of --reset-fencing-tokens, for messages. */
 #define FENCING_RESET_EFFECT                                                                       \
-    "new fencing tokens are then lower than old ones, so reset the highest token that each "       \
-    "guarded resource remembers"
+    "new fencing tokens are then lower than old ones, so reset the highest fencing token that "    \
+    "each guarded resource remembers"
 
 /* Time until every new version is above one of version_ms. A key's leader may lag behind now_ms. */
 static inline uint64_t fencing_wait_ms(uint64_t version_ms, uint64_t now_ms)

@@ -7,38 +7,40 @@
 #include "client/command/cli.h"
 
 static const char exit_codes[] =
-    "  0  done\n"
-    "  1  error; for a write: nothing was written. Also: the output took no more,\n"
+    "  0  success\n"
+    "  1  error; for a write, nothing was written. Also: stdout was closed or full,\n"
     "     as when it is piped into `head`\n"
-    "  2  wrong command line; nothing was done\n"
+    "  2  usage error; nothing was done\n"
     "  3  not found\n"
     "  4  a condition does not hold, or a lock is held; nothing was written\n"
-    "  5  no node could be reached, or none serves; nothing was written\n"
-    "  6  a read: no answer in time; a write: sent, and its OUTCOME is UNKNOWN\n"
-    "  7  refused by TLS, at the login, or for lack of a right; nothing was done\n"
-    "  8  refused for lack of a quorum; nothing was written\n"
+    "  5  no node is reachable or serving; nothing was written\n"
+    "  6  a read timed out; or a write was sent, and its OUTCOME is UNKNOWN\n"
+    "  7  TLS or login failed, or permission denied; nothing was done\n"
+    "  8  no quorum; nothing was written\n"
     "  9  refused by a safety check; nothing was done\n"
-    " 10  done in part; or done, and its results could not be told\n"
+    " 10  partly done; or done, but the results could not be reported\n"
     " 11  an assertion failed (bench --assert, admin status --check)\n"
-    " 12  a lock was lost while its command ran; else `lock` exits as its command\n"
-    "130  interrupted; a write that was sent: its OUTCOME is UNKNOWN\n";
+    " 12  the lock was lost while its command ran (else `lock` passes on its status)\n"
+    "130  interrupted; if a write was sent, its OUTCOME is UNKNOWN\n";
 
 static const char shell_about[] =
-    "`quoit [OPTIONS]` without a verb, on a terminal, is a shell. Options such as\n"
-    "--endpoints and --bucket hold for each of its lines. It has no pipes and no\n"
-    "variables. A line that begins with a space is not kept in the history.\n";
+    "On a terminal, `quoit [OPTIONS]` without a subcommand starts an interactive\n"
+    "shell. Options such as --endpoints and --bucket apply to every line. There are\n"
+    "no pipes or variables. A line that starts with a space is not saved in the\n"
+    "history.\n";
 
 static const char login_about[] =
-    "A node with TLS serves only users who have logged in. There are two ways:\n\n"
+    "A node with TLS serves only authenticated users. There are two ways to log in:\n\n"
     "  quoit --tls DIR get k               by certificate: DIR has ca.crt, tls.crt\n"
-    "                                      and tls.key, as `quoit cert user` makes it\n"
+    "                                      and tls.key, from `quoit cert user`\n"
     "  quoit --tls DIR --user ann get k    by password: DIR needs only ca.crt\n\n"
-    "The password is asked for on the terminal. Scripts give --password-file FILE,\n"
-    "a file of one line, or --password-fd N, of which the first line is read. It\n"
-    "never comes from the command line or a variable, where others could see it.\n"
-    "With QUOIT_TLS, QUOIT_USER and QUOIT_PASSWORD_FILE no command needs a flag.\n\n"
-    "With --tls the command never falls back to plain text. Without it, a password\n"
-    "is sent to loopback addresses only. Every refusal is exit code 7.\n"
+    "quoit prompts for the password on the terminal. In scripts, use --password-file\n"
+    "FILE (a one-line file) or --password-fd N (its first line is read). Passwords\n"
+    "are never taken from the command line or the environment, where others could see\n"
+    "them. Set QUOIT_TLS, QUOIT_USER and QUOIT_PASSWORD_FILE to avoid repeating the\n"
+    "options.\n\n"
+    "With --tls, quoit never falls back to plain text. Without it, a password is sent\n"
+    "only to loopback addresses. Every refusal exits with code 7.\n"
     "See also: quoit whoami, quoit admin user, quoit admin role\n";
 
 /* ---- help -------------------------------------------------------------------------------- */
@@ -72,8 +74,9 @@ void verb_help(const struct verb *verb)
     for (id = verb->common; id && *id != OPT_END; id++)
         print_option(*id, verb);
     printf("Common options can be set in the environment: see `quoit help environment`.\n"
-           "With TLS or users (exit 7 if refused): --tls, --user; see `quoit help login`.\n"
-           "Exit: %s\nSee also: %s\n",
+           "To log in (exit 7 if refused), use --tls and --user: see `quoit help login`.\n"
+           "Exit: %s\n"
+           "See also: %s\n",
            verb->exits, verb->see_also);
 }
 
@@ -81,33 +84,34 @@ static void help_overview(void)
 {
     int id;
 
-    printf("Usage: quoit [OPTIONS] VERB [ARGUMENTS]     A distributed key-value store.\n\n"
+    printf("Usage: quoit [OPTIONS] SUBCOMMAND [ARGUMENTS]    A distributed key-value store.\n\n"
            "  quoit put user:42 Ada      store         quoit get user:42      read\n"
            "  quoit scan room:7          in order      quoit ls user:         by prefix\n\n");
     for (size_t i = 0; verb_at(i); i++)
         printf("  %-16s %s\n", verb_at(i)->name, verb_at(i)->summary);
-    printf("  %-16s %s\n\n", "help", "Explain a verb, exit-codes, environment, login or shell.");
+    printf("  %-16s %s\n\n", "help",
+           "Explain a subcommand, exit-codes, environment, login, shell.");
     for (id = OPT_END + 1; id < OPT_COUNT; id++) {
         if (opt_find((enum opt_id)id)->env)
             print_option((enum opt_id)id, NULL);
     }
     print_option(OPT_HELP, NULL);
     print_option(OPT_VERSION, NULL);
-    printf("\nOptions may stand before or after the verb; `--` ends them.\n"
-           "Results go to stdout, everything else to stderr. See `quoit VERB --help`.\n"
-           "`quoit` without a verb, on a terminal, is a shell for these verbs.\n");
+    printf("\nOptions may come before or after the subcommand; `--` ends them.\n"
+           "Results go to stdout, everything else to stderr. See `quoit SUBCOMMAND --help`.\n"
+           "On a terminal, `quoit` without a subcommand starts an interactive shell.\n");
 }
 
 static void help_group(const char *word)
 {
     size_t len = strlen(word);
 
-    printf("Usage: quoit %s VERB [ARGUMENTS]\n\n", word);
+    printf("Usage: quoit %s SUBCOMMAND [ARGUMENTS]\n\n", word);
     for (size_t i = 0; verb_at(i); i++) {
         if (!strncmp(verb_at(i)->name, word, len) && verb_at(i)->name[len] == ' ')
             printf("  %-16s %s\n", verb_at(i)->name, verb_at(i)->summary);
     }
-    printf("\nSee `quoit %s VERB --help`.\n", word);
+    printf("\nSee `quoit %s SUBCOMMAND --help`.\n", word);
 }
 
 static void help_environment(void)
@@ -120,22 +124,23 @@ static void help_environment(void)
             printf("  %-20s --%-16s %s\n", opt_find((enum opt_id)id)->env,
                    opt_find((enum opt_id)id)->name, opt_find((enum opt_id)id)->help);
     }
-    printf("\nQUOIT_HISTORY names the history file of the shell; if it is empty, none is kept.\n"
-           "`quoit lock` sets QUOIT_LOCK, QUOIT_FENCING_TOKEN and QUOIT_LOCK_VERSION for its\n"
-           "command.\n");
+    printf("\nQUOIT_HISTORY names the shell's history file; if it is empty, none is kept.\n"
+           "`quoit lock` sets QUOIT_LOCK, QUOIT_FENCING_TOKEN and QUOIT_LOCK_VERSION for the\n"
+           "command that it runs.\n");
 }
 
 void help_shell_words(void)
 {
-    printf("\nIn the shell, verbs are typed without `quoit`. Its own words:\n\n"
-           "  use BUCKET     Work in this bucket from now on.\n"
-           "  SELECT ...     Run a query as it is typed, also EXPLAIN SELECT; `help query`.\n"
+    printf("\nIn the shell, type subcommands without `quoit`. It also understands:\n\n"
+           "  use BUCKET     Use this bucket for the following lines.\n"
+           "  SELECT ...     Run a query, or EXPLAIN SELECT; see `help query`.\n"
            "  txn            Collect the next lines as one transaction; see `help txn`.\n"
            "  commit         Run the collected lines: all take effect, or none.\n"
-           "  discard        Forget the collected lines.\n"
+           "  discard        Discard the collected lines.\n"
            "  clear          Clear the screen.\n"
            "  exit, quit     Leave the shell; so does Ctrl-D.\n\n"
-           "Tab completes verbs, options and buckets. Ctrl-C ends a verb or clears the line.\n"
+           "Tab completes subcommands, options and buckets.\n"
+           "Ctrl-C interrupts a subcommand or clears the line.\n"
            "JSON needs no quotes around it: put user:1 {\"name\": \"Ada\"}\n"
            "Quote with '...' or \"...\"; outside '...', \\xNN \\n \\t \\r \\\\ are escapes.\n");
 }
@@ -151,7 +156,7 @@ int help_main(const char *topic)
     } else if (verb_is_group(topic)) {
         help_group(topic);
     } else if (!strcmp(topic, "exit-codes")) {
-        printf("Exit codes, the same for all verbs:\n\n%s", exit_codes);
+        printf("Exit codes, the same for all subcommands:\n\n%s", exit_codes);
     } else if (!strcmp(topic, "environment")) {
         help_environment();
     } else if (!strcmp(topic, "login")) {
@@ -163,7 +168,8 @@ int help_main(const char *topic)
         return report_exit(CLI_USAGE, "no help on %s (did you mean %s?)", topic,
                            verb_suggest(topic));
     } else {
-        report("no help on %s; there are the verbs, exit-codes, environment, login and shell",
+        report("no help on %s; the topics are the subcommands, exit-codes, environment, login and "
+               "shell",
                topic);
         return CLI_USAGE;
     }

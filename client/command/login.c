@@ -29,7 +29,7 @@ int login_check_name(const struct cli *cli, const char *kind, const char *name)
                         "the name of a %s has 1 to 64 letters, digits, '-', '_', '.' and '@', and "
                         "begins with a letter or a digit%s",
                         kind,
-                        strchr(name, ':') ? "; a password never stands on the command line" : "");
+                        strchr(name, ':') ? "; a password is never given on the command line" : "");
 }
 
 /* A flag wins over the environment, also over the variable of the other flag. */

@@ -141,7 +141,7 @@ static int parse_short(struct cursor *c, const char *text, struct opt_values *re
         if (!o) {
             const char *verb = ret->n_args ? ret->args[0] : "";
 
-            snprintf(message, size, "unknown option -%c; %s behind `--`", *text,
+            snprintf(message, size, "unknown option -%c; %s after `--`", *text,
                      !strcmp(verb, "lock")    ? "the command of a lock and its options go"
                      : !strcmp(verb, "query") ? "a text or parameter that starts with a dash goes"
                                               : "a key that starts with a dash goes");
@@ -223,8 +223,8 @@ static int refuse_pasted(const char *text, char *message, size_t size)
     if (!o)
         return 0;
     snprintf(message, size,
-             "--%s is written with a typographic dash or space, as in a document: type it again. "
-             "A key or value that looks like this goes behind `--`",
+             "--%s is written with a typographic dash or space, as in a document: type it again. A "
+             "key or value that looks like this goes after `--`",
              o->name);
     return -1;
 }
@@ -290,7 +290,7 @@ static const char *instead_of(const char *verb, enum opt_id id)
         {"get", OPT_FROM, "`quoit scan KEY --from SORT` reads a range of records"},
         {"get", OPT_ALL, "`quoit scan KEY` prints all records of a key"},
         {"get", OPT_PREFIX, "`quoit ls PREFIX --values` prints the keys that have a prefix"},
-        {"where", OPT_SORT, "all records of a key lie on the same nodes: `quoit where KEY`"},
+        {"where", OPT_SORT, "all records of a key are stored on the same nodes: `quoit where KEY`"},
         {"ls", OPT_SPREAD, "it shows derived keys as they are; `quoit scan KEY --spread N` merges"},
         {"count", OPT_SPREAD, "`quoit scan KEY --spread N --count` counts the records of one key"},
         {"where", OPT_SPREAD, "name one of the derived keys, as in `quoit where KEY:~03of16`"},
@@ -298,15 +298,15 @@ static const char *instead_of(const char *verb, enum opt_id id)
         {"add", OPT_YES, nodes},
         {"add", OPT_DRY_RUN, nodes},
         {"add", OPT_DETACH, nodes},
-        {"add", OPT_REPEAT, "it is sent again by itself, and never done twice"},
+        {"add", OPT_REPEAT, "it is retried automatically, and never applied twice"},
         {"expire", OPT_TTL, "the time is its argument: `quoit expire KEY 10m`"},
         {"admin bucket set", OPT_BY,
-         "a scheme cannot be changed; make a new bucket, and copy with export and import"},
+         "a scheme cannot be changed; create a new bucket, and copy with export and import"},
         {"admin bucket set", OPT_EVERY,
-         "the keys name the periods, so these cannot be changed; make a new bucket"},
+         "the keys name the periods, so these cannot be changed; create a new bucket"},
         {"admin bucket set", OPT_AT, "`quoit admin partitions split BUCKET --at KEY` adds a bound"},
         {"admin bucket set", OPT_KIND,
-         "a kind cannot be changed; make a new bucket, and copy with export and import"},
+         "a kind cannot be changed; create a new bucket, and copy with export and import"},
     };
 
     if ((id == OPT_QUOTA || id == OPT_RATE || id == OPT_BYTE_RATE) &&

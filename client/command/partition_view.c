@@ -75,10 +75,10 @@ static void print_notes(const struct quoit_interval *const *list, size_t n)
     for (size_t i = 0; i < n; i++)
         has_auto |= list[i]->is_auto && !list[i]->is_closed;
     if (has_auto)
-        puts("* begins at a bound that the steward has set, and may remove");
+        puts("* starts at a bound that the steward set and may remove again");
     for (size_t i = 0; i < n; i++)
         if (list[i]->obstacle)
-            screen_words("", 0, "%u cannot be split: %s. `quoit admin status` tells the cure.",
+            screen_words("", 0, "%u cannot be split: %s. `quoit admin status` suggests a fix.",
                          list[i]->partition, obstacles[list[i]->obstacle].sentence);
 }
 

@@ -36,7 +36,7 @@ struct units {
 };
 
 static const char too_long[] = "a password has at most 1024 bytes";
-static const char no_text[] = "it is no text; a password is one line of UTF-8";
+static const char no_text[] = "it is not text; a password is one line of UTF-8";
 
 static struct units units_of(struct slice bytes)
 {
@@ -141,7 +141,7 @@ const char *password_check_new(const struct password *p)
     if (n_characters < PASSWORD_CHARACTERS_MIN)
         return "it is too short; give it at least 8 characters";
     if (text.data[0] == ' ' || text.data[text.len - 1] == ' ')
-        return "it begins or ends with a blank, which nobody sees; leave that out";
+        return "it begins or ends with a space, which nobody sees; leave that out";
     return NULL;
 }
 

@@ -156,7 +156,7 @@ static void on_signal_in_write(int number)
 {
     static const char text[] =
         "quoit: interrupted. OUTCOME UNKNOWN: the write may have been stored, or may\n"
-        "       still be. Look first (`quoit get`), then decide.\n";
+        "       still be. Check first (`quoit get`), then decide.\n";
     ssize_t n = write(STDERR_FILENO, text, sizeof(text) - 1);
 
     (void)n;

@@ -11,13 +11,13 @@ static int unknown_verb(const char *word)
     const char *hint = verb_hint(word), *meant = verb_suggest(word);
 
     if (verb_is_group(word))
-        report("%s needs a verb; `quoit help %s` lists them", word, word);
+        report("%s needs a subcommand; `quoit help %s` lists them", word, word);
     else if (hint)
-        report("unknown verb %s: %s", word, hint);
+        report("unknown subcommand %s: %s", word, hint);
     else if (meant)
-        report("unknown verb %s (did you mean %s?)", word, meant);
+        report("unknown subcommand %s (did you mean %s?)", word, meant);
     else
-        report("unknown verb %s; `quoit help` lists them", word);
+        report("unknown subcommand %s; `quoit help` lists them", word);
     return CLI_USAGE;
 }
 
@@ -84,7 +84,7 @@ static int dispatch(struct cli *cli)
         return cli_finish(CLI_OK);
     }
     if (!word && !cli->opt.of[OPT_HELP])
-        return report_usage(NULL, "a verb is missing; `quoit help` lists them");
+        return report_usage(NULL, "a subcommand is missing; `quoit help` lists them");
     if (!word)
         return cli_finish(help_main(NULL));
     if (!strcmp(word, "help"))
@@ -102,7 +102,7 @@ static int dispatch(struct cli *cli)
 /* The help goes to stderr: a script whose verb is an empty variable must not get it as a result. */
 static int missing_verb(void)
 {
-    report("a verb is missing; without one, quoit is a shell only on a terminal");
+    report("a subcommand is missing; without one, quoit is a shell only on a terminal");
     fputc('\n', stderr);
     if (dup2(STDERR_FILENO, STDOUT_FILENO) >= 0)
         help_main(NULL);
@@ -120,7 +120,7 @@ static int run_line(struct cli *cli, int argc, char **argv)
         return report_exit(CLI_USAGE, "%s", message);
     if (quoting == TYPOGRAPHY_TORN)
         return report_exit(CLI_USAGE, "typographic quotes do not join words: type ' or \" in their "
-                                      "place. Arguments that really have them go behind `--`");
+                                      "place. Arguments that really have them go after `--`");
     if (quoting == TYPOGRAPHY_WRAPPED && !cli->opt.of[OPT_QUIET])
         report("warning: the typographic quotes around an argument are taken as part of it. To "
                "quote, type ' or \".");

@@ -193,8 +193,8 @@ void report_no_bucket(const struct cli *cli, const char *name, const char *meant
                cli->opt.from_env[OPT_BUCKET] ? " (QUOIT_BUCKET names it)" : "", meant);
         return;
     }
-    report("%s: there is no bucket %s%s; `quoit admin bucket list` shows the buckets, and "
-           "`quoit admin bucket create %s%s` makes this one%s.",
+    report("%s: there is no bucket %s%s; `quoit admin bucket list` shows the buckets, and `quoit "
+           "admin bucket create %s%s` creates this one%s.",
            report_subject(cli).s, name,
            cli->opt.from_env[OPT_BUCKET] ? " (QUOIT_BUCKET names it)" : "", name,
            needs_strong(cli) ? " --kind strong" : "",
@@ -213,13 +213,16 @@ void report_not_strong(const struct cli *cli, const char *what)
     if (cli_is_spread_counter(cli) && strcmp(verb, "add") != 0)
         in_lww = "\nWithout --sort, --spread means a counter; records are named by --sort.";
     if (!strcmp(verb, "expire"))
-        in_lww = "\nHere a new time comes with the value: `quoit put --ttl 10m KEY VALUE`. That "
-                 "also brings back a key that was deleted meanwhile, as by a logout.";
+        in_lww = "\nIn this bucket, write the value again to change its expiry time: `quoit put "
+                 "--ttl 10m KEY VALUE`. That also brings back a key that was deleted meanwhile, as "
+                 "by a logout.";
     if (!strcmp(verb, "persist"))
-        in_lww = "\nHere a new time comes with the value: `quoit put --ttl never KEY VALUE`.";
+        in_lww = "\nIn this bucket, write the value again to change its expiry time: `quoit put "
+                 "--ttl never KEY VALUE`.";
     report("%s: refused, nothing was written: %s%s needs a strong bucket, and the bucket %s is of "
-           "the kind lww. Make one, and name it:\n"
-           "quoit admin bucket create %s --kind strong\nquoit %s -b %s ...%s",
+           "the kind lww. Create one, and name it:\n"
+           "quoit admin bucket create %s --kind strong\n"
+           "quoit %s -b %s ...%s",
            what, option ? "--" : "", option ? option : "this", bucket ? bucket : "default", name,
            verb, name, in_lww);
 }
@@ -237,7 +240,7 @@ static void report_unknown(const struct cli *cli, const char *head, struct slice
         text_append(&get, " --spread %u", cli->spread);
     if (key.len > 0)
         look = text_format(" (`%s`)", get.s);
-    report("%s: %s. OUTCOME UNKNOWN: it may have been stored, or may still be. Look first%s, then "
+    report("%s: %s. OUTCOME UNKNOWN: it may have been stored, or may still be. Check first%s, then "
            "decide.",
            head, why.s, look.s);
 }
@@ -300,9 +303,10 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
             report("%s: %s.", head, text);
             break;
         }
-        report("%s: refused, nothing was written: the key's value is no whole number of 64 bits. "
-               "A blank or a newline beside the digits is enough; `quoit get -o json` shows them.",
-               head);
+        report(
+            "%s: refused, nothing was written: the key's value is not a whole number of 64 bits. A "
+            "space or a newline beside the digits is enough; `quoit get -o json` shows them.",
+            head);
         break;
     case QUOIT_ERR_WRONG_TYPE:
     case QUOIT_ERR_OVERFLOW:
@@ -325,7 +329,7 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
         if (r->limit) /* a quota: it is the same on all nodes, and the text has the cure */
             report("%s: %s.", head, text);
         else
-            report("%s: %s%s%s. `quoit admin status` says what helps.", head, r->node,
+            report("%s: %s%s%s. `quoit admin status` suggests a fix.", head, r->node,
                    *r->node ? ": " : "", text);
         break;
     case QUOIT_ERR_NOT_READY:
@@ -369,7 +373,7 @@ int report_change(const struct cli *cli, const char *what, const struct quoit_re
     text_show(slice_str(r->text), text, sizeof(text));
     switch (-r->code) {
     case QUOIT_ERR_UNKNOWN_OUTCOME:
-        return report_unknown_change(what, text, "Look first (`quoit admin jobs`), then decide.");
+        return report_unknown_change(what, text, "Check first (`quoit admin jobs`), then decide.");
     case QUOIT_ERR_REFUSED:
     case QUOIT_ERR_NO_QUORUM:
     case QUOIT_ERR_LEVEL_LOW:

@@ -4,7 +4,7 @@
 #include "client/command/text/shell_quote.h"
 #include "proto/order.h"
 
-#define AS_IT_IS "A name that really is written so goes behind `--`"
+#define AS_IT_IS "A name that really is written like this goes after `--`"
 
 /* What a bucket tells of its tenants. A list that cannot be had is empty. */
 struct known {
@@ -75,10 +75,10 @@ static int add_with_star(struct tenant_args *t, const struct known *k, const cha
 {
     if (!is_known(k, slice_str(arg)))
         return report_usage(t->cli,
-                            "%s: the * in `%s` is no wildcard. Give each name as an argument; "
+                            "%s: the * in `%s` is not a wildcard. Give each name as an argument; "
                             "`admin partitions` also takes --start and --end, or --all. " AS_IT_IS,
                             t->what, arg);
-    report("warning: the * in `%s` is no wildcard: only this very name is meant.", arg);
+    report("warning: the * in `%s` is not a wildcard: only this very name is meant.", arg);
     return add(t, slice_str(arg));
 }
 

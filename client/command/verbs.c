@@ -29,22 +29,21 @@ const struct verb *verb_find(const char *name)
 
 const char *verb_hint(const char *word)
 {
-    static const char listing[] =
-        "`quoit ls [PREFIX]` lists the keys. In most buckets it reads all "
-        "keys; one made with --by range gives them in order.";
+    static const char listing[] = "`quoit ls [PREFIX]` lists the keys. In most buckets it reads "
+                                  "all keys; one created with --by range gives them in order.";
     static const char buckets[] = "`quoit admin bucket` lists, creates and drops buckets, and "
                                   "--bucket NAME chooses one.";
     static const char limits[] = "`quoit admin limit` lists and sets quotas and rates.";
     static const char indexes[] = "`quoit admin index` lists, creates and drops indexes.";
     static const char counters[] = "`quoit add KEY N` adds to a counter, in a strong bucket; N may "
                                    "be negative.";
-    static const char users[] = "`quoit admin user` and `quoit admin role` list and change users "
-                                "and their rights.";
-    static const char login[] = "each command logs in by itself, with --tls DIR or --user NAME; "
-                                "see `quoit help login`.";
+    static const char users[] =
+        "`quoit admin user` and `quoit admin role` list and change users and their permissions.";
+    static const char login[] =
+        "each command logs in separately, with --tls DIR or --user NAME; see `quoit help login`.";
     static const char txn[] = "`quoit txn` runs several lines as one transaction. In the shell, "
                               "`txn` begins one, and `commit` or `discard` ends it.";
-    static const char query[] = "`quoit query \"SELECT ...\"` asks a question in SQL.";
+    static const char query[] = "`quoit query \"SELECT ...\"` runs an SQL query.";
     static const struct {
         const char *word, *hint;
     } hints[] = {
@@ -54,7 +53,7 @@ const char *verb_hint(const char *word)
         {"range", "`quoit scan KEY --from SORT --to SORT` prints records of a key, in order, and "
                   "`quoit ls --start KEY --end KEY` a range of keys."},
         {"dbsize", "`quoit count` counts the records of a bucket."},
-        {"status", "`quoit admin status` tells how the cluster is."},
+        {"status", "`quoit admin status` shows the cluster's health."},
         {"hot", "`quoit admin hot` shows what gets most requests."},
         {"slowlog", "`quoit admin slow` shows the last slow requests."},
         {"client", "`quoit admin clients` lists the connections."},
@@ -63,8 +62,8 @@ const char *verb_hint(const char *word)
         {"mset", "`quoit put -` reads many keys and values from standard input."},
         {"bucket", buckets},
         {"buckets", buckets},
-        {"select", "`quoit query \"SELECT ...\"` asks a question in SQL, and --bucket NAME chooses "
-                   "a bucket."},
+        {"select",
+         "`quoit query \"SELECT ...\"` runs an SQL query, and --bucket NAME chooses a bucket."},
         {"sql", query},
         {"explain", query},
         {"find", query},
@@ -103,7 +102,7 @@ const char *verb_hint(const char *word)
         {"check", "it is a line of a transaction; see `quoit txn --help`."},
         {"unlock", "a lock ends with its command, or expires. `quoit del NAME` breaks it."},
         {"setex", "`quoit put --ttl 10m KEY VALUE` stores a value that expires."},
-        {"pttl", "`quoit ttl KEY -o json` tells the milliseconds that are left."},
+        {"pttl", "`quoit ttl KEY -o json` shows the milliseconds that are left."},
     };
 
     for (size_t i = 0; i < sizeof(hints) / sizeof(hints[0]); i++) {

@@ -172,7 +172,7 @@ int quoit_add(struct quoit *q, const void *key, size_t key_len, int64_t amount, 
     struct quoit_result result;
 
     if (ret_sum && options && options->flags & SPREAD_FLAG && options->sort_key_len == 0) {
-        q->wrong = "an add to a counter that spreads learns no sum: pass NULL for ret_sum, and ask "
+        q->wrong = "an add to a spread counter returns no sum: pass NULL for ret_sum, and ask "
                    "quoit_spread_sum";
         return handle_refuse(q, -ERR_BAD_REQUEST, ret);
     }

@@ -599,7 +599,7 @@ int quoit_bucket_switch_async(struct quoit *q, enum quoit_switch_step step,
     struct wire_bucket_request asked = {.copy = bucket_plain_id(copy), .pause = pause};
 
     if ((unsigned int)step > QUOIT_SWITCH_RESUME)
-        return wrong(q, WIRE_MALFORMED "a switch has no such step");
+        return wrong(q, WIRE_MALFORMED "a cutover has no such step");
     asked.order = orders[step];
     return submit_bucket(q, asked, bucket, told, options, callback, ctx);
 }

@@ -36,7 +36,7 @@ const char *quoit_error_text(int code)
     case QUOIT_END:
         return "all records of the query have been given";
     case QUOIT_UNHEARD_REPLICAS:
-        return "a replica was away, and records that it alone holds will come back with it";
+        return "a replica was down, and records that only it stores will reappear when it returns";
     case QUOIT_CONFLICT:
         return "the condition does not hold; nothing was written";
     case QUOIT_DONE_BEFORE:

@@ -257,8 +257,8 @@ static int conclude(struct deletion *d, struct quoit_progress *progress)
     } else if (e == 0 && r->unheard.len > 0) {
         e = QUOIT_UNHEARD_REPLICAS;
         snprintf(r->text, sizeof(r->text),
-                 "replicas on %.400s were not read, and records that they alone hold will come "
-                 "back: repeat the delete when all nodes are up",
+                 "replicas on %.400s were not read, and records that only they store will "
+                 "reappear: retry the delete when all nodes are up",
                  progress->unheard);
         progress->text = r->text;
     }

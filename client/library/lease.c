@@ -314,7 +314,8 @@ int quoit_lease_take(struct quoit_lease *l, uint64_t wait_ms, quoit_lease_callba
     bool had_answer = false;
 
     if (why || l->phase != LEASE_NEW)
-        return conclude(-ERR_BAD_REQUEST, why ? why : "a lease is taken once: make another", ret);
+        return conclude(-ERR_BAD_REQUEST,
+                        why ? why : "a lease can be acquired only once: create another", ret);
     if (!l->q->session.route) /* the lease is to outlast the endpoint that it was taken through */
         session_ring_want(&l->q->session, client_uv_clock());
     handle_begin_wait(l->q);

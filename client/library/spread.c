@@ -21,8 +21,8 @@ _Static_assert(QUOIT_SPREAD_MAX == SPREAD_KEYS_MAX, "limit");
 static const char *why_not_for_counter(const struct wire_request *req)
 {
     if (req->op == OP_UPDATE && req->u.update.condition != IF_ANY)
-        return "a counter that spreads takes no condition, since no node knows its sum: keep a "
-               "counter that needs one under a single key";
+        return "a spread counter takes no condition, since no node knows its sum: keep a counter "
+               "that needs one under a single key";
     if (req->op == OP_PUT || (req->op == OP_UPDATE && req->u.update.kind != UPDATE_ADD))
         return "records spread by their sort keys: give one. Without it the key is a counter, "
                "which takes only add, get and delete";

@@ -109,8 +109,8 @@ int txn_read_item(struct quoit *q, const struct quoit_item *item, uint32_t bucke
     if (kinds_find(&q->session.kinds, kinds_follow(&q->session.kinds, out.key.bucket)) ==
         KINDS_OTHER)
         return refuse(q, -ERR_NOT_STRONG,
-                      "a transaction needs strong buckets: make one with "
-                      "`quoit admin bucket create NAME --kind strong`");
+                      "a transaction needs strong buckets: create one with `quoit admin bucket "
+                      "create NAME --kind strong`");
     *ret = out;
     return 0;
 }
@@ -187,7 +187,7 @@ int quoit_txn_outcome_async(struct quoit *q, const char *ticket,
         return r;
     if (!ticket_read(ticket, &asked))
         return refuse(q, -ERR_BAD_REQUEST,
-                      "this is no ticket, or it has a typing mistake: copy all its 64 characters");
+                      "this is not a transaction id, or it has a typo: copy all 64 characters");
     req.sender = asked.sender;
     req.wire.u.txn.id = asked.id;
     req.wire.attempt.doubt_first = asked.doubt_first;
@@ -298,7 +298,7 @@ void txn_tell(struct quoit *q, const struct session_done *done, struct quoit_res
     if (done->is_write && done->attempts > 0)
         write_ticket(done, told.ticket);
     if (out->code == -ERR_UNKNOWN_OUTCOME && done->is_write && !done->told)
-        chars_append(q->text, sizeof(q->text), "; its ticket is %s", told.ticket);
+        chars_append(q->text, sizeof(q->text), "; transaction id %s", told.ticket);
     if (done->told)
         sized_write(done->told, &told, sizeof(told));
 }

@@ -16,7 +16,7 @@
 #include "proto/results/sized.h"
 
 #define STALE_PAUSE_MS 20u /* before the ring is asked for again, if a node's was too old */
-#define NO_FEED "the bucket has no feed: `quoit admin bucket set %.*s --feed 1d` turns it on"
+#define NO_FEED "the bucket has no change feed: `quoit admin bucket set %.*s --feed 1d` turns it on"
 
 /* A request that the session holds. */
 struct flight {

@@ -236,7 +236,7 @@ static bool take_reference(struct parser *p, const char *clause, struct parser_o
     }
     ret->text = lexer_since(l, first);
     return !ret->field.is_joined ||
-           lexer_fail(l, ret->text, "a joined field may stand only among the items, not after %s",
+           lexer_fail(l, ret->text, "a joined field may appear only among the items, not after %s",
                       clause);
 }
 

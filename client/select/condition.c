@@ -80,7 +80,7 @@ static bool take_value(struct parser *p, struct test *t)
         return parser_take_path(p, &text) &&
                lexer_fail(l, text,
                           "%.*s is a field, and comparing two fields is not supported; a string "
-                          "stands in single quotes",
+                          "goes in single quotes",
                           LEXER_SHOW(text));
     }
     if (t->n_constants == PROGRAM_CONSTANTS_MAX)
@@ -201,7 +201,7 @@ static bool take_mirrored(struct parser *p, struct test *t)
     comparison = take_comparison(l);
     if (comparison ? parser_is_at_constant(p) : lexeme_is_among(l->now, "IS NOT IN BETWEEN LIKE"))
         return lexer_fail(l, t->first,
-                          "a test needs a field, which stands before IS, IN, BETWEEN and LIKE; a "
+                          "a test needs a field, which comes before IS, IN, BETWEEN and LIKE; a "
                           "field has no quotes, or double ones");
     if (!comparison)
         return lexer_fail_here(l);

@@ -67,7 +67,7 @@ void diagnostics_summarize(struct diagnostics *f, const struct statement *s, con
     if (t->n_read == 0 && t->is_sifted)
         chars_append(f->summary, sizeof(f->summary),
                      "0 records read through the index %s; with USE INDEX () a query reads all, "
-                     "and tells of a wrong name or type",
+                     "and reports a wrong name or type",
                      index);
     if (t->n_read == 0)
         return;
@@ -148,8 +148,7 @@ static const char *warn_about(const struct diagnostics *f, const struct statemen
     if (is_unknown)
         return s->quoted_paths >> i & 1
                    ? "is a field that none of the records read has. Double quotes name a field; a "
-                     "string "
-                     "stands in single ones"
+                     "string goes in single quotes"
                    : "is a field that none of the records read has. Case counts in its name";
     if (classes & 1u << DATUM_STRING)
         return t->texts[i] == 0 && t->numbers[i] > 0 && !(classes & 1u << DATUM_REAL)

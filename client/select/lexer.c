@@ -96,8 +96,8 @@ static struct lexeme read_token(struct slice s)
     len = decimal_read(s, &number);
     if (len > 0 && len < s.len && begins_name(s.data[len]))
         return bad(s, len + 1,
-                   "this is no number; a field that begins with a digit needs double quotes, and "
-                   "a string single ones");
+                   "this is not a number; a field that begins with a digit needs double quotes, "
+                   "and a string single ones");
     if (len > 0)
         return token(LEXEME_NUMBER, s, len);
     for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]); i++) {

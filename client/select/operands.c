@@ -70,7 +70,7 @@ static bool fail_call(struct lexer *l)
         return lexer_fail(l, l->now.text, UNSUPPORTED_SUBQUERIES);
     if (lexeme_is_among(l->now, "COUNT SUM MIN MAX AVG"))
         return lexer_fail(l, l->now.text,
-                          "an aggregate may stand only among the items and after ORDER BY");
+                          "an aggregate may appear only among the items and after ORDER BY");
     return lexer_fail(l, l->now.text,
                       "the function %.*s is not supported: there are count, sum, min, max and avg",
                       LEXER_SHOW(l->now.text));
@@ -148,7 +148,7 @@ bool parser_take_own_path(struct parser *p, const char *clause, struct path *ret
         return false;
     if (field.is_joined)
         return lexer_fail(&p->lexer, text,
-                          "a joined field may stand only among the items, not after %s", clause);
+                          "a joined field may appear only among the items, not after %s", clause);
     *ret = field.path;
     return true;
 }

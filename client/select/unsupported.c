@@ -2,8 +2,7 @@
 #include "client/select/unsupported.h"
 
 #define ARITHMETIC "arithmetic is not supported: select the fields, and compute in your program"
-#define HYPHEN                                                                                     \
-    ARITHMETIC ". A name with a hyphen stands in double quotes, and a date in single ones"
+#define HYPHEN ARITHMETIC ". A name with a hyphen goes in double quotes, and a date in single ones"
 #define PARAMETERS "a parameter is written ?, and parameters have no names or numbers"
 
 static const struct unsupported {
@@ -13,21 +12,21 @@ static const struct unsupported {
     const char *text;
 } lacks[] = {
     {"CREATE DROP", true, "INDEX UNIQUE",
-     "a query only reads: indexes are made and dropped with `quoit admin index`"},
+     "a query only reads: indexes are created and dropped with `quoit admin index`"},
     {"CREATE DROP ALTER", true, NULL,
-     "a query only reads: buckets have no schema, and are made and dropped with `quoit admin "
+     "a query only reads: buckets have no schema, and are created and dropped with `quoit admin "
      "bucket`"},
     {"INSERT UPDATE REPLACE UPSERT MERGE", true, NULL,
      "INSERT and UPDATE are not supported: write records with `quoit put` or `quoit import`"},
     {"DELETE TRUNCATE", true, NULL,
      "DELETE is not supported: select _key, and delete those keys with `quoit del`"},
     {"BEGIN COMMIT ROLLBACK START", true, NULL,
-     "a query is no part of a transaction: those are run with `quoit txn`"},
+     "a query is not part of a transaction: those are run with `quoit txn`"},
     {"SHOW DESCRIBE", true, NULL,
      "SHOW and DESCRIBE are not supported: `quoit admin bucket list` shows the buckets, and SELECT "
      "* FROM bucket LIMIT 5 some records"},
     {"EXPLAIN", true, NULL,
-     "EXPLAIN is no part of a query: use `quoit query --explain`, or the library's explain"},
+     "EXPLAIN is not part of a query: use `quoit query --explain`, or the library's explain"},
     {"WITH", true, NULL, UNSUPPORTED_SUBQUERIES},
     {"(", false, "SELECT", UNSUPPORTED_SUBQUERIES},
     {"SELECT", false, NULL, UNSUPPORTED_SUBQUERIES},
@@ -53,7 +52,7 @@ static const struct unsupported {
     {"+ * / % ||", false, NULL, ARITHMETIC},
     {"->", false, NULL, "a nested field is written with dots and brackets: address.city, tags[0]"},
     {"&&", false, NULL, "conditions are joined with AND and OR"},
-    {"`", false, NULL, "an odd name stands in double quotes, and a string in single ones"},
+    {"`", false, NULL, "an unusual name goes in double quotes, and a string in single ones"},
     {"$ : @", false, NULL, PARAMETERS},
 };
 

@@ -7,7 +7,8 @@
 #define UNSUPPORTED_SUBQUERIES                                                                     \
     "subqueries are not supported: run the inner query first, and give its rows to IN (...)"
 #define UNSUPPORTED_OFFSET                                                                         \
-    "OFFSET is not supported: go on with the page token, or with a condition on the sorted field"
+    "OFFSET is not supported: continue with the page token, or with a condition on the sorted "    \
+    "field"
 #define UNSUPPORTED_DISTINCT "DISTINCT is not supported: GROUP BY gives each value once"
 #define UNSUPPORTED_CASE "CASE is not supported: select the fields, and decide in your program"
 #define UNSUPPORTED_JOINS                                                                          \

@@ -11,11 +11,11 @@ static_assert(PROBLEM_LAST == PROBLEM_CAPACITY, "if the new problem names a boun
 static const char *const without_bounds[PROBLEM_LAST + 1] = {
     [PROBLEM_PIN_UNKEPT] = "partitions are pinned to a tag that too few nodes have",
     [PROBLEM_PIN_UNMET] =
-        "partitions lie on nodes that are not to hold them, and no job moves them",
-    [PROBLEM_OPENING] = "partitions were opened, and take no write until all nodes know of it",
-    [PROBLEM_NO_PERIOD] = "a time bucket takes no write for the present period: it is not open",
+        "partitions are stored on nodes that their pins exclude, and no job is moving them",
+    [PROBLEM_OPENING] = "partitions were opened, and accept no writes until all nodes know of it",
+    [PROBLEM_NO_PERIOD] = "a time bucket accepts no writes for the current period: it is not open",
     [PROBLEM_NEXT_PERIOD] = "the next period of a time bucket is not open",
-    [PROBLEM_OVERDUE] = "periods of a time bucket are older than they are to be kept",
+    [PROBLEM_OVERDUE] = "periods of a time bucket are past their retention",
     [PROBLEM_UNSPLIT] = "a partition is too large or too busy, and cannot be split",
     [PROBLEM_QUOTA] = "a quota is full: writes that store bytes are refused",
 };
@@ -26,7 +26,7 @@ struct quoit_problem discreet_problem(const struct quoit_problem *p, bool reads_
 
     if (!reads_all && p->kind <= PROBLEM_LAST && without_bounds[p->kind]) {
         shown.text = without_bounds[p->kind];
-        shown.advice = "quoit admin status names it, and its cure";
+        shown.advice = "quoit admin status names it, and suggests a fix";
     }
     return shown;
 }

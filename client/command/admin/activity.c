@@ -17,7 +17,7 @@ int activity_ask(struct cli *cli, struct quoit_activity_query *query, struct quo
     if (r.code != -QUOIT_ERR_UNSUPPORTED)
         return report_request(cli, cli->verb->name, &r);
     return report_exit(CLI_ERROR,
-                       "%s: %s runs an older quoitd, which cannot tell this. Start the new one "
+                       "%s: %s runs an older quoitd, which cannot report this. Start the new one "
                        "there, or name a node that has it with --endpoints and --direct.",
                        cli->verb->name, *r.node ? r.node : "the node");
 }
@@ -59,6 +59,7 @@ void activity_print_notes(const struct quoit_activity *a)
                      "down, hangs, or runs an older quoitd: see `quoit admin status`.",
                      unheard.s);
     if (has_hidden(a))
-        screen_words(*unheard.s ? "" : "NOTE", ACTIVITY_LABEL_COLUMNS,
-                     "keys and bounds are hidden where you lack the right `read`. " CLI_SEE_RIGHTS);
+        screen_words(
+            *unheard.s ? "" : "NOTE", ACTIVITY_LABEL_COLUMNS,
+            "keys and bounds are hidden where you lack the `read` permission. " CLI_SEE_RIGHTS);
 }

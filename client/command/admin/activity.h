@@ -9,7 +9,7 @@
 
 #define ACTIVITY_LABEL_COLUMNS 8
 #define ACTIVITY_OUTPUTS "table|json|jsonl"
-#define ACTIVITY_EXITS "0 it was told, 5 no node reachable, 6 timed out, 7 needs monitor"
+#define ACTIVITY_EXITS "0 shown, 5 no node reachable, 6 timed out, 7 needs monitor"
 #define ACTIVITY_BUCKET_WORDING                                                                    \
     {                                                                                              \
         OPT_BUCKET, "NAME", "only this bucket [all]"                                               \

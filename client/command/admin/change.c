@@ -60,9 +60,8 @@ static int report_stale(const struct change *c, uint64_t epoch)
              job_view(r.jobs, 0, NULL, &v))
         snprintf(since, sizeof(since), "job %u (%s%s%s) was committed since", v.job->number,
                  v.job->text, *v.job->by ? ", by " : "", v.job->by);
-    report("this plan was made at epoch %" PRIu64
-           "; %s. Nothing was changed. Run the command again "
-           "for a new plan.",
+    report("this plan was created at epoch %" PRIu64
+           "; %s. Nothing was changed. Run the command again for a new plan.",
            epoch, since);
     return CLI_SAFETY;
 }
@@ -105,8 +104,8 @@ static int await_open(const struct change *c, uint64_t epoch)
             return CLI_OK;
         poll(NULL, 0, OPEN_LOOK_MS);
     }
-    report("%s is committed, but takes no write until every member has heard of it. `quoit admin "
-           "status` says whom it waits for.",
+    report("%s is committed, but accepts no writes until every member has learned of it. `quoit "
+           "admin status` shows which members are pending.",
            c->asked.s);
     return interrupted() ? CLI_INTERRUPTED : CLI_PARTIAL;
 }
@@ -119,9 +118,10 @@ static int end_at_once(const struct change *c, const struct quoit_plan *plan)
     if (code != CLI_OK || !cli_talks(c->cli))
         return code;
     if (count_kind(c, QUOIT_CHANGE_AUTO_BALANCE) > 0 && plan->auto_balance.by)
-        printf("Done: the cluster balances itself %s.\n", balance_show_auto(&plan->auto_balance).s);
+        printf("Done: the cluster rebalances itself %s.\n",
+               balance_show_auto(&plan->auto_balance).s);
     else if (plan->balance)
-        printf("Nothing was changed: by the newest figures no change helps.\n");
+        printf("Nothing was changed: according to the latest metrics, no change would help.\n");
     else
         printf("Done: %s.\n", c->asked.s);
     return code;
@@ -192,9 +192,9 @@ static int refuse_unnamed(const struct change *c, const struct quoit_plan *plan)
 
         if (!s->leaving || s->slots_after > 0)
             continue;
-        report("this plan would also take %s away, because an earlier plan was draining it, but "
-               "this command does not name it: add `drain %s` to the command, or keep the node "
-               "with `weight %s 1`. Nothing was changed.",
+        report("this plan would also remove %s, because an earlier plan was draining it, but this "
+               "command does not name it: add `drain %s` to the command, or keep the node with "
+               "`weight %s 1`. Nothing was changed.",
                s->name, s->name, s->name);
         code = CLI_SAFETY;
     }
@@ -223,7 +223,7 @@ static int refuse_node_as_tag(const struct change *c, const struct quoit_plan *p
 
 static int can_ask(const struct change *c)
 {
-    return confirm_possible(c->cli, "commits the plan", "shows it and changes nothing");
+    return confirm_possible(c->cli, "commits the plan", "only shows it");
 }
 
 /* Shows the plan, and asks unless that is a dry run. */

@@ -15,7 +15,7 @@
 #define CHANGE_EXITS                                                                               \
     "0 done, 1 not confirmed, 5 no node reachable, 6 outcome unknown,\n"                           \
     "      9 refused or out of date: nothing was changed, 10 cancelled or replaced,\n"             \
-    "      130 Ctrl-C: a job that was committed goes on"
+    "      130 Ctrl-C: a job that was committed continues"
 
 struct change {
     struct cli *cli;

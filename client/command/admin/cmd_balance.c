@@ -8,7 +8,7 @@ static int read_budget(const struct cli *cli, uint64_t *ret)
     const char *text = cli->opt.of[OPT_BUDGET];
 
     if (text && (text_size(text, ret) < 0 || *ret == 0 || *ret > INT64_MAX))
-        return report_usage(cli, "--budget %s: write the bytes of an hour, like 500MiB or 10G",
+        return report_usage(cli, "--budget %s: give the bytes per hour, like 500MiB or 10G",
                             text_shown(slice_str(text), CLI_REASON_BYTES).s);
     return CLI_OK;
 }
@@ -24,12 +24,12 @@ static int read_edit(const struct cli *cli, struct quoit_edit *ret)
         read_budget(cli, &ret->budget_bytes) != CLI_OK)
         return CLI_USAGE;
     if (of[OPT_FORGET] && (of[OPT_BY] || of[OPT_AUTO]))
-        return report_usage(cli, "--forget goes with neither --by nor --auto: run it by itself");
+        return report_usage(cli, "--forget cannot be combined with --by or --auto: run it alone");
     if (of[OPT_BUDGET] && (!of[OPT_AUTO] || is_off))
         return report_usage(cli, "--budget goes with --auto on; `quoit admin job limit` slows a "
                                  "balance that you have asked for");
     if (of[OPT_BY] && is_off)
-        return report_usage(cli, "--auto off takes no --by: it ends both kinds");
+        return report_usage(cli, "--auto off takes no --by: it turns off both kinds");
     if (of[OPT_FORGET]) {
         ret->kind = QUOIT_CHANGE_FORGET_BALANCE;
     } else if (of[OPT_AUTO] || of[OPT_BY]) {
@@ -67,24 +67,25 @@ static int cmd_admin_balance(struct cli *cli)
 const struct verb verb_admin_balance = {
     .name = "admin balance",
     .usage = "",
-    .summary = "Even out the nodes' slots, their requests or their bytes.",
-    .about = "With --by it plans the fewest changes that bring the busiest or fullest node\n"
-             "near its share: other primaries first, which copies nothing, then moves. Zones\n"
-             "and pins are kept. Run --by load while the load is there. Later plans leave what\n"
-             "it has placed, or warn. With --auto on the cluster does the same by itself.\n"
-             "Without an option it evens out the numbers of slots, as every other change does.\n"
-             "Use that after a replacement or a cancelled job, or to reach the wanted number\n"
-             "of replicas once there are enough nodes.\n"
-             "The command first shows the plan. Nothing changes until you confirm. Keys can be\n"
-             "read and written throughout. Ctrl-C leaves the job running.",
-    .examples = "  quoit admin balance --by load --dry-run    each node before and after\n"
+    .summary = "Rebalance the nodes by slot count, request load or data size.",
+    .about = "Without options, evens out the number of slots (partition replicas) per node, as\n"
+             "every other cluster change does. Use it after a replacement or a cancelled job,\n"
+             "or to reach the replication factor once there are enough nodes.\n\n"
+             "With --by, plans a small set of changes that bring the busiest or fullest node\n"
+             "close to its fair share. It changes primaries first, which copies no data, and\n"
+             "then moves slots. Zones and pins are respected. Run --by load while the cluster\n"
+             "is under load. Later plans keep this placement, or warn if they cannot. With\n"
+             "--auto on, the cluster rebalances automatically.\n\n"
+             "The plan is shown first, and nothing changes until you confirm it. Reads and\n"
+             "writes continue throughout. Ctrl-C leaves the job running.",
+    .examples = "  quoit admin balance --by load --dry-run    show each node before and after\n"
                 "  quoit admin balance --by size\n"
                 "  quoit admin balance --auto on --budget 10GiB\n"
                 "  quoit admin balance\n",
     .outputs = "table|json|jsonl",
     .options = OPTIONS(OPT_BY, OPT_AUTO, OPT_BUDGET, OPT_FORGET, OPT_YES, OPT_DRY_RUN, OPT_DETACH),
     .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),
-    .wordings = WORDINGS({OPT_BY, "load|size", "even out the requests, or the bytes"}),
+    .wordings = WORDINGS({OPT_BY, "load|size", "balance request load, or data size"}),
     .exits = CHANGE_EXITS,
     .see_also = "quoit admin hot, quoit admin weight, quoit admin status",
     .run = cmd_admin_balance,

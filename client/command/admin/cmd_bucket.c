@@ -184,10 +184,10 @@ static void note_switch(const struct task *t, const char *name,
 {
     fflush(stdout);
     if (state->pause)
-        fprintf(stderr, "Bucket %s is paused for a switch, and takes no write.\n", name);
+        fprintf(stderr, "Bucket %s is paused for a cutover, and accepts no writes.\n", name);
     for (size_t i = 0; i < t->told.n_buckets; i++)
         if (t->told.buckets[i].id == state->successor)
-            fprintf(stderr, "Bucket %s is retired: it was %s until a switch.\n", name,
+            fprintf(stderr, "Bucket %s is retired: it was %s until a cutover.\n", name,
                     t->told.buckets[i].name);
 }
 
@@ -228,8 +228,7 @@ static void print_buckets(const struct task *task, const struct quoit_bucket *bu
     }
     table_print(&t);
     if (has_mark && fflush(stdout) == 0)
-        fputs("* Its figures may include expired records, which count until they are purged.\n",
-              stderr);
+        fputs("* Its counts may include expired records, until they are purged.\n", stderr);
     for (size_t i = 0; i < n; i++)
         note_switch(task, buckets[i].name, states[i]);
 }
@@ -319,9 +318,9 @@ static int end_definition(const struct task *t, const struct quoit_bucket *bucke
     struct bucket_view v = view(t, bucket, t->policy, t->state);
 
     if (cli_talks(t->cli) && t->cli->opt.of[OPT_FEED] && t->state->feed)
-        printf("Its changes can be followed for %s.\n", show_feed(t->state->feed_ms).s);
+        printf("Its change feed is retained for %s.\n", show_feed(t->state->feed_ms).s);
     else if (cli_talks(t->cli) && t->cli->opt.of[OPT_FEED])
-        printf("It has no feed.\n");
+        printf("It has no change feed.\n");
     if (cli_talks(t->cli) && t->policy)
         bucket_policy_print(t->policy);
     return cli_is_json(t->cli) ? cli_json_print(t->cli, bucket_view_json(&v)) : CLI_OK;
@@ -331,12 +330,13 @@ static int end_definition(const struct task *t, const struct quoit_bucket *bucke
 static int create_feed(struct task *t, struct quoit_bucket *bucket)
 {
     if (t->state->feed && t->state->feed_ms != t->feed_ms) {
-        report("%s: refused, nothing was changed: a bucket of this name exists, with another feed: "
-               "`quoit admin bucket set` changes that.",
+        report("%s: refused, nothing was changed: a bucket of this name exists, with another "
+               "change feed: `quoit admin bucket set` changes that.",
                t->what);
         return CLI_SAFETY;
     }
-    snprintf(t->what, sizeof(t->what), "bucket %s is made, but not its feed", t->name);
+    snprintf(t->what, sizeof(t->what), "bucket %s was created, but its change feed was not enabled",
+             t->name);
     return t->feed_ms ? give_and_find(t, BUCKET_SET_FEED, bucket->id, bucket) : CLI_OK;
 }
 
@@ -385,7 +385,7 @@ static int ask_about_old(struct task *t, const struct quoit_bucket *bucket)
     }
     if (is_counted && n_records == 0)
         return CLI_OK;
-    report("warning: with --keep %s the periods before %s are to be dropped for good, with %s%s "
+    report("warning: with --keep %s the periods before %s will be dropped permanently, with %s%s "
            "record%s.",
            ttl_show(keep_ms).s, oldest.s, is_counted ? "" : "at least ", text_count(n_records).s,
            text_plural(n_records));
@@ -419,7 +419,7 @@ static int set(struct task *t)
         return code;
     if (cli_talks(t->cli) && sets_life) {
         print_life(&bucket, "set");
-        printf("Values that are stored already keep their time.\n");
+        printf("Existing values keep their expiry time.\n");
     } else if (cli_talks(t->cli)) {
         printf("Bucket %s is set.\n", t->name);
     }
@@ -439,7 +439,7 @@ static int resume(struct task *t)
     if (code != CLI_OK)
         return code;
     if (cli_talks(t->cli))
-        printf("Bucket %s takes writes%s.\n", t->name, was_paused ? " again" : "");
+        printf("Bucket %s accepts writes%s.\n", t->name, was_paused ? " again" : "");
     v = view(t, &bucket, t->policy, t->state);
     return cli_is_json(t->cli) ? cli_json_print(t->cli, bucket_view_json(&v)) : CLI_OK;
 }
@@ -449,12 +449,13 @@ static int resume(struct task *t)
 static void print_loss(const struct bucket_view *v)
 {
     if (v->is_counted)
-        screen_words("", 0, "Dropping bucket %s deletes %s record%s (%s) for good.", v->bucket.name,
-                     show_records(v).s, text_plural(v->n_records), text_bytes(v->n_bytes).s);
+        screen_words("", 0, "Dropping bucket %s permanently deletes %s record%s (%s).",
+                     v->bucket.name, show_records(v).s, text_plural(v->n_records),
+                     text_bytes(v->n_bytes).s);
     else
         screen_words(
             "", 0,
-            "Dropping bucket %s deletes all its records for good; they could not be counted.",
+            "Dropping bucket %s permanently deletes all its records; they could not be counted.",
             v->bucket.name);
 }
 
@@ -626,42 +627,47 @@ static int cmd_admin_bucket(struct cli *cli)
 const struct verb verb_admin_bucket = {
     .name = "admin bucket",
     .usage = "[list|create|show|set|copy|resume|drop] [NAME [NEW]]",
-    .summary = "Make, list, change, copy and drop buckets: named key spaces.",
-    .about = "The same key in two buckets is two records. Commands use the bucket `default`\n"
-             "unless --bucket or QUOIT_BUCKET names another. A name has up to 64 letters,\n"
-             "digits, '-', '_' and '.', and begins with a letter or a digit. A bucket's --ttl\n"
-             "is the time to live of values that are put without one; `set` changes it for\n"
-             "later puts only. Creating a bucket that exists, with the same options, succeeds.\n"
-             "`drop` tells how many records it deletes, and asks; so does a `set` whose --keep\n"
-             "ends records that are there. Until a purge, counts include expired records, and\n"
-             "sizes also deleted keys; * marks a bucket that may have expired ones. SIZE is of\n"
-             "keys and values, each once. DISK is the bucket's share of all nodes' data files.\n"
-             "In a bucket of the kind lww, the later of two writes to a key wins. One of the\n"
-             "kind strong takes the requests for a key in turn, and has conditions, counters\n"
-             "and locks.\n"
-             "`copy` fills the bucket NEW with all records, while clients go on writing. With\n"
-             "options of `create` it makes NEW; what they leave open is as it was, also the\n"
-             "scheme and the pins. Its plan lists all that differs between the two.\n"
-             "With --switch, writes then wait for up to 3 s, and the two exchange their\n"
-             "names, rights and limits: the bucket has another kind, scheme or replica count.\n"
-             "It needs all members up. To run it again after a failure, add --overwrite. Its\n"
-             "--timeout is that of one request, and 30s unless given. NEW gets the indexes\n"
-             "too, and a switch waits until they are ready.\n"
-             "With --feed, `quoit watch` and `quoit backup` can follow the bucket's changes,\n"
-             "and go on after a break of up to that time. Deletes stay on disk up to twice as\n"
-             "long. --feed off ends all tokens. `resume` ends the pause of a `copy --switch`\n"
-             "that has died, so that the bucket takes writes again, also while a node is down.\n"
-             "--by gives a new bucket partitions of its own, which can be pinned and dropped:\n"
-             "`range` cuts the keys at those of --at, and keeps them in order. `list` goes by\n"
-             "a key's first part, up to its first ':'; each of --listed gets --parts\n"
-             "partitions, and the others share the intervals between. `hash` makes --parts\n"
-             "equal partitions. In --at and --listed write \\, for a comma and \\\\ for a\n"
-             "backslash, within quotes; or use --hex. `time` goes by a first part that names\n"
-             "a period in UTC, like 2026-12-29 for --every day; each gets --parts partitions.\n"
-             "The cluster's steward splits partitions that are too large or too busy, spreads\n"
-             "them, and merges small ones. In a time bucket it opens periods --ahead, pins old\n"
-             "ones to --cold, and drops them after --keep. `set` changes only the options that\n"
-             "it is given; its --parts, --replicas and --on are for periods yet to be opened.",
+    .summary = "Create, list, change, copy and drop buckets (keyspaces).",
+    .about = "A bucket is a separate keyspace. Commands use the bucket `default` unless\n"
+             "--bucket or QUOIT_BUCKET names another. A name has up to 64 letters, digits,\n"
+             "'-', '_' and '.', and starts with a letter or a digit.\n\n"
+             "`create` also succeeds if the bucket exists with the same options. In an lww\n"
+             "bucket the last writer wins. A strong bucket is linearizable, and supports\n"
+             "conditional writes, counters and locks. --ttl is the default time to live.\n"
+             "`set` changes only the options you give; a new --ttl affects only later puts. It\n"
+             "asks for confirmation if a new --keep would delete existing records.\n"
+             "`drop` shows how many records it will delete and asks for confirmation.\n"
+             "`list` and `show` report SIZE (keys and values, without replication) and DISK\n"
+             "(the bucket's share of all nodes' data files). Until the next purge, counts\n"
+             "include expired records and sizes also include tombstones; * marks a bucket that\n"
+             "may have expired records.\n\n"
+             "`copy` copies all records and indexes to the bucket NEW while clients keep\n"
+             "writing. Given options of `create`, it creates NEW, which inherits all other\n"
+             "settings, including the partitioning scheme and pins. The plan lists every\n"
+             "difference. --switch adds a cutover: once the indexes are ready, writes pause\n"
+             "for up to 3 s and the two buckets swap names, permissions and limits. Use it to\n"
+             "change a bucket's kind, scheme or replication factor. All nodes must be up. To\n"
+             "retry after a failure, add --overwrite. --timeout is per request (default 30s).\n"
+             "`resume` unpauses a bucket after a `copy --switch` has died, even while a node\n"
+             "is down.\n\n"
+             "--feed TIME enables the change feed, which `quoit watch` and incremental backups\n"
+             "need. A consumer can resume after a gap of up to TIME. Tombstones stay on disk\n"
+             "for up to twice as long. --feed off invalidates all resume tokens.\n\n"
+             "By default, a bucket is hashed over the partitions of the shared ring. With --by\n"
+             "it gets its own partitions, which can be pinned to nodes and dropped:\n"
+             "  range  keeps keys in order, and splits them at the keys given in --at\n"
+             "  list   partitions by key prefix (a key up to its first ':'). Each prefix in\n"
+             "         --listed gets --parts partitions; the others share the gaps between\n"
+             "  hash   creates --parts equal partitions\n"
+             "  time   partitions by a key prefix that names a UTC period, such as 2026-12-29\n"
+             "         for --every day. Each period gets --parts partitions\n"
+             "In --at and --listed, write \\, for a comma and \\\\ for a backslash (inside\n"
+             "quotes), or use --hex.\n\n"
+             "The steward, the cluster's automatic partition manager, splits large or busy\n"
+             "partitions, spreads them over the nodes and merges small ones. In a time bucket\n"
+             "it also opens periods --ahead, pins old ones to --cold, and drops them after the\n"
+             "retention time --keep. With `set`, --parts, --replicas and --on apply only to\n"
+             "periods that are not open yet.",
     .examples = "  quoit admin bucket create orders\n"
                 "  quoit admin bucket create cache --ttl 30d\n"
                 "  quoit admin bucket create accounts --kind strong\n"
@@ -679,8 +685,8 @@ const struct verb verb_admin_bucket = {
                 "  quoit admin bucket drop cache --yes\n",
     .outputs = "table|json|jsonl",
     .options = OPTIONS(OPTS_OF_COPY), /* which has those of all others */
-    .wordings = WORDINGS({OPT_OVERWRITE, NULL, "copy: replace all that NEW holds"},
-                         {OPT_INDEX_ON, "TAG", "copy: where its global indexes may lie"}),
+    .wordings = WORDINGS({OPT_OVERWRITE, NULL, "copy: replace everything in NEW"},
+                         {OPT_INDEX_ON, "TAG", "copy: node tag for its global indexes"}),
     .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),
     .exits = "0 done, 1 not confirmed, 3 no such bucket, 5 no node reachable,\n"
              "      6 outcome unknown (run it again), 8 no quorum, 9 refused",

@@ -157,12 +157,13 @@ static int cmd_admin_change(struct cli *cli)
 
 /* What the verbs that change the cluster have in common. */
 #define ABOUT_CHANGE                                                                               \
-    "The command first shows the plan: what each node will hold, how much is copied\n"             \
-    "and how long that takes. Nothing changes until you confirm. Keys can be read\n"               \
-    "and written throughout. Ctrl-C leaves the job running. One plan can combine:\n"               \
-    "add NODE... drain NODE... remove NODE... replace DEAD NEW weight NODE WEIGHT\n"               \
-    "tag NODE TAG... untag NODE [TAG...]\n"                                                        \
-    "Only one job runs at a time: a new plan replaces the running job, and shows how\n"            \
+    "The plan is shown first: what each node will store, how much data is copied, and\n"           \
+    "how long that takes. Nothing changes until you confirm it. Reads and writes\n"                \
+    "continue throughout. Ctrl-C leaves the job running.\n"                                        \
+    "One plan can combine several changes:\n"                                                      \
+    "  add NODE...   drain NODE...   remove NODE...   replace DEAD NEW\n"                          \
+    "  weight NODE WEIGHT   tag NODE TAG...   untag NODE [TAG...]\n"                               \
+    "Only one job runs at a time. A new plan replaces the running job, and shows how\n"            \
     "far that job got."
 #define CHANGE_TAKES                                                                               \
     .outputs = "table|json|jsonl", .options = OPTIONS(OPT_ONLY, OPT_YES, OPT_DRY_RUN, OPT_DETACH), \
@@ -171,9 +172,9 @@ static int cmd_admin_change(struct cli *cli)
 const struct verb verb_admin_add = {
     .name = "admin add",
     .usage = "NODE...",
-    .summary = "Give new nodes their share of the data.",
+    .summary = "Add nodes to the cluster and rebalance data onto them.",
     .about = ABOUT_CHANGE,
-    .examples = "  quoit admin add n4                  shows the plan, asks, follows the job\n"
+    .examples = "  quoit admin add n4                  show the plan, confirm, watch the job\n"
                 "  quoit admin add n4 n5 drain n1      one plan: no slot moves twice\n"
                 "  quoit admin add n4 --dry-run        only the plan\n"
                 "  quoit admin add n4 --yes --detach   for scripts\n",
@@ -186,7 +187,7 @@ const struct verb verb_admin_add = {
 const struct verb verb_admin_drain = {
     .name = "admin drain",
     .usage = "NODE...",
-    .summary = "Move all data off nodes that are up; then they leave.",
+    .summary = "Decommission running nodes: move their data, then remove.",
     .about = ABOUT_CHANGE,
     .examples = "  quoit admin drain n1\n"
                 "  quoit admin drain n1 add n4         one plan: no slot moves twice\n",
@@ -199,10 +200,9 @@ const struct verb verb_admin_drain = {
 const struct verb verb_admin_remove = {
     .name = "admin remove",
     .usage = "NODE...",
-    .summary = "Give up nodes that are down for good.",
-    .about =
-        "Their data is copied from the other replicas to the remaining nodes.\n"
-        "To put a new node in the place of a lost one, use quoit admin replace.\n" ABOUT_CHANGE,
+    .summary = "Remove nodes that are permanently down.",
+    .about = "Their data is re-replicated from the surviving replicas to the remaining nodes.\n"
+             "To swap in a new node for a lost one, use `quoit admin replace`.\n" ABOUT_CHANGE,
     .examples = "  quoit admin remove n4 --dry-run\n"
                 "  quoit admin remove n4\n",
     CHANGE_TAKES,
@@ -214,10 +214,10 @@ const struct verb verb_admin_remove = {
 const struct verb verb_admin_replace = {
     .name = "admin replace",
     .usage = "DEAD NEW",
-    .summary = "Put a new node in the place of one that is lost.",
-    .about =
-        "NEW gets exactly what DEAD held, copied from the other replicas. If it has the\n"
-        "same name it also gets DEAD's tags, unless the command gives it others.\n" ABOUT_CHANGE,
+    .summary = "Replace a lost node with a new one.",
+    .about = "NEW receives exactly the data that DEAD stored, copied from the other replicas.\n"
+             "If it has the same name, it also inherits DEAD's tags, unless you give it\n"
+             "others.\n" ABOUT_CHANGE,
     .examples = "  quoit admin replace n4 n9 --dry-run\n"
                 "  quoit admin replace n4 n9\n"
                 "  quoit admin replace n4 n9 tag n9 eu     another name inherits no tags\n",
@@ -230,8 +230,8 @@ const struct verb verb_admin_replace = {
 const struct verb verb_admin_weight = {
     .name = "admin weight",
     .usage = "NODE WEIGHT",
-    .summary = "Give a node more or less of the data than others.",
-    .about = "A node of weight 2 holds twice as much as one of weight 1, as far as zones\n"
+    .summary = "Change a node's share of the data.",
+    .about = "A node of weight 2 stores twice as much as a node of weight 1, as far as zones\n"
              "allow.\n" ABOUT_CHANGE,
     .examples = "  quoit admin weight n4 2\n"
                 "  quoit admin weight n4 2 n5 2 --dry-run\n",
@@ -244,10 +244,11 @@ const struct verb verb_admin_weight = {
 const struct verb verb_admin_tag = {
     .name = "admin tag",
     .usage = "NODE TAG...",
-    .summary = "Give a node tags, to which partitions can be pinned.",
-    .about = "The node also keeps the tags that it has. This moves no data, and is done at\n"
-             "once, without a question. But with --only the node is to hold nothing but what\n"
-             "is pinned to its tags, and hands over the rest.\n" ABOUT_CHANGE,
+    .summary = "Tag a node, so that partitions can be pinned to it.",
+    .about = "The node keeps its existing tags. Tagging moves no data and takes effect\n"
+             "immediately, without confirmation. With --only, however, the node is dedicated\n"
+             "to partitions that are pinned to its tags, and its other data is moved "
+             "away.\n" ABOUT_CHANGE,
     .examples = "  quoit admin tag n4 eu ssd\n"
                 "  quoit admin tag n7 big tag n8 big tag n9 big --only\n"
                 "  quoit admin add n7 tag n7 big --only    it never gets other data\n",
@@ -260,9 +261,9 @@ const struct verb verb_admin_tag = {
 const struct verb verb_admin_untag = {
     .name = "admin untag",
     .usage = "NODE [TAG...]",
-    .summary = "Take tags from a node.",
-    .about = "Without TAG the node loses all its tags. With --only it takes any data again,\n"
-             "and loses only the tags that are named. Partitions that are pinned to a lost tag\n"
+    .summary = "Remove tags from a node.",
+    .about = "Without TAG, removes all of the node's tags. With --only, the node accepts any\n"
+             "data again and loses only the tags you name. Partitions pinned to a removed tag\n"
              "move to other nodes that have it.\n" ABOUT_CHANGE,
     .examples = "  quoit admin untag n4 ssd\n"
                 "  quoit admin untag n7 --only\n"

@@ -104,18 +104,18 @@ static int cmd_admin_clients(struct cli *cli)
 const struct verb verb_admin_clients = {
     .name = "admin clients",
     .usage = "[NODE]",
-    .summary = "List the connections of clients.",
-    .about = "To all nodes, or to one; the one with most requests stands first. REQS are its\n"
-             "requests so far, OPEN those that are not answered yet, and UNSENT the bytes of\n"
-             "answers that the client has not taken. USER, TLS and UNSENT are left out if no\n"
-             "connection has them. It needs the right `monitor`.",
+    .summary = "List client connections.",
+    .about = "Lists the connections to all nodes, or to one, busiest first. REQS is the number\n"
+             "of requests so far, OPEN the number in flight, and UNSENT the response bytes\n"
+             "that the client has not read yet. USER, TLS and UNSENT are omitted if no\n"
+             "connection has them. Requires the `monitor` permission.",
     .examples = "  quoit admin clients\n"
                 "  quoit admin clients n2 --limit 1000 -o json\n",
     .outputs = ACTIVITY_OUTPUTS,
     .options = OPTIONS(OPT_LIMIT),
     .common = OPTIONS(OPTS_OF_REQUEST),
     .wordings = WORDINGS({OPT_LIMIT, "N", "show at most N connections [50]"}),
-    .exits = "0 it was told, 3 no such node, 5 no node reachable, 7 needs monitor",
+    .exits = "0 shown, 3 no such node, 5 no node reachable, 7 needs monitor",
     .see_also = "quoit admin hot users, quoit admin slow",
     .max_args = 1,
     .run = cmd_admin_clients,

@@ -178,8 +178,7 @@ static int cmd_admin_hot(struct cli *cli)
     print_verdict(cli, &a);
     print_keys(&a);
     if (query.parts & QUOIT_ACTIVITY_KEYS && a.n_keys == 0 && activity_requests(&a.total) > 0)
-        printf("\nNo key%s has enough requests to be told from the others.\n",
-               query.bucket ? " of it" : "");
+        printf("\nNo key%s has enough requests to stand out.\n", query.bucket ? " of it" : "");
     print_partitions(&a);
     print_buckets(&a);
     if (word || a.n_users != 1 || *a.users[0]->name) /* not in a cluster without logins */
@@ -192,16 +191,17 @@ static int cmd_admin_hot(struct cli *cli)
 const struct verb verb_admin_hot = {
     .name = "admin hot",
     .usage = "[keys|partitions|buckets|users]",
-    .summary = "Show what gets most requests, and what to do about it.",
-    .about = "Rates are those of the last two seconds, added up over all nodes; for keys they\n"
-             "are estimates. Without a word it shows the first few of each list. Each cause of\n"
-             "skew has a kind and a cure: one key, which no split helps; many keys in a\n"
-             "partition that can be split; a partition that is movable to another node; one\n"
-             "user; or one node to which clients send most. BYTE/S counts values. MEAN is the\n"
-             "time of a request. SIZE is the bytes of one replica, and NODE the primary.\n"
-             "It needs the right `monitor`, and shows only keys and bounds that you may read.\n"
-             "--record shows nothing, but writes a fair sample of the requests of all nodes\n"
-             "for `quoit simulate`, until --duration has passed or Ctrl-C. FILE may be -.",
+    .summary = "Find hot keys, partitions, buckets and users; suggest fixes.",
+    .about = "Rates cover the last two seconds and are summed over all nodes; key rates are\n"
+             "estimates. Without an argument, shows the top of each list. Each cause of skew\n"
+             "is reported with a suggested fix. The causes are: one key (splitting does not\n"
+             "help); many keys in a partition that can be split; a partition that is movable\n"
+             "to another node; one user; or one node that receives most client traffic.\n\n"
+             "BYTE/S counts value bytes, MEAN is the mean latency, SIZE the size of one\n"
+             "replica, and NODE the primary. Requires the `monitor` permission, and shows only\n"
+             "keys and bounds that you may read.\n\n"
+             "--record writes an unbiased sample of all nodes' requests to FILE (- for stdout)\n"
+             "instead, for use with `quoit simulate`. It stops after --duration or on Ctrl-C.",
     .examples = "  quoit admin hot\n"
                 "  quoit admin hot keys --by writes --limit 5\n"
                 "  quoit admin hot partitions --bucket orders\n"
@@ -212,7 +212,7 @@ const struct verb verb_admin_hot = {
     .common = OPTIONS(OPT_BUCKET, OPTS_OF_REQUEST),
     .wordings =
         WORDINGS({OPT_BY, "requests|reads|writes|bytes", "what to rank by [requests]"},
-                 {OPT_LIMIT, "N", "rows of a list [20; without a word 5]"},
+                 {OPT_LIMIT, "N", "rows per list [20; in the overview 5]"},
                  {OPT_DURATION, "30s", "how long to record [30s]"}, ACTIVITY_BUCKET_WORDING),
     .exits = ACTIVITY_EXITS,
     .see_also = "quoit admin slow, quoit admin clients, quoit admin partitions",

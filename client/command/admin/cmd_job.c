@@ -253,10 +253,10 @@ static void print_progress(const struct job_view *v)
         return;
     }
     printf("Data       %s\n", job_show(v).s);
-    printf("Slots      %u of %u %s changed hands, %u %s under way\n", v->n_done, v->job->n_steps,
+    printf("Slots      %u of %u %s moved, %u %s under way\n", v->n_done, v->job->n_steps,
            v->n_done == 1 ? "has" : "have", v->all->n_begun, v->all->n_begun == 1 ? "is" : "are");
     if (v->all->pause_us)
-        printf("Pauses     %s (p99) when a slot changes hands\n", text_us(v->all->pause_us).s);
+        printf("Pauses     %s (p99) per slot handover\n", text_us(v->all->pause_us).s);
     print_bounds(v->job);
 }
 
@@ -277,7 +277,7 @@ static void print_job(const struct job_view *v)
         printf("Planned    %u slot%s, %s\n", job->n_steps, text_plural(job->n_steps),
                text_bytes(job->n_bytes).s);
         if (*job_drained(job).s)
-            printf("Left       %s: can be switched off\n", job_drained(job).s);
+            printf("Left       %s: can be shut down\n", job_drained(job).s);
         return;
     }
     print_progress(v);
@@ -300,14 +300,17 @@ struct order {
 static const struct order orders[] = {
     {"watch", QUOIT_JOB_LOOK, NULL, NULL},
     {"pause", QUOIT_JOB_PAUSE,
-     "pauses: slots under way are finished, no others begin. Go on: quoit admin job resume", NULL},
-    {"resume", QUOIT_JOB_RESUME, "goes on. Follow it: quoit admin job watch", NULL},
+     "pauses: slot moves in progress will finish, and no new ones start. To resume: quoit admin "
+     "job resume",
+     NULL},
+    {"resume", QUOIT_JOB_RESUME, "continues. Follow it: quoit admin job watch", NULL},
     {"cancel", QUOIT_JOB_CANCEL,
-     "ends early: slots under way are finished, the others stay where they are", NULL},
+     "ends early: slot moves in progress will finish, and the other slots stay where they are",
+     NULL},
     {"limit", QUOIT_JOB_LIMIT, "has its new limit", "MB/s into each node; 0: no limit"},
     {"least", QUOIT_JOB_LEAST, "has its new minimum rate", "MB/s into each node; 0: the default"},
-    {"slots", QUOIT_JOB_SLOTS, "has its new number of slots at once",
-     "how many each node fills at a time; 0: the default"},
+    {"slots", QUOIT_JOB_SLOTS, "has its new number of concurrent slots",
+     "how many slots each node receives at a time; 0: the default"},
 };
 
 struct asked {
@@ -421,9 +424,9 @@ static int cmd_admin_job(struct cli *cli)
 }
 
 #define ABOUT_JOBS                                                                                 \
-    "One line per job, oldest first: the change, who asked for it, when it began,\n"               \
-    "how long it took and how much data it moved. Changes of buckets are no jobs:\n"               \
-    "`quoit admin history` lists them."
+    "Prints one line per job, oldest first: the change, who requested it, when it\n"               \
+    "started, how long it took and how much data it moved. Bucket changes are not\n"               \
+    "jobs; `quoit admin history` lists them."
 #define JOBS_TAKE                                                                                  \
     .outputs = "table|json|jsonl", .common = OPTIONS(OPTS_OF_REQUEST),                             \
     .exits = "0 shown, 5 no node reachable, 6 timed out", .run = cmd_admin_jobs
@@ -431,25 +434,25 @@ static int cmd_admin_job(struct cli *cli)
 const struct verb verb_admin_job = {
     .name = "admin job",
     .usage = "[ID] [watch|pause|resume|cancel|limit N|least N|slots N]",
-    .summary = "Show or control a job: a change of the cluster.",
-    .about = "Without ID, the newest job is meant; only one runs at a time. After pause or\n"
-             "cancel, slots that are being moved are finished, and moved slots stay. Only\n"
-             "slots that were being rebuilt on a node that is down are given up. Cancelling\n"
-             "also withdraws the request: nodes that were to leave stay.\n"
-             "\n"
-             "A job slows down when client requests begin to wait. `limit` is the most MB/s\n"
-             "that each node takes in, and overrides all else. `least` is the MB/s that each\n"
-             "node takes in however long requests wait, so that the job ends. `slots` is how\n"
-             "many slots each node fills at a time, at most 32. 0 restores a default.",
-    .examples = "  quoit admin job                     how far, how fast, what waits and why\n"
-                "  quoit admin job watch               follow it to its end\n"
+    .summary = "Show or control a job (a running cluster change).",
+    .about = "Without ID, acts on the newest job; only one runs at a time. After `pause` or\n"
+             "`cancel`, slot moves in progress finish, and completed moves are not undone.\n"
+             "Only slots that were being rebuilt on a node that is down are abandoned.\n"
+             "Cancelling also withdraws the change: nodes that were to leave stay.\n\n"
+             "A job throttles itself when client requests start to queue. To tune it:\n"
+             "  limit N   maximum MB/s into each node; overrides everything else\n"
+             "  least N   minimum MB/s into each node, even under load, so the job finishes\n"
+             "  slots N   slots that each node receives concurrently, at most 32\n"
+             "A value of 0 restores the default.",
+    .examples = "  quoit admin job                     progress, rate, and what is blocked\n"
+                "  quoit admin job watch               follow it until it finishes\n"
                 "  quoit admin job limit 50            50 MB/s into each node at most\n"
                 "  quoit admin job slots 4             4 slots into each node at a time\n"
                 "  quoit admin job 12 pause\n",
     .outputs = "table|json|jsonl",
     .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),
     .exits = "0 shown, or done; 3 no such job, 5 no node reachable, 6 outcome unknown,\n"
-             "      10 watched, and it was cancelled or replaced, 130 Ctrl-C: the job goes on",
+             "      10 watched, and it was cancelled or replaced, 130 Ctrl-C: the job continues",
     .see_also = "quoit admin jobs, quoit admin add",
     .max_args = 3,
     .run = cmd_admin_job,
@@ -458,7 +461,7 @@ const struct verb verb_admin_job = {
 const struct verb verb_admin_jobs = {
     .name = "admin jobs",
     .usage = "",
-    .summary = "List the recent changes of the cluster.",
+    .summary = "List recent jobs.",
     .about = ABOUT_JOBS,
     .examples = "  quoit admin jobs\n"
                 "  quoit admin jobs -o json | jq '.jobs[-1].state'\n",
@@ -469,11 +472,10 @@ const struct verb verb_admin_jobs = {
 const struct verb verb_admin_history = {
     .name = "admin history",
     .usage = "",
-    .summary = "Who changed the cluster and when, and what the steward did.",
+    .summary = "Show who changed the cluster, and what the steward did.",
     .about = ABOUT_JOBS
-    "\n"
-    "Below the jobs come the last changes that needed none, such as drops, with who\n"
-    "made them. Then comes what the steward did by itself, each with its reason.",
+    "\nBelow the jobs are recent changes that needed no job, such as drops, and who\n"
+    "made them, followed by the steward's automatic actions and their reasons.",
     .examples = "  quoit admin history\n"
                 "  quoit admin history -o json | jq '.steward[-1]'\n",
     JOBS_TAKE,

@@ -81,17 +81,18 @@ static void print_waits(const struct quoit_map *map)
         opens |= map->intervals[i]->is_opening;
     }
     if (moves)
-        screen_words("Moving", LABEL_COLUMNS, "to the nodes behind ->: see `quoit admin history`");
+        screen_words("Moving", LABEL_COLUMNS, "to the nodes after ->: see `quoit admin history`");
     if (opens)
         screen_words("Opening", LABEL_COLUMNS,
-                     "such a partition takes no write until every member has heard of it");
+                     "such a partition accepts no writes until every member has learned of it");
     if (map->unheard.n > 0)
         screen_words("Unheard", LABEL_COLUMNS, "no answer from %s: see `quoit admin status`",
                      names_show(map->unheard).s);
     if (map->untidy.n > 0)
-        screen_words("Untidy", LABEL_COLUMNS,
-                     "records of partitions that have moved or were dropped may still lie on %s",
-                     names_show(map->untidy).s);
+        screen_words(
+            "Untidy", LABEL_COLUMNS,
+            "records of partitions that have moved or were dropped may still be stored on %s",
+            names_show(map->untidy).s);
     else if (map->unheard.n == 0 && !moves)
         screen_words("Tidy", LABEL_COLUMNS, "no node has records of a partition that has left it");
 }
@@ -133,7 +134,7 @@ static int show(struct task *t)
         report("%s: you may read no key of %s. " CLI_SEE_RIGHTS, t->what.s, t->name);
     else
         report("%s has partitions of its own. `quoit admin bucket create NAME --by "
-               "range|list|hash|time` makes such a bucket.",
+               "range|list|hash|time` creates such a bucket.",
                t->name ? "only a bucket that was created with --by" : "no bucket");
     return CLI_OK;
 }
@@ -175,8 +176,8 @@ static int read_keys(struct task *t)
         return report_usage(t->cli, "%s takes either --at, or KEYS and --parts", t->what.s);
     if (n_ways > 1 || (n_ways == 0 && needs_keys))
         return report_usage(t->cli,
-                            "%s takes one of these: KEYS (a prefix, or a first part), --start and "
-                            "--end, --partition N, or --all",
+                            "%s takes one of these: KEYS (a key prefix), --start and --end, "
+                            "--partition N, or --all",
                             t->what.s);
     if (read_key(t, "--start", of[OPT_START_KEY], &t->keys[0], &t->edit.start) != CLI_OK ||
         read_key(t, "--end", of[OPT_END_KEY], &t->keys[1], &t->edit.end) != CLI_OK ||
@@ -339,22 +340,27 @@ const struct verb verb_admin_partitions = {
     .name = "admin partitions",
     .usage = "[show|split|merge|pin|open|drop] [BUCKET] [KEYS]",
     .summary = "Show, split, merge, pin, open and drop partitions.",
-    .about = "For buckets that were created with --by. `show` lists keys, size, tag, requests\n"
-             "and nodes of each partition; what stands behind `..` belongs to the next one.\n"
-             "`split` cuts at the keys of --at; or at both ends of KEYS, and each of their\n"
-             "partitions into --parts. It copies nothing, and its bounds stay until `merge`\n"
-             "joins the partitions within KEYS. `pin` moves KEYS to the nodes that have a tag,\n"
-             "or gives them more replicas. `drop` deletes their records for good, and closes\n"
-             "them: they read as empty and take no put. `open` gives closed keys new\n"
-             "partitions, and ends when they take writes; it needs all nodes up.\n"
-             "All five show a plan, and ask. Clients go on reading and writing.\n"
-             "KEYS is a prefix in a range bucket, a first part in a list bucket, and a period\n"
-             "in a time bucket, where 2026-11 means all days of that month. In its place give\n"
-             "--start and the excluded --end, or --partition, or --all. Without any of these,\n"
-             "`split`, `pin` and `open` mean all keys. Several KEYS are separate arguments:\n"
-             "`pin` makes one plan for all, and the others make one plan for each.\n"
-             "The entries of a global index hold keys of all partitions. So a `pin` after\n"
-             "which their tags differ needs --index-on, which may also stand alone.",
+    .about = "Manages the partitions of a bucket that was created with --by.\n"
+             "  show   lists each partition's key range, size, tag, requests and nodes. The\n"
+             "         upper bound, after `..`, is exclusive\n"
+             "  split  splits at the keys in --at; or at both ends of KEYS, and each partition\n"
+             "         in between into --parts. Copies no data. The bounds stay until `merge`\n"
+             "  merge  merges the partitions within KEYS\n"
+             "  pin    moves KEYS to nodes with a tag, or sets their replication factor\n"
+             "  drop   permanently deletes the records in KEYS and closes that key range:\n"
+             "         reads find nothing, and puts are refused\n"
+             "  open   creates partitions for closed keys, and waits until they accept\n"
+             "         writes. All nodes must be up\n"
+             "Each change shows a plan and asks for confirmation. Reads and writes continue.\n\n"
+             "KEYS is the start of the keys in a range bucket, a key prefix (up to the first\n"
+             "':') in a list bucket, and a period in a time bucket, where 2026-11 means every\n"
+             "day of that month. Alternatively, give --start and --end (exclusive),\n"
+             "--partition, or --all. Without any of these, `split`, `pin` and `open` apply to\n"
+             "all keys. Give several KEYS as separate arguments: `pin` makes one plan for all\n"
+             "of them, and the other actions make one plan each.\n\n"
+             "A global index contains keys from all partitions. So if a `pin` leaves\n"
+             "partitions with different tags, --index-on must say where the index is stored.\n"
+             "You can also give --index-on alone.",
     .examples = "  quoit admin partitions users\n"
                 "  quoit admin partitions split orders --at g,n\n"
                 "  quoit admin partitions split users acme --parts 8\n"

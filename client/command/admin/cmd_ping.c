@@ -104,13 +104,13 @@ static int cmd_ping(struct cli *cli)
 const struct verb verb_ping = {
     .name = "ping",
     .usage = "",
-    .summary = "Ask each endpoint whether it is up and serving.",
-    .about = "One line per endpoint: address, node, software, state, time of a round trip.",
+    .summary = "Check whether each endpoint is up and serving.",
+    .about = "Prints one line per endpoint: address, node, software, state, round-trip time.",
     .examples = "  quoit ping\n"
                 "  quoit ping -e n1:7400,n2:7400,n3:7400\n",
     .outputs = "table|json|jsonl",
     .common = OPTIONS(OPTS_OF_REQUEST),
-    .exits = "0 all serve, 10 some do, 5 none does",
+    .exits = "0 all are serving, 10 some are, 5 none is",
     .see_also = "quoit where",
     .run = cmd_ping,
 };

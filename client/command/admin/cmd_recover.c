@@ -73,10 +73,10 @@ static void explain(const struct quoit_status *s, const struct voters *v)
         printf("If the others run a newer version, this is an upgrade, and nothing is lost: start\n"
                "that version on %s as well.\n\n",
                v->node);
-    printf("Start them again if you can: that loses nothing. Only if they are gone for good,\n"
+    printf("Start them again if you can: that loses nothing. Only if they are permanently lost,\n"
            "on %s, with its quoitd stopped, and with its --log-dir if it has one:\n\n"
            "    quoitd recover --data DIR          what it would do, and what may be lost\n"
-           "    quoitd recover --data DIR --yes    %s decides alone from then on\n\n"
+           "    quoitd recover --data DIR --yes    %s becomes the only voter\n\n"
            "Start that node, and remove the lost nodes:\n\n"
            "    quoit admin remove%s\n\n"
            "or put new ones in their place, with `quoit admin replace DEAD NEW`.\n",
@@ -97,7 +97,7 @@ static void explain_silence(const struct voters *v)
 {
     printf("No member of the cluster is up. The voters are%s; the node that answers\n"
            "waits to be added and holds nothing. Start them again: that loses nothing.\n"
-           "If some are gone for good, start one that is left and ask it:\n\n"
+           "If some are permanently lost, start one that is left and ask it:\n\n"
            "    quoit admin recover --endpoints ADDRESS\n",
            v->away.s);
 }
@@ -121,7 +121,7 @@ static int cmd_admin_recover(struct cli *cli)
     else if (!v.node)
         explain_silence(&v);
     else if (v.n_up > v.n / 2)
-        printf("%zu of %zu voters are up and decide:%s. There is nothing to recover.\n", v.n_up,
+        printf("%zu of %zu voters are up, a majority:%s. There is nothing to recover.\n", v.n_up,
                v.n, v.up.s);
     else if (v.n_up + v.n_older > v.n / 2)
         explain_upgrade(&v);
@@ -133,9 +133,10 @@ static int cmd_admin_recover(struct cli *cli)
 const struct verb verb_admin_recover = {
     .name = "admin recover",
     .usage = "",
-    .summary = "How to go on when most voters are lost for good.",
-    .about = "Changes nothing. Tells whether a majority of the voters is up and, if not, what\n"
-             "to do on which machine.",
+    .summary = "Explain how to recover from losing a majority of voters.",
+    .about = "The voters are the nodes that agree on cluster changes. This command changes\n"
+             "nothing: it reports whether a majority of them is up and, if not, what to run on\n"
+             "which machine.",
     .examples = "  quoit admin recover\n",
     .common = OPTIONS(OPT_TIMEOUT, OPT_ENDPOINTS),
     .exits = "0 shown, 5 no node reachable, 6 timed out",

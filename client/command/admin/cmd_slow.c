@@ -112,12 +112,13 @@ static int cmd_admin_slow(struct cli *cli)
 const struct verb verb_admin_slow = {
     .name = "admin slow",
     .usage = "",
-    .summary = "Show the last slow requests, and where their time went.",
-    .about = "Each node keeps its last requests that took longer than its --slow-request, in\n"
-             "memory. The newest stands first. The time went to the node's queue, its own\n"
-             "disk, a replica, or the leader of a strong key; the node in brackets answered\n"
-             "last, or not at all. -o json also has the client's address and the size.\n"
-             "It needs the right `monitor`, and shows only keys that you may read.",
+    .summary = "Show recent slow requests and where they spent their time.",
+    .about = "Each node keeps in memory its most recent requests that took longer than its\n"
+             "--slow-request. The newest is listed first. Time is attributed to the node's\n"
+             "queue, its own disk, a replica, or the leader of a key in a strong bucket. The\n"
+             "node in brackets answered last, or not at all. -o json adds the client's address\n"
+             "and the size. Requires the `monitor` permission, and shows only keys that you\n"
+             "may read.",
     .examples = "  quoit admin slow\n"
                 "  quoit admin slow --bucket orders --limit 100\n"
                 "  quoit admin slow --trace 4bf92f3577b34da6a3ce929d0e0e4736\n",

@@ -45,11 +45,11 @@ static const char *consequence(const struct quoit_status *s)
         return "Requests for the keys there are refused (exit 8), except at `one` while one "
                "replica is up.";
     if (s->n_no_write > 0)
-        return "Gets and deletes go on; puts there are refused for lack of space (exit 1), or have "
-               "an unknown outcome where a replica still has room (exit 6).";
+        return "Gets and deletes still work; puts there are refused for lack of space (exit 1), or "
+               "have an unknown outcome where a replica still has room (exit 6).";
     if (!misses_replica(s))
         return NULL;
-    return "Requests at `one` and `quorum` go on; `all` fails there (exit 8).";
+    return "Requests at `one` and `quorum` still work; `all` fails there (exit 8).";
 }
 
 /* Colour is never the only carrier of meaning. */
@@ -92,7 +92,7 @@ static void print_cluster(const struct quoit_status *s)
         printf("buckets have %s of their own: see quoit admin partitions\n",
                text_counted(s->n_own_partitions, "partition").s);
     if (s->auto_balance.by)
-        printf("the cluster balances itself %s\n", balance_show_auto(&s->auto_balance).s);
+        printf("the cluster rebalances itself %s\n", balance_show_auto(&s->auto_balance).s);
 }
 
 /* A line for each set of tags, with the members that have it: "eu ssd: n4 n5". */
@@ -484,8 +484,7 @@ static int show_with_endpoints(struct cli *cli, const struct quoit_status *s)
     if (!problems)
         return report_exit(CLI_ERROR, "out of memory");
     text = text_format(
-        "the endpoint %s is no node of this cluster: a command may read and write there "
-        "instead",
+        "the endpoint %s is not a node of this cluster: a command may read and write there instead",
         endpoint);
     problems[0] = (struct quoit_problem){
         .text = text.s,
@@ -534,14 +533,16 @@ static int cmd_admin_status(struct cli *cli)
 const struct verb verb_admin_status = {
     .name = "admin status",
     .usage = "[NODE]",
-    .summary = "Is the cluster healthy? If not, what to do.",
-    .about = "The first word is the verdict. HEALTHY: every key has all its replicas.\n"
-             "DEGRADED: something is wrong, but every key can be read and written at quorum.\n"
-             "UNAVAILABLE: some keys cannot. Any node can answer, and gives its own view.\n"
-             "With NODE (a name, or the start of an id), only that node is shown.",
+    .summary = "Show cluster health, and how to fix any problems.",
+    .about = "The first word of the output is the overall state:\n"
+             "  HEALTHY      every key has all of its replicas\n"
+             "  DEGRADED     something is wrong, but every key is available at quorum\n"
+             "  UNAVAILABLE  some keys cannot be read or written at quorum\n"
+             "Any node can answer, and reports its own view. With NODE (a name or the start of\n"
+             "an id), shows only that node.",
     .examples = "  quoit admin status\n"
                 "  quoit admin status n4\n"
-                "  quoit admin status --check -q       for a monitor: only the exit code\n"
+                "  quoit admin status --check -q       for monitoring: exit code only\n"
                 "  quoit admin status -o json | jq '.nodes[] | select(.state != \"up\")'\n",
     .outputs = "table|json|jsonl",
     .options = OPTIONS(OPT_CHECK, OPT_VNODES),

@@ -157,9 +157,9 @@ static void print_raise(const struct upgrade *u)
     printf("Raise the cluster from level %u to level %u. Nothing has been changed yet.\n",
            u->told.level, u->wanted);
     print_nodes(&u->told);
-    screen_words("Way back", 11,
-                 "only a backup: once the level is raised, no older version of quoitd "
-                 "starts on the data directories of these nodes");
+    screen_words("Rollback", 11,
+                 "only from a backup: once the level is raised, no older version of quoitd starts "
+                 "on the data directories of these nodes");
 }
 
 /* ---- JSON -------------------------------------------------------------------------------- */
@@ -209,9 +209,9 @@ static int report_raise(const struct upgrade *u, const struct quoit_result *r)
     case QUOIT_ERR_DEADLINE:
         if (r->attempts == 0)
             return report_change(u->cli, "admin upgrade", r);
-        report("admin upgrade %u: the level was not raised: %s.\nOther nodes may be prepared for "
-               "level %u already. These cannot go back to an older version. The same command goes "
-               "on from there.",
+        report("admin upgrade %u: the level was not raised: %s.\n"
+               "Other nodes may be prepared for level %u already. These cannot go back to an older "
+               "version. The same command continues from there.",
                u->wanted, text.s, u->wanted);
         return r->code == -QUOIT_ERR_DEADLINE ? CLI_ERROR : exit_of_code(r->code);
     case QUOIT_ERR_LEVEL:
@@ -337,16 +337,16 @@ static int cmd_admin_upgrade(struct cli *cli)
 const struct verb verb_admin_upgrade = {
     .name = "admin upgrade",
     .usage = "[LEVEL]",
-    .summary = "Show the nodes' versions, or raise the cluster's level.",
-    .about = "A cluster's level says which formats and messages all its nodes know. To\n"
-             "upgrade, start the new version on one node after another. Until the level is\n"
-             "raised, each node can go back to the older version.\n"
-             "\n"
-             "Without LEVEL, shows which levels each node knows and what to do next. With\n"
-             "LEVEL, raises the cluster to it. After that no older version starts on these\n"
-             "nodes' data directories; the only way back is a backup.",
+    .summary = "Show node versions, or raise the cluster's level.",
+    .about = "The level is the cluster's compatibility version: it determines which disk\n"
+             "formats and messages the nodes use. For a rolling upgrade, restart the nodes\n"
+             "with the new version one at a time. Until you raise the level, any node can be\n"
+             "rolled back.\n\n"
+             "Without LEVEL, shows which levels each node supports and what to do next. With\n"
+             "LEVEL, raises the cluster to that level. After that, older versions refuse to\n"
+             "start on these data directories, and the only way back is to restore a backup.",
     .examples = "  quoit admin upgrade                 each node's levels, and what to do next\n"
-                "  quoit admin upgrade 2               shows the consequences, asks, raises\n"
+                "  quoit admin upgrade 2               show the effects, confirm, raise\n"
                 "  quoit admin upgrade 2 --yes         for scripts\n",
     .outputs = "table|json|jsonl",
     .options = OPTIONS(OPT_YES, OPT_DRY_RUN),

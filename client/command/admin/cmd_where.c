@@ -86,8 +86,8 @@ static int find_interval(const struct cli *cli, struct slice key, const struct q
         return report_result(cli, "where", key, &r);
     if (reach.n_intervals == 0)
         return report_exit(CLI_DENIED,
-                           "where %s: in this bucket it needs the right read for the key, or the "
-                           "right monitor. " CLI_SEE_RIGHTS,
+                           "where %s: in this bucket you need the read permission for the key, or "
+                           "the monitor permission. " CLI_SEE_RIGHTS,
                            text_shown(key, 200).s);
     *ret = reach.intervals[0];
     return CLI_OK;
@@ -130,11 +130,11 @@ static int cmd_where(struct cli *cli)
 const struct verb verb_where = {
     .name = "where",
     .usage = "KEY",
-    .summary = "Show which nodes hold KEY, whether it exists or not.",
-    .about = "Computed from the ring of the first endpoint that answers. The same nodes hold\n"
-             "all records of KEY, whatever their sort keys. In a bucket with partitions of its\n"
-             "own it also shows the bounds and the tag of the partition, or that KEY is\n"
-             "closed.",
+    .summary = "Show which nodes store KEY, whether or not it exists.",
+    .about = "The placement is computed from the ring of the first endpoint that answers. All\n"
+             "records of KEY are stored on the same nodes, whatever their sort keys. For a\n"
+             "bucket with its own partitions, also shows the partition's bounds and tag, or\n"
+             "that KEY is in a closed range.",
     .examples = "  quoit where user:42\n"
                 "  quoit where user:42 -o json\n",
     .outputs = "table|json|jsonl",

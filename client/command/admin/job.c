@@ -56,7 +56,7 @@ struct follow {
 static int follow_detach(struct follow *f)
 {
     progress_clear(&f->bar);
-    report("job %u goes on. Come back: quoit admin job %u watch", f->number, f->number);
+    report("job %u continues. To follow it: quoit admin job %u watch", f->number, f->number);
     return CLI_INTERRUPTED;
 }
 
@@ -72,7 +72,7 @@ static int follow_end(struct follow *f, const struct job_view *v)
         printf("Job %u is done: %u slot%s, %s, in %s.\n", f->number, v->job->n_steps,
                text_plural(v->job->n_steps), text_bytes(v->job->n_bytes).s, took.s);
     if (talk && *drained.s)
-        printf("Can be switched off: %s\n", drained.s);
+        printf("Can be shut down: %s\n", drained.s);
     else if (talk && !done && v->job->replaced_by)
         printf("Job %u was replaced after %s by job %u, which decides what becomes of the rest: "
                "quoit admin job\n",
@@ -112,7 +112,8 @@ static int follow_look(struct follow *f)
     if (code < 0) {
         progress_clear(&f->bar);
         code = report_request(f->cli, "admin job", &r);
-        report("job %u keeps running. Come back: quoit admin job %u watch", f->number, f->number);
+        report("job %u keeps running. To follow it: quoit admin job %u watch", f->number,
+               f->number);
         return code;
     }
     f->heard_ms = now_ms;

@@ -25,7 +25,7 @@ int partition_options_read_bounds(const struct cli *cli, enum opt_id id, struct 
         return report_usage(cli, "give --%s once, with commas: --%s a,b", name, name);
     why = bounds_read(text, is_hex, ret);
     if (!why && id == OPT_LISTED && ret->has_star)
-        why = "* is no wildcard here: list each first part, or cut a range of them with --at. "
+        why = "* is not a wildcard here: list each key prefix, or split a range of them with --at. "
               "Write \\* for a name that has a *";
     if (why)
         return report_usage(cli, "--%s %s: %s", name,
@@ -71,7 +71,8 @@ static int check_time(const struct cli *cli)
         return report_usage(cli, "--by time needs --every hour, day, month or year");
     if (of[OPT_AT] || of[OPT_LISTED] || of[OPT_ONLY_LISTED])
         return report_usage(
-            cli, "a time bucket is cut at its periods: leave out --at, --listed and --only-listed");
+            cli,
+            "a time bucket is split at its periods: leave out --at, --listed and --only-listed");
     if (!of[OPT_COLD] != !of[OPT_COLD_AFTER])
         return report_usage(cli,
                             "--cold and --cold-after go together, like --cold hdd --cold-after 7d");

@@ -159,26 +159,28 @@ static void print_loss(const struct quoit_plan *p)
         return;
     }
     screen_words("Deletes", LABEL_COLUMNS,
-                 "%s for good. These keys then read as empty, and take no put until `quoit admin "
-                 "partitions open`",
+                 "%s permanently. These keys then read as empty, and accept no puts until `quoit "
+                 "admin partitions open`",
                  sum.is_counted ? what.s : "all their records, which could not be counted,");
     if (sum.is_estimate)
         screen_words("Count", LABEL_COLUMNS,
-                     "that is all of the partition in which they lie, whose other keys stay. "
-                     "`quoit count` counts a prefix exactly");
+                     "that is the count for their whole partition, whose other keys stay. `quoit "
+                     "count` counts a prefix exactly");
     for (size_t i = 0; i < p->n_intervals; i++) {
         is_pinned |= *p->intervals[i]->tag != '\0';
         has_own_replicas |= p->intervals[i]->has_own_replicas;
     }
     if (is_pinned)
-        screen_words("Pin", LABEL_COLUMNS, "ends too: give --on TAG again when you open the keys");
+        screen_words("Pin", LABEL_COLUMNS,
+                     "is removed too: give --on TAG again when you open the keys");
     if (has_own_replicas)
-        screen_words("Replicas", LABEL_COLUMNS,
-                     "their number is forgotten: give --replicas N again when you open the keys");
+        screen_words(
+            "Replicas", LABEL_COLUMNS,
+            "the replication factor is reset: give --replicas N again when you open the keys");
     if (p->n_intervals > 1)
         screen_words("Bounds", LABEL_COLUMNS,
-                     "between these partitions go too: one `open` makes one partition, unless it "
-                     "has --parts");
+                     "between these partitions are removed too: one `open` creates one partition, "
+                     "unless it has --parts");
 }
 
 static void print_warnings(const struct quoit_plan *p)
@@ -199,7 +201,8 @@ static void print_replaced(const struct quoit_plan *p)
 
     screen_words("Replaces", LABEL_COLUMNS, "job %u (%s), which %s: %u of its %u slot%s %s%s",
                  p->replaces->number, text_safe(p->replaces->text).s,
-                 p->replaces->state == QUOIT_JOB_PAUSED ? "is paused" : "goes on until you agree",
+                 p->replaces->state == QUOIT_JOB_PAUSED ? "is paused"
+                                                        : "continues until you confirm",
                  p->n_replaces_moved, p->replaces->n_steps, text_plural(p->replaces->n_steps),
                  p->n_replaces_moved == 1 ? "has moved or is moving" : "have moved or are moving",
                  n_dropped ? left.s : "");
@@ -211,7 +214,7 @@ static void print_leaver(const struct quoit_share *s)
 {
     if (s->slots_after == 0)
         screen_words("Leaving", LABEL_COLUMNS,
-                     "%s was to leave, and still does: this plan empties it", s->name);
+                     "%s was to leave, and still does: this plan drains it", s->name);
     else if (!s->up)
         screen_words("Leaving", LABEL_COLUMNS,
                      "%s is lost, and its %u %s still without a replica: `quoit admin remove %s` "
@@ -219,11 +222,10 @@ static void print_leaver(const struct quoit_share *s)
                      s->name, s->slots_after, s->slots_after == 1 ? "slot is" : "slots are",
                      s->name, s->slots_after == 1 ? "it" : "them");
     else
-        screen_words(
-            "Leaving", LABEL_COLUMNS,
-            "%s was to leave, and stays a member with %u slot%s: `quoit admin drain %s` goes on "
-            "emptying it, `quoit admin weight %s 1` keeps it",
-            s->name, s->slots_after, text_plural(s->slots_after), s->name, s->name);
+        screen_words("Leaving", LABEL_COLUMNS,
+                     "%s was to leave, and stays a member with %u slot%s: `quoit admin drain %s` "
+                     "continues draining it, `quoit admin weight %s 1` keeps it",
+                     s->name, s->slots_after, text_plural(s->slots_after), s->name, s->name);
 }
 
 static void print_left(const struct quoit_plan *p)
@@ -302,7 +304,7 @@ static void print_zones(const struct quoit_plan *p)
     uint32_t n = list_zones(p, &named);
 
     if (p->zone_share && p->zone_permille > 1000)
-        cost = text_format("as a result, %s holds %.1f times its share", p->zone_share->name,
+        cost = text_format("as a result, %s stores %.1f times its share", p->zone_share->name,
                            p->zone_permille / 1e3);
     if (n < 2)
         screen_words("Zones", LABEL_COLUMNS,
@@ -348,15 +350,15 @@ int plan_print(const struct quoit_plan *p, const char *asked, enum quoit_change_
                      "into the partitions above, whose bounds stay until you merge them");
     if (kind == QUOIT_CHANGE_MERGE && p->n_intervals > 1)
         screen_words("Merges", LABEL_COLUMNS, "the partitions above%s",
-                     p->n_steps > 0 ? ", once they lie on the same nodes" : "");
+                     p->n_steps > 0 ? ", once they are on the same nodes" : "");
     if (kind == QUOIT_CHANGE_AUTO_BALANCE)
-        screen_words("Auto", LABEL_COLUMNS, "the cluster balances itself %s",
+        screen_words("Auto", LABEL_COLUMNS, "the cluster rebalances itself %s",
                      p->auto_balance.by ? balance_show_auto(&p->auto_balance).s : "no longer");
     if (kind == QUOIT_CHANGE_FORGET_BALANCE)
-        screen_words("Forgets", LABEL_COLUMNS,
-                     "that balances have placed %s: later plans may move them back without a "
-                     "warning",
-                     text_counted(p->n_placed, "partition").s);
+        screen_words(
+            "Forgets", LABEL_COLUMNS,
+            "that rebalancing has placed %s: later plans may move them back without a warning",
+            text_counted(p->n_placed, "partition").s);
     if (p->balance)
         balance_print_outcome(p, LABEL_COLUMNS);
     print_warnings(p);
@@ -377,7 +379,7 @@ int plan_print(const struct quoit_plan *p, const char *asked, enum quoit_change_
     print_zones(p);
     if (p->n_steps > 0)
         screen_words("Serving", LABEL_COLUMNS,
-                     "no interruption; each slot pauses for a moment when it changes hands");
+                     "no interruption; each slot pauses briefly during its handover");
     if (p->n_refusals == 0)
         screen_words("Checks", LABEL_COLUMNS, "passed: replicas, zones, disks, quorums");
     if (p->n_steps > 0)

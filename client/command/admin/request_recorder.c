@@ -133,9 +133,11 @@ static int tell(const struct record *r)
         screen_words("", 0, "Recorded no request%s. Record while the load is there.",
                      activity_where(r->cli).s);
     else
-        screen_words("", 0, "Recorded %s%s, in %s. `quoit simulate %s` tries schemes on them.",
-                     text_counted(r->n_requests, "request").s, activity_where(r->cli).s,
-                     text_counted(r->n_lines, "line").s, shell_quote_word(r->path).s);
+        screen_words(
+            "", 0,
+            "Recorded %s%s, in %s. `quoit simulate %s` compares partitioning schemes on them.",
+            text_counted(r->n_requests, "request").s, activity_where(r->cli).s,
+            text_counted(r->n_lines, "line").s, shell_quote_word(r->path).s);
     return CLI_OK;
 }
 
@@ -150,7 +152,7 @@ int recorder_run(struct cli *cli)
     if (cli_duration_us(cli, OPT_DURATION, &duration_us) != CLI_OK)
         return CLI_USAGE;
     if (getrandom(&r.query.recording, sizeof(r.query.recording), 0) < 0)
-        return report_exit(CLI_ERROR, "the system gives no random numbers");
+        return report_exit(CLI_ERROR, "cannot get random numbers from the system");
     r.query.recording |= 1;
     code = take(&r); /* first, so that a refusal leaves an older file as it is */
     if (code != CLI_OK && !r.told.is_crowded)

@@ -180,7 +180,7 @@ static bool look_at(struct archive *a, const char *path, struct stat *ret)
 {
     if (stat(path, ret) < 0)
         return cannot_read(a, path);
-    return S_ISREG(ret->st_mode) || archive_fail(a, "%s is no regular file", path);
+    return S_ISREG(ret->st_mode) || archive_fail(a, "%s is not a regular file", path);
 }
 
 static bool has_its_size(struct archive *a, const char *path, const struct stored *file,

@@ -10,7 +10,7 @@
 
 /* Passes that may find another bucket under the name; one switch costs one. */
 #define BUCKET_BACKUP_TRIES_MAX 4u
-#define NO_FEED "it has no feed"
+#define NO_FEED "it has no change feed"
 
 static int out_of_memory(void)
 {
@@ -162,16 +162,17 @@ static struct text find_parent(struct bucket_backup *s, struct link *ret, struct
         return text_format("it is the first run");
     newest = archive_manifest(a, 0);
     if (newest && !manifest_same_cluster(newest, &s->backup->manifest))
-        return text_format("the last run is of another cluster");
+        return text_format("the last run is from another cluster");
     if (!newest || !archive_find(a, newest, s->part.bucket, &found))
         return damaged(s);
     if (found.n == 0)
         return text_format("it is new in the backup");
     *ret = found.at[0];
     if (ret->part->bucket_id != s->part.bucket_id)
-        return text_format("the name has another bucket than in run %" PRIu32, ret->run->run);
+        return text_format("the name refers to a different bucket than in run %" PRIu32,
+                           ret->run->run);
     if (!ret->part->token.name)
-        return text_format("it had no feed in run %" PRIu32, ret->run->run);
+        return text_format("it had no change feed in run %" PRIu32, ret->run->run);
     if (!is_sound(a, *ret, ret_token))
         return damaged(s);
     return (struct text){""};
@@ -262,11 +263,10 @@ int bucket_backup_write(struct bucket_backup *s)
         bool is_written;
 
         if (n == BUCKET_BACKUP_TRIES_MAX)
-            return report_exit(
-                CLI_PARTIAL,
-                "backup: bucket %s: INCOMPLETE: it was dropped or switched each time "
-                "it was read. Run the command again.",
-                s->part.bucket);
+            return report_exit(CLI_PARTIAL,
+                               "backup: bucket %s: INCOMPLETE: it was dropped or cut over each "
+                               "time it was read. Run the command again.",
+                               s->part.bucket);
         if (id != s->part.bucket_id)
             clear(s);
         s->part.bucket_id = id;

@@ -127,8 +127,8 @@ static int check_last_run(struct backup *b)
     if (a->met_later_format)
         return report_exit(CLI_SAFETY, "backup: refused: %s.", a->why.s);
     if (last && !manifest_same_cluster(last, &b->manifest))
-        report("backup: run %" PRIu32 " in %s is of another cluster. From now on a restore takes "
-               "this cluster's records, unless --run %" PRIu32 " is given.",
+        report("backup: run %" PRIu32 " in %s is from another cluster. From now on a restore takes "
+                                      "this cluster's records, unless --run %" PRIu32 " is given.",
                last->run, a->path, last->run);
     return CLI_OK;
 }
@@ -195,8 +195,8 @@ static int write_buckets(struct backup *b, const struct shares *shares)
         return code;
     return report_exit(
         CLI_CONFLICT,
-        "backup: --exact: records changed between the passes in each of %u tries, at "
-        "last in the bucket %s. Pause the writers, or leave out --exact.",
+        "backup: --exact: records changed between the passes in each of %u attempts, most recently "
+        "in the bucket %s. Pause the writers, or leave out --exact.",
         EXACT_ROUNDS_MAX, changed);
 }
 
@@ -294,17 +294,18 @@ static int cmd_backup(struct cli *cli)
 const struct verb verb_backup = {
     .name = "backup",
     .usage = "DIR",
-    .summary = "Back up all buckets and users into a folder.",
-    .about = "Each call adds a run to DIR, while the cluster stays in use. A bucket with a\n"
-             "feed (`quoit admin bucket set NAME --feed 2d`) gives only its changes since the\n"
-             "last run; any other is read in full. The backup holds every write that was\n"
-             "acknowledged at quorum before its last run began. It may hold a part of a\n"
-             "transaction, unless --exact is given, for which writers must pause briefly.\n"
-             "A run counts only once it is whole: after a failure or Ctrl-C, call it again.\n"
-             "An administrator's run of all buckets also holds users with the hashes of their\n"
-             "passwords, roles and revoked keys. The files are not encrypted.\n"
-             "A run and --verify both report what would make a restore refuse.\n"
-             "--verify and --list need no cluster. --list tells which runs may be deleted.",
+    .summary = "Back up all buckets and users to a directory.",
+    .about = "Each invocation adds a numbered run to DIR, while the cluster stays online. The\n"
+             "run is an incremental backup for buckets that have a change feed\n"
+             "(`quoit admin bucket set NAME --feed 2d`), and a full backup for the others.\n\n"
+             "The backup contains every write that was acknowledged at quorum before its last\n"
+             "run started. It may contain part of a transaction unless you give --exact, which\n"
+             "needs writers to pause briefly. An incomplete run is ignored: after a failure or\n"
+             "Ctrl-C, run the command again.\n\n"
+             "When an administrator backs up all buckets, the run also includes users,\n"
+             "password hashes, roles and revoked keys. The files are not encrypted.\n\n"
+             "Both a backup and --verify report anything that would block a restore. --list\n"
+             "shows which runs can be deleted. --verify and --list work without a cluster.",
     .examples = "  quoit backup /backups/shop\n"
                 "  quoit backup /backups/orders -b orders --exact\n"
                 "  quoit backup /backups/shop --verify\n",
@@ -315,8 +316,8 @@ const struct verb verb_backup = {
                          {OPT_TIMEOUT, "5s", "wait this long for a partition [5s]"},
                          {OPT_CONSISTENCY, "one|quorum|all", "quorum, or all [quorum]"}),
     .exits = "0 done, 1 a file is damaged or cannot be written, 4 another backup is\n"
-             "      running, or --exact met writes each time, 5 no node reachable, 7 a right\n"
-             "      is missing, 9 DIR holds something else, 10 a partition could not be read",
+             "      running, or writes kept interrupting --exact, 5 no node reachable,\n"
+             "      7 permission denied, 9 DIR is not a backup, 10 a partition was unreadable",
     .see_also = "quoit restore, quoit export",
     .min_args = 1,
     .max_args = 1,

@@ -182,7 +182,7 @@ static const struct {
     [PROPERTY_PARTITIONS] = {"partitions", "none"},
     [PROPERTY_CLOSED] = {"closed keys", "none"},
     [PROPERTY_PINS] = {"pins", "none"},
-    [PROPERTY_REPLICAS] = {"replicas", "the cluster's number"},
+    [PROPERTY_REPLICAS] = {"replicas", "the cluster's default"},
     [PROPERTY_TTL] = {"--ttl", "never"},
     [PROPERTY_FEED] = {"--feed", "off"},
     [PROPERTY_INDEXES] = {"indexes", "none"},

@@ -254,13 +254,14 @@ int inspect_list(const struct cli *cli, const char *path)
     code = print_runs(cli, &a, is_needed);
     if (has_spare && cli_talks(cli))
         screen_words("", 0,
-                     "The newest backup does not use the runs that are not needed. To delete them, "
-                     "remove their folders, the newest first.");
+                     "The latest backup does not depend on the runs marked as not needed. To "
+                     "delete them, remove their folders, the newest first.");
     foreign = archive_foreign_run(&a);
     fflush(stdout);
     if (foreign)
-        report("backup: run %" PRIu32 " is of another cluster than the newest. Keep it and the "
-               "runs before it, unless that cluster's records are restored or not wanted.",
+        report("backup: run %" PRIu32
+               " is from another cluster than the newest. Keep it and the runs before it, unless "
+               "that cluster's records are restored or not wanted.",
                foreign);
     free(is_needed);
     return is_known ? code : CLI_ERROR;
@@ -356,11 +357,11 @@ static int tell_check(struct check *c)
     int code = c->n_faults > 0 ? CLI_ERROR : CLI_OK;
 
     if (c->n_faults > 0)
-        report("backup: the backup in %s is DAMAGED: %s. `quoit backup --full` makes a run that "
-               "needs no earlier one.",
+        report("backup: the backup in %s is DAMAGED: %s. `quoit backup --full` creates a full "
+               "backup that needs no earlier run.",
                c->archive.path, text_counted(c->n_faults, "fault").s);
     else if (cli_talks(c->cli))
-        printf("The backup is sound: %s, %s, %s.\n", text_counted(c->n_runs, "run").s,
+        printf("The backup is intact: %s, %s, %s.\n", text_counted(c->n_runs, "run").s,
                text_counted(c->n_files, "file").s, text_bytes(c->n_bytes).s);
     report_restore_check(c->cli, &r);
     if (cli_is_json(c->cli) &&

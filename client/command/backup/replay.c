@@ -103,7 +103,7 @@ static bool play_bytes(void *ctx, struct slice bytes)
     do {
         r = decompressor_run(p->decompressor, &bytes, &p->text);
         if (r < 0)
-            return fail(p, r, "it cannot be unpacked");
+            return fail(p, r, "it cannot be decompressed");
         if (!play_lines(p))
             return false;
     } while (r > 0);
@@ -122,7 +122,7 @@ static bool play_part(struct player *p)
         return false;
     if (!decompressor_is_whole(p->decompressor) || p->text.len > 0 ||
         p->n_lines != part->n_puts + part->n_deletes)
-        return fail(p, -ERR_CORRUPT, "the manifest counts other lines");
+        return fail(p, -ERR_CORRUPT, "its line count differs from the manifest's");
     return true;
 }
 

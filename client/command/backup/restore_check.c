@@ -47,8 +47,8 @@ static void check_bucket(struct restore_check *r, const struct part *part, uint6
     add_demand(all, &d);
     if (d.kind == QUOIT_BUCKET_STRONG && fencing_is_far_ahead(part->newest_ms, now_ms))
         add(r->warnings,
-            text_format("the strong bucket %s has versions of %s, from a clock that was ahead. "
-                        "Until that time a restore needs --reset-fencing-tokens",
+            text_format("the strong bucket %s has record versions dated %s, from a clock that was "
+                        "ahead. Until that time a restore needs --reset-fencing-tokens",
                         part->bucket, text_moment(part->newest_ms).s));
     if (d.n_intervals > DEFINITION_INTERVALS_MAX)
         add(r->warnings,

@@ -16,7 +16,7 @@ static int cannot_write(const char *path)
     bool is_full = errno == ENOSPC || errno == EDQUOT;
 
     return report_exit(CLI_ERROR, "backup: cannot write to %s: %s.%s", path, strerror(errno),
-                       is_full ? " Make room; --list tells which runs may be deleted." : "");
+                       is_full ? " Free some space; --list shows which runs may be deleted." : "");
 }
 
 int staging_cannot_write(const struct staging *s, const char *name)

@@ -133,8 +133,8 @@ static int list(struct quoit *q, struct quoit_access *a, struct text *note, stru
         if (a->users[i].has_password)
             *note = text_format("users are saved without their passwords, since %s.",
                                 code == -QUOIT_ERR_TLS
-                                    ? "hashes are told only over TLS or on loopback"
-                                    : "the node runs an older quoitd, which tells no hashes");
+                                    ? "hashes are sent only over TLS or on loopback"
+                                    : "the node runs an older quoitd, which does not send hashes");
     }
     return 0;
 }
@@ -150,14 +150,14 @@ int users_fetch(struct quoit *q, struct users_text *ret, struct quoit_result *r)
         return r->code == -QUOIT_ERR_UNSUPPORTED ? 0 : r->code;
     if (login_reach_of(&who, QUOIT_RIGHT_ADMIN, 0) != LOGIN_REACH_ALL) {
         ret->note = text_format("users, roles and revoked keys are left out, since you lack the "
-                                "right admin; --no-users leaves them out without this note.");
+                                "admin permission; --no-users leaves them out without this note.");
         return 0;
     }
     if (list(q, &access, &ret->note, r) < 0 ||
         quoit_buckets(q, QUOIT_BUCKET_LIST, NULL, &told, NULL, r) < 0) {
         if (r->code != -QUOIT_ERR_LOGIN || who.by != QUOIT_LOGIN_BY_NOTHING)
             return r->code;
-        ret->note = text_format("users, roles and revoked keys are left out, since the node tells "
+        ret->note = text_format("users, roles and revoked keys are left out, since the node sends "
                                 "them only over TLS: add --tls with an administrator's folder.");
         return 0;
     }

@@ -381,7 +381,7 @@ static void print_table(const struct team *team, const json_t *o)
     if (c->write == BENCH_TRANSFER)
         print_transfers(team);
     if (c->write == BENCH_CAS)
-        printf("; %" PRIu64 " more met a conflict", s->conflicts);
+        printf("; %" PRIu64 " more failed with a conflict", s->conflicts);
     printf("\nthis client used %.1f s of CPU\n", team->client_cpu);
     for (i = 0; i < BENCH_ERROR_CODES; i++) {
         if (s->error_codes[i])
@@ -423,9 +423,9 @@ static int print_result(struct team *team)
         code = CLI_ERROR;
     }
     if (team->has_sums && team->sum_after != team->sum_before)
-        code =
-            report_exit(CLI_ERROR, "bench: the sum of all accounts has changed. Unless another "
-                                   "program has written these keys, a transfer was done in part");
+        code = report_exit(CLI_ERROR,
+                           "bench: the sum of all accounts has changed. Unless another program has "
+                           "written these keys, a transfer was only partly applied");
     if (cli->opt.of[OPT_ASSERT]) {
         r = bench_assert(cli->opt.of[OPT_ASSERT], o, message, sizeof(message));
         if (r != 1)
@@ -541,23 +541,25 @@ static int cmd_bench(struct cli *cli)
 const struct verb verb_bench = {
     .name = "bench",
     .usage = "",
-    .summary = "Put load on the cluster and measure it.",
-    .about =
-        "Loads its own keys, warms up, then measures. The mixes follow YCSB:\n"
-        "a: 50 % reads, 50 % puts; b: 95 % reads, 5 % puts; c: only reads; d: 95 % reads\n"
-        "of the newest keys, 5 % inserts; f: 50 % reads, 50 % read-then-put. Mix d uses\n"
-        "the distribution latest, the others zipf.\n"
-        "Without --rate, a client sends its next request when a reply arrives. With\n"
-        "--rate, requests start on a schedule and latency counts from the scheduled\n"
-        "time, so a stall is not hidden. Rates are successes per second of --duration;\n"
-        "with --rate, that time extends to the last success, but never to a failure.\n"
-        "The keys begin with `bench:`, unless --prefix gives another start.\n"
-        "In a strong bucket, --write add adds 1 to keys that are loaded as 0. --write cas\n"
-        "puts if the key has the version that bench saw last; where another client came\n"
-        "first, that counts among the conflicts and not among the operations.\n"
-        "With --write transfer the keys are accounts, loaded as " BENCH_BALANCE ". A write is a\n"
-        "transaction that moves an amount between two of them, if the first has it, and\n"
-        "a read is one that gets two. In the end their sum must be what it was.",
+    .summary = "Benchmark the cluster's throughput and latency.",
+    .about = "Loads its own keys, warms up, then measures. The keys start with `bench:` unless\n"
+             "you give --prefix. The --mix workloads follow YCSB:\n"
+             "  a  50 % reads, 50 % puts             b  95 % reads, 5 % puts\n"
+             "  c  reads only                        f  50 % reads, 50 % read-then-put\n"
+             "  d  95 % reads of the newest keys, 5 % inserts\n"
+             "Mix d uses the `latest` distribution, and the others use `zipf`.\n\n"
+             "Without --rate, each client sends its next request when a reply arrives (closed\n"
+             "loop). With --rate, requests start on a schedule and latency is measured from\n"
+             "the scheduled time, so stalls are not hidden. Throughput is successful\n"
+             "operations per second of --duration; with --rate, that time extends to the last\n"
+             "success, but never to a failure.\n\n"
+             "In a strong bucket, --write add increments counters that start at 0. --write cas\n"
+             "puts only if the key still has the version that bench last saw; a lost race\n"
+             "counts as a conflict, not as an operation.\n"
+             "With --write transfer, the keys are accounts that start at " BENCH_BALANCE
+             ". A write is a\n"
+             "transaction that moves an amount between two accounts if the first can cover it,\n"
+             "and a read fetches two accounts. The total must be unchanged at the end.",
     .examples = "  quoit bench\n"
                 "  quoit bench --mix b --clients 16 --duration 30s\n"
                 "  quoit bench -b accounts --reads 0 --write cas         only compare-and-set\n"

@@ -59,7 +59,7 @@ static void hold_signals(sigset_t *ret_before)
 static int release_signals(const sigset_t *before, int rc, const char *path)
 {
     if (rc < 0)
-        report("cannot write to %s: %s. Mend that, and run the command again.", path,
+        report("cannot write to %s: %s. Fix that, and run the command again.", path,
                strerror(errno));
     pthread_sigmask(SIG_SETMASK, before, NULL);
     return rc < 0 ? CLI_ERROR : CLI_OK;

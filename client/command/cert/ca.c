@@ -85,7 +85,7 @@ static int read_cluster(struct ca *a)
         text.len--;
     if (code == CLI_OK && !cluster_id_parse(text, &a->cluster)) {
         report("%s must hold the cluster's id, 32 hexadecimal digits. `quoit cert show` on a "
-               "node's certificate tells it.",
+               "node's certificate shows it.",
                file);
         code = CLI_ERROR;
     }
@@ -115,12 +115,12 @@ static int check_ready(const struct ca *a)
     enum ca_state state = ca_state(a);
 
     if (state == CA_NONE)
-        report("there is no authority in %s. Name its folder with --dir; or, for a new cluster, "
-               "make one: `quoit cert init NAME HOST`.",
+        report("there is no CA in %s. Name its folder with --dir; or, for a new cluster, create "
+               "one: `quoit cert init NAME HOST`.",
                a->dir);
     else if (state == CA_BROUGHT)
-        report("the authority in %s belongs to no cluster yet. Run `quoit cert authority` once; "
-               "it keeps your ca.crt and ca.key.",
+        report("the CA in %s belongs to no cluster yet. Run `quoit cert authority` once; it keeps "
+               "your ca.crt and ca.key.",
                a->folder);
     return state == CA_READY ? CLI_OK : CLI_ERROR;
 }

@@ -115,7 +115,7 @@ const char *certificate_kind(const struct certificate *c)
 struct text certificate_holder(const struct certificate *c)
 {
     if (c->who.kind == IDENTITY_OTHER)
-        return text_format(c->is_authority ? "authority" : "no holder of quoit");
+        return text_format(c->is_authority ? "authority" : "not a quoit node or user");
     return text_format("%s %s", certificate_kind(c), c->who.name);
 }
 

@@ -28,8 +28,8 @@ static int check_cluster(const struct cluster *c, const struct ca *a)
     if (wire_id_is_zero(&a->cluster) ||
         memcmp(a->cluster.b, c->status->cluster_id, WIRE_ID_BYTES) == 0)
         return CLI_OK;
-    report("refused, nothing was changed: the authority in %s is that of cluster %.6s, but the "
-           "node that answers belongs to cluster %.6s. Check --dir and --endpoints.",
+    report("refused, nothing was changed: the CA in %s is that of cluster %.6s, but the node that "
+           "answers belongs to cluster %.6s. Check --dir and --endpoints.",
            a->dir, text_id(a->cluster.b).s, text_id(c->status->cluster_id).s);
     return CLI_SAFETY;
 }

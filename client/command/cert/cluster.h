@@ -32,6 +32,6 @@ bool cluster_own_key(const struct cli *cli, struct fingerprint *ret);
 /* For the help of the verbs that ask the cluster. */
 #define CLUSTER_OPTIONS OPTIONS(OPT_TLS, OPT_ENDPOINTS, OPT_TIMEOUT, OPT_OUTPUT, OPT_QUIET)
 #define CLUSTER_ABOUT_LOGIN                                                                        \
-    "It needs the right admin. Without --tls and --user it logs in as DIR/users/root."
+    "Requires admin permission. Without --tls or --user, logs in as DIR/users/root."
 
 #endif

@@ -54,9 +54,9 @@ static void tell(struct task *t, const char *what, const struct certificate *c, 
 
 static int refuse_second(const struct task *t)
 {
-    report("%s has an authority already, and it is never overwritten. Nothing was changed. "
-           "`quoit cert node` and `quoit cert user` make more certificates; another cluster needs "
-           "another --dir; `quoit cert authority --next` begins a change of the authority.",
+    report("%s has a CA already, and it is never overwritten. Nothing was changed. `quoit cert "
+           "node` and `quoit cert user` create more certificates; another cluster needs another "
+           "--dir; `quoit cert authority --next` starts a CA rotation.",
            t->a.dir);
     return CLI_SAFETY;
 }
@@ -69,11 +69,11 @@ static int create(struct task *t, uint64_t expires_ms)
     int code;
 
     if (wire_id_is_zero(&id) && secret_random(&id, sizeof(id)) < 0)
-        return report_exit(CLI_ERROR, "the system gives no random numbers");
+        return report_exit(CLI_ERROR, "cannot get random numbers from the system");
     code = ca_create(&t->a, &id, expires_ms);
     if (code == CLI_OK)
-        tell(t, is_brought ? "Took your own authority" : "Made an authority",
-             t->a.signer.certificate, t->a.folder);
+        tell(t, is_brought ? "Using your own CA" : "Created a CA", t->a.signer.certificate,
+             t->a.folder);
     return code;
 }
 
@@ -108,20 +108,20 @@ static int make_next(struct task *t, uint64_t expires_ms)
     int code = ca_open(&t->a);
 
     if (code == CLI_OK && ca_is_changing(&t->a)) {
-        report("a change of the authority is under way. Nothing was changed. End it first: `quoit "
-               "cert authority --retire`.");
+        report("a CA rotation is in progress. Nothing was changed. Finish it first: `quoit cert "
+               "authority --retire`.");
         return CLI_SAFETY;
     }
     if (code == CLI_OK)
         code = ca_next(&t->a, expires_ms);
     if (code == CLI_OK)
-        tell(t, "Made the next authority", t->a.signer.certificate, t->a.folder);
+        tell(t, "Created the next CA", t->a.signer.certificate, t->a.folder);
     if (code != CLI_OK || !t->talks)
         return code;
     putchar('\n');
     cert_view_say(stdout,
-                  "It signs from now on, and each ca.crt in %s holds both authorities. "
-                  "Next, in this order, and without a restart:",
+                  "It signs from now on, and each ca.crt in %s holds both CAs. Next, in this "
+                  "order, and without a restart:",
                   t->a.dir);
     printf("  1. Copy ca.crt, and nothing else, to every node and every client.\n"
            "  2. Renew each node and user, and copy the new folders:\n"
@@ -147,9 +147,9 @@ static int check_renewed(const struct task *t)
     }
     if (!*names.s || t->cli->opt.of[OPT_YES])
         return CLI_OK;
-    report("refused, nothing was changed: these have no certificate of the new authority, and "
-           "would be locked out: %s. Renew them with `quoit cert node` and `quoit cert user`; or, "
-           "if they are no longer needed, add --yes.",
+    report("refused, nothing was changed: these have no certificate from the new CA, and would be "
+           "locked out: %s. Renew them with `quoit cert node` and `quoit cert user`; or, if they "
+           "are no longer needed, add --yes.",
            names.s);
     return CLI_SAFETY;
 }
@@ -159,8 +159,8 @@ static int retire(struct task *t)
     int code = ca_open(&t->a);
 
     if (code == CLI_OK && !ca_is_changing(&t->a)) {
-        report("there is no old authority to retire. Nothing was changed. A change begins with "
-               "`quoit cert authority --next`.");
+        report("there is no old CA to retire. Nothing was changed. A rotation starts with `quoit "
+               "cert authority --next`.");
         return CLI_SAFETY;
     }
     if (code == CLI_OK)
@@ -170,8 +170,7 @@ static int retire(struct task *t)
     if (code == CLI_OK)
         code = ca_retire(&t->a);
     if (code == CLI_OK)
-        tell(t, "Retired the old authority. This one is left", t->a.signer.certificate,
-             t->a.folder);
+        tell(t, "Retired the old CA. This one is left", t->a.signer.certificate, t->a.folder);
     if (code != CLI_OK || !t->talks)
         return code;
     putchar('\n');
@@ -192,9 +191,9 @@ static int run_authority(struct task *t)
     if (code != CLI_OK)
         return code;
     if (of[OPT_RETIRE] && (of[OPT_NEXT] || of[OPT_VALID]))
-        return report_usage(t->cli, "--retire makes no authority: it takes no --next or --valid");
+        return report_usage(t->cli, "--retire creates no CA: it takes no --next or --valid");
     if (of[OPT_CLUSTER] && (of[OPT_NEXT] || of[OPT_RETIRE]))
-        return report_usage(t->cli, "a change of the authority keeps the cluster: omit --cluster");
+        return report_usage(t->cli, "a CA rotation keeps the cluster id: omit --cluster");
     if (of[OPT_RETIRE])
         return retire(t);
     return of[OPT_NEXT] ? make_next(t, expires_ms) : make_first(t, expires_ms);
@@ -218,7 +217,7 @@ static int make_holder(struct task *t, const struct wish *wish)
     if (code != CLI_OK)
         return code;
     ca_folder_of(&t->a, &wish->who, folder);
-    what = text_format("%s the certificate of %s", renews ? "Renewed" : "Made",
+    what = text_format("%s the certificate of %s", renews ? "Renewed" : "Created",
                        certificate_holder(c).s);
     tell(t, what.s, c, folder);
     return CLI_OK;
@@ -262,7 +261,7 @@ static void advise_as(const struct task *t, const struct identity *who)
 static void advise_renewed(const struct task *t, const struct identity *who)
 {
     printf("\nNext, copy the three files over the old ones; no restart is needed. The old key\n"
-           "stays valid until its own end, unless you then revoke it:\n"
+           "stays valid until it expires, unless you then revoke it:\n"
            "  quoit cert revoke %s %s --older -e %s%s\n",
            who->kind == IDENTITY_NODE ? "node" : "user", shell_quote_word(who->name).s,
            endpoint(t).s, cert_view_dir(&t->a).s);
@@ -281,7 +280,7 @@ static void advise_new(const struct task *t, const struct identity *who)
         printf("\\\n        admin user add %s --role reader\nThen hand over the folder. With it:\n",
                who->name);
     } else {
-        printf("\nroot has all rights. Next:\n");
+        printf("\nroot has all permissions. Next:\n");
     }
     advise_as(t, who);
     printf("whoami\n");
@@ -372,7 +371,8 @@ static int run_init(struct task *t)
     advise_start(t, &node.who);
     printf("Then use it as root:\n");
     advise_as(t, &root.who);
-    printf("admin status\nAnother machine joins with a token:\n"
+    printf("admin status\n"
+           "Another machine joins with a join token:\n"
            "  quoit cert token NAME HOST -e %s%s\n",
            endpoint(t).s, cert_view_dir(&t->a).s);
     return CLI_OK;
@@ -384,27 +384,27 @@ static int cmd_cert_init(struct cli *cli)
 }
 
 #define ABOUT_CLUSTER                                                                              \
-    "For a cluster that runs already, give its whole id with --cluster. `quoit admin\n"            \
-    "status` shows only the beginning; with -o json, \"cluster\" has all 32 digits."
+    "For an existing cluster, give its full id with --cluster. `quoit admin status`\n"             \
+    "abbreviates the id; with -o json, \"cluster\" has all 32 digits."
 #define ABOUT_RENEWAL                                                                              \
-    "Running it again renews: the folder gets a new key and certificate, and the old\n"            \
-    "key stays valid until it expires or is revoked. No certificate outlives its\n"                \
-    "authority."
+    "Run the command again to renew: the directory gets a new key and certificate.\n"              \
+    "The old key stays valid until it expires or is revoked. A certificate never\n"                \
+    "outlives its CA."
 
 const struct verb verb_cert_init = {
     .name = "cert init",
     .usage = "NAME HOST...",
-    .summary = "Make all certificates that a first node needs.",
-    .about =
-        "Makes an authority, the certificate of the node NAME, and that of the user\n"
-        "root, who has all rights. Then it tells how to start the node. --valid is for\n"
-        "the node and root; the authority holds for ten years.\n" HOSTS_ABOUT "\n" ABOUT_CLUSTER,
+    .summary = "Create a CA and the certificates for a first node.",
+    .about = "Creates a certificate CA (CA), a certificate for the node NAME, and one\n"
+             "for the user root, who has all permissions. Then prints how to start the node.\n"
+             "--valid applies to the node and root; the CA is valid for ten years.\n" HOSTS_ABOUT
+             "\n" ABOUT_CLUSTER,
     .examples = "  quoit cert init n1 10.0.0.1\n"
                 "  quoit cert init n1 db1.example.com 10.0.0.1 --dir ~/quoit-certs\n",
     .outputs = "table|json|jsonl",
     .common = OPTIONS(OPT_OUTPUT, OPT_QUIET),
     .options = OPTIONS(OPT_DIR, OPT_VALID, OPT_CLUSTER),
-    .exits = "0 made, 9 the folder has an authority already",
+    .exits = "0 created, 9 the directory already has a CA",
     .see_also = "quoit cert token, quoit cert user, quoitd(8)",
     .min_args = 2,
     .max_args = 1 + HOSTS_GIVEN_MAX,
@@ -414,14 +414,14 @@ const struct verb verb_cert_init = {
 const struct verb verb_cert_authority = {
     .name = "cert authority",
     .usage = "",
-    .summary = "Make or change the authority that signs certificates.",
-    .about = "The authority is a key in DIR/authority. It stays with you; no node needs it.\n"
-             "An authority is never overwritten. To use your own, put its ca.crt and ca.key\n"
-             "there before you run this.\n" ABOUT_CLUSTER "\n"
-             "To change the authority, --next makes a second one. Copy the new ca.crt, which\n"
-             "holds both, to all nodes and clients; then renew all certificates; then drop\n"
-             "the old one with --retire, and copy ca.crt again. --retire refuses while a node\n"
-             "or user has not been renewed, unless --yes is given.",
+    .summary = "Create or rotate the certificate CA (CA).",
+    .about = "The CA's key is in DIR/authority. Keep it to yourself: no node needs it. An\n"
+             "existing CA is never overwritten. To use your own CA, put its ca.crt and ca.key\n"
+             "there before you run this command.\n" ABOUT_CLUSTER
+             "\nTo rotate the CA, create a second one with --next. Copy the new ca.crt, which\n"
+             "contains both, to all nodes and clients, and renew all certificates. Then remove\n"
+             "the old CA with --retire, and copy ca.crt again. --retire refuses while any node\n"
+             "or user has not been renewed, unless you give --yes.",
     .examples = "  quoit cert authority\n"
                 "  quoit cert authority --cluster $(quoit admin status -o json | jq -r .cluster)\n"
                 "  quoit cert authority --next\n"
@@ -437,15 +437,16 @@ const struct verb verb_cert_authority = {
 const struct verb verb_cert_node = {
     .name = "cert node",
     .usage = "NAME [HOST...]",
-    .summary = "Make or renew the certificate of a node.",
-    .about = "Writes DIR/nodes/NAME, a folder for `quoitd --tls`.\n" HOSTS_ABOUT
-             " Without a\nHOST, those of its last certificate are taken.\n" ABOUT_RENEWAL,
+    .summary = "Create or renew a node's certificate.",
+    .about =
+        "Writes DIR/nodes/NAME, a directory for `quoitd --tls`.\n" HOSTS_ABOUT
+        "\nWithout HOST, the hosts of the node's previous certificate are reused.\n" ABOUT_RENEWAL,
     .examples = "  quoit cert node n2 db2.example.com 10.0.0.2\n"
                 "  quoit cert node n2                  renew it, for the same hosts\n",
     .outputs = "table|json|jsonl",
     .common = OPTIONS(OPT_OUTPUT, OPT_QUIET),
     .options = OPTIONS(OPT_DIR, OPT_VALID),
-    .exits = "0 made, 9 the authority has expired",
+    .exits = "0 created, 9 the CA has expired",
     .see_also = "quoit cert token, quoit cert revoke, quoitd(8)",
     .min_args = 1,
     .max_args = 1 + HOSTS_GIVEN_MAX,
@@ -455,16 +456,16 @@ const struct verb verb_cert_node = {
 const struct verb verb_cert_user = {
     .name = "cert user",
     .usage = "NAME",
-    .summary = "Make or renew the certificate of a user.",
-    .about = "Writes DIR/users/NAME, a folder for `quoit --tls`. The certificate only says\n"
-             "who its holder is: rights come from `quoit admin user`. root has all "
-             "rights.\n" ABOUT_RENEWAL,
+    .summary = "Create or renew a user's certificate.",
+    .about = "Writes DIR/users/NAME, a directory for `quoit --tls`. The certificate only\n"
+             "proves identity; grant permissions with `quoit admin user`. The user root has\n"
+             "all permissions.\n" ABOUT_RENEWAL,
     .examples = "  quoit cert user ann\n"
                 "  quoit cert user guest --valid 12h\n",
     .outputs = "table|json|jsonl",
     .common = OPTIONS(OPT_OUTPUT, OPT_QUIET),
     .options = OPTIONS(OPT_DIR, OPT_VALID),
-    .exits = "0 made, 9 the authority has expired",
+    .exits = "0 created, 9 the CA has expired",
     .see_also = "quoit admin user, quoit cert revoke",
     .min_args = 1,
     .max_args = 1,

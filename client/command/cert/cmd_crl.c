@@ -34,8 +34,8 @@ static int add_revoked(struct task *t)
             return report_exit(CLI_ERROR, "out of memory");
         if (c || (r->expires_ms && r->expires_ms <= certificate_now_ms()))
             continue;
-        report("a revoked key of %s is not in the list: its certificate was not made in %s. The "
-               "authority that made it must list it.",
+        report("a revoked key of %s is not in the list: its certificate was not issued in %s. The "
+               "CA that issued it must list it.",
                r->name, t->a.dir);
         code = CLI_PARTIAL;
     }
@@ -75,8 +75,9 @@ static int run(struct task *t)
     int code = ca_open(&t->a), added, written;
 
     if (code == CLI_OK && crl_is_foreign(t->a.folder)) {
-        report("refused, nothing was changed: %s has a " TLS_FILE_REVOKED " that this command has "
-               "not made. Go on making it with your authority's tools, or move it away.",
+        report("refused, nothing was changed: %s has a " TLS_FILE_REVOKED
+               " that this command did not create. Keep maintaining it with your CA's tools, or "
+               "move it away.",
                t->a.folder);
         return CLI_SAFETY;
     }
@@ -111,12 +112,13 @@ static int cmd_cert_crl(struct cli *cli)
 const struct verb verb_cert_crl = {
     .name = "cert crl",
     .usage = "",
-    .summary = "Write the revoked keys into ca.crl, for clients.",
-    .about = "Only the cluster knows which keys it has revoked. Without ca.crl a client still\n"
-             "trusts a revoked node, and a new cluster with the same DIR lets everybody in\n"
-             "again. This signs the list, and writes it into DIR/authority and the folders of\n"
-             "all nodes and users. Copy it to them, and run it again after each revoke. The\n"
-             "list only grows, and holds as long as the authority.\n" CLUSTER_ABOUT_LOGIN,
+    .summary = "Write the revocation list, ca.crl, for clients.",
+    .about = "Only the cluster knows which keys it has revoked. Without ca.crl, a client still\n"
+             "trusts a revoked node, and a new cluster that uses the same DIR accepts revoked\n"
+             "keys again. This command signs the list and writes it to DIR/authority and to\n"
+             "the directory of every node and user. Copy it to their machines, and run the\n"
+             "command again after each revocation. The list only grows, and is valid for as\n"
+             "long as the CA.\n" CLUSTER_ABOUT_LOGIN,
     .examples = "  quoit cert crl\n"
                 "  quoit cert crl && scp quoit-certs/authority/ca.crl app1:/etc/app/tls\n",
     .outputs = "table|json|jsonl",

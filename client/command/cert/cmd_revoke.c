@@ -67,9 +67,9 @@ static int read_file(struct task *t, const char *path, struct certificates *ret)
     if (t->holder.kind != IDENTITY_OTHER)
         return CLI_OK;
     report("%s is the certificate of no node or user of quoit.%s", path,
-           ret->list[0].is_authority ? " An authority is not revoked, but changed: `quoit cert "
-                                       "authority --next`."
-                                     : "");
+           ret->list[0].is_authority
+               ? " A CA is rotated, not revoked: `quoit cert authority --next`."
+               : "");
     return CLI_ERROR;
 }
 
@@ -87,8 +87,8 @@ static int read_holder(struct task *t, const char *kind, const char *name)
         code = issue_read_record(&t->a);
     if (code != CLI_OK || issue_newest(&t->a, &t->holder))
         return code;
-    report("the authority in %s has made no certificate for %s %s; `quoit cert show` lists them. "
-           "One from elsewhere is revoked by its file: `quoit cert revoke FILE`.",
+    report("the CA in %s has issued no certificate for %s %s; `quoit cert show` lists them. One "
+           "from elsewhere is revoked by its file: `quoit cert revoke FILE`.",
            t->a.dir, kind, name);
     return CLI_NOT_FOUND;
 }
@@ -158,7 +158,7 @@ static void check_node(struct task *t)
         if (!cluster_node_key(t->cli, m, &key))
             warn(t, "the node cannot be asked which key it has. If it is one of these, the node "
                     "would be cut off from the cluster: a newer one may never have reached it, or "
-                    "be that of an unused token.");
+                    "be that of an unused join token.");
         else if (is_chosen(t, &key))
             warn(t, "the node is running with one of these keys, and would be cut off from the "
                     "cluster. First copy a renewed folder to it (`quoit cert node`), or take it "
@@ -190,8 +190,8 @@ static void check_authority_of_user(const struct task *t, const struct certifica
 
     if (tls && file_path(tls, TLS_FILE_AUTHORITY, file) == 0 &&
         certificates_read(&trusted, file) == CLI_OK && !leads_to(chain, &trusted))
-        report("no authority in %s has signed this certificate, so cluster %.6s may be the wrong "
-               "cluster. The key stays valid in every other one: check --tls and --endpoints.",
+        report("no CA in %s has signed this certificate, so cluster %.6s may be the wrong cluster. "
+               "The key stays valid in every other one: check --tls and --endpoints.",
                file, t->cluster_id.s);
 }
 
@@ -216,11 +216,11 @@ static int check_dangers(struct task *t)
         check_node(t);
     else if (!strcmp(t->holder.name, ACCESS_ROOT) && !keeps_a_key(t, &t->a.issued) &&
              !keeps_a_key(t, &t->own))
-        warn(t, "root would be left without a key. First make a new one (`quoit cert user root`), "
-                "then revoke the others with --older.");
+        warn(t, "root would be left without a key. First create a new one (`quoit cert user "
+                "root`), then revoke the others with --older.");
     if (!t->is_dangerous || t->cli->opt.of[OPT_FORCE])
         return CLI_OK;
-    report("refused, nothing was changed. If the key is stolen, --force revokes it all the same.");
+    report("refused, nothing was changed. If the key is stolen, --force revokes it anyway.");
     return CLI_SAFETY;
 }
 
@@ -241,7 +241,7 @@ static void print_chosen(const struct task *t)
     const struct certificate *newest = issue_newest(&t->a, &t->holder);
     struct table table = cert_view_table();
 
-    printf("To be revoked, for good:\n\n");
+    printf("To be revoked permanently:\n\n");
     for (size_t i = 0; i < t->chosen.n; i++) {
         const struct certificate *c = &t->chosen.list[i];
 
@@ -374,13 +374,14 @@ static int cmd_cert_revoke(struct cli *cli)
 const struct verb verb_cert_revoke = {
     .name = "cert revoke",
     .usage = "user NAME | node NAME | FILE",
-    .summary = "Have the cluster refuse the keys of a user or node.",
-    .about = "Lists the keys and asks. With a NAME these are all that the authority in DIR\n"
-             "has made for it; with a FILE, the key of that certificate. Open connections end\n"
-             "within a second. It cannot be undone, but a new certificate can be made.\n"
-             "Only with --force does it revoke the key with which it is logged in, the last\n"
-             "key of root, or the key with which a member is running. With --older a member\n"
-             "that cannot be asked for its key needs --force too.\n" CLUSTER_ABOUT_LOGIN,
+    .summary = "Revoke the certificate keys of a user or node.",
+    .about = "Lists the keys and asks for confirmation. With NAME, revokes every key that the\n"
+             "CA in DIR has certified for it; with FILE, the key of that certificate. Open\n"
+             "connections are closed within a second. Revocation cannot be undone, but you can\n"
+             "issue a new certificate.\n"
+             "You need --force to revoke the key you are logged in with, root's last key, or a\n"
+             "key that a running node uses. With --older, you also need it if a node cannot be\n"
+             "asked which key it uses.\n" CLUSTER_ABOUT_LOGIN,
     .examples = "  quoit cert revoke user ann\n"
                 "  quoit cert revoke node n2 --older   after a renewal: all but the newest\n"
                 "  quoit cert revoke ann.crt --yes\n",

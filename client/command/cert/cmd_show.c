@@ -153,10 +153,10 @@ static int cmd_cert_show(struct cli *cli)
 const struct verb verb_cert_show = {
     .name = "cert show",
     .usage = "[DIR|FILE]",
-    .summary = "Show whose certificates these are, and when they end.",
-    .about = "Without an argument, lists the authority and the last certificate of each node\n"
-             "and user. For the folder of a node or user, also checks that its files can be\n"
-             "used together. A key is shown as the SHA-256 of its public half.",
+    .summary = "Show who certificates belong to and when they expire.",
+    .about = "Without an argument, lists the CA and the latest certificate of each node and\n"
+             "user. Given a node's or user's directory, also checks that its files work\n"
+             "together. Keys are shown as the SHA-256 of the public key.",
     .examples = "  quoit cert show\n"
                 "  quoit cert show /etc/quoit/tls\n"
                 "  quoit cert show tls.crt -o json\n",

@@ -137,7 +137,7 @@ static int leave_parcel(struct task *t)
     int rc = code == CLI_OK ? seal(t, buf_slice(&authorities), &parcel, change.lock) : 0;
 
     if (rc < 0) {
-        report("cannot make a token: %s. Use `quoit cert node`, and copy its folder.",
+        report("cannot create a join token: %s. Use `quoit cert node`, and copy its folder.",
                rc == -ERR_VALUE_TOO_LARGE ? "the certificates have more than 16 KiB together"
                                           : err_text(rc));
         code = CLI_ERROR;
@@ -154,8 +154,9 @@ static int check_file(const struct task *t)
 
     if (!t->file || (*t->file && (lstat(t->file, &st) < 0 || S_ISREG(st.st_mode))))
         return CLI_OK;
-    return report_usage(t->cli, "--file takes the name of a plain file; without it the token goes "
-                                "to standard output");
+    return report_usage(
+        t->cli,
+        "--file takes the name of a plain file; without it the join token goes to standard output");
 }
 
 /* The record stays unless the parcel is gone: a file that failed late may still hold the token. */
@@ -176,7 +177,7 @@ static int write_file(struct task *t)
     t->text[len] = '\n';
     if (secret_file_write(t->file, slice_of(t->text, len + 1)) == 0)
         return CLI_OK;
-    report("cannot write %s: %s. Mend that, and run the command again.", t->file, strerror(errno));
+    report("cannot write %s: %s. Fix that, and run the command again.", t->file, strerror(errno));
     take_back(t);
     return CLI_ERROR;
 }
@@ -209,14 +210,14 @@ static void advise(const struct task *t)
 
     fflush(stdout);
     cert_view_say(to,
-                  "Made a join token for node %s at %s%s%s. It works once, until %s; keep it "
+                  "Created a join token for node %s at %s%s%s. It works once, until %s; keep it "
                   "secret. The node's certificate is valid until %s.",
                   t->token.name, t->token.host, t->file ? ", in " : "", t->file ? t->file : "",
                   cert_view_time(t->token.made_ms + ACCESS_TOKEN_MS).s,
                   cert_view_time(t->pair.chain.list[0].who.expires_ms).s);
     fprintf(to,
             "\nNext, %s that machine, and there:\n  quoitd --data /var/lib/quoit --join-token %s\n",
-            t->file ? "copy the file to" : "put the token into a file on",
+            t->file ? "copy the file to" : "put the join token into a file on",
             shell_quote_word(slash ? slash + 1 : file).s);
     fprintf(to, "Then give the node its share of the data:\n  quoit%s admin add %s\n",
             cert_view_reach(t->cli).s, shell_quote_word(t->token.name).s);
@@ -298,7 +299,7 @@ static int drop(struct task *t)
         if (!strcmp(access->tokens[i].name, t->wish.who.name))
             return drop_listed(t, &access->tokens[i]);
     }
-    report("there is no join token for node %s; one that has expired is gone by itself.",
+    report("there is no join token for node %s; expired ones are removed automatically.",
            t->wish.who.name);
     return CLI_NOT_FOUND;
 }
@@ -320,20 +321,20 @@ static int cmd_cert_token(struct cli *cli)
 const struct verb verb_cert_token = {
     .name = "cert token",
     .usage = "NAME [HOST...]",
-    .summary = "Make a token with which a new machine joins.",
+    .summary = "Create a join token for a new node.",
     .about = "On the new machine, `quoitd --data DIR --join-token FILE` fetches the node's\n"
-             "certificates, listens on the first HOST, and joins. The token works once, and\n"
-             "for an hour; until then it is as secret as a key. A new token for the same\n"
-             "NAME replaces the old one. The certificate is signed here: the cluster only\n"
-             "keeps it, sealed, and no node gets the authority's key.\n" HOSTS_ABOUT
-             "\n" CLUSTER_ABOUT_LOGIN,
+             "certificates, listens on the first HOST, and joins the cluster. A join token\n"
+             "works once and expires after an hour; until then, keep it as secret as a private\n"
+             "key. A new join token for the same NAME replaces the old one. The certificate is\n"
+             "signed locally: the cluster only stores it, encrypted, and no node receives the\n"
+             "CA's key.\n" HOSTS_ABOUT "\n" CLUSTER_ABOUT_LOGIN,
     .examples = "  quoit cert token n2 10.0.0.2 --file n2.token\n"
                 "  quoit cert token n2 10.0.0.2 | ssh 10.0.0.2 'umask 077; cat > n2.token'\n"
-                "  quoit cert token n2 --drop          withdraw a token\n",
+                "  quoit cert token n2 --drop          withdraw the join token\n",
     .outputs = "table|json|jsonl",
     .common = CLUSTER_OPTIONS,
     .options = OPTIONS(OPT_FILE, OPT_DROP, OPT_DIR, OPT_VALID),
-    .exits = "0 done, 3 no token to drop, 5 no node reachable, 6 outcome unknown,\n"
+    .exits = "0 done, 3 no such join token, 5 no node reachable, 6 outcome unknown,\n"
              "      7 not allowed, 8 no quorum, 9 refused",
     .see_also = "quoit admin add, quoit cert node, quoitd(8)",
     .min_args = 1,

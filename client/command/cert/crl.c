@@ -116,6 +116,6 @@ int crl_append(const struct signer *s, const struct certificates *revoked, struc
     X509_CRL_free(crl);
     ASN1_TIME_free(since);
     if (!ok)
-        report("OpenSSL could not make the revocation list");
+        report("OpenSSL could not create the revocation list");
     return ok ? CLI_OK : CLI_ERROR;
 }

@@ -71,7 +71,7 @@ static const char *fault_of_name(const char *name)
     const char *port = strrchr(name, ':');
 
     if (strchr(name, ','))
-        return "put blanks between hosts, not commas";
+        return "separate hosts with spaces, not commas";
     if (port && port[1] && !port[1 + strspn(port + 1, "0123456789")] &&
         (port == strchr(name, ':') || port[-1] == ']'))
         return "a certificate names a host without a port, and holds for all its ports";
@@ -118,7 +118,7 @@ const char *hosts_add(struct hosts *hosts, const char *text)
         host[i] = (char)tolower((unsigned char)text[i]);
     address_len = host_address(host, address);
     if (address_len > 0 && memcmp(address, wildcard, address_len) == 0)
-        return "nobody can dial this address; name the one that clients and other nodes use";
+        return "nobody can connect to this address; name the one that clients and other nodes use";
     if (address_len > 0) {
         hosts_add_address(hosts, slice_of(address, address_len));
         return NULL;

@@ -29,9 +29,8 @@ size_t host_address(const char *host, uint8_t ret[16]);
 
 /* For the help of the verbs that take hosts. */
 #define HOSTS_ABOUT                                                                                \
-    "A HOST is a DNS name or an IP address, without a port: give all by which the\n"               \
-    "node is dialled. localhost, 127.0.0.1 and ::1 are added, unless the authority\n"              \
-    "is one that you have brought. A wildcard such as '*.db.example.com' stands for\n"             \
-    "the names with one label in place of the *."
+    "HOST is a DNS name or an IP address, without a port. Give every name and address\n"           \
+    "used to reach the node. localhost, 127.0.0.1 and ::1 are added, unless you use\n"             \
+    "your own CA. In a wildcard such as '*.db.example.com', the * matches one label."
 
 #endif

@@ -46,7 +46,7 @@ int issue_name(const struct cli *cli, enum identity_kind kind, const char *name,
     if (kind == IDENTITY_NODE && !is_node_name(name))
         return report_usage(cli,
                             "'%s' cannot be the name of a node: a name has 1 to 64 printable "
-                            "characters, and no blanks, quotes or commas",
+                            "characters, and no spaces, quotes or commas",
                             name);
     if (kind == IDENTITY_USER && !access_name_is_valid(slice_str(name)))
         return report_usage(cli,
@@ -161,7 +161,7 @@ static int limit_expiry(const struct cli *cli, const struct ca *a, uint64_t *exp
             end_ms = c->who.expires_ms;
     }
     if (end_ms <= certificate_now_ms()) {
-        report("the authority in %s has expired. Make the next one: `quoit cert authority --next`.",
+        report("the CA in %s has expired. Create the next one: `quoit cert authority --next`.",
                a->folder);
         return CLI_SAFETY;
     }
@@ -169,8 +169,8 @@ static int limit_expiry(const struct cli *cli, const struct ca *a, uint64_t *exp
         return CLI_OK;
     *expires_ms = end_ms;
     if (!cli->quiet)
-        report("the certificate ends early, together with its authority. `quoit cert authority "
-               "--next` makes the next one.");
+        report("the certificate expires early, together with its CA. `quoit cert authority --next` "
+               "creates the next one.");
     return CLI_OK;
 }
 

@@ -55,8 +55,8 @@ int signer_open(struct signer *s, const char *key_file, const struct certificate
     }
     if (s->certificate)
         return CLI_OK;
-    report("%s is not the key of an authority in the ca.crt beside it. The two files must belong "
-           "together, and the certificate must say CA:TRUE.",
+    report("%s is not the key of a CA in the ca.crt beside it. The two files must belong together, "
+           "and the certificate must say CA:TRUE.",
            key_file);
     return CLI_ERROR;
 }
@@ -188,7 +188,7 @@ static int finish(bool ok, X509 *x, EVP_PKEY *key)
     const char *reason = ERR_reason_error_string(ERR_peek_error());
 
     if (!ok)
-        report("OpenSSL could not make the certificate: %s", reason ? reason : "out of memory");
+        report("OpenSSL could not create the certificate: %s", reason ? reason : "out of memory");
     X509_free(x);
     EVP_PKEY_free(key);
     return ok ? CLI_OK : CLI_ERROR;

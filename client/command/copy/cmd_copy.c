@@ -84,9 +84,8 @@ static int find(struct task *t)
             from);
     if (!c->target.bucket.id && !defines_target(t))
         return report_exit(CLI_NOT_FOUND,
-                           "%s: there is no bucket %s. To have it made, add options of `create`, "
-                           "like --by range or --kind lww; or type first: quoit admin bucket "
-                           "create %s",
+                           "%s: there is no bucket %s. To create it, add options of `create`, like "
+                           "--by range or --kind lww; or type first: quoit admin bucket create %s",
                            c->what.s, to, to);
     return CLI_OK;
 }
@@ -101,7 +100,7 @@ static int end_old_pause(struct task *t)
         return CLI_OK;
     if (!c->target.bucket.id || c->source.state.paused_for != c->target.bucket.id)
         return report_exit(CLI_SAFETY,
-                           "%s: refused: %s is paused for a switch. Wait for its end; if its "
+                           "%s: refused: %s is paused for a cutover. Wait for it to finish; if its "
                            "command has died, type: quoit admin bucket resume %s",
                            c->what.s, c->source.bucket.name, c->source.bucket.name);
     code = cutover_resume(c);
@@ -120,12 +119,12 @@ static int check_history(const struct task *t)
     if (c->source.state.successor &&
         (t->switches || c->source.state.successor == c->target.bucket.id))
         return report_exit(CLI_SAFETY,
-                           "%s: refused: %s is retired, and lacks the writes since its switch. To "
+                           "%s: refused: %s is retired, and lacks the writes since its cutover. To "
                            "go back to it, name the bucket that is in use first, and add --back.",
                            c->what.s, from);
     if (is_done && !has(t, OPT_BACK))
         return report_exit(CLI_SAFETY,
-                           "%s: refused: the switch is done already. %s is the copy, and %s the "
+                           "%s: refused: the cutover is done already. %s is the copy, and %s the "
                            "bucket that it has replaced. To go back to that one, type: quoit admin "
                            "bucket copy %s %s --switch --back",
                            c->what.s, from, to, from, to);
@@ -134,7 +133,7 @@ static int check_history(const struct task *t)
                            c->what.s, from);
     if (t->switches && !is_done && (c->target.state.is_successor || c->target.state.successor))
         return report_exit(CLI_SAFETY,
-                           "%s: refused: %s was part of another switch, and programs may still "
+                           "%s: refused: %s was part of another cutover, and programs may still "
                            "know it from that: copy into a new bucket.",
                            c->what.s, to);
     return CLI_OK;
@@ -182,9 +181,9 @@ static int check_limits(struct task *t)
     if (told.n_limits == 0 || !*told.limits[told.n_limits - 1]->first_part)
         return CLI_OK;
     return report_exit(CLI_SAFETY,
-                       "%s: refused: first parts of %s have limits, which the switch would pass to "
-                       "a bucket without first parts. Copy into one with --by list, or remove them "
-                       "with `quoit admin limit remove`.",
+                       "%s: refused: key prefixes of %s have limits, which the cutover would pass "
+                       "to a bucket that is not partitioned by key prefix. Copy into one with --by "
+                       "list, or remove them with `quoit admin limit remove`.",
                        c->what.s, told.limits[0]->bucket_name);
 }
 
@@ -219,19 +218,18 @@ static void print_plan(const struct task *t)
     struct text plan = {""};
 
     if (is_made)
-        text_append(&plan, "Bucket %s is made, of the kind %s. ", to,
+        text_append(&plan, "Bucket %s is created, of the kind %s. ", to,
                     c->planned.kind == QUOIT_BUCKET_STRONG ? "strong" : "lww");
-    text_append(&plan, "All records of %s are copied to %s, while clients go on writing.", from,
-                to);
+    text_append(&plan, "All records of %s are copied to %s, while clients keep writing.", from, to);
     if (!is_made && (has(t, OPT_OVERWRITE) || has(t, OPT_BACK)))
-        text_append(&plan, " Whatever else %s holds is deleted for good.", to);
+        text_append(&plan, " Whatever else %s holds is deleted permanently.", to);
     if (!c->source.state.feed)
-        text_append(&plan, " The feed of %s is turned on for that time.", from);
+        text_append(&plan, " The change feed of %s is turned on during the copy.", from);
     if (t->switches)
-        text_append(&plan, " Then writes wait for up to 3 s, and the two buckets exchange their "
-                           "names, rights and limits.");
+        text_append(&plan, " Then writes wait for up to 3 s, and the two buckets swap their names, "
+                           "permissions and limits.");
     else
-        text_append(&plan, " Rights and limits are not copied.");
+        text_append(&plan, " Permissions and limits are not copied.");
     screen_words("", 0, "%s", plan.s);
 }
 
@@ -299,8 +297,8 @@ static void end_feed(struct task *t)
     if (c->is_switched)
         side.bucket.name = c->target.bucket.name;
     if (t->has_feed_for_us && set_feed(c, &side, 0, &r) < 0)
-        report("warning: the feed of %s is still on. To end it, type: quoit admin bucket set %s "
-               "--feed off",
+        report("warning: the change feed of %s is still on. To turn it off, type: quoit admin "
+               "bucket set %s --feed off",
                side.bucket.name, side.bucket.name);
 }
 
@@ -370,11 +368,11 @@ static void tell_how_to_go_on(const struct task *t, int code)
     struct text text = text_format("%s", code == CLI_INTERRUPTED ? "interrupted. " : "");
 
     if (c->is_switched)
-        text_append(&text, "The switch is done all the same.");
+        text_append(&text, "The cutover was completed anyway.");
     else if (c->may_be_paused)
-        text_append(&text, "`quoit admin bucket list` shows whether the switch was made.");
+        text_append(&text, "`quoit admin bucket list` shows whether the cutover happened.");
     else
-        text_append(&text, "Bucket %s is as it was, and takes writes.", c->source.bucket.name);
+        text_append(&text, "Bucket %s is as it was, and accepts writes.", c->source.bucket.name);
     if (!c->is_switched && c->sender.n_doubted == 0)
         text_append(&text, " To begin again, type: %s", again(t).s);
     report("%s", text.s);
@@ -392,7 +390,7 @@ static int run(struct task *t)
     target_tell_differences(c);
     if (has(t, OPT_DRY_RUN))
         return end_well(t);
-    code = confirm(c->cli, t->switches ? "Copy and switch?" : "Copy?");
+    code = confirm(c->cli, t->switches ? "Copy and cut over?" : "Copy?");
     interrupt_catch_hangup();
     if (code == CLI_OK && !has(t, OPT_YES)) /* nodes close a connection that was idle for long */
         code = concurrent_copy_check(c);
@@ -429,12 +427,12 @@ static int check_line(const struct task *t)
     if (has(t, OPT_RESET_FENCING) && !t->switches)
         return report_usage(cli, "--reset-fencing-tokens goes with --switch");
     if (t->switches && (!strcmp(from, BUCKET_DEFAULT_NAME) || !strcmp(to, BUCKET_DEFAULT_NAME)))
-        return report_exit(CLI_SAFETY,
-                           "%s: refused: the default bucket cannot be switched, since programs use "
-                           "it without its name. Stop its writers, copy it without --switch, and "
-                           "give them the copy's name.",
-                           t->copy.what.s);
-    return confirm_possible(cli, "copies the bucket", "tells what it would do");
+        return report_exit(
+            CLI_SAFETY,
+            "%s: refused: the default bucket cannot be cut over, since programs use it without its "
+            "name. Stop its writers, copy it without --switch, and give them the copy's name.",
+            t->copy.what.s);
+    return confirm_possible(cli, "copies the bucket", "shows what it would do");
 }
 
 int cmd_bucket_copy(struct cli *cli, const struct copy_asked *asked)

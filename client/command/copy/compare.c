@@ -104,6 +104,6 @@ int compare_buckets(struct copy *c)
     free(m.cells);
     if (code == CLI_OK)
         copy_say(c, "Compared",
-                 text_format("%s", m.n_unequal ? "what differed is mended" : "both are equal"));
+                 text_format("%s", m.n_unequal ? "the differences are fixed" : "both are equal"));
     return code;
 }

@@ -33,7 +33,7 @@ int concurrent_copy_claim(struct copy *c)
     uint32_t run;
 
     if (getrandom(&run, sizeof(run), 0) < 0)
-        return report_exit(CLI_ERROR, "%s: the system gives no random number.", c->what.s);
+        return report_exit(CLI_ERROR, "%s: cannot get a random number from the system.", c->what.s);
     c->client = text_format("%s%s%08" PRIx32, c->cli->config.client, claim_of(c).s, run);
     c->cli->config.client = c->client.s;
     return CLI_OK;
@@ -72,8 +72,8 @@ int concurrent_copy_check(const struct copy *c)
     }
     if (!other_copy)
         return CLI_OK;
-    return report_exit(CLI_SAFETY,
-                       "%s: refused: another copy into %s is running, from %s. Wait for its end, "
-                       "or stop it.",
-                       c->what.s, c->target.bucket.name, text_safe(other_copy->address).s);
+    return report_exit(
+        CLI_SAFETY,
+        "%s: refused: another copy into %s is running, from %s. Wait for it to finish, or stop it.",
+        c->what.s, c->target.bucket.name, text_safe(other_copy->address).s);
 }

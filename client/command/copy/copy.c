@@ -80,7 +80,7 @@ int copy_check_members(struct copy *c)
         return CLI_OK;
     progress_clear(&c->progress);
     return report_exit(CLI_SAFETY,
-                       "%s: refused: %s is down, and a switch needs all members. Start it, or "
+                       "%s: refused: %s is down, and a cutover needs all members. Start it, or "
                        "remove it: `quoit admin status` says how.",
                        c->what.s, text_safe(absent->name).s);
 }
@@ -105,7 +105,7 @@ int copy_check_rights(struct copy *c)
         const struct quoit_bucket *b = &needs[i].side->bucket;
 
         if (login_reach_of(&who, needs[i].right, b->id) != LOGIN_REACH_ALL)
-            return report_exit(CLI_DENIED, "%s: you lack the right %s for all keys of %s. %s",
+            return report_exit(CLI_DENIED, "%s: you lack the %s permission for all keys of %s. %s",
                                c->what.s, needs[i].word, b->name, CLI_SEE_RIGHTS);
     }
     return CLI_OK;

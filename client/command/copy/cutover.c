@@ -51,7 +51,7 @@ int cutover_resume(struct copy *c)
                                text_shown(slice_str(r.text), CLI_REASON_BYTES).s);
         if (r.code == -QUOIT_ERR_DENIED || clock_ms() >= last_ms)
             return report_exit(CLI_UNKNOWN,
-                               "%s: %s MAY STILL BE PAUSED, and take no write: %s. To end that, "
+                               "%s: %s MAY STILL BE PAUSED, and accept no writes: %s. To end that, "
                                "type: quoit admin bucket resume %s",
                                c->what.s, c->source.bucket.name, text_safe(r.text).s,
                                c->source.bucket.name);
@@ -104,11 +104,11 @@ static void warn_of_future(struct copy *c)
 
     progress_clear(&c->progress);
     if (lead_ms(c) > FENCING_WAIT_MS_MAX)
-        report("warning: %s has versions of %s, and the switch waits until then. To switch now, "
-               "press Ctrl-C and begin again with --reset-fencing-tokens; %s.",
+        report("warning: %s has record versions dated %s, and the cutover waits until then. To cut "
+               "over now, press Ctrl-C and begin again with --reset-fencing-tokens; %s.",
                name, text_moment(version_wall_ms(c->newest_hlc)).s, FENCING_RESET_EFFECT);
     else if (c->waived_hlc && c->source.bucket.kind == QUOIT_BUCKET_STRONG)
-        report("warning: %s has versions of %s. It is switched without waiting; %s.", name,
+        report("warning: %s has record versions dated %s. The cutover does not wait; %s.", name,
                text_moment(version_wall_ms(c->waived_hlc)).s, FENCING_RESET_EFFECT);
     c->waived_hlc = 0;
 }
@@ -151,7 +151,7 @@ static int come_close(struct copy *c)
     progress_clear(&c->progress);
     return report_exit(CLI_SAFETY,
                        "%s: the copy stays %s or more behind the writes, which is too much for a "
-                       "short pause. Try again when the cluster has less to do.",
+                       "short pause. Try again when the cluster is less busy.",
                        c->what.s, text_us(shortest_ms * 1000).s);
 }
 
@@ -290,10 +290,10 @@ int cutover_run(struct copy *c)
         interrupt_catch_all(false);
         if (code != COPY_LATE)
             return code;
-        copy_say(c, "Resumed", text_format("the switch could not be completed in this pause"));
+        copy_say(c, "Resumed", text_format("the cutover could not be completed in this pause"));
     }
     return report_exit(CLI_SAFETY,
-                       "%s: none of %u pauses was done within %u s. See `quoit admin status`, and "
-                       "try again when the cluster has less to do.",
+                       "%s: none of %u cutover attempts finished within %u s. See `quoit admin "
+                       "status`, and try again when the cluster is less busy.",
                        c->what.s, CUTOVER_PAUSES, CUTOVER_BUDGET_MS / 1000);
 }

@@ -24,7 +24,7 @@ static const struct quoit_index *find_lacking(const struct copy *c, const struct
 
 static int make(struct copy *c, const struct quoit_index *like, uint64_t *ret_epoch)
 {
-    struct text what = text_format("%s: making the index %s", c->what.s, like->name);
+    struct text what = text_format("%s: creating the index %s", c->what.s, like->name);
     const char *typed_tag = c->cli->opt.of[OPT_INDEX_ON];
     struct quoit_indexes told = {.size = sizeof(told)};
     struct quoit_index index = *like;

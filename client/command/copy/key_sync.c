@@ -29,7 +29,7 @@ static int report_refusal(struct copy *c)
     const struct sender *s = &c->sender;
 
     progress_clear(&c->progress);
-    report("%s: %s does not take the key %s: %s.", c->what.s, c->target.bucket.name, s->refused_key,
+    report("%s: %s rejects the key %s: %s.", c->what.s, c->target.bucket.name, s->refused_key,
            c->rejects.named[0].text);
     return s->n_denied ? CLI_DENIED : CLI_SAFETY;
 }
@@ -48,7 +48,7 @@ static int check_writes(struct copy *c)
     if (key_sync_is_overtaken(c)) {
         progress_clear(&c->progress);
         return report_exit(CLI_SAFETY,
-                           "%s: another copy has switched to %s meanwhile, so this one ends. "
+                           "%s: another copy has cut over to %s meanwhile, so this one ends. "
                            "`quoit admin bucket list` shows the buckets.",
                            c->what.s, c->target.bucket.name);
     }

@@ -41,7 +41,7 @@ static int fetch(struct copy *c, const struct copy_side *side, struct definition
         return copy_failed(c, r.code, r.text);
     if (definition_read(json, ret))
         return CLI_OK;
-    return report_exit(CLI_ERROR, "%s: the bucket %s is of a later version of quoit.", c->what.s,
+    return report_exit(CLI_ERROR, "%s: the bucket %s is from a later version of quoit.", c->what.s,
                        side->bucket.name);
 }
 
@@ -111,7 +111,7 @@ static int find_common(const struct copy *c, bool stays_time, struct quoit_inter
         is_found = true;
         if (!has(c, OPT_ON) && !is_cold && strcmp(v->tag, ret->tag) != 0)
             return refuse_mixed(c, PROPERTY_PINS,
-                                "Add --on TAG to pin all records, or --on any to end the pins");
+                                "Add --on TAG to pin all records, or --on any to remove the pins");
         if (!has(c, OPT_REPLICAS) && v->n_replicas != ret->n_replicas)
             return refuse_mixed(c, PROPERTY_REPLICAS, "Add --replicas N for all records");
     }
@@ -236,16 +236,16 @@ static int check_redis(const struct copy *c, const char *name)
 {
     if (!*name && ends_redis(c, BUCKET_REDIS_NAME))
         report("warning: if any node serves Redis clients from the bucket %s, all their commands "
-               "will fail after this switch.",
+               "will fail after this cutover.",
                BUCKET_REDIS_NAME);
     if (!*name || !ends_redis(c, name))
         return CLI_OK;
-    return report_exit(CLI_SAFETY,
-                       "%s: refused: Redis clients use the bucket %s, and all their commands would "
-                       "fail after this switch: they need a strong bucket without --by that is not "
-                       "retired. Leave --switch out, or first restart the nodes with another "
-                       "--redis-bucket or without --redis-listen.",
-                       c->what.s, name);
+    return report_exit(
+        CLI_SAFETY,
+        "%s: refused: Redis clients use the bucket %s, and all their commands would fail after "
+        "this cutover: they need a strong bucket without --by that is not retired. Leave --switch "
+        "out, or first restart the nodes with another --redis-bucket or without --redis-listen.",
+        c->what.s, name);
 }
 
 static bool find_difference(const struct copy *c, enum property property, struct difference *ret)
@@ -313,12 +313,13 @@ static void warn(const struct copy *c)
         report("warning: %s is not strong: conditions, counters, locks and transactions will fail.",
                to);
     if (old->feed_ms && !new->feed_ms)
-        report("warning: %s has no feed: watches will fail, and each backup will be full.", to);
+        report("warning: %s has no change feed: watches will fail, and each backup will be full.",
+               to);
     if (find_difference(c, PROPERTY_TTL, &d))
-        report("warning: %s has --ttl %s, and %s has --ttl %s. That holds for later puts.", to,
+        report("warning: %s has --ttl %s, and %s has --ttl %s. That applies to later puts.", to,
                d.to.s, from, d.from.s);
     if (find_difference(c, PROPERTY_KEEP, &d))
-        report("warning: %s has --keep %s, and %s has --keep %s. That holds for all records.", to,
+        report("warning: %s has --keep %s, and %s has --keep %s. That applies to all records.", to,
                d.to.s, from, d.from.s);
 }
 
@@ -362,7 +363,7 @@ int target_check_source(struct copy *c)
             continue;
         progress_clear(&c->progress);
         code = report_exit(CLI_SAFETY,
-                           "%s: %s was changed during the copy (%s: %s -> %s), and the switch "
+                           "%s: %s was changed during the copy (%s: %s -> %s), and the cutover "
                            "would undo that. Change %s likewise.",
                            c->what.s, c->source.bucket.name, d.property, d.from.s, d.to.s,
                            c->target.bucket.name);

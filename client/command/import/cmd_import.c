@@ -341,7 +341,8 @@ static int greet(struct import *im)
 
     if (code != CLI_OK || login_reach(im->cli, QUOIT_RIGHT_WRITE) != LOGIN_REACH_NONE)
         return code;
-    report("import: you lack the right write for this bucket. Nothing was stored. " CLI_SEE_RIGHTS);
+    report("import: you lack the write permission for this bucket. Nothing was "
+           "stored. " CLI_SEE_RIGHTS);
     return CLI_DENIED;
 }
 
@@ -379,9 +380,9 @@ static int look_at_bucket(struct import *im)
     if (im->redis &&
         (!im->is_strong || quoit_bucket_scheme(im->cli->bucket) != QUOIT_SCHEME_SHARED))
         return report_exit(CLI_ERROR,
-                           "import: Redis clients need a strong bucket without --by, and %s is "
-                           "none. Name another with -b; `quoit admin bucket create NAME --kind "
-                           "strong` makes one. Nothing was stored.",
+                           "import: Redis clients need a strong bucket without --by, and %s is not "
+                           "one. Name another with -b; `quoit admin bucket create NAME --kind "
+                           "strong` creates one. Nothing was stored.",
                            bucket.name);
     if (im->is_strong && !im->cli->quiet && may_have_records(im))
         report(
@@ -486,46 +487,47 @@ static int cmd_import(struct cli *cli)
 const struct verb verb_import = {
     .name = "import",
     .usage = "FILE|-",
-    .summary = "Store many records, from a file, standard input or a Redis.",
-    .about = "The name of FILE, or --format, gives the format; .gz and .zst are unpacked.\n"
-             "*.csv    columns named key and value, or those named by --key and --value; with\n"
-             "         --key alone the row is stored as JSON. Separated by , ; or TAB; cells\n"
-             "         may be quoted. In csv and tsv a backslash is data\n"
-             "*.json   objects with members key and value, or those named by --key and\n"
-             "         --value; one per line (*.jsonl), in any other layout, or in an array,\n"
-             "         also inside an object. Exports of etcd and Consul are decoded\n"
-             "@FILE    read as an export whatever its name, unless --format, --key or a\n"
-             "         similar option is given\n"
-             "Other names, and standard input, are read as an export (`quoit export`): one\n"
-             "record per line, as key, TAB, value. TAB, newline, CR and backslash in them are\n"
-             "written \\t, \\n, \\r and \\\\; all other bytes stand for themselves. The last line\n"
-             "needs its newline too, or it counts as cut off.\n"
-             "The cells of a row that is stored as JSON are text. --types auto makes numbers\n"
-             "and booleans of those that are written so, and null of empty ones; 007, +1, 1,5\n"
-             "and numbers that would lose digits stay text, and so do dates. COLUMN=TYPE sets\n"
-             "one column: text, trimmed, auto, boolean, number, decimal-point (1,234.5),\n"
-             "decimal-comma (1.234,5), or date, date-dmy, date-mdy or date-serial, which give\n"
-             "ISO 8601. number:kg drops a unit. A line with a cell that does not fit is bad.\n"
-             "auto,decimal-comma,date-dmy names the styles of the whole file. --null NA makes\n"
-             "null of such cells. Columns that a query would misread are named.\n"
-             "A file with no readable record is refused. Otherwise bad lines are listed on\n"
+    .summary = "Bulk-load records from a file, standard input or Redis.",
+    .about = "The format comes from FILE's name or --format. .gz and .zst are decompressed.\n"
+             "*.csv    Uses the columns key and value, or those named by --key and --value.\n"
+             "         With --key alone, each row is stored as JSON. The separator is , ; or\n"
+             "         TAB, and cells may be quoted. In csv and tsv a backslash is literal.\n"
+             "*.json   Uses the members key and value, or those named by --key and --value.\n"
+             "         Objects may be one per line (*.jsonl), in any other layout, or in an\n"
+             "         array, even inside an object. etcd and Consul exports are decoded.\n"
+             "@FILE    Is read as an export whatever its name, unless you give --format, --key\n"
+             "         or a similar option.\n"
+             "Other files, and standard input, are read in the format of `quoit export`: one\n"
+             "record per line, as key, TAB, value. TAB, newline, CR and backslash are escaped\n"
+             "as \\t, \\n, \\r and \\\\; all other bytes are literal. A last line without a\n"
+             "newline is treated as truncated.\n\n"
+             "When a row is stored as JSON, its cells are strings by default. --types auto\n"
+             "detects numbers and booleans, and turns empty cells into null. Dates, values\n"
+             "like 007, +1 and 1,5, and numbers that would lose digits remain strings.\n"
+             "COLUMN=TYPE sets one column to text, trimmed, auto, boolean, number,\n"
+             "decimal-point (1,234.5) or decimal-comma (1.234,5); or to date, date-dmy,\n"
+             "date-mdy or date-serial, which are stored as ISO 8601. number:kg strips a unit.\n"
+             "auto,decimal-comma,date-dmy sets the styles for the whole file. --null NA turns\n"
+             "cells that contain NA into null. A line is rejected if a cell does not match its\n"
+             "type. Columns that a query would misread are reported.\n\n"
+             "--sort names the column or member that holds the sort key. Without --key, the\n"
+             "default is the member sort_key, or the column sort_key if keys repeat in the\n"
+             "first rows. Columns and members that are not stored are reported.\n"
+             "A JSON record with expires_ms keeps that expiry time. If it has passed, the key\n"
+             "is deleted, except that a strong bucket skips the record. Other records get\n"
+             "--ttl, or else the bucket's time to live.\n\n"
+             "A file with no readable record is refused. Otherwise, bad lines are listed on\n"
              "stderr and the rest is stored. If nothing can be stored for one --timeout, the\n"
-             "import stops and names the line to go on from. Of several lines with the same\n"
-             "key and sort key, the last wins, and the import says how many it replaced.\n"
-             "Run an interrupted import again; that overwrites what others have written to\n"
-             "the same keys since, locks and counters too, as may the retry of a lost request.\n"
-             "--sort names the column or member that is the sort key; without --key it is\n"
-             "the member sort_key, or the column sort_key if keys repeat in the first rows.\n"
-             "Columns and members that are not stored are named.\n"
-             "A JSON record with expires_ms keeps that time; if it has passed, the key is\n"
-             "deleted, but a strong bucket skips the record. Other records get --ttl, or else\n"
-             "the time to live of the bucket.\n"
-             "redis://[USER:PASSWORD@]HOST[:PORT][/DB] in place of FILE copies the strings,\n"
-             "hashes and sets of a running Redis, with their expiry times, into the strong\n"
-             "bucket of -b [redis]. It counts what it cannot take, and is no snapshot. The\n"
-             "password may come from REDISCLI_AUTH, which ps does not show. rediss:// uses\n"
-             "TLS, with the system's authorities, or ca.crt, tls.crt and tls.key in the folder\n"
-             "of --redis-tls. valkey:// and valkeys:// mean the same.",
+             "import stops and reports the line to resume from. If several lines have the same\n"
+             "key and sort key, the last one wins, and the number replaced is reported.\n"
+             "You can rerun an interrupted import. A rerun, like the retry of a lost request,\n"
+             "overwrites newer writes to the same keys, including locks and counters.\n\n"
+             "With redis://[USER:PASSWORD@]HOST[:PORT][/DB] instead of FILE, copies the\n"
+             "strings, hashes and sets of a running Redis, with their expiry times, into the\n"
+             "strong bucket given by -b [redis]. Unsupported keys are counted. The copy is not\n"
+             "a snapshot. Put the password in REDISCLI_AUTH to hide it from ps. rediss:// uses\n"
+             "TLS, with the system's CAs or with ca.crt, tls.crt and tls.key from the\n"
+             "directory --redis-tls. valkey:// and valkeys:// are synonyms.",
     .examples = "  quoit import people.csv --key email --dry-run\n"
                 "  quoit import people.csv --key id --types auto,zip=text\n"
                 "  quoit import sales.csv --key id --types auto,date-mdy --null NA\n"

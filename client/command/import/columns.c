@@ -570,7 +570,7 @@ static const char *fault_of(const struct columns *c, const struct csv *row)
     size_t n = csv_n_cells(row), last = last_stored(c);
 
     if (row->stray <= last)
-        return "text behind a closing quote: put the cell in quotes, and double those in it";
+        return "text after a closing quote: put the cell in quotes, and double those in it";
     if (n <= last && (n == 1 || c->n_columns == 0))
         return "too few cells";
     if (n <= last && row->lacks_end)

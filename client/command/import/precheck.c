@@ -456,12 +456,12 @@ static void note_export(struct precheck *l, const struct trial *t, bool had_mark
         note(l, "the byte order mark at its beginning was dropped; with --format export it is a "
                 "part of the first key");
     if (l->format.cr_ends_lines)
-        note(l, "its lines end with CR LF, so CR is no part of the values; with --format export "
+        note(l, "its lines end with CR LF, so CR is not part of the values; with --format export "
                 "it is");
     else if (t->has_cr)
         note(l, "some lines end with CR LF and others do not, so CR is stored with the value");
     if (t->has_tab)
-        note(l, "some lines have more than one TAB: all behind the first is the value; with "
+        note(l, "some lines have more than one TAB: everything after the first is the value; with "
                 "--format tsv they are columns");
     if (t->is_header)
         note(l, "its first line is stored like the others, as the record key = value; with "
@@ -494,8 +494,8 @@ static void note_columns(struct precheck *l, const struct trial *t, bool no_head
                          "--sort sort_key to have that for every file, or --key key --value value "
                          "to leave the column out");
     if (c->skips_blanks)
-        note(l, "it has a blank behind each separator, so such blanks are no part of the cells. "
-                "To keep them, name the separator with --separator");
+        note(l, "it has a space after each separator, so such spaces are not part of the cells. To "
+                "keep them, name the separator with --separator");
     if (c->n_columns == 0 && t->n_good > 1 && !no_header)
         note(l,
              "it seems to have no header, so its first row is stored like the others; if that is "
@@ -509,8 +509,8 @@ static void note_members(struct precheck *l, struct slice text)
         note(l, "with --key the member expires_ms sets no expiry time; without --key, as in "
                 "an export, it does");
     if (!l->format.names.sort && memmem(text.data, text.len, SORT_KEY_NAME, strlen(SORT_KEY_NAME)))
-        note(l, "with --key the member sort_key is no sort key, so records of one key replace each "
-                "other. Give --sort sort_key to make it the sort key");
+        note(l, "with --key the member sort_key is not a sort key, so records of one key replace "
+                "each other. Give --sort sort_key to make it the sort key");
 }
 
 static void note_origin(struct precheck *l, enum json_origin origin, const struct arrays *a,
@@ -598,8 +598,8 @@ static int ask_for_key(struct precheck *l, const struct trial *t, const struct a
     if (l->format.names.key)
         snprintf(
             l->why, sizeof(l->why),
-            "no member is named %.100s. The first object has %s%s. --key a.b names a member of "
-            "a member; an array that lies deeper is taken out by `jq -c '.a.b[]'`",
+            "no member is named %.100s. The first object has %s%s. --key a.b names a member of a "
+            "member; an array that is nested deeper can be extracted with `jq -c '.a.b[]'`",
             l->format.names.key, t->members, within);
     else
         snprintf(l->why, sizeof(l->why),

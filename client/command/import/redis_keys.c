@@ -402,7 +402,8 @@ void redis_keys_report(const struct redis_keys *r)
     if (!r->link.cli->quiet) {
         report_fates(r, "keys read, by type:", FATE_STRING, FATE_SET);
         report_fates(r, "keys that were", FATE_GONE, FATE_GONE);
-        report("import: this is no snapshot: what was written to Redis meanwhile may be missing.");
+        report(
+            "import: this is not a snapshot: what was written to Redis meanwhile may be missing.");
     }
     report_fates(r, "keys that quoit cannot take:", FATE_LIST, FATE_CHANGING);
     report_losses(r);

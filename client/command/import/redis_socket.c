@@ -118,10 +118,11 @@ static bool may_retry(struct redis_socket *s)
     if (BIO_should_retry(s->bio))
         return true;
     if (verdict != X509_V_OK)
-        return fail(s, text_format("has a certificate that is refused: %s. It must name the host "
-                                   "of the URL, and come from an authority of the system, or from "
-                                   "the " TLS_FILE_AUTHORITY " of --redis-tls DIR",
-                                   X509_verify_cert_error_string(verdict)));
+        return fail(
+            s, text_format("has a certificate that is refused: %s. It must name the host of the "
+                           "URL, and come from a CA of the system, or from the " TLS_FILE_AUTHORITY
+                           " of --redis-tls DIR",
+                           X509_verify_cert_error_string(verdict)));
     if (ERR_GET_LIB(ERR_peek_error()) == ERR_LIB_SSL)
         return fail(s, text_format("has failed in TLS: %s", reason()));
     return fail(s, text_format("cannot be reached: %s",

@@ -274,7 +274,7 @@ static void count_life(struct sender *s, const struct flight *f, const struct qu
 
 static void on_outcome(struct quoit *q, const struct quoit_result *r, void *ctx)
 {
-    static const char denied[] = "you lack the right write for this key"; /* fits one line */
+    static const char denied[] = "you lack the write permission for this key"; /* fits one line */
     struct flight *f = ctx;
     struct sender *s = f->sender;
 

@@ -89,7 +89,7 @@ static int look_at_packing(struct source *s)
 
     s->packing_known = true;
     if (kind == PACKING_NONE && named && s->raw.len > 0)
-        return cannot(s, "its name says that it is packed, and it is not");
+        return cannot(s, "its name says that it is compressed, but it is not");
     if (kind == PACKING_NONE || (!named && !is_packed(buf_slice(&s->raw))))
         return 0;
     s->decompressor = decompressor_new(kind);
@@ -106,14 +106,14 @@ static int make_plain(struct source *s)
     else if (in.len > 0 || s->unpack_more)
         r = decompressor_run(s->decompressor, &in, &s->plain);
     if (r == -ERR_CORRUPT)
-        return cannot(s, "it is damaged, and cannot be unpacked further");
+        return cannot(s, "it is damaged, and cannot be decompressed further");
     if (r < 0)
         return cannot(s, "out of memory");
     buf_consume(&s->raw, s->decompressor ? s->raw.len - in.len : s->raw.len);
     s->unpack_more = r == 1;
     s->plain_end = s->raw_end && !s->unpack_more;
     if (s->plain_end && s->decompressor && !decompressor_is_whole(s->decompressor))
-        return cannot(s, "it ends in the middle of its packed data: cut off?");
+        return cannot(s, "it ends in the middle of its compressed data: cut off?");
     return 0;
 }
 
@@ -124,7 +124,7 @@ static int look_at_magic(struct source *s)
     const char *what = s->as_it_is ? file_magic_of_tar(first) : file_magic_of(first);
 
     if (s->decompressor && !s->as_it_is && is_packed(first))
-        what = "packed twice: unpack it once";
+        what = "compressed twice: decompress it once";
     if (!what)
         return 0;
     snprintf(s->why, sizeof(s->why), "it is %s", what);

@@ -66,7 +66,7 @@ static void report_stop(const struct summary *s)
         return;
     }
     if (s->is_by_lines)
-        snprintf(from, sizeof(from), "Go on from there (`tail -n +%" PRIu64 "`), or run it again",
+        snprintf(from, sizeof(from), "Resume from there (`tail -n +%" PRIu64 "`), or run it again",
                  sender->first_left);
     report("import stopped: %s. What comes before line %" PRIu64 " is stored%s. %s%s: %s.",
            sender->stop_text, sender->first_left,
@@ -87,7 +87,7 @@ static void report_lives(const struct summary *s)
                text_counted(s->n_skipped, "record").s);
     if (s->sender->n_bucket_ttl > 0)
         report("import: %s without an expiry time got the bucket's time to live, and will expire. "
-               "To keep such records for ever, import again with --ttl never.",
+               "To keep such records forever, import again with --ttl never.",
                text_counted(s->sender->n_bucket_ttl, "record").s);
 }
 
@@ -137,8 +137,8 @@ static void report_warnings(const struct summary *s)
         [WARNING_SWALLOWED] = {"a quoted cell has lines that look like rows", "record",
                                " They are stored in that cell. If they are rows, a quote is not "
                                "closed."},
-        [WARNING_BLANK] = {"a key or sort key begins or ends with a blank", "row",
-                           " The blank is a part of it."},
+        [WARNING_BLANK] = {"a key or sort key begins or ends with a space", "row",
+                           " The space is part of it."},
         [WARNING_NO_VALUE] = {"no value, or null in place of base64", "record",
                               " The value is taken as empty."},
         [WARNING_TOTAL] = {"may be a row of totals, and is stored like the others: ", "row",
@@ -295,7 +295,7 @@ int summary_print_trial(const struct summary *s, uint64_t n_records, uint64_t n_
         rejects_print(s->rejects);
     report_end(s);
     if (interrupted()) {
-        report("interrupted at %s %" PRIu64 ": what follows was not looked at.", unit(s), s->line);
+        report("interrupted at %s %" PRIu64 ": what follows was not checked.", unit(s), s->line);
         return CLI_INTERRUPTED;
     }
     if (s->rejects->n_refused == 0 && !(s->redis && s->is_lost))

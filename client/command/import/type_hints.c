@@ -123,25 +123,24 @@ struct text type_hint_on_column(const struct types_column *c, bool may_have_comm
     if (numbers->n == 0 && *h->unit && n_of_most(&h->with_unit) == n_texts(c))
         return on_style(c, &h->with_unit, h->unit);
     if (may_have_commas && h->like_thousands.n > 0 && h->n_clear_points == 0)
-        return text_format("%s, read with a decimal point. If the point parts thousands, add %s to "
-                           "--types, and else %s",
+        return text_format("%s, read with a decimal point. If the point separates thousands, add "
+                           "%s to --types, otherwise %s",
                            has(&h->like_thousands, "number").s, option_of(c, TYPE_COMMA).s,
                            option_of(c, TYPE_NUMBER).s);
     if ((numbers->n > 0) + (c->became[BECAME_BOOLEAN].n > 0) + (n_texts(c) > 0) > 1)
         return on_mixed(c);
     if (may_have_serials(c))
-        return text_format("%s. If a spreadsheet has written them for dates, add %s to --types, "
-                           "and else %s",
-                           has(numbers, "number").s, option_of(c, TYPE_SERIAL).s,
-                           option_of(c, TYPE_NUMBER).s);
+        return text_format(
+            "%s. If a spreadsheet has written them for dates, add %s to --types, otherwise %s",
+            has(numbers, "number").s, option_of(c, TYPE_SERIAL).s, option_of(c, TYPE_NUMBER).s);
     if (c->short_years.n > 0)
         return text_format("%s without a century. They were read as %d to %d; if that is wrong, "
                            "save the file with years of four digits",
                            has(&c->short_years, "date").s, DATE_SHORT_YEAR_FIRST,
                            DATE_SHORT_YEAR_FIRST + 99);
     if (h->padded.n > 0)
-        return text_format("%s with a blank at an end, which counts in a comparison. To drop such "
-                           "blanks, add %s to --types",
+        return text_format("%s with leading or trailing spaces, which count in a comparison. To "
+                           "drop such spaces, add %s to --types",
                            has(&h->padded, "text").s, option_of(c, TYPE_TRIMMED).s);
     return (struct text){""};
 }

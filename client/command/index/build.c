@@ -91,10 +91,10 @@ static int judge(struct waiting *w, const struct quoit_index *slowest)
         return BUILD_GOES_ON;
     }
     progress_clear(w->b->progress);
-    return report_exit(
-        CLI_PARTIAL,
-        "%s: the index %s stands at %u %%: %s. When that is mended, the build goes on by itself.",
-        w->b->what, slowest->name, slowest->permille / 10, hindrance.s);
+    return report_exit(CLI_PARTIAL,
+                       "%s: the index %s has stalled at %u %%: %s. Once that is fixed, the build "
+                       "resumes automatically.",
+                       w->b->what, slowest->name, slowest->permille / 10, hindrance.s);
 }
 
 static int look(struct waiting *w)

@@ -121,7 +121,7 @@ static int list(struct task *t)
         index_print_table(&t->told);
         note_unheard(t);
     } else if (!t->cli->quiet) {
-        report("there is no index%s%s. `quoit admin index create NAME -b BUCKET PATH` makes one.",
+        report("there is no index%s%s. `quoit admin index create NAME -b BUCKET PATH` creates one.",
                t->bucket_name ? " of the bucket " : "", t->bucket_name ? t->bucket_name : "");
     }
     return CLI_OK;
@@ -157,7 +157,7 @@ static void print_state(const struct task *t, const struct quoit_index *index)
         printf("Index %s is ready. A query names it: USE INDEX (%s)\n", t->index.name,
                t->index.name);
     else
-        printf("Index %s is ready. Queries use it by themselves.\n", t->index.name);
+        printf("Index %s is ready. Queries use it automatically.\n", t->index.name);
 }
 
 /* Follows the build that an order has begun, unless --no-wait is given. */
@@ -180,7 +180,7 @@ static int end_order(struct task *t)
         quoit_ring(t->cli->q, NULL, NULL); /* learns other nodes: the endpoint may die */
         code = build_wait(&build);
         if (code == CLI_INTERRUPTED)
-            report("the build goes on. Its state: %s", how_to_look(t).s);
+            report("the build continues. Its state: %s", how_to_look(t).s);
         if (code != CLI_OK)
             return code;
         t->told = build.told;
@@ -221,10 +221,10 @@ static int rebuild(struct task *t)
     if (code != CLI_OK)
         return code;
     if (index->is_global &&
-        confirm_possible(t->cli, "rebuilds the index", "tells what that means") != CLI_OK)
+        confirm_possible(t->cli, "rebuilds the index", "shows what that means") != CLI_OK)
         return CLI_USAGE;
     if (cli_talks(t->cli))
-        screen_words("", 0, "Until the index %s is built anew, %s.", t->index.name,
+        screen_words("", 0, "Until the index %s is rebuilt, %s.", t->index.name,
                      index->is_global ? "queries that name it fail" : "queries read more records");
     if (t->cli->opt.of[OPT_DRY_RUN])
         return cli_is_json(t->cli) ? print_json(t, index) : CLI_OK;
@@ -318,9 +318,10 @@ static int read_line(struct task *t, const struct action *action)
                             "'.', and begins with a letter or a digit",
                             t->what.s, t->index.name);
     if (t->index.tag && !t->index.is_global)
-        return report_usage(cli, "--index-on needs --global: a local index lies with its records");
+        return report_usage(cli,
+                            "--index-on needs --global: a local index is stored with its records");
     text_append(&t->what, " %s", t->index.name);
-    return action->run == drop ? confirm_possible(cli, "drops the index", "tells what that means")
+    return action->run == drop ? confirm_possible(cli, "drops the index", "shows what that means")
                                : CLI_OK;
 }
 
@@ -348,19 +349,20 @@ static int cmd_admin_index(struct cli *cli)
 const struct verb verb_admin_index = {
     .name = "admin index",
     .usage = "[list|create|show|rebuild|drop] [NAME [PATH]]",
-    .summary = "Make, list and drop indexes on fields of JSON values.",
-    .about = "An index lets `quoit query` find records by one field without reading all. PATH\n"
-             "is like .age, .address.city or '.tags[0]'. A bucket has up to 8 indexes.\n"
-             "A local index serves =, IN, LIKE and ranges. Queries use it by themselves, it\n"
-             "changes no answer, and they still ask each partition. A --global one finds a\n"
-             "value in one partition, but may lack the writes of its LAG, so a query must name\n"
-             "it: USE INDEX (NAME). It serves = and IN. Its entries hold keys: where the\n"
-             "bucket's pins differ, --index-on says on which nodes those may lie.\n"
-             "`create` and `rebuild` wait for the build, while clients go on reading and\n"
-             "writing. Ctrl-C ends only the waiting; `create` of an index that exists waits\n"
-             "again. They give up if a node is down or full, and the build stands still for\n"
-             "four times --timeout. `drop` asks, and so does `rebuild` of a global index.\n"
-             "`list` shows the indexes of all buckets, unless --bucket is typed.",
+    .summary = "Create, list and drop secondary indexes on JSON fields.",
+    .about = "An index lets `quoit query` find records by one field without a full scan. PATH\n"
+             "looks like .age, .address.city or '.tags[0]'. A bucket can have 8 indexes.\n\n"
+             "A local index supports =, IN, LIKE and ranges. Queries use it automatically and\n"
+             "return the same results, but still contact every partition.\n"
+             "A --global index supports = and IN, and finds a value in a single partition. It\n"
+             "is updated asynchronously (see LAG), so a query must opt in with USE INDEX\n"
+             "(NAME). Its entries contain keys: if the bucket's partitions have different\n"
+             "pins, --index-on says which nodes may store them.\n\n"
+             "`create` and `rebuild` wait for the build, while reads and writes continue.\n"
+             "Ctrl-C only stops waiting; repeat `create` to wait again. They give up if a node\n"
+             "is down or full and the build stalls for four times --timeout.\n"
+             "`drop`, and `rebuild` of a global index, ask for confirmation.\n"
+             "`list` shows the indexes of all buckets unless you give --bucket.",
     .examples = "  quoit admin index create by_age -b users .age\n"
                 "  quoit admin index create by_mail -b users .email --global\n"
                 "  quoit admin index list\n"
@@ -370,10 +372,10 @@ const struct verb verb_admin_index = {
     .options = OPTIONS(OPT_GLOBAL, OPT_INDEX_ON, OPT_NO_WAIT, OPT_YES, OPT_DRY_RUN),
     .common = OPTIONS(OPT_BUCKET, OPTS_OF_REQUEST, OPT_QUIET),
     .wordings = WORDINGS({OPT_BUCKET, "NAME", "the bucket of the index [default]"},
-                         {OPT_NO_WAIT, NULL, "do not wait for the end of the build"}),
+                         {OPT_NO_WAIT, NULL, "do not wait for the build to finish"}),
     .exits = "0 done, 1 not confirmed, 3 no such bucket or index, 5 no node reachable,\n"
              "      6 outcome unknown (run it again), 8 no quorum, 9 refused, 10 it is\n"
-             "      defined, and its build stands still, 130 Ctrl-C: the build goes on",
+             "      defined, and its build has stalled, 130 Ctrl-C: the build continues",
     .see_also = "quoit query, quoit admin bucket",
     .max_args = 3,
     .run = cmd_admin_index,

@@ -130,11 +130,11 @@ void index_print(const struct quoit_index *index)
         screen_words("Kind", LABEL_COLUMNS, "global: it serves = and IN after USE INDEX (%s)",
                      name.s);
     else
-        screen_words("Kind", LABEL_COLUMNS, "local: queries use it by themselves");
+        screen_words("Kind", LABEL_COLUMNS, "local: queries use it automatically");
     if (!strcmp(index->tag, "any"))
-        screen_words("Lies on", LABEL_COLUMNS, "any node");
+        screen_words("Nodes", LABEL_COLUMNS, "any node");
     else if (*index->tag)
-        screen_words("Lies on", LABEL_COLUMNS, "nodes with the tag %s", text_safe(index->tag).s);
+        screen_words("Nodes", LABEL_COLUMNS, "nodes with the tag %s", text_safe(index->tag).s);
     screen_words("State", LABEL_COLUMNS, "%s%s%s", show_state(index).s, *index->why ? ": " : "",
                  text_safe(index->why).s);
     if (has_lag(index))

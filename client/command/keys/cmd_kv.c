@@ -257,8 +257,7 @@ static int cmd_del(struct cli *cli)
     if (of[OPT_DRY_RUN] || of[OPT_YES])
         return report_usage(cli,
                             "del takes --%s only with --from, --to, --prefix or --all, or with "
-                            "--start or --end; single "
-                            "records are deleted without a question",
+                            "--start or --end; single records are deleted without confirmation",
                             of[OPT_DRY_RUN] ? "dry-run" : "yes");
     /* In 0.1.0, `del -` deleted the key "-". It still does where no list can be meant. */
     if (cli_is_dash_alone(cli) && input_may_be_list())
@@ -274,13 +273,13 @@ const struct verb verb_get = {
     .name = "get",
     .usage = "KEY...",
     .summary = "Print the value of each KEY.",
-    .about = "The bytes go to stdout exactly as stored. On a terminal, unprintable bytes are\n"
-             "shown in hexadecimal and a newline is added.\n"
-             "With several keys, each that is found gives one line, in the order of the keys:\n"
-             "key, TAB, value, as `quoit export` writes them. A script whose list may have\n"
-             "just one key uses -o jsonl, which prints one line for each key in any case.\n"
-             "Without --sort, get reads only the record that has no sort key. With\n"
-             "--spread that is the sum of the counter, which `quoit add --spread` writes.",
+    .about = "Writes the value to stdout exactly as stored. On a terminal, unprintable bytes\n"
+             "are shown in hexadecimal and a newline is added.\n"
+             "With several keys, prints one line for each key found, in the order given: key,\n"
+             "TAB, value, as in `quoit export`. If a script's list might have just one key,\n"
+             "use -o jsonl, which always prints one line per key.\n"
+             "Without --sort, reads only the record that has no sort key. With --spread,\n"
+             "prints the total of a counter written by `quoit add --spread`.",
     .examples = "  quoit get user:42\n"
                 "  quoit get photo:7 > photo.jpg\n"
                 "  quoit get user:42 user:43 user:44\n"
@@ -304,22 +303,23 @@ const struct verb verb_put = {
     .name = "put",
     .alias = "set",
     .usage = "KEY VALUE|-|@FILE",
-    .summary = "Store VALUE under KEY, replacing what was there.",
+    .summary = "Store VALUE under KEY, replacing any existing value.",
     .about = "Success means that the replicas required by --consistency have synced the value\n"
-             "to disk. A key has at most 400 bytes, a value at most 8 MiB.\n"
-             "With --sort a key has many records, which `quoit scan` reads in order. The\n"
-             "sort key counts towards the 400 bytes. --spread N shares these records out\n"
-             "among N keys, if too many write them; give the same N to every command for KEY.\n"
-             "`quoit put -` stores the lines of standard input: key, TAB, value, as\n"
-             "`quoit export` writes them. Each is stored or fails alone; of lines with the\n"
-             "same key, the last wins. `quoit set` is another name for put.\n"
-             "After --ttl the key is not found any more. Without --ttl the value gets the time\n"
-             "to live of its bucket, whatever time the value before it had.\n"
-             "The --if options, --get and --keep-ttl need a strong bucket, and one key. After\n"
-             "a condition that does not hold, stderr tells the present value and version;\n"
-             "--get prints that value on stdout, and --with-version both.",
+             "to disk. A key can have up to 400 bytes, and a value up to 8 MiB. `quoit set` is\n"
+             "an alias.\n\n"
+             "With --sort, a key can have many records, which `quoit scan` reads in order. The\n"
+             "sort key counts towards the 400 bytes. For a write-hot key, --spread N shards\n"
+             "its records over N keys; use the same N in every command for that KEY.\n\n"
+             "`quoit put -` reads records from standard input, one per line: key, TAB, value,\n"
+             "as in `quoit export`. Each line succeeds or fails independently. If a key\n"
+             "appears twice, the last line wins.\n\n"
+             "The key expires after --ttl. Without --ttl it gets the bucket's time to live,\n"
+             "regardless of the previous value's expiry time.\n\n"
+             "The --if options, --get and --keep-ttl need a strong bucket and a single key. If\n"
+             "the condition does not hold, the current value and version are reported on\n"
+             "stderr. --get prints that value on stdout, and --with-version prints both.",
     .examples = "  quoit put user:42 Ada\n"
-                "  quoit put --ttl 10m code:ann 4711   gone in ten minutes\n"
+                "  quoit put --ttl 10m code:ann 4711   expires in ten minutes\n"
                 "  quoit put room:7 --sort 10:00 hi    one of the records of a key\n"
                 "  quoit put -b orders 1001 paid       in the bucket orders\n"
                 "  quoit put photo:7 @photo.jpg        the bytes of a file\n"
@@ -352,32 +352,35 @@ const struct verb verb_del = {
     .alias = "delete",
     .usage = "KEY...|-|--prefix P",
     .summary = "Delete each KEY, or a range of records.",
-    .about = "Deleting a key that does not exist succeeds too. Each key is deleted or fails\n"
-             "alone. `quoit del -` reads the keys from a pipe or file, one per line, written\n"
-             "as `quoit export` writes them. `quoit delete` is another name for del.\n"
-             "`del KEY` deletes one record: that of --sort, or the one without a sort key.\n"
-             "Without --sort it says if the key has more records; -q saves that request.\n"
-             "With --from, --to, --prefix or --all it deletes the records of KEY that have\n"
-             "such sort keys, without a question. `del --prefix P` without KEY deletes all\n"
-             "keys that begin with P, and --start and --end those between two bounds: it reads\n"
-             "what `quoit ls` would, shows the number of records, and asks. A range is no\n"
-             "transaction: its records go one by one, and those written after the start stay.\n"
-             "If a node was away, run the command again. --dry-run and --explain are for\n"
-             "ranges only. `quoit admin partitions drop` removes whole partitions at once.\n"
-             "In a strong bucket, del tells whether a key existed (on a terminal, with\n"
-             "-v, or in JSON), and takes the --if options and --get, as `quoit put` does.",
-    .examples = "  quoit del user:42\n"
-                "  quoit del user:43 user:44\n"
-                "  quoit del room:7 --sort 10:00       one of the records of a key\n"
-                "  quoit del room:7 --from 2026-01 --to 2026-06      January to May\n"
-                "  quoit del room:7 --all              all records of the key\n"
-                "  quoit del --prefix tmp:             shows how many, asks; scripts give --yes\n"
-                "  quoit del -b orders --start h --end p             from h on, and below p\n"
-                "  quoit ls user: | grep -a :old$ | quoit del -\n"
-                "                                      only for records without sort keys\n"
-                "  quoit del -b seats 14C --if-value Ada             only if it is Ada's\n"
-                "  quoit del -- -                      the key that is a dash\n"
-                "  quoit del --hex 00ff10              a key that is not text\n",
+    .about = "Deleting a key that does not exist also succeeds. Each key succeeds or fails\n"
+             "independently. `quoit del -` reads keys from standard input, one per line,\n"
+             "escaped as in `quoit export`. `quoit delete` is an alias.\n\n"
+             "`del KEY` deletes one record: the one named by --sort, or the one without a sort\n"
+             "key. Without --sort, it also reports whether the key has other records; -q skips\n"
+             "that extra request.\n\n"
+             "With --from, --to, --prefix or --all, deletes the records of KEY with matching\n"
+             "sort keys, without confirmation. Without KEY, --prefix P deletes all keys that\n"
+             "start with P, and --start and --end delete a key range. These read what\n"
+             "`quoit ls` would, show the number of records, and ask for confirmation.\n"
+             "A range delete is not atomic: records are deleted one by one, and those written\n"
+             "after it started are kept. If a node was down, run the command again. --dry-run\n"
+             "and --explain apply only to ranges. To remove whole partitions at once, use\n"
+             "`quoit admin partitions drop`.\n\n"
+             "In a strong bucket, del reports whether the key existed (on a terminal, with -v,\n"
+             "or in JSON), and accepts the --if options and --get, like `quoit put`.",
+    .examples =
+        "  quoit del user:42\n"
+        "  quoit del user:43 user:44\n"
+        "  quoit del room:7 --sort 10:00       one of the records of a key\n"
+        "  quoit del room:7 --from 2026-01 --to 2026-06      January to May\n"
+        "  quoit del room:7 --all              all records of the key\n"
+        "  quoit del --prefix tmp:             count, then confirm; scripts use --yes\n"
+        "  quoit del -b orders --start h --end p             from h up to, not including p\n"
+        "  quoit ls user: | grep -a :old$ | quoit del -\n"
+        "                                      only for records without sort keys\n"
+        "  quoit del -b seats 14C --if-value Ada             only if it is Ada's\n"
+        "  quoit del -- -                      the key that is a dash\n"
+        "  quoit del --hex 00ff10              a key that is not text\n",
     .outputs = "raw|json|jsonl",
     .options =
         OPTIONS(OPT_SORT, OPT_SPREAD, OPT_FROM, OPT_TO, OPT_PREFIX, OPT_START_KEY, OPT_END_KEY,
@@ -386,7 +389,7 @@ const struct verb verb_del = {
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .exits = "0 deleted, 5 no node reachable (not deleted), 6 outcome unknown,\n"
              "      8 no quorum (not deleted), 1 not confirmed, 10 some deleted, or a node\n"
-             "      was away during the delete of a range, 4 the condition does not hold",
+             "      was down during a range delete, 4 the condition does not hold",
     .see_also = "quoit put, quoit scan, quoit ls, `quoit help exit-codes`",
     .max_args = INT_MAX,
     .writes = true,
@@ -397,9 +400,9 @@ const struct verb verb_ttl = {
     .name = "ttl",
     .usage = "KEY",
     .summary = "Print the time until KEY expires, or `never`.",
-    .about = "The nodes' clocks decide, not this machine's. A new time comes only with the\n"
-             "value: `quoit put --ttl 10m KEY VALUE`, or --ttl never. In a strong bucket,\n"
-             "`quoit expire` and `quoit persist` change the time alone.",
+    .about = "Expiry follows the nodes' clocks, not this machine's. To change the expiry time,\n"
+             "write the value again: `quoit put --ttl 10m KEY VALUE`, or --ttl never. In a\n"
+             "strong bucket, `quoit expire` and `quoit persist` change it without a put.",
     .examples = "  quoit ttl code:ann\n"
                 "  quoit ttl code:ann -o json          milliseconds left, and the expiry time\n",
     .outputs = "raw|json|jsonl",
@@ -410,7 +413,7 @@ const struct verb verb_ttl = {
     .see_also = "quoit put, quoit expire, quoit admin bucket",
     .min_args = 1,
     .max_args = 1,
-    .too_many = "ttl takes one KEY. In a strong bucket `quoit expire KEY 10m` sets a time; in "
-                "others a new time comes with the value: `quoit put --ttl 10m KEY VALUE`",
+    .too_many = "ttl takes one KEY. In a strong bucket `quoit expire KEY 10m` sets the expiry "
+                "time; in others, write the value again: `quoit put --ttl 10m KEY VALUE`",
     .run = cmd_ttl,
 };

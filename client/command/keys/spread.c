@@ -33,7 +33,7 @@ void spread_hint_split(const struct cli *cli, struct slice key)
     if (part.len > 0 && !bucket_name_is_valid(part)) /* it may be unsafe in a shell */
         part = slice_str("FIRST-PART");
     if (n == 1)
-        report("the %u keys of %s lie in one partition, so they spread no load yet:\n"
+        report("the %u keys of %s are stored in one partition, so they spread no load yet:\n"
                "quoit admin partitions split %s%s%s --parts %u",
                cli->spread, text_shown(key, CLI_REASON_BYTES).s, cli->opt.of[OPT_BUCKET],
                part.len ? " " : "", text_shown(part, CLI_REASON_BYTES).s, SPREAD_SPLIT_PARTS);
@@ -51,8 +51,8 @@ static int check_line(const struct cli *cli)
                             cli->verb->name);
     if (option && strcmp(option, "keep-ttl") != 0)
         return report_usage(cli,
-                            "a counter that spreads takes no --%s, since no node knows its sum: "
-                            "keep a counter that needs it under a single key",
+                            "a spread counter takes no --%s, since no node knows its sum: keep a "
+                            "counter that needs it under a single key",
                             option);
     return CLI_OK;
 }
@@ -82,7 +82,7 @@ static int print_done(const struct cli *cli, struct slice key)
         return CLI_PARTIAL; /* exit code 1 would say that nothing was written */
     if (!cli_is_json(cli) && (cli->verbose || (cli->err_tty && !cli->quiet)))
         report("%s %s: %s", cli->verb->name, cli_show_key(cli, key).s,
-               cli_is_verb(cli, "add") ? "done; get tells the sum" : "the counter is deleted");
+               cli_is_verb(cli, "add") ? "done; get shows the sum" : "the counter is deleted");
     return CLI_OK;
 }
 

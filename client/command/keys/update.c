@@ -28,10 +28,10 @@ int update_refuse_many(const struct cli *cli, const char *many)
     const char *name = condition_option(&cli->opt);
 
     if (!name && cli->opt.of[OPT_WITH_VERSION])
-        return report_usage(cli,
-                            "%s takes --with-version for one key, not for %s; -o jsonl tells the "
-                            "version of each",
-                            cli->verb->name, many);
+        return report_usage(
+            cli,
+            "%s takes --with-version for one key, not for %s; -o jsonl shows the version of each",
+            cli->verb->name, many);
     if (name)
         return report_usage(cli, "%s takes --%s for one key, not for %s: run it once for each key",
                             cli->verb->name, name, many);
@@ -150,8 +150,8 @@ int update_run(struct cli *cli)
         return spread_run_counter(cli, &update.u);
     if (code == CLI_OK && cli->opt.of[OPT_REPEAT])
         code = report_usage(cli,
-                            "--repeat does not go with --%s: such a write is sent again by "
-                            "itself, and never done twice",
+                            "--repeat does not go with --%s: such a write is retried "
+                            "automatically, and never applied twice",
                             condition_option(&cli->opt));
     if (code == CLI_OK)
         code = cli_key(cli, cli->opt.args[1], &key);
@@ -176,10 +176,10 @@ int update_run(struct cli *cli)
 const struct verb verb_expire = {
     .name = "expire",
     .usage = "KEY TIME",
-    .summary = "Let KEY expire after TIME; needs a strong bucket.",
-    .about = "The value stays, and gets a new version. TIME counts from now, and is one number\n"
-             "and a unit, like 10m. In a bucket of the kind lww a new time comes only with\n"
-             "the value: `quoit put --ttl 10m KEY VALUE`.",
+    .summary = "Make KEY expire after TIME; needs a strong bucket.",
+    .about = "The value is unchanged but gets a new version. TIME counts from now, and is a\n"
+             "number with a unit, such as 10m. In an lww bucket, write the value again\n"
+             "instead: `quoit put --ttl 10m KEY VALUE`.",
     .examples = "  quoit expire -b seats 14C 10m\n"
                 "  quoit expire -b seats 14C 10m --if-value Ada      only if it is Ada's\n",
     .outputs = "raw|json|jsonl",
@@ -198,9 +198,9 @@ const struct verb verb_expire = {
 const struct verb verb_persist = {
     .name = "persist",
     .usage = "KEY",
-    .summary = "Let KEY never expire; needs a strong bucket.",
-    .about = "The value stays, and gets a new version. In a bucket of the kind lww a new time\n"
-             "comes only with the value: `quoit put --ttl never KEY VALUE`.",
+    .summary = "Remove the expiry time of KEY; needs a strong bucket.",
+    .about = "The value is unchanged but gets a new version. In an lww bucket, write the value\n"
+             "again instead: `quoit put --ttl never KEY VALUE`.",
     .examples = "  quoit persist -b seats 14C\n"
                 "  quoit persist -b seats 14C --if-value Ada         only if it is Ada's\n",
     .outputs = "raw|json|jsonl",
@@ -220,15 +220,15 @@ const struct verb verb_add = {
     .name = "add",
     .usage = "KEY N",
     .summary = "Add N to a counter and print the sum; needs a strong bucket.",
-    .about = "A counter is a value in decimal, of 64 bits with a sign; a missing key counts\n"
-             "as 0. Another value, and a sum that does not fit, are refused. Without --ttl a\n"
-             "counter keeps its time to live, and a new one gets that of its bucket. --ttl\n"
-             "sets the time anew, and with --keep-ttl it is for a new counter only.\n"
-             "A request that is lost is sent again, and never counts twice.\n"
-             "With --spread N, for a counter that too many add to, it adds to one of N keys\n"
-             "and prints nothing; `quoit get KEY --spread N` prints the sum. Such a counter\n"
-             "takes no condition, and N never changes.\n"
-             "Nodes are added to the cluster with `quoit admin add`.",
+    .about = "A counter is a signed 64-bit integer stored in decimal; a missing key counts as\n"
+             "0. The add is refused if the value is not such a number, or on overflow. A lost\n"
+             "request is retried, and never counts twice.\n\n"
+             "Without --ttl, an existing counter keeps its time to live and a new one gets the\n"
+             "bucket's. --ttl resets it; with --keep-ttl, --ttl applies only to a new counter.\n\n"
+             "For a hot counter, --spread N adds to one of N keys and prints nothing;\n"
+             "`quoit get KEY --spread N` prints the total. A spread counter supports no\n"
+             "conditions, and N must never change.\n\n"
+             "To add nodes to the cluster, use `quoit admin add`.",
     .examples = "  quoit add -b counters visits 1\n"
                 "  quoit add -b counters stock -5 --if-at-least 5            never below 0\n"
                 "  quoit add -b counters calls:ann 1 --ttl 1m --keep-ttl     calls in a minute\n",

@@ -88,10 +88,9 @@ static int parse_time(struct cli *cli)
         return CLI_OK;
     return report_usage(
         cli,
-        "expire: '%s' is no time to live: write one number and its unit (ms, "
-        "s, m, h, d, w, mo or y), from 1ms to 100 years. `quoit persist` keeps a key for "
-        "ever, and `quoit del` deletes it. In an lww bucket a new time comes "
-        "with the value: `quoit put --ttl 10m KEY VALUE`",
+        "expire: '%s' is not a time to live: write one number and its unit (ms, s, m, h, d, w, mo "
+        "or y), from 1ms to 100 years. `quoit persist` keeps a key forever, and `quoit del` "
+        "deletes it. In an lww bucket write the value again: `quoit put --ttl 10m KEY VALUE`",
         text);
 }
 

@@ -64,7 +64,7 @@ static int list(struct task *t)
     if (t->told.n_limits > 0)
         limit_print_table(t->cli, t->told);
     else if (!t->cli->quiet)
-        report("there is no limit%s%s%s. `quoit admin limit set` makes one.",
+        report("there is no limit%s%s%s. `quoit admin limit set` creates one.",
                has_subject(t) ? " for the " : "", has_subject(t) ? limit_subject(&t->limit).s : "",
                cli_logs_in(t->cli) ? " that you may see" : "");
     return CLI_OK;
@@ -139,9 +139,9 @@ static int read_figures(struct task *t)
     } rows[] = {{OPT_QUOTA, QUOIT_LIMIT_QUOTA, &t->limit.quota_bytes, LIMIT_QUOTA_BYTES,
                  "a size above 0, like 10GiB"},
                 {OPT_RATE, QUOIT_LIMIT_RATE, &t->limit.rate, LIMIT_RATE_MAX,
-                 "a whole number of requests a second, from 1 to 1G, like 500"},
+                 "a whole number of requests per second, from 1 to 1G, like 500"},
                 {OPT_BYTE_RATE, QUOIT_LIMIT_BYTE_RATE, &t->limit.byte_rate, LIMIT_BYTE_RATE_MAX,
-                 "the bytes of one second, from 1 to 1TiB, like 5MB"}};
+                 "bytes per second, from 1 to 1TiB, like 5MB"}};
 
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         const char *text = t->cli->opt.of[rows[i].id];
@@ -160,14 +160,15 @@ static int check_first_part(const struct task *t, struct slice part)
     if (part.len == 0 || part.len > LIMIT_FIRST_PART_BYTES ||
         memchr(part.data, ORDER_PART_END, part.len) || memchr(part.data, 0, part.len))
         return report_usage(t->cli,
-                            "%s: a FIRST-PART is what stands before the ':' of its keys, like eu "
+                            "%s: a KEY-PREFIX is what comes before the ':' of its keys, like eu "
                             "for eu:ada: 1 to 64 bytes, without ':' and zero bytes",
                             t->what.s);
     if (bucket_scheme(t->limit.bucket) != SCHEME_LIST)
-        return report_exit(CLI_SAFETY,
-                           "%s: refused: only a bucket made with --by list has first parts. Limit "
-                           "the whole bucket %s, or the tenant's user with --of-user.",
-                           t->what.s, t->limit.bucket_name);
+        return report_exit(
+            CLI_SAFETY,
+            "%s: refused: only a bucket created with --by list can have limits per key prefix. "
+            "Limit the whole bucket %s, or the tenant's user with --of-user.",
+            t->what.s, t->limit.bucket_name);
     return CLI_OK;
 }
 
@@ -195,8 +196,8 @@ static int refuse_lone_unit(const struct task *t)
         if (*o->args[i] && !strpbrk(o->args[i], ".0123456789") &&
             text_size(text_format("1%s", o->args[i]).s, &size) == 0)
             return report_usage(t->cli,
-                                "%s: write the unit %s without a blank, as in 10%s. A first part "
-                                "of that name goes behind `--`",
+                                "%s: write the unit %s without a space, as in 10%s. A key prefix "
+                                "of that name goes after `--`",
                                 t->what.s, o->args[i], o->args[i]);
     return CLI_OK;
 }
@@ -279,16 +280,17 @@ static int cmd_admin_limit(struct cli *cli)
 
 const struct verb verb_admin_limit = {
     .name = "admin limit",
-    .usage = "[list|set|remove] [BUCKET [FIRST-PART...]]",
-    .summary = "Give a bucket, a first part or a user a quota and rates.",
-    .about = "A limit is for a bucket, for one first part of a list bucket, or with --of-user\n"
-             "for a user. It holds for the whole cluster, and all that match a request apply.\n"
-             "Beyond a rate, requests wait. Above a quota, writes are refused, and reads and\n"
-             "deletes work. `set` changes only the figures that it is given; `none` ends one.\n"
-             "`list` shows each limit with its use. Without the right monitor it shows your\n"
-             "own, and those for keys that you have a right for. Changes need the right admin\n"
-             "for the cluster. A limit ends when its bucket or user is dropped.\n"
-             "With several first parts, each gets a limit of its own.",
+    .usage = "[list|set|remove] [BUCKET [KEY-PREFIX...]]",
+    .summary = "Set quotas and rate limits for a bucket, tenant or user.",
+    .about = "A limit applies to a bucket, to one key prefix (tenant) of a list bucket, or\n"
+             "with --of-user to a user. Limits are cluster-wide, and a request is subject to\n"
+             "every limit that matches it. Above a rate limit, requests wait. Above a quota,\n"
+             "writes are refused, while reads and deletes still work.\n\n"
+             "`set` changes only the values you give, and `none` removes one. If you name\n"
+             "several key prefixes, each gets its own limit. A limit is removed when its\n"
+             "bucket or user is dropped. Changes require the cluster-wide admin permission.\n"
+             "`list` shows each limit and its current usage. Without the monitor permission,\n"
+             "it shows only your own limit and those on keys that you can access.",
     .examples = "  quoit admin limit set orders --quota 10GiB --rate 500\n"
                 "  quoit admin limit set tenants acme --byte-rate 5MB\n"
                 "  quoit admin limit set --of-user ann --rate 100\n"
@@ -298,11 +300,11 @@ const struct verb verb_admin_limit = {
     .outputs = "table|json|jsonl",
     .options = OPTIONS(OPT_OF_USER, OPT_QUOTA, OPT_RATE, OPT_BYTE_RATE, OPT_HEX),
     .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),
-    .wordings = WORDINGS({OPT_RATE, "N|none", "most requests a second"},
-                         {OPT_HEX, NULL, "FIRST-PART is hexadecimal"}),
+    .wordings = WORDINGS({OPT_RATE, "N|none", "maximum requests per second"},
+                         {OPT_HEX, NULL, "KEY-PREFIX is hexadecimal"}),
     .exits = "0 done, 3 no such bucket or limit, 5 no node reachable, 6 outcome unknown\n"
-             "      (run it again), 7 a right is missing, 8 no quorum, 9 refused,\n"
-             "      10 only some first parts are done",
+             "      (run it again), 7 permission denied, 8 no quorum, 9 refused,\n"
+             "      10 only some key prefixes are done",
     .see_also = "quoit admin bucket, quoit admin user, quoit admin hot",
     .max_args = 2 + TENANT_ARGS_MAX,
     .run = cmd_admin_limit,

@@ -29,7 +29,7 @@ struct text limit_subject(const struct quoit_limit *l)
     if (*l->user)
         return text_format("user %s", text_safe(l->user).s);
     if (*l->first_part)
-        return text_format("first part %s of bucket %s", text_safe(l->first_part).s,
+        return text_format("key prefix %s of bucket %s", text_safe(l->first_part).s,
                            text_safe(l->bucket_name).s);
     return text_format("bucket %s", text_safe(l->bucket_name).s);
 }
@@ -108,7 +108,7 @@ void limit_print_table(const struct cli *cli, struct quoit_limits told)
     table_print(&t);
     fflush(stdout);
     if (told.unheard.n > 0 && !cli->quiet)
-        report("no news from %s, so the use may be higher; see `quoit admin status`.",
+        report("no report from %s, so the usage may be higher; see `quoit admin status`.",
                names_show(told.unheard).s);
 }
 

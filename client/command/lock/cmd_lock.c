@@ -111,7 +111,8 @@ static void say_waiting(struct lock *l, const struct quoit_result *r)
 static int give_up(const struct lock *l, const struct quoit_result *r)
 {
     if (r->code == -QUOIT_ERR_UNKNOWN_OUTCOME) {
-        report("lock %s: %s. The command was not run. If the lock was taken, it expires by itself.",
+        report("lock %s: %s. The command was not run. If the lock was taken, it expires "
+               "automatically.",
                l->name, r->text);
         return CLI_UNKNOWN;
     }
@@ -215,13 +216,13 @@ static int finish(struct lock *l, struct supervisor_end end)
     }
     if (l->is_lost) {
         report("lock %s: LOST: %s. The command has ended with exit code %d, but another may have "
-               "run beside it.",
+               "run at the same time.",
                l->name, l->why.s, end.exit_code);
         return CLI_LOCK_LOST;
     }
     if (r.code < 0)
         report("lock %s: the command has ended, but the lock could not be released (%s). It "
-               "expires by itself.",
+               "expires automatically.",
                l->name, r.text);
     return end.exit_code;
 }
@@ -312,16 +313,16 @@ const struct verb verb_lock = {
     .usage = "NAME -- COMMAND [ARG...]",
     .summary = "Run COMMAND while holding a lock; needs a strong bucket.",
     .about = "The lock is the key NAME, with a time to live (--ttl, at least 3s) [15s]. Its\n"
-             "value names the holder. It is renewed after each third of that time, deleted\n"
-             "when COMMAND ends, and expires if this machine fails. If it cannot be renewed,\n"
-             "COMMAND and its children get TERM, then KILL, before it expires.\n"
-             "COMMAND has the terminal, and signals are passed on to it. If a signal ends it,\n"
-             "its children get TERM, and the lock is held until they end. Its environment has\n"
-             "QUOIT_LOCK (NAME), QUOIT_LOCK_VERSION, and QUOIT_FENCING_TOKEN: a decimal number\n"
-             "that is higher for each later holder.\n"
-             "A lock does not stop a machine that was paused, or a request that is on its way,\n"
-             "from acting late. Where that matters, hand the token to what COMMAND writes to,\n"
-             "and let that refuse tokens below the highest it has seen.",
+             "value identifies the holder. It is renewed every third of that time, deleted\n"
+             "when COMMAND exits, and expires if this machine fails. If it cannot be renewed,\n"
+             "COMMAND and its children get SIGTERM and then SIGKILL before it expires.\n\n"
+             "COMMAND inherits the terminal, and signals are forwarded to it. If a signal\n"
+             "kills it, its children get SIGTERM and the lock is held until they exit. Its\n"
+             "environment has QUOIT_LOCK (NAME), QUOIT_LOCK_VERSION, and QUOIT_FENCING_TOKEN,\n"
+             "a decimal number that increases with each new holder.\n\n"
+             "A lock cannot stop a paused machine or a delayed request from acting late. If\n"
+             "that matters, pass the fencing token to the resource that COMMAND writes to, and\n"
+             "have it reject any fencing token below the highest it has seen.",
     .examples = "  quoit lock -b locks backup -- ./backup.sh         waits for its turn\n"
                 "  quoit lock -b locks cron --no-wait -- ./hourly    exits 4 if it is held\n"
                 "  quoit get -b locks backup                         who holds it\n",

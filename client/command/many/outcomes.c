@@ -54,7 +54,7 @@ static void failed(struct outcomes *o, struct slice key, const struct quoit_resu
         o->said_common_reason = true;
     }
     if (is_named && r->code == -QUOIT_ERR_DENIED && o->was_denied)
-        report("%s %s: you lack the right for this key, too.", o->cli->verb->name,
+        report("%s %s: you lack permission for this key, too.", o->cli->verb->name,
                cli_show_key(o->cli, key).s);
     else if (is_named)
         report_result(o->cli, o->cli->verb->name, key, r);
@@ -148,7 +148,7 @@ static void say_where(const struct outcomes *o, bool is_early)
     const char *verb = o->cli->verb->name, *unit = o->from_input ? "line" : "key";
 
     if (is_early && o->last_place > 0)
-        report("%s: %s after %s %" PRIu64 "; nothing behind it was %s.", verb,
+        report("%s: %s after %s %" PRIu64 "; nothing after it was %s.", verb,
                interrupted() ? "interrupted" : "stopped", unit, o->last_place,
                o->op == MANY_GET ? "printed" : "tried");
     if (o->first_bad_place > 0 && (is_early || o->from_input))

@@ -304,22 +304,24 @@ static int cmd_query(struct cli *cli)
 const struct verb verb_query = {
     .name = "query",
     .usage = "SQL [PARAMETER...]",
-    .summary = "Ask a question of a bucket's JSON values, in SQL.",
+    .summary = "Query a bucket's JSON values with SQL.",
     .about = "SELECT items FROM bucket [USE INDEX (name)]\n"
              "  [LEFT JOIN bucket b ON b._key = path] [WHERE condition] [GROUP BY paths]\n"
-             "  [ORDER BY item [DESC]] [LIMIT n];\n"
-             "An item is *, a path like age, address.city or tags[0], or count, sum, min, max\n"
-             "or avg of one; _key and _sort are the keys. Conditions have = != < <= > >=,\n"
-             "BETWEEN, IN, LIKE 'prefix%', IS NULL, AND, OR and NOT. A missing field is NULL,\n"
-             "and the string '31' is not above 30: `quoit import --types auto` makes numbers.\n"
-             "Each ? takes a PARAMETER: 30 and -1.5 are numbers, true and false booleans, and\n"
-             "all else, also 007, is a string. text:30 is the string 30.\n"
-             "SQL may be - for standard input, or @FILE. The shell takes it without the verb.\n"
-             "A query reads the whole bucket, unless keys or an index narrow it: --explain\n"
-             "tells. A terminal gets a table, and a pipe TSV, with \\N for NULL. In CSV a text\n"
-             "that a spreadsheet would run as a formula has an apostrophe in front.\n"
-             "Partitions that cannot be read are named on stderr, and the result is that of\n"
-             "the others. Plain rows have tokens for --page, as in `quoit scan`.",
+             "  [ORDER BY item [DESC]] [LIMIT n];\n\n"
+             "An item is *, a path such as age, address.city or tags[0], or count, sum, min,\n"
+             "max or avg of a path. _key and _sort are the key and the sort key. Conditions\n"
+             "support = != < <= > >=, BETWEEN, IN, LIKE 'prefix%', IS NULL, AND, OR and NOT. A\n"
+             "missing field is NULL. Types are not converted, so the string '31' is not\n"
+             "greater than 30; `quoit import --types auto` imports numbers as numbers.\n\n"
+             "Each ? is bound to a PARAMETER: 30 and -1.5 are numbers, true and false are\n"
+             "booleans, and anything else, including 007, is a string. text:30 is the string\n"
+             "30. SQL can be - for standard input, or @FILE. In the shell, just type the SQL.\n\n"
+             "A query scans the whole bucket unless key conditions or an index narrow it;\n"
+             "--explain shows which. The output is a table on a terminal and TSV in a pipe,\n"
+             "with \\N for NULL. In CSV, text that a spreadsheet would run as a formula is\n"
+             "prefixed with an apostrophe. Unreadable partitions are reported on stderr, and\n"
+             "the result covers the rest. Plain rows can be paginated with --page, as in\n"
+             "`quoit scan`.",
     .examples = "  quoit query \"SELECT city, count(*) FROM users WHERE age > 30 GROUP BY city\"\n"
                 "  quoit query \"SELECT * FROM users WHERE email = ?\" \"text:$email\"\n"
                 "  quoit query \"SELECT name, age FROM users ORDER BY age DESC LIMIT 10\" -o csv\n"
@@ -328,9 +330,9 @@ const struct verb verb_query = {
     .options = OPTIONS(OPT_EXPLAIN, OPT_PAGE, OPT_DEADLINE, OPT_PARALLEL, OPT_MAX_PARTITIONS,
                        OPT_NO_HEADER),
     .common = OPTIONS(OPT_CONSISTENCY, OPTS_OF_REQUEST, OPT_DIRECT, OPT_QUIET),
-    .wordings = WORDINGS({OPT_EXPLAIN, NULL, "only tell what it would read, and how"},
-                         {OPT_NO_HEADER, NULL, "no line of names in a table or CSV"}),
-    .exits = "0 done, also without a row; 2 a mistake in the query; 9 refused;\n"
+    .wordings = WORDINGS({OPT_EXPLAIN, NULL, "only show the query plan"},
+                         {OPT_NO_HEADER, NULL, "omit the header row of a table or CSV"}),
+    .exits = "0 done, even with no rows; 2 invalid query; 9 refused;\n"
              "      10 incomplete; if nothing could be read: 5, 6 or 8, as `quoit scan`",
     .see_also = "quoit import, quoit admin index, quoit scan, quoit count",
     .min_args = 1,

@@ -33,7 +33,7 @@ static int read_file(const struct cli *cli, const char *path, struct buf *out)
                           .path = path,
                           .bytes_max = SQL_TEXT_BYTES_MAX,
                           .verb = "query",
-                          .why_max = "so it is no query. `quoit import` stores records.",
+                          .why_max = "so it is not a query. `quoit import` stores records.",
                           .with_file = "@FILE"};
     int code;
 
@@ -47,7 +47,7 @@ static int read_file(const struct cli *cli, const char *path, struct buf *out)
         close(w.fd);
     if (code == CLI_OK && out->len > 0 && memchr(out->data, 0, out->len))
         return report_exit(CLI_USAGE,
-                           "query: %s has a zero byte, so it is no text in UTF-8. Save it as that.",
+                           "query: %s has a zero byte, so it is not UTF-8 text. Save it as that.",
                            path ? path : "standard input");
     return code;
 }
@@ -189,5 +189,5 @@ void sql_text_report(const struct sql_text *s, const struct quoit_mistake *mista
                  slice_of(text + at + len, end - at - len));
     if (memmem(text + begin, end - begin, "\xc2\xa0", 2))
         report("query: this line has no-break spaces, as text from a web page may. They separate "
-               "no words: replace them with blanks.");
+               "no words: replace them with spaces.");
 }

@@ -66,11 +66,11 @@ const struct verb verb_count = {
     .name = "count",
     .usage = "[PREFIX]",
     .summary = "Count the records whose keys begin with PREFIX.",
-    .about = "It reads what `quoit ls` would, in most buckets all keys of the cluster, but\n"
-             "only numbers are sent to the command. Each sort key of a key counts as a record.\n"
-             "If some partitions cannot be read, the number is that of the others, and --page\n"
-             "counts the rest.\n"
-             "`quoit scan KEY --count` counts the records of one key, and is cheap.",
+    .about = "Reads what `quoit ls` would, which in most buckets is all keys of the cluster,\n"
+             "but the nodes return only counts. Each sort key counts as one record. If some\n"
+             "partitions cannot be read, the count covers the others, and --page counts the\n"
+             "rest.\n"
+             "To count the records of one key cheaply, use `quoit scan KEY --count`.",
     .examples = "  quoit count orders:\n"
                 "  quoit count -b orders               all records of a bucket\n"
                 "  quoit count -b orders --start h     of the keys from h on\n"

@@ -116,13 +116,13 @@ static int report_rest(const struct scan_summary *e)
     int code = scan_summary_report(e);
 
     if (code == CLI_INTERRUPTED)
-        report("%s: interrupted; deletes that were on their way may be done too.", what);
+        report("%s: interrupted; deletes that were in flight may also have been applied.", what);
     else if (p->n_failed > 0)
         report("%s: the delete of %s failed, or may have.", what,
                text_counted(p->n_failed, "record").s);
     if (has_unheard)
-        report("%s: INCOMPLETE: the replicas on %s were not read. A record that only they hold "
-               "comes back with them.",
+        report("%s: INCOMPLETE: the replicas on %s were not read. Records that only they store "
+               "will reappear when they return.",
                what, p->unheard);
     report("It is safe to run the command again%s; that also deletes what has been written since.",
            has_unheard || lacks_quorum(e) ? ". Do so when all nodes are up" : "");
@@ -134,7 +134,7 @@ static int report_rest(const struct scan_summary *e)
 
 static int report_denied(const struct selection *selection, const char *which)
 {
-    report("%s: you lack the right %s. Nothing was deleted. " CLI_SEE_RIGHTS, selection->what,
+    report("%s: you lack permission to %s. Nothing was deleted. " CLI_SEE_RIGHTS, selection->what,
            which);
     return CLI_DENIED;
 }
@@ -151,7 +151,7 @@ static int delete_records(const struct cli *cli, const struct selection *selecti
                              &progress_line, &e.progress);
     progress_clear(&progress_line.progress);
     if (e.code == -QUOIT_ERR_DENIED && e.progress.n_records == 0)
-        return report_denied(selection, "read or write for these records; both are needed");
+        return report_denied(selection, "read or write these records; both are needed");
     if (scan_summary_is_refusal(&e))
         return scan_summary_report(&e);
     printed = print_deleted(&e);
@@ -176,11 +176,11 @@ static int run(const struct cli *cli, const struct selection *selection)
     if (cli->opt.of[OPT_DRY_RUN])
         return count(cli, selection);
     if (login_reach(cli, QUOIT_RIGHT_WRITE) == LOGIN_REACH_NONE)
-        return report_denied(selection, "write for this bucket");
+        return report_denied(selection, "write to this bucket");
     if (asks)
         code = count(cli, selection);
     if (asks && (code == CLI_OK || code == CLI_PARTIAL))
-        code = confirm(cli, "Delete for good?");
+        code = confirm(cli, "Delete permanently?");
     return code == CLI_OK ? delete_records(cli, selection, asks) : code;
 }
 

@@ -219,10 +219,9 @@ static void report_other_buckets(const struct cli *cli)
         return;
     for (size_t i = 1; i < told.n_buckets; i++) /* by id, so default is the first */
         text_append(&names, "%s%s", i > 1 ? ", " : "", told.buckets[i].name);
-    report(
-        "this export holds only the bucket default, and not %s. Export each bucket with --bucket "
-        "NAME; with --bucket default this is not said.",
-        text_shown(slice_str(names.s), EXPORT_NAMES_BYTES).s);
+    report("this export holds only the bucket default, and not %s. Export each bucket with "
+           "--bucket NAME; with --bucket default this note is omitted.",
+           text_shown(slice_str(names.s), EXPORT_NAMES_BYTES).s);
 }
 
 /* Ends with the handle freed if requests are still under way. */
@@ -305,17 +304,17 @@ const struct verb verb_export = {
     .name = "export",
     .usage = "",
     .summary = "Print a bucket's records, in a format that import reads.",
-    .about = "Reads partition by partition, each at --consistency. Records written during the\n"
-             "export may or may not be in it. Two exports of one cluster have the same\n"
-             "order. -o json prints the same as -o jsonl: one object per line.\n"
-             "Only --jsonl keeps sort keys, types, and the times at which records expire.\n"
-             "Without it, records that have a sort key are left out, and so are the hashes\n"
-             "and sets of Redis clients; the exit code is 10 then.\n"
-             "One export has one bucket: the default one, unless --bucket names another.\n"
-             "Without --bucket it names the buckets that it leaves out.\n"
-             "--start (included) and --end (excluded) bound the keys. A bucket that was made\n"
-             "with --by range comes out in the order of its keys. If an export with bounds, or\n"
-             "of a bucket made with --by, is incomplete, stderr tells a token for --page.",
+    .about = "Reads one partition at a time, at --consistency. Records written during the\n"
+             "export may or may not be included. Two exports of the same cluster have the same\n"
+             "order. -o json and -o jsonl both print one object per line.\n\n"
+             "Only --jsonl preserves sort keys, types and expiry times. Without it, records\n"
+             "with a sort key and Redis hashes and sets are skipped, and the exit code is 10.\n\n"
+             "An export covers one bucket. Without --bucket, it exports the default bucket and\n"
+             "reports which buckets it skipped.\n\n"
+             "--start (inclusive) and --end (exclusive) select a key range. A bucket created\n"
+             "with --by range is exported in key order. If an export with bounds, or of a\n"
+             "bucket created with --by, is incomplete, a page token for --page is printed on\n"
+             "stderr.",
     .examples = "  quoit export > records.tsv\n"
                 "  quoit export -b orders --jsonl > orders.jsonl\n"
                 "  quoit export -b orders --jsonl --start h --end p > h-to-o.jsonl\n"
@@ -323,8 +322,8 @@ const struct verb verb_export = {
     .outputs = "raw|json|jsonl",
     .options = OPTIONS(OPT_JSONL, OPT_START_KEY, OPT_END_KEY, OPT_EXPLAIN, OPT_PAGE, OPT_HEX),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
-    .exits = "0 all printed, 10 incomplete, 1 the output took no more (a full disk, or\n"
-             "      a reader like `head` that has ended); if nothing could be read:\n"
+    .exits = "0 all printed, 10 incomplete, 1 writing the output failed (a full disk, or\n"
+             "      a reader like `head` has exited); if nothing could be read:\n"
              "      5 no node reachable, 6 timed out, 8 no quorum",
     .see_also = "quoit import, quoit backup",
     .run = cmd_export,

@@ -42,25 +42,25 @@ static int cmd_ls(struct cli *cli)
 const struct verb verb_scan = {
     .name = "scan",
     .usage = "KEY",
-    .summary = "Print the records of KEY, in the order of their sort keys.",
-    .about = "One line per record: sort key, TAB, value, escaped as `quoit export` does it.\n"
-             "Sort keys compare byte by byte. --from is the lower bound and is included, --to\n"
-             "is the upper bound and is not, also with --reverse. All records of a key lie in\n"
-             "one partition, so a scan is cheap however large the cluster is.\n"
-             "--spread N merges the N keys that `quoit put --spread N` has written.\n"
-             "A scan is no snapshot: records that are written meanwhile may be in it or not.\n"
-             "When --limit or a failure ends it early, stderr tells a token for --page, which\n"
-             "does not expire. With -o json the token is in a last line of its own instead;\n"
-             "-o jsonl prints only records. --timeout applies to each request, --deadline to\n"
-             "the whole command. -q leaves out the token that follows --limit on stderr.\n"
-             "An empty --page starts from the beginning.\n"
-             "These lines are not for `quoit import` or `quoit put -`; to copy records, use\n"
-             "`quoit export --jsonl`.",
+    .summary = "Print the records of KEY, ordered by sort key.",
+    .about = "Prints one line per record: sort key, TAB, value, escaped as in `quoit export`.\n"
+             "Sort keys are compared byte by byte. --from is the inclusive lower bound and\n"
+             "--to the exclusive upper bound, even with --reverse. All records of a key are in\n"
+             "one partition, so a scan is cheap however large the cluster is. --spread N\n"
+             "merges the N keys written by `quoit put --spread N`.\n"
+             "A scan is not a snapshot: concurrent writes may or may not appear.\n\n"
+             "If --limit or a failure ends the scan early, a page token is printed on stderr;\n"
+             "pass it to --page to continue. Page tokens do not expire, and an empty --page\n"
+             "starts from the beginning. With -o json, the page token is on a final line of\n"
+             "stdout instead; -o jsonl prints only records. -q suppresses the page token after\n"
+             "--limit. --timeout applies to each request, --deadline to the whole command.\n\n"
+             "This output is not valid input for `quoit import` or `quoit put -`. To copy\n"
+             "records, use `quoit export --jsonl`.",
     .examples = "  quoit scan room:7\n"
                 "  quoit scan room:7 --reverse --limit 10            the last ten\n"
                 "  quoit scan room:7 --from 2026-01 --to 2026-06     January to May\n"
                 "  quoit scan room:7 --prefix 2026-12-22 --count     how many on that day\n"
-                "  quoit scan room:7 --limit 100 -o json             records, then the token\n",
+                "  quoit scan room:7 --limit 100 -o json             records, then a page token\n",
     .outputs = "raw|json|jsonl|table",
     .options = OPTIONS(OPT_FROM, OPT_TO, OPT_PREFIX, OPT_REVERSE, OPT_LIMIT, OPT_KEYS_ONLY,
                        OPT_COUNT_ONLY, OPT_SPREAD, OPT_PAGE, OPT_DEADLINE, OPT_HEX),
@@ -75,29 +75,30 @@ const struct verb verb_ls = {
     .name = "ls",
     .usage = "[PREFIX]",
     .summary = "List the keys that begin with PREFIX; may read all keys.",
-    .about = "In a bucket that was made with --by range, keys come in order, also --reverse,\n"
-             "and only those that are asked for are read. With --by list, a PREFIX like eu:\n"
-             "reads only the keys of that first part. In other buckets it reads all keys,\n"
-             "whatever PREFIX is, and prints them in no useful order. --explain reads nothing,\n"
-             "and shows the partitions that would be read, with bounds, nodes and sizes.\n"
-             "--start is the lower bound of the keys and is included, --end the upper bound\n"
-             "and is not, also with --reverse. Keys compare byte by byte.\n"
-             "PREFIX is taken as it is: there are no wildcards.\n"
-             "One line per record: the key, and TAB and the sort key if it has one, escaped as\n"
-             "`quoit export` does it. With --values: key, TAB, sort key, TAB, value; without\n"
-             "it no value leaves its node. --from and --to bound the sort keys, not the keys.\n"
-             "Partitions that cannot be read are named on stderr, and the others are listed.\n"
-             "Tokens for --page, --deadline and JSON are as in `quoit scan`. -q leaves out the\n"
-             "token that follows --limit; an empty --page starts from the beginning.\n"
-             "Without -o jsonl, these lines are not for `quoit import` or `quoit put -`;\n"
-             "to copy records, use `quoit export --jsonl`.",
-    .examples = "  quoit ls user: --limit 20\n"
-                "  quoit ls user: | sort\n"
-                "  quoit ls -b orders --start h --end p              from h on, and below p\n"
-                "  quoit ls -b orders ann: --reverse --limit 10      the last ten of ann:\n"
-                "  quoit ls -b orders --start h --explain            what that would read\n"
-                "  quoit ls room: | cut -f1 | sort -u  each key once\n"
-                "  quoit ls user: --values -o jsonl    in the format that import reads\n",
+    .about = "In a bucket created with --by range, keys are listed in order (or --reverse),\n"
+             "and only the requested keys are read. With --by list, a PREFIX such as eu: reads\n"
+             "only the keys with that key prefix. In other buckets, ls reads all keys whatever\n"
+             "the PREFIX, and prints them unordered. --explain reads nothing, and shows the\n"
+             "partitions that would be read, with their bounds, nodes and sizes.\n\n"
+             "PREFIX is literal: there are not wildcards. --start is the inclusive lower bound\n"
+             "and --end the exclusive upper bound, even with --reverse. Keys are compared byte\n"
+             "by byte. --from and --to bound the sort keys, not the keys.\n\n"
+             "Prints one line per record: the key, then TAB and the sort key if there is one,\n"
+             "escaped as in `quoit export`. With --values: key, TAB, sort key, TAB, value;\n"
+             "without it, the nodes send no values. Unreadable partitions are reported on\n"
+             "stderr, and the others are listed. --page, --deadline and JSON output work as in\n"
+             "`quoit scan`. -q suppresses the page token after --limit, and an empty --page\n"
+             "starts from the beginning.\n\n"
+             "Without -o jsonl, this output is not valid input for `quoit import` or\n"
+             "`quoit put -`. To copy records, use `quoit export --jsonl`.",
+    .examples =
+        "  quoit ls user: --limit 20\n"
+        "  quoit ls user: | sort\n"
+        "  quoit ls -b orders --start h --end p              from h up to, not including p\n"
+        "  quoit ls -b orders ann: --reverse --limit 10      the last ten of ann:\n"
+        "  quoit ls -b orders --start h --explain            what that would read\n"
+        "  quoit ls room: | cut -f1 | sort -u  each key once\n"
+        "  quoit ls user: --values -o jsonl    in the format that import reads\n",
     .outputs = "raw|json|jsonl|table",
     .options = OPTIONS(OPT_START_KEY, OPT_END_KEY, OPT_FROM, OPT_TO, OPT_REVERSE, OPT_LIMIT,
                        OPT_VALUES, OPT_EXPLAIN, OPT_PAGE, OPT_DEADLINE, OPT_HEX),

@@ -65,12 +65,11 @@ static int report_refusal(const struct scan_summary *e)
     if (e->cli->spread && quoit_bucket_scheme(e->cli->bucket) == QUOIT_SCHEME_RANGE)
         text = quoit_query_fault(&e->selection->asked, e->cli->bucket);
     else if (e->code == -QUOIT_ERR_BAD_REQUEST && e->selection->asked.page)
-        return report_usage(
-            e->cli,
-            "%s: the token of --page is damaged, or belongs to another query. "
-            "Give it with the same cluster, bucket, key or prefix, --start, --end, --from, --to "
-            "and --reverse%s as the command that printed it",
-            what, e->cli->spread ? ", and the same --spread," : "");
+        return report_usage(e->cli,
+                            "%s: the page token is damaged, or belongs to another query. Give it "
+                            "with the same cluster, bucket, key or prefix, --start, --end, --from, "
+                            "--to and --reverse%s as the command that printed it",
+                            what, e->cli->spread ? ", and the same --spread," : "");
     if (exit_of_code(e->code) == CLI_DENIED && e->progress.n_gaps > 0)
         text = e->progress.gaps[0].text; /* it is about the user, not about partitions */
     if (e->code == -QUOIT_ERR_KEY_TOO_LARGE)

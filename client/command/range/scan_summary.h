@@ -32,7 +32,7 @@ struct field scan_summary_field(const struct scan_summary *e);
 
 /* For the help of the verbs that end with scan_summary_report. */
 #define SCAN_SUMMARY_EXITS                                                                         \
-    "0 done, also without a record; 10 incomplete; if nothing could be read:\n"                    \
+    "0 done, even with no records; 10 incomplete; if nothing could be read:\n"                     \
     "      5 no node reachable, 6 timed out, 8 no quorum"
 
 #endif

@@ -128,8 +128,8 @@ int selection_connect(struct selection *selection, struct cli *cli)
         quoit_bucket_scheme(cli->bucket) != QUOIT_SCHEME_RANGE)
         return report_usage(cli,
                             "%s does not take --reverse here: keys have an order only in a bucket "
-                            "that was made with --by range. `quoit scan KEY --reverse` reads the "
-                            "records of one key backwards, and `quoit ls | sort -r` sorts",
+                            "that was created with --by range. `quoit scan KEY --reverse` reads "
+                            "the records of one key backwards, and `quoit ls | sort -r` sorts",
                             cli->verb->name);
     selection->options = (struct quoit_options){.bucket = cli->bucket};
     if (quoit_ring(cli->q, &cli_at_once, &r) < 0)
@@ -163,11 +163,11 @@ void selection_hint_nothing(const struct selection *selection, const struct cli 
         before_wildcard(typed) == typed->len)
         return;
     if (in_key || key->len == 0)
-        report("%s: no record; * and ? are no wildcards here. `%s` lists %s.", selection->what,
+        report("%s: no record; * and ? are not wildcards here. `%s` lists %s.", selection->what,
                shell_quote_command("ls", cli->opt.of[OPT_BUCKET], start, slice_str("")).s,
                start.len > 0 ? "the keys with that prefix" : "all keys");
     else
-        report("%s: no record; * and ? are no wildcards here. --prefix takes the start of the "
+        report("%s: no record; * and ? are not wildcards here. --prefix takes the start of the "
                "sort keys as it is.",
                selection->what);
 }

@@ -103,8 +103,8 @@ static void note_choice(struct restore *r)
                      backup_args_implied(cli));
     if (foreign)
         outcome_note(r,
-                     "run %" PRIu32 " is of another cluster than the newest, and is not used; "
-                     "for that cluster's records give --run %" PRIu32,
+                     "run %" PRIu32 " is from another cluster than the newest, and is not used; "
+                                    "for that cluster's records give --run %" PRIu32,
                      foreign, foreign);
 }
 
@@ -237,22 +237,22 @@ static int cmd_restore(struct cli *cli)
 const struct verb verb_restore = {
     .name = "restore",
     .usage = "DIR",
-    .summary = "Put a backup into a cluster of any size.",
-    .about = "Makes the buckets of the backup in DIR with their partitions and pins, stores\n"
-             "their records, and restores users, roles and revoked keys. First it names all\n"
-             "that the cluster lacks and checks every file; until then nothing is changed.\n"
-             "Records get new versions, and keep their expiry times. A time bucket gets all\n"
-             "its periods, and no --keep. Users are always those of the newest run.\n"
-             "Indexes come back too; the nodes build global ones after the restore has ended.\n"
-             "Limits of buckets and users are set last, so that they refuse no record.\n"
-             "A bucket that has records or another definition needs --overwrite. It then keeps\n"
-             "its definition, and the keys of which the backup knows nothing. Users and roles\n"
-             "that differ are replaced too, but never your own. For the backup's records and\n"
-             "no others, drop the bucket first, or use --as.\n"
-             "After Ctrl-C or a failure, run the same command with --overwrite.\n"
-             "Stop all holders of locks before a restore: it cannot know their tokens.\n"
-             "If a clock was once far ahead, a strong bucket needs --reset-fencing-tokens: its\n"
-             "new tokens are then lower than the old ones.",
+    .summary = "Restore a backup into a cluster of any size.",
+    .about = "Creates the buckets of the backup in DIR, with their partitions and pins, loads\n"
+             "their records, and restores users, roles and revoked keys. Before changing\n"
+             "anything, it verifies every file and reports everything the cluster lacks.\n\n"
+             "Records get new versions and keep their expiry times. A time bucket gets all its\n"
+             "periods, but no retention (--keep). Users always come from the newest run.\n"
+             "Indexes are restored too; global ones are built after the restore finishes.\n"
+             "Bucket and user limits are set last, so that they do not reject any record.\n\n"
+             "A bucket that has records or a different definition needs --overwrite. It then\n"
+             "keeps its definition, and any keys that are not in the backup. Users and roles\n"
+             "that differ are also replaced, except your own. To get exactly the backup's\n"
+             "records, drop the bucket first or use --as. After Ctrl-C or a failure, run the\n"
+             "same command with --overwrite.\n\n"
+             "Stop all lock holders before a restore, which cannot know their fencing tokens.\n"
+             "If a clock was once far ahead, a strong bucket needs --reset-fencing-tokens, and\n"
+             "its new fencing tokens are then lower than the old ones.",
     .examples = "  quoit restore /backups/shop --dry-run\n"
                 "  quoit restore /backups/shop\n"
                 "  quoit restore /backups/shop -b orders --as orders-old --run 5\n",
@@ -263,9 +263,9 @@ const struct verb verb_restore = {
     .wordings = WORDINGS({OPT_BUCKET, "NAME", "only this bucket, and no users [all]"},
                          {OPT_DRY_RUN, NULL, "check cluster and files, change nothing"},
                          {OPT_CONSISTENCY, "one|quorum|all", "quorum, or all [quorum]"}),
-    .exits = "0 done, 1 a file is damaged or missing, 5 no node reachable, 7 a right\n"
-             "      is missing, 8 no quorum, 9 the cluster lacks something (all: nothing was\n"
-             "      changed), 10 it is incomplete",
+    .exits = "0 done, 10 incomplete; nothing was changed: 1 a file is damaged or\n"
+             "      missing, 5 no node reachable, 7 permission denied, 8 no quorum,\n"
+             "      9 the cluster lacks something",
     .see_also = "quoit backup, quoit import",
     .min_args = 1,
     .max_args = 1,

@@ -37,7 +37,7 @@ void indexes_compare(struct restore *r, struct target *t, const struct definitio
             outcome_note(r, "the index %s of the bucket %s keeps its own --index-on", kept->name,
                          t->name);
         else if (!kept && !preflight_has_permission(r, QUOIT_RIGHT_ADMIN, t->id))
-            outcome_note(r, "the bucket %s gets no index %s, since you lack the right admin",
+            outcome_note(r, "the bucket %s gets no index %s, since you lack the admin permission",
                          t->name, index.name);
         else if (!kept)
             d->indexes[n++] = index;
@@ -70,7 +70,7 @@ static int make(struct restore *r, struct target *t, bool is_first, struct text 
         t->lacks_index = true;
         if (result.code != -QUOIT_ERR_REFUSED)
             return outcome_failed(
-                r, text_format("making the index %s of %s", index.name, t->name).s, &result);
+                r, text_format("creating the index %s of %s", index.name, t->name).s, &result);
         outcome_note(r, "the bucket %s has not got its index %s on %s: %s", t->name, index.name,
                      index.path, result.text);
     }

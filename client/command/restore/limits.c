@@ -14,16 +14,17 @@ void limits_compare(struct restore *r, struct target *t, const struct definition
 
     if (there->n_limits > 0)
         outcome_note(r,
-                     "the bucket %s has limits, which hold for the restore too: `quoit admin limit "
+                     "the bucket %s has limits, which apply to the restore too: `quoit admin limit "
                      "list %s` shows them",
                      t->name, t->name);
     if (d->n_limits > 0 && !preflight_has_permission(r, QUOIT_RIGHT_ADMIN, 0)) {
-        outcome_note(r, "the bucket %s gets no limits, since you lack the right admin", t->name);
+        outcome_note(r, "the bucket %s gets no limits, since you lack the admin permission",
+                     t->name);
         d->n_limits = 0;
     }
     if (d->n_limits > 0 && *d->limits[d->n_limits - 1].first_part &&
         there->scheme != QUOIT_SCHEME_LIST) {
-        outcome_note(r, "the bucket %s is no list bucket, and gets no limits of first parts",
+        outcome_note(r, "the bucket %s is not a list bucket, and gets no limits per key prefix",
                      t->name);
         d->n_limits = !*d->limits[0].first_part; /* the bucket's own stands first */
     }

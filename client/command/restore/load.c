@@ -54,7 +54,7 @@ int load_create_bucket(struct restore *r, struct target *t)
         return CLI_OK;
     if (create(r->cli->q, t, &told, &result) < 0 ||
         quoit_bucket_id(r->cli->q, t->name, &t->id, NULL, &result) < 0)
-        return outcome_failed(r, text_format("making the bucket %s", t->name).s, &result);
+        return outcome_failed(r, text_format("creating the bucket %s", t->name).s, &result);
     t->has_ttl = t->definition.ttl_ms > 0;
     t->gets_feed = t->definition.feed_ms > 0 && (t->gets_feed || !t->existed);
     return CLI_OK;
@@ -79,7 +79,7 @@ void load_note_omissions(struct restore *r, const struct target *t)
     if (t->existed ? t->lacks_keep : t->definition.policy.keep_ms > 0)
         outcome_note(r,
                      "the bucket %s keeps all its periods, so that none is dropped at once; `quoit "
-                     "admin bucket set %s --keep %s` lets old ones go as before",
+                     "admin bucket set %s --keep %s` restores the retention",
                      t->name, t->name, typed_time(t->definition.policy.keep_ms).s);
     if (!t->existed && r->cli->opt.of[OPT_BUCKET] && cli_logs_in(r->cli))
         outcome_note(r,
@@ -95,7 +95,8 @@ static int finish_bucket(struct restore *r, const struct target *t)
 
     if (t->gets_feed &&
         quoit_bucket_set_feed(r->cli->q, &bucket, t->definition.feed_ms, NULL, NULL, &result) < 0)
-        return outcome_failed(r, text_format("turning on the feed of %s", t->name).s, &result);
+        return outcome_failed(r, text_format("turning on the change feed of %s", t->name).s,
+                              &result);
     return CLI_OK;
 }
 
@@ -155,17 +156,17 @@ static int judge(struct filling *f, bool is_read)
         return CLI_INTERRUPTED;
     if (f->sender.stopped)
         return report_exit(CLI_PARTIAL,
-                           "restore: the bucket %s takes no more records: %s. `quoit admin status` "
-                           "says what helps.",
+                           "restore: the bucket %s accepts no more records: %s. `quoit admin "
+                           "status` suggests a fix.",
                            name, f->sender.stop_text);
     if (!is_read)
         return report_exit(CLI_ERROR, "restore: %s.", r->archive.why.s);
     if (f->n_closed > 0)
         outcome_note(
-            r, "%s of the bucket %s stay out: their partitions were dropped during the backup",
+            r, "%s of the bucket %s were skipped: their partitions were dropped during the backup",
             text_counted(f->n_closed, "record").s, name);
     if (f->t->n_failed > 0)
-        outcome_note(r, "the bucket %s has not taken %s; the first has the key %s: %s", name,
+        outcome_note(r, "the bucket %s rejected %s; the first has the key %s: %s", name,
                      text_counted(f->t->n_failed, "record").s, f->sender.refused_key,
                      f->rejects.named[0].text);
     return CLI_OK;

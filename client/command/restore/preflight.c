@@ -74,7 +74,8 @@ static void compare(struct restore *r, struct target *t, struct definition *ther
     t->lacks_keep = t->definition.policy.keep_ms && there->policy.every && !there->policy.keep_ms;
     t->gets_feed = t->definition.feed_ms && !there->feed_ms && is_admin;
     if (t->definition.feed_ms && !there->feed_ms && !is_admin)
-        outcome_note(r, "the bucket %s gets no feed, since you lack the right admin", t->name);
+        outcome_note(r, "the bucket %s gets no change feed, since you lack the admin permission",
+                     t->name);
     indexes_compare(r, t, there);
     limits_compare(r, t, there);
     difference = definition_difference(&t->definition, there);
@@ -110,19 +111,19 @@ static int check_existing(struct restore *r, struct target *t, const struct quoi
     if (!preflight_has_permission(r, QUOIT_RIGHT_READ, t->id) ||
         !preflight_has_permission(r, QUOIT_RIGHT_WRITE, t->id)) {
         r->lacks_right = true;
-        outcome_blocker(r, "you need the rights read and write for the whole bucket %s", t->name);
+        outcome_blocker(r, "you need the read and write permissions for the whole bucket %s",
+                        t->name);
         return CLI_OK;
     }
     if (told->states[index]->pause && told->states[index]->paused_for)
-        outcome_blocker(
-            r,
-            "the bucket %s is paused for a switch: wait for its end, or run `quoit admin "
-            "bucket resume %s`",
-            t->name, t->name);
+        outcome_blocker(r,
+                        "the bucket %s is paused for a cutover: wait for it to finish, or run "
+                        "`quoit admin bucket resume %s`",
+                        t->name, t->name);
     if (definition_fetch(r->cli->q, told, index, &json, &result) < 0)
-        return outcome_failed(r, text_format("looking at the bucket %s", t->name).s, &result);
+        return outcome_failed(r, text_format("inspecting the bucket %s", t->name).s, &result);
     if (!definition_read(json, &there))
-        return report_exit(CLI_ERROR, "restore: the bucket %s is of a later version of quoit.",
+        return report_exit(CLI_ERROR, "restore: the bucket %s is from a later version of quoit.",
                            t->name);
     code = find_record(r, t);
     if (code == CLI_OK)
@@ -311,12 +312,12 @@ static void check_time(struct restore *r, struct target *t)
 
     if (load_wait_ms(r, t) <= FENCING_WAIT_MS_MAX)
         return;
-    fact =
-        text_format("the strong bucket %s has versions of %s, and the cluster's time is %s",
-                    t->name, text_moment(t->newest_ms).s, text_moment(quoit_time_ms(r->cli->q)).s);
+    fact = text_format(
+        "the strong bucket %s has record versions dated %s, and the cluster's time is %s", t->name,
+        text_moment(t->newest_ms).s, text_moment(quoit_time_ms(r->cli->q)).s);
     if (!r->cli->opt.of[OPT_RESET_FENCING]) {
         outcome_blocker(r,
-                        "%s, so fencing tokens would fall: correct the clocks, wait, or add "
+                        "%s, so fencing tokens would decrease: correct the clocks, wait, or add "
                         "--reset-fencing-tokens",
                         fact.s);
         return;
@@ -345,9 +346,9 @@ static int check_buckets(struct restore *r)
     if (n_new > 0 && (!preflight_has_permission(r, QUOIT_RIGHT_ADMIN, 0) ||
                       !preflight_has_permission(r, QUOIT_RIGHT_WRITE, 0))) {
         r->lacks_right = true;
-        outcome_blocker(r,
-                        "you need the rights admin and write for all buckets, to make and fill %s",
-                        text_counted(n_new, "bucket").s);
+        outcome_blocker(
+            r, "you need the admin and write permissions for all buckets, to create and fill %s",
+            text_counted(n_new, "bucket").s);
     }
     return code;
 }

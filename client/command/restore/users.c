@@ -108,8 +108,8 @@ int restore_users_check(struct restore *r, const struct quoit_status *status)
         return CLI_OK;
     if (!status || !preflight_has_permission(r, QUOIT_RIGHT_ADMIN, 0)) {
         r->lacks_right = true;
-        outcome_blocker(r, "you need the right admin for users, roles and revoked keys; --no-users "
-                           "leaves them out");
+        outcome_blocker(r, "you need the admin permission for users, roles and revoked keys; "
+                           "--no-users leaves them out");
         return CLI_OK;
     }
     if (has_hashes(&r->users) && !r->cli->opt.of[OPT_TLS])

@@ -210,7 +210,8 @@ static void configure(struct editor *e)
     el_set(e->el, EL_PROMPT, prompt_of);
     el_wset(e->el, EL_GETCFN, read_key);
     el_wset(e->el, EL_HIST, history_w, e->recalled);
-    el_wset(e->el, EL_ADDFN, L"quoit-complete", L"Complete a verb, an option or a bucket", on_tab);
+    el_wset(e->el, EL_ADDFN, L"quoit-complete", L"Complete a subcommand, an option or a bucket",
+            on_tab);
     for (size_t i = 0; i < sizeof(keys) / sizeof(*keys); i++)
         el_set(e->el, EL_BIND, keys[i][0], keys[i][1], NULL);
     el_source(e->el, NULL); /* ~/.editrc; `bind -v` in it resets all keys */

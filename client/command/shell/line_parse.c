@@ -198,11 +198,11 @@ static int pass_zeros(struct line *l, const struct words *w)
     n_keys = count_zeros(l, w, ROLE_KEY);
     n_values = count_zeros(l, w, ROLE_VALUE);
     if (n_keys + n_values < n_words)
-        return refuse(l, "\\x00 can stand only in the keys, sort keys, bounds and values of a "
-                         "verb that takes --hex");
+        return refuse(l, "\\x00 can appear only in the keys, sort keys, bounds and values of a "
+                         "subcommand that takes --hex");
     if ((n_keys > 0 && l->opt.of[OPT_HEX]) || (n_values > 0 && l->opt.of[OPT_HEX_VALUE]))
-        return refuse(l, "\\x00 is no hexadecimal digit: write 00, or leave out --hex and "
-                         "--hex-value");
+        return refuse(
+            l, "\\x00 is not a hexadecimal digit: write 00, or leave out --hex and --hex-value");
     if (n_values > 0 && names_source(l, w))
         return refuse(l, "\\x00 in --if-value does not go with a value from `-` or @FILE; use "
                          "--if-version");

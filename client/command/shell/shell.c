@@ -25,7 +25,7 @@ struct shell {
 };
 
 /* Stand in for a verb where cli.c wants one. */
-static const struct verb verb_shell = {.name = "[OPTIONS]", .usage = "[VERB]"};
+static const struct verb verb_shell = {.name = "[OPTIONS]", .usage = "[SUBCOMMAND]"};
 static const struct verb verb_use = {.name = "use", .usage = "BUCKET"};
 
 /* ---- history ------------------------------------------------------------------------------- */
@@ -154,7 +154,7 @@ static void run_verb(struct shell *s, struct slice text, const struct words *w)
         txn_buffer_begin(&s->txn_buffer, text,
                          &s->start->opt); /* its lines must not run one by one */
     else if (is_txn && code == CLI_USAGE && input_drop(&s->input))
-        report("the lines behind `txn` were not run: they may have been meant as one transaction");
+        report("the lines after `txn` were not run: they may have been meant as one transaction");
     else if (!is_txn && !l.verb && l.opt.n_args > 0)
         txn_buffer_begin_if_meant(&s->txn_buffer, l.opt.args[0]);
 }
@@ -196,7 +196,7 @@ static void run_words(struct shell *s, struct slice text, struct words *w)
         if (use(s, w, first))
             keep(s, text, w);
         else if (input_drop(&s->input))
-            report("the lines behind `use` were not run: they were meant for another bucket");
+            report("the lines after `use` were not run: they were meant for another bucket");
     } else if (w->n > first + 1) {
         report("%s takes no arguments", words_text(w, first));
     } else if (words_is(w, first, "clear")) {
@@ -275,7 +275,7 @@ static void run_command(struct shell *s)
 
     if (outcome == EDITOR_CUT) {
         report("the line was not run: the terminal may have cut it at 4,095 bytes, as it does "
-               "while a verb runs. Paste it again at the prompt, or use `put KEY @FILE`.");
+               "while a subcommand runs. Paste it again at the prompt, or use `put KEY @FILE`.");
     } else if (outcome != EDITOR_LINE) {
         putchar('\n');
         s->is_done = outcome == EDITOR_END;
@@ -314,8 +314,8 @@ static int check_options(struct cli *cli)
     for (enum opt_id id = OPT_END + 1; id < OPT_COUNT; id++) {
         if (cli->opt.of[id] && !opt_find(id)->env)
             return report_usage(NULL,
-                                "a verb is missing: --%s belongs to a verb, and cannot hold for a "
-                                "whole shell",
+                                "a subcommand is missing: --%s belongs to a subcommand, and cannot "
+                                "apply to a whole shell",
                                 opt_find(id)->name);
     }
     cli->verb = &verb_shell;
@@ -349,7 +349,7 @@ int shell_main(struct cli *start, int (*dispatch)(struct cli *cli))
     start->in_shell = true;
     recall_file(&s);
     if (!start->quiet)
-        report("version %s; `help` lists the verbs, Ctrl-D leaves", quoit_version_string());
+        report("version %s; `help` lists the subcommands, Ctrl-D leaves", quoit_version_string());
     while (!s.is_done && !s.signal)
         run_command(&s);
     txn_buffer_discard(&s.txn_buffer);

@@ -213,8 +213,8 @@ static void read_word(struct splitter *s)
         else if (c == '\\')
             read_escape(s, false);
         else if (c == '|' || c == '<' || c == '>')
-            refuse(w, "there are no pipes and redirections here: run `quoit VERB ...` in your "
-                      "own shell for them. Quote | < > where they are data");
+            refuse(w, "there are no pipes and redirections here: run `quoit SUBCOMMAND ...` in "
+                      "your own shell for them. Quote | < > where they are data");
         else if (c == ';' || c == '&')
             refuse(w, "a line has one command, and no ; or &. Quote them where they are data");
         else

@@ -54,11 +54,10 @@ static int read_scheme(const struct cli *cli, const char *text, const char *name
         own.opt.n_args + (own.opt.of[OPT_BY] != NULL) != 1 ||
         (own.opt.n_args == 1 &&
          !strstr(" shared hash range list time ", text_format(" %s ", own.opt.args[0]).s)))
-        return report_usage(
-            cli,
-            "`%s` is no scheme: write shared, hash, range, list or time, and in the "
-            "same quotes options of `admin bucket create`: 'range --at g,n'",
-            name);
+        return report_usage(cli,
+                            "`%s` is not a scheme: write shared, hash, range, list or time, and in "
+                            "the same quotes options of `admin bucket create`: 'range --at g,n'",
+                            name);
     if (own.opt.n_args == 1 && strcmp(own.opt.args[0], "shared") != 0)
         own.opt.of[OPT_BY] = own.opt.args[0];
     note_left_out(&own, name);
@@ -142,18 +141,19 @@ static int cmd_simulate(struct cli *cli)
 const struct verb verb_simulate = {
     .name = "simulate",
     .usage = "FILE|- [SCHEME...]",
-    .summary = "Compare schemes for your keys, without a cluster.",
-    .about = "FILE is any that `quoit import` reads, with the same options; or a list of keys,\n"
-             "one in each line; or a sample of `quoit admin hot --record`.\n"
-             "Each record counts as one write, unless --counts or --requests gives the load.\n"
-             "A SCHEME is shared, hash, range, list or time, with options of `quoit admin\n"
-             "bucket create` in the same quotes. Without one it tries shared, range and list.\n"
-             "Partitions above --split-size are split and moved as the steward would, and a\n"
-             "time bucket gets the periods that its keys name.\n"
-             "It shows the skew of size and of load, the hottest partition, the partitions\n"
-             "that a scan reads, and the bytes that move when a node is added. A cluster's\n"
-             "hash and the ids of its nodes are random, so it models several and shows the\n"
-             "mean, the lowest and the highest.",
+    .summary = "Compare partitioning schemes for your keys, offline.",
+    .about = "FILE is anything that `quoit import` reads, with the same options; a list of\n"
+             "keys, one per line; or a sample from `quoit admin hot --record`. Each record\n"
+             "counts as one write, unless --counts or --requests supplies the load.\n\n"
+             "SCHEME is shared, hash, range, list or time, optionally followed, inside the\n"
+             "same quotes, by options of `quoit admin bucket create`. The default is to\n"
+             "compare shared, range and list. Partitions above --split-size are split and\n"
+             "moved as the steward would do it, and a time bucket gets the periods that its\n"
+             "keys name.\n\n"
+             "Reports size and load skew, the hottest partition, how many partitions a scan\n"
+             "reads, and how much data moves when a node is added. A cluster's hash and node\n"
+             "ids are random, so it simulates several clusters and shows the mean, minimum and\n"
+             "maximum.",
     .examples = "  quoit simulate orders.csv --key id shared 'range --at g,n,t' --nodes 6\n"
                 "  quoit simulate pages.csv --key url --counts hits 'hash --parts 64'\n"
                 "  quoit simulate events.sample 'time --every day --parts 8' -o json\n"
@@ -162,7 +162,7 @@ const struct verb verb_simulate = {
     .options = OPTIONS(OPT_NODES, OPT_REPLICAS, OPT_COUNTS, OPT_READS, OPT_REQUESTS, OPT_SEED,
                        OPTS_OF_INPUT_FILE, OPT_JSONL),
     .common = OPTIONS(OPT_BUCKET, OPT_CONSISTENCY, OPT_OUTPUT, OPT_QUIET),
-    .wordings = WORDINGS({OPT_REPLICAS, "N", "replicas of the cluster [3]"},
+    .wordings = WORDINGS({OPT_REPLICAS, "N", "replication factor [3]"},
                          {OPT_READS, "PERCENT", "share of reads in --counts [50]"},
                          {OPT_SORT, "COLUMN", "column or member that is the sort key"},
                          {OPT_VALUE, "COLUMN", "column or member that is the value"},

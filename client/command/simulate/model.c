@@ -206,7 +206,7 @@ const char *model_refusal(const struct model *m, const struct key_stats_entry *e
     return cuts_policy(ring_wire(m->ring), m->bucket)->every
                ? "a key of a time bucket begins with its period and a ':', such as 2026-12-29: for "
                  "--every day"
-               : "its first part is not listed";
+               : "its key prefix is not listed";
 }
 
 struct slice model_order(const struct model *m, struct slice key, uint8_t room[ORDER_KEY_BYTES])

@@ -22,8 +22,8 @@
 static const struct {
     const char *name, *title;
 } figures[N_FIGURES] = {
-    [FIGURE_SIZE] = {"size_skew", "SIZE of the fullest node, against the mean"},
-    [FIGURE_LOAD] = {"load_skew", "LOAD of the busiest node, against the mean"},
+    [FIGURE_SIZE] = {"size_skew", "SIZE of the fullest node, relative to the mean"},
+    [FIGURE_LOAD] = {"load_skew", "LOAD of the busiest node, relative to the mean"},
     [FIGURE_HOTTEST] = {"hottest_share", "HOTTEST partition: its share of the requests"},
     [FIGURE_SCAN] = {"partitions_per_scan", "SCAN: the partitions that one reads"},
     [FIGURE_MOVED] = {"moved_bytes", "MOVED when a node is added"},
@@ -58,16 +58,17 @@ static json_t *key_warnings(const struct comparison *c)
         large = e->n_bytes > large->n_bytes ? e : large;
     }
     if (key_stats_requests(hot) > c->loader.n_requests * share_max)
-        warn(list, "hot_key", hot->name,
-             text_format("the key %s has %.0f %% of the requests, and no scheme parts them: %s.",
-                         text_shown(hot->name, KEY_SHOWN_BYTES).s,
-                         100 * key_stats_requests(hot) / c->loader.n_requests,
-                         hot->n_reads > hot->n_writes
-                             ? "most are reads, so keep its value in the clients for a moment"
-                             : "spread the key with --spread"));
+        warn(
+            list, "hot_key", hot->name,
+            text_format("the key %s has %.0f %% of the requests, and no scheme can split them: %s.",
+                        text_shown(hot->name, KEY_SHOWN_BYTES).s,
+                        100 * key_stats_requests(hot) / c->loader.n_requests,
+                        hot->n_reads > hot->n_writes
+                            ? "most are reads, so cache it client-side with a short TTL"
+                            : "spread the key with --spread"));
     if (large->n_bytes > (double)c->loader.n_bytes * share_max)
         warn(list, "large_key", large->name,
-             text_format("the key %s has %.0f %% of the bytes, and no scheme parts them.",
+             text_format("the key %s has %.0f %% of the bytes, and no scheme can split them.",
                          text_shown(large->name, KEY_SHOWN_BYTES).s,
                          100 * large->n_bytes / (double)c->loader.n_bytes));
     return list;
@@ -79,7 +80,7 @@ static json_t *scheme_warnings(const struct workload *w, const struct forecast *
 
     if (f->n_refused)
         warn(list, "refused_keys", f->refused,
-             text_format("it refuses %s%s, which its figures leave out. One is %s: %s.",
+             text_format("it refuses %s%s, which its results leave out. One is %s: %s.",
                          w->keys.is_thinned ? "at least " : "", text_counted(f->n_refused, "key").s,
                          text_shown(f->refused, KEY_SHOWN_BYTES).s, f->refusal));
     if (f->is_growing)
@@ -250,19 +251,19 @@ static void print_warnings(struct page p, const char *of, json_t *list)
 
 static void print_notes(struct page p, const struct comparison *c)
 {
-    struct text notes = text_format(
-        "Shorter is better. Each cluster draws its hash and its nodes' ids at random: these are "
-        "the means of %u, with the lowest and the highest where they differ.",
-        c->forecasts[0].n_clusters);
+    struct text notes =
+        text_format("Shorter is better. A cluster's hash and node ids are random: these are the "
+                    "means of %u, with the lowest and the highest where they differ.",
+                    c->forecasts[0].n_clusters);
 
     if (!c->workload.scans_are_load)
-        text_append(&notes, " No scan was recorded: one is taken to read a key's first part, or "
+        text_append(&notes, " No scan was recorded: one is taken to read one key prefix, or "
                             "without a ':' its first half.");
     if (c->loader.is_sample_alone)
         text_append(&notes, " Sizes are those of the sampled keys alone: for true ones, simulate "
                             "an export with --requests SAMPLE.");
     if (c->workload.keys.is_thinned)
-        text_append(&notes, " Of the lighter keys a fair sample was kept.");
+        text_append(&notes, " The less busy keys were sampled.");
     putchar('\n');
     say(p, "", notes.s);
 }

@@ -166,8 +166,9 @@ static bool on_record(void *ctx, uint64_t line, const struct line_record *record
     double n = r->cli->opt.of[OPT_COUNTS] ? count_of(count_text(r, record, source)) : 1;
 
     if (fault || n < 0)
-        return on_mistake(
-            r, line, fault ? fault : "its count is missing, or no whole number like 1500", source);
+        return on_mistake(r, line,
+                          fault ? fault : "its count is missing, or not a whole number like 1500",
+                          source);
     add_key(r, line, record, record->value.len, n * r->read_share, n * (1 - r->read_share));
     return true;
 }

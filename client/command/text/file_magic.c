@@ -8,7 +8,7 @@
 #define TAR_SUM_BYTES 8u
 
 #define SIGNATURE(bytes) bytes, sizeof(bytes) - 1
-#define PACKED_BY(tool) "packed by " tool ": pipe it through `" tool " -dc`"
+#define PACKED_BY(tool) "compressed by " tool ": pipe it through `" tool " -dc`"
 
 const char *file_magic_of_tar(struct slice first)
 {

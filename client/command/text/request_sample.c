@@ -61,7 +61,7 @@ static const char *read_object(json_t *object, struct buf *scratch, struct quoit
                     "bytes", &n_bytes) < 0 ||
         (kind = chars_find(ops, sizeof(ops) / sizeof(ops[0]), op)) <= 0 || count < 0 ||
         n_bytes < 0 || n_bytes > UINT32_MAX || !bucket_name_is_valid(slice_str(bucket)))
-        return "no request as this version records it";
+        return "not a request as this version records it";
     s->kind = (enum quoit_sampled_kind)kind;
     s->weight = (uint64_t)count;
     s->n_bytes = (uint32_t)n_bytes;
@@ -70,7 +70,7 @@ static const char *read_object(json_t *object, struct buf *scratch, struct quoit
                    &s->key) ||
         !read_part(object, "start", "start_b64", scratch, &s->start) ||
         !read_part(object, "end", "end_b64", scratch, &s->end) || (!is_scan && s->key.len == 0))
-        return "its key or a bound is missing, too long, or no string";
+        return "its key or a bound is missing, too long, or not a string";
     if (buf_append(scratch, bucket, strlen(bucket) + 1) < 0)
         return "out of memory";
     s->key.data = scratch->data;

@@ -19,15 +19,15 @@ const char *ttl_parse(const char *text, struct quoit_life *ret)
     /* Other stores read 0 and -1 as "never", or as "at once". */
     if (text[0] == '-' || !strcmp(text, "0") ||
         (text_duration_ms(text, &life.ttl_ms) == 0 && life.ttl_ms == 0))
-        return "a time to live is at least 1ms; `--ttl never` keeps values for ever, and "
-               "`quoit del` deletes them";
+        return "a time to live is at least 1ms; `--ttl never` keeps values forever, and `quoit "
+               "del` deletes them";
     if (is_bare_number(text))
         return "the number needs a unit: ms, s, m, h, d, w, mo or y, like 90s";
     if (life.ttl_ms == 0)
         return "write one number and its unit (ms, s, m, h, d, w, mo or y), like 10m or 30d; or "
                "never";
     if (life.ttl_ms > QUOIT_TTL_MS_MAX)
-        return "a time to live is at most 100 years (36525d); `--ttl never` keeps values for ever";
+        return "a time to live is at most 100 years (36525d); `--ttl never` keeps values forever";
     *ret = life;
     return NULL;
 }

@@ -16,7 +16,7 @@
 #define TICK_MS 500         /* between pictures without news: ages are shown in seconds */
 #define KEYS_PER_PICTURE 64 /* so that a long paste does not hold up the screen */
 #define GO_ON (-1)          /* in place of an exit code */
-#define INSTEAD "`quoit admin hot` and `quoit admin status` print the same figures once."
+#define INSTEAD "`quoit admin hot` and `quoit admin status` print the same metrics once."
 
 /* True if the first request has failed: then the command ends as any other does. */
 static bool has_failed(const struct poller *f)
@@ -137,17 +137,19 @@ static int cmd_top(struct cli *cli)
 const struct verb verb_top = {
     .name = "top",
     .usage = "",
-    .summary = "A live screen: nodes, rates, latencies, hot keys, the job.",
-    .about = "The keys 1 to 8 choose a view: the overview, nodes, keys, partitions, buckets,\n"
-             "users, slow requests, clients. Up and Down choose a row, and Enter looks closer.\n"
-             "s sorts, p pauses, w tells what to do, ? lists all keys, and q quits.\n\n"
-             "It changes nothing. It goes on when nodes die, and says how old its figures are.\n"
-             "With TLS it needs the right monitor, and shows only keys that you may read.",
+    .summary = "Live dashboard: nodes, rates, latencies, hot keys and jobs.",
+    .about = "Press 1 to 8 to choose a view: overview, nodes, keys, partitions, buckets,\n"
+             "users, slow requests or clients. Up and Down select a row, and Enter shows\n"
+             "details. s sorts, p pauses, w shows problems and fixes, ? shows help, and q\n"
+             "quits.\n\n"
+             "top is read-only. It keeps running when nodes fail, and shows the age of stale\n"
+             "metrics. With TLS, it requires the monitor permission and shows only keys that\n"
+             "you may read.",
     .examples = "  quoit top\n"
                 "  quoit top --interval 5s -e 10.0.0.11:7400\n",
     .options = OPTIONS(OPT_INTERVAL),
     .common = OPTIONS(OPT_TIMEOUT, OPT_ENDPOINTS, OPT_DIRECT),
-    .exits = "0 after q, 2 no terminal, 5 no node reachable at the start, 7 no right",
+    .exits = "0 after q, 2 no terminal, 5 no node reachable at the start, 7 not allowed",
     .see_also = "quoit admin hot, quoit admin slow, quoit admin status",
     .run = cmd_top,
 };

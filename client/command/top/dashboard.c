@@ -21,18 +21,17 @@ static const struct {
 static const char *const help[][2] = {
     {"1 to 8", "a view; Tab, Left and Right go to the next one"},
     {"Up, Down", "choose a row; also j, k, Page Up, Page Down, Home, End"},
-    {"Enter", "look closer at that row; Esc goes back"},
+    {"Enter", "show details of that row; Esc goes back"},
     {"s, <, >", "sort by the next column; r reverses the order"},
-    {"w", "all that is wrong or hot, and what to do"},
-    {"p, Space", "pause, and go on"},
+    {"w", "all problems and hot spots, and what to do"},
+    {"p, Space", "pause or resume"},
     {"q", "quit"},
     {"", ""},
-    {"rates", "are those of the last two seconds, of the requests that clients send. "
-              "The rates of keys are estimates."},
+    {"rates", "cover client requests in the last two seconds. The rates of keys are estimates."},
     {"share", "of all requests in the cluster. Bars compare the rows' requests."},
-    {"P50, P99", "half of a node's requests, or 99 of 100, are faster. The chart has the P99 "
+    {"P50, P99", "median and 99th percentile of a node's request latency. The chart shows the P99 "
                  "of the slowest node."},
-    {"(!)", "something is wrong with this node; Enter tells what"},
+    {"(!)", "something is wrong with this node; Enter shows details"},
     {"(hidden)", "a key that you may not read"},
     {"scripts", "quoit admin hot, admin slow and admin clients print the same, also as JSON"}};
 
@@ -206,7 +205,7 @@ static void draw_head(const struct poller *f, struct pen *pen)
                    f->status->text);
     if (poller_is_stale(f, POLLER_ACTIVITY) && activity->heard_ms)
         draw_head_line(pen, STYLE_WARNING, "NOTE",
-                       text_format("All but the nodes is %s old: %s.",
+                       text_format("Everything except the nodes is %s old: %s.",
                                    poller_age(f, POLLER_ACTIVITY).s, show_failure(activity).s)
                            .s);
     else if (poller_is_stale(f, POLLER_ACTIVITY))
@@ -215,7 +214,7 @@ static void draw_head(const struct poller *f, struct pen *pen)
     else if (*show_unheard(f).s)
         draw_head_line(
             pen, STYLE_WARNING, "NOTE",
-            text_format("The sums lack what clients send to%s: no answer, or an older quoitd.",
+            text_format("The totals exclude client traffic to%s: no answer, or an older quoitd.",
                         show_unheard(f).s)
                 .s);
 }
@@ -249,14 +248,14 @@ static void draw_hints(const struct dashboard *d, int y, bool is_cut)
             1;
     x = draw_hint(y, x, "q", "quit");
     x = draw_hint(y, x, "?", "help");
-    x = draw_hint(y, x, "p", f->is_paused ? "go on" : "pause");
+    x = draw_hint(y, x, "p", f->is_paused ? "resume" : "pause");
     if (d->over) {
         x = draw_hint(y, x, "Esc", "back");
         if (is_cut)
             draw_hint(y, x, "Up Down", "scroll");
         return;
     }
-    x = draw_hint(y, x, "Enter", "look closer");
+    x = draw_hint(y, x, "Enter", "details");
     x = draw_hint(y, x, "s", "sort");
     if (!f->is_paused)
         draw_hint(y, x, "w", "what to do");

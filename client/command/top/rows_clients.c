@@ -66,7 +66,7 @@ static void describe_slow(const struct poller *f, size_t i, struct buf *pane)
         text_pane_line(pane, "trace id", "%s", text_id(s->trace_id).s);
     text_pane_gap(pane);
     text_pane_line(pane, "took", "%8s", text_us(s->took_us).s);
-    describe_time(s, "  queue", s->queue_us, "before the node began with it", pane);
+    describe_time(s, "  queue", s->queue_us, "before the node started on it", pane);
     describe_time(s, "  disk", s->disk_us, "waiting for the node's own disk", pane);
     describe_time(s, "  replicas", s->replica_us, "waiting for other replicas", pane);
     describe_time(s, "  leader", s->leader_us, "waiting for the leader of the key", pane);
@@ -135,7 +135,7 @@ static void describe_client(const struct poller *f, size_t i, struct buf *pane)
                    member_show_duration(c->idle_ms).s);
     text_pane_line(pane, "requests", "%s; %u not answered yet", text_count(c->n_requests).s,
                    c->n_waiting);
-    text_pane_line(pane, "unsent", "%s of answers that it has not taken",
+    text_pane_line(pane, "unsent", "%s of responses that it has not read",
                    text_bytes(c->unsent_bytes).s);
 }
 

@@ -57,7 +57,7 @@ void rows_describe_traffic(const struct quoit_traffic *t, struct buf *pane)
                    activity_show_rate(t->writes_per_s).s,
                    text_bytes((uint64_t)t->write_bytes_per_s).s);
     if (t->latency_us)
-        text_pane_line(pane, "latency", "%s in the mean", text_us(t->latency_us).s);
+        text_pane_line(pane, "latency", "%s on average", text_us(t->latency_us).s);
 }
 
 struct text rows_show_finding(const struct quoit_finding *finding)
@@ -207,7 +207,7 @@ static void describe_key(const struct poller *f, size_t i, struct buf *pane)
     if (p)
         describe_place(p, pane);
     else
-        text_pane_line(pane, "partition", "%u; `quoit where KEY` tells its holders", k->partition);
+        text_pane_line(pane, "partition", "%u; `quoit where KEY` shows its nodes", k->partition);
     text_pane_gap(pane);
     rows_describe_traffic(&k->traffic, pane);
     rows_describe_finding(k->finding || !p ? k->finding : p->finding, pane);

@@ -116,24 +116,25 @@ static int cmd_txn(struct cli *cli)
 const struct verb verb_txn = {
     .name = "txn",
     .usage = "[FILE]",
-    .summary = "Run lines as one transaction; needs strong buckets.",
+    .summary = "Run several operations atomically; needs strong buckets.",
     .about = "Each line of FILE or standard input is a get, check, put, del, add, expire or\n"
-             "persist, written as in the shell, with its options and its own -b. A check is a\n"
-             "condition alone; a get may have one too. If every condition holds, all lines\n"
-             "take effect at one instant; otherwise none does. At most 100 keys and 4 MiB.\n"
-             "Nothing is sent before all lines are read and understood. Lines that begin with\n"
-             "a line `txn` must end with a line `commit`, which guards against a broken pipe.\n"
-             "Each get, add and --get prints key, TAB and value, as `quoit export` does; a key\n"
-             "without a value is printed alone. In the shell, txn collects the next lines\n"
-             "until `commit` or `discard`. An unknown outcome prints a ticket for --outcome.",
+             "persist, written as in the shell, with its own options and -b. `check` only\n"
+             "tests a condition; a get can have one too. If every condition holds, all lines\n"
+             "take effect atomically; otherwise none does. The limit is 100 keys and 4 MiB.\n\n"
+             "Nothing is sent until all lines have been parsed. If the first line is `txn`,\n"
+             "the last must be `commit`, which guards against truncated input. In the shell,\n"
+             "`txn` collects the following lines until `commit` or `discard`.\n\n"
+             "Each get, add and --get prints key, TAB and value, as in `quoit export`; a key\n"
+             "without a value is printed alone. If the outcome is unknown, a transaction id is\n"
+             "printed; pass it to --outcome to find out what happened.",
     .examples =
         "  quoit txn -b bank <<'END'\n"
         "  add acct:ann -30 --if-at-least 30\n"
         "  add acct:bob 30\n"
         "  END\n"
-        "  echo 'get acct:ann acct:bob' | quoit txn -b bank      both at one instant\n"
+        "  echo 'get acct:ann acct:bob' | quoit txn -b bank      a consistent read\n"
         "  quoit txn -b bank -o json pay.txt                     also the versions\n"
-        "  quoit txn --outcome TICKET                            0 done, 3 not, 6 unknown\n",
+        "  quoit txn --outcome ID                                0 done, 3 not, 6 unknown\n",
     .outputs = "raw|json|jsonl",
     .options = OPTIONS(OPT_OUTCOME),
     .common = OPTIONS(OPT_BUCKET, OPTS_OF_REQUEST, OPT_DIRECT, OPT_QUIET),

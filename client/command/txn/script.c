@@ -25,7 +25,7 @@ static int refuse_option(const struct cli *at, const struct opt *o)
     else if (o->env)
         instead = ": it is for the whole transaction, so give it to txn";
     else if (o->id == OPT_WITH_VERSION)
-        instead = ": `txn -o json` tells the versions";
+        instead = ": `txn -o json` shows the versions";
     return report_usage(at, "in a transaction, %s does not take --%s%s", at->verb->name, o->name,
                         instead);
 }
@@ -160,8 +160,8 @@ static int check_words(const struct cli *at, struct slice command, const struct 
         return report_usage(at, "%s", w->why);
     /* Two apostrophes in two lines would make one value of them. */
     if (w->drops_inner_quotes && memchr(command.data, '\n', command.len))
-        return report_usage(at, "it has a quote inside a word, and goes on in the next line. Write "
-                                "\\\" and \\' for quotes that are data");
+        return report_usage(at, "it has a quote inside a word, and continues on the next line. "
+                                "Write \\\" and \\' for quotes that are data");
     if (w->drops_inner_quotes && !at->quiet && !at->txn_lines)
         report_at(at, "the quotes inside a word are dropped, as in a Unix shell. Write \\\" and "
                       "\\' for quotes that are data");
@@ -182,8 +182,8 @@ static int take_begin(struct script *s, const struct script_line *l)
     for (enum opt_id id = OPT_END + 1; id < OPT_COUNT; id++)
         has_more |= id != OPT_BUCKET && opt_is_typed(&begin.opt, id);
     if (has_more)
-        return report_usage(&l->cli, "the line `txn` takes only -b BUCKET; other options stand on "
-                                     "the command line");
+        return report_usage(
+            &l->cli, "the line `txn` takes only -b BUCKET; other options go on the command line");
     if (!opt_is_typed(&begin.opt, OPT_BUCKET))
         return CLI_OK;
     bucket = begin.opt.of[OPT_BUCKET];
@@ -206,7 +206,7 @@ static int take_command(struct script *s, struct script_line *l, struct slice co
         return code;
     line_lower_verb(&l->words);
     if (s->has_commit)
-        return report_usage(&l->cli, "it stands behind `commit`; txn runs one transaction");
+        return report_usage(&l->cli, "it comes after `commit`; txn runs one transaction");
     if (is_frame(l, "txn") && s->n_lines == 0 && !s->has_begin) {
         code = take_begin(s, l);
     } else if (is_frame(l, "commit") && l->words.n == 1) {

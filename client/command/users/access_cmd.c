@@ -22,10 +22,10 @@ static int check_options(const struct access_cmd *o)
     if (cli_check_options(cli, o->what, o->action->options) != CLI_OK)
         return CLI_USAGE;
     if (opt_is_typed(&cli->opt, OPT_BUCKET) && !takes(o->action, OPT_ALL_BUCKETS))
-        return report_usage(cli,
-                            "%s does not take --bucket; `quoit admin role grant` gives rights for "
-                            "one bucket",
-                            o->what);
+        return report_usage(
+            cli,
+            "%s does not take --bucket; `quoit admin role grant` gives permissions for one bucket",
+            o->what);
     if (cli->opt.is_repeated[OPT_ROLE])
         return report_usage(cli, "%s takes one --role; it may name several: --role a,b", o->what);
     if (cli->opt.is_repeated[OPT_BUCKET] || cli->opt.is_repeated[OPT_PREFIX])
@@ -42,10 +42,11 @@ static int check_arguments(struct access_cmd *o)
     size_t len = strlen(o->what);
 
     if (n > o->action->max_args && takes(o->action, OPT_NEW_PASSWORD_FILE))
-        return report_usage(cli,
-                            "%s takes one NAME. A password never stands on the command line, where "
-                            "others see it: give --ask-password or --new-password-file FILE%s",
-                            o->what, takes(o->action, OPT_ROLE) ? ". Roles go behind --role" : "");
+        return report_usage(
+            cli,
+            "%s takes one NAME. A password is never given on the command line, where others see "
+            "it: give --ask-password or --new-password-file FILE%s",
+            o->what, takes(o->action, OPT_ROLE) ? ". Roles go after --role" : "");
     if (n < o->action->min_args || n > o->action->max_args)
         return report_usage(cli, "%s takes %s", o->what, o->action->usage);
     if (n == 0)
@@ -76,12 +77,12 @@ int access_cmd_run(struct cli *cli, const char *kind, const struct access_cmd_ac
     if (code == CLI_OK)
         code = check_arguments(&o);
     if (code == CLI_OK && takes(o.action, OPT_YES))
-        code = confirm_possible(cli, "drops it", "tells what would be lost");
+        code = confirm_possible(cli, "drops it", "shows what would be lost");
     if (code == CLI_OK)
         code = o.action->run(&o);
     if (code == CLI_OK && !cli->opt.of[OPT_TLS] && !cli->quiet) {
         fflush(stdout);
-        report("this node takes plain text, so nobody has to log in there. Users and rights "
+        report("this node takes plain text, so nobody has to log in there. Users and permissions "
                "protect a cluster once its nodes run with --tls, and without --plain-until.");
     }
     return code;
@@ -98,7 +99,7 @@ static int report_failure(const struct access_cmd *o, const struct quoit_result 
     if (o->change.password && takes(o->action, OPT_ROLE)) /* a new salt makes it another user */
         advice = "`quoit admin user list` shows whether the user exists.";
     else if (o->change.password)
-        advice = "Either password may hold now; try the new one first.";
+        advice = "Either password may be in effect now; try the new one first.";
     return report_unknown_change(o->what, r->text, advice);
 }
 

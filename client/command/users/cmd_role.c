@@ -30,8 +30,8 @@ static int choose_bucket(const struct access_cmd *o, struct typed_grant *t)
         t->grant.rights == QUOIT_RIGHT_MONITOR)
         return CLI_OK;
     return report_usage(cli,
-                        "%s: %s the bucket %s, but rights do not follow that. Say which is meant: "
-                        "--bucket %s, or --all-buckets",
+                        "%s: %s the bucket %s, but that does not apply to grants. Say which is "
+                        "meant: --bucket %s, or --all-buckets",
                         o->what, cli->shell_bucket ? "the shell is in" : "QUOIT_BUCKET names",
                         current, current);
 }
@@ -77,8 +77,8 @@ static int read_grant(struct access_cmd *o, struct typed_grant *t)
 
     if (!permissions_parse(o->more[0], &t->grant.rights))
         return report_usage(o->cli,
-                            "%s: '%s' is no list of rights. There are read, write, admin and "
-                            "monitor; several have commas between them",
+                            "%s: '%s' is not a list of permissions. There are read, write, admin "
+                            "and monitor; several have commas between them",
                             o->what, o->more[0]);
     code = choose_bucket(o, t);
     misfit = permissions_misfit(t->grant.rights, t->bucket != NULL, prefix != NULL);
@@ -133,9 +133,9 @@ static int give_grant(struct access_cmd *o, enum quoit_access_order order)
         return code;
     access_cmd_report(o, "Role %s has %s now.", o->change.name, t.text);
     if (t.grant.prefix_len > 0 && t.prefix[t.grant.prefix_len - 1] == '*' && !o->cli->quiet)
-        report("* is no wildcard here: the keys must begin with exactly these characters.");
+        report("* is not a wildcard here: the keys must begin with exactly these characters.");
     if (memchr(t.prefix, ',', t.grant.prefix_len) && !o->cli->quiet)
-        report("the comma is part of the prefix. For several prefixes, grant each by itself.");
+        report("the comma is part of the prefix. For several prefixes, grant each separately.");
     return access_cmd_end(o, view_grant_json(&t.grant, t.bucket));
 }
 
@@ -152,13 +152,14 @@ static int add(struct access_cmd *o)
     if (o->n_more > 0)
         return give_grant(o, QUOIT_ACCESS_ROLE_ADD);
     if (v->of[OPT_PREFIX] || v->of[OPT_ALL_BUCKETS] || opt_is_typed(v, OPT_BUCKET))
-        return report_usage(o->cli, "%s: a bucket or prefix needs RIGHTS, such as read,write",
+        return report_usage(o->cli, "%s: a bucket or prefix needs PERMISSIONS, such as read,write",
                             o->what);
     code = access_cmd_send(o, QUOIT_ACCESS_ROLE_ADD);
     if (code != CLI_OK)
         return code;
-    access_cmd_report(o, "Role %s is ready. `quoit admin role grant %s RIGHTS` gives it rights.",
-                      o->change.name, o->change.name);
+    access_cmd_report(
+        o, "Role %s is ready. `quoit admin role grant %s PERMISSIONS` gives it permissions.",
+        o->change.name, o->change.name);
     return access_cmd_end(o, NULL);
 }
 
@@ -250,7 +251,7 @@ static int drop(struct access_cmd *o)
 }
 
 #define OF_A_GRANT OPT_ALL_BUCKETS, OPT_PREFIX, OPT_HEX
-#define WITH_RIGHTS "NAME and RIGHTS, such as read,write (without a blank)"
+#define WITH_RIGHTS "NAME and PERMISSIONS, such as read,write (without a space)"
 
 static int cmd_admin_role(struct cli *cli)
 {
@@ -267,25 +268,27 @@ static int cmd_admin_role(struct cli *cli)
 
 const struct verb verb_admin_role = {
     .name = "admin role",
-    .usage = "[list|add|drop|grant|revoke] [NAME] [RIGHTS]",
-    .summary = "Add and drop roles; grant and revoke their rights.",
-    .about = "A role is a named set of grants. RIGHTS are read, write, admin and monitor,\n"
-             "with commas between them. read and write are for keys: of all buckets, or of\n"
-             "the one that --bucket names; all keys, or those that begin with --prefix.\n"
-             "Conditions, counters, locks and the delete of a range need both. admin changes\n"
-             "the cluster, its users and buckets; with --bucket it only sets and drops that\n"
-             "one. monitor sees status and metrics. Built in: admin (all four rights),\n"
-             "monitor, reader, and writer (read and write).\n"
-             "QUOIT_BUCKET and the shell's bucket never apply: where one is set, give\n"
-             "--bucket or --all-buckets. `revoke` takes the bucket and prefix of the grant.\n"
-             "A bucket that is made again under a dropped one's name inherits nothing.",
+    .usage = "[list|add|drop|grant|revoke] [NAME] [PERMISSIONS]",
+    .summary = "Add and drop roles; grant and revoke their permissions.",
+    .about = "A role is a named set of grants. PERMISSIONS is a comma-separated list of:\n"
+             "  read, write  access keys in all buckets, or only in --bucket; all keys, or\n"
+             "               only those that start with --prefix. Conditional writes,\n"
+             "               counters, locks and range deletes need both\n"
+             "  admin        change the cluster, its users and its buckets; with --bucket,\n"
+             "               only change and drop that bucket\n"
+             "  monitor      see status and metrics\n"
+             "The built-in roles are admin (all four permissions), monitor, reader, and writer\n"
+             "(read and write).\n\n"
+             "QUOIT_BUCKET and the shell's current bucket never apply here; if either is set,\n"
+             "give --bucket or --all-buckets. `revoke` needs the same bucket and prefix as the\n"
+             "grant. A bucket that is dropped and created again does not inherit old grants.",
     .examples = "  quoit admin role add shop\n"
                 "  quoit admin role grant shop read,write --bucket orders --prefix eu:\n"
                 "  quoit admin role grant shop read                  in all buckets\n"
                 "  quoit admin role revoke shop write --bucket orders --prefix eu:\n"
                 "  quoit admin role add audit read --bucket logs     add and grant in one\n"
                 "  quoit admin role list\n"
-                "  quoit admin role drop shop                        asks; scripts give --yes\n",
+                "  quoit admin role drop shop                        confirm; scripts use --yes\n",
     .options = OPTIONS(OPT_ALL_BUCKETS, OPT_PREFIX, OPT_HEX, OPT_YES, OPT_DRY_RUN),
     .outputs = "table|json|jsonl",
     .common = ACCESS_CMD_OPTIONS,

@@ -228,7 +228,7 @@ static int add(struct access_cmd *o)
 
     if (code == CLI_OK)
         code =
-            refuse_root(o, "root is built in; `quoit cert user root` makes a certificate for it");
+            refuse_root(o, "root is built in; `quoit cert user root` creates a certificate for it");
     if (code == CLI_OK)
         code = give_with_password(o, QUOIT_ACCESS_USER_ADD, names_password(o));
     if (code != CLI_OK)
@@ -245,7 +245,7 @@ static int add(struct access_cmd *o)
     if (names_password(o))
         access_cmd_report(o, "It logs in with --user %s and its password.", name);
     else
-        access_cmd_report(o, "It logs in by certificate; `quoit cert user %s` makes one.", name);
+        access_cmd_report(o, "It logs in by certificate; `quoit cert user %s` creates one.", name);
     return access_cmd_end(o, NULL);
 }
 
@@ -253,7 +253,7 @@ static int drop(struct access_cmd *o)
 {
     const char *name = o->change.name;
     char loss[512];
-    int code = refuse_root(o, "root is built in; `quoit cert revoke` ends a certificate of it");
+    int code = refuse_root(o, "root is built in; `quoit cert revoke` revokes its certificates");
 
     if (code == CLI_OK)
         code = access_cmd_list(o);
@@ -314,24 +314,25 @@ const struct verb verb_admin_user = {
     .name = "admin user",
     .usage = "[list|add|drop|password|grant|revoke|limit] [NAME]",
     .summary = "Add and drop users; set their passwords and roles.",
-    .about = "A user logs in with a certificate of its name, or with --user and a password.\n"
-             "It may do what its roles allow, and nothing else. The user root is built in,\n"
-             "has all rights, and logs in by certificate only. Changes need the right admin\n"
-             "and hold within a second, on open connections too.\n"
-             "A user that has logged in by password may change its own. A password has at\n"
-             "least 8 characters, and never stands on the command line. `limit` is the most\n"
-             "connections to one node, or `default`. `list` also shows revoked keys and open\n"
-             "join tokens. On a node without TLS nobody has to log in.",
+    .about = "A user logs in with a certificate issued to their name, or with --user and a\n"
+             "password, and can do only what their roles allow. The built-in user root has all\n"
+             "permissions and logs in by certificate only. Changes require the admin\n"
+             "permission and take effect within a second, even on open connections. On a node\n"
+             "without TLS, nobody has to log in.\n\n"
+             "Users who logged in with a password can change their own. A password has at\n"
+             "least 8 characters and is never given on the command line.\n"
+             "`limit` sets the user's maximum connections per node, or `default`.\n"
+             "`list` also shows revoked keys and unused join tokens.",
     .examples = "  quoit admin user add ann --role writer            by certificate only\n"
                 "  quoit admin user add bob --role reader --ask-password\n"
                 "  quoit admin user add app --role shop --new-password-file app.txt\n"
-                "  quoit admin user password ann                     asks twice\n"
+                "  quoit admin user password ann                     prompts twice\n"
                 "  quoit admin user password --user bob              bob changes his own\n"
                 "  quoit admin user password ann --none              removes it\n"
                 "  quoit admin user grant ann shop monitor           gives her two roles\n"
                 "  quoit admin user revoke ann writer\n"
                 "  quoit admin user limit app 200\n"
-                "  quoit admin user drop bob                         asks; scripts give --yes\n",
+                "  quoit admin user drop bob                         confirm; scripts use --yes\n",
     .options =
         OPTIONS(OPT_ROLE, OPT_ASK_PASSWORD, OPT_NEW_PASSWORD_FILE, OPT_NONE, OPT_YES, OPT_DRY_RUN),
     .outputs = "table|json|jsonl",

@@ -37,8 +37,8 @@ static int print(const struct cli *cli, const struct quoit_whoami *who,
     printf("You are %s, logged in by %s.\n", text_safe(who->user).s, by_word(who->by));
     if (who->n_roles == 0) {
         screen_words("", 0,
-                     "You have no role, and so no rights; an admin gives one with "
-                     "`quoit admin user grant`.");
+                     "You have no role, and so no permissions; an admin gives one with `quoit "
+                     "admin user grant`.");
         return CLI_OK;
     }
     putchar('\n');
@@ -79,9 +79,9 @@ static int cmd_whoami(struct cli *cli)
 const struct verb verb_whoami = {
     .name = "whoami",
     .usage = "",
-    .summary = "Show who is logged in, and with which rights.",
-    .about = "Asks a node, so it also tests the certificates of --tls and the password of\n"
-             "--user. It needs no right.",
+    .summary = "Show the logged-in user and their permissions.",
+    .about = "Contacts a node, so it also tests the certificates in --tls and the password for\n"
+             "--user. It requires no permission.",
     .examples = "  quoit whoami --tls quoit-certs/users/ann\n"
                 "  quoit whoami -o json | jq -r .user\n",
     .outputs = "table|json|jsonl",

@@ -57,8 +57,9 @@ struct text permissions_show(uint32_t rights)
 const char *permissions_misfit(uint32_t rights, bool has_bucket, bool has_prefix)
 {
     if (has_prefix && (rights & (QUOIT_RIGHT_ADMIN | QUOIT_RIGHT_MONITOR)))
-        return "--prefix goes with read and write only; name the other rights in a second command";
+        return "--prefix goes with read and write only; name the other permissions in a second "
+               "command";
     if (has_bucket && (rights & QUOIT_RIGHT_MONITOR))
-        return "monitor is a right for the whole cluster, so it takes no --bucket";
+        return "monitor is a cluster-wide permission, so it takes no --bucket";
     return NULL;
 }

@@ -99,14 +99,14 @@ static int report_failure(const struct run *run, const struct quoit_result *r)
 
     if (r->code == -QUOIT_ERR_TOO_OLD) {
         if (r->limit)
-            why = text_format("the token is too old: deletes before %s are forgotten",
+            why = text_format("the resume token is too old: deletes before %s have been purged",
                               text_moment(r->limit).s);
-        return report_exit(CLI_SAFETY, "watch: %s. Begin anew with --initial%s%s.", why.s,
+        return report_exit(CLI_SAFETY, "watch: %s. Start over with --initial%s%s.", why.s,
                            file ? ", after removing " : "", file ? file : "");
     }
     if (r->code == -QUOIT_ERR_BAD_REQUEST && !run->watch && state_file_token(&run->state))
         return report_exit(CLI_ERROR,
-                           "watch: --state %s: %s. To begin anew, remove it, or name another file.",
+                           "watch: --state %s: %s. To start over, remove it, or name another file.",
                            file, why.s);
     return report_request(run->cli, run->selection.what, r);
 }
@@ -140,7 +140,7 @@ static int note_failure(struct run *run, const struct quoit_result *r)
         return WATCH_GOES_ON;
     run->trouble_ns = clock_ns();
     if (!run->cli->quiet)
-        report("%s: %s. The watch goes on, and their changes come later.", run->selection.what,
+        report("%s: %s. The watch continues, and their changes come later.", run->selection.what,
                why.s);
     return WATCH_GOES_ON;
 }
@@ -252,34 +252,36 @@ static int cmd_watch(struct cli *cli)
 const struct verb verb_watch = {
     .name = "watch",
     .usage = "[KEY]",
-    .summary = "Print the changes of a bucket, or of KEY, as they come.",
-    .about = "The bucket needs a feed: `quoit admin bucket set NAME --feed 2d`.\n"
-             "A watch tells the present state of each key that has changed. Values in between\n"
-             "may be skipped, and a line may come again. No change is lost, and the lines of\n"
-             "one key never go back. Expiry makes no line. It reads at quorum or at all.\n"
-             "Lines have TABs, and are escaped as `quoit export` does it:\n"
+    .summary = "Stream the changes to a bucket, or to KEY.",
+    .about = "The bucket needs a change feed: `quoit admin bucket set NAME --feed 2d`.\n"
+             "A watch reports the current state of each key that changed. Intermediate values\n"
+             "may be skipped, and a line may be delivered twice. No change is lost, and a key\n"
+             "never goes back to an older version. Expiry produces no event. The consistency\n"
+             "is quorum or all.\n\n"
+             "Fields are separated by TABs and escaped as in `quoit export`:\n"
              "  put   key    sort key  value, and then hash or set if it is one\n"
              "  del   key    and the sort key, if it has one\n"
              "  drop  start  end       key or first-part\n"
-             "A drop says that partitions were dropped: forget the keys, or first parts, from\n"
-             "start on and below end; an empty end is none. Those that still exist follow.\n"
-             "-o jsonl adds the version and the time of expiry.\n"
-             "--prefix is the start of the keys or, with KEY, of its sort keys.\n"
-             "A watch begins now, or with --initial with all records. With --state it goes on\n"
-             "where the last one with that file has ended; --initial then counts only while\n"
-             "the file does not exist. The file is replaced after the lines are written.\n"
-             "Partitions that fail are named on stderr, and the watch goes on.",
+             "`drop` means that partitions were dropped: discard the keys (or, for first-part,\n"
+             "the key prefixes) from start up to, but not including, end. An empty end is\n"
+             "unbounded. Records that still exist are then sent again. -o jsonl adds the\n"
+             "version and the expiry time.\n\n"
+             "--prefix filters keys or, with KEY, its sort keys. A watch starts from now or,\n"
+             "with --initial, with all existing records. --state saves a resume token in FILE\n"
+             "after the lines are written, and the next watch resumes from it; --initial then\n"
+             "applies only if the file does not exist yet. Failing partitions are reported on\n"
+             "stderr, and the watch continues.",
     .examples = "  quoit watch -b orders --prefix eu:\n"
                 "  quoit watch -b config app --initial        one key: records, then changes\n"
                 "  quoit watch -b orders --state orders.token -o jsonl | ./send\n"
-                "  quoit watch -b orders --state orders.token --once    what is new, and end\n",
+                "  quoit watch -b orders --state orders.token --once    new changes, then exit\n",
     .outputs = "raw|json|jsonl",
     .options = OPTIONS(OPT_PREFIX, OPT_START_KEY, OPT_END_KEY, OPT_FROM, OPT_TO, OPT_INITIAL,
                        OPT_STATE, OPT_ONCE, OPT_KEYS_ONLY, OPT_HEX),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_VERBOSE, OPT_QUIET),
-    .wordings = WORDINGS({OPT_PREFIX, "TEXT", "start of the keys, or of KEY's sort keys"}),
-    .exits = "0 --once has caught up; 4 the file of --state is in use; 9 no feed, or\n"
-             "      the token is too old; 10 --once is incomplete; 130 Ctrl-C",
+    .wordings = WORDINGS({OPT_PREFIX, "TEXT", "prefix of the keys, or of KEY's sort keys"}),
+    .exits = "0 --once has caught up; 4 the --state file is in use; 9 no change feed, or\n"
+             "      the resume token is too old; 10 --once is incomplete; 130 Ctrl-C",
     .see_also = "quoit scan, quoit ls, quoit admin bucket",
     .max_args = 1,
     .run = cmd_watch,

@@ -77,9 +77,9 @@ static int read_token(struct state_file *state)
     token = trimmed(buf_slice(&bytes));
     if (token.len == 0 || memchr(token.data, 0, token.len))
         return report_exit(CLI_ERROR,
-                           "watch: --state %s %s. To begin anew, remove it, or name a file that "
+                           "watch: --state %s %s. To start over, remove it, or name a file that "
                            "does not exist yet.",
-                           state->name, token.len ? "holds no token" : "is empty");
+                           state->name, token.len ? "holds no resume token" : "is empty");
     if (buf_append_slice(&state->line, token) < 0 || buf_append(&state->line, "", 1) < 0)
         return report_exit(CLI_ERROR, "watch: out of memory");
     return CLI_OK;
@@ -92,7 +92,7 @@ int state_file_open(struct state_file *state, const char *name)
 
     state->name = name;
     if (stat(name, &st) == 0 && !S_ISREG(st.st_mode))
-        return report_exit(CLI_ERROR, "watch: --state %s is no regular file.", name);
+        return report_exit(CLI_ERROR, "watch: --state %s is not a regular file.", name);
     /* or the rename would replace a link, not its file */
     if (!realpath(name, state->path)) {
         if (errno != ENOENT)

@@ -67,7 +67,7 @@ const char *query_spread_fault(uint32_t bucket, size_t n)
         return "a key spreads over 2 to 100 keys, since the sum of a counter is one transaction";
     if (bucket_scheme(bucket) == SCHEME_RANGE)
         return "a key cannot spread in a range bucket, where its derived keys would be neighbours "
-               "in one partition: keep it in a bucket that was made without --by range";
+               "in one partition: keep it in a bucket that was created without --by range";
     return NULL;
 }
 
@@ -118,7 +118,7 @@ static int read_token(struct query *query, const char *text, const char **ret_wh
     if (r == -ERR_BAD_REQUEST)
         return wrong(ret_why, "the page token is damaged");
     if (r == -ERR_FORMAT)
-        return wrong(ret_why, "the page token was made by a newer version of quoit");
+        return wrong(ret_why, "the page token was created by a newer version of quoit");
     if (r < 0)
         return r;
     query->has_token =

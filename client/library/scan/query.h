@@ -14,7 +14,7 @@
 
 #define QUERY_OTHER_SELECT                                                                         \
     "the page token belongs to another query: all but LIMIT must stay the same, also the "         \
-    "parameters; a token also ends when its bucket or global index is replaced"
+    "parameters; a page token also becomes invalid when its bucket or global index is replaced"
 
 /* What makes the pages of a query match pages. */
 struct query_match {

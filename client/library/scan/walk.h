@@ -35,7 +35,7 @@
 #define WALK_PAGE_BYTES_MIN ((size_t)4096) /* page that is asked for with the least bytes_max */
 #define WALK_TEXT_BYTES 320u               /* fits the longest sentence about a rate */
 #define WALK_NEVER UINT64_MAX
-#define WALK_STANDS_STILL "the node's page did not get any further"
+#define WALK_STANDS_STILL "the node's page made no progress"
 #define WALK_TOO_LATE "the deadline of the query has passed"
 
 struct walk_config {

@@ -11,8 +11,7 @@
 
 #define LOGIN_NO_USERS "the node runs an older quoitd, which has no users: upgrade every node"
 #define LOGIN_NO_HASHES                                                                            \
-    "the node runs an older quoitd, which does not tell the hashes of passwords: upgrade every "   \
-    "node"
+    "the node runs an older quoitd, which does not send password hashes: upgrade every node"
 #define LOGIN_NOT_PRIVATE                                                                          \
     "a password or key is sent without TLS to loopback addresses only, and this node has another " \
     "address: connect with TLS and a folder of certificates (--tls DIR)"

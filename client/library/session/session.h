@@ -124,7 +124,7 @@
     "the node runs an older quoitd, which has no transactions and no condition `at least`: "       \
     "upgrade every node, then run `quoit admin upgrade 5`"
 #define SESSION_NO_FEEDS                                                                           \
-    "the cluster has no feeds yet: upgrade every node, then run `quoit admin upgrade 5`"
+    "the cluster has no change feeds yet: upgrade every node, then run `quoit admin upgrade 5`"
 #define SESSION_NO_MATCHES                                                                         \
     "the cluster has no queries yet: upgrade every node, then run `quoit admin upgrade 5`"
 #define SESSION_OTHER_USER                                                                         \
@@ -134,7 +134,7 @@
     "this transaction was sent to another cluster: ask one of that cluster's nodes"
 #define SESSION_TWO_RETIRED                                                                        \
     "a transaction may name only one retired bucket, and that by one id: look the names up again"
-#define SESSION_NO_LEADER "the partition has had no steady leader in time; nothing was written"
+#define SESSION_NO_LEADER "the partition has had no stable leader in time; nothing was written"
 #define SESSION_STOPPED "the call was stopped"
 #define SESSION_WAIT_FOREVER UINT64_MAX
 #define SESSION_HELLO_ID UINT64_MAX       /* no slot has it */

@@ -307,7 +307,7 @@ void strong_tell_doubt(struct session_slot *r, int code)
     if (code == ERR_OVERLOADED && r->limit) /* of a tenant; the advice follows a colon */
         why = chars_copy(limit, sizeof(limit), slice_of(r->text, strcspn(r->text, ":")));
     snprintf(r->text, sizeof(r->text),
-             "the write was not confirmed, and asking again has failed with %s: %.*s",
-             err_name(code), (int)strcspn(why, ";"), why);
+             "the write was not confirmed, and the retry failed with %s: %.*s", err_name(code),
+             (int)strcspn(why, ";"), why);
     r->limit = r->actual = 0;
 }

@@ -9,10 +9,11 @@
  */
 #include "client/library/session/session_slot.h"
 
-#define TEXT_IN_DOUBT "the write was not confirmed, and its bucket was switched to a copy since"
+#define TEXT_IN_DOUBT                                                                              \
+    "the write was not confirmed, and its bucket has since been cut over to a copy"
 #define TEXT_SCAN                                                                                  \
-    "the bucket was switched to a copy, in which this scan cannot go on: look the name up again, " \
-    "and begin anew"
+    "the bucket was cut over to a copy, in which this scan cannot continue: look the name up "     \
+    "again, and start over"
 
 /* The slot has its own copy of the request. */
 static struct wire_txn_item *items_of(struct session_slot *r)

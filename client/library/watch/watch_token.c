@@ -260,26 +260,29 @@ static int unpack(struct watcher *w, struct slice bytes, struct order_span span,
     uint64_t hash = take_number(&in, UINT32_MAX), epoch = take_number(&in, UINT64_MAX);
 
     if (format.len == 0 || format.data[0] < FORMAT || format.data[0] > FORMAT_LAST)
-        return refuse(-ERR_BAD_REQUEST, "the token is not that of a watch", ret_why);
+        return refuse(-ERR_BAD_REQUEST, "this is not a resume token", ret_why);
     if (format.data[0] != FORMAT)
-        return refuse(-ERR_BAD_REQUEST, "the token was made by a newer version of quoit", ret_why);
+        return refuse(-ERR_BAD_REQUEST, "the resume token was created by a newer version of quoit",
+                      ret_why);
     if (in.is_damaged)
         return -ERR_BAD_REQUEST;
     if (!slice_equal(cluster, slice_of(c->cluster.b, WIRE_ID_BYTES)))
-        return refuse(-ERR_TOO_OLD, "the token belongs to another cluster", ret_why);
+        return refuse(-ERR_TOO_OLD, "the resume token belongs to another cluster", ret_why);
     if (bucket != c->bucket)
         return refuse(-ERR_TOO_OLD,
-                      "the token belongs to another bucket, or to one that had this name before it "
-                      "was dropped or switched to a copy",
+                      "the resume token belongs to another bucket, or to one that had this name "
+                      "before it was dropped or cut over to a copy",
                       ret_why);
     if (hash != query_hash(c))
         return refuse(
             -ERR_BAD_REQUEST,
-            "the token belongs to another watch: key, prefix and bounds must stay the same",
+            "the resume token belongs to another watch: key, prefix and bounds must stay the same",
             ret_why);
     if (feed != c->feed)
-        return refuse(-ERR_TOO_OLD,
-                      "the token is too old: the bucket's feed has been turned off since", ret_why);
+        return refuse(
+            -ERR_TOO_OLD,
+            "the resume token is too old: the bucket's change feed has been turned off since",
+            ret_why);
     w->epoch = max_u64(w->epoch, epoch);
     return take_body(w, &in, span);
 }
@@ -290,7 +293,7 @@ int watch_token_read(struct watcher *w, const char *text, struct order_span span
     struct buf bytes = {0};
     int r = page_token_unseal(slice_str(text), &bytes);
 
-    *ret_why = "the token is damaged";
+    *ret_why = "the resume token is damaged";
     if (r == 0)
         r = unpack(w, buf_slice(&bytes), span, ret_why);
     if (r == -ERR_NO_MEMORY)

@@ -7,7 +7,7 @@
 #include "proto/base/number.h"
 
 #define BYTES_MAX ((size_t)16 << 20) /* that are read ahead, whatever the program allows */
-#define SWITCHED_TEXT "the bucket has been switched to a copy of it, which has another feed"
+#define SWITCHED_TEXT "the bucket has been cut over to a copy of it, which has another change feed"
 
 /* ---- life ---------------------------------------------------------------------------------- */
 

@@ -278,7 +278,7 @@ static void take_probe(struct watcher *w, uint64_t now_ms, const struct watcher_
         struct order_span told = {source->low, source->high};
 
         if (order_span_is_empty(order_span_common(s->span, told))) {
-            watcher_retry(w, s, now_ms, -ERR_INTERNAL, slice_str("the node has named other keys"));
+            watcher_retry(w, s, now_ms, -ERR_INTERNAL, slice_str("the node returned other keys"));
             return;
         }
         if (!cut(w, s, told.low, &rest))
@@ -297,7 +297,7 @@ static void take_probe(struct watcher *w, uint64_t now_ms, const struct watcher_
     else if (rest) /* the answer had only the bounds */
         stretch_line_append(&w->windows[WATCHER_PROBES].line, s);
     else
-        watcher_retry(w, s, now_ms, -ERR_INTERNAL, slice_str("the node has named no replica"));
+        watcher_retry(w, s, now_ms, -ERR_INTERNAL, slice_str("the node named no replica"));
 }
 
 /* ---- answers to pages ---------------------------------------------------------------------- */

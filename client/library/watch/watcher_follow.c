@@ -267,7 +267,7 @@ void following_answer(struct watcher *w, uint64_t now_ms, struct watcher_journal
 {
     if (!are_below(result->lost, result->n_lost, j->n_asked) ||
         !are_below(result->risen, result->n_risen, j->n_asked)) {
-        following_failed(w, now_ms, j, -ERR_INTERNAL, slice_str("the node has named other keys"));
+        following_failed(w, now_ms, j, -ERR_INTERNAL, slice_str("the node returned other keys"));
         return;
     }
     end_request(w, j);

@@ -156,7 +156,7 @@ def life(ttl: Ttl | None) -> "_native.Life":
 def new_life(ttl: Ttl) -> "_native.Life":
     """For expire."""
     if ttl is None:
-        raise TypeError("expire needs a ttl; quoit.FOREVER takes the expiry time away")
+        raise TypeError("expire needs a ttl; quoit.FOREVER removes the expiry time")
     return life(ttl)
 
 
@@ -218,7 +218,7 @@ def watch_token(token: str | None) -> str | None:
     if not isinstance(token, str | None):
         raise TypeError(f"token must be str or None, not {type(token).__name__}")
     if token is not None and not (token.strip() and token.strip().isprintable()):
-        raise invalid("the token is damaged")
+        raise invalid("the resume token is damaged")
     return token and token.strip()
 
 

@@ -168,7 +168,7 @@ def name_bucket(error: Error, name: str) -> None:
     """Completes a sentence of the library, which knows a bucket only by its id."""
     if error.code == "NOT_STRONG":
         error.args = (f"this needs a strong bucket, and {name!r} is of the kind lww; nothing was "
-                      "written. Use one that create_bucket(name, kind='strong') has made",)
+                      "written. Create one with create_bucket(name, kind='strong')",)
 
 
 def invalid(text: str) -> Invalid:

@@ -57,7 +57,7 @@ class Handle(_native.Handle):
                 if found == name:
                     self.ids[name] = bucket
                     return int(bucket)
-        raise NoSuchBucket(f"there is no bucket {name!r}; create_bucket makes one",
+        raise NoSuchBucket(f"there is no bucket {name!r}; create_bucket creates one",
                            "UNKNOWN_BUCKET")
 
     def drop_id(self, name: str, error: Refused) -> bool:

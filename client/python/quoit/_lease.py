@@ -68,7 +68,7 @@ class BaseLease:
         """The fencing token: higher for each later holder of this lock. Hand it to what you write
         to, and let that refuse tokens below the highest that it has seen."""
         if self._token is None:
-            raise RuntimeError(f"{self._title} has no token: only `with` takes it")
+            raise RuntimeError(f"{self._title} has no fencing token: only `with` acquires it")
         return self._token
 
     @property
@@ -161,4 +161,4 @@ class BaseLease:
         elif why_left:
             import logging  # it takes as long to import as this package
             logging.getLogger("quoit").warning(
-                "%s could not be released, and expires by itself: %s", self._title, why_left)
+                "%s could not be released, and will expire: %s", self._title, why_left)

@@ -62,7 +62,7 @@ class Plan:
         ticket = self._answers[-1][1][3] if self._answers else ""
         if ticket and error is not None and not isinstance(error, Error):
             vars(error)["quoit_ticket"] = ticket
-            error.add_note(f"A transaction of quoit may have been done. Its ticket is {ticket}")
+            error.add_note(f"A quoit transaction may have committed. Its id is {ticket}")
 
     def require_open(self) -> None:
         if not self.is_open:
@@ -222,9 +222,9 @@ def refuse_unstarted(result: object) -> None:
 
 def outcome_request(ticket: str, how: "_native.Options") -> "_native.Request":
     if not isinstance(ticket, str):
-        raise TypeError(f"a ticket must be str, not {type(ticket).__name__}")
+        raise TypeError(f"ticket must be str, not {type(ticket).__name__}")
     if not ticket.isprintable():
-        raise invalid("the ticket is damaged")
+        raise invalid("the transaction id is damaged")
     return _native.OUTCOME, how, b"", b"", (ticket,)
 
 
@@ -389,4 +389,4 @@ def _number(item: Item, value: bytes) -> int:
     try:
         return int(value)
     except ValueError:
-        raise Invalid(f"{item}: the value is no counter", "NOT_NUMBER") from None
+        raise Invalid(f"{item}: the value is not a counter", "NOT_NUMBER") from None

@@ -52,7 +52,7 @@ class BaseWatch(Generic[V]):
         ages. Sends no request, and is still there when the watch has ended."""
         self._note_token()
         if self._token is None:
-            raise RuntimeError("the watch has no token before it has begun")
+            raise RuntimeError("the watch has no resume token before it has begun")
         return self._token
 
     def __repr__(self) -> str:

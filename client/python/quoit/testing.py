@@ -52,7 +52,7 @@ def _find_quoitd() -> str:
     if found is None:
         raise FileNotFoundError(
             "quoit.testing needs the program quoitd, which is not on the PATH. Install the Debian "
-            "package quoit-server, which scripts/package makes in quoit's source; it starts no "
+            "package quoit-server, which scripts/package builds in quoit's source; it starts no "
             "service. Or build quoit, and add its folder build/server to the PATH.")
     return os.path.abspath(found)
 

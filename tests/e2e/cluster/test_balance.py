@@ -88,11 +88,11 @@ def wrong_lines_change_nothing(c):
     c.refuses([("admin balance " + line, USAGE, sentence) for line, sentence in [
         ("--by range --yes", "it is load or size"),
         ("--auto yes", "it is on or off"),
-        ("--auto on --budget 0", "the bytes of an hour"),
-        ("--auto on --budget much", "the bytes of an hour"),
+        ("--auto on --budget 0", "the bytes per hour"),
+        ("--auto on --budget much", "the bytes per hour"),
         ("--by load --budget 1G --yes", "goes with --auto on"),
         ("--auto off --by load", "takes no --by"),
-        ("--forget --by load --yes", "by itself"),
+        ("--forget --by load --yes", "run it alone"),
         ("--by load", "--yes")]])
 
 
@@ -135,7 +135,7 @@ def many_keys_on_one_node_are_spread_and_later_plans_respect_that(c):
     check(n_placed >= 40, f"{n_placed} partitions are placed")
     equal(c.told("admin balance --dry-run")["steps"], [])
     has(" ".join(c.told("admin drain n2 --dry-run")["warnings"]), "balance")
-    has(c.run("admin balance --forget --yes"), f"have placed {n_placed} partitions")
+    has(c.run("admin balance --forget --yes"), f"has placed {n_placed} partitions")
     equal({step["to"] for step in c.told("admin balance --dry-run")["steps"]}, {"n1"})
     c.assert_stored(keys)
 

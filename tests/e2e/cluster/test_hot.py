@@ -351,7 +351,7 @@ def an_older_node_is_told_of_in_a_sentence(c):
             p = subprocess.run([QUOIT, "admin", verb, "--direct", "-e", node.address], env=rig.ENV,
                                capture_output=True, text=True, timeout=START_S)
             equal((p.returncode, p.stdout), (ERROR, ""))
-            has(words(p.stderr), f"{node.address} runs an older quoitd, which cannot tell this")
+            has(words(p.stderr), f"{node.address} runs an older quoitd, which cannot report this")
 
 
 def a_wrong_input_is_told_what_to_type(c):

@@ -84,7 +84,7 @@ def mistakes_are_refused_with_their_cause(c):
         ("set wrong --rate 0.5", USAGE, "a whole number"),
         ("set wrong --rate 2G", USAGE, "from 1 to 1G"),
         ("set wrong --quota much", USAGE, "like 10GiB"),
-        ("set wrong eu --quota 10 GiB", USAGE, "without a blank"),
+        ("set wrong eu --quota 10 GiB", USAGE, "without a space"),
         ("set wrong eu: --rate 5", USAGE, "without ':'"),
         ("remove wrong --rate 5", USAGE, "does not take --rate"),
         ("set wronk --rate 5", NOT_FOUND, "did you mean wrong?"),
@@ -138,7 +138,7 @@ def limits_follow_the_name_through_a_switch(c):
     c.run("admin limit set moved --rate 100k")
     c.run("admin limit set moved eu --quota 1GiB")
     before = c.limits("moved")
-    has(c.run("admin bucket copy moved next --by range --switch --yes", ok=REFUSED), "first parts")
+    has(c.run("admin bucket copy moved next --by range --switch --yes", ok=REFUSED), "key prefixes")
     c.run("admin bucket show next", ok=NOT_FOUND)
     c.run("admin bucket copy moved next --by list --listed eu --switch --yes")
     equal((c.limits("moved"), c.limits("next")), (before, {}))
@@ -166,12 +166,12 @@ def a_restore_sets_the_limits_after_the_records(_):
         equal(c.limits("other"), {name.replace("kept", "other"): x for name, x in wanted.items()
                                   if name != "ann"})
         c.bucket("plain --by hash")
-        has(c.said("root", f"restore {folder} -b kept --as plain --overwrite"), "no list bucket")
+        has(c.said("root", f"restore {folder} -b kept --as plain --overwrite"), "not a list bucket")
         equal(c.limits("plain"), {"plain": wanted["kept"]})
         c.bucket("own --by list")
         c.run("admin limit set own --quota 2GiB")
         said = c.said("root", f"restore {folder} -b kept --as own")
-        check("hold for the restore too" in said and "keeps its own limit" in said, said)
+        check("apply to the restore too" in said and "keeps its own limit" in said, said)
         equal(c.limits("own"), {"own": (2 << 30, None, None), "own/eu": wanted["kept/eu"],
                                 "own/us": wanted["kept/us"]})
 

@@ -85,7 +85,7 @@ def those_who_were_lost_follow_whatever_they_had_decided():
         done = recover(c.data(0), "--yes")
         equal(done.returncode, 0, done.stderr)
         c.start([0])
-        wait_until("n0 decides alone", lambda: voters(c, 0) == ["n0"])
+        wait_until("n0 becomes the only voter", lambda: voters(c, 0) == ["n0"])
         has(c.quoit(0, "admin", "job").stdout, "recover")
         c.start([1, 2])
         for i in c.nodes(None):

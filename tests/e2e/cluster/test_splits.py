@@ -169,7 +169,7 @@ WRONG = [
     (NEW + "--by range --split-rate 0", USAGE, "a number from 1"),
     (NEW + "--by range --steward no", USAGE, "it is on or off"),
     (NEW + "--by time --every week", USAGE, "hour, day, month or year"),
-    (TIMED + "--listed eu", USAGE, "cut at its periods"),
+    (TIMED + "--listed eu", USAGE, "split at its periods"),
     (TIMED + "--keep 90", USAGE, "with its unit"),
     (TIMED + "--keep 0d", USAGE, "or forever"),
     (TIMED + "--ahead 0", USAGE, "a number from 1 to 100"),
@@ -180,7 +180,7 @@ WRONG = [
     ("admin bucket create events --by time --every day", REFUSED, "exists"),
     ("admin bucket create events --by list", REFUSED, "exists"),
     (SET + "events", USAGE, "needs --ttl"),
-    (SET + "events --every day", USAGE, "make a new bucket"),
+    (SET + "events --every day", USAGE, "create a new bucket"),
     (SET + "events --ttl 1d --on a,b", REFUSED, "letters, digits"),
     (SET + "orders --keep 9d", REFUSED, "--by time"),
     (SET + "orders --on big", REFUSED, "pin"),
@@ -209,7 +209,7 @@ def a_keep_that_ends_records_asks_first(c):
     c.fill("aging", f"{old}:", 3)
     c.run("admin bucket set aging --keep 30d")
     has(" ".join(c.run("admin bucket set aging --keep 6m", ok=USAGE).split()),
-        "dropped for good, with 3 records")
+        "dropped permanently, with 3 records")
     c.run("admin bucket set aging --keep 6m --dry-run")
     equal(c.told("admin bucket show aging")["policy"]["keep_ms"], 30 * DAY_MS, "--keep")
     c.run("admin bucket set aging --keep 2d --yes")

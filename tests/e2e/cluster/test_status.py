@@ -559,7 +559,7 @@ def what_is_full_is_told_with_what_goes_on(_):
         for node, exit_of_a_put in zip(nodes, [1, 6]):
             run = quoit("admin", "status", "--check", e=node, ok=ASSERTION)
             has(run.stdout, "UNAVAILABLE 64 of 64 partitions cannot be written at quorum")
-            has(run.stdout, "Gets and deletes go on; puts there are refused for lack of space "
+            has(run.stdout, "Gets and deletes still work; puts there are refused for lack of space "
                 "(exit 1), or have an unknown outcome where a replica still has room (exit 6).")
             equal(status(node)["partitions_no_quorum"], 0)
             # and so it is

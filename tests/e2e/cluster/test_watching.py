@@ -102,7 +102,7 @@ def only_buckets_with_expired_records_are_marked(c):
     wait_until("they are marked", lambda: marked() == {"brief", "brief-ranged"})
     done = c.quoit(0, "admin", "bucket", "list")
     equal(re.findall(r"^(\S+) .* \*$", done.stdout, re.M), ["brief", "brief-ranged"])
-    has(done.stderr, "* Its figures may include expired records")
+    has(done.stderr, "* Its counts may include expired records")
     c.run("put k --ttl 1s -c all", "v")
     wait_until("a record's own time marks its bucket", lambda: "default" in marked())
 

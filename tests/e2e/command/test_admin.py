@@ -187,7 +187,7 @@ def a_plan_says_which_job_it_replaces():
     with cluster.node() as node:
         screen = " ".join(quoit(node, "replace", "n3", "n4", "--dry-run").stdout.split())
         told = json.loads(quoit(node, "replace", "n3", "n4", "--dry-run", "-o", "json").stdout)
-        has(screen, "Replaces job 12 (drain n1), which goes on until you agree: 212 of its 500 "
+        has(screen, "Replaces job 12 (drain n1), which continues until you confirm: 212 of its 500 "
                     "slots have moved or are moving; the other 288 stay where they are unless this "
                     "plan moves them")
         equal(told["replaces"], {"job": 12, "asked": "drain n1", "slots": 500, "slots_moved": 212})
@@ -242,7 +242,7 @@ def wrong_lines_change_nothing():
         (["job", "limit", "fast"], "MB/s into each node"),
         (["job", "least"], "least needs MB/s"),
         (["job", "slots"], "slots needs how many"),
-        (["job", "slots", "few"], "how many each node fills at a time"),
+        (["job", "slots", "few"], "how many slots each node receives at a time"),
         (["job", "slots", "4", "5"], "too many arguments"),
         (["job", "12", "pause", "now"], "too many arguments"),
         (["jobs", "12"], "too many arguments"),
@@ -286,7 +286,7 @@ def yes_agrees_to_the_nodes_that_are_named_and_to_no_others():
         return result
     with FakeNode(PB, {"plan": plan, "job": cluster.job}) as node:
         run = quoit(node, "add", "n4", "--yes", ok=SAFETY)
-        has(run.stderr, "this plan would also take n2 away")
+        has(run.stderr, "this plan would also remove n2")
         has(run.stderr, "add `drain n2` to the command, or keep the node with `weight n2 1`")
         equal(cluster.commits, [])
         terminal = Terminal(node, "add", "n4", "--detach")  # who reads it may agree
@@ -307,7 +307,7 @@ def a_plan_that_is_out_of_date_is_refused():
     with FakeNode(PB, {"plan": plan, "job": cluster.job}) as node:
         run = quoit(node, "add", "n4", "--yes", ok=SAFETY)
     equal(cluster.commits, [41])
-    has(run.stderr, "this plan was made at epoch 41; job 12 (add n9) was committed")
+    has(run.stderr, "this plan was created at epoch 41; job 12 (add n9) was committed")
     has(run.stderr, "Nothing was changed. Run the command again for a new plan.")
 
 
@@ -404,7 +404,7 @@ def ctrl_c_leaves_the_job_running():
         terminal = Terminal(node, "add", "n4", "--yes")
         terminal.until("waits: n4 is down")
         terminal.process.send_signal(signal.SIGINT)
-        has(terminal.end(INTERRUPTED), "job 12 goes on. Come back: quoit admin job 12 watch")
+        has(terminal.end(INTERRUPTED), "job 12 continues. To follow it: quoit admin job 12 watch")
         equal(cluster.jobs[-1].state, 1)
         cluster.held = False
         has(quoit(node, "job", "12", "watch").stdout, "Job 12 is done")
@@ -422,7 +422,7 @@ def a_job_is_shown_and_ordered():
         has(screen, "Job 12 add n4 running, 17 %")
         has(screen, "6.0/36.0 GiB")
         check(re.search(r"[0-9.]+ GiB/s  \d+ s left", screen), f"a rate from two looks:\n{screen}")
-        has(screen, "8 of 48 have changed hands, 2 are under way")
+        has(screen, "8 of 48 have moved, 2 are under way")
         has(screen, "3.1 ms (p99)")
         has(screen, "Waiting 1 n9 is down Under way 1 move n1 -> n4")
         cluster.pace = 1
@@ -430,7 +430,8 @@ def a_job_is_shown_and_ordered():
         screen = quoit(node, "job").stdout
         check("Least" not in screen and "At once" not in screen, f"only what is set:\n{screen}")
         has(quoit(node, "job", "least", "5").stdout, "Job 12 has its new minimum rate")
-        has(quoit(node, "job", "slots", "4").stdout, "Job 12 has its new number of slots at once")
+        has(quoit(node, "job", "slots", "4").stdout,
+            "Job 12 has its new number of concurrent slots")
         has(quoit(node, "job", "slots", "33", ok=SAFETY).stderr, "at most 32 slots at a time")
         has(quoit(node, "job", "12", "pause").stdout, "Job 12 pauses")
         screen = quoit(node, "job", "12").stdout
@@ -439,7 +440,7 @@ def a_job_is_shown_and_ordered():
         has(screen, "5 MB/s into each node, however long requests wait")
         has(screen, "4 slots into each node")
         quoit(node, "job", "13", "resume", ok=NOT_FOUND)
-        has(quoit(node, "job", "resume").stdout, "Job 12 goes on")
+        has(quoit(node, "job", "resume").stdout, "Job 12 continues")
         has(quoit(node, "job", "cancel").stdout, "Job 12 ends early")
         has(quoit(node, "job").stdout, "cancelled: 1 slot is finished first")
         has(quoit(node, "job", "watch", ok=PARTIAL).stdout, "was cancelled after 3 min 20 s")
@@ -662,8 +663,9 @@ def a_level_is_raised_after_a_yes():
         terminal = Terminal(node, "upgrade", "2")
         terminal.until("Raise the level to 2? [y/N] ")
         has(terminal.seen, "from level 1 to level 2. Nothing has been changed yet.")
-        has(terminal.seen, "Way back only a backup: once the level is raised, no older version of "
-                           "quoitd starts on the data directories of these nodes")
+        has(terminal.seen,
+            "Rollback only from a backup: once the level is raised, no older version of "
+            "quoitd starts on the data directories of these nodes")
         equal(levels.raises, [])
         terminal.type("n\n")
         has(terminal.end(ERROR), "nothing was changed")
@@ -678,7 +680,7 @@ def a_level_is_raised_after_a_yes():
 def a_script_raises_a_level_once():
     levels = Levels()
     with levels.node() as node:
-        has(quoit(node, "upgrade", "2", "--dry-run").stdout, "Way back only a backup")
+        has(quoit(node, "upgrade", "2", "--dry-run").stdout, "Rollback only from a backup")
         told = json.loads(quoit(node, "upgrade", "2", "--dry-run", "-o", "json").stdout)
         equal((told["level"], told["raised"], levels.raises), (1, False, []))
         told = json.loads(quoit(node, "upgrade", "2", "--yes", "-o", "json").stdout)

@@ -104,7 +104,8 @@ def a_run_holds_every_kind_of_bucket_to_the_byte(c, folder):
         c.bucket(name, *options, feed=feed)
         c.run(f"import --jsonl -b {name} -", stdin=odd_lines(300))
     said = c.backup(umask=0).stdout
-    has(said, "Run 1 is complete: default 0 records (full: it has no feed) Plain 302 records")
+    has(said,
+        "Run 1 is complete: default 0 records (full: it has no change feed) Plain 302 records")
     has(said, "ranged 302 records (full: it is the first run)")
     c.holds(1, "default", *kinds)
     equal(part(folder, 1, "ranged")["definition"]["scheme"], "range")
@@ -112,7 +113,7 @@ def a_run_holds_every_kind_of_bucket_to_the_byte(c, folder):
     equal(len({name.lower() for name in names}), len(names), "names that differ without case")
     for path in folder, *folder.rglob("*"):
         equal(path.stat().st_mode & 0o777, 0o700 if path.is_dir() else 0o600, f"mode of {path}")
-    has(c.backup("--verify").stdout, "The backup is sound: 1 run,")
+    has(c.backup("--verify").stdout, "The backup is intact: 1 run,")
 
 
 @case
@@ -160,18 +161,20 @@ def a_full_run_says_why(c, folder):
     c.backup()
     c.bucket("b", feed="off")
     c.fill("b", "k", 3)
-    equal(why(), "it has no feed")
+    equal(why(), "it has no change feed")
     c.run("admin bucket set b --feed 1h")
-    equal((why(), why(), why("--full")), ("it had no feed in run 2", None, "--full was given"))
+    equal((why(), why(), why("--full")),
+          ("it had no change feed in run 2", None, "--full was given"))
     c.run("admin bucket set b --feed off")
     c.run("del -b b k0")
     c.run("admin bucket set b --feed 1h")
     has(why(), "feed")
     c.run("admin bucket drop b --yes")
     c.bucket("b")
-    equal(why(), "the name has another bucket than in run 6")
+    equal(why(), "the name refers to a different bucket than in run 6")
     c.bucket("new")
-    equal(c.why_full(), {"default": "it has no feed", "b": None, "new": "it is new in the backup"})
+    equal(c.why_full(),
+          {"default": "it has no change feed", "b": None, "new": "it is new in the backup"})
 
 
 @case
@@ -254,7 +257,7 @@ def exact_repeats_until_two_passes_agree(c, folder):
         if name == "002-from.token":
             c.run("put -b plain k same")
     has(ended(stepped(c.line("--exact"), write), CONFLICT).stderr,
-        "in each of 8 tries, at last in the bucket plain. Pause the writers")
+        "in each of 8 attempts, most recently in the bucket plain. Pause the writers")
     equal(all_files(folder), before)
     acts = [lambda: c.run("put -b plain brief 1 --ttl 1500ms"),
             lambda: wait_until("it has expired", lambda: c.count("plain", "brief") == 0)]
@@ -348,7 +351,7 @@ def a_full_or_failing_disk_leaves_the_earlier_runs_whole(c, folder):
     equal(all_files(folder), before)
     for n in range(1, 6):
         p = ended(stepped(c.line("-b", "b"), inject=f"fsync:error=ENOSPC:when={n}"), ERROR)
-        has(p.stderr, "No space left on device. Make room")
+        has(p.stderr, "No space left on device. Free some space")
         equal(all_files(folder), before, f"files after sync {n} has failed")
     has(ended(stepped(c.line(), inject="/^mkdir:error=EROFS"), ERROR).stderr, "Read-only file")
     c.backup("-b", "b")
@@ -382,7 +385,7 @@ def damage_is_found_and_not_built_upon(c, folder):
             (lambda: flip(a), "is changed: its checksum is wrong"),
             (lambda: flip(token), ".token is changed"),
             (a.unlink, a.name + " is missing"),
-            (lambda: a.unlink() or os.mkfifo(a), "is no regular file"),
+            (lambda: a.unlink() or os.mkfifo(a), "is not a regular file"),
             (lambda: shutil.copy(b, a), a.name + " is c"),
             (lambda: flip(first / "manifest.json"), "manifest.json is cut off or changed"),
             ((first / "manifest.json").unlink, "manifest.json is missing"),
@@ -484,7 +487,7 @@ def another_cluster_begins_anew_in_the_folder(c, folder):
         ended(other.quoit(0, "admin", "bucket", "create", "b"), 0)
         ended(other.quoit(0, "admin", "bucket", "set", "b", "--feed", "1h"), 0)
         p = ended(other.quoit(0, "backup", str(folder), "-t", "60s"), 0)
-        has(c.backup("--list").stderr, "run 1 is of another cluster than the newest. Keep it")
+        has(c.backup("--list").stderr, "run 1 is from another cluster than the newest. Keep it")
         restore = functools.partial(other.quoit, 0, "restore", str(folder), "-t", "60s")
         has(ended(restore(), 0).stderr, "for that cluster's records give --run 1")
         ended(other.quoit(0, "backup", str(folder), "-t", "60s", "-b", "b"), 0)
@@ -492,8 +495,8 @@ def another_cluster_begins_anew_in_the_folder(c, folder):
         equal(ended(restore("--run", "2"), 0).stderr, "")
         ended(other.quoit(0, "put", "k", "v"), 0)
         has(ended(restore(), REFUSED).stderr, "default has records: restore it under")
-    has(p.stderr, "is of another cluster. From now on a restore takes this cluster's records")
-    has(p.stdout, "b 0 records (full: the last run is of another cluster)")
+    has(p.stderr, "is from another cluster. From now on a restore takes this cluster's records")
+    has(p.stdout, "b 0 records (full: the last run is from another cluster)")
 
 
 @case
@@ -517,7 +520,7 @@ def mistakes_are_told_and_make_no_folder(c, folder):
     has(p.stderr, "only the bucket default, which QUOIT_BUCKET names")
     has(c.backup("--verify", "-b", "x", ok=ERROR).stderr, "holds a bucket x")
     with Terminal(c.line("--verify")) as terminal:
-        terminal.until(rb"verify +\[[#-]+\].*\x1b\[KThe backup is sound")
+        terminal.until(rb"verify +\[[#-]+\].*\x1b\[KThe backup is intact")
         terminal.ends(0)
 
 

@@ -215,10 +215,10 @@ def usage_errors_teach(n):
         (["bench", "--assert", "p99_us<5,errs=0"], "no result is named 'errs'"),
         (["export", "-o", "table"], "no format table"),
         (["bench", "--clients", "0"], "a number from 1"),
-        (["admin"], "admin needs a verb"),
+        (["admin"], "admin needs a subcommand"),
         (["admin", "stats"], "did you mean admin status?"),
         (["admin", "status", "a", "b"], "too many arguments"),
-        ([], "a verb is missing"),
+        ([], "a subcommand is missing"),
         (["help", "nothing"], "no help on nothing"),
     ]
     for args, text in cases:
@@ -824,7 +824,7 @@ def a_write_without_an_answer_is_unknown(n):
     proxy = Swallow(n)
     run = quoit("--direct", "-t", "1500ms", "put", "unknown", "1", e=proxy.address, ok=UNKNOWN)
     has(run.err, "no answer in 1.5 s. OUTCOME UNKNOWN: it may have been stored, or may still be. "
-        "Look first (`quoit get unknown`), then decide.")
+        "Check first (`quoit get unknown`), then decide.")
     equal(quoit("get", "unknown", e=n).out, b"1", "as it happens")
     key = "$(date) `a` " * 7
     run = quoit("--direct", "-t", "1500ms", "del", key, e=proxy.address, ok=UNKNOWN)

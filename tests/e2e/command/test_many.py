@@ -235,7 +235,7 @@ def a_long_list_ends_when_nothing_succeeds(_):
         told = [o["key"].encode() for o in objects(p)]
         check(p.returncode not in (OK, PARTIAL) and len(told) < len(keys), "it gave up")
         has(p.stderr, f"stopped after line {len(told)};")
-        check({key_of(r) for _, r in node.asked} <= set(told), "nothing behind it was tried")
+        check({key_of(r) for _, r in node.asked} <= set(told), "nothing after it was tried")
 
 
 def nobody_there_is_said_once(_):

@@ -216,8 +216,9 @@ def all_that_is_missing_is_named_at_once(c, _):
     equal((told["complete"], len(told["missing"])), (False, 4))
     c.run("admin user add reader --role reader")
     c.settle()
-    c.refuses_restore("", DENIED, "the rights read and write for the whole bucket default",
-                      "the rights admin and write for all buckets", "the right admin for users",
+    c.refuses_restore("", DENIED, "the read and write permissions for the whole bucket default",
+                      "the admin and write permissions for all buckets",
+                      "the admin permission for users",
                       user="reader")
     c.run("admin user drop reader --yes")
 
@@ -230,7 +231,7 @@ def there_must_be_room_and_the_right_time(c, _):
     folder = copy_of_shop()
     rewrite_manifest(folder, 3, change)
     c.refuses_restore("", REFUSED, "partitions of their own, and the cluster has room for 16,320",
-                      "locks has versions of 2096-10-02", "fencing tokens would fall",
+                      "locks has record versions dated 2096-10-02", "fencing tokens would decrease",
                       "hashed has more than 20,000 open and closed intervals",
                       folder=folder)
 

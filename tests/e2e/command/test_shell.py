@@ -51,7 +51,7 @@ def without_a_terminal_it_is_the_help_on_stderr(c):
         p = subprocess.run([QUOIT, "-e", address(c)], stdin=stdin, capture_output=True, env=CLEAN,
                            timeout=START_S)
         equal((p.returncode, p.stdout), (2, b""))
-        check(re.match(rb"quoit: a verb is missing.*\n\nUsage: quoit", p.stderr), p.stderr)
+        check(re.match(rb"quoit: a subcommand is missing.*\n\nUsage: quoit", p.stderr), p.stderr)
     os.close(master)
     os.close(slave)
 
@@ -63,7 +63,7 @@ def verbs_run_and_mistakes_cost_one_line(c):
         equal(t.enter("$ quoit get name   # as in the manual"), "Ada Lovelace")
         equal(t.enter("# nothing"), "")
         for line, sentence in [("gte name", "did you mean get?"), ("get --hx k", "--hex?"),
-                               ("del name | cat", "no pipes"), ("-q", "a verb is missing"),
+                               ("del name | cat", "no pipes"), ("-q", "a subcommand is missing"),
                                ("exit now", "no arguments"), ("help", "use BUCKET"),
                                ("help admin status", "Usage: quoit admin status")]:
             has(t.enter(line), sentence)
@@ -86,7 +86,8 @@ def options_of_the_start_hold_for_each_line(c):
         has(t.until(PROMPT), "/default> ")
         has(t.enter("get order"), "not found")
     equal(stored(c, "order", "-b", "orders"), b"paid")
-    for options, sentence in [(["--yes"], b"belongs to a verb"), (["-c", "most"], b"one, quorum")]:
+    for options, sentence in [(["--yes"], b"belongs to a subcommand"),
+                              (["-c", "most"], b"one, quorum")]:
         with Terminal([QUOIT, "-e", address(c), *options]) as t:
             t.until(sentence)
             t.ends(2)
@@ -96,7 +97,7 @@ def escapes_give_any_byte(c):
     with shell(c) as t:
         t.enter(r'put a\x00b "\x00\xff\n"')
         equal(t.enter(r"get a\x00b"), r"\x00\xff" + "\n")
-        has(t.enter(r"put a v -b default\x00"), "can stand only")
+        has(t.enter(r"put a v -b default\x00"), "can appear only")
     equal((stored(c, b"a\0b"), stored(c, "a")), (b"\0\xff\n", None))
 
 
@@ -154,7 +155,7 @@ def a_verb_asks_the_person_and_not_the_paste(c):
         t.type("admin bucket drop doomed\ry\r")
         t.until(rb"\[y/N\] ")
         t.type("n\r")
-        has(t.until(rb"unknown verb y.*" + PROMPT), "nothing was changed")
+        has(t.until(rb"unknown subcommand y.*" + PROMPT), "nothing was changed")
         t.type("admin bucket drop doomed\r")
         t.until(rb"\[y/N\] ")
         has(t.enter("y"), "dropped")

@@ -116,7 +116,7 @@ def growing_few_and_refused_keys_are_warned_of(_):
     t = told(export(["eu:a", "us:\x1b[2J"]), "-", "list --listed eu --only-listed")
     equal((kinds(t), kinds(t["schemes"][0])),
           (["few_keys", "hot_key", "large_key"], ["refused_keys", "empty_nodes"]))
-    for reads, cure in ("10", "--spread"), ("90", "in the clients"):
+    for reads, cure in ("10", "--spread"), ("90", "client-side"):
         hot = told("k\t60\n", "-", "hash", "--counts", "value", "--reads", reads)["warnings"][1]
         has(hot["text"], cure)
     text = (ROOT / "docs/reference/json.md").read_text()
@@ -146,7 +146,7 @@ def a_wrong_input_is_told_what_to_type(scratch):
             ("k\t1.000\nl\t3\n", ["-", "hash", "--counts", "value"], PARTIAL, "line 1: its count"),
             ("key,value\nk,1\n", ["-", "hash", "--format", "csv", "--counts", "n"], USAGE,
              "no column has this name"),
-            ("", ["-", "rnage"], USAGE, "is no scheme"),
+            ("", ["-", "rnage"], USAGE, "is not a scheme"),
             ("", ["-", "range", "--at", "g"], USAGE, "one argument in quotes"),
             ("", ["-", "time"], USAGE, "needs --every"),
             ("", ["-", "range --parts 4"], USAGE, "range --parts 4: "),

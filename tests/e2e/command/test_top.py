@@ -273,7 +273,7 @@ def a_released_node_gives_its_status_and_a_lost_right_is_told():
         with top(node.address) as t:
             t.shows(r"^NOTE +Only the status is shown: .* older quoitd", r"^  n2 +up +77 ")
             node.old, node.answers["activity"] = [2], node.activity
-            t.shows(r"^NOTE +The sums lack what clients send to n2:", r"^  n1 +up +11 ")
+            t.shows(r"^NOTE +The totals exclude client traffic to n2:", r"^  n1 +up +11 ")
             node.answers["status"] = lambda _: PB.Error(code=DENIED, text=b"it needs monitor")
             t.shows(r"\ANO ANSWER .*it needs monitor")
 

@@ -121,7 +121,7 @@ def a_mistake_names_its_line_before_anything_is_sent(c):
                            ("del \u201cmy key\u201d", "typographic quotes"),
                            ("get", "needs KEY"), ("add k x", "whole number"),
                            ("check k", "needs a condition"), ("put k v --ttl 5", "needs a unit"),
-                           ("expire k 0", "no time to live"), ("put k -", "standard input"),
+                           ("expire k 0", "not a time to live"), ("put k -", "standard input"),
                            ("del k --all", "does not take --all"), ("get k -o json", "to txn"),
                            ("get k --if-absnt", "--if-absent?"), ("get ''", "key is empty"),
                            ("get k --if-absent --if-present", "one condition"),
@@ -161,7 +161,7 @@ def what_the_cluster_refuses_names_its_line_and_the_cure(c):
     for line, code, sentence in [("get k -b default", ERROR, "--kind strong"),
                                  ("get k -b bnak", ERROR, "did you mean bank?"),
                                  ("put us:1 v -b listed", SAFETY, "partitions open"),
-                                 ("add word 1", ERROR, "no whole number")]:
+                                 ("add word 1", ERROR, "not a whole number")]:
         err = txn(c, f"put first 1\n\n{line}", code=code)[1]
         has(err, "quoit: txn: line 3: ")
         has(err, sentence)
@@ -369,7 +369,7 @@ def a_repeat_that_fails_is_told_in_words_and_denies_no_write(c):
                               itertools.repeat(PB.Error(code=REFUSED_CODE)))
     with FakeNode(PB, {"bucket": lambda _: buckets, "txn": lambda _: next(answers)}) as node:
         has(txn(c, "add k 1", port=node.address.rpartition(":")[2], code=UNKNOWN)[1],
-            "asking again has failed with REFUSED: refused by a safety check. OUTCOME UNKNOWN")
+            "the retry failed with REFUSED: refused by a safety check. OUTCOME UNKNOWN")
 
 
 def an_interrupted_read_has_no_ticket(c):

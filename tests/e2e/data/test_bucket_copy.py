@@ -232,7 +232,7 @@ def a_bucket_becomes_strong_and_lww_again_with_other_replicas(c):
     c.create("kinds --by hash --parts 2 --ttl 1d")
     with writers(c, "kinds"):
         has(c.copy("kinds kinds2 --kind strong --by list --switch"),
-            "The feed of kinds is turned on")
+            "The change feed of kinds is turned on")
         equal(c.run("add -b kinds counter 5"), "5\n")
         equal([c.bucket("kinds")[name] for name in ("kind", "ttl_ms", "feed_ms")],
               ["strong", 86400000, None])
@@ -311,7 +311,7 @@ def the_comparison_mends_a_copy_that_is_wrong(c):
         c.run("put -b right2 k2 other")
         c.run("put -b right2 k3 v --ttl 1d")
         c.run("put -b right2 extra v")
-        has(copy.ends(OK), "what differed is mended")
+        has(copy.ends(OK), "the differences are fixed")
     equal(c.records("right"), c.records("right2"))
     equal(c.count("right", ""), 20)
 
@@ -329,7 +329,7 @@ def hashes_and_sets_are_copied_compared_and_mended_with_their_type(c):
             for record, other in zip(sorted(db.bucket("typed").scan(), key=lambda r: r.key), "sth"):
                 db.bucket("typed2").put(record.key, values[other], ttl=record.expires)
             db.bucket("typed2").put("extra", values["h"])
-            has(copy.ends(OK), "what differed is mended")
+            has(copy.ends(OK), "the differences are fixed")
         equal([(r.key, r.type) for r in sorted(db.bucket("typed").scan(), key=lambda r: r.key)],
               [(b"h", "hash"), (b"s", "set"), (b"t", "string")])
     equal(c.records("typed"), c.records("typed1"))
@@ -371,7 +371,7 @@ def a_key_that_the_scheme_cannot_take_stops_it_before_any_pause(c):
             p = c.quoit(0, *f"admin bucket copy odd odd{n} --by {scheme} --switch --yes".split())
             said = " ".join(p.stderr.split())
             equal(p.returncode, REFUSED, said)
-            for part in f"odd{n} does not take the key", words, f"odd{n} --switch --overwrite":
+            for part in f"odd{n} rejects the key", words, f"odd{n} --switch --overwrite":
                 has(said, part)
             check("Pausing" not in p.stdout, p.stdout)
             db.bucket("odd").delete(key)
@@ -392,12 +392,12 @@ def mistakes_change_nothing(c):
                ("admin bucket show plain p2", USAGE, "too many arguments"),
                (f"{copy} nothing p2 --kind lww --yes", NOT_FOUND, "there is no bucket nothing"),
                (f"{copy} plain p2 --yes", NOT_FOUND, "quoit admin bucket create p2"),
-               (f"{copy} plain default --switch --yes", REFUSED, "cannot be switched"),
-               (f"{copy} default plain --switch --yes", REFUSED, "cannot be switched"),
+               (f"{copy} plain default --switch --yes", REFUSED, "cannot be cut over"),
+               (f"{copy} default plain --switch --yes", REFUSED, "cannot be cut over"),
                (f"{copy} plain p2 --kind lww --switch --back --yes", REFUSED, "has replaced")])
     epoch = c.epoch(0)
-    has(c.run(f"{copy} plain p2 --by range --switch --dry-run"), "Bucket p2 is made")
-    c.asks(f"{copy} plain p2 --by range --switch", "Copy and switch?", "n")
+    has(c.run(f"{copy} plain p2 --by range --switch --dry-run"), "Bucket p2 is created")
+    c.asks(f"{copy} plain p2 --by range --switch", "Copy and cut over?", "n")
     equal(c.epoch(0), epoch, "epoch")
     c.run("put greeting hello")
     c.copy("default plain")
@@ -487,7 +487,7 @@ def a_copy_that_another_has_overtaken_writes_nothing_into_the_bucket_in_use(c):
         late.go_on()
         late.command.wait(START_S)
         equal(c.run("get -b twice k").strip(), "new")
-        has(late.ends(REFUSED), "another copy has switched")
+        has(late.ends(REFUSED), "another copy has cut over")
 
     c.create_small("third")
     for name in "twice", "twice2":
@@ -609,7 +609,7 @@ def rights_follow_the_name_and_hidden_records_refuse_a_copy(_):
                      "admin user add bob --role boss,europe"]:
             run(line)
         copy = "admin bucket copy shop shop2 --by range --switch --yes"
-        has(run(copy, "bob", DENIED), "you lack the right read for all keys of shop")
+        has(run(copy, "bob", DENIED), "you lack the read permission for all keys of shop")
         run(copy)
         equal(json.loads(run("admin bucket show shop -o json"))["scheme"], "range")
         run("put -b shop eu:2 v", "ada")

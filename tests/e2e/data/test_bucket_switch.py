@@ -64,10 +64,10 @@ def problems(c):
 
 def a_feed_is_turned_on_changed_and_turned_off(c):
     check("FEED" not in quoit(c, "admin", "bucket", "list").stdout, "a column of no use")
-    has(quoit(c, "admin", "bucket", "create", "fed", "--feed", "2d").stdout, "followed for 2 d.")
+    has(quoit(c, "admin", "bucket", "create", "fed", "--feed", "2d").stdout, "retained for 2 d.")
     equal(bucket(c, "create", "fed", "--feed", "2d")["feed_ms"], 2 * DAY_MS)
     has(quoit(c, "admin", "bucket", "create", "fed", "--feed", "1d", ok=REFUSED).stderr,
-        "another feed")
+        "another change feed")
     equal(bucket(c, "set", "fed", "--ttl", "1h")["feed_ms"], 2 * DAY_MS)
     equal(bucket(c, "set", "fed", "--feed", "3d")["ttl_ms"], 3_600_000)
     table = quoit(c, "admin", "bucket", "list").stdout
@@ -154,7 +154,7 @@ def a_pause_that_lasts_is_told_and_ended_while_a_node_is_down(c):
         c.stop([2], signal.SIGKILL)
         wait_until("status names the node", lambda: "n2" in problems(c)[0]["text"])
         equal(code_of(lambda: step(root, "SWITCH", old, copy=copy, pause=number)), REFUSED_CODE)
-        has(quoit(c, "admin", "bucket", "resume", "stuck").stdout, "takes writes again")
+        has(quoit(c, "admin", "bucket", "resume", "stuck").stdout, "accepts writes again")
         quoit(c, "put", "-b", "stuck", "k", "v")
         equal(problems(c), [])
         equal(code_of(lambda: step(root, "PAUSE", old, copy=copy)), REFUSED_CODE)

@@ -308,7 +308,7 @@ def a_dead_node_ends_the_waiting_and_not_the_build(c):
         p = subprocess.run(create("-t", "2s"), capture_output=True, text=True, env=CLEAN,
                            timeout=START_S)
         check(p.returncode != OK, p.stdout)
-        return p.returncode == PARTIAL and "goes on by itself" in " ".join(p.stderr.split())
+        return p.returncode == PARTIAL and "resumes automatically" in " ".join(p.stderr.split())
 
     c.create("lone --by hash --parts 6 --replicas 1")
     c.people("lone", 60)
@@ -321,7 +321,7 @@ def a_dead_node_ends_the_waiting_and_not_the_build(c):
         with Terminal(create("-t", "60s")) as terminal:
             terminal.until(rb"\] +\d+ %  building by_city")
             terminal.type(CTRL_C)
-            terminal.until(b"the build goes on")
+            terminal.until(b"the build continues")
             terminal.ends(INTERRUPTED)
         wait_until("the command gives up", gives_up)  # on a busy machine a request may fail first
     finally:

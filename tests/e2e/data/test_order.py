@@ -134,7 +134,7 @@ def sort_keys_survive_an_export_or_are_said_to_be_lost(c, _):
         f"{sum(1 for _, s in records if s)} records have a sort key and were left out")
     line = b'{"key":"k","sort_key":"s","value":"v"}\n'
     has(quoit(c, "import", "--dry-run", "-", stdin=line).stdout, "k --sort s = v")
-    has(quoit(c, "import", "--dry-run", "--key", "key", "-", stdin=line).said, "is no sort key")
+    has(quoit(c, "import", "--dry-run", "--key", "key", "-", stdin=line).said, "is not a sort key")
 
 
 # ---- against the model -----------------------------------------------------------------------
@@ -310,9 +310,9 @@ def mistakes_are_refused_before_any_node_is_asked(*_):
 def a_wildcard_that_finds_nothing_is_explained(c, _):
     store(c, {(b"star:1", b"s"): b"", (b"real*", b""): b""})
     for line in "ls star:*", "count star:*", "scan star:*", "del --prefix star:* --yes":
-        has(quoit(c, *line.split()).said, "no wildcards here. `quoit ls star:` lists")
+        has(quoit(c, *line.split()).said, "not wildcards here. `quoit ls star:` lists")
     has(quoit(c, "ls", "a;b*").said, "`quoit ls 'a;b'` lists")
-    has(quoit(c, "scan", "star:1", "--prefix", "s*").said, "no wildcards")
+    has(quoit(c, "scan", "star:1", "--prefix", "s*").said, "not wildcards")
     p = quoit(c, "ls", "real*")
     equal((p.stdout, p.stderr), (b"real*\n", b""))
 

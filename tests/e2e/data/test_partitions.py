@@ -281,9 +281,9 @@ WRONG = [
     (CHANGE + "drop default --all --yes", REFUSED, "create one with --by"),
     (CHANGE + "drop users eu,us --yes", USAGE, "separate arguments: eu us"),
     (CHANGE + "pin users eu,mars --on eu --yes", USAGE, "one name or several"),
-    (CHANGE + "pin users eu-* --on eu --yes", USAGE, "no wildcard"),
+    (CHANGE + "pin users eu-* --on eu --yes", USAGE, "not a wildcard"),
     (CHANGE + "merge users eu us --detach --yes", USAGE, "only with one prefix"),
-    (NEW + "--by list --listed eu-*", USAGE, "no wildcard"),
+    (NEW + "--by list --listed eu-*", USAGE, "not a wildcard"),
     (CHANGE + "pin users eu --yes", USAGE, "--on TAG, --on any or --replicas N"),
     (CHANGE + "pin users eu --on mars --yes", REFUSED, "quoit admin tag NODE mars"),
     (CHANGE + "pin users eu --replicas 2 --yes", REFUSED, "leave --replicas out"),
@@ -319,7 +319,7 @@ def a_plan_that_adds_a_node_names_the_partitions_that_it_would_get(c):
 
 
 def a_drained_node_hands_its_pins_to_another_with_the_tag(c):
-    has(c.run("admin add n6 tag n6 eu drain n3 --only --yes"), "Can be switched off: n3")
+    has(c.run("admin add n6 tag n6 eu drain n3 --only --yes"), "Can be shut down: n3")
     equal(c.processes[3].wait(), 0, "exit code of n3")
     c.settle()
     equal((c.holders("users", "eu"), c.count("users", "eu:")), (["n4", "n5", "n6"], 30))

@@ -109,7 +109,7 @@ def of_policy(option: str, *names: str) -> tuple[str, Callable[[Seen], object]]:
 
 
 PROPERTIES = {
-    "records": Property("", "Deletes .* for good", lambda s: s.record),
+    "records": Property("", "Deletes .* permanently", lambda s: s.record),
     "kind": Property("Bucket.kind", listed("kind"), lambda s: s.bucket["kind"]),
     "scheme": Property("Policy.every", listed("scheme"),
                        lambda s: (s.bucket["scheme"], s.policy.get("every"))),

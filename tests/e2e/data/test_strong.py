@@ -236,7 +236,7 @@ def mistakes_are_told_before_anything_is_sent(_):
             ("put k v --if-version=", "--if-absent"), ("put k v --if-version 0", "fencing token"),
             ("put k v --if-version 0123456789012345", "fencing token"),
             (f"put k v --if-version {2**64}", "fencing token"),
-            ("put k v --get --repeat", "never done twice"), ("put - --if-absent", "one key"),
+            ("put k v --get --repeat", "never applied twice"), ("put - --if-absent", "one key"),
             ("del a b --if-value x", "one key"), ("del - --get", "one key"),
             ("del k --all --if-present", "not for a range"), ("get a b --with-version", "jsonl"),
             ("del k --hex-value", "--if-value"), ("del k --hex-value --if-value x", "hexadecimal"),

@@ -228,12 +228,12 @@ def what_is_wrong_is_said(c):
         ("watch -b one --limit 1", USAGE, "--limit"),
         (f"watch -b two --state {state}", REFUSED, "belongs to another bucket"),
         (f"watch -b one --prefix a --state {state}", ERROR, "belongs to another watch"),
-        (f"watch -b one --state {state.parent}", ERROR, "is no regular file"),
+        (f"watch -b one --state {state.parent}", ERROR, "is not a regular file"),
         (f"watch -b one --state {state.parent}/no/token", ERROR, "No such file or directory"),
         (f"watch -b one --state {state.parent}/empty", ERROR, "is empty"),
-        (f"watch -b one --state {state.parent}/cut", ERROR, "the token is damaged"),
-        (f"watch -b one --state {state.parent}/other", ERROR, "the token is damaged"),
-        (f"watch -b one --state {state.parent}/zero", ERROR, "holds no token")])
+        (f"watch -b one --state {state.parent}/cut", ERROR, "the resume token is damaged"),
+        (f"watch -b one --state {state.parent}/other", ERROR, "the resume token is damaged"),
+        (f"watch -b one --state {state.parent}/zero", ERROR, "holds no resume token")])
     equal({p.name: p.read_text() for p in state.parent.iterdir()}, {**files, "token": token})
     with Watch(c, "-b one") as one, Watch(c, "-b two") as two:
         c.run("admin bucket set one --feed off")
@@ -261,8 +261,8 @@ def an_old_token_is_refused_with_the_time(c):
         return p.returncode == REFUSED
     wait_until("the token is too old", is_refused)
     equal((said[0], state.read_text()), ("", token))
-    has(said[1], "the token is too old: deletes before 20")
-    has(said[1], "are forgotten. Begin anew with --initial")
+    has(said[1], "the resume token is too old: deletes before 20")
+    has(said[1], "have been purged. Start over with --initial")
 
 
 def a_switch_ends_a_watch_and_its_token(c):
@@ -272,9 +272,9 @@ def a_switch_ends_a_watch_and_its_token(c):
     with Watch(c, f"-b before --state {state}") as watch:
         c.run("admin bucket copy before after --switch --yes")
         watch.ends(REFUSED)
-        has(watch.said(), "has been switched to a copy")
+        has(watch.said(), "has been cut over to a copy")
     c.settle()
-    has(c.run(f"watch -b before --state {state}", ok=REFUSED), "switched to a copy")
+    has(c.run(f"watch -b before --state {state}", ok=REFUSED), "cut over to a copy")
     with Watch(c, "-b before") as watch:
         c.fill("before", "k", 1)
         watch.shows(*puts("k", 1))

@@ -222,7 +222,7 @@ static void scans(void)
     for (int i = 0; i < 2; i++) { /* before and after the handle knows of the switch */
         CHECK(quoit_iter_new(q, &query, IN(old), &it) == 0);
         CHECK(quoit_iter_next(it, &record) == -QUOIT_ERR_SWITCHED);
-        CHECK(quoit_iter_progress(it, &progress) == 0 && strstr(progress.text, "begin anew"));
+        CHECK(quoit_iter_progress(it, &progress) == 0 && strstr(progress.text, "start over"));
         quoit_iter_free(it);
     }
     quoit_iter_free(first);

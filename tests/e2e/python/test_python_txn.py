@@ -153,7 +153,7 @@ def mistakes_are_told(db, bank, other):
     check("bytes" not in str(error), str(error))
     raises(quoit.Invalid, "4 MiB", commit, bank, *[("put", "k", "v" * 2**20)] * 5)
     raises(quoit.Invalid, "'default' is of the kind lww", commit, db, ("put", "k", "v"))
-    for ticket, part in ("abc", "no ticket"), ("a\0", "damaged"):
+    for ticket, part in ("abc", "not a transaction id"), ("a\0", "damaged"):
         raises(quoit.Invalid, part, db.was_done, ticket)
     raises(TypeError, "must be str", db.was_done, None)
     equal(commit(bank, *[("add", "n")] * 100), list(range(1, 101)))

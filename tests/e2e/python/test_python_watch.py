@@ -326,7 +326,7 @@ async def a_watch_that_is_cancelled_while_it_begins_leaves_nothing(c, name):
     async with quoit.aio.connect(c.endpoints, timeout=60) as db:
         gc.collect()
         before, watch = n_descriptors(), db.bucket(name).watch()
-        raises(RuntimeError, "no token", getattr, watch, "token")
+        raises(RuntimeError, "no resume token", getattr, watch, "token")
         with c.frozen():
             n_unread, task = c.n_unread(), asyncio.create_task(watch.__aenter__())
             while c.n_unread() == n_unread:

@@ -108,7 +108,7 @@ def values_types_and_times_arrive_and_the_rest_is_counted(c):
                             "empty_key": 1, "key_too_long": 1, "string_too_large": 1,
                             "hash_too_large": 1, "set_too_large": 1})
         equal([json.loads(out)[name] for name in ("records", "errors")], [1207, 8])
-        for words in "sorted set: 1", 'key "wide": hash over 1 MiB', "/3 (1 key)", "no snapshot":
+        for words in "sorted set: 1", 'key "wide": hash over 1 MiB', "/3 (1 key)", "not a snapshot":
             has(said, words)
         sent = source("INFO", "stats").split(b"total_net_output_bytes:")[1].split()[0]
         check(int(sent) < 4 << 20, f"huge values were loaded: {sent} bytes")

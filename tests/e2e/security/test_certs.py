@@ -199,7 +199,7 @@ def renewing_replaces_the_pair_and_keeps_the_record():
     folder = d.root / first["path"]
     equal(folder.parent, d.certs / "nodes")
     (folder / "notes").write_text("mine")
-    has(d.cert("node", "../rack/1").stderr, "ends early")
+    has(d.cert("node", "../rack/1").stderr, "expires early")
     authority, second = d.made("show")
     equal((second["name"], second["hosts"]), ("../rack/1", first["hosts"]))
     equal(second["expires_ms"], authority["expires_ms"])
@@ -250,7 +250,7 @@ def mistakes_get_a_sentence_and_make_nothing():
             (["init", "n1", "db1", "--valid", "365"], 2, "like 12h, 90d or 2y"),
             (["authority", "--cluster", "7f3a91"], 2, "quoit admin status -o json"),
             (["user", "../ann"], 2, "name of a user"),
-            (["user", "ann"], 1, "there is no authority in quoit-certs"),
+            (["user", "ann"], 1, "there is no CA in quoit-certs"),
             (["show", "missing"], 1, "cannot read missing")]:
         has(d.cert(*args, code=code).stderr, part)
     equal(list(d.root.iterdir()), [])
@@ -267,12 +267,12 @@ def an_own_intermediate_authority_signs():
     folder.mkdir(parents=True)
     (folder / "ca.crt").write_text("\ufeff" + (own.root_pem + own.chain_pem).replace("\n", "\r\n"))
     shutil.copy(own.user("x") / "tls.key", folder / "ca.key")
-    has(d.cert("authority", code=1).stderr, "is not the key of an authority")
+    has(d.cert("authority", code=1).stderr, "is not the key of a CA")
     openssl("pkey", "-in", own.folder / "own.key", "-aes256", "-passout", "stdin", "-out",
             folder / "ca.key", stdin=b"a pass phrase\n")
     has(d.cert("authority", code=1).stderr, "is encrypted")
     shutil.copy(own.folder / "own.key", folder / "ca.key")
-    has(d.cert("init", "n1", "db1").stdout, "Took your own authority")
+    has(d.cert("init", "n1", "db1").stdout, "Using your own CA")
     d.cert("authority", "--retire", code=9)  # the root is no old authority
     (d.certs / "nodes/n1/ca.crt").write_text(own.root_pem)
     verifies(d.certs / "nodes/n1", "sslserver")

@@ -101,7 +101,7 @@ def a_password_is_never_an_argument_or_a_variable(c):
     for args, sentence in [
             (["get", "k", "--user", "ann", "--password", PASSWORD], "others see a command line"),
             (["get", "k", f"--password={PASSWORD}"], "--password-file FILE"),
-            (["get", "k", "--user", f"ann:{MARK}"], "never stands on the command line"),
+            (["get", "k", "--user", f"ann:{MARK}"], "is never given on the command line"),
             (["get", "k", "--user", "ann", "--password-file", MARK], "takes the name of a file"),
             (["get", "k", "--user", "ann", "--password-fd", MARK], "number of a descriptor"),
             (["get", "k", "--user", "ann", "--password-fd", "3"], "is not open"),
@@ -112,8 +112,8 @@ def a_password_is_never_an_argument_or_a_variable(c):
             (["get", "k", "--user", "root"], "root has no password"),
             (["get", "k", "--tls", ""], "--tls is empty"),
             (["get", "k", "--tls", SCRATCH.name], "ca.crt"),
-            (["admin", "user", "add", "ann", MARK], "never stands on the command line"),
-            (["admin", "user", "password", "ann", MARK], "never stands on the command line"),
+            (["admin", "user", "add", "ann", MARK], "is never given on the command line"),
+            (["admin", "user", "password", "ann", MARK], "is never given on the command line"),
             (["admin", "user", "password", "ann"], "no terminal to ask for the new password"),
             (["admin", "user", "add", "ann", "--new-password-file", file_with(MARK)], "too short"),
             (["admin", "user", "add", "ann", "--new-password-file", file_with("")], "empty")]:

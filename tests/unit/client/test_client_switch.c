@@ -85,7 +85,7 @@ static void a_write_in_doubt_is_not_sent_to_the_copy(void **state)
     run(t);
     switched("k", COPY, BUCKET_STRONG, 0, EPOCH);
     EXPECT(t, "k=UNKNOWN_OUTCOME");
-    assert_non_null(strstr(t->text, "switched"));
+    assert_non_null(strstr(t->text, "cut over"));
     send_txn(COPY, COPY);
     shrug(t, "txn", 0);
     run(t);

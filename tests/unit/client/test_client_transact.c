@@ -241,7 +241,7 @@ static void a_wrong_transaction_is_refused_with_its_cure_and_not_sent(void **sta
     options.level = QUOIT_ALL;
     is_refused(items, 1, -QUOIT_ERR_BAD_REQUEST, "at quorum");
     assert_int_equal(quoit_txn_outcome(q, "abc", NULL, &r), -QUOIT_ERR_BAD_REQUEST);
-    assert_non_null(strstr(r.text, "typing mistake"));
+    assert_non_null(strstr(r.text, "typo"));
     told.size = 0;
     assert_int_equal(quoit_txn(q, items, 1, &told, NULL, &r), -QUOIT_ERR_BAD_REQUEST);
 }

@@ -154,7 +154,7 @@ static void some_refusals_end_it(void **state)
         EXPECT("");
         assert_int_equal(t.step, WATCHER_FAILED);
         assert_int_equal(watcher_failure(t.w, &text), -codes[i][1]);
-        assert_non_null(strstr(text, codes[i][0] == ERR_SWITCHED ? "switched" : "n2 is down"));
+        assert_non_null(strstr(text, codes[i][0] == ERR_SWITCHED ? "cut over" : "n2 is down"));
         assert_int_equal(t.n_flights, 0);
     }
 }
@@ -436,7 +436,7 @@ static void a_token_is_refused_if_it_is_damaged_or_foreign(void **state)
     refuses(text, -ERR_TOO_OLD, "another cluster");
     t.config = good;
     assert_int_equal(page_token_write(&(struct page_token){0}, &page), 0);
-    refuses((const char *)page.data, -ERR_BAD_REQUEST, "not that of a watch");
+    refuses((const char *)page.data, -ERR_BAD_REQUEST, "not a resume token");
     buf_deinit(&page);
 }
 

@@ -414,7 +414,7 @@ static void test_a_stray_quote_swallows_no_row_silently(void **state)
     check(&file, "key,value\r\nd,4\r\na,\"1\r\nb,\"2\"",
           "d=4 3: a quote that is not closed? Lines 3 to 4 are not stored ");
     check(&file, "key,value\na,\"1\" 2\nb,\"2\" \n",
-          "2: text behind a closing quote: put the cell in quotes, and double those in it b=2 ");
+          "2: text after a closing quote: put the cell in quotes, and double those in it b=2 ");
     check(&file, "key,value,unused\na,1,\"x\" y\n", "a=1 ");
     check(&file, "key,value\na,\"1\nb,2\nc,3\"\n", "a=1\nb,2\nc,3 "); /* valid, and suspect */
     check_remark(WARNING_SWALLOWED, 1, 2, "");
@@ -671,7 +671,7 @@ static void test_what_could_mean_something_else_is_told(void **state)
     check_notes(&at, "a\t1\n", "");
     check_notes(&at, "key\tvalue\na\t1\n", "that is what @ before a name means");
     check_notes(&tsv, "a\t1\nb\t2\n", "");
-    check_notes(&tsv, "a\t1\r\n", "CR is no part of the values; with --format export it is");
+    check_notes(&tsv, "a\t1\r\n", "CR is not part of the values; with --format export it is");
     check_notes(&tsv, "key\tvalue\na\t1\n", "with --format tsv it is a header");
     check_notes(&tsv, "a\t\"1\"\n", "with --format tsv they are read");
     check_notes(&tsv, "a\t1\r\nb\t2\n", "so CR is stored with the value");
@@ -681,7 +681,7 @@ static void test_what_could_mean_something_else_is_told(void **state)
     check_notes(&csv, "key,value\na,1\n", "");
     check_notes(&csv, "key,sort_key,value\na,1,2\n", "not sort_key. Give --sort sort_key");
     check_notes(&csv, "key,sort_key,value\na,1,2\na,2,3\n", "!its keys repeat");
-    check_notes(&csv, "key, value\na, 1\n", "such blanks are no part of the cells");
+    check_notes(&csv, "key, value\na, 1\n", "such spaces are not part of the cells");
     check_notes(&csv, "country,2023\nFR,68\n", "if that is a header, name columns of it");
     check_notes(&by_number, "1,Ann\n2,Bo\n",
                 "!the first row with a cell 1 is taken for the header");

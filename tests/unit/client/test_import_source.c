@@ -102,12 +102,12 @@ static void test_damage_is_told(void **state)
 
     (void)state;
     assert_string_equal(read_file(slice_of(bytes, whole.len - 3), "x", NULL),
-                        "it ends in the middle of its packed data: cut off?");
+                        "it ends in the middle of its compressed data: cut off?");
     assert_string_equal(read_file(slice_str("a\t1\n"), "x.tsv.gz", NULL),
-                        "its name says that it is packed, and it is not");
+                        "its name says that it is compressed, but it is not");
     bytes[12] ^= 0xff;
     assert_string_equal(read_file(whole, "x.gz", NULL),
-                        "it is damaged, and cannot be unpacked further");
+                        "it is damaged, and cannot be decompressed further");
 }
 
 static void test_damage_behind_a_valid_header_is_not_read_as_text(void **state)
@@ -118,7 +118,7 @@ static void test_damage_behind_a_valid_header_is_not_read_as_text(void **state)
     (void)state;
     bytes[whole.len - 6] ^= 0xff; /* the checksum */
     assert_string_equal(read_file(whole, NULL, NULL),
-                        "it is damaged, and cannot be unpacked further");
+                        "it is damaged, and cannot be decompressed further");
 }
 
 static void test_zstd_may_begin_with_a_skippable_frame_or_have_a_long_window(void **state)
@@ -157,7 +157,7 @@ static void test_archives_and_other_packings_are_refused(void **state)
     assert_true(line_misleads(slice_str("PK\3\4\t1\n"))); /* so an export never begins like one */
     n = ZSTD_compress(twice, sizeof(twice), once, n, 3);
     assert_string_equal(read_file(slice_of(twice, n), NULL, NULL),
-                        "it is packed twice: unpack it once");
+                        "it is compressed twice: decompress it once");
 }
 
 static void test_characters_become_utf8(void **state)

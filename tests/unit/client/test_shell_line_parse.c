@@ -160,9 +160,9 @@ static void the_byte_0_never_cuts_a_word_short(void **state)
     };
 
     for (size_t i = 0; i < ARRAY_LEN(texts); i++)
-        expect(&no_options, texts[i], "!\\x00 can stand only");
-    expect(&no_options, "get --hex 61\\x00", "!\\x00 is no hexadecimal digit");
-    expect(&no_options, "put --hex-value k 61\\x00", "!\\x00 is no hexadecimal digit");
+        expect(&no_options, texts[i], "!\\x00 can appear only");
+    expect(&no_options, "get --hex 61\\x00", "!\\x00 is not a hexadecimal digit");
+    expect(&no_options, "put --hex-value k 61\\x00", "!\\x00 is not a hexadecimal digit");
 }
 
 static bool is_secret(const char *text)

@@ -49,10 +49,10 @@ static void a_file_that_is_no_password_is_refused(void **state)
     expect_refusal(BYTES("\xff\xfe"), "empty");
     expect_refusal(BYTES("one\ntwo\n"), "several lines");
     expect_refusal(BYTES("\ntwo"), "several lines");
-    expect_refusal(BYTES("one\0two"), "no text");
-    expect_refusal(BYTES("\xff\xfep\0q"), "no text");
-    expect_refusal(BYTES("\xff\xfe\x3d\xd8p\0"), "no text");
-    expect_refusal(BYTES("\xff\xfe\x11\xdd"), "no text");
+    expect_refusal(BYTES("one\0two"), "not text");
+    expect_refusal(BYTES("\xff\xfep\0q"), "not text");
+    expect_refusal(BYTES("\xff\xfe\x3d\xd8p\0"), "not text");
+    expect_refusal(BYTES("\xff\xfe\x11\xdd"), "not text");
     memset(longest, 'x', QUOIT_PASSWORD_BYTES_MAX);
     expect_password(slice_str(longest), longest);
     longest[QUOIT_PASSWORD_BYTES_MAX] = 'x';
