@@ -124,8 +124,8 @@ static inline struct purge_floor purge_floor_up_to(struct purge_floor floor, uin
     return (struct purge_floor){floor.hlc < hlc ? floor.hlc : hlc, floor.expiry_ms};
 }
 
-/* The floor above which buckets with a feed forget nothing (server/core/upkeep/floor_feed.c). Both
- * are a version's clock, and only grow. */
+/* The floor above which buckets with a feed forget nothing (server/core/upkeep/feed_watermarks.c).
+ * Both are a version's clock, and only grow. */
 struct kept_floor {
     uint64_t hlc;
     uint64_t next; /* what it becomes with its next step */

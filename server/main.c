@@ -1,8 +1,8 @@
 /* quoitd: one node. Reads the configuration, sets up the process and calls node_run (start.c). */
 #include "proto/os/file.h"
 #include "server/edge/process/config.h"
+#include "server/edge/process/file_owner.h"
 #include "server/edge/process/joining.h"
-#include "server/edge/process/owner.h"
 #include "server/edge/process/signals.h"
 #include "server/edge/recover.h"
 #include "server/edge/start.h"
@@ -65,7 +65,7 @@ int main(int argc, char **argv)
     int rc = config_load(&config, argc, argv, why);
     if (rc < 0) {
         fprintf(stderr, "quoitd: %s\n", why);
-        owner_tell_foreign_file(&config);
+        file_owner_report_foreign(&config);
         return config_exit_status(rc);
     }
     if (rc == CONFIG_DONE)
@@ -74,6 +74,6 @@ int main(int argc, char **argv)
     set_up_process();
     int status = joining_run(&config) < 0 ? 1 : node_run(&config);
     if (status != 0)
-        owner_tell_foreign_file(&config);
+        file_owner_report_foreign(&config);
     return status;
 }

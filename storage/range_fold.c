@@ -7,7 +7,7 @@
 #include "storage/range_fold.h"
 
 #include "storage/merge.h"
-#include "storage/tally.h"
+#include "storage/record_counts.h"
 
 void range_fold_init(struct range_fold *f, struct store_range range, uint64_t *leaves)
 {
@@ -22,7 +22,7 @@ void range_fold_add(struct range_fold *f, uint64_t token, const struct key *key,
                     const struct state *state, uint64_t lsn)
 {
     range_fold_reveal(f, lsn);
-    tally_add(&f->info, f->buckets, key, state);
+    record_counts_add(&f->info, f->buckets, key, state);
     f->info.due_ms = f->info.first_end_ms;
     if (f->leaves)
         f->leaves[f->is_interval ? 0 : range_leaf(token) - f->first_leaf] ^=

@@ -5,7 +5,7 @@
 #include "storage/merge.h"
 #include "storage/range_fold.h"
 #include "storage/record.h"
-#include "storage/tally.h"
+#include "storage/record_counts.h"
 
 void scrub_fold_begin(struct scrub_fold *f, const struct zone *told,
                       const struct store_scrub_place *from, size_t bytes_max,
@@ -93,7 +93,7 @@ void scrub_fold_record(struct scrub_fold *f, struct slice store_key, uint64_t to
     }
     if (f->saw)
         f->saw(f->ctx, key->bucket, store_key, state);
-    tally_add(&f->counted, NULL, key, state);
+    record_counts_add(&f->counted, NULL, key, state);
     f->bytes += store_key.len + record_header_bytes(state) + state->value.len;
     f->skip = f->at.n_behind = 0;
     f->at.after_len = store_key.len;
@@ -123,7 +123,7 @@ bool scrub_fold_end(struct scrub_fold *f, bool zone_has_ended)
         return false;
     }
     close_leaves(f, ZONE_LEAVES);
-    if (f->told && f->whole && !tally_agrees(&f->told->info, &f->counted))
+    if (f->told && f->whole && !record_counts_agrees(&f->told->info, &f->counted))
         f->at.differs = true;
     out->next = zone_after(f->at.zone);
     return f->at.differs;

@@ -240,7 +240,7 @@ struct store_sum {
 /* The counts of an interval, while `weigh` adds them up. */
 struct store_weight {
     int64_t bytes_max; /* it stops before the record that would take n_bytes above this */
-    /* It may take cells wholly or not at all, and look up only some of the records that recent
+    /* It may take chunks wholly or not at all, and look up only some of the records that recent
      * writes replace. A count may then fall, and `rest` may be the key of a record that is gone. */
     bool estimates;
     int64_t n_records, n_bytes; /* as in store_info, but n_records is without tombstones */
@@ -256,7 +256,7 @@ static inline uint64_t store_earlier_end(uint64_t a_ms, uint64_t b_ms)
 }
 
 /* Most records that a `glance` looks up on disk: some tens of microseconds. */
-#define STORE_GLANCE_LOOKUPS 32u
+#define STORE_ESTIMATE_LOOKUPS 32u
 
 struct store_item {
     uint64_t token;
@@ -293,7 +293,7 @@ struct store_entries {
 
 /* Lets a scan leave out the records that have no entry in any of these ranges, and all records of
  * other buckets. It need not: an index may be unknown, or not built yet. */
-struct store_via {
+struct store_index_scan {
     uint32_t bucket;
     size_t n;
     struct store_entries ranges[2];
@@ -309,7 +309,7 @@ struct store_scan {
     struct slice low, high;
     bool reverse;
     size_t bytes_max;
-    const struct store_via *via; /* may be NULL */
+    const struct store_index_scan *via; /* may be NULL */
 };
 
 /* One page of a scan. The caller provides items[cap]; slices are borrowed until read_end. */
@@ -359,7 +359,7 @@ struct store_buckets {
     } list[STORE_BUCKETS_MAX];                     /* ascending by id */
 };
 
-/* What a purge does to the records of its range (fate.h). */
+/* What a purge does to the records of its range (purge_rule.h). */
 struct store_purge {
     struct purge_floor closed; /* records that it forgets are removed */
     struct purge_floor opened; /* other records that it forgets become hollow */
@@ -571,11 +571,11 @@ struct store_ops {
                        struct store_info *ret, struct store_buckets *buckets);
 
     /* The counts of one zone (STORE_ZONES), in total and by bucket, for a caller that asks often.
-     * They are exact unless the zone has more than STORE_GLANCE_LOOKUPS records that are not in the
-     * data file yet, of which the first thousands are then estimated; or reads are cold, and those
-     * records are left out; or a wipe is under way. NULL in the model. */
-    int (*glance)(struct store *s, uint32_t queue, uint32_t zone, struct store_info *ret,
-                  struct store_buckets *ret_buckets);
+     * They are exact unless the zone has more than STORE_ESTIMATE_LOOKUPS records that are not in
+     * the data file yet, of which the first thousands are then estimated; or reads are cold, and
+     * those records are left out; or a wipe is under way. NULL in the model. */
+    int (*estimate)(struct store *s, uint32_t queue, uint32_t zone, struct store_info *ret,
+                    struct store_buckets *ret_buckets);
 
     /* Cuts an interval into parts of about equal size, without reading records. ret->n is 0 if it
      * is too small for that: some hundreds of records. */

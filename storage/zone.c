@@ -31,7 +31,7 @@
 #include "storage/merge.h"
 #include "storage/range_fold.h"
 #include "storage/record.h"
-#include "storage/tally.h"
+#include "storage/record_counts.h"
 
 #define ZONE_FORMAT_PLAIN 1u
 #define ZONE_FORMAT_TAIL 2u
@@ -59,7 +59,7 @@ void zone_clear(struct zone *z)
 void zone_change(struct zone *z, uint64_t token, const struct key *key, const struct state *old,
                  const struct state *new)
 {
-    tally_change(&z->info, &z->buckets, &z->n_unseen, key, old, new);
+    record_counts_change(&z->info, &z->buckets, &z->n_unseen, key, old, new);
     z->leaves[range_leaf(token) % ZONE_LEAVES] ^= merge_digest(key, old) ^ merge_digest(key, new);
 }
 

@@ -25,8 +25,8 @@ struct zone {
     struct store_info info;
     uint64_t wiped;    /* number of the last wipe completed here; replay does not repeat it */
     uint64_t n_unseen; /* expiring records that were added after info.due_ms was estimated */
-    /* A band's last zone. Its own records count in cells (cell.h), but here in info.max_version,
-     * and their tombstones in this number, which serves only the stats. */
+    /* A band's last zone. Its own records count in chunks (chunk_summary.h), but here in
+     * info.max_version, and their tombstones in this number, which serves only the stats. */
     uint64_t n_own_tombstones;
     uint64_t leaves[ZONE_LEAVES];
     struct store_buckets buckets; /* last: zone_clear leaves its list alone */

@@ -1,10 +1,10 @@
 /* op_table: the one table of operations that clients ask for.
  *
  * Metrics, the door, the audit log and the library's session all follow from an operation's row. A
- * new operation needs its message (quoit.proto), its row here, its handler, its right (rights.c)
- * and its public call. The numbers of the enums are not sent: the schema has its own. There a put
- * with a time, a delete with a stamp, and a scan of a range or of another bucket than the default
- * are operations of their own, so that an older node refuses them.
+ * new operation needs its message (quoit.proto), its row here, its handler, its right
+ * (permissions.c) and its public call. The numbers of the enums are not sent: the schema has its
+ * own. There a put with a time, a delete with a stamp, and a scan of a range or of another bucket
+ * than the default are operations of their own, so that an older node refuses them.
  */
 #ifndef QUOIT_PROTO_WIRE_OP_TABLE_H
 #define QUOIT_PROTO_WIRE_OP_TABLE_H
@@ -15,7 +15,7 @@
 
 enum op_handler {
     OP_BY_WORKER,  /* server/core/request/coordinator.c */
-    OP_BY_DOOR,    /* server/edge/front/door.c */
+    OP_BY_DOOR,    /* server/edge/front/auth.c */
     OP_BY_CONTROL, /* server/edge/control/admin/answers.c */
     OP_BY_ADMIN    /* server/edge/control/admin/admin.c, which gets the request still packed */
 };

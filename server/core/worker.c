@@ -7,29 +7,29 @@
  * timer, and work that needs the disk or a peer comes back as an event.
  */
 #include "proto/base/number.h"
+#include "server/core/fast_path.h"
 #include "server/core/feed/feed.h"
 #include "server/core/index/index.h"
 #include "server/core/index/ready.h"
+#include "server/core/replica/query_filter.h"
 #include "server/core/replica/replica.h"
-#include "server/core/replica/sieve.h"
 #include "server/core/report/gauge.h"
 #include "server/core/request/coordinator.h"
-#include "server/core/request/delay.h"
 #include "server/core/request/op.h"
 #include "server/core/request/pause.h"
+#include "server/core/request/slow_trace.h"
 #include "server/core/request/write_back.h"
-#include "server/core/ring/switches.h"
-#include "server/core/seam/settle.h"
-#include "server/core/short_way.h"
+#include "server/core/ring/cutover.h"
+#include "server/core/seam/strong_repair.h"
 #include "server/core/strong/strong.h"
 #include "server/core/txn/sweeper.h"
 #include "server/core/txn/txn.h"
 #include "server/core/upkeep/antientropy.h"
-#include "server/core/upkeep/birth.h"
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
 #include "server/core/upkeep/purge.h"
+#include "server/core/upkeep/split_handoff.h"
 #include "server/core/upkeep/tidy.h"
 #include <assert.h>
 
@@ -77,7 +77,7 @@ static void recv_op_reply(struct worker *w, uint32_t node, const struct wire_pee
         strong_recv_refusal(w, msg);
     if (!op)
         return;
-    delay_note(w, op, slot);
+    slow_trace_note(w, op, slot);
     if (op_is_led(op))
         strong_recv_reply(w, op, slot, msg, out);
     else
@@ -168,7 +168,7 @@ static bool drain_timers(struct worker *w, struct effects *out)
             return false;
         op = list_entry(w->expired.next, struct op, timer.link);
         list_remove(&op->timer.link);
-        delay_note(w, op, DELAY_NO_SLOT);
+        slow_trace_note(w, op, SLOW_TRACE_NO_SLOT);
         if (op_is_led(op))
             strong_timer(w, op, out);
         else if (op->stage == STAGE_TXN)
@@ -203,7 +203,7 @@ static bool drain_index(struct worker *w, struct effects *out)
 }
 
 /* Begins the gets of feeds, and those of hot keys that have waited for the end of the batch
- * (request/share.h). */
+ * (request/coalesce.h). */
 static bool drain_gathered(struct worker *w, struct effects *out)
 {
     while (!list_empty(&w->gathered)) {
@@ -253,10 +253,10 @@ static bool drain_resting(struct worker *w, struct effects *out)
 
 static bool drain_sieving(struct worker *w, struct effects *out)
 {
-    while (!list_empty(&w->sieving) && sieve_turn_ms(w) <= w->now_ms) {
+    while (!list_empty(&w->sieving) && query_filter_turn_ms(w) <= w->now_ms) {
         if (!worker_room(w, out))
             return false;
-        sieve_go_on(w, out);
+        query_filter_go_on(w, out);
         drain_self(w, out);
     }
     return true;
@@ -270,7 +270,7 @@ static bool drain_stamping(struct worker *w, struct effects *out)
 
         if (!worker_room(w, out))
             return false;
-        delay_note(w, op, DELAY_NO_SLOT);
+        slow_trace_note(w, op, SLOW_TRACE_NO_SLOT);
         put_stamp(w, op, out);
         drain_self(w, out);
         if (w->stamping.next == &op->stamping)
@@ -289,7 +289,7 @@ static bool drain_sweep(struct worker *w, struct effects *out)
         op = &w->ops[w->sweep.next++];
         if (!op->used)
             continue;
-        delay_note(w, op, DELAY_NO_SLOT);
+        slow_trace_note(w, op, SLOW_TRACE_NO_SLOT);
         if (op_is_led(op))
             strong_review(w, op, out);
         else
@@ -462,17 +462,17 @@ static void recv_ring(struct worker *w, const struct event *in)
     }
     w->ring = ring_ref(ring);
     w->has_strong = ring_has_strong_bucket(ring);
-    w->has_switch = switches_any(ring_wire(ring));
+    w->has_switch = cutover_any(ring_wire(ring));
     if (w->has_switch && held)
         pause_recv_ring(w, held);
     note_zones(w);
     antientropy_recv_ring(w);
     purge_recv_ring(w);
     gauges_recv_ring(w);
-    served_recv_ring(w, held);
+    slot_load_recv_ring(w, held);
     (void)fill_recv_ring(w); /* no memory: retried with the next ring */
     tidy_recv_ring(w, held);
-    birth_recv_ring(w, held);
+    split_handoff_recv_ring(w, held);
     sweeper_recv_ring(w);
     index_recv_ring(w);
     ring_unref(held);
@@ -483,7 +483,7 @@ static void recv_stored(struct worker *w, const struct event *in, struct effects
 {
     switch (id_owner(in->u.stored.cookie)) {
     case OWNER_PENDING:
-        if (!short_way_stored(w, &in->u.stored, out))
+        if (!fast_path_stored(w, &in->u.stored, out))
             replica_stored(w, in, out);
         break;
     case OWNER_CLOCK:
@@ -577,7 +577,7 @@ static void recv_event(struct worker *w, const struct event *in, struct effects 
         else if (ready_is_needed(in->u.request.request))
             ready_recv_request(w, in->u.request.conn, in->u.request.request,
                                in->u.request.waited_ms, out);
-        else if (!short_way_write(w, in, out))
+        else if (!fast_path_write(w, in, out))
             coordinator_recv_request(w, in->u.request.conn, in->u.request.request,
                                      in->u.request.waited_ms, out);
         break;
@@ -681,7 +681,7 @@ uint64_t worker_deadline_ms(struct worker *w)
         at_ms = rest_ms < at_ms ? rest_ms : at_ms;
     }
     if (!list_empty(&w->sieving))
-        at_ms = min_u64(at_ms, max_u64(sieve_turn_ms(w), w->now_ms));
+        at_ms = min_u64(at_ms, max_u64(query_filter_turn_ms(w), w->now_ms));
     if (w->feed)
         at_ms = min_u64(at_ms, max_u64(feed_deadline_ms(w), w->now_ms));
     at_ms = min_u64(at_ms, max_u64(index_deadline_ms(w), w->now_ms));

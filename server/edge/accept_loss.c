@@ -2,7 +2,7 @@
  *
  * For a cluster in which too many nodes went back to an earlier state to replace them all. Only
  * quoit.json changes: the copy gets a boot above all that the lost history has had, and its hellos
- * then tell the other nodes not to compare earlier boots (core/membership/lineage.h).
+ * then tell the other nodes not to compare earlier boots (core/membership/disk_rollback.h).
  */
 #include "server/edge/process/disk.h"
 #include "server/edge/recover.h"

@@ -15,9 +15,9 @@
 #include "server/core/ring/indexes.h"
 #include "server/edge/process/config.h"
 #include "server/edge/process/disk.h"
+#include "server/edge/process/file_owner.h"
 #include "server/edge/process/log.h"
 #include "server/edge/process/machine.h"
-#include "server/edge/process/owner.h"
 #include "storage/engine/store_log.h"
 #include <inttypes.h>
 #include <pthread.h>
@@ -206,9 +206,9 @@ static int recover(struct store *s, struct waiter *w, const struct disk *d, bool
  * afterwards. */
 static bool is_anothers(const char *data, char why[DISK_WHY_BYTES])
 {
-    char user[OWNER_NAME_BYTES];
+    char user[FILE_OWNER_NAME_BYTES];
 
-    if (!owner_is_another(data, user))
+    if (!file_owner_is_another(data, user))
         return false;
     snprintf(why, DISK_WHY_BYTES,
              "%.200s belongs to user %.40s, who could not start the node again if root wrote "

@@ -20,7 +20,7 @@
 #include "server/edge/control/control.h"
 #include "server/edge/monitor/http.h"
 #include "server/edge/process/certificate.h"
-#include "server/edge/process/owner.h"
+#include "server/edge/process/file_owner.h"
 #include "server/edge/process/test_env.h"
 #include "server/edge/redis/connection.h"
 #include "server/edge/security/audit.h"
@@ -366,7 +366,7 @@ static int start_ring(struct control *c)
 
     if (rc < 0)
         return log_give_up("the ring in %s cannot be read: %s", n->disk.dir, err_text(rc));
-    if (rc > 0 && access_shelf_put(&n->access, (struct slice){0}) < 0) /* no ring: only root */
+    if (rc > 0 && access_cache_put(&n->access, (struct slice){0}) < 0) /* no ring: only root */
         return log_give_up("out of memory");
     if (rc == 0)
         rc = form_driver_verify(&c->cluster.form, &c->cluster);
@@ -411,9 +411,9 @@ static int start_mark(struct node *n)
 static int take_disk(struct node *n)
 {
     const struct config *k = &n->config;
-    char why[DISK_WHY_BYTES], user[OWNER_NAME_BYTES];
+    char why[DISK_WHY_BYTES], user[FILE_OWNER_NAME_BYTES];
 
-    if (owner_is_another(k->data, user))
+    if (file_owner_is_another(k->data, user))
         log_warn(&n->log,
                  "root runs the node of another user, who cannot start it again until the data and "
                  "log directories are given back with chown -R",
@@ -572,11 +572,11 @@ static void finish(struct daemon *d)
     passwords_free(n->passwords);
     audit_free(n->audit);
     directory_deinit(n->directory);
-    seats_deinit(&n->seats);
-    user_expiry_deinit(&n->user_expiry);
-    slow_shelf_deinit(&n->slow);
-    access_shelf_deinit(&n->access);
-    gate_shelf_deinit(&n->gates);
+    user_conns_deinit(&n->user_conns);
+    user_cert_expiry_deinit(&n->user_expiry);
+    slow_history_deinit(&n->slow);
+    access_cache_deinit(&n->access);
+    limiter_cache_deinit(&n->limiters);
     disk_close(&n->disk);
     log_info(&n->log, "stopped", "node=%s", LOG_STR(n->disk.name));
     log_deinit(&n->log);
@@ -592,11 +592,11 @@ static struct daemon *daemon_new(const struct config *config)
     d->node.directory = &d->directory;
     d->node.control_loop = &d->control.loop;
     d->control.node = &d->node;
-    access_shelf_init(&d->node.access);
-    gate_shelf_init(&d->node.gates);
-    seats_init(&d->node.seats);
-    user_expiry_init(&d->node.user_expiry);
-    slow_shelf_init(&d->node.slow);
+    access_cache_init(&d->node.access);
+    limiter_cache_init(&d->node.limiters);
+    user_conns_init(&d->node.user_conns);
+    user_cert_expiry_init(&d->node.user_expiry);
+    slow_history_init(&d->node.slow);
     log_init(&d->node.log, config->log_level, STDERR_FILENO);
     d->node.log.format = config->log_format;
     return d;
@@ -614,7 +614,7 @@ int node_run(const struct config *config)
     if (status == 0 && (check_file_size() < 0 || take_disk(&d->node) < 0))
         status = 1;
     if (status == 0 && start(d) < 0) {
-        owner_tell_foreign_file(config);
+        file_owner_report_foreign(config);
         _exit(1); /* threads may run */
     }
     if (status == 0) {

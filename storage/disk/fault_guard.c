@@ -28,7 +28,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "storage/disk/map_line.h"
+#include "storage/disk/proc_maps.h"
 
 #define SENTENCE_BYTES 1024
 #define PATH_BYTES 4096
@@ -76,7 +76,7 @@ static bool find_mapping(int fd, uintptr_t *ret_first, uintptr_t *ret_last)
 {
     uintptr_t first = UINTPTR_MAX, last = 0;
     char line[LINE_BYTES], link[64], path[PATH_BYTES];
-    struct map_line m;
+    struct proc_maps_line m;
     ssize_t n;
     FILE *f;
 
@@ -87,7 +87,7 @@ static bool find_mapping(int fd, uintptr_t *ret_first, uintptr_t *ret_last)
         return false;
     path[n] = 0;
     while (fgets(line, sizeof(line), f)) {
-        if (!map_line_parse(line, &m) || !map_line_is_of(&m, path))
+        if (!proc_maps_parse(line, &m) || !proc_maps_is_of(&m, path))
             continue;
         first = m.first < first ? m.first : first;
         last = m.last > last ? m.last : last;

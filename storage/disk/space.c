@@ -9,9 +9,9 @@
  * system has room for it and for puts. A file system that cannot allocate ahead (EOPNOTSUPP) has no
  * reserve: the margin alone has to do.
  *
- * room.c computes the space left. Puts wait in memory before they reach the data file, so the room
- * is published as a limit on the running total of all puts, including those in the file already. A
- * record then counts exactly once, whenever total and limit are compared.
+ * headroom.c computes the space left. Puts wait in memory before they reach the data file, so the
+ * room is published as a limit on the running total of all puts, including those in the file
+ * already. A record then counts exactly once, whenever total and limit are compared.
  *
  * Free means what an unprivileged process may use, the same number df shows.
  */
@@ -84,7 +84,7 @@ int space_of_fs(const struct space *s, uint64_t *ret_bytes, uint64_t *ret_free)
 /* Re-creates the reserve file if that is due and there is space. True: the reserve is held. */
 static bool reserve_refresh(struct space *s, uint64_t fs_bytes, uint64_t *fs_free)
 {
-    uint64_t bytes = room_reserve_bytes(fs_bytes), now = clock_ms();
+    uint64_t bytes = headroom_reserve_bytes(fs_bytes), now = clock_ms();
     bool held;
 
     pthread_mutex_lock(&s->reserve_lock);
@@ -110,15 +110,15 @@ static void set_room(struct space *s, const struct room *room)
 
 struct room space_refresh(struct space *s, const struct space_use *use)
 {
-    struct room_look look = {.map_bytes = s->map_bytes,
-                             .used_bytes = use->used_bytes,
-                             .reusable_bytes = use->reusable_bytes,
-                             .log_surplus_bytes = use->log_surplus_bytes};
+    struct headroom_look look = {.map_bytes = s->map_bytes,
+                                 .used_bytes = use->used_bytes,
+                                 .reusable_bytes = use->reusable_bytes,
+                                 .log_surplus_bytes = use->log_surplus_bytes};
     struct room room;
 
     if (space_of_fs(s, &look.fs_bytes, &look.fs_free_bytes) == 0)
         look.has_reserve = reserve_refresh(s, look.fs_bytes, &look.fs_free_bytes);
-    room = room_of(&look);
+    room = headroom_of(&look);
     atomic_store_explicit(&s->of_map, room.of_map, memory_order_relaxed);
     atomic_store(&s->written, use->written_bytes);
     set_room(s, &room);

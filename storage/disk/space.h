@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "storage/disk/room.h"
+#include "storage/disk/headroom.h"
 
 /* Pause before the next attempt to re-create the reserve file. */
 #define SPACE_RESERVE_RETRY_MS 1000u
@@ -24,7 +24,7 @@ struct space {
     _Atomic uint64_t written;     /* any thread: written_bytes of the last space_refresh */
     _Atomic uint64_t room;        /* any thread: the value of `written` at which puts are refused */
     _Atomic uint64_t room_needed; /* like `room`, for puts that a read needs */
-    _Atomic uint64_t missing;     /* any thread: as in room.h */
+    _Atomic uint64_t missing;     /* any thread: as in headroom.h */
 };
 
 /* 0, -ERR_NO_MEMORY. */
@@ -39,7 +39,7 @@ struct space_use {
     uint64_t used_bytes;
     uint64_t reusable_bytes; /* unused pages of the data file, which does not shrink */
     uint64_t written_bytes; /* total ever written to the data file, as of used_bytes; never falls */
-    uint64_t log_surplus_bytes; /* as in room.h */
+    uint64_t log_surplus_bytes; /* as in headroom.h */
 };
 
 /* Measures map and file system, updates the atomic fields of *s, and re-creates the reserve file if

@@ -37,7 +37,7 @@
 #include <stdlib.h>
 
 #include "proto/base/err.h"
-#include "storage/derived.h"
+#include "storage/local_index.h"
 #include "storage/record.h"
 #include "storage/store.h"
 
@@ -588,7 +588,7 @@ static const struct memtable_entry *put(struct memtable *m, struct slice store_k
     uint32_t at;
     bool equal;
 
-    assert(store_key.len >= STORE_KEY_HEADER_BYTES && store_key.len <= DERIVED_KEY_BYTES_MAX);
+    assert(store_key.len >= STORE_KEY_HEADER_BYTES && store_key.len <= LOCAL_INDEX_KEY_BYTES_MAX);
     assert(state->value.len <= LIMIT_VALUE_BYTES);
     if (m->n_levels == 0) {
         m->root = &leaf_new(m, NULL)->node;

@@ -6,7 +6,7 @@
  * borrowed entry stays valid even if its key is written again.
  *
  * Keys are whole store keys: 14 .. STORE_KEY_BYTES_MAX bytes, the first eight the token. Or they
- * are the entries of indexes (storage/derived.h), in a table of their own.
+ * are the entries of indexes (storage/local_index.h), in a table of their own.
  */
 #ifndef QUOIT_STORAGE_MEMTABLE_H
 #define QUOIT_STORAGE_MEMTABLE_H

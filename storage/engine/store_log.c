@@ -140,7 +140,7 @@ static void part_deinit(struct part *p)
     free(p->done_bytes);
     free(p->made);
     loads_free(p->loaded);
-    known_sums_clear(&p->known);
+    digest_cache_clear(&p->known);
     index_set_unref(p->indexes);
     pthread_mutex_destroy(&p->lock);
 }
@@ -218,7 +218,7 @@ static const struct store_ops log_ops = {
     .bucket_info = store_log_bucket_info,
     .cut = store_log_cut,
     .weigh = store_log_weigh,
-    .glance = store_log_glance,
+    .estimate = store_log_estimate,
     .sum = store_log_sum,
     .scrub = store_log_scrub,
     .scrubbed = store_log_scrubbed,
@@ -321,7 +321,7 @@ void store_log_resize(struct store_log *s)
 static uint64_t choose_sizes(struct store_log *s, const struct store_log_options *o)
 {
     s->slice_records = o->slice_records ? o->slice_records : SLICE_RECORDS_MAX;
-    s->cell_records = o->cell_records ? o->cell_records : CELL_RECORDS_MAX;
+    s->chunk_records = o->chunk_records ? o->chunk_records : CHUNK_RECORDS_MAX;
     s->memory_bytes = o->memory_bytes ? o->memory_bytes : machine_bytes();
     s->tables_bytes = o->tables_bytes;
     s->log_bytes_fixed = o->log_bytes_max > 0;

@@ -10,7 +10,7 @@
 #define STORE_LOG_TABLES_BYTES_MIN (32ull << 20)
 #define STORE_LOG_TABLES_BYTES_MAX (512ull << 20)
 /* Most entries of the memtables that a glance counts: more than a zone's share of the largest. */
-#define STORE_LOG_GLANCE_ENTRIES 8192u
+#define STORE_LOG_ESTIMATE_ENTRIES 8192u
 /* Largest size of the log: this factor times the tables' budget (a lone small put takes a whole log
  * block), but at least STORE_LOG_BYTES_MIN. */
 #define STORE_LOG_BYTES_FACTOR 4u
@@ -25,7 +25,7 @@ struct store_log_options {
     uint32_t segment_bytes;
     uint64_t log_bytes_max;
     uint32_t slice_records;
-    uint32_t cell_records; /* at least 4 */
+    uint32_t chunk_records; /* at least 4 */
     /* If the log of a cleanly stopped store is gone, fail with -ERR_CORRUPT instead of beginning a
      * new log. */
     bool needs_log;

@@ -26,7 +26,7 @@
 
 #include "storage/disk/space.h"
 #include "storage/engine/cold.h"
-#include "storage/engine/known_sums.h"
+#include "storage/engine/digest_cache.h"
 #include "storage/engine/memtable.h"
 #include "storage/engine/pace.h"
 #include "storage/engine/pass_place.h"
@@ -151,11 +151,11 @@ enum purge_state {
 /* Position of a purge. */
 struct purge_place {
     uint32_t zone;
-    bool begun;              /* the zone's summary has shown work, and the walk is set up */
-    bool reads_all;          /* the walk goes on after the last tombstone */
-    bool dates;              /* the walk covers the whole zone, and renews the summary's moments */
-    struct lmdb_purge walk;  /* of the zone, or of a cell */
-    struct store_bound cell; /* of an interval: the cell is that of this key */
+    bool begun;               /* the zone's summary has shown work, and the walk is set up */
+    bool reads_all;           /* the walk goes on after the last tombstone */
+    bool dates;               /* the walk covers the whole zone, and renews the summary's moments */
+    struct lmdb_purge walk;   /* of the zone, or of a chunk */
+    struct store_bound chunk; /* of an interval: the chunk is that of this key */
 };
 
 /* A purge that a queue has asked for. */
@@ -179,7 +179,7 @@ struct part {
     uint64_t loaded_lsn;   /* entries up to this LSN may be older than loaded records */
     uint32_t n_loading;
     struct load *loads; /* list of those that are not reaped */
-    struct known_sums known;
+    struct digest_cache known;
     struct index_set *indexes; /* the definitions that its puts follow */
     uint64_t n_cells_remade;   /* the store's count that `known` has followed */
     /* The number of dropped buckets that purges have named, and the last LSN before it rose. */
@@ -266,7 +266,7 @@ struct pass {
 /* What is to be counted anew. */
 struct remake {
     uint32_t zone; /* ZONES: nothing */
-    /* The cells from that of `first` to that of `last`; without them the zone's summary. */
+    /* The chunks from that of `first` to that of `last`; without them the zone's summary. */
     struct store_bound first, last;
     int error; /* out: as of slice_remake */
 };
@@ -355,7 +355,7 @@ struct store_log {
     /* The same for own records. */
     struct band_max band_max[ORDER_BANDS];
     struct version (*spot_max)[BUCKET_GROUPS][BAND_SPOTS]; /* [ORDER_BANDS] */
-    _Atomic uint64_t n_cells_remade; /* rebuilds of cells that are committed */
+    _Atomic uint64_t n_cells_remade; /* rebuilds of chunks that are committed */
     struct version *zone_raised;     /* [ZONES], under the part's lock: raise zone_max to this */
     uint32_t *zone_loading;          /* [ZONES], owner only: records in loads not yet reaped */
     uint64_t *zone_wiped; /* [ZONES], apply thread only: each summary's `wiped`, or WIPE_UNKNOWN */
@@ -372,7 +372,7 @@ struct store_log {
     _Atomic uint64_t part_bytes_max; /* memory budget for one part's tables */
     _Atomic uint64_t log_bytes_max;  /* at three quarters of this, tables are written early */
     size_t slice_records;
-    uint32_t cell_records;
+    uint32_t chunk_records;
     uint64_t log_id, applied_seq; /* as read from the data file at open */
     char *dir;
     atomic_bool failed;
@@ -585,7 +585,7 @@ static inline uint64_t store_log_lsn_to_wait_for(const struct store_log *s, uint
 /* The LSN of the newest wipe in the tables that overlaps the range and is not durable; 0: none. */
 uint64_t part_wipe_to_wait_for(const struct store_log *s, const struct part *p,
                                struct store_range range);
-/* True if a wipe in the tables makes the range's summaries or cells useless. */
+/* True if a wipe in the tables makes the range's summaries or chunks useless. */
 bool part_is_wiped(const struct part *p, struct store_range range);
 struct part_visit {
     struct slice store_key;
@@ -616,9 +616,9 @@ int store_log_meta_get(struct store *store, uint32_t queue, struct slice name, s
 int store_log_leaves(struct store *store, uint32_t queue, struct store_range range, uint64_t *ret,
                      uint64_t *ret_lsn);
 
-/* ---- store_log_glance.c */
-int store_log_glance(struct store *store, uint32_t queue, uint32_t zone, struct store_info *ret,
-                     struct store_buckets *ret_buckets);
+/* ---- store_log_estimate.c */
+int store_log_estimate(struct store *store, uint32_t queue, uint32_t zone, struct store_info *ret,
+                       struct store_buckets *ret_buckets);
 
 /* ---- store_log_interval.c */
 int store_log_weigh(struct store *store, uint32_t queue, struct store_range range, size_t *budget,
@@ -691,7 +691,8 @@ void apply_give(struct store_log *s, uint32_t queue, struct table *frozen);
 void apply_give_load(struct store_log *s, struct load *load);
 /* Asks for a rebuild; remake_run reports the result. One at a time. */
 void apply_give_remake(struct store_log *s, const struct remake *what);
-/* Reports a stray in the zone or cell of a key, for the apply thread to remove soon. Any thread. */
+/* Reports a stray in the zone or chunk of a key, for the apply thread to remove soon. Any
+ * thread. */
 void apply_give_stray(struct store_log *s, struct slice key);
 /* apply_try_slice runs one transaction on the apply thread. Returns COMMIT_OK, COMMIT_FULL or
  * COMMIT_NO_MEMORY; on any other error it fails the store and returns a negative code. */
@@ -715,8 +716,8 @@ int slice_load(struct store_log *s, struct load *loads, size_t records_max,
 /* Runs one transaction of a purge. Stops before a zone that is not settled (purge_is_settled). */
 int slice_purge(struct store_log *s, struct purge *purge, size_t records_max,
                 char why[COMMIT_WHY_BYTES]);
-/* Rebuilds a summary or cells from their records. what->error is -ERR_CORRUPT if the records cannot
- * be walked (then nothing is changed) or stay out of order. */
+/* Rebuilds a summary or chunks from their records. what->error is -ERR_CORRUPT if the records
+ * cannot be walked (then nothing is changed) or stay out of order. */
 int slice_remake(struct store_log *s, struct remake *what, char why[COMMIT_WHY_BYTES]);
 
 /* ---- store_log_purge.c */
@@ -755,7 +756,7 @@ void scrubber_deinit(struct store_log *s);
 void zone_tell_owner(struct store_log *s, uint32_t number, struct version max);
 /* Owner: raises zone_max to what it was told, if p->has_raised. */
 void part_take_raised(struct store_log *s, uint32_t queue);
-/* Apply thread: rebuilds a summary or cells, and tells the scrub. On a full disk it gives up, and
+/* Apply thread: rebuilds a summary or chunks, and tells the scrub. On a full disk it gives up, and
  * the scrub asks again later. Negative: the store has failed. */
 int remake_run(struct store_log *s, struct remake what);
 /* Apply thread: removes a reported stray. Call it only at ticks, because reads report a stray that

@@ -72,7 +72,7 @@ int store_log_define(struct store *store, const struct store_index *list, size_t
 
 int indexes_recover(struct store_log *s)
 {
-    struct derived_marks *marks = &s->indexes.writer.marks;
+    struct local_index_marks *marks = &s->indexes.writer.marks;
     struct store_index *list;
     int r;
 
@@ -106,7 +106,7 @@ void store_log_index_info(struct store *store, uint32_t queue, uint32_t bucket, 
                           struct store_index_info *ret)
 {
     struct store_log *s = log_of(store);
-    struct derived_mark mark;
+    struct local_index_mark mark;
     uint64_t token;
 
     *ret = (struct store_index_info){0};
@@ -155,14 +155,14 @@ uint64_t part_derive(struct part *p, uint32_t bucket, struct slice store_key,
 
     for (size_t i = index_set_from(set, bucket, 0);
          i < set->n && set->list[i].index.bucket == bucket; i++) {
-        uint8_t value[INDEX_VALUE_BYTES_MAX], bytes[DERIVED_KEY_BYTES_MAX];
-        size_t len = derived_value(set->list[i].index.path, state, value);
+        uint8_t value[INDEX_VALUE_BYTES_MAX], bytes[LOCAL_INDEX_KEY_BYTES_MAX];
+        size_t len = local_index_value(set->list[i].index.path, state, value);
         struct slice entry;
 
         if (len == 0)
             continue;
-        entry = derived_key(set->list[i].number, slice_of(value, len), store_key, bytes);
-        disk_bytes += derived_disk_bytes(entry.len);
+        entry = local_index_key(set->list[i].number, slice_of(value, len), store_key, bytes);
+        disk_bytes += local_index_disk_bytes(entry.len);
         if (table_put_derived(p->active, store_key, entry) < 0) {
             note_lack(p->active, 1);
             atomic_store(&p->wants_freeze, true);
@@ -185,16 +185,16 @@ void index_check_record(void *check, uint32_t bucket, struct slice store_key,
 {
     struct index_check *c = check;
 
-    for (size_t i = derived_marks_from(&c->marks, bucket);
+    for (size_t i = local_index_marks_from(&c->marks, bucket);
          c->r == 0 && i < c->marks.n && c->marks.list[i].bucket == bucket; i++) {
-        const struct derived_mark *mark = &c->marks.list[i];
-        uint8_t value[INDEX_VALUE_BYTES_MAX], bytes[DERIVED_KEY_BYTES_MAX];
-        size_t len = derived_value(path_slice(&mark->path), state, value);
+        const struct local_index_mark *mark = &c->marks.list[i];
+        uint8_t value[INDEX_VALUE_BYTES_MAX], bytes[LOCAL_INDEX_KEY_BYTES_MAX];
+        size_t len = local_index_value(path_slice(&mark->path), state, value);
 
-        if (len > 0 && derived_mark_covers(mark, store_key))
+        if (len > 0 && local_index_mark_covers(mark, store_key))
             c->r = lmdb_env_find_entry(
                 &c->s->env, c->queue,
-                derived_key(mark->serial, slice_of(value, len), store_key, bytes));
+                local_index_key(mark->serial, slice_of(value, len), store_key, bytes));
     }
 }
 

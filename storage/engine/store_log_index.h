@@ -1,8 +1,8 @@
 /* store_log_index: what the engine's files share about indexes. ../README.md tells the whole.
  *
  *   store_log_index.c   definitions, entries in the tables, the scrub's check
- *   store_log_build.c   builds and removes indexes (apply thread)
- *   store_log_via.c     a scan by an index (owner's thread)
+ *   store_log_index_build.c   builds and removes indexes (apply thread)
+ *   store_log_index_scan.c     a scan by an index (owner's thread)
  *
  * Tables and data file are indexed apart, and each says for itself whether its entries are
  * complete: a table by `lacks_from`, a snapshot by its marks. So no thread waits for another. */
@@ -11,7 +11,7 @@
 
 #include <pthread.h>
 
-#include "storage/engine/derived_writer.h"
+#include "storage/engine/local_index_writer.h"
 #include "storage/index_set.h"
 #include "storage/scan_page.h"
 
@@ -25,7 +25,7 @@ struct indexes {
     atomic_bool is_damaged; /* an entry is missing or unreadable: all are to be built anew */
     atomic_bool is_paused;  /* the last slice found no room to build */
     /* the apply thread's own */
-    struct derived_writer writer;
+    struct local_index_writer writer;
     uint64_t next_ms;    /* earliest time of the next slice */
     uint32_t sweep_from; /* entries without a mark have no lower serial; 0: there are none */
 };
@@ -52,7 +52,7 @@ uint64_t part_derive(struct part *p, uint32_t bucket, struct slice store_key,
 struct index_check {
     struct store_log *s;
     uint32_t queue;
-    struct derived_marks marks;
+    struct local_index_marks marks;
     int r; /* 0; 1: an entry is missing; negative: the snapshot has become unusable */
 };
 
@@ -65,7 +65,7 @@ void index_check_record(void *check, uint32_t bucket, struct slice store_key,
  * it fail: then the slice is to be repeated. */
 int index_check_end(struct index_check *c, int r);
 
-/* ---- store_log_build.c: the apply thread */
+/* ---- store_log_index_build.c: the apply thread */
 /* True if a slice is due now. Otherwise lowers *ret_wait_ms if one is due sooner than that. */
 bool build_is_due(struct store_log *s, uint64_t *ret_wait_ms);
 /* Runs a slice if one is due. Negative: the store has failed. */
@@ -74,10 +74,11 @@ int build_run(struct store_log *s);
  * anew when that is possible. False: there were none, or this could not be written either. */
 bool build_give_up(struct store_log *s, const char *cause);
 
-/* ---- store_log_via.c */
+/* ---- store_log_index_scan.c */
 /* Fills the page from the start of a forward span, for as long as the indexes serve. True: the
  * page is complete. False: the caller scans the rest of *span, which may borrow from `bytes`. */
-bool via_fill(struct store_log *s, uint32_t queue, const struct store_scan *what,
-              struct scan_span *span, struct scan_span_tokens *bytes, struct scan_page *fill);
+bool index_scan_fill(struct store_log *s, uint32_t queue, const struct store_scan *what,
+                     struct scan_span *span, struct scan_span_tokens *bytes,
+                     struct scan_page *fill);
 
 #endif

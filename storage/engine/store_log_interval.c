@@ -1,9 +1,9 @@
 /* store_log_interval: counts, sums, weights and cuts of an interval of own records (owner's
  * thread).
  *
- * A sum goes through the interval piece by piece. A cell that lies wholly in it is taken as it is,
+ * A sum goes through the interval piece by piece. A chunk that lies wholly in it is taken as it is,
  * and corrected by one lookup for each entry that the tables hold over it. All else is walked
- * record by record: the cells at both ends, gaps, damaged cells, those under a wipe or under many
+ * record by record: the chunks at both ends, gaps, damaged chunks, those under a wipe or under many
  * entries, and those of which a filter may leave something out.
  */
 #include "storage/engine/store_log_impl.h"
@@ -11,15 +11,15 @@
 #include "proto/base/number.h"
 #include "storage/merge.h"
 #include "storage/range_fold.h"
+#include "storage/record_counts.h"
 #include "storage/store_check.h"
-#include "storage/tally.h"
 
 /* Work, in the units of STORE_SUM_BUDGET: of a piece, of an entry that is looked up on disk, and
  * the bytes of a value that count as one more record. */
 #define WORK_PIECE 1u
 #define WORK_LOOKUP 2u
 #define WORK_VALUE_BYTES 2048u
-/* Work after which a stretch (known_sums.h) ends: with the next piece, and at the latest. */
+/* Work after which a stretch (digest_cache.h) ends: with the next piece, and at the latest. */
 #define STRETCH_WORK 256u
 #define STRETCH_WORK_MAX 1024u
 /* Work after which counts are estimated: what the sums of a large shared partition may take. */
@@ -38,7 +38,7 @@ struct summing {
     uint32_t queue;
     const struct store_filter *filter; /* may be NULL */
     struct store_buckets *buckets;     /* may be NULL */
-    struct cell total;                 /* info.lsn included */
+    struct chunk_summary total;        /* info.lsn included */
     struct store_bound at;             /* all below is summed */
     size_t work, work_max;             /* a walk stops at work_max */
     uint64_t bytes_max;                /* and before a record that takes the total above this */
@@ -118,7 +118,7 @@ static bool visit(void *ctx, const struct part_visit *v)
     struct summing *m = ctx;
 
     m->error = !v->state && m->filter ? -ERR_CORRUPT : 0;
-    m->is_full = v->state && !fits(m, m->fold.info.n_bytes + tally_bytes(v->key, v->state));
+    m->is_full = v->state && !fits(m, m->fold.info.n_bytes + record_counts_bytes(v->key, v->state));
     m->has_stopped =
         m->error < 0 || m->is_full || (m->work >= m->work_max && m->has_begun && v->state);
     if (m->has_stopped) {
@@ -135,7 +135,7 @@ static bool visit(void *ctx, const struct part_visit *v)
 
 static int walk(struct summing *m, struct store_range range)
 {
-    struct cell walked = {0};
+    struct chunk_summary walked = {0};
     int r;
 
     range_fold_init(&m->fold, range, &walked.digest);
@@ -144,14 +144,14 @@ static int walk(struct summing *m, struct store_range range)
     m->error = 0;
     r = part_walk(m->s, m->queue, range, visit, m);
     walked.info = m->fold.info;
-    cell_join(&m->total, &walked);
+    chunk_join(&m->total, &walked);
     if (!m->has_stopped)
         store_bound_set(&m->at, r >= 0 ? range.high : (struct slice){0});
     return r < 0 ? r : m->error;
 }
 
-/* Corrects the cell for one key that the tables hold. */
-static int overlay_entry(struct summing *m, struct slice store_key, struct cell *cell)
+/* Corrects the chunk for one key that the tables hold. */
+static int overlay_entry(struct summing *m, struct slice store_key, struct chunk_summary *chunk)
 {
     struct state old, now;
     struct key key;
@@ -167,13 +167,14 @@ static int overlay_entry(struct summing *m, struct slice store_key, struct cell 
         return r;
     m->work += (old.value.len + now.value.len) / WORK_VALUE_BYTES;
     reveal(m, lsn);
-    cell_change(cell, &key, &old, range_filter_admits(m->filter, &now) ? &now : &(struct state){0});
+    chunk_change(chunk, &key, &old,
+                 range_filter_admits(m->filter, &now) ? &now : &(struct state){0});
     return 0;
 }
 
-/* Corrects the cell by the tables' entries. False: walking it is cheaper, or has to tell why that
+/* Corrects the chunk by the tables' entries. False: walking it is cheaper, or has to tell why that
  * fails. */
-static bool overlay(struct summing *m, struct store_range range, struct cell *cell)
+static bool overlay(struct summing *m, struct store_range range, struct chunk_summary *chunk)
 {
     const struct part *p = &m->s->parts[m->queue];
     struct entries all, counted;
@@ -182,12 +183,12 @@ static bool overlay(struct summing *m, struct store_range range, struct cell *ce
 
     counted = all;
     for (const struct memtable_entry *at = e; at; at = entries_next(&counted))
-        if (++n * WORK_LOOKUP > cell->info.n_records)
+        if (++n * WORK_LOOKUP > chunk->info.n_records)
             return false;
     for (; e; e = entries_next(&all)) {
         bool is_done = all.in_frozen && table_get(p->active, memtable_key(e));
 
-        if (!is_done && overlay_entry(m, memtable_key(e), cell) < 0)
+        if (!is_done && overlay_entry(m, memtable_key(e), chunk) < 0)
             return false;
     }
     return true;
@@ -198,23 +199,23 @@ static bool is_whole(const struct summing *m, const struct lmdb_piece *piece,
 {
     const struct store_filter *filter = m->filter;
 
-    return piece->kind == LMDB_PIECE_CELL &&
+    return piece->kind == LMDB_PIECE_CHUNK &&
            slice_equal(range.low, store_bound_slice(&piece->low)) &&
            slice_equal(range.high, store_bound_slice(&piece->high)) &&
            !part_is_wiped(&m->s->parts[m->queue], range) &&
-           (!filter || (piece->cell.info.max_version.hlc <= filter->floor &&
-                        !cell_may_be_forgotten(&piece->cell, filter->closed)));
+           (!filter || (piece->chunk.info.max_version.hlc <= filter->floor &&
+                        !chunk_may_be_forgotten(&piece->chunk, filter->closed)));
 }
 
-static void add_cell(struct summing *m, const struct lmdb_piece *piece)
+static void add_chunk(struct summing *m, const struct lmdb_piece *piece)
 {
-    const struct store_info *info = &piece->cell.info;
+    const struct store_info *info = &piece->chunk.info;
 
-    cell_join(&m->total, &piece->cell);
+    chunk_join(&m->total, &piece->chunk);
     if (m->buckets && info->n_records > 0)
-        tally_add_bucket(m->buckets,
-                         (struct store_bucket){(uint32_t)bytes_get_be(piece->low.bytes + 8, 4),
-                                               info->n_records, info->n_tombstones, info->n_bytes});
+        record_counts_add_bucket(
+            m->buckets, (struct store_bucket){(uint32_t)bytes_get_be(piece->low.bytes + 8, 4),
+                                              info->n_records, info->n_tombstones, info->n_bytes});
 }
 
 /* A new snapshot is needed if damage has broken the last one. */
@@ -239,10 +240,10 @@ static int step(struct summing *m, struct slice end)
         return r;
     }
     range = interval_of(store_bound_slice(&low), lower(store_bound_slice(&piece.high), end));
-    if (!is_whole(m, &piece, range) || !overlay(m, range, &piece.cell) ||
-        !fits(m, piece.cell.info.n_bytes))
+    if (!is_whole(m, &piece, range) || !overlay(m, range, &piece.chunk) ||
+        !fits(m, piece.chunk.info.n_bytes))
         return walk(m, range);
-    add_cell(m, &piece);
+    add_chunk(m, &piece);
     store_bound_set(&m->at, range.high);
     return 0;
 }
@@ -267,9 +268,9 @@ static int summing_begin(struct summing *m, struct store *store, uint32_t queue,
 static int sum_stretch(struct summing *m, struct slice end, size_t work_max, bool keeps)
 {
     struct store_bound low = m->at;
-    struct known_sum sum = {.low = store_bound_slice(&low),
-                            .digest = m->total.digest,
-                            .n_records = m->total.info.n_records};
+    struct cached_digest sum = {.low = store_bound_slice(&low),
+                                .digest = m->total.digest,
+                                .n_records = m->total.info.n_records};
     size_t begin = m->work;
     int r;
 
@@ -281,8 +282,8 @@ static int sum_stretch(struct summing *m, struct slice end, size_t work_max, boo
     sum.digest ^= m->total.digest;
     sum.n_records = m->total.info.n_records - sum.n_records;
     sum.work = m->work - begin;
-    if (r == 0 && keeps && sum.work >= m->s->cell_records / 8)
-        known_sums_add(&m->s->parts[m->queue].known, &sum);
+    if (r == 0 && keeps && sum.work >= m->s->chunk_records / 8)
+        digest_cache_add(&m->s->parts[m->queue].known, &sum);
     return r;
 }
 
@@ -291,7 +292,7 @@ static int sum_on(struct summing *m, struct slice end, size_t work_max, bool use
 {
     struct part *p = &m->s->parts[m->queue];
     struct slice at = store_bound_slice(&m->at);
-    struct known_sum *known = uses_known ? known_sums_from(&p->known, at) : NULL;
+    struct cached_digest *known = uses_known ? digest_cache_from(&p->known, at) : NULL;
     int order = known ? slice_compare(known->low, at) : 0;
 
     if (!known)
@@ -316,7 +317,7 @@ static bool is_quiet(struct store_log *s, uint32_t queue, struct store_range ran
     uint64_t n_remade = atomic_load(&s->n_cells_remade);
 
     if (n_remade != p->n_cells_remade) {
-        known_sums_clear(&p->known);
+        digest_cache_clear(&p->known);
         if (!part_renew_snapshot(s, queue))
             return false;
         p->n_cells_remade = n_remade;
@@ -364,7 +365,7 @@ int interval_digest(struct store *store, uint32_t queue, struct store_range rang
 
 /* ---- counts -------------------------------------------------------------------------------- */
 
-/* Adds the rest without reading a record: cells count wholly, and every entry as a new record. */
+/* Adds the rest without reading a record: chunks count wholly, and every entry as a new record. */
 static int estimate(struct summing *m, struct slice end)
 {
     struct store_bound low = m->at;
@@ -384,13 +385,13 @@ static int estimate(struct summing *m, struct slice end)
         if (store_key_decode(memtable_key(e), &token, &key) == 0)
             range_fold_add(&m->fold, token, &key, &state, 0);
     }
-    tally_join(&m->total.info, &m->fold.info);
+    record_counts_join(&m->total.info, &m->fold.info);
     while (is_before(m, end)) {
         int r = find_piece(m->s, m->queue, store_bound_slice(&m->at), &piece);
 
         if (r != 0)
             return r;
-        add_cell(m, &piece);
+        add_chunk(m, &piece);
         m->at = piece.high;
     }
     return 0;
@@ -425,7 +426,7 @@ int interval_info(struct store *store, uint32_t queue, struct store_range range,
 
 /* ---- weights ------------------------------------------------------------------------------- */
 
-/* What lies at one store key: the beginning of a cell, and an entry of each table. */
+/* What lies at one store key: the beginning of a chunk, and an entry of each table. */
 struct load_at {
     int64_t n_records, n_bytes;
     uint64_t first_end_ms;
@@ -437,7 +438,7 @@ static void add_state(struct load_at *l, const struct key *key, const struct sta
     struct store_info info = {0};
 
     if (state->kind != STATE_NONE)
-        tally_add(&info, NULL, key, state);
+        record_counts_add(&info, NULL, key, state);
     l->n_records += times * (int64_t)(info.n_records - info.n_tombstones);
     l->n_bytes += times * (int64_t)info.n_bytes;
 }
@@ -462,7 +463,7 @@ static void add_entry(struct summing *m, const struct memtable_entry *e, int64_t
     if (store_key_decode(memtable_key(e), &token, &key) < 0)
         return;
     add_state(l, &key, &state, 1);
-    if (tally_is_expiring(&state))
+    if (record_counts_is_expiring(&state))
         l->first_end_ms = store_earlier_end(l->first_end_ms, state.expires_ms);
     if (mix_u64(e->lsn) % stride != 0)
         return;
@@ -473,15 +474,15 @@ static void add_entry(struct summing *m, const struct memtable_entry *e, int64_t
     add_state(l, &key, &state, -(int64_t)stride);
 }
 
-/* Finds the first cell that begins at or above `from`. If there is none, it begins at `end`. */
-static int find_cell(struct summing *m, struct store_bound from, struct slice end,
-                     struct lmdb_piece *ret)
+/* Finds the first chunk that begins at or above `from`. If there is none, it begins at `end`. */
+static int find_chunk(struct summing *m, struct store_bound from, struct slice end,
+                      struct lmdb_piece *ret)
 {
     for (; slice_compare(store_bound_slice(&from), end) < 0; from = ret->high) {
         int r = find_piece(m->s, m->queue, store_bound_slice(&from), ret);
 
         m->work += WORK_PIECE;
-        if (r != 0 || (ret->kind == LMDB_PIECE_CELL &&
+        if (r != 0 || (ret->kind == LMDB_PIECE_CHUNK &&
                        slice_equal(store_bound_slice(&ret->low), store_bound_slice(&from))))
             return r;
     }
@@ -489,13 +490,13 @@ static int find_cell(struct summing *m, struct store_bound from, struct slice en
     return 0;
 }
 
-/* Goes through the cells and both tables side by side. A cell counts where it begins. */
+/* Goes through the chunks and both tables side by side. A chunk counts where it begins. */
 static int weigh_roughly(struct summing *m, struct slice end, struct store_weight *weight)
 {
     const struct part *p = &m->s->parts[m->queue];
     struct table_iter its[2] = {0};
     struct lmdb_piece piece;
-    int r = find_cell(m, m->at, end, &piece);
+    int r = find_chunk(m, m->at, end, &piece);
 
     table_seek(p->active, store_bound_slice(&m->at), &its[0]);
     if (p->frozen)
@@ -503,9 +504,9 @@ static int weigh_roughly(struct summing *m, struct slice end, struct store_weigh
     for (size_t n = 0; r == 0; m->work += ++n % WORK_ENTRIES == 0) {
         struct slice at = lower(store_bound_slice(&piece.low), end);
         const struct memtable_entry *newest = NULL;
-        const struct store_info *cell = &piece.cell.info;
+        const struct store_info *chunk = &piece.chunk.info;
         struct load_at l = {0};
-        bool has_cell;
+        bool has_chunk;
 
         for (int i = 1; i >= 0; i--)
             if (its[i].entry && slice_compare(memtable_key(its[i].entry), at) <= 0) {
@@ -515,10 +516,10 @@ static int weigh_roughly(struct summing *m, struct slice end, struct store_weigh
         store_bound_set(&m->at, at);
         if (!is_before(m, end) || (n > 0 && m->work >= m->work_max))
             break;
-        has_cell = slice_equal(at, store_bound_slice(&piece.low));
-        if (has_cell)
-            l = (struct load_at){(int64_t)(cell->n_records - cell->n_tombstones),
-                                 (int64_t)cell->n_bytes, store_first_end_ms(cell)};
+        has_chunk = slice_equal(at, store_bound_slice(&piece.low));
+        if (has_chunk)
+            l = (struct load_at){(int64_t)(chunk->n_records - chunk->n_tombstones),
+                                 (int64_t)chunk->n_bytes, store_first_end_ms(chunk)};
         if (newest)
             add_entry(m, newest, weight->n_records, &l);
         m->is_full = weight->n_bytes + l.n_bytes > weight->bytes_max;
@@ -530,8 +531,8 @@ static int weigh_roughly(struct summing *m, struct slice end, struct store_weigh
         for (int i = 0; i < 2; i++)
             if (its[i].entry && slice_equal(memtable_key(its[i].entry), at))
                 table_next(&its[i]);
-        if (has_cell)
-            r = find_cell(m, piece.high, end, &piece);
+        if (has_chunk)
+            r = find_chunk(m, piece.high, end, &piece);
     }
     return r;
 }
@@ -597,7 +598,7 @@ static void offer(struct cutting *c, struct slice bound)
     store_bound_set(&cut->bounds[cut->n++], bound);
 }
 
-/* A bound is possible where a cell begins, and after each half cell of entries of a table. */
+/* A bound is possible where a chunk begins, and after each half chunk of entries of a table. */
 int store_log_cut(struct store *store, uint32_t queue, struct store_range range,
                   struct store_cut *ret)
 {
@@ -627,7 +628,7 @@ int store_log_cut(struct store *store, uint32_t queue, struct store_range range,
         next = store_bound_slice(&piece.high);
         for (int i = 0; i < 2; i++) {
             if (its[i].entry && (is_first || slice_equal(memtable_key(its[i].entry), at)))
-                table_skip(&its[i], m.s->cell_records / 2);
+                table_skip(&its[i], m.s->chunk_records / 2);
             next = its[i].entry ? lower(memtable_key(its[i].entry), next) : next;
         }
         store_bound_set(&m.at, next);

@@ -1,7 +1,7 @@
 /* store_log_purge: removes tombstones at or below a floor from the data file.
  *
- * Expired records and those of dropped buckets go the same way (storage/fate.h), and "tombstone"
- * below includes them.
+ * Expired records and those of dropped buckets go the same way (storage/purge_rule.h), and
+ * "tombstone" below includes them.
  *
  *   asker --purge--> [asked] --> apply: a slice at a time, between passes and loads
  *   asker <--reap--- [done]  <-----'  its zones are gone through
@@ -98,7 +98,7 @@ static bool wants_freeze(struct store_log *s, uint32_t zone)
 /* May err towards true: the lowest clock and the earliest moment can be those of two entries. */
 static bool holds_due(const struct table *t, const struct store_purge *what)
 {
-    struct purge_floor reach = fate_reach(what);
+    struct purge_floor reach = purge_rule_reach(what);
 
     return t->oldest_tombstone <= what->closed.hlc ||
            (t->oldest_expiring <= reach.hlc && t->first_end_ms <= reach.expiry_ms);
@@ -162,11 +162,11 @@ int store_log_purge(struct store *store, uint32_t queue, uint64_t cookie, struct
         return -ERR_BAD_REQUEST;
     purge->cookie = cookie;
     keep_range(purge, range);
-    known_sums_forget(&s->parts[queue].known, range.low, range.high);
+    digest_cache_forget(&s->parts[queue].known, range.low, range.high);
     keep_what(purge, what);
     purge->after_lsn = last_to_wait_for(&s->parts[queue], what);
     purge->error = 0;
-    purge->at = (struct purge_place){.zone = zone_of(range.first), .cell = purge->low};
+    purge->at = (struct purge_place){.zone = zone_of(range.first), .chunk = purge->low};
     atomic_store(&purge->state, PURGE_ASKED);
     if (part_of(s, range.first) == queue && wants_freeze(s, zone_of(range.first)))
         /* The requester is the owner: freeze at once. */
@@ -215,7 +215,7 @@ void purge_note_moments(struct store_log *s, uint32_t zone, uint64_t first_end_m
         struct purge_place *at = &s->parts[q].purge.at;
 
         if (is_asked(&s->parts[q]) && at->zone == zone && at->begun)
-            fate_ends_add(&at->walk.ends, first_end_ms, n);
+            purge_expiries_add(&at->walk.ends, first_end_ms, n);
     }
 }
 

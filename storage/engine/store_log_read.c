@@ -18,9 +18,9 @@
 
 #include "storage/merge.h"
 #include "storage/range_fold.h"
+#include "storage/record_counts.h"
 #include "storage/scan_page.h"
 #include "storage/scan_span.h"
-#include "storage/tally.h"
 
 void part_begin(struct store_log *s, uint32_t queue)
 {
@@ -408,7 +408,7 @@ int store_log_scan(struct store *store, uint32_t queue, const struct store_scan 
     if (r < 0)
         return r;
     page->lsn = part_wipe_to_wait_for(s, &s->parts[queue], what->range);
-    is_filled = what->via && via_fill(s, queue, what, &span, &bytes.tokens, &fill);
+    is_filled = what->via && index_scan_fill(s, queue, what, &span, &bytes.tokens, &fill);
     if (what->via)
         atomic_fetch_add_explicit(is_filled ? &s->counts.n_sifted : &s->counts.n_unsifted, 1,
                                   memory_order_relaxed);
@@ -511,9 +511,9 @@ static void fold_zone(struct range_fold *f, uint32_t number, const struct zone *
     uint64_t first = range_leaf(zone_range(number).first) - f->first_leaf;
 
     range_fold_reveal(f, lsn);
-    tally_join(&f->info, &z->info);
+    record_counts_join(&f->info, &z->info);
     if (f->buckets)
-        tally_join_buckets(f->buckets, &z->buckets);
+        record_counts_join_buckets(f->buckets, &z->buckets);
     for (uint32_t i = 0; f->leaves && i < ZONE_LEAVES; i++)
         f->leaves[first + i] ^= z->leaves[i];
 }

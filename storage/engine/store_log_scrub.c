@@ -14,7 +14,7 @@
  * the scrub's finding is only the trigger. The scrub has just read these records, so they are in
  * memory and the apply thread does not wait for the disk.
  *
- * The own records of a band follow the others of its last zone. A slice of them checks the cells
+ * The own records of a band follow the others of its last zone. A slice of them checks the chunks
  * that it has touched, and those are rebuilt at once: a band may hold all of a node's records.
  *
  * The thread begins with the first slice that is asked for, and sleeps between them.
@@ -184,29 +184,29 @@ static int run_hashed(struct store_log *s, const struct store_scrub_place *from,
 
 /* Adds up the intact records of a range, until there are more than n_max. 0 or negative. */
 static int count_records(struct store_log *s, struct store_range range, uint64_t n_max,
-                         struct cell *ret)
+                         struct chunk_summary *ret)
 {
     const struct state none = {0};
     struct lmdb_record rec;
     struct lmdb_sift sift;
     int rc = lmdb_sift_begin(&s->env, reader_of(s), range, (struct slice){0}, &sift);
 
-    *ret = (struct cell){0};
+    *ret = (struct chunk_summary){0};
     while (rc == 0 && ret->info.n_records <= n_max && (rc = lmdb_sift_next(&sift, &rec)) == 0)
         if (rec.error == 0 && rec.order == LMDB_IN_ORDER)
-            cell_change(ret, &rec.key, &none, &rec.state);
+            chunk_change(ret, &rec.key, &none, &rec.state);
     lmdb_sift_end(&sift);
     return rc == LMDB_SIFT_END ? 0 : lmdb_err(rc);
 }
 
 /* Checks the pieces that hold the keys of `keys`, and the zone's max_version. 0; 1: one is wrong;
  * negative. */
-static int check_cells(struct store_log *s, const struct remake *keys, struct slice end)
+static int check_chunks(struct store_log *s, const struct remake *keys, struct slice end)
 {
     uint64_t token = store_cursor_token(end);
     struct store_bound at = keys->first;
     struct lmdb_piece piece;
-    struct cell counted;
+    struct chunk_summary counted;
     int r = read_told(s, keys->zone);
 
     while (r == 0 && slice_compare(store_bound_slice(&at), end) < 0 &&
@@ -217,9 +217,9 @@ static int check_cells(struct store_log *s, const struct remake *keys, struct sl
         r = count_records(s,
                           (struct store_range){token, token, store_bound_slice(&piece.low),
                                                store_bound_slice(&piece.high)},
-                          piece.cell.info.n_records, &counted);
+                          piece.chunk.info.n_records, &counted);
         if (r == 0)
-            r = !cell_agrees(&piece.cell, &counted) ||
+            r = !chunk_agrees(&piece.chunk, &counted) ||
                 version_compare(counted.info.max_version, s->scrubber.told.info.max_version) > 0;
         at = piece.high;
     }
@@ -227,7 +227,7 @@ static int check_cells(struct store_log *s, const struct remake *keys, struct sl
 }
 
 /* Runs one slice of own records, and sets the keys of *what to theirs. 0 or negative.
- * *ret_disagrees: their cells must be rebuilt. */
+ * *ret_disagrees: their chunks must be rebuilt. */
 static int run_own(struct store_log *s, const struct store_scrub_place *from, size_t bytes_max,
                    struct store_scrub *out, struct remake *what, bool *ret_disagrees)
 {
@@ -246,12 +246,12 @@ static int run_own(struct store_log *s, const struct store_scrub_place *from, si
     scrub_fold_end(&f, r == 1);
     store_bound_set(&what->first, slice_of(from->after, from->after_len));
     store_bound_set(&what->last, r == 1 ? band.high : slice_of(f.at.after, f.at.after_len));
-    r = is_misplaced ? 1 : check_cells(s, what, band.high);
+    r = is_misplaced ? 1 : check_chunks(s, what, band.high);
     *ret_disagrees = r == 1;
     return r < 0 ? r : 0;
 }
 
-/* True if the zone is followed by own records or their cells; then *ret is their beginning. */
+/* True if the zone is followed by own records or their chunks; then *ret is their beginning. */
 static bool find_own(struct store_log *s, uint32_t zone, struct store_scrub_place *ret)
 {
     struct store_band_bytes bytes;
@@ -301,7 +301,7 @@ static void scrub_slice(struct store_log *s, const struct store_scrub_place *fro
         out->remade = r == 0;
     }
     if (r == -ERR_CORRUPT && disagrees && is_own(from))
-        out->error = r; /* records out of order: the cells behind them are worth reading */
+        out->error = r; /* records out of order: the chunks behind them are worth reading */
     else if (r < 0)
         scrub_fold_fail(out, from, r);
     if (own_follow && out->next.zone != from->zone)

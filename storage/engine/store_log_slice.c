@@ -14,9 +14,9 @@
  * large values that are replaced count too: the digest needs the whole old value, which may have to
  * be read from disk.
  *
- * The entries of indexes change in the transaction of their records (derived_writer.h).
+ * The entries of indexes change in the transaction of their records (local_index_writer.h).
  *
- * Own records count in cells instead of the summary (cell_writer.h). They are written as part of
+ * Own records count in chunks instead of the summary (chunk_writer.h). They are written as part of
  * their band's last zone, whose summary keeps their highest version and the number of their wipes.
  *
  * An old record or summary that fails its checksum does not stop a slice. The new record is known
@@ -28,9 +28,9 @@
 #include "storage/engine/store_log_impl.h"
 
 #include "storage/disk/fault_guard.h"
-#include "storage/engine/cell_writer.h"
+#include "storage/engine/chunk_writer.h"
 #include "storage/merge.h"
-#include "storage/tally.h"
+#include "storage/record_counts.h"
 
 /* Most pages that a purge slice dirties; half a MB, behind which a sync of the log may wait. */
 #define PURGE_PAGES_MAX 128u
@@ -46,7 +46,7 @@ struct slice_run {
     struct store_log *s;
     struct lmdb_txn txn;
     struct zone *zone;
-    struct cell_writer cells;
+    struct chunk_writer chunks;
     uint32_t number; /* of the zone */
     bool recount;    /* its summary is not to be trusted */
     bool spares;     /* leave damaged records in place and set met_damage */
@@ -91,7 +91,7 @@ static int count_until_removed(struct slice_run *run, bool *ret_removed)
     return rc == LMDB_SIFT_END ? 0 : rc;
 }
 
-/* Rebuilds the summary from the intact records. Keeps max_version, wiped and what is of cells. */
+/* Rebuilds the summary from the intact records. Keeps max_version, wiped and what is of chunks. */
 static int zone_recount(struct slice_run *run)
 {
     struct zone *z = run->zone;
@@ -120,9 +120,9 @@ static int zone_begin(struct slice_run *run, uint32_t number)
     run->recount = false;
     run->n_expiring = 0;
     run->first_end_ms = UINT64_MAX;
-    run->cells.txn = &run->txn;
-    run->cells.zone = run->zone;
-    run->cells.records_max = run->s->cell_records;
+    run->chunks.txn = &run->txn;
+    run->chunks.zone = run->zone;
+    run->chunks.records_max = run->s->chunk_records;
     zone_clear(run->zone);
     if (rc == 0 && bytes.data && zone_decode(bytes, number, run->zone) < 0) {
         zone_clear(run->zone);
@@ -131,7 +131,7 @@ static int zone_begin(struct slice_run *run, uint32_t number)
         if (run->s->zone_wiped[number] != WIPE_UNKNOWN)
             run->zone->wiped = run->s->zone_wiped[number];
         if (zone_ends_band(number))
-            rc = cell_writer_tell_zone(&run->cells, order_band(zone_range(number).last));
+            rc = chunk_writer_tell_zone(&run->chunks, order_band(zone_range(number).last));
     }
     return rc;
 }
@@ -139,7 +139,7 @@ static int zone_begin(struct slice_run *run, uint32_t number)
 static int zone_end(struct slice_run *run)
 {
     uint8_t bytes[ZONE_BYTES_MAX];
-    int rc = cell_writer_close(&run->cells);
+    int rc = chunk_writer_close(&run->chunks);
     size_t len;
 
     if (rc == 0 && run->recount)
@@ -162,16 +162,17 @@ static int zone_end(struct slice_run *run)
 /* Call before a record is written or deleted. */
 static int record_begin(struct slice_run *run, const struct key *key, struct slice store_key)
 {
-    return bucket_is_own(key->bucket) ? cell_writer_enter(&run->cells, store_key) : 0;
+    return bucket_is_own(key->bucket) ? chunk_writer_enter(&run->chunks, store_key) : 0;
 }
 
 static void record_change(struct slice_run *run, uint64_t token, const struct key *key,
                           struct slice store_key, const struct state *old, const struct state *new)
 {
     if (lmdb_has_derived(&run->s->env))
-        derived_writer_change(&run->s->indexes.writer, &run->txn, key->bucket, store_key, old, new);
+        local_index_writer_change(&run->s->indexes.writer, &run->txn, key->bucket, store_key, old,
+                                  new);
     if (bucket_is_own(key->bucket))
-        cell_writer_change(&run->cells, key, old, new);
+        chunk_writer_change(&run->chunks, key, old, new);
     else
         zone_change(run->zone, token, key, old, new);
 }
@@ -186,7 +187,7 @@ static int merge_record(struct slice_run *run, uint64_t token, const struct key 
         return rc;
     rc = lmdb_txn_insert(&run->txn, store_key, state, &old, &error);
     run->n++;
-    if (tally_is_expiring(state) && !bucket_is_own(key->bucket)) {
+    if (record_counts_is_expiring(state) && !bucket_is_own(key->bucket)) {
         run->n_expiring++;
         run->first_end_ms = min_u64(run->first_end_ms, state->expires_ms);
     }
@@ -201,7 +202,7 @@ static int merge_record(struct slice_run *run, uint64_t token, const struct key 
         return 0;
     }
     if (error < 0) {
-        *(bucket_is_own(key->bucket) ? &run->cells.recounts : &run->recount) = true;
+        *(bucket_is_own(key->bucket) ? &run->chunks.recounts : &run->recount) = true;
         old = (struct state){0};
     }
     if (merge_states(&old, state) != OUTCOME_STORED)
@@ -264,7 +265,7 @@ static int wipe_hidden(struct slice_run *run, struct store_range range, bool *re
 
 /* Deletes the range's records: by searches while those find intact ones, then by wipe_hidden.
  * *ret_more: the slice is full and records may remain. Damaged records leave their counts behind,
- * so in the end an interval's cells are made anew: only those at its two ends have records. */
+ * so in the end an interval's chunks are made anew: only those at its two ends have records. */
 static int wipe_records(struct slice_run *run, struct store_range range, bool *ret_more)
 {
     struct lmdb_record rec;
@@ -281,7 +282,7 @@ static int wipe_records(struct slice_run *run, struct store_range range, bool *r
     }
     if (*ret_more || !store_range_is_interval(&range))
         return 0;
-    return cell_writer_recount(&run->cells, range.low, range.high, 0);
+    return chunk_writer_recount(&run->chunks, range.low, range.high, 0);
 }
 
 /* ---- a pass -------------------------------------------------------------------------------- */
@@ -497,7 +498,7 @@ static int purge_records(struct slice_run *run, struct purge_place *at)
             return rc;
         if (!rec.store_key.len)
             continue;
-        removes = fate_of(walk->what, rec.key.bucket, &rec.state) == FATE_REMOVED;
+        removes = purge_rule_apply(walk->what, rec.key.bucket, &rec.state) == PURGE_RULE_REMOVED;
         rc = removes ? wipe_whole(run, &rec) : hollow_record(run, &rec);
         if (rc != 0)
             return rc;
@@ -514,36 +515,38 @@ static void begin_walk(const struct slice_run *run, const struct purge *purge,
 {
     const struct store_purge *what = &purge->what;
     const struct store_info *info = &run->zone->info;
-    uint64_t expiry_ms = fate_reach(what).expiry_ms;
+    uint64_t expiry_ms = purge_rule_reach(what).expiry_ms;
 
     at->begun = true;
     at->dates = info->n_expiring > 0 && info->first_end_ms <= expiry_ms;
-    at->reads_all = at->dates || run->recount || tally_has_any(&run->zone->buckets, what->dropped);
+    at->reads_all =
+        at->dates || run->recount || record_counts_has_any(&run->zone->buckets, what->dropped);
     at->walk.purged = purge_range(purge, at->zone);
     at->walk.range = at->dates ? zone_range(at->zone) : at->walk.purged;
     at->walk.what = what;
     at->walk.ended = !at->reads_all && (info->n_tombstones == 0 || what->closed.hlc == 0);
-    fate_ends_init(&at->walk.ends, expiry_ms);
+    purge_expiries_init(&at->walk.ends, expiry_ms);
 }
 
 /* Renews what the summary knows only roughly, after a walk over all its records. */
 static void end_walk(struct slice_run *run, const struct purge_place *at)
 {
     if (at->dates) {
-        fate_ends_tell(&at->walk.ends, &run->zone->info);
+        purge_expiries_tell(&at->walk.ends, &run->zone->info);
         run->zone->n_unseen = 0;
     }
     run->recount |= run->zone->buckets.is_partial;
     run->n_changes += at->dates || run->zone->buckets.is_partial;
 }
 
-/* Purges the interval's part of the cell at at->cell, or moves on if that has nothing to purge. */
-static int purge_cell(struct slice_run *run, const struct purge *purge, struct purge_place *at)
+/* Purges the interval's part of the chunk at at->chunk, or moves on if that has nothing to
+ * purge. */
+static int purge_chunk(struct slice_run *run, const struct purge *purge, struct purge_place *at)
 {
-    struct slice low = store_bound_slice(&at->cell), high;
-    struct purge_floor reach = fate_reach(&purge->what);
+    struct slice low = store_bound_slice(&at->chunk), high;
+    struct purge_floor reach = purge_rule_reach(&purge->what);
     struct lmdb_piece piece;
-    const struct store_info *info = &piece.cell.info;
+    const struct store_info *info = &piece.chunk.info;
     bool dates;
     int rc = lmdb_txn_piece(&run->txn, low, &piece);
 
@@ -558,33 +561,33 @@ static int purge_cell(struct slice_run *run, const struct purge *purge, struct p
     at->reads_all = true;
     at->walk.ended =
         piece.kind == LMDB_PIECE_GAP ||
-        (piece.kind == LMDB_PIECE_CELL && !dates &&
-         !cell_may_be_forgotten(&piece.cell, purge->what.closed) &&
+        (piece.kind == LMDB_PIECE_CHUNK && !dates &&
+         !chunk_may_be_forgotten(&piece.chunk, purge->what.closed) &&
          !bucket_ids_have(purge->what.dropped, (uint32_t)bytes_get_be(low.data + 8, 4)));
     rc = purge_records(run, at);
     if (rc == 0 && at->walk.ended && dates) {
-        rc = cell_writer_enter(&run->cells, low);
-        run->cells.recounts = true;
+        rc = chunk_writer_enter(&run->chunks, low);
+        run->chunks.recounts = true;
         run->n += info->n_records;
         run->n_changes++;
     }
     if (at->walk.ended) {
-        store_bound_set(&at->cell, high);
+        store_bound_set(&at->chunk, high);
         at->walk.after_len = 0;
     }
-    return rc == 0 ? cell_writer_close(&run->cells) : rc;
+    return rc == 0 ? chunk_writer_close(&run->chunks) : rc;
 }
 
-static int purge_cells(struct slice_run *run, const struct purge *purge, struct purge_place *at)
+static int purge_chunks(struct slice_run *run, const struct purge *purge, struct purge_place *at)
 {
     int rc = 0;
 
-    run->cells.floor_ms = fate_reach(&purge->what).expiry_ms;
+    run->chunks.floor_ms = purge_rule_reach(&purge->what).expiry_ms;
     for (;;) {
-        at->walk.ended = slice_compare(store_bound_slice(&at->cell), purge->range.high) >= 0;
+        at->walk.ended = slice_compare(store_bound_slice(&at->chunk), purge->range.high) >= 0;
         if (rc != 0 || at->walk.ended || purge_is_full(run))
             return rc;
-        rc = purge_cell(run, purge, at);
+        rc = purge_chunk(run, purge, at);
     }
 }
 
@@ -606,7 +609,7 @@ static int purge_zone(struct slice_run *run, const struct purge *purge, struct p
     int rc = zone_begin(run, at->zone);
 
     if (rc == 0)
-        rc = store_range_is_interval(&purge->range) ? purge_cells(run, purge, at)
+        rc = store_range_is_interval(&purge->range) ? purge_chunks(run, purge, at)
                                                     : purge_hashed(run, purge, at);
     return rc == 0 && run->n_changes > n_before ? zone_end(run) : rc;
 }
@@ -642,7 +645,7 @@ static int purge_zones(struct slice_run *run, const struct purge *purge, struct 
 /* Commits the transaction if rc, the result of filling it, is 0; otherwise aborts it. */
 static int run_end(struct slice_run *run, int rc, char why[COMMIT_WHY_BYTES])
 {
-    rc = derived_writer_close(&run->s->indexes.writer, rc);
+    rc = local_index_writer_close(&run->s->indexes.writer, rc);
     if (rc == 0)
         return lmdb_txn_result(lmdb_txn_commit(&run->txn), true, why);
     lmdb_txn_abort(&run->txn);
@@ -800,13 +803,13 @@ static int remake(struct slice_run *run, const struct remake *what, struct versi
 {
     int rc = zone_begin(run, what->zone);
 
-    /* What cells have told a summary that was lost is news to the owner, too. */
+    /* What chunks have told a summary that was lost is news to the owner, too. */
     *ret_before = !run->recount ? run->zone->info.max_version : (struct version){0};
     if (what->first.len == 0)
         run->recount = true;
     else if (rc == 0)
-        rc = cell_writer_recount(&run->cells, store_bound_slice(&what->first),
-                                 store_bound_slice(&what->last), SLICE_REMOVED_MAX);
+        rc = chunk_writer_recount(&run->chunks, store_bound_slice(&what->first),
+                                  store_bound_slice(&what->last), SLICE_REMOVED_MAX);
     return rc == 0 ? zone_end(run) : rc;
 }
 
@@ -822,7 +825,7 @@ int slice_remake(struct store_log *s, struct remake *what, char why[COMMIT_WHY_B
     if (rc == 0) {
         rc = remake(&run, what, &before);
         what->error =
-            run.unsure || run.cells.is_unsure || lmdb_err(rc) == -ERR_CORRUPT ? -ERR_CORRUPT : 0;
+            run.unsure || run.chunks.is_unsure || lmdb_err(rc) == -ERR_CORRUPT ? -ERR_CORRUPT : 0;
         r = run_end(&run, rc, why);
     } else {
         r = lmdb_txn_result(rc, false, why);

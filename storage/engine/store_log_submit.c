@@ -266,7 +266,7 @@ static int refuse(struct submit *m)
  * the old state at hand the sum is forgotten. */
 static void note_known(struct submit *m, struct slice store_key, const struct store_op *op)
 {
-    struct known_sum *sum = known_sums_meet(&m->p->known, store_key);
+    struct cached_digest *sum = digest_cache_meet(&m->p->known, store_key);
     struct state old;
     uint64_t lsn;
 
@@ -274,7 +274,7 @@ static void note_known(struct submit *m, struct slice store_key, const struct st
         return;
     if (m->p->cold.on || op->heal ||
         part_find(m->s, m->queue, op->token, store_key, &old, &lsn) != 0) {
-        known_sums_forget(&m->p->known, store_key, store_key);
+        digest_cache_forget(&m->p->known, store_key, store_key);
         return;
     }
     sum->digest ^= merge_digest(&op->key, &old) ^ merge_digest(&op->key, &op->state);
@@ -682,7 +682,7 @@ int store_log_load(struct store *store, uint32_t queue, uint64_t cookie,
     p->n_loading++;
     load->next_open = p->loads;
     p->loads = load;
-    known_sums_forget(&p->known, load->first, load->last);
+    digest_cache_forget(&p->known, load->first, load->last);
     for (size_t i = 0; i < n; i++) {
         uint32_t zone = zone_of(items[i].token);
 
@@ -760,7 +760,7 @@ static int wipe(struct submit *m, uint64_t cookie, struct store_range range)
     announce(m);
     lsn = append_one(m, cookie);
     table_wipe(t, range, lsn, number, false);
-    known_sums_forget(&m->p->known, range.low, range.high);
+    digest_cache_forget(&m->p->known, range.low, range.high);
     atomic_store_explicit(&m->p->active_last, lsn, memory_order_relaxed);
     return 0;
 }

@@ -5,26 +5,26 @@
  *   store_lmdb_order.c  compares keys
  *   store_lmdb_read.c   snapshots, get, facts: on the callers' threads
  *   store_lmdb_walk.c   walks in key order or its reverse: on the callers' threads
- *   store_lmdb_others.c snapshots of other processes: on the apply thread
+ *   store_lmdb_external_readers.c snapshots of other processes: on the apply thread
  *   store_lmdb_sift.c   walks that trust nothing but checksums
  *   store_lmdb_purge.c  a walk that looks for records to purge
- *   store_lmdb_cells.c  finds, writes and deletes cells
- *   store_lmdb_derived.c the entries and marks of indexes, with a header of its own
- *   store_lmdb_holes.c  gives unused pages back to the file system: on the apply thread
+ *   store_lmdb_chunks.c  finds, writes and deletes chunks
+ *   store_lmdb_local_index.c the entries and marks of indexes, with a header of its own
+ *   store_lmdb_punch_holes.c  gives unused pages back to the file system: on the apply thread
  *   store_lmdb_layout.c what gets, sifts and holes know of LMDB's pages
  *   store_lmdb_txn.c    one write transaction: on the apply thread
  *
  * Databases: "kv" (store key -> record), "meta" (name -> fact), "zones" (number -> summary,
- * zone.h; bound -> cell, cell.h) and "derived" (derived.h). Sifts and the functions under "writing"
- * return LMDB's codes; the others return errors of proto/base/err.h.
+ * zone.h; bound -> chunk, chunk_summary.h) and "derived" (local_index.h). Sifts and the functions
+ * under "writing" return LMDB's codes; the others return errors of proto/base/err.h.
  */
 #ifndef QUOIT_STORAGE_STORE_LMDB_ENV_H
 #define QUOIT_STORAGE_STORE_LMDB_ENV_H
 
-#include "storage/cell.h"
+#include "storage/chunk_summary.h"
 #include "storage/disk/fs_kind.h"
-#include "storage/fate.h"
 #include "storage/lmdb/store_lmdb.h"
+#include "storage/purge_rule.h"
 #include "storage/record.h"
 #include "storage/scan_span.h"
 
@@ -105,8 +105,8 @@ struct slice lmdb_fact_name(struct slice name, uint8_t out[META_NAME_BYTES_MAX])
 
 /* ---- reading: store_lmdb_read.c, store_lmdb_walk.c; all of a queue from one thread ---- */
 
-/* Gives each of the first n queues an index of the records that it reads (read_index.h), of at most
- * `bytes` in all. Call before their first read. */
+/* Gives each of the first n queues an index of the records that it reads (address_cache.h), of at
+ * most `bytes` in all. Call before their first read. */
 void lmdb_index_reads(struct lmdb_env *e, uint32_t n, uint64_t bytes);
 /* Opens another snapshot for the queue. Later reads use it; bytes borrowed from earlier snapshots
  * stay valid until lmdb_snapshots_end. 0, -ERR_FULL (too many), -ERR_IO, ... */
@@ -129,15 +129,15 @@ int lmdb_env_fact(struct lmdb_env *e, uint32_t queue, struct slice name, struct 
 /* Reads a zone's encoded summary. 0, or 1 if the zone has none yet. */
 int lmdb_env_zone(struct lmdb_env *e, uint32_t queue, uint32_t number, struct slice *ret);
 
-/* The own keys of a band fall into pieces: its cells, and what lies between them. */
+/* The own keys of a band fall into pieces: its chunks, and what lies between them. */
 struct lmdb_piece {
     enum {
-        LMDB_PIECE_CELL,
+        LMDB_PIECE_CHUNK,
         LMDB_PIECE_GAP,    /* has no records; may reach over several areas */
-        LMDB_PIECE_DAMAGED /* from one intact cell to the next, with a damaged one between them */
+        LMDB_PIECE_DAMAGED /* from one intact chunk to the next, with a damaged one between them */
     } kind;
     struct store_bound low, high;
-    struct cell cell; /* empty unless it is one */
+    struct chunk_summary chunk; /* empty unless it is one */
 };
 
 /* The piece that holds a key or bound, which lies in store_band_range. */
@@ -265,7 +265,7 @@ struct lmdb_purge {
     struct store_range range;  /* to be read */
     struct store_range purged; /* of a token range: the part in which records are purged */
     const struct store_purge *what;
-    struct fate_ends ends;              /* of the records that were read and stay */
+    struct purge_expiries ends;         /* of the records that were read and stay */
     uint8_t after[STORE_KEY_BYTES_MAX]; /* the last key examined */
     size_t after_len;
     bool ended;
@@ -297,12 +297,13 @@ int lmdb_txn_remove(struct lmdb_txn *t, bool *ret_removed);
 int lmdb_txn_zone_put(struct lmdb_txn *t, uint32_t number, struct slice bytes);
 /* ret->data NULL when there is none. */
 int lmdb_txn_zone_get(struct lmdb_txn *t, uint32_t number, struct slice *ret);
-/* As lmdb_env_piece; and the piece that holds the keys just below a cell's key. */
+/* As lmdb_env_piece; and the piece that holds the keys just below a chunk's key. */
 int lmdb_txn_piece(struct lmdb_txn *t, struct slice key, struct lmdb_piece *ret);
 int lmdb_txn_piece_below(struct lmdb_txn *t, struct slice key, struct lmdb_piece *ret);
-int lmdb_txn_cell_put(struct lmdb_txn *t, struct slice low, const struct cell *cell);
-/* Deletes the cells of some pieces in a row, and tells how many tombstones they counted. */
-int lmdb_txn_cells_delete(struct lmdb_txn *t, struct store_range range, uint64_t *ret_n_tombstones);
+int lmdb_txn_chunk_put(struct lmdb_txn *t, struct slice low, const struct chunk_summary *chunk);
+/* Deletes the chunks of some pieces in a row, and tells how many tombstones they counted. */
+int lmdb_txn_chunks_delete(struct lmdb_txn *t, struct store_range range,
+                           uint64_t *ret_n_tombstones);
 /* Punches holes for about `bytes` of unused pages, which frees them on the file system. Call
  * between transactions. Returns the bytes freed; 0 also if the file system has no holes, or the
  * layout of LMDB's pages is not known. */

@@ -4,7 +4,7 @@
 
 #include <lmdb.h>
 
-#include "storage/lmdb/read_index.h"
+#include "storage/lmdb/address_cache.h"
 #include "storage/lmdb/store_lmdb_env.h"
 
 /* Snapshots that one queue may hold between two read_end. */
@@ -21,7 +21,7 @@ struct reader {
     bool broken;             /* the current one met a damaged page: LMDB refuses its further use */
     bool uses_index;         /* the current one shows the edition of `index` */
     _Atomic uint64_t oldest; /* any thread: commit number of its oldest snapshot; 0: none */
-    struct read_index index;
+    struct address_cache index;
 } __attribute__((aligned(64)));
 
 static inline MDB_val lmdb_val(struct slice s)

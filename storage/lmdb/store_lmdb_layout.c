@@ -1,6 +1,6 @@
 /* store_lmdb_layout: what the store knows of LMDB's pages, which lmdb.h does not promise.
  *
- * Three things need it: punching holes (store_lmdb_holes.c), removing a damaged entry
+ * Three things need it: punching holes (store_lmdb_punch_holes.c), removing a damaged entry
  * (store_lmdb_sift.c), and reading a record at a known address (store_lmdb_read.c). With a wrong
  * idea of the layout the first two would destroy intact records. So all are left undone unless the
  * library that is loaded is a 64-bit LMDB 0.9. LMDB 1.0 has a longer page header, and its previews

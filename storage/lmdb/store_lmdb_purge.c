@@ -1,5 +1,5 @@
 /* store_lmdb_purge: a walk over a range, in a write transaction, that looks for records to
- * remove or to hollow (storage/fate.h).
+ * remove or to hollow (storage/purge_rule.h).
  *
  * It recognises them by their headers and verifies the checksum of those alone. So other values
  * are not read, and damaged records stay for a scrub to report.
@@ -53,10 +53,10 @@ static bool is_due(struct lmdb_purge *p, struct slice record, const struct lmdb_
         return false;
     if ((store_range_is_interval(&p->range) ||
          (at->token >= p->purged.first && at->token <= p->purged.last)) &&
-        fate_of(p->what, at->key.bucket, &claimed) != FATE_STAYS)
+        purge_rule_apply(p->what, at->key.bucket, &claimed) != PURGE_RULE_STAYS)
         return true;
     if (claimed.expires_ms && !claimed.hollow)
-        fate_ends_add(&p->ends, claimed.expires_ms, 1);
+        purge_expiries_add(&p->ends, claimed.expires_ms, 1);
     return false;
 }
 

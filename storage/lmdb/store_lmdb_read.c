@@ -91,7 +91,7 @@ void lmdb_readers_deinit(struct lmdb_env *e)
     for (uint32_t q = 0; e->readers && q < e->n_queues; q++) {
         for (unsigned i = 0; i < e->readers[q].n_txn; i++)
             mdb_txn_abort(e->readers[q].txn[i]);
-        read_index_deinit(&e->readers[q].index);
+        address_cache_deinit(&e->readers[q].index);
     }
     free(e->readers);
     e->readers = NULL;
@@ -132,7 +132,7 @@ int lmdb_snapshot_next(struct lmdb_env *e, uint32_t queue)
     atomic_store(&r->oldest, mdb_txn_id(r->txn[0]));
     edition = atomic_load(&e->edition);
     r->uses_index = queue < e->n_indexes && edition <= mdb_txn_id(r->txn[r->n_open]);
-    read_index_turn(&r->index, edition);
+    address_cache_turn(&r->index, edition);
     r->n_open++;
     r->broken = false;
     return 0;
@@ -188,7 +188,7 @@ static int search(struct lmdb_env *e, uint32_t queue, struct slice store_key, st
 }
 
 /* The page is in memory, so a record of it is added in a small part of the time of a search. */
-static void index_neighbours(struct lmdb_env *e, struct read_index *index, const void *entry)
+static void index_neighbours(struct lmdb_env *e, struct address_cache *index, const void *entry)
 {
     const void *entries[NEIGHBOURS_MAX];
     struct slice keys[NEIGHBOURS_MAX];
@@ -197,16 +197,16 @@ static void index_neighbours(struct lmdb_env *e, struct read_index *index, const
 
     for (size_t i = 0; i < n; i++)
         hashes[i] = XXH3_64bits(keys[i].data, keys[i].len);
-    read_index_add_neighbours(index, hashes, entries, n);
+    address_cache_add_neighbours(index, hashes, entries, n);
 }
 
 /* Like search, but asks the queue's index first, and adds what it had to search for. */
 static int find_indexed(struct lmdb_env *e, uint32_t queue, struct slice store_key,
                         struct slice *ret)
 {
-    struct read_index *index = &e->readers[queue].index;
+    struct address_cache *index = &e->readers[queue].index;
     uint64_t hash = XXH3_64bits(store_key.data, store_key.len);
-    const uint8_t *entry = read_index_find(index, hash);
+    const uint8_t *entry = address_cache_find(index, hash);
     uint64_t n_records;
     int rc;
 
@@ -219,9 +219,9 @@ static int find_indexed(struct lmdb_env *e, uint32_t queue, struct slice store_k
     if (!entry)
         return rc;
     n_records = atomic_load_explicit(&e->n_records, memory_order_relaxed) / e->n_indexes;
-    if (read_index_wants_neighbours(index, n_records))
+    if (address_cache_wants_neighbours(index, n_records))
         index_neighbours(e, index, entry);
-    read_index_add(index, hash, entry, n_records);
+    address_cache_add(index, hash, entry, n_records);
     return 0;
 }
 

@@ -185,7 +185,7 @@ static void note_stray(struct lmdb_walk *w, struct slice stray, struct slice nex
 }
 
 /* An own key with a flipped band, bucket or area still matches its hash, so it is no stray. But it
- * stops walks, and a sift of its cell removes it just the same. */
+ * stops walks, and a sift of its chunk removes it just the same. */
 static void note_disorder(struct lmdb_walk *w)
 {
     if (w->broken || w->store_key.len > 0 || !store_key_is_own(w->span.low))

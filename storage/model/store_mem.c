@@ -34,10 +34,10 @@
 #include "storage/model/store_mem_index.h"
 #include "storage/range_fold.h"
 #include "storage/record.h"
+#include "storage/record_counts.h"
 #include "storage/scrub_box.h"
 #include "storage/scrub_fold.h"
 #include "storage/store_check.h"
-#include "storage/tally.h"
 
 /* gcc's analyzer reports memory stored behind a pointer argument as leaked; ASan finds no leak. */
 #if defined(__GNUC__) && !defined(__clang__)
@@ -46,7 +46,7 @@
 
 /* An interval of this many records is not cut, and a sum pauses after 64 records. Both are tiny,
  * so that a simulation with few keys goes the ways of a large partition. */
-#define MEM_CELL_RECORDS 4u
+#define MEM_CHUNK_RECORDS 4u
 #define MEM_RECORD_WORK (STORE_SUM_BUDGET / 64u)
 
 struct fact {
@@ -630,7 +630,7 @@ static int mem_cut(struct store *s, uint32_t queue, struct store_range range, st
     struct span span = entries_span(m->entries, m->n_entries, range);
     size_t step = (span.end - span.first + STORE_CUT_PARTS - 1) / STORE_CUT_PARTS;
 
-    step = step > MEM_CELL_RECORDS ? step : MEM_CELL_RECORDS;
+    step = step > MEM_CHUNK_RECORDS ? step : MEM_CHUNK_RECORDS;
     ret->n = 0;
     for (size_t i = span.first + step; i < span.end; i += step)
         store_bound_set(&ret->bounds[ret->n++], m->entries[i]->store_key);
@@ -676,7 +676,7 @@ static int mem_weigh(struct store *s, uint32_t queue, struct store_range range, 
 
         if (e->corrupt)
             continue;
-        tally_add(&info, NULL, &e->key, &e->state);
+        record_counts_add(&info, NULL, &e->key, &e->state);
         weight->is_full = weight->n_bytes + (int64_t)info.n_bytes > weight->bytes_max;
         if (weight->is_full || (*budget == 0 && i > span.first)) {
             store_bound_set(&weight->rest, e->store_key);

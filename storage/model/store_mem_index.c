@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "proto/base/number.h"
-#include "storage/derived.h"
+#include "storage/local_index.h"
 #include "storage/zone.h"
 
 /* Zones of one step. It is odd, so that steps end inside the partitions of small rings. */
@@ -64,7 +64,7 @@ static bool is_built_at(const struct mem_indexes *x, const struct index_definiti
     return zone_of(e->token) < zones_built(x, d);
 }
 
-bool mem_indexes_hide(const struct mem_indexes *x, const struct store_via *via,
+bool mem_indexes_hide(const struct mem_indexes *x, const struct store_index_scan *via,
                       const struct entry *e)
 {
     for (size_t i = 0; i < via->n; i++) {
@@ -75,7 +75,7 @@ bool mem_indexes_hide(const struct mem_indexes *x, const struct store_via *via,
 
         if (!d || !is_built_at(x, d, e) || e->corrupt)
             return false;
-        value = slice_of(bytes, derived_value(d->index.path, &e->state, bytes));
+        value = slice_of(bytes, local_index_value(d->index.path, &e->state, bytes));
         if (e->key.bucket == via->bucket && value.len > 0 &&
             slice_compare(range->low, value) <= 0 && slice_compare(value, range->high) <= 0)
             return false;
@@ -97,8 +97,9 @@ void mem_indexes_info(const struct mem_indexes *x, struct entry *const *entries,
 
         if (e->key.bucket != which->bucket || !is_built_at(x, d, e))
             continue;
-        len = derived_value(d->index.path, &e->state, value);
+        len = local_index_value(d->index.path, &e->state, value);
         ret->n_entries += len > 0;
-        ret->n_bytes += len ? derived_disk_bytes(DERIVED_REGION_BYTES + len + e->store_key.len) : 0;
+        ret->n_bytes +=
+            len ? local_index_disk_bytes(LOCAL_INDEX_REGION_BYTES + len + e->store_key.len) : 0;
     }
 }

@@ -21,7 +21,7 @@ struct mem_indexes mem_indexes_copy(const struct mem_indexes *x);
 /* Builds some more zones of each index. */
 void mem_indexes_build(struct mem_indexes *x);
 /* True if a scan with this `via` leaves the record out. A damaged one is never left out. */
-bool mem_indexes_hide(const struct mem_indexes *x, const struct store_via *via,
+bool mem_indexes_hide(const struct mem_indexes *x, const struct store_index_scan *via,
                       const struct entry *e);
 /* As `index_info` of store.h. */
 void mem_indexes_info(const struct mem_indexes *x, struct entry *const *entries, size_t n,

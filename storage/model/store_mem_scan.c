@@ -5,9 +5,9 @@
 #include <stdlib.h>
 
 #include "proto/base/bytes.h"
-#include "storage/fate.h"
 #include "storage/merge.h"
 #include "storage/model/store_mem_index.h"
+#include "storage/purge_rule.h"
 #include "storage/record.h"
 #include "storage/store_check.h"
 
@@ -32,13 +32,14 @@ struct entry *entry_new(uint64_t token, const struct key *key, const struct stat
 
 struct entry *entry_purged(struct entry *e, const struct store_purge *what, uint64_t lsn)
 {
-    enum fate fate = e->corrupt ? FATE_STAYS : fate_of(what, e->key.bucket, &e->state);
+    enum purge_outcome fate =
+        e->corrupt ? PURGE_RULE_STAYS : purge_rule_apply(what, e->key.bucket, &e->state);
     uint8_t hash[STATE_HASH_BYTES];
     struct state hollow;
     struct entry *left;
 
-    if (fate != FATE_HOLLOW)
-        return fate == FATE_STAYS ? e : NULL;
+    if (fate != PURGE_RULE_HOLLOW)
+        return fate == PURGE_RULE_STAYS ? e : NULL;
     hollow = merge_hollow(&e->state, hash);
     left = entry_new(e->token, &e->key, &hollow, lsn);
     return left ? left : e;

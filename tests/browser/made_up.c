@@ -15,7 +15,7 @@
 #include "server/core/membership/trouble.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/placement/plan.h"
-#include "server/edge/monitor/page_json.h"
+#include "server/edge/monitor/console_json.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,7 +32,7 @@
 
 static struct arena arena;
 static double work_began_s; /* from here on a node would do the same */
-static const struct page_viewer viewer = {.rights = {.is_free = true}};
+static const struct console_viewer viewer = {.rights = {.is_free = true}};
 
 static void must(bool has_worked)
 {
@@ -126,7 +126,7 @@ static struct ring *make_ring(void)
 static json_t *ring_json(struct ring *ring)
 {
     work_began_s = clock_cpu_seconds();
-    return page_json_ring(ring_wire(ring), 0, &viewer.rights);
+    return console_json_ring(ring_wire(ring), 0, &viewer.rights);
 }
 
 /* ---- the status ---------------------------------------------------------------------------- */
@@ -177,7 +177,7 @@ static json_t *cluster_json(struct ring *ring)
                                    .n_left = (uint32_t)wire->n_steps,
                                    .n_begun = STEPS_BEGUN};
     struct pace pace = {0};
-    struct page_facts facts = {"n1", NULL, clock_wall_ms(), &status, &jobs, &pace, NULL, 0};
+    struct console_facts facts = {"n1", NULL, clock_wall_ms(), &status, &jobs, &pace, NULL, 0};
     struct verdict_member seen[NODES];
     char text[LIMIT_ERROR_TEXT_BYTES];
     struct verdict verdict;
@@ -197,7 +197,7 @@ static json_t *cluster_json(struct ring *ring)
 
     must(n_problems >= 0);
     status.n_problems = (size_t)n_problems;
-    return page_json_status(&facts, &viewer, &arena);
+    return console_json_status(&facts, &viewer, &arena);
 }
 
 /* ---- the activity -------------------------------------------------------------------------- */
@@ -318,7 +318,7 @@ int main(int argc, char **argv)
     arena_init(&arena, 1u << 30);
     struct ring *ring = make_ring();
     json_t *json = makers[what](ring);
-    char *text = json_dumps(json, PAGE_JSON_FORM);
+    char *text = json_dumps(json, CONSOLE_JSON_FORM);
 
     if (!text)
         abort();

@@ -1,9 +1,9 @@
 /* Writes the seed corpus: fuzz_corpus DIR makes DIR/frame, DIR/request ... with one file for each
  * sample message, in the form that the fuzzers read (a byte of choice, then the bytes).
  */
-#include "server/core/record/decision.h"
 #include "server/core/record/intent.h"
-#include "server/core/record/items.h"
+#include "server/core/record/txn_decision.h"
+#include "server/core/record/txn_items.h"
 #include "storage/log/log_group.h"
 #include "storage/log/log_record.h"
 #include "storage/record.h"
@@ -229,9 +229,9 @@ static void write_txn(const struct wire_request requests[SAMPLE_REQUESTS])
     for (size_t i = 0; i < SAMPLE_REQUESTS; i++) {
         if (requests[i].op != OP_TXN)
             continue;
-        end = items_write_head(&(struct items_head){0}, bytes);
+        end = txn_items_write_head(&(struct txn_items_head){0}, bytes);
         for (uint32_t j = 0; j < requests[i].u.txn.n_items; j++)
-            end = items_write(&requests[i].u.txn.items[j], j, end);
+            end = txn_items_write(&requests[i].u.txn.items[j], j, end);
         write_file("txn", 2 + i, 3, slice_of(bytes, (size_t)(end - bytes)));
     }
 }

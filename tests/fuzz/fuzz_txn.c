@@ -2,9 +2,9 @@
  * value of an intent, of a decision, or the items for one key. What is read lies within the bytes,
  * and is the same after it has been written and read again.
  */
-#include "server/core/record/decision.h"
 #include "server/core/record/intent.h"
-#include "server/core/record/items.h"
+#include "server/core/record/txn_decision.h"
+#include "server/core/record/txn_items.h"
 #include "tests/fuzz/fuzz_check.h"
 
 static bool lies_in(struct slice part, struct slice whole)
@@ -64,13 +64,13 @@ static void look_at_decision(struct slice value)
 /* Items that the survey calls read-only must write nothing: their key is not taken. */
 static void look_at_items(struct slice items, const struct state *before)
 {
-    struct items_needs needs;
-    struct items_walk walk;
+    struct txn_items_needs needs;
+    struct txn_items_walk walk;
 
-    if (!items_survey(items, &needs))
+    if (!txn_items_survey(items, &needs))
         return;
-    items_begin(&walk, items, before, 1000);
-    while (items_next(&walk) && !items_refuse(&walk)) {
+    txn_items_begin(&walk, items, before, 1000);
+    while (txn_items_next(&walk) && !txn_items_refuse(&walk)) {
         FUZZ_CHECK(needs.write || !walk.ruling.writes);
         FUZZ_CHECK(needs.value || walk.ruling.result.value.len == 0);
     }

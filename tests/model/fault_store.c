@@ -12,7 +12,7 @@
 #include "storage/range_fold.h"
 #include "storage/zone.h"
 
-#define CELL_RECORDS 4u
+#define CHUNK_RECORDS 4u
 
 bool fault_guarded;
 
@@ -47,7 +47,7 @@ static int open_with_log(const struct store_config *config, struct store_lmdb_op
                                         .segment_bytes = fault_engine.segment_bytes,
                                         .log_bytes_max = fault_engine.log_bytes_max,
                                         .slice_records = fault_engine.slice_records,
-                                        .cell_records = CELL_RECORDS};
+                                        .chunk_records = CHUNK_RECORDS};
     int r = store_log_open(config, &options, ret, why);
 
     if (r == 0 && fault_guarded)

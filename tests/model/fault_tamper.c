@@ -107,7 +107,7 @@ struct change {
 #define NODE_OWN_PAGES 0x01u
 
 /* The key or the value of the last cell at or below the key. */
-static MDB_val cell_of(struct tamper *t, const struct fault_tampered *key, bool wants_key)
+static MDB_val chunk_of(struct tamper *t, const struct fault_tampered *key, bool wants_key)
 {
     MDB_val k = val_of(key), v;
     MDB_cursor *cursor;
@@ -163,13 +163,13 @@ static struct change tamper_with(struct tamper *t, enum fault_tampering what,
     case TAMPER_PLACE:
         c = (struct change){offset_of(t, k.mv_data) + NODE_FLAGS, 0xff, NODE_OWN_PAGES};
         break;
-    case TAMPER_CELL:
-    case TAMPER_CELL_KEY:
-        v = cell_of(t, key, what == TAMPER_CELL_KEY);
+    case TAMPER_CHUNK:
+    case TAMPER_CHUNK_KEY:
+        v = chunk_of(t, key, what == TAMPER_CHUNK_KEY);
         c.at = offset_of(t, v.mv_data) + (off_t)test_random_below(random, v.mv_size);
         break;
-    case TAMPER_CELL_AWAY:
-        c = (struct change){offset_of(t, cell_of(t, key, true).mv_data), 0xff, 0x80};
+    case TAMPER_CHUNK_AWAY:
+        c = (struct change){offset_of(t, chunk_of(t, key, true).mv_data), 0xff, 0x80};
         break;
     case TAMPER_SUMMARY:
         bytes_put_be(zone, zone_of(bytes_get_be(key->bytes, 8)), sizeof(zone));

@@ -18,11 +18,11 @@ enum fault_tampering {
     TAMPER_KEY_END_UP,   /* the last byte of its key becomes 0xff */
     TAMPER_KEY_END_DOWN, /* the last byte of its key becomes 0 */
     TAMPER_KEY_LENGTH,   /* the length of its key becomes 0 in what LMDB keeps in front of it */
-    TAMPER_PLACE,    /* there it becomes one that is kept on pages of its own; they are not there */
-    TAMPER_CELL,     /* a bit flips in the cell that counts the record */
-    TAMPER_CELL_KEY, /* the same in the key of that cell */
-    TAMPER_CELL_AWAY, /* the same; the cell seems to belong half a ring away */
-    TAMPER_SUMMARY    /* a bit flips in the summary of the zone; the key's record is untouched */
+    TAMPER_PLACE, /* there it becomes one that is kept on pages of its own; they are not there */
+    TAMPER_CHUNK, /* a bit flips in the cell that counts the record */
+    TAMPER_CHUNK_KEY,  /* the same in the key of that cell */
+    TAMPER_CHUNK_AWAY, /* the same; the cell seems to belong half a ring away */
+    TAMPER_SUMMARY     /* a bit flips in the summary of the zone; the key's record is untouched */
 };
 
 /* How far on a version is set. */

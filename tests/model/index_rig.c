@@ -73,7 +73,8 @@ static bool is_due(const struct index_scan *scan, const struct wire_record *reco
 {
     for (size_t i = 0; record->key.bucket == scan->via.bucket && i < scan->via.n; i++) {
         uint8_t bytes[INDEX_VALUE_BYTES_MAX];
-        struct slice value = slice_of(bytes, derived_value(scan->paths[i], &record->state, bytes));
+        struct slice value =
+            slice_of(bytes, local_index_value(scan->paths[i], &record->state, bytes));
 
         if (value.len > 0 && slice_compare(scan->via.ranges[i].low, value) <= 0 &&
             slice_compare(value, scan->via.ranges[i].high) <= 0)

@@ -3,7 +3,7 @@
 #ifndef QUOIT_TESTS_MODEL_INDEX_RIG_H
 #define QUOIT_TESTS_MODEL_INDEX_RIG_H
 
-#include "storage/derived.h"
+#include "storage/local_index.h"
 #include "tests/model/store_rig.h"
 
 #define INDEX_RIG_PAGE_MAX 2000u
@@ -11,7 +11,7 @@
 /* A scan with a `via`, and what it has given. */
 struct index_scan {
     struct store_scan what; /* its `via` is set by the check */
-    struct store_via via;
+    struct store_index_scan via;
     struct slice paths[2]; /* of the indexes of the via's ranges */
     struct index_bound bounds[2][2];
     size_t cap; /* records of a page */

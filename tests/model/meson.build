@@ -11,8 +11,8 @@ log_rig_dep = [rigs['log'], store_rig_dep]
 claim_exact_dep = declare_dependency(sources: files('claim_exact.c'),
   dependencies: [core_dep, cc.find_library('m', required: false)])
 # Left to scripts/check: each takes more than three seconds of CPU time.
-long_tests = ['claim', 'store_twin', 'log_crash', 'store_order', 'store_cells', 'store_log_io',
-  'store_log_full', 'store_log_power', 'store_scan', 'store_scrub', 'store_via']
+long_tests = ['claim', 'store_twin', 'log_crash', 'store_order', 'store_chunks', 'store_log_io',
+  'store_log_full', 'store_log_power', 'store_scan', 'store_scrub', 'store_index_scan']
 model_tests = {
   'claim': claim_exact_dep,
   'log': log_rig_dep,
@@ -25,7 +25,7 @@ model_tests = {
     declare_dependency(link_args: '-Wl,--wrap=aligned_alloc')],
   'store_strong': [store_rig_dep, declare_dependency(link_args: '-Wl,--wrap=lmdb_env_get')],
   'store_twin': store_rig_dep,
-  'store_glance': store_rig_dep,
+  'store_estimate': store_rig_dep,
   'store_weigh': [store_rig_dep, core_dep],
   'store_wipes': store_rig_dep,
 }
@@ -68,10 +68,10 @@ fault_tests = {
     link_args: '-Wl,--wrap=lmdb_txn_purge_next')]],
   'store_expiry': ['test_store_expiry.c', [tamper_dep, declare_dependency(
     link_args: '-Wl,--wrap=lmdb_txn_purge_next')]],
-  'store_cells': ['test_store_cells.c', tamper_dep],
+  'store_chunks': ['test_store_chunks.c', tamper_dep],
   'store_order': ['test_store_order.c', tamper_dep],
   'store_scan': ['test_store_scan.c', tamper_dep],
-  'store_via': ['test_store_via.c', [tamper_dep, declare_dependency(
+  'store_index_scan': ['test_store_index_scan.c', [tamper_dep, declare_dependency(
     link_args: ['-Wl,--wrap=store_log_has_room_to_build', '-Wl,--wrap=lmdb_txn_entry_put',
       '-Wl,--wrap=memtable_new_derived'])]],
   'store_mark': ['test_store_mark.c', fault_dep],

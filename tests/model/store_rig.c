@@ -13,7 +13,7 @@
 
 uint32_t rig_segment_bytes;
 uint32_t rig_slice_records;
-uint32_t rig_cell_records;
+uint32_t rig_chunk_records;
 uint32_t rig_owners;
 bool rig_log_beside;
 
@@ -114,7 +114,7 @@ void rig_start(struct rig *rig)
                                          .tables_bytes = rig->tables_bytes,
                                          .segment_bytes = rig_segment_bytes,
                                          .slice_records = rig_slice_records,
-                                         .cell_records = rig_cell_records};
+                                         .chunk_records = rig_chunk_records};
     char why[STORE_WHY_BYTES] = "";
     int r;
 

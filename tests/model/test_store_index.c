@@ -63,29 +63,29 @@ static uint64_t hash_of(uint64_t i)
 }
 
 /* Reads n records once each. Returns how many addresses were known. */
-static uint64_t read_all(struct read_index *x, uint64_t n)
+static uint64_t read_all(struct address_cache *x, uint64_t n)
 {
     uint64_t n_known = 0;
 
     for (uint64_t i = 0; i < n; i++) {
-        if (read_index_find(x, hash_of(i)) == address_of(i))
+        if (address_cache_find(x, hash_of(i)) == address_of(i))
             n_known++;
         else
-            read_index_add(x, hash_of(i), address_of(i), n);
+            address_cache_add(x, hash_of(i), address_of(i), n);
     }
     return n_known;
 }
 
 static void an_index_grows_to_what_the_records_need(void **state)
 {
-    struct read_index x = {.bytes_max = SIZE_MAX};
+    struct address_cache x = {.bytes_max = SIZE_MAX};
 
     read_all(&x, 100000);
     read_all(&x, 100000);
     for (unsigned i = 0; i < 10; i++)
         assert_in_range(read_all(&x, 100000), 97000, 100000);
-    assert_in_range(read_index_bytes(&x), 16 * 100000, 32 * 100000);
-    read_index_deinit(&x);
+    assert_in_range(address_cache_bytes(&x), 16 * 100000, 32 * 100000);
+    address_cache_deinit(&x);
 }
 
 static void an_index_keeps_to_its_limit_and_knows_the_last_address(void **state)
@@ -93,32 +93,32 @@ static void an_index_keeps_to_its_limit_and_knows_the_last_address(void **state)
     static const size_t limits[] = {0, 4095, 4096, 100000};
 
     for (size_t l = 0; l < ARRAY_LEN(limits); l++) {
-        struct read_index x = {.bytes_max = limits[l]};
+        struct address_cache x = {.bytes_max = limits[l]};
 
         for (uint64_t i = 0; i < 50000; i++) {
-            read_index_add(&x, hash_of(i), address_of(i), UINT64_MAX);
-            assert_ptr_equal(read_index_find(&x, hash_of(i)),
+            address_cache_add(&x, hash_of(i), address_of(i), UINT64_MAX);
+            assert_ptr_equal(address_cache_find(&x, hash_of(i)),
                              limits[l] < 4096 ? NULL : address_of(i));
         }
-        assert_true(read_index_bytes(&x) <= limits[l]);
-        read_index_deinit(&x);
+        assert_true(address_cache_bytes(&x) <= limits[l]);
+        address_cache_deinit(&x);
     }
 }
 
 /* Also when other addresses are added to the same lines. Few reads of many records stay small. */
 static void a_new_edition_forgets_all_addresses(void **state)
 {
-    struct read_index x = {.bytes_max = SIZE_MAX};
+    struct address_cache x = {.bytes_max = SIZE_MAX};
 
     for (uint64_t edition = 1; edition < 100; edition++) {
-        read_index_turn(&x, edition);
+        address_cache_turn(&x, edition);
         for (uint64_t i = 0; i < 200; i++) {
-            assert_null(read_index_find(&x, hash_of(i)));
-            read_index_add(&x, hash_of(i), address_of(i), 1u << 20);
+            assert_null(address_cache_find(&x, hash_of(i)));
+            address_cache_add(&x, hash_of(i), address_of(i), 1u << 20);
         }
     }
-    assert_int_equal(read_index_bytes(&x), 16384);
-    read_index_deinit(&x);
+    assert_int_equal(address_cache_bytes(&x), 16384);
+    address_cache_deinit(&x);
 }
 
 /* ---- in a store ---------------------------------------------------------------------------- */

@@ -18,7 +18,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "storage/disk/room.h"
+#include "storage/disk/headroom.h"
 #include "storage/disk/suspect.h"
 #include "storage/log/clean_mark.h"
 #include "storage/log/log.h"
@@ -397,7 +397,7 @@ static uint64_t free_bytes(const struct world *w)
 /* The first refusal may rest on the estimate for the tables, while the disk still has room. */
 static void put_until_the_disk_is_full(struct world *w)
 {
-    uint64_t full = room_kept_bytes(FS_MIB << 20) + fault_engine.segment_bytes;
+    uint64_t full = headroom_kept_bytes(FS_MIB << 20) + fault_engine.segment_bytes;
     time_t until = time(NULL) + WAIT_S;
 
     while (free_bytes(w) > full && time(NULL) < until)

@@ -25,7 +25,7 @@
 #define AREA_KEYS 24u
 #define N_AREAS 5u
 #define N_KEYS (N_HASHED + N_AREAS * AREA_KEYS)
-#define CELL_RECORDS 8u
+#define CHUNK_RECORDS 8u
 #define N_BUCKETS 3u
 #define MOMENT_MAX 50u
 #define BATCH_MAX 20u
@@ -412,7 +412,7 @@ static struct slice random_value(struct twins *t, struct slice path, uint8_t *ou
 {
     struct state state = random_op(t, 0).state;
 
-    return slice_of(out, derived_value(path, &state, out));
+    return slice_of(out, local_index_value(path, &state, out));
 }
 
 static void add_random_range(struct twins *t, struct index_scan *scan, unsigned i)
@@ -538,7 +538,7 @@ static uint64_t compare_counts(struct twins *t, struct store_range range)
 
 /* Each cell on disk has records, and not too many. That it counts them right is the scrub's word,
  * and follows from the sums. */
-static void check_cells(struct twins *t, struct store_range band)
+static void check_chunks(struct twins *t, struct store_range band)
 {
     struct store_log *s = log_of(t->disk.s);
     struct lmdb_piece piece;
@@ -549,8 +549,8 @@ static void check_cells(struct twins *t, struct store_range band)
          at = piece.high) {
         assert_int_equal(lmdb_env_piece(&s->env, 0, store_bound_slice(&at), &piece), 0);
         assert_int_not_equal(piece.kind, LMDB_PIECE_DAMAGED);
-        if (piece.kind == LMDB_PIECE_CELL)
-            assert_in_range(piece.cell.info.n_records, 1, CELL_RECORDS);
+        if (piece.kind == LMDB_PIECE_CHUNK)
+            assert_in_range(piece.chunk.info.n_records, 1, CHUNK_RECORDS);
     }
 }
 
@@ -562,7 +562,7 @@ static void compare_sums(struct twins *t)
 
     for (uint32_t band = 0; band < ORDER_BANDS; band += ORDER_BANDS - 1) {
         n += compare_counts(t, store_band_range(band, &bytes));
-        check_cells(t, store_band_range(band, &bytes));
+        check_chunks(t, store_band_range(band, &bytes));
     }
     assert_int_equal(t->mem.s->ops->stats(t->mem.s, 0, &stats), 0);
     assert_int_equal(stats.n_records, n);
@@ -688,7 +688,7 @@ static void twins_init(struct twins *t, uint64_t seed)
         .random = {.s = seed}, .n_keys = seed % 4 == 1 ? N_HASHED : N_KEYS, .floors = {10, 30, 50}};
     rig_open(&t->mem, RIG_MEM, 0);
     rig_slice_records = SLICE_RECORDS;
-    rig_cell_records = CELL_RECORDS;
+    rig_chunk_records = CHUNK_RECORDS;
     rig_open_with(&t->disk, RIG_LOG, RIG_MAP_BYTES, TABLES_BYTES);
     if (t->n_keys > N_HASHED) {
         rig_mark_own(t->mem.s);

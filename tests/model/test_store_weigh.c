@@ -96,7 +96,7 @@ static void assert_middle_near(unsigned number)
     struct slice middle;
     char text[16];
 
-    assert_int_equal(sample_cut(&weighing.marks, SCHEME_RANGE, 2, 1, &middle), 1);
+    assert_int_equal(key_sample_cut(&weighing.marks, SCHEME_RANGE, 2, 1, &middle), 1);
     assert_true(slice_compare(middle, name_of(number - N_KEYS / 10, text)) > 0);
     assert_true(slice_compare(middle, name_of(number + N_KEYS / 10, text)) < 0);
 }

@@ -13,9 +13,9 @@
 #include "tests/sim/sim.h"
 
 #include "proto/level.h"
+#include "server/core/placement/balance_marks.h"
 #include "server/core/placement/job.h"
-#include "server/core/placement/placed.h"
-#include "server/core/report/served.h"
+#include "server/core/report/slot_load.h"
 #include "server/core/value/loads.h"
 
 #include <stdio.h>
@@ -111,7 +111,7 @@ static void balance_once(struct world *w, struct job_edit *e)
         abort();
     sim_trace(w, "a balance: %u primaries, %u moves", b.told.n_primaries, b.n_moves);
     w->stats.covers[COVER_BALANCE_PRIMARY] += b.told.n_primaries;
-    if (placed_note(&next, &b, w->now_us / MS, e->arena) < 0)
+    if (balance_marks_note(&next, &b, w->now_us / MS, e->arena) < 0)
         abort();
     add_steps(w, &next, &b, e->arena);
     if (b.told.n_primaries + b.n_moves > 0 && job_reopen(e, &next) < 0)
@@ -228,7 +228,7 @@ static uint64_t ask_node(const struct world *w, const struct node *n, struct loa
     uint64_t sum = 0;
 
     for (uint32_t k = 0; k < n->n_workers; k++)
-        reply.window_ms = served_tell(n->workers[k], node_mono_ms(w, n), served, SIM_PARTITIONS);
+        reply.window_ms = slot_load_tell(n->workers[k], node_mono_ms(w, n), served, SIM_PARTITIONS);
     loads_add(loads, &reply);
     for (uint32_t p = 0; p < SIM_PARTITIONS; p++)
         sum += served[p].requests;

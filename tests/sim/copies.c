@@ -1,8 +1,8 @@
 /* copies: a node's disk goes back to an earlier state, in runs with --copies.
  *
- * Each node keeps a lineage (server/core/membership/lineage.h) as its control thread would, through
- * all faults of the run. A link comes up only if both hellos pass. To refuse a node that has its
- * true disk is a failure.
+ * Each node keeps a lineage (server/core/membership/disk_rollback.h) as its control thread would,
+ * through all faults of the run. A link comes up only if both hellos pass. To refuse a node that
+ * has its true disk is a failure.
  *
  * When all is healed, an image is taken of a node that holds a strong key. A minority of the key's
  * replicas (the *absent*) misses some writes, which the node and the *present* acknowledge. Then
@@ -18,7 +18,7 @@
  */
 #include "tests/sim/strong.h"
 
-#include "server/core/membership/lineage.h"
+#include "server/core/membership/disk_rollback.h"
 
 #include <stdlib.h>
 
@@ -27,16 +27,16 @@
 
 struct copies {
     struct copies_node {
-        struct lineage lineage;
+        struct disk_rollback lineage;
         uint32_t ring;       /* that the lineage has: 1 + its index in world.rings */
         uint64_t since_boot; /* the loss of what earlier boots wrote is accepted */
     } nodes[SIM_NODES_MAX];
-    struct node *copy;            /* runs on an image; NULL: nobody */
-    const struct lineage *memory; /* that the copy goes on with; NULL: it starts anew */
-    bool has_ended;               /* the copy was refused */
+    struct node *copy;                  /* runs on an image; NULL: nobody */
+    const struct disk_rollback *memory; /* that the copy goes on with; NULL: it starts anew */
+    bool has_ended;                     /* the copy was refused */
 };
 
-static struct lineage *lineage_of(struct world *w, const struct node *n)
+static struct disk_rollback *lineage_of(struct world *w, const struct node *n)
 {
     return &w->copies->nodes[n->index].lineage;
 }
@@ -71,25 +71,25 @@ static void refuse(struct world *w, struct node *n)
 
 static bool passes(struct world *w, struct node *from, struct node *to)
 {
-    const struct lineage *l = lineage_of(w, from);
+    const struct disk_rollback *l = lineage_of(w, from);
     struct wire_hello hello = {.node_id = from->id, .boot = l->own.boot, .start = l->own.start};
-    enum lineage_verdict verdict;
+    enum disk_rollback_verdict verdict;
 
-    lineage_say(l, &to->id, &hello);
-    verdict = lineage_check(lineage_of(w, to), &hello);
-    if (verdict == LINEAGE_TOLERATED && from != w->copies->copy && to != w->copies->copy)
+    disk_rollback_say(l, &to->id, &hello);
+    verdict = disk_rollback_check(lineage_of(w, to), &hello);
+    if (verdict == DISK_ROLLBACK_TOLERATED && from != w->copies->copy && to != w->copies->copy)
         sim_fail(w, "%s or %s is taken for an old copy, and neither is one", from->name, to->name);
-    if (verdict != LINEAGE_SENDER_IS_COPY && verdict != LINEAGE_WE_ARE_COPY)
+    if (verdict != DISK_ROLLBACK_SENDER_IS_COPY && verdict != DISK_ROLLBACK_WE_ARE_COPY)
         return true;
-    refuse(w, verdict == LINEAGE_SENDER_IS_COPY ? from : to);
+    refuse(w, verdict == DISK_ROLLBACK_SENDER_IS_COPY ? from : to);
     return false;
 }
 
 static void tell(struct world *w, const struct node *n, const struct node *to)
 {
-    const struct lineage *l = lineage_of(w, n);
+    const struct disk_rollback *l = lineage_of(w, n);
 
-    if (l->durable.count && lineage_is_witness(l, &to->id))
+    if (l->durable.count && disk_rollback_is_witness(l, &to->id))
         sim_push(w, w->now_us + sim_delay(w, 20 * MS),
                  (struct item){.type = ITEM_POSITION,
                                .node = (uint16_t)to->index,
@@ -99,8 +99,8 @@ static void tell(struct world *w, const struct node *n, const struct node *to)
 
 bool copies_admit(struct world *w, struct node *from, struct node *to)
 {
-    return !w->copies || (!lineage_is_asking(lineage_of(w, from)) && passes(w, from, to) &&
-                          passes(w, to, from) && !lineage_is_asking(lineage_of(w, to)));
+    return !w->copies || (!disk_rollback_is_asking(lineage_of(w, from)) && passes(w, from, to) &&
+                          passes(w, to, from) && !disk_rollback_is_asking(lineage_of(w, to)));
 }
 
 void copies_link_up(struct world *w, const struct node *from, const struct node *to)
@@ -118,27 +118,27 @@ static void ask(struct world *w, struct node *n, struct item *item)
         other->paused_us > w->now_us)
         sim_push(w, w->now_us + 50 * MS, *item);
     else if (!other->alive || (passes(w, n, other) && passes(w, other, n)))
-        lineage_asked(lineage_of(w, n), &other->id);
+        disk_rollback_asked(lineage_of(w, n), &other->id);
 }
 
 /* ---- the fact ---------------------------------------------------------------------------- */
 
 static void write_fact(struct world *w, struct node *n)
 {
-    struct lineage *l = lineage_of(w, n);
+    struct disk_rollback *l = lineage_of(w, n);
     struct store *s = n->disk.store;
-    uint8_t fact[LINEAGE_FACT_BYTES];
-    struct store_op op = {.type = STORE_OP_META, .name = slice_str(LINEAGE_FACT)};
+    uint8_t fact[DISK_ROLLBACK_FACT_BYTES];
+    struct store_op op = {.type = STORE_OP_META, .name = slice_str(DISK_ROLLBACK_FACT)};
     uint64_t lsn;
 
-    op.value = slice_of(fact, lineage_write(l, s->ops->durable(s), fact));
+    op.value = slice_of(fact, disk_rollback_write(l, s->ops->durable(s), fact));
     if (op.value.len == 0)
         return;
     if (sim_chance(w, w->healed ? 0 : 50) || s->ops->submit(s, n->n_workers, &op, 1, &lsn) < 0) {
-        (void)lineage_written(l, -ERR_FULL);
+        (void)disk_rollback_written(l, -ERR_FULL);
         return;
     }
-    lineage_submitted(l, lsn);
+    disk_rollback_submitted(l, lsn);
     disk_begin_sync(w, n);
 }
 
@@ -148,7 +148,7 @@ void copies_synced(struct world *w, struct node *n)
     struct store_done done;
 
     if (!w->copies || s->ops->reap(s, n->n_workers, &done, 1) == 0 ||
-        !lineage_written(lineage_of(w, n), done.error))
+        !disk_rollback_written(lineage_of(w, n), done.error))
         return;
     for (uint32_t i = 0; i < w->n_nodes; i++)
         if (w->links[n->index][i].up)
@@ -163,7 +163,7 @@ static void hear(struct world *w, struct node *n, const struct item *item)
 
     at.count = item->a;
     if (link->up && link->id == item->b >> 8 && !w->blocked[from->index][n->index] &&
-        lineage_hear(lineage_of(w, n), &from->id, &at))
+        disk_rollback_hear(lineage_of(w, n), &from->id, &at))
         write_fact(w, n);
 }
 
@@ -172,11 +172,11 @@ static void tick(struct world *w, struct node *n)
     struct copies_node *c = &w->copies->nodes[n->index];
 
     if (c->ring != 1 + n->ring)
-        lineage_set_ring(&c->lineage, w->rings[n->ring], &n->id, node_mono_ms(w, n));
+        disk_rollback_set_ring(&c->lineage, w->rings[n->ring], &n->id, node_mono_ms(w, n));
     c->ring = 1 + n->ring;
-    lineage_tick(&c->lineage, node_mono_ms(w, n));
+    disk_rollback_tick(&c->lineage, node_mono_ms(w, n));
     write_fact(w, n);
-    sim_push(w, w->now_us + LINEAGE_TICK_MS * MS,
+    sim_push(w, w->now_us + DISK_ROLLBACK_TICK_MS * MS,
              (struct item){.type = ITEM_LINEAGE, .node = (uint16_t)n->index});
 }
 
@@ -200,16 +200,16 @@ void copies_start(struct world *w, struct node *n)
     struct copies_node *c = &w->copies->nodes[n->index];
 
     buf_init(&fact);
-    if (s->ops->meta_get(s, n->n_workers, slice_str(LINEAGE_FACT), &fact) < 0)
+    if (s->ops->meta_get(s, n->n_workers, slice_str(DISK_ROLLBACK_FACT), &fact) < 0)
         abort();
-    lineage_init(&c->lineage, buf_slice(&fact), n->boot, prng_next(&w->prng), c->since_boot);
+    disk_rollback_init(&c->lineage, buf_slice(&fact), n->boot, prng_next(&w->prng), c->since_boot);
     buf_deinit(&fact);
     if (n == w->copies->copy && w->copies->memory)
         c->lineage = *w->copies->memory;
     c->ring = 0;
     tick(w, n);
     for (uint32_t i = 0; i < w->n_nodes; i++)
-        if (lineage_is_witness(&c->lineage, &w->nodes[i].id))
+        if (disk_rollback_is_witness(&c->lineage, &w->nodes[i].id))
             sim_push(w, w->now_us + sim_delay(w, 100 * MS),
                      (struct item){.type = ITEM_ASK, .node = (uint16_t)n->index, .a = i});
 }
@@ -219,7 +219,7 @@ void copies_start(struct world *w, struct node *n)
 struct image {
     struct store *store;
     uint64_t boot;
-    struct lineage memory;
+    struct disk_rollback memory;
 };
 
 /* A bit for each node. */
@@ -297,7 +297,7 @@ static void start_image(struct world *w, struct node *n, struct cast cast, bool 
     start_all(w, cast.absent);
     sim_run_for(w, do_absent_know ? 0 : 2 * SECOND);
     node_start(w, n);
-    work(w, n, LINEAGE_ASK_MS * MS * 3 / 4);
+    work(w, n, DISK_ROLLBACK_ASK_MS * MS * 3 / 4);
     cut_off(w, cast.absent | 1u << n->index, false);
     work(w, n, 3 * SECOND);
     if (!w->copies->has_ended)

@@ -1,5 +1,5 @@
 /* cutover: the mode `sim --cutover`. The strong bucket is switched to a copy, and back, again and
- * again (server/core/ring/switches.h).
+ * again (server/core/ring/cutover.h).
  *
  *     PAUSE --> all have reached it --> SWITCH --> RESUME, as early as the nodes allow --> a rest
  *
@@ -17,7 +17,7 @@
 #include "proto/level.h"
 #include "server/core/placement/job.h"
 #include "server/core/ring/buckets.h"
-#include "server/core/ring/switches.h"
+#include "server/core/ring/cutover.h"
 
 #include <stdlib.h>
 
@@ -124,7 +124,7 @@ static void decide(struct world *w, enum wire_bucket_order kind, enum cutover_st
     struct arena arena;
 
     rings_open_edit(w, &e, &arena);
-    if (switches_change(&e.next, &order, verdict_true_ms(w), &arena) < 0)
+    if (cutover_change(&e.next, &order, verdict_true_ms(w), &arena) < 0)
         abort();
     sim_trace(w, "bucket %x is %s", c->from, words[stage]);
     c->stage = stage;
@@ -200,7 +200,7 @@ void cutover_act(struct world *w)
         c->open_us = SIM_NEVER;
         decide(w, BUCKET_SWITCH, CUTOVER_SWITCHED);
     } else if (c->stage == CUTOVER_SWITCHED &&
-               switches_may_resume(ring_wire(rings_newest(w)), &order, has_confirmed)) {
+               cutover_may_resume(ring_wire(rings_newest(w)), &order, has_confirmed)) {
         resume(w, have_all);
     }
     look_again(w, 1 + sim_below(w, c->stage == CUTOVER_RESTING ? 150 * MS : 20 * MS));

@@ -11,7 +11,7 @@
 #include "tests/sim/feed.h"
 #include "tests/sim/queries.h"
 
-#include "server/core/seam/counted.h"
+#include "server/core/seam/range_count.h"
 #include "storage/record.h"
 
 #include <stdlib.h>
@@ -442,10 +442,10 @@ static void leaves(struct world *w, struct node *n, const struct read *r)
 
 static void sum(struct world *w, struct node *n, const struct read *r)
 {
-    struct summed result;
+    struct digest_result result;
     struct event in = {.type = EVENT_SUMMED, .u.summed = {r->order.cookie, 0, &result}};
 
-    in.u.summed.error = summed_read(n->disk.store, r->worker, &r->order, &result);
+    in.u.summed.error = digest_read(n->disk.store, r->worker, &r->order, &result);
     node_step(w, n, r->worker, &in);
 }
 
@@ -455,7 +455,7 @@ static void info(struct world *w, struct node *n, const struct read *r)
     struct event in = {.type = EVENT_INFO};
 
     in.u.info.cookie = r->cookie;
-    in.u.info.error = counted_read(s, r->worker, r->range, r->feeds, &in.u.info.info);
+    in.u.info.error = range_count_read(s, r->worker, r->range, r->feeds, &in.u.info.info);
     node_step(w, n, r->worker, &in);
 }
 

@@ -11,7 +11,7 @@
 
 #include "server/core/placement/job.h"
 #include "server/core/ring/buckets.h"
-#include "server/core/ring/switches.h"
+#include "server/core/ring/cutover.h"
 #include "tests/sim/txn.h"
 
 #include <stdlib.h>
@@ -43,7 +43,7 @@ static void decide(struct world *w, enum wire_bucket_order kind)
     struct arena arena;
 
     rings_open_edit(w, &e, &arena);
-    if (switches_change(&e.next, &order, verdict_true_ms(w), &arena) < 0)
+    if (cutover_change(&e.next, &order, verdict_true_ms(w), &arena) < 0)
         abort();
     sim_trace(w, "bucket %x is %s", p->bucket, kind == BUCKET_PAUSE ? "paused" : "resumed");
     p->epoch = kind == BUCKET_PAUSE ? e.next.epoch : 0;

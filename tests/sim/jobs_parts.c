@@ -19,7 +19,7 @@
 #include <stdlib.h>
 
 #include "proto/level.h"
-#include "server/core/placement/cuts.h"
+#include "server/core/placement/key_bounds.h"
 #include "server/core/ring/buckets.h"
 #include "tests/sim/edits.h"
 
@@ -153,8 +153,8 @@ static void check_cut(struct world *w, const struct ring *next, uint32_t p)
     const struct wire_ring *before = ring_wire(w->ring);
     const struct wire_bound *b = ring_bound(next, p);
     size_t first,
-        end = cuts_find(before, cuts_at(ring_wire(next), (size_t)(b - ring_wire(next)->bounds)),
-                        &first);
+        end = key_bounds_find(
+            before, key_bounds_at(ring_wire(next), (size_t)(b - ring_wire(next)->bounds)), &first);
 
     w->totals->n_cut++;
     for (b = &before->bounds[first]; b < &before->bounds[end]; b++) {

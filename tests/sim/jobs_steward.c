@@ -21,8 +21,8 @@
 #include <stdlib.h>
 
 #include "proto/period.h"
+#include "server/core/placement/balance_marks.h"
 #include "server/core/placement/partitions.h"
-#include "server/core/placement/placed.h"
 #include "server/core/placement/spread.h"
 
 #define BEGIN_MS 1700000000000u
@@ -162,8 +162,8 @@ static struct slice order_key_of(const struct wire_ring *ring, struct cut cut, u
     struct slice first = slice_of(&letter, bucket_scheme(cut.bucket) != SCHEME_HASH);
     uint8_t *end;
 
-    if (cuts_policy(ring, cut.bucket)->every)
-        first = i % 4 == 0 ? cuts_part_of(cut.low) : (struct slice){0};
+    if (key_bounds_policy(ring, cut.bucket)->every)
+        first = i % 4 == 0 ? key_bounds_part_of(cut.low) : (struct slice){0};
     end = slice_put(out, first);
     if (bucket_scheme(cut.bucket) != SCHEME_RANGE)
         end = slice_put(end, slice_of(hash, sizeof(hash)));
@@ -197,7 +197,7 @@ static struct slice find_middle(const struct slice *keys, const uint64_t *weight
 static struct wire_size weigh(const struct world *w, const struct wire_ring *ring, size_t bound,
                               struct told *room)
 {
-    struct cut cut = cuts_at(ring, bound);
+    struct cut cut = key_bounds_at(ring, bound);
     const struct sim_key *made_up = w->keys[bucket_number(cut.bucket) % STEWARDS_BUCKETS];
     struct wire_size size = {.partition = ring->bounds[bound].partition, .bounds = &room->middle};
     uint64_t bytes[STEWARDS_KEYS], rates[STEWARDS_KEYS];
@@ -329,9 +329,9 @@ static uint32_t check_age(const struct world *w, const struct wire_bound *b, uin
 {
     uint32_t number = 0;
 
-    if (!period_parse(PERIOD_HOUR, cuts_part_of(b->low), &number) ||
+    if (!period_parse(PERIOD_HOUR, key_bounds_part_of(b->low), &number) ||
         period_begin_ms(PERIOD_HOUR, number + 1) + least_ms > stewards_wall_ms(w, NULL))
-        failed("the steward %s %s too early", verb, cuts_show(b->low).s);
+        failed("the steward %s %s too early", verb, key_bounds_show(b->low).s);
     return number;
 }
 
@@ -350,7 +350,7 @@ void stewards_check_ring(struct world *w, const struct wire_ring *next)
         const struct wire_bound *now =
             &next->bounds[wire_bounds_find(next->bounds, next->n_bounds, b->bucket, b->low)];
         const struct wire_row *row = wire_ring_row(before, b->partition);
-        const struct wire_policy *p = cuts_policy(before, b->bucket);
+        const struct wire_policy *p = key_bounds_policy(before, b->bucket);
         uint32_t last = dropped;
 
         if (!row)
@@ -360,7 +360,7 @@ void stewards_check_ring(struct world *w, const struct wire_ring *next)
         else if (!slice_equal(wire_ring_row(next, now->partition)->tag, row->tag))
             (void)check_age(w, b, p->cold_after_ms, "pins");
         else if (!b->is_auto && !slice_equal(now->low, b->low))
-            failed("the steward removes the bound %s of an operator", cuts_show(b->low).s);
+            failed("the steward removes the bound %s of an operator", key_bounds_show(b->low).s);
         n_dropped += dropped != last;
     }
     if (n_dropped > 2)
@@ -377,7 +377,8 @@ static void check_bound_at_rest(const struct world *w, const struct wire_ring *r
     if (size.obstacle != wire_ring_row(ring, size.partition)->obstacle)
         failed("the steward rests, and the ring lacks the obstacle of partition %u",
                size.partition);
-    if (!ring->bounds[i].is_auto || partitions_apart(ring, i) || placed_has(ring, size.partition))
+    if (!ring->bounds[i].is_auto || partitions_apart(ring, i) ||
+        balance_marks_has(ring, size.partition))
         return;
     left = weigh(w, ring, i - 1, &room);
     if (left.n_bytes + size.n_bytes == 0 && left.requests + size.requests == 0)
@@ -399,6 +400,7 @@ void stewards_check_rest(const struct world *w)
         spread_n_fit(ring->members, ring->n_members, (struct slice){0}) > 0)
         failed("the steward rests, and the present period is closed");
     for (size_t i = 0; i < ring->n_bounds; i++)
-        if (ring->bounds[i].partition && !cuts_policy(ring, ring->bounds[i].bucket)->is_manual)
+        if (ring->bounds[i].partition &&
+            !key_bounds_policy(ring, ring->bounds[i].bucket)->is_manual)
             check_bound_at_rest(w, ring, i);
 }

@@ -20,7 +20,7 @@
  */
 #include "tests/sim/sim.h"
 
-#include "server/core/seam/id.h"
+#include "server/core/seam/reply_id.h"
 
 #include <stdlib.h>
 

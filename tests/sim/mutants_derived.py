@@ -2,7 +2,7 @@
 index gives every record that has an entry in its ranges."""
 
 DERIVED_STORY_MUTANTS = {
-    "model/test_store_via": [
+    "model/test_store_index_scan": [
         ("a scan by an index passes over the active table", "storage",
          "pick_in_table(v, p->active);", ""),
         ("a scan by an index passes over the frozen table", "storage",
@@ -15,7 +15,7 @@ DERIVED_STORY_MUTANTS = {
         ("a half-built region is trusted", "storage",
          "v->has_failed = !is_built_below(v, end);", ""),
         ("a half-built index is not kept up", "storage",
-         "if (derived_mark_covers(&w->marks.list[i], store_key))",
+         "if (local_index_mark_covers(&w->marks.list[i], store_key))",
          "if (w->marks.list[i].is_built)"),
         ("the upper bound of entries is exclusive", "storage",
          "slice_compare(value, v->range->high) > 0", "slice_compare(value, v->range->high) >= 0"),

@@ -71,9 +71,9 @@ EXPIRY_MUTANTS = [
     ("no floor is opened while a slot is away", "server/core",
      "if (r->opens_only && !purge_next_floor(w, r->partition).expiry_ms)", "if (r->opens_only)"),
     ("the opened floor removes the header too", "storage",
-     "        return FATE_HOLLOW;", "        return FATE_REMOVED;"),
+     "        return PURGE_RULE_HOLLOW;", "        return PURGE_RULE_REMOVED;"),
     ("the opened floor leaves the value", "storage",
-     "        return FATE_HOLLOW;", "        return FATE_STAYS;"),
+     "        return PURGE_RULE_HOLLOW;", "        return PURGE_RULE_STAYS;"),
     ("a full store refuses hollow records", "storage",
      "m->full && !state_is_gone(state)", "m->full && !state->deleted"),
     # rounds
@@ -101,14 +101,14 @@ EXPIRY_STORY_MUTANTS = {
         ("a hollow record is damaged", "storage",
          "if (h[2] != flags_of(&state) ||", "if (h[2] != flags_of(&state) || state.hollow ||"),
     ],
-    "unit/test_store_tally": [
+    "unit/test_record_counts": [
         ("a summary does not lower its first moment", "storage",
          "(info->n_expiring++ == 0 || state->expires_ms < info->first_end_ms)",
          "info->n_expiring++ == 0"),
     ],
     "model/test_store_expiry": [
         ("a purge does not set the first moment anew", "storage",
-         "        fate_ends_tell(&at->walk.ends, &run->zone->info);\n", ""),
+         "        purge_expiries_tell(&at->walk.ends, &run->zone->info);\n", ""),
     ],
     "unit/test_coordinator_expiry": [
         ("a get asks its clock before the floor", "server/core",

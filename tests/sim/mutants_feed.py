@@ -96,7 +96,7 @@ FEED_MUTANTS = {
         ("REACH is answered with a transaction in flight", CORE,
          "for (size_t i = 0; txn && i < txn->n_items; i++)", "for (size_t i = 0; false; i++)", 8),
     ],
-    # The rules of a cutover: server/core/ring/switches.h
+    # The rules of a cutover: server/core/ring/cutover.h
     "sim --cutover": [
         ("a cutover resumes without the nodes that are cut off", CORE,
          "i < n_defined(ring) && !have_all; i++", "false; i++", 1),
@@ -165,7 +165,7 @@ FEED_STORY_MUTANTS = {
         ("a leader goes on with a read after it has heard of the cutover", CORE,
          "ASKER_PEER && op->is_stale)", "ASKER_PEER && false)"),
     ],
-    "unit/test_rebalancer_switch": [
+    "unit/test_rebalancer_cutover": [
         ("the order to resume skips the wait of a cutover", CORE,
          "return r->order.order == ORDER_BUCKET && r->order.bucket.order == BUCKET_RESUME &&",
          "return false &&"),
@@ -193,7 +193,7 @@ FEED_STORY_MUTANTS = {
         ("a born slot has no kept floor", CORE,
          "f->feed = band->feed;", ""),
     ],
-    "unit/test_fate": [
+    "unit/test_purge_rule": [
         # F5: each page checks the kept floor, and nothing above it goes
         ("tombstones of a feed go by the kept floor alone", "storage",
          FATE, "closed.hlc = what->kept;"),

@@ -5,7 +5,7 @@ CORE = "server/core"
 
 # By the unit test that catches them.
 FEEDER_STORY_MUTANTS = {
-    "unit/test_feeder": [
+    "unit/test_indexer": [
         # Q7: a token follows its acknowledged puts
         ("a span has a token before its first pass has ended", INDEX,
          "return s->is_whole &&", "return s->is_read &&"),

@@ -40,9 +40,10 @@ PARTITION_MUTANTS = {
          ".waits_for = waits_for,", "", 2),
         # A closed interval takes no write.
         ("a put into a closed interval is acknowledged", CORE,
-         "own_error(w, op, op->kind == OP_PUT)", "own_error(w, op, false)", 61),
+         "partition_state_error(w, op, op->kind == OP_PUT)",
+         "partition_state_error(w, op, false)", 61),
         ("a put that was sent follows its key into a new area", CORE,
-         "if (change == OWN_MOVED && op->kind != OP_GET) {",
+         "if (change == PARTITION_STATE_MOVED && op->kind != OP_GET) {",
          "if (op->partition == RING_CLOSED && op->kind != OP_GET) {", 27),
         # Wipes and purges end at their bounds.
         ("the wipe of a row that has left goes on to the end of its band", CORE,
@@ -95,7 +96,7 @@ PARTITION_MUTANTS = {
         ("a put stays with the left half", CORE,
          "    op->partition = place.partition;\n    op->placed_epoch = ring_epoch(w->ring);\n"
          "    return change;",
-         "op->partition = change == OWN_CUT ? op->partition : place.partition;\n"
+         "op->partition = change == PARTITION_STATE_CUT ? op->partition : place.partition;\n"
          "op->placed_epoch = ring_epoch(w->ring);\nreturn change;", 4),
         ("the fence version of a row that is used again falls", CORE,
          "fence = higher_fence(fence, w->fence[parts[i].partition]);", "", 4),
@@ -122,7 +123,8 @@ PARTITION_MUTANTS = {
         ("an ended row's floor is cleared", CORE,
          "if (partition >= fl->n_shared) /* also",
          "if (partition >= fl->n_shared && incarnation) /*", 2),
-        ("a wipe waits only for its own row", CORE, " || birth_is_landing(w, partition);", ";", 13),
+        ("a wipe waits only for its own row", CORE, " || split_handoff_is_landing(w, partition);",
+         ";", 13),
         ("a fill writes a fact before its wipe", CORE, IS_NOT_BORN,
          "if (row->cut_epoch == row->open_epoch)", 1),
         # Wipes and purges end at the bounds of a half.
@@ -211,7 +213,7 @@ PARTITION_STORY_MUTANTS = {
         ("a ring is taken in which a row has another band", CORE,
          "if (is_known && ring_row(held, partition)->band != row->band)", "if (false)"),
     ],
-    "unit/test_row_birth": [
+    "unit/test_split_handoff": [
         # What an ended slot knew passes on.
         ("a damaged record is forgotten at a split", CORE,
          "heir = h->source ? RING_CLOSED : place_of(w, heal_key_slice(h)).partition;",
@@ -232,13 +234,13 @@ PARTITION_STORY_MUTANTS = {
          "max_u64(f->opened.hlc, ring_born_hlc(w->ring, partition))", "0"),
         # A born slot and a fill's wipe wait.
         ("a born slot serves at once", CORE,
-         "return !f || (f->birth == BIRTH_OVER && !(f->sealed_for",
+         "return !f ||\n           (f->handoff == SPLIT_HANDOFF_OVER && !(f->sealed_for",
          "return !f || (!(f->sealed_for"),
         ("a born slot waits only for its fact", CORE,
-         "    if (birth_is_landing(w, partition)) {", "    if (false) {"),
+         "    if (split_handoff_is_landing(w, partition)) {", "    if (false) {"),
         ("a born slot on a full disk never serves", CORE,
-         "if (error && error != -ERR_NO_SPACE) {\n        f->birth",
-         "if (error) {\n        f->birth"),
+         "if (error && error != -ERR_NO_SPACE) {\n        f->handoff",
+         "if (error) {\n        f->handoff"),
         ("a wipe does not wait for puts", CORE, "replica_bands_landing(w) | ", ""),
         # Tidying follows the pieces of an interval.
         ("a half that has moved away has no grace", CORE,
@@ -247,18 +249,18 @@ PARTITION_STORY_MUTANTS = {
     "unit/test_split_requests": [
         ("replies from before and after a split are counted together", CORE,
          "op->entry.fence = 0; /* no row has it, so a new round begins */\n    return true;",
-         "if (change == OWN_CUT)\nring_lookup(w->ring, op->partition, &op->entry);\n"
+         "if (change == PARTITION_STATE_CUT)\nring_lookup(w->ring, op->partition, &op->entry);\n"
          "else\nop->entry.fence = 0;\nreturn true;"),
         ("a born slot forgets what the ended one held, so a put that was read is stamped anew",
          CORE, "slot->partition < w->floors->n_shared ?", "true ?"),
         ("a queued request joins a batch under its freed row", CORE,
          "op->partition = first->partition;", ""),
     ],
-    "unit/test_scan_aim": [
+    "unit/test_scan_route": [
         ("a page loses its earlier rounds when the rest is dropped", CORE,
          "if (!err && op->scan.aim->n_kept > 0) {", "if (false) {"),
     ],
-    "unit/test_own_requests": [
+    "unit/test_partition_state": [
         ("a slot that waits takes a put", CORE,
          "if (bucket_is_own(msg->u.put.key.bucket) && "
          "ring_row_waits(w->ring, msg->replica.partition)) {", "if (false) {"),

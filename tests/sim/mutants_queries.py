@@ -29,7 +29,8 @@ static void recv_entry(struct worker *w, uint64_t cookie, const struct wire_resp
     n->key.bucket = entry->bucket;
     n->key.partition = slice_keep(&at, entry->partition);
     n->key.sort = slice_keep(&at, entry->sort);
-    inside_begin(w, &(struct wire_request){.op = OP_GET, .level = LEVEL_QUORUM, .key = *entry},
+    internal_request_begin(w,
+        &(struct wire_request){.op = OP_GET, .level = LEVEL_QUORUM, .key = *entry},
                  recv_entry, (uint64_t)n, NULL);
 }
 
@@ -46,7 +47,7 @@ QUERY_MUTANTS = {
         ("a match page takes the intersection of the proposals", CORE, PLACE,
          "    if (op_sieves(m->op) && copies->n < m->n_pages)\n        return NULL;\n" + PLACE, 3),
         ("what a get finds is not filtered again", CORE,
-         "return found->existed && match_takes(op, &place->key, found->value);",
+         "return found->existed && scan_query_takes(op, &place->key, found->value);",
          "return found->existed && !op->scan.match->gives_nothing;", 1),
         ("the digest of proposals has no versions", CORE,
          "&(struct state){.kind = STATE_LWW, .version = r->state.version});",
@@ -111,8 +112,8 @@ QUERY_MUTANTS = {
         ("a strong slot proposes only matches", CORE,
          "if (!s->is_strong || state_stamp(state) <= s->sieved.settled)", "if (true)", 6),
         ("a local index hides the unsettled records of a strong slot", CORE,
-         "    if (s->is_strong)\n        sieve_via_stamps(",
-         "    if (false)\n        sieve_via_stamps(", 2),
+         "    if (s->is_strong)\n        query_filter_by_stamps(",
+         "    if (false)\n        query_filter_by_stamps(", 2),
     ],
     "sim --queries --partitions --txn": [
         ("a slot does not propose an intent", CORE,

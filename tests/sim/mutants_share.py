@@ -9,7 +9,7 @@ SHARE_MUTANTS = [
 ]
 
 SHARE_STORY_MUTANTS = {
-    "unit/test_shared_reads": [
+    "unit/test_coalesce": [
         ("a get joins the question for another sort key", "server/core",
          " && slice_equal(a->key.sort, b->key.sort);\n}\n\nstatic void make_asker",
          ";\n}\n\nstatic void make_asker"),

@@ -1,7 +1,7 @@
 """Mistakes in the short way through the core, for mutants.py."""
 
 SHORT_STORY_MUTANTS = {
-    "unit/test_short_way": [
+    "unit/test_fast_path": [
         ("the short way shows what is not durable", "server/core",
          "g->lsn > w->durable_lsn || ", ""),
         ("the short way takes a damaged record for absent", "server/core",
@@ -17,7 +17,7 @@ SHORT_STORY_MUTANTS = {
         ("the short way overlooks a joining slot", "server/core",
          "if (ring_slot_fills(&entry->slots[s]))\n            return -1;", ""),
         ("a suspect store answers the short way", "server/core",
-         "!w->long_way_only && !w->nodes[w->node].was_suspect", "!w->long_way_only"),
+         "!w->slow_path_only && !w->nodes[w->node].was_suspect", "!w->slow_path_only"),
         ("the short way acknowledges a superseded write", "server/core",
          "done->outcome != OUTCOME_STORED || p->to_pass)", "p->to_pass)"),
         ("the short way stamps a strong key", "server/core",

@@ -76,9 +76,9 @@ STRONG_MUTANTS = [
     ("a leader goes on in its term after an unknown outcome", STRONG,
      "    term_end(w, op->partition, op->strong.term);\n", "", 18),
     ("a leader forgets what a plain put has replaced", STRONG,
-     "    keys_know(w, key, op->strong.term, is_needed ?",
-     "    if (rule_looks(&op->strong.update) || op->strong.restamps)\n"
-     "        keys_know(w, key, op->strong.term, is_needed ?", 2),
+     "    key_table_know(w, key, op->strong.term, is_needed ?",
+     "    if (update_rule_looks(&op->strong.update) || op->strong.restamps)\n"
+     "        key_table_know(w, key, op->strong.term, is_needed ?", 2),
     # T7: refused means refused
     ("an open write is reported as refused", STRONG,
      "    if (strong_is_open(op))\n        answer_unknown(w, op, NULL, out);\n    else\n",
@@ -190,10 +190,10 @@ STRONG_MUTANTS = [
      "    term_end(w, op->partition, op->strong.term);\n"
      "    batch_dissolve(op, op->state.version);\n    if (!op->strong.restamps", 2),
     ("a write in a batch is refused at its deadline", STRONG,
-     "    if (op->strong.is_chosen)\n        verdict_answer(w, op, out);\n    else if",
+     "    if (op->strong.is_chosen)\n        evaluate_answer(w, op, out);\n    else if",
      "    if (op->strong.key && op->strong.key->queue.next != &op->strong.in_key)\n"
      "        op->strong.open = (struct version){0};\n"
-     "    if (op->strong.is_chosen)\n        verdict_answer(w, op, out);\n    else if", 2),
+     "    if (op->strong.is_chosen)\n        evaluate_answer(w, op, out);\n    else if", 2),
     ("a repeat in doubt joins a batch", STRONG,
      "return op->strong.attempt.doubt_last || strong_is_carried", "return strong_is_carried", 2),
     # the operations
@@ -269,8 +269,8 @@ STRONG_STORY_MUTANTS = {
     ],
     "unit/test_strong_edges": [
         ("a write at all on the shared ring is unknown after its term (found by sim)", STRONG,
-         "if (!check_slots(w, op, rule_adds_data(",
-         "if (op_is_own(op) && !check_slots(w, op, rule_adds_data("),
+         "if (!check_slots(w, op, update_rule_adds_data(",
+         "if (op_is_own(op) && !check_slots(w, op, update_rule_adds_data("),
         ("an interrupted write at all is acknowledged from a majority", STRONG,
          "n_holders(op) < op->entry.n_counted) {", "false) {"),
     ],
@@ -280,7 +280,7 @@ STRONG_STORY_MUTANTS = {
     ],
 }
 
-# The rules L1 to L5 of lineage.h.
+# The rules L1 to L5 of disk_rollback.h.
 LINEAGE = "server/core/membership"
 COPY_MUTANTS = [
     ("a position is told before it is durable", LINEAGE,

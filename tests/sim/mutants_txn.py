@@ -65,7 +65,7 @@ TXN_MUTANTS = {
         ("a step finishes whatever intent it meets", CORE,
          ": version_compare(record->origin, update->if_version) != 0)", ": false)", 8),
         ("an undo takes the intent of any pass", CORE,
-         "? !hold_is_own(op, record)\n", "? false\n", 2),
+         "? !lock_wait_is_own(op, record)\n", "? false\n", 2),
         ("a take adopts the intent of another pass", TXN,
          "txn->pass_id = prng_next(&w->prng) | 1;",
          "txn->pass_id = txn->pass_id ? txn->pass_id : prng_next(&w->prng) | 1;", 27),

@@ -11,7 +11,7 @@
  * counter << 24 | dialling node << 16 | its worker << 8 | worker at the other end. */
 #include "tests/sim/queries.h"
 
-#include "server/core/seam/id.h"
+#include "server/core/seam/reply_id.h"
 
 #include <stdlib.h>
 

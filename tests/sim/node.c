@@ -163,16 +163,16 @@ static bool hurries(struct world *w)
     return !is_long_way_only(w) && sim_chance(w, 800);
 }
 
-static bool step_short(struct world *w, struct node *n, uint32_t worker, const struct event *in)
+static bool step_fast(struct world *w, struct node *n, uint32_t worker, const struct event *in)
 {
     struct store *s = n->disk.store;
-    struct glance g = {0};
+    struct fast_read g = {0};
     bool is_answered;
 
-    if (!worker_wants_glance(n->workers[worker], in, &g) || !hurries(w))
+    if (!worker_wants_fast_read(n->workers[worker], in, &g) || !hurries(w))
         return false;
     g.error = s->ops->get(s, worker, g.token, g.key, &g.state, &g.lsn);
-    is_answered = worker_step_short(n->workers[worker], in, &g, &w->effects);
+    is_answered = worker_step_fast(n->workers[worker], in, &g, &w->effects);
     carry_out(w, n, worker);
     if (n->alive)
         s->ops->read_end(s, worker);
@@ -201,7 +201,7 @@ void node_step(struct world *w, struct node *n, uint32_t worker, struct event *i
     if (in->wall_ms > n->wall_most_ms)
         n->wall_most_ms = in->wall_ms;
     queries_note_step(w, n, worker);
-    if (step_short(w, n, worker, in))
+    if (step_fast(w, n, worker, in))
         return;
     join_batch(w, n, worker, in);
     do {
@@ -492,7 +492,7 @@ void node_start(struct world *w, struct node *n)
                                        w->compare_ms || !w->moves ? w->compare_ms : HARDLY_EVER_MS,
                                    .purge_age_ms = w->purge_age_ms,
                                    .clock_watched = w->options.expiry,
-                                   .long_way_only = is_long_way_only(w),
+                                   .slow_path_only = is_long_way_only(w),
                                    .clock_trust_ms = SIM_TRUST_MS,
                                    .load_bytes = w->options.seed % 2 ? 1 : 0};
 

@@ -77,21 +77,22 @@ static bool split(struct partitions_edit *e, size_t index, struct slice bound)
 {
     struct wire_bound at = {.bucket = e->ring->bounds[index].bucket, .low = bound, .is_auto = true};
 
-    return e->ring->n_rows < EDITS_ROWS_CUT && cuts_is_within(cuts_at(e->ring, index), bound) &&
+    return e->ring->n_rows < EDITS_ROWS_CUT &&
+           key_bounds_is_within(key_bounds_at(e->ring, index), bound) &&
            partitions_split(e, &at, 1) == 0;
 }
 
 /* The partition of the bound, and one neighbour or both. */
 static bool merge(struct world *w, struct partitions_edit *e, size_t index)
 {
-    struct cut cut = cuts_at(e->ring, index);
+    struct cut cut = key_bounds_at(e->ring, index);
     size_t n_before = e->ring->n_bounds;
     uint64_t sides = 1 + sim_below(w, 3);
 
     if ((sides & 1) && cut.low.len)
         cut.low = e->ring->bounds[index - 1].low;
     if ((sides & 2) && cut.high.len)
-        cut.high = cuts_at(e->ring, index + 1).high;
+        cut.high = key_bounds_at(e->ring, index + 1).high;
     return partitions_mark(e, cut) > 0 && partitions_merge(e) == 0 && e->ring->n_bounds < n_before;
 }
 

@@ -17,7 +17,7 @@
 #include "tests/sim/parts.h"
 
 #include "proto/base/number.h"
-#include "server/core/seam/id.h"
+#include "server/core/seam/reply_id.h"
 #include "server/core/upkeep/fill.h"
 
 #include <stdlib.h>

@@ -11,11 +11,11 @@
  */
 #include "proto/base/bytes.h"
 #include "proto/base/number.h"
-#include "server/core/index/token.h"
-#include "server/core/index/tokens.h"
+#include "server/core/index/checkpoint.h"
+#include "server/core/index/checkpoints.h"
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/job.h"
-#include "server/core/request/entry.h"
+#include "server/core/request/global_index_entry.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
 #include "tests/sim/queries.h"
@@ -289,21 +289,21 @@ static uint32_t kind_up_to(const struct world *w, uint32_t key, uint64_t time)
 static void check_fed(struct world *w, const struct hidden *index, const struct store_op *op)
 {
     uint32_t base = expiry_bucket(w, index->key);
-    struct token *t = NULL;
+    struct checkpoint *t = NULL;
 
-    if (token_add(&t, op->key.sort, op->state.value) < 0) {
+    if (checkpoint_add(&t, op->key.sort, op->state.value) < 0) {
         sim_fail(w, "a disk is given a token that cannot be read");
         return;
     }
-    for (uint32_t key = 0; t->time && token_is_present(t, rings_newest(w), base) && key < w->n_keys;
-         key++)
+    for (uint32_t key = 0;
+         t->time && checkpoint_is_present(t, rings_newest(w), base) && key < w->n_keys; key++)
         if (expiry_bucket(w, key) == base && !check_is_dropped(w, key) &&
             check_partition(w, key) == t->extent.partition &&
             values_field(kind_up_to(w, key, t->time), index->field).type != FIELD_NULL &&
             queries_count_entries(w, index, key) == 0)
             sim_fail(w, "a token of bucket %x has passed key %u, which has no entry", index->bucket,
                      key);
-    token_free_all(t);
+    checkpoint_free_all(t);
 }
 
 static void name_record(struct world *w, const struct hidden *index, struct index_entry *e,

@@ -11,7 +11,7 @@
  */
 #include "tests/sim/strong.h"
 
-#include "server/core/seam/id.h"
+#include "server/core/seam/reply_id.h"
 
 /* In one seed of this many, disks refuse promises and still take the writes behind them. */
 #define FACT_SEEDS 10u

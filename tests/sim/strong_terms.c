@@ -15,7 +15,7 @@
  */
 #include "tests/sim/strong.h"
 
-#include "server/core/seam/id.h"
+#include "server/core/seam/reply_id.h"
 
 #include <inttypes.h>
 

@@ -19,8 +19,8 @@
  */
 #include "tests/sim/txn.h"
 
-#include "server/core/record/decision.h"
-#include "server/core/strong/keys.h"
+#include "server/core/record/txn_decision.h"
+#include "server/core/strong/key_table.h"
 #include "server/core/txn/step.h"
 #include "server/core/txn/txn.h"
 #include "tests/sim/queries.h"
@@ -42,8 +42,8 @@
 /* Long enough for a sweeper to give up a scan. */
 #define JAM_US (14 * SECOND)
 
-void __real_keys_rest(struct worker *worker, struct keys *keys, struct strong_key *key);
-void __wrap_keys_rest(struct worker *worker, struct keys *keys, struct strong_key *key);
+void __real_keys_rest(struct worker *worker, struct key_table *keys, struct strong_key *key);
+void __wrap_keys_rest(struct worker *worker, struct key_table *keys, struct strong_key *key);
 
 static bool forgets; /* of the run; the core has no place for it */
 
@@ -128,7 +128,7 @@ void txn_configure(const struct world *w, struct worker_config *config)
 /* ---- ambushes ---------------------------------------------------------------------------- */
 
 /* The linker passes each key through here whose last request has ended. */
-void __wrap_keys_rest(struct worker *worker, struct keys *keys, struct strong_key *key)
+void __wrap_keys_rest(struct worker *worker, struct key_table *keys, struct strong_key *key)
 {
     key->stays &= !forgets;
     __real_keys_rest(worker, keys, key);

@@ -20,8 +20,8 @@
 #include "tests/sim/txn.h"
 
 #include "proto/base/err.h"
-#include "server/core/record/decision.h"
 #include "server/core/record/intent.h"
+#include "server/core/record/txn_decision.h"
 
 #include <inttypes.h>
 

@@ -13,7 +13,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/wire/attempt.h"
-#include "server/core/record/decision.h"
+#include "server/core/record/txn_decision.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -31,7 +31,7 @@
  * returns nothing older than that.
  *
  * With -DKEPT Y knows that it had the first stamp of put 0 since its slot counts, and answers as if
- * it had it still (server/core/replica/kept.h).
+ * it had it still (server/core/replica/recent_writes.h).
  *
  * Left out: purge floors (purge.pml); what Y of a MOVE copies before X is sealed, since it has
  * nothing that X has not, and then gets the rest; a REPLACE or GROW that begins anew.

@@ -3,7 +3,7 @@
  * Two puts and some gets, one after the other, of one key with three slots, at quorum. Clocks are wrong at will: a
  * put begins with any stamp. Messages are late, overtake each other, and come twice; a put that was
  * stamped anew may still be stored under its old stamp. The names are those of the code:
- * server/core/request/coordinator_put.c, coordinator_get.c, server/core/replica/kept.h.
+ * server/core/request/coordinator_put.c, coordinator_get.c, server/core/replica/recent_writes.h.
  *
  * What holds: gets do not return one value, then another, then the first again; a put is newer
  * than all that was acknowledged or returned before it began, and a get not older.

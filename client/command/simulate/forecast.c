@@ -78,7 +78,7 @@ static uint32_t read_span(struct trial *t, struct order_span span, double n_read
     if (order_span_is_empty(span))
         return 0;
     if (is_own)
-        end = cuts_find(ring, (struct cut){t->model.bucket, span.low, span.high}, &at);
+        end = key_bounds_find(ring, (struct cut){t->model.bucket, span.low, span.high}, &at);
     for (; at < end; at++) {
         if (is_own && !ring->bounds[at].partition)
             continue;
@@ -124,7 +124,7 @@ static void find_hottest(struct trial *t)
     }
     note(t->f, FIGURE_HOTTEST, all > 0 ? most / all : 0);
     if (scheme != SCHEME_HASH && (bound = ring_bound(t->model.ring, best))) {
-        struct cut cut = cuts_at(ring, (size_t)(bound - ring->bounds));
+        struct cut cut = key_bounds_at(ring, (size_t)(bound - ring->bounds));
 
         t->f->hottest =
             bounds_show(&(struct quoit_interval){.bucket = cut.bucket,
@@ -164,7 +164,7 @@ static void weigh_nodes(struct trial *t)
     memset(t->node_load, 0, sizeof(t->node_load));
     for (uint32_t p = 0; p < ring->n_partitions; p++) {
         uint32_t holders[LIMIT_SLOTS_MAX];
-        size_t n = cuts_holders(ring, p, holders);
+        size_t n = key_bounds_holders(ring, p, holders);
         size_t n_further = level == QUOIT_ONE ? 0 : level == QUOIT_ALL ? n - 1 : n / 2;
 
         t->whole_bytes[p] = (uint64_t)t->bytes[p];
@@ -244,7 +244,7 @@ static int measure(struct trial *t)
     int r;
 
     if (bucket_is_own(m->bucket) &&
-        largest > (double)policy_split_bytes(cuts_policy(ring_wire(m->ring), m->bucket))) {
+        largest > (double)policy_split_bytes(key_bounds_policy(ring_wire(m->ring), m->bucket))) {
         if ((r = model_settle(m, &t->w->keys)) < 0)
             return r;
         place_keys(t);

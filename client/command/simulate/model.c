@@ -8,7 +8,7 @@
 #include "server/core/placement/partitions.h"
 #include "server/core/placement/periods.h"
 #include "server/core/placement/plan.h"
-#include "server/core/report/sample.h"
+#include "server/core/report/key_sample.h"
 #include "server/core/steward/steward.h"
 
 /* Rounds of the steward: eight times those that fill the largest ring with splits. */
@@ -203,7 +203,7 @@ const char *model_refusal(const struct model *m, const struct key_stats_entry *e
 
     if (fault)
         return fault;
-    return cuts_policy(ring_wire(m->ring), m->bucket)->every
+    return key_bounds_policy(ring_wire(m->ring), m->bucket)->every
                ? "a key of a time bucket begins with its period and a ':', such as 2026-12-29: for "
                  "--every day"
                : "its key prefix is not listed";
@@ -226,7 +226,7 @@ struct settling {
     size_t n;
     struct arena orders;
     struct steward steward;
-    struct sample marks;
+    struct key_sample marks;
     bool up[LIMIT_MEMBERS_MAX];
     struct wire_size rows[LIMIT_PARTITIONS_MAX];
     struct slice middles[LIMIT_PARTITIONS_MAX];
@@ -289,7 +289,7 @@ static int weigh(struct model *m, struct settling *s, size_t index)
 {
     const struct wire_ring *w = ring_wire(m->ring);
     uint32_t partition = w->bounds[index].partition, row = partition - wire_ring_n_shared(w);
-    struct cut cut = cuts_at(w, index);
+    struct cut cut = key_bounds_at(w, index);
     double all = s->list[s->n].n_bytes;
     double before = cut.low.len ? s->list[count_below(s, cut.low, all)].n_bytes : 0;
     double n_bytes = s->list[count_below(s, cut.high, all)].n_bytes - before;
@@ -300,15 +300,15 @@ static int weigh(struct model *m, struct settling *s, size_t index)
     if (size->fence == w->fence[partition] && size->n_bounds == 0)
         return 0; /* as before */
     *size = (struct wire_size){.fence = w->fence[partition], .n_bytes = (uint64_t)n_bytes};
-    if (size->n_bytes <= policy_split_bytes(cuts_policy(w, m->bucket)))
+    if (size->n_bytes <= policy_split_bytes(key_bounds_policy(w, m->bucket)))
         return 0;
     s->marks.n_added = 0;
-    for (uint32_t i = 0; i < SAMPLE_KEYS; i++) {
-        size_t end = count_below(s, cut.high, before + (i + 0.5) * n_bytes / SAMPLE_KEYS);
+    for (uint32_t i = 0; i < KEY_SAMPLE_KEYS; i++) {
+        size_t end = count_below(s, cut.high, before + (i + 0.5) * n_bytes / KEY_SAMPLE_KEYS);
 
-        sample_add(&s->marks, s->list[end - 1].order);
+        key_sample_add(&s->marks, s->list[end - 1].order);
     }
-    if (!sample_cut(&s->marks, bucket_scheme(m->bucket), 2, SAMPLE_KEYS_OF_HALF, &middle))
+    if (!key_sample_cut(&s->marks, bucket_scheme(m->bucket), 2, KEY_SAMPLE_KEYS_OF_HALF, &middle))
         return 0;
     if (!(to = arena_alloc(&m->arena, middle.len)))
         return -ERR_NO_MEMORY;

@@ -9,7 +9,7 @@
 
 #include "client/command/simulate/key_stats.h"
 #include "proto/api/quoit.h"
-#include "server/core/placement/cuts.h"
+#include "server/core/placement/key_bounds.h"
 #include "server/core/ring/ring.h"
 
 struct model {

@@ -1,7 +1,7 @@
 /* access: the users and roles of a cluster, as an immutable value that is quick to ask. Pure.
  *
  * It is made from the `access` bytes of a ring. References are counted atomically, so threads may
- * share it. What a request needs: rights.h. How the value is changed: access_change.h.
+ * share it. What a request needs: permissions.h. How the value is changed: access_change.h.
  */
 #ifndef QUOIT_CORE_ACCESS_H
 #define QUOIT_CORE_ACCESS_H

@@ -6,7 +6,7 @@
 #include "proto/base/number.h"
 #include "proto/order_span.h"
 #include "proto/spread_key.h"
-#include "server/core/placement/cuts.h"
+#include "server/core/placement/key_bounds.h"
 #include "server/core/ring/buckets.h"
 
 #include <inttypes.h>
@@ -39,16 +39,16 @@ static uint32_t percent(uint64_t part, uint64_t all)
     return (permille(part, all) + 5) / 10;
 }
 
-static struct cuts_text bucket_name(const struct search *f, uint32_t bucket)
+static struct key_bounds_text bucket_name(const struct search *f, uint32_t bucket)
 {
     int at = buckets_find(f->ring, bucket);
 
-    return cuts_show(at < 0 ? slice_str("?") : wire_ring_bucket(f->ring, (size_t)at).name);
+    return key_bounds_show(at < 0 ? slice_str("?") : wire_ring_bucket(f->ring, (size_t)at).name);
 }
 
-static struct cuts_text node_name(const struct search *f, uint32_t member)
+static struct key_bounds_text node_name(const struct search *f, uint32_t member)
 {
-    return cuts_show(f->ring->members[member].name);
+    return key_bounds_show(f->ring->members[member].name);
 }
 
 /* Adds a finding with the sentences that were written last. */
@@ -128,7 +128,7 @@ static bool needs_split(const struct search *f, const struct wire_hot_key *k)
     end = slice_put(prefix, part);
     *end = ORDER_PART_END;
     span = order_span_of(k->bucket, slice_of(prefix, part.len + 1), (struct order_span){0}, &room);
-    n = cuts_find(f->ring, (struct cut){k->bucket, span.low, span.high}, &first);
+    n = key_bounds_find(f->ring, (struct cut){k->bucket, span.low, span.high}, &first);
     return n - first == 1;
 }
 
@@ -209,7 +209,7 @@ static uint64_t without_hot_keys(const struct search *f, const struct wire_hot_p
 
 static void advise_split(struct search *f, const struct wire_hot_partition *p, uint64_t requests)
 {
-    const struct wire_policy *policy = cuts_policy(f->ring, p->bucket);
+    const struct wire_policy *policy = key_bounds_policy(f->ring, p->bucket);
     uint64_t parts = min_u64((requests + f->share / 2) / f->share, LIMIT_SPLIT_PARTS_MAX);
     int len;
 

@@ -1,4 +1,4 @@
-/* sum: takes the shares in. See sum.h; sum_end.c gives the result. */
+/* sum: takes the shares in. See sum.h; sum_result.c gives the result. */
 #include "server/core/activity/sum.h"
 
 #include "proto/base/number.h"

@@ -2,7 +2,7 @@
 #include "server/core/index/clean.h"
 
 #include "proto/base/number.h"
-#include "server/core/request/inside.h"
+#include "server/core/request/internal_request.h"
 #include "server/core/ring/indexes.h"
 #include "server/core/upkeep/purge.h"
 
@@ -156,7 +156,7 @@ static void read_page(struct worker *w)
     }
     req.u.scan.limit = hurries(w) ? 0 : PAGE_ENTRIES;
     req.u.scan.cursor = store_bound_slice(&c->cursor);
-    switch (inside_begin(w, &req, recv_page, 0, NULL)) {
+    switch (internal_request_begin(w, &req, recv_page, 0, NULL)) {
     case 0:
         c->due_ms = UINT64_MAX;
         break;

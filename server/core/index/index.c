@@ -3,23 +3,23 @@
 
 #include "proto/base/number.h"
 #include "server/core/index/clean.h"
-#include "server/core/index/feeder.h"
+#include "server/core/index/indexer.h"
 
 void index_recv_ring(struct worker *w)
 {
-    feeders_review(w);
+    indexers_review(w);
     clean_recv_ring(w);
 }
 
 void index_stir(struct worker *w)
 {
     if (w->ring)
-        feeders_review(w);
+        indexers_review(w);
 }
 
 uint64_t index_due_ms(const struct worker *w)
 {
-    return min_u64(feeders_deadline_ms(w), clean_deadline_ms(w));
+    return min_u64(indexers_deadline_ms(w), clean_deadline_ms(w));
 }
 
 void index_go_on(struct worker *w, struct effects *out)
@@ -27,11 +27,11 @@ void index_go_on(struct worker *w, struct effects *out)
     if (clean_deadline_ms(w) <= w->now_ms)
         clean_go_on(w);
     else
-        feeders_go_on(w, out);
+        indexers_go_on(w, out);
 }
 
 void index_deinit(struct worker *w)
 {
-    feeders_deinit(w);
+    indexers_deinit(w);
     clean_deinit(w);
 }

@@ -13,7 +13,7 @@ uint64_t index_due_ms(const struct worker *w);
 /* The same, and cheap for a worker that has never seen a global index. */
 static inline uint64_t index_deadline_ms(const struct worker *w)
 {
-    return w->feeders || w->cleaning ? index_due_ms(w) : UINT64_MAX;
+    return w->indexers || w->cleaning ? index_due_ms(w) : UINT64_MAX;
 }
 /* Does one unit of work. More may be due. */
 void index_go_on(struct worker *w, struct effects *out);

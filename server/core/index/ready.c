@@ -1,9 +1,9 @@
 /* ready: see ready.h. While the tokens are read, the operation has not begun. */
 #include "server/core/index/ready.h"
 
-#include "server/core/index/tokens.h"
+#include "server/core/index/checkpoints.h"
 #include "server/core/request/coordinator.h"
-#include "server/core/request/match.h"
+#include "server/core/request/scan_query.h"
 
 #define TEXT_BUILDING                                                                              \
     "the global index is still being built, and would miss records: `quoit admin index list` "     \
@@ -39,12 +39,13 @@ void ready_recv_request(struct worker *w, uint64_t conn, const struct wire_reque
 
     if (!op)
         return;
-    if (tokens_are_built(w, op->scan.match->index)) {
+    if (checkpoints_are_built(w, op->scan.match->index)) {
         coordinator_begin(w, op, out);
         return;
     }
     op_arm(w, op, op->deadline_ms);
-    err = tokens_ask(w, op->scan.match->base, op->scan.match->index, recv_tokens, cookie_of(w, op));
+    err = checkpoints_ask(w, op->scan.match->base, op->scan.match->index, recv_tokens,
+                          cookie_of(w, op));
     if (err)
         op_reply_error(w, op, err, out);
 }

@@ -147,7 +147,7 @@ static int sum_zone(struct census *c, struct store *s)
     struct store_info info;
     struct census_sum *sum;
     uint32_t n_parts = n_held_of_zone(c);
-    int rc = s->ops->glance(s, c->worker, c->zone, &info, &c->buckets);
+    int rc = s->ops->estimate(s, c->worker, c->zone, &info, &c->buckets);
 
     if (rc < 0)
         return rc;

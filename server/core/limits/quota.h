@@ -67,7 +67,7 @@ bool quota_hurries(const struct quota *q, uint64_t quota_bytes);
 /* marks: all members have counted since the last mark, and this is the next one. */
 void quota_set(struct quota *q, struct quota_count count, uint32_t n_nodes, bool marks);
 
-/* ---- quota_words.c */
+/* ---- quota_message.c */
 
 /* "the quota of first part eu in bucket users is full: it has 1.2 MiB of 1.0 MiB". shows_use false:
  * without the use. */

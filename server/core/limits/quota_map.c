@@ -184,7 +184,7 @@ static void add_piece(struct quota_map *m, uint32_t region, uint32_t partition)
 static size_t places_of(const struct work *w, struct cut cut, size_t *ret_first)
 {
     *ret_first = 0;
-    return bucket_is_own(cut.bucket) ? cuts_find(w->ring, cut, ret_first)
+    return bucket_is_own(cut.bucket) ? key_bounds_find(w->ring, cut, ret_first)
                                      : wire_ring_n_shared(w->ring);
 }
 

@@ -14,7 +14,7 @@
 #define QUOIT_CORE_QUOTA_MAP_H
 
 #include "server/core/access/access.h"
-#include "server/core/placement/cuts.h"
+#include "server/core/placement/key_bounds.h"
 #include "server/core/ring/ring.h"
 
 struct quota_region {

@@ -1,8 +1,8 @@
 /* rate: the two rates of one limit, for a whole cluster. Pure.
  *
- * A token pays for one request, or for one byte. One node, the *keeper* (keeper.h), has the *pool*:
- * a token bucket that fills at the rate. Each node pays from its own *purse*, and settles with the
- * keeper once a *round*, but only while the limit is in use:
+ * A token pays for one request, or for one byte. One node, the *keeper* (rate_leader.h), has the
+ * *pool*: a token bucket that fills at the rate. Each node pays from its own *purse*, and settles
+ * with the keeper once a *round*, but only while the limit is in use:
  *
  *     purse --- what it has overdrawn or gives back, and what it wants ---> pool
  *           <-- a grant, and whether the pool is open --------------------

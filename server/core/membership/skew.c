@@ -3,7 +3,7 @@
 
 #include "proto/base/number.h"
 #include "proto/wire/policy.h"
-#include "server/core/placement/cuts.h"
+#include "server/core/placement/key_bounds.h"
 #include "server/core/ring/buckets.h"
 
 #include <inttypes.h>
@@ -51,7 +51,7 @@ static uint64_t n_siblings(const struct ring *ring, uint32_t partition, struct s
     *ret_bucket = bucket.name;
     if (policy_of(&bucket)->every)
         return max_u64(policy_of(&bucket)->parts, 1);
-    end = cuts_find(wire, (struct cut){.bucket = bound->bucket}, &first);
+    end = key_bounds_find(wire, (struct cut){.bucket = bound->bucket}, &first);
     return end - first;
 }
 
@@ -110,7 +110,7 @@ static bool tell_hot(const struct scene *s, struct skew *ret)
              "requests have been uneven for over a minute: %spartition %u%s%s gets %" PRIu64
              " %% of all, %" PRIu64 " a second",
              is_key ? "one key in " : "", h.partition, bucket.len ? " of " : "",
-             cuts_show(bucket).s, rate * 100 / max_u64(s->total, 1), rate);
+             key_bounds_show(bucket).s, rate * 100 / max_u64(s->total, 1), rate);
     ret->advice = ADVICE;
     if (is_key)
         ret->advice =
@@ -150,7 +150,7 @@ static bool tell_member(const struct scene *s, struct skew *ret)
         snprintf(ret->text, sizeof(ret->text),
                  "requests have been uneven for over a minute: clients send %" PRIu64
                  " %% of all to %s, %" PRIu64 " a second",
-                 rate * 100 / max_u64(s->total, 1), cuts_show(wire->members[i].name).s, rate);
+                 rate * 100 / max_u64(s->total, 1), key_bounds_show(wire->members[i].name).s, rate);
         ret->advice = ADVICE;
         return true;
     }

@@ -6,7 +6,7 @@
 #include "proto/base/chars.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/ring/voters.h"
-#include "server/core/value/amount.h"
+#include "server/core/value/format_units.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -198,7 +198,7 @@ static void tell_full(const struct subject *s, char *text, char *advice)
 
     snprintf(text, TROUBLE_TEXT_BYTES,
              "%.*s is out of space%s%s: it refuses writes; reads and deletes work", s->name_len,
-             s->name, missing ? ", and lacks " : "", missing ? amount_of_bytes(missing).s : "");
+             s->name, missing ? ", and lacks " : "", missing ? format_units_bytes(missing).s : "");
     advise_room(s, advice);
     if (!(s->m->load.flags & LOAD_EXPIRED))
         return;
@@ -224,7 +224,7 @@ static void tell_filling_up(const struct subject *s, char *text, char *advice)
 
     trouble_duration(load->disk_left_ms, left);
     snprintf(text, TROUBLE_TEXT_BYTES, "%.*s has %s left for writes (%u %% used)%s%s%s",
-             s->name_len, s->name, amount_of_bytes(room).s, load->disk_percent,
+             s->name_len, s->name, format_units_bytes(room).s, load->disk_percent,
              load->disk_left_ms ? ", and will be full in " : "", load->disk_left_ms ? left : "",
              load->disk_left_ms ? " at the current rate" : "");
     advise_room(s, advice);

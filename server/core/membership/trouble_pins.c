@@ -7,7 +7,7 @@
 #include "proto/base/chars.h"
 #include "proto/base/number.h"
 #include "server/core/membership/verdict.h"
-#include "server/core/placement/cuts.h"
+#include "server/core/placement/key_bounds.h"
 #include "server/core/placement/partitions.h"
 #include "server/core/placement/spread.h"
 
@@ -95,14 +95,14 @@ static size_t bound_of(const struct wire_ring *ring, uint32_t partition)
 
 static void tell_unkept(const struct wire_ring *ring, uint32_t partition, struct words *w)
 {
-    struct cuts_text tag = cuts_show(tag_of(ring, partition));
+    struct key_bounds_text tag = key_bounds_show(tag_of(ring, partition));
     uint32_t n = n_fit(ring, partition);
 
     chars_append(w->text, sizeof(w->text), " is pinned to %s, which %u %s, and %u should", tag.s, n,
                  n == 1 ? "node has" : "nodes have", n_needed(ring, partition));
     snprintf(w->advice, sizeof(w->advice),
              "quoit admin tag NODE %s, then quoit admin balance; or remove the pin: quoit admin %s",
-             tag.s, cuts_show_unpin(ring, bound_of(ring, partition)).s);
+             tag.s, key_bounds_show_unpin(ring, bound_of(ring, partition)).s);
 }
 
 static void tell_unmet(const struct wire_ring *ring, uint32_t partition, struct words *w)
@@ -111,14 +111,14 @@ static void tell_unmet(const struct wire_ring *ring, uint32_t partition, struct 
 
     chars_append(
         w->text, sizeof(w->text), " is still stored on %s, which %s%s, and no job is moving it",
-        cuts_show(find_misfit(ring, partition)->name).s,
-        tag.len ? "lacks its tag " : "is reserved for pinned partitions", cuts_show(tag).s);
+        key_bounds_show(find_misfit(ring, partition)->name).s,
+        tag.len ? "lacks its tag " : "is reserved for pinned partitions", key_bounds_show(tag).s);
     snprintf(w->advice, sizeof(w->advice), "quoit admin balance");
 }
 
 static void tell_waits(const struct wire_member *silent, struct words *w)
 {
-    struct cuts_text name = cuts_show(silent->name);
+    struct key_bounds_text name = key_bounds_show(silent->name);
 
     chars_append(w->text, sizeof(w->text),
                  " was opened, and refuses writes until %s has confirmed that", name.s);
@@ -144,7 +144,7 @@ static int tell(enum wire_problem_kind kind, bool (*is_so)(const struct wire_rin
         return 0;
     snprintf(w.text, sizeof(w.text), "%s",
              wire_ring_row(ring, first)
-                 ? cuts_show_cut(ring, cuts_at(ring, bound_of(ring, first))).s
+                 ? key_bounds_show_cut(ring, key_bounds_at(ring, bound_of(ring, first))).s
                  : "a partition of the shared ring");
     if (kind == PROBLEM_PIN_UNKEPT)
         tell_unkept(ring, first, &w);

@@ -8,7 +8,7 @@
 #include "proto/base/number.h"
 #include "server/core/placement/periods.h"
 #include "server/core/ring/indexes.h"
-#include "server/core/value/amount.h"
+#include "server/core/value/format_units.h"
 
 #include <stdio.h>
 
@@ -23,7 +23,7 @@ struct words {
 struct seen {
     const struct wire_ring *ring;
     uint32_t id;
-    struct cuts_text name;
+    struct key_bounds_text name;
     const struct wire_policy *p;
     uint64_t now_ms; /* 0: not known, or no time bucket */
 };
@@ -69,7 +69,7 @@ static bool tell_overdue(const struct seen *b, struct words *w)
              "%u periods of %s, from %s to %s, are past their retention of %s. None is dropped, "
              "since more than %u at once may be a mistake",
              due.n, b->name.s, period_name(b->p->every, due.first).s,
-             period_name(b->p->every, due.last).s, amount_of_time(b->p->keep_ms).s,
+             period_name(b->p->every, due.last).s, format_units_time(b->p->keep_ms).s,
              PERIODS_DROPS_MAX);
     snprintf(w->advice, sizeof(w->advice),
              "if today is %s and --keep is right: quoit admin partitions drop %s --end %s",
@@ -80,7 +80,7 @@ static bool tell_overdue(const struct seen *b, struct words *w)
 
 static bool tell_no_cold(const struct seen *b, struct words *w)
 {
-    struct cuts_text tag = cuts_show(b->p->cold);
+    struct key_bounds_text tag = key_bounds_show(b->p->cold);
 
     if (b->p->is_manual || periods_can_cool(b->ring, b->p))
         return false;
@@ -114,7 +114,7 @@ static bool tell_unsplit(const struct seen *b, struct words *w)
                               "it may have",
                               "raise --split-size with quoit admin bucket set, so that small "
                               "partitions are merged; or merge or drop some"}};
-    size_t at, end = cuts_find(b->ring, (struct cut){.bucket = b->id}, &at);
+    size_t at, end = key_bounds_find(b->ring, (struct cut){.bucket = b->id}, &at);
 
     for (; at < end && !b->p->is_manual; at++) {
         const struct wire_row *row = wire_ring_row(b->ring, b->ring->bounds[at].partition);
@@ -122,7 +122,8 @@ static bool tell_unsplit(const struct seen *b, struct words *w)
         if (!row || row->obstacle == OBSTACLE_NONE)
             continue;
         snprintf(w->text, sizeof(w->text), "the partition %s is %s",
-                 cuts_show_cut(b->ring, cuts_at(b->ring, at)).s, obstacles[row->obstacle].text);
+                 key_bounds_show_cut(b->ring, key_bounds_at(b->ring, at)).s,
+                 obstacles[row->obstacle].text);
         snprintf(
             w->advice, sizeof(w->advice), "%s",
             indexes_base_of(b->ring, b->id) && row->obstacle != OBSTACLE_NO_ROOM
@@ -153,7 +154,7 @@ int trouble_of_steward(enum wire_problem_kind kind, const struct wire_ring *ring
 
     for (size_t i = 0; ring && ring->definitions && i < ring->n_buckets; i++) {
         const struct bucket *d = &ring->definitions[i];
-        struct seen b = {ring, d->id, cuts_show(d->name), policy_of(d),
+        struct seen b = {ring, d->id, key_bounds_show(d->name), policy_of(d),
                          policy_of(d)->every ? now_ms : 0};
 
         n += bucket_is_own(d->id) && tellers[kind](&b, n ? &other : &w);

@@ -10,7 +10,8 @@
  * Primaries change first, because that copies nothing. Slots move only if a node is then still
  * above BALANCE_NEAR_PERMILLE, and never to a worse zone, against a pin, or onto a full disk.
  *
- * plan.h makes a plan of the result, for the operator and for the steward. placed.h remembers it.
+ * plan.h makes a plan of the result, for the operator and for the steward. balance_marks.h
+ * remembers it.
  */
 #ifndef QUOIT_CORE_BALANCE_H
 #define QUOIT_CORE_BALANCE_H

@@ -53,7 +53,7 @@ static inline double balance_giant(const struct balance_work *w, uint32_t partit
     return amount * 1000 > w->partitions[partition].most * BALANCE_NEAR_PERMILLE ? amount : 0;
 }
 
-/* balance_figures.c. Fills in everything from w->in, as the ring is now. 0 or -ERR_NO_MEMORY. */
+/* balance_shares.c. Fills in everything from w->in, as the ring is now. 0 or -ERR_NO_MEMORY. */
 int balance_begin(struct balance_work *w);
 /* Counts the nodes' amounts, slots and giants anew, from w->out. */
 void balance_count(struct balance_work *w);

@@ -23,7 +23,7 @@ static struct base look_at_base(const struct wire_ring *w, const struct bucket *
 {
     const struct wire_policy *p = policy_of(b);
     struct base base = {.tag = p->tag, .differs = p->cold.len > 0};
-    size_t first, end = cuts_find(w, (struct cut){.bucket = b->id}, &first);
+    size_t first, end = key_bounds_find(w, (struct cut){.bucket = b->id}, &first);
     bool has_tag = p->every != PERIOD_NONE;
 
     for (size_t i = first; i < end; i++) {
@@ -49,11 +49,12 @@ static int choose_tag(struct partitions_edit *e, const struct bucket *b,
     struct base base = look_at_base(e->ring, b);
 
     if (x->on.len == 0 && base.differs)
-        return cuts_refuse(e->why,
-                           "the entries of the global index %s hold keys of %s, whose partitions "
-                           "do not all belong on the same nodes: add --index-on TAG or --index-on "
-                           "any to say where the entries may be stored",
-                           cuts_show(x->name).s, cuts_show(b->name).s);
+        return key_bounds_refuse(
+            e->why,
+            "the entries of the global index %s hold keys of %s, whose partitions "
+            "do not all belong on the same nodes: add --index-on TAG or --index-on "
+            "any to say where the entries may be stored",
+            key_bounds_show(x->name).s, key_bounds_show(b->name).s);
     *ret = x->on.len ? x->on : base.tag;
     return 0;
 }
@@ -68,8 +69,8 @@ int index_edit_pin(struct partitions_edit *e, uint32_t bucket, struct slice on)
     if (!indexes)
         return -ERR_NO_MEMORY;
     if (on.len && !bucket_has_global_index(b))
-        return cuts_refuse(e->why, "%s has no global index: leave --index-on out",
-                           cuts_show(b->name).s);
+        return key_bounds_refuse(e->why, "%s has no global index: leave --index-on out",
+                                 key_bounds_show(b->name).s);
     for (struct bucket_index *x = indexes; x < indexes + b->n_indexes && r == 0; x++) {
         struct wire_change change = {0};
 
@@ -98,12 +99,12 @@ int index_edit_check(struct partitions_edit *e, uint32_t bucket)
             !(slice_equal(base.tag, ANY) ||
               slice_equal(base.tag,
                           look_at_base(w, &w->definitions[buckets_find(w, x->entries)]).tag)))
-            return cuts_refuse(
+            return key_bounds_refuse(
                 e->why,
                 "the entries of the global index %s hold keys of %s, and would not be stored on "
                 "the same nodes as all of those: first say where they may be stored, with `quoit "
                 "admin partitions pin %s --index-on TAG` or `--index-on any`",
-                cuts_show(x->name).s, cuts_show(b->name).s, cuts_show(b->name).s);
+                key_bounds_show(x->name).s, key_bounds_show(b->name).s, key_bounds_show(b->name).s);
     }
     return 0;
 }
@@ -126,7 +127,7 @@ static int lay_out(struct partitions_edit *e, const struct bucket *b, const stru
     if (slice_equal(ret->tag, ANY))
         return spread_n_fit(w->members, w->n_members, (struct slice){0})
                    ? 0
-                   : cuts_refuse(
+                   : key_bounds_refuse(
                          e->why,
                          "all nodes are reserved for pinned partitions: add --index-on TAG");
     n_fit = spread_n_fit(w->members, w->n_members, ret->tag);
@@ -134,11 +135,12 @@ static int lay_out(struct partitions_edit *e, const struct bucket *b, const stru
         spread_n_needed(w->members, w->n_members, ret->replicas ? ret->replicas : w->n_replicas);
     if (n_fit >= n_needed)
         return 0;
-    return cuts_refuse(e->why,
-                       "the entries need %u %s with the tag %s, one for each replica, and there %s "
-                       "%u: `quoit admin tag NODE %s` gives it to a node",
-                       n_needed, n_needed == 1 ? "node" : "nodes", cuts_show(ret->tag).s,
-                       n_fit == 1 ? "is" : "are", n_fit, cuts_show(ret->tag).s);
+    return key_bounds_refuse(
+        e->why,
+        "the entries need %u %s with the tag %s, one for each replica, and there %s "
+        "%u: `quoit admin tag NODE %s` gives it to a node",
+        n_needed, n_needed == 1 ? "node" : "nodes", key_bounds_show(ret->tag).s,
+        n_fit == 1 ? "is" : "are", n_fit, key_bounds_show(ret->tag).s);
 }
 
 /* Sets x->entries. */
@@ -154,7 +156,7 @@ static int create_hidden(struct partitions_edit *e, const struct bucket *b, stru
     int r = order.bucket.name.len ? 0 : -ERR_NO_MEMORY;
 
     if (r == 0 && buckets_judge(e->ring, &order, &why) < 0)
-        r = cuts_refuse(e->why, "a global index counts as a bucket, and %s", why);
+        r = key_bounds_refuse(e->why, "a global index counts as a bucket, and %s", why);
     if (r == 0 && bucket_is_own(b->id)) {
         order.order = BUCKET_CREATE_OWN;
         order.bucket.policy = &policy;
@@ -200,14 +202,17 @@ int index_edit_change(struct partitions_edit *e, const struct wire_index_request
 static int check_definition(struct partitions_edit *e, const struct wire_index_request *order)
 {
     if (!path_is_sound(order->path) || path_root(order->path) != PATH_VALUE)
-        return cuts_refuse(e->why, "an index needs the path of a field of the value, such as .age "
-                                   "or .address.city");
+        return key_bounds_refuse(e->why,
+                                 "an index needs the path of a field of the value, such as .age "
+                                 "or .address.city");
     if (order->on.len && !(order->is_global && bucket_is_own(order->bucket)))
-        return cuts_refuse(e->why, "--index-on is for a global index of a bucket with partitions "
-                                   "of its own: leave it out");
+        return key_bounds_refuse(e->why,
+                                 "--index-on is for a global index of a bucket with partitions "
+                                 "of its own: leave it out");
     if (order->on.len && !wire_tag_is_valid(order->on) && !slice_equal(order->on, ANY))
-        return cuts_refuse(e->why, "`%s` is not a tag: --index-on takes the tag of nodes, or `any`",
-                           cuts_show(order->on).s);
+        return key_bounds_refuse(e->why,
+                                 "`%s` is not a tag: --index-on takes the tag of nodes, or `any`",
+                                 key_bounds_show(order->on).s);
     return 0;
 }
 
@@ -220,23 +225,25 @@ static int judge_create(struct partitions_edit *e, const struct bucket *b,
     if (r < 0)
         return r;
     if (!x && b->n_indexes == LIMIT_INDEXES_MAX)
-        return cuts_refuse(e->why, "a bucket has at most %u indexes: drop one of %s first",
-                           LIMIT_INDEXES_MAX, cuts_show(b->name).s);
+        return key_bounds_refuse(e->why, "a bucket has at most %u indexes: drop one of %s first",
+                                 LIMIT_INDEXES_MAX, key_bounds_show(b->name).s);
     if (!x)
         return BUCKETS_TO_CHANGE;
     if (!slice_equal(x->path, order->path) || !x->entries == order->is_global)
-        return cuts_refuse(e->why,
-                           "%s has an index of this name, %s: drop it first, or choose another "
-                           "name",
-                           cuts_show(b->name).s,
-                           !slice_equal(x->path, order->path) ? "of another field"
-                           : x->entries                       ? "which is global"
-                                                              : "which is local");
+        return key_bounds_refuse(
+            e->why,
+            "%s has an index of this name, %s: drop it first, or choose another "
+            "name",
+            key_bounds_show(b->name).s,
+            !slice_equal(x->path, order->path) ? "of another field"
+            : x->entries                       ? "which is global"
+                                               : "which is local");
     if (order->on.len && !slice_equal(x->on, order->on))
-        return cuts_refuse(e->why,
-                           "%s has this index, with another place for its entries: `quoit admin "
-                           "partitions pin %s --index-on %s` changes that",
-                           cuts_show(b->name).s, cuts_show(b->name).s, cuts_show(order->on).s);
+        return key_bounds_refuse(
+            e->why,
+            "%s has this index, with another place for its entries: `quoit admin "
+            "partitions pin %s --index-on %s` changes that",
+            key_bounds_show(b->name).s, key_bounds_show(b->name).s, key_bounds_show(order->on).s);
     return 0;
 }
 
@@ -252,10 +259,11 @@ static int judge_held(struct partitions_edit *e, const struct bucket *b,
         return BUCKETS_TO_CHANGE;
     if (is_gone && (order->order == INDEX_DROP ? !x : x != NULL))
         return 0;
-    return cuts_refuse(e->why,
-                       x ? "the index %s of %s was rebuilt or re-created meanwhile: try again"
-                         : "there is no index %s of %s: `quoit admin index list` shows the indexes",
-                       cuts_show(order->name).s, cuts_show(b->name).s);
+    return key_bounds_refuse(
+        e->why,
+        x ? "the index %s of %s was rebuilt or re-created meanwhile: try again"
+          : "there is no index %s of %s: `quoit admin index list` shows the indexes",
+        key_bounds_show(order->name).s, key_bounds_show(b->name).s);
 }
 
 int index_edit_judge(struct partitions_edit *e, const struct wire_index_request *order)
@@ -271,13 +279,13 @@ int index_edit_judge(struct partitions_edit *e, const struct wire_index_request 
         return -ERR_LEVEL_LOW;
     b = wire_ring_bucket(ring, (size_t)at);
     if (b.base)
-        return cuts_refuse(e->why, INDEXES_HIDDEN);
+        return key_bounds_refuse(e->why, INDEXES_HIDDEN);
     r = order->order == INDEX_CREATE ? judge_create(e, &b, indexes_named(&b, order->name), order)
                                      : judge_held(e, &b, indexes_named(&b, order->name), order);
     if (r != BUCKETS_TO_CHANGE)
         return r;
     if (order->order != INDEX_DROP && indexes_next_id(ring) >= INDEXES_ID_END)
-        return cuts_refuse(e->why, "the cluster has used up its ids for indexes");
+        return key_bounds_refuse(e->why, "the cluster has used up its ids for indexes");
     e->ring = &trial;
     r = index_edit_change(e, order);
     e->ring = ring;

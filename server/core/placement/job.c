@@ -14,9 +14,9 @@
  */
 #include "server/core/placement/job.h"
 
+#include "server/core/placement/balance_marks.h"
 #include "server/core/placement/claim.h"
 #include "server/core/placement/partitions.h"
-#include "server/core/placement/placed.h"
 #include "server/core/placement/spread.h"
 
 #include <assert.h>
@@ -314,11 +314,11 @@ static void share_roles(struct job_edit *e)
         return;
     for (size_t k = 0; k < n_flat; k++)
         table[k] = e->slot_state[k] == SLOT_READY ? e->slot_member[k] : CLAIM_NONE;
-    placed_send_home(&e->next, e->members, e->next.n_members, table, e->next.n_slots, roles);
+    balance_marks_send_home(&e->next, e->members, e->next.n_members, table, e->next.n_slots, roles);
     for (uint32_t p = 0; p < q; p++) {
         uint32_t *row = &table[(size_t)p * in.n_slots];
 
-        if (!placed_has(&e->next, p) || !in.members[row[roles[p]]].weight)
+        if (!balance_marks_has(&e->next, p) || !in.members[row[roles[p]]].weight)
             continue;
         for (uint32_t slot = 0; slot < in.n_slots; slot++) /* there is no other choice */
             row[slot] = slot == roles[p] ? row[slot] : CLAIM_NONE;
@@ -329,7 +329,7 @@ static void share_roles(struct job_edit *e)
         if (bucket_is_own(e->next.buckets[i]))
             spread_primaries(&own, e->next.buckets[i], 0, roles);
     for (uint32_t p = 0; p < q; p++)
-        if (!placed_has(&e->next, p))
+        if (!balance_marks_has(&e->next, p))
             e->primary[p] = roles[p];
 }
 
@@ -355,12 +355,12 @@ void job_end(struct job_edit *e, uint64_t wall_ms)
     job->ended_ms = wall_ms;
     job->weights = (struct slice){0};
     if (is_balance)
-        (void)placed_fall_back(&e->next, e->arena);
+        (void)balance_marks_fall_back(&e->next, e->arena);
     if (e->next.n_rows > 0)
         merge_aligned(e);
     if (!is_balance)
         share_roles(e);
-    (void)placed_prune(&e->next, e->arena); /* without memory they wait for the next job */
+    (void)balance_marks_prune(&e->next, e->arena); /* without memory they wait for the next job */
     e->is_edited = true;
 }
 

@@ -1,7 +1,7 @@
 /* partitions: see partitions.h.
  *
- * Create, drop and open each write a new map, in which CUTS_NEW stands for the partitions to be
- * born. take_map then makes the table agree with that map.
+ * Create, drop and open each write a new map, in which KEY_BOUNDS_NEW stands for the partitions to
+ * be born. take_map then makes the table agree with that map.
  */
 #include "server/core/placement/partitions_impl.h"
 
@@ -10,7 +10,7 @@
 #include "server/core/placement/periods.h"
 #include "server/core/placement/spread.h"
 #include "server/core/ring/buckets.h"
-#include "server/core/ring/switches.h"
+#include "server/core/ring/cutover.h"
 
 #include <stdio.h>
 
@@ -20,10 +20,11 @@ static int check_tag(struct partitions_edit *e, struct slice tag)
 {
     if (wire_tag_is_valid(tag))
         return 0;
-    return cuts_refuse(e->why,
-                       "`%s` is not a valid tag: a tag has 1 to %u letters, digits, '-', '_' and "
-                       "'.', begins with a letter or a digit, and is not `any`",
-                       cuts_show(tag).s, LIMIT_TAG_BYTES);
+    return key_bounds_refuse(
+        e->why,
+        "`%s` is not a valid tag: a tag has 1 to %u letters, digits, '-', '_' and "
+        "'.', begins with a letter or a digit, and is not `any`",
+        key_bounds_show(tag).s, LIMIT_TAG_BYTES);
 }
 
 /* Sets those of tag and replicas that were named. */
@@ -31,7 +32,7 @@ static int take_wishes(struct partitions_edit *e, struct slice tag, uint32_t n_r
                        struct wire_row *row)
 {
     if (n_replicas > LIMIT_REPLICAS_MAX)
-        return cuts_refuse(e->why, "--replicas is at most %u", LIMIT_REPLICAS_MAX);
+        return key_bounds_refuse(e->why, "--replicas is at most %u", LIMIT_REPLICAS_MAX);
     if (n_replicas)
         row->n_replicas = n_replicas;
     row->is_warm &= tag.len == 0;
@@ -51,15 +52,17 @@ static int count_seats(struct partitions_edit *e, const struct wire_row *like)
     uint32_t n_needed = spread_n_needed(w->members, w->n_members, n_wanted);
 
     if (n_fit == 0 && like->tag.len == 0)
-        return cuts_refuse(e->why, "all nodes are reserved for pinned partitions: add --on TAG");
+        return key_bounds_refuse(e->why,
+                                 "all nodes are reserved for pinned partitions: add --on TAG");
     if (like->tag.len == 0 || (n_fit >= n_needed && n_fit > 0))
         return (int)min_u32(n_fit, n_wanted);
-    return cuts_refuse(e->why,
-                       "%u %s the tag %s, and %u %s needed, one for each replica: `quoit admin tag "
-                       "NODE %s` gives it to a node%s",
-                       n_fit, n_fit == 1 ? "node has" : "nodes have", cuts_show(like->tag).s,
-                       n_needed, n_needed == 1 ? "is" : "are", cuts_show(like->tag).s,
-                       n_fit ? ", or ask for fewer --replicas" : "");
+    return key_bounds_refuse(
+        e->why,
+        "%u %s the tag %s, and %u %s needed, one for each replica: `quoit admin tag "
+        "NODE %s` gives it to a node%s",
+        n_fit, n_fit == 1 ? "node has" : "nodes have", key_bounds_show(like->tag).s, n_needed,
+        n_needed == 1 ? "is" : "are", key_bounds_show(like->tag).s,
+        n_fit ? ", or ask for fewer --replicas" : "");
 }
 
 /* ---- rows that end ------------------------------------------------------------------------- */
@@ -68,8 +71,8 @@ static int count_seats(struct partitions_edit *e, const struct wire_row *like)
 static int close_cut(struct partitions_edit *e, struct cut cut, bool is_gone)
 {
     struct wire_ring *w = e->ring;
-    struct cuts map = {.bounds = table_zeroed(e->arena, w->n_bounds, sizeof(*map.bounds))};
-    size_t first, end = cuts_find(w, cut, &first);
+    struct key_bounds map = {.bounds = table_zeroed(e->arena, w->n_bounds, sizeof(*map.bounds))};
+    size_t first, end = key_bounds_find(w, cut, &first);
     struct table t;
 
     if (!map.bounds || table_own(e, 0, 0, &t) < 0)
@@ -83,7 +86,7 @@ static int close_cut(struct partitions_edit *e, struct cut cut, bool is_gone)
             bound.partition = 0;
         }
         if (!is_hit || !is_gone)
-            cuts_add(&map, bound);
+            key_bounds_add(&map, bound);
     }
     w->bounds = map.bounds;
     w->n_bounds = map.n;
@@ -92,15 +95,16 @@ static int close_cut(struct partitions_edit *e, struct cut cut, bool is_gone)
 
 int partitions_drop(struct partitions_edit *e, struct cut cut)
 {
-    const struct bucket *b = switches_bucket(e->ring, cut.bucket);
-    int r = b && b->pause.epoch ? cuts_refuse(e->why, SWITCHES_BUSY) : partitions_cut_out(e, cut);
+    const struct bucket *b = cutover_bucket(e->ring, cut.bucket);
+    int r =
+        b && b->pause.epoch ? key_bounds_refuse(e->why, CUTOVER_BUSY) : partitions_cut_out(e, cut);
 
     return r < 0 ? r : close_cut(e, cut, false);
 }
 
 /* ---- rows that are born -------------------------------------------------------------------- */
 
-/* What the new rows of a map are like: all alike, or one for each CUTS_NEW in turn. */
+/* What the new rows of a map are like: all alike, or one for each KEY_BOUNDS_NEW in turn. */
 struct likes {
     const struct wire_row *rows;
     size_t n;
@@ -133,9 +137,10 @@ static size_t take_row(struct wire_ring *w, struct table *t, const uint32_t *n_i
     return w->n_rows++;
 }
 
-/* Gives each CUTS_NEW of the map a row, without slots. Behind a bound of the steward the area goes
- * on, as after a split, so that both sides can be merged. */
-static void take_rows(struct wire_ring *w, struct table *t, struct cuts map, struct likes likes)
+/* Gives each KEY_BOUNDS_NEW of the map a row, without slots. Behind a bound of the steward the area
+ * goes on, as after a split, so that both sides can be merged. */
+static void take_rows(struct wire_ring *w, struct table *t, struct key_bounds map,
+                      struct likes likes)
 {
     uint32_t n_in_band[ORDER_BANDS] = {0};
     size_t n_free = 0, n_taken = 0, n_passed[ORDER_BANDS] = {0};
@@ -150,7 +155,7 @@ static void take_rows(struct wire_ring *w, struct table *t, struct cuts map, str
         struct wire_row like;
         uint32_t beside = 0;
 
-        if (b->partition != CUTS_NEW)
+        if (b->partition != KEY_BOUNDS_NEW)
             continue;
         like = *like_at(&likes, n_taken++);
         if (b->is_auto)
@@ -206,7 +211,7 @@ static int seat_rows(struct partitions_edit *e, struct table *t, uint32_t first_
     return 0;
 }
 
-static int take_map(struct partitions_edit *e, struct cuts map, struct likes likes)
+static int take_map(struct partitions_edit *e, struct key_bounds map, struct likes likes)
 {
     uint32_t first_area = e->ring->next_area;
     int n_seats = 0, r;
@@ -220,7 +225,7 @@ static int take_map(struct partitions_edit *e, struct cuts map, struct likes lik
         n_seats = r > n_seats ? r : n_seats;
     }
     for (size_t i = 0; i < map.n; i++)
-        n_new += map.bounds[i].partition == CUTS_NEW;
+        n_new += map.bounds[i].partition == KEY_BOUNDS_NEW;
     r = table_check_limits(e, map, n_new);
     if (r == 0)
         r = table_own(e, n_new, (uint32_t)n_seats, &t);
@@ -241,7 +246,7 @@ struct opening {
 };
 
 /* Appends the bounds for the piece of a closed interval that lies in `cut`, if there is one. */
-static int add_opened(struct partitions_edit *e, struct cuts *map, struct cut closed,
+static int add_opened(struct partitions_edit *e, struct key_bounds *map, struct cut closed,
                       struct cut cut, uint32_t n_parts)
 {
     bool ends_within =
@@ -254,9 +259,9 @@ static int add_opened(struct partitions_edit *e, struct cuts *map, struct cut cl
         closed.high = cut.high;
     if (closed.high.len && slice_compare(closed.low, closed.high) >= 0)
         return 0;
-    r = cuts_add_parts(map, closed, n_parts, e->arena, e->why);
+    r = key_bounds_add_parts(map, closed, n_parts, e->arena, e->why);
     if (ends_within)
-        cuts_add(map, (struct wire_bound){.bucket = cut.bucket, .low = cut.high});
+        key_bounds_add(map, (struct wire_bound){.bucket = cut.bucket, .low = cut.high});
     return r;
 }
 
@@ -265,7 +270,7 @@ static size_t count_closed(const struct wire_ring *ring, const struct opening *o
     size_t n = 0;
 
     for (size_t k = 0; k < o->n_cuts; k++) {
-        size_t at, end = cuts_find(ring, o->cuts[k], &at);
+        size_t at, end = key_bounds_find(ring, o->cuts[k], &at);
 
         for (; at < end; at++)
             n += ring->bounds[at].partition == 0;
@@ -277,7 +282,7 @@ static int open_cuts(struct partitions_edit *e, const struct opening *o)
 {
     const struct wire_ring *w = e->ring;
     size_t n_closed = count_closed(w, o), n_new = n_closed * max_u64(o->n_parts, 1), k = 0;
-    struct cuts map = {0};
+    struct key_bounds map = {0};
     int r = table_check_limits(e, map, n_new);
 
     if (r < 0 || n_closed == 0)
@@ -286,9 +291,9 @@ static int open_cuts(struct partitions_edit *e, const struct opening *o)
     if (!map.bounds)
         return -ERR_NO_MEMORY;
     for (size_t i = 0; i < w->n_bounds && r == 0; i++) {
-        struct cut closed = cuts_at(w, i);
+        struct cut closed = key_bounds_at(w, i);
 
-        cuts_add(&map, w->bounds[i]);
+        key_bounds_add(&map, w->bounds[i]);
         if (w->bounds[i].partition || closed.bucket != o->cuts[0].bucket)
             continue;
         for (; k < o->n_cuts && r == 0; k++) {
@@ -306,7 +311,7 @@ static int open_cuts(struct partitions_edit *e, const struct opening *o)
 static int open_keys(struct partitions_edit *e, struct cut cut, const struct wire_change *change,
                      uint64_t waits_for)
 {
-    const struct wire_policy *p = cuts_policy(e->ring, cut.bucket);
+    const struct wire_policy *p = key_bounds_policy(e->ring, cut.bucket);
     struct opening o = {.cuts = &cut,
                         .n_cuts = 1,
                         .n_parts = change->parts ? change->parts : p->parts,
@@ -329,11 +334,11 @@ int partitions_open(struct partitions_edit *e, struct cut cut, const struct wire
 /* ---- buckets ------------------------------------------------------------------------------- */
 
 static int read_layout(struct partitions_edit *e, const struct wire_layout *layout, uint32_t bucket,
-                       struct cuts *ret_map, struct likes *ret_likes)
+                       struct key_bounds *ret_map, struct likes *ret_likes)
 {
-    const struct wire_policy *p = cuts_policy(e->ring, bucket);
+    const struct wire_policy *p = key_bounds_policy(e->ring, bucket);
     struct wire_row *rows = table_zeroed(e->arena, layout->n_pieces + 1, sizeof(*rows));
-    int r = rows ? cuts_of_layout(layout, bucket, e->arena, ret_map, e->why) : -ERR_NO_MEMORY;
+    int r = rows ? key_bounds_of_layout(layout, bucket, e->arena, ret_map, e->why) : -ERR_NO_MEMORY;
 
     *ret_likes = (struct likes){rows, layout->n_pieces == 0};
     if (r < 0 || layout->n_pieces == 0)
@@ -355,7 +360,7 @@ static int read_layout(struct partitions_edit *e, const struct wire_layout *layo
  * wait. */
 static int create_timed(struct partitions_edit *e, uint32_t bucket)
 {
-    const struct wire_policy *p = cuts_policy(e->ring, bucket);
+    const struct wire_policy *p = key_bounds_policy(e->ring, bucket);
     uint32_t now = period_at(p->every, e->wall_ms);
     struct cut cut;
     int r = periods_cut(bucket, p->every, now, now + policy_ahead(p) + 1, e->arena, &cut);
@@ -367,8 +372,9 @@ static int create(struct partitions_edit *e, const struct wire_layout *layout, u
 {
     const struct wire_layout closed = {.scheme = SCHEME_LIST, .only_listed = true};
     const struct wire_ring *w = e->ring;
-    bool is_timed = cuts_policy(w, bucket)->every != PERIOD_NONE, has_map = layout->n_pieces > 0;
-    struct cuts own, map = {0};
+    bool is_timed = key_bounds_policy(w, bucket)->every != PERIOD_NONE,
+         has_map = layout->n_pieces > 0;
+    struct key_bounds own, map = {0};
     struct likes likes;
     size_t at = 0;
     int r = read_layout(e, is_timed && !has_map ? &closed : layout, bucket, &own, &likes);
@@ -379,11 +385,11 @@ static int create(struct partitions_edit *e, const struct wire_layout *layout, u
     if (!map.bounds)
         return -ERR_NO_MEMORY;
     while (at < w->n_bounds && w->bounds[at].bucket < bucket)
-        cuts_add(&map, w->bounds[at++]);
+        key_bounds_add(&map, w->bounds[at++]);
     for (size_t i = 0; i < own.n; i++)
-        cuts_add(&map, own.bounds[i]);
+        key_bounds_add(&map, own.bounds[i]);
     while (at < w->n_bounds)
-        cuts_add(&map, w->bounds[at++]);
+        key_bounds_add(&map, w->bounds[at++]);
     if (!is_timed || has_map)
         return take_map(e, map, likes);
     e->ring->bounds = map.bounds;
@@ -443,13 +449,13 @@ static int judge_taken(struct partitions_edit *e, const struct wire_bucket_reque
 {
     const struct wire_ring *w = e->ring;
     uint32_t bucket = w->buckets[wire_ring_find_bucket(w, order->bucket.name)];
-    size_t at, end = cuts_find(w, (struct cut){.bucket = bucket}, &at), n_open = 0;
+    size_t at, end = key_bounds_find(w, (struct cut){.bucket = bucket}, &at), n_open = 0;
     struct likes likes;
-    struct cuts map;
+    struct key_bounds map;
     bool is_same = true;
     int r;
 
-    if (cuts_policy(w, bucket)->every)
+    if (key_bounds_policy(w, bucket)->every)
         return 0;
     r = read_layout(e, order->layout, bucket, &map, &likes);
     for (size_t i = 0; r == 0 && is_same && i < map.n; i++) {
@@ -464,10 +470,10 @@ static int judge_taken(struct partitions_edit *e, const struct wire_bucket_reque
     }
     if (r < 0 || (is_same && at == end))
         return r;
-    return cuts_refuse(e->why,
-                       "a bucket of this name exists, with other partitions: `quoit admin "
-                       "partitions %s` shows them",
-                       cuts_show(order->bucket.name).s);
+    return key_bounds_refuse(e->why,
+                             "a bucket of this name exists, with other partitions: `quoit admin "
+                             "partitions %s` shows them",
+                             key_bounds_show(order->bucket.name).s);
 }
 
 int partitions_judge_bucket(struct partitions_edit *e, const struct wire_bucket_request *order)
@@ -498,10 +504,11 @@ static int pin_row(struct partitions_edit *e, size_t index, struct wire_row *row
     int r = take_wishes(e, change->tag, change->replicas, row);
 
     if (r == 0 && change->replicas && change->replicas < n_now)
-        return cuts_refuse(e->why,
-                           "%s has %u replicas, and the replication factor cannot be lowered: "
-                           "leave --replicas out, or copy the records to a new bucket",
-                           cuts_show_cut(e->ring, cuts_at(e->ring, index)).s, n_now);
+        return key_bounds_refuse(
+            e->why,
+            "%s has %u replicas, and the replication factor cannot be lowered: "
+            "leave --replicas out, or copy the records to a new bucket",
+            key_bounds_show_cut(e->ring, key_bounds_at(e->ring, index)).s, n_now);
     return r;
 }
 
@@ -509,13 +516,14 @@ int partitions_pin(struct partitions_edit *e, struct cut cut, const struct wire_
 {
     const struct wire_ring *w = e->ring;
     int r = partitions_cut_out(e, cut);
-    size_t first, end = cuts_find(w, cut, &first), n_pinned = 0;
+    size_t first, end = key_bounds_find(w, cut, &first), n_pinned = 0;
     struct wire_row *rows = table_own_rows(e, 0);
 
     if (!rows)
         return -ERR_NO_MEMORY;
     if (r == 0 && !change->tag.len && !change->replicas)
-        return cuts_refuse(e->why, "say where they belong: --on TAG, --on any, or --replicas N");
+        return key_bounds_refuse(e->why,
+                                 "say where they belong: --on TAG, --on any, or --replicas N");
     for (size_t i = first; i < end && r == 0; i++) {
         if (w->bounds[i].partition == 0)
             continue;
@@ -523,8 +531,9 @@ int partitions_pin(struct partitions_edit *e, struct cut cut, const struct wire_
         n_pinned++;
     }
     if (r == 0 && n_pinned == 0)
-        return cuts_refuse(e->why, "these keys are closed, so there is nothing to pin: `quoit "
-                                   "admin partitions open` takes --on TAG too");
+        return key_bounds_refuse(e->why,
+                                 "these keys are closed, so there is nothing to pin: `quoit "
+                                 "admin partitions open` takes --on TAG too");
     return r;
 }
 
@@ -569,13 +578,13 @@ int partitions_tag(struct partitions_edit *e, struct wire_member *member,
             return -ERR_REFUSED;
     while ((tag = next_tag(member, change, tag)).len) {
         if (n++ == LIMIT_TAGS_MAX)
-            return cuts_refuse(e->why, "a node has at most %u tags: remove one from %s first",
-                               LIMIT_TAGS_MAX, cuts_show(member->name).s);
+            return key_bounds_refuse(e->why, "a node has at most %u tags: remove one from %s first",
+                                     LIMIT_TAGS_MAX, key_bounds_show(member->name).s);
         end = slice_put(slice_put(end, slice_str(n > 1 ? "," : "")), tag);
     }
     if (change->kind == CHANGE_TAG && n == 0)
-        return cuts_refuse(e->why, "name a tag, as in `quoit admin tag %s eu`",
-                           cuts_show(member->name).s);
+        return key_bounds_refuse(e->why, "name a tag, as in `quoit admin tag %s eu`",
+                                 key_bounds_show(member->name).s);
     member->tags = slice_of(text, (size_t)(end - text));
     member->is_only = n > 0 && (change->only ? change->kind == CHANGE_TAG : member->is_only);
     return 0;
@@ -618,7 +627,7 @@ int partitions_end_wait(struct partitions_edit *e, const struct wire_reached *al
 
 void partitions_warn(const struct wire_ring *ring, struct cut cut, char ret[CUTS_WHY_BYTES])
 {
-    size_t first, end = cuts_find(ring, cut, &first);
+    size_t first, end = key_bounds_find(ring, cut, &first);
 
     ret[0] = '\0';
     for (size_t i = first; i < end && !ret[0]; i++) {
@@ -629,20 +638,23 @@ void partitions_warn(const struct wire_ring *ring, struct cut cut, char ret[CUTS
             continue;
         n_fit = spread_n_fit(ring->members, ring->n_members, row->tag);
         if (row->n_replicas > n_fit)
-            cuts_refuse(ret,
-                        "a node holds one replica of a partition, and only %u %s hold these: they "
-                        "get all %u replicas once nodes are added",
-                        n_fit, n_fit == 1 ? "node may" : "nodes may", row->n_replicas);
+            key_bounds_refuse(
+                ret,
+                "a node holds one replica of a partition, and only %u %s hold these: they "
+                "get all %u replicas once nodes are added",
+                n_fit, n_fit == 1 ? "node may" : "nodes may", row->n_replicas);
         else if (row->n_replicas && row->n_replicas < 3)
-            cuts_refuse(ret,
-                        "with %u %s a partition is unavailable while one of its nodes is down. If "
-                        "that node is permanently lost, the partition must be dropped",
-                        row->n_replicas, row->n_replicas == 1 ? "replica" : "replicas");
+            key_bounds_refuse(
+                ret,
+                "with %u %s a partition is unavailable while one of its nodes is down. If "
+                "that node is permanently lost, the partition must be dropped",
+                row->n_replicas, row->n_replicas == 1 ? "replica" : "replicas");
         else if (row->tag.len && n_fit <= wire_ring_replicas(ring, ring->bounds[i].partition))
-            cuts_refuse(ret,
-                        "there is no spare node with the tag %s: one of them can be drained or "
-                        "replaced only once another node has that tag",
-                        cuts_show(row->tag).s);
+            key_bounds_refuse(
+                ret,
+                "there is no spare node with the tag %s: one of them can be drained or "
+                "replaced only once another node has that tag",
+                key_bounds_show(row->tag).s);
     }
 }
 
@@ -666,10 +678,11 @@ void partitions_warn_of_pins(const struct wire_ring *ring, char ret[CUTS_WHY_BYT
             continue;
         tag = wire_own_row(ring, p)->tag;
         n_fit = spread_n_fit(ring->members, ring->n_members, tag);
-        cuts_refuse(ret,
-                    "keys that are pinned to %s can have only %u of their %u replicas, since too "
-                    "few nodes have that tag: `quoit admin tag NODE %s` gives it to a node, and "
-                    "`quoit admin balance` then adds the replicas",
-                    cuts_show(tag).s, n_fit, wire_ring_replicas(ring, p), cuts_show(tag).s);
+        key_bounds_refuse(
+            ret,
+            "keys that are pinned to %s can have only %u of their %u replicas, since too "
+            "few nodes have that tag: `quoit admin tag NODE %s` gives it to a node, and "
+            "`quoit admin balance` then adds the replicas",
+            key_bounds_show(tag).s, n_fit, wire_ring_replicas(ring, p), key_bounds_show(tag).s);
     }
 }

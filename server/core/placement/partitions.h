@@ -14,7 +14,7 @@
 #ifndef QUOIT_CORE_PARTITIONS_H
 #define QUOIT_CORE_PARTITIONS_H
 
-#include "server/core/placement/cuts.h"
+#include "server/core/placement/key_bounds.h"
 
 struct partitions_edit {
     struct wire_ring *ring;
@@ -46,7 +46,8 @@ int partitions_pin(struct partitions_edit *e, struct cut cut, const struct wire_
 int partitions_tag(struct partitions_edit *e, struct wire_member *member,
                    const struct wire_change *change);
 
-/* ---- partitions_cut.c ---------------------------------------------------------------------- */
+/* ---- partitions_split_merge.c
+ * ---------------------------------------------------------------------- */
 
 /* Per partition: it can be neither split nor merged, because a slot is being filled, or a job has a
  * step for it. NULL: no memory. */

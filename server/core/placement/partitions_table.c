@@ -1,7 +1,7 @@
 /* partitions_table: see partitions_impl.h. */
 #include "server/core/placement/partitions_impl.h"
 
-#include "server/core/placement/placed.h"
+#include "server/core/placement/balance_marks.h"
 
 void *table_zeroed(struct arena *arena, size_t n, size_t size)
 {
@@ -63,7 +63,7 @@ int table_end_steps(struct partitions_edit *e)
     }
     w->steps = steps;
     w->n_steps = n;
-    return placed_prune(w, e->arena);
+    return balance_marks_prune(w, e->arena);
 }
 
 uint32_t table_take_row(struct wire_ring *w, struct table *t, uint32_t band,
@@ -96,7 +96,7 @@ void table_free_row(struct wire_ring *w, struct table *t, uint32_t partition)
     }
 }
 
-int table_check_limits(struct partitions_edit *e, struct cuts map, size_t n_new)
+int table_check_limits(struct partitions_edit *e, struct key_bounds map, size_t n_new)
 {
     const struct wire_ring *w = e->ring;
     size_t n_left = LIMIT_PARTITIONS_MAX - w->n_partitions, n_bytes = 0;
@@ -106,17 +106,19 @@ int table_check_limits(struct partitions_edit *e, struct cuts map, size_t n_new)
     for (size_t i = 0; i < map.n; i++)
         n_bytes += map.bounds[i].low.len;
     if (n_new > n_left)
-        return cuts_refuse(e->why,
-                           "this needs %zu more of a cluster's %u partitions, and %zu are left: "
-                           "ask for fewer, or drop some first",
-                           n_new, LIMIT_PARTITIONS_MAX, n_left);
+        return key_bounds_refuse(
+            e->why,
+            "this needs %zu more of a cluster's %u partitions, and %zu are left: "
+            "ask for fewer, or drop some first",
+            n_new, LIMIT_PARTITIONS_MAX, n_left);
     if (n_bytes > LIMIT_BOUNDS_BYTES || map.n > LIMIT_BOUNDS_MAX)
-        return cuts_refuse(e->why,
-                           "the bounds of all buckets would have more than %u bytes: use fewer or "
-                           "shorter ones",
-                           LIMIT_BOUNDS_BYTES);
+        return key_bounds_refuse(
+            e->why,
+            "the bounds of all buckets would have more than %u bytes: use fewer or "
+            "shorter ones",
+            LIMIT_BOUNDS_BYTES);
     if (w->next_area + n_new >= 1u << ORDER_AREA_BITS)
-        return cuts_refuse(e->why, "the cluster has used up its numbers for new partitions");
+        return key_bounds_refuse(e->why, "the cluster has used up its numbers for new partitions");
     return 0;
 }
 

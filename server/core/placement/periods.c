@@ -48,9 +48,9 @@ static int read_typed(enum period every, struct slice typed, uint32_t *ret_first
         *ret_end = period_at(every, period_begin_ms(kind, number + 1));
         return 0;
     }
-    return cuts_refuse(why, "`%s` is not a valid %s in 1970 or later: write it like %s",
-                       cuts_show(typed).s, period_word(every),
-                       period_name(every, period_at(every, 1798549200000)).s);
+    return key_bounds_refuse(why, "`%s` is not a valid %s in 1970 or later: write it like %s",
+                             key_bounds_show(typed).s, period_word(every),
+                             period_name(every, period_at(every, 1798549200000)).s);
 }
 
 int periods_of_keys(enum period every, const struct wire_keys *keys, struct arena *arena,
@@ -64,7 +64,8 @@ int periods_of_keys(enum period every, const struct wire_keys *keys, struct aren
     if (r == 0 && keys->end.len)
         r = read_typed(every, keys->end, &end, &unused, why);
     if (r == 0 && (keys->prefix.len || keys->end.len) && first >= end)
-        r = cuts_refuse(why, "--end is exclusive, and must sort after --start: the range is empty");
+        r = key_bounds_refuse(
+            why, "--end is exclusive, and must sort after --start: the range is empty");
     if (r == 0)
         r = periods_cut(keys->bucket, every, first, end ? end : 1, arena, ret);
     if (r == 0 && !keys->prefix.len && !keys->start.len)
@@ -85,18 +86,20 @@ int periods_list(const struct wire_policy *p, struct cut cut, uint64_t now_ms, s
     uint32_t first, last, oldest = p->keep_ms ? periods_ended(p->every, now_ms, p->keep_ms) : 0;
     struct cut *list;
 
-    if (!period_parse(p->every, cuts_part_of(cut.low), &first) || cut.high.len == 0 ||
+    if (!period_parse(p->every, key_bounds_part_of(cut.low), &first) || cut.high.len == 0 ||
         !period_parse(p->every, slice_of(cut.high.data, cut.high.len - 1), &last))
-        return cuts_refuse(why, "name the periods to open: one, such as %s, or --start and --end",
-                           period_name(p->every, period_at(p->every, now_ms)).s);
+        return key_bounds_refuse(why,
+                                 "name the periods to open: one, such as %s, or --start and --end",
+                                 period_name(p->every, period_at(p->every, now_ms)).s);
     if (first < oldest && !p->is_manual)
-        return cuts_refuse(why,
-                           "%s is past the bucket's retention, and would be dropped at once: begin "
-                           "with %s, or raise --keep with `quoit admin bucket set`",
-                           period_name(p->every, first).s, period_name(p->every, oldest).s);
+        return key_bounds_refuse(
+            why,
+            "%s is past the bucket's retention, and would be dropped at once: begin "
+            "with %s, or raise --keep with `quoit admin bucket set`",
+            period_name(p->every, first).s, period_name(p->every, oldest).s);
     if (last - first >= LIMIT_PARTITIONS_MAX)
-        return cuts_refuse(why, "a cluster has at most %u partitions: name fewer periods",
-                           LIMIT_PARTITIONS_MAX);
+        return key_bounds_refuse(why, "a cluster has at most %u partitions: name fewer periods",
+                                 LIMIT_PARTITIONS_MAX);
     list = arena_alloc(arena, (last - first + 1) * sizeof(*list));
     for (uint32_t k = first; k <= last; k++)
         if (!list || periods_cut(cut.bucket, p->every, k, k + 1, arena, &list[k - first]) < 0)
@@ -106,27 +109,28 @@ int periods_list(const struct wire_policy *p, struct cut cut, uint64_t now_ms, s
     return 0;
 }
 
-int periods_check_map(enum period every, struct cuts map, char why[CUTS_WHY_BYTES])
+int periods_check_map(enum period every, struct key_bounds map, char why[CUTS_WHY_BYTES])
 {
     for (size_t i = 0; i < map.n; i++) {
         struct cut cut = {map.bounds[i].bucket, map.bounds[i].low,
                           wire_bounds_high(map.bounds, map.n, i)};
 
         if (map.bounds[i].partition &&
-            (!cuts_is_one_part(cut) || periods_of_bound(every, &map.bounds[i]) == UINT32_MAX))
-            return cuts_refuse(why, "the partition %s of a time bucket does not lie within one %s",
-                               cuts_show_words(cut).s, period_word(every));
+            (!key_bounds_is_one_part(cut) || periods_of_bound(every, &map.bounds[i]) == UINT32_MAX))
+            return key_bounds_refuse(why,
+                                     "the partition %s of a time bucket does not lie within one %s",
+                                     key_bounds_show_words(cut).s, period_word(every));
     }
     return 0;
 }
 
 bool periods_is_closed(const struct wire_ring *ring, uint32_t bucket, uint32_t number)
 {
-    enum period every = cuts_policy(ring, bucket)->every;
+    enum period every = key_bounds_policy(ring, bucket)->every;
     struct period_name room[2];
     struct cut cut = {bucket, bound_in(every, number, false, &room[0]),
                       bound_in(every, number, true, &room[1])};
-    size_t at, end = cuts_find(ring, cut, &at);
+    size_t at, end = key_bounds_find(ring, cut, &at);
 
     while (at < end && ring->bounds[at].partition)
         at++;
@@ -138,15 +142,15 @@ uint32_t periods_of_bound(enum period every, const struct wire_bound *bound)
 {
     uint32_t number = UINT32_MAX;
 
-    (void)period_parse(every, cuts_part_of(bound->low), &number);
+    (void)period_parse(every, key_bounds_part_of(bound->low), &number);
     return number;
 }
 
 struct periods_due periods_due(const struct wire_ring *ring, uint32_t bucket, uint64_t now_ms)
 {
-    const struct wire_policy *p = cuts_policy(ring, bucket);
+    const struct wire_policy *p = key_bounds_policy(ring, bucket);
     uint32_t oldest = p->keep_ms ? periods_ended(p->every, now_ms, p->keep_ms) : 0;
-    size_t at, end = cuts_find(ring, (struct cut){.bucket = bucket}, &at);
+    size_t at, end = key_bounds_find(ring, (struct cut){.bucket = bucket}, &at);
     struct periods_due due = {0};
 
     for (; at < end; at++) {
@@ -193,7 +197,7 @@ static uint64_t count_room(const struct wire_ring *ring, uint32_t bucket)
         n += b->partition != 0;
         if (b + 1 < end && b[1].bucket == b->bucket)
             continue;
-        p = cuts_policy(ring, b->bucket);
+        p = key_bounds_policy(ring, b->bucket);
         if (p->keep_ms && !p->is_manual)
             n = max_u64(n, policies_n_kept(p));
         n_room = minus_u64(n_room, b->bucket == bucket ? 0 : n);
@@ -208,38 +212,40 @@ static void warn_of_room(const struct wire_policy *p, uint64_t n_room, char ret[
     uint32_t n_periods = (uint32_t)minus_u64(n_room / max_u64(p->parts, 1), policy_ahead(p));
 
     if (p->keep_ms && policies_n_kept(p) > n_room)
-        cuts_refuse(ret,
-                    "keeping its periods that long takes about %" PRIu64 " partitions, and the "
-                    "cluster has room for %" PRIu64 ": choose fewer --parts, a shorter --keep, or "
-                    "longer periods",
-                    policies_n_kept(p), n_room);
+        key_bounds_refuse(
+            ret,
+            "keeping its periods that long takes about %" PRIu64 " partitions, and the "
+            "cluster has room for %" PRIu64 ": choose fewer --parts, a shorter --keep, or "
+            "longer periods",
+            policies_n_kept(p), n_room);
     else if (!p->keep_ms && !p->is_manual && n_periods < period_at(p->every, FORESIGHT_MS))
-        cuts_refuse(ret,
-                    "without --keep, about %" PRIu64 " days of its periods use up the cluster's "
-                    "partitions, and then no time bucket gets a new period: set --keep, or choose "
-                    "fewer --parts or longer periods",
-                    period_begin_ms(p->every, n_periods) / period_begin_ms(PERIOD_DAY, 1));
+        key_bounds_refuse(
+            ret,
+            "without --keep, about %" PRIu64 " days of its periods use up the cluster's "
+            "partitions, and then no time bucket gets a new period: set --keep, or choose "
+            "fewer --parts or longer periods",
+            period_begin_ms(p->every, n_periods) / period_begin_ms(PERIOD_DAY, 1));
 }
 
 void periods_warn(const struct wire_ring *ring, uint32_t bucket, uint64_t now_ms,
                   char ret[CUTS_WHY_BYTES])
 {
-    const struct wire_policy *p = cuts_policy(ring, bucket);
+    const struct wire_policy *p = key_bounds_policy(ring, bucket);
     struct periods_due due = {0};
 
     if (p->every && !p->is_manual)
         due = periods_due(ring, bucket, now_ms);
     ret[0] = '\0';
     if (due.n > 0)
-        cuts_refuse(ret, "the periods from %s to %s are older than --keep: %s",
-                    period_name(p->every, due.first).s, period_name(p->every, due.last).s,
-                    due.n > PERIODS_DROPS_MAX ? "`quoit admin status` says how to drop them"
-                                              : "the steward drops them at its next check");
+        key_bounds_refuse(ret, "the periods from %s to %s are older than --keep: %s",
+                          period_name(p->every, due.first).s, period_name(p->every, due.last).s,
+                          due.n > PERIODS_DROPS_MAX ? "`quoit admin status` says how to drop them"
+                                                    : "the steward drops them at its next check");
     else if (p->every)
         warn_of_room(p, count_room(ring, bucket), ret);
     if (!ret[0] && !periods_can_cool(ring, p))
-        cuts_refuse(ret,
-                    "too few nodes have the tag %s, so old periods will stay where they are: "
-                    "`quoit admin tag NODE %s` gives it to a node",
-                    cuts_show(p->cold).s, cuts_show(p->cold).s);
+        key_bounds_refuse(ret,
+                          "too few nodes have the tag %s, so old periods will stay where they are: "
+                          "`quoit admin tag NODE %s` gives it to a node",
+                          key_bounds_show(p->cold).s, key_bounds_show(p->cold).s);
 }

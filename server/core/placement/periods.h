@@ -1,13 +1,13 @@
 /* periods: the intervals of a time bucket, and what its policy asks for them. Pure.
  *
  * A period (proto/period.h) is one first part of a list bucket. All keys between two periods are
- * closed for ever. Results and sentences are as in cuts.h.
+ * closed for ever. Results and sentences are as in key_bounds.h.
  */
 #ifndef QUOIT_CORE_PERIODS_H
 #define QUOIT_CORE_PERIODS_H
 
 #include "proto/period.h"
-#include "server/core/placement/cuts.h"
+#include "server/core/placement/key_bounds.h"
 
 /* Most periods of one bucket that are dropped without an operator. More fall due at once only after
  * a long outage, by a wrong clock, or by a mistyped --keep. */
@@ -24,7 +24,7 @@ int periods_of_keys(enum period every, const struct wire_keys *keys, struct aren
 int periods_list(const struct wire_policy *p, struct cut cut, uint64_t now_ms, struct arena *arena,
                  const struct cut **ret, size_t *ret_n, char why[CUTS_WHY_BYTES]);
 /* Refuses the map of a new bucket if one of its partitions does not lie within one period. */
-int periods_check_map(enum period every, struct cuts map, char why[CUTS_WHY_BYTES]);
+int periods_check_map(enum period every, struct key_bounds map, char why[CUTS_WHY_BYTES]);
 
 /* True if any key of the period is closed. */
 bool periods_is_closed(const struct wire_ring *ring, uint32_t bucket, uint32_t number);

@@ -3,8 +3,8 @@
  *   target   the new members, and the table that they should have       plan_target.c
  *   edits    tags and pins; open and drop                                plan_edits.c
  *   balance  in place of all else: by load or size                       plan_balance.c
- *   placed   what such balances have placed is kept                      plan_placed.c
- *   rows     the table's part for the partitions that belong to buckets  plan_rows.c
+ *   placed   what such balances have placed is kept                      plan_balance_marks.c
+ *   rows     the table's part for the partitions that belong to buckets  plan_partitions.c
  *   settle   which steps of a job under way are kept                    plan_settle.c
  *   steps    which slots change, in which order, and whether they can   plan_steps.c
  *   checks   voters, zones and disks, for the plan as a whole           here

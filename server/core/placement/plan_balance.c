@@ -7,7 +7,7 @@
 #include "proto/base/chars.h"
 #include "proto/base/number.h"
 #include "proto/level.h"
-#include "server/core/placement/placed.h"
+#include "server/core/placement/balance_marks.h"
 #include "server/core/value/loads.h"
 
 /* A commit may copy this much more than was shown, besides a quarter: small partitions grow. */
@@ -18,30 +18,33 @@ static int check(struct plan_work *w, const struct wire_change *change, char *wh
     const struct wire_job *job = ring_job(w->in->ring);
 
     if (w->ring->level < LEVEL_BALANCE)
-        return cuts_refuse(why,
-                           "a balance by load or size needs level %u, and the cluster has level "
-                           "%u: start this version on all nodes, then `quoit admin upgrade %u`",
-                           LEVEL_BALANCE, w->ring->level, LEVEL_BALANCE);
+        return key_bounds_refuse(
+            why,
+            "a balance by load or size needs level %u, and the cluster has level "
+            "%u: start this version on all nodes, then `quoit admin upgrade %u`",
+            LEVEL_BALANCE, w->ring->level, LEVEL_BALANCE);
     if (w->in->n_changes + w->in->n_edits > 1)
-        return cuts_refuse(
+        return key_bounds_refuse(
             why,
             "a balance by load or size cannot be combined with other changes: run it separately");
     if (change->kind != CHANGE_BALANCE)
         return 0;
     if (job)
-        return cuts_refuse(
+        return key_bounds_refuse(
             why, "job %u is under way: try again when it has ended, which `quoit admin job` shows",
             job->number);
     for (size_t i = 0; i < w->plan.n_members; i++)
         if (!w->plan.shares[i].up)
-            return cuts_refuse(why,
-                               "%s is down, and a balance needs metrics from all nodes: start that "
-                               "node, or remove it first",
-                               cuts_show(w->plan.members[i].name).s);
+            return key_bounds_refuse(
+                why,
+                "%s is down, and a balance needs metrics from all nodes: start that "
+                "node, or remove it first",
+                key_bounds_show(w->plan.members[i].name).s);
     w->plan.is_early = !loads_suffice(w->in->loads, w->ring, change->balance.by == BALANCE_BY_SIZE);
-    return w->plan.is_early ? cuts_refuse(why, "not all nodes have reported their metrics yet, or "
-                                               "partitions have just changed: try again")
-                            : 0;
+    return w->plan.is_early
+               ? key_bounds_refuse(why, "not all nodes have reported their metrics yet, or "
+                                        "partitions have just changed: try again")
+               : 0;
 }
 
 static int warn_of_difference(struct plan_work *w, const struct wire_balance *asked)
@@ -50,9 +53,10 @@ static int warn_of_difference(struct plan_work *w, const struct wire_balance *as
 
     if (!asked->has_shown || asked->shown_steps == w->plan.balance.n_moves)
         return 0;
-    cuts_refuse(text, "the metrics have changed since the plan was shown: it moves %u %s, not %u",
-                w->plan.balance.n_moves, w->plan.balance.n_moves == 1 ? "slot" : "slots",
-                asked->shown_steps);
+    key_bounds_refuse(text,
+                      "the metrics have changed since the plan was shown: it moves %u %s, not %u",
+                      w->plan.balance.n_moves, w->plan.balance.n_moves == 1 ? "slot" : "slots",
+                      asked->shown_steps);
     w->plan.warning = chars_keep(w->arena, slice_str(text));
     return w->plan.warning ? 0 : -ERR_NO_MEMORY;
 }
@@ -90,7 +94,7 @@ static int make(struct plan_work *w, const struct wire_balance *asked)
     if (plan->at_once)
         return 0;
     plan->edited.n_steps = 0;
-    return placed_note(&plan->edited, &plan->balance, w->in->wall_ms, w->arena);
+    return balance_marks_note(&plan->edited, &plan->balance, w->in->wall_ms, w->arena);
 }
 
 int plan_balance(struct plan_work *w, const struct wire_change *change)

@@ -56,9 +56,9 @@ static int tag(struct edits *x, const struct wire_change *change)
     for (struct wire_member *m = plan->members; m < plan->members + plan->n_members; m++)
         if (is_meant(change, m))
             return tag_member(x, m, change);
-    return cuts_refuse(x->e.why,
-                       "%s is not a member of the cluster: `quoit admin status` lists the members",
-                       cuts_show(change->node).s);
+    return key_bounds_refuse(
+        x->e.why, "%s is not a member of the cluster: `quoit admin status` lists the members",
+        key_bounds_show(change->node).s);
 }
 
 /* A tag may stand for a place, so only a newcomer with the lost member's name inherits its tags,
@@ -83,13 +83,15 @@ static int inherit_tags(struct edits *x, const struct plan_change *change)
     if (is_edited || lost->tags.len == 0)
         return 0;
     if (inherits)
-        cuts_refuse(text, "the new %s inherits the tags of the lost one: %s%s",
-                    cuts_show(m->name).s, cuts_show(m->tags).s, m->is_only ? " (--only)" : "");
+        key_bounds_refuse(text, "the new %s inherits the tags of the lost one: %s%s",
+                          key_bounds_show(m->name).s, key_bounds_show(m->tags).s,
+                          m->is_only ? " (--only)" : "");
     else
-        cuts_refuse(text,
-                    "%s does not inherit the tags of %s (%s): add `tag NODE TAG...` to this "
-                    "command to give it some",
-                    cuts_show(m->name).s, cuts_show(lost->name).s, cuts_show(lost->tags).s);
+        key_bounds_refuse(text,
+                          "%s does not inherit the tags of %s (%s): add `tag NODE TAG...` to this "
+                          "command to give it some",
+                          key_bounds_show(m->name).s, key_bounds_show(lost->name).s,
+                          key_bounds_show(lost->tags).s);
     return warn(x, text);
 }
 
@@ -97,7 +99,7 @@ static int inherit_tags(struct edits *x, const struct plan_change *change)
 static void name(struct edits *x, struct cut cut, uint32_t first_area)
 {
     const struct wire_ring *ring = x->e.ring;
-    size_t first, end = cuts_find(ring, cut, &first);
+    size_t first, end = key_bounds_find(ring, cut, &first);
 
     for (const struct wire_bound *b = &ring->bounds[first]; b < &ring->bounds[end]; b++)
         if (b->partition && wire_own_row(ring, b->partition)->area >= first_area)
@@ -117,18 +119,20 @@ static int check_placed(struct edits *x, struct cut cut, const struct wire_chang
 {
     const struct wire_ring *ring = x->e.ring;
     bool wants_pin = change->tag.len && !slice_equal(change->tag, slice_str("any"));
-    size_t first, end = cuts_find(ring, cut, &first);
+    size_t first, end = key_bounds_find(ring, cut, &first);
 
     for (size_t i = first; i < end; i++) {
         uint32_t partition = ring->bounds[i].partition;
 
         if ((wants_pin && !slice_equal(wire_own_row(ring, partition)->tag, change->tag)) ||
             wire_ring_replicas(ring, partition) < change->replicas)
-            return cuts_refuse(x->e.why,
-                               "the partition %s is open already, and is not "
-                               "placed as asked: `quoit admin partitions pin %s` takes --on and "
-                               "--replicas",
-                               cuts_show_cut(ring, cuts_at(ring, i)).s, cuts_show_keys(ring, i).s);
+            return key_bounds_refuse(
+                x->e.why,
+                "the partition %s is open already, and is not "
+                "placed as asked: `quoit admin partitions pin %s` takes --on and "
+                "--replicas",
+                key_bounds_show_cut(ring, key_bounds_at(ring, i)).s,
+                key_bounds_show_keys(ring, i).s);
     }
     return 0;
 }
@@ -136,12 +140,12 @@ static int check_placed(struct edits *x, struct cut cut, const struct wire_chang
 /* An open of keys that are all open. A repeat succeeds. */
 static int open_again(struct edits *x, struct cut cut, const struct wire_change *change)
 {
-    size_t first, end = cuts_find(x->e.ring, cut, &first);
+    size_t first, end = key_bounds_find(x->e.ring, cut, &first);
 
     if (end - first < change->parts)
-        return cuts_refuse(x->e.why,
-                           "these keys are open already, in fewer partitions: `quoit admin "
-                           "partitions split` takes --parts");
+        return key_bounds_refuse(x->e.why,
+                                 "these keys are open already, in fewer partitions: `quoit admin "
+                                 "partitions split` takes --parts");
     return warn(x, "these keys are open already, and stay as they are");
 }
 
@@ -160,12 +164,13 @@ static int open_cut(struct edits *x, struct cut cut, const struct wire_change *c
         return r < 0 ? r : open_again(x, cut, change);
     for (size_t i = 0; i < plan->n_members; i++)
         if (!plan->shares[i].up)
-            return cuts_refuse(x->e.why,
-                               "%s is down, and all members must know of a partition before it "
-                               "accepts writes: start that node, or remove it first",
-                               cuts_show(plan->members[i].name).s);
+            return key_bounds_refuse(
+                x->e.why,
+                "%s is down, and all members must know of a partition before it "
+                "accepts writes: start that node, or remove it first",
+                key_bounds_show(plan->members[i].name).s);
     name(x, cut, first_area);
-    if (change->tag.len || !has_tags(plan) || cuts_policy(x->e.ring, cut.bucket)->every)
+    if (change->tag.len || !has_tags(plan) || key_bounds_policy(x->e.ring, cut.bucket)->every)
         return 0;
     return warn(x, "the new partitions may be stored on any node, also if dropped ones were "
                    "pinned: add --on TAG to pin them, or --on any");
@@ -185,7 +190,7 @@ static int drop_cut(struct edits *x, struct cut cut)
         return r;
     name(x, cut, 0);
     show(x);
-    if (periods_would_reopen(cuts_policy(x->e.ring, cut.bucket), cut, x->e.wall_ms) &&
+    if (periods_would_reopen(key_bounds_policy(x->e.ring, cut.bucket), cut, x->e.wall_ms) &&
         warn(x, "the steward will open the current period and those ahead again, empty") < 0)
         return -ERR_NO_MEMORY;
     return partitions_drop(&x->e, cut);
@@ -208,7 +213,7 @@ static int split_cut(struct edits *x, struct cut cut, const struct wire_change *
 static bool would_be_large(const struct edits *x, size_t first, size_t end)
 {
     const struct wire_bound *bounds = x->e.ring->bounds;
-    const struct wire_policy *p = cuts_policy(x->e.ring, bounds[first].bucket);
+    const struct wire_policy *p = key_bounds_policy(x->e.ring, bounds[first].bucket);
     const uint64_t *bytes = x->w->in->partition_bytes;
     uint64_t sum = 0;
 
@@ -224,7 +229,7 @@ static bool would_be_large(const struct edits *x, size_t first, size_t end)
 static int merge_cut(struct edits *x, struct cut cut)
 {
     const struct wire_ring *ring = x->e.ring;
-    size_t first, end = cuts_find(ring, cut, &first);
+    size_t first, end = key_bounds_find(ring, cut, &first);
     int n = partitions_mark(&x->e, cut);
     char text[CUTS_WHY_BYTES] = "";
 
@@ -235,21 +240,22 @@ static int merge_cut(struct edits *x, struct cut cut)
             x->is_named[left] = x->is_named[right] = true;
             x->moves |= !partitions_are_aligned(ring, left, right);
         } else if (!text[0] && left && right) {
-            cuts_refuse(text, "the partitions %s and %s cannot be merged: %s",
-                        cuts_show_cut(ring, cuts_at(ring, i - 1)).s,
-                        cuts_show_words(cuts_at(ring, i)).s, partitions_apart(ring, i));
+            key_bounds_refuse(text, "the partitions %s and %s cannot be merged: %s",
+                              key_bounds_show_cut(ring, key_bounds_at(ring, i - 1)).s,
+                              key_bounds_show_words(key_bounds_at(ring, i)).s,
+                              partitions_apart(ring, i));
         }
     }
     if (n == 0 && text[0])
-        return cuts_refuse(x->e.why, "%s", text);
+        return key_bounds_refuse(x->e.why, "%s", text);
     if (n <= 0)
         return n ? n
                  : warn(x, "nothing is merged: there are no adjacent partitions within these keys");
     show(x);
     if (would_be_large(x, first, end))
-        cuts_refuse(text,
-                    "the result is larger than the bucket's --split-size, so the steward will "
-                    "split it again: raise that first, with `quoit admin bucket set`");
+        key_bounds_refuse(
+            text, "the result is larger than the bucket's --split-size, so the steward will "
+                  "split it again: raise that first, with `quoit admin bucket set`");
     return warn(x, text) < 0 ? -ERR_NO_MEMORY : x->moves ? 0 : partitions_merge(&x->e);
 }
 
@@ -290,17 +296,18 @@ static int edit_cut(struct edits *x, const struct wire_change *change)
     struct wire_ring seen;
     char text[CUTS_WHY_BYTES];
     struct cut cut;
-    int r = cuts_of_keys(x->e.ring, &change->keys, x->w->arena, &cut, x->e.why);
+    int r = key_bounds_of_keys(x->e.ring, &change->keys, x->w->arena, &cut, x->e.why);
 
     if (indexes_base_of(x->e.ring, change->keys.bucket))
-        return cuts_refuse(x->e.why, INDEXES_HIDDEN);
+        return key_bounds_refuse(x->e.why, INDEXES_HIDDEN);
     if (r < 0)
         return r;
     if (change->kind != CHANGE_PIN && change->index_on.len)
-        return cuts_refuse(x->e.why, "--index-on goes with `quoit admin partitions pin`");
+        return key_bounds_refuse(x->e.why, "--index-on goes with `quoit admin partitions pin`");
     if (change->kind != CHANGE_PIN && x->w->in->n_changes + x->w->in->n_edits > 1)
-        return cuts_refuse(x->e.why, "an open, drop, split or merge cannot be combined with other "
-                                     "changes: run it separately");
+        return key_bounds_refuse(x->e.why,
+                                 "an open, drop, split or merge cannot be combined with other "
+                                 "changes: run it separately");
     if (change->kind == CHANGE_DROP)
         return drop_cut(x, cut);
     if (change->kind == CHANGE_SPLIT)
@@ -327,7 +334,8 @@ static void share_bytes(const struct edits *x, const struct wire_ring *old, size
     const struct wire_ring *ring = x->e.ring;
     uint32_t held = old->bounds[index].partition;
     const struct wire_size *size = in->sizes ? &in->sizes[held - wire_ring_n_shared(old)] : NULL;
-    size_t first, end = cuts_find(ring, cuts_at(old, index), &first), n_open = 0, n_named = 0;
+    size_t first, end = key_bounds_find(ring, key_bounds_at(old, index), &first), n_open = 0,
+                  n_named = 0;
     uint64_t all = in->partition_bytes[held], named;
 
     for (size_t i = first; i < end; i++) {
@@ -386,10 +394,11 @@ int plan_edits(struct plan_work *w)
         return -ERR_NO_MEMORY;
     w->plan.is_named = memset(x.is_named, 0, LIMIT_PARTITIONS_MAX);
     if (w->ring->level < LEVEL_PARTITIONS)
-        r = cuts_refuse(x.e.why,
-                        "tags and pins need level %u, and the cluster has level %u: start this "
-                        "version on all nodes, then `quoit admin upgrade %u`",
-                        LEVEL_PARTITIONS, w->ring->level, LEVEL_PARTITIONS);
+        r = key_bounds_refuse(
+            x.e.why,
+            "tags and pins need level %u, and the cluster has level %u: start this "
+            "version on all nodes, then `quoit admin upgrade %u`",
+            LEVEL_PARTITIONS, w->ring->level, LEVEL_PARTITIONS);
     for (size_t i = 0; i < w->in->n_edits && r == 0; i++) {
         const struct wire_change *change = &w->in->edits[i];
 

@@ -9,10 +9,10 @@
  * machine wants as little as possible to happen. The plan reports the imbalance that remains. With
  * any other change, or with no change at all, the replacements are entered first and the table is
  * then claimed anew (claim.h). That holds for the shared ring, which members with `is_only` stay
- * out of; plan_rows.c places the other partitions.
+ * out of; plan_partitions.c places the other partitions.
  */
 #include "proto/base/number.h"
-#include "server/core/placement/placed.h"
+#include "server/core/placement/balance_marks.h"
 #include "server/core/placement/plan_impl.h"
 
 #include <assert.h>
@@ -480,10 +480,10 @@ static int send_home(struct plan_work *w, const uint32_t *today, const uint32_t 
     uint32_t *present = copy_table(w, today, w->plan.n_slots);
     uint32_t *homes = copy_table(w, next, w->plan.n_slots);
 
-    if (!present || !homes || plan_placed_begin(w) < 0)
+    if (!present || !homes || plan_balance_marks_begin(w) < 0)
         return -ERR_NO_MEMORY;
-    placed_send_home(&w->plan.edited, w->plan.members, w->plan.n_members, homes, w->plan.n_slots,
-                     NULL);
+    balance_marks_send_home(&w->plan.edited, w->plan.members, w->plan.n_members, homes,
+                            w->plan.n_slots, NULL);
     for (size_t k = 0; k < (size_t)w->ring->n_partitions * w->plan.n_slots; k++)
         if (homes[k] != next[k])
             present[k] = homes[k];
@@ -517,12 +517,12 @@ static int make_tables(struct plan_work *w)
         memcpy(plan_row(w, w->after, p), &claim.table[(size_t)p * claim.n_slots],
                claim.n_slots * sizeof(uint32_t));
     if (w->balances)
-        plan_placed_keep(w, next, homes);
+        plan_balance_marks_keep(w, next, homes);
     r = plan_rows(w);
     if (r != 0)
         return r;
     count_shares(w);
-    return plan_placed_warn(w, next) < 0 ? -ERR_NO_MEMORY : count_violations_now(w);
+    return plan_balance_marks_warn(w, next) < 0 ? -ERR_NO_MEMORY : count_violations_now(w);
 }
 
 /* The tables of a balance by load or size, which makes no zones worse. */

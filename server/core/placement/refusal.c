@@ -2,7 +2,7 @@
  * remedy. Each must make sense alone: a client prints them one per line. */
 #include "server/core/placement/refusal.h"
 
-#include "server/core/placement/cuts.h"
+#include "server/core/placement/key_bounds.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -164,29 +164,29 @@ static int tell_row(const struct plan *plan, struct slice name, const struct pla
                     char *ret, size_t size)
 {
     const struct wire_ring *ring = &plan->edited;
-    struct cuts_text tag = cuts_show(wire_own_row(ring, r->partition)->tag), cut;
+    struct key_bounds_text tag = key_bounds_show(wire_own_row(ring, r->partition)->tag), cut;
     size_t at = 0;
 
     while (ring->bounds[at].partition != r->partition)
         at++;
-    cut = cuts_show_cut(ring, cuts_at(ring, at));
+    cut = key_bounds_show_cut(ring, key_bounds_at(ring, at));
     if (r->reason == PLAN_ROW_LOST)
         return snprintf(ret, size,
                         "%s is down, and %s has no majority of replicas without it: start it. If "
                         "it is permanently lost, `quoit export --consistency one` reads what is "
                         "left, and `quoit admin %s` gives the partition up",
-                        cuts_show(name).s, cut.s, cuts_show_drop(ring, at).s);
+                        key_bounds_show(name).s, cut.s, key_bounds_show_drop(ring, at).s);
     if (!tag.s[0])
         return snprintf(ret, size,
                         "%s has %" PRIu64 " replicas, and only %" PRIu64
                         " would find a node: add a node as well, or `quoit admin %s`",
-                        cut.s, r->limit, r->figure, cuts_show_drop(ring, at).s);
+                        cut.s, r->limit, r->figure, key_bounds_show_drop(ring, at).s);
     return snprintf(ret, size,
                     "%s needs %" PRIu64 " %s with the tag %s, and would have %" PRIu64
                     ": first `quoit admin tag NODE %s`; for a new node, add `tag NODE %s` to this "
                     "command. `quoit admin %s` removes a pin",
                     cut.s, r->limit, r->limit == 1 ? "node" : "nodes", tag.s, r->figure, tag.s,
-                    tag.s, cuts_show_unpin(ring, at).s);
+                    tag.s, key_bounds_show_unpin(ring, at).s);
 }
 
 size_t refusal_text(const struct plan_input *in, const struct plan *plan,

@@ -8,7 +8,7 @@
 
 #include "proto/base/array.h"
 #include "proto/base/number.h"
-#include "server/core/placement/placed.h"
+#include "server/core/placement/balance_marks.h"
 
 /* A pass moves at most one slot of each partition, so LIMIT_SLOTS_MAX passes do nearly all that can
  * be done. The bound keeps the largest plan short. */
@@ -103,8 +103,8 @@ static const struct wire_bound *bounds_of(const struct spread *s, uint32_t bucke
 /* Where the slot counts. It has a holder. */
 static struct spread_load *home_of(struct spread *s, uint32_t partition, uint32_t slot)
 {
-    return &s->loads[placed_home(s->ring, s->members, s->n_members, partition, slot,
-                                 s->table[(size_t)partition * s->n_slots + slot])];
+    return &s->loads[balance_marks_home(s->ring, s->members, s->n_members, partition, slot,
+                                        s->table[(size_t)partition * s->n_slots + slot])];
 }
 
 static void count_bucket(struct spread *s, uint32_t bucket)
@@ -269,9 +269,9 @@ static bool try_slot(struct spread *s, const struct wire_bound *bound, uint32_t 
         return false;
     spread_set(s, bound, slot, SPREAD_NONE);
     to = pick(s, bound, false);
-    is_better =
-        is_up(s, to) && compare_members(s, row, to, from, false) < 0 &&
-        (n_in_zone(s, row, to) < n_in_zone(s, row, from) || !placed_has(s->ring, bound->partition));
+    is_better = is_up(s, to) && compare_members(s, row, to, from, false) < 0 &&
+                (n_in_zone(s, row, to) < n_in_zone(s, row, from) ||
+                 !balance_marks_has(s->ring, bound->partition));
     spread_set(s, bound, slot, is_better ? to : from);
     return is_better;
 }
@@ -334,7 +334,8 @@ static bool even_slot(struct spread *s, const struct wire_bound *bound, uint32_t
     uint64_t bytes = s->bytes[bound->partition], busy = holds.busy[bound->partition];
 
     if (from == SPREAD_NONE || !s->members[from].weight || !has_fewer(s, least, 0, from) ||
-        !spread_fits(&s->members[from], tag_of(s, bound)) || placed_has(s->ring, bound->partition))
+        !spread_fits(&s->members[from], tag_of(s, bound)) ||
+        balance_marks_has(s->ring, bound->partition))
         return false;
     for (uint32_t i = 0; i < s->n_members; i++)
         if (has_fewer(s, i, 0, from) &&

@@ -10,8 +10,8 @@
  *   4. with the fewest bytes of all such partitions, by weight, and then the fewest slots.
  *
  * Balancing counts slots and never bytes, so that a balanced table stays so while its data grows.
- * A slot that a balance by load or size has placed counts at its home (placed.h), and its partition
- * is moved only for a better zone.
+ * A slot that a balance by load or size has placed counts at its home (balance_marks.h), and its
+ * partition is moved only for a better zone.
  */
 #ifndef QUOIT_CORE_SPREAD_H
 #define QUOIT_CORE_SPREAD_H

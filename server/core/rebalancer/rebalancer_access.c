@@ -6,7 +6,7 @@
  */
 #include "server/core/rebalancer/rebalancer_impl.h"
 
-#include "server/core/ring/ring_limits.h"
+#include "server/core/ring/tenant_limits.h"
 
 #include <stdio.h>
 
@@ -32,7 +32,7 @@ static int pack_next(struct rebalancer *r, struct slice access)
     o->ring.len = 0;
     arena_init(&arena, WIRE_ARENA_BUDGET_RING);
     if (!o->access->is_join && req->order == ACCESS_USER_DROP)
-        rc = ring_limits_end(&next, 0, req->user.name, &arena);
+        rc = tenant_limits_end(&next, 0, req->user.name, &arena);
     if (rc == 0)
         rc = wire_ring_pack(&next, &o->ring);
     arena_deinit(&arena);

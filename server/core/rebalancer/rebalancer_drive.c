@@ -17,8 +17,8 @@
  */
 #include "server/core/rebalancer/rebalancer_impl.h"
 
-#include "server/core/placement/cuts.h"
-#include "server/core/placement/placed.h"
+#include "server/core/placement/balance_marks.h"
+#include "server/core/placement/key_bounds.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -277,9 +277,9 @@ static bool is_wanted(const struct drive *d, const struct wire_step *step)
     const struct wire_ring *w = &d->edit.next;
     const struct wire_bound *bound = ring_bound(d->r->ring, step->partition);
 
-    if (bound && cuts_policy(w, bound->bucket)->is_manual)
+    if (bound && key_bounds_policy(w, bound->bucket)->is_manual)
         return false;
-    return !placed_is_step(w, step) ||
+    return !balance_marks_is_step(w, step) ||
            (w->auto_balance.by != BALANCE_BY_NONE && (step->incarnation || are_all_there(d)));
 }
 
@@ -306,7 +306,7 @@ static void drive_steward(struct drive *d)
     }
     /* A mark left behind would make is_wanted take a later move of its slot for a balance's. */
     if (e->is_edited)
-        (void)placed_prune(&e->next, e->arena);
+        (void)balance_marks_prune(&e->next, e->arena);
     begin_steps(d);
 }
 

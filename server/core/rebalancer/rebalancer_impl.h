@@ -233,7 +233,7 @@ bool rebalancer_room(const struct rebalancer *r, uint32_t n);
 const struct wire_id *rebalancer_driver(const struct rebalancer *r);
 bool rebalancer_drives(const struct rebalancer *r);
 
-/* ---- rebalancer_switch.c: for the bucket order that is held */
+/* ---- rebalancer_cutover.c: for the bucket order that is held */
 /* True if it is a pause or a switch, and a member is not reached; or a resume that too few members
  * have allowed. Writes the order's `why` then. */
 bool switch_lacks_member(struct rebalancer *r);

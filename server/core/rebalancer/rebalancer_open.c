@@ -13,13 +13,13 @@
  * The wait stands in the ring and the answers only in memory, so a new driver simply asks again. An
  * answer stays true, because a ring is on disk before a worker gets it.
  *
- * A pause (../ring/switches.h) waits in the same way. A worker has reached its epoch only once it
+ * A pause (../ring/cutover.h) waits in the same way. A worker has reached its epoch only once it
  * has answered the writes that it took before, so a member asks its workers again until they have.
  */
 #include "proto/base/number.h"
 #include "server/core/placement/partitions.h"
 #include "server/core/rebalancer/rebalancer_impl.h"
-#include "server/core/ring/switches.h"
+#include "server/core/ring/cutover.h"
 
 /* ---- the driver ---------------------------------------------------------------------------- */
 
@@ -53,7 +53,7 @@ void open_ring(struct rebalancer *r, const struct ring *next)
 {
     const struct wire_ring *w = ring_wire(next);
     struct rebalancer_opening before = r->opening;
-    uint64_t epoch = max_u64(partitions_awaited(w), switches_awaited(w));
+    uint64_t epoch = max_u64(partitions_awaited(w), cutover_awaited(w));
 
     if (epoch != before.all.epoch) {
         r->opening = (struct rebalancer_opening){.all.epoch = epoch, .ask_ms = r->now_ms};
@@ -94,7 +94,7 @@ void open_workers(struct rebalancer *r, const struct wire_reached *workers)
 {
     if (workers->epoch > r->reach.workers.epoch)
         r->reach.workers = *workers;
-    if (r->reach.wanted > workers->epoch && r->ring && switches_awaited(ring_wire(r->ring)))
+    if (r->reach.wanted > workers->epoch && r->ring && cutover_awaited(ring_wire(r->ring)))
         r->reach.again_ms = r->now_ms + REBALANCER_DRAIN_MS;
 }
 
@@ -161,7 +161,7 @@ void open_propose(struct rebalancer *r)
     next.epoch++;
     arena_init(&arena, JOB_ARENA_BUDGET);
     if (partitions_end_wait(&edit, &r->opening.all) < 0 ||
-        switches_end_wait(&next, r->opening.all.epoch, &arena) < 0 ||
+        cutover_end_wait(&next, r->opening.all.epoch, &arena) < 0 ||
         !put_ring(r, PUT_CHANGE, &next, r->now_ms + REBALANCER_CHANGE_MS))
         put_rest(r, REBALANCER_FAILED_MS);
     arena_deinit(&arena);

@@ -40,10 +40,10 @@
 #include "proto/wire/wire_copy.h"
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/partitions.h"
+#include "server/core/ring/action_log.h"
 #include "server/core/ring/buckets.h"
-#include "server/core/ring/deeds.h"
 #include "server/core/ring/indexes.h"
-#include "server/core/ring/ring_limits.h"
+#include "server/core/ring/tenant_limits.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -87,8 +87,8 @@ _Static_assert(LIMIT_JOB_TEXT_BYTES <= LIMIT_DEED_TEXT_BYTES, "an order's text f
 /* The ring that makes a change also records it, so the history has it exactly once. */
 static int record(struct job_edit *edit, const struct rebalancer_order_held *o, uint64_t wall_ms)
 {
-    return deeds_add_change(&edit->next, slice_str(o->asked), slice_str(o->by), wall_ms,
-                            edit->arena);
+    return action_log_add_change(&edit->next, slice_str(o->asked), slice_str(o->by), wall_ms,
+                                 edit->arena);
 }
 
 /* ---- commit ------------------------------------------------------------------------------ */
@@ -263,7 +263,7 @@ static int edit_ring(struct job_edit *edit, struct rebalancer *r)
     if (o->order == ORDER_INDEX)
         return edit_index(edit, r);
     if (o->order == ORDER_TENANT)
-        return ring_limits_change(&edit->next, &o->limits, edit->arena);
+        return tenant_limits_change(&edit->next, &o->limits, edit->arena);
     if (o->order == ORDER_LEVEL)
         edit->next.level = o->value;
     else if (sets_bound(o))
@@ -405,7 +405,7 @@ static int judge_definitions(struct rebalancer *r)
     arena_init(&arena, JOB_ARENA_BUDGET);
     o->why[0] = 0;
     if (o->order == ORDER_TENANT)
-        rc = ring_limits_judge(&ring, &o->limits, &arena, o->why);
+        rc = tenant_limits_judge(&ring, &o->limits, &arena, o->why);
     else if (o->order == ORDER_INDEX)
         rc = index_edit_judge(&e, &o->index);
     else

@@ -1,7 +1,7 @@
 /* command: see command.h. */
 #include "server/core/redis/command.h"
 
-#include "server/core/redis/turn.h"
+#include "server/core/redis/context.h"
 
 #include <stdio.h>
 

@@ -37,7 +37,7 @@ enum redis_by {
     REDIS_BY_WALK
 };
 
-struct redis_turn;
+struct redis_context;
 
 struct redis_command {
     const char *name; /* in lower case */
@@ -46,7 +46,7 @@ struct redis_command {
     enum redis_keys keys;
     unsigned flags;
     enum redis_by by;
-    void (*run)(struct redis_turn *t);
+    void (*run)(struct redis_context *t);
 };
 
 /* By id. */

@@ -6,27 +6,27 @@
 #include "proto/base/err.h"
 #include "proto/collection.h"
 #include "server/base/prng.h"
+#include "server/core/redis/context.h"
 #include "server/core/redis/glob.h"
-#include "server/core/redis/scan_words.h"
-#include "server/core/redis/turn.h"
+#include "server/core/redis/scan_args.h"
 
 #include <math.h>
 #include <stdlib.h>
 
 /* Distance of marks when they are laid. */
-#define MARK_BYTES ((size_t)LIMIT_COLLECTION_BYTES / TURN_MARKS)
+#define MARK_BYTES ((size_t)LIMIT_COLLECTION_BYTES / CONTEXT_MARKS)
 
-static bool is_hash(const struct redis_turn *t)
+static bool is_hash(const struct redis_context *t)
 {
     return redis_commands[t->id].name[0] == 'h';
 }
 
-static uint8_t type_of(const struct redis_turn *t)
+static uint8_t type_of(const struct redis_context *t)
 {
     return is_hash(t) ? TYPE_HASH : TYPE_SET;
 }
 
-static size_t count_entries(const struct redis_turn *t)
+static size_t count_entries(const struct redis_context *t)
 {
     struct slice rest = t->key->next.value;
     struct collection_entry entry;
@@ -38,7 +38,7 @@ static size_t count_entries(const struct redis_turn *t)
 }
 
 /* NULL: no memory, and the run has failed. */
-static struct collection_entry *new_entries(struct redis_turn *t, size_t n)
+static struct collection_entry *new_entries(struct redis_context *t, size_t n)
 {
     struct collection_entry *entries = calloc(n ? n : 1, sizeof *entries);
 
@@ -76,17 +76,17 @@ bool hashes_find(struct slice text, bool has_values, struct slice name, struct s
 }
 
 /* The marks of the first key's text. Laying them takes a walk, so a first search has none. */
-static struct turn_marks marks_of(const struct redis_turn *t)
+static struct context_marks marks_of(const struct redis_context *t)
 {
     struct slice text = t->key->next.value, rest = text;
-    struct turn_marks *marks = t->marks;
+    struct context_marks *marks = t->marks;
     struct collection_entry entry;
 
     if (marks->text != (uintptr_t)text.data) {
-        *marks = (struct turn_marks){.text = (uintptr_t)text.data};
+        *marks = (struct context_marks){.text = (uintptr_t)text.data};
     } else if (!marks->are_laid && text.len > MARK_BYTES) {
         for (bool has_values = is_hash(t);
-             marks->n < TURN_MARKS && collection_next(&rest, has_values, &entry);)
+             marks->n < CONTEXT_MARKS && collection_next(&rest, has_values, &entry);)
             if (text.len - rest.len >= (marks->n + 1) * MARK_BYTES)
                 marks->at[marks->n++] = (uint32_t)(text.len - rest.len);
         marks->are_laid = true;
@@ -96,8 +96,8 @@ static struct turn_marks marks_of(const struct redis_turn *t)
 
 /* Takes the marks from `first` on whose entries are not above the name, and moves *rest, which is
  * an end of the first key's text, to the last of them. Returns the next mark. */
-static uint32_t leap(const struct redis_turn *t, const struct turn_marks *marks, uint32_t first,
-                     struct slice name, struct slice *rest)
+static uint32_t leap(const struct redis_context *t, const struct context_marks *marks,
+                     uint32_t first, struct slice name, struct slice *rest)
 {
     struct slice text = t->key->next.value;
     struct collection_entry entry;
@@ -114,12 +114,12 @@ static uint32_t leap(const struct redis_turn *t, const struct turn_marks *marks,
 }
 
 /* As hashes_find, in the first key. */
-static bool find(const struct redis_turn *t, struct slice name, struct slice *ret_value)
+static bool find(const struct redis_context *t, struct slice name, struct slice *ret_value)
 {
     struct slice rest = t->key->next.value;
 
     if (t->marks) {
-        struct turn_marks marks = marks_of(t);
+        struct context_marks marks = marks_of(t);
 
         leap(t, &marks, 0, name, &rest);
     }
@@ -128,8 +128,8 @@ static bool find(const struct redis_turn *t, struct slice name, struct slice *re
 
 /* Merges n sorted entries into the first key's text, or takes them out, and makes the marks those
  * of the new text. Returns how many of the entries were there. */
-static size_t merge(const struct redis_turn *t, const struct collection_entry *entries, size_t n,
-                    bool removes, struct turn_marks *marks, struct blob *into)
+static size_t merge(const struct redis_context *t, const struct collection_entry *entries, size_t n,
+                    bool removes, struct context_marks *marks, struct blob *into)
 {
     struct slice text = t->key->next.value, rest = text;
     uint32_t n_moved = 0, shift = 0; /* it wraps if the text has shrunk */
@@ -160,11 +160,11 @@ static size_t merge(const struct redis_turn *t, const struct collection_entry *e
 
 /* Stores or removes the entries, which it sorts. Returns how many were added or removed; -1: the
  * error is written. Storing a field again is a change, storing a member again is none. */
-static int64_t change(struct redis_turn *t, struct collection_entry *entries, size_t n,
+static int64_t change(struct redis_context *t, struct collection_entry *entries, size_t n,
                       bool removes)
 {
     size_t room = t->key->next.value.len, n_found, n_changed;
-    struct turn_marks marks = {0};
+    struct context_marks marks = {0};
     struct blob *text;
 
     n = collection_sort(entries, n);
@@ -188,9 +188,9 @@ static int64_t change(struct redis_turn *t, struct collection_entry *entries, si
         return -1;
     }
     if (n_changed > 0 && text->len == 0)
-        turn_delete(t->key);
+        context_delete(t->key);
     else if (n_changed > 0 || (is_hash(t) && !removes))
-        turn_store_blob(t, type_of(t), blob_ref(text));
+        context_store_blob(t, type_of(t), blob_ref(text));
     if (t->marks && t->key->owned == text)
         *t->marks = marks;
     blob_unref(text);
@@ -198,7 +198,7 @@ static int64_t change(struct redis_turn *t, struct collection_entry *entries, si
 }
 
 /* The same for the words behind the key. */
-static int64_t change_by_args(struct redis_turn *t, bool removes)
+static int64_t change_by_args(struct redis_context *t, bool removes)
 {
     size_t step = is_hash(t) && !removes ? 2 : 1, n = (t->n_args - 2) / step;
     struct collection_entry *entries = new_entries(t, n);
@@ -216,12 +216,12 @@ static int64_t change_by_args(struct redis_turn *t, bool removes)
     return n_changed;
 }
 
-void hashes_put(struct redis_turn *t)
+void hashes_put(struct redis_context *t)
 {
     struct slice value;
     int64_t n = 0;
 
-    if ((is_hash(t) && !turn_has_pairs(t, 2)) || !turn_has_type(t, type_of(t)))
+    if ((is_hash(t) && !context_has_pairs(t, 2)) || !context_has_type(t, type_of(t)))
         return;
     if (t->id != REDIS_HSETNX || !find(t, t->args[2], &value))
         n = change_by_args(t, false);
@@ -231,52 +231,53 @@ void hashes_put(struct redis_turn *t)
         resp_integer(&t->out, n);
 }
 
-void hashes_remove(struct redis_turn *t)
+void hashes_remove(struct redis_context *t)
 {
-    int64_t n = turn_has_type(t, type_of(t)) ? change_by_args(t, true) : -1;
+    int64_t n = context_has_type(t, type_of(t)) ? change_by_args(t, true) : -1;
 
     if (n >= 0)
         resp_integer(&t->out, n);
 }
 
-void hashes_incr(struct redis_turn *t)
+void hashes_incr(struct redis_context *t)
 {
     struct collection_entry entry = {.name = t->args[2]};
     uint8_t room[RESP_NUMBER_BYTES];
     int64_t amount, n = 0;
 
-    if (!turn_integer(t, t->args[3], &amount) || !turn_has_type(t, TYPE_HASH))
+    if (!context_integer(t, t->args[3], &amount) || !context_has_type(t, TYPE_HASH))
         return;
     if (find(t, entry.name, &entry.value) && !resp_read_integer(entry.value, &n)) {
-        turn_refuse(t, "hash value is not an integer");
+        context_refuse(t, "hash value is not an integer");
         return;
     }
-    if (!turn_add(t, n, amount, &n))
+    if (!context_add(t, n, amount, &n))
         return;
     entry.value = resp_decimal(n, room);
     if (change(t, &entry, 1, false) >= 0)
         resp_integer(&t->out, n);
 }
 
-void hashes_incrbyfloat(struct redis_turn *t)
+void hashes_incrbyfloat(struct redis_context *t)
 {
     struct collection_entry entry = {.name = t->args[2]};
-    char room[TURN_FLOAT_BYTES];
+    char room[CONTEXT_FLOAT_BYTES];
     long double amount = 0, n = 0;
 
-    if (!turn_float(t, t->args[3], TURN_NO_FLOAT, &amount))
+    if (!context_float(t, t->args[3], CONTEXT_NO_FLOAT, &amount))
         return;
     if (isinf(amount))
-        turn_refuse(t, "value is NaN or Infinity");
-    else if (turn_has_type(t, TYPE_HASH) &&
+        context_refuse(t, "value is NaN or Infinity");
+    else if (context_has_type(t, TYPE_HASH) &&
              (!find(t, entry.name, &entry.value) ||
-              turn_float(t, entry.value, "hash value is not a float", &n)) &&
-             turn_float_text(t, n + amount, room, &entry.value) && change(t, &entry, 1, false) >= 0)
+              context_float(t, entry.value, "hash value is not a float", &n)) &&
+             context_float_text(t, n + amount, room, &entry.value) &&
+             change(t, &entry, 1, false) >= 0)
         resp_bulk(&t->out, entry.value);
 }
 
 /* value: NULL if the name is not there. */
-static void write_found(struct redis_turn *t, const struct slice *value)
+static void write_found(struct redis_context *t, const struct slice *value)
 {
     if (t->id != REDIS_HGET && t->id != REDIS_HMGET)
         resp_integer(&t->out, value != NULL);
@@ -292,7 +293,7 @@ static int by_name(const void *name, const void *entry)
                          ((const struct collection_entry *)entry)->name);
 }
 
-static void get_many(struct redis_turn *t)
+static void get_many(struct redis_context *t)
 {
     struct slice rest = t->key->next.value;
     size_t n = count_entries(t);
@@ -312,11 +313,11 @@ static void get_many(struct redis_turn *t)
     free(entries);
 }
 
-void hashes_get(struct redis_turn *t)
+void hashes_get(struct redis_context *t)
 {
     struct slice value;
 
-    if (!turn_has_type(t, type_of(t)))
+    if (!context_has_type(t, type_of(t)))
         return;
     if (t->id == REDIS_HMGET || t->id == REDIS_SMISMEMBER)
         get_many(t);
@@ -324,13 +325,13 @@ void hashes_get(struct redis_turn *t)
         write_found(t, find(t, t->args[2], &value) ? &value : NULL);
 }
 
-void hashes_count(struct redis_turn *t)
+void hashes_count(struct redis_context *t)
 {
-    if (turn_has_type(t, type_of(t)))
+    if (context_has_type(t, type_of(t)))
         resp_integer(&t->out, (int64_t)count_entries(t));
 }
 
-static void write_entry(struct redis_turn *t, const struct collection_entry *entry)
+static void write_entry(struct redis_context *t, const struct collection_entry *entry)
 {
     if (t->id != REDIS_HVALS)
         resp_bulk(&t->out, entry->name);
@@ -338,12 +339,12 @@ static void write_entry(struct redis_turn *t, const struct collection_entry *ent
         resp_bulk(&t->out, entry->value);
 }
 
-void hashes_list(struct redis_turn *t)
+void hashes_list(struct redis_context *t)
 {
     struct slice rest = t->key->next.value;
     struct collection_entry entry;
 
-    if (!turn_has_type(t, type_of(t)))
+    if (!context_has_type(t, type_of(t)))
         return;
     if (t->id == REDIS_HGETALL)
         resp_map(&t->out, count_entries(t));
@@ -355,18 +356,18 @@ void hashes_list(struct redis_turn *t)
         write_entry(t, &entry);
 }
 
-void hashes_scan(struct redis_turn *t)
+void hashes_scan(struct redis_context *t)
 {
     struct slice rest = t->key->next.value;
     struct collection_entry *entries, entry;
-    struct scan_words words;
+    struct scan_args words;
     uint64_t cursor;
     size_t n = 0;
 
     /* As in Redis, the options of a key that is absent are not read. */
-    if (!scan_words_cursor(t->args[2], &t->out, &cursor) || !turn_has_type(t, type_of(t)) ||
-        !scan_words_options(t->args + 3, turn_exists(t->key) ? t->n_args - 3 : 0, false, &t->out,
-                            &words))
+    if (!scan_args_cursor(t->args[2], &t->out, &cursor) || !context_has_type(t, type_of(t)) ||
+        !scan_args_options(t->args + 3, context_exists(t->key) ? t->n_args - 3 : 0, false, &t->out,
+                           &words))
         return;
     entries = new_entries(t, count_entries(t));
     if (!entries)
@@ -375,7 +376,7 @@ void hashes_scan(struct redis_turn *t)
         if (glob_matches_within(words.pattern, entry.name, &t->glob_steps))
             entries[n++] = entry;
     if (t->glob_steps == 0) {
-        turn_refuse(t, SCAN_WORDS_SLOW);
+        context_refuse(t, SCAN_ARGS_SLOW);
     } else {
         resp_array(&t->out, 2);
         resp_bulk(&t->out, slice_str("0"));
@@ -388,7 +389,7 @@ void hashes_scan(struct redis_turn *t)
 
 /* Takes each member with the chance of those still wanted among those still to come, which makes
  * every choice of n members equally likely. */
-static void pop(struct redis_turn *t, size_t n, size_t n_members)
+static void pop(struct redis_context *t, size_t n, size_t n_members)
 {
     struct collection_entry *entries = new_entries(t, n);
     struct slice rest = t->key->next.value;
@@ -404,15 +405,15 @@ static void pop(struct redis_turn *t, size_t n, size_t n_members)
     free(entries);
 }
 
-void hashes_pop(struct redis_turn *t)
+void hashes_pop(struct redis_context *t)
 {
     int64_t count = 1;
 
     if (t->n_args > 3) {
-        turn_refuse(t, TURN_SYNTAX);
+        context_refuse(t, CONTEXT_SYNTAX);
     } else if (t->n_args == 3 && (!resp_read_integer(t->args[2], &count) || count < 0)) {
-        turn_refuse(t, "value is out of range, must be positive");
-    } else if (turn_has_type(t, TYPE_SET)) {
+        context_refuse(t, "value is out of range, must be positive");
+    } else if (context_has_type(t, TYPE_SET)) {
         size_t n_members = count_entries(t), n = min_u64((uint64_t)count, n_members);
 
         if (t->n_args == 3)

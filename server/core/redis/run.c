@@ -3,7 +3,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/err.h"
-#include "server/core/redis/turn.h"
+#include "server/core/redis/context.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -41,7 +41,7 @@ uint8_t *redis_write_call(const struct redis_call *call, uint8_t *to)
     return to;
 }
 
-static bool take_head(struct slice *rest, struct redis_turn *t)
+static bool take_head(struct slice *rest, struct redis_context *t)
 {
     struct slice head;
 
@@ -93,7 +93,7 @@ static void add_needs(const struct redis_call *call, struct redis_needs *needs)
         needs->gap_bytes += (uint64_t)offset;
     if ((call->command->id == REDIS_INCRBYFLOAT || call->command->id == REDIS_HINCRBYFLOAT) &&
         has_exponent(call->args[call->n_args - 1]))
-        needs->gap_bytes += TURN_FLOAT_BYTES;
+        needs->gap_bytes += CONTEXT_FLOAT_BYTES;
     if (call->command->id == REDIS_SET && call->n_args <= FEW_ARGS)
         setting_survey(call, &facts);
     needs->write |= (flags & REDIS_WRITES) != 0;
@@ -107,7 +107,7 @@ bool redis_survey(struct slice commands, struct redis_needs *ret)
     struct redis_needs needs = {0};
     struct slice args[FEW_ARGS];
     struct redis_call call;
-    struct redis_turn t;
+    struct redis_context t;
 
     if (!take_head(&commands, &t))
         return false;
@@ -120,12 +120,12 @@ bool redis_survey(struct slice commands, struct redis_needs *ret)
     return true;
 }
 
-static void begin(struct redis_turn *t, const struct redis_input *in, struct buf *replies)
+static void begin(struct redis_context *t, const struct redis_input *in, struct buf *replies)
 {
-    *t =
-        (struct redis_turn){.in = in,
-                            .out = {.buf = replies, .len_max = replies->len + LIMIT_COMMANDS_BYTES},
-                            .glob_steps = GLOB_STEPS_MAX};
+    *t = (struct redis_context){
+        .in = in,
+        .out = {.buf = replies, .len_max = replies->len + LIMIT_COMMANDS_BYTES},
+        .glob_steps = GLOB_STEPS_MAX};
     for (struct redis_key *key = in->keys; key < in->keys + in->n_keys; key++) {
         const struct state *present = key->present;
 
@@ -140,22 +140,22 @@ static void begin(struct redis_turn *t, const struct redis_input *in, struct buf
     }
 }
 
-static int end(struct redis_turn *t)
+static int end(struct redis_context *t)
 {
     if (!t->out.error)
         return 0;
     for (size_t i = 0; i < t->in->n_keys; i++) {
-        turn_delete(&t->in->keys[i]);
+        context_delete(&t->in->keys[i]);
         t->in->keys[i].changed = false;
     }
     t->out.buf->len = t->out.len_max - LIMIT_COMMANDS_BYTES;
     return t->out.error;
 }
 
-static void run_call(struct redis_turn *t, const struct redis_call *call)
+static void run_call(struct redis_context *t, const struct redis_call *call)
 {
     for (size_t i = 0, n = redis_count_keys(call); i < n; i++) {
-        struct redis_key *key = turn_find(t, redis_key_at(call, i));
+        struct redis_key *key = context_find(t, redis_key_at(call, i));
 
         if (!key) {
             t->out.error = -ERR_BAD_REQUEST;
@@ -170,7 +170,7 @@ static void run_call(struct redis_turn *t, const struct redis_call *call)
     call->command->run(t);
 }
 
-static void run_next(struct redis_turn *t, struct slice *rest)
+static void run_next(struct redis_context *t, struct slice *rest)
 {
     struct slice few[FEW_ARGS], *many = NULL, again = *rest;
     struct redis_call call;
@@ -200,8 +200,8 @@ static size_t owned_bytes(const struct redis_input *in)
 
 int redis_run(struct slice commands, const struct redis_input *in, struct buf *replies)
 {
-    struct turn_marks marks = {0};
-    struct redis_turn t;
+    struct context_marks marks = {0};
+    struct redis_context t;
 
     begin(&t, in, replies);
     t.marks = &marks;
@@ -221,7 +221,7 @@ int redis_run(struct slice commands, const struct redis_input *in, struct buf *r
 int redis_run_call(const struct redis_call *call, uint8_t resp_version,
                    const struct redis_input *in, struct buf *replies)
 {
-    struct redis_turn t;
+    struct redis_context t;
 
     begin(&t, in, replies);
     t.out.version = resp_version;
@@ -271,7 +271,7 @@ static bool recall_from_value(const struct redis_call *call, struct slice value,
 
 int redis_recall(struct slice commands, const struct state *written, struct buf *replies)
 {
-    struct redis_turn t = {.out = {.buf = replies}};
+    struct redis_context t = {.out = {.buf = replies}};
     size_t old_len = replies->len;
     struct slice args[FEW_ARGS];
     struct redis_call call;

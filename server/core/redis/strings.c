@@ -1,44 +1,44 @@
-/* strings: the commands on strings, but for those of setting.c. An absent key has an empty value
- * here, which is what most of them take it for. */
-#include "server/core/redis/turn.h"
+/* strings: the commands on strings, but for those of strings_set.c. An absent key has an empty
+ * value here, which is what most of them take it for. */
+#include "server/core/redis/context.h"
 
-static void write_string(struct redis_turn *t, const struct redis_key *key)
+static void write_string(struct redis_context *t, const struct redis_key *key)
 {
-    if (turn_exists(key) && key->next.type == TYPE_STRING)
+    if (context_exists(key) && key->next.type == TYPE_STRING)
         resp_bulk(&t->out, key->next.value);
     else
         resp_null(&t->out);
 }
 
-void strings_get(struct redis_turn *t)
+void strings_get(struct redis_context *t)
 {
-    if (!turn_has_type(t, TYPE_STRING))
+    if (!context_has_type(t, TYPE_STRING))
         return;
     write_string(t, t->key);
-    if (t->id == REDIS_GETDEL && turn_exists(t->key))
-        turn_delete(t->key);
+    if (t->id == REDIS_GETDEL && context_exists(t->key))
+        context_delete(t->key);
 }
 
-void strings_mget(struct redis_turn *t)
+void strings_mget(struct redis_context *t)
 {
     resp_array(&t->out, t->n_args - 1);
     for (size_t i = 1; i < t->n_args; i++)
-        write_string(t, turn_find(t, t->args[i]));
+        write_string(t, context_find(t, t->args[i]));
 }
 
-void strings_mset(struct redis_turn *t)
+void strings_mset(struct redis_context *t)
 {
     bool is_met = true;
 
-    if (!turn_has_pairs(t, 1))
+    if (!context_has_pairs(t, 1))
         return;
     for (size_t i = 1; t->id == REDIS_MSETNX && i < t->n_args; i += 2)
-        is_met &= !turn_exists(turn_find(t, t->args[i]));
+        is_met &= !context_exists(context_find(t, t->args[i]));
     for (size_t i = 1; is_met && i < t->n_args; i += 2) {
-        struct redis_key *key = turn_find(t, t->args[i]);
+        struct redis_key *key = context_find(t, t->args[i]);
 
-        turn_delete(key);
-        turn_store(t, key, TYPE_STRING, t->args[i + 1]);
+        context_delete(key);
+        context_store(t, key, TYPE_STRING, t->args[i + 1]);
     }
     if (t->id == REDIS_MSETNX)
         resp_integer(&t->out, is_met);
@@ -46,39 +46,39 @@ void strings_mset(struct redis_turn *t)
         resp_status(&t->out, "OK");
 }
 
-static bool check_delex(struct redis_turn *t)
+static bool check_delex(struct redis_context *t)
 {
     if (t->n_args != 2 && t->n_args != 4) {
         redis_refuse_arity(&t->out, "delex");
         return false;
     }
-    if (t->n_args == 2 || !turn_exists(t->key))
+    if (t->n_args == 2 || !context_exists(t->key))
         return true;
     if (t->key->next.type != TYPE_STRING)
-        return turn_refuse(t, "Key should be of string type if conditions are specified");
+        return context_refuse(t, "Key should be of string type if conditions are specified");
     if (resp_is_word(t->args[2], "ifdeq") || resp_is_word(t->args[2], "ifdne"))
-        return turn_refuse(t, "quoit has no digests of values; use IFEQ or IFNE");
+        return context_refuse(t, "quoit has no digests of values; use IFEQ or IFNE");
     return resp_is_word(t->args[2], "ifeq") || resp_is_word(t->args[2], "ifne") ||
-           turn_refuse(t, "Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
+           context_refuse(t, "Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
 }
 
-void strings_delex(struct redis_turn *t)
+void strings_delex(struct redis_context *t)
 {
     bool if_equal = t->n_args != 4 || resp_is_word(t->args[2], "ifeq"), is_met;
 
-    if (t->id == REDIS_DELEX ? !check_delex(t) : !turn_has_type(t, TYPE_STRING))
+    if (t->id == REDIS_DELEX ? !check_delex(t) : !context_has_type(t, TYPE_STRING))
         return;
     is_met =
-        turn_exists(t->key) &&
+        context_exists(t->key) &&
         (t->n_args == 2 || slice_equal(t->key->next.value, t->args[t->n_args - 1]) == if_equal);
     if (is_met)
-        turn_delete(t->key);
+        context_delete(t->key);
     resp_integer(&t->out, is_met);
 }
 
-void strings_strlen(struct redis_turn *t)
+void strings_strlen(struct redis_context *t)
 {
-    if (turn_has_type(t, TYPE_STRING))
+    if (context_has_type(t, TYPE_STRING))
         resp_integer(&t->out, (int64_t)t->key->next.value.len);
 }
 
@@ -88,14 +88,14 @@ static uint64_t place_in(struct slice value, int64_t place)
     return place < 0 ? minus_u64(value.len, 0 - (uint64_t)place) : (uint64_t)place;
 }
 
-void strings_getrange(struct redis_turn *t)
+void strings_getrange(struct redis_context *t)
 {
     struct slice value = t->key->next.value, part = {0};
     int64_t first, last;
     uint64_t from, to;
 
-    if (!turn_integer(t, t->args[2], &first) || !turn_integer(t, t->args[3], &last) ||
-        !turn_has_type(t, TYPE_STRING))
+    if (!context_integer(t, t->args[2], &first) || !context_integer(t, t->args[3], &last) ||
+        !context_has_type(t, TYPE_STRING))
         return;
     from = place_in(value, first);
     to = min_u64(place_in(value, last) + 1, value.len);
@@ -119,7 +119,7 @@ static struct blob *room_for(const struct redis_key *key, size_t len)
 }
 
 /* Writes the bytes over the value from `at` on. A gap before them is filled with zeros. */
-static void overwrite(struct redis_turn *t, uint64_t at, struct slice bytes)
+static void overwrite(struct redis_context *t, uint64_t at, struct slice bytes)
 {
     struct slice old = t->key->next.value;
     uint64_t len = max_u64(old.len, at + bytes.len);
@@ -134,61 +134,61 @@ static void overwrite(struct redis_turn *t, uint64_t at, struct slice bytes)
         memset(value->data + old.len, 0, minus_u64(at, old.len));
         slice_put(value->data + at, bytes);
     }
-    if (!turn_store_blob(t, TYPE_STRING, value))
+    if (!context_store_blob(t, TYPE_STRING, value))
         return;
     t->key->next.value.len = len;
     resp_integer(&t->out, (int64_t)len);
 }
 
-void strings_append(struct redis_turn *t)
+void strings_append(struct redis_context *t)
 {
-    if (turn_has_type(t, TYPE_STRING))
+    if (context_has_type(t, TYPE_STRING))
         overwrite(t, t->key->next.value.len, t->args[2]);
 }
 
-void strings_setrange(struct redis_turn *t)
+void strings_setrange(struct redis_context *t)
 {
     int64_t at;
 
-    if (!turn_integer(t, t->args[2], &at))
+    if (!context_integer(t, t->args[2], &at))
         return;
     if (at < 0)
-        turn_refuse(t, "offset is out of range");
+        context_refuse(t, "offset is out of range");
     else if (t->args[3].len == 0)
         strings_strlen(t);
-    else if (turn_has_type(t, TYPE_STRING))
+    else if (context_has_type(t, TYPE_STRING))
         overwrite(t, (uint64_t)at, t->args[3]);
 }
 
-void strings_incr(struct redis_turn *t)
+void strings_incr(struct redis_context *t)
 {
     bool is_down = t->id == REDIS_DECR || t->id == REDIS_DECRBY;
     uint8_t room[RESP_NUMBER_BYTES];
     int64_t amount = 1, n = 0;
 
-    if (t->n_args > 2 && !turn_integer(t, t->args[2], &amount))
+    if (t->n_args > 2 && !context_integer(t, t->args[2], &amount))
         return;
     if (is_down && amount == INT64_MIN) {
-        turn_refuse(t, "decrement would overflow");
+        context_refuse(t, "decrement would overflow");
         return;
     }
-    if (turn_has_type(t, TYPE_STRING) &&
-        (!turn_exists(t->key) || turn_integer(t, t->key->next.value, &n)) &&
-        turn_add(t, n, is_down ? -amount : amount, &n) &&
-        turn_store_blob(t, TYPE_STRING, blob_copy(resp_decimal(n, room))))
+    if (context_has_type(t, TYPE_STRING) &&
+        (!context_exists(t->key) || context_integer(t, t->key->next.value, &n)) &&
+        context_add(t, n, is_down ? -amount : amount, &n) &&
+        context_store_blob(t, TYPE_STRING, blob_copy(resp_decimal(n, room))))
         resp_integer(&t->out, n);
 }
 
-void strings_incrbyfloat(struct redis_turn *t)
+void strings_incrbyfloat(struct redis_context *t)
 {
-    char room[TURN_FLOAT_BYTES];
+    char room[CONTEXT_FLOAT_BYTES];
     long double n = 0, amount = 0;
     struct slice sum = {0};
 
-    if (turn_has_type(t, TYPE_STRING) &&
-        (!turn_exists(t->key) || turn_float(t, t->key->next.value, TURN_NO_FLOAT, &n)) &&
-        turn_float(t, t->args[2], TURN_NO_FLOAT, &amount) &&
-        turn_float_text(t, n + amount, room, &sum) &&
-        turn_store_blob(t, TYPE_STRING, blob_copy(sum)))
+    if (context_has_type(t, TYPE_STRING) &&
+        (!context_exists(t->key) || context_float(t, t->key->next.value, CONTEXT_NO_FLOAT, &n)) &&
+        context_float(t, t->args[2], CONTEXT_NO_FLOAT, &amount) &&
+        context_float_text(t, n + amount, room, &sum) &&
+        context_store_blob(t, TYPE_STRING, blob_copy(sum)))
         resp_bulk(&t->out, sum);
 }

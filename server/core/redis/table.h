@@ -14,7 +14,7 @@
  *   keys        which words are keys: enum redis_keys
  *   flags       enum redis_flag
  *   by          who answers: enum redis_by
- *   run         its function (turn.h), if this room answers
+ *   run         its function (context.h), if this room answers
  *   difference  to Redis, for the manual; empty: there is none */
 #define REDIS_TABLE(X)                                                                             \
     X(APPEND, "append", 3, ONE, REDIS_STORES, RUN, strings_append, "")                             \

@@ -4,8 +4,9 @@
  * names that incarnation as living here, under the same fence version. The refusal is NOT_YET if
  * the sender knows a newer fence version or row, and NOT_OWNER if it uses an older one or the slot
  * lives elsewhere. The check is repeated when the store has answered. A request for a sibling
- * worker's partition is relayed to that worker. A row that waits takes no put (../request/own.h),
- * and a slot that a split or merge has just made serves nobody for one sync (../upkeep/birth.h).
+ * worker's partition is relayed to that worker. A row that waits takes no put
+ * (../request/partition_state.h), and a slot that a split or merge has just made serves nobody for
+ * one sync (../upkeep/split_handoff.h).
  *
  *   request --check--> pending --effect--> store --done event--> check --> gate --> reply
  *
@@ -29,15 +30,15 @@
  *
  * A dropped bucket is refused, also after the read: its records may be gone here already, and a
  * coordinator with an older ring must not take that for an answer. A retired bucket is refused to a
- * sender with an older ring, which may take it for the bucket in use (../ring/switches.h, C2).
+ * sender with an older ring, which may take it for the bucket in use (../ring/cutover.h, C2).
  *
  * A first-hand put (stamped by a coordinator for a client) is refused if its clock is too far ahead
  * of ours. A record that arrives as state is merged whatever its time, and moves no clock.
  */
 #include "server/core/replica/replica.h"
-#include "server/core/replica/kept.h"
+#include "server/core/replica/recent_writes.h"
 #include "server/core/report/gauge.h"
-#include "server/core/ring/switches.h"
+#include "server/core/ring/cutover.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
@@ -129,7 +130,7 @@ uint64_t replica_bands_landing(const struct worker *w)
 
     for (const struct pending *p = w->pendings; p < w->pendings + w->pendings_high; p++)
         if (p->kind == PENDING_PUT)
-            bands |= birth_ended_bit(w, p->replica.partition, p->replica.incarnation);
+            bands |= split_handoff_ended_bit(w, p->replica.partition, p->replica.incarnation);
     return bands;
 }
 
@@ -327,8 +328,8 @@ static bool is_barred(const struct worker *w, const struct wire_peer *msg)
 static bool may_miss_switch(const struct worker *w, const struct wire_peer *msg)
 {
     return w->has_switch && msg->ring_epoch < ring_epoch(w->ring) &&
-           switches_is_retired(ring_wire(w->ring),
-                               msg->type == PEER_LEAD ? msg->u.lead.key.bucket : bucket_of(msg));
+           cutover_is_retired(ring_wire(w->ring),
+                              msg->type == PEER_LEAD ? msg->u.lead.key.bucket : bucket_of(msg));
 }
 
 int pending_check_read(const struct worker *w, const struct pending *p, int error)
@@ -642,8 +643,9 @@ void replica_note_shown(struct worker *w, const struct wire_replica *r, uint64_t
 {
     w->shown_ms = w->now_ms;
     heal_note_reply(w, token, until_ms);
-    if (state->kind != STATE_STRONG && version_wall_ms(state->version.hlc) + KEPT_MS > w->wall_ms)
-        kept_note(w, r, token, state->version);
+    if (state->kind != STATE_STRONG &&
+        version_wall_ms(state->version.hlc) + RECENT_WRITES_MS > w->wall_ms)
+        recent_writes_note(w, r, token, state->version);
 }
 
 void pending_tell_damaged(struct worker *w, const struct pending *p, struct effects *out)
@@ -775,10 +777,10 @@ void replica_stored(struct worker *w, const struct event *in, struct effects *ou
     if (w->has_feed && done->outcome == OUTCOME_STORED)
         pending_note_stored(w, p);
     if (p->to_pass && done->outcome == OUTCOME_STORED && !replica_check(w, &p->replica, USE_FILL))
-        fill_pass_on(w, &p->replica, p->to_pass, out);
+        fill_forward(w, &p->replica, p->to_pass, out);
     if ((done->outcome == OUTCOME_STORED || done->outcome == OUTCOME_DUPLICATE) && p->counts &&
         p->header.kind != STATE_STRONG)
-        kept_note(w, &p->replica, p->token, p->header.version);
+        recent_writes_note(w, &p->replica, p->token, p->header.version);
     if (replica_check(w, &p->replica, USE_WRITE)) {
         /* The write is stored, but we no longer answer for this slot. A refusal would be wrong, so
          * nothing is sent, except to a sibling that relayed it and must free its entry. */
@@ -797,7 +799,7 @@ void replica_stored(struct worker *w, const struct event *in, struct effects *ou
     reply.u.put_reply.outcome = done->outcome;
     reply.u.put_reply.version = done->version;
     if (done->outcome == OUTCOME_SUPERSEDED &&
-        kept_has(w, &p->replica, p->token, p->header.version)) {
+        recent_writes_has(w, &p->replica, p->token, p->header.version)) {
         reply.u.put_reply.outcome = OUTCOME_DUPLICATE;
         reply.u.put_reply.version = p->header.version;
     }

@@ -37,8 +37,8 @@ struct pending {
      * SCAN: the request. Gated: the bytes of the reply. */
     struct blob *bytes;
     union {
-        struct blob *to_pass; /* PUT to a row that moves away: its record (upkeep/fill_pass.c) */
-        struct blob *sieve;   /* SCAN of a match page (sieve.h); freed as to_pass */
+        struct blob *to_pass; /* PUT to a row that moves away: its record (upkeep/fill_forward.c) */
+        struct blob *sieve;   /* SCAN of a match page (query_filter.h); freed as to_pass */
     };
     struct state header; /* PUT: its state; of the value only the length */
     struct promise
@@ -69,7 +69,8 @@ void replica_got(struct worker *w, const struct event *in, struct effects *out);
 /* Fills in the reply to a get, which replica_reply_init has begun. brief: without the value. */
 void replica_show(const struct worker *w, const struct state *state, bool brief,
                   struct wire_peer *reply);
-/* Tells heal.h and kept.h that the slot has shown a state to a get with the deadline until_ms. */
+/* Tells heal.h and recent_writes.h that the slot has shown a state to a get with the deadline
+ * until_ms. */
 void replica_note_shown(struct worker *w, const struct wire_replica *r, uint64_t token,
                         const struct state *state, uint64_t until_ms);
 void replica_scanned(struct worker *w, const struct event *in, struct effects *out);

@@ -5,7 +5,7 @@
  * tree, which takes milliseconds to read under load, is read once.
  *
  * A row has no tree. The interval that a request names is cut and summed anew each time
- * (upkeep/interval.h).
+ * (upkeep/range_digest.h).
  */
 #include "server/core/replica/replica.h"
 #include "server/core/upkeep/antientropy.h"

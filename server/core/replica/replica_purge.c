@@ -11,7 +11,7 @@
  * LIST and FREEZE are refused with NOT_YET while fetched records are on their way into the store:
  * those would enter without showing in the list or the count.
  *
- * In a row, a LIST names one interval, which the store sums in turns (upkeep/interval.h).
+ * In a row, a LIST names one interval, which the store sums in turns (upkeep/range_digest.h).
  *
  * In digests of records, those that floor_hides count as absent, because one slot may have removed
  * them and another not yet. That includes those that a feed keeps: an earlier round has compared
@@ -154,7 +154,7 @@ static void read_interval(struct worker *w, struct pending *p, const struct wire
 void replica_purge_summed(struct worker *w, struct pending *p, const struct event *in,
                           struct effects *out)
 {
-    const struct summed *result = in->u.summed.result;
+    const struct digest_result *result = in->u.summed.result;
     struct purge_ask *ask = ask_of(p);
     int err = check_again(w, p, in->u.summed.error);
 

@@ -7,11 +7,11 @@
  *
  * Only keys decide what is dropped. Tombstones and expired records are sent like any other: another
  * slot may have missed them, and its older value would win the merge. The exceptions are a catch-up
- * (../request/catch_up.h), which drops by the stamp too, and a match page (sieve.h).
+ * (../request/catch_up.h), which drops by the stamp too, and a match page (query_filter.h).
  */
 #include "server/core/record/records.h"
+#include "server/core/replica/query_filter.h"
 #include "server/core/replica/replica.h"
-#include "server/core/replica/sieve.h"
 #include "server/core/report/gauge.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
@@ -24,9 +24,9 @@
 struct scan_wish {
     struct range range;
     bool brief;
-    uint64_t feed, since;    /* of a catch-up; else 0 */
-    struct wire_place place; /* as it was before the read */
-    struct sieve_via via;    /* the stamps above `since` */
+    uint64_t feed, since;             /* of a catch-up; else 0 */
+    struct wire_place place;          /* as it was before the read */
+    struct query_filter_by_index via; /* the stamps above `since` */
     uint8_t low[STORE_CURSOR_BYTES_MAX], high[STORE_CURSOR_BYTES_MAX];
     uint8_t bytes[]; /* of the range */
 };
@@ -157,7 +157,7 @@ static void narrow(const struct pending *p, const struct wire_scan *scan, struct
         narrow_to_select(p, scan, what);
     if (wish->since) {
         wish->via.via.n = 0;
-        sieve_via_stamps(&wish->via, p->bucket, wish->since);
+        query_filter_by_stamps(&wish->via, p->bucket, wish->since);
         what->via = &wish->via.via;
     }
 }
@@ -172,8 +172,8 @@ static void read_page(struct worker *w, struct pending *p, const struct wire_sca
 
     narrow(p, scan, &what);
     if (p->sieve) {
-        sieve_narrow(sieve_of(p), &what);
-        sieve_read(w, p, out);
+        query_filter_narrow(query_filter_of(p), &what);
+        query_filter_read(w, p, out);
         return;
     }
     e = worker_emit_scan(out, pending_cookie(w, p), scan->cursor);
@@ -207,7 +207,7 @@ void replica_scan(struct worker *w, struct addr from, const struct wire_peer *ms
     }
     if (msg->u.scan.is_range && msg->u.scan.feed && catch_up_ends(w, p, msg, out))
         return;
-    if (msg->u.scan.is_range && msg->u.scan.sieve && (err = sieve_new(w, msg, &p->sieve))) {
+    if (msg->u.scan.is_range && msg->u.scan.sieve && (err = query_filter_new(w, msg, &p->sieve))) {
         pending_refuse(w, p, err, out);
         return;
     }
@@ -265,7 +265,7 @@ void replica_scan_scanned(struct worker *w, struct pending *p, const struct even
     struct wire_peer reply;
 
     if (p->sieve)
-        sieve_note_read(w, sieve_of(p), in->u.scanned.error ? NULL : page);
+        query_filter_note_read(w, query_filter_of(p), in->u.scanned.error ? NULL : page);
     if (!err && wish && wish->feed)
         err = worker_feed_refusal(w, p->bucket, wish->feed, 0);
     if (err == ERR_CORRUPT && page && page->cursor_len > 0)
@@ -289,7 +289,7 @@ void replica_scan_scanned(struct worker *w, struct pending *p, const struct even
     if (page->more)
         reply.u.scan_reply.cursor = slice_of(page->cursor, page->cursor_len);
     if (p->sieve)
-        sieve_run(w, sieve_of(p), page->items, page->is_sifted, &reply.u.scan_reply);
+        query_filter_run(w, query_filter_of(p), page->items, page->is_sifted, &reply.u.scan_reply);
     err = page->lsn > w->durable_lsn ? gate_page(w, p, &reply) : 0;
     if (err)
         pending_refuse(w, p, err, out);

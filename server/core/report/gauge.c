@@ -17,7 +17,7 @@ int gauges_init(struct worker *w, uint32_t round_ms)
     w->gauges->window_ms = round_ms ? (uint32_t)min_u64(max_u64(round_ms / 2, GAUGE_WINDOW_MIN_MS),
                                                         GAUGE_WINDOW_MAX_MS)
                                     : GAUGE_WINDOW_MAX_MS;
-    served_init(&w->gauges->served, round_ms);
+    slot_load_init(&w->gauges->served, round_ms);
     return 0;
 }
 
@@ -50,7 +50,7 @@ void gauges_deinit(struct worker *w)
         return;
     for (uint32_t i = 0; i < all->n_rows; i++)
         end_gauge(all, i);
-    served_deinit(&all->served);
+    slot_load_deinit(&all->served);
     free(all->rows);
     free(all->weighing);
     free(all);
@@ -123,7 +123,7 @@ static void roll(struct worker *w, uint32_t partition, struct gauge *g, uint64_t
     g->n_before = g->n_since;
     g->since_ms = now_ms;
     g->n_since = 0;
-    g->stride = rate * all->window_ms / 1000 / SAMPLE_KEYS;
+    g->stride = rate * all->window_ms / 1000 / KEY_SAMPLE_KEYS;
     g->n_to_skip = 0;
     if (policy->is_manual || 2 * rate < policy_split_rate(policy)) {
         end_sample(all, g);
@@ -166,7 +166,7 @@ void gauge_note(struct worker *w, uint32_t partition, uint64_t token, const stru
         g->put_bytes += key->partition.len + key->sort.len + put->value.len;
     }
     if (count(w, partition, g))
-        sample_add(g->sample, order_key(key->bucket, key->partition, token, bytes));
+        key_sample_add(g->sample, order_key(key->bucket, key->partition, token, bytes));
 }
 
 /* A scan may begin anywhere, also outside the row. */
@@ -182,8 +182,8 @@ void gauge_note_scan(struct worker *w, uint32_t partition, struct slice first_st
         return;
     bucket = ring_bound(w->ring, partition)->bucket;
     range = ring_range(w->ring, partition);
-    key = sample_order_key(bucket, first_store_key, bytes);
+    key = key_sample_order_key(bucket, first_store_key, bytes);
     at = store_bound_encode(order_band(range.first), bucket, g->area, key, store_bytes);
     if (slice_compare(at, range.low) >= 0 && slice_compare(at, range.high) < 0)
-        sample_add(g->sample, key);
+        key_sample_add(g->sample, key);
 }

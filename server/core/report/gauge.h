@@ -4,14 +4,14 @@
  * A request is a get, put or scan that reaches the slot, from whichever coordinator or leader. The
  * rate is that of the last one to two *windows*, so it does not depend on who asks for it, or how
  * often. While it is at least half of the bucket's split_rate, the order keys of randomly chosen
- * requests are kept: about one sample (sample.h) in each window.
+ * requests are kept: about one sample (key_sample.h) in each window.
  *
  * A gauge is made when it is first needed, and ends with the row's interval or with our slot.
  */
 #ifndef QUOIT_CORE_GAUGE_H
 #define QUOIT_CORE_GAUGE_H
 
-#include "server/core/report/served.h"
+#include "server/core/report/slot_load.h"
 #include "server/core/report/weighing.h"
 #include "server/core/seam/core.h"
 
@@ -28,7 +28,7 @@ struct gauge {
 
     uint64_t before_ms, since_ms; /* beginnings of the window before, and of this one */
     uint64_t n_before, n_since;   /* requests in them */
-    struct sample *sample;        /* NULL: the row is not busy */
+    struct key_sample *sample;    /* NULL: the row is not busy */
     uint64_t stride, n_to_skip;   /* requests between two that are kept: the mean; now */
 
     /* The last weighing (report.c). */
@@ -47,7 +47,7 @@ struct gauges {
     uint32_t n_left;           /* rows that the last report has yet to look at */
     struct gauge *weighed;     /* its weighing is under way; NULL: none is */
     struct weighing *weighing; /* NULL: none has been needed yet */
-    struct served served;
+    struct slot_load served;
 };
 
 int gauges_init(struct worker *w, uint32_t round_ms); /* 0 or -ERR_NO_MEMORY */

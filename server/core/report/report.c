@@ -140,8 +140,8 @@ static void weigh_named(struct report *r, const struct worker *w, struct store *
     size->n_named_records = r->named.n_records;
     size->n_named_bytes = r->named.n_bytes;
     tell_bounds(r, size, bounds,
-                sample_cut(&r->named.marks, bucket_scheme(r->question.named_bucket),
-                           r->question.parts, 1, bounds));
+                key_sample_cut(&r->named.marks, bucket_scheme(r->question.named_bucket),
+                               r->question.parts, 1, bounds));
 }
 
 /* ---- whole rows ---------------------------------------------------------------------------- */
@@ -206,8 +206,8 @@ static void weigh_row(struct worker *w, struct store *store)
     g->is_marked = result->is_marked;
     blob_unref(g->middle);
     g->middle = NULL;
-    if (sample_cut(&result->marks, bucket_scheme(result->bucket), 2, SAMPLE_KEYS_OF_HALF, &middle) >
-        0) {
+    if (key_sample_cut(&result->marks, bucket_scheme(result->bucket), 2, KEY_SAMPLE_KEYS_OF_HALF,
+                       &middle) > 0) {
         g->middle = blob_copy(middle);
         g->is_marked = g->middle != NULL;
     }
@@ -245,7 +245,7 @@ static void propose(struct report *r, const struct gauge *g, uint32_t bucket,
     struct slice bound;
 
     if (g->sample && size->requests > policy_split_rate(policy)) {
-        size->obstacle = sample_share(g->sample, bucket_scheme(bucket), &bound);
+        size->obstacle = key_sample_share(g->sample, bucket_scheme(bucket), &bound);
         kept = keep_bounds(r, &bound, bound.len > 0);
         size->hot_bound = kept ? *kept : (struct slice){0};
     }

@@ -24,14 +24,15 @@ void weighing_begin(struct weighing *g, struct store_range interval, size_t exac
 /* A mark stands in the middle of its share. */
 static int64_t next_mark_bytes(const struct weighing *g)
 {
-    return (int64_t)((2 * g->marks.n_added + 1) * g->n_bytes / SAMPLE_KEYS / 2);
+    return (int64_t)((2 * g->marks.n_added + 1) * g->n_bytes / KEY_SAMPLE_KEYS / 2);
 }
 
 static void mark(struct weighing *g)
 {
     uint8_t bytes[ORDER_KEY_BYTES];
 
-    sample_add(&g->marks, sample_order_key(g->bucket, store_bound_slice(&g->weight.rest), bytes));
+    key_sample_add(&g->marks,
+                   key_sample_order_key(g->bucket, store_bound_slice(&g->weight.rest), bytes));
 }
 
 int weighing_go_on(struct weighing *g, struct store *store, uint32_t queue)
@@ -51,7 +52,7 @@ int weighing_go_on(struct weighing *g, struct store *store, uint32_t queue)
     if (g->weight.is_full)
         mark(g);
     if (g->weight.rest.len > 0)
-        return g->marks.n_added < SAMPLE_KEYS;
+        return g->marks.n_added < KEY_SAMPLE_KEYS;
     if (g->is_marked)
         return 0;
     g->n_records = g->weight.n_records > 0 ? (uint64_t)g->weight.n_records : 0;

@@ -1,14 +1,14 @@
 /* weighing: counts the records and bytes of an interval, and finds where to cut it, in short turns.
  *
  * The first pass counts. If the interval is large enough to be cut, a second one notes the order
- * key at each SAMPLE_KEYS-th of its bytes. Each pass is exact for some work, and lets the store
+ * key at each KEY_SAMPLE_KEYS-th of its bytes. Each pass is exact for some work, and lets the store
  * estimate the rest. So small partitions have exact counts, and a large one costs a look at each of
  * its cells. Writes go on between the turns.
  */
 #ifndef QUOIT_CORE_WEIGHING_H
 #define QUOIT_CORE_WEIGHING_H
 
-#include "server/core/report/sample.h"
+#include "server/core/report/key_sample.h"
 #include "storage/store.h"
 
 /* Work, in the units of STORE_SUM_BUDGET: of one turn; for which a count is exact if a person will
@@ -21,7 +21,7 @@ struct weighing {
     uint64_t n_records, n_bytes; /* the result */
     uint64_t first_end_ms;       /* of it too: as in store_weight */
     bool is_marked;              /* `marks` is a result too */
-    struct sample marks;
+    struct key_sample marks;
 
     uint32_t bucket;
     uint64_t mark_above;

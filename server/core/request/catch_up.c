@@ -3,7 +3,7 @@
 
 #include "proto/base/number.h"
 #include "server/core/request/feed_read.h"
-#include "server/core/request/scan_aim.h"
+#include "server/core/request/scan_route.h"
 
 #define TEXT_FORGOTTEN                                                                             \
     "the resume token is too old: deletes since then have been purged. Start over"
@@ -51,7 +51,7 @@ bool catch_up_probes(const struct op *op)
 bool catch_up_tells_bounds(struct worker *w, struct op *op, struct effects *out)
 {
     struct op_catch_up *c = op->scan.catch_up;
-    const struct scan_aim *aim = op->scan.aim;
+    const struct scan_route *aim = op->scan.aim;
     struct wire_response res = {.type = RESULT_SCAN, .u.scan.source = &c->source};
 
     if (!c->since.probes || aim->beyond.kind == CURSOR_NONE)

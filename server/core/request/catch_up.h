@@ -2,7 +2,7 @@
  *
  * The slots leave out what was stamped at or below the reader's time. So a key that one page lacks
  * is not absent there, and only a record that all pages have in one version stands (scan_merge.h).
- * A get decides about any other key (scan_patch.h).
+ * A get decides about any other key (scan_resolve.h).
  *
  * The page prefers the slot that the reader follows, and names the slot that it has read as its
  * source. If that is another one, the reader knows that it has to catch up once more.

@@ -11,7 +11,8 @@
  *            give up if the operation can no longer succeed
  *
  * Writes of strong keys are only admitted here, and then pass to ../strong/. Gets of a hot key wait
- * for each other before they start (share.h). Keys in partitions of their own bucket: own.h.
+ * for each other before they start (coalesce.h). Keys in partitions of their own bucket:
+ * partition_state.h.
  *
  * An operation keeps the version of its write through all retries, and a copy of the partition's
  * ring entry. A newer fence version starts the round again; a slot with a new incarnation is asked
@@ -22,11 +23,11 @@
  * slot holds the write. UNKNOWN_OUTCOME means that some slot may hold it, now or later.
  */
 #include "server/core/request/coordinator.h"
-#include "server/core/request/delay.h"
-#include "server/core/request/own.h"
+#include "server/core/request/coalesce.h"
+#include "server/core/request/partition_state.h"
 #include "server/core/request/pause.h"
 #include "server/core/request/scan_lookup.h"
-#include "server/core/request/share.h"
+#include "server/core/request/slow_trace.h"
 
 /* ---- requests ------------------------------------------------------------------------------ */
 
@@ -43,7 +44,7 @@ static int op_keep_bytes(struct worker *w, struct op *op, const struct wire_requ
     const struct slice *from[] = {&req->key.partition, &req->key.sort, &req->value,
                                   &req->u.update.if_value};
 
-    if (n > sizeof op->small || req->is_inside) { /* see op_new_inside */
+    if (n > sizeof op->small || req->is_inside) { /* see op_new_internal */
         op->bytes = blob_new(n);
         if (!op->bytes)
             return -ERR_NO_MEMORY;
@@ -170,7 +171,7 @@ static bool is_watch(const struct op *op)
 void coordinator_begin(struct worker *w, struct op *op, struct effects *out)
 {
     if (bucket_is_own(op->key.bucket) &&
-        !(op->kind == OP_SCAN ? scan_goes_on(w, op, out) : own_begins(w, op, out)))
+        !(op->kind == OP_SCAN ? scan_goes_on(w, op, out) : partition_state_begins(w, op, out)))
         return;
     op_enter(w, op);
     op->need = (uint8_t)quorum_need((enum wire_level)op->level, op->entry.n_counted);
@@ -301,7 +302,7 @@ struct op *coordinator_take(struct worker *w, uint64_t conn, const struct wire_r
     if (!op) {
         worker_reply_refusal(w, conn, req->id, err, refusal_text(w, req, err), out);
         if (w->queued_ms >= w->slow_ms)
-            delay_tell_queued(w, conn, req, &(struct wire_response){.error.code = err}, out);
+            slow_trace_tell_queued(w, conn, req, &(struct wire_response){.error.code = err}, out);
         return NULL;
     }
     op->conn = conn;
@@ -316,7 +317,7 @@ static void start_data(struct worker *w, uint64_t conn, const struct wire_reques
 {
     struct op *op = coordinator_take(w, conn, req, waited_ms, out);
 
-    if (op && !(op->kind == OP_GET && !req->is_watch && share_gathers(w, op)))
+    if (op && !(op->kind == OP_GET && !req->is_watch && coalesce_gathers(w, op)))
         coordinator_begin(w, op, out);
 }
 
@@ -503,7 +504,7 @@ void coordinator_review(struct worker *w, struct op *op, struct effects *out)
     if (op->stage == STAGE_PATCH) /* its pages are merged, and its timer is its deadline */
         return;
     if (bucket_is_own(op->key.bucket) &&
-        !(op->kind == OP_SCAN ? scan_goes_on(w, op, out) : own_goes_on(w, op, out)))
+        !(op->kind == OP_SCAN ? scan_goes_on(w, op, out) : partition_state_goes_on(w, op, out)))
         return;
     op_follow_ring(w, op);
     if (op->kind == OP_GET)

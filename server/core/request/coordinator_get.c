@@ -28,7 +28,7 @@
 #include "server/core/request/expiry.h"
 #include "server/core/request/feed_read.h"
 #include "server/core/request/hedge.h"
-#include "server/core/request/look.h"
+#include "server/core/request/txn_read.h"
 #include "server/core/request/write_back.h"
 
 static void get_decide(struct worker *w, struct op *op, struct effects *out);
@@ -52,7 +52,8 @@ static void get_ask(struct worker *w, struct op *op, uint32_t slot, struct effec
 {
     struct wire_peer msg;
 
-    op->slots[slot].full = op->stage == STAGE_FETCH || (!look_is_brief(op) && !get_has_full(w, op));
+    op->slots[slot].full =
+        op->stage == STAGE_FETCH || (!txn_read_is_brief(op) && !get_has_full(w, op));
     msg.type = PEER_GET;
     msg.u.get.key = op->key;
     msg.u.get.brief = !op->slots[slot].full;
@@ -83,7 +84,7 @@ static void get_reply(struct worker *w, struct op *op, const struct state *state
     struct state old;
 
     if (op_is_look(op)) {
-        look_reply(w, op, state, state->expires_ms && get_is_gone(op, state), out);
+        txn_read_reply(w, op, state, state->expires_ms && get_is_gone(op, state), out);
         return;
     }
     if (state->intent && op_is_linearizable(op)) {
@@ -416,8 +417,9 @@ static void get_recv_read(struct worker *w, struct op *op, uint32_t slot,
 {
     const struct state *state = &msg->u.get_reply.state;
     uint32_t generation = op->generation, round = op->round;
-    bool whole = msg->u.get_reply.found == FOUND_STATE ||
-                 (msg->u.get_reply.found == FOUND_BRIEF && (state->deleted || look_is_brief(op)));
+    bool whole =
+        msg->u.get_reply.found == FOUND_STATE ||
+        (msg->u.get_reply.found == FOUND_BRIEF && (state->deleted || txn_read_is_brief(op)));
 
     if (op->stage == STAGE_READ)
         hedge_answered(w, op, slot);
@@ -472,9 +474,9 @@ void get_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire_
     } else if (op->stage == STAGE_BACK && msg->u.put_reply.outcome == OUTCOME_SUPERSEDED_FLOOR) {
         read_refused(w, op, slot, ERR_NOT_YET, get_back_ask, out); /* it stored nothing */
     } else if (op->stage == STAGE_BACK && msg->u.put_reply.outcome == OUTCOME_SUPERSEDED) {
-        /* The slot has a newer state and never had ours (../replica/kept.h). The put that wrote
-         * ours may have got the same reply and been stamped anew, so our state must not be shown
-         * under its old version. Reading again finds the newer state. */
+        /* The slot has a newer state and never had ours (../replica/recent_writes.h). The put that
+         * wrote ours may have got the same reply and been stamped anew, so our state must not be
+         * shown under its old version. Reading again finds the newer state. */
         get_forget(w, op);
         get_again(w, op, out);
     } else if (op->stage == STAGE_BACK) {

@@ -23,7 +23,7 @@
  * unreachable, the write is stamped anew blindly (TRACE_RESTAMP_BLIND), and its value may reappear.
  * The same holds at level one, which waits for no other slot. It also holds if a slot's "never had
  * it" is doubted: the slot was down or has moved since the stamp, so it may have forgotten the
- * write (kept.h), or the slots that make a majority have changed.
+ * write (recent_writes.h), or the slots that make a majority have changed.
  *
  * "Superseded" by a purge floor means that nothing was stored. It never counts: stamp again.
  *
@@ -46,12 +46,13 @@
  * and only after a majority has shown that the key has no version in between. A slot with a record
  * above the floor shows nothing: that record may have replaced one that a quorum has acknowledged.
  *
- * The delete of an entry of a global index (entry.h) is such a delete, but lies directly above one
- * version. It rises only above a floor that a slot of each majority has, so that no put below that
- * can still be acknowledged. Otherwise it waits for its deadline, and the entry stays.
+ * The delete of an entry of a global index (global_index_entry.h) is such a delete, but lies
+ * directly above one version. It rises only above a floor that a slot of each majority has, so that
+ * no put below that can still be acknowledged. Otherwise it waits for its deadline, and the entry
+ * stays.
  */
-#include "server/core/request/entry.h"
 #include "server/core/request/expiry.h"
+#include "server/core/request/global_index_entry.h"
 
 /* ---- asking -------------------------------------------------------------------------------- */
 

@@ -13,9 +13,10 @@
  * A scan for a range delete (every_replica) asks all slots. It needs W of them too, waits for the
  * others for half of its time, and names the nodes of those that have not answered.
  *
- * The page of a feed's catch-up is a scan too (catch_up.h), and so is that of a query (match.h).
+ * The page of a feed's catch-up is a scan too (catch_up.h), and so is that of a query
+ * (scan_query.h).
  *
- * In a bucket with partitions of its own, scan_aim.h chooses the partition. In a list or hash
+ * In a bucket with partitions of its own, scan_route.h chooses the partition. In a list or hash
  * bucket the keys that a user may not read lie among its own. Its page is then filled in several
  * rounds, so that neither the page's end nor its cursor depends on them. Only after SCAN_ROUNDS_MAX
  * rounds, or a quarter of its time, may it end at such a key, which the edge seals.
@@ -24,11 +25,11 @@
 #include "server/core/request/catch_up.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/request/expiry.h"
-#include "server/core/request/match.h"
-#include "server/core/request/own.h"
-#include "server/core/request/scan_aim.h"
+#include "server/core/request/partition_state.h"
 #include "server/core/request/scan_lookup.h"
-#include "server/core/request/scan_patch.h"
+#include "server/core/request/scan_query.h"
+#include "server/core/request/scan_resolve.h"
+#include "server/core/request/scan_route.h"
 
 /* Rounds of one page: 8 MiB of each slot, and too few for op.round to wrap. */
 #define SCAN_ROUNDS_MAX 32u
@@ -72,7 +73,7 @@ static const char *place_wrong(const struct worker *w, const struct wire_request
     bool of_key = scan->range.key.len > 0;
 
     if (bucket_is_own(req->key.bucket))
-        return scan_aim_wrong(req);
+        return scan_route_wrong(req);
     if (!of_key && scan->n_partitions != n_partitions)
         return WIRE_MALFORMED "n_partitions is not that of the cluster's ring";
     if (!of_key && scan->partition >= n_partitions)
@@ -93,7 +94,7 @@ static bool is_lookup(const struct wire_request *req)
 const char *scan_wrong(const struct worker *w, const struct wire_request *req)
 {
     const struct wire_question *question = req->u.scan.question;
-    const char *wrong = question && !req->is_inside ? match_wrong(question) : NULL;
+    const char *wrong = question && !req->is_inside ? scan_query_wrong(question) : NULL;
     struct lookup_room room;
 
     return wrong ? wrong
@@ -137,7 +138,7 @@ static void take_place(const struct worker *w, struct op *op, const struct wire_
     op->scan.cursor = keep_cursor(w, req, cursor);
 }
 
-_Static_assert(offsetof(struct blob, data) % _Alignof(struct scan_aim) == 0 &&
+_Static_assert(offsetof(struct blob, data) % _Alignof(struct scan_route) == 0 &&
                    offsetof(struct blob, data) % _Alignof(struct op_match) == 0,
                "the bytes of a blob are aligned for an aim and a match");
 
@@ -148,7 +149,7 @@ static int take_scan(struct worker *w, struct op *op, const struct wire_request 
     size_t place_at = scan->since      ? sizeof(struct op_catch_up)
                       : scan->question ? sizeof(struct op_match)
                                        : 0;
-    size_t range_at = place_at + (is_own ? sizeof(struct scan_aim) : STORE_CURSOR_BYTES_MAX);
+    size_t range_at = place_at + (is_own ? sizeof(struct scan_route) : STORE_CURSOR_BYTES_MAX);
     struct order_span keys = keys_of(scan);
     uint8_t *at;
 
@@ -178,14 +179,14 @@ static int take_scan(struct worker *w, struct op *op, const struct wire_request 
     }
     if (scan->question) {
         op->scan.match = (struct op_match *)(void *)op->bytes->data;
-        match_take(op, scan, &at);
+        scan_query_take(op, scan, &at);
     }
     if (!is_own) {
         take_place(w, op, req, op->bytes->data + place_at);
         return 0;
     }
-    op->scan.aim = (struct scan_aim *)(void *)(op->bytes->data + place_at);
-    scan_aim_init(op->scan.aim, req);
+    op->scan.aim = (struct scan_route *)(void *)(op->bytes->data + place_at);
+    scan_route_init(op->scan.aim, req);
     op->scan.aim->charged = op->charged;
     op->partition = RING_CLOSED;
     op->token = 0;
@@ -222,7 +223,7 @@ bool scan_goes_on(struct worker *w, struct op *op, struct effects *out)
 
     if (op->scan.aim->epoch == ring_epoch(w->ring))
         return true;
-    err = scan_aim(w, op);
+    err = scan_route(w, op);
     if (!err && op->partition != RING_CLOSED) {
         if (op->partition != partition || op->token != token)
             op->entry.fence = 0; /* no row has it, so a new round begins */
@@ -237,10 +238,11 @@ bool scan_goes_on(struct worker *w, struct op *op, struct effects *out)
         return false;
     }
     if (err)
-        res.error = (struct wire_error){
-            .code = err,
-            .text = slice_str(err == ERR_UNKNOWN_BUCKET ? err_text(err) : own_closed_text(err)),
-            .retryable = err_retryable(err)};
+        res.error = (struct wire_error){.code = err,
+                                        .text = slice_str(err == ERR_UNKNOWN_BUCKET
+                                                              ? err_text(err)
+                                                              : partition_state_closed_text(err)),
+                                        .retryable = err_retryable(err)};
     else
         res.type = RESULT_SCAN;
     op_reply(w, op, &res, out);
@@ -277,13 +279,13 @@ static bool ask_for_match(struct worker *w, const struct op *op, struct wire_sca
         return true;
     }
     scan->limit = meets_hidden(op) ? 0 : op->scan.limit;
-    scan->sieve = match_sieve(w, op);
+    scan->sieve = scan_query_filter(w, op);
     return scan->sieve != NULL;
 }
 
 static void scan_ask(struct worker *w, struct op *op, uint32_t slot, struct effects *out)
 {
-    const struct scan_aim *aim = op->scan.aim;
+    const struct scan_route *aim = op->scan.aim;
     struct wire_peer msg;
 
     msg.type = PEER_SCAN;
@@ -358,7 +360,7 @@ static bool needs_another_round(const struct worker *w, const struct op *op,
 static void read_on(struct worker *w, struct op *op, const struct scan_merged *page,
                     struct effects *out)
 {
-    struct scan_aim *aim = op->scan.aim;
+    struct scan_route *aim = op->scan.aim;
 
     worker_bury(w, op->scan.kept);
     op->scan.kept = records_copy(page->records, page->n, NULL, &aim->kept);
@@ -372,7 +374,7 @@ static void read_on(struct worker *w, struct op *op, const struct scan_merged *p
         op_reply_error(w, op, op->scan.kept ? ERR_OVERLOADED : ERR_NO_MEMORY, out);
         return;
     }
-    scan_aim_move(aim, slice_of(page->cursor, page->cursor_len));
+    scan_route_move(aim, slice_of(page->cursor, page->cursor_len));
     op->reread = false;
     op->round++;
     coordinator_review(w, op, out); /* aim and slots must come from one ring */
@@ -425,18 +427,18 @@ static void scan_reply(struct worker *w, struct op *op, struct effects *out)
         return;
     }
     if (op->scan.match)
-        match_count(w, op, slice_of(page.cursor, page.cursor_len),
-                    page.n - (op->scan.aim ? op->scan.aim->n_kept : 0));
+        scan_query_count(w, op, slice_of(page.cursor, page.cursor_len),
+                         page.n - (op->scan.aim ? op->scan.aim->n_kept : 0));
     if (needs_another_round(w, op, &page)) {
         read_on(w, op, &page, out);
         return;
     }
     if (page.n_places > 0) {
-        scan_patch_start(w, op, &page, out);
+        scan_resolve_start(w, op, &page, out);
         return;
     }
     if (op->scan.match) {
-        match_reply(w, op, page.records, page.n, slice_of(page.cursor, page.cursor_len), out);
+        scan_query_reply(w, op, page.records, page.n, slice_of(page.cursor, page.cursor_len), out);
         return;
     }
     unheard = slots_unheard(op) | (op->scan.aim ? op->scan.aim->unheard : 0);
@@ -484,7 +486,7 @@ void scan_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire
     int rc, err = page_refusal(msg);
 
     if (!err && op_sieves(op))
-        err = match_refusal(op, &msg->u.scan_reply);
+        err = scan_query_refusal(op, &msg->u.scan_reply);
     if (err) {
         read_note_refusal(w, op, slot, err);
         scan_review(w, op, out);
@@ -498,7 +500,7 @@ void scan_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire
     if (op->scan.catch_up)
         op->scan.catch_up->places[slot] = msg->u.scan_reply.place;
     if (op_sieves(op))
-        match_recv(w, op, slot, msg->u.scan_reply.sieved);
+        scan_query_recv(w, op, slot, msg->u.scan_reply.sieved);
     op->slots[slot].phase = PHASE_DONE;
     if (has_enough(w, op))
         scan_reply(w, op, out);
@@ -513,7 +515,7 @@ void scan_start(struct worker *w, struct op *op, struct effects *out)
     if (op->scan.catch_up)
         catch_up_choose(w, op);
     if (op_sieves(op))
-        match_review(w, op);
+        scan_query_review(w, op);
     read_start(w, op, scan_ask, out);
 }
 
@@ -522,7 +524,7 @@ void scan_review(struct worker *w, struct op *op, struct effects *out)
     if (op->scan.catch_up)
         catch_up_choose(w, op);
     if (op_sieves(op))
-        match_review(w, op);
+        scan_query_review(w, op);
     if (has_enough(w, op))
         scan_reply(w, op, out);
     else

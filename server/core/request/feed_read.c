@@ -9,7 +9,7 @@ static int slot_of(const struct ring_entry *entry, uint64_t incarnation)
     return -1;
 }
 
-/* The keys do not lie in op.small: see op_new_inside. */
+/* The keys do not lie in op.small: see op_new_internal. */
 int feed_read_begin(struct worker *w, const struct feed_read *read)
 {
     struct ring_place place = ring_locate(w->ring, &read->key);

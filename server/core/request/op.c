@@ -6,10 +6,10 @@
  */
 #include "server/core/request/op.h"
 #include "proto/base/chars.h"
-#include "server/core/request/delay.h"
 #include "server/core/request/hedge.h"
-#include "server/core/request/match.h"
-#include "server/core/request/scan_patch.h"
+#include "server/core/request/scan_query.h"
+#include "server/core/request/scan_resolve.h"
+#include "server/core/request/slow_trace.h"
 #include <assert.h>
 #include <stdio.h>
 
@@ -165,14 +165,14 @@ struct op *op_new_get(struct worker *w, uint64_t id, uint64_t deadline_ms)
 
 /* Its key does not lie in `small`: this step's effects may still point there, for an operation that
  * has just ended. */
-struct op *op_new_inside(struct worker *w, struct blob *store_key, uint64_t cookie,
-                         uint64_t deadline_ms)
+struct op *op_new_internal(struct worker *w, struct blob *store_key, uint64_t cookie,
+                           uint64_t deadline_ms)
 {
     struct op *op = op_new_get(w, cookie, deadline_ms);
 
     if (!op)
         return NULL;
-    op->strong.asker = ASKER_INSIDE;
+    op->strong.asker = ASKER_INTERNAL;
     op->bytes = store_key;
     store_cursor_decode(blob_slice(store_key), &op->token, &op->key);
     op->partition = ring_partition_of(w->ring, op->token, &op->key);
@@ -202,7 +202,7 @@ void op_free(struct worker *w, struct op *op)
     worker_bury(w, op->value);
     if (op->kind == OP_SCAN) {
         if (op->stage == STAGE_PATCH)
-            scan_patch_free(w, op);
+            scan_resolve_free(w, op);
         worker_bury(w, op->scan.kept);
         if (op->scan.match)
             worker_bury(w, op->scan.match->first.blob);
@@ -478,8 +478,8 @@ static void answer(struct worker *w, const struct op *op, const struct op *asker
     note_end(w, op);
     w->tag = op->tag;
     *worker_reply_subject(worker_reply(w, op->conn, res, out)) = subject_of(op);
-    if (delay_is_slow(w, op))
-        delay_tell(w, op, asker, res, out);
+    if (slow_trace_is_slow(w, op))
+        slow_trace_tell(w, op, asker, res, out);
 }
 
 /* The asker of a scan gets the page's cursor as the value, and no records. */
@@ -488,7 +488,7 @@ static void tell_page(struct worker *w, struct op *op, const struct wire_respons
 {
     struct wire_lead_reply reply = {.error = res->error, .result.value = res->u.scan.cursor};
 
-    op_tell_inside(w, op, &reply, out);
+    op_tell_internal(w, op, &reply, out);
     op_free(w, op);
 }
 
@@ -498,7 +498,7 @@ void op_reply(struct worker *w, struct op *op, struct wire_response *res, struct
         if (op->kind == OP_SCAN)
             tell_page(w, op, res, out);
         else
-            op_to_leader(w, op); /* look.h */
+            op_to_leader(w, op); /* txn_read.h */
         return;
     }
     if (op->is_inside)
@@ -512,11 +512,11 @@ void op_reply(struct worker *w, struct op *op, struct wire_response *res, struct
     op_free(w, op);
 }
 
-void op_tell_inside(struct worker *w, const struct op *op, const struct wire_lead_reply *reply,
-                    struct effects *out)
+void op_tell_internal(struct worker *w, const struct op *op, const struct wire_lead_reply *reply,
+                      struct effects *out)
 {
-    if (op->strong.inside)
-        op->strong.inside->recv(w, op->strong.inside, op, reply, out);
+    if (op->strong.internal)
+        op->strong.internal->recv(w, op->strong.internal, op, reply, out);
 }
 
 void op_end(struct worker *w, struct op *op)

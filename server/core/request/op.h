@@ -79,7 +79,7 @@ enum op_held {
 };
 
 enum op_stage {
-    STAGE_NEW,   /* admitted, not begun; between steps: a get that shares (share.h) */
+    STAGE_NEW,   /* admitted, not begun; between steps: a get that shares (coalesce.h) */
     STAGE_STAMP, /* put: waits for the clock; in worker.stamping */
     STAGE_WRITE, /* put: asked all slots */
     STAGE_READ,  /* get: collecting answers */
@@ -108,7 +108,7 @@ struct scan_answer {
     struct slice cursor;      /* last store key that the slot has looked at; empty: all */
 };
 
-struct scan_aim;
+struct scan_route;
 struct op_match;
 
 /* What the page of a catch-up has besides (catch_up.h). It lies in op.bytes. */
@@ -128,9 +128,9 @@ struct op_scan {
     enum wire_gives gives;
     bool is_range;                /* the slots leave out what is not wanted */
     struct order_span keys;       /* partition keys; the coordinator leaves out the others */
-    struct scan_aim *aim;         /* NULL on the shared ring */
+    struct scan_route *aim;       /* NULL on the shared ring */
     struct op_catch_up *catch_up; /* NULL: it is none */
-    struct op_match *match;       /* NULL: it has no program (match.h) */
+    struct op_match *match;       /* NULL: it has no program (scan_query.h) */
     bool asks_one;                /* a match page that has no first page yet */
     struct blob *kept;            /* holds the records of earlier rounds; not in op.bytes */
 };
@@ -138,27 +138,28 @@ struct op_scan {
 /* Who gets the reply of an operation on a strong key. */
 enum op_asker {
     ASKER_CLIENT,
-    ASKER_PEER,   /* the worker that has handed it here */
-    ASKER_INSIDE, /* a scan or upkeep of this worker; op.id is its cookie */
-    ASKER_TXN     /* a part of ../txn/ in this worker: op_strong.inside */
+    ASKER_PEER,     /* the worker that has handed it here */
+    ASKER_INTERNAL, /* a scan or upkeep of this worker; op.id is its cookie */
+    ASKER_TXN       /* a part of ../txn/ in this worker: op_strong.inside */
 };
 
 /* Who waits for the answers to steps of transactions. The reply's bytes last only for the call. */
-struct op_inside {
-    void (*recv)(struct worker *w, struct op_inside *asker, const struct op *op,
+struct op_internal {
+    void (*recv)(struct worker *w, struct op_internal *asker, const struct op *op,
                  const struct wire_lead_reply *reply, struct effects *out);
     const struct wire_txn_request *items; /* of a client's transaction: keys and kinds */
     struct blob *home;                    /* that it lies in, which its steps hold; or NULL */
 };
 
-/* Takes the reply to the worker's own request (inside.h). Its bytes last only for the call. */
+/* Takes the reply to the worker's own request (internal_request.h). Its bytes last only for the
+ * call. */
 typedef void op_tell_fn(struct worker *w, uint64_t cookie, const struct wire_response *res,
                         struct effects *out);
 
 struct strong_key;
 
 /* What an operation on a strong key has besides the rest. A "copy" is a blob that holds a state and
- * its value (../strong/keys.h). */
+ * its value (../strong/key_table.h). */
 struct op_strong {
     struct list link;       /* in worker.runnable, or among those that wait for a term */
     struct list in_key;     /* in the queue of `key` */
@@ -166,30 +167,30 @@ struct op_strong {
     struct wire_update update;
     struct slice value; /* of the request */
     struct wire_attempt attempt;
-    uint8_t asker;               /* enum op_asker */
-    struct op_inside *inside;    /* ASKER_TXN; NULL: nobody. STAGE_TXN: the transaction */
-    struct blob *home;           /* ASKER_TXN: a reference to inside->home */
-    struct addr from;            /* PEER */
-    struct wire_replica replica; /* PEER: as it was addressed */
-    uint8_t passed;              /* a bit for each slot whose node cannot lead */
-    uint8_t n_waits, waited_ms;  /* for the node that is asked to lead now */
-    bool lacks_clock;            /* the last node that would not lead distrusts its clock */
-    bool restamps;               /* ACCEPT: the record is not the client's write */
-    bool is_spared;              /* full disks take its write, from their reserve */
-    bool confirms;               /* QUESTION: the key is known, only the term is in question */
-    bool wants_values;           /* QUESTION: of all slots, not only of our own */
-    bool has_doubted;            /* QUESTION: a value lay below a floor; it was repeated */
-    uint64_t epoch;              /* of the ring that op.entry is from */
-    int refusal;                 /* why the client's write has failed, and is not tried again */
-    uint64_t arrival;            /* its number among the requests that were queued here */
-    uint64_t heard_ms;           /* TAKE: when its coordinator has last shown that it lives */
-    uint64_t covers;             /* requests up to this number came before the round began */
-    uint64_t term;               /* of the round */
-    struct version open;         /* the record that carries it, while that may become chosen */
-    bool changes;                /* it was judged to change the key */
-    bool is_chosen;              /* `open` is chosen: only the answer is left to give */
-    bool is_on_all;              /* its write at `all` has been confirmed by all slots */
-    int error;                   /* it was judged to fail with this error; 0: it has a result */
+    uint8_t asker;                /* enum op_asker */
+    struct op_internal *internal; /* ASKER_TXN; NULL: nobody. STAGE_TXN: the transaction */
+    struct blob *home;            /* ASKER_TXN: a reference to inside->home */
+    struct addr from;             /* PEER */
+    struct wire_replica replica;  /* PEER: as it was addressed */
+    uint8_t passed;               /* a bit for each slot whose node cannot lead */
+    uint8_t n_waits, waited_ms;   /* for the node that is asked to lead now */
+    bool lacks_clock;             /* the last node that would not lead distrusts its clock */
+    bool restamps;                /* ACCEPT: the record is not the client's write */
+    bool is_spared;               /* full disks take its write, from their reserve */
+    bool confirms;                /* QUESTION: the key is known, only the term is in question */
+    bool wants_values;            /* QUESTION: of all slots, not only of our own */
+    bool has_doubted;             /* QUESTION: a value lay below a floor; it was repeated */
+    uint64_t epoch;               /* of the ring that op.entry is from */
+    int refusal;                  /* why the client's write has failed, and is not tried again */
+    uint64_t arrival;             /* its number among the requests that were queued here */
+    uint64_t heard_ms;            /* TAKE: when its coordinator has last shown that it lives */
+    uint64_t covers;              /* requests up to this number came before the round began */
+    uint64_t term;                /* of the round */
+    struct version open;          /* the record that carries it, while that may become chosen */
+    bool changes;                 /* it was judged to change the key */
+    bool is_chosen;               /* `open` is chosen: only the answer is left to give */
+    bool is_on_all;               /* its write at `all` has been confirmed by all slots */
+    int error;                    /* it was judged to fail with this error; 0: it has a result */
     struct wire_update_result result;    /* as it was judged */
     struct blob *shown;                  /* holds result.value */
     struct blob *found[LIMIT_SLOTS_MAX]; /* QUESTION: copies of the whole records that came */
@@ -200,7 +201,7 @@ struct op_wait {
     uint32_t node; /* the replica or leader; UINT32_MAX: none */
 };
 
-/* Where the time of an operation has gone (delay.h). */
+/* Where the time of an operation has gone (slow_trace.h). */
 struct op_delay {
     uint64_t ms[SLOW_PARTS];    /* up to open_ms */
     uint64_t open_ms, noted_ms; /* between these, it has waited for `wait`, in `round` */
@@ -214,14 +215,14 @@ struct op {
     struct wheel_timer timer;
     struct list stamping; /* in worker.stamping while STAGE_STAMP */
     struct list sharing;  /* get, STAGE_NEW: in worker.gathered, or in its asker's `sharers` */
-    struct list sharers;  /* get: the gets that wait for its reply (share.h) */
+    struct list sharers;  /* get: the gets that wait for its reply (coalesce.h) */
     uint32_t generation;
     uint32_t next_free;
     bool used;
     bool is_hot;    /* get: of a hot key */
     bool is_strong; /* of a strong bucket: `strong` is set */
     bool is_inside; /* the worker has asked for itself: `tell` gets the reply */
-    bool is_entry;  /* a write of an entry of a global index (entry.h) */
+    bool is_entry;  /* a write of an entry of a global index (global_index_entry.h) */
     bool any_type;  /* get: its client takes a hash or set too */
     bool is_stale;  /* a read whose bucket was retired since it began: pause_recv_ring */
     uint8_t kind;   /* enum wire_op */
@@ -236,8 +237,7 @@ struct op {
     struct wire_id trace_id;
     uint32_t partition;
     uint64_t token;
-    uint64_t
-        placed_epoch; /* of the ring that these two are from; set only with op_is_own (own.h) */
+    uint64_t placed_epoch; /* of the ring that these two are from; set only with op_is_own */
     struct ring_entry entry;
     struct op_slot slots[LIMIT_SLOTS_MAX];
     struct key key;
@@ -301,8 +301,8 @@ void op_to_leader(struct worker *w, struct op *op);
 struct op *op_new_get(struct worker *w, uint64_t id, uint64_t deadline_ms);
 /* Begins such an operation for this worker itself, a get of the store key in `store_key`, and takes
  * over that blob. NULL: the table is full, and the blob stays the caller's. */
-struct op *op_new_inside(struct worker *w, struct blob *store_key, uint64_t cookie,
-                         uint64_t deadline_ms);
+struct op *op_new_internal(struct worker *w, struct blob *store_key, uint64_t cookie,
+                           uint64_t deadline_ms);
 /* Sets the operation's timer to at_ms, or to its deadline if that is earlier. */
 void op_arm(struct worker *w, struct op *op, uint64_t at_ms);
 /* Copies the partition's entry from the current ring, and resets all slots. */
@@ -349,11 +349,11 @@ void op_reply_error(struct worker *w, struct op *op, int err, struct effects *ou
 /* Replies to the client, and to those of the gets that share this one. Ends all of them. */
 void op_reply(struct worker *w, struct op *op, struct wire_response *res, struct effects *out);
 /* Gives the answer of an operation with ASKER_TXN to whoever waits for it. Does not end it. */
-void op_tell_inside(struct worker *w, const struct op *op, const struct wire_lead_reply *reply,
-                    struct effects *out);
+void op_tell_internal(struct worker *w, const struct op *op, const struct wire_lead_reply *reply,
+                      struct effects *out);
 /* Ends an operation whose reply goes to no client of this worker. */
 void op_end(struct worker *w, struct op *op);
-/* "out of space: ... Missing: 12.3 MiB on n2", or NULL. (op_space.c) */
+/* "out of space: ... Missing: 12.3 MiB on n2", or NULL. (op_no_space.c) */
 struct blob *op_space_text(const struct worker *w, const struct op *op);
 /* Charges bytes that an operation keeps to the worker's budget, until it ends. False: the
  * budget is used up, or the rest is reserved for writes. A worker's only operation always
@@ -406,8 +406,8 @@ void get_forget(struct worker *w, struct op *op);
 const char *scan_wrong(const struct worker *w, const struct wire_request *req);
 /* Copies what the request asks for into the operation. 0 or -ERR_NO_MEMORY. */
 int scan_take(struct worker *w, struct op *op, const struct wire_request *req);
-/* For a scan with an aim (scan_aim.h), before it takes its entry from the ring: finds its partition
- * anew. False: it has ended. */
+/* For a scan with an aim (scan_route.h), before it takes its entry from the ring: finds its
+ * partition anew. False: it has ended. */
 bool scan_goes_on(struct worker *w, struct op *op, struct effects *out);
 void scan_start(struct worker *w, struct op *op, struct effects *out);
 void scan_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire_peer *msg,

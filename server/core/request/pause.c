@@ -2,8 +2,8 @@
 #include "server/core/request/pause.h"
 
 #include "proto/base/number.h"
+#include "server/core/ring/cutover.h"
 #include "server/core/ring/indexes.h"
-#include "server/core/ring/switches.h"
 
 #define TEXT_PAUSED                                                                                \
     "the bucket is paused for a cutover to its copy; nothing was written. If this lasts, `quoit "  \
@@ -25,13 +25,13 @@ static struct wire_error bucket_error(const struct worker *w, const struct wire_
                                       uint32_t id, bool writes)
 {
     const struct wire_ring *ring = ring_wire(w->ring);
-    const struct bucket *b = switches_bucket(ring, id);
+    const struct bucket *b = cutover_bucket(ring, id);
     const struct bucket *successor = bucket_successor(ring->definitions, ring->n_buckets, id);
     bool is_wrong = req->retired == id ? b && b->n_formers > 0 : successor != NULL;
-    struct wire_error error = switches_error(successor);
+    struct wire_error error = cutover_error(successor);
 
     /* The client may know of a switch that we do not, and that others have yet to hear of. */
-    if (req->ring_epoch > ring->epoch && (is_wrong || (writes && switches_involve(ring, id))))
+    if (req->ring_epoch > ring->epoch && (is_wrong || (writes && cutover_involve(ring, id))))
         return not_yet(err_text(ERR_NOT_YET));
     if (!successor)
         error.text = slice_str(TEXT_NOT_RETIRED);
@@ -83,7 +83,7 @@ static bool is_newly_retired(const struct worker *w, const struct ring *held, ui
     uint32_t base = indexes_base_of(ring_wire(held), id);
 
     id = base ? base : id;
-    return switches_is_retired(ring_wire(w->ring), id) && !switches_is_retired(ring_wire(held), id);
+    return cutover_is_retired(ring_wire(w->ring), id) && !cutover_is_retired(ring_wire(held), id);
 }
 
 static bool reads_retired(const struct worker *w, const struct ring *held, const struct op *op)
@@ -92,7 +92,7 @@ static bool reads_retired(const struct worker *w, const struct ring *held, const
 
     if (op->stage != STAGE_TXN)
         return !op_writes((enum wire_op)op->kind) && is_newly_retired(w, held, op->key.bucket);
-    txn = op->strong.inside->items;
+    txn = op->strong.internal->items;
     for (size_t i = 0; i < txn->n_items; i++)
         if (is_newly_retired(w, held, txn->items[i].key.bucket))
             return !wire_txn_writes(txn);
@@ -111,7 +111,7 @@ void pause_recv_ring(struct worker *w, const struct ring *held)
 /* The epoch up to which a request for this bucket may be under way. */
 static uint64_t epoch_allowed(const struct worker *w, uint32_t id, bool writes, bool is_txn)
 {
-    const struct bucket *b = switches_bucket(ring_wire(w->ring), id);
+    const struct bucket *b = cutover_bucket(ring_wire(w->ring), id);
 
     return holds_back(b, writes, is_txn) ? b->pause.epoch - 1 : UINT64_MAX;
 }
@@ -126,7 +126,7 @@ uint64_t worker_reached_epoch(const struct worker *w)
 
         if (!op->used || !op_writes((enum wire_op)op->kind))
             continue;
-        txn = op->stage == STAGE_TXN ? op->strong.inside->items : NULL;
+        txn = op->stage == STAGE_TXN ? op->strong.internal->items : NULL;
         if (!txn)
             epoch = min_u64(epoch, epoch_allowed(w, op->key.bucket, true, false));
         for (size_t i = 0; txn && i < txn->n_items; i++)

@@ -1,4 +1,4 @@
-/* pause: which requests of clients a paused or retired bucket refuses (../ring/switches.h).
+/* pause: which requests of clients a paused or retired bucket refuses (../ring/cutover.h).
  *
  * Coordinators make the pause, not slots: so the steps of transactions, write-backs and repairs go
  * on, and reads can still finish what was begun. A refusal is NOT_YET, which every client retries.

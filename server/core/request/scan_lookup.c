@@ -1,8 +1,8 @@
 /* scan_lookup: see scan_lookup.h. */
 #include "server/core/request/scan_lookup.h"
 
-#include "server/core/request/match.h"
 #include "server/core/request/scan_merge.h"
+#include "server/core/request/scan_query.h"
 #include "server/core/ring/indexes.h"
 
 int scan_lookup_refusal(const struct worker *w, const struct wire_request *req)

@@ -1,9 +1,9 @@
 /* scan_lookup: what makes a scan a lookup in a global index. Private to server/core.
  *
  * The request names the indexed bucket. It becomes an ordinary scan of one key of the hidden
- * bucket, whose records are the entries of the value (entry.h). Each entry gets a place in the
- * page, and a get of the record that it names fills it (scan_patch.h). The record decides, so a row
- * is never wrong. An entry that the record no longer fits is deleted.
+ * bucket, whose records are the entries of the value (global_index_entry.h). Each entry gets a
+ * place in the page, and a get of the record that it names fills it (scan_resolve.h). The record
+ * decides, so a row is never wrong. An entry that the record no longer fits is deleted.
  *
  * A pass that cleans (../index/clean.c) names the hidden bucket itself, and a partition of it. It
  * has no program, and gives no rows.
@@ -11,7 +11,7 @@
 #ifndef QUOIT_CORE_SCAN_LOOKUP_H
 #define QUOIT_CORE_SCAN_LOOKUP_H
 
-#include "server/core/request/entry.h"
+#include "server/core/request/global_index_entry.h"
 
 /* Entries that a slot reads for one page: 32 for its places, and room for 32 deleted ones. */
 #define SCAN_LOOKUP_READ 64u

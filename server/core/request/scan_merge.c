@@ -4,10 +4,10 @@
 #include "server/core/request/scan_merge.h"
 #include "server/core/record/intent.h"
 #include "server/core/record/records.h"
-#include "server/core/request/entry.h"
 #include "server/core/request/expiry.h"
-#include "server/core/request/match.h"
-#include "server/core/request/scan_aim.h"
+#include "server/core/request/global_index_entry.h"
+#include "server/core/request/scan_query.h"
+#include "server/core/request/scan_route.h"
 
 /* A position in the order of store keys (storage/record.h). */
 struct scan_place {
@@ -328,7 +328,7 @@ size_t scan_cursor_after(const struct worker *w, const struct key *key, uint8_t 
     return store_cursor_encode(ring_token(w->ring, key), key, to);
 }
 
-static void take_kept(struct merger *m, const struct scan_aim *aim)
+static void take_kept(struct merger *m, const struct scan_route *aim)
 {
     for (size_t i = 0; i < aim->n_kept; i++) {
         m->page->records[m->page->n++] = aim->kept[i];
@@ -339,7 +339,7 @@ static void take_kept(struct merger *m, const struct scan_aim *aim)
 
 void scan_merge(const struct worker *w, const struct op *op, struct scan_merged *page)
 {
-    const struct scan_aim *aim = op->scan.aim;
+    const struct scan_route *aim = op->scan.aim;
     struct merger m = {.w = w, .op = op, .page = page};
     const struct scan_place *end;
 

@@ -12,9 +12,9 @@
  * after that, and only then do the limits on records and bytes apply.
  *
  * In a strong bucket a record counts only if all pages have it and it has not expired. Any other
- * key gets a place in the page, of kind STATE_NONE, for the leader to fill (scan_patch.h). So it is
- * in a catch-up of either kind of bucket, which also gives deletions (catch_up.h), and in a match
- * page (match.h). In a lookup every entry gets a place (scan_lookup.h).
+ * key gets a place in the page, of kind STATE_NONE, for the leader to fill (scan_resolve.h). So it
+ * is in a catch-up of either kind of bucket, which also gives deletions (catch_up.h), and in a
+ * match page (scan_query.h). In a lookup every entry gets a place (scan_lookup.h).
  */
 #ifndef QUOIT_CORE_SCAN_MERGE_H
 #define QUOIT_CORE_SCAN_MERGE_H

@@ -12,10 +12,10 @@
 
 #include "proto/base/array.h"
 #include "proto/level.h"
+#include "server/core/ring/cutover.h"
 #include "server/core/ring/indexes.h"
 #include "server/core/ring/policies.h"
-#include "server/core/ring/ring_limits.h"
-#include "server/core/ring/switches.h"
+#include "server/core/ring/tenant_limits.h"
 
 /* ---- rules --------------------------------------------------------------------------------- */
 
@@ -81,7 +81,7 @@ bool buckets_are_sound(const struct wire_ring *ring)
     for (size_t i = 0; i < ring->n_buckets; i++)
         if (!definition_is_sound(ring, i))
             return false;
-    return switches_are_sound(ring) && indexes_are_sound(ring);
+    return cutover_are_sound(ring) && indexes_are_sound(ring);
 }
 
 const char *buckets_next_fault(const struct wire_ring *held, const struct wire_ring *next)
@@ -96,7 +96,7 @@ const char *buckets_next_fault(const struct wire_ring *held, const struct wire_r
             return "it lacks a bucket that was not dropped: was it recovered from an older ring?";
     if (!bucket_ids_cover(next->dropped, held->dropped))
         return "it does not know of a dropped bucket: was it recovered from an older ring?";
-    return switches_next_fault(held, next);
+    return cutover_next_fault(held, next);
 }
 
 /* ---- orders -------------------------------------------------------------------------------- */
@@ -202,7 +202,7 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
     if (order->order >= BUCKET_PAUSE)
         return indexes_base_of(ring, order->bucket.id) || indexes_base_of(ring, order->copy)
                    ? refuse(INDEXES_HIDDEN, ret_why)
-                   : switches_judge(ring, order, ret_why);
+                   : cutover_judge(ring, order, ret_why);
     if (at >= 0 && wire_ring_bucket(ring, (size_t)at).base)
         return refuse(creates(order)
                           ? "the entries of a global index have this name: choose another"
@@ -229,8 +229,8 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
                    ? 0
                    : BUCKETS_TO_CHANGE;
     case BUCKET_DROP:
-        if (switches_involve(ring, ring->buckets[at]))
-            return refuse(SWITCHES_BUSY, ret_why);
+        if (cutover_involve(ring, ring->buckets[at]))
+            return refuse(CUTOVER_BUSY, ret_why);
         return ring->buckets[at] == BUCKET_DEFAULT
                    ? refuse("the bucket `default` cannot be dropped", ret_why)
                    : BUCKETS_TO_CHANGE;
@@ -302,7 +302,7 @@ int buckets_change(struct wire_ring *ring, const struct wire_bucket_request *ord
 
     if (!list || !ids || !dropped || !policy)
         return -ERR_NO_MEMORY;
-    if (order->order == BUCKET_DROP && ring_limits_end(ring, id, (struct slice){0}, arena) < 0)
+    if (order->order == BUCKET_DROP && tenant_limits_end(ring, id, (struct slice){0}, arena) < 0)
         return -ERR_NO_MEMORY;
     for (size_t i = 0; i < ring->n_buckets; i++)
         if (order->order != BUCKET_DROP || ring->buckets[i] != id)

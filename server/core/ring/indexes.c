@@ -4,7 +4,7 @@
 #include "proto/base/chars.h"
 #include "proto/level.h"
 #include "server/core/ring/buckets.h"
-#include "server/core/ring/switches.h"
+#include "server/core/ring/cutover.h"
 
 #include <stdio.h>
 
@@ -49,7 +49,7 @@ const struct bucket_index *indexes_find(const struct wire_ring *ring, uint32_t i
 
 uint32_t indexes_base_of(const struct wire_ring *ring, uint32_t bucket)
 {
-    const struct bucket *b = switches_bucket(ring, bucket);
+    const struct bucket *b = cutover_bucket(ring, bucket);
 
     return b ? b->base : 0;
 }
@@ -57,7 +57,7 @@ uint32_t indexes_base_of(const struct wire_ring *ring, uint32_t bucket)
 const struct bucket_index *indexes_held_by(const struct wire_ring *ring, uint32_t bucket,
                                            const struct bucket **ret_base)
 {
-    const struct bucket *base = switches_bucket(ring, indexes_base_of(ring, bucket));
+    const struct bucket *base = cutover_bucket(ring, indexes_base_of(ring, bucket));
 
     for (size_t k = 0; base && k < base->n_indexes; k++)
         if (base->indexes[k].entries == bucket) {

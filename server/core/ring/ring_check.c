@@ -3,8 +3,8 @@
 
 #include "proto/level.h"
 #include "server/core/ring/buckets.h"
-#include "server/core/ring/ring_limits.h"
-#include "server/core/ring/rows.h"
+#include "server/core/ring/partition_map.h"
+#include "server/core/ring/tenant_limits.h"
 
 static bool text_ok(struct slice s, size_t len_min, size_t len_max)
 {
@@ -154,5 +154,5 @@ bool ring_check_entry(const struct wire_ring *w, uint32_t partition)
 bool ring_check_whole(const struct wire_ring *w)
 {
     return counts_ok(w) && members_ok(w) && voters_ok(w) && buckets_are_sound(w) && jobs_ok(w) &&
-           placed_ok(w) && rows_are_sound(w) && ring_limits_are_sound(w);
+           placed_ok(w) && partition_map_are_sound(w) && tenant_limits_are_sound(w);
 }

@@ -4,7 +4,7 @@
  * rule that the rest of the core relies on is checked by ring_new, once:
  *
  *   - The epoch, the ids and the numbers of partitions, slots, replicas, voters and buckets are in
- *     range. The shared ring has a power of two of partitions. Rows, bounds and tags: rows.h.
+ *     range. The shared ring has a power of two of partitions. Rows, bounds and tags: partition_map.h.
  *   - Members have distinct ids and names, and voters are distinct members. Buckets: buckets.h.
  *   - An entry has a fence version of at least 1, between one and n_replicas READY slots, each node
  *     at most once, distinct incarnations below next_incarnation, and a READY primary. A free row

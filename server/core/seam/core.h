@@ -22,7 +22,7 @@
 #include "server/base/prng.h"
 #include "server/base/wheel.h"
 #include "server/core/ring/ring.h"
-#include "server/core/seam/id.h"
+#include "server/core/seam/reply_id.h"
 #include "server/core/seam/worker.h"
 #include "server/core/value/admission.h"
 #include "server/core/value/clock.h"
@@ -54,13 +54,13 @@ struct purge;
 struct fills;
 struct tidy;
 struct gauges;
-struct kept;
+struct recent_writes;
 struct settles;
 struct strong;
 struct sweeper;
 struct journal;
 struct feed;
-struct feeders;
+struct indexers;
 
 /* How fast a node has replied to reads (hedge.c). */
 struct hedge_node {
@@ -97,7 +97,7 @@ struct write_back {
     size_t bytes;
 };
 
-/* A hot key, and the gets of it that were gathered last (share.c). */
+/* A hot key, and the gets of it that were gathered last (coalesce.c). */
 struct share_cell {
     struct heat heat;
     struct op *asker;    /* NULL: none yet */
@@ -126,7 +126,7 @@ struct worker {
     uint64_t forced_n;     /* number of such versions */
     struct ring *ring;
     bool stopping;
-    bool long_way_only;
+    bool slow_path_only;
     bool uprooted;            /* the data directory is gone: new writes would not last */
     uint64_t now_ms, wall_ms; /* of the step under way */
     uint64_t tag;             /* the edge's tag of the request being taken or answered */
@@ -134,7 +134,7 @@ struct worker {
     uint64_t durable_lsn;
     uint64_t meet_until_ms; /* until then requests wait for first links: COORDINATOR_MEET_MS */
 
-    uint64_t slow_ms, watch_ms;             /* ages of a request: ../request/delay.h */
+    uint64_t slow_ms, watch_ms;             /* ages of a request: ../request/slow_trace.h */
     uint64_t still_from_ms, still_until_ms; /* of the last worker_stood_still */
     uint32_t unit_effects;                  /* WORKER_UNIT_EFFECTS, and room for EFFECT_SLOW */
 
@@ -155,7 +155,7 @@ struct worker {
     struct list gate;
     size_t gated_bytes;    /* of gated replies; at most inflight_bytes_max, or one reply */
     struct list resting;   /* pendings that resume reading at their rest_ms, soonest first */
-    struct list sieving;   /* pendings of queries that wait to read (../replica/sieve_pace.c) */
+    struct list sieving;   /* pendings of queries that wait to read (../replica/query_throttle.c) */
     uint64_t sieved_bytes; /* the time up to which they have used their share, in bytes */
     uint64_t shown_ms;     /* when a slot here last answered a get; 0: never */
 
@@ -186,11 +186,11 @@ struct worker {
     struct fills *fills;
     struct tidy *tidy;
     struct gauges *gauges;
-    struct kept *kept;
+    struct recent_writes *recent_writes;
     struct settles *settles;
     struct strong *strong;
     struct sweeper *sweeper;
-    struct feeders *feeders;   /* NULL until a ring has a global index */
+    struct indexers *indexers; /* NULL until a ring has a global index */
     struct cleaning *cleaning; /* likewise */
     struct journal *journal;   /* NULL until its first reader comes */
     size_t journal_bytes;
@@ -203,7 +203,8 @@ struct worker {
     bool has_switch;      /* the ring has a paused or retired bucket */
     uint32_t outcome_ms;  /* for which a transaction's outcome is kept */
     struct worker_stats stats;
-    /* By partition: requests that have reached its slot since served_turn (../report/served.h). */
+    /* By partition: requests that have reached its slot since slot_load_turn
+     * (../report/slot_load.h). */
     uint32_t n_served[LIMIT_PARTITIONS_MAX];
 };
 

@@ -32,8 +32,8 @@
 #define QUOIT_CORE_EVENT_H
 
 #include "proto/wire/wire.h"
-#include "server/core/seam/slow.h"
-#include "server/core/seam/summed.h"
+#include "server/core/seam/digest_read.h"
+#include "server/core/seam/slow_request.h"
 #include "server/core/value/clock.h"
 #include "storage/store.h"
 
@@ -156,7 +156,7 @@ struct event {
         struct {
             uint64_t cookie;
             int error;
-            const struct summed *result; /* may be NULL with an error */
+            const struct digest_result *result; /* may be NULL with an error */
         } summed;
         struct {
             uint64_t cookie;
@@ -260,7 +260,7 @@ struct effect {
         struct {
             uint64_t cookie;
             struct store_range range;
-            struct bucket_ids feeds; /* as for counted_read */
+            struct bucket_ids feeds; /* as for range_count_read */
         } info;
         struct {
             uint64_t cookie;

@@ -6,7 +6,7 @@
 
 #include "server/core/ring/ring.h"
 #include "server/core/seam/event.h"
-#include "server/core/seam/figures.h"
+#include "server/core/seam/metrics_table.h"
 
 struct worker;
 
@@ -52,7 +52,7 @@ struct worker_config {
     size_t inflight_bytes_max; /* 0 = WORKER_INFLIGHT_BYTES */
     bool clock_watched;        /* EVENT_CLOCK will come; nothing is stamped before */
     bool was_suspect;          /* the store may have lost what it acknowledged: see node_state */
-    bool long_way_only;        /* for tests that compare: never take short_way.c */
+    bool slow_path_only;       /* for tests that compare: never take fast_path.c */
     uint32_t purge_age_ms;     /* tombstones older than this may be purged; 0: drive no rounds */
     uint32_t clock_trust_ms;   /* 0 = WORKER_CLOCK_TRUST_MS */
     uint32_t compare_ms;       /* interval between comparisons of a pair of replicas; 0: never */
@@ -92,7 +92,7 @@ struct worker_stats {
 };
 
 /* One record that the caller reads before the step of the event that asks for it. */
-struct glance {
+struct fast_read {
     const struct key *key; /* borrowed from the event */
     uint64_t token;
     struct wire_replica replica; /* the slot that answers */
@@ -113,13 +113,13 @@ static inline bool update_needs_types(const struct wire_update *update)
 
 /* 0, or STEP_MORE: carry the effects out and call again with EVENT_MORE. */
 int worker_step(struct worker *w, const struct event *in, struct effects *out);
-/* The short way of a plain read, which a caller may try before worker_step (short_way.c). True: the
- * caller reads ret->key if that takes no wait for the disk, and calls worker_step_short at once. */
-bool worker_wants_glance(const struct worker *w, const struct event *in, struct glance *ret);
+/* The short way of a plain read, which a caller may try before worker_step (fast_path.c). True: the
+ * caller reads ret->key if that takes no wait for the disk, and calls worker_step_fast at once. */
+bool worker_wants_fast_read(const struct worker *w, const struct event *in, struct fast_read *ret);
 /* True: the effects answer the event, and borrow the record's bytes. False: there are none, and
  * the event goes to worker_step. */
-bool worker_step_short(struct worker *w, const struct event *in, const struct glance *g,
-                       struct effects *out);
+bool worker_step_fast(struct worker *w, const struct event *in, const struct fast_read *g,
+                      struct effects *out);
 /* This thread has not listened to other nodes or the disk between these times (monotonic). Only
  * EFFECT_SLOW depends on it. */
 void worker_stood_still(struct worker *w, uint64_t from_ms, uint64_t until_ms);

@@ -2,8 +2,8 @@
 #include "server/core/steward/steward_impl.h"
 
 #include "proto/base/chars.h"
+#include "server/core/ring/action_log.h"
 #include "server/core/ring/buckets.h"
-#include "server/core/ring/deeds.h"
 #include "server/core/ring/voters.h"
 
 #include <stdarg.h>
@@ -39,7 +39,7 @@ int round_tell(struct round *r, const char *verb, uint32_t bucket, const char *w
     deed.why = slice_str(texts[1]);
     if (bucket != ROUND_NO_BUCKET)
         deed.bucket = w->definitions[buckets_find(w, bucket)].name;
-    if (deeds_add(w, deed, r->e.arena) < 0)
+    if (action_log_add(w, deed, r->e.arena) < 0)
         return -ERR_NO_MEMORY;
     r->n_deeds++;
     r->is_edited = true;

@@ -5,7 +5,7 @@
  * none. Each bucket's policy (proto/wire/policy.h) has the limits. In this order:
  *
  *     periods   a time bucket's are opened ahead, pinned to cold nodes, dropped   steward_periods.c
- *     cuts      what is too large or too busy is split; what is small is merged   steward_cuts.c
+ *     cuts      what is too large or too busy is split; what is small is merged   steward_split_merge.c
  *     balance   if it is on: a member that is long above its share is relieved    steward_balance.c
  *     moves     slots go to cold nodes, away from busy ones, and to even shares   steward_moves.c
  *

@@ -2,9 +2,9 @@
  *
  *     each round: balance_measure --> above its share for STEWARD_SKEW_ROUNDS --> balance_make
  *
- * It never goes back and forth, because the ring's marks (../placement/placed.h) do not expire: it
- * changes the primary of a partition once, and moves the partition once. A pause after each change
- * would not do, since any pause is too short for a load that alternates more slowly.
+ * It never goes back and forth, because the ring's marks (../placement/balance_marks.h) do not
+ * expire: it changes the primary of a partition once, and moves the partition once. A pause after
+ * each change would not do, since any pause is too short for a load that alternates more slowly.
  *
  * The ring has the bytes that were spent of the budget. They are free again when the driver has
  * seen no further ones for an hour, by its monotonic clock. So no hour has more than the budget,
@@ -86,7 +86,7 @@ static bool could_relieve(const struct round *r, uint32_t partition)
 /* The steward is off for the partition's bucket, or has placed it for another reason. */
 static bool is_spoken_for(const struct round *r, const struct wire_bound *b)
 {
-    const struct wire_policy *p = cuts_policy(&r->next, b->bucket);
+    const struct wire_policy *p = key_bounds_policy(&r->next, b->bucket);
     const struct wire_size *size = round_size(r, b->partition);
 
     return p->is_manual || r->joins[b->partition] ||
@@ -102,8 +102,8 @@ static int restrict_input(const struct round *r, struct balance_input *in)
     if (!stays || !keeps_primary)
         return -ERR_NO_MEMORY;
     for (uint32_t p = 0; p < w->n_partitions; p++) {
-        stays[p] = placed_has_kind(w, p, false) || !could_relieve(r, p);
-        keeps_primary[p] = placed_has_kind(w, p, true);
+        stays[p] = balance_marks_has_kind(w, p, false) || !could_relieve(r, p);
+        keeps_primary[p] = balance_marks_has_kind(w, p, true);
     }
     for (const struct wire_bound *b = w->bounds; b < w->bounds + w->n_bounds; b++)
         stays[b->partition] |= b->partition && is_spoken_for(r, b);
@@ -163,9 +163,9 @@ static int tell_balance(struct round *r, const struct balance *b, uint32_t membe
         chars_append(what, sizeof(what), ", %u %s", n, n == 1 ? "primary" : "primaries");
     if (b->n_moves > 0)
         chars_append(what, sizeof(what), ", %u %s of %s", b->n_moves,
-                     b->n_moves == 1 ? "replica" : "replicas", amount_of_bytes(b->n_bytes).s);
+                     b->n_moves == 1 ? "replica" : "replicas", format_units_bytes(b->n_bytes).s);
     if (is_by_size(r))
-        chars_append(had, sizeof(had), "%s", amount_of_bytes(share->before).s);
+        chars_append(had, sizeof(had), "%s", format_units_bytes(share->before).s);
     else
         chars_append(had, sizeof(had), "%llu requests a second",
                      (unsigned long long)(share->before / 60));
@@ -190,7 +190,7 @@ static int relieve(struct round *r, struct balance_input *in)
     forget_skew(r);
     if (member == w->n_members)
         return 0;
-    rc = placed_note(w, &b, r->e.wall_ms, r->e.arena);
+    rc = balance_marks_note(w, &b, r->e.wall_ms, r->e.arena);
     if (rc == 0 && b.n_moves > 0)
         rc = begin_moves(r, &b);
     r->is_idle = false;

@@ -3,10 +3,10 @@
 #define QUOIT_CORE_STEWARD_IMPL_H
 
 #include "proto/base/number.h"
+#include "server/core/placement/balance_marks.h"
 #include "server/core/placement/partitions.h"
-#include "server/core/placement/placed.h"
 #include "server/core/steward/steward.h"
-#include "server/core/value/amount.h"
+#include "server/core/value/format_units.h"
 
 struct round {
     struct steward *s;

@@ -146,7 +146,7 @@ static uint32_t part_hot(const struct round *r, struct moves *m, const struct wi
     uint32_t n = 0;
 
     if (!round_is_busy(min_u64(left, right), rate) || (left + right) * 4 < rate * 3ull ||
-        placed_has(w, b->partition) || m->stays[b[-1].partition] ||
+        balance_marks_has(w, b->partition) || m->stays[b[-1].partition] ||
         !partitions_are_aligned(w, b[-1].partition, b->partition))
         return 0;
     for (uint32_t k = 0; k < w->n_slots; k++) {
@@ -263,8 +263,8 @@ static int tell_moves(struct round *r, uint32_t bucket, const uint32_t n[N_REASO
 static int move_bucket(struct round *r, struct moves *m, uint32_t bucket)
 {
     const struct wire_ring *w = &r->next;
-    const struct wire_policy *p = cuts_policy(w, bucket);
-    size_t first, end = cuts_find(w, (struct cut){.bucket = bucket}, &first);
+    const struct wire_policy *p = key_bounds_policy(w, bucket);
+    size_t first, end = key_bounds_find(w, (struct cut){.bucket = bucket}, &first);
     size_t n_before = m->n_steps;
     const struct wire_bound *b;
     uint32_t n[N_REASONS] = {0};
@@ -315,7 +315,7 @@ int round_moves(struct round *r)
         !(m->steps = arena_alloc(r->e.arena, (w->n_rows * w->n_slots + 1) * sizeof(*m->steps))))
         return -ERR_NO_MEMORY;
     for (size_t i = 0; i < w->n_buckets && rc == 0; i++)
-        if (bucket_is_own(w->buckets[i]) && !cuts_policy(w, w->buckets[i])->is_manual &&
+        if (bucket_is_own(w->buckets[i]) && !key_bounds_policy(w, w->buckets[i])->is_manual &&
             r->n_deeds < 2 * STEWARD_DEEDS_MAX)
             rc = move_bucket(r, m, w->buckets[i]);
     w->steps = m->steps;

@@ -10,9 +10,9 @@
 #include "server/core/placement/periods.h"
 
 /* "2026-12-30", or "2026-12-30 through 2027-01-01". */
-static struct cuts_text show_periods(enum period every, uint32_t first, uint32_t last)
+static struct key_bounds_text show_periods(enum period every, uint32_t first, uint32_t last)
 {
-    struct cuts_text t = {0};
+    struct key_bounds_text t = {0};
 
     chars_append(t.s, sizeof(t.s), "%s", period_name(every, first).s);
     if (last > first)
@@ -26,8 +26,8 @@ static int try_change(struct round *r, uint32_t bucket, uint32_t first, uint32_t
 {
     const struct wire_ring before = r->next;
     struct cut cut;
-    int rc =
-        periods_cut(bucket, cuts_policy(&before, bucket)->every, first, last + 1, r->e.arena, &cut);
+    int rc = periods_cut(bucket, key_bounds_policy(&before, bucket)->every, first, last + 1,
+                         r->e.arena, &cut);
 
     if (rc == 0)
         rc = change->kind == CHANGE_OPEN   ? partitions_open(&r->e, cut, change)
@@ -50,7 +50,7 @@ static int drop_old(struct round *r, uint32_t bucket, const struct wire_policy *
     return rc <= 0 ? rc
                    : round_tell(r, "drop", bucket, show_periods(p->every, due.first, due.last).s,
                                 "periods are kept for %s after their end",
-                                amount_of_time(p->keep_ms).s);
+                                format_units_time(p->keep_ms).s);
 }
 
 /* If not all can be opened, the earliest are. */
@@ -81,7 +81,7 @@ static int open_ahead(struct round *r, uint32_t bucket, const struct wire_policy
 static uint32_t find_warm(const struct wire_ring *ring, uint32_t bucket,
                           const struct wire_policy *p, uint32_t end)
 {
-    size_t at, last = cuts_find(ring, (struct cut){.bucket = bucket}, &at);
+    size_t at, last = key_bounds_find(ring, (struct cut){.bucket = bucket}, &at);
     uint32_t found = end, passed = end;
 
     for (; at < last; at++) {
@@ -105,7 +105,7 @@ static uint32_t find_warm(const struct wire_ring *ring, uint32_t bucket,
 static int cool(struct round *r, uint32_t bucket, const struct wire_policy *p)
 {
     uint32_t end = periods_ended(p->every, r->report->time_ms, p->cold_after_ms), number;
-    struct cuts_text what;
+    struct key_bounds_text what;
     int rc;
 
     if (!p->cold.len || !r->is_idle || !r->are_all_up || !periods_can_cool(&r->next, p))
@@ -116,15 +116,15 @@ static int cool(struct round *r, uint32_t bucket, const struct wire_policy *p)
     rc = try_change(r, bucket, number, number,
                     &(struct wire_change){.kind = CHANGE_PIN, .tag = p->cold});
     what = show_periods(p->every, number, number);
-    chars_append(what.s, sizeof(what.s), " to %s", cuts_show(p->cold).s);
+    chars_append(what.s, sizeof(what.s), " to %s", key_bounds_show(p->cold).s);
     return rc <= 0 ? rc
                    : round_tell(r, "pin", bucket, what.s, "periods are cold %s after their end",
-                                amount_of_time(p->cold_after_ms).s);
+                                format_units_time(p->cold_after_ms).s);
 }
 
 int round_periods(struct round *r, uint32_t bucket)
 {
-    const struct wire_policy *p = cuts_policy(&r->next, bucket);
+    const struct wire_policy *p = key_bounds_policy(&r->next, bucket);
     int rc = 0;
 
     if (!p->every || p->is_manual || r->report->time_ms == 0)

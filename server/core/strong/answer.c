@@ -5,8 +5,8 @@
  */
 #include "server/core/strong/strong_impl.h"
 
-#include "server/core/request/scan_patch.h"
-#include "server/core/seam/settle.h"
+#include "server/core/request/scan_resolve.h"
+#include "server/core/seam/strong_repair.h"
 #include "server/core/upkeep/antientropy.h"
 
 static void word_result(const struct op *op, const struct wire_update_result *r,
@@ -67,10 +67,10 @@ void answer_inside(struct worker *w, uint64_t cookie, const struct wire_lead_rep
                    struct effects *out)
 {
     if (id_owner(cookie) == OWNER_OP) {
-        scan_patch_recv(w, cookie, reply, out);
+        scan_resolve_recv(w, cookie, reply, out);
         return;
     }
-    settle_done(w);
+    strong_repair_done(w);
     if (id_owner(cookie) == OWNER_COMPARISON)
         antientropy_recv_settled(w, cookie, reply->error.code, reply->result.version, out);
 }
@@ -91,7 +91,7 @@ void answer_with(struct worker *w, struct op *op, const struct wire_lead_reply *
     else if (op->strong.asker == ASKER_PEER)
         tell_peer(w, op->strong.from, op->id, &op->strong.replica, 0, reply, out);
     else if (op->strong.asker == ASKER_TXN)
-        op_tell_inside(w, op, reply, out);
+        op_tell_internal(w, op, reply, out);
     else
         answer_inside(w, op->id, reply, out);
     op_end(w, op);

@@ -2,8 +2,8 @@
  * round. That request is first in the queue later, where leader.c gets it what it lacks. */
 #include "server/core/strong/batch.h"
 
+#include "server/core/strong/evaluate.h"
 #include "server/core/strong/strong_impl.h"
-#include "server/core/strong/verdict.h"
 
 /* The next request in the key's queue, or NULL. */
 static struct op *behind(const struct op *op)
@@ -41,7 +41,7 @@ static bool may_join(const struct worker *w, const struct op *first, const struc
 /* False if the verdict needs a round of another kind. "Absent" is said of an expired value only
  * after its deletion is written. A delete or a renewal must succeed on full disks, so it takes no
  * write along that they would refuse. */
-static bool suits_round(const struct op *first, const struct verdict *verdict)
+static bool suits_round(const struct op *first, const struct evaluation *verdict)
 {
     if (!verdict->ruling.writes)
         return !verdict->has_expired;
@@ -52,14 +52,14 @@ static bool suits_round(const struct op *first, const struct verdict *verdict)
 static struct blob *join(struct worker *w, const struct op *first, struct op *op,
                          struct blob *before)
 {
-    struct verdict verdict;
+    struct evaluation verdict;
     bool joins;
 
     op->partition = first->partition; /* it may have been queued before a split or a merge */
     op->entry = first->entry;
-    if (!may_join(w, first, op) || !verdict_find(w, op, before, &verdict))
+    if (!may_join(w, first, op) || !evaluate_find(w, op, before, &verdict))
         return NULL;
-    joins = suits_round(first, &verdict) && verdict_keep(w, op, &verdict, before) == 0;
+    joins = suits_round(first, &verdict) && evaluate_keep(w, op, &verdict, before) == 0;
     blob_unref(verdict.made);
     if (!joins)
         return NULL;
@@ -103,7 +103,7 @@ void batch_answer(struct worker *w, struct op *first, struct version version, ui
         op->strong.is_chosen = true;
         op->strong.result.replicas = n_replicas;
     }
-    verdict_answer(w, first, out);
+    evaluate_answer(w, first, out);
 }
 
 void batch_dissolve(struct op *first, struct version version)

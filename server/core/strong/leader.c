@@ -3,8 +3,8 @@
  * Each step looks at what the first request of the key's queue still lacks, and gets that:
  *
  *   a term               term.c. For a repeat, one above the marks of the attempts in doubt
- *   the chosen record    question.c, unless it is known in this term or the request does not look
- *   a free key           hold.c, while that record is an intent
+ *   the chosen record    quorum_read.c, unless it is known in this term or the request does not look
+ *   a free key           lock_wait.c, while that record is an intent
  *   a doubt resolved     the record is the write in doubt, or is older, or nobody can tell
  *   a deletion           if the value has expired: no answer says "absent" before that is chosen
  *   its write            one round, shared with the requests behind it (batch.h); or, without one,
@@ -16,9 +16,9 @@
  */
 #include "server/core/strong/strong_impl.h"
 
-#include "server/core/request/own.h"
+#include "server/core/request/partition_state.h"
 #include "server/core/strong/batch.h"
-#include "server/core/strong/commands.h"
+#include "server/core/strong/redis_commands.h"
 
 #include <assert.h>
 
@@ -56,9 +56,9 @@ void leader_enqueue(struct worker *w, struct op *op, struct effects *out)
 {
     struct strong *all = w->strong;
     struct strong_key *key =
-        term_prepare(w, op->partition) ? keys_open(&all->keys, op->token, &op->key) : NULL;
+        term_prepare(w, op->partition) ? key_table_open(&all->keys, op->token, &op->key) : NULL;
 
-    if (key && strong_is_step(op) && hold_takes_sign(w, key, op)) {
+    if (key && strong_is_step(op) && lock_wait_takes_sign(w, key, op)) {
         answer_result(w, op, &(struct wire_update_result){0}, out);
         return;
     }
@@ -75,12 +75,12 @@ void leader_enqueue(struct worker *w, struct op *op, struct effects *out)
     op_move(op, STAGE_QUEUED);
     op->strong.key = key;
     op->strong.arrival = ++all->n_arrived;
-    key->stays |= strong_writes(op) && rule_looks(&op->strong.update);
+    key->stays |= strong_writes(op) && update_rule_looks(&op->strong.update);
     list_append(&key->queue, &op->strong.in_key);
     if (key->queue.next == &op->strong.in_key)
         leader_step(w, op, out);
     else
-        hold_enqueued(w, op);
+        lock_wait_enqueued(w, op);
 }
 
 void leader_give_up(struct worker *w, struct op *op, int err, struct effects *out)
@@ -149,7 +149,7 @@ static int check_slots(const struct worker *w, const struct op *op, bool adds_da
 
 /* Begins the client's write, and takes the requests behind it along. known: what the verdict is
  * about, or NULL. */
-static void write_verdict(struct worker *w, struct op *op, const struct verdict *verdict,
+static void write_verdict(struct worker *w, struct op *op, const struct evaluation *verdict,
                           struct blob *known, struct effects *out)
 {
     struct blob *record;
@@ -158,7 +158,7 @@ static void write_verdict(struct worker *w, struct op *op, const struct verdict 
     op->need = (uint8_t)quorum_need((enum wire_level)op->level, op->entry.n_counted);
     err = op->until < term_now(w) ? ERR_DEADLINE : check_slots(w, op, verdict->adds_data);
     if (!err)
-        err = verdict_keep(w, op, verdict, known);
+        err = evaluate_keep(w, op, verdict, known);
     if (err) {
         answer_error(w, op, err, out);
         return;
@@ -198,7 +198,7 @@ static void note_chosen(struct worker *w, struct op *op)
     struct strong_key *key = op->strong.key;
     bool is_needed = key->stays || op->strong.restamps || key->queue.prev != &op->strong.in_key;
 
-    keys_know(w, key, op->strong.term, is_needed ? copy_new(&op->state) : NULL);
+    key_table_know(w, key, op->strong.term, is_needed ? copy_new(&op->state) : NULL);
     key->confirmed = op->strong.covers;
 }
 
@@ -214,7 +214,7 @@ void leader_review(struct worker *w, struct op *op, struct effects *out)
         note_chosen(w, op);
         s->is_on_all |= op->need > strong_majority(op);
         if (op->state.intent && !s->restamps)
-            hold_begin(op);
+            lock_wait_begin(op);
         if (s->restamps)
             round_end(w, op);
         else
@@ -268,7 +268,7 @@ static void settle(struct worker *w, struct op *op, uint64_t term, struct blob *
 static void confirm_by_all(struct worker *w, struct op *op, struct effects *out)
 {
     op->need = (uint8_t)op->entry.n_counted;
-    if (!check_slots(w, op, rule_adds_data(&op->strong.update)))
+    if (!check_slots(w, op, update_rule_adds_data(&op->strong.update)))
         restamp(w, op, op->strong.key->term, op->strong.key->known, false, out);
     else
         answer_unknown(w, op, TEXT_NOT_ALL, out);
@@ -311,7 +311,7 @@ static bool answer_doubt(struct worker *w, struct op *op, const struct state *ch
         answer_recalled(w, op, chosen, out);
     } else if (is_earlier_attempt) {
         (void)clock_expiry_ms(&w->clock, w->now_ms, true, &time_ms);
-        if (rule_recall(&s->update, chosen, time_ms ? time_ms : w->wall_ms, &result))
+        if (update_rule_recall(&s->update, chosen, time_ms ? time_ms : w->wall_ms, &result))
             answer_known(w, op, &result, out);
         else
             answer_unknown(w, op, TEXT_VALUE_GONE, out);
@@ -326,12 +326,12 @@ static bool answer_doubt(struct worker *w, struct op *op, const struct state *ch
     return true;
 }
 
-static void answer_unwritten(struct worker *w, struct op *op, const struct verdict *verdict,
+static void answer_unwritten(struct worker *w, struct op *op, const struct evaluation *verdict,
                              struct blob *known, struct effects *out)
 {
-    (void)verdict_keep(w, op, verdict, known); /* only a write needs memory */
+    (void)evaluate_keep(w, op, verdict, known); /* only a write needs memory */
     op->strong.result.replicas = strong_majority(op);
-    verdict_answer(w, op, out);
+    evaluate_answer(w, op, out);
 }
 
 /* True if the request must not be answered before the known record is written anew in this term. An
@@ -354,9 +354,9 @@ static void carry_out(struct worker *w, struct op *op, uint64_t term, struct blo
                       struct effects *out)
 {
     const struct op_strong *s = &op->strong;
-    struct verdict verdict;
+    struct evaluation verdict;
 
-    if (!verdict_find(w, op, known, &verdict)) {
+    if (!evaluate_find(w, op, known, &verdict)) {
         route_pass(w, op, ERR_CLOCK, out);
         return;
     }
@@ -366,7 +366,7 @@ static void carry_out(struct worker *w, struct op *op, uint64_t term, struct blo
     else if (verdict.has_expired || needs_restamp(w, op, term, copy_state(known)))
         leader_restamp(w, op, term, known, verdict.has_expired, out);
     else if (s->arrival > s->key->confirmed)
-        question_start(w, op, term, true, out);
+        quorum_read_start(w, op, term, true, out);
     else
         answer_unwritten(w, op, &verdict, known, out);
     blob_unref(verdict.made);
@@ -459,12 +459,12 @@ void leader_step(struct worker *w, struct op *op, struct effects *out)
     if (!term || (!strong_is_carried(op) && !strong_is_step(op) && !fits_mark(w, op, term, out)))
         return;
     known = s->key->term == term ? s->key->known : NULL;
-    if (!known && (is_doubted || rule_looks(&s->update)))
-        question_start(w, op, term, false, out);
-    else if (known && copy_state(known)->intent && hold_stops(op, copy_state(known)))
-        hold_wait(w, op, out);
+    if (!known && (is_doubted || update_rule_looks(&s->update)))
+        quorum_read_start(w, op, term, false, out);
+    else if (known && copy_state(known)->intent && lock_wait_stops(op, copy_state(known)))
+        lock_wait_wait(w, op, out);
     else if (known && strong_is_step(op))
-        steps_carry_out(w, op, term, known, out);
+        txn_steps_carry_out(w, op, term, known, out);
     else if (known && s->update.kind == UPDATE_SETTLE)
         settle(w, op, term, known, out);
     else if (known && is_doubted && answer_doubt(w, op, copy_state(known), out))

@@ -10,7 +10,7 @@
  * number of times.
  *
  * No slot holds the write of an operation that is being routed. So it may follow its key into
- * another row (../request/own.h).
+ * another row (../request/partition_state.h).
  *
  * After a split or a merge another node may be the one to lead a queued request. The request then
  * goes back, since two leaders would end each other's terms. If its write is open, the client
@@ -18,10 +18,10 @@
  */
 #include "server/core/strong/strong_impl.h"
 
-#include "server/core/record/rule.h"
+#include "server/core/record/update_rule.h"
 #include "server/core/request/coordinator.h"
-#include "server/core/request/own.h"
-#include "server/core/seam/settle.h"
+#include "server/core/request/partition_state.h"
+#include "server/core/seam/strong_repair.h"
 
 /* A node that refuses for a temporary reason is asked again until the pauses add up to this time,
  * which outlasts the seal of a move. Then the next one is asked. */
@@ -87,7 +87,7 @@ static void hand_on(struct worker *w, struct op *op, uint32_t slot, struct effec
 static void answer_without_slots(struct worker *w, struct op *op, struct effects *out)
 {
     const struct op_strong *s = &op->strong;
-    struct wire_error error = own_error(
+    struct wire_error error = partition_state_error(
         w, op, strong_is_step(op) || (strong_writes(op) && s->update.kind != UPDATE_DELETE));
     struct ruling ruling;
 
@@ -96,17 +96,17 @@ static void answer_without_slots(struct worker *w, struct op *op, struct effects
     } else if (s->attempt.doubt_last) {
         answer_unknown(w, op, TEXT_DROPPED, out);
     } else {
-        (void)rule_apply(&(struct rule_input){.update = &s->update}, &ruling);
+        (void)update_rule_apply(&(struct update_rule_input){.update = &s->update}, &ruling);
         answer_result(w, op, &ruling.result, out);
     }
 }
 
 /* What the slots of an ended row have said does not hold for the key's new one. */
-static enum own_change follow_key(const struct worker *w, struct op *op)
+static enum partition_state_change follow_key(const struct worker *w, struct op *op)
 {
-    enum own_change change = own_relocate(w, op);
+    enum partition_state_change change = partition_state_relocate(w, op);
 
-    if (change != OWN_SAME)
+    if (change != PARTITION_STATE_SAME)
         op->strong.passed = op->strong.n_waits = op->strong.waited_ms = 0;
     return change;
 }
@@ -115,9 +115,10 @@ static enum own_change follow_key(const struct worker *w, struct op *op)
  * into another area. */
 static bool finds_row(struct worker *w, struct op *op, struct effects *out)
 {
-    bool has_moved = follow_key(w, op) == OWN_MOVED, is_closed = op->partition == RING_CLOSED;
+    bool has_moved = follow_key(w, op) == PARTITION_STATE_MOVED,
+         is_closed = op->partition == RING_CLOSED;
 
-    if (op->strong.asker == ASKER_INSIDE && (has_moved || is_closed)) {
+    if (op->strong.asker == ASKER_INTERNAL && (has_moved || is_closed)) {
         answer_error(w, op, ERR_NOT_YET, out);
         return false;
     }
@@ -221,9 +222,10 @@ void route_review(struct worker *w, struct op *op, struct effects *out)
 
 void route_settle(struct worker *w, struct effects *out)
 {
-    struct settle_wish wish = settle_take(w);
+    struct strong_repair_wish wish = strong_repair_take(w);
     struct op *op =
-        w->stopping ? NULL : op_new_inside(w, wish.store_key, wish.cookie, w->now_ms + SETTLE_MS);
+        w->stopping ? NULL
+                    : op_new_internal(w, wish.store_key, wish.cookie, w->now_ms + STRONG_REPAIR_MS);
 
     if (!op) {
         blob_unref(wish.store_key);
@@ -237,16 +239,17 @@ void route_settle(struct worker *w, struct effects *out)
 
 static bool needs_this_leader(const struct op *op)
 {
-    return strong_is_open(op) && (!op->strong.attempt.id || rule_shows_old(&op->strong.update));
+    return strong_is_open(op) &&
+           (!op->strong.attempt.id || update_rule_shows_old(&op->strong.update));
 }
 
 bool route_stays(struct worker *w, struct op *op)
 {
-    enum own_change change = own_change_of(w, op);
+    enum partition_state_change change = partition_state_change_of(w, op);
     int slot;
 
-    if (change != OWN_CUT)
-        return change == OWN_SAME && !ring_row_waits(w->ring, op->partition);
+    if (change != PARTITION_STATE_CUT)
+        return change == PARTITION_STATE_SAME && !ring_row_waits(w->ring, op->partition);
     (void)follow_key(w, op);
     op_enter(w, op);
     slot = ring_entry_slot(&op->entry, w->node);

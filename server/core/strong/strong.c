@@ -6,12 +6,12 @@
  */
 #include "server/core/strong/strong_impl.h"
 
-#include "server/core/record/decision.h"
 #include "server/core/record/intent.h"
+#include "server/core/record/txn_decision.h"
 #include "server/core/request/coordinator.h"
-#include "server/core/request/delay.h"
-#include "server/core/request/own.h"
-#include "server/core/strong/verdict.h"
+#include "server/core/request/partition_state.h"
+#include "server/core/request/slow_trace.h"
+#include "server/core/strong/evaluate.h"
 
 #include <stdlib.h>
 
@@ -33,7 +33,7 @@ void strong_leave_key(struct worker *w, struct op *op)
     op->strong.key = NULL;
     op->strong.open = (struct version){0};
     if (list_empty(&key->queue))
-        keys_rest(w, &w->strong->keys, key);
+        key_table_rest(w, &w->strong->keys, key);
     else if (was_first)
         strong_wake(w, list_entry(key->queue.next, struct op, strong.in_key));
 }
@@ -54,7 +54,7 @@ static void step(struct worker *w, struct op *op, struct effects *out)
     if (op->stage == STAGE_TERM || op->stage == STAGE_HELD)
         op_move(op, STAGE_QUEUED);
     if (op->strong.is_chosen)
-        verdict_answer(w, op, out);
+        evaluate_answer(w, op, out);
     else
         leader_step(w, op, out);
 }
@@ -66,7 +66,7 @@ static void expire(struct worker *w, struct op *op, struct effects *out)
     else if (op->stage == STAGE_ACCEPT)
         leader_abandon(w, op);
     if (op->strong.is_chosen)
-        verdict_answer(w, op, out);
+        evaluate_answer(w, op, out);
     else if (op->stage == STAGE_HANDED && strong_writes(op))
         answer_unknown(w, op, NULL, out);
     else if (op->stage == STAGE_ROUTE && op->strong.lacks_clock)
@@ -84,7 +84,7 @@ void strong_go_on(struct worker *w, struct effects *out)
         return;
     }
     op = list_entry(w->runnable.next, struct op, strong.link);
-    delay_note(w, op, DELAY_NO_SLOT);
+    slow_trace_note(w, op, SLOW_TRACE_NO_SLOT);
     if (w->now_ms >= op->deadline_ms)
         expire(w, op, out);
     else
@@ -98,10 +98,11 @@ void strong_review(struct worker *w, struct op *op, struct effects *out)
     else if (op->stage == STAGE_ELECT)
         term_review(w, op, out);
     else if (op->stage == STAGE_QUESTION)
-        question_review(w, op, out);
+        quorum_read_review(w, op, out);
     else if (op->stage == STAGE_ACCEPT)
         leader_review(w, op, out);
-    else if (op->stage == STAGE_ROUTE && op_is_own(op) && own_change_of(w, op) != OWN_SAME)
+    else if (op->stage == STAGE_ROUTE && op_is_own(op) &&
+             partition_state_change_of(w, op) != PARTITION_STATE_SAME)
         strong_wake(w, op); /* it may be pausing after a refusal by an ended slot */
     else if (op->stage == STAGE_HELD)
         strong_wake(w, op);
@@ -129,7 +130,7 @@ void strong_recv_reply(struct worker *w, struct op *op, uint32_t slot, const str
     }
     round_recv(w, op, slot, msg);
     if (op->stage == STAGE_QUESTION && op->slots[slot].phase == PHASE_DONE &&
-        !question_keep(w, op, slot, msg))
+        !quorum_read_keep(w, op, slot, msg))
         answer_error(w, op, ERR_OVERLOADED, out);
     else
         strong_review(w, op, out);
@@ -219,7 +220,7 @@ int strong_init(struct worker *w, size_t known_bytes)
     w->strong = calloc(1, sizeof *w->strong);
     if (!w->strong)
         return -ERR_NO_MEMORY;
-    keys_init(&w->strong->keys, known_bytes ? known_bytes : WORKER_KNOWN_BYTES);
+    key_table_init(&w->strong->keys, known_bytes ? known_bytes : WORKER_KNOWN_BYTES);
     return 0;
 }
 
@@ -227,7 +228,7 @@ void strong_deinit(struct worker *w)
 {
     if (!w->strong)
         return;
-    keys_deinit(&w->strong->keys);
+    key_table_deinit(&w->strong->keys);
     free(w->strong->terms);
     free(w->strong);
 }

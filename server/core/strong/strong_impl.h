@@ -3,7 +3,7 @@
 #define QUOIT_CORE_STRONG_IMPL_H
 
 #include "server/core/request/op.h"
-#include "server/core/strong/keys.h"
+#include "server/core/strong/key_table.h"
 #include "server/core/strong/strong.h"
 
 /* An operation is given up after this many rounds: a message id has 8 bits for the round. */
@@ -28,7 +28,7 @@ struct term {
 
 struct strong {
     struct term *terms; /* [LIMIT_PARTITIONS_MAX], made at the first use */
-    struct keys keys;
+    struct key_table keys;
     uint64_t n_arrived; /* requests that were queued here */
 };
 
@@ -171,39 +171,39 @@ int round_refusal(const struct worker *w, const struct op *op);
 /* Returns the operation to the head of its queue, and wakes it. */
 void round_end(struct worker *w, struct op *op);
 
-/* ---- question.c ---- */
+/* ---- quorum_read.c ---- */
 
 /* Finds the chosen record of the key or, if that is known, only confirms the term. */
-void question_start(struct worker *w, struct op *op, uint64_t term, bool is_known,
-                    struct effects *out);
+void quorum_read_start(struct worker *w, struct op *op, uint64_t term, bool is_known,
+                       struct effects *out);
 /* Keeps the record of a reply. False: there is no room for it. */
-bool question_keep(struct worker *w, struct op *op, uint32_t slot, const struct wire_peer *msg);
-void question_review(struct worker *w, struct op *op, struct effects *out);
+bool quorum_read_keep(struct worker *w, struct op *op, uint32_t slot, const struct wire_peer *msg);
+void quorum_read_review(struct worker *w, struct op *op, struct effects *out);
 
-/* ---- hold.c ---- */
+/* ---- lock_wait.c ---- */
 
 /* True if the record is an intent of the step's own pass. */
-bool hold_is_own(const struct op *op, const struct state *record);
+bool lock_wait_is_own(const struct op *op, const struct state *record);
 /* True if the request has to wait until this intent is finished. */
-bool hold_stops(const struct op *op, const struct state *record);
+bool lock_wait_stops(const struct op *op, const struct state *record);
 /* Lets the first request of a queue wait at the key's known intent. */
-void hold_wait(struct worker *w, struct op *op, struct effects *out);
+void lock_wait_wait(struct worker *w, struct op *op, struct effects *out);
 /* True if the request is a coordinator's sign of life, and has been noted without a place in the
  * queue. Its answer is not read. */
-bool hold_takes_sign(const struct worker *w, struct strong_key *key, const struct op *sign);
+bool lock_wait_takes_sign(const struct worker *w, struct strong_key *key, const struct op *sign);
 /* For a request that was queued behind others: lets it pass them, if only they have to wait. */
-void hold_enqueued(struct worker *w, struct op *op);
+void lock_wait_enqueued(struct worker *w, struct op *op);
 /* True if the coordinator of the TAKE is silent: its intent would be barred at once. */
-bool hold_is_forsaken(const struct worker *w, const struct op *take);
+bool lock_wait_is_forsaken(const struct worker *w, const struct op *take);
 /* Notes the intent that the TAKE has written, in op.state. */
-void hold_begin(const struct op *take);
+void lock_wait_begin(const struct op *take);
 /* Gives the key's known intent its whole time again. */
-void hold_renew(const struct worker *w, struct strong_key *key);
+void lock_wait_renew(const struct worker *w, struct strong_key *key);
 
-/* ---- steps.c ---- */
+/* ---- txn_steps.c ---- */
 
-void steps_carry_out(struct worker *w, struct op *op, uint64_t term, struct blob *known,
-                     struct effects *out);
+void txn_steps_carry_out(struct worker *w, struct op *op, uint64_t term, struct blob *known,
+                         struct effects *out);
 
 /* ---- leader.c ---- */
 

@@ -10,7 +10,7 @@
 #include "proto/base/number.h"
 #include "server/core/strong/strong_impl.h"
 
-#include "server/core/request/own.h"
+#include "server/core/request/partition_state.h"
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
 

@@ -128,8 +128,9 @@ static size_t bytes_of(const struct wire_txn_request *asked)
         if (bucket_is_own(key->bucket))
             listed.first.len = listed.second.len = LIMIT_KEY_BYTES;
         n += sizeof(struct txn_key) + sizeof(struct wire_update_result) +
-             sizeof(struct wire_txn_item) + key->partition.len + key->sort.len + ITEMS_HEAD_BYTES +
-             items_bytes(&asked->items[i]) + decision_intent_bytes(&listed);
+             sizeof(struct wire_txn_item) + key->partition.len + key->sort.len +
+             TXN_ITEMS_HEAD_BYTES + txn_items_bytes(&asked->items[i]) +
+             decision_intent_bytes(&listed);
     }
     return n;
 }
@@ -139,14 +140,15 @@ static uint8_t *add_key(const struct worker *w, struct txn *txn,
                         const struct wire_txn_request *asked, uint32_t item, uint8_t *to)
 {
     const struct key *from = &asked->items[item].key;
-    struct items_head head = {asked->id, ring_bucket_ttl_ms(w->ring, from->bucket), txn->n_keys};
+    struct txn_items_head head = {asked->id, ring_bucket_ttl_ms(w->ring, from->bucket),
+                                  txn->n_keys};
     struct txn_key *key = &txn->keys[txn->n_keys++];
 
     *key = (struct txn_key){.key.bucket = from->bucket, .first_item = item};
     key->key.partition = slice_keep(&to, from->partition);
     key->key.sort = slice_keep(&to, from->sort);
-    key->items = slice_of(to, ITEMS_HEAD_BYTES);
-    return items_write_head(&head, to);
+    key->items = slice_of(to, TXN_ITEMS_HEAD_BYTES);
+    return txn_items_write_head(&head, to);
 }
 
 /* Round 1 only reads the keys of commands. */
@@ -179,15 +181,15 @@ static void lay_out(const struct worker *w, struct txn *txn, const struct wire_t
 
         if (i == 0 || key_order(&txn->keys[txn->n_keys - 1].key, &item->key) != 0)
             to = add_key(w, txn, asked, order[i], to);
-        to = items_write(as_taken(asked, item, &read), order[i], to);
-        txn->keys[txn->n_keys - 1].items.len += items_bytes(item);
+        to = txn_items_write(as_taken(asked, item, &read), order[i], to);
+        txn->keys[txn->n_keys - 1].items.len += txn_items_bytes(item);
         shown[order[i]] =
             (struct wire_txn_item){.key = txn->keys[txn->n_keys - 1].key,
                                    .value = slice_of(to - item->value.len, item->value.len),
                                    .update.kind = item->update.kind};
     }
     for (struct txn_key *key = txn->keys; key < txn->keys + txn->n_keys; key++) {
-        (void)items_survey(key->items, &key->needs);
+        (void)txn_items_survey(key->items, &key->needs);
         key->needs.write |= asked->items[key->first_item].update.kind == UPDATE_COMMANDS;
     }
     txn->decision = to;
@@ -215,7 +217,7 @@ static int make_txn(struct worker *w, struct op *op, const struct wire_request *
     lay_out(w, txn, asked);
     txn->asker.items = &txn->shown;
     txn->asker.home = op->value;
-    op->strong.inside = &txn->asker;
+    op->strong.internal = &txn->asker;
     return asked->commands.len > 0 && txn->n_keys != txn->n_items ? ERR_BAD_REQUEST : 0;
 }
 
@@ -249,5 +251,5 @@ void txn_recv_request(struct worker *w, uint64_t conn, const struct wire_request
     if (err)
         op_reply_error(w, op, err, out);
     else
-        txn_start(w, txn_of(op->strong.inside), out);
+        txn_start(w, txn_of(op->strong.internal), out);
 }

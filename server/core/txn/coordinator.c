@@ -11,7 +11,7 @@
 
 #include "proto/base/number.h"
 #include "proto/order.h"
-#include "server/core/request/delay.h"
+#include "server/core/request/slow_trace.h"
 
 /* Passes of a read-only transaction before the careful one, which has to write. */
 #define TXN_READ_PASSES 3u
@@ -352,7 +352,7 @@ static void recv_undone(struct worker *w, struct txn *txn, const struct wire_lea
         reply_mark(w, txn, txn->bar, out);
 }
 
-static void recv_answer(struct worker *w, struct op_inside *asker, const struct op *step,
+static void recv_answer(struct worker *w, struct op_internal *asker, const struct op *step,
                         const struct wire_lead_reply *reply, struct effects *out)
 {
     struct txn *txn = txn_of(asker);
@@ -360,7 +360,7 @@ static void recv_answer(struct worker *w, struct op_inside *asker, const struct 
 
     txn->n_asked--;
     if (txn->op)
-        delay_note(w, txn->op, DELAY_NO_SLOT);
+        slow_trace_note(w, txn->op, SLOW_TRACE_NO_SLOT);
     if (txn->stage == TXN_STAGE_COMMIT)
         recv_commit(w, txn, reply, out);
     else if (txn->stage == TXN_STAGE_APPLY)
@@ -415,7 +415,7 @@ void txn_start(struct worker *w, struct txn *txn, struct effects *out)
 
 void txn_timer(struct worker *w, struct op *op, struct effects *out)
 {
-    struct txn *txn = txn_of(op->strong.inside);
+    struct txn *txn = txn_of(op->strong.internal);
 
     if (w->now_ms < op->deadline_ms) {
         tell_taken(w, txn, UPDATE_LOOK);

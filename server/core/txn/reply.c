@@ -42,7 +42,7 @@ void reply_keep_error(struct txn *txn, const struct wire_error *error, uint32_t 
         txn->error.text = slice_str(TEXT_KEY_TOO_FULL);
 }
 
-static void keep_refusal(struct txn *txn, const struct items_walk *walk)
+static void keep_refusal(struct txn *txn, const struct txn_items_walk *walk)
 {
     if (txn->trouble == TROUBLE_REFUSED && txn->refused < walk->index)
         return;
@@ -105,16 +105,16 @@ void reply_keep_results(struct worker *w, struct txn *txn, const struct txn_key 
                            .value = shown->value,
                            .origin = {.hlc = shown->version.actor, .actor = shown->version.hlc}};
     struct state written = {.kind = STATE_STRONG, .origin = shown->intent};
-    struct items_walk walk;
+    struct txn_items_walk walk;
 
     if (!txn->op)
         return;
-    items_begin(&walk, key->items, &before, shown->time_ms);
-    while (items_next(&walk)) {
+    txn_items_begin(&walk, key->items, &before, shown->time_ms);
+    while (txn_items_next(&walk)) {
         struct wire_update_result *result = &txn->results[walk.index];
 
         *result = walk.ruling.result;
-        if (items_refuse(&walk)) {
+        if (txn_items_refuse(&walk)) {
             keep_refusal(txn, &walk);
             return;
         }

@@ -1,13 +1,13 @@
 /* resolver: finishes an intent whose coordinator is silent, for the leader of its key. It bars the
  * attempt, and goes by the decision that is chosen then (X3, X4). */
-#include "server/core/record/decision.h"
 #include "server/core/record/intent.h"
+#include "server/core/record/txn_decision.h"
 #include "server/core/txn/step.h"
 #include "server/core/txn/txn.h"
 
 /* Lies in a blob that its steps hold. */
 struct resolver {
-    struct op_inside asker;
+    struct op_internal asker;
     struct key key;
     struct version origin;
     uint32_t place;
@@ -15,7 +15,7 @@ struct resolver {
     uint8_t bytes[]; /* of the key */
 };
 
-static void recv_bar(struct worker *w, struct op_inside *asker, const struct op *bar,
+static void recv_bar(struct worker *w, struct op_internal *asker, const struct op *bar,
                      const struct wire_lead_reply *reply, struct effects *out)
 {
     const struct resolver *r = list_entry(asker, struct resolver, asker);

@@ -3,7 +3,7 @@
 #include "server/core/txn/step.h"
 
 bool step_begin(struct worker *w, const struct wire_lead *step, struct blob *bytes,
-                uint64_t deadline_ms, struct op_inside *asker, uint32_t number)
+                uint64_t deadline_ms, struct op_internal *asker, uint32_t number)
 {
     bool lacks_room = step->update.waits && op_only_reserve_is_left(w);
     struct op *op = lacks_room ? NULL : op_new_get(w, number, deadline_ms);
@@ -17,13 +17,14 @@ bool step_begin(struct worker *w, const struct wire_lead *step, struct blob *byt
     op->token = place.token;
     op->partition = place.partition;
     op->strong.asker = ASKER_TXN;
-    op->strong.inside = asker;
+    op->strong.internal = asker;
     op->strong.home = asker ? blob_ref(asker->home) : NULL;
     op->strong.update = step->update;
     op->strong.value = step->value;
     op->strong.attempt = step->attempt;
     if (step->update.kind == UPDATE_LOOK && !step->attempt.id)
-        list_append(&w->runnable, &op->strong.link); /* the slots may agree: ../request/look.h */
+        list_append(&w->runnable,
+                    &op->strong.link); /* the slots may agree: ../request/txn_read.h */
     else
         op_to_leader(w, op);
     return true;

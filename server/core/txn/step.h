@@ -6,7 +6,7 @@
  *   LOOK    gives_old: with the value. waits. With attempt.id it is only a sign of life of
  *           that pass, for which others then wait longer
  *           -> the key's state; or only `intent`: it is held
- *   TAKE    value: the items (record/items.h). gives_old, waits. attempt: the pass's id, the mark
+ *   TAKE    value: the items (record/txn_items.h). gives_old, waits. attempt: the pass's id, the mark
  *           -> done, `intent` and the state before. Else as LOOK: it is held, or an item is refused
  *   AMEND   if_version: the intent's origin. attempt.id: of its pass. value: an intent, of which
  *           only the state after counts
@@ -21,8 +21,8 @@
  *   CLOSE   -> the record is no longer COMMITTED
  *
  * A mark that is far ahead gets CLOCK, unless it is_vouched.
- * A key's state is: existed, version, type, value, expires_ms, time_ms. ../strong/steps.c is the
- * leader's side.
+ * A key's state is: existed, version, type, value, expires_ms, time_ms. ../strong/txn_steps.c is
+ * the leader's side.
  */
 #ifndef QUOIT_CORE_STEP_H
 #define QUOIT_CORE_STEP_H
@@ -37,7 +37,7 @@
  * until then: it may lie in `bytes`, or in its `home`. False: the table of operations is full,
  * and no answer comes. */
 bool step_begin(struct worker *w, const struct wire_lead *step, struct blob *bytes,
-                uint64_t deadline_ms, struct op_inside *asker, uint32_t number);
+                uint64_t deadline_ms, struct op_internal *asker, uint32_t number);
 /* True if the answer to an APPLY or UNDO shows that the intent is gone, also with its bucket or its
  * partition. Our ring must be no older than the one under which the key was taken. */
 static inline bool step_has_finished(const struct wire_lead_reply *reply)

@@ -8,7 +8,7 @@
 #include "server/core/txn/sweeper.h"
 
 #include "proto/base/number.h"
-#include "server/core/record/decision.h"
+#include "server/core/record/txn_decision.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/txn/step.h"
 
@@ -47,7 +47,7 @@ _Static_assert(offsetof(struct blob, data) % _Alignof(struct held) == 0,
                "the bytes of a blob are aligned for a decision");
 
 struct sweeper {
-    struct op_inside asker;
+    struct op_internal asker;
     enum sweeper_stage stage;
     uint64_t due_ms; /* UINT64_MAX: it waits for an answer, or has not begun */
     uint64_t turn_ms,
@@ -104,7 +104,7 @@ static void ask(struct worker *w, struct key key, struct wire_update update, str
 {
     static const struct wire_lead_reply refusal = {.error.code = ERR_OVERLOADED};
     struct wire_lead step = {.key = key, .update = update, .level = LEVEL_QUORUM};
-    struct op_inside *asker = &w->sweeper->asker;
+    struct op_internal *asker = &w->sweeper->asker;
 
     if (!step_begin(w, &step, bytes, w->now_ms + STEP_MS, asker, 0))
         asker->recv(w, asker, NULL, &refusal, out);
@@ -112,7 +112,7 @@ static void ask(struct worker *w, struct key key, struct wire_update update, str
 
 /* ---- finishing ----------------------------------------------------------------------------- */
 
-static void recv_closed(struct worker *w, struct op_inside *asker, const struct op *op,
+static void recv_closed(struct worker *w, struct op_internal *asker, const struct op *op,
                         const struct wire_lead_reply *reply, struct effects *out)
 {
     (void)asker, (void)op, (void)out;
@@ -121,7 +121,7 @@ static void recv_closed(struct worker *w, struct op_inside *asker, const struct 
 }
 
 /* Our ring is no older than the decision's, so a bucket that it lacks was dropped. */
-static void recv_applied(struct worker *w, struct op_inside *asker, const struct op *op,
+static void recv_applied(struct worker *w, struct op_internal *asker, const struct op *op,
                          const struct wire_lead_reply *reply, struct effects *out)
 {
     struct sweeper *s = w->sweeper;
@@ -152,7 +152,7 @@ static void end_scan(struct sweeper *s, bool is_complete)
     s->n_failures = 0;
 }
 
-static void recv_page(struct worker *w, struct op_inside *asker, const struct op *op,
+static void recv_page(struct worker *w, struct op_internal *asker, const struct op *op,
                       const struct wire_lead_reply *reply, struct effects *out)
 {
     struct sweeper *s = w->sweeper;
@@ -172,7 +172,7 @@ static void recv_page(struct worker *w, struct op_inside *asker, const struct op
 }
 
 /* Asks for the next page within the intent's bounds. The scan names no partition, so it follows
- * splits and merges, and passes what was dropped (../request/scan_aim.h). */
+ * splits and merges, and passes what was dropped (../request/scan_route.h). */
 static void ask_page(struct worker *w, struct effects *out)
 {
     struct sweeper *s = w->sweeper;
@@ -193,7 +193,7 @@ static void ask_page(struct worker *w, struct effects *out)
         return;
     }
     op->strong.asker = ASKER_TXN;
-    op->strong.inside = &s->asker;
+    op->strong.internal = &s->asker;
     coordinator_begin(w, op, out);
 }
 
@@ -235,7 +235,7 @@ static void finish_next(struct worker *w, struct effects *out)
 
 /* A ring that is older than the decision's may lack a bucket or an interval that was not
  * dropped. */
-static void recv_checked(struct worker *w, struct op_inside *asker, const struct op *op,
+static void recv_checked(struct worker *w, struct op_internal *asker, const struct op *op,
                          const struct wire_lead_reply *reply, struct effects *out)
 {
     struct decision decision = decision_read(reply->result.value);

@@ -6,8 +6,8 @@
 #ifndef QUOIT_CORE_TXN_IMPL_H
 #define QUOIT_CORE_TXN_IMPL_H
 
-#include "server/core/record/decision.h"
-#include "server/core/record/items.h"
+#include "server/core/record/txn_decision.h"
+#include "server/core/record/txn_items.h"
 #include "server/core/txn/step.h"
 #include "server/core/txn/txn.h"
 
@@ -50,13 +50,13 @@ struct txn_sight {
 struct txn_key {
     struct key key;
     struct slice items;
-    struct items_needs needs;
+    struct txn_items_needs needs;
     uint32_t first_item;
     struct txn_sight sight;
 };
 
 struct txn {
-    struct op_inside asker;
+    struct op_internal asker;
     struct op *op; /* the client's; NULL once that is answered */
     struct wire_attempt attempt;
     uint64_t deadline_ms;
@@ -86,7 +86,7 @@ struct txn {
     struct txn_key keys[]; /* ascending; the index is the key's place */
 };
 
-static inline struct txn *txn_of(struct op_inside *asker)
+static inline struct txn *txn_of(struct op_internal *asker)
 {
     return list_entry(asker, struct txn, asker);
 }
@@ -95,7 +95,7 @@ static inline struct txn *txn_of(struct op_inside *asker)
 
 void txn_start(struct worker *w, struct txn *txn, struct effects *out);
 
-/* ---- amend.c ---- */
+/* ---- read_modify_write.c ---- */
 
 /* Runs txn.shown.commands on what round 1 has shown, and keeps their replies, or notes an error.
  * ret[i], which is NULL before, gets the bytes of an AMEND if key i changes: the caller's. */

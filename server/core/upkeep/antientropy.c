@@ -30,7 +30,7 @@
  *                                     ^------------ more leaves ----------------'
  *
  * REST and SCAN may repeat. In a row, SUM follows LEAVES at once and follows each COMPARE, and
- * after each pull the descent goes on (antientropy_row.c).
+ * after each pull the descent goes on (antientropy_range.c).
  */
 #define NEXT_PULL                                                                                  \
     (1u << COMPARISON_REST | 1u << COMPARISON_SCAN | 1u << COMPARISON_GATE | 1u << COMPARISON_PULL)
@@ -524,7 +524,7 @@ uint64_t antientropy_bands_landing(const struct worker *w)
         const struct comparison *s = &w->antientropy->comparisons[i];
 
         if (s->stage != COMPARISON_FREE && s->pull.n_merging > s->n_settling)
-            bands |= birth_ended_bit(w, s->partition, s->own_incarnation);
+            bands |= split_handoff_ended_bit(w, s->partition, s->own_incarnation);
     }
     return bands;
 }

@@ -9,7 +9,7 @@
  *   antientropy_pairs.c    which pair is compared next, and when
  *   antientropy_missed.c   the order of pairs after a node's return
  *   antientropy_pull.c     the part of a comparison that fetches records
- *   antientropy_row.c      the descent in a row, which has intervals in place of a tree
+ *   antientropy_range.c      the descent in a row, which has intervals in place of a tree
  *   replica_compare.c      the other side: replies to COMPARE
  *   replica_pull.c         the other side: replies to PULL
  *
@@ -19,7 +19,7 @@
 #define QUOIT_CORE_ANTIENTROPY_H
 
 #include "server/core/seam/core.h"
-#include "server/core/upkeep/interval.h"
+#include "server/core/upkeep/range_digest.h"
 #include "server/core/value/tree.h"
 #include <assert.h>
 
@@ -401,7 +401,7 @@ struct comparison *comparison_of_cookie(struct worker *w, uint64_t cookie, uint3
 void comparison_ask(struct worker *w, struct comparison *s, struct wire_peer *msg,
                     struct effects *out);
 
-/* antientropy_row.c */
+/* antientropy_range.c */
 void row_start(struct worker *w, struct comparison *s, struct effects *out);
 /* The part that is being compared or pulled. */
 struct store_range row_interval(const struct comparison *s);

@@ -24,7 +24,7 @@
  * fetched from a sealed source go through the log, which is quicker for them.
  */
 #include "server/core/record/records.h"
-#include "server/core/seam/settle.h"
+#include "server/core/seam/strong_repair.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
@@ -557,9 +557,9 @@ static bool take_next(struct worker *w, struct comparison *s, struct effects *ou
         emit_merge(w, s, p->n_emitted++, out);
         return true;
     }
-    rc = s->no_leader
-             ? -ERR_NO_QUORUM
-             : settle_ask(w, &r->key, r->state.version, comparison_cookie(w, s, p->n_emitted));
+    rc = s->no_leader ? -ERR_NO_QUORUM
+                      : strong_repair_ask(w, &r->key, r->state.version,
+                                          comparison_cookie(w, s, p->n_emitted));
     if (rc == -ERR_FULL)
         return false;
     s->failed |= rc < 0;

@@ -622,7 +622,7 @@ uint64_t fill_bands_landing(const struct worker *w)
         const struct fill *f = w->fills->n_landing[p] > 0 ? fill_of(w, p) : NULL;
 
         if (w->fills->n_landing[p] > 0 && (!f || f->stage == FILL_STAGE_WIPE))
-            bands |= birth_band_bit(w, p);
+            bands |= split_handoff_band_bit(w, p);
     }
     return bands;
 }
@@ -632,7 +632,7 @@ uint64_t fill_bands_landing(const struct worker *w)
 static bool is_something_on_its_way(struct worker *w, uint32_t partition)
 {
     return antientropy_has_comparison(w, partition) || heal_is_merging(w, partition) ||
-           w->fills->n_landing[partition] > 0 || birth_is_landing(w, partition);
+           w->fills->n_landing[partition] > 0 || split_handoff_is_landing(w, partition);
 }
 
 static void go_on(struct worker *w, struct fill *f, struct effects *out)

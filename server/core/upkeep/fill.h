@@ -40,7 +40,7 @@
  *
  * A row (proto/order.h) is compared by full digests, so one complete comparison is proof enough. It
  * may be too large to catch up with by comparing. So the source of its MOVE also passes its writes
- * on (fill_pass.c).
+ * on (fill_forward.c).
  *
  * A sealed slot serves again only when the ring shows that the move was given up: then nobody can
  * take over as the incarnation for which it was sealed. Private to server/core.
@@ -217,10 +217,10 @@ bool fill_is_limited(const struct worker *w);
 /* True if a MOVE of the partition is filling that incarnation here, and is not complete. */
 bool fill_takes_passed(const struct worker *w, uint32_t partition, uint64_t incarnation);
 
-/* fill_pass.c. fill_keep_put copies a put for pending.to_pass; NULL: no memory. Call fill_pass_on
- * when it is stored, if the slot is still ours. */
+/* fill_forward.c. fill_keep_put copies a put for pending.to_pass; NULL: no memory. Call
+ * fill_forward when it is stored, if the slot is still ours. */
 struct blob *fill_keep_put(const struct wire_peer *put);
-void fill_pass_on(struct worker *w, const struct wire_replica *slot, struct blob *kept,
+void fill_forward(struct worker *w, const struct wire_replica *slot, struct blob *kept,
                   struct effects *out);
 void fill_recv_pass(struct worker *w, struct addr from, const struct wire_peer *msg,
                     struct effects *out);

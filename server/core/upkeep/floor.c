@@ -23,7 +23,7 @@
 enum floor_work {
     WORK_CLOSE,
     WORK_PURGE,
-    WORK_BIRTH
+    WORK_SPLIT_HANDOFF
 };
 
 /* Incarnation (26 bits), work (2), partition (32). What was stored for one incarnation says nothing
@@ -81,14 +81,16 @@ bool floor_serves(const struct worker *w, uint32_t partition)
 {
     const struct floor *f = floor_of(w, partition);
 
-    return !f || (f->birth == BIRTH_OVER && !(f->sealed_for && fill_is_sealed(w, partition)));
+    return !f ||
+           (f->handoff == SPLIT_HANDOFF_OVER && !(f->sealed_for && fill_is_sealed(w, partition)));
 }
 
 bool floor_takes_healed(const struct worker *w, uint32_t partition)
 {
     const struct floor *f = floor_of(w, partition);
 
-    return !f || (f->frozen_ms <= w->now_ms && !wants_to_close(f) && f->birth == BIRTH_OVER);
+    return !f ||
+           (f->frozen_ms <= w->now_ms && !wants_to_close(f) && f->handoff == SPLIT_HANDOFF_OVER);
 }
 
 bool floor_takes_in(const struct worker *w, uint32_t partition)
@@ -174,7 +176,7 @@ static void enter(struct worker *w, uint32_t partition, uint64_t incarnation)
     if (f->incarnation == incarnation)
         return;
     before = *f;
-    fl->n_due -= wants_to_close(f) + f->purge + (f->birth != BIRTH_OVER);
+    fl->n_due -= wants_to_close(f) + f->purge + (f->handoff != SPLIT_HANDOFF_OVER);
     *f = (struct floor){.incarnation = incarnation, .fresh = true};
     if (partition >= fl->n_shared) /* also without a slot: parked puts point at this floor */
         inherit(f, before.opened, before.promised, before.kept);
@@ -295,7 +297,7 @@ static void pass_legacy(struct worker *w, const struct ring *ring)
         if (row->cut_epoch == row->open_epoch || ring_home(ring, p, w->node).stay != STAY_READY)
             continue;
         f->feed = band->feed;
-        f->birth = BIRTH_TO_NOTE;
+        f->handoff = SPLIT_HANDOFF_TO_NOTE;
         fl->n_due++;
         floors_look(w);
     }
@@ -489,8 +491,8 @@ void floors_recv_stored(struct worker *w, const struct event *in)
         f = NULL; /* of an incarnation that is gone */
     if (work == WORK_PURGE)
         recv_purged(w, f, in->u.stored.error);
-    else if (f && work == WORK_BIRTH)
-        birth_recv_noted(w, partition, in->u.stored.error);
+    else if (f && work == WORK_SPLIT_HANDOFF)
+        split_handoff_recv_noted(w, partition, in->u.stored.error);
     else if (f)
         recv_closed(w, partition, in->u.stored.error);
 }
@@ -546,15 +548,15 @@ bool floors_drain(struct worker *w, struct effects *out)
         struct floor *f = floor_at(fl, p);
 
         /* A slot that is being filled is purged afterwards: it would keep all others waiting. */
-        if (f->birth == BIRTH_OVER && !wants_to_close(f) &&
+        if (f->handoff == SPLIT_HANDOFF_OVER && !wants_to_close(f) &&
             (!f->purge || f->purge_ms > w->now_ms || fill_is_under_way(w, p)))
             continue;
         if (!worker_room(w, out)) {
             fl->look_ms = w->now_ms;
             return false;
         }
-        if (f->birth != BIRTH_OVER)
-            birth_go_on(w, p, floor_cookie(WORK_BIRTH, p, f->incarnation), out);
+        if (f->handoff != SPLIT_HANDOFF_OVER)
+            split_handoff_go_on(w, p, floor_cookie(WORK_SPLIT_HANDOFF, p, f->incarnation), out);
         else if (wants_to_close(f))
             begin_close(w, p, out);
         else

@@ -14,7 +14,7 @@
  *             floor. "Absent" replies carry it, and the records that it forgets may be removed.
  *
  * Both are facts in the log before anybody hears of them. purge.h says how they rise. Feeds add
- * a settled and a kept floor (floor_feed.c).
+ * a settled and a kept floor (feed_watermarks.c).
  *
  * Between the agreement of all slots and its own closing, a slot is frozen: it has dropped its own
  * requests for records and makes no new ones, because their replies may be older than the
@@ -46,7 +46,7 @@
 
 #include "server/core/ring/floor_facts.h"
 #include "server/core/seam/core.h"
-#include "server/core/upkeep/birth.h"
+#include "server/core/upkeep/split_handoff.h"
 
 /* Time after which a frozen slot thaws. Longer than the driver waits for all to freeze and
  * close. */
@@ -74,7 +74,7 @@ struct floor {
     struct purge_floor writing; /* closed floor of the fact being written; hlc 0: none */
     bool is_writing;            /* a fact that closes or keeps is being written */
     uint8_t n_looks;            /* remaining checks for leftover tombstones */
-    uint8_t birth;              /* enum birth_stage */
+    uint8_t handoff;            /* enum split_handoff_stage */
     bool fresh;                 /* new with the ring that is being taken */
     bool purge;                 /* there may be records to remove or to hollow */
     bool dropped_only;          /* purge: only those of dropped buckets */
@@ -88,7 +88,7 @@ struct floor {
     uint64_t settled;         /* an hlc, from a settling round; use floor_settled */
     uint64_t fed;            /* an hlc: the slot holds no record of a feed that was stamped later */
     uint64_t begun_ms;       /* wall clock when the slot or its feed began here */
-    bool passes_on;          /* it is the source of a row's MOVE: fill_pass.c */
+    bool passes_on;          /* it is the source of a row's MOVE: fill_forward.c */
     bool has_copies_landing; /* it is READY, but merges of its fill may still be under way */
 };
 
@@ -102,7 +102,7 @@ struct floors {
     bool purging;         /* the store is purging one partition */
     uint32_t next;        /* partition that is looked at first, so that none waits for ever */
     uint64_t n_dropped;   /* buckets that the last ring has dropped */
-    uint64_t bands_landing;  /* a bit for each band for which birth_is_landing may be true */
+    uint64_t bands_landing; /* a bit for each band for which split_handoff_is_landing may be true */
     struct bucket_ids feeds; /* the buckets with a feed, a range for each */
     uint32_t feed_ranges[2 * LIMIT_BUCKETS_MAX];
     uint64_t keep_ms;       /* the longest of their keep times */
@@ -125,7 +125,7 @@ struct floor *floor_of(const struct worker *w, uint32_t partition);
 uint64_t floors_legacy_high(const struct worker *w);
 /* The closed floor; zero if there is none. */
 struct purge_floor floor_closed(const struct worker *w, uint32_t partition);
-/* False if our slot is sealed, or is born and still waits (birth.h). */
+/* False if our slot is sealed, or is born and still waits (split_handoff.h). */
 bool floor_serves(const struct worker *w, uint32_t partition);
 /* True if the slot may request and take in records now: it serves, and is not frozen or closing. */
 bool floor_takes_in(const struct worker *w, uint32_t partition);
@@ -156,7 +156,7 @@ bool floor_freeze(struct worker *w, uint32_t partition);
  * nothing if `floor` is above the opened floor. */
 void floor_close(struct worker *w, uint32_t partition, struct purge_floor floor);
 /* True if a message with this closed floor is ahead of our ring, so that the floor must not be
- * adopted yet (floor_feed.c). */
+ * adopted yet (feed_watermarks.c). */
 bool floor_is_early(const struct worker *w, uint32_t partition, struct purge_floor closed,
                     const struct wire_peer *msg);
 /* Raises the kept floor, in the way of floor_close. */
@@ -187,7 +187,8 @@ static inline uint64_t floors_deadline_ms(const struct worker *w)
     return w->stopping || w->floors->n_due == 0 ? UINT64_MAX : w->floors->look_ms;
 }
 
-/* ---- floor_feed.c -------------------------------------------------------------------------- */
+/* ---- feed_watermarks.c
+ * -------------------------------------------------------------------------- */
 
 /* For floors_recv_ring: w->ring is still the ring before, or NULL. */
 void floors_take_feeds(struct worker *w, const struct ring *ring);

@@ -29,7 +29,7 @@
  */
 #include "server/core/upkeep/heal.h"
 #include "proto/base/number.h"
-#include "server/core/seam/settle.h"
+#include "server/core/seam/strong_repair.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/journal.h"
@@ -481,7 +481,7 @@ uint64_t heal_bands_landing(const struct worker *w)
 
     for (const struct heal *h = w->heals->list; h < w->heals->list + HEAL_MAX; h++)
         if (h->stage == HEAL_MERGE && !still_holds(w, h))
-            bands |= birth_band_bit(w, h->partition);
+            bands |= split_handoff_band_bit(w, h->partition);
     return bands;
 }
 
@@ -493,13 +493,13 @@ static void have_settled(struct worker *w, struct heal *h)
     uint64_t token;
 
     if (store_cursor_decode(heal_key_slice(h), &token, &key) == 0)
-        (void)settle_ask(w, &key, above, heal_cookie(w, h)); /* else at the next try */
+        (void)strong_repair_ask(w, &key, above, heal_cookie(w, h)); /* else at the next try */
     heal_later(w, h);
 }
 
 /* The stamp of a strong tombstone tells a leader when the key was last written. In a row the closed
- * floor is no bound for that: see absence_new in ../strong/question.c. The term stays low, because
- * the other slots may still take writes of terms below our opened floor. */
+ * floor is no bound for that: see absence_new in ../strong/quorum_read.c. The term stays low,
+ * because the other slots may still take writes of terms below our opened floor. */
 static uint64_t last_written(const struct worker *w, uint32_t partition, uint64_t closed)
 {
     const struct floor *f = ring_row(w->ring, partition) ? floor_of(w, partition) : NULL;

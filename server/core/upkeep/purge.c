@@ -245,7 +245,7 @@ void purge_recv_reply(struct worker *w, const struct wire_peer *msg)
     if (all_answered(r))
         r->until_ms = w->now_ms;
     purge_note_due(w);
-    /* That ring may have a new feed: floor_feed.c. */
+    /* That ring may have a new feed: feed_watermarks.c. */
     if (!error && r->step == PURGE_FREEZE && !r->settles && msg->ring_epoch > ring_epoch(w->ring))
         error = ERR_NOT_YET;
     if (!error)

@@ -25,9 +25,9 @@
  * again for the leaves that differed. An agreement on a leaf holds as long as nothing at or below
  * the floor enters, whatever is written above it.
  *
- * A row has no leaves. There LIST descends (interval.h): an interval that differs is cut, and its
- * parts are listed one after the other. Only a part that is too small to cut is listed in DETAIL.
- * So a round reads few records, also where writes above the floor lie everywhere.
+ * A row has no leaves. There LIST descends (range_digest.h): an interval that differs is cut, and
+ * its parts are listed one after the other. Only a part that is too small to cut is listed in
+ * DETAIL. So a round reads few records, also where writes above the floor lie everywhere.
  *
  * The age only keeps floors out of the way of writes in flight. For tombstones, safety depends
  * neither on it nor on any clock being right. So the age is much shorter where a node has no space
@@ -43,10 +43,10 @@
  * step OPEN alone, if records have expired, so that those that are there drop the values.
  *
  * A partition with a feed also has *settling* rounds, with an age of a minute. They end with SETTLE
- * in place of CLOSE, which raises the settled floor (floor_feed.c) and removes nothing. Closing
- * would have every zone with a tombstone read each minute. They have no moment and no INFO, and run
- * beside the other rounds. Tombstones of feeds make no round worth it; a step of the kept floor
- * does. Indexes bring such rounds too (floor_settles).
+ * in place of CLOSE, which raises the settled floor (feed_watermarks.c) and removes nothing.
+ * Closing would have every zone with a tombstone read each minute. They have no moment and no INFO,
+ * and run beside the other rounds. Tombstones of feeds make no round worth it; a step of the kept
+ * floor does. Indexes bring such rounds too (floor_settles).
  *
  * Readers wait for these rounds, so in such a partition no number of differing leaves ends one. The
  * list of all leaves is repeated while many differ, and only a leaf that differed each time is

@@ -68,7 +68,8 @@ static inline uint64_t tidy_deadline_ms(const struct worker *w)
     return w->stopping ? UINT64_MAX : w->tidy->look_ms;
 }
 
-/* ---- between tidy.c and tidy_rows.c, which sweeps bands ------------------------------------ */
+/* ---- between tidy.c and tidy_partitions.c, which sweeps bands
+ * ------------------------------------ */
 
 /* Changes the stage. Asserts that the table in tidy.c allows the move. */
 void tidy_move(struct tidy *t, enum tidy_stage to);

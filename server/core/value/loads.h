@@ -2,7 +2,7 @@
  * planned from these figures. Pure.
  *
  * A request is a get, put or scan that reaches a slot, from whichever coordinator or leader. All
- * members average over the same time (../report/served.h), so their figures can be compared.
+ * members average over the same time (../report/slot_load.h), so their figures can be compared.
  */
 #ifndef QUOIT_CORE_LOADS_H
 #define QUOIT_CORE_LOADS_H

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 #include "proto/base/number.h"
-#include "server/core/placement/cuts.h"
+#include "server/core/placement/key_bounds.h"
 #include "server/core/ring/indexes.h"
 #include "server/core/ring/policies.h"
 
@@ -33,7 +33,7 @@ static uint32_t area_at(const struct wire_ring *ring, uint32_t bucket, struct sl
     size_t at = wire_bounds_find(ring->bounds, ring->n_bounds, bucket, low);
     const struct wire_row *row = wire_ring_row(ring, ring->bounds[at].partition);
 
-    *ret_high = cuts_at(ring, at).high;
+    *ret_high = key_bounds_at(ring, at).high;
     return row ? row->area : 0;
 }
 
@@ -54,7 +54,7 @@ static void tell_only_in(struct logger *log, const char *what, const struct wire
         if (is_only)
             run = (struct cut){bucket, is_in_run ? run.low : low, high};
         if (is_only ? !high.len : is_in_run)
-            log_info(log, what, "keys=%s epoch=%" PRIu64, LOG_STR(cuts_show_cut(ring, run).s),
+            log_info(log, what, "keys=%s epoch=%" PRIu64, LOG_STR(key_bounds_show_cut(ring, run).s),
                      epoch);
         is_in_run = is_only;
         low = high;

@@ -159,7 +159,7 @@ static void spread(struct control *c)
     int rc;
 
     disk_rollback_driver_set_ring(&c->cluster.disk_rollback, &c->cluster);
-    if (c->cluster.serving && gate_shelf_put(&c->node->gates, c->cluster.ring) < 0)
+    if (c->cluster.serving && limiter_cache_put(&c->node->limiters, c->cluster.ring) < 0)
         log_die("out of memory.");
     rate_driver_set_ring(&c->usage);
     if (c->cluster.serving)
@@ -195,7 +195,7 @@ void control_set_ring(struct control *c, const struct wire_ring *wire)
         retire(c, wire);
         return;
     }
-    rc = access_shelf_put(&n->access, wire->access); /* before any worker has the ring's epoch */
+    rc = access_cache_put(&n->access, wire->access); /* before any worker has the ring's epoch */
     if (rc < 0)
         log_die("the users in %s cannot be used: %s.", n->disk.dir, err_text(rc));
     if (!n->tls && wire->access.len > 0 &&

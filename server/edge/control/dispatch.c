@@ -26,7 +26,8 @@ void dispatch_message(struct control *c, struct conn *conn, uint32_t node,
     case PEER_REGISTER_PREPARE_REPLY:
     case PEER_REGISTER_ACCEPT:
     case PEER_REGISTER_ACCEPT_REPLY:
-        if (from && !lineage_is_asking(&c->node->directory->lineage)) /* it may be an old copy */
+        if (from &&
+            !disk_rollback_is_asking(&c->node->directory->lineage)) /* it may be an old copy */
             register_driver_recv(&c->cluster.ring_register, &from->id, msg);
         break;
     case PEER_POSITION:

@@ -23,8 +23,9 @@
  * Turns: libuv reads a connection repeatedly while the kernel has data, and small requests can be
  * expensive. After CONN_TURN_NS the remaining frames wait until other connections had their turn.
  *
- * Large frames that come in: conn_large.c. Large values that go out: conn_gap.c. Opening, moving
- * and closing: conn_life.c. With TLS, conn_tls.c stands between the socket and all of the above.
+ * Large frames that come in: conn_large.c. Large values that go out: conn_zero_copy.c. Opening,
+ * moving and closing: conn_lifecycle.c. With TLS, conn_tls.c stands between the socket and all of
+ * the above.
  *
  * Time-outs: conn_sweep closes a connection that sends a frame too slowly, reads its replies too
  * slowly, or is idle.
@@ -177,7 +178,8 @@ static void conn_break(struct conn *c, int rc, struct slice at)
     for (size_t i = 0; i < LIMIT_FRAME_HEADER_BYTES && i < at.len; i++)
         actual = actual << 8 | at.data[i];
     if (!c->tls && at.data[0] == TLS_FIRST_BYTE && at.data[1] == TLS_SECOND_BYTE) {
-        conn_shake_refuse(c, "this node has no TLS: connect without --tls, or start it with --tls");
+        conn_handshake_refuse(
+            c, "this node has no TLS: connect without --tls, or start it with --tls");
         return;
     }
     bool too_large = rc == -ERR_FRAME_TOO_LARGE;
@@ -362,7 +364,7 @@ static void on_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
         return;
     if (nread < 0) {
         if (conn_is_shaking(c))
-            conn_shake_eof(c);
+            conn_handshake_eof(c);
         else
             conn_eof(c, nread);
         return;
@@ -371,7 +373,7 @@ static void on_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
     c->active_ms = loop_now_ms(c->loop);
     c->queued_ms = c->socket_ms = socket_ms(c);
     if (conn_is_shaking(c)) {
-        conn_shake_received(c, slice_of(buf->base, (size_t)nread));
+        conn_handshake_received(c, slice_of(buf->base, (size_t)nread));
         return;
     }
     if (c->state != CONN_OPEN)
@@ -385,7 +387,7 @@ static void on_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 
 void conn_read_start(struct conn *c)
 {
-    if (c->reading || (c->holds & HOLD_SHAKE))
+    if (c->reading || (c->holds & HOLD_HANDSHAKE))
         return;
     c->reading = true;
     uv_read_start(&c->stream, on_alloc, on_read);
@@ -444,7 +446,7 @@ int conn_respond(struct conn *c, const struct wire_response *res, size_t size)
         return -ERR_CLOSED;
     if (!conn_takes_answer(c, size))
         return -ERR_OVERLOADED;
-    if (size >= CONN_GAP_BYTES && c->handler->encode_gap && conn_takes_gap(c))
+    if (size >= CONN_ZERO_COPY_BYTES && c->handler->encode_gap && conn_takes_gap(c))
         return conn_respond_gap(c, res);
     int rc = c->handler->encode(res, out);
     if (rc == 0)
@@ -680,7 +682,7 @@ void conn_sweep(struct conn *c, uint64_t now_ms)
                  "peer=%d unsent_bytes=%zu answers=%u", c->handler->peer, conn_unsent(c),
                  c->n_answers);
         conn_close(c, -ERR_SLOW);
-    } else if (c->state != CONN_OPEN || conn_shake_sweep(c, now_ms)) {
+    } else if (c->state != CONN_OPEN || conn_handshake_sweep(c, now_ms)) {
         return;
     } else if (c->holds & HOLD_LARGE) {
         conn_large_crowded(c, now_ms);

@@ -12,7 +12,7 @@
 
 /* A value of this size or more is written at once, from where it lies. A smaller one is cheaper to
  * copy, because it then shares a write with other frames. */
-#define CONN_GAP_BYTES (64u << 10)
+#define CONN_ZERO_COPY_BYTES (64u << 10)
 
 /* Size limit of one read while the loop's connections buffer more than LOOP_KEPT_BYTES_MAX. */
 #define CONN_READ_SCARCE_BYTES 4096u
@@ -72,14 +72,14 @@ enum conn_state {
 
 /* Reasons why a connection is not being read; a bit set. */
 enum conn_hold {
-    HOLD_OUT = 1,     /* CONN_OUT_PAUSE_BYTES */
-    HOLD_ANSWERS = 2, /* CONN_ANSWERS_MAX, CONN_OWED_BYTES_MAX */
-    HOLD_LARGE = 4,   /* struct frame_room */
-    HOLD_TURN = 8,    /* CONN_TURN_NS; until the next flush */
-    HOLD_LOGIN = 16,  /* a password is being checked */
-    HOLD_SHAKE = 32,  /* the shaker computes a step of the TLS handshake */
-    HOLD_QUEUE = 64,  /* the queue of requests of its owner is full */
-    HOLD_END = 128    /* the owner will finish it when its requests are answered */
+    HOLD_OUT = 1,        /* CONN_OUT_PAUSE_BYTES */
+    HOLD_ANSWERS = 2,    /* CONN_ANSWERS_MAX, CONN_OWED_BYTES_MAX */
+    HOLD_LARGE = 4,      /* struct frame_budget */
+    HOLD_TURN = 8,       /* CONN_TURN_NS; until the next flush */
+    HOLD_LOGIN = 16,     /* a password is being checked */
+    HOLD_HANDSHAKE = 32, /* the shaker computes a step of the TLS handshake */
+    HOLD_QUEUE = 64,     /* the queue of requests of its owner is full */
+    HOLD_END = 128       /* the owner will finish it when its requests are answered */
 };
 
 enum conn_verdict {
@@ -139,7 +139,7 @@ struct conn_handler {
     bool idle_closes; /* idle_ms applies */
     bool pauses;      /* HOLD_OUT applies; not to dialled links, whose replies must be read */
     bool peer;        /* keep-alive and user time-out */
-    bool trusted;     /* needs no frame_room: another node has admitted the data */
+    bool trusted;     /* needs no frame_budget: another node has admitted the data */
 };
 
 struct conn {
@@ -166,14 +166,14 @@ struct conn {
     bool reads_late;            /* set by the owner: CONN_OUT_UNREAD_BYTES applies */
     bool is_busy;               /* set by the owner: it owes replies beyond those in n_answers */
     struct conn_write *writing; /* the pending write, or NULL; freed by its callback */
-    struct list all, dirty, resume, room; /* room: in the queue of a frame_room */
+    struct list all, dirty, resume, room; /* room: in the queue of a frame_budget */
 
     struct buf in;      /* unparsed bytes: a partial small frame, or all input while on hold */
     struct blob *large; /* the large frame being received, or NULL */
     size_t large_len;
     size_t want;      /* bytes that the large or waiting frame has at least, with its header */
     size_t skip;      /* bytes of a refused frame that are still to be discarded */
-    uint64_t room_ms; /* when it entered the queue of a frame_room */
+    uint64_t room_ms; /* when it entered the queue of a frame_budget */
 
     struct buf out;     /* packed, not yet given to the kernel */
     size_t unsent;      /* bytes of memory that it adds to loop.unsent_bytes */
@@ -269,7 +269,7 @@ bool conn_is_trusted(const struct conn *c, struct tls_files *files);
 void conn_tls_free(struct conn_tls *t);
 
 /* Called by the loop. */
-void conn_shake_collect(struct loop *l);
+void conn_handshake_collect(struct loop *l);
 void conn_flush(struct conn *c);
 void conn_resume(struct conn *c);
 void conn_sweep(struct conn *c, uint64_t now_ms);

@@ -16,7 +16,7 @@ struct conn_write {
     size_t begun_left; /* conn_left at begun_ms */
 };
 
-/* Drawn in conn_shake.c. */
+/* Drawn in conn_handshake.c. */
 enum conn_stage {
     STAGE_SILENT = 1, /* no byte has arrived, so it may still be plain text */
     STAGE_HELLO,      /* its first record is arriving */
@@ -39,7 +39,7 @@ struct conn_tls {
     struct conn *conn;
     struct conn_policy policy;
     struct list turn; /* in a lane of the turnstile, or among its handshakes under way */
-    struct shaker_job *job;
+    struct handshake_thread_job *job;
     uint64_t arrived_ms, begun_ms; /* when it was accepted; when its turn came */
     uint32_t n_steps;
     bool dials, has_heard;
@@ -95,12 +95,12 @@ void conn_large_drop(struct conn *c);
 /* Call while c waits for room: refuses its frame if on_crowded decides so. */
 void conn_large_crowded(struct conn *c, uint64_t now_ms);
 
-/* ---- conn_gap.c */
+/* ---- conn_zero_copy.c */
 
 /* The rest of conn_respond, for a connection that takes a gap. */
 int conn_respond_gap(struct conn *c, const struct wire_response *res);
 
-/* ---- conn_life.c */
+/* ---- conn_lifecycle.c */
 
 /* Closes the socket of a connection that is CONNECTING, and dials the same address again. */
 void conn_dial_again(struct conn *c);
@@ -129,20 +129,20 @@ int conn_tls_pack(struct conn *c);
 struct conn_tls *conn_tls_detach(struct conn *c); /* NULL: it has none */
 void conn_tls_attach(struct conn *c, struct conn_tls *t);
 
-/* ---- conn_shake.c */
+/* ---- conn_handshake.c */
 
 /* Makes c->tls. expect: NULL if c was accepted. 0 or -ERR_NO_MEMORY. */
-int conn_shake_prepare(struct conn *c, const struct conn_policy *policy,
-                       const struct tls_expect *expect);
-void conn_shake_connected(struct conn *c);
+int conn_handshake_prepare(struct conn *c, const struct conn_policy *policy,
+                           const struct tls_expect *expect);
+void conn_handshake_connected(struct conn *c);
 /* Call these two while conn_is_shaking. */
-void conn_shake_received(struct conn *c, struct slice bytes);
-void conn_shake_eof(struct conn *c);
+void conn_handshake_received(struct conn *c, struct slice bytes);
+void conn_handshake_eof(struct conn *c);
 /* Gives up its place in the turnstile and its job at the shaker, if it has any. */
-void conn_shake_leave(struct conn *c);
+void conn_handshake_leave(struct conn *c);
 /* Ends a connection in plain text with ERR_TLS and a sentence that is never freed. */
-void conn_shake_refuse(struct conn *c, const char *why);
+void conn_handshake_refuse(struct conn *c, const char *why);
 /* Ends an open connection whose time for the handshake, or for plain text, is over. True if so. */
-bool conn_shake_sweep(struct conn *c, uint64_t now_ms);
+bool conn_handshake_sweep(struct conn *c, uint64_t now_ms);
 
 #endif

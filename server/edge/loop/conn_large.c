@@ -21,7 +21,7 @@
 bool conn_is_waited_for(const struct conn *c)
 {
     return c->large && !c->handler->trusted &&
-           !list_empty(&frame_room_of(c->loop->rooms, c->large->len)->waiting);
+           !list_empty(&frame_budget_of(c->loop->rooms, c->large->len)->waiting);
 }
 
 /* What has arrived of the body of an incomplete frame. */
@@ -40,14 +40,14 @@ static struct slice waiting_bytes(const struct conn *c)
 static size_t needed_bytes(const struct conn *c)
 {
     if (c->handler->find_end)
-        return frame_room_of(c->loop->rooms, c->want + 1)->frame_bytes_max;
+        return frame_budget_of(c->loop->rooms, c->want + 1)->frame_bytes_max;
     return c->want - LIMIT_FRAME_HEADER_BYTES;
 }
 
 static void large_free(struct conn *c)
 {
     if (c->large && !c->handler->trusted)
-        frame_room_of(c->loop->rooms, c->large->len)->bytes -= c->large->len;
+        frame_budget_of(c->loop->rooms, c->large->len)->bytes -= c->large->len;
     blob_unref(c->large);
     c->large = NULL;
     c->large_len = 0;
@@ -65,7 +65,7 @@ static void large_take(struct conn *c, struct slice rest, size_t len)
         return;
     }
     if (!c->handler->trusted)
-        frame_room_of(c->loop->rooms, len)->bytes += len;
+        frame_budget_of(c->loop->rooms, len)->bytes += len;
     slice_put(large->data, head);
     large_free(c);
     c->large = large;
@@ -77,7 +77,7 @@ static bool large_take_waiting(struct conn *c)
 {
     size_t len = needed_bytes(c);
 
-    if (!frame_room_fits(frame_room_of(c->loop->rooms, len), len))
+    if (!frame_budget_fits(frame_budget_of(c->loop->rooms, len), len))
         return false;
     c->frame_ms = loop_now_ms(c->loop); /* the wait was not the sender's fault */
     large_take(c, waiting_bytes(c), len);
@@ -86,7 +86,7 @@ static bool large_take_waiting(struct conn *c)
 }
 
 /* Hands free room to the head of the queue at once, so that no newcomer can take it first. */
-static void room_pass_on(struct frame_room *room)
+static void room_pass_on(struct frame_budget *room)
 {
     while (!list_empty(&room->waiting)) {
         struct conn *first = list_entry(room->waiting.next, struct conn, room);
@@ -105,7 +105,7 @@ static void room_pass_on(struct frame_room *room)
 /* The largest first: a frame that moves there frees smaller room. */
 static void rooms_pass_on(struct loop *l)
 {
-    for (size_t i = FRAME_ROOMS; i-- > 0;)
+    for (size_t i = FRAME_BUDGETS; i-- > 0;)
         room_pass_on(&l->rooms[i]);
 }
 
@@ -133,8 +133,8 @@ bool conn_large_begin(struct conn *c, struct slice rest, size_t want)
         return true;
     }
     size_t len = needed_bytes(c);
-    struct frame_room *room = frame_room_of(c->loop->rooms, len);
-    if (!c->handler->trusted && (!list_empty(&room->waiting) || !frame_room_fits(room, len))) {
+    struct frame_budget *room = frame_budget_of(c->loop->rooms, len);
+    if (!c->handler->trusted && (!list_empty(&room->waiting) || !frame_budget_fits(room, len))) {
         conn_hold(c, HOLD_LARGE);
         c->room_ms = loop_now_ms(c->loop);
         list_append(&room->waiting, &c->room);

@@ -33,7 +33,7 @@ void conn_tls_fail(struct conn *c, int rc)
 {
     struct conn_tls *t = c->tls;
 
-    conn_shake_leave(c);
+    conn_handshake_leave(c);
     t->stage = STAGE_FAILED;
     c->error = rc;
     if (rc == -ERR_TLS)

@@ -7,7 +7,7 @@
  * resume held connections, on_flush (store, mailboxes), one write per dirty connection, on_flushed.
  * It runs in both libuv hooks, because timers fire before the poll and sockets during it. So sixty
  * requests that arrive together cost one submit and one write each way. Only a large value does not
- * wait for the flush (conn_gap.c).
+ * wait for the flush (conn_zero_copy.c).
  *
  * Waking from other threads: an eventfd behind uv_poll, which is an order of magnitude cheaper than
  * uv_async when both threads share a core. Repeated wakes before the loop runs cost one write.
@@ -79,8 +79,8 @@ static void on_wake(uv_poll_t *handle, int status, int events)
     ssize_t n = read(l->wake_fd, &count, sizeof(count));
     (void)n;
     atomic_store(&l->wake_pending, false); /* clear first, so that a later letter wakes again */
-    if (l->shaker.n_jobs > 0)
-        conn_shake_collect(l);
+    if (l->handshake_thread.n_jobs > 0)
+        conn_handshake_collect(l);
     l->hooks->on_woken(l);
 }
 
@@ -172,7 +172,7 @@ static void start_handles(struct loop *l)
     uv_check_start(&l->check, on_check);
 }
 
-static void wake_for_shaker(void *loop)
+static void wake_for_handshake_thread(void *loop)
 {
     loop_wake(loop);
 }
@@ -195,7 +195,7 @@ static void set_bounds(struct loop *l)
         (struct loop_bounds){.kept_bytes = part_of(LOOP_KEPT_BYTES_MAX, percent),
                              .unsent_bytes = part_of(LOOP_UNSENT_BYTES_MAX, percent),
                              .unsent_bytes_refuse = part_of(LOOP_UNSENT_BYTES_REFUSE, percent)};
-    frame_rooms_init(l->rooms, percent);
+    frame_budgets_init(l->rooms, percent);
 }
 
 int loop_init(struct loop *l, uint32_t index, const struct loop_hooks *hooks,
@@ -215,13 +215,13 @@ int loop_init(struct loop *l, uint32_t index, const struct loop_hooks *hooks,
     list_init(&l->resume);
     set_bounds(l);
     mailbox_init(&l->mailbox);
-    shaker_init(&l->shaker, wake_for_shaker, l);
+    handshake_thread_init(&l->handshake_thread, wake_for_handshake_thread, l);
     arena_init(&l->arena, 0);
     atomic_init(&l->wake_pending, false);
     if (getrandom(&seed, sizeof(seed), 0) != sizeof(seed))
         return -ERR_IO;
     prng_init(&l->prng, seed);
-    turnstile_init(&l->turnstile, prng_next(&l->prng));
+    handshake_limiter_init(&l->handshake_limiter, prng_next(&l->prng));
     l->receive = malloc(2 * (size_t)LOOP_RECEIVE_BYTES);
     l->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     if (!l->receive)
@@ -258,7 +258,7 @@ void loop_close_all(struct loop *l)
 
 void loop_deinit(struct loop *l)
 {
-    shaker_deinit(&l->shaker);
+    handshake_thread_deinit(&l->handshake_thread);
     buf_deinit(&l->sealed);
     if (l->wake_fd >= 0)
         close(l->wake_fd);

@@ -5,10 +5,10 @@
 #include "proto/base/slice.h"
 #include "server/base/list.h"
 #include "server/base/prng.h"
-#include "server/edge/loop/frame_room.h"
+#include "server/edge/loop/frame_budget.h"
+#include "server/edge/loop/handshake_limiter.h"
+#include "server/edge/loop/handshake_thread.h"
 #include "server/edge/loop/mailbox.h"
-#include "server/edge/loop/shaker.h"
-#include "server/edge/loop/turnstile.h"
 #include "server/edge/process/log.h"
 #include <stdatomic.h>
 #include <uv.h>
@@ -35,7 +35,7 @@ struct loop;
 
 /* Memory that one loop needs for the full bounds above and the frame rooms. With less, all shrink
  * in proportion, but not below LOOP_PERCENT_LEAST. */
-#define LOOP_BYTES_ALL (FRAME_ROOMS_BYTES + LOOP_KEPT_BYTES_MAX + LOOP_UNSENT_BYTES_REFUSE)
+#define LOOP_BYTES_ALL (FRAME_BUDGETS_BYTES + LOOP_KEPT_BYTES_MAX + LOOP_UNSENT_BYTES_REFUSE)
 #define LOOP_PERCENT_LEAST 25u
 
 /* Connections of one loop. Bounded above by the process-wide limit of the configuration. */
@@ -105,12 +105,12 @@ struct loop {
     uint8_t *receive;   /* LOOP_RECEIVE_BYTES of plain text, then as many for TLS records */
     struct buf sealed;  /* the TLS records of the connection that is being written */
     struct arena arena; /* of the frame being handled */
-    struct frame_room rooms[FRAME_ROOMS]; /* for incomplete large frames of clients */
-    size_t kept_bytes;                    /* memory of buffered input, without large frames */
-    size_t unsent_bytes;                  /* of all connections */
+    struct frame_budget rooms[FRAME_BUDGETS]; /* for incomplete large frames of clients */
+    size_t kept_bytes;                        /* memory of buffered input, without large frames */
+    size_t unsent_bytes;                      /* of all connections */
 
-    struct shaker shaker;
-    struct turnstile turnstile;
+    struct handshake_thread handshake_thread;
+    struct handshake_limiter handshake_limiter;
     uv_timer_t turn; /* runs while handshakes wait for the turnstile */
     struct loop_shakes shakes;
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Writes the files of the page as the table that page_files.h declares: `embed.py OUT.c FILE...`.
+"""Writes the console's files as the table that console_files.h declares: `embed.py OUT.c FILE...`.
 """
 
 import sys
@@ -30,8 +30,8 @@ def source(files: list[Path]) -> str:
         path = "/" if file.name == "index.html" else "/" + file.name
         arrays += array(f"file_{number}", data)
         rows += f'    {{"{path}", "{TYPES[file.suffix]}", {{file_{number}, {len(data)}}}}},\n'
-    return ('/* Written by embed.py. */\n#include "server/edge/monitor/page_files.h"\n'
-            f"{arrays}const struct page_file page_files[] = {{\n{rows}    {{0}}}};\n")
+    return ('/* Written by embed.py. */\n#include "server/edge/monitor/console_files.h"\n'
+            f"{arrays}const struct console_file console_files[] = {{\n{rows}    {{0}}}};\n")
 
 
 if __name__ == "__main__":

@@ -3,7 +3,7 @@
  *   GET /metrics   figures for Prometheus (metrics.c)
  *   GET /healthz   200 while the control thread runs; otherwise restart the process
  *   GET /readyz    200 while this node serves clients; otherwise 503 with the reason
- *   GET /          the page for browsers, with its files and /api/ (page.c)
+ *   GET /          the page for browsers, with its files and /api/ (console.c)
  *
  * libmicrohttpd speaks HTTP, without a thread of its own. The control loop runs it when its epoll
  * descriptor is readable; when its own time-out is due (the descriptor is edge-triggered, so it
@@ -19,10 +19,10 @@
  * requests wait in line while they have had their share of the thread.
  *
  * On a node with TLS the port is guarded, unless it listens on loopback only. A connection then
- * passes the porch (porch.h), which gives it to a second instance of the library if it speaks TLS,
- * and /metrics and /api/ ask the guard (guard.h). Plain HTTP is served as before until
- * --plain-until, and then only told to use HTTPS. A refusal ends its connection, so a stranger gets
- * no more checks of certificates than the porch allows handshakes.
+ * passes the porch (accept_queue.h), which gives it to a second instance of the library if it
+ * speaks TLS, and /metrics and /api/ ask the guard (http_auth.h). Plain HTTP is served as before
+ * until --plain-until, and then only told to use HTTPS. A refusal ends its connection, so a
+ * stranger gets no more checks of certificates than the porch allows handshakes.
  */
 #include "server/edge/monitor/http.h"
 #include "proto/base/err.h"
@@ -100,7 +100,7 @@ static enum MHD_Result say(const struct http_seat *seat, unsigned status, const 
 static enum MHD_Result turn_down(struct http *h, const struct http_seat *seat, unsigned status,
                                  const char *sentence)
 {
-    char line[GUARD_WHY_BYTES + 1];
+    char line[HTTP_AUTH_WHY_BYTES + 1];
 
     h->n_refused++;
     snprintf(line, sizeof(line), "%s\n", sentence);
@@ -121,7 +121,7 @@ static struct sockaddr_storage address_of(struct MHD_Connection *conn)
 static enum MHD_Result get_metrics(struct http *h, const struct http_seat *seat)
 {
     struct sockaddr_storage from = address_of(seat->conn);
-    bool shows_names = seat->keys || page_plain_viewer(&h->page, &from).rights.is_free;
+    bool shows_names = seat->keys || console_plain_viewer(&h->page, &from).rights.is_free;
     enum MHD_Result r;
     struct buf page;
 
@@ -173,7 +173,7 @@ const char *http_not_ready(const struct control *c)
         if (meter_get(&m->clock_off))
             return "not ready: the clock is off, writes are refused\n";
     }
-    if (lacks_quorum(c) || lineage_is_asking(&c->node->directory->lineage))
+    if (lacks_quorum(c) || disk_rollback_is_asking(&c->node->directory->lineage))
         return "not ready: too few other nodes are reached, most keys have no quorum here\n";
     return NULL;
 }
@@ -216,8 +216,8 @@ static void on_connection(void *ctx, struct MHD_Connection *conn, void **socket_
     if (!seat) /* its request is not answered */
         return;
     https_end(seat->keys); /* at a close, the library has freed the session already */
-    guard_check_unref(seat->check);
-    page_answer_free(seat->answer);
+    http_auth_check_unref(seat->check);
+    console_answer_free(seat->answer);
     *seat =
         (struct http_seat){.conn = comes ? conn : NULL, .since_ms = loop_now_ms(&h->control->loop)};
     if (comes && session_of(conn))
@@ -234,7 +234,7 @@ static enum MHD_Result seat_suspend(struct http_seat *seat)
 
 static bool seat_can_go_on(const struct http_seat *seat)
 {
-    return seat->check ? guard_is_ready(seat->check) : seat->answer && seat->answer->status;
+    return seat->check ? http_auth_is_ready(seat->check) : seat->answer && seat->answer->status;
 }
 
 /* The browser that has waited longest for its turn, or NULL. */
@@ -320,7 +320,7 @@ static enum MHD_Result turn_down_plain(struct http *h, const struct http_seat *s
                               "cluster's ca.crt";
     struct sockaddr_storage from = address_of(seat->conn);
 
-    guard_audit_tls(h->control->node, &from, why);
+    http_auth_audit_tls(h->control->node, &from, why);
     return turn_down(h, seat, MHD_HTTP_BAD_REQUEST, why);
 }
 
@@ -337,7 +337,8 @@ static const char *header_of(const struct http_seat *seat, const char *name)
 }
 
 /* Sets the request's name and password, which then lie in `room`, if the header has any. */
-static void read_login(const char *header, char room[HTTP_LOGIN_BYTES], struct guard_request *req)
+static void read_login(const char *header, char room[HTTP_LOGIN_BYTES],
+                       struct http_auth_request *req)
 {
     snprintf(room, HTTP_LOGIN_BYTES, "%s", header);
     char *colon = strchr(room, ':');
@@ -351,22 +352,22 @@ static void read_login(const char *header, char room[HTTP_LOGIN_BYTES], struct g
     req->password = colon + 1;
 }
 
-static enum guard_answer ask_guard(struct http *h, struct http_seat *seat,
-                                   char why[GUARD_WHY_BYTES], struct guard_pass *ret)
+static enum http_auth_answer ask_guard(struct http *h, struct http_seat *seat,
+                                       char why[HTTP_AUTH_WHY_BYTES], struct http_auth_pass *ret)
 {
     struct sockaddr_storage from = address_of(seat->conn);
     struct identity certificate = {.kind = IDENTITY_NONE};
-    struct guard_request req = {
+    struct http_auth_request req = {
         .from = &from, .certificate = &certificate, .is_for_page = seat->is_browser};
     int rc = seat->keys ? https_client(&h->https, session_of(seat->conn), &certificate, why) : 0;
 
     if (rc == -ERR_TLS) {
-        guard_audit_tls(h->control->node, &from, why);
-        return GUARD_DENIED;
+        http_auth_audit_tls(h->control->node, &from, why);
+        return HTTP_AUTH_DENIED;
     }
     if (rc < 0) {
-        snprintf(why, GUARD_WHY_BYTES, "%s", err_text(rc));
-        return GUARD_BUSY;
+        snprintf(why, HTTP_AUTH_WHY_BYTES, "%s", err_text(rc));
+        return HTTP_AUTH_BUSY;
     }
     const char *login = header_of(seat, HTTP_LOGIN_HEADER);
     char room[HTTP_LOGIN_BYTES], *password = NULL;
@@ -378,32 +379,32 @@ static enum guard_answer ask_guard(struct http *h, struct http_seat *seat,
         req.name = name;
         req.password = password;
     }
-    enum guard_answer answer = guard_ask(h->control->node, &req, &seat->check, why, ret);
+    enum http_auth_answer answer = http_auth_ask(h->control->node, &req, &seat->check, why, ret);
 
-    if (answer == GUARD_OK && req.certificate->kind == IDENTITY_USER)
-        user_expiry_note(&h->control->node->user_expiry, req.certificate,
-                         loop_wall_ms(&h->control->loop));
+    if (answer == HTTP_AUTH_OK && req.certificate->kind == IDENTITY_USER)
+        user_cert_expiry_note(&h->control->node->user_expiry, req.certificate,
+                              loop_wall_ms(&h->control->loop));
     secret_wipe(room, sizeof(room));
     wipe_and_free(password);
     wipe_and_free(name);
     return answer;
 }
 
-static enum MHD_Result not_passed(struct http *h, struct http_seat *seat, enum guard_answer answer,
-                                  const char *why)
+static enum MHD_Result not_passed(struct http *h, struct http_seat *seat,
+                                  enum http_auth_answer answer, const char *why)
 {
-    return answer == GUARD_LATER ? seat_suspend(seat) : turn_down(h, seat, answer, why);
+    return answer == HTTP_AUTH_LATER ? seat_suspend(seat) : turn_down(h, seat, answer, why);
 }
 
 static enum MHD_Result serve_monitor(struct http *h, struct http_seat *seat, size_t path)
 {
-    char why[GUARD_WHY_BYTES];
-    struct guard_pass pass = {0};
-    enum guard_answer answer =
-        seat->keys && !paths[path].is_open ? ask_guard(h, seat, why, &pass) : GUARD_OK;
+    char why[HTTP_AUTH_WHY_BYTES];
+    struct http_auth_pass pass = {0};
+    enum http_auth_answer answer =
+        seat->keys && !paths[path].is_open ? ask_guard(h, seat, why, &pass) : HTTP_AUTH_OK;
 
     access_unref(pass.access);
-    return answer == GUARD_OK ? paths[path].get(h, seat) : not_passed(h, seat, answer, why);
+    return answer == HTTP_AUTH_OK ? paths[path].get(h, seat) : not_passed(h, seat, answer, why);
 }
 
 static const char *argument_of(void *conn, const char *name)
@@ -411,36 +412,37 @@ static const char *argument_of(void *conn, const char *name)
     return MHD_lookup_connection_value(conn, MHD_GET_ARGUMENT_KIND, name);
 }
 
-/* Finds out who looks, and with GUARD_OK sets seat->answer. Where a login is optional, an
+/* Finds out who looks, and with HTTP_AUTH_OK sets seat->answer. Where a login is optional, an
  * Authorization that fails may be meant for a proxy, and counts as none. */
-static enum guard_answer ask_page(struct http *h, struct http_seat *seat, const char *path,
-                                  char why[GUARD_WHY_BYTES])
+static enum http_auth_answer ask_page(struct http *h, struct http_seat *seat, const char *path,
+                                      char why[HTTP_AUTH_WHY_BYTES])
 {
     struct sockaddr_storage from = address_of(seat->conn);
-    struct page_request req = {.path = path,
-                               .viewer = page_plain_viewer(&h->page, &from),
-                               .argument = argument_of,
-                               .ctx = seat->conn};
+    struct console_request req = {.path = path,
+                                  .viewer = console_plain_viewer(&h->page, &from),
+                                  .argument = argument_of,
+                                  .ctx = seat->conn};
     const char *login = header_of(seat, HTTP_LOGIN_HEADER);
     bool must_pass = seat->keys || (login && strchr(login, ':'));
-    bool logs_in = seat->keys || (req.viewer.login == PAGE_LOGIN_OFFERED &&
+    bool logs_in = seat->keys || (req.viewer.login == CONSOLE_LOGIN_OFFERED &&
                                   (must_pass || header_of(seat, MHD_HTTP_HEADER_AUTHORIZATION)));
-    struct guard_pass pass = {0};
+    struct http_auth_pass pass = {0};
 
-    if (!page_needs_viewer(&h->page, path)) {
-        req.viewer = (struct page_viewer){.login = PAGE_LOGIN_ELSEWHERE};
+    if (!console_needs_viewer(&h->page, path)) {
+        req.viewer = (struct console_viewer){.login = CONSOLE_LOGIN_ELSEWHERE};
     } else if (logs_in) {
-        enum guard_answer answer = ask_guard(h, seat, why, &pass);
+        enum http_auth_answer answer = ask_guard(h, seat, why, &pass);
 
-        if (answer == GUARD_OK)
-            req.viewer = (struct page_viewer){.login = PAGE_LOGIN_USER, .rights.user = pass.user};
-        else if (answer == GUARD_LATER || must_pass)
+        if (answer == HTTP_AUTH_OK)
+            req.viewer =
+                (struct console_viewer){.login = CONSOLE_LOGIN_USER, .rights.user = pass.user};
+        else if (answer == HTTP_AUTH_LATER || must_pass)
             return answer;
     }
-    seat->answer = page_ask(&h->page, &req);
+    seat->answer = console_ask(&h->page, &req);
     access_unref(pass.access);
-    snprintf(why, GUARD_WHY_BYTES, "%s", err_text(-ERR_NO_MEMORY));
-    return seat->answer ? GUARD_OK : GUARD_BUSY;
+    snprintf(why, HTTP_AUTH_WHY_BYTES, "%s", err_text(-ERR_NO_MEMORY));
+    return seat->answer ? HTTP_AUTH_OK : HTTP_AUTH_BUSY;
 }
 
 /* A site whose name has been pointed at loopback could read the answers in its visitor's browser
@@ -450,27 +452,27 @@ static bool has_foreign_host(const struct http *h, const struct http_seat *seat)
     struct sockaddr_storage from = address_of(seat->conn);
     const char *host = header_of(seat, MHD_HTTP_HEADER_HOST);
 
-    return !seat->keys && host && !page_allows_host(&h->page, &from, host);
+    return !seat->keys && host && !console_allows_host(&h->page, &from, host);
 }
 
 /* A request waits for its turn, for the check of its password, and for the other nodes. It comes
  * here again after each wait. */
 static enum MHD_Result serve_browser(struct http *h, struct http_seat *seat, const char *path)
 {
-    char why[GUARD_WHY_BYTES];
+    char why[HTTP_AUTH_WHY_BYTES];
 
     if (has_foreign_host(h, seat))
         return turn_down(h, seat, MHD_HTTP_FORBIDDEN,
                          "the web console is not served under this host name: open it as "
                          "localhost or 127.0.0.1, or add the name to --allowed-hosts of quoitd");
-    if (!seat->has_turn && (first_in_line(h) || !page_has_time(&h->page)))
+    if (!seat->has_turn && (first_in_line(h) || !console_has_time(&h->page)))
         return seat_suspend(seat);
     seat->has_turn = true;
     uint64_t since_ns = clock_thread_ns();
-    enum guard_answer answer = seat->answer ? GUARD_OK : ask_page(h, seat, path, why);
-    const struct page_answer *a = seat->answer;
+    enum http_auth_answer answer = seat->answer ? HTTP_AUTH_OK : ask_page(h, seat, path, why);
+    const struct console_answer *a = seat->answer;
 
-    page_charge(&h->page, since_ns, a ? a->body.len : 0);
+    console_charge(&h->page, since_ns, a ? a->body.len : 0);
     if (!a)
         return not_passed(h, seat, answer, why);
     return a->status ? reply(seat, a->status, a->type, buf_slice(&a->body), false)
@@ -492,7 +494,7 @@ static enum MHD_Result on_request(void *ctx, struct MHD_Connection *conn, const 
         *seen = h;
         seat->since_ms = loop_now_ms(&h->control->loop);
         seat->answering = true;
-        seat->is_browser = page_has(path);
+        seat->is_browser = console_has(path);
         return MHD_YES;
     }
     if (*body_len > 0) {
@@ -522,9 +524,9 @@ static void on_answered(void *ctx, struct MHD_Connection *conn, void **seen,
     if (!seat)
         return;
     seat->answering = false;
-    guard_check_unref(seat->check); /* a verdict holds for one request */
+    http_auth_check_unref(seat->check); /* a verdict holds for one request */
     seat->check = NULL;
-    page_answer_free(seat->answer);
+    console_answer_free(seat->answer);
     seat->answer = NULL;
     seat->has_turn = false;
 }
@@ -568,12 +570,12 @@ static bool has_waiting(const struct http *h)
     for (size_t i = 0; i < HTTP_SEATS; i++)
         if (h->seats[i].is_suspended)
             return true;
-    return h->porch.n_guests > 0;
+    return h->accept_queue.n_guests > 0;
 }
 
 static void resume_ready(struct http *h)
 {
-    struct http_seat *next = page_has_time(&h->page) ? first_in_line(h) : NULL;
+    struct http_seat *next = console_has_time(&h->page) ? first_in_line(h) : NULL;
 
     if (next) {
         next->has_turn = true;
@@ -587,19 +589,19 @@ static void resume_ready(struct http *h)
 static void run(struct http *h)
 {
     uint64_t now_ms = loop_now_ms(&h->control->loop), ms = HTTP_RUN_MS;
-    struct porch_guest guest;
+    struct accept_queue_entry guest;
 
     http_sweep(h, now_ms);
     if (h->is_guarded)
         https_look(&h->https);
-    while (porch_next(&h->porch, now_ms, &guest))
+    while (accept_queue_next(&h->accept_queue, now_ms, &guest))
         hand_over(h, guest.is_tls ? &h->secure : &h->plain, guest.fd, &guest.from);
     resume_ready(h);
     run_server(&h->secure, HTTP_RUN_SECURE_MS, &ms);
     run_server(&h->plain, 0, &ms);
     if (ms > HTTP_RUN_SOON_MS && has_waiting(h))
         ms = HTTP_RUN_SOON_MS;
-    if (ms > 1 && first_in_line(h) && page_has_time(&h->page))
+    if (ms > 1 && first_in_line(h) && console_has_time(&h->page))
         ms = 1;
     uv_timer_start(&h->timer, on_http_timer, ms, 0);
 }
@@ -615,7 +617,7 @@ static void on_accept(void *ctx, int fd)
         return;
     }
     if (h->is_guarded)
-        porch_add(&h->porch, fd, &from, loop_now_ms(&h->control->loop));
+        accept_queue_add(&h->accept_queue, fd, &from, loop_now_ms(&h->control->loop));
     else
         hand_over(h, &h->plain, fd, &from);
     run(h);
@@ -653,10 +655,10 @@ static int start_server(struct http *h, struct http_server *server, bool is_secu
 
 static int start_guarded(struct http *h)
 {
-    int rc = porch_init(&h->porch);
+    int rc = accept_queue_init(&h->accept_queue);
 
     if (rc == 0)
-        rc = watch(h, &h->porch_poll, h->porch.epoll_fd);
+        rc = watch(h, &h->accept_queue_poll, h->accept_queue.epoll_fd);
     if (rc == 0)
         rc = https_init(&h->https, h->control->node);
     return rc < 0 ? rc : start_server(h, &h->secure, true);
@@ -694,7 +696,7 @@ void http_stop(struct http *h)
         MHD_stop_daemon(h->secure.daemon);
     h->plain.daemon = h->secure.daemon = NULL;
     if (h->is_guarded) {
-        porch_deinit(&h->porch);
+        accept_queue_deinit(&h->accept_queue);
         https_deinit(&h->https);
     }
 }

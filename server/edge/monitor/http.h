@@ -4,10 +4,10 @@
 #define QUOIT_EDGE_HTTP_H
 
 #include "server/edge/loop/listener.h"
-#include "server/edge/monitor/guard.h"
+#include "server/edge/monitor/accept_queue.h"
+#include "server/edge/monitor/console.h"
+#include "server/edge/monitor/http_auth.h"
 #include "server/edge/monitor/https.h"
-#include "server/edge/monitor/page.h"
-#include "server/edge/monitor/porch.h"
 
 struct MHD_Connection;
 struct MHD_Daemon;
@@ -30,15 +30,15 @@ struct control;
 #define HTTP_TEXT_TYPE "text/plain; charset=utf-8"
 
 struct http_seat {
-    struct MHD_Connection *conn; /* NULL: free */
-    uint64_t since_ms;           /* time of its start, or of its last request */
-    bool answering;              /* from its request to the end of the answer; else it is idle */
-    bool ended;                  /* the library will find it closed */
-    struct https_keys *keys;     /* NULL: plain HTTP */
-    struct guard_check *check;   /* of the request's password, or NULL */
-    bool is_browser;             /* its last request was for the page */
-    bool has_turn;               /* that request is within the browsers' share of the thread */
-    struct page_answer *answer;  /* to that request, or NULL */
+    struct MHD_Connection *conn;   /* NULL: free */
+    uint64_t since_ms;             /* time of its start, or of its last request */
+    bool answering;                /* from its request to the end of the answer; else it is idle */
+    bool ended;                    /* the library will find it closed */
+    struct https_keys *keys;       /* NULL: plain HTTP */
+    struct http_auth_check *check; /* of the request's password, or NULL */
+    bool is_browser;               /* its last request was for the page */
+    bool has_turn;                 /* that request is within the browsers' share of the thread */
+    struct console_answer *answer; /* to that request, or NULL */
     bool is_suspended; /* the library leaves it alone until its turn, check or answer has come */
 };
 
@@ -58,8 +58,8 @@ struct http {
     bool is_guarded;
     struct http_server secure;
     struct https https;
-    struct porch porch;
-    uv_poll_t porch_poll;
+    struct accept_queue accept_queue;
+    uv_poll_t accept_queue_poll;
     uint64_t n_refused, n_plain; /* requests since the start: refused, and served in plain text */
     uv_timer_t timer;
     struct http_seat seats[HTTP_SEATS];

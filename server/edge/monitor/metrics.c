@@ -1,8 +1,8 @@
 /* metrics: this node's figures, in the order of /metrics. prometheus.c has the format.
  *
- * A counter is one row in the table of whoever counts it: core/seam/figures.h, worker/meter.h,
- * control/cluster/cluster.h or storage/store.h. It needs nothing in this file.
- * A figure that the node has anyway is one call here, with its name, help and value.
+ * A counter is one row in the table of whoever counts it: core/seam/metrics_table.h,
+ * worker/meter.h, control/cluster/cluster.h or storage/store.h. It needs nothing in this file. A
+ * figure that the node has anyway is one call here, with its name, help and value.
  *
  * Names have the prefix quoit_ and base units, and counters end in _total. Figures are per node
  * or per bucket, never per partition, so that a large ring does not make a scrape larger.
@@ -163,7 +163,7 @@ static void of_tls(struct prometheus *p, const struct node *n, enum metric_kind 
         prom_series(p, " %" PRIu64, value);
 }
 
-static void write_user_expiry(void *p, struct user_expiry_entry *e)
+static void write_user_expiry(void *p, struct user_cert_expiry_entry *e)
 {
     prom_labelled(p, "user", e->who.name, e->who.expires_ms / 1000);
 }
@@ -173,7 +173,7 @@ static void write_certificates(struct prometheus *p, const struct http *h)
     struct node *n = h->control->node;
     struct tls_state tls = {0};
     uint64_t generation;
-    struct access *access = access_shelf_take(&n->access, &generation);
+    struct access *access = access_cache_take(&n->access, &generation);
 
     if (n->tls)
         tls_files_state(n->tls, &tls);
@@ -185,8 +185,8 @@ static void write_certificates(struct prometheus *p, const struct http *h)
            tls.authority_expires_ms / 1000);
     prom_head(p, METRIC_GAUGE, "quoit_tls_user_certificate_expiry_timestamp_seconds",
               "Expiry time of a user certificate in use on this node, if it is within 30 days.");
-    user_expiry_walk(&n->user_expiry, access, loop_wall_ms(&h->control->loop), write_user_expiry,
-                     p);
+    user_cert_expiry_walk(&n->user_expiry, access, loop_wall_ms(&h->control->loop),
+                          write_user_expiry, p);
     access_unref(access);
     of_tls(
         p, n, METRIC_GAUGE, "quoit_tls_files_stale",
@@ -224,7 +224,7 @@ static void write_encryption(struct prometheus *p, const struct http *h)
     of_tls(
         p, n, METRIC_COUNTER, "quoit_monitor_refusals_total",
         "Requests refused on the HTTPS port, and connections that it closed without serving them.",
-        h->n_refused + h->porch.n_turned_away);
+        h->n_refused + h->accept_queue.n_turned_away);
 }
 
 /* A node without --redis-listen has no such series. */

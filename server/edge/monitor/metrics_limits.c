@@ -3,7 +3,7 @@
 #include "server/edge/monitor/metrics_limits.h"
 
 #include "proto/text/text.h"
-#include "server/core/ring/ring_limits.h"
+#include "server/core/ring/tenant_limits.h"
 #include "server/edge/control/control.h"
 
 #include <inttypes.h>
@@ -48,8 +48,8 @@ static void write_series(struct prometheus *p, const struct control *c, size_t i
     const struct wire_ring *ring = ring_wire(c->cluster.ring);
     const struct wire_limit *l = &ring->limits[index];
     struct wire_limit_use quota = limit_usage_of_quota(&c->usage, l);
-    struct gate_use here = gate_use(c->node->gates.gates->list[index]);
-    struct slice bucket = ring_limits_bucket_name(ring, l);
+    struct limiter_use here = limiter_use(c->node->limiters.limiters->list[index]);
+    struct slice bucket = tenant_limits_bucket_name(ring, l);
     const struct {
         bool exists;
         uint64_t value;
@@ -68,7 +68,7 @@ static void write_series(struct prometheus *p, const struct control *c, size_t i
 
 void metrics_write_limits(struct prometheus *p, const struct control *c, bool shows_names)
 {
-    const struct gates *g = c->node->gates.gates;
+    const struct limiters *g = c->node->limiters.limiters;
 
     for (size_t metric = 0; metric < sizeof(heads) / sizeof(heads[0]); metric++) {
         prom_head(p, heads[metric].kind, heads[metric].name, heads[metric].help);

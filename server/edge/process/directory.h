@@ -3,7 +3,7 @@
 #define QUOIT_EDGE_DIRECTORY_H
 
 #include "proto/wire/wire.h"
-#include "server/core/membership/lineage.h"
+#include "server/core/membership/disk_rollback.h"
 #include "server/edge/process/sockaddr.h"
 #include <pthread.h>
 
@@ -29,7 +29,7 @@ struct directory {
         struct address address; /* the peer address that it announced; host "": unknown */
         struct directory_speech speech;
     } nodes[DIRECTORY_NODES_MAX];
-    struct lineage lineage; /* changed by control alone */
+    struct disk_rollback lineage; /* changed by control alone */
 };
 
 /* This node gets handle 0. */
@@ -54,7 +54,7 @@ uint32_t directory_n(struct directory *d);
 int directory_check_boot(struct directory *d, uint32_t node, uint64_t boot, uint64_t start);
 
 /* The lineage, for use until directory_unlock. */
-struct lineage *directory_lock_lineage(struct directory *d);
+struct disk_rollback *directory_lock_lineage(struct directory *d);
 void directory_unlock(struct directory *d);
 /* Adds the lineage to a hello for that node; DIRECTORY_NONE: it is not known who gets it. */
 void directory_say_lineage(struct directory *d, uint32_t node, struct wire_hello *hello);

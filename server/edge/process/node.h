@@ -4,16 +4,16 @@
 
 #include "proto/level.h"
 #include "proto/tls/tls_files.h"
-#include "server/edge/process/access_shelf.h"
+#include "server/edge/process/access_cache.h"
 #include "server/edge/process/config.h"
 #include "server/edge/process/directory.h"
 #include "server/edge/process/disk.h"
-#include "server/edge/process/gates.h"
+#include "server/edge/process/limiters.h"
 #include "server/edge/process/log.h"
 #include "server/edge/process/machine.h"
-#include "server/edge/process/seats.h"
-#include "server/edge/process/slow_shelf.h"
-#include "server/edge/process/user_expiry.h"
+#include "server/edge/process/slow_history.h"
+#include "server/edge/process/user_cert_expiry.h"
+#include "server/edge/process/user_conns.h"
 #include "storage/store.h"
 #include <stdatomic.h>
 
@@ -33,11 +33,11 @@ struct node {
     struct directory *directory;                 /* thread-safe */
     struct tls_files *tls;                       /* thread-safe; NULL: this node has no TLS */
     struct wire_id certified_cluster;            /* named by its certificate; zero without TLS */
-    struct access_shelf access;                  /* thread-safe */
-    struct gate_shelf gates;                     /* thread-safe */
-    struct seats seats;                          /* thread-safe */
-    struct user_expiry user_expiry;              /* thread-safe */
-    struct slow_shelf slow;                      /* thread-safe */
+    struct access_cache access;                  /* thread-safe */
+    struct limiter_cache limiters;               /* thread-safe */
+    struct user_conns user_conns;                /* thread-safe */
+    struct user_cert_expiry user_expiry;         /* thread-safe */
+    struct slow_history slow;                    /* thread-safe */
     struct passwords *passwords;                 /* thread-safe */
     struct audit *audit;                         /* thread-safe */
     struct address client_address, peer_address; /* as advertised */

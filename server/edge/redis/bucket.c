@@ -75,7 +75,7 @@ static int look_up(struct redis_bucket *bucket, struct worker_loop *wl, struct w
     return 0;
 }
 
-int redis_bucket_find(struct redis_bucket *bucket, struct worker_loop *wl, struct door *door,
+int redis_bucket_find(struct redis_bucket *bucket, struct worker_loop *wl, struct auth *auth,
                       struct wire_error *ret)
 {
     int rc;
@@ -85,7 +85,7 @@ int redis_bucket_find(struct redis_bucket *bucket, struct worker_loop *wl, struc
                       err_text(ERR_NOT_READY));
     if (bucket->epoch == ring_epoch(wl->ring))
         return 0;
-    rc = door_admit_user(door, "a command of Redis"); /* a stranger creates no bucket */
+    rc = auth_admit_user(auth, "a command of Redis"); /* a stranger creates no bucket */
     if (rc == 0)
         return look_up(bucket, wl, ret);
     *ret = (struct wire_error){

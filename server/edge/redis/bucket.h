@@ -24,7 +24,7 @@ struct redis_bucket {
  * 0, or the negative code of *ret, whose sentence holds until the next call of any door. If
  * ret->retryable, as while the bucket is created, call again after a pause, and tell the sentence
  * only at the deadline. Call again too after UNKNOWN_BUCKET and SWITCHED. */
-int redis_bucket_find(struct redis_bucket *bucket, struct worker_loop *wl, struct door *door,
+int redis_bucket_find(struct redis_bucket *bucket, struct worker_loop *wl, struct auth *auth,
                       struct wire_error *ret);
 
 #endif

@@ -1,4 +1,4 @@
-/* connection: the bytes of a Redis client become commands, which ask.c answers.
+/* connection: the bytes of a Redis client become commands, which pipeline.c answers.
  *
  * A command is handed on where it was read, without a copy. One that is too large, or that comes
  * before a login and is not small, is read past without taking memory, and then gets its error: a
@@ -9,7 +9,7 @@
  * sent out of turn, not even a goodbye.
  */
 #include "proto/base/err.h"
-#include "server/edge/redis/greet.h"
+#include "server/edge/redis/conn_commands.h"
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -89,7 +89,7 @@ static void end(struct redis_conn *rc, const char *why)
     struct client *cl = &rc->client;
     struct asker who;
 
-    door_asker(&cl->door, &who);
+    auth_asker(&cl->auth, &who);
     log_warn(cl->conn.loop->log, "closed a client of the Redis port", "address=%s reason=%s",
              LOG_STR(who.from), log_sentence(why).s);
     meter_add(&cl->wl->meters.redis_broken, 1);
@@ -125,17 +125,17 @@ static void on_broken(struct conn *c, int error, uint64_t limit, uint64_t actual
 
 bool redis_conn_is_in(struct redis_conn *rc, struct buf *buf)
 {
-    struct door *door = &rc->client.door;
-    int error = door->state == DOOR_FREE ? 0 : -door_admit_user(door, "a command of Redis");
+    struct auth *auth = &rc->client.auth;
+    int error = auth->state == AUTH_FREE ? 0 : -auth_admit_user(auth, "a command of Redis");
     struct resp out = {.buf = buf};
 
     rc->client.conn.reads_late = error == 0; /* a stranger gets no such memory */
     if (error == 0)
         return true;
-    if (error == ERR_LOGIN && (door->fault == DOOR_NO_LOGIN || door->fault == DOOR_WRONG_PASSWORD))
+    if (error == ERR_LOGIN && (auth->fault == AUTH_NO_LOGIN || auth->fault == AUTH_WRONG_PASSWORD))
         resp_error(&out, NO_LOGIN);
     else
-        resp_error(&out, "%s %s", greet_prefix(error, "NOAUTH"), door->way->why);
+        resp_error(&out, "%s %s", conn_commands_prefix(error, "NOAUTH"), auth->way->why);
     if (out.error)
         conn_close(&rc->client.conn, -ERR_NO_MEMORY);
     return false;
@@ -161,7 +161,7 @@ static void drop(struct redis_conn *rc, const char *error)
 static bool on_large(struct conn *c, struct slice head)
 {
     struct redis_conn *rc = (struct redis_conn *)c;
-    int error = rc->reader.is_dropped ? 0 : -door_admit_user(&rc->client.door, "a large request");
+    int error = rc->reader.is_dropped ? 0 : -auth_admit_user(&rc->client.auth, "a large request");
 
     if (!error && !rc->reader.is_dropped && c->want < LIMIT_FRAME_BYTES)
         return true;
@@ -201,7 +201,7 @@ static void take_command(struct redis_conn *rc, struct slice bytes, struct slice
         return;
     }
     meter_add(&rc->client.wl->meters.redis_commands, 1);
-    ask_command(rc, words, n);
+    pipeline_command(rc, words, n);
 }
 
 static enum conn_verdict on_frame(struct conn *c, struct slice bytes)
@@ -218,9 +218,9 @@ static enum conn_verdict on_frame(struct conn *c, struct slice bytes)
     rc->client.wl->has_read_large = false;
     c->waited_ms = 0; /* a command has no deadline of its own: its time begins with its turn */
     if (!r->flaw && r->is_dropped)
-        ask_refuse(rc, rc->refusal);
+        pipeline_refuse(rc, rc->refusal);
     else if (!r->flaw && r->n_words > FEW_WORDS && !(words = malloc(r->n_words * sizeof(*words))))
-        ask_refuse(rc, "ERR the node has no memory for this command");
+        pipeline_refuse(rc, "ERR the node has no memory for this command");
     else if (!r->flaw)
         take_command(rc, bytes, words);
     if (words != few)
@@ -236,10 +236,10 @@ static void on_response(struct conn *c, const struct wire_response *res)
 {
     struct redis_conn *rc = (struct redis_conn *)c;
 
-    if (res->id == GREET_LOGIN_ID)
-        greet_logged_in(rc, &res->error);
+    if (res->id == CONN_COMMANDS_LOGIN_ID)
+        conn_commands_logged_in(rc, &res->error);
     else if (res->id != 0)
-        ask_response(rc, res);
+        pipeline_response(rc, res);
     else if (res->error.code == ERR_TOO_MANY_CONNECTIONS)
         say_last(rc, "ERR max number of clients reached");
 }
@@ -254,8 +254,8 @@ static void init(struct client *cl)
     rc->id = meter_get(&m->redis_accepted) * cl->wl->node->n_workers + cl->wl->index + 1;
     meter_add(&m->redis_accepted, 1);
     meter_add(&m->redis_conns, 1);
-    greet_forget(rc);
-    ask_init(rc);
+    conn_commands_forget(rc);
+    pipeline_init(rc);
 }
 
 static void deinit(struct client *cl)
@@ -263,14 +263,14 @@ static void deinit(struct client *cl)
     struct redis_conn *rc = (struct redis_conn *)cl;
     meter *conns = &cl->wl->meters.redis_conns;
 
-    ask_deinit(rc);
-    greet_forget(rc);
+    pipeline_deinit(rc);
+    conn_commands_forget(rc);
     meter_set(conns, meter_get(conns) - 1);
 }
 
 static void on_wake(struct client *cl)
 {
-    ask_wake((struct redis_conn *)cl);
+    pipeline_wake((struct redis_conn *)cl);
 }
 
 static const struct client_protocol redis = {.handler = {.find_end = find_end,

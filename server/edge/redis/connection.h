@@ -4,7 +4,7 @@
 
 #include "server/core/redis/request.h"
 #include "server/core/redis/resp.h"
-#include "server/edge/redis/ask.h"
+#include "server/edge/redis/pipeline.h"
 #include "server/edge/worker/client_base.h"
 
 enum redis_name {
@@ -16,14 +16,14 @@ enum redis_name {
 
 /* An AUTH or HELLO that is being answered. */
 struct redis_login {
-    struct resp *out;  /* for its reply; NULL once redis_greet has returned */
+    struct resp *out;  /* for its reply; NULL once redis_conn_command has returned */
     struct blob *name; /* of HELLO's SETNAME, or NULL */
     uint8_t resp;      /* that HELLO asks for; 0: it is AUTH */
 };
 
 struct redis_conn {
     struct client client; /* first */
-    struct ask ask;
+    struct pipeline pipeline;
     uint8_t resp;  /* 2 or 3 */
     bool has_more; /* bytes have arrived behind the last command that was read */
     uint64_t id;   /* of CLIENT ID: small enough for JavaScript */
@@ -47,20 +47,22 @@ void redis_conn_busy(struct redis_conn *rc, bool is_busy);
 /* True if the connection needs no login, or has one. Otherwise the error is appended to buf. */
 bool redis_conn_is_in(struct redis_conn *rc, struct buf *buf);
 
-/* ---- greet.c: commands about the connection and the node ------------------------------------- */
+/* ---- conn_commands.c: commands about the connection and the node
+ * ------------------------------------- */
 
 enum greeted {
-    GREET_DONE = 0, /* the reply is appended to buf */
-    /* Nothing is appended: a password is being checked. Begin no command until ask_greeted. */
-    GREET_LATER,
-    GREET_QUIT /* the reply is appended: send it, drop the commands behind it, and conn_finish */
+    CONN_COMMANDS_DONE = 0, /* the reply is appended to buf */
+    /* Nothing is appended: a password is being checked. Begin no command until
+     * pipeline_conn_command_done. */
+    CONN_COMMANDS_LATER,
+    CONN_COMMANDS_QUIT /* send the appended reply, drop later commands, and conn_finish */
 };
 
 /* Answers such a command, whose number of arguments the table allows, once all commands before it
- * are answered. With in_exec the outcome is GREET_DONE, and a command that would log in gets an
- * error. The caller wipes passwords, and ends MULTI and WATCH at a RESET. Not from inside a step of
- * the core, unless in_exec. Without memory it closes the connection. */
-enum greeted redis_greet(struct redis_conn *rc, const struct slice *argv, size_t argc, bool in_exec,
-                         struct buf *buf);
+ * are answered. With in_exec the outcome is CONN_COMMANDS_DONE, and a command that would log in
+ * gets an error. The caller wipes passwords, and ends MULTI and WATCH at a RESET. Not from inside a
+ * step of the core, unless in_exec. Without memory it closes the connection. */
+enum greeted redis_conn_command(struct redis_conn *rc, const struct slice *argv, size_t argc,
+                                bool in_exec, struct buf *buf);
 
 #endif

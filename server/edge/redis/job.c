@@ -1,6 +1,6 @@
 /* job: the memory of a job, and the words with which it fails. See job.h. */
 #include "proto/tls/secret.h"
-#include "server/edge/redis/ask_impl.h"
+#include "server/edge/redis/pipeline_impl.h"
 #include <stdlib.h>
 
 /* Size of a job whose words are short, as those of a GET. A connection keeps one for the next. */
@@ -13,14 +13,14 @@
 struct redis_job *job_new(struct redis_conn *rc, const struct redis_call *call)
 {
     size_t bytes = sizeof(struct redis_job) + call->n_args * sizeof(struct slice);
-    struct redis_job *job = rc->ask.spare;
+    struct redis_job *job = rc->pipeline.spare;
     uint8_t *to;
 
     for (size_t i = 0; i < call->n_args; i++)
         bytes += call->args[i].len;
     bytes = max_u64(bytes, JOB_SMALL_BYTES);
     if (job && bytes == JOB_SMALL_BYTES)
-        rc->ask.spare = NULL;
+        rc->pipeline.spare = NULL;
     else if (!(job = malloc(bytes)))
         return NULL;
     *job = (struct redis_job){
@@ -56,15 +56,15 @@ void job_count(struct redis_job *job)
     size_t bytes = job->own_bytes + job->state_bytes + job->reply.len;
     size_t more = bytes - job->counted_bytes;
 
-    job->rc->ask.bytes += more; /* it wraps if they are fewer */
+    job->rc->pipeline.bytes += more; /* it wraps if they are fewer */
     job->rc->client.wl->loop.kept_bytes += more;
     job->counted_bytes = bytes;
 }
 
 void job_free(struct redis_job *job)
 {
-    struct ask *ask = &job->rc->ask;
-    bool is_spare = !ask->spare && job->own_bytes == JOB_SMALL_BYTES;
+    struct pipeline *pipeline = &job->rc->pipeline;
+    bool is_spare = !pipeline->spare && job->own_bytes == JOB_SMALL_BYTES;
 
     list_remove(&job->link);
     job_release(job);
@@ -74,7 +74,7 @@ void job_free(struct redis_job *job)
     job->own_bytes = job->reply.len = 0;
     job_count(job);
     if (is_spare)
-        ask->spare = job;
+        pipeline->spare = job;
     else
         free(job);
 }

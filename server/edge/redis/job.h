@@ -1,8 +1,8 @@
 /* job: a command of a Redis client from its arrival to its reply, and the requests that it makes.
  *
- * A job is a chain of calls. The queue (ask.c) makes the first one at the job's turn. Each call may
- * write to the reply, make requests and fail the job; each request leads to one more call, with its
- * result. The job ends when a call returns and no request is left.
+ * A job is a chain of calls. The queue (pipeline.c) makes the first one at the job's turn. Each
+ * call may write to the reply, make requests and fail the job; each request leads to one more call,
+ * with its result. The job ends when a call returns and no request is left.
  *
  * Requests pass the door like those of any client, and are retried as the library retries them
  * (retry.c), so a call sees only the last word on a request.

@@ -7,7 +7,7 @@
  *
  * A write that looks at nothing goes as a plain put or delete, which needs no right to read.
  */
-#include "server/edge/redis/ask_impl.h"
+#include "server/edge/redis/pipeline_impl.h"
 #include <stdlib.h>
 
 /* Gives a result to a run. It tells the time only as what is left of its value's life. */
@@ -33,16 +33,17 @@ bool keys_permits(struct redis_conn *rc, uint32_t rights, struct slice key)
     struct client *cl = &rc->client;
     struct wire_error error;
 
-    (void)redis_bucket_find(&rc->ask.bucket, cl->wl, &cl->door, &error);
-    return door_permits(&cl->door, rights,
-                        &(struct key){.bucket = rc->ask.bucket.id, .partition = key}, cl->wl->ring);
+    (void)redis_bucket_find(&rc->pipeline.bucket, cl->wl, &cl->auth, &error);
+    return auth_permits(&cl->auth, rights,
+                        &(struct key){.bucket = rc->pipeline.bucket.id, .partition = key},
+                        cl->wl->ring);
 }
 
 /* ---- batches ------------------------------------------------------------------------------- */
 
 static void take_replies(struct redis_job *job, const struct slice *replies)
 {
-    ask_job_replies(job);
+    pipeline_job_replies(job);
     resp_raw(&job->out, *replies); /* it has no condition */
 }
 
@@ -213,7 +214,7 @@ int keys_reply_read(const struct redis_call *call, uint8_t resp_version,
 
 static void on_plain(struct redis_job *job, size_t op, const struct wire_response *res)
 {
-    ask_job_replies(job);
+    pipeline_job_replies(job);
     if (res->error.code)
         redis_job_fail(job, &res->error, NULL);
     else if (op == OP_GET)
@@ -251,7 +252,7 @@ static void begin_one(struct redis_job *job)
     } else if (redis_is_put(&job->call, &req.value, &req.u.life)) {
         req.op = OP_PUT;
     } else {
-        if (!job->follower || !join_begins(job))
+        if (!job->follower || !write_batch_begins(job))
             begin_batch(job);
         return;
     }
@@ -287,11 +288,11 @@ void keys_begin(struct redis_job *job)
     if (command->keys == REDIS_KEYS_PAIRS && !check_pairs(job))
         return;
     if (command->id == REDIS_MSET)
-        many_begin_mset(job);
+        multi_key_begin_mset(job);
     else if (!job->is_barrier)
         begin_one(job);
     else if (command->flags & REDIS_GROWS) /* MSETNX, RENAME, RENAMENX */
         begin_batch(job);
     else
-        many_begin(job);
+        multi_key_begin(job);
 }

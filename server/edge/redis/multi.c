@@ -11,7 +11,7 @@
  * nothing on any other node, and ending it sends nothing. The token of an absent key costs a write,
  * unless the user may only read it (T17 in server/core/strong/README.md).
  */
-#include "server/edge/redis/ask_impl.h"
+#include "server/edge/redis/pipeline_impl.h"
 #include <stdlib.h>
 
 #define MULTI_ADVICE                                                                               \
@@ -48,7 +48,7 @@ static struct slice key_of(const struct redis_watch *watch)
     return slice_of(watch->key, watch->key_len);
 }
 
-static void unwatch(struct ask_multi *m)
+static void unwatch(struct pipeline_multi *m)
 {
     free(m->watches);
     m->watches = NULL;
@@ -56,7 +56,7 @@ static void unwatch(struct ask_multi *m)
     m->is_broken = false;
 }
 
-static bool is_watched(const struct ask_multi *m, struct slice key)
+static bool is_watched(const struct pipeline_multi *m, struct slice key)
 {
     for (uint32_t i = 0; i < m->n_watches; i++)
         if (slice_equal(key_of(&m->watches[i]), key))
@@ -68,14 +68,14 @@ static bool is_watched(const struct ask_multi *m, struct slice key)
  * must not run unguarded. */
 static void note_failed_watch(struct redis_conn *rc)
 {
-    rc->ask.multi.is_broken |= rc->ask.n_jobs > 1 || rc->has_more;
+    rc->pipeline.multi.is_broken |= rc->pipeline.n_jobs > 1 || rc->has_more;
 }
 
 /* A WATCH that has failed watches nothing new. Its state is the job itself. */
 static void end_watch(void *state)
 {
     struct redis_job *job = state;
-    struct ask_multi *m = &job->rc->ask.multi;
+    struct pipeline_multi *m = &job->rc->pipeline.multi;
 
     if (job->has_failed) {
         m->n_watches = m->n_settled;
@@ -88,7 +88,7 @@ static void end_watch(void *state)
 
 static void on_watched(struct redis_job *job, size_t index, const struct wire_response *res)
 {
-    struct ask_multi *m = &job->rc->ask.multi;
+    struct pipeline_multi *m = &job->rc->pipeline.multi;
 
     if (res->error.code == ERR_SWITCHED)
         m->is_broken = true;
@@ -101,7 +101,7 @@ static void on_watched(struct redis_job *job, size_t index, const struct wire_re
 
 static void ask_token(struct redis_job *job, struct slice key, uint32_t index)
 {
-    struct wire_txn_item *check = &job->rc->ask.multi.watches[index].check;
+    struct wire_txn_item *check = &job->rc->pipeline.multi.watches[index].check;
     struct wire_request req = {
         .op = OP_GET, .key.partition = key, .level = LEVEL_QUORUM, .is_watch = true};
 
@@ -116,7 +116,7 @@ static void ask_token(struct redis_job *job, struct slice key, uint32_t index)
 
 static void watch(struct redis_job *job)
 {
-    struct ask_multi *m = &job->rc->ask.multi;
+    struct pipeline_multi *m = &job->rc->pipeline.multi;
     size_t n_max = min_u64(m->n_watches + job->call.n_args - 1, LIMIT_TXN_ITEMS);
     struct redis_watch *watches = realloc(m->watches, n_max * sizeof(*watches));
 
@@ -147,19 +147,20 @@ static void watch(struct redis_job *job)
 
 static void hold(struct redis_conn *rc, size_t bytes)
 {
-    rc->client.wl->multi_bytes += bytes - rc->ask.multi.held_bytes; /* it wraps if they are fewer */
-    rc->ask.multi.held_bytes = bytes;
+    rc->client.wl->multi_bytes +=
+        bytes - rc->pipeline.multi.held_bytes; /* it wraps if they are fewer */
+    rc->pipeline.multi.held_bytes = bytes;
 }
 
 static void drop_jobs(struct redis_conn *rc)
 {
-    while (!list_empty(&rc->ask.multi.jobs))
-        job_free(job_at(rc->ask.multi.jobs.next));
+    while (!list_empty(&rc->pipeline.multi.jobs))
+        job_free(job_at(rc->pipeline.multi.jobs.next));
     hold(rc, 0);
 }
 
 /* The first reason holds. */
-static void abort_multi(struct ask_multi *m, const char *error)
+static void abort_multi(struct pipeline_multi *m, const char *error)
 {
     if (m->is_open && !m->abort)
         m->abort = error;
@@ -176,7 +177,7 @@ static struct redis_conn *find_largest(const struct redis_conn *rc)
         struct redis_conn *other = (struct redis_conn *)c;
 
         if (c->handler == rc->client.conn.handler && other != rc &&
-            other->ask.multi.held_bytes > (largest ? largest->ask.multi.held_bytes : 0))
+            other->pipeline.multi.held_bytes > (largest ? largest->pipeline.multi.held_bytes : 0))
             largest = other;
     }
     return largest;
@@ -192,28 +193,28 @@ static void make_room(const struct redis_conn *rc)
     while (wl->multi_bytes > bytes_max && (largest = find_largest(rc))) {
         struct asker who;
 
-        door_asker(&largest->client.door, &who);
+        auth_asker(&largest->client.auth, &who);
         log_warn(wl->loop.log, "aborted the largest open MULTI: memory is short",
                  "address=%s user=%s bytes=%zu", LOG_STR(who.from), LOG_STR(who.user),
-                 largest->ask.multi.held_bytes);
-        abort_multi(&largest->ask.multi, MULTI_NO_MEMORY);
+                 largest->pipeline.multi.held_bytes);
+        abort_multi(&largest->pipeline.multi, MULTI_NO_MEMORY);
         drop_jobs(largest);
     }
 }
 
 void multi_end(struct redis_conn *rc)
 {
-    struct ask_multi *m = &rc->ask.multi;
+    struct pipeline_multi *m = &rc->pipeline.multi;
 
     drop_jobs(rc);
     unwatch(m);
-    *m = (struct ask_multi){0};
+    *m = (struct pipeline_multi){0};
     list_init(&m->jobs);
 }
 
 void multi_refused(struct redis_job *job)
 {
-    struct ask_multi *m = &job->rc->ask.multi;
+    struct pipeline_multi *m = &job->rc->pipeline.multi;
     struct buf error = job->reply;
     struct slice why = buf_slice(&error);
 
@@ -235,18 +236,18 @@ static bool check_rights(struct redis_job *job)
 {
     const struct redis_call *call = &job->call;
     struct client *cl = &job->rc->client;
-    struct redis_bucket *bucket = &job->rc->ask.bucket;
+    struct redis_bucket *bucket = &job->rc->pipeline.bucket;
     uint32_t rights = (keys_is_blind(call) ? 0 : RIGHT_READ) |
                       (call->command->flags & REDIS_WRITES ? RIGHT_WRITE : 0);
     struct wire_error error;
     int rc = 0;
 
-    if (redis_count_keys(call) == 0 || redis_bucket_find(bucket, cl->wl, &cl->door, &error) < 0)
+    if (redis_count_keys(call) == 0 || redis_bucket_find(bucket, cl->wl, &cl->auth, &error) < 0)
         return true;
     for (size_t i = 0; i < redis_count_keys(call) && rc == 0; i++) {
         struct key key = {.bucket = bucket->id, .partition = redis_key_at(call, i)};
 
-        rc = door_admit_key(&cl->door, call->command->name, rights, &key, cl->wl->ring);
+        rc = auth_admit_key(&cl->auth, call->command->name, rights, &key, cl->wl->ring);
     }
     if (rc < 0)
         redis_job_fail(
@@ -258,7 +259,7 @@ static bool check_rights(struct redis_job *job)
  * and other clients that of EXEC. Once the MULTI is lost, nothing more is kept. */
 static void gather(struct redis_job *job)
 {
-    struct ask_multi *m = &job->rc->ask.multi;
+    struct pipeline_multi *m = &job->rc->pipeline.multi;
 
     if (job->call.command->flags & REDIS_NO_MULTI)
         redis_job_refuse(job, "ERR Command not allowed inside a transaction");
@@ -291,7 +292,7 @@ void multi_refuse_size(struct redis_job *job)
 
 static void reply_exec(struct redis_job *job, const struct slice *replies)
 {
-    struct list *jobs = &job->rc->ask.multi.jobs;
+    struct list *jobs = &job->rc->pipeline.multi.jobs;
     struct slice rest, reply;
     size_t n = 0;
 
@@ -307,7 +308,7 @@ static void reply_exec(struct redis_job *job, const struct slice *replies)
         const struct redis_call *call = &job_at(at)->call;
 
         if (call->command->by == REDIS_BY_CONNECTION)
-            redis_greet(job->rc, call->args, call->n_args, true, job->out.buf);
+            redis_conn_command(job->rc, call->args, call->n_args, true, job->out.buf);
         else if (call->command->id == REDIS_UNWATCH)
             resp_status(&job->out, "OK");
         else if (slice_take(&rest, resp_reply_bytes(rest), &reply) && reply.len > 0)
@@ -325,10 +326,10 @@ static void end_exec(void *state)
     free(batch);
 }
 
-static void run_exec(struct redis_job *job, struct ask_multi *m)
+static void run_exec(struct redis_job *job, struct pipeline_multi *m)
 {
     struct redis_batch *batch = keys_batch_new(job, m->n_watches + m->n_items, m->bytes);
-    bool is_blind = blind_suits(job->rc);
+    bool is_blind = multi_write_only_suits(job->rc);
 
     if (!batch)
         return;
@@ -343,20 +344,20 @@ static void run_exec(struct redis_job *job, struct ask_multi *m)
     }
     for (struct list *at = m->jobs.next; at != &m->jobs; at = at->next)
         if (job_at(at)->call.command->by == REDIS_BY_RUN)
-            (is_blind ? blind_add : keys_batch_add)(batch, &job_at(at)->call);
+            (is_blind ? multi_write_only_add : keys_batch_add)(batch, &job_at(at)->call);
     if (batch->n_items > LIMIT_TXN_ITEMS)
         redis_job_refuse(job, MULTI_ABORTED ": with the watched ones, " MULTI_TOO_LARGE);
     else if (batch->n_items == 0)
         reply_exec(job, &(struct slice){0});
     else if (is_blind)
-        blind_send(job);
+        multi_write_only_send(job);
     else
         keys_batch_send(job);
 }
 
 static void exec(struct redis_job *job)
 {
-    struct ask_multi *m = &job->rc->ask.multi;
+    struct pipeline_multi *m = &job->rc->pipeline.multi;
 
     hold(job->rc, 0); /* its request borrows from the jobs, so nobody may abort it now */
     if (m->abort)
@@ -389,7 +390,7 @@ static void take_inside(struct redis_job *job, enum redis_id id)
 
 static void take_outside(struct redis_job *job, enum redis_id id)
 {
-    struct ask_multi *m = &job->rc->ask.multi;
+    struct pipeline_multi *m = &job->rc->pipeline.multi;
 
     if (id == REDIS_EXEC) {
         redis_job_refuse(job, "ERR EXEC without MULTI");
@@ -409,7 +410,7 @@ bool multi_takes(struct redis_job *job)
 {
     const struct redis_command *command = job->call.command;
 
-    if (job->rc->ask.multi.is_open && command->id != REDIS_QUIT && command->id != REDIS_RESET)
+    if (job->rc->pipeline.multi.is_open && command->id != REDIS_QUIT && command->id != REDIS_RESET)
         take_inside(job, command->id);
     else if (command->by == REDIS_BY_MULTI)
         take_outside(job, command->id);

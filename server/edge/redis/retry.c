@@ -9,7 +9,7 @@
 #include "proto/base/chars.h"
 #include "proto/wire/attempt.h"
 #include "server/edge/loop/backoff.h"
-#include "server/edge/redis/ask_impl.h"
+#include "server/edge/redis/pipeline_impl.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -52,7 +52,7 @@ static bool is_in_doubt(const struct redis_request *r)
 void redis_job_ask(struct redis_job *job, const struct wire_request *req, redis_then *then,
                    size_t tag)
 {
-    struct ask_requests *all = &job->rc->ask.requests;
+    struct pipeline_requests *all = &job->rc->pipeline.requests;
     struct redis_request *r = all->spare ? all->spare : malloc(sizeof(*r));
     uint64_t now_ms = loop_now_ms(&job->rc->client.wl->loop);
 
@@ -77,7 +77,7 @@ void redis_job_ask(struct redis_job *job, const struct wire_request *req, redis_
 static void finish(struct redis_request *r, const struct wire_response *res)
 {
     struct redis_job *job = r->job;
-    struct ask_requests *all = &job->rc->ask.requests;
+    struct pipeline_requests *all = &job->rc->pipeline.requests;
     redis_then *then = r->then;
     size_t tag = r->tag;
 
@@ -88,7 +88,7 @@ static void finish(struct redis_request *r, const struct wire_response *res)
     job->n_requests--;
     if (!job->has_failed)
         then(job, tag, res);
-    ask_job_called(job);
+    pipeline_job_called(job);
 }
 
 static void give_up(struct redis_request *r, const struct wire_error *error)
@@ -124,7 +124,7 @@ static bool may_pass(const struct redis_request *r, const struct wire_error *e)
     case ERR_NO_SPACE:
         return is_in_doubt(r);
     case ERR_NO_QUORUM:
-        return is_in_doubt(r) || !r->job->rc->ask.requests.lacks_quorum;
+        return is_in_doubt(r) || !r->job->rc->pipeline.requests.lacks_quorum;
     case ERR_UNKNOWN_OUTCOME:
         return true; /* a read, or a write that a retry can resolve */
     default:
@@ -142,7 +142,8 @@ static bool plan_retry(struct redis_request *r, const struct wire_error *e)
     if (wait_ms > 0) {
         r->pause.retry_ms = now_ms + wait_ms + prng_below(&loop->prng, (uint32_t)wait_ms / 8 + 1);
         /* A rate slows a pipeline down, and fails it only if nothing gets through. */
-        if (!is_in_doubt(r) && now_ms < max_u64(r->begun_ms, rc->ask.requests.served_ms) + RETRY_MS)
+        if (!is_in_doubt(r) &&
+            now_ms < max_u64(r->begun_ms, rc->pipeline.requests.served_ms) + RETRY_MS)
             r->deadline_ms = r->pause.retry_ms + RETRY_MS;
         else if (!is_in_doubt(r))
             return false;
@@ -165,23 +166,23 @@ static void take_error(struct redis_request *r, const struct wire_error *e)
         r->named = e->limit;
     if (verdict != ATTEMPT_UNKNOWN && may_pass(r, e) && !rc->client.wl->stopping &&
         plan_retry(r, e)) {
-        list_append(&rc->ask.requests.unsent, &r->link);
-        rc->ask.has_news = true;
+        list_append(&rc->pipeline.requests.unsent, &r->link);
+        rc->pipeline.has_news = true;
         return;
     }
-    rc->ask.requests.lacks_quorum |= e->code == ERR_NO_QUORUM;
+    rc->pipeline.requests.lacks_quorum |= e->code == ERR_NO_QUORUM;
     give_up(r, e);
 }
 
 void retry_note_served(struct redis_conn *rc)
 {
-    rc->ask.requests.served_ms = loop_now_ms(&rc->client.wl->loop);
-    rc->ask.requests.lacks_quorum = false;
+    rc->pipeline.requests.served_ms = loop_now_ms(&rc->client.wl->loop);
+    rc->pipeline.requests.lacks_quorum = false;
 }
 
 void retry_answered(struct redis_conn *rc, const struct wire_response *res)
 {
-    struct ask_requests *all = &rc->ask.requests;
+    struct pipeline_requests *all = &rc->pipeline.requests;
     struct list *at = all->sent.prev;
 
     if (at != &all->sent && request_at(at)->wire.id != res->id) /* else it was answered at once */
@@ -255,34 +256,34 @@ static void send_attempt(struct redis_conn *rc, struct redis_request *r, uint64_
 
     if (r->job->has_failed) {
         finish(r, NULL);
-    } else if (redis_bucket_find(&rc->ask.bucket, wl, &rc->client.door, &error) < 0) {
+    } else if (redis_bucket_find(&rc->pipeline.bucket, wl, &rc->client.auth, &error) < 0) {
         take_error(r, &error);
-    } else if (!aim(r, rc->ask.bucket.id)) {
+    } else if (!aim(r, rc->pipeline.bucket.id)) {
         give_up(r, &(struct wire_error){.code = ERR_SWITCHED});
     } else if (!r->wire.op) {
         finish(r, &(struct wire_response){0});
     } else {
-        r->wire.id = ++rc->ask.requests.last_id;
+        r->wire.id = ++rc->pipeline.requests.last_id;
         r->wire.deadline_ms = (uint32_t)max_u64(minus_u64(r->deadline_ms, now_ms), RETRY_LAST_MS);
         if (r->wire.op != OP_GET && r->wire.op != OP_SCAN)
             mark(r, wl);
-        list_append(&rc->ask.requests.sent, &r->link);
+        list_append(&rc->pipeline.requests.sent, &r->link);
         sent = r->wire;
         client_ask(&rc->client, &sent, (struct slice){0});
         return;
     }
-    rc->ask.has_news = true;
+    rc->pipeline.has_news = true;
 }
 
 void retry_note_sent(struct redis_job *job)
 {
-    struct ask *ask = &job->rc->ask;
-    struct redis_request *r = request_at(ask->requests.unsent.prev);
+    struct pipeline *pipeline = &job->rc->pipeline;
+    struct redis_request *r = request_at(pipeline->requests.unsent.prev);
 
-    r->wire.id = ask->requests.last_id;
-    r->wire.key.bucket = job->bucket = ask->bucket.id;
+    r->wire.id = pipeline->requests.last_id;
+    r->wire.key.bucket = job->bucket = pipeline->bucket.id;
     list_remove(&r->link);
-    list_append(&ask->requests.sent, &r->link);
+    list_append(&pipeline->requests.sent, &r->link);
 }
 
 /* The first request of a turn costs no look at the clock. */
@@ -297,7 +298,7 @@ static bool is_turn_over(uint64_t *turn_ns)
 
 bool retry_send(struct redis_conn *rc, uint64_t *turn_ns)
 {
-    struct list *unsent = &rc->ask.requests.unsent, batch;
+    struct list *unsent = &rc->pipeline.requests.unsent, batch;
     uint64_t now_ms = loop_now_ms(&rc->client.wl->loop), next_ms = UINT64_MAX;
     bool is_over = false;
 
@@ -321,7 +322,7 @@ bool retry_send(struct redis_conn *rc, uint64_t *turn_ns)
     return !is_over;
 }
 
-void retry_deinit(struct ask_requests *requests)
+void retry_deinit(struct pipeline_requests *requests)
 {
     list_splice(&requests->sent, &requests->unsent);
     for (struct list *at = requests->sent.next, *next; at != &requests->sent; at = next) {

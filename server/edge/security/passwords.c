@@ -3,8 +3,8 @@
  * A check by scrypt takes about 50 ms, so its result is kept, as a digest: the HMAC of name, stored
  * hash and password under a key that only this process has. The digest of a right password is kept
  * for its user; a changed password has another stored hash and no longer matches. The digest of a
- * wrong one is kept with its address (guesses.h), so a job that repeats one old password uses up
- * one guess a minute and does not lock out its neighbours.
+ * wrong one is kept with its address (login_throttle.h), so a job that repeats one old password
+ * uses up one guess a minute and does not lock out its neighbours.
  *
  * Each IPv4 address and each IPv6 network has a line of checks, and the lines take turns: one
  * scrypt each. A check is judged only when it is the first of its line. That gives the rest:
@@ -21,7 +21,7 @@
 #include "proto/os/thread.h"
 #include "proto/tls/secret.h"
 #include "server/base/list.h"
-#include "server/edge/security/guesses.h"
+#include "server/edge/security/login_throttle.h"
 #include <assert.h>
 #include <stdlib.h>
 #include <sys/resource.h>
@@ -67,7 +67,7 @@ struct passwords {
     struct password_counts counts;
     uint64_t n_uses;
     struct kept kept[ACCESS_USERS_MAX];
-    struct guesses guesses;
+    struct login_throttle guesses;
 };
 
 /* ---- jobs ---------------------------------------------------------------------------------- */
@@ -169,21 +169,22 @@ static enum password_verdict recall(struct passwords *p, const struct job *job)
 
     if (p->is_stopped)
         return PASSWORD_BUSY;
-    if (guesses_are_used_up(&p->guesses, job->from, now_ms))
+    if (login_throttle_is_blocked(&p->guesses, job->from, now_ms))
         return PASSWORD_BLOCKED;
     if (secret_equal(kept->digest, job->digest, sizeof(job->digest))) {
         kept->used = ++p->n_uses;
         return PASSWORD_RIGHT;
     }
-    return guesses_have(&p->guesses, job->from, mark_of(job->digest), now_ms) ? PASSWORD_WRONG
-                                                                              : PASSWORD_LATER;
+    return login_throttle_has(&p->guesses, job->from, mark_of(job->digest), now_ms)
+               ? PASSWORD_WRONG
+               : PASSWORD_LATER;
 }
 
 static void learn(struct passwords *p, const struct job *job, enum password_verdict verdict)
 {
     p->counts.hashes++;
     if (verdict == PASSWORD_WRONG)
-        guesses_add(&p->guesses, job->from, mark_of(job->digest), clock_ms());
+        login_throttle_add(&p->guesses, job->from, mark_of(job->digest), clock_ms());
     if (verdict == PASSWORD_RIGHT) {
         struct kept *kept = kept_find(p, job->user);
 
@@ -302,7 +303,7 @@ static enum password_verdict admit(struct passwords *p, struct guesser who, stru
 
     if (p->is_stopped)
         return PASSWORD_BUSY;
-    if (guesses_are_used_up(&p->guesses, job->from, clock_ms()))
+    if (login_throttle_is_blocked(&p->guesses, job->from, clock_ms()))
         return PASSWORD_BLOCKED;
     if (!line)
         verdict = admit_first(p, who, job, &line);
@@ -335,7 +336,7 @@ enum password_verdict passwords_check(struct passwords *p, const struct password
 bool passwords_is_blocked(struct passwords *p, const struct sockaddr_storage *from)
 {
     pthread_mutex_lock(&p->lock);
-    bool is_blocked = guesses_are_used_up(&p->guesses, guesser_address_of(from), clock_ms());
+    bool is_blocked = login_throttle_is_blocked(&p->guesses, guesser_address_of(from), clock_ms());
     pthread_mutex_unlock(&p->lock);
     return is_blocked;
 }
@@ -343,7 +344,7 @@ bool passwords_is_blocked(struct passwords *p, const struct sockaddr_storage *fr
 void passwords_count_wrong(struct passwords *p, const struct sockaddr_storage *from)
 {
     pthread_mutex_lock(&p->lock);
-    guesses_add(&p->guesses, guesser_address_of(from), 0, clock_ms());
+    login_throttle_add(&p->guesses, guesser_address_of(from), 0, clock_ms());
     pthread_mutex_unlock(&p->lock);
 }
 

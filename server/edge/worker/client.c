@@ -1,14 +1,14 @@
 /* client: a client's connection, in any protocol: the way of its requests, and its place among the
  * connections of the node. The protocols are client_frames.c and ../redis/.
  *
- * Every request passes the door (front/door.h) before the core or control sees it. A connection on
+ * Every request passes the door (front/auth.h) before the core or control sees it. A connection on
  * which nobody is logged in gets no memory for large frames, and is the first to make room.
  */
 #include "proto/base/err.h"
 #include "proto/base/number.h"
 #include "server/edge/process/sockaddr.h"
 #include "server/edge/security/audit.h"
-#include "server/edge/security/guesses.h"
+#include "server/edge/security/login_throttle.h"
 #include "server/edge/worker/client_base.h"
 #include "server/edge/worker/question.h"
 #include <stdlib.h>
@@ -71,9 +71,9 @@ static void answer_login(struct client *cl, uint64_t id, uint64_t tag, int rc,
 static void take_login(struct client *cl, const struct wire_request *req, uint64_t tag)
 {
     struct wire_login_result who = {0};
-    int rc = door_login(&cl->door, req, tag, cl->wl->ring, &who);
+    int rc = auth_login(&cl->auth, req, tag, cl->wl->ring, &who);
 
-    if (rc == DOOR_LATER)
+    if (rc == AUTH_LATER)
         conn_hold(&cl->conn, HOLD_LOGIN);
     else
         answer_login(cl, req->id, tag, rc, &who);
@@ -86,7 +86,7 @@ void client_password_checked(struct worker_loop *wl, const struct letter *letter
 
     if (!cl)
         return;
-    int rc = door_login_checked(&cl->door, letter->u.login.verdict, &who);
+    int rc = auth_login_checked(&cl->auth, letter->u.login.verdict, &who);
     conn_release(&cl->conn, HOLD_LOGIN); /* first: the answer may begin the next login */
     answer_login(cl, letter->u.login.id, letter->u.login.tag, rc, &who);
 }
@@ -94,29 +94,29 @@ void client_password_checked(struct worker_loop *wl, const struct letter *letter
 const struct wire_response *client_screen(struct conn *c, const struct effect *e, size_t bytes,
                                           struct wire_response *room)
 {
-    struct door *door = &((struct client *)c)->door;
+    struct auth *auth = &((struct client *)c)->auth;
     const struct wire_response *res = &e->u.reply.response;
     bool is_blind = e->u.reply.tag & CLIENT_TAG_BLIND;
 
-    if (door->n_bills > 0)
-        res = door_settle(door, res, bytes, room);
-    if (door->state == DOOR_FREE)
+    if (auth->n_bills > 0)
+        res = auth_settle(auth, res, bytes, room);
+    if (auth->state == AUTH_FREE)
         return res;
     if (is_blind && res->type == RESULT_TXN)
-        return door_screen_txn(door, res, e->u.reply.txn, room);
-    return door_screen(door, res, is_blind, room);
+        return auth_redact_txn(auth, res, e->u.reply.txn, room);
+    return auth_redact(auth, res, is_blind, room);
 }
 
 void client_asker(const struct conn *c, struct asker *ret)
 {
-    door_asker(&((const struct client *)c)->door, ret);
+    auth_asker(&((const struct client *)c)->auth, ret);
 }
 
 struct slice client_user(const struct conn *c)
 {
-    const struct door *door = &((const struct client *)c)->door;
+    const struct auth *auth = &((const struct client *)c)->auth;
 
-    return slice_str(door->seat ? door->name : "");
+    return slice_str(auth->seat ? auth->name : "");
 }
 
 /* ---- requests ------------------------------------------------------------------------------ */
@@ -150,7 +150,7 @@ static void hand_on(struct client *cl, const struct wire_request *req, struct sl
 bool client_ask(struct client *cl, struct wire_request *req, struct slice body)
 {
     struct worker_loop *wl = cl->wl;
-    int rc = door_admit(&cl->door, req, wl->ring);
+    int rc = auth_admit(&cl->auth, req, wl->ring);
 
     if (rc < 0) {
         meter_refused(&wl->meters, req->op,
@@ -158,7 +158,7 @@ bool client_ask(struct client *cl, struct wire_request *req, struct slice body)
         client_refuse(&cl->conn, req->id, doorway_error(&wl->doorway, rc));
         return false;
     }
-    hand_on(cl, req, body, rc == DOOR_BLIND);
+    hand_on(cl, req, body, rc == AUTH_BLIND);
     if (req->op == OP_SCAN && wl->recorder.n > 0)
         recorder_note_scan(&wl->recorder, req);
     return true;
@@ -247,7 +247,7 @@ static void client_free(struct client *cl, const struct client_protocol *protoco
     if (protocol->deinit)
         protocol->deinit(cl);
     list_remove(&cl->waking);
-    door_deinit(&cl->door);
+    auth_deinit(&cl->auth);
     free(cl);
 }
 
@@ -258,7 +258,7 @@ void client_closed(struct conn *c)
 
     if (c->why)
         tell_tls(cl);
-    slow_note_gone(wl, c);
+    slow_report_gone(wl, c);
     if (cl->counted)
         atomic_fetch_sub(&wl->node->n_clients, 1);
     if (cl->refused)
@@ -277,7 +277,7 @@ static struct client *client_new(struct worker_loop *wl, const struct client_pro
     cl->counted = counted;
     cl->begun_ms = loop_now_ms(&wl->loop);
     list_init(&cl->waking);
-    door_init(&cl->door, &wl->doorway, &cl->conn);
+    auth_init(&cl->auth, &wl->doorway, &cl->conn);
     if (protocol->init)
         protocol->init(cl);
     return cl;
@@ -323,9 +323,9 @@ static void refuse_connection(struct worker_loop *wl, const struct client_protoc
 /* True if the client has to log in, and has not. */
 static bool is_stranger(const struct client *cl)
 {
-    bool may_be_free = cl->door.state == DOOR_NEW && !cl->wl->node->tls;
+    bool may_be_free = cl->auth.state == AUTH_NEW && !cl->wl->node->tls;
 
-    return !may_be_free && !door_is_in(&cl->door) && cl->conn.state != CONN_CLOSING;
+    return !may_be_free && !auth_is_in(&cl->auth) && cl->conn.state != CONN_CLOSING;
 }
 
 /* The client behind an entry of the loop's list, if it counts towards the limit; else NULL. */
@@ -359,7 +359,7 @@ struct blob *client_list(struct worker_loop *wl)
                      .n_waiting = cl->conn.n_answers,
                      .unsent_bytes = conn_unsent(&cl->conn)}};
 
-        door_asker(&cl->door, &e.asker);
+        auth_asker(&cl->auth, &e.asker);
         memcpy(e.software, cl->software, sizeof(e.software));
         memcpy(list->data + len, &e, sizeof(e));
         len += sizeof(e);

@@ -17,7 +17,7 @@ struct worker_loop;
  * flood from one machine cannot keep the others out. */
 #define CLIENT_CROWD 4u
 
-/* Set in the tag of a request that has passed the door as DOOR_BLIND. Meters do not use the bit. */
+/* Set in the tag of a request that has passed the door as AUTH_BLIND. Meters do not use the bit. */
 #define CLIENT_TAG_BLIND (1ull << 63)
 
 /* A connection as `admin clients` tells it. The texts of `wire` lie in the other members. */
@@ -48,7 +48,7 @@ void client_wakes_run(struct worker_loop *wl);
 
 /* Takes a LETTER_LOGIN. */
 void client_password_checked(struct worker_loop *wl, const struct letter *letter);
-/* As door_settle and door_screen, for an EFFECT_REPLY. */
+/* As auth_settle and auth_redact, for an EFFECT_REPLY. */
 const struct wire_response *client_screen(struct conn *c, const struct effect *e, size_t bytes,
                                           struct wire_response *room);
 void client_asker(const struct conn *c, struct asker *ret);

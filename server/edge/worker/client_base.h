@@ -25,7 +25,7 @@ struct client {
     struct conn conn; /* first */
     struct tally_tab tab;
     struct worker_loop *wl;
-    struct door door;
+    struct auth auth;
     struct list waking; /* in a list of wl->wakes */
     uint64_t wake_ms;
     uint64_t begun_ms;

@@ -83,7 +83,7 @@ static bool on_large(struct conn *c, struct slice head)
 {
     struct client *cl = (struct client *)c;
     struct wire_request req;
-    int rc = door_admit_user(&cl->door, "a large request");
+    int rc = auth_admit_user(&cl->auth, "a large request");
 
     if (rc == 0)
         return true;

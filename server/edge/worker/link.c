@@ -16,7 +16,7 @@
 static bool link_pack(struct link *link, const struct wire_peer *msg)
 {
     struct conn *c = &link->conn;
-    bool is_large = wire_peer_value(msg).len >= CONN_GAP_BYTES && conn_takes_gap(c);
+    bool is_large = wire_peer_value(msg).len >= CONN_ZERO_COPY_BYTES && conn_takes_gap(c);
     struct wire_gap gap;
     int rc =
         is_large ? wire_peer_pack_gap(msg, conn_out(c), &gap) : wire_peer_pack(msg, conn_out(c));

@@ -2,7 +2,7 @@
  *
  * The handshake proves that the other side has a node's certificate of a trusted authority. This
  * file adds what a handshake cannot know: whether the key is revoked, and whether the hello fits
- * the certificate (the rules are in server/core/membership/belonging.c).
+ * the certificate (the rules are in server/core/membership/join_rules.c).
  *
  * A member is dialled without telling the handshake its name or cluster. Both are checked here
  * instead, before the link carries anything but hellos. The reason is that another node may answer
@@ -29,7 +29,7 @@ static const char untrusted[] = "the CA of its certificate is no longer in this 
 static const char *lapse_of(struct node *n, const struct conn *conn)
 {
     uint64_t generation;
-    struct access *access = access_shelf_take(&n->access, &generation);
+    struct access *access = access_cache_take(&n->access, &generation);
     bool is_revoked = access && access_is_revoked(access, &conn->other->key);
 
     access_unref(access);
@@ -53,7 +53,7 @@ void link_guard_look(struct node *n, struct conn *conn)
 static void on_guard_timer(uv_timer_t *timer)
 {
     struct link_guard *g = timer->data;
-    uint64_t access_generation = access_shelf_generation(&g->node->access);
+    uint64_t access_generation = access_cache_generation(&g->node->access);
     uint64_t tls_generation = tls_files_generation(g->node->tls);
 
     if (access_generation == g->access_generation && tls_generation == g->tls_generation)
@@ -98,17 +98,17 @@ int link_guard_dial(const struct node *n, struct conn *conn, struct loop *l,
     return conn_dial_node(conn, l, handler, to, loop_now_ms(l) + timeout_ms, &policy, &expect);
 }
 
-static void explain(enum belonging_proof proof, const struct belonging_self *self,
+static void explain(enum join_rules_proof proof, const struct join_rules_self *self,
                     const struct identity *other, char why[TLS_WHY_BYTES])
 {
-    static const char *const claims[] = {[BELONGING_CLAIMS_CLUSTER] = "another cluster",
-                                         [BELONGING_CLAIMS_NAME] = "another name",
-                                         [BELONGING_CLAIMS_ID] = "the id of another node"};
+    static const char *const claims[] = {[JOIN_RULES_CLAIMS_CLUSTER] = "another cluster",
+                                         [JOIN_RULES_CLAIMS_NAME] = "another name",
+                                         [JOIN_RULES_CLAIMS_ID] = "the id of another node"};
 
-    if (proof == BELONGING_NO_NODE)
+    if (proof == JOIN_RULES_NO_NODE)
         snprintf(why, TLS_WHY_BYTES,
                  "its certificate is not that of a node: create one with quoit cert node");
-    else if (proof == BELONGING_OTHER_CLUSTER)
+    else if (proof == JOIN_RULES_OTHER_CLUSTER)
         snprintf(why, TLS_WHY_BYTES,
                  "its certificate is of cluster %.6s, and this node's of cluster %.6s: check the "
                  "address, and issue all certificates of a cluster from one directory",
@@ -135,17 +135,17 @@ static const char *refusal_of(const struct conn *conn, const struct wire_peer *m
                          "--plain-until DATE";
 }
 
-int link_guard_check(struct node *n, const struct belonging_self *self, const struct conn *conn,
+int link_guard_check(struct node *n, const struct join_rules_self *self, const struct conn *conn,
                      const struct wire_peer *msg, struct slice candidate, char why[TLS_WHY_BYTES])
 {
     const char *text = NULL;
 
     if (conn->other) {
-        enum belonging_proof proof =
-            belonging_check_certificate(self, conn->other, msg ? &msg->u.hello : NULL, candidate);
+        enum join_rules_proof proof =
+            join_rules_check_certificate(self, conn->other, msg ? &msg->u.hello : NULL, candidate);
 
         text = lapse_of(n, conn);
-        if (!text && proof != BELONGING_PROVEN) {
+        if (!text && proof != JOIN_RULES_PROVEN) {
             explain(proof, self, conn->other, why);
             return ERR_TLS;
         }

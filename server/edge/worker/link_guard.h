@@ -3,7 +3,7 @@
 #ifndef QUOIT_EDGE_LINK_GUARD_H
 #define QUOIT_EDGE_LINK_GUARD_H
 
-#include "server/core/membership/belonging.h"
+#include "server/core/membership/join_rules.h"
 #include "server/edge/loop/conn.h"
 #include "server/edge/process/node.h"
 
@@ -36,10 +36,10 @@ int link_guard_dial(const struct node *n, struct conn *conn, struct loop *l,
                     uint32_t timeout_ms);
 
 /* Checks a HELLO or HELLO_REPLY against the link's certificate; with msg NULL, that certificate
- * alone. candidate: see belonging_check_certificate. Returns 0, as for any hello in plain text;
+ * alone. candidate: see join_rules_check_certificate. Returns 0, as for any hello in plain text;
  * else ERR_DENIED (a revoked key) or ERR_TLS, with a sentence. A reply that refuses this node for
  * one of these two reasons gets a sentence as well. */
-int link_guard_check(struct node *n, const struct belonging_self *self, const struct conn *conn,
+int link_guard_check(struct node *n, const struct join_rules_self *self, const struct conn *conn,
                      const struct wire_peer *msg, struct slice candidate, char why[TLS_WHY_BYTES]);
 
 /* Audits a refusal, and returns the other side's address for the caller's log. */

@@ -42,8 +42,8 @@ enum meter_outcome {
 /* A counter or a gauge: written by the worker's thread alone, read by any. */
 typedef _Atomic uint64_t meter;
 
-/* What the worker's thread counts outside the core, in rows like those of figures.h. A new counter
- * is its row and `meter_add(&wl->meters.field, 1)`. */
+/* What the worker's thread counts outside the core, in rows like those of metrics_table.h. A new
+ * counter is its row and `meter_add(&wl->meters.field, 1)`. */
 #define METER_FIGURES(X)                                                                           \
     X(conns_refused, counter, "quoit_client_connections_refused_total",                            \
       "Client connections refused because of the connection limit.")                               \

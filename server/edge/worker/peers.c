@@ -14,7 +14,7 @@
  */
 #include "server/edge/worker/peers.h"
 #include "proto/base/err.h"
-#include "server/core/membership/belonging.h"
+#include "server/core/membership/join_rules.h"
 #include "server/core/ring/ring.h"
 #include "server/edge/loop/loop_resolve.h"
 #include "server/edge/worker/worker_loop.h"
@@ -168,10 +168,11 @@ static void on_looked_up(void *ctx, uint32_t node, uint32_t worker, const struct
     arm(p);
 }
 
-/* After a start, until control has asked the node's witnesses (lineage.h, L5). It nudges then. */
+/* After a start, until control has asked the node's witnesses (disk_rollback.h, L5). It nudges
+ * then. */
 static bool must_wait(struct directory *d)
 {
-    bool is_asking = lineage_is_asking(directory_lock_lineage(d));
+    bool is_asking = disk_rollback_is_asking(directory_lock_lineage(d));
 
     directory_unlock(d);
     return is_asking;
@@ -255,14 +256,14 @@ static int check_reply(const struct peer *peer, const struct wire_peer *msg)
 {
     const struct wire_hello *hello = &msg->u.hello;
     struct directory *d = peer->peers->wl->node->directory;
-    int error = belonging_check_worker_reply(&peer->peers->cluster_id, &peer->id, msg);
+    int error = join_rules_check_worker_reply(&peer->peers->cluster_id, &peer->id, msg);
 
     if (error)
         return error;
-    enum lineage_verdict verdict = lineage_check(directory_lock_lineage(d), hello);
+    enum disk_rollback_verdict verdict = disk_rollback_check(directory_lock_lineage(d), hello);
 
     directory_unlock(d);
-    if (verdict == LINEAGE_SENDER_IS_COPY || verdict == LINEAGE_WE_ARE_COPY)
+    if (verdict == DISK_ROLLBACK_SENDER_IS_COPY || verdict == DISK_ROLLBACK_WE_ARE_COPY)
         return ERR_STALE_BOOT; /* the copy learns it on its control link */
     return -directory_check_boot(d, peer->node, hello->boot, hello->start);
 }
@@ -306,10 +307,10 @@ static bool is_proven(const struct peer_slot *slot, const struct wire_peer *msg,
 {
     struct worker_loop *wl = slot->peer->peers->wl;
     const struct node *n = wl->node;
-    struct belonging_self self = {.node_id = n->disk.node_id,
-                                  .ring = wl->ring,
-                                  .name = slice_str(n->disk.name),
-                                  .certified_cluster = n->certified_cluster};
+    struct join_rules_self self = {.node_id = n->disk.node_id,
+                                   .ring = wl->ring,
+                                   .name = slice_str(n->disk.name),
+                                   .certified_cluster = n->certified_cluster};
 
     return link_guard_check(wl->node, &self, &slot->link->conn, msg, slice_str(slot->peer->name),
                             why) == 0;

@@ -115,7 +115,7 @@ static void count_zone(struct worker_loop *wl, struct stock_count *c, uint32_t z
         n_ours += is_ours(wl, c->ring, p);
     if (n_ours == 0)
         return;
-    if (s->ops->glance(s, wl->index, zone, &info, &c->buckets) < 0) {
+    if (s->ops->estimate(s, wl->index, zone, &info, &c->buckets) < 0) {
         c->stock->is_partial = true;
         return;
     }

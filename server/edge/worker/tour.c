@@ -61,7 +61,7 @@ void tour_visit(struct worker_loop *wl, struct tour *t)
         report_tell(t->report, wl->core, loop_now_ms(&wl->loop));
     if (t->served)
         t->window_ms = min_u64(
-            t->window_ms, served_tell(wl->core, loop_now_ms(&wl->loop), t->served, t->n_served));
+            t->window_ms, slot_load_tell(wl->core, loop_now_ms(&wl->loop), t->served, t->n_served));
     if (t->feedings)
         worker_add_feedings(wl->core, loop_now_ms(&wl->loop), t->feedings);
 }

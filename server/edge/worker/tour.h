@@ -5,8 +5,8 @@
 #define QUOIT_EDGE_TOUR_H
 
 #include "server/core/report/report.h"
-#include "server/core/report/served.h"
-#include "server/core/seam/feeding.h"
+#include "server/core/report/slot_load.h"
+#include "server/core/seam/index_progress.h"
 #include "server/edge/loop/mailbox.h"
 
 struct worker_loop;

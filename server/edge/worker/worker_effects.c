@@ -17,7 +17,7 @@
  * gone is dropped: the core learns of that by itself.
  */
 #include "proto/base/err.h"
-#include "server/core/seam/counted.h"
+#include "server/core/seam/range_count.h"
 #include "server/edge/worker/client.h"
 #include "server/edge/worker/worker_loop.h"
 #include <assert.h>
@@ -434,9 +434,9 @@ static void run_leaves(struct worker_loop *wl, const struct effect *e)
 
 static void run_sum(struct worker_loop *wl, const struct effect *e)
 {
-    struct summed *result = malloc(sizeof *result);
+    struct digest_result *result = malloc(sizeof *result);
     int error =
-        result ? summed_read(wl->node->store, wl->index, &e->u.sum, result) : -ERR_NO_MEMORY;
+        result ? digest_read(wl->node->store, wl->index, &e->u.sum, result) : -ERR_NO_MEMORY;
     struct done *done = dones_add(&wl->dones, EVENT_SUMMED);
 
     wl->read = true;
@@ -450,7 +450,7 @@ static void run_info(struct worker_loop *wl, const struct effect *e)
 {
     struct store *s = wl->node->store;
     struct store_info info = {0};
-    int error = counted_read(s, wl->index, e->u.info.range, e->u.info.feeds, &info);
+    int error = range_count_read(s, wl->index, e->u.info.range, e->u.info.feeds, &info);
     struct done *done = dones_add(&wl->dones, EVENT_INFO);
 
     wl->read = true;
@@ -755,7 +755,7 @@ void worker_effects_run(struct worker_loop *wl, const struct effects *effects)
             run_store(wl, e);
             break;
         case EFFECT_SLOW:
-            slow_note(wl, &e->u.slow);
+            slow_report(wl, &e->u.slow);
             break;
         case EFFECT_TRACE:
             run_trace(wl, e);

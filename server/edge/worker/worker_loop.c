@@ -19,7 +19,7 @@
 #include "proto/base/err.h"
 #include "proto/base/number.h"
 #include "server/core/membership/verdict.h"
-#include "server/core/report/served.h"
+#include "server/core/report/slot_load.h"
 #include "server/core/ring/floor_facts.h"
 #include "server/core/ring/ring.h"
 #include "server/edge/loop/conn.h"
@@ -38,19 +38,19 @@
 /* ---- the core ------------------------------------------------------------------------------ */
 
 /* The short way of a plain read. False: the event has to go the long way. */
-static bool step_short(struct worker_loop *wl, const struct event *event)
+static bool step_fast(struct worker_loop *wl, const struct event *event)
 {
     struct store *s = wl->node->store;
-    struct glance g;
+    struct fast_read g;
 
-    if (!worker_wants_glance(wl->core, event, &g) ||
+    if (!worker_wants_fast_read(wl->core, event, &g) ||
         (s->ops->is_cold && s->ops->is_cold(s, wl->index)))
         return false;
     g.state = (struct state){0};
     g.lsn = 0;
     g.error = s->ops->get(s, wl->index, g.token, g.key, &g.state, &g.lsn);
     wl->read = true;
-    if (!worker_step_short(wl->core, event, &g, wl->effects))
+    if (!worker_step_fast(wl->core, event, &g, wl->effects))
         return false;
     worker_effects_run(wl, wl->effects);
     return true;
@@ -77,7 +77,7 @@ static void step_once(struct worker_loop *wl, struct event *event)
     event->wall_ms = loop_wall_ms(&wl->loop);
     if (wl->stopping && !wl->finishing && event->type == EVENT_REQUEST)
         wl->quiet_ms = event->now_ms;
-    if (!step_short(wl, event))
+    if (!step_fast(wl, event))
         step_long(wl, event);
     wl->stepping = false;
 }
@@ -361,7 +361,7 @@ static void take_letter(struct worker_loop *wl, struct letter *letter)
         stock_look(wl);
         if (letter->u.look.ends_second) {
             end_second(wl);
-            served_turn(wl->core, loop_now_ms(&wl->loop));
+            slot_load_turn(wl->core, loop_now_ms(&wl->loop));
         }
         break;
     case LETTER_CENSUS: /* sent back, not freed */
@@ -505,7 +505,7 @@ static void on_flushed(struct loop *l)
     if (wl->closing)
         return;
     if (!l->polled && loop_now_ms(l) - l->polled_ms > LOOP_LAG_MS)
-        slow_note_wake_up(wl);
+        slow_report_wake_up(wl);
     if (wl->owes_step) /* a connection that was held has been read during the flush */
         loop_wake(l);
     arm_timer(wl);

@@ -6,7 +6,7 @@
 #include "server/core/activity/recent.h"
 #include "server/core/activity/recorder.h"
 #include "server/core/seam/worker.h"
-#include "server/edge/front/door.h"
+#include "server/edge/front/auth.h"
 #include "server/edge/loop/listener.h"
 #include "server/edge/process/node.h"
 #include "server/edge/worker/census_taker.h"
@@ -16,7 +16,7 @@
 #include "server/edge/worker/parked.h"
 #include "server/edge/worker/peers.h"
 #include "server/edge/worker/question.h"
-#include "server/edge/worker/slow_note.h"
+#include "server/edge/worker/slow_report.h"
 #include "server/edge/worker/stock.h"
 
 /* Rounds of one flush. Submitting and posting can fail and feed new events, hence several. */
@@ -116,7 +116,7 @@ struct worker_loop {
     bool owes_step; /* the core has had events of a batch, and not its last step (event.h) */
     bool stepping, read, stopping, finishing, idle_told, closing;
     uv_thread_t thread;
-    struct slow_notes slow;
+    struct slow_reports slow;
 };
 
 /* 0 or negative; call worker_loop_free after a failure too. Takes over fds, the worker's listening

@@ -3,7 +3,7 @@
 
     test_copies.py QUOITD QUOIT PROTO_DIR        prints TAP
 
-tests/unit/core/test_lineage.c has the rules; here real nodes follow them.
+tests/unit/core/test_disk_rollback.c has the rules; here real nodes follow them.
 """
 
 import importlib

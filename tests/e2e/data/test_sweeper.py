@@ -18,7 +18,7 @@ PB = rig.schemas()
 BUCKETS = "shared", "ranged"
 N_IN_FLIGHT = 32
 KILLS_MAX = 20
-# storage/README.md, and server/core/record/decision.h.
+# storage/README.md, and server/core/record/txn_decision.h.
 DECISIONS, OWN = 0x7fffffff, 0x80000000
 FLAG_MOMENT, FLAG_INTENT = 2, 32
 

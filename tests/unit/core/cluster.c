@@ -8,7 +8,7 @@
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/floor_facts.h"
 #include "server/core/ring/store_indexes.h"
-#include "server/core/seam/counted.h"
+#include "server/core/seam/range_count.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -138,11 +138,11 @@ static void read_leaves(struct cluster *c, uint32_t node, const struct effect *e
 
 static void read_sum(struct cluster *c, uint32_t node, const struct effect *e)
 {
-    static struct summed result;
+    static struct digest_result result;
     struct event in = {.type = EVENT_SUMMED};
 
     in.u.summed.cookie = e->u.sum.cookie;
-    in.u.summed.error = summed_read(c->stores[node], 0, &e->u.sum, &result);
+    in.u.summed.error = digest_read(c->stores[node], 0, &e->u.sum, &result);
     in.u.summed.result = &result;
     before_read(c, node, e->type, e->u.sum.cookie);
     cluster_step(c, node, &in);
@@ -179,7 +179,7 @@ static void read_info(struct cluster *c, uint32_t node, const struct effect *e)
     struct store *s = c->stores[node];
 
     in.u.info.cookie = e->u.info.cookie;
-    in.u.info.error = counted_read(s, 0, e->u.info.range, e->u.info.feeds, &in.u.info.info);
+    in.u.info.error = range_count_read(s, 0, e->u.info.range, e->u.info.feeds, &in.u.info.info);
     before_read(c, node, e->type, e->u.info.cookie);
     cluster_step(c, node, &in);
 }
@@ -280,15 +280,15 @@ static void carry_out(struct cluster *c, uint32_t node, struct effect *list, uin
         reap(c, node);
 }
 
-static bool step_short(struct cluster *c, uint32_t node, const struct event *e, struct effects *out)
+static bool step_fast(struct cluster *c, uint32_t node, const struct event *e, struct effects *out)
 {
     struct store *s = c->stores[node];
-    struct glance g = {0};
+    struct fast_read g = {0};
 
-    if (!c->options.glances || !worker_wants_glance(c->workers[node], e, &g))
+    if (!c->options.glances || !worker_wants_fast_read(c->workers[node], e, &g))
         return false;
     g.error = s->ops->get(s, 0, g.token, g.key, &g.state, &g.lsn);
-    if (!worker_step_short(c->workers[node], e, &g, out))
+    if (!worker_step_fast(c->workers[node], e, &g, out))
         return false;
     c->n_short++;
     return true;
@@ -303,7 +303,7 @@ void cluster_step(struct cluster *c, uint32_t node, struct event *e)
     do {
         e->now_ms = c->now_ms;
         e->wall_ms = c->wall_ms + (uint64_t)c->ahead_ms[node];
-        r = step_short(c, node, e, effects) ? 0 : worker_step(c->workers[node], e, effects);
+        r = step_fast(c, node, e, effects) ? 0 : worker_step(c->workers[node], e, effects);
         /* Effects' bytes live until the next step, and what is read leads to one: scans keep their
          * cursor in the worker, which copies; so only the list is kept. */
         carry_out(c, node, effects->list, effects->n);
@@ -672,7 +672,7 @@ static void start_worker(struct cluster *c, uint32_t node)
                                    .compare_ms = c->options.never_compares ? 0 : CLUSTER_COMPARE_MS,
                                    .load_bytes = c->options.load_bytes,
                                    .journal_bytes = c->options.journal_bytes,
-                                   .long_way_only = c->options.long_way_only,
+                                   .slow_path_only = c->options.slow_path_only,
                                    .purge_age_ms = c->options.purge_age_ms,
                                    .clock_trust_ms = c->options.clock_trust_ms,
                                    .outcome_ms = c->options.outcome_ms,

@@ -65,7 +65,7 @@ struct cluster_options {
     uint32_t ops_max;
     uint32_t load_bytes; /* these three as in worker_config */
     size_t journal_bytes;
-    bool long_way_only;
+    bool slow_path_only;
     bool never_compares; /* spares the processor where repair plays no part */
     bool glances;        /* reads try the short way */
 };

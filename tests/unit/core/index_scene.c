@@ -4,8 +4,8 @@
 #include "proto/level.h"
 #include "proto/query/index_value.h"
 #include "proto/query/path.h"
-#include "server/core/index/token.h"
-#include "server/core/request/entry.h"
+#include "server/core/index/checkpoint.h"
+#include "server/core/request/global_index_entry.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
 
@@ -28,9 +28,9 @@ static enum cluster_fate fate(struct cluster *c, uint32_t from, uint32_t to,
     }
     if (msg->type == PEER_GET && key->bucket == s.bucket) {
         s.n_gets++;
-    } else if (msg->type == PEER_PUT && slice_equal(key->partition, slice_str(TOKENS_KEY))) {
+    } else if (msg->type == PEER_PUT && slice_equal(key->partition, slice_str(CHECKPOINTS_KEY))) {
         s.n_token_puts++;
-        is_lost = key->sort.len == TOKEN_MARK_BYTES ? s.loses_marks : s.loses_tokens;
+        is_lost = key->sort.len == CHECKPOINT_MARK_BYTES ? s.loses_marks : s.loses_tokens;
     } else if (msg->type == PEER_PUT && key->partition.len == INDEX_ENTRY_KEY_BYTES) {
         s.n_entry_puts++;
         is_lost = s.lost_entries == ANY || s.lost_entries == key->bucket;
@@ -216,9 +216,10 @@ void assert_entries(uint32_t id, uint32_t first, uint32_t last)
 
 size_t n_tokens(uint32_t id)
 {
-    struct wire_request req = {.op = OP_SCAN,
-                               .key.bucket = index_of(id)->entries,
-                               .u.scan = {.is_range = true, .range.key = slice_str(TOKENS_KEY)}};
+    struct wire_request req = {
+        .op = OP_SCAN,
+        .key.bucket = index_of(id)->entries,
+        .u.scan = {.is_range = true, .range.key = slice_str(CHECKPOINTS_KEY)}};
 
     cluster_request(s.c, 1, &req);
     cluster_await_answer(s.c);
@@ -226,7 +227,7 @@ size_t n_tokens(uint32_t id)
     return s.c->answer.n_records;
 }
 
-struct feeding feeding_of(uint32_t id)
+struct index_progress feeding_of(uint32_t id)
 {
     struct feedings sum = {0};
 
@@ -236,7 +237,7 @@ struct feeding feeding_of(uint32_t id)
     for (uint32_t i = 0; i < sum.n; i++)
         if (sum.list[i].index == id)
             return sum.list[i];
-    return (struct feeding){0};
+    return (struct index_progress){0};
 }
 
 void await_fed(uint32_t id)
@@ -270,7 +271,7 @@ void recv_told(struct worker *w, uint64_t cookie, int error, bool is_built, stru
 void begin_asking(uint32_t node, uint32_t id)
 {
     s.told = NOT_TOLD;
-    assert_int_equal(tokens_ask(s.c->workers[node], s.bucket, id, recv_told, 7), 0);
+    assert_int_equal(checkpoints_ask(s.c->workers[node], s.bucket, id, recv_told, 7), 0);
     assert_int_equal(s.told, NOT_TOLD);
 }
 

@@ -6,8 +6,8 @@
 #ifndef QUOIT_TESTS_INDEX_SCENE_H
 #define QUOIT_TESTS_INDEX_SCENE_H
 
-#include "server/core/index/tokens.h"
-#include "server/core/seam/feeding.h"
+#include "server/core/index/checkpoints.h"
+#include "server/core/seam/index_progress.h"
 #include "tests/unit/core/cluster.h"
 #include "tests/unit/core/own_ring.h"
 
@@ -70,7 +70,7 @@ void assert_entries(uint32_t id, uint32_t first, uint32_t last);
 /* Tokens and marks, also of earlier builds. */
 size_t n_tokens(uint32_t id);
 /* The sum of the nodes that are not cut off. */
-struct feeding feeding_of(uint32_t id);
+struct index_progress feeding_of(uint32_t id);
 /* Until the index is built, and has all tokens and no lag. */
 void await_fed(uint32_t id);
 /* Defines and publishes a global index, and awaits it. */

@@ -4,8 +4,8 @@
 
 #include "placing.h"
 
+#include "server/core/ring/cutover.h"
 #include "server/core/ring/indexes.h"
-#include "server/core/ring/switches.h"
 
 #define AGE slice_of("\0\1\3age", 6)
 
@@ -50,7 +50,7 @@ static inline int order_index(struct wire_index_request order)
 
 static inline struct bucket bucket_of(uint32_t id)
 {
-    const struct bucket *b = switches_bucket(ring_wire(rig.ring), id);
+    const struct bucket *b = cutover_bucket(ring_wire(rig.ring), id);
     struct bucket none = {0};
 
     return b ? *b : none;

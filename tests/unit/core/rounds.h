@@ -4,7 +4,7 @@
 
 #include "placing.h"
 
-#include "server/core/placement/cuts.h"
+#include "server/core/placement/key_bounds.h"
 
 #define ROUND_MS 1000u
 
@@ -28,7 +28,7 @@ static inline void report(struct steward_report *ret)
         if (p)
             rows[p - Q].fence = w->fence[p];
         if (p && told.weigh)
-            told.weigh(cuts_at(w, i), &rows[p - Q]);
+            told.weigh(key_bounds_at(w, i), &rows[p - Q]);
     }
     *ret = (struct steward_report){.rows = rows,
                                    .n_rows = w->n_rows,

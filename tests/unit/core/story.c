@@ -1,7 +1,7 @@
 /* story: see story.h. */
 #include "tests/unit/core/story.h"
 #include "server/core/ring/buckets.h"
-#include "server/core/seam/id.h"
+#include "server/core/seam/reply_id.h"
 #include "storage/merge.h"
 #include "tests/unit/test.h"
 

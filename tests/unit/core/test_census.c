@@ -4,7 +4,7 @@
 #include "server/core/limits/census.h"
 
 #include "server/core/limits/ledger.h"
-#include "server/core/ring/ring_limits.h"
+#include "server/core/ring/tenant_limits.h"
 #include "storage/model/store_mem.h"
 #include "tests/unit/core/own_ring.h"
 #include "tests/unit/test.h"
@@ -26,8 +26,8 @@ static bool is_cold;
 
 /* ---- the store ----------------------------------------------------------------------------- */
 
-static int glance(struct store *s, uint32_t queue, uint32_t zone, struct store_info *ret,
-                  struct store_buckets *ret_buckets)
+static int estimate(struct store *s, uint32_t queue, uint32_t zone, struct store_info *ret,
+                    struct store_buckets *ret_buckets)
 {
     uint64_t first = token_partition_first(zone, STORE_ZONES);
     struct store_range range = {.first = first, .last = first + UINT64_MAX / STORE_ZONES};
@@ -127,7 +127,7 @@ static void set_quota(uint32_t bucket, const char *name)
 
     arena_init(&arena, 1u << 20);
     wire.epoch++;
-    assert_int_equal(ring_limits_change(&wire, &order, &arena), 0);
+    assert_int_equal(tenant_limits_change(&wire, &order, &arena), 0);
     assert_int_equal(ring_new(&wire, NULL, NULL, &ring), 0);
     ring_unref(old);
     arena_deinit(&arena);
@@ -185,7 +185,7 @@ static size_t index_of(uint32_t bucket, const char *name)
 {
     struct wire_limit subject = subject_of(bucket, name);
 
-    return (size_t)(ring_limits_find(ring_wire(ring), &subject) - ring_wire(ring)->limits);
+    return (size_t)(tenant_limits_find(ring_wire(ring), &subject) - ring_wire(ring)->limits);
 }
 
 static struct quota_count count_in(struct ledger *l, uint32_t bucket, const char *name)
@@ -209,7 +209,7 @@ static int setup(void **state)
         store_mem_open(&(struct store_config){.n_workers = 2, .notify = notify}, &store), 0);
     store_mem_auto_sync(store, true);
     store_ops = *store->ops;
-    store_ops.glance = glance;
+    store_ops.estimate = estimate;
     store_ops.is_cold = reads_wait;
     store->ops = &store_ops;
     is_cold = false;

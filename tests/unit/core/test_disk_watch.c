@@ -2,8 +2,8 @@
  */
 #include "tests/unit/test.h"
 
-#include "server/core/value/amount.h"
 #include "server/core/value/disk_watch.h"
+#include "server/core/value/format_units.h"
 
 #define GB (1ull << 30)
 #define MB (1ull << 20)
@@ -115,11 +115,11 @@ static void a_refusal_is_told_once_and_its_end_once(void **state)
 
 static void bytes_are_told_in_the_unit_that_fits(void **state)
 {
-    assert_string_equal(amount_of_bytes(0).s, "0 bytes");
-    assert_string_equal(amount_of_bytes(1).s, "1 byte");
-    assert_string_equal(amount_of_bytes(1536).s, "1.5 KiB");
-    assert_string_equal(amount_of_bytes(12 * MB + MB / 4).s, "12.2 MiB");
-    assert_string_equal(amount_of_bytes(UINT64_MAX).s, "16777216.0 TiB");
+    assert_string_equal(format_units_bytes(0).s, "0 bytes");
+    assert_string_equal(format_units_bytes(1).s, "1 byte");
+    assert_string_equal(format_units_bytes(1536).s, "1.5 KiB");
+    assert_string_equal(format_units_bytes(12 * MB + MB / 4).s, "12.2 MiB");
+    assert_string_equal(format_units_bytes(UINT64_MAX).s, "16777216.0 TiB");
 }
 
 int main(void)

@@ -3,8 +3,8 @@
  * The records are written straight into the stores. A page is written as "0=old 3=", with the last
  * character of each sort key. What waits at the leader is in the tests of transactions.
  */
-#include "server/core/record/decision.h"
 #include "server/core/record/intent.h"
+#include "server/core/record/txn_decision.h"
 #include "tests/unit/core/fill_scene.h"
 #include "tests/unit/core/strong_scene.h"
 

@@ -2,7 +2,7 @@
  * the pause. The bucket of the keys a, b and c is switched to that of d. */
 #include "tests/unit/core/txn_scene.h"
 
-#include "server/core/ring/switches.h"
+#include "server/core/ring/cutover.h"
 
 /* Makes the next ring, and gives it to nobody. order LIST: all members have reached the last. */
 static void next_ring(struct txn_scene *s, enum wire_bucket_order order, uint32_t from, uint32_t to)
@@ -13,8 +13,8 @@ static void next_ring(struct txn_scene *s, enum wire_bucket_order order, uint32_
 
     arena_init(&arena, WIRE_ARENA_BUDGET_RING);
     next.epoch++;
-    assert_int_equal(order == BUCKET_LIST ? switches_end_wait(&next, next.epoch, &arena)
-                                          : switches_change(&next, &asked, 1, &arena),
+    assert_int_equal(order == BUCKET_LIST ? cutover_end_wait(&next, next.epoch, &arena)
+                                          : cutover_change(&next, &asked, 1, &arena),
                      0);
     cluster_set_ring(s->c, &next);
     arena_deinit(&arena);

@@ -34,7 +34,7 @@ static const char *map(void)
     text[0] = '\0';
     for (size_t i = 0; i < w->n_bounds; i++)
         test_note(text, sizeof(text), w->bounds[i].partition ? "[%s]" : "(%s)",
-                  cuts_show_words(cuts_at(w, i)).s);
+                  key_bounds_show_words(key_bounds_at(w, i)).s);
     return text;
 }
 

@@ -1,7 +1,7 @@
 /* test_purge_feed: the floors of feeds on the shared ring: settling rounds, what a feed keeps, and
  * how both floors reach other slots. The stage is round.h; the default bucket has the feed.
  */
-#include "server/core/seam/counted.h"
+#include "server/core/seam/range_count.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/journal.h"
 #include "server/core/upkeep/purge.h"

@@ -3,7 +3,7 @@
 #include "tests/unit/test.h"
 
 #include "proto/base/number.h"
-#include "server/core/limits/keeper.h"
+#include "server/core/limits/rate_leader.h"
 
 #define NODES_MAX 50u
 #define START_MS 1000u
@@ -22,7 +22,7 @@ struct post {
 
 struct node {
     struct rate rate;
-    struct keeper keeper;
+    struct rate_leader keeper;
     uint64_t round_ms;
     int side;              /* messages pass only between nodes of one side */
     uint32_t n_unanswered; /* reads of the last millisecond */
@@ -84,7 +84,7 @@ static void ask(struct world *w, uint32_t i, bool is_hasty)
         return;
     for (uint32_t j = 0; j < w->n_nodes; j++)
         up[j] = handle_of(j, i);
-    keeper = keeper_choose(&w->nodes[i].keeper, w->now_ms, up, w->n_nodes);
+    keeper = rate_leader_choose(&w->nodes[i].keeper, w->now_ms, up, w->n_nodes);
     post.to = keeper ? keeper - 1 : i;
     send_post(w, post);
 }
@@ -97,7 +97,7 @@ static void deliver(struct world *w, struct post post)
         else
             post.grants[k] = rate_grant(&w->nodes[post.to].rate, w->now_ms, &post.asks[k]);
     if (post.is_reply) {
-        keeper_heard(&w->nodes[post.from].keeper, handle_of(post.to, post.from));
+        rate_leader_heard(&w->nodes[post.from].keeper, handle_of(post.to, post.from));
         return;
     }
     post.is_reply = true;
@@ -114,7 +114,7 @@ static void tick(struct world *w)
             rate_answered(&n->rate, w->cost, w->read_bytes);
         if (w->now_ms < n->round_ms)
             continue;
-        n->round_ms = w->now_ms + keeper_round_ms(test_random_u64(&w->random));
+        n->round_ms = w->now_ms + rate_leader_round_ms(test_random_u64(&w->random));
         ask(w, (uint32_t)(n - w->nodes), false);
     }
 }
@@ -431,7 +431,7 @@ static void test_each_side_of_a_cut_gets_the_whole_rate(void **state)
     assert_holds(w, 0, 15, 20000, 0);
     w->nodes[3].side = w->nodes[4].side = 0;
     offer(w, 10000, (struct mix){.n_asked = 5}, 23000);
-    assert_holds(w, 15 + KEEPER_SHUNNED_MS / 1000, 38, 10000, 0);
+    assert_holds(w, 15 + RATE_LEADER_SHUNNED_MS / 1000, 38, 10000, 0);
     free(w);
 }
 

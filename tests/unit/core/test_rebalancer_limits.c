@@ -3,7 +3,7 @@
 
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/ring_check.h"
-#include "server/core/ring/ring_limits.h"
+#include "server/core/ring/tenant_limits.h"
 
 static struct wire_limit of(uint32_t bucket, const char *first_part, uint64_t rate)
 {
@@ -30,7 +30,7 @@ static int set(struct wire_limit limit, uint32_t sets)
 static struct wire_limit held(uint32_t bucket, const char *first_part)
 {
     struct wire_limit subject = of(bucket, first_part, 0), none = {0};
-    const struct wire_limit *l = ring_limits_find(ring_wire(rig.ring), &subject);
+    const struct wire_limit *l = tenant_limits_find(ring_wire(rig.ring), &subject);
 
     return l ? *l : none;
 }
@@ -104,9 +104,9 @@ static void a_full_list_takes_changes_but_no_further_limit(void **state)
     w.n_limits--;
     assert_true(ring_check_whole(&w));
     order.limit = of(bucket, "t0007", 2);
-    assert_int_equal(ring_limits_judge(&w, &order, &rig.arena, why), BUCKETS_TO_CHANGE);
+    assert_int_equal(tenant_limits_judge(&w, &order, &rig.arena, why), BUCKETS_TO_CHANGE);
     order.limit = of(bucket, "new", 2);
-    assert_int_equal(ring_limits_judge(&w, &order, &rig.arena, why), -ERR_REFUSED);
+    assert_int_equal(tenant_limits_judge(&w, &order, &rig.arena, why), -ERR_REFUSED);
     assert_has(why, "at most 4096");
 }
 
@@ -130,7 +130,7 @@ static void a_ring_whose_limits_do_not_fit_is_refused(void **state)
         l[1].rate += fault == 7 ? LIMIT_RATE_MAX : 0;
         w.level -= fault == 8;
         l[0] = fault == 1 ? l[1] : l[0];
-        assert_int_equal(ring_limits_are_sound(&w), fault == 0);
+        assert_int_equal(tenant_limits_are_sound(&w), fault == 0);
     }
 }
 

@@ -111,7 +111,7 @@ static void each_reason_has_a_sentence(void **state)
         struct plan_refusal r = {.reason = (enum plan_reason)reason, .member = 0};
 
         if (reason == PLAN_BAD_EDIT || reason == PLAN_FEW_FIT || reason == PLAN_ROW_LOST)
-            continue; /* these need a bucket with partitions: test_plan_rows.c */
+            continue; /* these need a bucket with partitions: test_plan_partitions.c */
         assert_in_range(refusal_text(&rig.in, &rig.plan, &r, text), 30, REFUSAL_TEXT_BYTES - 65);
         assert_null(strstr(text, plan_reason_name(r.reason)));
         assert_non_null(strchr(text, ' '));

@@ -1,5 +1,5 @@
 /* test_replica: what a slot answers to other nodes, told by effects (story.h). */
-#include "server/core/seam/id.h"
+#include "server/core/seam/reply_id.h"
 #include "server/core/upkeep/tidy.h"
 #include "storage/merge.h"
 #include "tests/unit/core/story.h"

@@ -1,7 +1,7 @@
 /* A delete with a stamp covers what was written up to the stamp, and nothing else. The first cases
  * are told by one coordinator's effects (story.h), the others by what three stores hold
  * (round.h). */
-#include "server/core/request/entry.h"
+#include "server/core/request/global_index_entry.h"
 #include "tests/unit/core/round.h"
 #include "tests/unit/core/story.h"
 
@@ -400,8 +400,8 @@ static void a_put_after_it_wins_although_the_stamp_was_ahead(void **state)
 }
 
 /* The tombstones of one range delete have one version, and those of one partition key one token.
- * A slot that has stored one of them must not answer "duplicate" for the next (kept.h): that would
- * hide the newer record which slot 0 has missed. */
+ * A slot that has stored one of them must not answer "duplicate" for the next (recent_writes.h):
+ * that would hide the newer record which slot 0 has missed. */
 static void a_floor_that_passes_a_range_delete_takes_no_newer_record(void **state)
 {
     struct round r;

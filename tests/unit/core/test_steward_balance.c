@@ -2,7 +2,7 @@
 #include "rounds.h"
 
 #include "server/core/placement/balance.h"
-#include "server/core/placement/placed.h"
+#include "server/core/placement/balance_marks.h"
 
 #include <stdlib.h>
 
@@ -404,9 +404,9 @@ static void place(uint32_t partition)
     memcpy(primary, plan.edited.primary, sizeof(primary));
     memcpy(table, plan.edited.slot_member, sizeof(table));
     primary[partition] = (primary[partition] + 1) % 3;
-    assert_int_equal(placed_note(&plan.edited, &b, 0, &rig.arena), 0);
+    assert_int_equal(balance_marks_note(&plan.edited, &b, 0, &rig.arena), 0);
     commit_sound(plan);
-    assert_true(placed_has(ring_wire(rig.ring), partition));
+    assert_true(balance_marks_has(ring_wire(rig.ring), partition));
 }
 
 static void a_busy_half_that_is_placed_stays(void **state)

@@ -6,7 +6,7 @@
 #include "tests/unit/core/strong_scene.h"
 
 #include "server/core/strong/batch.h"
-#include "server/core/strong/keys.h"
+#include "server/core/strong/key_table.h"
 
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
 /* test_strong_keys: the leader's table of keys, against a twin that is a plain list. */
-#include "server/core/strong/keys.h"
+#include "server/core/strong/key_table.h"
 #include "tests/unit/test.h"
 
 #define N_TWINS 96u
@@ -7,7 +7,7 @@
 /* Of the worker only the graves are used. */
 struct table {
     struct worker *w;
-    struct keys keys;
+    struct key_table keys;
 };
 
 static struct table *table_new(size_t resting_bytes_max)
@@ -17,7 +17,7 @@ static struct table *table_new(size_t resting_bytes_max)
     assert_non_null(t);
     t->w = calloc(1, sizeof(*t->w));
     assert_non_null(t->w);
-    keys_init(&t->keys, resting_bytes_max);
+    key_table_init(&t->keys, resting_bytes_max);
     return t;
 }
 
@@ -30,7 +30,7 @@ static void empty_graves(struct table *t)
 static void table_free(struct table *t)
 {
     empty_graves(t);
-    keys_deinit(&t->keys);
+    key_table_deinit(&t->keys);
     free(t->w);
     free(t);
 }
@@ -44,18 +44,19 @@ static struct strong_key *open_key(struct table *t, uint32_t number)
 
     snprintf(partition, sizeof(partition), "%05u%s", number / 4, number & 2 ? "" : "s");
     key.partition = slice_str(partition);
-    k = keys_open(&t->keys, number / 16 - number % 2, &key);
+    k = key_table_open(&t->keys, number / 16 - number % 2, &key);
     assert_non_null(k);
     return k;
 }
 
 static void know(struct table *t, struct strong_key *k, uint64_t term, size_t value_bytes)
 {
-    static const uint8_t zeroes[KEYS_VALUE_BYTES_MAX];
+    static const uint8_t zeroes[KEY_TABLE_VALUE_BYTES_MAX];
 
     empty_graves(t);
     k->stays = true;
-    keys_know(t->w, k, term, copy_new(&(struct state){.value = slice_of(zeroes, value_bytes)}));
+    key_table_know(t->w, k, term,
+                   copy_new(&(struct state){.value = slice_of(zeroes, value_bytes)}));
     assert_non_null(k->known);
 }
 
@@ -67,7 +68,7 @@ static size_t entry_bytes(void)
     size_t bytes;
 
     know(t, k, 1, 0);
-    keys_rest(t->w, &t->keys, k);
+    key_table_rest(t->w, &t->keys, k);
     bytes = t->keys.resting_bytes;
     table_free(t);
     assert_true(bytes > sizeof(struct strong_key) + sizeof(struct state));
@@ -132,7 +133,7 @@ static void the_table_keeps_what_its_twin_keeps(void **state)
             twin->term = step;
             twin->bytes = empty_bytes + value_bytes;
         } else {
-            keys_rest(t->w, &t->keys, twin->open);
+            key_table_rest(t->w, &t->keys, twin->open);
             twin->open = NULL;
             twin->rested = twin->term ? step : 0;
             twins_fit(twins, budget);
@@ -167,7 +168,7 @@ static void a_key_at_which_no_write_has_looked_is_not_kept(void **state)
 
     know(t, k, 1, 10);
     k->stays = false;
-    keys_rest(t->w, &t->keys, k);
+    key_table_rest(t->w, &t->keys, k);
     assert_int_equal(t->keys.n, 0);
     assert_int_equal(t->w->graves_n, 1); /* a reply of this step may show the value */
     table_free(t);
@@ -180,8 +181,8 @@ static void a_large_value_is_not_kept(void **state)
     for (uint32_t over = 0; over <= 1; over++) {
         struct strong_key *k = open_key(t, 0);
 
-        know(t, k, 1, KEYS_VALUE_BYTES_MAX - sizeof(struct state) + over);
-        keys_rest(t->w, &t->keys, k);
+        know(t, k, 1, KEY_TABLE_VALUE_BYTES_MAX - sizeof(struct state) + over);
+        key_table_rest(t->w, &t->keys, k);
         assert_int_equal(t->keys.n, 1 - over);
     }
     table_free(t);

@@ -1,6 +1,6 @@
 /* test_strong_rule: what an update makes of a value, as tables. */
 #include "proto/base/err.h"
-#include "server/core/record/rule.h"
+#include "server/core/record/update_rule.h"
 #include "tests/unit/test.h"
 
 #define NOW_MS 5000u
@@ -20,9 +20,9 @@ static struct state record(const char *value, uint64_t expires_ms)
 static int apply(struct wire_update update, const struct state *present, uint64_t bucket_ttl_ms,
                  struct ruling *ret)
 {
-    struct rule_input in = {&update, slice_str("new"), present, NOW_MS, bucket_ttl_ms};
+    struct update_rule_input in = {&update, slice_str("new"), present, NOW_MS, bucket_ttl_ms};
 
-    return rule_apply(&in, ret);
+    return update_rule_apply(&in, ret);
 }
 
 static void assert_text(struct slice text, const char *expected)
@@ -159,13 +159,13 @@ static void the_old_value_is_given_only_on_request(void **state)
 
 static void only_a_plain_put_does_not_look(void **state)
 {
-    assert_false(rule_looks(&(struct wire_update){.life.ttl_ms = 5}));
-    assert_true(rule_looks(&(struct wire_update){.gives_old = true}));
-    assert_true(rule_looks(&(struct wire_update){.keeps_life = true}));
+    assert_false(update_rule_looks(&(struct wire_update){.life.ttl_ms = 5}));
+    assert_true(update_rule_looks(&(struct wire_update){.gives_old = true}));
+    assert_true(update_rule_looks(&(struct wire_update){.keeps_life = true}));
     for (unsigned kind = UPDATE_DELETE; kind <= UPDATE_CLOSE; kind++)
-        assert_true(rule_looks(&(struct wire_update){.kind = (uint8_t)kind}));
+        assert_true(update_rule_looks(&(struct wire_update){.kind = (uint8_t)kind}));
     for (unsigned condition = IF_ABSENT; condition <= IF_AT_LEAST; condition++)
-        assert_true(rule_looks(&(struct wire_update){.condition = (uint8_t)condition}));
+        assert_true(update_rule_looks(&(struct wire_update){.condition = (uint8_t)condition}));
 }
 
 /* ---- numbers ------------------------------------------------------------------------------- */
@@ -309,13 +309,13 @@ static void a_moment_in_the_past_is_not_told_as_for_ever(void **state)
 
 static void only_a_write_that_sets_a_moment_needs_the_time(void **state)
 {
-    assert_false(rule_needs_time(&(struct wire_update){0}, 0));
-    assert_true(rule_needs_time(&(struct wire_update){0}, 50));
-    assert_true(rule_needs_time(&(struct wire_update){.life.ttl_ms = 7}, 0));
-    assert_true(rule_needs_time(&(struct wire_update){.life.expires_ms = 7}, 0));
-    assert_false(rule_needs_time(&(struct wire_update){.life.forever = true}, 50));
-    assert_false(rule_needs_time(&(struct wire_update){.kind = UPDATE_DELETE}, 50));
-    assert_false(rule_needs_time(&(struct wire_update){.kind = UPDATE_GET}, 50));
+    assert_false(update_rule_needs_time(&(struct wire_update){0}, 0));
+    assert_true(update_rule_needs_time(&(struct wire_update){0}, 50));
+    assert_true(update_rule_needs_time(&(struct wire_update){.life.ttl_ms = 7}, 0));
+    assert_true(update_rule_needs_time(&(struct wire_update){.life.expires_ms = 7}, 0));
+    assert_false(update_rule_needs_time(&(struct wire_update){.life.forever = true}, 50));
+    assert_false(update_rule_needs_time(&(struct wire_update){.kind = UPDATE_DELETE}, 50));
+    assert_false(update_rule_needs_time(&(struct wire_update){.kind = UPDATE_GET}, 50));
 }
 
 /* ---- recalling ----------------------------------------------------------------------------- */
@@ -332,7 +332,7 @@ static void assert_recalled(struct wire_update u, const struct state *present)
     if (!r.writes)
         return;
     r.next.origin = (struct version){TERM, STAMP + 1};
-    assert_int_equal(rule_recall(&u, &r.next, NOW_MS, &again), !needs_old);
+    assert_int_equal(update_rule_recall(&u, &r.next, NOW_MS, &again), !needs_old);
     if (needs_old)
         return;
     assert_true(again.done && again.version.hlc == STAMP + 1 && again.version.actor == TERM);
@@ -370,8 +370,8 @@ static void a_sum_that_has_expired_is_not_recalled(void **state)
     struct wire_update_result result;
 
     hollow.hollow = deleted.deleted = true;
-    assert_false(rule_recall(&add, &hollow, NOW_MS, &result));
-    assert_false(rule_recall(&add, &deleted, NOW_MS, &result));
+    assert_false(update_rule_recall(&add, &hollow, NOW_MS, &result));
+    assert_false(update_rule_recall(&add, &deleted, NOW_MS, &result));
 }
 
 int main(void)

@@ -3,8 +3,8 @@
 #include "own_ring.h"
 #include "proto/base/array.h"
 #include "server/core/activity/findings.h"
-#include "server/core/activity/screen.h"
-#include "server/core/placement/cuts.h"
+#include "server/core/activity/redact.h"
+#include "server/core/placement/key_bounds.h"
 #include "tests/unit/test.h"
 
 #define N 6u
@@ -98,7 +98,7 @@ static const char *keys(void)
     text[0] = '\0';
     for (size_t i = 0; i < r.n_keys; i++)
         test_note(text, sizeof(text), "%s%s=%u ", r.keys[i].hidden ? "?" : "",
-                  r.keys[i].key.len ? cuts_show(r.keys[i].key).s : "",
+                  r.keys[i].key.len ? key_bounds_show(r.keys[i].key).s : "",
                   (unsigned)traffic_requests(&r.keys[i].traffic));
     return text;
 }
@@ -338,7 +338,7 @@ static void many_small_partitions_of_one_node_call_for_a_balance(void **state)
     uint64_t all = 0;
 
     for (uint32_t p = 0; p < Q; p++) {
-        size_t n = cuts_holders(ring_wire(ring), p, holders);
+        size_t n = key_bounds_holders(ring_wire(ring), p, holders);
         uint64_t requests = array_has_u32(holders, n, 0) ? 1000 : 100;
 
         add_partition(p, requests);
@@ -372,7 +372,7 @@ static void a_holder_that_stands_in_for_a_dead_primary_is_no_finding(void **stat
 {
     uint32_t holders[LIMIT_SLOTS_MAX];
 
-    assert_int_equal(cuts_holders(ring_wire(ring), 7, holders), 3);
+    assert_int_equal(key_bounds_holders(ring_wire(ring), 7, holders), 3);
     add_partition(7, 60000);
     add_key(0, 7, "a", (struct wire_traffic){.writes = 60000});
     for (uint32_t m = 0; m < N; m++)
@@ -396,7 +396,7 @@ static void one_of_several_users_is_told(void **state)
         assert_null(strstr(findings(), "ann"));
         assert_int_equal(r.n_findings, n - 3);
     }
-    screen_activity(&(struct viewer){0}, &r);
+    redact_activity(&(struct viewer){0}, &r);
     assert_true(r.findings[0].hidden && r.findings[0].name.len == 0);
 }
 
@@ -441,7 +441,7 @@ static bool is_told(struct viewer v, const char *secret)
     ADD(0, .slow = &slow, .n_slow = 1, .clients = &client, .n_clients = 1, .users = &user,
         .n_users = 1, .history = &h);
     assert_int_equal(sum_end(&sum, ALL, &r), 0);
-    screen_activity(&v, &r);
+    redact_activity(&v, &r);
     assert_int_equal(
         wire_response_pack(&(struct wire_response){.type = RESULT_ACTIVITY, .u.activity = &r},
                            &frame),

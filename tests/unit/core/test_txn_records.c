@@ -1,6 +1,6 @@
 /* test_txn_records: the bytes of intents and decisions. */
-#include "server/core/record/decision.h"
 #include "server/core/record/intent.h"
+#include "server/core/record/txn_decision.h"
 #include "tests/unit/test.h"
 
 #define TEXT(s) slice_of(s, sizeof(s) - 1)

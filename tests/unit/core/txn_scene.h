@@ -22,7 +22,7 @@
 #ifndef QUOIT_TESTS_TXN_SCENE_H
 #define QUOIT_TESTS_TXN_SCENE_H
 
-#include "server/core/record/decision.h"
+#include "server/core/record/txn_decision.h"
 #include "tests/unit/core/own_ring.h"
 #include "tests/unit/core/strong_scene.h"
 

@@ -159,15 +159,15 @@ static size_t room_bytes(const struct test *t)
 {
     size_t bytes = 0;
 
-    for (size_t i = 0; i < FRAME_ROOMS; i++)
+    for (size_t i = 0; i < FRAME_BUDGETS; i++)
         bytes += t->loop.rooms[i].bytes;
     return bytes;
 }
 
 /* Others have taken all the room for frames of that length but `left` bytes. Returns it. */
-static struct frame_room *fill_room(struct test *t, size_t frame_len, size_t left)
+static struct frame_budget *fill_room(struct test *t, size_t frame_len, size_t left)
 {
-    struct frame_room *room = frame_room_of(t->loop.rooms, frame_len);
+    struct frame_budget *room = frame_budget_of(t->loop.rooms, frame_len);
 
     room->bytes = room->bytes_max - left;
     return room;
@@ -377,7 +377,7 @@ static void room_for_large_frames_goes_to_who_came_first(void **state)
     begin(&t, 60000, 60000, 60000);
     begin_other(&second, &t);
     begin_other(&third, &t);
-    struct frame_room *room = fill_room(&t, 4u << 20, 4u << 20);
+    struct frame_budget *room = fill_room(&t, 4u << 20, 4u << 20);
     begin_frame(&t, &t, &a, 2u << 20);
     begin_frame(&second, &t, &b, 4u << 20);
     begin_frame(&third, &t, &c, 2u << 20);
@@ -435,7 +435,7 @@ static void a_frame_that_is_refused_is_thrown_away_and_the_next_one_taken(void *
 
     begin(&t, 60000, 60000, 60000);
     t.refuses = true;
-    struct frame_room *room = fill_room(&t, 1u << 20, 0);
+    struct frame_budget *room = fill_room(&t, 1u << 20, 0);
     begin_frame(&t, &t, &bytes, 1u << 20);
     struct conn *c = &t.peer->conn;
     conn_sweep(c, c->room_ms + 999);
@@ -513,7 +513,7 @@ static void where_much_is_kept_a_connection_that_waits_adds_little(void **state)
         buf_init(&bytes);
         uint32_t hash = make_frames(&bytes, 1, 1u << 20, &r);
         t.loop.kept_bytes = others;
-        struct frame_room *room = fill_room(&t, 1u << 20, 0);
+        struct frame_budget *room = fill_room(&t, 1u << 20, 0);
         ssize_t n = send(t.fd, bytes.data, 100000, MSG_NOSIGNAL);
         assert_true(n > 50000);
         UNTIL(&t, t.peer->conn.holds);
@@ -552,7 +552,8 @@ static void bounds_shrink_with_the_memory(void **state)
 
     limits.memory_bytes = 1; /* the two largest frames fit all the same */
     begin_with(&t, &limits);
-    assert_true(frame_room_of(t.loop.rooms, LIMIT_FRAME_BYTES)->bytes_max >= 2 * LIMIT_FRAME_BYTES);
+    assert_true(frame_budget_of(t.loop.rooms, LIMIT_FRAME_BYTES)->bytes_max >=
+                2 * LIMIT_FRAME_BYTES);
     end(&t);
 }
 

@@ -155,7 +155,7 @@ static void turn(void)
     struct pollfd ready[2] = {{uv_backend_fd(&loops[0].uv), POLLIN},
                               {uv_backend_fd(&loops[1].uv), POLLIN}};
 
-    if (loops[0].shaker.n_jobs + loops[1].shaker.n_jobs > 0)
+    if (loops[0].handshake_thread.n_jobs + loops[1].handshake_thread.n_jobs > 0)
         poll(ready, 2, 1); /* leaves the core to the shaker */
     uv_run(&loops[0].uv, UV_RUN_NOWAIT);
     uv_run(&loops[1].uv, UV_RUN_NOWAIT);
@@ -308,8 +308,8 @@ static int finish(void **state)
 
         loop_close_all(l);
         loop_run(l);
-        is_clean &= l->kept_bytes == 0 && l->unsent_bytes == 0 && l->turnstile.n_waiting == 0 &&
-                    l->turnstile.n_under_way == 0;
+        is_clean &= l->kept_bytes == 0 && l->unsent_bytes == 0 &&
+                    l->handshake_limiter.n_waiting == 0 && l->handshake_limiter.n_under_way == 0;
         loop_deinit(l);
     }
     log_deinit(&logger);
@@ -530,7 +530,7 @@ static void a_move_loses_nothing_wherever_the_bytes_are_split(void **state)
         records_len = e.wire_out.len - before;
         say(&e, e.wire_out.len - late);
         turn();
-        UNTIL(loops[0].shaker.n_jobs == 0, (void)0);
+        UNTIL(loops[0].handshake_thread.n_jobs == 0, (void)0);
         turn();
         assert_echoed(&e, &sent);
         assert_true(e.n_moves == 1 && strcmp(e.other, "ann") == 0 && loops[0].kept_bytes == 0);
@@ -771,16 +771,17 @@ static void of_a_gap_only_what_the_kernel_leaves_is_kept_and_counted(void **stat
     struct buf fits = {0}, large = {0};
     struct end e;
 
-    add_gap_frame(&fits, CONN_GAP_BYTES);
+    add_gap_frame(&fits, CONN_ZERO_COPY_BYTES);
     add_gap_frame(&large, 4u << 20);
     for (int with_tls = 0; with_tls < 2; with_tls++) {
         greet(&e, with_tls);
         echo_with_gap(e.conn, slice_from(buf_slice(&fits), LIMIT_FRAME_HEADER_BYTES));
-        assert_true(loops[0].unsent_bytes == 0 && e.conn->out.cap < CONN_GAP_BYTES);
+        assert_true(loops[0].unsent_bytes == 0 && e.conn->out.cap < CONN_ZERO_COPY_BYTES);
         assert_echoed(&e, &fits);
         e.got.len = 0;
         echo_with_gap(e.conn, slice_from(buf_slice(&large), LIMIT_FRAME_HEADER_BYTES));
-        assert_in_range(conn_unsent(e.conn), CONN_OUT_PAUSE_BYTES, large.len - CONN_GAP_BYTES);
+        assert_in_range(conn_unsent(e.conn), CONN_OUT_PAUSE_BYTES,
+                        large.len - CONN_ZERO_COPY_BYTES);
         assert_true(loops[0].unsent_bytes >= conn_unsent(e.conn) && e.conn->holds == HOLD_OUT);
         assert_false(conn_takes_gap(e.conn)); /* the rest would be copied again */
         turn();
@@ -821,7 +822,7 @@ static void a_handshake_has_a_time_limit_and_silence_costs_no_session(void **sta
         arrive(&e, (struct conn_policy){n1}, ann);
         say(&e, said[i]);
         turn();
-        assert_int_equal(loops[0].turnstile.n_under_way, said[i] == SIZE_MAX);
+        assert_int_equal(loops[0].handshake_limiter.n_under_way, said[i] == SIZE_MAX);
         conn_sweep(e.conn, loop_now_ms(&loops[0]) + FAR_MS / 2);
         assert_int_equal(e.conn->state, CONN_OPEN);
         conn_sweep(e.conn, loop_now_ms(&loops[0]) + FAR_MS); /* the last one's job is still out */
@@ -832,12 +833,12 @@ static void a_handshake_has_a_time_limit_and_silence_costs_no_session(void **sta
 
 static void a_stalled_handshake_gives_way_when_all_places_are_taken(void **state)
 {
-    struct turnstile *gate = &loops[0].turnstile;
+    struct handshake_limiter *gate = &loops[0].handshake_limiter;
     struct end stalled, gone, next;
 
     arrive(&stalled, (struct conn_policy){n1}, ann);
     TALK(&stalled, stalled.rc != 0);
-    gate->n_under_way += TURNSTILE_UNDER_WAY_MAX - 1;
+    gate->n_under_way += HANDSHAKE_LIMITER_UNDER_WAY_MAX - 1;
     arrive(&gone, (struct conn_policy){n1}, ann);
     arrive(&next, (struct conn_policy){n1}, ann);
     UNTIL(gate->n_waiting == 2 || !stalled.conn, (say(&gone, SIZE_MAX), say(&next, SIZE_MAX)));
@@ -845,7 +846,7 @@ static void a_stalled_handshake_gives_way_when_all_places_are_taken(void **state
     UNTIL(!stalled.conn, poll(NULL, 0, 10));
     assert_non_null(strstr(stalled.why, "others were waiting"));
     TALK(&next, next.conn->other);
-    gate->n_under_way -= TURNSTILE_UNDER_WAY_MAX - 1;
+    gate->n_under_way -= HANDSHAKE_LIMITER_UNDER_WAY_MAX - 1;
     leave(&next);
     leave(&stalled);
 }
@@ -876,32 +877,32 @@ static void a_damaged_handshake_never_lets_a_frame_through(void **state)
 
 static void the_turnstile_keeps_the_rate_and_is_fair_to_addresses(void **state)
 {
-    static struct list flood[TURNSTILE_UNDER_WAY_MAX + 1];
+    static struct list flood[HANDSHAKE_LIMITER_UNDER_WAY_MAX + 1];
     struct sockaddr_storage from = {.ss_family = AF_INET6};
     struct in6_addr *ip = &((struct sockaddr_in6 *)&from)->sin6_addr;
-    struct turnstile t;
+    struct handshake_limiter t;
     struct list other;
     uint64_t now_ms = 5000;
 
-    turnstile_init(&t, 1);
+    handshake_limiter_init(&t, 1);
     for (size_t i = 0; i < ARRAY_LEN(flood); i++) {
         ip->s6_addr[15] = (uint8_t)i; /* one network */
-        turnstile_wait(&t, &flood[i], &from);
+        handshake_limiter_wait(&t, &flood[i], &from);
     }
-    for (size_t i = 0; i < TURNSTILE_BURST; i++)
-        assert_ptr_equal(turnstile_pass(&t, now_ms), &flood[i]);
-    assert_null(turnstile_pass(&t, now_ms));
+    for (size_t i = 0; i < HANDSHAKE_LIMITER_BURST; i++)
+        assert_ptr_equal(handshake_limiter_pass(&t, now_ms), &flood[i]);
+    assert_null(handshake_limiter_pass(&t, now_ms));
     ip->s6_addr[0] = 0xfd;
-    turnstile_wait(&t, &other, &from);
-    now_ms += TURNSTILE_GAP_MS;
-    assert_ptr_equal(turnstile_pass(&t, now_ms), &other);
-    assert_null(turnstile_pass(&t, now_ms));
+    handshake_limiter_wait(&t, &other, &from);
+    now_ms += HANDSHAKE_LIMITER_GAP_MS;
+    assert_ptr_equal(handshake_limiter_pass(&t, now_ms), &other);
+    assert_null(handshake_limiter_pass(&t, now_ms));
     do
-        now_ms += TURNSTILE_GAP_MS;
-    while (turnstile_pass(&t, now_ms));
-    assert_true(t.n_under_way == TURNSTILE_UNDER_WAY_MAX && t.n_waiting == 2);
-    turnstile_leave(&t, &other, true);
-    assert_non_null(turnstile_pass(&t, now_ms));
+        now_ms += HANDSHAKE_LIMITER_GAP_MS;
+    while (handshake_limiter_pass(&t, now_ms));
+    assert_true(t.n_under_way == HANDSHAKE_LIMITER_UNDER_WAY_MAX && t.n_waiting == 2);
+    handshake_limiter_leave(&t, &other, true);
+    assert_non_null(handshake_limiter_pass(&t, now_ms));
 }
 
 static int make_files(void **state)

@@ -83,7 +83,7 @@ static struct rig *rig_new(void)
     r->node.config.idle_ms = r->node.config.frame_ms = r->node.config.stall_ms = 60000;
     r->control.node = &r->node;
     r->control.scrub.control = &r->control;
-    user_expiry_init(&r->node.user_expiry);
+    user_cert_expiry_init(&r->node.user_expiry);
     log_init(&r->node.log, LOG_ERROR, 2);
     assert_int_equal(loop_init(&r->worker.loop, 0, &hooks, &limits, &r->node.log), 0);
     assert_int_equal(control_init(&r->control), 0);
@@ -223,9 +223,9 @@ static void a_monitor_has_ten_seconds_to_ask_however_it_drips(void **state)
     int fd = call(&at);
 
     say(fd, "GET /healthz HTTP/1.1\r\nHost: x\r\nA: ");
-    while (!h->seats[0].conn)
+    while (!h->user_conns[0].conn)
         uv_run(&r->control.loop.uv, UV_RUN_ONCE);
-    h->seats[0].since_ms -= 9000;
+    h->user_conns[0].since_ms -= 9000;
     http_sweep(h, loop_now_ms(&r->control.loop));
     say(fd, "b\r\n\r\n");
     assert_true(hear(r, fd) > 0);
@@ -235,7 +235,7 @@ static void a_monitor_has_ten_seconds_to_ask_however_it_drips(void **state)
     say(fd, "GET /hea");
     http_sweep(h, loop_now_ms(&r->control.loop) + 10000);
     assert_int_equal(hear(r, fd), 0);
-    while (h->seats[0].conn)
+    while (h->user_conns[0].conn)
         uv_run(&r->control.loop.uv, UV_RUN_ONCE);
     close(fd);
     rig_free(r);
@@ -246,8 +246,8 @@ static const struct http_seat *last_seat(const struct http *h)
     const struct http_seat *last = NULL;
 
     for (size_t i = 0; i < HTTP_SEATS; i++)
-        if (h->seats[i].conn)
-            last = &h->seats[i];
+        if (h->user_conns[i].conn)
+            last = &h->user_conns[i];
     return last;
 }
 
@@ -259,11 +259,11 @@ static void the_monitor_that_is_idle_for_longest_makes_room(void **state)
 
     for (size_t i = 0; i < HTTP_CONNECTIONS_MAX; i++) {
         idle[i] = call(&at);
-        while (!r->http.seats[i].conn)
+        while (!r->http.user_conns[i].conn)
             uv_run(&r->control.loop.uv, UV_RUN_ONCE);
-        r->http.seats[i].since_ms -= 2000 - i; /* the first for longest */
+        r->http.user_conns[i].since_ms -= 2000 - i; /* the first for longest */
     }
-    r->http.seats[0].answering = true; /* but that one takes a long answer */
+    r->http.user_conns[0].answering = true; /* but that one takes a long answer */
     fd = call(&at);
     say(fd, "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n");
     assert_true(hear(r, fd) > 0);
@@ -287,10 +287,10 @@ static void browsers_make_room_before_a_monitor_does(void **state)
 
     for (size_t i = 0; i < HTTP_CONNECTIONS_MAX; i++) {
         fds[i] = call(&at);
-        while (!r->http.seats[i].conn)
+        while (!r->http.user_conns[i].conn)
             uv_run(&r->control.loop.uv, UV_RUN_ONCE);
-        r->http.seats[i].since_ms -= 2000 - i; /* the monitors are idle for longest */
-        r->http.seats[i].is_browser = i >= HTTP_CONNECTIONS_MAX - HTTP_BROWSERS_MAX - 1;
+        r->http.user_conns[i].since_ms -= 2000 - i; /* the monitors are idle for longest */
+        r->http.user_conns[i].is_browser = i >= HTTP_CONNECTIONS_MAX - HTTP_BROWSERS_MAX - 1;
     }
     fds[HTTP_CONNECTIONS_MAX] = call(&at);
     assert_int_equal(hear(r, fds[HTTP_CONNECTIONS_MAX - HTTP_BROWSERS_MAX - 1]), 0);
@@ -309,11 +309,11 @@ static void browsers_that_had_their_share_wait_and_a_health_check_does_not(void 
     int browsers[2], monitor;
     char text[1000];
 
-    page_charge(&r->http.page, clock_thread_ns(), UINT32_MAX); /* for minutes */
+    console_charge(&r->http.page, clock_thread_ns(), UINT32_MAX); /* for minutes */
     for (size_t i = 0; i < 2; i++) {
         browsers[i] = call(&at);
         say(browsers[i], "HEAD / HTTP/1.1\r\nHost: localhost\r\n\r\n");
-        while (!r->http.seats[i].is_suspended)
+        while (!r->http.user_conns[i].is_suspended)
             uv_run(&r->control.loop.uv, UV_RUN_ONCE);
     }
     monitor = call(&at);

@@ -928,18 +928,18 @@ static void what_a_leader_says_of_a_write_is_never_refused(void **state)
 /* The kernel has these bytes, and the connection has made no room for a copy. */
 static void assert_sent_at_once(const struct conn *c, int fd, struct buf *bytes)
 {
-    static uint8_t got[2 * CONN_GAP_BYTES];
+    static uint8_t got[2 * CONN_ZERO_COPY_BYTES];
     ssize_t n = recv(fd, got, sizeof(got), MSG_DONTWAIT);
 
     assert_in_range(n, bytes->len, sizeof(got));
     assert_memory_equal(got + n - bytes->len, bytes->data, bytes->len);
-    assert_true(conn_unsent(c) == 0 && c->out.cap < CONN_GAP_BYTES);
+    assert_true(conn_unsent(c) == 0 && c->out.cap < CONN_ZERO_COPY_BYTES);
     buf_deinit(bytes);
 }
 
 static void large_values_go_out_without_a_copy(void **state)
 {
-    static const uint8_t bytes[CONN_GAP_BYTES] = "a value";
+    static const uint8_t bytes[CONN_ZERO_COPY_BYTES] = "a value";
     struct slice value = slice_of(bytes, sizeof(bytes));
     struct wire_response res = {
         .id = 1, .type = RESULT_GET, .u.get = {.found = true, .value = value, .replicas = 1}};

@@ -1,8 +1,8 @@
 /* The parts of the door that need no connection: sealed cursors, the seats of users, and
  * their certificates that expire. */
-#include "server/edge/front/cursor_seal.h"
-#include "server/edge/process/seats.h"
-#include "server/edge/process/user_expiry.h"
+#include "server/edge/front/cursor_encrypt.h"
+#include "server/edge/process/user_cert_expiry.h"
+#include "server/edge/process/user_conns.h"
 #include "storage/store.h"
 #include "tests/unit/test.h"
 
@@ -28,10 +28,10 @@ static void every_cursor_comes_back_from_its_seal(void **state)
         struct slice cursor = cursor_of(len, plain), sealed, back;
 
         assert_false(cursor_is_sealed(cursor));
-        assert_int_equal(cursor_seal(key, cursor, sealed_bytes, &sealed), 0);
+        assert_int_equal(cursor_encrypt(key, cursor, sealed_bytes, &sealed), 0);
         assert_true(cursor_is_sealed(sealed));
         assert_null(memmem(sealed.data, sealed.len, cursor.data, 8));
-        assert_int_equal(cursor_unseal(key, sealed, back_bytes, &back), 0);
+        assert_int_equal(cursor_decrypt(key, sealed, back_bytes, &back), 0);
         assert_true(slice_equal(back, cursor));
         n_lengths += sealed.len != last_len;
         last_len = sealed.len;
@@ -45,14 +45,14 @@ static void a_seal_that_was_touched_does_not_open(void **state)
     uint8_t plain[STORE_CURSOR_BYTES_MAX], bytes[LIMIT_CURSOR_BYTES], to[LIMIT_CURSOR_BYTES];
     struct slice cursor = cursor_of(20, plain), sealed, again, back;
 
-    assert_int_equal(cursor_seal(key, cursor, bytes, &sealed), 0);
-    assert_int_equal(cursor_seal(key, cursor, to, &again), 0);
+    assert_int_equal(cursor_encrypt(key, cursor, bytes, &sealed), 0);
+    assert_int_equal(cursor_encrypt(key, cursor, to, &again), 0);
     assert_false(slice_equal(sealed, again)); /* or a client could compare positions */
-    assert_int_equal(cursor_unseal(other_key, sealed, to, &back), -ERR_BAD_REQUEST);
+    assert_int_equal(cursor_decrypt(other_key, sealed, to, &back), -ERR_BAD_REQUEST);
     for (size_t i = 0; i < sealed.len; i++) {
-        assert_int_equal(cursor_unseal(key, slice_of(bytes, i), to, &back), -ERR_BAD_REQUEST);
+        assert_int_equal(cursor_decrypt(key, slice_of(bytes, i), to, &back), -ERR_BAD_REQUEST);
         bytes[i] ^= 1;
-        assert_true(!cursor_is_sealed(sealed) || cursor_unseal(key, sealed, to, &back) < 0);
+        assert_true(!cursor_is_sealed(sealed) || cursor_decrypt(key, sealed, to, &back) < 0);
         bytes[i] ^= 1;
     }
 }
@@ -60,34 +60,34 @@ static void a_seal_that_was_touched_does_not_open(void **state)
 static void each_user_has_its_own_seats(void **state)
 {
     struct seat *ann[2], *anne, *none = NULL;
-    struct seats seats;
+    struct user_conns user_conns;
 
-    seats_init(&seats);
-    assert_int_equal(seats_take(&seats, "ann", 2, &ann[0]), 0);
-    assert_int_equal(seats_take(&seats, "ann", 2, &ann[1]), 0);
-    assert_int_equal(seats_take(&seats, "ann", 2, &none), -ERR_TOO_MANY_CONNECTIONS);
+    user_conns_init(&user_conns);
+    assert_int_equal(user_conns_take(&user_conns, "ann", 2, &ann[0]), 0);
+    assert_int_equal(user_conns_take(&user_conns, "ann", 2, &ann[1]), 0);
+    assert_int_equal(user_conns_take(&user_conns, "ann", 2, &none), -ERR_TOO_MANY_CONNECTIONS);
     assert_null(none);
-    assert_int_equal(seats_take(&seats, "anne", 1, &anne), 0);
-    seats_leave(&seats, ann[0]);
-    assert_int_equal(seats_take(&seats, "ann", 2, &ann[0]), 0);
-    seats_leave(&seats, ann[0]);
-    seats_leave(&seats, ann[1]);
-    seats_leave(&seats, anne);
-    assert_true(list_empty(&seats.taken));
-    seats_deinit(&seats);
+    assert_int_equal(user_conns_take(&user_conns, "anne", 1, &anne), 0);
+    user_conns_leave(&user_conns, ann[0]);
+    assert_int_equal(user_conns_take(&user_conns, "ann", 2, &ann[0]), 0);
+    user_conns_leave(&user_conns, ann[0]);
+    user_conns_leave(&user_conns, ann[1]);
+    user_conns_leave(&user_conns, anne);
+    assert_true(list_empty(&user_conns.taken));
+    user_conns_deinit(&user_conns);
 }
 
-static void keep_end(void *ctx, struct user_expiry_entry *e)
+static void keep_end(void *ctx, struct user_cert_expiry_entry *e)
 {
     *(uint64_t *)ctx = e->who.expires_ms;
 }
 
 /* The end of the certificate that is told of; 0: none is. */
-static uint64_t told(struct user_expiry *u, const struct access *access, uint64_t wall_ms)
+static uint64_t told(struct user_cert_expiry *u, const struct access *access, uint64_t wall_ms)
 {
     uint64_t expires_ms = 0;
 
-    user_expiry_walk(u, access, wall_ms, keep_end, &expires_ms);
+    user_cert_expiry_walk(u, access, wall_ms, keep_end, &expires_ms);
     return expires_ms;
 }
 
@@ -97,29 +97,29 @@ static void an_expiring_certificate_is_told_of_while_it_is_in_use(void **state)
     const struct identity renewed = {.name = ACCESS_ROOT, .expires_ms = 2 * LOAD_EXPIRES_MS};
     const struct identity dropped = {.name = "ann", .expires_ms = old.expires_ms};
     struct access *access;
-    struct user_expiry u;
+    struct user_cert_expiry u;
 
     assert_int_equal(access_new((struct slice){0}, &access), 0);
-    user_expiry_init(&u);
-    user_expiry_note(&u, &renewed, 0);
-    user_expiry_note(&u, &dropped, 0);
+    user_cert_expiry_init(&u);
+    user_cert_expiry_note(&u, &renewed, 0);
+    user_cert_expiry_note(&u, &dropped, 0);
     assert_int_equal(told(&u, access, 0), 0);
 
-    user_expiry_note(&u, &old, 0);
-    user_expiry_note(&u, &renewed, 1);
-    user_expiry_note(&u, &old, 2); /* a second program has not got the new one */
-    assert_int_equal(told(&u, access, USER_EXPIRY_IDLE_MS), old.expires_ms);
-    assert_int_equal(told(&u, access, USER_EXPIRY_IDLE_MS + 2), 0);
+    user_cert_expiry_note(&u, &old, 0);
+    user_cert_expiry_note(&u, &renewed, 1);
+    user_cert_expiry_note(&u, &old, 2); /* a second program has not got the new one */
+    assert_int_equal(told(&u, access, USER_CERT_EXPIRY_IDLE_MS), old.expires_ms);
+    assert_int_equal(told(&u, access, USER_CERT_EXPIRY_IDLE_MS + 2), 0);
 
-    user_expiry_note(&u, &old, 0);
-    user_expiry_note(&u, &renewed, 1);
-    assert_int_equal(told(&u, access, USER_EXPIRY_RENEWED_MS - 1), old.expires_ms);
-    assert_int_equal(told(&u, access, USER_EXPIRY_RENEWED_MS), 0);
+    user_cert_expiry_note(&u, &old, 0);
+    user_cert_expiry_note(&u, &renewed, 1);
+    assert_int_equal(told(&u, access, USER_CERT_EXPIRY_RENEWED_MS - 1), old.expires_ms);
+    assert_int_equal(told(&u, access, USER_CERT_EXPIRY_RENEWED_MS), 0);
 
-    user_expiry_note(&u, &old, old.expires_ms - 1);
+    user_cert_expiry_note(&u, &old, old.expires_ms - 1);
     assert_int_equal(told(&u, access, old.expires_ms), 0);
-    user_expiry_note(&u, &old, 0);
-    user_expiry_deinit(&u);
+    user_cert_expiry_note(&u, &old, 0);
+    user_cert_expiry_deinit(&u);
     access_unref(access);
 }
 

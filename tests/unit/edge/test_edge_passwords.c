@@ -2,7 +2,7 @@
 #include "server/edge/security/passwords.h"
 
 #include "proto/tls/secret.h"
-#include "server/edge/security/guesses.h"
+#include "server/edge/security/login_throttle.h"
 #include "tests/unit/test.h"
 
 #include <arpa/inet.h>
@@ -39,56 +39,58 @@ static void turns_go_by_ipv4_address_or_ipv6_network(void **state)
 
 static void each_guess_counts_for_a_minute(void **state)
 {
-    struct guesses *g = calloc(1, sizeof(*g));
+    struct login_throttle *g = calloc(1, sizeof(*g));
     struct guesser who = who_is("192.0.2.1");
 
     assert_non_null(g);
-    for (uint64_t i = 0; i < GUESSES_MAX; i++) {
-        assert_false(guesses_are_used_up(g, who, 1000 * i));
-        guesses_add(g, who, i + 1, 1000 * i);
+    for (uint64_t i = 0; i < LOGIN_THROTTLE_MAX; i++) {
+        assert_false(login_throttle_is_blocked(g, who, 1000 * i));
+        login_throttle_add(g, who, i + 1, 1000 * i);
     }
-    assert_true(guesses_are_used_up(g, who, GUESSES_WINDOW_MS - 1));
-    assert_false(guesses_are_used_up(g, who_is("192.0.2.2"), GUESSES_WINDOW_MS - 1));
-    assert_true(guesses_have(g, who, 1, GUESSES_WINDOW_MS - 1));
-    assert_false(guesses_have(g, who, 1, GUESSES_WINDOW_MS));
-    assert_false(guesses_are_used_up(g, who, GUESSES_WINDOW_MS));
-    guesses_add(g, who, 0, GUESSES_WINDOW_MS); /* one more, not ten */
-    assert_true(guesses_are_used_up(g, who, GUESSES_WINDOW_MS));
+    assert_true(login_throttle_is_blocked(g, who, LOGIN_THROTTLE_WINDOW_MS - 1));
+    assert_false(login_throttle_is_blocked(g, who_is("192.0.2.2"), LOGIN_THROTTLE_WINDOW_MS - 1));
+    assert_true(login_throttle_has(g, who, 1, LOGIN_THROTTLE_WINDOW_MS - 1));
+    assert_false(login_throttle_has(g, who, 1, LOGIN_THROTTLE_WINDOW_MS));
+    assert_false(login_throttle_is_blocked(g, who, LOGIN_THROTTLE_WINDOW_MS));
+    login_throttle_add(g, who, 0, LOGIN_THROTTLE_WINDOW_MS); /* one more, not ten */
+    assert_true(login_throttle_is_blocked(g, who, LOGIN_THROTTLE_WINDOW_MS));
     free(g);
 }
 
 static void an_ipv6_network_has_a_limit_far_above_that_of_its_addresses(void **state)
 {
-    struct guesses *g = calloc(1, sizeof(*g));
+    struct login_throttle *g = calloc(1, sizeof(*g));
     struct guesser who = who_is("2001:db8::");
 
     assert_non_null(g);
-    for (who.host = 0; who.host < GUESSES_NETWORK_MAX; who.host++) {
-        assert_false(guesses_are_used_up(g, who, 1));
-        guesses_add(g, who, 0, 1);
+    for (who.host = 0; who.host < LOGIN_THROTTLE_NETWORK_MAX; who.host++) {
+        assert_false(login_throttle_is_blocked(g, who, 1));
+        login_throttle_add(g, who, 0, 1);
     }
-    assert_true(guesses_are_used_up(g, who, 1));
-    assert_false(guesses_are_used_up(g, who_is("2001:db8:0:1::"), 1));
-    assert_true(guesses_are_used_up(g, who, GUESSES_WINDOW_MS / GUESSES_NETWORK_MAX));
-    assert_false(guesses_are_used_up(g, who, 1 + GUESSES_WINDOW_MS / GUESSES_NETWORK_MAX));
+    assert_true(login_throttle_is_blocked(g, who, 1));
+    assert_false(login_throttle_is_blocked(g, who_is("2001:db8:0:1::"), 1));
+    assert_true(
+        login_throttle_is_blocked(g, who, LOGIN_THROTTLE_WINDOW_MS / LOGIN_THROTTLE_NETWORK_MAX));
+    assert_false(login_throttle_is_blocked(
+        g, who, 1 + LOGIN_THROTTLE_WINDOW_MS / LOGIN_THROTTLE_NETWORK_MAX));
     free(g);
 }
 
 static void a_full_table_unblocks_nobody_and_still_counts(void **state)
 {
-    struct guesses *g = calloc(1, sizeof(*g));
+    struct login_throttle *g = calloc(1, sizeof(*g));
     struct guesser first = who_is("192.0.2.1"), last = who_is("192.0.2.2");
 
     assert_non_null(g);
-    for (unsigned i = 0; i < GUESSES_MAX; i++)
-        guesses_add(g, first, 0, 1);
-    for (uint64_t i = 0; i < 20ull * GUESSES_SETS * GUESSES_WAYS; i++)
-        guesses_add(g, (struct guesser){.bits = i, .is_ipv6 = true}, 0, 2);
-    assert_true(guesses_are_used_up(g, first, 3));
-    for (unsigned i = 0; i < GUESSES_MAX; i++)
-        guesses_add(g, last, 0, 30000);
-    assert_true(guesses_are_used_up(g, last, 2 + GUESSES_WINDOW_MS));
-    assert_false(guesses_are_used_up(g, last, 30000 + GUESSES_WINDOW_MS));
+    for (unsigned i = 0; i < LOGIN_THROTTLE_MAX; i++)
+        login_throttle_add(g, first, 0, 1);
+    for (uint64_t i = 0; i < 20ull * LOGIN_THROTTLE_SETS * LOGIN_THROTTLE_WAYS; i++)
+        login_throttle_add(g, (struct guesser){.bits = i, .is_ipv6 = true}, 0, 2);
+    assert_true(login_throttle_is_blocked(g, first, 3));
+    for (unsigned i = 0; i < LOGIN_THROTTLE_MAX; i++)
+        login_throttle_add(g, last, 0, 30000);
+    assert_true(login_throttle_is_blocked(g, last, 2 + LOGIN_THROTTLE_WINDOW_MS));
+    assert_false(login_throttle_is_blocked(g, last, 30000 + LOGIN_THROTTLE_WINDOW_MS));
     free(g);
 }
 
@@ -286,8 +288,8 @@ static void guesses_in_parallel_are_ten_and_a_remembered_one_waits_its_turn(void
         assert_int_equal(begin(r, &r->ann, numbered("guess", i).s, "192.0.2.1"), PASSWORD_LATER);
     assert_int_equal(begin(r, &r->ann, "right", "192.0.2.1"), PASSWORD_LATER);
     let_go(r, 51);
-    assert_int_equal(r->n_later[PASSWORD_WRONG], GUESSES_MAX);
-    assert_int_equal(r->n_later[PASSWORD_BLOCKED], 51 - GUESSES_MAX);
+    assert_int_equal(r->n_later[PASSWORD_WRONG], LOGIN_THROTTLE_MAX);
+    assert_int_equal(r->n_later[PASSWORD_BLOCKED], 51 - LOGIN_THROTTLE_MAX);
     assert_int_equal(begin(r, &r->ann, "right", "192.0.2.1"), PASSWORD_BLOCKED);
     assert_int_equal(begin(r, &r->ann, "right", "192.0.2.2"), PASSWORD_RIGHT);
 }
@@ -297,10 +299,10 @@ static void wrong_passwords_do_not_block_the_neighbours_in_an_ipv6_network(void 
     struct rig *r = *state;
 
     hold(r);
-    for (unsigned i = 0; i <= GUESSES_MAX; i++)
+    for (unsigned i = 0; i <= LOGIN_THROTTLE_MAX; i++)
         assert_int_equal(begin(r, &r->ann, numbered("guess", i).s, "2001:db8::1"), PASSWORD_LATER);
     assert_int_equal(begin(r, &r->ann, "right", "2001:db8::2"), PASSWORD_LATER);
-    let_go(r, GUESSES_MAX + 2);
+    let_go(r, LOGIN_THROTTLE_MAX + 2);
     assert_int_equal(r->last, PASSWORD_RIGHT);
     assert_int_equal(begin(r, &r->ann, "right", "2001:db8::1"), PASSWORD_BLOCKED);
     assert_int_equal(ask(r, &r->ann, "right", "2001:db8::3"), PASSWORD_RIGHT);
@@ -310,7 +312,7 @@ static void one_wrong_password_over_and_over_locks_nobody_out(void **state)
 {
     struct rig *r = *state;
 
-    for (unsigned i = 0; i < 5 * GUESSES_MAX; i++)
+    for (unsigned i = 0; i < 5 * LOGIN_THROTTLE_MAX; i++)
         assert_int_equal(ask(r, &r->ann, "old", "192.0.2.1"), PASSWORD_WRONG);
     assert_int_equal(n_hashes(r), 1);
     assert_int_equal(ask(r, &r->ann, "right", "192.0.2.1"), PASSWORD_RIGHT);
@@ -353,7 +355,7 @@ static void other_secrets_share_the_limit(void **state)
     struct rig *r = *state;
     struct sockaddr_storage from = at("192.0.2.1");
 
-    for (unsigned i = 1; i < GUESSES_MAX; i++)
+    for (unsigned i = 1; i < LOGIN_THROTTLE_MAX; i++)
         passwords_count_wrong(r->p, &from);
     assert_false(passwords_is_blocked(r->p, &from));
     assert_int_equal(ask(r, &r->ann, "guess", "192.0.2.1"), PASSWORD_WRONG);

@@ -3,7 +3,7 @@
 
 #include "proto/base/number.h"
 #include "proto/level.h"
-#include "server/core/activity/screen.h"
+#include "server/core/activity/redact.h"
 #include "server/core/activity/sum.h"
 #include "server/core/membership/verdict.h"
 #include "server/edge/control/admin/admin.h"
@@ -71,10 +71,10 @@ static void tell_viewer(struct cluster *c, struct activity_ask *a)
         a->done(c, a->ctx, NULL);
         return;
     }
-    access = access_shelf_take(&c->node->access, &generation);
+    access = access_cache_take(&c->node->access, &generation);
     if (access && a->viewer.user[0])
         viewer.user = access_find_user(access, slice_str(a->viewer.user));
-    screen_activity(&viewer, &result);
+    redact_activity(&viewer, &result);
     access_unref(access);
     result.now_ms = loop_wall_ms(c->loop);
     a->done(c, a->ctx, &result);

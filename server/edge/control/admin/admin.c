@@ -33,8 +33,8 @@
 #include "proto/level.h"
 #include "server/core/placement/partitions.h"
 #include "server/core/placement/periods.h"
+#include "server/core/ring/action_log.h"
 #include "server/core/ring/buckets.h"
-#include "server/core/ring/deeds.h"
 #include "server/core/ring/indexes.h"
 #include "server/core/ring/ring.h"
 #include "server/core/seam/worker.h"
@@ -189,7 +189,7 @@ int admin_look_at_jobs(struct admin *a, struct arena *arena, struct wire_job_res
                                     .n_jobs = ring->n_jobs,
                                     .pause_us = longest_pause_us(a->cluster),
                                     .why = slice_str(why ? why : "")};
-    if (deeds_tell(ring, arena, ret) < 0)
+    if (action_log_tell(ring, arena, ret) < 0)
         return -ERR_NO_MEMORY;
     return ring_job(a->cluster->decided) ? tell_steps(a, arena, ret) : 0; /* not the steward's */
 }

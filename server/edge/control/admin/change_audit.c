@@ -9,9 +9,9 @@
 #include "proto/tls/secret.h"
 #include "proto/wire/policy.h"
 #include "server/core/access/access_change.h"
-#include "server/core/access/rights.h"
-#include "server/core/placement/cuts.h"
-#include "server/core/ring/switches.h"
+#include "server/core/access/permissions.h"
+#include "server/core/placement/key_bounds.h"
+#include "server/core/ring/cutover.h"
 #include "server/edge/control/cluster/cluster.h"
 #include "server/edge/security/audit.h"
 
@@ -71,7 +71,7 @@ static void say_plan(struct words *w, const struct cluster *c, const struct wire
 
         if (change->kind >= CHANGE_TAG) {
             say(w, "%s%s", verbs[change->kind],
-                cuts_show_change(c->decided ? ring_wire(c->decided) : NULL, change).s);
+                key_bounds_show_change(c->decided ? ring_wire(c->decided) : NULL, change).s);
             continue;
         }
         say_word(w, verbs[change->kind], change->node);
@@ -178,8 +178,7 @@ static void say_index(struct words *w, const struct cluster *c,
     static const char *const verbs[] = {[INDEX_CREATE] = "index create ",
                                         [INDEX_DROP] = "index drop ",
                                         [INDEX_REBUILD] = "index rebuild "};
-    const struct bucket *b =
-        c->decided ? switches_bucket(ring_wire(c->decided), req->bucket) : NULL;
+    const struct bucket *b = c->decided ? cutover_bucket(ring_wire(c->decided), req->bucket) : NULL;
     char path[PATH_TEXT_BYTES];
 
     say_word(w, verbs[req->order], req->name);
@@ -200,7 +199,7 @@ static void say_limit(struct words *w, const struct cluster *c,
                       const struct wire_limits_request *req)
 {
     const struct wire_limit *l = &req->limit;
-    const struct bucket *b = c->decided ? switches_bucket(ring_wire(c->decided), l->bucket) : NULL;
+    const struct bucket *b = c->decided ? cutover_bucket(ring_wire(c->decided), l->bucket) : NULL;
 
     if (b)
         say_word(w, "limit set ", b->name);
@@ -328,7 +327,7 @@ static void say_request(struct words *w, const struct cluster *c, struct slice b
     arena_init(&arena, WIRE_ARENA_BUDGET_ANY(body.len));
     if (wire_request_unpack(body, &arena, &req) < 0)
         say(w, "a request that could not be read");
-    else if (rights_asks_for_hashes(&req))
+    else if (permissions_asks_for_hashes(&req))
         say(w, "user list with hashes");
     else if (op_changes_cluster(&req))
         say_change(w, c, &req, &arena);

@@ -2,7 +2,7 @@
 #include "server/edge/control/admin/index_list.h"
 
 #include "proto/base/chars.h"
-#include "server/core/access/rights.h"
+#include "server/core/access/permissions.h"
 #include "server/core/ring/indexes.h"
 #include "server/edge/control/admin/answers.h"
 #include "server/edge/control/cluster/cluster.h"
@@ -37,7 +37,7 @@ static void find_user(struct work *w, struct cluster *c, const struct letter *le
     uint64_t generation;
 
     w->is_free = name.len == 0;
-    w->access = access_shelf_take(&c->node->access, &generation);
+    w->access = access_cache_take(&c->node->access, &generation);
     w->user = w->access && name.len ? access_find_user(w->access, name) : NULL;
 }
 
@@ -57,7 +57,7 @@ static enum sight sight_of(const struct work *w, const struct bucket *b)
         return SEES_ALL;
     if (has(w, RIGHT_ADMIN, b->id))
         return SEES_STATES;
-    return w->user && !rights_lacking(w->user, &some) ? SEES_DEFINITIONS : SEES_NOTHING;
+    return w->user && !permissions_lacking(w->user, &some) ? SEES_DEFINITIONS : SEES_NOTHING;
 }
 
 bool index_list_needs_sizes(struct cluster *c, const struct letter *letter,

@@ -1,7 +1,7 @@
 /* limit_list: see limit_list.h. */
 #include "server/edge/control/admin/limit_list.h"
 
-#include "server/core/access/rights.h"
+#include "server/core/access/permissions.h"
 #include "server/core/ring/buckets.h"
 #include "server/edge/control/admin/answers.h"
 #include "server/edge/control/usage/usage_tracker.h"
@@ -32,7 +32,7 @@ static enum limit_sight sight_of(const struct work *w, const struct wire_limit *
         return SIGHT_NONE;
     if (w->is_free)
         return SIGHT_USE;
-    return w->user ? rights_limit_sight(w->user, l) : SIGHT_NONE;
+    return w->user ? permissions_limit_sight(w->user, l) : SIGHT_NONE;
 }
 
 static int tell_use(struct work *w, struct wire_limit_status *ret)
@@ -83,7 +83,7 @@ void limit_list_answer(struct usage_tracker *u, struct letter *letter,
 {
     struct slice name = slice_str(letter->u.question.asker.user);
     uint64_t generation;
-    struct access *access = access_shelf_take(&u->node->access, &generation);
+    struct access *access = access_cache_take(&u->node->access, &generation);
     struct work w = {.usage = u,
                      .ring = ring_wire(u->cluster->decided),
                      .req = req->u.limits,

@@ -1,11 +1,11 @@
 /* partition_list: see partition_list.h. */
 #include "server/edge/control/admin/partition_list.h"
 
-#include "server/core/access/rights.h"
-#include "server/core/placement/cuts.h"
+#include "server/core/access/permissions.h"
+#include "server/core/placement/key_bounds.h"
 #include "server/core/ring/buckets.h"
+#include "server/core/ring/cutover.h"
 #include "server/core/ring/indexes.h"
-#include "server/core/ring/switches.h"
 #include "server/edge/control/admin/answers.h"
 #include "server/edge/control/cluster/cluster.h"
 
@@ -33,14 +33,14 @@ static void find_user(struct work *w, struct cluster *c, const struct letter *le
     uint64_t generation;
 
     w->is_free = name.len == 0;
-    w->access = access_shelf_take(&c->node->access, &generation);
+    w->access = access_cache_take(&c->node->access, &generation);
     w->user = w->access && name.len ? access_find_user(w->access, name) : NULL;
 }
 
 /* Bounds of hashes and of periods tell nothing about the records. */
 static bool has_keys_in_bounds(const struct wire_ring *ring, uint32_t bucket)
 {
-    const struct bucket *b = switches_bucket(ring, bucket);
+    const struct bucket *b = cutover_bucket(ring, bucket);
 
     return bucket_scheme(bucket) != SCHEME_HASH && !(b && policy_of(b)->every);
 }
@@ -89,7 +89,7 @@ static struct wire_interval interval_at(const struct wire_ring *ring, size_t ind
 
     return (struct wire_interval){.bucket = b->bucket,
                                   .low = b->low,
-                                  .high = cuts_at(ring, index).high,
+                                  .high = key_bounds_at(ring, index).high,
                                   .partition = b->partition,
                                   .band = row ? row->band : 0,
                                   .area = row ? row->area : 0,
@@ -128,7 +128,7 @@ static int add_members(struct work *w, struct wire_interval *v)
     if (!holders)
         return -ERR_NO_MEMORY;
     v->holders = holders;
-    v->n_holders = cuts_holders(ring, v->partition, holders);
+    v->n_holders = key_bounds_holders(ring, v->partition, holders);
     if (w->targets) {
         v->targets = w->targets[v->partition - wire_ring_n_shared(ring)].members;
         v->n_targets = w->targets[v->partition - wire_ring_n_shared(ring)].n;
@@ -139,7 +139,7 @@ static int add_members(struct work *w, struct wire_interval *v)
 /* Appends what lies in the cut of each interval that it overlaps. */
 static int add_cut(struct work *w, struct cut cut, const struct sizes *sizes)
 {
-    size_t first, end = cuts_find(w->ring, cut, &first);
+    size_t first, end = key_bounds_find(w->ring, cut, &first);
 
     for (size_t i = first; i < end && w->n < w->n_max; i++) {
         struct wire_interval *v = &w->intervals[w->n++];
@@ -166,9 +166,9 @@ static int add_bucket(struct work *w, uint32_t bucket)
 
     if (knows_all(w, bucket))
         return add_cut(w, (struct cut){.bucket = bucket}, w->sizes);
-    rc = w->user ? rights_readable(w->user, &need, &prefixes) : 0;
+    rc = w->user ? permissions_readable(w->user, &need, &prefixes) : 0;
     if (rc == 0)
-        rc = cuts_of_prefixes(bucket, buf_slice(&prefixes), &w->arena, &cuts, &n);
+        rc = key_bounds_of_prefixes(bucket, buf_slice(&prefixes), &w->arena, &cuts, &n);
     buf_deinit(&prefixes);
     for (size_t i = 0; i < n && rc == 0; i++)
         rc = add_cut(w, cuts[i], NULL);

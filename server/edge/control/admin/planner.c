@@ -20,8 +20,8 @@
 #include "proto/level.h"
 #include "proto/wire/wire_copy.h"
 #include "server/core/membership/verdict.h"
-#include "server/core/placement/cuts.h"
-#include "server/core/placement/placed.h"
+#include "server/core/placement/balance_marks.h"
+#include "server/core/placement/key_bounds.h"
 #include "server/core/placement/refusal.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/ring.h"
@@ -258,7 +258,7 @@ struct wire_sizes planner_question(const struct wire_ring *ring,
             edit = &request->changes[i];
             n_edits++;
         }
-    if (n_edits != 1 || cuts_of_keys(ring, &edit->keys, arena, &cut, why) < 0)
+    if (n_edits != 1 || key_bounds_of_keys(ring, &edit->keys, arena, &cut, why) < 0)
         return (struct wire_sizes){0};
     return (struct wire_sizes){
         .parts = edit->kind == CHANGE_SPLIT ? min_u32(edit->parts, LIMIT_SPLIT_PARTS_MAX) : 0,
@@ -332,7 +332,8 @@ static int describe(struct work *w)
 
         say(text, &len, i == 0 ? "" : same ? " " : ", ", slice_str(""));
         if (change->kind >= CHANGE_TAG) {
-            say(text, &len, verbs[change->kind], slice_str(cuts_show_change(wire_of(w), change).s));
+            say(text, &len, verbs[change->kind],
+                slice_str(key_bounds_show_change(wire_of(w), change).s));
             continue;
         }
         say(text, &len, same ? "" : verbs[change->kind], change->node);
@@ -471,13 +472,13 @@ static struct wire_interval interval_at(const struct work *w, const struct wire_
     struct wire_interval v = partition_list_interval(ring, index, w->sizes);
     size_t at = wire_bounds_find(old->bounds, old->n_bounds, v.bucket, v.low);
     const struct wire_size *size = sizes_of(w->sizes, old, old->bounds[at].partition);
-    struct cut whole = cuts_at(old, at), named;
+    struct cut whole = key_bounds_at(old, at), named;
 
     if (v.counted || !size)
         return v;
     named = w->sizes->named;
     v.counted = v.is_part = true;
-    if (size->has_named && (slice_equal(v.low, named.low) || cuts_is_within(named, v.low))) {
+    if (size->has_named && (slice_equal(v.low, named.low) || key_bounds_is_within(named, v.low))) {
         v.n_records = size->n_named_records;
         v.n_bytes = size->n_named_bytes;
         v.is_part = !(slice_equal(v.low, named.low) || slice_equal(v.low, whole.low)) ||
@@ -566,7 +567,7 @@ static int tell(struct work *w)
     told->left_moves = plan->left_moves;
     told->at_once = plan->at_once;
     told->balance = plan->balance.told;
-    told->n_placed = placed_count(wire_of(w));
+    told->n_placed = balance_marks_count(wire_of(w));
     told->auto_balance = plan->edited.auto_balance;
     told->warnings = w->out->warnings;
     if (plan->warning && !plan->why)

@@ -9,6 +9,7 @@ int slow_look(struct cluster *c, const struct wire_activity_request *req, struct
     ((struct wire_node_activity *)ret->nodes)->slow_ms = c->node->config.slow_ms;
     if (!(req->parts & ACTIVITY_SLOW))
         return 0;
-    return slow_shelf_read(&c->node->slow, req->bucket, req->limit ? req->limit : SLOW_SHELF_MAX,
-                           arena, &ret->slow, &ret->n_slow);
+    return slow_history_read(&c->node->slow, req->bucket,
+                             req->limit ? req->limit : SLOW_HISTORY_MAX, arena, &ret->slow,
+                             &ret->n_slow);
 }

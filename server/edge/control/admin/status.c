@@ -176,7 +176,7 @@ static int judge(const struct cluster *c, struct arena *arena,
 struct capacity status_capacity(struct cluster *c)
 {
     uint64_t generation;
-    struct access *access = access_shelf_take(&c->node->access, &generation);
+    struct access *access = access_cache_take(&c->node->access, &generation);
     struct capacity capacity =
         capacity_of(ring_wire(c->ring), access ? access_wire(access) : NULL, loop_wall_ms(c->loop));
 

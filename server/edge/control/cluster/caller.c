@@ -1,6 +1,6 @@
 /* caller: a connection that another node has made to our peer address.
  *
- * Its first frame must be a hello. server/core/membership/belonging.c accepts or refuses the hello
+ * Its first frame must be a hello. server/core/membership/join_rules.c accepts or refuses the hello
  * and gives the sender a role; this file adds the checks that need the directory of nodes, and
  * keeps the sender to its role. With TLS the sender's certificate must prove the hello first.
  *
@@ -25,12 +25,12 @@
  *    +-- refused: HELLO_REPLY with the error, then closed
  *
  * A caller leaves NEW once, and never changes its state again. */
-static void move(struct caller *caller, enum belonging_role role)
+static void move(struct caller *caller, enum join_rules_role role)
 {
-    static const enum caller_state state_of[] = {[BELONGING_WORKER] = CALLER_WORKER,
-                                                 [BELONGING_GOSSIP] = CALLER_GOSSIP,
-                                                 [BELONGING_FORMING] = CALLER_FORMING,
-                                                 [BELONGING_STRANGER] = CALLER_STRANGER};
+    static const enum caller_state state_of[] = {[JOIN_RULES_WORKER] = CALLER_WORKER,
+                                                 [JOIN_RULES_GOSSIP] = CALLER_GOSSIP,
+                                                 [JOIN_RULES_FORMING] = CALLER_FORMING,
+                                                 [JOIN_RULES_STRANGER] = CALLER_STRANGER};
 
     assert(caller->state == CALLER_NEW && state_of[role] != CALLER_NEW);
     caller->state = state_of[role];
@@ -61,23 +61,23 @@ static void tell_refused(struct caller *caller, const char *why)
 static bool has_room_for_candidate(const struct cluster *c)
 {
     uint32_t n_handles = directory_n(c->node->directory);
-    enum belonging_room room = belonging_room(control_links_n_outside(&c->links), n_handles);
+    enum join_rules_room room = join_rules_room(control_links_n_outside(&c->links), n_handles);
 
-    if (room == BELONGING_NO_HANDLE)
+    if (room == JOIN_RULES_NO_HANDLE)
         log_warn(&c->node->log,
                  "too many nodes have come and gone: restart this node so that more nodes can join",
                  "nodes=%u", n_handles);
-    return room == BELONGING_HAS_ROOM;
+    return room == JOIN_RULES_HAS_ROOM;
 }
 
 /* The handle of a member or a candidate; DIRECTORY_NONE if there is no room for it. */
 static uint32_t handle_of(const struct cluster *c, const struct wire_id *id,
-                          enum belonging_role role)
+                          enum join_rules_role role)
 {
     struct directory *d = c->node->directory;
     int member = ring_member_of(c->ring, id);
 
-    if (role == BELONGING_WORKER)
+    if (role == JOIN_RULES_WORKER)
         return ring_member_node(c->ring, (uint32_t)member);
     if (member < 0 && directory_find(d, id) == DIRECTORY_NONE && !has_room_for_candidate(c))
         return DIRECTORY_NONE;
@@ -86,11 +86,11 @@ static uint32_t handle_of(const struct cluster *c, const struct wire_id *id,
 
 /* 0 or a positive error. Sets *ret_role, and caller->node for a member or a candidate. */
 static int check_hello(struct caller *caller, const struct wire_hello *hello,
-                       enum belonging_role *ret_role)
+                       enum join_rules_role *ret_role)
 {
     struct cluster *c = caller->cluster;
-    struct belonging_self self = cluster_identity(c);
-    struct belonging_verdict verdict = belonging_check_hello(&self, hello);
+    struct join_rules_self self = cluster_identity(c);
+    struct join_rules_verdict verdict = join_rules_check_hello(&self, hello);
 
     if (hello->protocol != WIRE_PEER_PROTOCOL)
         levels_foreign(c, hello);
@@ -99,7 +99,7 @@ static int check_hello(struct caller *caller, const struct wire_hello *hello,
     if (verdict.error)
         return verdict.error;
     *ret_role = verdict.role;
-    if (verdict.role != BELONGING_WORKER && verdict.role != BELONGING_GOSSIP)
+    if (verdict.role != JOIN_RULES_WORKER && verdict.role != JOIN_RULES_GOSSIP)
         return 0;
     caller->node = handle_of(c, &hello->node_id, verdict.role);
     if (caller->node == DIRECTORY_NONE)
@@ -107,7 +107,7 @@ static int check_hello(struct caller *caller, const struct wire_hello *hello,
     if (disk_rollback_driver_is_copy(c, hello) ||
         directory_check_boot(c->node->directory, caller->node, hello->boot, hello->start) < 0)
         return ERR_STALE_BOOT;
-    if (verdict.role == BELONGING_WORKER && lineage_is_asking(&c->node->directory->lineage))
+    if (verdict.role == JOIN_RULES_WORKER && disk_rollback_is_asking(&c->node->directory->lineage))
         return ERR_NOT_READY;
     return levels_meet(c, caller->node, hello);
 }
@@ -115,9 +115,9 @@ static int check_hello(struct caller *caller, const struct wire_hello *hello,
 /* The operator can do nothing about this refusal, or levels_foreign has logged it. */
 static bool needs_no_warning(const struct cluster *c, const struct wire_hello *hello, int error)
 {
-    struct belonging_self self = cluster_identity(c);
+    struct join_rules_self self = cluster_identity(c);
 
-    return err_retryable(error) || belonging_is_self(&self, hello) ||
+    return err_retryable(error) || join_rules_is_self(&self, hello) ||
            (hello->protocol != WIRE_PEER_PROTOCOL && c->decided &&
             ring_member_of(c->decided, &hello->node_id) >= 0);
 }
@@ -139,7 +139,7 @@ static bool is_proven(struct caller *caller, const struct wire_peer *msg)
 static enum conn_verdict recv_hello(struct caller *caller, const struct wire_hello *hello)
 {
     struct cluster *c = caller->cluster;
-    enum belonging_role role = BELONGING_STRANGER;
+    enum join_rules_role role = JOIN_RULES_STRANGER;
     int error = check_hello(caller, hello, &role);
 
     if (error) {
@@ -155,7 +155,7 @@ static enum conn_verdict recv_hello(struct caller *caller, const struct wire_hel
     move(caller, role);
     caller->node_id = hello->node_id;
     caller->boot = hello->boot;
-    if (role == BELONGING_WORKER) {
+    if (role == JOIN_RULES_WORKER) {
         form_driver_confirm(&c->form); /* the sender is a member */
         caller->worker_from = hello->worker_from;
         caller->worker_to = hello->worker_to % c->node->n_workers;
@@ -164,7 +164,7 @@ static enum conn_verdict recv_hello(struct caller *caller, const struct wire_hel
     caller->conn.must_ms = loop_now_ms(c->loop) +
                            (caller->state == CALLER_STRANGER ? CALLER_STRANGER_MS : CALLER_IDLE_MS);
     send_reply(caller, 0);
-    if (role == BELONGING_GOSSIP)
+    if (role == JOIN_RULES_GOSSIP)
         control_links_accepted(&c->links, &caller->conn, caller->node, hello);
     return CONN_NEXT;
 }

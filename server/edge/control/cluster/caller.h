@@ -16,7 +16,7 @@ struct cluster;
 /* Connections on the control loop: at worst two for each node and worker, during their hellos. */
 #define CALLERS_MAX 4096u
 
-/* Each state after the hello is a role of belonging.h. The moves are drawn in caller.c. */
+/* Each state after the hello is a role of join_rules.h. The moves are drawn in caller.c. */
 enum caller_state {
     CALLER_NEW = 0, /* no hello has been accepted */
     CALLER_WORKER,

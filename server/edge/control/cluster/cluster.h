@@ -6,7 +6,7 @@
 #ifndef QUOIT_EDGE_CLUSTER_H
 #define QUOIT_EDGE_CLUSTER_H
 
-#include "server/core/membership/belonging.h"
+#include "server/core/membership/join_rules.h"
 #include "server/edge/control/cluster/caller.h"
 #include "server/edge/control/cluster/control_links.h"
 #include "server/edge/control/cluster/disk_rollback_driver.h"
@@ -23,8 +23,8 @@
  * a restart or a broken link, one or two attempts make new links (peers.h). */
 #define CONTROL_MISSED_MS 5000u
 
-/* What the control thread counts, in rows like those of core/seam/figures.h. A new counter is its
- * row and `c->counts.field++`. */
+/* What the control thread counts, in rows like those of core/seam/metrics_table.h. A new counter is
+ * its row and `c->counts.field++`. */
 #define CONTROL_FIGURES(X)                                                                         \
     X(n_rings, counter, "quoit_gossip_rings_total",                                                \
       "Rings (cluster metadata) received from other nodes.")                                       \
@@ -62,8 +62,8 @@ struct cluster {
 
 /* This node as a member of a ring. The slices borrow from c->node. */
 void cluster_self(const struct cluster *c, struct wire_member *ret);
-/* This node as the rules of belonging.h see it. Valid until the next ring is set. */
-struct belonging_self cluster_identity(const struct cluster *c);
+/* This node as the rules of join_rules.h see it. Valid until the next ring is set. */
+struct join_rules_self cluster_identity(const struct cluster *c);
 /* link_guard_check, with what control knows. Call before anything of a hello is believed. */
 int cluster_check_proof(const struct cluster *c, const struct conn *conn,
                         const struct wire_peer *msg, char why[TLS_WHY_BYTES]);

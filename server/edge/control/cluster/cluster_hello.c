@@ -21,25 +21,25 @@ void cluster_self(const struct cluster *c, struct wire_member *ret)
                                 .weight = n->config.weight};
 }
 
-struct belonging_self cluster_identity(const struct cluster *c)
+struct join_rules_self cluster_identity(const struct cluster *c)
 {
     const struct disk *d = &c->node->disk;
 
-    return (struct belonging_self){.node_id = d->node_id,
-                                   .cluster_id = d->cluster_id,
-                                   .boot = d->boot,
-                                   .start = c->node->start,
-                                   .ring = c->decided,
-                                   .serving = c->serving,
-                                   .candidate = d->candidate,
-                                   .name = slice_str(d->name),
-                                   .certified_cluster = c->node->certified_cluster};
+    return (struct join_rules_self){.node_id = d->node_id,
+                                    .cluster_id = d->cluster_id,
+                                    .boot = d->boot,
+                                    .start = c->node->start,
+                                    .ring = c->decided,
+                                    .serving = c->serving,
+                                    .candidate = d->candidate,
+                                    .name = slice_str(d->name),
+                                    .certified_cluster = c->node->certified_cluster};
 }
 
 int cluster_check_proof(const struct cluster *c, const struct conn *conn,
                         const struct wire_peer *msg, char why[TLS_WHY_BYTES])
 {
-    struct belonging_self self = cluster_identity(c);
+    struct join_rules_self self = cluster_identity(c);
     uint32_t node =
         msg ? directory_find(c->node->directory, &msg->u.hello.node_id) : DIRECTORY_NONE;
     const struct control_peer *known = node < LIMIT_NODES_MAX ? c->links.peers[node] : NULL;

@@ -115,17 +115,17 @@ static void on_open(struct conn *conn)
     struct control_link *link = (struct control_link *)conn;
     struct cluster *c = link->links->cluster;
 
-    link->usurped =
-        conn->other && belonging_is_other_cluster(&c->node->disk.cluster_id, &conn->other->cluster);
+    link->usurped = conn->other &&
+                    join_rules_is_other_cluster(&c->node->disk.cluster_id, &conn->other->cluster);
     if (is_proven(link, NULL))
         cluster_say_hello(c, conn, link->peer->node, PEER_HELLO, 0);
 }
 
-/* 0 or a positive error. The order of the checks is explained in belonging.h. */
+/* 0 or a positive error. The order of the checks is explained in join_rules.h. */
 static int check_reply(struct cluster *c, const struct control_peer *p, const struct wire_peer *msg)
 {
     const struct wire_hello *hello = &msg->u.hello;
-    int error = belonging_check_control_reply(&c->node->disk.cluster_id, &p->id, msg);
+    int error = join_rules_check_control_reply(&c->node->disk.cluster_id, &p->id, msg);
 
     if (hello->protocol != WIRE_PEER_PROTOCOL)
         levels_foreign(c, hello);
@@ -151,25 +151,25 @@ static void log_refused(struct cluster *c, struct control_peer *p, int error)
 }
 
 /* True if another node answers at the dialled node's address, with a ring that is new to us. */
-static bool is_successor(const struct belonging_self *self, const struct control_peer *p,
+static bool is_successor(const struct join_rules_self *self, const struct control_peer *p,
                          const struct wire_peer *msg)
 {
     return !msg->error && msg->u.hello.ring_epoch > p->refused_epoch &&
-           belonging_is_outrun(self, &msg->u.hello);
+           join_rules_is_outrun(self, &msg->u.hello);
 }
 
 static void recv_hello_reply(struct control_link *link, const struct wire_peer *msg)
 {
     struct cluster *c = link->links->cluster;
-    struct belonging_self self = cluster_identity(c);
+    struct join_rules_self self = cluster_identity(c);
     struct control_peer *p = link->peer;
     struct buf *out = conn_out(&link->conn);
 
     if (!is_proven(link, msg))
         return;
     int error = check_reply(c, p, msg);
-    link->usurped = belonging_is_foreign(&self, &msg->u.hello);
-    if (belonging_is_outdated(&self, msg))
+    link->usurped = join_rules_is_foreign(&self, &msg->u.hello);
+    if (join_rules_is_outdated(&self, msg))
         cluster_die_outdated(c);
     log_refused(c, p, error);
     if (error && is_successor(&self, p, msg)) {

@@ -156,8 +156,8 @@ static void on_open(struct conn *conn)
     if (listed_check_link(f, p, NULL)) {
         cluster_say_hello(f->cluster, conn, DIRECTORY_NONE, PEER_HELLO, 0);
     } else if (!f->core && !f->joining &&
-               belonging_is_other_cluster(&f->cluster->node->disk.cluster_id,
-                                          &conn->other->cluster)) {
+               join_rules_is_other_cluster(&f->cluster->node->disk.cluster_id,
+                                           &conn->other->cluster)) {
         /* It would refuse our hello, but its certificate has told what verifying asks for. */
         verify_recv_hello(f, p, &(struct wire_hello){.cluster_id = conn->other->cluster});
     } else {
@@ -541,7 +541,7 @@ int form_driver_verify(struct form_driver *f, struct cluster *c)
     if (rc < 0)
         return rc;
     for (size_t i = 0; i < f->n; i++)
-        f->answers[i].in_ring = belonging_has_address(c->decided, slice_str(f->peers[i].text));
+        f->answers[i].in_ring = join_rules_has_address(c->decided, slice_str(f->peers[i].text));
     f->verify_until_ms = loop_now_ms(c->loop) + FORM_DRIVER_VERIFY_MS;
     set_timer(f);
     return 0;

@@ -8,8 +8,8 @@
 #ifndef QUOIT_EDGE_FORM_DRIVER_H
 #define QUOIT_EDGE_FORM_DRIVER_H
 
-#include "server/core/membership/belonging.h"
 #include "server/core/membership/form.h"
+#include "server/core/membership/join_rules.h"
 #include "storage/store.h"
 #include <uv.h>
 
@@ -51,10 +51,10 @@ struct form_driver {
     bool taking;               /* that ring is being made durable */
 
     /* Verifying. */
-    struct belonging_listed *answers; /* one for each of peers */
-    bool confirmed;                   /* a member of our ring has answered, or dialled us */
-    bool judged;                      /* the first round is over: no answer ends the process now */
-    uint64_t verify_until_ms;         /* end of the present round */
+    struct join_rules_listed *answers; /* one for each of peers */
+    bool confirmed;                    /* a member of our ring has answered, or dialled us */
+    bool judged;                       /* the first round is over: no answer ends the process now */
+    uint64_t verify_until_ms;          /* end of the present round */
 };
 
 /* Forms a cluster of the listed peers, or of this node alone; joins theirs if the list does not

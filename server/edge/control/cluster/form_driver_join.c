@@ -6,7 +6,7 @@
  * already has a cluster and this node has synced no proposal. That includes a node which its list
  * does not name, so that the later pods of a StatefulSet can have the options of the first ones.
  *
- * The rules for replies and rings are in server/core/membership/belonging.c.
+ * The rules for replies and rings are in server/core/membership/join_rules.c.
  */
 #include "server/edge/control/cluster/form_driver_impl.h"
 
@@ -41,7 +41,7 @@ static void retry_later(struct form_driver *f, struct listed_peer *p, int error,
 static void check_clusters(struct form_driver *f, const struct listed_peer *p)
 {
     for (size_t i = 0; i < f->n; i++)
-        if (belonging_is_other_cluster(&p->cluster_id, &f->peers[i].cluster_id))
+        if (join_rules_is_other_cluster(&p->cluster_id, &f->peers[i].cluster_id))
             log_die("%s belongs to cluster %s, %s to cluster %s: --join and --cluster must "
                     "list peers of one cluster.",
                     f->peers[i].text, LOG_ID(&f->peers[i].cluster_id), p->text,
@@ -83,7 +83,7 @@ void join_ask_for_ring(struct form_driver *f)
 
 void join_recv_hello(struct form_driver *f, struct listed_peer *p, const struct wire_peer *msg)
 {
-    int error = belonging_check_join_reply(msg);
+    int error = join_rules_check_join_reply(msg);
 
     if (error) {
         retry_later(f, p, error,
@@ -105,13 +105,13 @@ void join_recv_ring(struct form_driver *f, struct listed_peer *p, const struct w
 {
     struct cluster *c = f->cluster;
     const struct wire_ring *wire = msg->u.ring_reply;
-    struct belonging_self self = cluster_identity(c);
+    struct join_rules_self self = cluster_identity(c);
     bool is_copy = false;
     int error;
 
     if (f->taking)
         return;
-    error = belonging_check_join_ring(&self, &p->cluster_id, msg, &is_copy);
+    error = join_rules_check_join_ring(&self, &p->cluster_id, msg, &is_copy);
     if (is_copy)
         log_die("%s is a copy of a member's directory, made before that member joined this "
                 "cluster. Remove the copy, and start this node with an empty directory.",

@@ -39,13 +39,13 @@ static void explain_cluster(const struct wire_id *cluster_id, char why[TLS_WHY_B
 
 bool listed_check_link(struct form_driver *f, struct listed_peer *p, const struct wire_peer *msg)
 {
-    struct belonging_self self = cluster_identity(f->cluster);
+    struct join_rules_self self = cluster_identity(f->cluster);
     char why[TLS_WHY_BYTES];
 
     if (cluster_check_proof(f->cluster, &p->link->conn, msg, why) == 0) {
         /* Only a peer in plain text can have come this far with another cluster. */
         if (!msg || self.ring || wire_id_is_zero(&msg->u.hello.cluster_id) ||
-            belonging_may_enter(&self, &msg->u.hello.cluster_id))
+            join_rules_may_enter(&self, &msg->u.hello.cluster_id))
             return true;
         explain_cluster(&msg->u.hello.cluster_id, why);
     }
@@ -56,14 +56,14 @@ bool listed_check_link(struct form_driver *f, struct listed_peer *p, const struc
 bool listed_check_form(struct form_driver *f, const struct conn *conn, const struct wire_id *sender,
                        const struct wire_form *msg)
 {
-    struct belonging_self self = cluster_identity(f->cluster);
-    enum belonging_proof proof = belonging_check_form(&self, conn->other, sender, msg);
+    struct join_rules_self self = cluster_identity(f->cluster);
+    enum join_rules_proof proof = join_rules_check_form(&self, conn->other, sender, msg);
     char why[TLS_WHY_BYTES] = "it speaks for another node than that of its certificate and hello";
     char from[ADDRESS_TEXT_BYTES];
 
-    if (proof == BELONGING_PROVEN)
+    if (proof == JOIN_RULES_PROVEN)
         return true;
-    if (proof == BELONGING_CLAIMS_CLUSTER)
+    if (proof == JOIN_RULES_CLAIMS_CLUSTER)
         explain_cluster(&msg->ring->cluster_id, why);
     link_guard_audit(f->cluster->node, conn, why, from);
     log_warn(&f->cluster->node->log, "refused to form a cluster with a node", "from=%s why=%s",

@@ -8,7 +8,7 @@
  *
  * An answer from another cluster is logged. It ends the process only if it comes in the first
  * round, no member has answered or dialled us by the end of that round, and
- * belonging_find_mismatch says that directory and list are mixed up.
+ * join_rules_find_mismatch says that directory and list are mixed up.
  *
  * The opposite case is form_driver_missed. A member that lost its disk and is started without a
  * list forms a cluster alone, and clients that know its address would write to a cluster that
@@ -23,7 +23,7 @@
 /* Index of a listed peer whose answer must end this process; f->n: there is none. */
 static size_t find_mismatch(const struct form_driver *f)
 {
-    return f->judged || f->confirmed ? f->n : belonging_find_mismatch(f->answers, f->n);
+    return f->judged || f->confirmed ? f->n : join_rules_find_mismatch(f->answers, f->n);
 }
 
 /* The answers would end this process, but a member still has time to dial us. */
@@ -100,23 +100,23 @@ void form_driver_confirm(struct form_driver *f)
 void verify_recv_hello(struct form_driver *f, struct listed_peer *p, const struct wire_hello *hello)
 {
     struct node *n = f->cluster->node;
-    struct belonging_self self = cluster_identity(f->cluster);
-    struct belonging_listed *answer = &f->answers[p - f->peers];
+    struct join_rules_self self = cluster_identity(f->cluster);
+    struct join_rules_listed *answer = &f->answers[p - f->peers];
     bool ours = wire_id_equal(&hello->cluster_id, &n->disk.cluster_id) &&
-                !belonging_is_foreign(&self, hello);
+                !join_rules_is_foreign(&self, hello);
 
     p->stranger = !ours;
     if (ours && !wire_id_equal(&hello->node_id, &n->disk.node_id)) {
         form_driver_confirm(f);
         control_links_found(&f->cluster->links, &hello->node_id, &p->address);
-    } else if (belonging_is_foreign(&self, hello) &&
+    } else if (join_rules_is_foreign(&self, hello) &&
                !wire_id_equal(&hello->cluster_id, &answer->other_cluster)) {
         answer->other_cluster = hello->cluster_id;
         log_error(&n->log, "a listed peer's address is answered by a node of another cluster",
                   "peer=%s cluster=%s ours=%s", LOG_STR(p->text), LOG_ID(&hello->cluster_id),
                   LOG_ID(&n->disk.cluster_id));
     }
-    if (belonging_is_outrun(&self, hello)) {
+    if (join_rules_is_outrun(&self, hello)) {
         listed_move(p, LISTED_UP); /* until its ring has come */
         cluster_ask_ring(f->cluster, &p->link->conn);
         return;
@@ -147,11 +147,11 @@ static bool stores_nothing(const struct cluster *c)
 void form_driver_missed(struct form_driver *f, const struct wire_hello *hello)
 {
     struct cluster *c = f->cluster;
-    struct belonging_self self = cluster_identity(c);
+    struct join_rules_self self = cluster_identity(c);
     struct disk *d = &c->node->disk;
     char why[DISK_WHY_BYTES] = "";
 
-    if (!belonging_may_be_stray(&self, c->node->config.cluster.n > 0, hello))
+    if (!join_rules_may_be_stray(&self, c->node->config.cluster.n > 0, hello))
         return;
     if (loop_now_ms(c->loop) >= f->alone_until_ms && !stores_nothing(c))
         return; /* records would be lost */

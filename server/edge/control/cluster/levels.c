@@ -35,20 +35,20 @@ void levels_die(struct cluster *c, uint32_t level)
 
 int levels_meet(struct cluster *c, uint32_t node, const struct wire_hello *hello)
 {
-    struct belonging_self self = cluster_identity(c);
+    struct join_rules_self self = cluster_identity(c);
 
     if (node != DIRECTORY_NONE)
         (void)directory_set_speech(c->node->directory, node, hello);
-    return belonging_check_level(&self, hello);
+    return join_rules_check_level(&self, hello);
 }
 
 void levels_check_ring(struct cluster *c, const struct wire_ring *ring)
 {
-    struct belonging_self self = cluster_identity(c);
+    struct join_rules_self self = cluster_identity(c);
 
     if (ring->level <= level_max())
         return;
-    if (belonging_was_removed(&self, ring))
+    if (join_rules_was_removed(&self, ring))
         cluster_die_removed(c, ring);
     levels_die(c, ring->level);
 }

@@ -165,8 +165,8 @@ static int pack_own(const struct cluster *c, const struct wire_ring *ring, struc
 {
     struct wire_ring own = *ring;
     struct buf excerpt = {0};
-    struct belonging_self self = cluster_identity(c);
-    int r = belonging_was_removed(&self, ring)
+    struct join_rules_self self = cluster_identity(c);
+    int r = join_rules_was_removed(&self, ring)
                 ? 0
                 : excerpt_for(ring, &self.node_id, false, &excerpt, &own);
 

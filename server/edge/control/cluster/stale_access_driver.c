@@ -10,12 +10,12 @@
 /* Announcements within the time after which a node is cut off: most of them may be lost. */
 #define CUT_OFF_ANNOUNCEMENTS 6u
 
-static struct cut_off_voter last_heard(struct cluster *c, uint32_t member)
+static struct stale_access_voter last_heard(struct cluster *c, uint32_t member)
 {
     struct membership_view view = {0};
 
     (void)membership_driver_view(&c->membership, ring_member_node(c->decided, member), &view);
-    return (struct cut_off_voter){view.heard_ms, view.ring_epoch};
+    return (struct stale_access_voter){view.heard_ms, view.ring_epoch};
 }
 
 static void tell(struct cluster *c, bool is_cut_off)
@@ -34,7 +34,7 @@ void stale_access_driver_look(struct stale_access_driver *d, struct cluster *c)
 {
     const struct wire_ring *ring = ring_wire(c->decided);
     int self = ring_member_of(c->decided, &c->node->disk.node_id);
-    struct cut_off_voter voters[LIMIT_VOTERS_MAX];
+    struct stale_access_voter voters[LIMIT_VOTERS_MAX];
     uint64_t now_ms = loop_now_ms(c->loop);
     bool votes = false;
 
@@ -43,11 +43,11 @@ void stale_access_driver_look(struct stale_access_driver *d, struct cluster *c)
     for (size_t i = 0; i < ring->n_voters; i++) {
         voters[i] = last_heard(c, ring->voters[i]);
         if ((int)ring->voters[i] == self) {
-            voters[i] = (struct cut_off_voter){now_ms, ring->epoch};
+            voters[i] = (struct stale_access_voter){now_ms, ring->epoch};
             votes = true;
         }
     }
-    tell(c, cut_off_look(&d->rule, ring->epoch, voters, ring->n_voters, now_ms));
+    tell(c, stale_access_check(&d->rule, ring->epoch, voters, ring->n_voters, now_ms));
     if (votes && now_ms >= d->announced_ms + d->rule.limit_ms / CUT_OFF_ANNOUNCEMENTS) {
         d->announced_ms = now_ms;
         ring_transfer_announce(c);

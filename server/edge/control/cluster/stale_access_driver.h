@@ -4,12 +4,12 @@
 #ifndef QUOIT_EDGE_STALE_ACCESS_DRIVER_H
 #define QUOIT_EDGE_STALE_ACCESS_DRIVER_H
 
-#include "server/core/access/cut_off.h"
+#include "server/core/access/stale_access.h"
 
 struct cluster;
 
 struct stale_access_driver {
-    struct cut_off rule; /* limit_ms 0: there is no ring yet */
+    struct stale_access rule; /* limit_ms 0: there is no ring yet */
     uint64_t announced_ms;
 };
 

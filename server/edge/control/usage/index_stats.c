@@ -37,7 +37,7 @@ static struct wire_index_share global_share(const struct usage_tracker *u, uint3
                                             const struct wire_hot_bucket *held)
 {
     const struct feedings *all = &u->sizes.feedings;
-    struct feeding f = {0};
+    struct index_progress f = {0};
 
     for (uint32_t i = 0; i < all->n; i++)
         if (all->list[i].index == id)

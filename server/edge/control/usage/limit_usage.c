@@ -16,12 +16,12 @@ static uint64_t per_second(uint64_t n, uint64_t ms)
     return (n * 1000 + ms - 1) / ms;
 }
 
-static struct wire_use take_use(struct gate *gate, uint64_t ms)
+static struct wire_use take_use(struct limiter *limiter, uint64_t ms)
 {
-    struct gate_use now = gate_use(gate), before = gate->shown;
+    struct limiter_use now = limiter_use(limiter), before = limiter->shown;
 
-    gate->shown = now;
-    return (struct wire_use){.id = gate->id,
+    limiter->shown = now;
+    return (struct wire_use){.id = limiter->id,
                              .rate = per_second(minus_u64(now.n_requests, before.n_requests), ms),
                              .byte_rate = per_second(minus_u64(now.n_bytes, before.n_bytes), ms),
                              .n_over_rate = now.n_refused,
@@ -30,7 +30,7 @@ static struct wire_use take_use(struct gate *gate, uint64_t ms)
 
 void limit_usage_tick(struct usage_tracker *u)
 {
-    const struct gates *g = u->node->gates.gates;
+    const struct limiters *g = u->node->limiters.limiters;
     uint64_t ms = loop_now_ms(u->loop) - u->limit_usage.told_ms;
     struct wire_peer msg = {.type = PEER_USES};
     struct wire_use *list;
@@ -70,15 +70,15 @@ void limit_usage_deinit(struct limit_usage *u)
 struct wire_limit_use limit_usage_of_quota(const struct usage_tracker *u,
                                            const struct wire_limit *limit)
 {
-    struct gate *gate = gates_find(u->node->gates.gates, limit->id);
+    struct limiter *limiter = limiters_find(u->node->limiters.limiters, limit->id);
     const char *why = quotas_why(u, limit);
     struct quota quota;
 
-    if (!gate)
+    if (!limiter)
         return (struct wire_limit_use){0};
-    pthread_mutex_lock(&gate->lock);
-    quota = gate->quota;
-    pthread_mutex_unlock(&gate->lock);
+    pthread_mutex_lock(&limiter->lock);
+    quota = limiter->quota;
+    pthread_mutex_unlock(&limiter->lock);
     return (struct wire_limit_use){.n_bytes = quota.used_bytes,
                                    .has_bytes = quota.is_known,
                                    .is_full = quota_is_full(&quota, limit->quota_bytes),

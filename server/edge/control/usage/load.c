@@ -261,7 +261,7 @@ void load_damaged(struct load *l, uint64_t filling, bool damaged)
 static void look_at_anchors(struct load *l)
 {
     struct usage_tracker *u = l->usage;
-    const char *lost = anchors_lost(&l->anchors);
+    const char *lost = data_paths_lost(&l->data_paths);
     struct event event = {.type = EVENT_UPROOTED, .u.uprooted.is_so = lost != NULL};
 
     if (l->uprooted == (lost != NULL))
@@ -293,7 +293,7 @@ struct user_look {
     bool has_told; /* one line a second, or the log would hold back the rest */
 };
 
-static void look_at_user(void *ctx, struct user_expiry_entry *e)
+static void look_at_user(void *ctx, struct user_cert_expiry_entry *e)
 {
     struct user_look *look = ctx;
     struct wire_load *now = &look->load->now;
@@ -316,11 +316,11 @@ static void look_at_users(struct load *l, struct node *n)
 {
     struct user_look look = {.load = l, .wall_ms = loop_wall_ms(l->usage->loop)};
     uint64_t generation;
-    struct access *access = access_shelf_take(&n->access, &generation);
+    struct access *access = access_cache_take(&n->access, &generation);
 
     l->now.user_left_s = 0;
     l->now.user[0] = '\0';
-    user_expiry_walk(&n->user_expiry, access, look.wall_ms, look_at_user, &look);
+    user_cert_expiry_walk(&n->user_expiry, access, look.wall_ms, look_at_user, &look);
     access_unref(access);
 }
 
@@ -390,7 +390,7 @@ void load_start(struct load *l, struct usage_tracker *u)
     l->next = l->from;
     uv_timer_init(&u->loop->uv, &l->timer);
     l->timer.data = l;
-    anchors_drop(&l->anchors, &u->node->disk, u->node->config.log_dir);
+    data_paths_record(&l->data_paths, &u->node->disk, u->node->config.log_dir);
     measure(l, true);
     uv_timer_start(&l->timer, on_load_timer, LOAD_TICK_MS, LOAD_TICK_MS);
 }

@@ -6,7 +6,7 @@
 #include "server/core/value/disk_watch.h"
 #include "server/edge/control/usage/latency_snapshot.h"
 #include "server/edge/control/usage/pauses.h"
-#include "server/edge/process/anchor.h"
+#include "server/edge/process/data_path_check.h"
 #include "server/edge/worker/meter.h"
 #include "storage/store.h"
 #include <uv.h>
@@ -31,8 +31,8 @@ struct load {
     struct skew skew;          /* of the whole cluster */
     struct strong_waits waits; /* of all workers together */
     struct wire_load now;      /* gossiped to the other nodes */
-    struct anchors anchors;
-    bool uprooted; /* a data file is out of place (anchor.h); the workers know */
+    struct data_paths data_paths;
+    bool uprooted; /* a data file is out of place (data_path_check.h); the workers know */
 };
 
 /* Measures now, and then every LOAD_TICK_MS. The workers must exist. */

@@ -3,7 +3,7 @@
 
 #include "proto/base/number.h"
 #include "server/core/membership/verdict.h"
-#include "server/core/ring/ring_limits.h"
+#include "server/core/ring/tenant_limits.h"
 #include "server/edge/control/usage/usage_tracker.h"
 #include "server/edge/worker/worker_loop.h"
 
@@ -23,7 +23,7 @@ static bool follow_ring(struct usage_tracker *u)
         return false;
     if (q->ledger.map && q->ledger.map->ring == u->cluster->ring)
         return true;
-    access = access_shelf_take(&u->node->access, &generation);
+    access = access_cache_take(&u->node->access, &generation);
     map = quota_map_new(u->cluster->ring, access);
     follows = map && ledger_set_map(&q->ledger, map, loop_now_ms(u->loop)) == 0;
     quota_map_unref(map);
@@ -59,7 +59,7 @@ static uint32_t look_at_members(struct usage_tracker *u)
 }
 
 /* True if writes may have to wait. */
-static bool set_gates(struct usage_tracker *u, uint64_t now_ms)
+static bool set_limiters(struct usage_tracker *u, uint64_t now_ms)
 {
     struct quotas *q = &u->quotas;
     const struct wire_ring *ring = ring_wire(u->cluster->ring);
@@ -71,15 +71,15 @@ static bool set_gates(struct usage_tracker *u, uint64_t now_ms)
         q->tell_all_ms = 0;
     q->n_up = n_up;
     for (size_t i = 0; i < ring->n_limits; i++) {
-        struct gate *gate = u->node->gates.gates->list[i];
+        struct limiter *limiter = u->node->limiters.limiters->list[i];
         struct quota_count count = ledger_count(&q->ledger, i);
 
         if (!ring->limits[i].quota_bytes)
             continue;
-        pthread_mutex_lock(&gate->lock);
-        quota_set(&gate->quota, count, n_up, marks);
-        hurries |= quota_hurries(&gate->quota, ring->limits[i].quota_bytes);
-        pthread_mutex_unlock(&gate->lock);
+        pthread_mutex_lock(&limiter->lock);
+        quota_set(&limiter->quota, count, n_up, marks);
+        hurries |= quota_hurries(&limiter->quota, ring->limits[i].quota_bytes);
+        pthread_mutex_unlock(&limiter->lock);
     }
     return hurries;
 }
@@ -166,7 +166,7 @@ void quotas_counted(struct usage_tracker *u, const struct letter *letter)
         return;
     q->ledger.begun_ms[0] = q->begun_ms;
     q->has_news = true;
-    tell(u, set_gates(u, q->ended_ms));
+    tell(u, set_limiters(u, q->ended_ms));
 }
 
 static bool has_rested(const struct quotas *q, uint64_t now_ms)
@@ -187,7 +187,7 @@ static void on_quotas_timer(uv_timer_t *timer)
 
     if (u->cluster->stopping || !follow_ring(u))
         return;
-    hurries = set_gates(u, now_ms) || q->ledger.lacks;
+    hurries = set_limiters(u, now_ms) || q->ledger.lacks;
     q->is_hurried |= hurries;
     if ((hurries || now_ms >= q->tell_all_ms) && now_ms - q->told_ms >= QUOTAS_REST_MIN_MS)
         tell(u, hurries);
@@ -204,13 +204,13 @@ void quotas_set_ring(struct usage_tracker *u)
     bool has_quota = false;
 
     for (size_t i = 0; u->cluster->serving && i < ring->n_limits; i++) {
-        struct gate *gate = u->node->gates.gates->list[i];
+        struct limiter *limiter = u->node->limiters.limiters->list[i];
 
         has_quota |= ring->limits[i].quota_bytes > 0;
-        pthread_mutex_lock(&gate->lock);
+        pthread_mutex_lock(&limiter->lock);
         if (!ring->limits[i].quota_bytes)
-            gate->quota = (struct quota){0};
-        pthread_mutex_unlock(&gate->lock);
+            limiter->quota = (struct quota){0};
+        pthread_mutex_unlock(&limiter->lock);
     }
     if (u->cluster->closing || (!has_quota && !q->has_timer))
         return;
@@ -229,7 +229,7 @@ void quotas_set_ring(struct usage_tracker *u)
 const char *quotas_why(const struct usage_tracker *u, const struct wire_limit *limit)
 {
     const struct quota_map *map = u->quotas.ledger.map;
-    const struct wire_limit *mapped = map ? ring_limits_find(ring_wire(map->ring), limit) : NULL;
+    const struct wire_limit *mapped = map ? tenant_limits_find(ring_wire(map->ring), limit) : NULL;
 
     return mapped ? map->covers[mapped - ring_wire(map->ring)->limits].why : NULL;
 }

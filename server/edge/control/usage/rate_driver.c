@@ -8,15 +8,15 @@
 static void take_grants(struct usage_tracker *u, uint32_t node,
                         const struct wire_rates_reply *reply)
 {
-    keeper_heard(&u->rates.keeper, node);
+    rate_leader_heard(&u->rates.keeper, node);
     for (size_t i = 0; i < reply->n_grants; i++) {
-        struct gate *gate = gates_find(u->node->gates.gates, reply->grants[i].limit);
+        struct limiter *limiter = limiters_find(u->node->limiters.limiters, reply->grants[i].limit);
 
-        if (!gate)
+        if (!limiter)
             continue;
-        pthread_mutex_lock(&gate->lock);
-        rate_granted(&gate->rate, loop_now_ms(u->loop), &reply->grants[i]);
-        pthread_mutex_unlock(&gate->lock);
+        pthread_mutex_lock(&limiter->lock);
+        rate_granted(&limiter->rate, loop_now_ms(u->loop), &reply->grants[i]);
+        pthread_mutex_unlock(&limiter->lock);
     }
 }
 
@@ -28,14 +28,14 @@ static void answer_asks(struct usage_tracker *u, uint32_t node, const struct wir
     if (!grants)
         return;
     for (size_t i = 0; i < rates->n_asks; i++) {
-        struct gate *gate = gates_find(u->node->gates.gates, rates->asks[i].limit);
+        struct limiter *limiter = limiters_find(u->node->limiters.limiters, rates->asks[i].limit);
 
-        if (!gate) /* the rings differ; the node asks again */
+        if (!limiter) /* the rings differ; the node asks again */
             continue;
-        pthread_mutex_lock(&gate->lock);
+        pthread_mutex_lock(&limiter->lock);
         grants[reply.u.rates_reply.n_grants++] =
-            rate_grant(&gate->rate, loop_now_ms(u->loop), &rates->asks[i]);
-        pthread_mutex_unlock(&gate->lock);
+            rate_grant(&limiter->rate, loop_now_ms(u->loop), &rates->asks[i]);
+        pthread_mutex_unlock(&limiter->lock);
     }
     if (node == 0)
         take_grants(u, node, &reply.u.rates_reply);
@@ -65,24 +65,24 @@ static uint32_t choose_keeper(struct usage_tracker *u)
         if (node == 0 || (p && verdict_is_up(p->state)))
             up[n_up++] = node;
     }
-    return keeper_choose(&u->rates.keeper, loop_now_ms(u->loop), up, n_up);
+    return rate_leader_choose(&u->rates.keeper, loop_now_ms(u->loop), up, n_up);
 }
 
-static void ask_keeper(struct usage_tracker *u, const struct gates *g, bool is_hasty)
+static void ask_keeper(struct usage_tracker *u, const struct limiters *g, bool is_hasty)
 {
     struct wire_rate_ask *asks = malloc(g->n * RATE_MEASURES * sizeof(*asks));
     struct wire_peer msg = {.type = PEER_RATES, .u.rates.asks = asks};
     size_t n = 0;
 
     for (size_t i = 0; asks && i < g->n; i++) {
-        struct gate *gate = g->list[i];
+        struct limiter *limiter = g->list[i];
         size_t end;
 
-        pthread_mutex_lock(&gate->lock);
-        end = n + rate_ask(&gate->rate, loop_now_ms(u->loop), is_hasty, asks + n);
-        pthread_mutex_unlock(&gate->lock);
+        pthread_mutex_lock(&limiter->lock);
+        end = n + rate_ask(&limiter->rate, loop_now_ms(u->loop), is_hasty, asks + n);
+        pthread_mutex_unlock(&limiter->lock);
         while (n < end)
-            asks[n++].limit = gate->id;
+            asks[n++].limit = limiter->id;
     }
     msg.u.rates.n_asks = n;
     if (n > 0) {
@@ -99,19 +99,19 @@ static void ask_keeper(struct usage_tracker *u, const struct gates *g, bool is_h
 static void on_round(uv_timer_t *timer)
 {
     struct usage_tracker *u = timer->data;
-    const struct gates *g = u->node->gates.gates;
+    const struct limiters *g = u->node->limiters.limiters;
 
     if (!g || !g->has_rates)
         return;
     ask_keeper(u, g, false);
-    uv_timer_start(timer, on_round, keeper_round_ms(prng_next(&u->loop->prng)), 0);
+    uv_timer_start(timer, on_round, rate_leader_round_ms(prng_next(&u->loop->prng)), 0);
 }
 
 void rate_driver_set_ring(struct usage_tracker *u)
 {
     struct rate_driver *d = &u->rates;
 
-    if (!u->node->gates.gates || u->cluster->closing)
+    if (!u->node->limiters.limiters || u->cluster->closing)
         return;
     if (!d->has_timer)
         uv_timer_init(&u->loop->uv, &d->timer);
@@ -123,8 +123,8 @@ void rate_driver_set_ring(struct usage_tracker *u)
 
 void rate_driver_woken(struct usage_tracker *u)
 {
-    struct gate_shelf *s = &u->node->gates;
+    struct limiter_cache *s = &u->node->limiters;
 
-    if (atomic_exchange(&s->is_urgent, false) && s->gates && !u->cluster->closing)
-        ask_keeper(u, s->gates, true);
+    if (atomic_exchange(&s->is_urgent, false) && s->limiters && !u->cluster->closing)
+        ask_keeper(u, s->limiters, true);
 }

@@ -8,7 +8,7 @@
 #ifndef QUOIT_EDGE_RATE_DRIVER_H
 #define QUOIT_EDGE_RATE_DRIVER_H
 
-#include "server/core/limits/keeper.h"
+#include "server/core/limits/rate_leader.h"
 #include <uv.h>
 
 struct usage_tracker;
@@ -16,7 +16,7 @@ struct usage_tracker;
 struct rate_driver {
     uv_timer_t timer;
     bool has_timer;
-    struct keeper keeper;
+    struct rate_leader keeper;
 };
 
 /* Call after the node's gates have got a new ring. */

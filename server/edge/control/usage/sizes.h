@@ -4,10 +4,10 @@
 #ifndef QUOIT_EDGE_SIZES_H
 #define QUOIT_EDGE_SIZES_H
 
-#include "server/core/placement/cuts.h"
+#include "server/core/placement/key_bounds.h"
 #include "server/core/report/index_sum.h"
 #include "server/core/ring/ring.h"
-#include "server/core/seam/feeding.h"
+#include "server/core/seam/index_progress.h"
 #include "server/core/value/loads.h"
 #include "server/edge/worker/counts.h"
 

@@ -1,0 +1,251 @@
+/* fast_path: the common case of a get or a put, without the work that waiting for others takes.
+ *
+ * The long way of a request makes an operation with a timer, a message to this worker, a pending
+ * entry and a tally of replies. The short way needs a slot of this worker that is READY, not sealed
+ * and not suspect, in a partition of which no slot is joining.
+ *
+ * A read keeps nothing at all. It is a client's get that needs one slot, or another coordinator's
+ * get that is not a leader's question. Its record must be durable, undamaged, not expired and no
+ * intent:
+ *
+ *   event --> worker_wants_fast_read --> the caller reads the record --> worker_step_fast --> reply
+ *                    | no                                                  | no
+ *                    '----------------------> worker_step <----------------'
+ *
+ * No event comes between its check and its reply, so the check is not repeated after the read.
+ *
+ * A write to an lww bucket goes straight to the store if the ring has one slot per partition, and
+ * is acknowledged straight from the store's answer. It keeps its operation and its pending entry:
+ * it must be answered at its deadline if the disk hangs, and stamped anew if it is superseded. So
+ * it can change to the long way at either end.
+ *
+ * Deliberately not done: any error. Whatever could be refused goes the long way, which decides as
+ * if this file did not exist. tests/unit/core/test_fast_path.c compares the answers of both ways.
+ */
+#include "server/core/fast_path.h"
+#include "server/core/replica/recent_writes.h"
+#include "server/core/replica/replica.h"
+#include "server/core/report/gauge.h"
+#include "server/core/request/coordinator.h"
+#include "server/core/request/hedge.h"
+#include "server/core/request/partition_state.h"
+#include "server/core/request/pause.h"
+#include "server/core/request/slow_trace.h"
+#include "server/core/upkeep/floor.h"
+#include "server/core/upkeep/heal.h"
+
+static bool is_open(const struct worker *w)
+{
+    return w->ring && !w->stopping && !w->slow_path_only && !w->nodes[w->node].was_suspect;
+}
+
+/* The index of this worker's slot in the entry, or -1 if it has none that may go the short way. */
+static int own_slot(const struct worker *w, uint32_t partition, const struct ring_entry *entry)
+{
+    int own = -1;
+
+    for (uint32_t s = 0; s < entry->n_slots; s++) {
+        if (ring_slot_fills(&entry->slots[s]))
+            return -1;
+        if (entry->slots[s].state == SLOT_READY && entry->slots[s].node == w->node)
+            own = (int)s;
+    }
+    if (ring_owner(w->ring, partition, w->n_workers) != w->index || !floor_serves(w, partition))
+        return -1;
+    return own;
+}
+
+/* ---- a read, before the store is asked ----------------------------------------------------- */
+
+/* Finds this worker's slot of the key. False: there is none that may answer the short way. */
+static bool find_slot(const struct worker *w, const struct key *key, struct fast_read *ret)
+{
+    struct ring_place place = ring_locate(w->ring, key);
+    struct ring_entry entry;
+    int own;
+
+    if (place.partition == RING_CLOSED)
+        return false;
+    ring_lookup(w->ring, place.partition, &entry);
+    own = own_slot(w, place.partition, &entry);
+    if (own < 0)
+        return false;
+    ret->key = key;
+    ret->token = place.token;
+    ret->replica = (struct wire_replica){.partition = place.partition,
+                                         .slot = (uint32_t)own,
+                                         .incarnation = entry.slots[own].incarnation,
+                                         .fence = entry.fence};
+    return ring_has_bucket(w->ring, key->bucket);
+}
+
+static bool serves_client(const struct worker *w, const struct wire_request *req,
+                          uint64_t waited_ms, struct fast_read *ret)
+{
+    if (req->op != OP_GET || req->is_watch || waited_ms >= worker_patience_ms(req))
+        return false;
+    if (req->level != LEVEL_ONE && ring_wire(w->ring)->n_slots > 1)
+        return false;
+    if (w->has_switch && pause_error(w, req).code)
+        return false;
+    ret->left_ms = worker_patience_ms(req) - waited_ms;
+    return find_slot(w, &req->key, ret);
+}
+
+static bool serves_peer(const struct worker *w, const struct wire_peer *msg, uint64_t waited_ms,
+                        struct fast_read *ret)
+{
+    const struct wire_replica *asked = &msg->replica, *own = &ret->replica;
+
+    if (msg->type != PEER_GET || msg->term || waited_ms >= msg->deadline_ms)
+        return false;
+    if (w->has_switch && msg->ring_epoch < ring_epoch(w->ring))
+        return false;
+    ret->left_ms = msg->deadline_ms - waited_ms;
+    return find_slot(w, &msg->u.get.key, ret) && asked->partition == own->partition &&
+           asked->slot == own->slot && asked->incarnation == own->incarnation &&
+           asked->fence == own->fence;
+}
+
+bool worker_wants_fast_read(const struct worker *w, const struct event *in, struct fast_read *ret)
+{
+    if (!is_open(w))
+        return false;
+    if (in->type == EVENT_REQUEST)
+        return serves_client(w, in->u.request.request, in->u.request.waited_ms, ret);
+    return in->type == EVENT_PEER && serves_peer(w, in->u.peer.msg, in->u.peer.waited_ms, ret);
+}
+
+/* ---- a read, with its record --------------------------------------------------------------- */
+
+/* False if the record has expired, or the node cannot tell. *ret_ttl_ms: 0 if it never does. */
+static bool lives(const struct worker *w, const struct state *state, uint64_t *ret_ttl_ms)
+{
+    uint64_t time_ms;
+
+    *ret_ttl_ms = 0;
+    if (!state->expires_ms)
+        return true;
+    if (state->hollow || !clock_expiry_ms(&w->clock, w->now_ms, true, &time_ms) ||
+        state->expires_ms <= time_ms)
+        return false;
+    *ret_ttl_ms = state->expires_ms - time_ms;
+    return true;
+}
+
+static void answer_client(struct worker *w, const struct event *in, const struct fast_read *g,
+                          uint64_t ttl_ms, struct effects *out)
+{
+    const struct state *state = &g->state;
+    const struct wire_request *req = in->u.request.request;
+    bool found = state->kind != STATE_NONE && !state->deleted;
+    struct wire_response *res;
+
+    worker_adopt_time(w, req->hlc, out);
+    hedge_earn(w);
+    latency_add(&w->front, w->now_ms, 0);
+    w->tag = in->u.request.tag;
+    res = worker_emit_reply(w, in->u.request.conn, req->id, RESULT_GET, out);
+    res->u.get = (struct wire_get_result){.found = found,
+                                          .value = found ? state->value : (struct slice){0},
+                                          .version = state_shown_version(state),
+                                          .replicas = 1,
+                                          .expires_ms = state->expires_ms,
+                                          .ttl_ms = ttl_ms,
+                                          .type = state->type};
+    *worker_reply_subject(res) = (struct subject){.bucket = req->key.bucket,
+                                                  .partition = g->replica.partition,
+                                                  .key = req->key.partition,
+                                                  .token = g->token};
+    if (in->u.request.queued_ms >= w->slow_ms) {
+        w->queued_ms = in->u.request.queued_ms;
+        slow_trace_tell_queued(w, in->u.request.conn, req, res, out);
+    }
+}
+
+static void answer_peer(struct worker *w, const struct event *in, const struct fast_read *g,
+                        struct effects *out)
+{
+    const struct wire_peer *msg = in->u.peer.msg;
+    struct effect *e;
+
+    w->stats.n_peer_in++;
+    worker_adopt_time(w, msg->hlc, out);
+    e = worker_emit(out, EFFECT_SEND);
+    e->u.send.to = in->u.peer.from;
+    e->u.send.owner = NULL;
+    replica_reply_init(w, &e->u.send.msg, PEER_GET_REPLY, msg->id, &g->replica, 0);
+    replica_show(w, &g->state, msg->u.get.brief, &e->u.send.msg);
+}
+
+bool worker_step_fast(struct worker *w, const struct event *in, const struct fast_read *g,
+                      struct effects *out)
+{
+    uint64_t ttl_ms;
+
+    worker_begin_step(w, in, out);
+    if (g->error || g->lsn > w->durable_lsn || g->state.intent || !lives(w, &g->state, &ttl_ms))
+        return false;
+    if (g->state.type && in->type == EVENT_REQUEST && !in->u.request.request->any_type)
+        return false;
+    replica_note_shown(w, &g->replica, g->token, &g->state, w->now_ms + g->left_ms);
+    w->n_served[g->replica.partition]++;
+    if (bucket_is_own(g->key->bucket))
+        gauge_note(w, g->replica.partition, g->token, g->key, NULL);
+    if (in->type == EVENT_REQUEST)
+        answer_client(w, in, g, ttl_ms, out);
+    else
+        answer_peer(w, in, g, out);
+    return true;
+}
+
+/* ---- a write ------------------------------------------------------------------------------- */
+
+bool fast_path_write(struct worker *w, const struct event *in, struct effects *out)
+{
+    const struct wire_request *req = in->u.request.request;
+    struct addr self = {.kind = ADDR_SELF, .node = w->node, .worker = w->index};
+    struct wire_peer msg;
+    struct op *op;
+
+    if ((req->op != OP_PUT && req->op != OP_DELETE) || !is_open(w) ||
+        ring_wire(w->ring)->n_slots != 1 || w->uprooted || !list_empty(&w->stamping))
+        return false;
+    op = coordinator_take(w, in->u.request.conn, req, in->u.request.waited_ms, out);
+    if (!op || (op_is_own(op) && !partition_state_begins(w, op, out)))
+        return true;
+    op_enter(w, op);
+    if (op->is_strong || op->stamp || own_slot(w, op->partition, &op->entry) < 0)
+        coordinator_begin(w, op, out);
+    else if (put_start_alone(w, op, &msg, out))
+        replica_store(w, self, &msg, op->token, op->deadline_ms, op->bytes, out);
+    return true;
+}
+
+bool fast_path_stored(struct worker *w, const struct store_done *done, struct effects *out)
+{
+    struct pending *p;
+    struct op *op;
+    uint32_t slot;
+
+    if (!is_open(w) || ring_wire(w->ring)->n_slots != 1 || done->error)
+        return false;
+    p = pending_of(w, done->cookie);
+    if (!p || p->kind != PENDING_PUT || p->from.kind != ADDR_SELF || id_owner(p->id) != OWNER_OP ||
+        done->outcome != OUTCOME_STORED || p->to_pass)
+        return false;
+    op = op_of_message(w, p->id, &slot);
+    if (!op || op->stage != STAGE_WRITE || w->now_ms >= op->deadline_ms ||
+        op->entry.slots[slot].incarnation != p->replica.incarnation ||
+        replica_check(w, &p->replica, USE_READ))
+        return false;
+    if (w->has_feed)
+        pending_note_stored(w, p);
+    recent_writes_note(w, &p->replica, p->token, p->header.version);
+    heal_note_reply(w, p->token, p->until_ms);
+    latency_add(&w->nodes[w->node].writes, w->now_ms, w->now_ms - op->slots[slot].asked_ms);
+    pending_free(w, p);
+    slow_trace_note(w, op, slot);
+    put_reply(w, op, 1, out);
+    return true;
+}

@@ -1,0 +1,45 @@
+/* quota_message: the sentences about a full quota. See quota.h. */
+#include "server/core/limits/quota.h"
+
+#include "proto/base/chars.h"
+#include "server/core/placement/key_bounds.h"
+#include "server/core/ring/tenant_limits.h"
+#include "server/core/value/format_units.h"
+
+#include <stdio.h>
+
+static struct key_bounds_text bucket_of(const struct wire_ring *ring,
+                                        const struct wire_limit *limit)
+{
+    return key_bounds_show(tenant_limits_bucket_name(ring, limit));
+}
+
+void quota_tell_full(const struct wire_ring *ring, const struct wire_limit *limit,
+                     uint64_t used_bytes, bool shows_use, char *ret, size_t size)
+{
+    snprintf(ret, size, "the quota of ");
+    if (limit->first_part.len > 0)
+        chars_append(ret, size, "key prefix %s in ", key_bounds_show(limit->first_part).s);
+    if (limit->bucket)
+        chars_append(ret, size, "bucket %s is full", bucket_of(ring, limit).s);
+    else
+        chars_append(ret, size, "user %s is full", key_bounds_show(limit->user).s);
+    if (shows_use)
+        chars_append(ret, size, " (%s of %s)", format_units_bytes(used_bytes).s,
+                     format_units_bytes(limit->quota_bytes).s);
+}
+
+void quota_tell_cure(const struct wire_ring *ring, const struct wire_limit *limit, char *ret,
+                     size_t size)
+{
+    chars_append(ret, size, "quoit admin limit set ");
+    if (limit->bucket)
+        chars_append(ret, size, "%s ", bucket_of(ring, limit).s);
+    else
+        chars_append(ret, size, "--of-user %s ", key_bounds_show(limit->user).s);
+    if (bucket_name_is_valid(limit->first_part))
+        chars_append(ret, size, "%s ", key_bounds_show(limit->first_part).s);
+    else if (limit->first_part.len > 0) /* it may be unsafe in a shell */
+        chars_append(ret, size, "FIRST-PART ");
+    chars_append(ret, size, "--quota SIZE");
+}

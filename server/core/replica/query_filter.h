@@ -1,0 +1,69 @@
+/* query_filter: which records of its page a slot proposes for a query (../request/scan_query.h).
+ * Private to server/core.
+ *
+ * Records that the user may not read go first, and reach neither the program nor a count. Of the
+ * others the slot proposes those that match, expired or not: its clock decides nothing.
+ *
+ * In a strong bucket it also proposes every intent, and every record above a settled floor. A write
+ * that is never chosen could otherwise hide the chosen match here, while another slot lags. Such a
+ * record that does not match goes as a deletion with its version.
+ */
+#ifndef QUOIT_CORE_QUERY_FILTER_H
+#define QUOIT_CORE_QUERY_FILTER_H
+
+#include "proto/order_span.h"
+#include "proto/query/index_value.h"
+#include "proto/query/program.h"
+#include "server/core/replica/replica.h"
+
+/* The ranges of entries by which the store may skip records. */
+struct query_filter_by_index {
+    struct store_index_scan via;
+    struct index_bound bounds[4];
+};
+
+struct query_filter {
+    struct wire_sieve asked; /* its slices lie in `bytes` */
+    struct program program;
+    bool is_strong, is_brief;
+    uint32_t limit, page_bytes; /* of what is proposed */
+    struct wire_sieved sieved;
+    struct wire_tally tally;
+    struct query_filter_by_index via;
+    struct store_scan what; /* these two: what the store is to read */
+    uint32_t n_max;
+    size_t charged; /* of worker.sieved_bytes */
+    uint8_t after[STORE_CURSOR_BYTES_MAX], cursor[STORE_CURSOR_BYTES_MAX + 1];
+    uint8_t bytes[];
+};
+
+static inline struct query_filter *query_filter_of(const struct pending *p)
+{
+    return (struct query_filter *)(void *)p->sieve->data;
+}
+
+/* Adds the records that were stamped above `hlc`, and all intents. */
+void query_filter_by_stamps(struct query_filter_by_index *v, uint32_t bucket, uint64_t hlc);
+
+/* Keeps the request in a new blob, which holds a struct query_filter. 0, or the error to reply
+ * with. */
+int query_filter_new(const struct worker *w, const struct wire_peer *msg, struct blob **ret);
+/* Sets what the store reads of a scan, and what it may skip. The scan's bounds must last. */
+void query_filter_narrow(struct query_filter *s, const struct store_scan *scan);
+/* Keeps the proposed ones of the reply's records, which are records[], and completes the reply. */
+void query_filter_run(const struct worker *w, struct query_filter *s, struct wire_record *records,
+                      bool is_sifted, struct wire_scan_reply *reply);
+
+/* ---- query_throttle.c
+ * -------------------------------------------------------------------------- */
+
+/* Has the store read the page now, or lets it wait in worker.sieving. */
+void query_filter_read(struct worker *w, struct pending *p, struct effects *out);
+/* When query_filter_go_on may begin the first of those. */
+uint64_t query_filter_turn_ms(const struct worker *w);
+void query_filter_go_on(struct worker *w, struct effects *out);
+/* Call with what the store has read; NULL: nothing. */
+void query_filter_note_read(struct worker *w, const struct query_filter *s,
+                            const struct store_page *page);
+
+#endif

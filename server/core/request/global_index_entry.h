@@ -1,0 +1,48 @@
+/* global_index_entry: one entry of a global index (../index/README.md), and its writes. Private to
+ * server/core.
+ *
+ * An entry says that a record has had a value. It is a record of the index's hidden bucket:
+ *
+ *     key        index_entry_key of the value. Keys of other lengths are no entries
+ *     sort key   u64 token_of the record's key | u64 merge_key_hash: the key may be too long
+ *     value      u16 length of the record's key | its key | its sort key
+ *
+ * It has no moment: a late put with an earlier one would end a valid entry. Puts have even actors
+ * above 0, so that a delete can take a version between any two of them.
+ */
+#ifndef QUOIT_CORE_GLOBAL_INDEX_ENTRY_H
+#define QUOIT_CORE_GLOBAL_INDEX_ENTRY_H
+
+#include "proto/query/index_value.h"
+#include "server/core/request/op.h"
+
+#define ENTRY_SORT_BYTES 16u
+/* Of entry_put: the record has no such field, so nothing is to be done. */
+#define ENTRY_NONE (-1)
+
+/* The actor of an entry's put. Two puts that meet in one version are the same write. */
+static inline uint64_t entry_put_actor(uint64_t actor)
+{
+    return (actor | 2) & ~(uint64_t)1;
+}
+
+/* The actor of a delete that a floor has raised: below every put of that time. */
+#define ENTRY_RISEN_ACTOR 1u
+
+/* Puts the entry of a live record at quorum, by internal_request_begin. Returns what that does, or
+ * ENTRY_NONE. */
+int entry_put(struct worker *w, const struct bucket_index *index, const struct key *record,
+              struct slice value, op_tell_fn *tell, uint64_t cookie);
+/* Deletes this version of an entry, and spares every later put of it. A majority must have held the
+ * version before the record was read. If it fails, the next read of the entry tries again. */
+void entry_delete(struct worker *w, const struct key *entry, struct version version);
+
+/* True if a record with this value has its entry under `entry_key`, in an index of the path. */
+bool entry_fits(const struct worker *w, struct slice path, struct slice value,
+                struct slice entry_key);
+/* Writes the sort key of a record's entries to out[ENTRY_SORT_BYTES]. */
+struct slice entry_sort_key(const struct worker *w, const struct key *record, uint8_t *out);
+/* The key of the record that an entry's value names; it borrows from that. False: there is none. */
+bool entry_record(struct slice value, uint32_t base, struct key *ret);
+
+#endif

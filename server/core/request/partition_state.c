@@ -1,0 +1,227 @@
+/* partition_state: see partition_state.h.
+ *
+ * A member's "closed" is never out of date, because an opened row waits for all members. But nobody
+ * waits for a node that is no member, or that was removed while it was cut off. Such a node hears
+ * no majority of the members that it knows of.
+ */
+#include "server/core/request/partition_state.h"
+
+#include "proto/base/chars.h"
+#include "proto/base/number.h"
+#include "proto/bucket.h"
+#include "proto/period.h"
+#include "proto/wire/policy.h"
+#include "server/core/ring/buckets.h"
+
+#define TEXT_WAITS                                                                                 \
+    "the key's partition was just opened, and accepts writes once all nodes know of it: try "      \
+    "again. `quoit admin partitions` names the nodes that it waits for"
+
+static bool hears_majority(const struct worker *w)
+{
+    size_t n_members = ring_wire(w->ring)->n_members, n_up = 0;
+
+    for (uint32_t i = 0; i < n_members && 2 * n_up <= n_members; i++)
+        n_up += worker_node_up(w, ring_member_node(w->ring, i));
+    return 2 * n_up > n_members;
+}
+
+int partition_state_closed_refusal(const struct worker *w, uint64_t client_epoch)
+{
+    if (client_epoch > ring_epoch(w->ring) || ring_member_of(w->ring, &w->node_id) < 0)
+        return ERR_NOT_YET;
+    if (hears_majority(w))
+        return 0;
+    return w->now_ms < w->meet_until_ms ? ERR_NOT_YET : ERR_NO_QUORUM;
+}
+
+const char *partition_state_closed_text(int err)
+{
+    return err == ERR_NO_QUORUM
+               ? "this node cannot reach a majority of the nodes, so it cannot tell whether these "
+                 "keys are still closed: ask another node"
+               : "this node cannot tell yet whether these keys are still closed: try again";
+}
+
+/* ---- places -------------------------------------------------------------------------------- */
+
+/* A row that is freed and used again may have the key once more, so its number tells nothing. */
+static enum partition_state_change change_to(const struct worker *w, const struct op *op,
+                                             struct ring_place place)
+{
+    if (place.token != op->token)
+        return PARTITION_STATE_MOVED;
+    if (place.partition == RING_CLOSED)
+        return PARTITION_STATE_SAME;
+    return place.partition != op->partition ||
+                   ring_row(w->ring, place.partition)->cut_epoch > op->placed_epoch
+               ? PARTITION_STATE_CUT
+               : PARTITION_STATE_SAME;
+}
+
+enum partition_state_change partition_state_change_of(const struct worker *w, const struct op *op)
+{
+    if (op->placed_epoch == ring_epoch(w->ring))
+        return PARTITION_STATE_SAME;
+    return change_to(w, op, ring_locate(w->ring, &op->key));
+}
+
+enum partition_state_change partition_state_relocate(const struct worker *w, struct op *op)
+{
+    struct ring_place place;
+    enum partition_state_change change;
+
+    if (op->placed_epoch == ring_epoch(w->ring))
+        return PARTITION_STATE_SAME;
+    place = ring_locate(w->ring, &op->key);
+    change = change_to(w, op, place);
+    op->token = place.token;
+    op->partition = place.partition;
+    op->placed_epoch = ring_epoch(w->ring);
+    return change;
+}
+
+/* ---- answers without slots ----------------------------------------------------------------- */
+
+static void word_period(const struct worker *w, const struct bucket *bucket, struct slice part,
+                        char *text)
+{
+    const struct wire_policy *policy = policy_of(bucket);
+    const char *word = period_word(policy->every), *name = (const char *)bucket->name.data;
+    int len = (int)bucket->name.len;
+    struct period_name period;
+    uint32_t number;
+
+    if (!period_parse(policy->every, part, &number)) {
+        period = period_name(policy->every, period_at(policy->every, w->wall_ms));
+        chars_append(text, LIMIT_ERROR_TEXT_BYTES,
+                     "a key of this time bucket begins with its %s, in UTC, and a colon: `%s:KEY`",
+                     word, period.s);
+        if (slice_begins(part, slice_str("1")))
+            chars_append(text, LIMIT_ERROR_TEXT_BYTES, ". Periods begin in 1970");
+        return;
+    }
+    period = period_name(policy->every, number);
+    chars_append(text, LIMIT_ERROR_TEXT_BYTES,
+                 "the %s %s is not open, and accepts no writes. `quoit admin partitions %.*s` "
+                 "shows which are, and `quoit admin partitions open %.*s %s` opens it",
+                 word, period.s, len, name, len, name, period.s);
+    if (policy->keep_ms &&
+        period_begin_ms(policy->every, number + 1) + policy->keep_ms < w->wall_ms)
+        chars_append(text, LIMIT_ERROR_TEXT_BYTES,
+                     ". It is older than the bucket's --keep, so raise that first");
+}
+
+/* Names no bound, because bounds are pieces of keys that the client may have no right to read. A
+ * first part is named only if it is a plain word, as the name of a bucket is. */
+static void word_interval(const struct bucket *bucket, struct slice keys, char *text)
+{
+    struct slice name = bucket->name;
+
+    if (bucket_scheme(bucket->id) == SCHEME_RANGE)
+        keys = slice_str("--start KEY --end KEY");
+    else if (bucket_scheme(bucket->id) == SCHEME_HASH)
+        keys = slice_str("");
+    else if (!bucket_name_is_valid(keys))
+        keys = slice_str("FIRST_PART");
+    chars_append(
+        text, LIMIT_ERROR_TEXT_BYTES,
+        "the key is in a closed range of the bucket, which accepts no writes. `quoit admin "
+        "partitions %.*s` shows it, and `quoit admin partitions open %.*s%s%.*s` opens it",
+        (int)name.len, (const char *)name.data, (int)name.len, (const char *)name.data,
+        keys.len ? " " : "", (int)keys.len, (const char *)keys.data);
+}
+
+static struct blob *closed_text(const struct worker *w, const struct key *key)
+{
+    const struct wire_ring *ring = ring_wire(w->ring);
+    struct bucket bucket = wire_ring_bucket(ring, (size_t)buckets_find(ring, key->bucket));
+    struct slice part = order_first_part(key->bucket, key->partition);
+    char text[LIMIT_ERROR_TEXT_BYTES] = "";
+
+    if (policy_of(&bucket)->every)
+        word_period(w, &bucket, part, text);
+    else
+        word_interval(&bucket, part, text);
+    return blob_copy(slice_str(text));
+}
+
+static struct wire_error error_of(int err, const char *text)
+{
+    return (struct wire_error){
+        .code = err, .text = slice_str(text), .retryable = err_retryable(err)};
+}
+
+struct wire_error partition_state_error(struct worker *w, const struct op *op, bool adds)
+{
+    struct wire_error error = error_of(ERR_REFUSED, err_text(ERR_REFUSED));
+    struct blob *text;
+    int err;
+
+    if (!ring_has_bucket(w->ring, op->key.bucket))
+        return error_of(ERR_UNKNOWN_BUCKET, err_text(ERR_UNKNOWN_BUCKET));
+    if (op->partition != RING_CLOSED) {
+        w->stats.n_not_open++;
+        return error_of(ERR_NOT_YET, TEXT_WAITS);
+    }
+    err = partition_state_closed_refusal(w, 0);
+    if (err)
+        return error_of(err, partition_state_closed_text(err));
+    if (!adds)
+        return (struct wire_error){0};
+    w->stats.n_closed++;
+    text = closed_text(w, &op->key);
+    worker_bury(w, text);
+    if (text)
+        error.text = blob_slice(text);
+    return error;
+}
+
+/* A get finds nothing, and a delete has written no version. */
+static void reply_without_slots(struct worker *w, struct op *op, struct effects *out)
+{
+    struct wire_response res = {.error = partition_state_error(w, op, op->kind == OP_PUT)};
+
+    if (!res.error.code)
+        res.type = op_table[op->kind].result;
+    op_reply(w, op, &res, out);
+}
+
+/* ---- operations ---------------------------------------------------------------------------- */
+
+bool partition_state_begins(struct worker *w, struct op *op, struct effects *out)
+{
+    const struct wire_row *row;
+
+    (void)partition_state_relocate(w, op);
+    row = op->partition == RING_CLOSED ? NULL : ring_row(w->ring, op->partition);
+    if (row && (op->kind == OP_GET || !row->waits_for)) {
+        op->seen = max_u64(op->seen, row->born_hlc);
+        return true;
+    }
+    if (op->is_strong && op->kind != OP_GET)
+        op_to_leader(w, op);
+    else
+        reply_without_slots(w, op, out);
+    return false;
+}
+
+bool partition_state_goes_on(struct worker *w, struct op *op, struct effects *out)
+{
+    enum partition_state_change change = partition_state_relocate(w, op);
+
+    if (change == PARTITION_STATE_SAME)
+        return true;
+    if (change == PARTITION_STATE_MOVED && op->kind != OP_GET) {
+        op_reply_error(w, op, op_tally(op).maybe ? ERR_UNKNOWN_OUTCOME : ERR_NOT_YET, out);
+        return false;
+    }
+    if (op->partition == RING_CLOSED) {
+        reply_without_slots(w, op, out);
+        return false;
+    }
+    if (op->kind == OP_GET)
+        get_forget(w, op);
+    op->entry.fence = 0; /* no row has it, so a new round begins */
+    return true;
+}

@@ -1,0 +1,55 @@
+/* partition_state: what differs for a key of a bucket with partitions of its own (proto/order.h).
+ *
+ * Such a key's row may be missing, may not take writes yet, and may end while a request runs:
+ *
+ *   closed   The key has no row. It reads as absent and can be deleted, and no slot is asked. Other
+ *            writes are refused.
+ *   waiting  The row serves reads. It takes no write until all members know of it, because one
+ *            that does not would still answer "absent".
+ *   cut      The row was split or merged: other slots on the same nodes have the same records,
+ *            under the same token. A read begins anew. A write is sent to them with the version
+ *            that it has. No reply of an ended slot counts with theirs.
+ *   moved    The row was dropped, and the key may have another one by now. A read begins anew. A
+ *            write that was sent never follows: it may have been read and dropped, and would come
+ *            back.
+ *
+ * Scans have rules of their own, and strong keys more (../strong/route.c). Private to server/core.
+ */
+#ifndef QUOIT_CORE_PARTITION_STATE_H
+#define QUOIT_CORE_PARTITION_STATE_H
+
+#include "server/core/request/op.h"
+
+/* 0 if this node may say that a closed interval is empty. Otherwise an error that may be retried:
+ * its ring may be out of date. client_epoch: of the newest ring that the client knows of, or 0. */
+int partition_state_closed_refusal(const struct worker *w, uint64_t client_epoch);
+/* The sentence for that error; static. */
+const char *partition_state_closed_text(int err);
+
+static inline bool op_is_own(const struct op *op)
+{
+    return bucket_is_own(op->key.bucket) && op->kind != OP_SCAN;
+}
+
+/* The rest is for operations with op_is_own. */
+
+/* What has become of the key's row since the operation took its place from a ring. */
+enum partition_state_change {
+    PARTITION_STATE_SAME,
+    PARTITION_STATE_CUT,
+    PARTITION_STATE_MOVED
+};
+
+enum partition_state_change partition_state_change_of(const struct worker *w, const struct op *op);
+/* The same, and takes the key's place from the ring, which may be RING_CLOSED. */
+enum partition_state_change partition_state_relocate(const struct worker *w, struct op *op);
+/* Why the operation cannot be carried out at its place, which is closed or waits. Code 0: it is
+ * closed, and the key counts as absent. adds: it is a put or an update, and no delete. The text
+ * lasts until the next step. */
+struct wire_error partition_state_error(struct worker *w, const struct op *op, bool adds);
+/* For an operation that has asked no slot. False: it has ended, or passed to ../strong/. */
+bool partition_state_begins(struct worker *w, struct op *op, struct effects *out);
+/* For one that may have asked slots, before it takes over a new ring. False: it has ended. */
+bool partition_state_goes_on(struct worker *w, struct op *op, struct effects *out);
+
+#endif

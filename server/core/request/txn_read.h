@@ -1,0 +1,28 @@
+/* txn_read: a transaction's LOOK (../txn/step.h) begins as a get at quorum. If the slots agree on a
+ * record, it needs no leader. Private to server/core.
+ *
+ * The leader is asked about an absent key, whose origin only it knows; about a value that may have
+ * expired; about an intent, if the step waits; and after any error.
+ */
+#ifndef QUOIT_CORE_TXN_READ_H
+#define QUOIT_CORE_TXN_READ_H
+
+#include "server/core/request/op.h"
+
+static inline bool op_is_look(const struct op *op)
+{
+    return op->is_strong && op->strong.update.kind == UPDATE_LOOK;
+}
+
+/* True if the get needs no more of a record than a brief reply has. */
+static inline bool txn_read_is_brief(const struct op *op)
+{
+    return op_is_look(op) && !op->strong.update.gives_old;
+}
+
+/* Ends the operation with a state that a majority holds, or passes it to the leader. is_gone: a
+ * slot has dropped the value. */
+void txn_read_reply(struct worker *w, struct op *op, const struct state *state, bool is_gone,
+                    struct effects *out);
+
+#endif

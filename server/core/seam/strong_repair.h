@@ -1,0 +1,39 @@
+/* strong_repair: upkeep's requests to the leaders of strong keys. Private to server/core.
+ *
+ * Upkeep may not store a strong record on its own judgement. It queues a wish here, and
+ * strong/route.c takes it to the leader: choose a record of this version or above. The version that
+ * is chosen comes back to the owner of the cookie.
+ */
+#ifndef QUOIT_CORE_STRONG_REPAIR_H
+#define QUOIT_CORE_STRONG_REPAIR_H
+
+#include "server/core/seam/core.h"
+
+/* Wishes of one worker, queued or under way: enough to hide two round trips, and few beside
+ * clients' requests. */
+#define SETTLES_MAX 128u
+/* Time-out of a wish. A purge round of its partition waits for it. */
+#define STRONG_REPAIR_MS 2000u
+
+struct strong_repair_wish {
+    struct blob *store_key;
+    struct version at_least;
+    uint64_t cookie;
+};
+
+struct settles {
+    struct strong_repair_wish queue[SETTLES_MAX];
+    uint32_t first, n_queued;
+    uint32_t n_taken; /* under way */
+};
+
+int settles_init(struct worker *w); /* 0 or -ERR_NO_MEMORY */
+void settles_deinit(struct worker *w);
+/* Queues a wish. 0, -ERR_FULL or -ERR_NO_MEMORY. */
+int strong_repair_ask(struct worker *w, const struct key *key, struct version at_least,
+                      uint64_t cookie);
+/* Takes the oldest wish, with its blob. Call strong_repair_done when it has been answered. */
+struct strong_repair_wish strong_repair_take(struct worker *w);
+void strong_repair_done(struct worker *w);
+
+#endif

@@ -1,0 +1,105 @@
+/* evaluate: see evaluate.h. update_rule.h decides; this file brings it the time, and adds the
+ * version. */
+#include "server/core/strong/evaluate.h"
+
+#include "proto/base/number.h"
+#include "server/core/strong/redis_commands.h"
+#include "server/core/strong/strong_impl.h"
+#include "server/core/upkeep/floor.h"
+
+#define TEXT_REPLIES_TOO_LARGE                                                                     \
+    "the replies have more than 8 MiB together; nothing was written. Send fewer commands at once"
+
+bool evaluate_has_expired(const struct worker *w, const struct op *op, const struct state *state,
+                          uint64_t time_ms)
+{
+    return state->expires_ms && (state->hollow || state->expires_ms <= time_ms ||
+                                 state->expires_ms <= floor_of(w, op->partition)->opened.expiry_ms);
+}
+
+bool evaluate_find(struct worker *w, const struct op *op, const struct blob *before,
+                   struct evaluation *ret)
+{
+    const struct op_strong *s = &op->strong;
+    const struct state *old = before && update_rule_looks(&s->update) ? copy_state(before) : NULL;
+    struct update_rule_input in = {.update = &s->update,
+                                   .value = s->value,
+                                   .record = old,
+                                   .bucket_ttl_ms = ring_bucket_ttl_ms(w->ring, op->key.bucket)};
+    bool has_commands = s->update.kind == UPDATE_COMMANDS, needs_time;
+
+    ret->made = NULL;
+    ret->adds_data = update_rule_adds_data(&s->update);
+    needs_time = has_commands ? commands_survey(&in, ret)
+                              : update_rule_needs_time(&s->update, in.bucket_ttl_ms);
+    if (((old && old->expires_ms) || needs_time) &&
+        !clock_expiry_ms(&w->clock, w->now_ms, strong_majority(op) == 1, &in.time_ms))
+        return false;
+    ret->has_expired = old && evaluate_has_expired(w, op, old, in.time_ms);
+    in.present = old && !old->deleted && !ret->has_expired ? old : NULL;
+    if (old && strong_is_watch(op)) {
+        ret->error = 0;
+        ret->ruling = (struct ruling){.result = update_rule_watch(&in)};
+        return true;
+    }
+    ret->error = -update_rule_apply(&in, &ret->ruling);
+    if (has_commands && ret->ruling.result.done)
+        ret->error = -commands_run(&in, &op->key, ret);
+    ret->ruling.writes = ret->ruling.writes && !ret->error;
+    if (!ret->ruling.writes && old && old->deleted && !version_is_none(old->version))
+        ret->ruling.result.version = state_shown_version(old);
+    return true;
+}
+
+int evaluate_keep(struct worker *w, struct op *op, const struct evaluation *verdict,
+                  struct blob *before)
+{
+    const struct ruling *ruling = &verdict->ruling;
+    struct op_strong *s = &op->strong;
+    bool is_sum = ruling->writes && s->update.kind == UPDATE_ADD;
+    uint64_t above = before ? copy_state(before)->version.actor : 0;
+
+    /* A short command may make a long value. */
+    if (ruling->writes && verdict->made && !op_charge(w, op, verdict->made->len))
+        return ERR_OVERLOADED;
+    blob_unref(s->shown); /* an effect that points there has a holder of its own: op.value */
+    s->shown =
+        is_sum ? blob_copy(ruling->next.value) : blob_ref(verdict->made ? verdict->made : before);
+    if (is_sum && !s->shown)
+        return ERR_NO_MEMORY;
+    s->is_spared = !verdict->adds_data;
+    s->changes = ruling->writes;
+    s->error = verdict->error;
+    s->result = ruling->result;
+    if (!ruling->writes)
+        return 0;
+    op->state = ruling->next;
+    if (is_sum)
+        op->state.value = s->result.value = blob_slice(s->shown);
+    op->state.version = term_stamp(w, op->partition, max_u64(above, s->attempt.mark));
+    op->state.origin = op->state.version;
+    op->state.request_id = s->attempt.id;
+    s->result.version = state_shown_version(&op->state);
+    return 0;
+}
+
+void evaluate_answer(struct worker *w, struct op *op, struct effects *out)
+{
+    const struct op_strong *s = &op->strong;
+
+    if (s->error == ERR_FRAME_TOO_LARGE) {
+        struct wire_lead_reply reply = {
+            .error = {.code = ERR_VALUE_TOO_LARGE, .text = slice_str(TEXT_REPLIES_TOO_LARGE)}};
+
+        answer_with(w, op, &reply, out);
+        return;
+    }
+    if (s->error) {
+        answer_error(w, op, s->error, out);
+        return;
+    }
+    w->stats.n_settled += s->update.kind == UPDATE_GET;
+    w->stats.n_conflicts +=
+        !s->result.done && s->update.condition != IF_ANY && s->update.condition != IF_NOT_AFTER;
+    answer_result(w, op, &s->result, out);
+}

@@ -1,0 +1,37 @@
+/* evaluate: what the leader makes of one request, given the record that comes before it.
+ *
+ * That record is the chosen one, or the one that an earlier write of the same batch has made. A
+ * verdict is found, which changes nothing; kept in the operation, which gives a write its version;
+ * and answered. The caller decides when each of these is safe.
+ */
+#ifndef QUOIT_CORE_EVALUATE_H
+#define QUOIT_CORE_EVALUATE_H
+
+#include "server/core/record/update_rule.h"
+#include "server/core/request/op.h"
+
+struct evaluation {
+    struct ruling ruling;
+    int error;        /* of update_rule_apply or commands_run: the request writes nothing; else 0 */
+    bool adds_data;   /* full disks refuse its write */
+    bool has_expired; /* the record has a value, and the ruling takes it for absent */
+    /* Of commands that were run: holds their replies and the new value. The caller unrefs it. */
+    struct blob *made;
+};
+
+/* True if the value has expired by the clock, or by our slot's opened purge floor. No slot removes
+ * a value before all slots have opened such a floor. */
+bool evaluate_has_expired(const struct worker *w, const struct op *op, const struct state *state,
+                          uint64_t time_ms);
+/* before: a copy of the record; NULL only for a request that does not look at it. The verdict
+ * borrows from it. False: the request needs the time, and our clock is not to be trusted. */
+bool evaluate_find(struct worker *w, const struct op *op, const struct blob *before,
+                   struct evaluation *ret);
+/* Keeps the answer in the operation and, for a write, the stamped record in op.state. Buries
+ * nothing, so one unit of work may keep many. 0, or why there is no room for a write. */
+int evaluate_keep(struct worker *w, struct op *op, const struct evaluation *verdict,
+                  struct blob *before);
+/* Ends the operation with the answer that it keeps. */
+void evaluate_answer(struct worker *w, struct op *op, struct effects *out);
+
+#endif

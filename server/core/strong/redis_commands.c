@@ -1,0 +1,64 @@
+/* redis_commands: see redis_commands.h. */
+#include "server/core/strong/redis_commands.h"
+
+#include "server/core/redis/run.h"
+
+bool commands_survey(const struct update_rule_input *in, struct evaluation *ret)
+{
+    struct redis_needs needs;
+
+    if (!redis_survey(in->value, &needs))
+        return false; /* the run refuses them */
+    ret->adds_data = needs.space;
+    return needs.time || (needs.space && in->bucket_ttl_ms);
+}
+
+/* The new value may borrow from the record before it, so both go into a blob of their own. */
+static int keep_run(const struct redis_key *key, struct slice replies, struct evaluation *ret)
+{
+    struct ruling *ruling = &ret->ruling;
+    uint8_t *to;
+
+    ret->made = blob_new(replies.len + (key->changed ? key->next.value.len : 0));
+    if (!ret->made)
+        return -ERR_NO_MEMORY;
+    to = ret->made->data;
+    ruling->result = (struct wire_update_result){
+        .done = true, .existed = key->present != NULL, .value = slice_keep(&to, replies)};
+    ruling->writes = key->changed;
+    if (key->changed) {
+        ruling->next = key->next;
+        ruling->next.value = slice_keep(&to, key->next.value);
+        ruling->result.expires_ms = key->next.expires_ms;
+    }
+    return 0;
+}
+
+int commands_run(const struct update_rule_input *in, const struct key *key, struct evaluation *ret)
+{
+    struct redis_key one = {.name = key->partition, .present = in->present};
+    struct redis_input input = {
+        .keys = &one, .n_keys = 1, .time_ms = in->time_ms, .bucket_ttl_ms = in->bucket_ttl_ms};
+    struct buf replies;
+    int r;
+
+    buf_init(&replies);
+    r = redis_run(in->value, &input, &replies);
+    if (r == 0)
+        r = keep_run(&one, buf_slice(&replies), ret);
+    blob_unref(one.owned);
+    buf_deinit(&replies);
+    return r;
+}
+
+struct blob *commands_recall(struct slice commands, const struct state *written)
+{
+    struct blob *kept = NULL;
+    struct buf replies;
+
+    buf_init(&replies);
+    if (redis_recall(commands, written, &replies) == 0)
+        kept = blob_copy(buf_slice(&replies));
+    buf_deinit(&replies);
+    return kept;
+}

@@ -1,0 +1,18 @@
+/* redis_commands: the verdict on an update of the kind UPDATE_COMMANDS. ../redis/run.h runs them.
+ *
+ * All of them name the update's key. The result's value has their replies. It is empty only for a
+ * repeat that finds its write done, if the replies do not follow from the record.
+ */
+#ifndef QUOIT_CORE_STRONG_REDIS_COMMANDS_H
+#define QUOIT_CORE_STRONG_REDIS_COMMANDS_H
+
+#include "server/core/strong/evaluate.h"
+
+/* Sets the verdict's `adds_data`. True if the commands need the time. */
+bool commands_survey(const struct update_rule_input *in, struct evaluation *ret);
+/* Runs the commands, whose condition holds. 0, or the negative error of redis_run. */
+int commands_run(const struct update_rule_input *in, const struct key *key, struct evaluation *ret);
+/* The replies of commands that have written this record; NULL: they are lost. */
+struct blob *commands_recall(struct slice commands, const struct state *written);
+
+#endif

@@ -1,0 +1,276 @@
+/* txn_steps: what the leader makes of a step of a transaction (../txn/step.h), given the chosen
+ * record.
+ *
+ * A step has no doubts, and is never open. If its round fails, it is judged anew under the next
+ * term, and finds its own write if that has become chosen. A write of it that comes up later is a
+ * step that came late.
+ */
+#include "server/core/strong/strong_impl.h"
+
+#include "proto/base/number.h"
+#include "server/core/record/intent.h"
+#include "server/core/record/txn_decision.h"
+#include "server/core/record/txn_items.h"
+#include "server/core/strong/evaluate.h"
+
+/* The answer is kept in the operation. */
+struct step_verdict {
+    struct blob *holder; /* of next.value, with a reference; NULL: the step writes nothing */
+    struct state next;   /* without a version. No origin: it gets that version */
+    uint64_t above;      /* its stamp lies above this, too */
+    bool has_expired;    /* the answer takes the record's value for absent */
+};
+
+/* ---- keys ---------------------------------------------------------------------------------- */
+
+static void show(struct op *op, const struct state *state, uint64_t time_ms)
+{
+    struct wire_update_result *result = &op->strong.result;
+
+    result->existed = !state->deleted;
+    result->version = state_shown_version(state);
+    result->type = state->type;
+    result->expires_ms = state->expires_ms;
+    result->time_ms = time_ms;
+    if (op->strong.update.gives_old)
+        result->value = state->value;
+}
+
+static void judge_held(struct worker *w, struct op *op, const struct state *record)
+{
+    struct intent intent;
+
+    op->strong.result.intent = record->origin;
+    if (!lock_wait_is_own(op, record))
+        return;
+    if (op->strong.update.kind == UPDATE_LOOK) {
+        lock_wait_renew(w, op->strong.key);
+        return;
+    }
+    intent = intent_read(record);
+    show(op, &intent.before, intent.time_ms);
+    op->strong.result.done = true;
+}
+
+static int hold_key(struct op *op, const struct intent *intent, struct step_verdict *ret)
+{
+    if (intent_bytes(intent) > LIMIT_VALUE_BYTES)
+        return ERR_VALUE_TOO_LARGE;
+    ret->holder = blob_new(intent_bytes(intent));
+    if (!ret->holder)
+        return ERR_NO_MEMORY;
+    intent_write(intent, ret->holder->data);
+    ret->next = (struct state){.kind = STATE_STRONG,
+                               .intent = true,
+                               .value = blob_slice(ret->holder),
+                               .request_id = op->strong.attempt.id};
+    op->strong.result.done = true;
+    op->strong.key->stays = true;
+    return 0;
+}
+
+/* Writes nothing if an item is refused. The coordinator finds out which. */
+static int take(struct op *op, const struct state *before, uint64_t time_ms,
+                struct step_verdict *ret)
+{
+    struct txn_items_walk walk;
+    struct intent intent;
+
+    txn_items_begin(&walk, op->strong.value, before, time_ms);
+    while (txn_items_next(&walk))
+        if (txn_items_refuse(&walk))
+            return 0;
+    intent = (struct intent){.id = walk.head.id,
+                             .mark = op->strong.attempt.mark,
+                             .time_ms = time_ms,
+                             .place = walk.head.place,
+                             .changes = walk.changes,
+                             .before = *before,
+                             .after = walk.state};
+    return hold_key(op, &intent, ret);
+}
+
+/* A smaller hash or set has lost members. */
+static bool adds_data(const struct intent *intent)
+{
+    const struct state *before = &intent->before, *after = &intent->after;
+
+    return !after->deleted && !slice_equal(before->value, after->value) &&
+           !(after->type != TYPE_STRING && after->value.len < before->value.len);
+}
+
+/* AMEND replaces only the intent that it names (X9). One of its pass that changes the key is what
+ * an earlier copy of this step has left. */
+static int judge_amend(struct op *op, const struct state *record, struct step_verdict *ret)
+{
+    struct state sent = {.intent = true, .value = op->strong.value};
+    struct intent intent;
+
+    if (sent.value.len < STATE_INTENT_BYTES)
+        return ERR_BAD_REQUEST;
+    if (!lock_wait_is_own(op, record))
+        return 0;
+    intent = intent_read(record);
+    op->strong.result.intent = record->origin;
+    op->strong.result.done = intent.changes;
+    if (version_compare(record->origin, op->strong.update.if_version) != 0)
+        return 0;
+    intent.changes = true;
+    intent.after = intent_read(&sent).after;
+    op->strong.is_spared = !adds_data(&intent);
+    return hold_key(op, &intent, ret);
+}
+
+/* LOOK and TAKE. */
+static int judge_key(struct worker *w, struct op *op, const struct state *record,
+                     struct step_verdict *ret)
+{
+    bool takes = op->strong.update.kind == UPDATE_TAKE;
+    struct txn_items_needs needs = {0};
+    struct state before = *record;
+    uint64_t time_ms = 0;
+
+    if (record->intent) {
+        judge_held(w, op, record);
+        return 0;
+    }
+    if (takes && !txn_items_survey(op->strong.value, &needs))
+        return ERR_BAD_REQUEST;
+    op->strong.is_spared = !needs.space;
+    if (takes && lock_wait_is_forsaken(w, op))
+        return ERR_DEADLINE;
+    if ((record->expires_ms || needs.time) &&
+        !clock_expiry_ms(&w->clock, w->now_ms, strong_majority(op) == 1, &time_ms))
+        return ERR_CLOCK;
+    ret->has_expired = evaluate_has_expired(w, op, record, time_ms);
+    if (ret->has_expired)
+        before = strong_tombstone(record);
+    show(op, &before, time_ms);
+    return takes ? take(op, &before, time_ms, ret) : 0;
+}
+
+/* APPLY and UNDO change only the intent that they name (X3). */
+static void judge_finish(struct op *op, struct blob *known, struct step_verdict *ret)
+{
+    const struct wire_update *update = &op->strong.update;
+    const struct state *record = copy_state(known);
+
+    if (!record->intent)
+        return;
+    if (version_is_none(update->if_version)
+            ? !lock_wait_is_own(op, record)
+            : version_compare(record->origin, update->if_version) != 0)
+        return;
+    ret->next = intent_outcome(record, update->kind == UPDATE_APPLY);
+    ret->holder = blob_ref(known);
+    op->strong.result.done = true;
+}
+
+/* ---- decisions ----------------------------------------------------------------------------- */
+
+/* Writes a decision, which is the answer too. */
+static int decide(const struct worker *w, struct op *op, struct slice value, bool expires,
+                  struct step_verdict *ret)
+{
+    ret->holder = blob_copy(value);
+    if (!ret->holder)
+        return ERR_NO_MEMORY;
+    ret->next = (struct state){.kind = STATE_STRONG, .value = blob_slice(ret->holder)};
+    if (expires)
+        ret->next.expires_ms = version_wall_ms(term_now(w)) + w->outcome_ms;
+    op->strong.key->stays = !expires;
+    op->strong.result.value = ret->next.value;
+    return 0;
+}
+
+/* No clock judges a decision's moment: one that is still there is still true. */
+static int judge_decision(const struct worker *w, struct op *op, const struct state *record,
+                          struct step_verdict *ret)
+{
+    struct op_strong *s = &op->strong;
+    struct slice value = slice_of(record->value.data, record->hollow ? 0 : record->value.len);
+    struct decision d = decision_read(value);
+    uint8_t bytes[DECISION_HEAD_BYTES];
+
+    s->result.value = value;
+    if (s->update.kind == UPDATE_CLOSE) {
+        if (d.kind != DECISION_COMMITTED)
+            return 0;
+        d.kind = DECISION_CLOSED;
+    } else if (d.kind >= DECISION_COMMITTED || !s->attempt.mark ||
+               (d.kind == DECISION_BARRED && d.bar > s->attempt.mark)) {
+        s->result.done = s->update.kind == UPDATE_COMMIT && slice_equal(s->result.value, s->value);
+        return 0;
+    } else {
+        if (d.kind == DECISION_NONE) /* the tombstone or floor stands for a bar (X5) */
+            d.bar = d.forgotten = record->origin.actor;
+        s->result.done = s->update.kind == UPDATE_COMMIT && d.bar <= s->attempt.mark;
+        d.kind = DECISION_BARRED;
+        d.bar = ret->above = max_u64(d.bar, s->attempt.mark + 1);
+        if (s->result.done)
+            return decide(w, op, s->value, false, ret);
+    }
+    return decide(w, op, slice_of(bytes, (size_t)(decision_write(&d, bytes) - bytes)), true, ret);
+}
+
+/* ---- carrying out -------------------------------------------------------------------------- */
+
+static void write_step(struct worker *w, struct op *op, const struct step_verdict *verdict,
+                       const struct blob *known, struct effects *out)
+{
+    op->state = verdict->next;
+    op->state.version =
+        term_stamp(w, op->partition, max_u64(verdict->above, copy_state(known)->version.actor));
+    if (version_is_none(op->state.origin))
+        op->state.origin = op->state.version;
+    if (op->state.intent)
+        op->strong.result.intent = op->state.origin;
+    leader_write(w, op, verdict->holder, out);
+    worker_bury(w, verdict->holder);
+}
+
+/* The bar of such a mark would take the stamps of its partition along. */
+static bool is_too_far_ahead(const struct worker *w, const struct op *op)
+{
+    const struct term *t = term_of(w, op->partition);
+
+    return !op->strong.update.is_vouched &&
+           op->strong.attempt.mark > max_u64(term_latest(w), max_u64(t->number, t->stamp));
+}
+
+void txn_steps_carry_out(struct worker *w, struct op *op, uint64_t term, struct blob *known,
+                         struct effects *out)
+{
+    struct op_strong *s = &op->strong;
+    struct step_verdict verdict = {0};
+
+    if (is_too_far_ahead(w, op)) {
+        answer_error(w, op, ERR_CLOCK, out);
+        return;
+    }
+    worker_bury(w, s->shown);
+    s->shown = blob_ref(known);
+    s->result = (struct wire_update_result){0};
+    s->error = 0;
+    s->is_spared = true;
+    if (s->update.kind >= UPDATE_COMMIT)
+        s->error = judge_decision(w, op, copy_state(known), &verdict);
+    else if (s->update.kind >= UPDATE_APPLY)
+        judge_finish(op, known, &verdict);
+    else if (s->update.kind == UPDATE_AMEND)
+        s->error = judge_amend(op, copy_state(known), &verdict);
+    else
+        s->error = judge_key(w, op, copy_state(known), &verdict);
+    if (s->update.kind == UPDATE_CLOSE || (s->update.kind == UPDATE_COMMIT && s->result.done))
+        s->result.value = (struct slice){0}; /* nobody reads it */
+    if (s->error == ERR_CLOCK)
+        route_pass(w, op, ERR_CLOCK, out);
+    else if (verdict.holder)
+        write_step(w, op, &verdict, known, out);
+    else if (verdict.has_expired)
+        leader_restamp(w, op, term, known, true, out);
+    else if (s->arrival > s->key->confirmed)
+        quorum_read_start(w, op, term, true, out);
+    else
+        evaluate_answer(w, op, out);
+}

@@ -1,0 +1,137 @@
+/* read_modify_write: a transaction whose writes follow from what it has read (X9).
+ *
+ * Round 1 has only read and held the keys. The commands run here on what it has shown, and each key
+ * that they change gets its new state by an AMEND, which is that key's round 2.
+ */
+#include "server/core/txn/txn_impl.h"
+
+#include "proto/base/number.h"
+#include "server/core/record/intent.h"
+#include "server/core/redis/run.h"
+
+/* The new values of all keys: what the transaction may read, and what it may send. */
+#define AMEND_BYTES_MAX (2u * LIMIT_TXN_BYTES)
+
+#define TEXT_TOO_LARGE                                                                             \
+    "the values that the commands write, or their replies, have more than 8 MiB together; "        \
+    "nothing was written"
+
+static bool fail(struct txn *txn, int err)
+{
+    struct wire_error error = {.code = err, .retryable = err_retryable(err)};
+
+    if (err == ERR_FRAME_TOO_LARGE)
+        error = (struct wire_error){.code = ERR_VALUE_TOO_LARGE,
+                                    .text = slice_str(TEXT_TOO_LARGE),
+                                    .limit = AMEND_BYTES_MAX};
+    reply_keep_error(txn, &error, 0);
+    return false;
+}
+
+/* Only a leader says that a value has expired (T12), so the time stays below all moments. */
+static void read_keys(struct txn *txn, struct state *states, struct redis_input *in)
+{
+    reply_place_values(txn);
+    for (uint32_t i = 0; i < txn->n_keys; i++) {
+        struct wire_update_result *shown = &txn->results[txn->keys[i].first_item];
+
+        states[i] = (struct state){.kind = STATE_STRONG,
+                                   .type = shown->type,
+                                   .expires_ms = shown->expires_ms,
+                                   .value = shown->value};
+        in->keys[i] = (struct redis_key){.name = txn->keys[i].key.partition,
+                                         .present = shown->existed ? &states[i] : NULL};
+        if (shown->existed && shown->expires_ms)
+            in->time_ms = min_u64(in->time_ms, shown->expires_ms - 1);
+        shown->value = (struct slice){0};
+    }
+}
+
+/* The client's operation holds the replies. */
+static bool keep_replies(struct worker *w, struct txn *txn, struct slice replies)
+{
+    struct blob **kept = &txn->op->strong.found[TXN_FOUND_REPLIES];
+
+    if (!op_charge(w, txn->op, replies.len))
+        return fail(txn, ERR_OVERLOADED);
+    blob_unref(*kept);
+    *kept = blob_copy(replies);
+    return *kept || fail(txn, ERR_NO_MEMORY);
+}
+
+/* The key and the value of an AMEND must lie in one blob. NULL: no memory. */
+static struct blob *write_amendment(const struct txn_key *key, const struct state *next)
+{
+    struct intent wanted = {.changes = true, .before.deleted = true, .after = *next};
+    struct blob *bytes =
+        blob_new(key->key.partition.len + key->key.sort.len + intent_bytes(&wanted));
+
+    if (bytes)
+        intent_write(&wanted, slice_put(slice_put(bytes->data, key->key.partition), key->key.sort));
+    return bytes;
+}
+
+static bool write_amendments(struct worker *w, struct txn *txn, const struct redis_key *keys,
+                             struct blob **ret)
+{
+    size_t n_bytes = 0;
+
+    for (uint32_t i = 0; i < txn->n_keys; i++) {
+        if (!keys[i].changed)
+            continue;
+        if (!txn->keys[i].needs.write)
+            return fail(txn, ERR_BAD_REQUEST);
+        if (keys[i].next.value.len > LIMIT_VALUE_BYTES - STATE_INTENT_BYTES)
+            return fail(txn, ERR_VALUE_TOO_LARGE);
+        n_bytes += keys[i].next.value.len;
+    }
+    if (n_bytes > AMEND_BYTES_MAX)
+        return fail(txn, ERR_FRAME_TOO_LARGE);
+    if (!op_charge(w, txn->op, n_bytes))
+        return fail(txn, ERR_OVERLOADED);
+    for (uint32_t i = 0; i < txn->n_keys; i++)
+        if (keys[i].changed && !(ret[i] = write_amendment(&txn->keys[i], &keys[i].next)))
+            return fail(txn, ERR_NO_MEMORY);
+    return true;
+}
+
+void amend_prepare(struct worker *w, struct txn *txn, struct blob *ret[LIMIT_TXN_ITEMS])
+{
+    struct redis_key keys[LIMIT_TXN_ITEMS];
+    struct state states[LIMIT_TXN_ITEMS];
+    struct redis_input in = {.keys = keys,
+                             .n_keys = txn->n_keys,
+                             .bucket_ttl_ms = ring_bucket_ttl_ms(w->ring, txn->keys[0].key.bucket)};
+    struct redis_needs needs = {0};
+    struct buf replies = {0};
+    int rc;
+
+    (void)redis_survey(txn->shown.commands, &needs);
+    if ((needs.time || (needs.space && in.bucket_ttl_ms)) &&
+        !clock_expiry_ms(&w->clock, w->now_ms, ring_wire(w->ring)->n_slots == 1, &in.time_ms)) {
+        fail(txn, ERR_CLOCK);
+        return;
+    }
+    read_keys(txn, states, &in);
+    rc = redis_run(txn->shown.commands, &in, &replies);
+    if (rc < 0)
+        fail(txn, -rc);
+    else if (keep_replies(w, txn, slice_of(replies.data, replies.len)))
+        write_amendments(w, txn, keys, ret);
+    for (uint32_t i = 0; i < txn->n_keys; i++)
+        blob_unref(keys[i].owned);
+    buf_deinit(&replies);
+}
+
+struct wire_lead amend_step(const struct txn *txn, const struct txn_key *key,
+                            const struct blob *amendment)
+{
+    struct wire_lead step = {.key.bucket = key->key.bucket,
+                             .value = blob_slice(amendment),
+                             .update = {.kind = UPDATE_AMEND, .if_version = key->sight.intent},
+                             .attempt.id = txn->pass_id};
+
+    (void)slice_take(&step.value, key->key.partition.len, &step.key.partition);
+    (void)slice_take(&step.value, key->key.sort.len, &step.key.sort);
+    return step;
+}

@@ -1,0 +1,156 @@
+/* antientropy_range: the descent of a comparison in a row, which has intervals in place of a tree
+ * (range_digest.h).
+ *
+ *   SUM       read our digest of the whole row
+ *   COMPARE   name an interval, at first the row. The other slot cuts it, and sends the bounds and
+ *             digests of the parts
+ *   SUM       read our digests of the same parts
+ *
+ * A part that differs is compared in turn. It is pulled at once if it cannot be cut, or if we have
+ * nothing of it. For the pull the row is one leaf, narrowed to that part.
+ *
+ * Digests are compared in full. So a descent that reaches the end of the row proves that we have
+ * all that the other slot had when it began. It ends only when what we have read is durable.
+ */
+#include "server/core/upkeep/antientropy.h"
+#include <assert.h>
+
+struct row_descent {
+    struct descent descent;
+    struct sums ours;
+    uint64_t theirs[LIMIT_COMPARE_SUMS];
+};
+
+static struct row_descent *row_of(const struct comparison *s)
+{
+    return (struct row_descent *)(void *)s->row->data;
+}
+
+struct store_range row_interval(const struct comparison *s)
+{
+    return descent_interval(&row_of(s)->descent);
+}
+
+void row_sum(struct worker *w, struct comparison *s, struct effects *out)
+{
+    comparison_move(s, COMPARISON_SUM);
+    s->until_ms = UINT64_MAX;
+    sums_emit(&row_of(s)->ours, comparison_cookie(w, s, 0), out);
+}
+
+static void pull_part(struct worker *w, struct comparison *s, struct effects *out)
+{
+    s->arcs = &s->leaf;
+    s->n_arcs = 1;
+    s->pull.at = 0;
+    pull_start(w, s, out);
+}
+
+void row_start(struct worker *w, struct comparison *s, struct effects *out)
+{
+    s->row = blob_new(sizeof(struct row_descent));
+    if (!s->row) {
+        comparison_end(w, s, COMPARISON_FAILED);
+        return;
+    }
+    descent_init(&row_of(s)->descent, ring_range(w->ring, s->partition));
+    if (s->reads) {
+        pull_part(w, s, out);
+        return;
+    }
+    sums_init(&row_of(s)->ours, row_interval(s), s->sealed);
+    row_sum(w, s, out);
+}
+
+static void go_on(struct worker *w, struct comparison *s, struct effects *out)
+{
+    switch (descent_next(&row_of(s)->descent)) {
+    case PART_NOTHING:
+        comparison_gate(w, s, COMPARISON_FREE, out);
+        break;
+    case PART_COMPARE:
+        comparison_ask_parts(w, s, out);
+        break;
+    case PART_PULL:
+        pull_part(w, s, out);
+        break;
+    }
+}
+
+void row_part_done(struct worker *w, struct comparison *s, struct effects *out)
+{
+    descent_done(&row_of(s)->descent);
+    go_on(w, s, out);
+}
+
+void row_recv_parts(struct worker *w, struct comparison *s, const struct wire_peer *msg,
+                    struct effects *out)
+{
+    const struct wire_sum *sums = msg->u.compare_reply.sums;
+    struct row_descent *row = row_of(s);
+    bool is_sound = msg->u.compare_reply.n_sums > 0;
+
+    sums_init(&row->ours, row_interval(s), s->sealed);
+    for (size_t i = 0; is_sound && i < msg->u.compare_reply.n_sums; i++) {
+        is_sound = i == 0 || sums_cut_at(&row->ours, sums[i].low);
+        row->theirs[i] = sums[i].digest;
+    }
+    s->n_arcs = 1; /* past the first request */
+    if (is_sound)
+        row_sum(w, s, out);
+    else
+        comparison_end(w, s, COMPARISON_FAILED);
+}
+
+/* The digest of an empty part is 0. What only we have is for the other slot to fetch. */
+static enum part_need need_of(uint64_t ours, uint64_t theirs)
+{
+    if (ours == theirs || theirs == 0)
+        return PART_NOTHING;
+    return ours == 0 ? PART_PULL : PART_COMPARE;
+}
+
+static void judge_parts(struct worker *w, struct comparison *s, struct effects *out)
+{
+    struct row_descent *row = row_of(s);
+    enum part_need needs[LIMIT_COMPARE_SUMS] = {0};
+
+    for (uint32_t i = 0; i < row->ours.n; i++)
+        needs[i] = need_of(row->ours.digests[i], row->theirs[i]);
+    if (descent_split(&row->descent, &row->ours, needs))
+        go_on(w, s, out);
+    else if (row->ours.n == 1 && needs[0] == PART_NOTHING)
+        row_part_done(w, s, out);
+    else
+        pull_part(w, s, out);
+}
+
+void antientropy_recv_summed(struct worker *w, const struct event *in, struct effects *out)
+{
+    uint32_t number;
+    struct comparison *s = comparison_of_cookie(w, in->u.summed.cookie, &number);
+    struct sums *ours;
+    enum sums_next next;
+
+    if (!s)
+        return;
+    assert(s->stage == COMPARISON_SUM);
+    if (in->u.summed.error || !comparison_holds(w, s)) {
+        comparison_end(w, s, COMPARISON_FAILED);
+        return;
+    }
+    antientropy_charge(w, (uint32_t)in->u.summed.result->work);
+    ours = &row_of(s)->ours;
+    next = sums_take(ours, in->u.summed.result);
+    s->lsn = ours->lsn > s->lsn ? ours->lsn : s->lsn;
+    if (next == SUMS_REST) {
+        s->until_ms = w->now_ms + SUMS_REST_MS;
+    } else if (next == SUMS_MORE) {
+        row_sum(w, s, out);
+    } else if (s->n_arcs > 0) {
+        judge_parts(w, s, out);
+    } else {
+        s->digest = ours->digests[0];
+        comparison_gate(w, s, COMPARISON_COMPARE, out);
+    }
+}

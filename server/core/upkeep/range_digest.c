@@ -1,0 +1,143 @@
+/* range_digest: see range_digest.h. */
+#include "server/core/upkeep/range_digest.h"
+#include <assert.h>
+
+static struct store_range between(const struct store_bound *low, const struct store_bound *high)
+{
+    uint64_t last = store_cursor_token(store_bound_slice(low));
+
+    return (struct store_range){last, last, store_bound_slice(low), store_bound_slice(high)};
+}
+
+bool interval_in(const struct worker *w, uint32_t partition, struct slice low, struct slice high,
+                 struct store_range *ret)
+{
+    struct store_range row = ring_range(w->ring, partition);
+
+    if (!ring_bound(w->ring, partition))
+        return false;
+    if (low.len > 0 || high.len > 0) {
+        if (slice_compare(row.low, low) > 0 || slice_compare(low, high) >= 0 ||
+            slice_compare(high, row.high) > 0)
+            return false;
+        row.low = low;
+        row.high = high;
+    }
+    *ret = row;
+    return true;
+}
+
+bool interval_has_leaf(const struct worker *w, uint32_t partition, struct slice low,
+                       struct slice high, uint32_t leaf)
+{
+    struct store_range interval;
+
+    if (ring_row(w->ring, partition))
+        return leaf == 0 && interval_in(w, partition, low, high, &interval);
+    return leaf < ring_n_leaves(w->ring) && low.len == 0;
+}
+
+/* ---- sums ---------------------------------------------------------------------------------- */
+
+void sums_init(struct sums *s, struct store_range interval, bool is_sealed)
+{
+    size_t turn = (size_t)STORE_SUM_BUDGET * (is_sealed ? SUMS_SEALED_TURNS : 1);
+
+    *s = (struct sums){.n = 1, .turn = turn, .left = turn};
+    store_bound_set(&s->bounds[0], interval.low);
+    store_bound_set(&s->bounds[1], interval.high);
+    s->from = s->bounds[0];
+}
+
+bool sums_cut_at(struct sums *s, struct slice bound)
+{
+    if (s->n == LIMIT_COMPARE_SUMS ||
+        slice_compare(bound, store_bound_slice(&s->bounds[s->n - 1])) <= 0 ||
+        slice_compare(bound, store_bound_slice(&s->bounds[s->n])) >= 0)
+        return false;
+    s->bounds[s->n + 1] = s->bounds[s->n];
+    store_bound_set(&s->bounds[s->n++], bound);
+    return true;
+}
+
+void sums_emit(const struct sums *s, uint64_t cookie, struct effects *out)
+{
+    assert(s->at < s->n);
+    worker_emit(out, EFFECT_SUM)->u.sum =
+        (struct sum_order){.cookie = cookie,
+                           .range = between(&s->from, &s->bounds[s->at + 1]),
+                           .cuts = s->cuts,
+                           .filters = s->filters,
+                           .filter = s->filter,
+                           .budget = s->left};
+}
+
+/* Takes LIMIT_COMPARE_SUMS parts at most, evenly from those that the store offers. */
+static void take_cut(struct sums *s, const struct store_cut *cut)
+{
+    uint32_t n_offered = cut->n + 1;
+    uint32_t n = n_offered < LIMIT_COMPARE_SUMS ? n_offered : LIMIT_COMPARE_SUMS;
+
+    for (uint32_t i = 1; i < n; i++)
+        sums_cut_at(s, store_bound_slice(&cut->bounds[i * n_offered / n - 1]));
+    s->cuts = false;
+}
+
+enum sums_next sums_take(struct sums *s, const struct digest_result *summed)
+{
+    const struct store_sum *sum = &summed->sum;
+
+    if (s->cuts) {
+        take_cut(s, &summed->cut);
+        return SUMS_MORE;
+    }
+    s->digests[s->at] ^= sum->digest;
+    s->lsn = sum->lsn > s->lsn ? sum->lsn : s->lsn;
+    s->from = sum->rest.len > 0 ? sum->rest : s->bounds[++s->at];
+    if (s->at == s->n)
+        return SUMS_DONE;
+    if (sum->rest.len == 0 && summed->work < s->left) {
+        s->left -= summed->work;
+        return SUMS_MORE;
+    }
+    s->left = s->turn;
+    return SUMS_REST;
+}
+
+/* ---- descents ------------------------------------------------------------------------------ */
+
+void descent_init(struct descent *d, struct store_range interval)
+{
+    d->n = 1;
+    d->parts[0].need = PART_COMPARE;
+    store_bound_set(&d->low, interval.low);
+    store_bound_set(&d->parts[0].high, interval.high);
+}
+
+struct store_range descent_interval(const struct descent *d)
+{
+    assert(d->n > 0);
+    return between(&d->low, &d->parts[d->n - 1].high);
+}
+
+bool descent_split(struct descent *d, const struct sums *s, const enum part_need *needs)
+{
+    if (s->n == 1 || d->n - 1 + s->n > DESCENT_PARTS_MAX)
+        return false;
+    d->n--;
+    for (uint32_t i = s->n; i > 0; i--)
+        d->parts[d->n++] = (struct descent_part){s->bounds[i], needs[i - 1]};
+    return true;
+}
+
+void descent_done(struct descent *d)
+{
+    d->parts[d->n - 1].need = PART_NOTHING;
+}
+
+enum part_need descent_next(struct descent *d)
+{
+    while (d->n > 0 && d->parts[d->n - 1].need == PART_NOTHING)
+        d->low = d->parts[--d->n].high;
+    return d->n > 0 ? d->parts[d->n - 1].need : PART_NOTHING;
+}

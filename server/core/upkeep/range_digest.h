@@ -1,0 +1,90 @@
+/* range_digest: the two tools with which replicas compare a row (proto/order.h), which has no tree.
+ *
+ * The store gives the digest of any interval of store keys, and cuts an interval into parts of
+ * about equal size. So replicas *descend*: they compare an interval, cut it if it differs, and
+ * compare its parts, until a part is too small to cut. Each digest is read when it is needed. A
+ * write in flight makes a large interval differ, but hardly the same small one a moment later. So
+ * under constant writes a descent dies out, and does not read the whole row.
+ *
+ *   sums      the digests of adjacent parts, read in turns so that clients do not wait
+ *   descent   the parts that are left, the lowest first
+ *
+ * Private to server/core.
+ */
+#ifndef QUOIT_CORE_RANGE_DIGEST_H
+#define QUOIT_CORE_RANGE_DIGEST_H
+
+#include "server/core/seam/core.h"
+
+/* Rest after each turn of reading: about as long as the turn. */
+#define SUMS_REST_MS 4u
+/* Turns without a rest if the slot is sealed: nobody serves it meanwhile. */
+#define SUMS_SEALED_TURNS 8u
+/* Parts that a descent holds: nine cuts deep, which is 8^9 of the store's smallest parts. */
+#define DESCENT_PARTS_MAX 64u
+
+/* The interval of a row that a peer names; both bounds empty: all of it. The result borrows from
+ * the bounds and the ring. False: the partition is no row, or does not hold that interval. */
+bool interval_in(const struct worker *w, uint32_t partition, struct slice low, struct slice high,
+                 struct store_range *ret);
+
+/* True if the partition has the leaf that a peer names: by its number, and in a row by bounds. */
+bool interval_has_leaf(const struct worker *w, uint32_t partition, struct slice low,
+                       struct slice high, uint32_t leaf);
+
+/* Part i lies between bounds[i] and bounds[i + 1]. */
+struct sums {
+    uint32_t n, at; /* parts, and the one being read */
+    struct store_bound bounds[LIMIT_COMPARE_SUMS + 1];
+    uint64_t digests[LIMIT_COMPARE_SUMS];
+    uint64_t lsn;            /* highest log position that the digests reveal */
+    struct store_bound from; /* where the part being read goes on */
+    bool cuts;               /* the interval is still to be cut */
+    bool filters;
+    struct store_filter filter;
+    size_t turn, left; /* work of one turn, and what is left of the present one */
+};
+
+enum sums_next {
+    SUMS_DONE,
+    SUMS_MORE, /* call sums_emit again */
+    SUMS_REST  /* the same, after SUMS_REST_MS */
+};
+
+/* One part: the interval. The caller may then set `cuts` or the filter, or call sums_cut_at. */
+void sums_init(struct sums *s, struct store_range interval, bool is_sealed);
+/* Cuts the last part in two. False: the bound does not lie inside it, or there are too many. */
+bool sums_cut_at(struct sums *s, struct slice bound);
+/* Emits the next read, which borrows from *s. */
+void sums_emit(const struct sums *s, uint64_t cookie, struct effects *out);
+/* Takes the result of that read, which has not failed. */
+enum sums_next sums_take(struct sums *s, const struct digest_result *summed);
+
+/* What a part of a descent needs. */
+enum part_need {
+    PART_NOTHING,
+    PART_COMPARE,
+    PART_PULL
+};
+
+struct descent {
+    struct store_bound low; /* of the present part */
+    uint32_t n;
+    struct descent_part {
+        struct store_bound high;
+        enum part_need need;
+    } parts[DESCENT_PARTS_MAX]; /* the present one is the last */
+};
+
+void descent_init(struct descent *d, struct store_range interval);
+/* The present part. It borrows from *d. */
+struct store_range descent_interval(const struct descent *d);
+/* Puts the parts of *s, with their needs, in the place of the present part. False, and nothing is
+ * changed: *s has one part only, or there is no room. */
+bool descent_split(struct descent *d, const struct sums *s, const enum part_need *needs);
+/* Marks the present part as needing nothing more. */
+void descent_done(struct descent *d);
+/* Goes on to the first part that needs something, and returns that; PART_NOTHING: none is left. */
+enum part_need descent_next(struct descent *d);
+
+#endif

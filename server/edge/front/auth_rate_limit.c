@@ -1,0 +1,312 @@
+/* auth_rate_limit: holds a request for records to the limits of its tenant. See auth.h.
+ *
+ * A request pays one token to each limit that it falls under, and the bytes of its keys and values
+ * there. If one limit refuses, the others get back what was paid. The bytes of the answer are paid
+ * when it comes; until then the door keeps a bill for each limit.
+ *
+ * The holder of a lock may always renew and release it. Beyond the rate such a request is not told
+ * the key's value, so it serves for nothing else.
+ */
+#include "server/edge/front/auth_impl.h"
+
+#include "proto/base/array.h"
+#include "proto/base/number.h"
+#include "proto/holder.h"
+#include "server/core/ring/tenant_limits.h"
+
+/* ---- which limits apply -------------------------------------------------------------------- */
+
+static void add_bill(struct bills *b, const struct limiters *g, const struct wire_limit *limit,
+                     struct rate_cost cost, uint32_t item)
+{
+    struct auth_bill *bill;
+    size_t i = 0;
+
+    if (!limit)
+        return;
+    while (i < b->n && b->list[i].limit != limit->id)
+        i++;
+    bill = &b->list[i];
+    if (i == b->n)
+        b->list[b->n++] = (struct auth_bill){
+            .limit = limit->id, .index = (uint32_t)(limit - ring_wire(g->ring)->limits)};
+    bill->cost.bytes += cost.bytes;
+    bill->cost.reads |= cost.reads;
+    bill->items[item / 8] |= (uint8_t)(1u << item % 8);
+}
+
+/* of_user: NULL if the user has no limit. */
+static void add_bills(struct bills *b, const struct limiters *g, const struct wire_limit *of_user,
+                      struct wire_limit subject, struct rate_cost cost, uint32_t item)
+{
+    add_bill(b, g, of_user, cost, item);
+    if (!g->marks[subject.bucket % LIMITERS_MARKS])
+        return;
+    if (subject.first_part.len > 0)
+        add_bill(b, g, tenant_limits_find(ring_wire(g->ring), &subject), cost, item);
+    subject.first_part.len = 0;
+    add_bill(b, g, tenant_limits_find(ring_wire(g->ring), &subject), cost, item);
+}
+
+static struct wire_limit subject_of_key(const struct key *key)
+{
+    return (struct wire_limit){.bucket = key->bucket,
+                               .first_part = order_first_part(key->bucket, key->partition)};
+}
+
+/* The first part of all keys with this prefix; empty if they may have several. */
+static struct slice part_of_prefix(uint32_t bucket, struct slice prefix)
+{
+    struct slice part = order_first_part(bucket, prefix);
+
+    return slice_of(part.data, part.len < prefix.len ? part.len : 0);
+}
+
+/* A read of many keys falls under the limit of a first part if it can give no other keys: by its
+ * key, its prefix, its start and end, or the prefixes that its user may `only` read. */
+static struct wire_limit subject_of_range(uint32_t bucket, const struct range *range,
+                                          struct slice start, struct slice end, struct slice only)
+{
+    struct slice part = range->key.len > 0 ? order_first_part(bucket, range->key)
+                                           : part_of_prefix(bucket, range->prefix);
+    struct slice first = part_of_prefix(bucket, start), prefix;
+
+    if (part.len == 0 && end.len > first.len && slice_begins(end, first) &&
+        (end.data[first.len] == ORDER_PART_END ||
+         (end.data[first.len] == ORDER_PART_END + 1 && end.len == first.len + 1)))
+        part = first;
+    if (part.len == 0 && prefixes_next(&only, &prefix)) {
+        part = part_of_prefix(bucket, prefix);
+        while (part.len > 0 && prefixes_next(&only, &prefix))
+            part.len = slice_equal(part, part_of_prefix(bucket, prefix)) ? part.len : 0;
+    }
+    return (struct wire_limit){.bucket = bucket, .first_part = part};
+}
+
+static struct wire_limit subject_of(const struct wire_request *req)
+{
+    static const struct wire_selection all;
+
+    if (req->op == OP_CHANGES) {
+        const struct wire_changes_request *c = req->u.changes;
+
+        return subject_of_range(c->bucket, &c->range, c->key_start, c->key_end, c->only);
+    }
+    if (req->op == OP_SCAN) {
+        const struct wire_scan_request *s = &req->u.scan;
+        const struct wire_selection *keys = s->select ? s->select : &all;
+
+        return subject_of_range(req->key.bucket, &s->range, keys->key_start, keys->key_end,
+                                s->only);
+    }
+    return subject_of_key(&req->key);
+}
+
+static void find_bills(const struct auth *d, const struct wire_request *req, struct bills *ret)
+{
+    const struct limiters *g = d->way->limiters;
+    const struct wire_limit *of_user = NULL;
+    struct rate_cost cost;
+
+    ret->n = 0;
+    if (d->user && g->has_users)
+        of_user = tenant_limits_find(ring_wire(g->ring),
+                                     &(struct wire_limit){.user = slice_str(d->name)});
+    if (req->op != OP_TXN) {
+        cost = (struct rate_cost){.bytes = req->key.partition.len + req->key.sort.len +
+                                           wire_request_value_bytes(req),
+                                  .reads = !op_writes(req->op)};
+        add_bills(ret, g, of_user, subject_of(req), cost, 0);
+        return;
+    }
+    for (uint32_t i = 0; i < req->u.txn.n_items; i++) {
+        const struct wire_txn_item *item = &req->u.txn.items[i];
+
+        cost = (struct rate_cost){.bytes = item->key.partition.len + item->key.sort.len +
+                                           item->value.len + item->update.if_value.len,
+                                  .reads = item->update.kind == UPDATE_GET};
+        add_bills(ret, g, of_user, subject_of_key(&item->key), cost, i);
+    }
+    for (size_t i = 0; i < ret->n; i++) /* commands and replies may concern any of the keys */
+        ret->list[i].cost.bytes += req->u.txn.commands.len;
+}
+
+bool auth_has_rate(struct auth *d, const struct key *key)
+{
+    struct bills b;
+
+    if (!d->way->limiters)
+        return false;
+    auth_refresh(d);
+    find_bills(d, &(struct wire_request){.op = OP_GET, .key = *key}, &b);
+    for (size_t i = 0; i < b.n; i++) {
+        const struct wire_limit *limit =
+            &ring_wire(d->way->limiters->ring)->limits[b.list[i].index];
+
+        if (limit->rate || limit->byte_rate)
+            return true;
+    }
+    return false;
+}
+
+/* ---- refusing ------------------------------------------------------------------------------ */
+
+/* Refusals come in floods, so the last sentence is kept. */
+static int refuse_rate(struct auth *d, const struct auth_bill *bill, struct rate_refusal refusal)
+{
+    struct doorway *way = d->way;
+    const struct wire_limit *limit = &ring_wire(way->limiters->ring)->limits[bill->index];
+    const uint64_t *figure = refusal.measure == RATE_BYTES ? &limit->byte_rate : &limit->rate;
+
+    if (refusal.hurries && !atomic_exchange(&way->node->limiters.is_urgent, true))
+        loop_wake(way->node->control_loop);
+    if (way->rate_told != figure)
+        rate_tell_reached(ring_wire(way->limiters->ring), limit, refusal.measure, way->rate_why,
+                          sizeof(way->rate_why));
+    way->rate_told = figure;
+    memcpy(way->why, way->rate_why, sizeof(way->rate_why));
+    way->retry_after_ms = refusal.wait_ms;
+    way->limit = *figure;
+    if (!d->refused_ms)
+        d->refused_ms = loop_now_ms(d->conn->loop);
+    return -ERR_OVERLOADED;
+}
+
+/* ---- paying -------------------------------------------------------------------------------- */
+
+/* Pays all bills, or none. Returns the one that was refused, or NULL. ret: as for rate_take. */
+static const struct auth_bill *pay_bills(const struct auth *d, const struct bills *b,
+                                         struct rate_refusal *ret)
+{
+    struct limiter *const *limiters = d->way->limiters->list;
+    uint64_t now_ms = loop_now_ms(d->conn->loop);
+    size_t n_paid = 0;
+
+    for (bool passes = true; passes && n_paid < b->n; n_paid += passes) {
+        struct limiter *limiter = limiters[b->list[n_paid].index];
+
+        pthread_mutex_lock(&limiter->lock);
+        passes = rate_take(&limiter->rate, now_ms, b->list[n_paid].cost, ret);
+        pthread_mutex_unlock(&limiter->lock);
+    }
+    if (n_paid == b->n)
+        return NULL;
+    for (size_t i = 0; i < n_paid; i++) {
+        struct limiter *limiter = limiters[b->list[i].index];
+
+        pthread_mutex_lock(&limiter->lock);
+        rate_give_back(&limiter->rate, b->list[i].cost);
+        pthread_mutex_unlock(&limiter->lock);
+    }
+    return &b->list[n_paid];
+}
+
+/* Redis clients and those before 0.4.0 do not say how long they have waited. */
+static uint32_t waited_ms(const struct auth *d, const struct wire_request *req)
+{
+    uint64_t seen_ms = d->refused_ms ? loop_now_ms(d->conn->loop) - d->refused_ms : 0;
+
+    return (uint32_t)max_u64(req->waited_ms, min_u64(seen_ms, UINT32_MAX));
+}
+
+static bool keeps_lock(const struct wire_request *req)
+{
+    const struct wire_update *u = &req->u.update;
+
+    return req->op == OP_UPDATE && (u->kind == UPDATE_EXPIRE || u->kind == UPDATE_DELETE) &&
+           u->condition == IF_VALUE && !u->gives_old && holder_is(u->if_value);
+}
+
+int auth_limit(struct auth *d, const struct wire_request *req)
+{
+    bool is_lock = keeps_lock(req);
+    struct rate_refusal refusal = {0};
+    const struct auth_bill *refused;
+    struct auth_bill *kept;
+    struct bills b;
+    int rc;
+
+    if (!op_touches_records(req->op))
+        return 0;
+    find_bills(d, req, &b);
+    if (b.n == 0)
+        return 0;
+    d->way->item = 0;
+    rc = op_writes(req->op) ? auth_check_quotas(d, req, &b) : 0;
+    if (rc < 0)
+        return rc;
+    for (size_t i = 0; i < b.n; i++) {
+        b.list[i].request = req->id;
+        b.list[i].cost.is_repeat = op_writes(req->op) && req->attempt.doubt_last;
+        b.list[i].cost.waited_ms = waited_ms(d, req);
+    }
+    kept = array_grow(d->bills, &d->bills_cap, d->n_bills + b.n, sizeof(*kept));
+    if (!kept)
+        return auth_refuse(d, ERR_NO_MEMORY, "%s", err_text(ERR_NO_MEMORY));
+    d->bills = kept;
+    refused = pay_bills(d, &b, is_lock ? NULL : &refusal);
+    if (refused && !is_lock)
+        return refuse_rate(d, refused, refusal);
+    d->refused_ms = 0;
+    if (op_writes(req->op))
+        auth_charge_quotas(d, req, &b);
+    if (refused) {
+        kept[d->n_bills++] = (struct auth_bill){.request = req->id};
+    } else if (req->attempt.id || (req->op != OP_PUT && req->op != OP_DELETE)) {
+        memcpy(kept + d->n_bills, b.list, b.n * sizeof(*kept));
+        d->n_bills += b.n;
+    }
+    return 0;
+}
+
+/* ---- answers ------------------------------------------------------------------------------- */
+
+/* After TERM the client sends the request again, and pays then. */
+static void settle(const struct auth *d, const struct auth_bill *bill,
+                   const struct wire_response *res, size_t bytes)
+{
+    struct limiter *limiter = limiters_find(d->way->limiters, bill->limit);
+
+    if (!limiter)
+        return;
+    if (!res->error.code && res->type == RESULT_TXN) {
+        bytes = res->u.txn.replies.len;
+        for (size_t i = 0; i < res->u.txn.n_results; i++)
+            if (bill->items[i / 8] >> i % 8 & 1)
+                bytes += res->u.txn.results[i].value.len;
+    }
+    pthread_mutex_lock(&limiter->lock);
+    if (res->error.code == ERR_TERM)
+        rate_give_back(&limiter->rate, bill->cost);
+    else
+        rate_answered(&limiter->rate, bill->cost, bytes);
+    pthread_mutex_unlock(&limiter->lock);
+}
+
+const struct wire_response *auth_settle(struct auth *d, const struct wire_response *res,
+                                        size_t bytes, struct wire_response *room)
+{
+    bool hides_value = false;
+    size_t first = 0, end;
+
+    while (first < d->n_bills && d->bills[first].request != res->id)
+        first++;
+    for (end = first; end < d->n_bills && d->bills[end].request == res->id; end++) {
+        hides_value |= !d->bills[end].limit;
+        settle(d, &d->bills[end], res, bytes);
+    }
+    memmove(d->bills + first, d->bills + end, (d->n_bills - end) * sizeof(*d->bills));
+    d->n_bills -= end - first;
+    if (!hides_value || res->error.code || res->type != RESULT_UPDATE)
+        return res;
+    *room = *res;
+    room->u.update.value = (struct slice){0};
+    return room;
+}
+
+void doorway_follow(struct doorway *way)
+{
+    limiters_unref(way->limiters);
+    way->limiters = limiter_cache_take(&way->node->limiters);
+    way->rate_told = NULL;
+}
