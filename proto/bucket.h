@@ -37,7 +37,7 @@ struct bucket {
     struct slice name;                /* borrowed */
     uint64_t ttl_ms;                  /* time to live of a put that names none; 0: for ever */
     struct slice extra;               /* packed fields that this version does not know */
-    const struct wire_policy *policy; /* borrowed; may be NULL: use policy_of (policy.h) */
+    const struct wire_policy *policy; /* borrowed; may be NULL: use policy_of (steward_policy.h) */
     uint64_t feed, feed_ms;           /* id of its feed, and its keep time; 0: it has none */
     struct bucket_pause pause;        /* these as in ring.proto */
     uint32_t formers[LIMIT_FORMERS_MAX];

@@ -8,7 +8,7 @@
 #ifndef QUOIT_PROTO_CURSOR_H
 #define QUOIT_PROTO_CURSOR_H
 
-#include "proto/order.h"
+#include "proto/order_key.h"
 
 enum cursor_kind {
     CURSOR_NONE,   /* the start; in bytes it is empty */

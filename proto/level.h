@@ -15,7 +15,8 @@
 #define LEVEL_STRONG 3u
 /* Adds the access value of a ring: users, roles, revoked keys and join tokens. */
 #define LEVEL_ACCESS 4u
-/* Adds buckets with partitions of their own (order.h): their rows, store keys and cells; tags. */
+/* Adds buckets with partitions of their own (order_key.h): their rows, store keys and cells;
+ * tags. */
 #define LEVEL_PARTITIONS 5u
 /* The same level adds transactions: intents, decisions, their steps, and IF_AT_LEAST. */
 #define LEVEL_TXN LEVEL_PARTITIONS

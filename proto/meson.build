@@ -40,18 +40,19 @@ wire_generated = custom_target('wire',
 wire_headers = [wire_generated[0], wire_generated[1], wire_generated[2], wire_generated[3]]
 
 proto_lib = static_library('proto',
-  ['bucket.c', 'collection.c', 'cursor.c', 'level.c', 'order.c', 'order_span.c', 'order_words.c',
+  ['bucket.c', 'collection.c', 'cursor.c', 'level.c', 'order_key.c', 'order_span.c',
+   'order_span_text.c',
    'period.c', 'range.c', 'spread_key.c', 'state.c', 'token.c',
    'base/address.c', 'base/chars.c', 'base/err.c', 'base/slice.c', 'base/unit.c', 'base/utf8.c',
    'os/clocks.c', 'os/file.c', 'os/lookup.c', 'os/resolve.c', 'os/thread.c',
    'query/aggregate.c', 'query/datum.c', 'query/decimal.c', 'query/document.c', 'query/fold.c',
    'query/groups.c', 'query/index_value.c', 'query/path.c', 'query/program.c',
-   'query/program_build.c', 'query/program_read.c', 'query/program_terms.c', 'query/ranking.c',
+   'query/program_build.c', 'query/program_read.c', 'query/program_terms.c', 'query/top_n.c',
    'query/row.c', 'query/siphash.c',
    'results/activity.c', 'results/jobs.c', 'results/partitions.c', 'results/status.c',
-   'wire/attempt.c', 'wire/frame.c', 'wire/identity.c', 'wire/tables.c', 'wire/wire.c',
-   'wire/wire_access.c', 'wire/wire_access_request.c', 'wire/wire_copy.c', 'wire/wire_data.c',
-   'wire/wire_gap.c', 'wire/wire_lead.c', 'wire/wire_limit.c', 'wire/wire_page.c',
+   'wire/attempt.c', 'wire/frame.c', 'wire/cert_identity.c', 'wire/tables.c', 'wire/wire.c',
+   'wire/wire_access.c', 'wire/wire_access_request.c', 'wire/wire_copy.c', 'wire/wire_replica.c',
+   'wire/wire_zero_copy.c', 'wire/wire_forward.c', 'wire/wire_limit.c', 'wire/wire_page.c',
    'wire/wire_peer.c', 'wire/wire_request.c', 'wire/wire_response.c', 'wire/wire_ring.c',
    'wire/wire_status.c', 'wire/wire_update.c',
    wire_generated],
@@ -62,8 +63,9 @@ proto_dep = declare_dependency(link_with: [proto_lib, pb_lib], sources: wire_hea
 
 # TLS, secrets and base64: the part of proto that needs OpenSSL.
 tls_lib = static_library('tls',
-  ['tls/tls_check.c', 'tls/tls_files.c', 'tls/tls_session.c', 'tls/tls_set.c', 'tls/tls_why.c',
+  ['tls/tls_check.c', 'tls/tls_files.c', 'tls/tls_session.c', 'tls/tls_bundle.c',
+   'tls/tls_alerts.c',
    'tls/tls_x509.c', 'tls/base64.c',
-   'tls/join_token.c', 'tls/tls_call.c', 'tls/secret.c', 'tls/secret_file.c'],
+   'tls/join_token.c', 'tls/tls_blocking.c', 'tls/secret.c', 'tls/secret_file.c'],
   dependencies: [proto_dep, openssl_dep], pic: true, implicit_include_directories: false)
 tls_dep = declare_dependency(link_with: tls_lib, dependencies: [proto_dep, openssl_dep])

@@ -1,4 +1,4 @@
-/* order_span: an interval of order keys (order.h), and the one in which wanted keys lie. Pure.
+/* order_span: an interval of order keys (order_key.h), and the one in which wanted keys lie. Pure.
  *
  * Clients and nodes both prune a scan with these functions. In a range bucket a span holds exactly
  * the wanted keys; in a list or hash bucket it may hold others too.
@@ -6,7 +6,7 @@
 #ifndef QUOIT_PROTO_ORDER_SPAN_H
 #define QUOIT_PROTO_ORDER_SPAN_H
 
-#include "proto/order.h"
+#include "proto/order_key.h"
 
 /* Bytes at or above low and below high. Zeroed: all. */
 struct order_span {

@@ -8,7 +8,7 @@
 #ifndef QUOIT_PROTO_RANGE_H
 #define QUOIT_PROTO_RANGE_H
 
-#include "proto/order.h"
+#include "proto/order_key.h"
 
 /* Zeroed: all records. */
 struct range {

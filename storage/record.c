@@ -9,7 +9,7 @@
  */
 #include "storage/record.h"
 #include "proto/base/bytes.h"
-#include "proto/order.h"
+#include "proto/order_key.h"
 #include "storage/store.h"
 
 #include <assert.h>

@@ -25,7 +25,7 @@
  *                  12  u16  length of the partition key, big-endian
  *                  14  ...  partition key, then sort key; nothing is escaped
  *
- *   key in a bucket with partitions of its own (proto/order.h)
+ *   key in a bucket with partitions of its own (proto/order_key.h)
  *            offset 0  u64  the last token of the band, big-endian like all numbers here
  *                   8  u32  bucket; at least 2^31, so these keys follow all others of the band
  *                  12  u32  area
@@ -45,7 +45,7 @@
 #define QUOIT_STORAGE_RECORD_H
 
 #include "proto/base/limits.h"
-#include "proto/order.h"
+#include "proto/order_key.h"
 #include "proto/state.h"
 
 #define RECORD_FORMAT_PLAIN 1u /* of facts too */

@@ -39,7 +39,7 @@
 #include "proto/base/err.h"
 #include "proto/base/limits.h"
 #include "proto/level.h"
-#include "proto/order.h"
+#include "proto/order_key.h"
 #include "proto/state.h"
 #include "proto/wire/wire.h"
 
@@ -163,7 +163,7 @@ static inline bool store_intervals_overlap(const struct store_range *a, const st
            slice_compare(a->low, b->high) < 0 && slice_compare(b->low, a->high) < 0;
 }
 
-/* Writes the store key at which an order key (proto/order.h) begins in an area to
+/* Writes the store key at which an order key (proto/order_key.h) begins in an area to
  * out[STORE_CURSOR_BYTES_MAX]. With an empty order key that is the beginning of the area, and the
  * end of the area before it. In a range bucket the order key has no zero byte. (record.c) */
 struct slice store_bound_encode(uint32_t band, uint32_t bucket, uint32_t area,

@@ -6,7 +6,7 @@
 #include "client/command/text/bounds.h"
 #include "proto/bucket.h"
 #include "proto/json/status_json.h"
-#include "proto/order.h"
+#include "proto/order_key.h"
 
 #define KEYS_BYTES 200 /* of the bounds in a table; the JSON has them whole */
 

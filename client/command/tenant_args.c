@@ -2,7 +2,7 @@
 #include "client/command/tenant_args.h"
 
 #include "client/command/text/shell_quote.h"
-#include "proto/order.h"
+#include "proto/order_key.h"
 
 #define AS_IT_IS "A name that really is written like this goes after `--`"
 

@@ -716,7 +716,7 @@ static int place_in_ring(const struct route *route, const struct key *key, struc
 static int place_in_map(const struct session *s, const struct key *key, struct quoit_place *ret,
                         struct route_owner owners[LIMIT_SLOTS_MAX])
 {
-    const struct map *map = maps_find(&s->maps, key->bucket);
+    const struct map *map = map_cache_find(&s->maps, key->bucket);
     const struct map_interval *interval = map ? map_locate(map, s->route, key, &ret->token) : NULL;
 
     if (!interval)
@@ -737,7 +737,7 @@ int quoit_locate(struct quoit *q, const void *key, size_t key_len,
     int r;
 
     if (options) {
-        k.bucket = bucket_plain_id(kinds_follow(&q->session.kinds, options->bucket));
+        k.bucket = bucket_plain_id(bucket_cache_follow(&q->session.bucket_cache, options->bucket));
         k.sort = slice_of(options->sort_key, options->sort_key_len);
     }
     r = key_check(&k);

@@ -1,4 +1,4 @@
-/* del_range: quoit_del_range. sweep.h has its rules.
+/* del_range: quoit_del_range. del_range_rules.h has its rules.
  *
  * It is two walks of one reader. The first probes each partition for the stamp; a partition that
  * fails there is a gap of the second, since the stamp may lie below its records. The second lists
@@ -9,8 +9,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "client/library/reader.h"
-#include "client/library/scan/sweep.h"
+#include "client/library/scan/del_range_rules.h"
+#include "client/library/scan_reader.h"
 #include "proto/base/chars.h"
 #include "proto/results/sized.h"
 
@@ -22,11 +22,11 @@ struct deletion {
     struct reader *reader;
     quoit_progress_callback tell;
     void *ctx;
-    struct sweep sweep;
+    struct del_rules rules;
     struct gaps unprobed;
     uint32_t n_in_flight;
     int end_code; /* why no more deletes are sent; 0: they are */
-    char end_text[SWEEP_TEXT_BYTES];
+    char end_text[DEL_RULES_TEXT_BYTES];
     uint64_t last_ms; /* when to leave the deletes in flight; WALK_NEVER: they run to their end */
 };
 
@@ -47,7 +47,7 @@ static void on_probe(void *ctx, const struct session_done *done, uint64_t sent_m
     struct deletion *d = ctx;
     uint64_t now = done->response->now;
 
-    if (sweep_note_clock(&d->sweep, done->address, now, sent_ms, client_uv_clock()) < 0)
+    if (del_rules_note_clock(&d->rules, done->address, now, sent_ms, client_uv_clock()) < 0)
         end(d, -ERR_NO_MEMORY, (struct slice){0});
 }
 
@@ -56,13 +56,13 @@ static void on_keys(void *ctx, const struct session_done *done, uint64_t sent_ms
     struct deletion *d = ctx;
 
     (void)sent_ms;
-    if (sweep_add_names(&d->reader->unheard, done->response->u.scan.unheard) < 0)
+    if (del_rules_add_names(&d->reader->unheard, done->response->u.scan.unheard) < 0)
         end(d, -ERR_NO_MEMORY, (struct slice){0});
 }
 
 static void note_failure(struct deletion *d, int code, struct slice text)
 {
-    if (sweep_failed(&d->sweep, client_uv_clock(), d->reader->options.timeout_ms, code, text))
+    if (del_rules_failed(&d->rules, client_uv_clock(), d->reader->options.timeout_ms, code, text))
         end(d, code, text);
 }
 
@@ -72,7 +72,7 @@ static void take_delete(const struct session_done *done)
 
     d->n_in_flight--;
     if (done->code == 0)
-        sweep_deleted(&d->sweep);
+        del_rules_deleted(&d->rules);
     else if (done->code == -ERR_DEADLINE && done->attempts > 0 && !done->is_strong)
         note_failure(d, -ERR_UNKNOWN_OUTCOME, done->text); /* it was retried like a read */
     else
@@ -86,9 +86,9 @@ static void fill_progress(struct deletion *d, struct quoit_progress *ret)
     struct reader *r = d->reader;
 
     reader_progress(r, ret);
-    ret->n_records = d->sweep.n_deleted;
-    ret->n_newer = d->sweep.n_newer;
-    ret->n_failed = d->sweep.n_failed;
+    ret->n_records = d->rules.n_deleted;
+    ret->n_newer = d->rules.n_newer;
+    ret->n_failed = d->rules.n_failed;
     if (r->walk.config.probes)
         ret->n_done = 0;
     if (r->unheard.len > 0)
@@ -135,7 +135,7 @@ static void finish_deletes(struct deletion *d)
         handle_turn(d->reader->q, READER_TELL_MS);
     }
     session_withdraw(&d->reader->q->session, d);
-    d->sweep.is_in_doubt |= d->n_in_flight > 0;
+    d->rules.is_in_doubt |= d->n_in_flight > 0;
     for (; d->n_in_flight > 0; d->n_in_flight--)
         note_failure(d, d->end_code, slice_str(d->end_text));
 }
@@ -146,13 +146,13 @@ static void finish_deletes(struct deletion *d)
 static bool begin_walk(struct reader *r, const struct walk_config *config, uint32_t index,
                        int *ret_code)
 {
-    struct patience patience = r->walk.patience;
+    struct page_retry retry = r->walk.retry;
 
     if ((index > 0 && reader_outcome(r) < 0) || !query_aim(&r->query, index))
         return false;
     *ret_code = reader_start(r, config);
-    if (patience.timeout_ms > 0) /* of the walk before */
-        r->walk.patience = patience;
+    if (retry.timeout_ms > 0) /* of the walk before */
+        r->walk.retry = retry;
     return *ret_code == 0;
 }
 
@@ -178,7 +178,7 @@ static int probe(struct deletion *d, struct walk_config config)
         return e;
     if (r->walk.stop_code)
         end(d, r->walk.stop_code, slice_str(r->walk.stop_text));
-    else if (!sweep_make_stamp(&d->sweep, client_uv_clock()) && r->walk.n_done > 0)
+    else if (!del_rules_make_stamp(&d->rules, client_uv_clock()) && r->walk.n_done > 0)
         end(d, -ERR_CLOCK, (struct slice){0});
     return 0;
 }
@@ -191,23 +191,23 @@ static bool delete_next(struct deletion *d)
     struct session_request req = {.wire.op = OP_DELETE, .take = take_delete, .told = d};
     uint64_t page_now = walk_lane(&r->walk, 0)->first->now;
     struct quoit_record record;
-    enum sweep_fate fate;
+    enum del_rules_fate fate;
     int e;
 
     if (d->n_in_flight >= DEL_RANGE_WINDOW || !session_has_room(s, LIMIT_KEY_BYTES))
         return false;
     walk_take(&r->walk, &record);
-    fate = sweep_fate(&d->sweep, client_uv_clock(), record.version.hlc, page_now);
-    if (fate == SWEEP_STAYS) {
-        d->sweep.n_newer++;
+    fate = del_rules_fate(&d->rules, client_uv_clock(), record.version.hlc, page_now);
+    if (fate == DEL_RULES_STAYS) {
+        d->rules.n_newer++;
         return true;
     }
     req.wire.key.partition = slice_of(record.key, record.key_len);
     req.wire.key.sort = slice_of(record.sort_key, record.sort_key_len);
-    req.wire.u.stamp = fate == SWEEP_STAMPED ? d->sweep.stamp : 0;
+    req.wire.u.stamp = fate == DEL_RULES_STAMPED ? d->rules.stamp : 0;
     /* outlasts a restart, but only until one delete has waited in vain */
     req.flags =
-        SESSION_REPEAT | SESSION_BULK | (d->sweep.n_failed ? SESSION_HASTY : SESSION_PATIENT);
+        SESSION_REPEAT | SESSION_BULK | (d->rules.n_failed ? SESSION_HASTY : SESSION_PATIENT);
     e = reader_submit(r, &req);
     if (e < 0)
         note_failure(d, e, (struct slice){0});
@@ -247,10 +247,10 @@ static int conclude(struct deletion *d, struct quoit_progress *progress)
     int e = reader_outcome(r);
 
     fill_progress(d, progress);
-    if (e == 0 && d->sweep.n_failed > 0) {
-        e = d->sweep.code;
-        snprintf(r->text, sizeof(r->text), "%" PRIu64 " %s failed: %s", d->sweep.n_failed,
-                 d->sweep.n_failed == 1 ? "delete" : "deletes", d->sweep.text);
+    if (e == 0 && d->rules.n_failed > 0) {
+        e = d->rules.code;
+        snprintf(r->text, sizeof(r->text), "%" PRIu64 " %s failed: %s", d->rules.n_failed,
+                 d->rules.n_failed == 1 ? "delete" : "deletes", d->rules.text);
         progress->text = r->text;
     } else if (e == 0 && r->is_stopped) {
         progress->text = READER_STOPPED;
@@ -262,7 +262,7 @@ static int conclude(struct deletion *d, struct quoit_progress *progress)
                  progress->unheard);
         progress->text = r->text;
     }
-    return r->is_stopped ? -ERR_CLOSED : sweep_outcome(&d->sweep, e);
+    return r->is_stopped ? -ERR_CLOSED : del_rules_outcome(&d->rules, e);
 }
 
 int quoit_del_range(struct quoit *q, const struct quoit_query *query,
@@ -297,7 +297,7 @@ int quoit_del_range(struct quoit *q, const struct quoit_query *query,
     } else {
         reader_refuse(d.reader, e, err_text(e), ret);
     }
-    sweep_deinit(&d.sweep);
+    del_rules_deinit(&d.rules);
     gaps_deinit(&d.unprobed);
     return e;
 }

@@ -69,7 +69,8 @@ int quoit_explain(struct quoit *q, const struct quoit_query *query, struct quoit
     struct query checked;
     const char *why;
     int e = query_init(&checked, query,
-                       options ? kinds_follow(&q->session.kinds, options->bucket) : 0, &why);
+                       options ? bucket_cache_follow(&q->session.bucket_cache, options->bucket) : 0,
+                       &why);
 
     if (e == 0 && (!told || !sized_valid(told))) {
         why = WIRE_MALFORMED "the size of struct quoit_reach was not set";

@@ -8,7 +8,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "client/library/reader.h"
+#include "client/library/scan_reader.h"
 #include "client/library/users.h"
 #include "proto/base/address.h"
 #include "proto/base/chars.h"
@@ -233,7 +233,8 @@ void quoit_free(struct quoit *q)
 
 uint64_t quoit_time_ms(const struct quoit *q)
 {
-    return version_wall_ms(mark_guess(&q->session.mark, &q->session.pool, 0, client_uv_clock()));
+    return version_wall_ms(
+        hlc_estimate_mark(&q->session.hlc_estimate, &q->session.pool, 0, client_uv_clock()));
 }
 
 size_t quoit_pending(const struct quoit *q)

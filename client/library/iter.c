@@ -4,7 +4,7 @@
  * Within a page, quoit_iter_next makes no system call and allocates nothing. Before it gives the
  * first record of a page, it sends the requests for the following ones.
  */
-#include "client/library/merge.h"
+#include "client/library/spread_merge.h"
 #include "proto/results/sized.h"
 
 /* struct quoit_iter is the public name of a reader. */
@@ -22,24 +22,24 @@ static int start(struct reader *r, enum wire_gives gives)
         return reader_start(r, &config);
     if (gives == GIVES_COUNT) /* a token needs the order */
         config.gives = GIVES_KEYS;
-    return merge_start(r, &config);
+    return spread_merge_start(r, &config);
 }
 
 static void end_merge(struct reader *r)
 {
-    merge_free(r->merge);
+    spread_merge_free(r->merge);
     r->merge = NULL;
 }
 
 static enum walk_step advance(struct reader *r)
 {
-    return r->merge ? merge_advance(r->merge) : reader_advance(r);
+    return r->merge ? spread_merge_advance(r->merge) : reader_advance(r);
 }
 
 static void wait_for_page(struct reader *r, uint64_t wait_ms)
 {
     if (r->merge)
-        merge_poll(r->merge, wait_ms);
+        spread_merge_poll(r->merge, wait_ms);
     else
         reader_poll(r, wait_ms);
 }
@@ -47,7 +47,7 @@ static void wait_for_page(struct reader *r, uint64_t wait_ms)
 static void take(struct reader *r, struct quoit_record *ret)
 {
     if (r->merge)
-        merge_take(r->merge, ret);
+        spread_merge_take(r->merge, ret);
     else
         walk_take(&r->walk, ret);
 }

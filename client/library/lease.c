@@ -34,7 +34,7 @@ static void name_holder(struct quoit_lease *l)
     getpwuid_r(geteuid(), &entry, buffer, sizeof(buffer), &user);
     gethostname(host, sizeof(host) - 1);
     snprintf(uid, sizeof(uid), "%u", (unsigned)geteuid());
-    snprintf(l->holder, sizeof(l->holder), HOLDER_FORMAT, user ? user->pw_name : uid, host,
+    snprintf(l->holder, sizeof(l->holder), LOCK_HOLDER_FORMAT, user ? user->pw_name : uid, host,
              (int)getpid(), l->random);
 }
 

@@ -12,7 +12,7 @@
 #include <stdatomic.h>
 
 #include "client/library/handle.h"
-#include "proto/holder.h"
+#include "proto/lock_holder.h"
 #include "proto/os/clocks.h"
 
 enum lease_phase {
@@ -27,7 +27,7 @@ struct quoit_lease {
     struct quoit_options options;
     struct slice key;
     uint64_t ttl_ms;
-    char holder[HOLDER_BYTES_MAX]; /* the key's value: "ann@desk pid 4711 9f3c..." */
+    char holder[LOCK_HOLDER_BYTES_MAX]; /* the key's value: "ann@desk pid 4711 9f3c..." */
     uint64_t random;
     bool may_hold;     /* a request to take the key was done, or its outcome is unknown */
     uint64_t since_ms; /* if so: the key's time to live began at this moment or later */

@@ -37,7 +37,7 @@ static const char *why_wrong(const struct quoit *q, const struct wire_request *r
     if (req->op != OP_GET && req->op != OP_PUT && req->op != OP_DELETE && req->op != OP_UPDATE)
         return SPREAD_ONLY_SINGLE;
     if (!why)
-        why = query_spread_fault(kinds_follow(&q->session.kinds, o->bucket), n);
+        why = query_spread_fault(bucket_cache_follow(&q->session.bucket_cache, o->bucket), n);
     return why || o->sort_key_len > 0 ? why : why_not_for_counter(req);
 }
 
@@ -54,7 +54,9 @@ static int submit_shares(struct quoit *q, const struct wire_request *asked, uint
                "other consistency";
     if (o->level && o->level != QUOIT_QUORUM)
         return -ERR_BAD_REQUEST;
-    if (kinds_find(&q->session.kinds, kinds_follow(&q->session.kinds, o->bucket)) == KINDS_OTHER)
+    if (bucket_cache_find(&q->session.bucket_cache,
+                          bucket_cache_follow(&q->session.bucket_cache, o->bucket)) ==
+        BUCKET_CACHE_OTHER)
         return -ERR_NOT_STRONG;
     keys = malloc(n * len);
     if (!keys)

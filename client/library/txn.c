@@ -3,7 +3,7 @@
 
 #include <assert.h>
 
-#include "client/library/session/ticket.h"
+#include "client/library/session/txn_id.h"
 #include "client/library/update.h"
 #include "proto/base/chars.h"
 #include "proto/base/number.h"
@@ -12,7 +12,7 @@
 
 /* equal by value, which is the point: NOLINTBEGIN(misc-redundant-expression) */
 static_assert(QUOIT_TXN_ITEMS_MAX == LIMIT_TXN_ITEMS && QUOIT_TXN_BYTES_MAX == LIMIT_TXN_BYTES &&
-                  QUOIT_TICKET_MS == LIMIT_TXN_OUTCOME_MS && QUOIT_TICKET_BYTES > TICKET_CHARS,
+                  QUOIT_TICKET_MS == LIMIT_TXN_OUTCOME_MS && QUOIT_TICKET_BYTES > TXN_ID_CHARS,
               "limits");
 /* NOLINTEND(misc-redundant-expression) */
 
@@ -106,8 +106,9 @@ int txn_read_item(struct quoit *q, const struct quoit_item *item, uint32_t bucke
         return refuse_bytes(q, out.value.len);
     if (out.update.if_value.len > LIMIT_TXN_BYTES)
         return refuse_bytes(q, out.update.if_value.len);
-    if (kinds_find(&q->session.kinds, kinds_follow(&q->session.kinds, out.key.bucket)) ==
-        KINDS_OTHER)
+    if (bucket_cache_find(&q->session.bucket_cache,
+                          bucket_cache_follow(&q->session.bucket_cache, out.key.bucket)) ==
+        BUCKET_CACHE_OTHER)
         return refuse(q, -ERR_NOT_STRONG,
                       "a transaction needs strong buckets: create one with `quoit admin bucket "
                       "create NAME --kind strong`");
@@ -180,12 +181,12 @@ int quoit_txn_outcome_async(struct quoit *q, const char *ticket,
                             const struct quoit_options *options, quoit_callback callback, void *ctx)
 {
     struct session_request req = {0};
-    struct ticket asked;
+    struct txn_id asked;
     int r = txn_begin(q, NULL, options);
 
     if (r < 0)
         return r;
-    if (!ticket_read(ticket, &asked))
+    if (!txn_id_read(ticket, &asked))
         return refuse(q, -ERR_BAD_REQUEST,
                       "this is not a transaction id, or it has a typo: copy all 64 characters");
     req.sender = asked.sender;
@@ -275,7 +276,7 @@ static void write_ticket(const struct session_done *done, char ret[QUOIT_TICKET_
     struct wire_attempt a = done->asked->attempt;
 
     attempt_unanswered(&a);
-    ticket_write(&(struct ticket){.id = done->asked->u.txn.id,
+    txn_id_write(&(struct txn_id){.id = done->asked->u.txn.id,
                                   .sender = done->sender,
                                   .doubt_first = a.doubt_first,
                                   .doubt_last = a.doubt_last},

@@ -1,8 +1,8 @@
 /* watch: the watches of quoit.h. Runs a watcher on a handle: sends what it asks for, and polls.
  *
- * As in reader.c, requests are submitted only in the program's calls, never in a callback. A watch
- * takes at most half of the handle's max_requests. Within a page, quoit_watch_next makes no system
- * call; before it gives the first event of one, it sends the next requests.
+ * As in scan_reader.c, requests are submitted only in the program's calls, never in a callback. A
+ * watch takes at most half of the handle's max_requests. Within a page, quoit_watch_next makes no
+ * system call; before it gives the first event of one, it sends the next requests.
  */
 #include <stdlib.h>
 
@@ -233,7 +233,7 @@ static int read_query(struct quoit_watch *w, const struct quoit_query *theirs,
     const char *why;
     int e;
 
-    w->options.bucket = kinds_follow(&w->q->session.kinds, w->options.bucket);
+    w->options.bucket = bucket_cache_follow(&w->q->session.bucket_cache, w->options.bucket);
     query_deinit(&w->query);
     e = query_init(&w->query, theirs ? theirs : &all, w->options.bucket, &why);
     if (e == 0 && (query->range.reverse || query->limit || query->deadline_ms || query->has_token))

@@ -240,7 +240,7 @@ static uint32_t n_touched(const struct map *map, struct order_span span)
 void select_reach(const struct quoit_select *s, uint32_t *ret_all, uint32_t *ret_needed)
 {
     const struct session *session = &s->q->session;
-    const struct map *map = maps_find(&session->maps, bucket_plain_id(s->bucket));
+    const struct map *map = map_cache_find(&session->maps, bucket_plain_id(s->bucket));
     uint32_t n_points = s->plan.match.n_points;
 
     *ret_all = bucket_is_own(s->bucket) ? (map ? map_n_partitions(map) : 0)

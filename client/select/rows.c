@@ -165,7 +165,7 @@ static void end_reading(struct quoit_select *s)
     if (code < 0) {
         reader_progress(s->reader, &progress);
         if (progress.n_gaps == 0 || (!s->has_page && code != -ERR_CLOSED &&
-                                     (patience_is_final(code) || code == -ERR_REFUSED))) {
+                                     (page_retry_is_final(code) || code == -ERR_REFUSED))) {
             select_fail(s, code, "%s", progress.n_gaps ? progress.gaps[0].text : progress.text);
             return;
         }

@@ -11,7 +11,7 @@
 #ifndef QUOIT_CLIENT_SELECT_SELECT_STATE_H
 #define QUOIT_CLIENT_SELECT_SELECT_STATE_H
 
-#include "client/library/reader.h"
+#include "client/library/scan_reader.h"
 #include "client/select/diagnostics.h"
 #include "client/select/key_set.h"
 #include "client/select/select_plan.h"

@@ -1,5 +1,5 @@
 """Writes deep copies: for each message that a request or a message between nodes can hold, a
-function that moves whatever its struct points to into a copier (proto/wire/copier.h)."""
+function that moves whatever its struct points to into a deep_copy (proto/wire/deep_copy.h)."""
 from __future__ import annotations
 
 from names import (block, column, function, indented, is_array, is_flat, leads_column, length,
@@ -13,7 +13,7 @@ def copy_value(m: Message, f: Field, value: str) -> list[str]:
     """Copies what a field, or one entry of its list, points to."""
     if f.message and body(f.message):
         return [f"copy_{snake(f.message.name)}(c, {'v' if is_flat(m, f) else '&' + value});"]
-    return [f"copier_slice(c, &{value});"] if f.type_name == "bytes" and not is_array(f) else []
+    return [f"deep_copy_slice(c, &{value});"] if f.type_name == "bytes" and not is_array(f) else []
 
 
 def copy_field(m: Message, f: Field) -> list[str]:
@@ -24,7 +24,7 @@ def copy_field(m: Message, f: Field) -> list[str]:
         return copy_value(m, f, member)
     n = length(f, "v->") if f.repeated else f"(size_t)({member} != NULL)"
     n += per(f, "*") if "type" not in f.marks else ""
-    copy = f"copier_array(c, &{member}, {n} * sizeof(*{member}));"
+    copy = f"deep_copy_array(c, &{member}, {n} * sizeof(*{member}));"
     inner = copy_value(m, f, "entries[i]")
     if not inner:
         return [copy]
@@ -36,7 +36,7 @@ def body(m: Message) -> list[str]:
     """Empty if the message points to nothing."""
     lines = [line for f in m.fields if not f.oneof for line in copy_field(m, f)]
     if "extra" in m.marks:
-        lines.append("copier_slice(c, &v->extra);")
+        lines.append("deep_copy_slice(c, &v->extra);")
     if m.oneof:
         lines += switch(m, "v->", {f.name: copy_field(m, f) for f in m.fields if f.oneof}, [])
     return lines
@@ -54,5 +54,5 @@ def source(schemas: list[Schema]) -> list[str]:
         name = (f"void {tag(m)}_copy_fields" if m.name in ROOTS else
                 f"static void copy_{snake(m.name)}")
         if m.name in wanted and body(m):
-            lines += function(f"{name}(struct copier *c, struct {tag(m)} *v)", body(m))
+            lines += function(f"{name}(struct deep_copy *c, struct {tag(m)} *v)", body(m))
     return lines

@@ -1,7 +1,7 @@
 """Writes the direct codecs: from bytes to plain structs and back, for messages with @direct.
 
 A direct message with a oneof is an envelope, and gets wire_direct_unpack_NAME and
-wire_direct_pack_NAME (proto/wire/wire_ways.h). The others get static functions: read_NAME,
+wire_direct_pack_NAME (proto/wire/wire_codecs.h). The others get static functions: read_NAME,
 size_NAME and write_NAME. proto/wire/wire_direct.h has the functions that these call.
 
 Each field passes through a variable of the type that it has in protobuf-c's struct, so the

@@ -2,7 +2,7 @@
 #include "proto/json/activity_json.h"
 
 #include "proto/base/err.h"
-#include "proto/order_words.h"
+#include "proto/order_span_text.h"
 
 const char *activity_finding_word(enum quoit_finding_kind kind)
 {
@@ -19,10 +19,10 @@ static struct slice slice_of_bytes(struct quoit_bytes bytes)
 
 static struct text show_bounds(uint32_t bucket, struct quoit_bytes low, struct quoit_bytes high)
 {
-    uint8_t words[ORDER_WORDS_BYTES];
+    uint8_t words[ORDER_SPAN_TEXT_BYTES];
 
     return text_shown(
-        order_words(bucket_scheme(bucket), slice_of_bytes(low), slice_of_bytes(high), words),
+        order_span_text(bucket_scheme(bucket), slice_of_bytes(low), slice_of_bytes(high), words),
         TEXT_BYTES);
 }
 

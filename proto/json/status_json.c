@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/order.h"
+#include "proto/order_key.h"
 #include "proto/period.h"
 
 static const char *const problem_words[] = {

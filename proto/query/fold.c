@@ -8,8 +8,8 @@
 
 #include "proto/base/err.h"
 #include "proto/query/groups.h"
-#include "proto/query/ranking.h"
 #include "proto/query/row.h"
+#include "proto/query/top_n.h"
 
 #include <stdlib.h>
 
@@ -19,7 +19,7 @@ struct fold {
     struct program program;
     struct program_item aggregates[PROGRAM_ITEMS_MAX]; /* the items that a group has a state for */
     struct groups groups;
-    struct ranking ranking;
+    struct top_n top_n;
     size_t extremes_bytes; /* what the aggregates have allocated */
     size_t bytes_max;
     struct buf scratch; /* the values of one group, or one entry */
@@ -34,8 +34,8 @@ struct fold *fold_new(const struct program *p, uint64_t seed, size_t bytes_max)
     f->program = *p;
     f->bytes_max = bytes_max;
     f->groups.seed = seed;
-    f->ranking.program = &f->program;
-    f->ranking.n_ties = p->is_grouped ? p->n_groups : KEY_TIES;
+    f->top_n.program = &f->program;
+    f->top_n.n_ties = p->is_grouped ? p->n_groups : KEY_TIES;
     for (size_t i = 0; i < p->n_items; i++)
         if (p->items[i].kind >= ITEM_COUNT_ALL)
             f->aggregates[f->groups.n_aggregates++] = p->items[i];
@@ -55,14 +55,14 @@ void fold_free(struct fold *f)
         return;
     for (struct group *group; (group = groups_take(&f->groups));)
         group_free(f, group);
-    ranking_deinit(&f->ranking);
+    top_n_deinit(&f->top_n);
     buf_deinit(&f->scratch);
     free(f);
 }
 
 size_t fold_bytes(const struct fold *f)
 {
-    return f->groups.bytes + f->extremes_bytes + f->ranking.bytes;
+    return f->groups.bytes + f->extremes_bytes + f->top_n.bytes;
 }
 
 /* ---- adding and merging ------------------------------------------------------------------ */
@@ -113,7 +113,7 @@ static int add_row(struct fold *f, const struct key *key, struct slice value)
         r = row_append(&f->scratch, &ties[i]);
     if (r == 0)
         r = program_project(&f->program, key, value, &f->scratch);
-    return r < 0 ? r : bounded(f, ranking_add(&f->ranking, buf_slice(&f->scratch)));
+    return r < 0 ? r : bounded(f, top_n_add(&f->top_n, buf_slice(&f->scratch)));
 }
 
 int fold_add(struct fold *f, const struct key *key, struct slice value)
@@ -151,7 +151,7 @@ static int merge_row(struct fold *f, struct slice *packed)
         if (!row_take_checked(packed, &d) || (i < KEY_TIES && d.type != DATUM_STRING))
             return -ERR_BAD_REQUEST;
     entry.len -= packed->len;
-    return bounded(f, ranking_add(&f->ranking, entry));
+    return bounded(f, top_n_add(&f->top_n, entry));
 }
 
 int fold_merge(struct fold *f, struct slice packed)
@@ -167,8 +167,8 @@ int fold_pack(const struct fold *f, struct buf *out)
 {
     int r = 0;
 
-    for (size_t i = 0; r == 0 && i < f->ranking.n; i++)
-        r = buf_append_slice(out, ranking_entry(&f->ranking, i));
+    for (size_t i = 0; r == 0 && i < f->top_n.n; i++)
+        r = buf_append_slice(out, top_n_entry(&f->top_n, i));
     for (const struct group *group = f->groups.newest; r == 0 && group; group = group->older) {
         r = buf_append_slice(out, group->values);
         for (size_t i = 0; r == 0 && i < f->groups.n_aggregates; i++)
@@ -198,7 +198,7 @@ static int rank_group(struct fold *f, const struct group *group)
             d = aggregate_result(a++, p->items[i].kind);
         r = row_append(&f->scratch, &d);
     }
-    return r < 0 ? r : ranking_add(&f->ranking, buf_slice(&f->scratch));
+    return r < 0 ? r : top_n_add(&f->top_n, buf_slice(&f->scratch));
 }
 
 int fold_finish(struct fold *f, size_t *ret_n_rows)
@@ -215,12 +215,12 @@ int fold_finish(struct fold *f, size_t *ret_n_rows)
     }
     if (r < 0)
         return r;
-    ranking_sort(&f->ranking);
-    *ret_n_rows = f->ranking.n;
+    top_n_sort(&f->top_n);
+    *ret_n_rows = f->top_n.n;
     return 0;
 }
 
 struct slice fold_row(const struct fold *f, size_t i)
 {
-    return ranking_row(&f->ranking, i);
+    return top_n_row(&f->top_n, i);
 }

@@ -3,7 +3,7 @@
 
 #include <assert.h>
 
-#include "proto/order.h"
+#include "proto/order_key.h"
 #include "proto/results/sized.h"
 #include "proto/results/status.h"
 

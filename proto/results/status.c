@@ -1,8 +1,8 @@
 /* status: see status.h. A result is a deep copy, because it must outlive its frame. */
 #include "proto/results/status.h"
 
-#include "proto/order.h"
-#include "proto/wire/policy.h"
+#include "proto/order_key.h"
+#include "proto/wire/steward_policy.h"
 
 #include "proto/base/chars.h"
 

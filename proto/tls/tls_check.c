@@ -3,8 +3,8 @@
  * OpenSSL verifies signatures, times and purposes; then come revocation and what the caller demands
  * of the holder. Any certificate in ca.crt ends a chain, self-signed or not.
  *
- * Revocation lists are applied by tls_set.c and not by OpenSSL, which would refuse everybody whose
- * issuer has no list, or an overdue one. A list counts however old it is.
+ * Revocation lists are applied by tls_bundle.c and not by OpenSSL, which would refuse everybody
+ * whose issuer has no list, or an overdue one. A list counts however old it is.
  *
  * A sentence names the certificate that is at fault: to make the holder's again does not mend an
  * authority's.
@@ -20,7 +20,7 @@
 #define BLAME_BYTES (WHOSE_BYTES + SUBJECT_BYTES + 24u)
 
 struct check {
-    const struct tls_set *set;
+    const struct tls_bundle *set;
     const struct tls_demand *demand;
     struct identity who;
     char whose[WHOSE_BYTES];
@@ -155,7 +155,7 @@ static enum tls_fault say_unverified(struct check *k, X509_STORE_CTX *ctx)
 static enum tls_fault walk_path(struct check *k, X509_STORE_CTX *ctx)
 {
     STACK_OF(X509) *path = k->path = X509_STORE_CTX_get1_chain(ctx);
-    int last = sk_X509_num(path) - 1, revoked = tls_set_find_revoked(k->set, path);
+    int last = sk_X509_num(path) - 1, revoked = tls_bundle_find_revoked(k->set, path);
 
     if (!path || tls_x509_fingerprint(sk_X509_value(path, last), &k->who.authority) < 0)
         return TLS_FAULT_MEMORY;
@@ -175,13 +175,14 @@ static enum tls_fault walk_path(struct check *k, X509_STORE_CTX *ctx)
 }
 
 /* A list of the certificate above the holder's that has the pinned key, if any. NULL: no memory. */
-static STACK_OF(X509) * find_pinned(const struct tls_set *set, STACK_OF(X509) * chain)
+static STACK_OF(X509) * find_pinned(const struct tls_bundle *set, STACK_OF(X509) * chain)
 {
     STACK_OF(X509) *found = sk_X509_new_null();
     struct fingerprint key;
 
     for (int i = 1; found && sk_X509_num(found) == 0 && i < sk_X509_num(chain); i++)
-        if (tls_x509_fingerprint(sk_X509_value(chain, i), &key) == 0 && tls_set_trusts(set, &key))
+        if (tls_x509_fingerprint(sk_X509_value(chain, i), &key) == 0 &&
+            tls_bundle_trusts(set, &key))
             sk_X509_push(found, sk_X509_value(chain, i));
     return found;
 }
@@ -270,7 +271,7 @@ static enum tls_fault check_node(const struct check *k, X509 *cert)
     return TLS_FAULT_NONE;
 }
 
-enum tls_fault tls_check(const struct tls_set *set, STACK_OF(X509) * chain,
+enum tls_fault tls_check(const struct tls_bundle *set, STACK_OF(X509) * chain,
                          const struct tls_demand *demand, struct identity *ret,
                          STACK_OF(X509) * *ret_path, char why[TLS_WHY_BYTES])
 {

@@ -38,7 +38,7 @@ struct tls_files {
     pthread_mutex_t looking; /* for a whole look, and the two marks */
     struct mark taken, refused;
     pthread_mutex_t lock; /* never held over a system call */
-    struct tls_set *set;
+    struct tls_bundle *set;
     bool is_stale;
 };
 
@@ -182,7 +182,7 @@ int tls_files_open(const char *dir, enum tls_holder holder, struct tls_files **r
         texts.dir = f->dir = absolute(dir);
     if (texts.dir) {
         f->taken = read_steady(&texts, read_once(&texts, why), why);
-        rc = f->taken.rc ? f->taken.rc : tls_set_load(&texts, holder, &f->set, why);
+        rc = f->taken.rc ? f->taken.rc : tls_bundle_load(&texts, holder, &f->set, why);
     }
     texts_wipe(&texts);
     if (rc == -ERR_NO_MEMORY)
@@ -198,7 +198,7 @@ int tls_files_pin(const struct fingerprint *authority, struct tls_files **ret)
 {
     struct tls_files *f = files_new(TLS_OF_CLIENT);
 
-    if (!f || tls_set_pin(authority, &f->set) < 0) {
+    if (!f || tls_bundle_pin(authority, &f->set) < 0) {
         tls_files_close(f);
         return -ERR_NO_MEMORY;
     }
@@ -210,7 +210,7 @@ void tls_files_close(struct tls_files *f)
 {
     if (!f)
         return;
-    tls_set_unref(f->set);
+    tls_bundle_unref(f->set);
     pthread_mutex_destroy(&f->looking);
     pthread_mutex_destroy(&f->lock);
     free(f->dir);
@@ -219,7 +219,7 @@ void tls_files_close(struct tls_files *f)
 
 /* ---- looking again ------------------------------------------------------------------------- */
 
-static int check_same_node(const struct tls_files *f, const struct tls_set *set,
+static int check_same_node(const struct tls_files *f, const struct tls_bundle *set,
                            char why[TLS_WHY_BYTES])
 {
     const struct identity *was = &f->set->state.self, *is = &set->state.self;
@@ -237,9 +237,9 @@ static int check_same_node(const struct tls_files *f, const struct tls_set *set,
 }
 
 /* set: the new one, whose reference it takes; NULL: the old one stays. */
-static void put_in_force(struct tls_files *f, struct tls_set *set, bool is_stale)
+static void put_in_force(struct tls_files *f, struct tls_bundle *set, bool is_stale)
 {
-    struct tls_set *old = NULL;
+    struct tls_bundle *old = NULL;
 
     pthread_mutex_lock(&f->lock);
     if (set) {
@@ -249,7 +249,7 @@ static void put_in_force(struct tls_files *f, struct tls_set *set, bool is_stale
     }
     f->is_stale = is_stale;
     pthread_mutex_unlock(&f->lock);
-    tls_set_unref(old);
+    tls_bundle_unref(old);
 }
 
 /* Files that were refused are tried again at each look: a certificate may have become valid. */
@@ -257,7 +257,7 @@ static enum tls_look look(struct tls_files *f, struct tls_texts *texts, char why
 {
     struct mark mark = read_steady(texts, f->is_stale ? f->refused : f->taken, why);
     bool was_told = f->is_stale && mark_equal(&mark, &f->refused);
-    struct tls_set *set = NULL;
+    struct tls_bundle *set = NULL;
     int rc = mark.rc;
 
     if (mark_equal(&mark, &f->taken)) {
@@ -265,7 +265,7 @@ static enum tls_look look(struct tls_files *f, struct tls_texts *texts, char why
         return TLS_LOOK_SAME;
     }
     if (rc == 0)
-        rc = tls_set_load(texts, f->holder, &set, why);
+        rc = tls_bundle_load(texts, f->holder, &set, why);
     if (rc == 0)
         rc = check_same_node(f, set, why);
     if (rc == 0) {
@@ -275,7 +275,7 @@ static enum tls_look look(struct tls_files *f, struct tls_texts *texts, char why
     }
     if (rc == -ERR_NO_MEMORY)
         tls_say(why, "%s: %s", f->dir, err_text(rc));
-    tls_set_unref(set);
+    tls_bundle_unref(set);
     f->refused = mark;
     put_in_force(f, NULL, true);
     return was_told ? TLS_LOOK_SAME : TLS_LOOK_KEPT;
@@ -302,9 +302,9 @@ uint64_t tls_files_generation(const struct tls_files *f)
     return atomic_load(&f->generation);
 }
 
-struct tls_set *tls_files_set(struct tls_files *f)
+struct tls_bundle *tls_files_set(struct tls_files *f)
 {
-    struct tls_set *set;
+    struct tls_bundle *set;
 
     pthread_mutex_lock(&f->lock);
     set = f->set;
@@ -323,11 +323,11 @@ void tls_files_state(struct tls_files *f, struct tls_state *ret)
 
 bool tls_files_names_host(struct tls_files *f, const char *host)
 {
-    struct tls_set *set = tls_files_set(f);
+    struct tls_bundle *set = tls_files_set(f);
     X509 *own = sk_X509_value(set->chain, 0);
     bool names = own && tls_check_host(own, host);
 
-    tls_set_unref(set);
+    tls_bundle_unref(set);
     return names;
 }
 
@@ -345,14 +345,14 @@ static int append_pem(STACK_OF(X509) * certs, const EVP_PKEY *key, struct buf *t
 int tls_files_pem(struct tls_files *f, struct buf *ret_chain, struct buf *ret_key,
                   struct buf *ret_authorities)
 {
-    struct tls_set *set = tls_files_set(f);
+    struct tls_bundle *set = tls_files_set(f);
     int rc = append_pem(set->chain, NULL, ret_chain);
 
     if (rc == 0)
         rc = append_pem(set->authorities, NULL, ret_authorities);
     if (rc == 0)
         rc = append_pem(NULL, set->key, ret_key);
-    tls_set_unref(set);
+    tls_bundle_unref(set);
     return rc;
 }
 
@@ -380,7 +380,7 @@ int tls_files_verify(struct tls_files *f, const struct slice *chain, size_t n, s
 {
     static const struct tls_demand of_any_client;
     STACK_OF(X509) *certs = sk_X509_new_null();
-    struct tls_set *set = tls_files_set(f);
+    struct tls_bundle *set = tls_files_set(f);
     int rc = certs ? parse_chain(chain, n, certs, why) : -ERR_NO_MEMORY;
     enum tls_fault fault =
         rc ? TLS_FAULT_NONE : tls_check(set, certs, &of_any_client, ret, NULL, why);
@@ -388,7 +388,7 @@ int tls_files_verify(struct tls_files *f, const struct slice *chain, size_t n, s
     if (fault)
         rc = fault == TLS_FAULT_MEMORY ? -ERR_NO_MEMORY : -ERR_TLS;
     sk_X509_pop_free(certs, X509_free);
-    tls_set_unref(set);
+    tls_bundle_unref(set);
     ERR_clear_error();
     return rc;
 }

@@ -12,7 +12,7 @@
 #ifndef QUOIT_PROTO_TLS_FILES_H
 #define QUOIT_PROTO_TLS_FILES_H
 
-#include "proto/wire/identity.h"
+#include "proto/wire/cert_identity.h"
 
 #define TLS_FILE_AUTHORITY "ca.crt"
 #define TLS_FILE_CERTIFICATE "tls.crt"

@@ -15,7 +15,7 @@
 /* Writes a sentence to why[TLS_WHY_BYTES]; bytes that are not printable ASCII become '?'. */
 void tls_say(char *why, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* ---- tls_set.c: the files of a folder at one moment. Immutable, and shared by reference. */
+/* ---- tls_bundle.c: the files of a folder at one moment. Immutable, and shared by reference. */
 
 enum tls_file {
     TLS_AUTHORITY = 0,
@@ -31,7 +31,7 @@ struct tls_texts {
     struct buf of[TLS_FILES]; /* after tls_x509_tidy_pem */
 };
 
-struct tls_set {
+struct tls_bundle {
     atomic_uint refs;
     SSL_CTX *ctx;
     BIO_METHOD *bio;
@@ -48,19 +48,19 @@ struct tls_set {
 
 const char *tls_file_name(enum tls_file file);
 /* 0, -ERR_NO_MEMORY, or -ERR_CONFIG with a sentence. */
-int tls_set_load(const struct tls_texts *texts, enum tls_holder holder, struct tls_set **ret,
-                 char why[TLS_WHY_BYTES]);
-int tls_set_pin(const struct fingerprint *authority, struct tls_set **ret);
-void tls_set_unref(struct tls_set *set); /* accepts NULL */
-bool tls_set_trusts(const struct tls_set *set, const struct fingerprint *authority);
+int tls_bundle_load(const struct tls_texts *texts, enum tls_holder holder, struct tls_bundle **ret,
+                    char why[TLS_WHY_BYTES]);
+int tls_bundle_pin(const struct fingerprint *authority, struct tls_bundle **ret);
+void tls_bundle_unref(struct tls_bundle *set); /* accepts NULL */
+bool tls_bundle_trusts(const struct tls_bundle *set, const struct fingerprint *authority);
 /* path: verified, from a holder to its authority, perhaps by an earlier set. Returns the index of a
  * certificate in it that ca.crl revokes, or -1. */
-int tls_set_find_revoked(const struct tls_set *set, STACK_OF(X509) * path);
+int tls_bundle_find_revoked(const struct tls_bundle *set, STACK_OF(X509) * path);
 
 /* ---- tls_files.c */
 
 /* A reference to the set in force. */
-struct tls_set *tls_files_set(struct tls_files *f);
+struct tls_bundle *tls_files_set(struct tls_files *f);
 
 /* ---- tls_check.c: whether a chain of certificates is accepted */
 
@@ -91,7 +91,7 @@ enum tls_fault {
 bool tls_check_host(X509 *cert, const char *host);
 /* chain: the holder's certificate first. Sets *ret, or else `why`. Unless ret_path is NULL, success
  * frees *ret_path and puts there the certificates from the holder's to the trusted authority's. */
-enum tls_fault tls_check(const struct tls_set *set, STACK_OF(X509) * chain,
+enum tls_fault tls_check(const struct tls_bundle *set, STACK_OF(X509) * chain,
                          const struct tls_demand *demand, struct identity *ret,
                          STACK_OF(X509) * *ret_path, char why[TLS_WHY_BYTES]);
 
@@ -99,9 +99,9 @@ enum tls_fault tls_check(const struct tls_set *set, STACK_OF(X509) * chain,
 
 struct tls_session {
     SSL *ssl;
-    struct tls_set *set; /* a reference */
-    struct slice *in;    /* during a call: where OpenSSL reads */
-    struct buf *out;     /* during a call: where OpenSSL writes */
+    struct tls_bundle *set; /* a reference */
+    struct slice *in;       /* during a call: where OpenSSL reads */
+    struct buf *out;        /* during a call: where OpenSSL writes */
     struct tls_demand demand;
     struct identity other;
     STACK_OF(X509) * path; /* from the other side's certificate to its authority; NULL: none */
@@ -113,13 +113,13 @@ struct tls_session {
 };
 
 /* Makes set->ctx and set->bio, without certificate and key. 0 or -ERR_NO_MEMORY. */
-int tls_session_prepare(struct tls_set *set);
+int tls_session_prepare(struct tls_bundle *set);
 
-/* ---- tls_why.c: why a session has failed */
+/* ---- tls_alerts.c: why a session has failed */
 
 /* The X509_V_ERR for which OpenSSL sends the alert that tells the other side about this fault. */
-int tls_why_alert(enum tls_fault fault);
+int tls_alert_for(enum tls_fault fault);
 /* Sets s->why from this thread's queue of OpenSSL errors. */
-void tls_why_explain(struct tls_session *s);
+void tls_explain_failure(struct tls_session *s);
 
 #endif

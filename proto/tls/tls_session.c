@@ -94,7 +94,7 @@ static int on_chain(X509_STORE_CTX *ctx, void *arg)
 
     if (fault == TLS_FAULT_MEMORY)
         s->error = -ERR_NO_MEMORY;
-    X509_STORE_CTX_set_error(ctx, tls_why_alert(fault));
+    X509_STORE_CTX_set_error(ctx, tls_alert_for(fault));
     s->is_checked = !fault;
     if (!fault)
         s->why[0] = '\0'; /* of an attempt with another authority */
@@ -122,7 +122,7 @@ static int on_client_hello(SSL *ssl, int *ret_alert, void *arg)
 }
 
 /* A new context has the machine's settings (openssl.cnf). Stricter ones than ours stay. */
-static bool set_least(struct tls_set *set)
+static bool set_least(struct tls_bundle *set)
 {
     set->state.needs_1_3 = SSL_CTX_get_min_proto_version(set->ctx) >= TLS1_3_VERSION;
     if (SSL_CTX_get_security_level(set->ctx) < TLS_SECURITY_LEVEL)
@@ -140,7 +140,7 @@ static bool set_groups(SSL_CTX *ctx)
     return is_set || SSL_CTX_set1_groups_list(ctx, GROUPS);
 }
 
-int tls_session_prepare(struct tls_set *set)
+int tls_session_prepare(struct tls_bundle *set)
 {
     SSL_CTX *ctx = set->ctx = SSL_CTX_new(TLS_method());
 
@@ -258,7 +258,7 @@ void tls_session_free(struct tls_session *s)
         return;
     SSL_free(s->ssl);
     sk_X509_pop_free(s->path, X509_free);
-    tls_set_unref(s->set);
+    tls_bundle_unref(s->set);
     free(s);
 }
 
@@ -278,7 +278,7 @@ static int fail(struct tls_session *s)
     if (s->error == -ERR_NO_MEMORY)
         tls_say(s->why, "%s", err_text(s->error));
     else if (!s->why[0])
-        tls_why_explain(s);
+        tls_explain_failure(s);
     ERR_clear_error();
     return s->error;
 }
@@ -408,11 +408,11 @@ const struct identity *tls_session_other(const struct tls_session *s)
 
 bool tls_session_is_trusted(const struct tls_session *s, struct tls_files *f)
 {
-    struct tls_set *set = tls_files_set(f);
-    bool is_trusted = set == s->set || (tls_set_trusts(set, &s->other.authority) &&
-                                        tls_set_find_revoked(set, s->path) < 0);
+    struct tls_bundle *set = tls_files_set(f);
+    bool is_trusted = set == s->set || (tls_bundle_trusts(set, &s->other.authority) &&
+                                        tls_bundle_find_revoked(set, s->path) < 0);
 
-    tls_set_unref(set);
+    tls_bundle_unref(set);
     ERR_clear_error();
     return is_trusted;
 }

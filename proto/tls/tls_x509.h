@@ -3,7 +3,7 @@
 #define QUOIT_PROTO_TLS_X509_H
 
 #include "proto/os/clocks.h"
-#include "proto/wire/identity.h"
+#include "proto/wire/cert_identity.h"
 #include <openssl/x509.h>
 
 /* Of its public key. 0 or -ERR_NO_MEMORY. */

@@ -4,7 +4,7 @@
 #define QUOIT_PROTO_WIRE_ACCESS_H
 
 #include "proto/enums.wire.h"
-#include "proto/wire/identity.h"
+#include "proto/wire/cert_identity.h"
 
 /* Limits of the access value. It travels in every ring, so all of it must fit ACCESS_BYTES_MAX. */
 #define ACCESS_BYTES_MAX (512u << 10)

@@ -1,5 +1,5 @@
 /* wire_direct: protobuf's encoding of single fields. Private to the code that gen/emit_direct.py
- * writes; wire_ways.h says what that is for.
+ * writes; wire_codecs.h says what that is for.
  *
  * A tag is the one or two bytes before a field, read as a little-endian number. The generator
  * passes it as a constant.
@@ -10,9 +10,9 @@
 #ifndef QUOIT_PROTO_WIRE_DIRECT_H
 #define QUOIT_PROTO_WIRE_DIRECT_H
 
+#include "proto/wire/wire_codecs.h"
 #include "proto/wire/wire_fixed.h"
 #include "proto/wire/wire_pb.h"
-#include "proto/wire/wire_ways.h"
 
 #include <assert.h>
 

@@ -1,5 +1,5 @@
 /* wire_fixed: what the messages of fixed layout share: the numbers of their forms, their head, keys
- * and numbers. Private to proto/; wire_data.c draws the layout. */
+ * and numbers. Private to proto/; wire_replica.c draws the layout. */
 #ifndef QUOIT_PROTO_WIRE_FIXED_H
 #define QUOIT_PROTO_WIRE_FIXED_H
 
@@ -213,7 +213,7 @@ static inline int take_head(const uint8_t **from, struct wire_peer *ret)
     return error > INT_MAX ? -ERR_BAD_REQUEST : 0;
 }
 
-/* wire_lead.c: what follows the head, from `from` to `end`. `flags` and `small` are the head's
+/* wire_forward.c: what follows the head, from `from` to `end`. `flags` and `small` are the head's
  * bytes 2 and 3. 0 or -ERR_BAD_REQUEST. */
 int wire_lead_take(const uint8_t *from, const uint8_t *end, unsigned flags, unsigned small,
                    struct wire_peer *ret);

@@ -2,7 +2,7 @@
  * long for a record's three messages as the store takes to read it.
  *
  * For clients the bytes are those that protobuf-c would write for ScanResult.records. Between nodes
- * a page of a range has a fixed layout, like wire_data.c. Each record, little-endian:
+ * a page of a range has a fixed layout, like wire_replica.c. Each record, little-endian:
  *
  *     0  u8   1 deleted, 2 hollow, 4 has a moment; bits 4 to 6 the kind of state; 128 intent
  *     1  u8   the type

@@ -4,7 +4,7 @@
  * Each message has a pb_read_NAME and a pb_write_NAME, which gen/ writes. Where a schema says
  * @hand, the function stands in a wire_*.c, and calls the generated pb_read_NAME_fields or
  * pb_write_NAME_fields for all that marks can say. The functions that @rules names see only the
- * plain struct, so the direct codecs (wire_ways.h) call them too.
+ * plain struct, so the direct codecs (wire_codecs.h) call them too.
  *
  * None of them returns an error. The reader or writer keeps the first one, and what follows does no
  * harm: a list is left empty. So a function that indexes by what it has read looks at r->error.

@@ -8,11 +8,11 @@
  * A reply that carries an error has its type and nothing else: its other fields read as zero.
  * Only ERR_TERM comes with a term.
  *
- * Gets, puts and requests for a leader have forms of their own: wire_data.c, wire_lead.c.
+ * Gets, puts and requests for a leader have forms of their own: wire_replica.c, wire_forward.c.
  */
-#include "proto/wire/wire_data.h"
 #include "proto/wire/wire_fixed.h"
 #include "proto/wire/wire_pb.h"
+#include "proto/wire/wire_replica.h"
 
 /* ---- records ------------------------------------------------------------------------------- */
 

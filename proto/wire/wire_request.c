@@ -18,8 +18,8 @@
  * Whether a bucket exists, whether a partition count is the ring's and how long a deadline may be
  * is judged where the ring and the clock are.
  */
+#include "proto/wire/wire_codecs.h"
 #include "proto/wire/wire_pb.h"
-#include "proto/wire/wire_ways.h"
 
 int wire_general_pack_request(const struct wire_request *req, struct buf *out)
 {

@@ -8,9 +8,9 @@
  * A page omits deleted and expired records, and has the versions that clients see. So in a bucket
  * of either kind each record reads as a last-writer-wins state with a value.
  */
+#include "proto/wire/wire_codecs.h"
 #include "proto/wire/wire_direct.h"
 #include "proto/wire/wire_pb.h"
-#include "proto/wire/wire_ways.h"
 
 void pb_read_error(const Quoit__Error *pb, struct pb_reader *r, struct wire_error *ret)
 {

@@ -2,7 +2,7 @@
 #ifndef QUOIT_PROTO_WIRE_RING_H
 #define QUOIT_PROTO_WIRE_RING_H
 
-#include "proto/order.h"
+#include "proto/order_key.h"
 #include "proto/ring.wire.h"
 
 /* Partitions of the shared ring: the first entries of the table. A power of two. */

@@ -399,8 +399,8 @@ int feed_find_unequal(const struct world *w, const struct reader *r)
 
 /* ---- times and positions ------------------------------------------------------------------ */
 
-static const struct stretch *find_stretch(const struct world *w, const struct reader *r,
-                                          uint32_t key)
+static const struct watch_span *find_stretch(const struct world *w, const struct reader *r,
+                                             uint32_t key)
 {
     const struct watcher *watcher = r->watcher;
     uint8_t bytes[ORDER_KEY_BYTES];
@@ -408,10 +408,10 @@ static const struct stretch *find_stretch(const struct world *w, const struct re
     size_t i;
 
     if (watcher_has_intervals(watcher))
-        i = stretches_find(&watcher->stretches, order_of(w, key, text, bytes));
+        i = watch_spans_find(&watcher->watch_spans, order_of(w, key, text, bytes));
     else
         i = r->config.range.key.len > 0 ? 0 : check_partition(w, key);
-    return watcher->stretches.list[i];
+    return watcher->watch_spans.list[i];
 }
 
 void feed_note_resumed(const struct world *w, struct reader *r)
@@ -426,9 +426,10 @@ void feed_note_resumed(const struct world *w, struct reader *r)
 }
 
 /* The stretch of the key's present area, if the program has all its records; else NULL. */
-static const struct stretch *stretch_of(const struct world *w, const struct reader *r, uint32_t key)
+static const struct watch_span *stretch_of(const struct world *w, const struct reader *r,
+                                           uint32_t key)
 {
-    const struct stretch *s;
+    const struct watch_span *s;
 
     if (!is_judged(w, r, key) || parts_is_closed(w, key))
         return NULL;
@@ -474,7 +475,7 @@ static void check_time(struct world *w, const struct reader *r, uint32_t key, ui
 
 /* A strong record on one slot may never be chosen. */
 static void check_position(struct world *w, const struct reader *r, uint32_t key,
-                           const struct stretch_source *source)
+                           const struct watch_span_source *source)
 {
     for (const struct node *n = w->nodes; n < w->nodes + w->n_nodes; n++) {
         struct version v = n->disk.shadow.durable[key];
@@ -503,11 +504,11 @@ void feed_note_synced(struct world *w, const struct node *n)
 void feed_check_progress(struct world *w, const struct reader *r)
 {
     for (uint32_t key = 0; r->is_open && key < w->n_keys; key++) {
-        const struct stretch *s = stretch_of(w, r, key);
+        const struct watch_span *s = stretch_of(w, r, key);
 
         if (s)
             check_time(w, r, key, s->mark.time);
-        if (s && s->step == STRETCH_FOLLOW && !r->watcher->first)
+        if (s && s->step == WATCH_SPAN_FOLLOW && !r->watcher->first)
             check_position(w, r, key, &s->source);
     }
 }
@@ -518,7 +519,7 @@ void feed_check_progress(struct world *w, const struct reader *r)
 int feed_find_unsettled(const struct world *w, const struct reader *r, uint64_t hlc)
 {
     for (uint32_t key = 0; key < w->n_keys; key++) {
-        const struct stretch *stretch = stretch_of(w, r, key);
+        const struct watch_span *watch_span = stretch_of(w, r, key);
         struct state s = newest_stored(w, key);
         uint64_t stamp = has_wrong_clocks(w) ? 0
                                              : minus_u64(state_stamp(&s),
@@ -526,7 +527,7 @@ int feed_find_unsettled(const struct world *w, const struct reader *r, uint64_t 
 
         if (is_judged(w, r, key) && !parts_is_closed(w, key) &&
             !rings_has_rot(w, check_partition(w, key)) &&
-            (!stretch || stretch->mark.time < max_u64(hlc, stamp)))
+            (!watch_span || watch_span->mark.time < max_u64(hlc, stamp)))
             return (int)key;
     }
     return -1;

@@ -33,8 +33,8 @@ FEED_MUTANTS = {
          "b->rises[b->n_rises++] = (struct watcher_rise){s, result->settled[i]};",
          "s->mark.time = max_u64(s->mark.time, result->settled[i]);", 4),
         ("a token rises before the program has the last page", READER,
-         "    s->step = STRETCH_TAKING;",
-         "    s->step = STRETCH_TAKING;\n"
+         "    s->step = WATCH_SPAN_TAKING;",
+         "    s->step = WATCH_SPAN_TAKING;\n"
          "    s->mark.time = max_u64(s->mark.time, s->source.settled);", 4),
         ("a key that cannot be read is passed over", CORE,
          "if (c->found[i].has_failed && !is_among(", "if (false && !is_among(", 5),
@@ -203,7 +203,7 @@ FEED_STORY_MUTANTS = {
         ("an interval with another area makes no drop", READER,
          "} else if (!has_area && s->mark.area) {", "} else if (false) {"),
         ("a drop leaves the remembered events", READER,
-         "    seen_deinit(&w->seen);\n    catching_line_up(w);", "    catching_line_up(w);"),
+         "    dedup_deinit(&w->dedup);\n    catching_line_up(w);", "    catching_line_up(w);"),
         ("a listing from a token gives no deletes", READER,
          "if (!s->mark.is_begun && w->is_resumed && !watcher_has_areas(w)) {", "if (false) {"),
         ("a listing of intervals from a token gives no deletes", READER,

@@ -143,7 +143,8 @@ ROOMS = {
     "client": ("proto/api",),
     "client/library/session": ("proto/api", "proto/tls"),
     "client/library/net": ("client/library/session", "proto/tls"),
-    "client/library/scan": ("client/library/session/maps.h", "proto/api", "proto/results/sized.h",
+    "client/library/scan": ("client/library/session/map_cache.h", "proto/api",
+    "proto/results/sized.h",
                             "proto/tls/base64.h"),
     "client/library/watch": ("client/library/scan", "proto/api"),
     "client/library": ("client/library/*", "proto/api", "proto/results", "proto/tls"),
@@ -217,7 +218,7 @@ ROOMS = {
 THIRD_PARTY = {
     "uv.h": r"(server/edge/.*|client/library/net/client_link\.h|tests/.*)",
     "lmdb.h": r"(storage/lmdb/.*|tests/.*)",
-    "murmurhash.h": r"(proto/(token|spread_key)\.c|client/library/watch/seen\.c"
+    "murmurhash.h": r"(proto/(token|spread_key)\.c|client/library/watch/dedup\.c"
                     r"|tests/unit/proto/test_token\.c)",
     "protobuf-c/protobuf-c.h": r"(proto/wire/wire.*|tests/unit/proto/test_descriptor\.c)",
     "isa-l.h": r"storage/.*",

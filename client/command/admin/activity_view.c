@@ -1,7 +1,7 @@
 /* activity_view: see activity_view.h. */
 #include "client/command/admin/activity_view.h"
 
-#include "proto/order.h"
+#include "proto/order_key.h"
 
 #define HIDDEN "(hidden)"
 #define SHOWN_BYTES 400 /* of a key: two of them fit a text */

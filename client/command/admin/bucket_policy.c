@@ -5,7 +5,7 @@
 #include "client/command/confirm.h"
 #include "client/command/text/ttl.h"
 #include "proto/period.h"
-#include "proto/wire/policy.h"
+#include "proto/wire/steward_policy.h"
 
 #define LABEL_COLUMNS 9
 /* A retention below an hour, or below a tenth of the period, probably has the wrong unit. */

@@ -13,7 +13,7 @@
 #include "proto/base/number.h"
 #include "proto/bucket.h"
 #include "proto/json/status_json.h"
-#include "proto/order.h"
+#include "proto/order_key.h"
 #include "proto/os/clocks.h"
 #include "proto/period.h"
 #include "proto/text/text.h"

@@ -9,7 +9,7 @@
 #include "client/command/partition_view.h"
 #include "client/command/tenant_args.h"
 #include "proto/json/status_json.h"
-#include "proto/order.h"
+#include "proto/order_key.h"
 
 #define LABEL_COLUMNS 9
 #define KEY_SHOWN_BYTES 100 /* of a key in the words of a request */

@@ -5,7 +5,7 @@
 
 #include "client/command/cli.h"
 #include "client/command/text/bounds.h"
-#include "proto/order.h"
+#include "proto/order_key.h"
 
 static json_t *owner_json(const struct quoit_owner *o)
 {

@@ -8,8 +8,8 @@
 #include "proto/base/chars.h"
 #include "proto/json/status_json.h"
 #include "proto/level.h"
-#include "proto/order.h"
-#include "proto/order_words.h"
+#include "proto/order_key.h"
+#include "proto/order_span_text.h"
 #include "proto/period.h"
 
 /* The largest map, with each bound in base64, takes less than half of it. */
@@ -323,7 +323,7 @@ typedef bool (*misfit)(const struct definition *wanted, const struct quoit_inter
 static struct text find_misfit(const struct definition *wanted, const struct definition *there,
                                misfit is_misfit)
 {
-    uint8_t words[ORDER_WORDS_BYTES];
+    uint8_t words[ORDER_SPAN_TEXT_BYTES];
 
     if (strcmp(scheme_word(wanted), scheme_word(there)) != 0 ||
         wanted->policy.every != there->policy.every)
@@ -338,7 +338,7 @@ static struct text find_misfit(const struct definition *wanted, const struct def
             if (high.len && slice_compare(slice_of_bytes(there->intervals[k]->low), high) >= 0)
                 break;
             if (is_misfit(wanted, v, there->intervals[k]))
-                return text_shown(order_words((enum scheme)wanted->scheme, low, high, words),
+                return text_shown(order_span_text((enum scheme)wanted->scheme, low, high, words),
                                   CLI_REASON_BYTES);
         }
     }

@@ -3,9 +3,9 @@
 
 #include "client/command/text/ttl.h"
 #include "proto/json/status_json.h"
-#include "proto/order_words.h"
+#include "proto/order_span_text.h"
 #include "proto/period.h"
-#include "proto/wire/policy.h"
+#include "proto/wire/steward_policy.h"
 
 #define DEFINITION_DIFF_SHOWN_BYTES 140u /* of each value: two lines of a screen */
 
@@ -32,11 +32,11 @@ static struct slice low_of(const struct definition *d, size_t i)
 /* An item for the keys of the intervals from `first` to below `end`. */
 static void put_keys(struct buf *out, const struct definition *d, size_t first, size_t end)
 {
-    uint8_t words[ORDER_WORDS_BYTES];
+    uint8_t words[ORDER_SPAN_TEXT_BYTES];
 
     put_item(out, "");
-    buf_append_slice(out,
-                     order_words((enum scheme)d->scheme, low_of(d, first), low_of(d, end), words));
+    buf_append_slice(
+        out, order_span_text((enum scheme)d->scheme, low_of(d, first), low_of(d, end), words));
 }
 
 /* Periods come and go, so those of a time bucket are not listed. */

@@ -4,7 +4,7 @@
 
 #include "client/command/cert/hosts.h"
 #include "proto/text/text.h"
-#include "proto/wire/identity.h"
+#include "proto/wire/cert_identity.h"
 
 #define NAME_ENCODED_BYTES (3u * LIMIT_NAME_BYTES + 1u)
 /* The common name of an authority that `quoit cert` makes begins with this. */

@@ -2,7 +2,7 @@
 #include "client/command/cert/cluster.h"
 
 #include "client/command/cert/atomic_dir.h"
-#include "proto/tls/tls_call.h"
+#include "proto/tls/tls_blocking.h"
 #include "proto/wire/wire_access.h"
 
 /* Time for a node to show its certificate. */
@@ -68,16 +68,16 @@ bool cluster_node_key(const struct cli *cli, const struct quoit_member *m, struc
     char why[TLS_WHY_BYTES];
     struct tls_files *files;
     struct address address;
-    struct tls_call call;
+    struct tls_blocking call;
     bool has_shown;
 
     if (!tls || cli->config.direct || address_parse(slice_str(m->client), 0, &address) < 0 ||
         tls_files_open(tls, TLS_OF_CLIENT, &files, why) < 0)
         return false;
-    has_shown = tls_call_open(&call, files, &address, &expect, LOOK_MS) == 0;
+    has_shown = tls_blocking_open(&call, files, &address, &expect, LOOK_MS) == 0;
     if (has_shown)
         *ret = tls_session_other(call.session)->key;
-    tls_call_close(&call);
+    tls_blocking_close(&call);
     tls_files_close(files);
     return has_shown;
 }

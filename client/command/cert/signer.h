@@ -1,9 +1,9 @@
 /* signer: makes keys and certificates.
  *
  * Keys are P-256. An authority may sign holders but no further authorities. A holder is named by
- * the URI of identity.h; a node may serve and dial, a user only dial. The certificates keep to RFC
- * 5280 as `openssl verify -x509_strict` reads it. All functions return CLI_OK, or CLI_ERROR after a
- * message.
+ * the URI of cert_identity.h; a node may serve and dial, a user only dial. The certificates keep to
+ * RFC 5280 as `openssl verify -x509_strict` reads it. All functions return CLI_OK, or CLI_ERROR
+ * after a message.
  */
 #ifndef QUOIT_CLIENT_CERT_SIGNER_H
 #define QUOIT_CLIENT_CERT_SIGNER_H

@@ -7,7 +7,7 @@
 #include "client/command/copy/copy.h"
 #include "client/command/index/build.h"
 #include "client/command/index/view.h"
-#include "proto/order.h"
+#include "proto/order_key.h"
 
 /* The oldest index of the source whose name the target lacks, or NULL. */
 static const struct quoit_index *find_lacking(const struct copy *c, const struct quoit_indexes *all)

@@ -3,7 +3,7 @@
 #include "client/command/login.h"
 #include "client/command/tenant_args.h"
 #include "proto/base/chars.h"
-#include "proto/order.h"
+#include "proto/order_key.h"
 
 struct task {
     struct cli *cli;

@@ -31,7 +31,7 @@ void model_deinit(struct model *m);
 uint32_t model_partition(const struct model *m, const struct key_stats_entry *e);
 /* Why it does. A static sentence. */
 const char *model_refusal(const struct model *m, const struct key_stats_entry *e);
-/* The key's order key (proto/order.h), which may lie in `room`. Not on the shared ring. */
+/* The key's order key (proto/order_key.h), which may lie in `room`. Not on the shared ring. */
 struct slice model_order(const struct model *m, struct slice key, uint8_t room[ORDER_KEY_BYTES]);
 
 /* Lets the steward split by size and move, until it rests. 0 or a negative error. */

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "proto/order_words.h"
+#include "proto/order_span_text.h"
 
 /* Appends the item at *at to b->bytes, which has room, and moves *at to the comma or the end. */
 static const char *read_item(const char **at, bool is_hex, struct bounds *b)
@@ -77,10 +77,10 @@ bool bounds_look_numeric(struct quoit_bytes low, struct quoit_bytes high)
 
 struct text bounds_show(const struct quoit_interval *interval)
 {
-    uint8_t words[ORDER_WORDS_BYTES];
+    uint8_t words[ORDER_SPAN_TEXT_BYTES];
 
-    return text_shown(order_words(bucket_scheme(interval->bucket),
-                                  slice_of(interval->low.data, interval->low.len),
-                                  slice_of(interval->high.data, interval->high.len), words),
+    return text_shown(order_span_text(bucket_scheme(interval->bucket),
+                                      slice_of(interval->low.data, interval->low.len),
+                                      slice_of(interval->high.data, interval->high.len), words),
                       TEXT_BYTES);
 }

@@ -21,7 +21,7 @@ void bounds_deinit(struct bounds *b);
 /* True if two bounds seem to expect the order of numbers, like 500 and 1000, or id9 and id10. */
 bool bounds_look_numeric(struct quoit_bytes low, struct quoit_bytes high);
 
-/* "g .. n", "eu 2/4" and the like (proto/order_words.h), with odd bytes escaped. */
+/* "g .. n", "eu 2/4" and the like (proto/order_span_text.h), with odd bytes escaped. */
 struct text bounds_show(const struct quoit_interval *interval);
 
 #endif

@@ -36,7 +36,7 @@ static void draw_problem(const struct poller *f, struct pen *pen)
 
     if (s->n_problems == 0)
         return;
-    struct quoit_problem first = discreet_problem(s->problems, f->reads_all), *p = &first;
+    struct quoit_problem first = redact_problem(s->problems, f->reads_all), *p = &first;
 
     draw_sentence(
         pen, status_is_note(p) ? STYLE_WARNING : STYLE_BAD, status_is_note(p) ? "NOTE" : "WRONG",
@@ -66,8 +66,7 @@ static void draw_job(const struct poller *f, struct pen *pen)
 
     draw_sentence(
         pen, STYLE_ACCENT, text_format("JOB %u", v->job->number).s,
-        text_format("%s: %s", discreet_job(v->job->text, f->reads_all).s, job_state_word(v->job))
-            .s);
+        text_format("%s: %s", redact_job(v->job->text, f->reads_all).s, job_state_word(v->job)).s);
     if (job_has_ended(v->job) || pen->y >= pen->end)
         return;
     if (v->fraction >= 0) {
@@ -135,7 +134,7 @@ void overview_describe(const struct poller *f, struct buf *pane)
         return;
     text_pane_gap(pane);
     text_pane_line(pane, text_format("job %u", f->job->job->number).s, "%s: %s",
-                   discreet_job(f->job->job->text, f->reads_all).s, job_state_word(f->job->job));
+                   redact_job(f->job->job->text, f->reads_all).s, job_state_word(f->job->job));
     if (!job_has_ended(f->job->job))
         text_pane_line(pane, "", "%s", show_progress(f->job).s);
     if (f->job->why)

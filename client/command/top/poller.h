@@ -5,7 +5,7 @@
 #define QUOIT_CLIENT_POLLER_H
 
 #include "client/command/admin/job.h"
-#include "proto/json/discreet.h"
+#include "proto/json/redact.h"
 
 /* The parts that are always asked for, so that the views of a paused screen show one moment. */
 #define POLLER_PARTS                                                                               \

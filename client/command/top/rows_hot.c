@@ -1,6 +1,6 @@
 /* rows_hot: the lists of keys, partitions, buckets and users, which all show traffic. */
 #include "client/command/top/rows.h"
-#include "proto/order.h"
+#include "proto/order_key.h"
 
 /* The columns of fill_traffic. */
 #define TRAFFIC_COLUMNS                                                                            \

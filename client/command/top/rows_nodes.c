@@ -81,7 +81,7 @@ void rows_describe_problems(const struct poller *f, const struct quoit_member *o
                             struct buf *pane)
 {
     for (size_t i = 0; i < f->status->n_problems; i++) {
-        struct quoit_problem shown = discreet_problem(&f->status->problems[i], f->reads_all);
+        struct quoit_problem shown = redact_problem(&f->status->problems[i], f->reads_all);
         const struct quoit_problem *p = &shown;
 
         if (!status_concerns(p->member, only))

@@ -101,7 +101,7 @@ size_t client_link_make_room(struct link *l)
     frame_next(buf_slice(&l->in), &body, &used, &want); /* a bad length is refused later */
     missing = want > l->in.len ? want - l->in.len : 0;
     if (l->in.cap - l->in.len < missing + READ_BYTES_FIRST / 4)
-        spares_reserve(&l->edge->session->spares, &l->in, missing + READ_BYTES_FIRST);
+        buffer_pool_reserve(&l->edge->session->buffer_pool, &l->in, missing + READ_BYTES_FIRST);
     return l->in.cap - l->in.len;
 }
 
@@ -158,7 +158,7 @@ void client_link_empty(struct link *l, struct buf *bytes)
 {
     bytes->len = 0;
     if (bytes->cap > 2 * OUT_BYTES_HIGH)
-        spares_give(&l->edge->session->spares, bytes);
+        buffer_pool_release(&l->edge->session->buffer_pool, bytes);
 }
 
 static void on_written(uv_write_t *req, int status)

@@ -143,7 +143,8 @@ void client_tls_seal(struct link *l)
 
     if (!l->is_shaken || l->out.len == 0)
         return;
-    spares_reserve(&l->edge->session->spares, &l->sealed, l->out.len); /* or it grows by itself */
+    buffer_pool_reserve(&l->edge->session->buffer_pool, &l->sealed,
+                        l->out.len); /* or it grows by itself */
     r = tls_session_write(l->tls, buf_slice(&l->out), &l->sealed);
     client_link_empty(l, &l->out);
     if (r < 0)

@@ -107,7 +107,7 @@ static void drain(struct link *l)
     } else {
         l->in.len = 0;
         if (l->in.cap > READ_BYTES_KEEP)
-            spares_give(&l->edge->session->spares, &l->in);
+            buffer_pool_release(&l->edge->session->buffer_pool, &l->in);
     }
     l->in_used = 0;
 }
@@ -271,7 +271,7 @@ int client_uv_turn(struct client_uv *e, uint64_t timeout_ms)
     look(e); /* callbacks may have taken long */
     act(e);
     if (e->session->n_pending == 0)
-        spares_free_all(&e->session->spares);
+        buffer_pool_free_all(&e->session->buffer_pool);
     return e->n_done;
 }
 

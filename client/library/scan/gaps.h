@@ -6,7 +6,7 @@
 #ifndef QUOIT_CLIENT_GAPS_H
 #define QUOIT_CLIENT_GAPS_H
 
-#include "client/library/scan/span.h"
+#include "client/library/scan/partition_span.h"
 #include "proto/api/quoit.h"
 
 #define GAPS_NAMED_MAX 8u /* gaps that a sentence lists */

@@ -39,7 +39,7 @@ uint32_t page_token_hash_query(uint32_t bucket, const struct range *range, struc
 void page_token_deinit(struct page_token *token)
 {
     spans_deinit(&token->spans);
-    pieces_deinit(&token->pieces);
+    subranges_deinit(&token->subranges);
 }
 
 /* ---- writing ------------------------------------------------------------------------------- */
@@ -67,19 +67,20 @@ static void put_position(struct buf *b, struct slice bytes, uint16_t key_len)
 
 static int pack(const struct page_token *token, struct buf *b)
 {
-    const struct piece *pieces = token->pieces.list;
+    const struct subrange *subranges = token->subranges.list;
     size_t size = HEAD_BYTES + CHECKSUM_BYTES;
 
     for (size_t i = 0; i < token->spans.n; i++)
         size += SPAN_BYTES + token->spans.list[i].position.len;
-    for (size_t i = 0; i < token->pieces.n; i++)
-        size += SPAN_BYTES + pieces[i].span.low.len + pieces[i].span.high.len + pieces[i].at.len;
+    for (size_t i = 0; i < token->subranges.n; i++)
+        size += SPAN_BYTES + subranges[i].span.low.len + subranges[i].span.high.len +
+                subranges[i].at.len;
     if (buf_reserve(b, size) < 0)
         return -ERR_NO_MEMORY;
-    put_number(b, token->pieces.n ? PAGE_TOKEN_PIECES : PAGE_TOKEN_FORMAT, 1);
+    put_number(b, token->subranges.n ? PAGE_TOKEN_SUBRANGES : PAGE_TOKEN_FORMAT, 1);
     put_number(b, token->query_hash, 4);
     put_number(b, token->cluster_hash, 4);
-    put_number(b, token->pieces.n ? token->n_done : token->n_partitions, 2);
+    put_number(b, token->subranges.n ? token->n_done : token->n_partitions, 2);
     for (size_t i = 0; i < token->spans.n; i++) {
         const struct span *span = &token->spans.list[i];
 
@@ -87,10 +88,10 @@ static int pack(const struct page_token *token, struct buf *b)
         put_number(b, span->last, 2);
         put_position(b, slice_of(span->position.bytes, span->position.len), span->position.key_len);
     }
-    for (size_t i = 0; i < token->pieces.n; i++) {
-        put_bound(b, pieces[i].span.low);
-        put_bound(b, pieces[i].span.high);
-        put_position(b, pieces[i].at, pieces[i].key_len);
+    for (size_t i = 0; i < token->subranges.n; i++) {
+        put_bound(b, subranges[i].span.low);
+        put_bound(b, subranges[i].span.high);
+        put_position(b, subranges[i].at, subranges[i].key_len);
     }
     return 0;
 }
@@ -174,15 +175,15 @@ static bool take_bound(struct slice *s, struct slice *ret)
     return len <= LIMIT_KEY_BYTES && slice_take(s, len, ret);
 }
 
-static int take_piece(struct slice *s, struct page_token *token)
+static int take_subrange(struct slice *s, struct page_token *token)
 {
     struct position position;
     struct order_span span;
 
-    if (token->pieces.n == PIECES_MAX || !take_bound(s, &span.low) || !take_bound(s, &span.high) ||
-        order_span_is_empty(span) || !take_position(s, &position))
+    if (token->subranges.n == SUBRANGES_MAX || !take_bound(s, &span.low) ||
+        !take_bound(s, &span.high) || order_span_is_empty(span) || !take_position(s, &position))
         return -ERR_BAD_REQUEST;
-    return pieces_add(&token->pieces, span, &position);
+    return subranges_add(&token->subranges, span, &position);
 }
 
 static int unpack(struct slice s, struct page_token *token)
@@ -193,14 +194,14 @@ static int unpack(struct slice s, struct page_token *token)
     if (s.len < HEAD_BYTES)
         return -ERR_BAD_REQUEST;
     format = take_number(&s, 1);
-    if (format != PAGE_TOKEN_FORMAT && format != PAGE_TOKEN_PIECES)
+    if (format != PAGE_TOKEN_FORMAT && format != PAGE_TOKEN_SUBRANGES)
         return -ERR_FORMAT;
     token->query_hash = take_number(&s, 4);
     token->cluster_hash = take_number(&s, 4);
-    if (format == PAGE_TOKEN_PIECES) {
+    if (format == PAGE_TOKEN_SUBRANGES) {
         token->n_done = (uint16_t)take_number(&s, 2);
         do
-            r = take_piece(&s, token);
+            r = take_subrange(&s, token);
         while (r == 0 && s.len > 0);
         return r;
     }

@@ -11,8 +11,8 @@
  *        2  length of the position; if it is not 0:  2  length of its key, then its bytes
  *     4  checksum of all bytes before
  *
- * A query across keys in a bucket with partitions of its own has format PAGE_TOKEN_PIECES. It names
- * no partition, so it outlives changes of the map. After the two hashes it has:
+ * A query across keys in a bucket with partitions of its own has format PAGE_TOKEN_SUBRANGES. It
+ * names no partition, so it outlives changes of the map. After the two hashes it has:
  *
  *     2  pieces that are finished
  *     for each piece that is left:
@@ -26,21 +26,21 @@
 #ifndef QUOIT_CLIENT_PAGE_TOKEN_H
 #define QUOIT_CLIENT_PAGE_TOKEN_H
 
-#include "client/library/scan/pieces.h"
+#include "client/library/scan/subranges.h"
 #include "proto/range.h"
 
 #define PAGE_TOKEN_FORMAT 1u
-#define PAGE_TOKEN_PIECES 2u
+#define PAGE_TOKEN_SUBRANGES 2u
 /* Length of the longest text: each piece has the longest bounds and position. */
 #define PAGE_TOKEN_TEXT_MAX                                                                        \
-    ((15 + (size_t)PIECES_MAX * (8 + 2 * LIMIT_KEY_BYTES + LIMIT_CURSOR_BYTES)) * 4 / 3 + 1)
+    ((15 + (size_t)SUBRANGES_MAX * (8 + 2 * LIMIT_KEY_BYTES + LIMIT_CURSOR_BYTES)) * 4 / 3 + 1)
 
 struct page_token {
     uint32_t query_hash, cluster_hash;
     uint32_t n_partitions;
     struct spans spans; /* at least one, unless n_partitions is 0 */
-    /* With pieces, it has format PAGE_TOKEN_PIECES, and n_partitions is 0. */
-    struct pieces pieces;
+    /* With pieces, it has format PAGE_TOKEN_SUBRANGES, and n_partitions is 0. */
+    struct subranges subranges;
     uint16_t n_done;
 };
 

@@ -122,7 +122,8 @@ static int read_token(struct query *query, const char *text, const char **ret_wh
     if (r < 0)
         return r;
     query->has_token =
-        query->token.query_hash == hash && (query->token.pieces.n > 0) == query_has_pieces(query) &&
+        query->token.query_hash == hash &&
+        (query->token.subranges.n > 0) == query_has_subranges(query) &&
         (n_points ? query->token.n_partitions == n_points : query->token.n_partitions != 1);
     if (query->has_token && (!query->n_spread || has_spread_position(query)))
         return 0;
@@ -133,7 +134,8 @@ static int read_token(struct query *query, const char *text, const char **ret_wh
 
 static int begin_token(struct query *query)
 {
-    return query_has_pieces(query) ? pieces_add(&query->token.pieces, query->span, NULL) : 0;
+    return query_has_subranges(query) ? subranges_add(&query->token.subranges, query->span, NULL)
+                                      : 0;
 }
 
 /* The points follow from the program. A local index changes no position, so it does not count. */

@@ -49,7 +49,7 @@ static inline uint32_t query_n_points(const struct query *query)
 }
 
 /* True if it goes across keys in a bucket with partitions of its own: its token then has pieces. */
-static inline bool query_has_pieces(const struct query *query)
+static inline bool query_has_subranges(const struct query *query)
 {
     return bucket_is_own(query->bucket) && query_n_points(query) == 0;
 }

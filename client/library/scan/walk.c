@@ -1,4 +1,5 @@
-/* walk: see walk.h. This file moves the window and gives records; walk_ask.c has the requests. */
+/* walk: see walk.h. This file moves the window and gives records; walk_requests.c has the
+ * requests. */
 #include "client/library/scan/walk.h"
 
 #include <stdio.h>
@@ -7,7 +8,7 @@
 void walk_init(struct walk *w, const struct walk_config *config)
 {
     *w = (struct walk){.config = *config,
-                       .patience.timeout_ms = config->timeout_ms,
+                       .retry.timeout_ms = config->timeout_ms,
                        .lanes_max = config->window ? config->window : WALK_WINDOW,
                        .expected_bytes = LIMIT_SCAN_PAGE_BYTES};
     if (w->config.bytes_max > WALK_BYTES_MAX)

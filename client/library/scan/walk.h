@@ -15,7 +15,7 @@
  * pages are used up; a FAILED one becomes a gap then. So what is left of the query is always the
  * gaps, the head from its last record on, and the partitions behind it.
  *
- * In a bucket with partitions of its own, the walk's partitions are pieces (pieces.h). A select
+ * In a bucket with partitions of its own, the walk's partitions are pieces (subranges.h). A select
  * that names keys, or values of a global index, has one partition for each.
  *
  * Memory: pages take at most bytes_max, plus the head's present and next page. The size of a page
@@ -26,9 +26,9 @@
 
 #include "client/library/scan/gaps.h"
 #include "client/library/scan/page.h"
-#include "client/library/scan/patience.h"
-#include "client/library/scan/pieces.h"
+#include "client/library/scan/page_retry.h"
 #include "client/library/scan/query.h"
+#include "client/library/scan/subranges.h"
 
 #define WALK_WINDOW 16u                    /* partitions that are read at a time, by default */
 #define WALK_BYTES_MAX ((size_t)16 << 20)  /* of pages that were read ahead */
@@ -39,9 +39,9 @@
 #define WALK_TOO_LATE "the deadline of the query has passed"
 
 struct walk_config {
-    struct range range;          /* borrowed */
-    struct order_span keys;      /* start and end; borrowed */
-    const struct pieces *pieces; /* its last partitions; borrowed. NULL: it reads no pieces */
+    struct range range;                /* borrowed */
+    struct order_span keys;            /* start and end; borrowed */
+    const struct subranges *subranges; /* its last partitions; borrowed. NULL: it reads no pieces */
     enum scheme scheme;
     enum wire_gives gives;
     bool every_replica;
@@ -79,14 +79,14 @@ struct lane {
     uint32_t limit;       /* of the request in flight */
     size_t dropped_bytes; /* size of its next page, if that came and did not fit */
     uint64_t again_ms;    /* IDLE: no request before this time */
-    struct patience_request request;
+    struct page_retry_request request;
     int code; /* FAILED: why; else the refusal that is being retried, or 0 */
     char text[WALK_TEXT_BYTES];
 };
 
 struct walk {
     struct walk_config config;
-    struct patience patience;
+    struct page_retry retry;
     uint32_t n_partitions, n_done; /* n_partitions is 0 before walk_begin */
     struct spans todo;
     size_t todo_at;          /* span of the next partition to open */
@@ -109,7 +109,7 @@ struct walk_ask {
     struct wire_scan_request scan; /* borrows from the walk, and from the next two */
     struct wire_selection select;
     struct wire_question question;
-    struct patience_request request;
+    struct page_retry_request request;
 };
 
 enum walk_step {
@@ -123,7 +123,7 @@ void walk_deinit(struct walk *w); /* accepts a zeroed walk */
 /* Takes over *todo; if that is empty, all partitions are read. 0 or -ERR_NO_MEMORY. */
 int walk_begin(struct walk *w, uint32_t n_partitions, struct spans *todo);
 
-/* ---- requests: walk_ask.c ---- */
+/* ---- requests: walk_requests.c ---- */
 /* Proposes a request. Without `ahead`, only the one that the program is waiting for. */
 bool walk_ask(struct walk *w, uint64_t now_ms, bool ahead, struct walk_ask *ret);
 void walk_sent(struct walk *w, const struct walk_ask *ask);

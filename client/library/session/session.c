@@ -115,11 +115,11 @@ void session_deinit(struct session *s)
 
     for (i = 0; i < s->n_used; i++)
         buf_deinit(&s->slots[i].bytes);
-    spares_free_all(&s->spares);
+    buffer_pool_free_all(&s->buffer_pool);
     free(s->slots);
     free(s->member_target);
     route_free(s->route);
-    maps_deinit(&s->maps);
+    map_cache_deinit(&s->maps);
     pool_deinit(&s->pool);
     login_wipe(&s->login);
     *s = (struct session){0};
@@ -183,7 +183,7 @@ void slot_free(struct session *s, struct session_slot *r)
     if (r->flags & SESSION_SECRET)
         secret_wipe(r->bytes.data, r->bytes.len);
     if (r->bytes.cap > SESSION_KEEP_BYTES)
-        spares_give(&s->spares, &r->bytes);
+        buffer_pool_release(&s->buffer_pool, &r->bytes);
     r->bytes.len = 0;
     slot_renew(r);
 }
@@ -428,7 +428,7 @@ static void map_want(struct session *s, uint64_t now_ms, uint32_t bucket)
                                   .flags = SESSION_INTERNAL};
 
     if (s->config.direct || s->ring_fetching ||
-        !maps_is_due(&s->maps, bucket, route_ring(s->route), now_ms))
+        !map_cache_is_due(&s->maps, bucket, route_ring(s->route), now_ms))
         return;
     s->ring_fetching = true;
     if (submit(s, now_ms, &req) < 0)
@@ -447,7 +447,7 @@ int session_submit(struct session *s, uint64_t now_ms, const struct session_requ
     const struct wire_request *wire = &req->wire;
     size_t bytes =
         wire->op == OP_TXN ? wire_txn_bytes(&wire->u.txn) : wire_request_value_bytes(wire);
-    uint32_t bucket = bucket_plain_id(kinds_follow(&s->kinds, wire->key.bucket));
+    uint32_t bucket = bucket_plain_id(bucket_cache_follow(&s->bucket_cache, wire->key.bucket));
     int e = request_check(wire);
 
     if (e < 0)
@@ -457,7 +457,7 @@ int session_submit(struct session *s, uint64_t now_ms, const struct session_requ
     if (!session_has_room(s, wire->key.partition.len + bytes))
         return -ERR_FULL;
     if (!s->route && (wire->op == OP_PUT || wire->op == OP_DELETE) &&
-        kinds_find(&s->kinds, bucket) == KINDS_NOT_KNOWN)
+        bucket_cache_find(&s->bucket_cache, bucket) == BUCKET_CACHE_NOT_KNOWN)
         session_ring_want(s, now_ms); /* it tells whether the write can be repeated */
     s->n_pending++;
     e = submit(s, now_ms, req);
@@ -723,7 +723,8 @@ void session_tick(struct session *s, uint64_t now_ms)
     if (now_ms < s->wake_ms)
         return;
     s->wake_ms = SESSION_WAIT_FOREVER;
-    spares_free_all(&s->spares); /* or a handle that is never idle would keep them for good */
+    buffer_pool_free_all(
+        &s->buffer_pool); /* or a handle that is never idle would keep them for good */
     tick_connecting(s, now_ms);
     for (i = 0; i < s->n_used; i++)
         tick_slot(s, now_ms, &s->slots[i]);

@@ -29,7 +29,7 @@
  *
  * A write to a strong bucket is always retried, by other rules: session_strong.c has them.
  *
- * After a bucket's switch, a request goes to the successor: session_switch.c.
+ * After a bucket's switch, a request goes to the successor: session_cutover.c.
  *
  * Logins, and nodes that refuse a certificate or password: session_login.c.
  *
@@ -42,15 +42,15 @@
 #ifndef QUOIT_CLIENT_SESSION_H
 #define QUOIT_CLIENT_SESSION_H
 
-#include "client/library/session/hot.h"
-#include "client/library/session/kinds.h"
+#include "client/library/session/bucket_cache.h"
+#include "client/library/session/buffer_pool.h"
+#include "client/library/session/hlc_estimate.h"
+#include "client/library/session/hot_keys.h"
 #include "client/library/session/login.h"
-#include "client/library/session/maps.h"
-#include "client/library/session/mark.h"
+#include "client/library/session/map_cache.h"
 #include "client/library/session/pool.h"
 #include "client/library/session/route.h"
-#include "client/library/session/spares.h"
-#include "client/library/session/ticket.h"
+#include "client/library/session/txn_id.h"
 #include "proto/api/quoit.h"
 #include "proto/wire/wire.h"
 
@@ -173,7 +173,7 @@ struct session_request {
      * deadline, the epoch, the clock's readings and `attempt`. A transaction goes to the leader of
      * `key`. One without items brings its own id and doubts. */
     struct wire_request wire;
-    struct ticket_sender sender; /* of the transaction whose outcome it asks for */
+    struct txn_id_sender sender; /* of the transaction whose outcome it asks for */
     uint32_t timeout_ms, lane, flags;
     quoit_callback callback;
     session_take take;
@@ -198,7 +198,7 @@ struct session_done {
     bool is_write;
     bool is_simplified;          /* match: it was repeated without what a node of 0.3 refuses */
     uint32_t item;               /* TXN: 1 + the index of the item that a failure is about; or 0 */
-    struct ticket_sender sender; /* TXN */
+    struct txn_id_sender sender; /* TXN */
     const struct wire_request *asked;     /* as sent last; what it points to is gone */
     const struct wire_response *response; /* on success */
     quoit_callback callback;
@@ -229,7 +229,7 @@ struct session {
     struct pool pool;
     struct route *route;
     uint32_t *member_target; /* of the route: member index -> target */
-    struct maps maps;
+    struct map_cache maps;
     struct session_slot *slots;
     uint32_t n_slots, n_used; /* slots from n_used on have never been taken */
     struct pool_list free, wait, done;
@@ -240,8 +240,8 @@ struct session {
     struct wire_id cluster_id; /* zero: none met yet */
     uint32_t ring_seed;        /* of that cluster; 0: not told */
     uint64_t hlc, epoch_seen;
-    struct kinds kinds;
-    struct mark mark;
+    struct bucket_cache bucket_cache;
+    struct hlc_estimate hlc_estimate;
     /* For each item of the transaction that was answered last: it is a put that does not look at
      * its key. The items themselves are gone when the answer is handed out. */
     bool is_blind[LIMIT_TXN_ITEMS];
@@ -252,10 +252,10 @@ struct session {
     uint64_t ring_next_ms; /* the ring is not fetched before this time */
     bool ring_fetching, ring_wanted, closed;
     uint32_t rotor;
-    struct hot hot;
+    struct hot_keys hot;
     uint64_t credentials; /* grows when the password or the files of TLS change */
     struct login login;
-    struct spares spares; /* the edge uses them too */
+    struct buffer_pool buffer_pool; /* the edge uses them too */
 };
 
 /* Whom a connection with TLS must reach: either a host or a name is set. */

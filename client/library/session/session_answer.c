@@ -158,9 +158,9 @@ static int ring_set(struct session *s, const struct wire_ring *ring)
     free(s->member_target);
     s->route = route;
     s->member_target = map;
-    maps_follow(&s->maps, ring);
-    kinds_note_ring(&s->kinds, ring);
-    strong_note_kinds(s);
+    map_cache_follow(&s->maps, ring);
+    bucket_cache_note_ring(&s->bucket_cache, ring);
+    strong_note_buckets(s);
     if (ring->epoch > s->epoch_seen)
         s->epoch_seen = ring->epoch;
     return 0;
@@ -442,8 +442,8 @@ static void note_buckets(struct session *s, const struct wire_bucket_result *lis
 {
     if (list->epoch > s->epoch_seen)
         s->epoch_seen = list->epoch;
-    kinds_note_list(&s->kinds, list);
-    strong_note_kinds(s);
+    bucket_cache_note_list(&s->bucket_cache, list);
+    strong_note_buckets(s);
 }
 
 static void note_access(struct session *s, uint64_t now_ms, const struct session_slot *r,
@@ -468,8 +468,8 @@ static int answer_ok(struct session *s, uint64_t now_ms, struct session_slot *r,
     if (r->wire.op == OP_RING && res->u.ring->epoch < s->epoch_seen) /* others know a newer one */
         pool_unready(&s->pool, r->conn, now_ms);
     if (r->wire.op == OP_MAP && bucket_is_own(r->wire.u.map.bucket))
-        maps_note(&s->maps, r->wire.u.map.bucket, res->u.map,
-                  s->route ? route_ring(s->route) : NULL);
+        map_cache_note(&s->maps, r->wire.u.map.bucket, res->u.map,
+                       s->route ? route_ring(s->route) : NULL);
     if (r->wire.op == OP_BUCKET)
         note_buckets(s, &res->u.bucket);
     if (r->wire.op == OP_INDEX && res->u.index.epoch > s->epoch_seen)
@@ -533,7 +533,7 @@ int session_answer(struct session *s, uint64_t now_ms, uint32_t conn,
         return 0; /* reply to an abandoned attempt */
     c->answer_ms = now_ms - r->sent_ms;
     if (res->error.code == ERR_SWITCHED) {
-        switch_refused(s, now_ms, r, res);
+        cutover_refused(s, now_ms, r, res);
         return 0;
     }
     if (res->error.code == ERR_OVERLOADED && res->error.retry_after_ms) {

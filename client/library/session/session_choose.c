@@ -5,9 +5,9 @@
  * not suspect wins. Connections to the nodes before it are started for later requests; a request
  * never waits for a better connection while a usable one is up.
  *
- * The first attempt of a hot key's get goes to the owner whose turn it is (hot.h), if that is up.
- * Another get that needs several replicas goes to any owner for which gets are queued already, so
- * that gets which a program starts together take one write and one wake-up of a node.
+ * The first attempt of a hot key's get goes to the owner whose turn it is (hot_keys.h), if that is
+ * up. Another get that needs several replicas goes to any owner for which gets are queued already,
+ * so that gets which a program starts together take one write and one wake-up of a node.
  *
  * A lookup in a global index goes to an owner of the entries that it reads.
  *
@@ -48,7 +48,7 @@ _Static_assert(LIMIT_INTERVALS_MAX <= 1u << OWN_BITS &&
 static uint32_t own_partition_of(const struct session *s, struct session_slot *r,
                                  const struct key *key, const struct wire_scan_request *scan)
 {
-    const struct map *map = maps_find(&s->maps, key->bucket);
+    const struct map *map = map_cache_find(&s->maps, key->bucket);
     const struct map_interval *in = NULL;
 
     if (map && key->partition.len > 0)
@@ -396,16 +396,18 @@ static uint32_t choose_in_turn(struct session *s, const struct session_slot *r, 
     uint32_t n, target, conn;
 
     if (op_writes(r->wire.op))
-        hot_note_write(&s->hot, r->token, now_ms);
-    if (r->wire.op != OP_GET || r->conn != POOL_NONE || !hot_note_read(&s->hot, r->token, now_ms))
+        hot_keys_note_write(&s->hot, r->token, now_ms);
+    if (r->wire.op != OP_GET || r->conn != POOL_NONE ||
+        !hot_keys_note_read(&s->hot, r->token, now_ms))
         return POOL_NONE;
-    if (hot_is_written(&s->hot, r->token, now_ms) &&
-        (r->wire.level == LEVEL_ONE || kinds_find(&s->kinds, r->wire.key.bucket) == KINDS_STRONG))
+    if (hot_keys_is_written(&s->hot, r->token, now_ms) &&
+        (r->wire.level == LEVEL_ONE ||
+         bucket_cache_find(&s->bucket_cache, r->wire.key.bucket) == BUCKET_CACHE_STRONG))
         return POOL_NONE;
     n = owners_of(s, partition, owners);
     if (n < 2)
         return POOL_NONE;
-    target = s->member_target[owners[hot_turn(&s->hot, r->token, s->config.seed, n)].member];
+    target = s->member_target[owners[hot_keys_turn(&s->hot, r->token, s->config.seed, n)].member];
     if (target == POOL_NONE)
         return POOL_NONE;
     conn = conn_for(s, r, target);
@@ -432,7 +434,8 @@ static uint32_t choose_in_company(struct session *s, const struct session_slot *
     uint32_t n;
 
     if (s->dirty_head == POOL_NONE || r->wire.op != OP_GET || r->conn != POOL_NONE ||
-        r->wire.level == LEVEL_ONE || kinds_find(&s->kinds, r->wire.key.bucket) != KINDS_OTHER)
+        r->wire.level == LEVEL_ONE ||
+        bucket_cache_find(&s->bucket_cache, r->wire.key.bucket) != BUCKET_CACHE_OTHER)
         return primary;
     n = owners_of(s, partition, owners);
     for (uint32_t i = 0; n > 1 && i < n; i++) {

@@ -87,8 +87,8 @@ int session_pack(struct session *s, uint64_t now_ms, uint32_t slot, struct buf *
     } else {
         if (r->flags & SESSION_OWN_PASSWORD)
             s->login.is_next_sent = true;
-        if (r->size >= SPARES_LARGE_BYTES) /* after a failure, packing tries by itself */
-            spares_reserve(&s->spares, out, r->size + PACK_HEAD_BYTES);
+        if (r->size >= BUFFER_POOL_LARGE_BYTES) /* after a failure, packing tries by itself */
+            buffer_pool_reserve(&s->buffer_pool, out, r->size + PACK_HEAD_BYTES);
         e = wire_request_pack(req, out);
     }
     if (e < 0) {

@@ -46,7 +46,7 @@ struct session_slot {
     /* Points into `bytes`, but for a lent value. `attempt` is as sent last, with the doubts since;
      * id 0: it has none. */
     struct wire_request wire;
-    struct ticket_sender sender; /* TXN */
+    struct txn_id_sender sender; /* TXN */
     struct buf bytes;
     size_t size;               /* bytes that `wire` points to */
     struct pool_reading named; /* the mark that a leader has named for the next attempt */
@@ -179,20 +179,20 @@ bool session_start_others(struct session *s, struct session_slot *r, uint64_t no
 /* session.c: notes that connection `conn` has an action to hand out. */
 void session_mark(struct session *s, uint32_t conn);
 
-/* ---- session_fill.c ---- */
+/* ---- session_copy.c ---- */
 
 /* Copies the request. 0, -ERR_NO_MEMORY or -ERR_BAD_REQUEST. */
 int slot_fill(struct session *s, struct session_slot *r, const struct session_request *req);
 /* Makes the slot one that has had no attempt. */
 void slot_reset(struct session_slot *r, uint64_t now_ms, uint32_t timeout_ms);
 
-/* ---- session_switch.c: buckets whose names have passed to copies ---- */
+/* ---- session_cutover.c: buckets whose names have passed to copies ---- */
 
 /* Turns the program's ids into those to send. -ERR_BAD_REQUEST: one request cannot say that. */
-int switch_aim(const struct session *s, struct session_slot *r);
+int cutover_aim(const struct session *s, struct session_slot *r);
 /* Sends a request that was refused with SWITCHED to the successor, or fails it. */
-void switch_refused(struct session *s, uint64_t now_ms, struct session_slot *r,
-                    const struct wire_response *res);
+void cutover_refused(struct session *s, uint64_t now_ms, struct session_slot *r,
+                     const struct wire_response *res);
 
 /* ---- session_login.c: logins, and nodes that refuse them ---- */
 
@@ -219,7 +219,7 @@ void strong_prepare(struct session *s, struct session_slot *r, uint64_t now_ms);
  * of another user or cluster, which the node would not find, and returns that error. */
 int strong_check_sender(struct session *s, struct session_slot *r);
 /* The kinds have changed: writes in flight may turn out to be strong. */
-void strong_note_kinds(struct session *s);
+void strong_note_buckets(struct session *s);
 /* Sets the time at which a request in flight needs strong_tick. */
 void strong_watch(struct session *s, struct session_slot *r);
 /* Probes a quiet connection, and leaves a silent one. */

@@ -132,8 +132,9 @@ static struct wire_id next_txn_id(struct session *s)
 /* Sets is_strong if the bucket is. Returns whether the next attempt gets an id and a mark. */
 static bool classify(const struct session *s, struct session_slot *r)
 {
-    enum kinds_answer kind =
-        r->wire.op == OP_UPDATE ? KINDS_STRONG : kinds_find(&s->kinds, r->wire.key.bucket);
+    enum bucket_cache_kind kind = r->wire.op == OP_UPDATE
+                                      ? BUCKET_CACHE_STRONG
+                                      : bucket_cache_find(&s->bucket_cache, r->wire.key.bucket);
 
     if (r->wire.op == OP_TXN) {
         r->is_strong = true;
@@ -144,8 +145,9 @@ static bool classify(const struct session *s, struct session_slot *r)
     /* An attempt that was given up under the rules of other buckets cannot be asked about. */
     if (!op_has_key(r->wire.op) || r->lost || (slot_has_stamp(r) && r->attempts > 0))
         return false;
-    r->is_strong = kind == KINDS_STRONG;
-    return slot_is_write(r) && (r->is_strong || (kind == KINDS_NOT_KNOWN && !s->config.direct));
+    r->is_strong = kind == BUCKET_CACHE_STRONG;
+    return slot_is_write(r) &&
+           (r->is_strong || (kind == BUCKET_CACHE_NOT_KNOWN && !s->config.direct));
 }
 
 void strong_prepare(struct session *s, struct session_slot *r, uint64_t now_ms)
@@ -160,13 +162,14 @@ void strong_prepare(struct session *s, struct session_slot *r, uint64_t now_ms)
         r->wire.attempt.id = next_id(s);
     if (r->wire.op == OP_TXN && attempt_needs_txn_id(&r->wire.attempt, r->named.hlc))
         r->wire.u.txn.id = next_txn_id(s);
-    mark = r->named.hlc ? mark_named(&s->mark, &s->pool, target_of(s, r), now_ms, r->named)
-                        : mark_guess(&s->mark, &s->pool, target_of(s, r), now_ms);
+    mark = r->named.hlc ? hlc_estimate_retry_mark(&s->hlc_estimate, &s->pool, target_of(s, r),
+                                                  now_ms, r->named)
+                        : hlc_estimate_mark(&s->hlc_estimate, &s->pool, target_of(s, r), now_ms);
     r->named.hlc = 0;
     r->wire.attempt.mark = mark ? mark : 1;
     /* An attempt that lies in a stopped node is not carried out long after the call has ended. Of
      * two clocks the later one counts here: a bound that is too early refuses every attempt. */
-    clock = mark_advance(pool_target_of(&s->pool, r->conn)->clock, now_ms);
+    clock = hlc_estimate_advance(pool_target_of(&s->pool, r->conn)->clock, now_ms);
     clock = clock > mark ? clock : mark;
     r->until_ms = r->deadline_ms;
     r->until = clock ? clock + version_hlc_from_ms(r->deadline_ms - now_ms) : 0;
@@ -176,7 +179,7 @@ int strong_check_sender(struct session *s, struct session_slot *r)
 {
     const char *certified = pool_conn(&s->pool, r->conn)->certified;
     struct slice user = login_is_set(&s->login) ? login_user(&s->login) : slice_str(certified);
-    struct ticket_sender we = ticket_sender_of(user, &s->cluster_id);
+    struct txn_id_sender we = txn_id_sender_of(user, &s->cluster_id);
 
     if (!attempt_is_in_doubt(&r->wire.attempt)) {
         r->sender = we;
@@ -190,13 +193,13 @@ int strong_check_sender(struct session *s, struct session_slot *r)
     return 0;
 }
 
-void strong_note_kinds(struct session *s)
+void strong_note_buckets(struct session *s)
 {
     for (uint32_t i = 0; i < s->n_used; i++) {
         struct session_slot *r = &s->slots[i];
 
         if (r->state == SLOT_FLIGHT && r->wire.attempt.id && !r->is_strong &&
-            kinds_find(&s->kinds, r->wire.key.bucket) == KINDS_STRONG) {
+            bucket_cache_find(&s->bucket_cache, r->wire.key.bucket) == BUCKET_CACHE_STRONG) {
             r->is_strong = true;
             strong_watch(s, r);
         }
@@ -236,7 +239,7 @@ static void recv_term(struct session *s, uint64_t now_ms, struct session_slot *r
     if (r->wire.attempt.id && e->limit) {
         r->is_strong = true; /* no other bucket answers this */
         r->named = (struct pool_reading){.hlc = e->limit, .at_ms = now_ms};
-        mark_note_leader(&s->mark, &s->pool, target_of(s, r), now_ms, e->limit);
+        hlc_estimate_note_leader(&s->hlc_estimate, &s->pool, target_of(s, r), now_ms, e->limit);
     }
     slot_note_refusal(
         r, &(struct wire_error){.code = ERR_DEADLINE, .text = slice_str(SESSION_NO_LEADER)});
@@ -290,7 +293,7 @@ static uint64_t latest_hlc(const struct wire_response *res)
 void strong_answered(struct session *s, uint64_t now_ms, const struct session_slot *r,
                      const struct wire_response *res)
 {
-    mark_note_version(&s->mark, &s->pool, target_of(s, r), now_ms, latest_hlc(res));
+    hlc_estimate_note_version(&s->hlc_estimate, &s->pool, target_of(s, r), now_ms, latest_hlc(res));
     for (size_t i = 0; r->wire.op == OP_TXN && i < r->wire.u.txn.n_items; i++) {
         const struct wire_update *u = &r->wire.u.txn.items[i].update;
 

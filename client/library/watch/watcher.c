@@ -11,16 +11,17 @@
 
 /* ---- life ---------------------------------------------------------------------------------- */
 
-static int begin_stretches(struct watcher *w, struct order_span span)
+static int begin_spans(struct watcher *w, struct order_span span)
 {
     const struct watcher_config *c = &w->config;
     uint32_t n = c->range.key.len > 0 || watcher_has_areas(w) ? 1 : c->n_partitions;
 
     for (uint32_t i = 0; i < n && !order_span_is_empty(span); i++) {
-        if (!stretches_add(&w->stretches, span, (struct stretch_mark){.lists = c->initial}))
+        if (!watch_spans_add(&w->watch_spans, span,
+                             (struct watch_span_checkpoint){.lists = c->initial}))
             return -ERR_NO_MEMORY;
     }
-    w->is_quiet = !c->initial && w->stretches.n > 0;
+    w->is_quiet = !c->initial && w->watch_spans.n > 0;
     return 0;
 }
 
@@ -41,19 +42,19 @@ int watcher_new(const struct watcher_config *config, const char *token, struct w
         w->config.bytes_max = BYTES_MAX;
     if (config->requests_max == 0)
         w->config.requests_max = UINT32_MAX;
-    w->seen.n_max = config->n_remembered ? config->n_remembered : WATCHER_REMEMBERED;
+    w->dedup.n_max = config->n_remembered ? config->n_remembered : WATCHER_REMEMBERED;
     w->epoch = config->epoch;
     w->expected_bytes = LIMIT_SCAN_PAGE_BYTES;
     w->closed_epoch = w->closed_ms = WATCHER_NEVER;
     arena_init(&w->lists, SIZE_MAX);
-    r = token ? watch_token_read(w, token, span, ret_why) : begin_stretches(w, span);
+    r = token ? resume_token_read(w, token, span, ret_why) : begin_spans(w, span);
     if (r < 0) {
         watcher_free(w);
         return r;
     }
     w->is_resumed = token != NULL;
-    w->n_behind = w->stretches.n;
-    w->is_probing = w->stretches.n > 0;
+    w->n_behind = w->watch_spans.n;
+    w->is_probing = w->watch_spans.n > 0;
     catching_line_up(w);
     *ret = w;
     return 0;
@@ -78,8 +79,8 @@ void watcher_free(struct watcher *w)
     }
     batch_free(w->gone);
     following_deinit(w);
-    stretches_deinit(&w->stretches);
-    seen_deinit(&w->seen);
+    watch_spans_deinit(&w->watch_spans);
+    dedup_deinit(&w->dedup);
     gaps_deinit(&w->gaps);
     arena_deinit(&w->lists);
     free(w);
@@ -90,7 +91,7 @@ bool watcher_is_open(const struct watcher *w)
     return !w->is_probing && !w->is_quiet;
 }
 
-void watcher_note_caught_up(struct watcher *w, struct stretch *s)
+void watcher_note_caught_up(struct watcher *w, struct watch_span *s)
 {
     w->n_behind -= s->is_behind;
     s->is_behind = false;
@@ -106,19 +107,19 @@ void watcher_fail(struct watcher *w, int code, struct slice text)
     chars_copy(w->text, sizeof(w->text), text.len ? text : slice_str(err_text(code)));
 }
 
-static void pause_stretch(struct watcher *w, struct stretch *s, uint64_t now_ms, uint32_t n_before)
+static void pause_span(struct watcher *w, struct watch_span *s, uint64_t now_ms, uint32_t n_before)
 {
     uint32_t pause_ms = backoff_ms(WATCHER_PAUSE_FIRST_MS, WATCHER_PAUSE_MAX_MS, n_before);
 
     s->again_ms = now_ms + backoff_jitter(pause_ms, w->config.jitter);
-    stretch_line_append(&w->windows[WATCHER_RETRIES].line, s);
+    watch_span_queue_append(&w->windows[WATCHER_RETRIES].line, s);
 }
 
-void watcher_retry(struct watcher *w, struct stretch *s, uint64_t now_ms, int code,
+void watcher_retry(struct watcher *w, struct watch_span *s, uint64_t now_ms, int code,
                    struct slice text)
 {
-    pause_stretch(w, s, now_ms, s->n_failures);
-    stretch_note_failure(s, now_ms, code, text);
+    pause_span(w, s, now_ms, s->n_failures);
+    watch_span_note_failure(s, now_ms, code, text);
     /* Time alone is no trouble: the program may have been away since a single failure. */
     if (now_ms >= s->failing_ms + w->config.timeout_ms && now_ms >= w->trouble_ms) {
         w->has_trouble = true;
@@ -126,15 +127,15 @@ void watcher_retry(struct watcher *w, struct stretch *s, uint64_t now_ms, int co
     }
 }
 
-void watcher_lose(struct watcher *w, struct stretch *s, uint64_t now_ms)
+void watcher_lose(struct watcher *w, struct watch_span *s, uint64_t now_ms)
 {
     catching_abandon(s);
     if (s->n_losses++ == 0) {
-        stretch_line_append(&w->windows[WATCHER_PROBES].line, s);
+        watch_span_queue_append(&w->windows[WATCHER_PROBES].line, s);
         return;
     }
-    s->source = (struct stretch_source){0};
-    pause_stretch(w, s, now_ms, s->n_losses - 2);
+    s->source = (struct watch_span_source){0};
+    pause_span(w, s, now_ms, s->n_losses - 2);
 }
 
 static bool is_final(int code)
@@ -156,8 +157,8 @@ static bool is_final(int code)
 
 static bool has_failing(const struct watcher *w)
 {
-    for (size_t i = 0; i < w->stretches.n; i++) {
-        if (w->stretches.list[i]->code)
+    for (size_t i = 0; i < w->watch_spans.n; i++) {
+        if (w->watch_spans.list[i]->code)
             return true;
     }
     return false;
@@ -169,10 +170,10 @@ int watcher_progress(struct watcher *w, struct quoit_progress *ret)
         .size = sizeof(progress), .n_records = w->n_events, .text = "", .unheard = ""};
 
     gaps_deinit(&w->gaps);
-    for (size_t i = 0; i < w->stretches.n; i++) {
-        const struct stretch *s = w->stretches.list[i];
+    for (size_t i = 0; i < w->watch_spans.n; i++) {
+        const struct watch_span *s = w->watch_spans.list[i];
 
-        if (s->step == STRETCH_CLOSED)
+        if (s->step == WATCH_SPAN_CLOSED)
             continue;
         if (s->code && gaps_add(&w->gaps, progress.n_partitions, NULL, s->code,
                                 s->text ? s->text : err_text(s->code)) < 0)
@@ -297,14 +298,14 @@ void watcher_failed(struct watcher *w, uint64_t now_ms, uint64_t id, int code, s
     else if (j)
         following_failed(w, now_ms, j, code, text);
     else if (catching_land(w, id, &flight))
-        watcher_retry(w, flight.stretch, now_ms, code, text);
+        watcher_retry(w, flight.watch_span, now_ms, code, text);
     if (!w->code)
         check_opening(w);
 }
 
 uint64_t watcher_wake_ms(const struct watcher *w, uint64_t now_ms)
 {
-    const struct stretch *paused = w->windows[WATCHER_RETRIES].line.first;
+    const struct watch_span *paused = w->windows[WATCHER_RETRIES].line.first;
     const uint64_t times[] = {following_wake_ms(w, now_ms), w->closed_ms,
                               paused ? paused->again_ms : WATCHER_NEVER};
     uint64_t wake_ms = WATCHER_NEVER;
@@ -348,7 +349,7 @@ static struct watcher_batch *finish_batch(struct watcher *w, uint64_t now_ms)
     w->first = b->next;
     w->bytes -= b->page->bytes;
     for (size_t i = 0; i < b->n_rises; i++) {
-        struct stretch_mark *mark = &b->rises[i].stretch->mark;
+        struct watch_span_checkpoint *mark = &b->rises[i].watch_span->mark;
 
         mark->time = max_u64(mark->time, b->rises[i].time);
     }
@@ -363,17 +364,17 @@ static bool is_repeat(struct watcher *w, const struct watcher_batch *b,
 {
     uint64_t hlc = event->record.version.hlc;
     bool may_return = hlc > b->settled;
-    struct seen_event *known;
-    struct seen_hash hash;
+    struct dedup_event *known;
+    struct dedup_hash hash;
 
-    if (hlc == 0 || (!may_return && (b->is_fresh || w->seen.n == 0)))
+    if (hlc == 0 || (!may_return && (b->is_fresh || w->dedup.n == 0)))
         return false;
-    hash = seen_hash_of(event);
-    known = seen_find(&w->seen, hash);
+    hash = dedup_hash_of(event);
+    known = dedup_find(&w->dedup, hash);
     if (known && may_return)
         known->hlc = hlc;
     else if (may_return)
-        seen_add(&w->seen, hash, hlc);
+        dedup_add(&w->dedup, hash, hlc);
     return known != NULL;
 }
 
@@ -417,10 +418,10 @@ static bool is_ready(const struct watcher *w)
         return true;
     if (w->first || w->epoch > w->closed_epoch || !following_is_synced(w))
         return false;
-    for (size_t i = 0; i < w->stretches.n; i++) {
-        enum stretch_step step = w->stretches.list[i]->step;
+    for (size_t i = 0; i < w->watch_spans.n; i++) {
+        enum watch_span_step step = w->watch_spans.list[i]->step;
 
-        if (step != STRETCH_FOLLOW && step != STRETCH_CLOSED)
+        if (step != WATCH_SPAN_FOLLOW && step != WATCH_SPAN_CLOSED)
             return false;
     }
     return true;

@@ -16,12 +16,12 @@
 void catching_line_up(struct watcher *w)
 {
     memset(w->windows, 0, sizeof(w->windows));
-    for (size_t i = 0; i < w->stretches.n; i++) {
-        struct stretch *s = w->stretches.list[i];
-        enum watcher_lane lane = s->step == STRETCH_PROBE ? WATCHER_PROBES : WATCHER_PAGES;
+    for (size_t i = 0; i < w->watch_spans.n; i++) {
+        struct watch_span *s = w->watch_spans.list[i];
+        enum watcher_lane lane = s->step == WATCH_SPAN_PROBE ? WATCHER_PROBES : WATCHER_PAGES;
 
-        if (s->step == STRETCH_PROBE || s->step == STRETCH_PAGES)
-            stretch_line_append(&w->windows[s->code ? WATCHER_RETRIES : lane].line, s);
+        if (s->step == WATCH_SPAN_PROBE || s->step == WATCH_SPAN_PAGES)
+            watch_span_queue_append(&w->windows[s->code ? WATCHER_RETRIES : lane].line, s);
     }
 }
 
@@ -36,14 +36,14 @@ void catching_check_closed(struct watcher *w, uint64_t now_ms)
     if (!is_blind && w->epoch <= w->closed_epoch)
         return;
     w->closed_epoch = WATCHER_NEVER;
-    for (size_t i = 0; i < w->stretches.n; i++) {
-        struct stretch *s = w->stretches.list[i];
+    for (size_t i = 0; i < w->watch_spans.n; i++) {
+        struct watch_span *s = w->watch_spans.list[i];
 
-        if (s->step != STRETCH_CLOSED)
+        if (s->step != WATCH_SPAN_CLOSED)
             continue;
         if (is_blind || s->epoch < w->epoch) {
-            s->step = STRETCH_PROBE;
-            stretch_line_append(&w->windows[WATCHER_PROBES].line, s);
+            s->step = WATCH_SPAN_PROBE;
+            watch_span_queue_append(&w->windows[WATCHER_PROBES].line, s);
         } else {
             w->closed_epoch = min_u64(w->closed_epoch, s->epoch);
         }
@@ -62,7 +62,7 @@ static bool has_room_for_page(const struct watcher *w)
 
 static bool is_due(const struct watcher *w, enum watcher_lane lane, uint64_t now_ms)
 {
-    const struct stretch *s = w->windows[lane].line.first;
+    const struct watch_span *s = w->windows[lane].line.first;
 
     if (!s || w->windows[lane].n_flights == WATCHER_WINDOW)
         return false;
@@ -71,7 +71,7 @@ static bool is_due(const struct watcher *w, enum watcher_lane lane, uint64_t now
     return lane == WATCHER_PROBES || now_ms >= s->again_ms;
 }
 
-static struct wire_since since_of(const struct watcher *w, const struct stretch *s)
+static struct wire_since since_of(const struct watcher *w, const struct watch_span *s)
 {
     bool is_open = s->mark.is_begun && (s->mark.area || !watcher_has_areas(w));
     struct wire_since since = {.feed = w->config.feed,
@@ -81,7 +81,7 @@ static struct wire_since since_of(const struct watcher *w, const struct stretch 
                                .deletes = is_open && !s->is_fresh,
                                .area = s->mark.area,
                                .replica = w->config.replica,
-                               .probes = s->step == STRETCH_PROBE};
+                               .probes = s->step == WATCH_SPAN_PROBE};
 
     if (s->n_failures < FAITHFUL_FAILURES)
         since.node = s->source.node;
@@ -90,7 +90,7 @@ static struct wire_since since_of(const struct watcher *w, const struct stretch 
     return since;
 }
 
-static struct wire_scan_request request_of(struct watcher *w, const struct stretch *s)
+static struct wire_scan_request request_of(struct watcher *w, const struct watch_span *s)
 {
     const struct watcher_config *c = &w->config;
     struct wire_scan_request scan = {.is_range = true,
@@ -121,11 +121,11 @@ static struct wire_scan_request request_of(struct watcher *w, const struct stret
 /* A page that is due again goes back to its line, which minds the memory. */
 static void wake_pages(struct watcher *w, uint64_t now_ms)
 {
-    struct stretch_line *paused = &w->windows[WATCHER_RETRIES].line;
+    struct watch_span_queue *paused = &w->windows[WATCHER_RETRIES].line;
 
-    while (paused->first && paused->first->step == STRETCH_PAGES &&
+    while (paused->first && paused->first->step == WATCH_SPAN_PAGES &&
            now_ms >= paused->first->again_ms && (w->has_dropped || w->bytes >= w->config.bytes_max))
-        stretch_line_append(&w->windows[WATCHER_PAGES].line, stretch_line_take(paused));
+        watch_span_queue_append(&w->windows[WATCHER_PAGES].line, watch_span_queue_take(paused));
 }
 
 bool catching_ask(struct watcher *w, uint64_t now_ms, struct watcher_ask *ret)
@@ -139,12 +139,13 @@ bool catching_ask(struct watcher *w, uint64_t now_ms, struct watcher_ask *ret)
             continue;
         while (flight->id)
             flight++;
-        *flight = (struct watcher_flight){
-            .id = ++w->last_id, .stretch = stretch_line_take(&window->line), .epoch = w->epoch};
+        *flight = (struct watcher_flight){.id = ++w->last_id,
+                                          .watch_span = watch_span_queue_take(&window->line),
+                                          .epoch = w->epoch};
         window->n_flights++;
         *ret = (struct watcher_ask){
             .id = flight->id,
-            .request = {.op = OP_SCAN, .u.scan = request_of(w, flight->stretch)},
+            .request = {.op = OP_SCAN, .u.scan = request_of(w, flight->watch_span)},
             .timeout_ms = w->config.timeout_ms};
         return true;
     }
@@ -167,46 +168,46 @@ bool catching_land(struct watcher *w, uint64_t id, struct watcher_flight *ret)
     return false;
 }
 
-void catching_abandon(struct stretch *s)
+void catching_abandon(struct watch_span *s)
 {
     /* its position is good only with all pages from that replica */
-    if (s->step == STRETCH_PAGES || s->step == STRETCH_TAKING)
+    if (s->step == WATCH_SPAN_PAGES || s->step == WATCH_SPAN_TAKING)
         s->source.journal = 0;
     if (s->cursor.len > 0)
         s->is_fresh = false;
     buf_deinit(&s->cursor);
-    s->step = STRETCH_PROBE;
+    s->step = WATCH_SPAN_PROBE;
 }
 
 /* ---- answers to probes --------------------------------------------------------------------- */
 
 /* True if the answer is from the replica that the stretch follows, and its position holds. */
-static bool is_from_source(const struct stretch *s, const struct wire_source *source)
+static bool is_from_source(const struct watch_span *s, const struct wire_source *source)
 {
     return s->source.journal != 0 && source->journal == s->source.journal &&
            source->partition == s->partition && source->tenure <= s->source.position;
 }
 
-static void note_dropped(struct watcher *w, struct stretch *s)
+static void note_dropped(struct watcher *w, struct watch_span *s)
 {
-    stretch_note_success(s);
-    s->step = STRETCH_DROPPED;
+    watch_span_note_success(s);
+    s->step = WATCH_SPAN_DROPPED;
     w->has_dropped = true;
 }
 
-static void note_closed(struct watcher *w, struct stretch *s, uint64_t now_ms, uint64_t epoch)
+static void note_closed(struct watcher *w, struct watch_span *s, uint64_t now_ms, uint64_t epoch)
 {
-    size_t i = stretches_find(&w->stretches, s->span.low);
-    struct stretch *before = i > 0 ? w->stretches.list[i - 1] : NULL;
+    size_t i = watch_spans_find(&w->watch_spans, s->span.low);
+    struct watch_span *before = i > 0 ? w->watch_spans.list[i - 1] : NULL;
 
     if (s->mark.area && !w->is_quiet) {
         note_dropped(w, s);
         return;
     }
-    stretch_note_success(s);
-    s->mark = (struct stretch_mark){.is_begun = true};
-    s->source = (struct stretch_source){0};
-    s->step = STRETCH_CLOSED;
+    watch_span_note_success(s);
+    s->mark = (struct watch_span_checkpoint){.is_begun = true};
+    s->source = (struct watch_span_source){0};
+    s->step = WATCH_SPAN_CLOSED;
     s->epoch = epoch;
     s->is_fresh = false;
     watcher_note_caught_up(w, s);
@@ -214,52 +215,55 @@ static void note_closed(struct watcher *w, struct stretch *s, uint64_t now_ms, u
     if (!w->config.once)
         w->closed_ms = now_ms + WATCHER_CLOSED_MS;
     /* or a bucket that drops a period each day would take ever more probes */
-    if (before && before->step == STRETCH_CLOSED && stretches_join(&w->stretches, i - 1, i) == 0)
+    if (before && before->step == WATCH_SPAN_CLOSED &&
+        watch_spans_join(&w->watch_spans, i - 1, i) == 0)
         before->epoch = min_u64(before->epoch, epoch);
 }
 
-static void note_open(struct watcher *w, struct stretch *s, const struct wire_source *source)
+static void note_open(struct watcher *w, struct watch_span *s, const struct wire_source *source)
 {
     bool has_area = source->area == s->mark.area || !watcher_has_areas(w);
 
     if (!s->mark.is_begun && w->is_resumed && !watcher_has_areas(w)) {
         /* after a crash the program has more than its token, so it needs the deletions */
-        s->mark = (struct stretch_mark){true, true, source->area, source->kept};
+        s->mark = (struct watch_span_checkpoint){true, true, source->area, source->kept};
     } else if (!s->mark.is_begun || w->is_quiet) {
-        s->mark = (struct stretch_mark){true, s->mark.lists, source->area, source->settled};
+        s->mark =
+            (struct watch_span_checkpoint){true, s->mark.lists, source->area, source->settled};
         s->is_fresh = s->mark.lists;
     } else if (!has_area && s->mark.area) {
         note_dropped(w, s);
         return;
     } else if (!has_area) { /* it has been opened, so all its records are news */
-        s->mark = (struct stretch_mark){true, true, source->area, source->kept};
+        s->mark = (struct watch_span_checkpoint){true, true, source->area, source->kept};
     } else if (is_from_source(s, source)) {
         following_join(w, s);
         return;
     }
-    stretch_note_success(s);
+    watch_span_note_success(s);
     s->mark.area = source->area;
     s->partition = source->partition;
-    s->source = (struct stretch_source){source->node, source->journal, source->position,
-                                        source->settled, source->kept};
+    s->source = (struct watch_span_source){source->node, source->journal, source->position,
+                                           source->settled, source->kept};
     s->has_strayed = false;
-    s->step = STRETCH_PAGES;
-    stretch_line_append(&w->windows[WATCHER_PAGES].line, s);
+    s->step = WATCH_SPAN_PAGES;
+    watch_span_queue_append(&w->windows[WATCHER_PAGES].line, s);
 }
 
 /* Cuts the stretch if the bound lies within it. *ret_rest is the part behind the bound, or NULL. */
-static bool cut(struct watcher *w, struct stretch *s, struct slice bound, struct stretch **ret_rest)
+static bool cut(struct watcher *w, struct watch_span *s, struct slice bound,
+                struct watch_span **ret_rest)
 {
-    size_t i = stretches_find(&w->stretches, s->span.low);
+    size_t i = watch_spans_find(&w->watch_spans, s->span.low);
 
     *ret_rest = NULL;
-    if (!stretch_is_cut_by(s, bound))
+    if (!watch_span_is_cut_by(s, bound))
         return true;
-    if (stretches_cut(&w->stretches, i, bound) < 0) {
+    if (watch_spans_cut(&w->watch_spans, i, bound) < 0) {
         watcher_fail(w, -ERR_NO_MEMORY, (struct slice){0});
         return false;
     }
-    *ret_rest = w->stretches.list[i + 1];
+    *ret_rest = w->watch_spans.list[i + 1];
     (*ret_rest)->is_fresh = s->is_fresh;
     w->n_behind += s->is_behind;
     return true;
@@ -268,7 +272,7 @@ static bool cut(struct watcher *w, struct stretch *s, struct slice bound, struct
 static void take_probe(struct watcher *w, uint64_t now_ms, const struct watcher_flight *flight,
                        const struct wire_source *source)
 {
-    struct stretch *s = flight->stretch, *rest = NULL;
+    struct watch_span *s = flight->watch_span, *rest = NULL;
 
     if (watcher_has_areas(w) && source->area == 0) {
         note_closed(w, s, now_ms, flight->epoch);
@@ -290,25 +294,25 @@ static void take_probe(struct watcher *w, uint64_t now_ms, const struct watcher_
         if (!cut(w, s, told.high, &rest))
             return;
         if (rest)
-            stretch_line_append(&w->windows[WATCHER_PROBES].line, rest);
+            watch_span_queue_append(&w->windows[WATCHER_PROBES].line, rest);
     }
     if (source->journal)
         note_open(w, s, source);
     else if (rest) /* the answer had only the bounds */
-        stretch_line_append(&w->windows[WATCHER_PROBES].line, s);
+        watch_span_queue_append(&w->windows[WATCHER_PROBES].line, s);
     else
         watcher_retry(w, s, now_ms, -ERR_INTERNAL, slice_str("the node named no replica"));
 }
 
 /* ---- answers to pages ---------------------------------------------------------------------- */
 
-void catching_end(struct watcher *w, struct stretch *s, uint64_t now_ms)
+void catching_end(struct watcher *w, struct watch_span *s, uint64_t now_ms)
 {
     s->mark.time = max_u64(s->mark.time, s->source.settled);
     s->mark.lists = s->is_fresh = false;
     watcher_note_caught_up(w, s);
     if (w->config.once) {
-        s->step = STRETCH_DONE;
+        s->step = WATCH_SPAN_DONE;
     } else if (!s->has_strayed) {
         following_join(w, s);
     } else if (w->is_quiet) { /* it is lined up when the watch is open */
@@ -333,12 +337,12 @@ static void remember_quietly(struct watcher *w, const struct wire_scan_result *p
             .expires_ms = r->state.expires_ms};
 
         if (r->state.version.hlc > 0 && r->state.version.hlc <= w->begun)
-            seen_add(&w->seen, seen_hash_of(&event), r->state.version.hlc);
+            dedup_add(&w->dedup, dedup_hash_of(&event), r->state.version.hlc);
     }
 }
 
 /* False: the watcher has failed. */
-static bool queue_page(struct watcher *w, struct stretch *s, const struct wire_scan_result *page)
+static bool queue_page(struct watcher *w, struct watch_span *s, const struct wire_scan_result *page)
 {
     struct watcher_batch *b;
 
@@ -353,7 +357,7 @@ static bool queue_page(struct watcher *w, struct stretch *s, const struct wire_s
     return true;
 }
 
-static void take_page(struct watcher *w, uint64_t now_ms, struct stretch *s,
+static void take_page(struct watcher *w, uint64_t now_ms, struct watch_span *s,
                       const struct wire_scan_result *page)
 {
     if (page->source->area != s->mark.area) {
@@ -364,7 +368,7 @@ static void take_page(struct watcher *w, uint64_t now_ms, struct stretch *s,
         watcher_retry(w, s, now_ms, -ERR_INTERNAL, slice_str(WALK_STANDS_STILL));
         return;
     }
-    stretch_note_success(s);
+    watch_span_note_success(s);
     if (!is_from_source(s, page->source)) {
         s->has_strayed = true;
     } else if (s->cursor.len == 0 && !w->is_quiet) { /* the probe may lie minutes back */
@@ -381,11 +385,11 @@ static void take_page(struct watcher *w, uint64_t now_ms, struct stretch *s,
     if (page->cursor.len > 0) {
         s->cursor.len = 0;
         buf_append_slice(&s->cursor, page->cursor);
-        stretch_line_prepend(&w->windows[WATCHER_PAGES].line, s);
+        watch_span_queue_prepend(&w->windows[WATCHER_PAGES].line, s);
         return;
     }
     buf_deinit(&s->cursor);
-    s->step = STRETCH_TAKING;
+    s->step = WATCH_SPAN_TAKING;
     if (w->is_quiet)
         catching_end(w, s, now_ms);
 }
@@ -393,8 +397,8 @@ static void take_page(struct watcher *w, uint64_t now_ms, struct stretch *s,
 void catching_answer(struct watcher *w, uint64_t now_ms, const struct watcher_flight *flight,
                      const struct wire_response *res)
 {
-    if (flight->stretch->step == STRETCH_PROBE)
+    if (flight->watch_span->step == WATCH_SPAN_PROBE)
         take_probe(w, now_ms, flight, res->u.scan.source);
     else
-        take_page(w, now_ms, flight->stretch, &res->u.scan);
+        take_page(w, now_ms, flight->watch_span, &res->u.scan);
 }

@@ -59,19 +59,19 @@ static struct order_span widen(struct watcher *w, struct order_span span)
 /* Makes the bound that of a stretch, unless it lies outside of all. 0 or -ERR_NO_MEMORY. */
 static int cut_at(struct watcher *w, struct slice bound)
 {
-    size_t i = stretches_find(&w->stretches, bound);
-    struct stretch *s = w->stretches.list[i];
+    size_t i = watch_spans_find(&w->watch_spans, bound);
+    struct watch_span *s = w->watch_spans.list[i];
 
-    if (!stretch_is_cut_by(s, bound))
+    if (!watch_span_is_cut_by(s, bound))
         return 0;
     catching_abandon(s);
-    if (stretches_cut(&w->stretches, i, bound) < 0)
+    if (watch_spans_cut(&w->watch_spans, i, bound) < 0)
         return -ERR_NO_MEMORY;
     w->n_behind += s->is_behind;
     return 0;
 }
 
-static bool overlaps(const struct stretch *s, struct order_span span)
+static bool overlaps(const struct watch_span *s, struct order_span span)
 {
     return !order_span_is_empty(order_span_common(s->span, span));
 }
@@ -79,13 +79,13 @@ static bool overlaps(const struct stretch *s, struct order_span span)
 /* Makes one stretch that is yet to be listed of the i-th and all that lie in `named`. */
 static int forget(struct watcher *w, size_t i, struct order_span named)
 {
-    struct stretches *all = &w->stretches;
-    struct stretch *s = all->list[i];
+    struct watch_spans *all = &w->watch_spans;
+    struct watch_span *s = all->list[i];
     size_t first, last, n_behind = 0;
 
     if (watcher_has_intervals(w) && (cut_at(w, named.low) < 0 || cut_at(w, named.high) < 0))
         return -ERR_NO_MEMORY;
-    first = last = stretches_find(all, s->span.low);
+    first = last = watch_spans_find(all, s->span.low);
     while (first > 0 && overlaps(all->list[first - 1], named))
         first--;
     while (last + 1 < all->n && overlaps(all->list[last + 1], named))
@@ -95,38 +95,38 @@ static int forget(struct watcher *w, size_t i, struct order_span named)
         n_behind += all->list[k]->is_behind;
     }
     following_prune(w);
-    if (stretches_join(all, first, last) < 0)
+    if (watch_spans_join(all, first, last) < 0)
         return -ERR_NO_MEMORY;
     s = all->list[first];
-    s->mark = (struct stretch_mark){.lists = true};
-    s->source = (struct stretch_source){0};
+    s->mark = (struct watch_span_checkpoint){.lists = true};
+    s->source = (struct watch_span_source){0};
     s->is_fresh = false;
     s->is_behind = !w->has_told_ready;
-    stretch_note_success(s);
+    watch_span_note_success(s);
     w->n_behind = w->n_behind - n_behind + s->is_behind;
-    seen_deinit(&w->seen);
+    dedup_deinit(&w->dedup);
     catching_line_up(w);
     return 0;
 }
 
 /* True if a probe is about to tell whether the i-th was dropped too. i may lie outside. */
-static bool is_in_doubt(const struct stretches *all, size_t i)
+static bool is_in_doubt(const struct watch_spans *all, size_t i)
 {
-    return i < all->n && all->list[i]->step == STRETCH_PROBE && all->list[i]->mark.area &&
+    return i < all->n && all->list[i]->step == WATCH_SPAN_PROBE && all->list[i]->mark.area &&
            !all->list[i]->code;
 }
 
 bool watcher_take_drop(struct watcher *w, struct quoit_event *ret)
 {
-    const struct stretches *all = &w->stretches;
+    const struct watch_spans *all = &w->watch_spans;
     struct order_span dropped, named, forgotten;
     size_t i = 0, last;
 
-    while (i < all->n && all->list[i]->step != STRETCH_DROPPED)
+    while (i < all->n && all->list[i]->step != WATCH_SPAN_DROPPED)
         i++;
     if (i == all->n)
         return false;
-    for (last = i; last + 1 < all->n && all->list[last + 1]->step == STRETCH_DROPPED;)
+    for (last = i; last + 1 < all->n && all->list[last + 1]->step == WATCH_SPAN_DROPPED;)
         last++;
     if (is_in_doubt(all, i - 1) || is_in_doubt(all, last + 1))
         return false;
@@ -141,7 +141,7 @@ bool watcher_take_drop(struct watcher *w, struct quoit_event *ret)
     }
     w->has_dropped = false;
     for (i = 0; i < all->n; i++)
-        w->has_dropped |= all->list[i]->step == STRETCH_DROPPED;
+        w->has_dropped |= all->list[i]->step == WATCH_SPAN_DROPPED;
     *ret = (struct quoit_event){.size = sizeof(*ret),
                                 .kind = QUOIT_EVENT_DROP,
                                 .start = named.low.data,

@@ -16,7 +16,7 @@ void following_deinit(struct watcher *w)
 }
 
 /* NULL: no memory. */
-static struct watcher_journal *journal_of(struct watcher *w, const struct stretch_source *source)
+static struct watcher_journal *journal_of(struct watcher *w, const struct watch_span_source *source)
 {
     struct watcher_journal *grown;
 
@@ -33,11 +33,11 @@ static struct watcher_journal *journal_of(struct watcher *w, const struct stretc
     return &grown[w->n_journals++];
 }
 
-void following_join(struct watcher *w, struct stretch *s)
+void following_join(struct watcher *w, struct watch_span *s)
 {
     struct watcher_journal *j = journal_of(w, &s->source);
-    struct stretch **grown =
-        j ? array_grow(j->members, &j->cap, j->n_members + 1, sizeof(struct stretch *)) : NULL;
+    struct watch_span **grown =
+        j ? array_grow(j->members, &j->cap, j->n_members + 1, sizeof(struct watch_span *)) : NULL;
 
     if (!grown) {
         watcher_fail(w, -ERR_NO_MEMORY, (struct slice){0});
@@ -46,7 +46,7 @@ void following_join(struct watcher *w, struct stretch *s)
     j->members = grown;
     j->members[j->n_members++] = s;
     j->is_synced = false;
-    s->step = STRETCH_FOLLOW;
+    s->step = WATCH_SPAN_FOLLOW;
 }
 
 static void end_request(struct watcher *w, struct watcher_journal *j)
@@ -61,7 +61,7 @@ static void prune(struct watcher *w, struct watcher_journal *j)
     size_t n = 0;
 
     for (size_t i = 0; i < j->n_members; i++) {
-        if (j->members[i]->step == STRETCH_FOLLOW)
+        if (j->members[i]->step == WATCH_SPAN_FOLLOW)
             j->members[n++] = j->members[i];
     }
     if (n == j->n_members)
@@ -102,7 +102,8 @@ bool following_is_synced(const struct watcher *w)
 
 static int compare_partitions(const void *a, const void *b)
 {
-    const struct stretch *x = *(struct stretch *const *)a, *y = *(struct stretch *const *)b;
+    const struct watch_span *x = *(struct watch_span *const *)a,
+                            *y = *(struct watch_span *const *)b;
 
     if (x->partition != y->partition)
         return x->partition < y->partition ? -1 : 1;
@@ -140,7 +141,7 @@ static bool name_members(struct watcher *w, struct watcher_journal *j)
     for (size_t i = 0; i < n; i++)
         req->position = min_u64(req->position, j->members[i]->source.position);
     for (size_t i = 0; i < n; i++) {
-        const struct stretch *s = j->members[i];
+        const struct watch_span *s = j->members[i];
 
         partitions[i] = s->partition;
         ahead[i] = s->source.position - req->position;
@@ -161,7 +162,7 @@ static bool ask(struct watcher *w, struct watcher_journal *j, struct watcher_ask
     uint32_t wait_ms;
 
     if (j->n_asked < j->n_members)
-        qsort(j->members, j->n_members, sizeof(struct stretch *), compare_partitions);
+        qsort(j->members, j->n_members, sizeof(struct watch_span *), compare_partitions);
     j->n_asked = j->n_members;
     j->is_brisk = is_stirring(w);
     w->changes = (struct wire_changes_request){.bucket = c->bucket,
@@ -254,9 +255,9 @@ static bool queue_changes(struct watcher *w, const struct watcher_journal *j,
         return true;
     b = watcher_queue(w, result->records, result->n_records, result->n_risen);
     for (size_t i = 0; b && i < result->n_risen; i++) {
-        struct stretch *s = j->members[result->risen[i]];
+        struct watch_span *s = j->members[result->risen[i]];
 
-        if (s->step == STRETCH_FOLLOW) /* a lost one may lack a key from before the floor */
+        if (s->step == WATCH_SPAN_FOLLOW) /* a lost one may lack a key from before the floor */
             b->rises[b->n_rises++] = (struct watcher_rise){s, result->settled[i]};
     }
     return b != NULL;
@@ -273,19 +274,19 @@ void following_answer(struct watcher *w, uint64_t now_ms, struct watcher_journal
     end_request(w, j);
     j->is_synced |= result->at_end && j->n_asked == j->n_members;
     for (size_t i = 0; i < result->n_lost; i++) {
-        if (j->members[result->lost[i]]->step == STRETCH_FOLLOW)
+        if (j->members[result->lost[i]]->step == WATCH_SPAN_FOLLOW)
             watcher_lose(w, j->members[result->lost[i]], now_ms);
     }
     if (!queue_changes(w, j, result))
         return;
     for (size_t i = 0; i < j->n_asked; i++) {
-        struct stretch *s = j->members[i];
+        struct watch_span *s = j->members[i];
 
-        if (s->step != STRETCH_FOLLOW)
+        if (s->step != WATCH_SPAN_FOLLOW)
             continue;
         s->source.position = max_u64(s->source.position, result->position);
         s->n_losses = 0;
-        stretch_note_success(s);
+        watch_span_note_success(s);
     }
     if (result->n_lost > 0)
         prune(w, j);

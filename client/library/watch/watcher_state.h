@@ -4,8 +4,8 @@
 
 #include "client/library/scan/gaps.h"
 #include "client/library/scan/page.h"
-#include "client/library/watch/seen.h"
-#include "client/library/watch/stretch.h"
+#include "client/library/watch/dedup.h"
+#include "client/library/watch/watch_span.h"
 #include "client/library/watch/watcher.h"
 
 /* Probes, pages and retries that are in flight at a time, of each kind. So retries that take a
@@ -30,12 +30,12 @@ enum watcher_lane {
 /* A probe or a page in flight. */
 struct watcher_flight {
     uint64_t id; /* 0: the place is free */
-    struct stretch *stretch;
+    struct watch_span *watch_span;
     uint64_t epoch; /* that it has named */
 };
 
 struct watcher_window {
-    struct stretch_line line;
+    struct watch_span_queue line;
     struct watcher_flight flights[WATCHER_WINDOW];
     uint32_t n_flights;
 };
@@ -44,7 +44,7 @@ struct watcher_window {
 struct watcher_journal {
     struct wire_id node;
     uint64_t id;
-    struct stretch **members;
+    struct watch_span **members;
     size_t n_members, cap;
     uint64_t request; /* in flight; 0: none */
     size_t n_asked;   /* the first members, which it names. They are sorted by partition */
@@ -54,7 +54,7 @@ struct watcher_journal {
 };
 
 struct watcher_rise {
-    struct stretch *stretch;
+    struct watch_span *watch_span;
     uint64_t time;
 };
 
@@ -62,17 +62,17 @@ struct watcher_rise {
 struct watcher_batch {
     struct watcher_batch *next;
     struct page *page;
-    uint64_t settled;     /* no catch-up meets records up to this hlc again */
-    bool is_fresh;        /* the program has none of its records */
-    struct stretch *ends; /* it is the last page of this stretch; or NULL */
+    uint64_t settled;        /* no catch-up meets records up to this hlc again */
+    bool is_fresh;           /* the program has none of its records */
+    struct watch_span *ends; /* it is the last page of this stretch; or NULL */
     size_t n_rises;
     struct watcher_rise rises[];
 };
 
 struct watcher {
     struct watcher_config config;
-    struct stretches stretches;
-    struct seen seen;
+    struct watch_spans watch_spans;
+    struct dedup dedup;
     uint64_t epoch; /* the highest that it or its token has seen */
     uint64_t last_id;
     struct watcher_window windows[WATCHER_N_LANES];
@@ -127,12 +127,12 @@ void watcher_fail(struct watcher *w, int code, struct slice text);
 struct watcher_batch *watcher_queue(struct watcher *w, const struct wire_record *records,
                                     size_t n_records, size_t n_rises);
 /* A request about the stretch has failed: pauses it. Its step is PROBE or PAGES. */
-void watcher_retry(struct watcher *w, struct stretch *s, uint64_t now_ms, int code,
+void watcher_retry(struct watcher *w, struct watch_span *s, uint64_t now_ms, int code,
                    struct slice text);
 /* The stretch has lost its source: probes it. If that happens again before it has been followed,
  * it pauses, and catches up whatever the probe says. */
-void watcher_lose(struct watcher *w, struct stretch *s, uint64_t now_ms);
-void watcher_note_caught_up(struct watcher *w, struct stretch *s);
+void watcher_lose(struct watcher *w, struct watch_span *s, uint64_t now_ms);
+void watcher_note_caught_up(struct watcher *w, struct watch_span *s);
 
 /* ---- watcher_catch_up.c: probes and pages ---- */
 bool catching_ask(struct watcher *w, uint64_t now_ms, struct watcher_ask *ret);
@@ -141,9 +141,9 @@ bool catching_land(struct watcher *w, uint64_t id, struct watcher_flight *ret);
 void catching_answer(struct watcher *w, uint64_t now_ms, const struct watcher_flight *flight,
                      const struct wire_response *res);
 /* The program has taken the stretch's last page. */
-void catching_end(struct watcher *w, struct stretch *s, uint64_t now_ms);
+void catching_end(struct watcher *w, struct watch_span *s, uint64_t now_ms);
 /* Gives up the catch-up or the following of a stretch: its step is PROBE then, in no line. */
-void catching_abandon(struct stretch *s);
+void catching_abandon(struct watch_span *s);
 /* Withdraws all probes and pages, and puts the stretches that need one into their lines anew. */
 void catching_line_up(struct watcher *w);
 /* Probes the closed stretches, if that is due. */
@@ -151,7 +151,7 @@ void catching_check_closed(struct watcher *w, uint64_t now_ms);
 
 /* ---- watcher_follow.c: journals ---- */
 void following_deinit(struct watcher *w);
-void following_join(struct watcher *w, struct stretch *s);
+void following_join(struct watcher *w, struct watch_span *s);
 bool following_ask(struct watcher *w, uint64_t now_ms, struct watcher_ask *ret);
 /* The journal of a request in flight, or NULL. */
 struct watcher_journal *following_find(const struct watcher *w, uint64_t id);
@@ -171,9 +171,9 @@ uint64_t following_wake_ms(const struct watcher *w, uint64_t now_ms);
  * yet. */
 bool watcher_take_drop(struct watcher *w, struct quoit_event *ret);
 
-/* ---- watch_token.c ---- */
+/* ---- resume_token.c ---- */
 /* Fills the stretches, the epoch and the remembered events. span: the query's. As watcher_new. */
-int watch_token_read(struct watcher *w, const char *text, struct order_span span,
-                     const char **ret_why);
+int resume_token_read(struct watcher *w, const char *text, struct order_span span,
+                      const char **ret_why);
 
 #endif

@@ -5,7 +5,7 @@
  */
 #include "server/core/access/permissions.h"
 
-#include "proto/order.h"
+#include "proto/order_key.h"
 
 #define READ_AND_WRITE (RIGHT_READ | RIGHT_WRITE)
 

@@ -2,7 +2,7 @@
 #include "server/core/activity/history.h"
 #include "proto/base/err.h"
 #include "proto/base/number.h"
-#include "proto/order.h"
+#include "proto/order_key.h"
 #include "server/core/activity/recent.h"
 #include <stdlib.h>
 

@@ -19,7 +19,7 @@ struct viewer {
 };
 
 bool viewer_sees_key(const struct viewer *v, uint32_t bucket, struct slice partition_key);
-/* bound: an order key (proto/order.h). An empty one tells nothing, so everybody sees it. */
+/* bound: an order key (proto/order_key.h). An empty one tells nothing, so everybody sees it. */
 bool viewer_sees_bound(const struct viewer *v, uint32_t bucket, struct slice bound);
 bool viewer_sees_users(const struct viewer *v);
 

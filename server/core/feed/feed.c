@@ -34,13 +34,13 @@ void feed_deinit(struct worker *w)
 
 struct blob *feed_keep(struct wire_peer *msg)
 {
-    struct copier copier = {0};
+    struct deep_copy copier = {0};
     struct blob *bytes;
 
     wire_peer_copy(&copier, msg);
     bytes = blob_new(copier.len);
     if (bytes)
-        wire_peer_copy(&(struct copier){.at = bytes->data}, msg);
+        wire_peer_copy(&(struct deep_copy){.at = bytes->data}, msg);
     return bytes;
 }
 

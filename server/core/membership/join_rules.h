@@ -18,7 +18,7 @@
 #ifndef QUOIT_CORE_JOIN_RULES_H
 #define QUOIT_CORE_JOIN_RULES_H
 
-#include "proto/wire/identity.h"
+#include "proto/wire/cert_identity.h"
 #include "server/core/ring/ring.h"
 
 /* Node handles that no candidate gets. They are kept for members of future rings: more than one

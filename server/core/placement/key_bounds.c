@@ -4,7 +4,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/chars.h"
 #include "proto/order_span.h"
-#include "proto/order_words.h"
+#include "proto/order_span_text.h"
 #include "server/core/placement/periods.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
@@ -55,18 +55,18 @@ static struct key_bounds_text name_of(const struct wire_ring *ring, uint32_t buc
 
 struct key_bounds_text key_bounds_show_words(struct cut cut)
 {
-    uint8_t words[ORDER_WORDS_BYTES];
+    uint8_t words[ORDER_SPAN_TEXT_BYTES];
 
-    return key_bounds_show(order_words(bucket_scheme(cut.bucket), cut.low, cut.high, words));
+    return key_bounds_show(order_span_text(bucket_scheme(cut.bucket), cut.low, cut.high, words));
 }
 
 struct key_bounds_text key_bounds_show_cut(const struct wire_ring *ring, struct cut cut)
 {
     struct key_bounds_text t = name_of(ring, cut.bucket);
-    uint8_t words[ORDER_WORDS_BYTES];
+    uint8_t words[ORDER_SPAN_TEXT_BYTES];
 
     show(&t, slice_str(" "));
-    show(&t, order_words(bucket_scheme(cut.bucket), cut.low, cut.high, words));
+    show(&t, order_span_text(bucket_scheme(cut.bucket), cut.low, cut.high, words));
     return t;
 }
 

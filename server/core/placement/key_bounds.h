@@ -1,4 +1,4 @@
-/* key_bounds: turns what an operator has typed into order keys (proto/order.h). Pure.
+/* key_bounds: turns what an operator has typed into order keys (proto/order_key.h). Pure.
  *
  *     range   a bound is the key that was typed
  *     list    the first part V spans [V 0, V 1); its parts begin at V 0 and three bytes of hash
@@ -10,7 +10,7 @@
 #ifndef QUOIT_CORE_KEY_BOUNDS_H
 #define QUOIT_CORE_KEY_BOUNDS_H
 
-#include "proto/wire/policy.h"
+#include "proto/wire/steward_policy.h"
 
 #define CUTS_WHY_BYTES LIMIT_ERROR_TEXT_BYTES
 /* In place of a partition's number: the interval is to get a new one. */

@@ -349,13 +349,13 @@ static void change_level(struct rebalancer *r)
 /* Moves what the request points to into o->text. */
 static int keep_request(struct rebalancer_order_held *o, struct wire_request *request)
 {
-    struct copier copier = {0};
+    struct deep_copy copier = {0};
 
     wire_request_copy(&copier, request);
     o->text.len = 0;
     if (buf_reserve(&o->text, copier.len) < 0)
         return -ERR_NO_MEMORY;
-    copier = (struct copier){.at = o->text.data};
+    copier = (struct deep_copy){.at = o->text.data};
     wire_request_copy(&copier, request);
     return 0;
 }

@@ -18,8 +18,8 @@
 #define REGISTER_RECOVER_BUCKETS REGISTER_RECOVER_EPOCHS
 /* The same of indexes. There is room for two thousand jumps. */
 #define REGISTER_RECOVER_INDEXES REGISTER_RECOVER_EPOCHS
-/* Areas (proto/order.h) that one jump skips. Only operators make partitions, and 64 full tables of
- * them are more than they can have made meanwhile. There is room for a thousand jumps. */
+/* Areas (proto/order_key.h) that one jump skips. Only operators make partitions, and 64 full tables
+ * of them are more than they can have made meanwhile. There is room for a thousand jumps. */
 #define REGISTER_RECOVER_AREAS (64u * LIMIT_PARTITIONS_MAX)
 /* Incarnations that one jump skips: each ring may begin one step in every partition. */
 #define REGISTER_RECOVER_INCARNATIONS ((uint64_t)LIMIT_PARTITIONS_MAX * REGISTER_RECOVER_EPOCHS)

@@ -2,7 +2,7 @@
 #include "server/core/report/gauge.h"
 
 #include "proto/base/number.h"
-#include "proto/wire/policy.h"
+#include "proto/wire/steward_policy.h"
 #include "server/core/ring/buckets.h"
 
 #include <stdlib.h>

@@ -1,5 +1,5 @@
-/* key_sample: some order keys (proto/order.h) of one partition, and the bounds that they suggest.
- * Pure.
+/* key_sample: some order keys (proto/order_key.h) of one partition, and the bounds that they
+ * suggest. Pure.
  *
  * Each key stands for an equal share: of the partition's bytes, or of its recent requests. A bound
  * is the shortest well-formed order key between two neighbours of the sorted sample:
@@ -14,7 +14,7 @@
 #ifndef QUOIT_CORE_KEY_SAMPLE_H
 #define QUOIT_CORE_KEY_SAMPLE_H
 
-#include "proto/order.h"
+#include "proto/order_key.h"
 #include "proto/wire/wire.h"
 
 /* Four keys for each part of the finest split. The middle of random ones is off by some 4 %. */

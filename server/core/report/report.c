@@ -6,7 +6,7 @@
 #include "server/core/report/report.h"
 
 #include "proto/base/number.h"
-#include "proto/wire/policy.h"
+#include "proto/wire/steward_policy.h"
 #include "server/core/report/gauge.h"
 
 #include <stdlib.h>

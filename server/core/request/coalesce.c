@@ -44,10 +44,10 @@ static void join(struct worker *w, struct share_cell *cell, struct op *op)
 
 bool coalesce_gathers(struct worker *w, struct op *op)
 {
-    struct share_cell *cell = &w->shares[heat_cell(op->token)];
+    struct share_cell *cell = &w->shares[hot_detector_cell(op->token)];
     const struct op *asker;
 
-    op->is_hot = heat_add(&cell->heat, op->token);
+    op->is_hot = hot_detector_add(&cell->heat, op->token);
     if (!op->is_hot)
         return false;
     asker = open_asker(cell);

@@ -1,8 +1,9 @@
 /* coalesce: gets of a hot key that arrive together ask the slots once. Private to server/core.
  *
- * A get of a hot key (proto/heat.h) is not begun at once, but by the last step of its batch
- * (seam/event.h). That delays nothing: no message leaves the node before then. Meanwhile other gets
- * join it. One of them, the asker, reads as any get does, and its reply goes to all (op_reply).
+ * A get of a hot key (proto/hot_key_detector.h) is not begun at once, but by the last step of its
+ * batch (seam/event.h). That delays nothing: no message leaves the node before then. Meanwhile
+ * other gets join it. One of them, the asker, reads as any get does, and its reply goes to all
+ * (op_reply).
  *
  * A get joins only
  *   - an asker of the same key and level,

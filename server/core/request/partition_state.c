@@ -10,7 +10,7 @@
 #include "proto/base/number.h"
 #include "proto/bucket.h"
 #include "proto/period.h"
-#include "proto/wire/policy.h"
+#include "proto/wire/steward_policy.h"
 #include "server/core/ring/buckets.h"
 
 #define TEXT_WAITS                                                                                 \

@@ -1,4 +1,5 @@
-/* partition_state: what differs for a key of a bucket with partitions of its own (proto/order.h).
+/* partition_state: what differs for a key of a bucket with partitions of its own
+ * (proto/order_key.h).
  *
  * Such a key's row may be missing, may not take writes yet, and may end while a request runs:
  *

@@ -1,6 +1,6 @@
 /* scan_route: which partition a scan reads, in a bucket with partitions of its own.
  *
- * Such a scan names order keys (proto/order.h) and no partition. Its page comes from the first
+ * Such a scan names order keys (proto/order_key.h) and no partition. Its page comes from the first
  * partition that may hold keys which it wants and its user may read. Closed intervals are skipped.
  * At the end of that partition the cursor names the bound at which the next such one begins:
  *

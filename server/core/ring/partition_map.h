@@ -1,4 +1,4 @@
-/* partition_map: the rules for the partitions that belong to buckets (proto/order.h). Pure.
+/* partition_map: the rules for the partitions that belong to buckets (proto/order_key.h). Pure.
  *
  * The *map* of such a bucket is its bounds in the ring. Only lower bounds are stored, and the first
  * is empty, so a map has neither hole nor overlap. A sound ring has:

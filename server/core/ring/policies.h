@@ -1,8 +1,9 @@
-/* policies: the rules for a bucket's policy (wire/policy.h), and what orders make of it. Pure. */
+/* policies: the rules for a bucket's policy (wire/steward_policy.h), and what orders make of it.
+ * Pure. */
 #ifndef QUOIT_CORE_POLICIES_H
 #define QUOIT_CORE_POLICIES_H
 
-#include "proto/wire/policy.h"
+#include "proto/wire/steward_policy.h"
 
 /* NULL if a bucket of this scheme may have the policy; else a static sentence for operators. */
 const char *policies_fault(enum scheme scheme, const struct wire_policy *p);

@@ -15,7 +15,7 @@
 #include "server/core/ring/ring.h"
 
 #include "proto/level.h"
-#include "proto/wire/policy.h"
+#include "proto/wire/steward_policy.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
 #include "server/core/ring/ring_check.h"

@@ -17,7 +17,7 @@
 #ifndef QUOIT_CORE_CORE_H
 #define QUOIT_CORE_CORE_H
 
-#include "proto/heat.h"
+#include "proto/hot_key_detector.h"
 #include "server/base/list.h"
 #include "server/base/prng.h"
 #include "server/base/wheel.h"
@@ -99,7 +99,7 @@ struct write_back {
 
 /* A hot key, and the gets of it that were gathered last (coalesce.c). */
 struct share_cell {
-    struct heat heat;
+    struct hot_detector heat;
     struct op *asker;    /* NULL: none yet */
     uint32_t generation; /* of the asker */
     uint32_t n_gets;     /* that share its question, itself included */
@@ -147,7 +147,7 @@ struct worker {
     uint64_t stamping_patience_ms; /* longest time-out in `stamping` since it was last empty */
     struct sweep sweep;
     uint32_t hedge_credit; /* hundredths of a hedge that may be made now */
-    struct share_cell shares[HEAT_CELLS];
+    struct share_cell shares[HOT_DETECTOR_CELLS];
     struct list gathered; /* askers that wait for the last step of the batch */
 
     struct pending *pendings;

@@ -2,7 +2,7 @@
  *
  * The driver of jobs has a *round* every few seconds. It asks the members about their partitions,
  * and gives their report to steward_round, which makes one ring with all that is due, and mostly
- * none. Each bucket's policy (proto/wire/policy.h) has the limits. In this order:
+ * none. Each bucket's policy (proto/wire/steward_policy.h) has the limits. In this order:
  *
  *     periods   a time bucket's are opened ahead, pinned to cold nodes, dropped   steward_periods.c
  *     cuts      what is too large or too busy is split; what is small is merged   steward_split_merge.c

@@ -1,7 +1,7 @@
 /* admit: refuses a transaction that cannot work before anything begins, and lays out the others. */
 #include "server/core/txn/txn_impl.h"
 
-#include "proto/order.h"
+#include "proto/order_key.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/request/pause.h"
 

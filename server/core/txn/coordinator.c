@@ -10,7 +10,7 @@
 #include "server/core/txn/txn_impl.h"
 
 #include "proto/base/number.h"
-#include "proto/order.h"
+#include "proto/order_key.h"
 #include "server/core/request/slow_trace.h"
 
 /* Passes of a read-only transaction before the careful one, which has to write. */

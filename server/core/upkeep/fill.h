@@ -38,9 +38,9 @@
  * replicas or more, a replacement takes only those that their leader finds chosen
  * (antientropy_pull.c).
  *
- * A row (proto/order.h) is compared by full digests, so one complete comparison is proof enough. It
- * may be too large to catch up with by comparing. So the source of its MOVE also passes its writes
- * on (fill_forward.c).
+ * A row (proto/order_key.h) is compared by full digests, so one complete comparison is proof
+ * enough. It may be too large to catch up with by comparing. So the source of its MOVE also passes
+ * its writes on (fill_forward.c).
  *
  * A sealed slot serves again only when the ring shows that the move was given up: then nobody can
  * take over as the incarnation for which it was sealed. Private to server/core.

@@ -29,9 +29,9 @@
  * and one that was filled without those records becomes READY only in a ring that has the drop. So
  * each slot removes them on its own, whoever is away.
  *
- * The records of a bucket with its own partitions (proto/order.h) change their row by splits and
- * merges, but never their band. The *legacy* of a band is the highest opened floor and promise that
- * a slot of this node has had in any of its rows. Each new slot there starts from it, born or
+ * The records of a bucket with its own partitions (proto/order_key.h) change their row by splits
+ * and merges, but never their band. The *legacy* of a band is the highest opened floor and promise
+ * that a slot of this node has had in any of its rows. Each new slot there starts from it, born or
  * filled, so a row's fact never falls. A start finds the legacy in the facts of the band's rows,
  * whatever their incarnations. Too high a promise costs an election, and too high an opened floor a
  * new stamp. A closed floor does not pass on: a neighbour's would call live records deleted. The

@@ -1,4 +1,5 @@
-/* range_digest: the two tools with which replicas compare a row (proto/order.h), which has no tree.
+/* range_digest: the two tools with which replicas compare a row (proto/order_key.h), which has no
+ * tree.
  *
  * The store gives the digest of any interval of store keys, and cuts an interval into parts of
  * about equal size. So replicas *descend*: they compare an interval, cut it if it differs, and

@@ -8,7 +8,7 @@
  * Partitions are tidied slowly, one at a time. After a start, each partition that is not ours is
  * checked once. Slots that are to be filled are left alone: a fill wipes its own range (fill.h).
  *
- * Rows (proto/order.h) leave records behind in the same ways, and when they or their bucket are
+ * Rows (proto/order_key.h) leave records behind in the same ways, and when they or their bucket are
  * dropped. A later ring does not say where those lie. So their band is *swept*: the worker looks up
  * the next record, skips its row if the present ring gives that to this node, and else wipes up to
  * the next row or the end of the area. That needs no memory of earlier rings. Dropped records have

@@ -7,8 +7,9 @@
  * (server/core/upkeep/heal.h). A rebuilt summary is enough for the replicas to see what is missing.
  *
  * After each start the round begins in a random zone, so that a node that is restarted every few
- * hours still covers all zones. But one zone holds all rows of its band (proto/order.h), which may
- * take hours. So a position among them is noted in a fact, and the next start goes on from there.
+ * hours still covers all zones. But one zone holds all rows of its band (proto/order_key.h), which
+ * may take hours. So a position among them is noted in a fact, and the next start goes on from
+ * there.
  */
 #include "server/edge/control/scrub.h"
 

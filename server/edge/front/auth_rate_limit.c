@@ -11,7 +11,7 @@
 
 #include "proto/base/array.h"
 #include "proto/base/number.h"
-#include "proto/holder.h"
+#include "proto/lock_holder.h"
 #include "server/core/ring/tenant_limits.h"
 
 /* ---- which limits apply -------------------------------------------------------------------- */
@@ -214,7 +214,7 @@ static bool keeps_lock(const struct wire_request *req)
     const struct wire_update *u = &req->u.update;
 
     return req->op == OP_UPDATE && (u->kind == UPDATE_EXPIRE || u->kind == UPDATE_DELETE) &&
-           u->condition == IF_VALUE && !u->gives_old && holder_is(u->if_value);
+           u->condition == IF_VALUE && !u->gives_old && lock_holder_is_valid(u->if_value);
 }
 
 int auth_limit(struct auth *d, const struct wire_request *req)

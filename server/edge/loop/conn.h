@@ -3,7 +3,7 @@
 #define QUOIT_EDGE_CONN_H
 
 #include "proto/tls/tls_session.h"
-#include "proto/wire/wire_gap.h"
+#include "proto/wire/wire_zero_copy.h"
 #include "server/edge/loop/loop.h"
 
 /* A frame larger than this is received straight into a buffer of its final size; smaller ones are

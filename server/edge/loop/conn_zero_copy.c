@@ -2,7 +2,7 @@
  *
  *     conn.out:  earlier frames, head | gap | tail        the value: in the store's map, or a blob
  *
- * The frame is encoded around its value (wire_gap.h), and all is written at once instead of
+ * The frame is encoded around its value (wire_zero_copy.h), and all is written at once instead of
  * in the flush. What the kernel does not take is copied into conn.out, and goes the usual way. So
  * nothing stays borrowed after the call: a slow reader pins no read of the store, and the bounds on
  * unsent bytes count all that it holds.

@@ -129,7 +129,7 @@ void letter_free(struct letter *l)
 
 struct letter *letter_peer(uint32_t from, const struct wire_peer *msg, struct blob *owner)
 {
-    struct copier c = {.owner = owner};
+    struct deep_copy c = {.owner = owner};
 
     wire_peer_copy(&c, (struct wire_peer *)(uintptr_t)msg); /* measuring writes nothing */
     size_t head = (sizeof(struct letter) + 15) & ~(size_t)15;

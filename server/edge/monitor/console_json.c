@@ -2,9 +2,9 @@
 #include "server/edge/monitor/console_json.h"
 
 #include "proto/base/chars.h"
-#include "proto/json/discreet.h"
+#include "proto/json/redact.h"
 #include "proto/json/status_json.h"
-#include "proto/order_words.h"
+#include "proto/order_span_text.h"
 #include "proto/results/jobs.h"
 #include "proto/results/status.h"
 #include "proto/text/text.h"
@@ -27,7 +27,7 @@ static bool reads_all(const struct viewer *viewer)
 static json_t *problem_screen(json_t *problem, const struct quoit_problem *p,
                               const struct viewer *viewer)
 {
-    struct quoit_problem shown = discreet_problem(p, reads_all(viewer));
+    struct quoit_problem shown = redact_problem(p, reads_all(viewer));
 
     if (p->kind == PROBLEM_USER_EXPIRES && !viewer_sees_users(viewer))
         return fields_add(problem, field_text("text", "a user's certificate expires soon"));
@@ -60,7 +60,7 @@ static json_t *newest_job_json(const struct quoit_jobs *all, const struct pace *
     if (!job_view(all, 0, pace, &v))
         return json_null();
     struct quoit_job job = *v.job;
-    struct text asked = discreet_job(job.text, reads_all(viewer));
+    struct text asked = redact_job(job.text, reads_all(viewer));
     struct text by = text_safe(viewer_sees_users(viewer) ? job.by : "");
     bool has_ended = job_has_ended(&job);
 
@@ -218,12 +218,12 @@ static void add_interval(struct columns *c, size_t index, const struct viewer *v
 {
     uint32_t partition = c->ring->bounds[index].partition;
     struct cut cut = key_bounds_at(c->ring, index);
-    uint8_t words[ORDER_WORDS_BYTES];
+    uint8_t words[ORDER_SPAN_TEXT_BYTES];
     struct slice keys = {0}, tag = {0};
 
     if (viewer_sees_bound(viewer, cut.bucket, cut.low) &&
         viewer_sees_bound(viewer, cut.bucket, cut.high))
-        keys = order_words(bucket_scheme(cut.bucket), cut.low, cut.high, words);
+        keys = order_span_text(bucket_scheme(cut.bucket), cut.low, cut.high, words);
     if (partition) {
         add_holders(c, partition);
         tag = wire_own_row(c->ring, partition)->tag;

@@ -8,7 +8,7 @@
 #include "proto/os/file.h"
 #include "proto/tls/secret.h"
 #include "proto/tls/secret_file.h"
-#include "proto/tls/tls_call.h"
+#include "proto/tls/tls_blocking.h"
 #include "server/edge/process/disk.h"
 #include "server/edge/process/joining.h"
 #include <errno.h>
@@ -172,17 +172,17 @@ static int note_failure(struct joining *j, int code, struct slice why)
     return code;
 }
 
-static int ask(struct joining *j, struct tls_call *call, const struct wire_request *request,
+static int ask(struct joining *j, struct tls_blocking *call, const struct wire_request *request,
                struct arena *arena, struct wire_response *ret)
 {
-    int rc = tls_call_ask(call, request, arena, ret);
+    int rc = tls_blocking_request(call, request, arena, ret);
 
     if (rc < 0)
         return note_failure(j, rc, slice_str(call->why));
     return ret->error.code ? note_failure(j, -ret->error.code, ret->error.text) : 0;
 }
 
-static int fetch_parcel(struct joining *j, struct tls_call *call)
+static int fetch_parcel(struct joining *j, struct tls_blocking *call)
 {
     struct wire_request hello = {.id = 1, .op = OP_HELLO}, join = {.id = 2, .op = OP_JOIN};
     struct wire_response answer;
@@ -192,7 +192,7 @@ static int fetch_parcel(struct joining *j, struct tls_call *call)
     hello.u.hello.protocol = WIRE_PROTOCOL;
     hello.u.hello.client = slice_str("quoitd " QUOIT_VERSION);
     join.u.join = j->request;
-    arena_init(&arena, WIRE_ARENA_BUDGET(TLS_CALL_ANSWER_BYTES));
+    arena_init(&arena, WIRE_ARENA_BUDGET(TLS_BLOCKING_ANSWER_BYTES));
     rc = ask(j, call, &hello, &arena, &answer);
     if (rc == 0) {
         j->was_shown = true;
@@ -210,14 +210,14 @@ static int ask_trusting(struct joining *j, const struct fingerprint *authority)
 {
     const struct tls_expect expect = {.cluster = j->token->cluster};
     struct tls_files *files;
-    struct tls_call call;
+    struct tls_blocking call;
     int rc = tls_files_pin(authority, &files);
 
     if (rc < 0)
         return note_failure(j, rc, slice_str(err_text(rc)));
-    rc = tls_call_open(&call, files, &j->token->members[j->member].client, &expect, MEMBER_MS);
+    rc = tls_blocking_open(&call, files, &j->token->members[j->member].client, &expect, MEMBER_MS);
     rc = rc < 0 ? note_failure(j, rc, slice_str(call.why)) : fetch_parcel(j, &call);
-    tls_call_close(&call);
+    tls_blocking_close(&call);
     tls_files_close(files);
     return rc;
 }

@@ -9,7 +9,7 @@
 #ifndef QUOIT_EDGE_USER_CERT_EXPIRY_H
 #define QUOIT_EDGE_USER_CERT_EXPIRY_H
 
-#include "proto/wire/identity.h"
+#include "proto/wire/cert_identity.h"
 #include "server/base/list.h"
 #include "server/core/access/access.h"
 #include <pthread.h>

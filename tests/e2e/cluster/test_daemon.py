@@ -951,7 +951,7 @@ def strangers_at_the_peer_address():
             with node.peer() as s:
                 s.sendall(rubbish)
                 closed(s)
-        get = b"\0\1" + bytes(54) + struct.pack("<IHH", 1, 1, 0) + b"k"  # proto/wire/wire_data.c
+        get = b"\0\1" + bytes(54) + struct.pack("<IHH", 1, 1, 0) + b"k"  # proto/wire/wire_replica.c
         for early in (get, PEER.Message(id=1, scan=PEER.Scan(page_bytes=1)).SerializeToString()):
             with node.peer() as s:  # no hello first
                 s.sendall(frame(early))

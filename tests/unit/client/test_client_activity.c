@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "client/command/admin/activity_view.h"
-#include "proto/order.h"
+#include "proto/order_key.h"
 #include "proto/results/activity.h"
 
 #define RANGE_BUCKET (BUCKET_OWN | 7u | (uint32_t)SCHEME_RANGE << BUCKET_NUMBER_BITS)

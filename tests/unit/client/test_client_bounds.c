@@ -3,7 +3,7 @@
 
 #include "client/command/text/bounds.h"
 #include "proto/base/bytes.h"
-#include "proto/order.h"
+#include "proto/order_key.h"
 
 #define BYTES(text)                                                                                \
     {                                                                                              \

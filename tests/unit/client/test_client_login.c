@@ -1,7 +1,7 @@
 /* Logins, and nodes that refuse a certificate or password, as stories: see session_story.h. */
 #include "tests/unit/client/session_story.h"
 
-#include "client/library/scan/patience.h"
+#include "client/library/scan/page_retry.h"
 
 #define WRONG "the password is wrong"
 #define BAD_CERTIFICATE "the certificate has expired"
@@ -430,8 +430,8 @@ static void test_denied_is_final_and_keeps_the_connection(void **state)
     answer(&t, "k", ERR_DENIED);
     get(&t, "l");
     EXPECT(&t, "send a l; k=DENIED");
-    assert_true(patience_is_final(-ERR_DENIED) && patience_is_final(-ERR_LOGIN) &&
-                patience_is_final(-ERR_TLS));
+    assert_true(page_retry_is_final(-ERR_DENIED) && page_retry_is_final(-ERR_LOGIN) &&
+                page_retry_is_final(-ERR_TLS));
     end(&t);
 }
 

@@ -15,7 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "client/library/session/spares.h"
+#include "client/library/session/buffer_pool.h"
 #include "proto/api/quoit.h"
 #include "proto/wire/frame.h"
 #include "proto/wire/wire.h"
@@ -338,28 +338,28 @@ static void a_busy_handle_uses_a_large_buffer_again_and_an_idle_one_frees_it(voi
 
 static void spares_are_bounded_and_keep_the_bytes_that_move_in(void **state)
 {
-    static const size_t sizes[] = {SPARES_LARGE_BYTES, (size_t)3 * LARGE};
-    struct spares s = {0};
+    static const size_t sizes[] = {BUFFER_POOL_LARGE_BYTES, (size_t)3 * LARGE};
+    struct buffer_pool s = {0};
     struct buf b = {0};
 
     for (size_t k = 0; k < ARRAY_LEN(sizes); k++) {
-        spares_free_all(&s);
-        for (size_t i = 0; i <= SPARES_MAX; i++) {
+        buffer_pool_free_all(&s);
+        for (size_t i = 0; i <= BUFFER_POOL_MAX; i++) {
             assert_int_equal(buf_reserve(&b, sizes[k]), 0);
-            spares_give(&s, &b);
+            buffer_pool_release(&s, &b);
             assert_null(b.data);
         }
-        assert_int_equal(s.n, k == 0 ? SPARES_MAX : SPARES_BYTES_MAX / sizes[k]);
+        assert_int_equal(s.n, k == 0 ? BUFFER_POOL_MAX : BUFFER_POOL_BYTES_MAX / sizes[k]);
     }
     n_large = 0;
     assert_int_equal(buf_append(&b, "head", 4), 0);
-    assert_int_equal(spares_reserve(&s, &b, LARGE), 0);
+    assert_int_equal(buffer_pool_reserve(&s, &b, LARGE), 0);
     assert_int_equal(n_large, 0);
-    assert_int_equal(spares_reserve(&s, &b, b.cap), 0); /* more than any spare has */
+    assert_int_equal(buffer_pool_reserve(&s, &b, b.cap), 0); /* more than any spare has */
     assert_int_equal(n_large, 1);
     assert_true(slice_equal(buf_slice(&b), slice_str("head")));
     buf_deinit(&b);
-    spares_free_all(&s);
+    buffer_pool_free_all(&s);
 }
 
 #define NOT_TRACED 77 /* exit code: the system does not allow it */

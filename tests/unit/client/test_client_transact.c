@@ -2,7 +2,7 @@
  * asked: "get k", or the items of a transaction in brackets, such as "[version k, put k]". */
 #include "tests/unit/client/forked_node.h"
 
-#include "client/library/session/ticket.h"
+#include "client/library/session/txn_id.h"
 #include "proto/base/array.h"
 #include "proto/base/chars.h"
 
@@ -36,7 +36,7 @@ static struct {
     struct step steps[STEPS_MAX];
     unsigned n_txns, n_done;
     char asked[2048];
-    struct ticket last; /* id and mark of the last transaction; of a question: its doubts */
+    struct txn_id last; /* id and mark of the last transaction; of a question: its doubts */
 } * shared;
 
 static struct quoit *q;
@@ -92,10 +92,10 @@ static void note_txn(const struct wire_request *req)
             chars_append(shared->asked, sizeof(shared->asked), " if %s", check);
     }
     chars_append(shared->asked, sizeof(shared->asked), "] ");
-    shared->last = (struct ticket){req->u.txn.id, req->attempt.mark, req->attempt.mark};
+    shared->last = (struct txn_id){req->u.txn.id, req->attempt.mark, req->attempt.mark};
     if (req->u.txn.n_items == 0)
         shared->last =
-            (struct ticket){req->u.txn.id, req->attempt.doubt_first, req->attempt.doubt_last};
+            (struct txn_id){req->u.txn.id, req->attempt.doubt_first, req->attempt.doubt_last};
 }
 
 /* False: no answer. */
@@ -253,7 +253,7 @@ static bool has_arrived(void *ctx)
 
 static void the_ticket_of_a_stopped_call_asks_for_its_attempt(void **state)
 {
-    struct ticket sent;
+    struct txn_id sent;
 
     SCRIPT({0}, {.outcome = TXN_NOT_DONE}, {.outcome = TXN_DONE_BEFORE});
     quoit_stop_when(q, has_arrived, NULL);
@@ -267,11 +267,11 @@ static void the_ticket_of_a_stopped_call_asks_for_its_attempt(void **state)
 
 static void without_a_struct_for_it_the_ticket_ends_the_text(void **state)
 {
-    struct ticket ticket;
+    struct txn_id ticket;
 
     SCRIPT(FAILS(ERR_UNKNOWN_OUTCOME, 0));
     assert_int_equal(get_a_put_bb(NULL), -QUOIT_ERR_UNKNOWN_OUTCOME);
-    assert_true(ticket_read(strrchr(r.text, ' ') + 1, &ticket));
+    assert_true(txn_id_read(strrchr(r.text, ' ') + 1, &ticket));
 }
 
 /* ---- quoit_transact ------------------------------------------------------------------------ */
@@ -381,12 +381,12 @@ static void a_failure_that_the_body_ignores_prevents_the_commit(void **state)
 
 static void an_unknown_outcome_ends_it_with_the_ticket(void **state)
 {
-    struct ticket ticket;
+    struct txn_id ticket;
 
     SCRIPT(FAILS(ERR_UNKNOWN_OUTCOME, 0), DONE);
     transact("?a+a", -QUOIT_ERR_UNKNOWN_OUTCOME, "get a [add a if version] ");
-    assert_true(ticket_read(told.ticket, &ticket));
-    assert_memory_equal(&ticket, &shared->last, offsetof(struct ticket, sender));
+    assert_true(txn_id_read(told.ticket, &ticket));
+    assert_memory_equal(&ticket, &shared->last, offsetof(struct txn_id, sender));
 }
 
 static bool has_run_twice(void *ctx)

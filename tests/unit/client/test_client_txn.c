@@ -2,10 +2,10 @@
  * tickets. */
 #include "tests/unit/client/strong_story.h"
 
-#include "client/library/session/ticket.h"
+#include "client/library/session/txn_id.h"
 
 static const struct wire_update_result two_results[2];
-static const struct ticket a_ticket = {
+static const struct txn_id a_ticket = {
     .id.b = {1, 2, 0xff}, .doubt_first = 70, .doubt_last = 90, .sender = {3, 4}};
 
 static void on_end(struct quoit *q, const struct quoit_result *r, void *ctx)
@@ -53,7 +53,7 @@ static void begin_in_doubt(struct story *t)
 
 static void ask_for(struct story *t, const char *user, struct wire_id cluster)
 {
-    queue(t, (struct session_request){.sender = ticket_sender_of(slice_str(user), &cluster),
+    queue(t, (struct session_request){.sender = txn_id_sender_of(slice_str(user), &cluster),
                                       .wire.u.txn.id = a_ticket.id,
                                       .wire.attempt = {.doubt_first = a_ticket.doubt_first,
                                                        .doubt_last = a_ticket.doubt_last}});
@@ -288,13 +288,13 @@ static void one_that_only_reads_has_a_mark_but_never_a_doubt(void **state)
 
 static void it_stays_with_a_slow_node_and_leaves_a_silent_one(void **state)
 {
-    static const uint8_t kinds[] = {UPDATE_PUT, UPDATE_GET};
+    static const uint8_t bucket_cache[] = {UPDATE_PUT, UPDATE_GET};
     struct story t;
 
-    for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
+    for (size_t i = 0; i < ARRAY_LEN(bucket_cache); i++) {
         uint64_t heard_ms;
 
-        begin_sent(&t, kinds[i], 0);
+        begin_sent(&t, bucket_cache[i], 0);
         for (uint64_t until_ms = t.now + 3000; t.now < until_ms; pong(&t, 'a')) {
             await(&t);
             EXPECT(&t, "probe a");
@@ -420,42 +420,42 @@ static void a_doubt_is_not_repeated_as_another_user(void **state)
     assert_int_equal(out.len, 0);
     assert_true(session_next(&t.s, t.now, &a) && a.type == SESSION_DONE);
     assert_int_equal(a.done.code, -ERR_UNKNOWN_OUTCOME);
-    assert_int_equal(a.done.sender.user, ticket_sender_of(slice_str("ann"), &t.s.cluster_id).user);
+    assert_int_equal(a.done.sender.user, txn_id_sender_of(slice_str("ann"), &t.s.cluster_id).user);
     end(&t);
 }
 
 /* Tickets lie in scripts and logs, and a later version must read them. */
 static void a_ticket_has_a_fixed_form_and_is_read_in_either_case(void **state)
 {
-    char text[TICKET_CHARS + 1];
-    struct ticket read;
+    char text[TXN_ID_CHARS + 1];
+    struct txn_id read;
 
-    ticket_write(&a_ticket, text);
+    txn_id_write(&a_ticket, text);
     assert_string_equal(text, "041fy00000000000000000000000000000000hg00000000001d00003002b2bke");
     for (char *c = text; *c; c++)
         *c = (char)(*c >= 'a' ? *c - 'a' + 'A' : *c);
-    assert_true(ticket_read(text, &read));
+    assert_true(txn_id_read(text, &read));
     assert_memory_equal(&read, &a_ticket, sizeof(read));
 }
 
 static void no_ticket_with_one_mistake_is_read(void **state)
 {
-    char text[TICKET_CHARS + 2] = "";
-    struct ticket read;
+    char text[TXN_ID_CHARS + 2] = "";
+    struct txn_id read;
 
-    for (size_t i = 0; i <= TICKET_CHARS; i++) {
+    for (size_t i = 0; i <= TXN_ID_CHARS; i++) {
         for (int c = 0; c < 256; c++) {
             bool is_same;
 
-            ticket_write(&a_ticket, text);
+            txn_id_write(&a_ticket, text);
             is_same = text[i] == (char)(c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c);
             text[i] = (char)c;
-            assert_int_equal(ticket_read(text, &read), is_same);
+            assert_int_equal(txn_id_read(text, &read), is_same);
         }
     }
-    assert_false(ticket_read(NULL, &read));
-    ticket_write(&(struct ticket){.id = a_ticket.id}, text); /* it would be sent with a new id */
-    assert_false(ticket_read(text, &read));
+    assert_false(txn_id_read(NULL, &read));
+    txn_id_write(&(struct txn_id){.id = a_ticket.id}, text); /* it would be sent with a new id */
+    assert_false(txn_id_read(text, &read));
 }
 
 int main(void)

@@ -73,7 +73,7 @@ static void begin_at(struct spans *todo)
 {
     walk_deinit(&rig.w);
     walk_init(&rig.w, &rig.config);
-    patience_poll(&rig.w.patience, rig.now_ms, true);
+    page_retry_poll(&rig.w.retry, rig.now_ms, true);
     rig.n_flight = 0;
     rig.last_given = -1;
     assert_int_equal(walk_begin(&rig.w, rig.n_partitions, todo), 0);
@@ -346,7 +346,7 @@ static void an_outage_shorter_than_the_timeout_leaves_no_gap(void **state)
                 assert_true(take());
                 refuse(0, N_PARTITIONS - 1, codes[i]);
                 if (k == 0)
-                    rig.mended_ms = rig.now_ms + TIMEOUT_MS - PATIENCE_PAUSE_MS;
+                    rig.mended_ms = rig.now_ms + TIMEOUT_MS - PAGE_RETRY_PAUSE_MS;
             }
         }
         assert_int_equal(take_all(), 0);
@@ -394,7 +394,7 @@ static void timeouts_in_a_row_end_the_query(void **state)
         rig.config.limit = limit;
         begin();
         assert_int_equal(take_all(), -ERR_DEADLINE);
-        assert_true(rig.now_ms <= PATIENCE_SLOW_TIMEOUTS * TIMEOUT_MS);
+        assert_true(rig.now_ms <= PAGE_RETRY_SLOW_TIMEOUTS * TIMEOUT_MS);
         assert_int_equal(spans_n_partitions(&rig.w.gaps.spans), N_PARTITIONS);
     }
 }
@@ -404,9 +404,9 @@ static void a_page_that_timed_out_while_the_program_was_away_is_asked_again(void
     prepare(1, 4, 2);
     begin();
     assert_true(take());
-    patience_poll(&rig.w.patience, 0, false);
+    page_retry_poll(&rig.w.retry, 0, false);
     rig.now_ms = 60000;
-    patience_poll(&rig.w.patience, rig.now_ms, true);
+    page_retry_poll(&rig.w.retry, rig.now_ms, true);
     refuse(0, 0, -ERR_DEADLINE);
     answer(0);
     refuse(0, 0, 0);

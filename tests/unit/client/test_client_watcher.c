@@ -397,7 +397,7 @@ static void a_token_of_1024_times_is_exact_and_takes_a_few_kilobytes(void **stat
     assert_true(strlen(token()) < 6000);
     resume();
     for (uint32_t i = 0; i < N_ROWS; i++)
-        assert_int_equal(t.w->stretches.list[i]->mark.time, t.rows[i].settled);
+        assert_int_equal(t.w->watch_spans.list[i]->mark.time, t.rows[i].settled);
 }
 
 static void refuses(const char *text, int code, const char *words)
@@ -442,16 +442,16 @@ static void a_token_is_refused_if_it_is_damaged_or_foreign(void **state)
 
 static void only_the_last_events_are_remembered(void **state)
 {
-    struct seen seen = {.n_max = 700};
+    struct dedup seen = {.n_max = 700};
 
     for (uint64_t i = 0; i < 3000; i++) {
-        seen_add(&seen, (struct seen_hash){{mix_u64(i), 1}}, i);
-        assert_int_equal(seen_at(&seen, 0)->hlc, minus_u64(i, 699));
-        assert_non_null(seen_find(&seen, (struct seen_hash){{mix_u64(minus_u64(i, 699)), 1}}));
-        assert_null(seen_find(&seen, (struct seen_hash){{mix_u64(i - 700), 1}}));
-        assert_null(seen_find(&seen, (struct seen_hash){{mix_u64(i), 2}}));
+        dedup_add(&seen, (struct dedup_hash){{mix_u64(i), 1}}, i);
+        assert_int_equal(dedup_at(&seen, 0)->hlc, minus_u64(i, 699));
+        assert_non_null(dedup_find(&seen, (struct dedup_hash){{mix_u64(minus_u64(i, 699)), 1}}));
+        assert_null(dedup_find(&seen, (struct dedup_hash){{mix_u64(i - 700), 1}}));
+        assert_null(dedup_find(&seen, (struct dedup_hash){{mix_u64(i), 2}}));
     }
-    seen_deinit(&seen);
+    dedup_deinit(&seen);
 }
 
 /* ---- storms -------------------------------------------------------------------------------- */

@@ -30,7 +30,7 @@ static void answer(struct story *s, uint64_t own_hlc, uint64_t other_hlc)
 
 static void heat_up(struct story *s)
 {
-    for (uint32_t i = 0; i < HEAT_HOT; i++) {
+    for (uint32_t i = 0; i < HOT_DETECTOR_THRESHOLD; i++) {
         story_get(s, 100, LEVEL_QUORUM);
         answer(s, 5, 5);
     }
@@ -89,9 +89,9 @@ static void test_gets_of_other_keys_ask_at_once(void **state)
 
     story_start(&s, &(struct story_options){0});
     s.is_in_batch = true;
-    for (uint64_t id = 1; id < HEAT_HOT; id++)
+    for (uint64_t id = 1; id < HOT_DETECTOR_THRESHOLD; id++)
         story_get(&s, id, LEVEL_QUORUM);
-    assert_int_equal(s.n_sent, HEAT_HOT - 1);
+    assert_int_equal(s.n_sent, HOT_DETECTOR_THRESHOLD - 1);
     story_end(&s);
 }
 

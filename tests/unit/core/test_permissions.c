@@ -4,7 +4,7 @@
 #include "server/core/access/permissions.h"
 #include "tests/unit/test.h"
 
-#include "proto/order.h"
+#include "proto/order_key.h"
 
 #define ORDERS 5u
 #define OTHER 6u

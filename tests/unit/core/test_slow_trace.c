@@ -129,7 +129,7 @@ static void test_each_get_that_shares_a_question_is_told(void **state)
     uint32_t n = 0;
 
     start(&s);
-    for (uint32_t i = 0; i < HEAT_HOT; i++)
+    for (uint32_t i = 0; i < HOT_DETECTOR_THRESHOLD; i++)
         get_all(&s, (uint32_t[]){0, 1, 2}, (uint64_t[]){0, 0, 0});
     s.is_in_batch = true;
     for (uint32_t i = 0; i < COALESCE_GETS_MAX; i++)

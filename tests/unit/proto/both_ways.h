@@ -1,9 +1,9 @@
-/* both_ways: whether the direct codecs agree with protobuf-c (proto/wire/wire_ways.h), for the unit
- * test and the fuzzers. */
+/* both_ways: whether the direct codecs agree with protobuf-c (proto/wire/wire_codecs.h), for the
+ * unit test and the fuzzers. */
 #ifndef QUOIT_TESTS_UNIT_BOTH_WAYS_H
 #define QUOIT_TESTS_UNIT_BOTH_WAYS_H
 
-#include "proto/wire/wire_ways.h"
+#include "proto/wire/wire_codecs.h"
 
 /* Compares two structs word by word, so that no member can be forgotten. They may differ only in
  * where a slice points: `direct` into the body, and `general` at a copy of the same bytes. */

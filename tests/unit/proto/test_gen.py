@@ -117,7 +117,7 @@ message B { // @struct(wire_s)
 
 PROGRAM = r"""
 #include "proto/wire/wire_copy.h"
-#include "proto/wire/wire_gap.h"
+#include "proto/wire/wire_zero_copy.h"
 #include "tests/unit/proto/both_ways.h"
 #include <stdio.h>
 
@@ -140,7 +140,7 @@ static void through_the_wire(const char *note, size_t n_tags)
         return;
     }
     struct slice unpacked = back.u.job.tags[1];
-    wire_request_copy(&(struct copier){.at = (uint8_t *)kept}, &back);
+    wire_request_copy(&(struct deep_copy){.at = (uint8_t *)kept}, &back);
     memset((void *)unpacked.data, 'X', unpacked.len);
     printf("%.*s %zu %c %d%d\n", (int)back.u.job.note.len, back.u.job.note.data, back.u.job.n_tags,
            back.u.job.tags[1].data[0], back.u.job.bits[0], back.u.job.bits[1]);

@@ -1,4 +1,4 @@
-/* slice, buf, blob, arena, copier, and the check of keys built on them.
+/* slice, buf, blob, arena, deep_copy, and the check of keys built on them.
  */
 #include "tests/unit/test.h"
 
@@ -6,7 +6,7 @@
 #include "proto/base/limits.h"
 #include "proto/base/slice.h"
 #include "proto/state.h"
-#include "proto/wire/copier.h"
+#include "proto/wire/deep_copy.h"
 
 #include <pthread.h>
 #include <stdlib.h>
@@ -266,15 +266,15 @@ struct tree {
     const struct slice *leaves;
 };
 
-static void walk_tree(struct copier *c, struct tree *t)
+static void walk_tree(struct deep_copy *c, struct tree *t)
 {
     struct slice *leaves;
 
-    copier_slice(c, &t->name);
-    copier_slice(c, &t->shared);
-    leaves = copier_array(c, &t->leaves, 2 * sizeof(*leaves));
-    copier_slice(c, &leaves[0]);
-    copier_slice(c, &leaves[1]);
+    deep_copy_slice(c, &t->name);
+    deep_copy_slice(c, &t->shared);
+    leaves = deep_copy_array(c, &t->leaves, 2 * sizeof(*leaves));
+    deep_copy_slice(c, &leaves[0]);
+    deep_copy_slice(c, &leaves[1]);
 }
 
 static void a_copier_fills_the_block_that_it_has_measured(void **state)
@@ -282,7 +282,7 @@ static void a_copier_fills_the_block_that_it_has_measured(void **state)
     static const struct slice leaves[] = {{(const uint8_t *)"leaf", 4}, {0}};
     struct blob *owner = blob_copy(slice_str("shared"));
     struct tree t = {slice_str("odd"), blob_slice(owner), leaves};
-    struct copier c = {.owner = owner};
+    struct deep_copy c = {.owner = owner};
     size_t measured;
 
     (void)state;
@@ -290,7 +290,7 @@ static void a_copier_fills_the_block_that_it_has_measured(void **state)
     measured = c.len;
     assert_int_equal(measured, 8 + sizeof(leaves) + 4);
     assert_ptr_equal(t.leaves, leaves);
-    c = (struct copier){.owner = owner, .at = malloc(measured)};
+    c = (struct deep_copy){.owner = owner, .at = malloc(measured)};
     walk_tree(&c, &t);
     assert_int_equal(c.len, measured);
     assert_ptr_equal(t.name.data, c.at);

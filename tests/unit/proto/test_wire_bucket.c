@@ -350,7 +350,7 @@ static void a_floor_with_a_moment_above_its_clock_is_refused_in_every_message(vo
     }
 }
 
-/* wire_data.c draws the forms: byte 1 names one, and the head has 56 bytes. */
+/* wire_replica.c draws the forms: byte 1 names one, and the head has 56 bytes. */
 static void a_timed_form_is_the_plain_one_with_a_moment_in_front(void **state)
 {
     for (uint8_t form = 2; form <= 3; form++) {

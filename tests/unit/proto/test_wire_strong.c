@@ -301,11 +301,11 @@ static void a_copy_of_a_transaction_has_its_own_items_and_bytes(void **state)
                                  {.if_value = slice_of(text + 2, 1)}};
     struct wire_request req = txn_of(&item, 1);
     uint64_t block[sizeof(item) / sizeof(uint64_t) + 1];
-    struct copier measure = {0};
+    struct deep_copy measure = {0};
 
     wire_request_copy(&measure, &req);
     assert_int_equal(measure.len, sizeof(item) + 4);
-    wire_request_copy(&(struct copier){.at = (uint8_t *)block}, &req);
+    wire_request_copy(&(struct deep_copy){.at = (uint8_t *)block}, &req);
     memset(text, 0, sizeof(text));
     memset(&item, 0, sizeof(item));
     item = req.u.txn.items[0];

@@ -7,7 +7,7 @@
 #include "proto/period.h"
 #include "proto/query/path.h"
 #include "proto/tls/secret.h"
-#include "proto/wire/policy.h"
+#include "proto/wire/steward_policy.h"
 #include "server/core/access/access_change.h"
 #include "server/core/access/permissions.h"
 #include "server/core/placement/key_bounds.h"

@@ -592,13 +592,13 @@ static int tell(struct work *w)
 static int keep_request(struct work *w)
 {
     struct wire_request *copy = arena_alloc(&w->out->arena, sizeof(*copy));
-    struct copier copier = {0};
+    struct deep_copy copier = {0};
 
     if (!copy)
         return -ERR_NO_MEMORY;
     *copy = (struct wire_request){.op = OP_PLAN, .u.plan = *w->request};
     wire_request_copy(&copier, copy);
-    copier = (struct copier){.at = arena_alloc(&w->out->arena, copier.len + 1)};
+    copier = (struct deep_copy){.at = arena_alloc(&w->out->arena, copier.len + 1)};
     if (!copier.at)
         return -ERR_NO_MEMORY;
     wire_request_copy(&copier, copy);
