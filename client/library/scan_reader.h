@@ -25,7 +25,7 @@ enum reader_ring {
     READER_RING_SETTLED /* it is there, or not needed */
 };
 
-struct merge;
+struct spread_merge;
 
 struct reader {
     struct quoit *q;
