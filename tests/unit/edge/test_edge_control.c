@@ -223,9 +223,9 @@ static void a_monitor_has_ten_seconds_to_ask_however_it_drips(void **state)
     int fd = call(&at);
 
     say(fd, "GET /healthz HTTP/1.1\r\nHost: x\r\nA: ");
-    while (!h->user_conns[0].conn)
+    while (!h->seats[0].conn)
         uv_run(&r->control.loop.uv, UV_RUN_ONCE);
-    h->user_conns[0].since_ms -= 9000;
+    h->seats[0].since_ms -= 9000;
     http_sweep(h, loop_now_ms(&r->control.loop));
     say(fd, "b\r\n\r\n");
     assert_true(hear(r, fd) > 0);
@@ -235,7 +235,7 @@ static void a_monitor_has_ten_seconds_to_ask_however_it_drips(void **state)
     say(fd, "GET /hea");
     http_sweep(h, loop_now_ms(&r->control.loop) + 10000);
     assert_int_equal(hear(r, fd), 0);
-    while (h->user_conns[0].conn)
+    while (h->seats[0].conn)
         uv_run(&r->control.loop.uv, UV_RUN_ONCE);
     close(fd);
     rig_free(r);
