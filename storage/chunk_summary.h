@@ -1,9 +1,10 @@
-/* chunk_summary: the summary of a run of adjacent records of one area: counts and one digest. Pure.
+/* chunk_summary: the counts and digest of a *chunk*, a run of adjacent records in one area. Pure.
  *
- * Records of buckets with their own partitions lie in key order, so no arc of the ring can sum them
- * up. They count in chunks instead. A chunk is stored under its lowest bound, and reaches to the
- * next chunk or the end of its area. It changes in the same transaction as its records, and each
- * intact record counts in one. Chunks know nothing of partitions, and differ between replicas.
+ * The records of buckets with their own partitions are stored in key order, so they cannot be
+ * summarized by hash range like those of the shared ring. They are summarized by chunk instead. A
+ * summary is stored under the chunk's lower bound, and extends to the next chunk or the end of its
+ * area. It is updated in the same transaction as its records, and each intact record counts in
+ * exactly one. Chunks are independent of partitions, and differ between replicas.
  */
 #ifndef QUOIT_STORAGE_CHUNK_SUMMARY_H
 #define QUOIT_STORAGE_CHUNK_SUMMARY_H

@@ -1,16 +1,17 @@
-/* local_index: the entries of indexes, and the mark that says how far an index is built. Pure.
+/* local_index: the format of local index entries, and of the *mark* that records how far an index
+ * is built. Pure.
  *
- * An entry is a key without a value. It is a function of one record, so it is never logged, hashed
- * or sent, and can always be made anew. Numbers are big-endian:
+ * An entry is a key without a value. It is derived from one record, so it is never logged, hashed
+ * or replicated, and can always be rebuilt. Numbers are big-endian:
  *
  *   entry   u32 serial of the index | u16 zone | u32 area, or 0 | encoded value | store key
  *
- * The first three name a *region*: a zone of the shared ring, or an area of a bucket with its own
- * partitions. So a pass dirties few pages, and splits of partitions change nothing. The store
- * chooses the serial, anew for each build: what an earlier build has left cannot be in the way.
+ * The first three fields name a *region*: a zone of the shared ring, or an area of a bucket with
+ * its own partitions. So a pass dirties few pages, and partition splits change nothing. The store
+ * chooses a new serial for each build, so leftovers from an earlier build cannot interfere.
  *
- * A record that could not be read when the index was built has LOCAL_INDEX_DAMAGED as its value,
- * and every scan by the index meets it.
+ * A record that was unreadable when the index was built is indexed under LOCAL_INDEX_DAMAGED, and
+ * every scan of the index encounters it.
  *
  * A mark is a fact of the data file. Its name is big-endian, its value little-endian:
  *

@@ -1,13 +1,15 @@
 /* purge_rule: see purge_rule.h.
  *
- * A record that the closed floor forgets is on every slot, or replaced by a newer one, so it may
- * go. Under the opened floor a slot that is away may still hold an older value of the key. The
- * record must win against that value, so its header stays. In a bucket with a feed, readers
- * may still have to learn of a deletion or an expiry, so headers stay above the kept floor too.
+ * A record below the closed watermark is on every slot, or has been replaced by a newer one, so it
+ * may be removed. Below the opened watermark, a slot that is down may still hold an older value of
+ * the key. The record must win against that value, so its header stays. In a bucket with a change
+ * feed, consumers may still need to learn of a deletion or an expiry, so headers also stay above
+ * the kept watermark.
  *
- * A zone in which records with a long life expire one by one always holds an expired record. To
- * read it for each would cost far more than writing them did. So a purge also estimates when the
- * next one is worth its reading. The estimate errs early, by at most half of the time until then.
+ * A zone in which long-lived records expire one by one always contains an expired record. Reading
+ * the zone for each of them would cost far more than writing them did. So a purge also estimates
+ * when the next purge will be worthwhile. The estimate errs early, by at most half of the time
+ * until then.
  */
 #include "storage/purge_rule.h"
 

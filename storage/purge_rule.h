@@ -1,5 +1,5 @@
-/* purge_rule: what a purge does to one record, and when the records that it leaves will expire.
- * Pure. */
+/* purge_rule: decides whether a purge (garbage collection) keeps a record, drops its value or
+ * removes it, and tracks when the remaining records will expire. Pure. */
 #ifndef QUOIT_STORAGE_PURGE_RULE_H
 #define QUOIT_STORAGE_PURGE_RULE_H
 

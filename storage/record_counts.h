@@ -1,5 +1,5 @@
-/* record_counts: adds records to the counts of a range and takes them away again, in total and by
- * bucket. Pure. */
+/* record_counts: maintains the record counts of a range, in total and per bucket, as records are
+ * added and removed. Pure. */
 #ifndef QUOIT_STORAGE_RECORD_COUNTS_H
 #define QUOIT_STORAGE_RECORD_COUNTS_H
 

@@ -1,26 +1,28 @@
-/* fast_path: the common case of a get or a put, without the work that waiting for others takes.
+/* fast_path: serves the common case of a get or put without the machinery for waiting on other
+ * replicas.
  *
- * The long way of a request makes an operation with a timer, a message to this worker, a pending
- * entry and a tally of replies. The short way needs a slot of this worker that is READY, not sealed
- * and not suspect, in a partition of which no slot is joining.
+ * The slow path creates an operation with a timer, a message to this worker, a pending entry and a
+ * count of replies. The fast path requires a slot on this worker that is READY, not sealed and not
+ * suspect, in a partition that has no joining slot.
  *
- * A read keeps nothing at all. It is a client's get that needs one slot, or another coordinator's
- * get that is not a leader's question. Its record must be durable, undamaged, not expired and no
- * intent:
+ * A fast read keeps no state. It is a client's get that needs only one slot, or another
+ * coordinator's get that is not a leader's quorum read. Its record must be durable, intact,
+ * unexpired and not an intent:
  *
- *   event --> worker_wants_fast_read --> the caller reads the record --> worker_step_fast --> reply
+ *   event --> worker_wants_fast_read --> caller reads the record --> worker_step_fast --> reply
  *                    | no                                                  | no
  *                    '----------------------> worker_step <----------------'
  *
- * No event comes between its check and its reply, so the check is not repeated after the read.
+ * No event can come between the check and the reply, so the check is not repeated after the read.
  *
- * A write to an lww bucket goes straight to the store if the ring has one slot per partition, and
- * is acknowledged straight from the store's answer. It keeps its operation and its pending entry:
- * it must be answered at its deadline if the disk hangs, and stamped anew if it is superseded. So
- * it can change to the long way at either end.
+ * If the ring has one slot per partition, a write to an lww bucket goes straight to the store, and
+ * is acknowledged straight from the store's completion. It keeps its operation and its pending
+ * entry, because it must be answered at its deadline if the disk hangs, and get a new timestamp if
+ * it is superseded. So it can fall back to the slow path at either end.
  *
- * Deliberately not done: any error. Whatever could be refused goes the long way, which decides as
- * if this file did not exist. tests/unit/core/test_fast_path.c compares the answers of both ways.
+ * The fast path handles no errors. Anything that could be refused takes the slow path, which
+ * decides as if this file did not exist. tests/unit/core/test_fast_path.c compares the results of
+ * both.
  */
 #include "server/core/fast_path.h"
 #include "server/core/replica/recent_writes.h"

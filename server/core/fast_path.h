@@ -1,4 +1,4 @@
-/* fast_path: the common case of a write. See fast_path.c; the short way of a read is declared in
+/* fast_path: the fast path of a write. See fast_path.c. That of a read is declared in
  * seam/worker.h, because the caller takes part in it. Private to server/core. */
 #ifndef QUOIT_CORE_FAST_PATH_H
 #define QUOIT_CORE_FAST_PATH_H

@@ -1,5 +1,5 @@
-/* worker_lifecycle: makes and frees a worker, and tells its state to the edge. worker.c has its
- * step. */
+/* worker_lifecycle: creates and frees a worker, and reports its state to the edge. Its step
+ * function is in worker.c. */
 #include "proto/base/bytes.h"
 #include "server/core/feed/feed.h"
 #include "server/core/index/index.h"

@@ -1,8 +1,9 @@
-/* accept_loss: `quoitd accept-loss --data DIR [--yes]` lets an old copy serve as its node again.
+/* accept_loss: `quoitd accept-loss --data DIR [--yes]` lets an old copy of a data directory serve
+ * as its node again.
  *
- * For a cluster in which too many nodes went back to an earlier state to replace them all. Only
- * quoit.json changes: the copy gets a boot above all that the lost history has had, and its hellos
- * then tell the other nodes not to compare earlier boots (core/membership/disk_rollback.h).
+ * It is for a cluster in which too many nodes were rolled back to replace them all. Only quoit.json
+ * changes: the copy gets a boot count above any in the lost history, and its hellos then tell other
+ * nodes not to compare earlier boots (core/membership/disk_rollback.h).
  */
 #include "server/edge/process/disk.h"
 #include "server/edge/recover.h"

@@ -1,7 +1,7 @@
 /* chunk_writer: see chunk_writer.h.
  *
- * A chunk is cut by counting its records anew, when it is closed. By then it may have taken all the
- * records of a transaction, as it does when keys ascend; they are read once, and give many chunks.
+ * A chunk is split by recounting its records when it is closed. By then it may have received all
+ * records of a transaction, as happens when keys ascend; they are read once, and yield many chunks.
  */
 #include "storage/engine/chunk_writer.h"
 

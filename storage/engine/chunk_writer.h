@@ -1,11 +1,11 @@
-/* chunk_writer: keeps the chunks (storage/chunk_summary.h) right in one transaction of the apply
- * thread.
+/* chunk_writer: keeps the chunk summaries (storage/chunk_summary.h) up to date within one
+ * transaction of the apply thread.
  *
  *   enter(key), change the record, change(old, new), enter(next key), ... close
  *
- * One chunk is open at a time. It is written when a key beyond it is entered: cut if it has become
- * too large, joined with the one before if it has become small, deleted if it is empty. All
- * functions return LMDB codes, and leave the transaction's cursor where it is.
+ * One chunk is open at a time. It is written when a key beyond it is entered: split if it has
+ * become too large, merged with the previous one if it has become small, and deleted if it is
+ * empty. All functions return LMDB codes, and leave the transaction's cursor in place.
  */
 #ifndef QUOIT_STORAGE_CHUNK_WRITER_H
 #define QUOIT_STORAGE_CHUNK_WRITER_H

@@ -1,11 +1,11 @@
-/* digest_cache: sums of short intervals that an owner has computed, and keeps right under puts.
- * Pure.
+/* digest_cache: caches the digests (*sums*) of short key ranges that a worker has computed, and
+ * updates them on puts. Pure.
  *
- * A sum looks up each record that waits in a table, perhaps a million. A slot that moves is summed
- * again while its writes are paused, so that sum has to be cheap. Therefore the result is kept, in
- * *stretches* of some hundred microseconds of work each. A put into a stretch looks up the record
- * that it replaces, and corrects the sum. When these lookups have cost as much as computing the
- * stretch did, and no sum has used it meanwhile, it is forgotten.
+ * Computing a digest looks up each record in the memtables, possibly a million. A moving slot is
+ * digested again while its writes are paused, so that must be cheap. The results are therefore
+ * cached in *stretches*, each worth a few hundred microseconds of work. A put into a stretch looks
+ * up the record that it replaces, and adjusts the digest. A stretch is evicted once these lookups
+ * have cost as much as computing it did, without its digest being used in between.
  */
 #ifndef QUOIT_STORAGE_DIGEST_CACHE_H
 #define QUOIT_STORAGE_DIGEST_CACHE_H

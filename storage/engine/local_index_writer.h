@@ -1,10 +1,11 @@
-/* local_index_writer: keeps the entries of indexes in step with their records, within one
+/* local_index_writer: keeps local index entries consistent with their records, within one
  * transaction of the apply thread.
  *
- * The marks in the data file alone say which indexes are kept, and how far. So in every snapshot,
- * and after every crash, the records that a mark covers have their entries, whatever the store has
- * been told meanwhile. An entry too many does no harm: that of a damaged record may stay for as
- * long as its index. */
+ * Only the marks in the data file determine which indexes are maintained, and how far. So in every
+ * snapshot and after every crash, the records that a mark covers have their entries, whatever
+ * definitions the store has received since. A surplus entry is harmless: that of a damaged record
+ * may stay as long as its index does.
+ */
 #ifndef QUOIT_STORAGE_LOCAL_INDEX_WRITER_H
 #define QUOIT_STORAGE_LOCAL_INDEX_WRITER_H
 

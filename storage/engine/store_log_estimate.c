@@ -1,10 +1,10 @@
-/* store_log_estimate: the counts of a zone at a small, fixed price (owner's thread).
+/* store_log_estimate: estimates the counts of a zone at a small, fixed cost (owner's thread).
  *
- * The zone's summary tells what the data file holds. Whether an entry of the tables is a new record
- * or replaces one, only a lookup on disk can tell. Of many entries only some are looked up, and
- * each of them stands for those that were passed over. They lie in the order of their tokens, so
- * the choice is a fair one. One partition key with many sort keys can fill the tables alone, so the
- * walk ends after STORE_LOG_ESTIMATE_ENTRIES.
+ * The zone's summary covers the data file. Only a lookup on disk can tell whether a memtable entry
+ * is a new record or replaces one. If there are many entries, only a sample is looked up, and each
+ * represents those that were skipped. They are sorted by hash token, so the sample is unbiased. One
+ * partition key with many sort keys can fill the memtables alone, so the walk ends after
+ * STORE_LOG_ESTIMATE_ENTRIES.
  */
 #include "storage/engine/store_log_impl.h"
 

@@ -1,13 +1,14 @@
-/* store_log_index: the definitions of indexes, their entries in the tables, and the scrub's check.
+/* store_log_index: local index definitions, their entries in the memtables, and the scrub's check
+ * of them.
  *
  *   define --> indexes.set --+--> each owner, with its next chores: entries in the active table
  *                            +--> the apply thread: marks and entries in the data file
  *
- * A put only adds entries to its table. Those of the value that it replaces stay, so a scan by an
- * index meets the key, and reveals the LSN of the put that has ended the match.
+ * A put only adds entries to its memtable. The entries of the value that it replaces stay, so an
+ * index scan still finds the key, and reveals the LSN of the put that ended the match.
  *
- * A table that has records when an index is defined lacks their entries, and is frozen. So it is
- * with a table that found no memory for an entry: the put does not fail for that.
+ * A memtable that already has records when an index is defined lacks their entries, and is frozen.
+ * The same happens if there is no memory for an entry; the put does not fail because of that.
  */
 #include "storage/engine/store_log_impl.h"
 

@@ -1,11 +1,13 @@
-/* store_log_index: what the engine's files share about indexes. ../README.md tells the whole.
+/* store_log_index: the engine's private declarations for local indexes. ../README.md has the
+ * design.
  *
- *   store_log_index.c   definitions, entries in the tables, the scrub's check
- *   store_log_index_build.c   builds and removes indexes (apply thread)
- *   store_log_index_scan.c     a scan by an index (owner's thread)
+ *   store_log_index.c         definitions, entries in the memtables, the scrub's check
+ *   store_log_index_build.c   builds and drops indexes (apply thread)
+ *   store_log_index_scan.c    index scans (owner's thread)
  *
- * Tables and data file are indexed apart, and each says for itself whether its entries are
- * complete: a table by `lacks_from`, a snapshot by its marks. So no thread waits for another. */
+ * Memtables and the data file are indexed separately, and each records whether its entries are
+ * complete: a memtable in `lacks_from`, a snapshot in its marks. So no thread waits for another.
+ */
 #ifndef QUOIT_STORAGE_STORE_LOG_INDEX_H
 #define QUOIT_STORAGE_STORE_LOG_INDEX_H
 

@@ -1,4 +1,5 @@
-/* store_log_index_build: the apply thread makes the data file's indexes those that are defined.
+/* store_log_index_build: builds and drops local indexes on the apply thread, so that the data file
+ * matches the definitions.
  *
  *   defined --> mark, with a new serial --> build: the mark moves along the ring --> built
  *                     ^                                   |                            |
@@ -6,10 +7,10 @@
  *                                                    '--> sweep: entries without a mark go
  *
  * Each slice is one transaction, and does the first of these that is needed: delete marks, sweep,
- * make a mark, build. It keeps nothing that the data file does not say, so a crash loses one slice.
- * Slices run between all other work, also between those of a pass, and are paced like a purge.
+ * create a mark, build. All its state is in the data file, so a crash loses one slice. Slices run
+ * between all other work, even between those of a pass, and are throttled like a purge.
  *
- * Records come first. A build stops while there is still room for puts. And if records cannot be
+ * Records have priority. A build stops while there is still space for puts. If records cannot be
  * written together with their entries, for lack of space or because of damage, all marks are
  * deleted, which takes a few pages. The records then need no entries, and the sweep frees space.
  */

@@ -1,17 +1,17 @@
-/* store_log_index_scan: a page of a scan, by way of indexes.
+/* store_log_index_scan: reads one page of a scan through local indexes.
  *
- * It goes through the span region by region (storage/local_index.h). In each it *picks* the store
- * keys of the entries in the wanted ranges, from both tables and the snapshot, sorts them, and
- * reads those records as a get does. A record's newest state lies in one of the three, and has its
- * entry there. So none is missed, also beside loads and wipes. A record that has changed since is
- * given all the same: the caller's filter decides.
+ * It goes through the key span region by region (storage/local_index.h). In each region it *picks*
+ * the store keys of the entries in the wanted ranges, from both memtables and the snapshot, sorts
+ * them, and reads those records as a get does. A record's newest state is in one of the three, and
+ * has its entry there, so none is missed, even during loads and wipes. A record that has changed
+ * since is still returned: the caller's filter decides.
  *
- * Only the lowest keys are kept, as many as the page has room for. The first key that was dropped
- * is the *horizon*. The entries of one value lie in the order of their keys, so their walk begins
- * at the cursor and ends at the horizon. A range of values is walked whole for each page.
+ * Only the lowest keys are kept, as many as fit in the page. The first dropped key is the
+ * *horizon*. The entries of one value are sorted by key, so their walk starts at the cursor and
+ * ends at the horizon. A range of values is walked in full for each page.
  *
- * Whatever else happens, the plain scan takes over from the place that has been reached: an index
- * that is not built, too many entries, damage. It also is the one to report a damaged record.
+ * In every other case (an index that is not built, too many entries, damage) the plain scan takes
+ * over from the position reached. It is also the one that reports a damaged record.
  */
 #include "storage/engine/store_log_impl.h"
 

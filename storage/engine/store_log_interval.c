@@ -1,10 +1,10 @@
-/* store_log_interval: counts, sums, weights and cuts of an interval of own records (owner's
- * thread).
+/* store_log_interval: counts, digests, sizes and split points of a key range in a bucket with its
+ * own partitions (owner's thread).
  *
- * A sum goes through the interval piece by piece. A chunk that lies wholly in it is taken as it is,
- * and corrected by one lookup for each entry that the tables hold over it. All else is walked
- * record by record: the chunks at both ends, gaps, damaged chunks, those under a wipe or under many
- * entries, and those of which a filter may leave something out.
+ * A digest is computed piece by piece. For a chunk that is entirely inside the range, the stored
+ * summary is used, corrected by one lookup for each memtable entry in it. Everything else is read
+ * record by record: the chunks at both ends, gaps, damaged chunks, chunks under a wipe or with many
+ * memtable entries, and chunks from which a filter may omit something.
  */
 #include "storage/engine/store_log_impl.h"
 

@@ -1,13 +1,13 @@
-/* store_log_space: is there room for a put?
+/* store_log_space: decides whether there is disk space for a put.
  *
  *                       written             put                      room
  *   |== in the data file ==|== in the tables ==|== may still come =====| refused
  *
- * All are bytes on disk, counted since the start: `put` grows with each put, `written` follows when
- * it is in the data file, and a look at map and file system moves `room`.
+ * All three are bytes on disk, counted since startup. `put` grows with each put, `written` follows
+ * when the put is in the data file, and each check of the map and the file system updates `room`.
  *
- * The estimate assumes that each record in the tables takes new space, though some replace records
- * and many share a page. The true size shows only in the data file.
+ * The estimate assumes that each memtable record takes new space, although some replace records and
+ * many share a page. The true size is known only in the data file.
  */
 #include "proto/base/number.h"
 #include "proto/os/clocks.h"

@@ -1,15 +1,15 @@
-/* address_cache: remembers where recently read records lie in the data file's map, by a hash of
- * their key, so that a get need not search LMDB's tree. One thread uses it.
+/* address_cache: caches the addresses of recently read records in the data file's memory map, by a
+ * hash of their key, so that a get need not search LMDB's tree. Used by one thread.
  *
- * It holds addresses, never bytes. An address is a candidate: the caller compares the key that lies
- * there, and checks the record as after a search.
+ * It holds addresses, never data. An address is only a candidate: the caller compares the key
+ * stored there, and validates the record as it would after a search.
  *
- * Addresses belong to an *edition* of the records. A transaction that changes any record makes a
+ * Addresses belong to an *edition* of the records. A transaction that changes any record starts a
  * new edition, because LMDB moves whole pages and later reuses the old ones. Only addresses of the
- * present edition are found.
+ * current edition are returned.
  *
- * The index takes no memory before the first address, grows while it fills, and never shrinks. When
- * it may not grow, or finds no memory, new addresses push old ones out.
+ * The cache takes no memory before the first address, grows as it fills, and never shrinks. When it
+ * may not grow, or is out of memory, new addresses evict old ones.
  */
 #ifndef QUOIT_STORAGE_ADDRESS_CACHE_H
 #define QUOIT_STORAGE_ADDRESS_CACHE_H

@@ -1,10 +1,10 @@
-/* store_lmdb_order: how LMDB compares the keys of records.
+/* store_lmdb_order: a faster key comparison for LMDB.
  *
- * The order is LMDB's own, byte by byte and the shorter key first, so files of any version and the
- * mdb_* tools agree with it. Only the way differs: a key begins with its token, eight bytes of a
- * hash, so comparing two numbers nearly always decides, without a call of memcmp. That saves a
- * tenth of a search. Own keys of an area share 16 bytes, so it goes on by numbers. Keys of a
- * damaged page may have any length.
+ * The order is LMDB's own, bytewise with the shorter key first, so files of any version and the
+ * mdb_* tools agree with it. Only the method differs. A key starts with its hash token of eight
+ * bytes, so comparing two integers nearly always decides, without calling memcmp. That saves a
+ * tenth of a search. The keys in one area of a bucket's own partitions share 16 bytes, so the
+ * comparison continues by integers. Keys on a damaged page may have any length.
  */
 #include "storage/lmdb/store_lmdb_impl.h"
 

@@ -1,6 +1,6 @@
-/* store_mem_index: the model's indexes. It keeps no entries, but works out each record's when a
- * scan meets it. A build is only a count of zones, which grows with the calls of the store. Private
- * to storage/model. */
+/* store_mem_index: local indexes in the model store. It keeps no entries, but computes those of
+ * each record when a scan reaches it. A build is just a count of zones, which grows with calls to
+ * the store. Private to storage/model. */
 #ifndef QUOIT_STORAGE_STORE_MEM_INDEX_H
 #define QUOIT_STORAGE_STORE_MEM_INDEX_H
 

@@ -1,5 +1,5 @@
-/* store_mem_scan: each condition of a scan cuts a span of indexes shorter, and the page is filled
- * from one end of what is left. */
+/* store_mem_scan: see store_mem_scan.h. Each condition of a scan narrows a range of array
+ * positions, and the page is filled from one end of what remains. */
 #include "storage/model/store_mem_scan.h"
 
 #include <stdlib.h>

@@ -1,5 +1,6 @@
-/* access: see access.h. Users and revoked keys are found by binary search, because unpacking has
- * checked their order. A role that a user names and that does not exist gives nothing. */
+/* access: see access.h. Users and revoked keys are found by binary search; their order was checked
+ * when the value was unpacked. A role that is assigned to a user but does not exist grants nothing.
+ */
 #include "server/core/access/access.h"
 
 #include <stdatomic.h>

@@ -1,7 +1,7 @@
-/* access: the users and roles of a cluster, as an immutable value that is quick to ask. Pure.
+/* access: the cluster's users and roles, as an immutable value with fast lookups. Pure.
  *
- * It is made from the `access` bytes of a ring. References are counted atomically, so threads may
- * share it. What a request needs: permissions.h. How the value is changed: access_change.h.
+ * It is built from the `access` bytes of a ring. The reference count is atomic, so threads may
+ * share it. permissions.h says what a request needs, and access_change.h how the value is modified.
  */
 #ifndef QUOIT_CORE_ACCESS_H
 #define QUOIT_CORE_ACCESS_H

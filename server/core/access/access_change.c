@@ -1,5 +1,5 @@
-/* access_change: see access_change.h. An order is carried out on a copy of the value, which is then
- * packed: only that shows whether it fits. */
+/* access_change: see access_change.h. A change is applied to a copy of the value, which is then
+ * packed, because only packing shows whether it still fits. */
 #include "server/core/access/access_change.h"
 
 #include "proto/base/array.h"

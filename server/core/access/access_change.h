@@ -1,12 +1,13 @@
-/* access_change: the access value that follows an operator's order, or the use of a join token.
- * Pure.
+/* access_change: computes the new users and roles after an operator's request, or after a join
+ * token is used. Pure.
  *
- * A proposal for the register may end with an unknown outcome, and its order is then judged again
- * against newer rings. That a ring is not as ordered does not show that the proposal lost: another
- * administrator may have revoked the grant meanwhile, and must not see it come back. So each order
- * has a random id, and the value lists the ids of its last ACCESS_CHANGE_IDS_MAX changes.
+ * A proposal to the register can end with an unknown outcome, and the request is then evaluated
+ * again against newer rings. A ring that lacks the change does not prove that the proposal failed:
+ * another administrator may have revoked the grant in the meantime, and it must not come back. So
+ * each request has a random id, and the value lists the ids of its last ACCESS_CHANGE_IDS_MAX
+ * changes.
  *
- * Each change also removes expired tokens, and grants for dropped buckets.
+ * Every change also removes expired join tokens, and grants on dropped buckets.
  */
 #ifndef QUOIT_CORE_ACCESS_CHANGE_H
 #define QUOIT_CORE_ACCESS_CHANGE_H

@@ -1,10 +1,10 @@
-/* access_change_keys: revoked keys, and join tokens.
+/* access_change_keys: changes to revoked certificate keys and join tokens.
  *
- * A revoked key is forgotten only when room is needed: a wrong clock could make a certificate seem
- * expired, and an authority may certify the same key again.
+ * A revoked key is only forgotten when its space is needed: a wrong clock could make a certificate
+ * look expired, and a CA may certify the same key again.
  *
- * A used token stays until it expires, so that its machine can ask again after a lost answer. If
- * the list is full, the oldest used one gives way. A token that is not listed is refused.
+ * A used join token is kept until it expires, so that its machine can retry after a lost response.
+ * If the list is full, the oldest used one is evicted. A join token that is not listed is refused.
  */
 #include "server/core/access/access_edit.h"
 

@@ -1,9 +1,9 @@
-/* access_change_roles: the orders about roles.
+/* access_change_roles: changes to roles and their grants.
  *
- * A role has one grant for each pair of bucket and prefix. GRANT adds rights to the grant of that
- * pair, and REVOKE takes them from it. Grants only add up, so a part cannot be cut out of a wider
- * one. A REVOKE that would take nothing although the role has the right for some of those keys is
- * therefore refused.
+ * A role has one grant per pair of bucket and key prefix. GRANT adds permissions to that grant and
+ * REVOKE removes them. Grants are purely additive, so a narrower prefix cannot be excluded from a
+ * wider one. A REVOKE is therefore refused if it would remove nothing even though the role has the
+ * permission for some of those keys.
  */
 #include "proto/base/array.h"
 #include "server/core/access/access.h"

@@ -1,7 +1,7 @@
-/* access_change_users: the orders about users.
+/* access_change_users: changes to users.
  *
- * A name that does not exist is refused also where the value would be as ordered, as in DROP: an
- * operator who has mistyped it must not believe that somebody is locked out.
+ * An unknown name is an error even where the result would be as requested, as in DROP. An operator
+ * who mistyped the name must not believe that somebody has been locked out.
  */
 #include "server/core/access/access_edit.h"
 

@@ -1,5 +1,5 @@
-/* access_edit: an access value that is being changed. Private to access_change*.c and
- * access_edit.c. */
+/* access_edit: a mutable copy of the users and roles, used while a change is applied. Private to
+ * access_change*.c and access_edit.c. */
 #ifndef QUOIT_CORE_ACCESS_EDIT_H
 #define QUOIT_CORE_ACCESS_EDIT_H
 

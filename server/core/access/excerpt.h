@@ -1,14 +1,15 @@
-/* excerpt: what a node that is no member learns of the access value. Pure.
+/* excerpt: the reduced access data that is sent to nodes that are not members. Pure.
  *
- * A ring goes whole only to the nodes that it names. Any other node gets it with an *excerpt* in
- * place of the access value: the revoked keys, by which it guards its own links. No user, role,
- * hash or token is in it. A candidate gets the whole value with the first ring that names it.
+ * The full ring only goes to the nodes that it lists. Any other node gets an *excerpt* in place of
+ * the users and roles. It has only the revoked keys, which that node needs to protect its own
+ * links, and no user, role, password hash or join token. A candidate gets the full value with the
+ * first ring that lists it.
  *
- * A member must never take an excerpt for the value, also not from a candidate of a version that
- * knows no excerpts and passes its ring on. Members of that version cannot tell one. So a
- * candidate's excerpt counts no changes, and every node that has seen a change refuses it
- * (../ring/ring_next.c). Only a former member is told the true count: it must take the ring to
- * learn that it has been removed, and then stops.
+ * A member must never mistake an excerpt for the full value, even if a candidate of a version that
+ * predates excerpts passes its ring on. Members of that version cannot recognize one. So the change
+ * counter of a candidate's excerpt is zero, and every node that has seen a change rejects it
+ * (../ring/ring_next.c). Only a former member gets the true counter: it has to accept the ring to
+ * learn that it was removed, and then it stops.
  */
 #ifndef QUOIT_CORE_EXCERPT_H
 #define QUOIT_CORE_EXCERPT_H

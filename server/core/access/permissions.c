@@ -1,7 +1,7 @@
 /* permissions: see permissions.h.
  *
- * A write needs read as well if its answer or its effect depends on what the key holds: otherwise a
- * user that may only write could find values out by trying conditions.
+ * A write also needs the read permission if its response or its effect depends on the key's value.
+ * Otherwise a write-only user could discover values by trying conditions.
  */
 #include "server/core/access/permissions.h"
 

@@ -1,8 +1,8 @@
-/* permissions: which rights a request needs, by its operation and its fields. Pure.
+/* permissions: the permissions that a request needs, by operation and fields. Pure.
  *
- * This is the whole table; proto/README.md and docs/operate/security.md repeat it for their
- * readers. An operation that is added to op_table.h does not compile here until it has its line.
- * Only policies_shared_cost (../ring/policies.h) adds to it, because that needs the ring.
+ * This is the complete table; proto/README.md and the manual repeat it for their readers. An
+ * operation that is added to op_table.h does not compile until it has a case here. The only
+ * additional check is policies_shared_cost (../ring/policies.h), which needs the ring.
  */
 #ifndef QUOIT_CORE_PERMISSIONS_H
 #define QUOIT_CORE_PERMISSIONS_H

@@ -1,9 +1,10 @@
-/* stale_access: may the users and rights that this node knows be long out of date? Pure.
+/* stale_access: detects that this node's copy of the users and permissions may be long out of date,
+ * because it cannot reach the voters. Pure.
  *
- * A change is decided by a majority of the voters. A voter *confirms* this node's ring by a message
- * that names no newer epoch. A node is cut off if no majority has confirmed its ring for a time. So
- * a node that hears the voters again stays cut off until it has their ring. A node that starts gets
- * the whole time.
+ * Changes are decided by a majority of the voters. A voter *confirms* this node's ring by sending a
+ * message that names no newer epoch. The node is *cut off* if no majority has confirmed its ring
+ * within a timeout. So a node that hears from the voters again stays cut off until it has their
+ * ring. A node that has just started gets the full timeout.
  */
 #ifndef QUOIT_CORE_STALE_ACCESS_H
 #define QUOIT_CORE_STALE_ACCESS_H

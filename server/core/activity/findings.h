@@ -1,17 +1,18 @@
-/* findings: says why the load is uneven, and what would cure it. Pure.
+/* findings: diagnoses why load is uneven, and suggests a fix. Pure.
  *
- * A *node's share* is all requests, divided by the members that were heard. In this order:
+ * A *node's share* is the total request rate divided by the number of members that responded. The
+ * checks run in this order:
  *
  *     one key     it has FINDING_KEY_PERMILLE of the requests, or half a node's share if that is
  *                 less; or FINDING_BYTES_PERMILLE of the bytes
- *     many keys   without such keys, a bucket's partition has more than one and a half shares, so
- *                 that it would overload whichever node had it
- *     movable     a node holds a quarter more requests than its weight gives it, and one of its
- *                 partitions would fit a quieter node
- *     one node    clients send it far more than its share, for partitions that others lead
- *     one user    among FINDING_USERS_MIN users or more, one sends two thirds of the requests
+ *     many keys   apart from such keys, a bucket's partition has more than 1.5 shares, so it
+ *                 would overload any node
+ *     movable     a node serves 25 % more requests than its weight entitles it to, and one of its
+ *                 partitions would fit on a quieter node
+ *     one node    clients send it far more than its share, for partitions that other nodes lead
+ *     one user    among at least FINDING_USERS_MIN users, one sends two thirds of the requests
  *
- * Keys, bounds and users stand in no sentence, because not every viewer may see them.
+ * The texts contain no keys, bounds or user names, because not every viewer may see those.
  */
 #ifndef QUOIT_CORE_FINDINGS_H
 #define QUOIT_CORE_FINDINGS_H

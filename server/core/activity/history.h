@@ -1,12 +1,12 @@
-/* history: a node's requests of the last five minutes and of the last hour, in steps. Pure.
+/* history: time series of a node's requests over the last five minutes and the last hour. Pure.
  *
- * Steps begin at multiples of their length on the wall clock, so those of different nodes add up. A
- * second belongs to the step in which it ends. Rates go by the time that a step has really covered,
- * so a clock that jumps or a process that was stopped leaves gaps, and no wrong rates.
+ * Steps are aligned to the wall clock, so that the series of different nodes can be added. A second
+ * belongs to the step in which it ends. Rates are based on the time that a step actually covered,
+ * so a clock jump or a stopped process leaves gaps rather than wrong rates.
  *
- * The *heat* of a partition is its reads and writes in each step. It stays at its place among the
- * keys when the partitions of a bucket change: a split shares it out evenly, a merge adds it up,
- * and a drop clears it. A partition takes 1 KiB from its first request on.
+ * The *heat* of a partition is its reads and writes in each step. It stays with the key range when
+ * a bucket's partitions change: a split divides it evenly, a merge adds it up, and a drop clears
+ * it. A partition takes 1 KiB of memory from its first request on.
  */
 #ifndef QUOIT_CORE_HISTORY_H
 #define QUOIT_CORE_HISTORY_H

@@ -1,8 +1,9 @@
-/* recent: a node's requests of the last two seconds, added up from its workers' sheets. Pure.
+/* recent: a node's request rates over the last two seconds, summed from its workers' per-second
+ * counts (*sheets*, tally.h). Pure.
  *
- * Each worker's counts become rates by the time that its own sheets cover, so workers need not end
- * their seconds together. A worker that has sent no sheet for RECENT_STALE_MS is idle or hangs, and
- * adds nothing. Rows of buckets that the ring no longer has are left out.
+ * Each worker's counts are divided by the time that its own sheets cover, so workers need not be
+ * synchronized. A worker that has sent no sheet for RECENT_STALE_MS is idle or stuck, and
+ * contributes nothing. Buckets that are no longer in the ring are left out.
  */
 #ifndef QUOIT_CORE_RECENT_H
 #define QUOIT_CORE_RECENT_H

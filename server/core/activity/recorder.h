@@ -1,9 +1,9 @@
-/* recorder: a fair sample of one worker's requests, for `quoit admin hot --record`. Pure.
+/* recorder: a uniform sample of one worker's requests, for `quoit admin hot --record`. Pure.
  *
- * A *recording* has the number that its client has drawn. Between two takes it keeps a reservoir
- * (Vitter's algorithm R): each request has the same chance to be in it, whether its key is hot or
- * cold. A take gives the entries weights that add up to the number of requests. Without a recording
- * the recorder has no memory, and is not to be told of requests.
+ * A recording is identified by a random number that its client chose. Between two fetches it keeps
+ * a reservoir (Vitter's algorithm R): every request has the same chance of being in it, whether its
+ * key is hot or cold. A fetch weights the entries so that they add up to the number of requests.
+ * Without a recording the recorder holds no memory, and must not be passed any requests.
  */
 #ifndef QUOIT_CORE_RECORDER_H
 #define QUOIT_CORE_RECORDER_H

@@ -1,12 +1,12 @@
-/* redact: takes out of an answer about activity what its viewer may not see. Pure.
+/* redact: removes from an activity report what its viewer may not see. Pure.
  *
- *     viewer               keys and bounds          users and clients' addresses
- *     free                 all                      all
+ *     viewer               keys and bounds          users and client addresses
+ *     unrestricted         all                      all
  *     a user               those that it may read   all
  *     neither              none                     none
  *
- * Nobody sees the keys of a global index: they are hashes of values. Figures stay. Whether the
- * viewer may ask at all is not decided here (../access/permissions.h).
+ * Nobody sees the keys of a global index, because they are hashes of values. Numbers are never
+ * removed. Whether the viewer may ask at all is decided in ../access/permissions.h.
  */
 #ifndef QUOIT_CORE_REDACT_H
 #define QUOIT_CORE_REDACT_H

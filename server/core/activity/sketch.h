@@ -1,18 +1,18 @@
-/* sketch: finds the partition keys that have most of a worker's requests, in bounded memory. Pure.
+/* sketch: finds a worker's hot keys (heavy hitters) in bounded memory. Pure.
  *
- * A key that the sketch holds is counted exactly. Of the requests for other keys, a random sample
- * brings its key in. The sample thins out while a second goes on: at first it is every request,
- * after n of them about one in n / SKETCH_DENSITY. So few requests are all counted, and a million
- * bring in only some thousand keys. Reads, writes and bytes are sampled apart, so that many reads
- * hide neither a key that is written nor one with a large value. (Manku and Motwani, "Approximate
- * frequency counts over data streams", 2002: sticky sampling.)
+ * A partition key that is in the sketch is counted exactly. Other keys enter through a random
+ * sample of their requests. The sampling rate falls during each second: it starts with every
+ * request, and after n requests is about one in n / SKETCH_DENSITY. So light traffic is counted in
+ * full, and a million requests add only a few thousand keys. Reads, writes and bytes are sampled
+ * separately, so that many reads hide neither a write-heavy key nor one with a large value. (Manku
+ * and Motwani, "Approximate frequency counts over data streams", 2002: sticky sampling.)
  *
- * A count is never too high. It lacks what came before the key was brought in: on average less than
- * one in SKETCH_DENSITY of the second's requests. Keys that stand out stay for the next second, and
- * then lack nothing.
+ * A count is never too high. It misses the requests from before the key entered: on average less
+ * than one in SKETCH_DENSITY of that second's requests. Keys that stand out are kept for the next
+ * second, and their counts are then complete.
  *
- * Keys are told apart by their tokens. Within a bucket's own partition these have 24 bits, so one
- * key in 16 million is counted together with a given other key of its partition.
+ * Keys are identified by their hash tokens. Within a bucket's own partition these have 24 bits, so
+ * two keys of one partition are counted together with a chance of one in 16 million.
  */
 #ifndef QUOIT_CORE_SKETCH_H
 #define QUOIT_CORE_SKETCH_H

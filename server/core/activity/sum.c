@@ -1,4 +1,4 @@
-/* sum: takes the shares in. See sum.h; sum_result.c gives the result. */
+/* sum: accumulates the partial reports. See sum.h; sum_result.c produces the result. */
 #include "server/core/activity/sum.h"
 
 #include "proto/base/number.h"

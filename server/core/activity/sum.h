@@ -1,10 +1,11 @@
-/* sum: adds up what several nodes, or the parts of one, tell about their activity. Pure.
+/* sum: aggregates the activity reports (*shares*) of several nodes, or of the parts of one node.
+ * Pure.
  *
  *     sum_init --> sum_add, for each share --> sum_end_share: this node's own, for another node
  *                                          '-> sum_end: ranked and described, for a client
  *
- * Rates add up, because a request is counted only by the node that its client has sent it to. A key
- * that is not among one node's busiest lacks that node's share.
+ * Rates can be added, because a request is counted only by the node that its client sent it to. If
+ * a key is not among one node's busiest, its total misses that node's part.
  */
 #ifndef QUOIT_CORE_SUM_H
 #define QUOIT_CORE_SUM_H

@@ -1,5 +1,5 @@
-/* sum_result: folds, ranks and cuts the lists of a sum, and describes them by the ring. See
- * sum.h. */
+/* sum_result: merges, ranks and truncates the lists of an aggregated report, and adds details from
+ * the ring. See sum.h. */
 #include "server/core/activity/sum.h"
 
 #include "proto/base/err.h"

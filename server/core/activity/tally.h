@@ -1,12 +1,12 @@
-/* tally: what one worker counts of its clients' requests, a second at a time. Pure.
+/* tally: one worker's counts of client requests, per second. Pure.
  *
- * A request is counted when it is answered: for its partition, its bucket and its user exactly, and
- * for its key by the sketch. A sample of the requests is timed. At the end of a second the counts
- * become a *sheet*, which never changes and so can be read by another thread.
+ * A request is counted when it is answered: exactly for its partition, bucket and user, and through
+ * the sketch for its key. Latency is measured for a sample of the requests. At the end of each
+ * second the counts become a *sheet*, an immutable snapshot that another thread can read.
  *
- * A transaction is one request of its user, and one of each key, partition and bucket that it
- * names: a write where one of its items writes, else a read. So no row exceeds the total, which is
- * the sum of the users.
+ * A transaction counts as one request for its user, and as one for each key, partition and bucket
+ * that it touches: a write where one of its items writes, otherwise a read. So no row exceeds the
+ * total, which is the sum over the users.
  */
 #ifndef QUOIT_CORE_TALLY_H
 #define QUOIT_CORE_TALLY_H

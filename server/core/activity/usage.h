@@ -1,4 +1,5 @@
-/* usage: the requests of one key, partition, bucket or user, and a table of such. Pure. */
+/* usage: request counters for one key, partition, bucket or user, and a hash table of them. Pure.
+ */
 #ifndef QUOIT_CORE_USAGE_H
 #define QUOIT_CORE_USAGE_H
 

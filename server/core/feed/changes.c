@@ -1,12 +1,13 @@
-/* changes: answers a client's `changes`. Any worker can, whichever journal the reader follows.
+/* changes: serves a client's `changes` request. Any worker can, whichever worker's journal the
+ * consumer follows.
  *
- *   asking    the followed worker is asked for the next keys of its journal (listen.c)
- *   queued    each key gets a get that includes the followed slot (../request/feed_read.h)
- *   reading   the last of those gets are under way
+ *   asking    ask the followed worker for the next keys in its journal (listen.c)
+ *   queued    read each key with a get that includes the followed slot (../request/feed_read.h)
+ *   reading   the last of those gets are in flight
  *
- * The answer *ends* before a key for which this worker has no room, and the reader asks on from
- * there. A key that cannot be read makes its span *lost*, so that it does not hold up the others.
- * So does a followed worker that is down or silent, for all spans.
+ * The response ends before the first key for which this worker has no space, and the consumer
+ * continues from there. If a key cannot be read, its span is reported as *lost*, so that it does
+ * not hold up the others. If the followed worker is down or silent, all spans are lost.
  */
 #include "proto/base/number.h"
 #include "server/core/feed/feed.h"

@@ -1,4 +1,4 @@
-/* feed: what the worker calls to serve `changes` (README.md). Private to server/core. */
+/* feed: the worker's interface to the change feed (README.md). Private to server/core. */
 #ifndef QUOIT_CORE_FEED_H
 #define QUOIT_CORE_FEED_H
 

@@ -1,8 +1,8 @@
-/* listen: the followed worker's side of `changes`. It tells the next keys of its journal.
+/* listen: the followed worker's side of `changes`: a long poll for the next keys in its journal.
  *
- * A request that finds nothing waits as a listener. After each write all listeners look at the new
- * entries, so one that is not concerned never falls behind the journal's tail. A reply has either
- * lost spans or entries.
+ * A request that finds nothing waits as a listener. After each write all listeners advance over the
+ * new entries, so even one that is unaffected never falls behind the journal's tail. A reply has
+ * either lost spans or entries.
  */
 #include "proto/base/number.h"
 #include "proto/order_span.h"

@@ -1,16 +1,18 @@
-/* backfill: the catch-ups of spans, and the writes of their tokens.
+/* backfill: builds global indexes, or catches them up, by scanning a partition; also writes the
+ * checkpoints.
  *
- * A pass takes the journal's position (F2) and our slot's settled floor (F1), and then reads the
- * records above the span's time, page by page, from our slot and a majority (F3). The first pass of
- * an index, from time 0, is its build.
+ * A *pass* notes the journal's position (F2 in ../feed/README.md) and our slot's settled watermark
+ * (F1). It then reads the records newer than the span's time, page by page, from our slot and a
+ * majority (F3). The first pass of an index, from time 0, is its build.
  *
- * Spans take *turns*. A turn is one page with the puts of its entries, or the put of a token. Pages
- * are short, and a turn is followed by a rest, so that clients' requests get in between. A span
- * whose turn has failed pauses, and keeps its cursor.
+ * Spans take *turns*. A turn is one page with the puts of its entries, or the put of a checkpoint.
+ * Pages are short and each turn is followed by a pause, so that client requests get through. A span
+ * whose turn fails backs off, and keeps its cursor.
  *
- * Builds and other work have a queue each, and alternate. A build finishes one span before it
- * begins the next, so that a restart loses little. While this worker has clients, a build is
- * *gentle*: its pages are shorter, and lie apart. Catch-ups are not, because readers see their lag.
+ * Builds and other work have separate queues, which alternate. A build finishes one span before it
+ * starts the next, so that a restart loses little. While this worker has clients, a build is
+ * throttled (*gentle*): its pages are shorter and further apart. Catch-ups are not throttled,
+ * because readers see their lag.
  */
 #include "server/core/index/checkpoints.h"
 #include "server/core/index/indexer.h"

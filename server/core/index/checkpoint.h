@@ -1,16 +1,18 @@
-/* checkpoint: how far one partition has been fed into a global index. Pure; private to this room.
+/* checkpoint: records how far one partition has been indexed into a global index. Pure; private to
+ * this folder.
  *
- * A token is a record of the hidden bucket, under CHECKPOINTS_KEY. Numbers are big-endian:
+ * A checkpoint is a record in the index's hidden bucket, under CHECKPOINTS_KEY. Numbers are
+ * big-endian:
  *
  *     sort key   u32 id of the index | u32 partition | u64 cut
  *     value      u64 time | u32 area | u16 length of low | low | high
  *
- * Each write in those bounds of that area, up to that time, has its entry. Even with time 0 it says
- * that the keys were listed once. The *cut* is the epoch that gave a row its interval, or the
- * number of shared partitions. So no sort key returns after a split or merge, and an old token can
- * be deleted without a race.
+ * Every write within those bounds of that area, up to that time, has its index entry. Even with
+ * time 0, a checkpoint says that the keys have been listed once. The *cut* is the epoch at which a
+ * bucket's partition got its key range, or the number of shared partitions. So no sort key is
+ * reused after a split or merge, and an old checkpoint can be deleted without a race.
  *
- * The record whose sort key is the id alone is the *mark*: the first build was complete.
+ * The record whose sort key is just the id is the *mark*: it says that the first build is complete.
  */
 #ifndef QUOIT_CORE_CHECKPOINT_H
 #define QUOIT_CORE_CHECKPOINT_H

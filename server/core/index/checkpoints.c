@@ -1,12 +1,13 @@
-/* checkpoints: reads the tokens of an index (checkpoint.h), and acts on what they say.
+/* checkpoints: reads the checkpoints of an index (checkpoint.h), and acts on them.
  *
- *   get the mark --> scan the tokens --> put the mark, if they cover all partitions
+ *   get the mark --> scan the checkpoints --> put the mark, if they cover all partitions
  *
- * One read serves all who want it: new spans, which take their time from it; those who have asked;
- * a worker that has stored all its tokens and waits for the build to end; and the *keeper*, the
- * driver of the tokens' own partition, which deletes those that nobody needs.
+ * One read serves everybody who needs it: new spans, which take their time from it; callers that
+ * have asked; a worker that has stored all its checkpoints and waits for the build to finish; and
+ * the *keeper*, the driver of the partition that holds the checkpoints, which deletes obsolete
+ * ones.
  *
- * A worker says "built" only once a majority holds the mark, so that every later read agrees.
+ * A worker reports "built" only once a majority has the mark, so that every later read agrees.
  */
 #include "server/core/index/checkpoints.h"
 

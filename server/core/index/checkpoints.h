@@ -1,6 +1,7 @@
-/* checkpoints: whether the first build of a global index is complete. Private to server/core.
+/* checkpoints: finds out whether the first build of a global index is complete. Private to
+ * server/core.
  *
- * The tokens of an index lie in its hidden bucket, under a key that is shorter than any entry's.
+ * The checkpoints are stored in the index's hidden bucket, under a key shorter than any entry's.
  */
 #ifndef QUOIT_CORE_CHECKPOINTS_H
 #define QUOIT_CORE_CHECKPOINTS_H

@@ -1,8 +1,8 @@
-/* clean: deletes the stale entries that no query comes across. Private to server/core.
+/* clean: deletes stale global index entries that no query comes across. Private to server/core.
  *
  * A *pass* reads all entries in the partitions that this worker drives, as a lookup does
- * (../request/scan_lookup.h). One begins when a quarter of them are new, and once a day. It keeps
- * nothing on disk: a pass that is cut short leaves stale entries, which change no answer.
+ * (../request/scan_lookup.h). A pass starts when a quarter of the entries are new, and once a day.
+ * It keeps no state on disk: an interrupted pass leaves stale entries, which affect no result.
  */
 #ifndef QUOIT_CORE_CLEAN_H
 #define QUOIT_CORE_CLEAN_H

@@ -1,8 +1,9 @@
-/* follow_journal: feeds the keys of this worker's journal into the global indexes of their buckets.
+/* follow_journal: adds the keys in this worker's journal to the global indexes of their buckets.
  *
- * Each key is a *job*: a get that includes our slot (F3), and then a put for each index. Jobs end
- * in any order, so one that hangs takes only its own place. A floor in the journal raises a span's
- * time once that span's jobs before it have ended (F1). A job that fails leaves a gap.
+ * Each key is a *job*: a get that includes our slot (F3 in ../feed/README.md), then a put for each
+ * index. Jobs finish in any order, so one that hangs blocks no other. A watermark in the journal
+ * advances a span's time once that span's earlier jobs have finished (F1). A failed job leaves a
+ * gap.
  */
 #include "server/core/index/indexer.h"
 #include "server/core/request/feed_read.h"

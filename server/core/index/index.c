@@ -1,4 +1,4 @@
-/* index: see index.h. It passes each call on to the parts of this room. */
+/* index: see index.h. Forwards each call to the other files in this folder. */
 #include "server/core/index/index.h"
 
 #include "proto/base/number.h"

@@ -1,4 +1,5 @@
-/* index: what the worker calls to keep global indexes (README.md). Private to server/core. */
+/* index: the worker's interface to the maintenance of global indexes (README.md). Private to
+ * server/core. */
 #ifndef QUOIT_CORE_INDEX_H
 #define QUOIT_CORE_INDEX_H
 

@@ -1,8 +1,9 @@
-/* indexer: keeps a span for each global index and each partition that this worker drives, and tells
- * how far they are. See indexer.h.
+/* indexer: keeps a span for each global index and each partition that this worker drives, and
+ * reports their progress. See indexer.h.
  *
- * A review follows each ring at once, so no span outlives its partition or slot, and no feeder its
- * definition. Where memory is short it leaves out what it would have added, until the next review.
+ * The spans are reviewed immediately after each new ring, so no span outlives its partition or
+ * slot, and no indexer outlives its definition. If memory is short, additions wait for the next
+ * review.
  */
 #include "server/core/index/indexer.h"
 

@@ -1,15 +1,15 @@
-/* indexer: the state that the files which fill global indexes share. Private to this room.
+/* indexer: the state shared by the code that maintains global indexes. Private to this folder.
  *
- * A *span* is one partition that this worker feeds into one index. Two kinds of work run beside
- * each other for it: it follows the journal (follow_journal.c), and has a *pass* whenever the
- * journal does not tell all (backfill.c).
+ * A *span* is one partition that this worker indexes into one index. Two tasks run for it
+ * concurrently: it follows the journal (follow_journal.c), and it runs a backfill *pass* whenever
+ * the journal has a gap (backfill.c).
  *
- *   unread --tokens read--> owes a pass --> passing --last page--> current
- *                               ^              |                      |
- *                               '---- a gap ---+----------------------'
+ *   unread --checkpoints read--> needs a pass --> passing --last page--> current
+ *                                     ^              |                      |
+ *                                     '---- a gap ---+----------------------'
  *
- * A gap does not end the pass under way. So each pass reaches its end, however often the journal
- * is lost, and the span's time rises.
+ * A gap does not abort a running pass. So every pass finishes, however often the journal is lost,
+ * and the span's time advances.
  */
 #ifndef QUOIT_CORE_INDEXER_H
 #define QUOIT_CORE_INDEXER_H

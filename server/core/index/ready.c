@@ -1,4 +1,4 @@
-/* ready: see ready.h. While the tokens are read, the operation has not begun. */
+/* ready: see ready.h. The operation does not start until the checkpoints have been read. */
 #include "server/core/index/ready.h"
 
 #include "server/core/index/checkpoints.h"

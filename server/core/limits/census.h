@@ -1,11 +1,12 @@
-/* census: one worker counts the bytes of the pieces (quota_map.h) that it holds, in short turns.
+/* census: one worker counts the live bytes of the pieces (quota_map.h) that it holds, in short time
+ * slices.
  *
  * The store's summaries include the keys of deleted records, and expired records until they are
- * purged. So a census first reads a partition's records, up to an allowance. If that reaches the
- * end, the figure is exact. Otherwise it is the summary's, less the dead records that were seen:
- * nothing is taken for dead unseen, so the rest counts until it is purged.
+ * purged. So a census first reads a partition's records, up to a limit. If it reaches the end, the
+ * count is exact. Otherwise it is the summary's count minus the dead records that were seen. Unseen
+ * records are never assumed dead, so the rest count until they are purged.
  *
- * Like a weighing, it reads the store that its caller hands in, outside any step.
+ * It reads the store that its caller passes in, outside any step of the worker.
  */
 #ifndef QUOIT_CORE_CENSUS_H
 #define QUOIT_CORE_CENSUS_H

@@ -1,13 +1,14 @@
-/* ledger: the use of all quotas, from what each member has told of its replicas. Pure.
+/* ledger: the cluster-wide usage of each quota, from the sizes that members report for their
+ * replicas. Pure.
  *
- * A node keeps one figure for each slot of each piece (quota_map.h). A piece has the middle one of
- * its holders that are up, of two the higher. So a replica that has missed writes or deletes is
- * outvoted, a piece counts once wherever it moves, and it keeps its bytes while no holder is up.
+ * A node keeps one size for each slot of each piece (quota_map.h). A piece's size is the median
+ * over its holders that are up, or the higher of two. So a replica that missed writes or deletes is
+ * outvoted, a piece counts once wherever it moves, and it keeps its size while no holder is up.
  *
- * A new piece, as after a start or a split, is *sure* once a majority of its holders has told.
- * Where no majority is up, other nodes pass on what they remember. Until then its quotas are not
- * whole, and their use does not fall (quota.h). The pieces of a split or merge begin with the bytes
- * of those that they replace, in case their holders go down before they have counted.
+ * A new piece, for instance after a start or a split, is *sure* once a majority of its holders has
+ * reported. If no majority is up, other nodes pass on what they remember. Until then its quotas are
+ * incomplete, and their usage cannot fall (quota.h). The pieces of a split or merge start with the
+ * bytes of those that they replace, in case their holders go down before they have counted.
  */
 #ifndef QUOIT_CORE_LEDGER_H
 #define QUOIT_CORE_LEDGER_H

@@ -1,18 +1,19 @@
-/* quota: whether a node lets a write pass under one quota of bytes. Pure.
+/* quota: decides whether a node admits a write under one storage quota. Pure.
  *
- * The use is measured (census.h), so it is a second or more old. Meanwhile a fast writer could
- * store any amount. So a node also adds up what it has let pass and no count has seen yet. Those
- * bytes are *pending*, and may take only the node's share of what is left below the *ceiling*:
+ * Usage is measured periodically (census.h), so it is at least a second old, and a fast writer
+ * could store any amount in between. So a node also adds up the bytes that it has admitted and that
+ * no count has seen yet. These *pending* bytes may only take the node's share of the space left
+ * below the *ceiling*:
  *
- *     use >= quota           FULL: the write is refused for good
- *     pending >= the share   WAIT: it is to come back after the next count
+ *     use >= quota           FULL: the write is refused, and must not be retried
+ *     pending >= the share   WAIT: the client should retry after the next count
  *
  * Pending bytes never make a quota full, because an overwrite looks the same as a new record. The
- * ceiling lies a *slack* above the quota, so that overwrites go on just below it.
+ * ceiling is the quota plus some *slack*, so that overwrites continue just below the quota.
  *
- * All shares together are half of what is left. The other half is for nodes that have used the
- * larger share of an earlier count: with less, nodes that write by turns get beyond the ceiling. So
- * the use stays below it, but for one request of each worker.
+ * The shares of all nodes add up to half of the space left. The other half covers nodes that have
+ * used the larger share from an earlier count: with less, nodes that take turns writing would
+ * exceed the ceiling. So usage stays below the ceiling, apart from one request per worker.
  */
 #ifndef QUOIT_CORE_QUOTA_H
 #define QUOIT_CORE_QUOTA_H

@@ -1,14 +1,15 @@
-/* quota_map: what has to be measured for the quotas of a ring. Immutable; threads share it. Pure.
+/* quota_map: maps the quotas of a ring to the key ranges that must be measured. Immutable, and
+ * shared by threads. Pure.
  *
  *     quota --covers--> regions --lie in--> pieces
  *
- * A *region* is a whole bucket, or the keys with one prefix where those lie side by side: in a
- * range bucket, and whole first parts of a list bucket. A user's quota covers what its roles let it
- * write. A *piece* is what one partition has of a region.
+ * A *region* is a whole bucket, or the keys with one prefix where those are stored contiguously:
+ * any prefix in a range bucket, and whole key prefixes in a list bucket. A user's quota covers
+ * whatever its roles let it write. A *piece* is the part of a region within one partition.
  *
- * The id of a piece is a hash of where its records lie. So it stays when the partition moves, and
- * changes when the partition is split, merged, dropped or opened, and nodes whose rings differ can
- * still use each other's figures.
+ * A piece's id is a hash of where its records are stored. It stays the same when the partition
+ * moves, and changes when the partition is split, merged, dropped or opened. So nodes with
+ * different rings can still use each other's counts.
  */
 #ifndef QUOIT_CORE_QUOTA_MAP_H
 #define QUOIT_CORE_QUOTA_MAP_H

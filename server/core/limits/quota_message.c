@@ -1,4 +1,4 @@
-/* quota_message: the sentences about a full quota. See quota.h. */
+/* quota_message: the error and status texts for a full quota. See quota.h. */
 #include "server/core/limits/quota.h"
 
 #include "proto/base/chars.h"

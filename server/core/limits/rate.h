@@ -1,28 +1,29 @@
-/* rate: the two rates of one limit, for a whole cluster. Pure.
+/* rate: a distributed token bucket for the two rates of one limit, requests and bytes. Pure.
  *
- * A token pays for one request, or for one byte. One node, the *keeper* (rate_leader.h), has the
- * *pool*: a token bucket that fills at the rate. Each node pays from its own *purse*, and settles
- * with the keeper once a *round*, but only while the limit is in use:
+ * A token pays for one request, or for one byte. One node, the rate leader or *keeper*
+ * (rate_leader.h), holds the *pool*: a token bucket that refills at the rate. Each node pays from a
+ * local balance, its *purse*. It settles with the keeper once per *round*, but only while the limit
+ * is in use:
  *
  *     purse --- what it has overdrawn or gives back, and what it wants ---> pool
  *           <-- a grant, and whether the pool is open --------------------
  *
- * While the pool is *open*, which means half full, a purse may be overdrawn by its node's share of
- * a full pool. So a tenant below its rate needs no grants, whichever nodes it asks. Otherwise nodes
- * spend only what they were granted. Each takes what has flowed in since the last one asked; rounds
- * of random length make that fair.
+ * While the pool is *open* (at least half full), a purse may be overdrawn by its node's share of a
+ * full pool. So a tenant below its rate needs no grants, whichever nodes it uses. Otherwise nodes
+ * spend only what they were granted. Each takes what has accumulated since the last one asked;
+ * rounds of random length make that fair.
  *
- * A request passes if one token is left, whatever it costs. The rest is debt, which the pool pays
- * before it grants more. So a value larger than the pool passes, and so do reads, whose bytes are
- * known only afterwards.
+ * A request is admitted if one token is left, whatever it costs. The remainder is debt, which the
+ * pool repays before it grants more. This admits values larger than the pool, and reads, whose size
+ * is only known afterwards.
  *
- * Refused requests wait in their clients, and there is no queue. Instead a request may run the pool
- * into a debt that grows with the time it has waited. Under contention the debt settles where only
- * the oldest requests pass, so all wait about equally long.
+ * There is no queue: refused requests wait in their clients. Instead, a request may put the pool
+ * into a debt that grows with the time it has waited. Under contention the debt settles at a level
+ * where only the oldest requests pass, so all wait about equally long.
  *
- * No token is spent twice. Over any time, the error is what the pool and the purses held or owed at
- * its ends. Over ten seconds that is within 15 %, or one request for each node if that is more
- * (tests/unit/core/test_rate.c).
+ * No token is spent twice. Over any period, the error is what the pool and the purses held or owed
+ * at its start and end. Over ten seconds that is within 15 %, or one request per node if that is
+ * more (tests/unit/core/test_rate.c).
  */
 #ifndef QUOIT_CORE_RATE_H
 #define QUOIT_CORE_RATE_H

@@ -1,8 +1,8 @@
-/* rate_leader: which node is asked for the tokens of all rates (rate.h). Pure.
+/* rate_leader: chooses the node that holds the token buckets of all rate limits (rate.h). Pure.
  *
- * It is the first member of the ring that is up and answers. Nodes need not agree on it, because
- * any node answers from its own pools. While they disagree, as the sides of a cut do, each keeper
- * gives out the whole rate.
+ * The rate leader, or *keeper*, is the first member of the ring that is up and responds. Nodes need
+ * not agree on it, because any node can answer from its own pools. While they disagree, as in a
+ * network partition, each leader hands out the full rate.
  */
 #ifndef QUOIT_CORE_RATE_LEADER_H
 #define QUOIT_CORE_RATE_LEADER_H

@@ -1,4 +1,4 @@
-/* rate_message: the sentence about a rate that is reached. See rate.h. */
+/* rate_message: the error text for an exceeded rate limit. See rate.h. */
 #include "server/core/limits/rate.h"
 
 #include "proto/base/chars.h"

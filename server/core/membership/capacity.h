@@ -1,7 +1,7 @@
-/* capacity: how much of each cluster-wide limit is used. Pure.
+/* capacity: how much of each cluster-wide limit is in use. Pure.
  *
- * One table serves the metrics and the notes of the status. It has the limits that fill up over a
- * cluster's life. Join tokens and candidates are left out: they free their places by themselves.
+ * One table serves the metrics and the warnings in the status. It has the limits that fill up over
+ * a cluster's lifetime. Join tokens and candidates are left out, because they expire by themselves.
  */
 #ifndef QUOIT_CORE_CAPACITY_H
 #define QUOIT_CORE_CAPACITY_H

@@ -1,13 +1,14 @@
 /* disk_rollback: see disk_rollback.h.
  *
- * All numbers have 8 bytes, little-endian. The past is also what a hello carries.
+ * All numbers are 8 bytes, little-endian. A hello carries the `past` in the same format.
  *
  *   position   boot | start | count
  *   past       since_boot | the last position of each earlier start, oldest first
  *   fact       length of the past | past | this start's position | (node id | position) ...
  *
- * Writing the fact moves the store's LSN too. That must not raise the count, or idle nodes would
- * keep each other writing. So the count rises only if the store has an LSN that is not the fact's.
+ * Writing the fact also advances the store's LSN. That must not raise the count, or idle nodes
+ * would keep each other writing. So the count rises only if the store has an LSN other than the
+ * fact's.
  */
 #include "server/core/membership/disk_rollback.h"
 

@@ -1,34 +1,34 @@
-/* disk_rollback: recognises a node whose disk has gone back to an earlier state. Pure.
+/* disk_rollback: detects a node whose disk has been rolled back to an earlier state, for instance
+ * from a snapshot. Pure.
  *
- * Such a node has forgotten writes and promises that it acknowledged. It cannot know that by
- * itself, so other nodes, its *witnesses*, remember how far it had come.
+ * Such a node has lost writes and promises that it acknowledged. It cannot know that by itself, so
+ * other nodes, its *witnesses*, remember how far it had got.
  *
- * A node's *position* is the random number of its start, and a count. The count rises each
- * DISK_ROLLBACK_TICK_MS in which the store has synced something. It is itself written to the store,
- * behind those writes. So a disk that has a position has all that was synced before it. The next
+ * A node's *position* is the random number of its current start, plus a count. The count rises in
+ * each DISK_ROLLBACK_TICK_MS in which the store has synced something, and is itself written to the
+ * store after those writes. So a disk that has a position has everything synced before it. The next
  * start finds the position at which this one ended, and adds it to the list of earlier starts.
  *
  *   the node    start A: 1 .. 7 .. 40    start B: 1 .. 12          its witnesses have seen B 12
  *                             |
  *   a copy                    '-- start C, whose hello lists "A ended at 7": refused
+ *   L1  A position is reported to the witnesses only once it is durable, so no crash can lose it.
+ *   L2  A witness keeps on disk the last position that each node has reported.
+ *   L3  A hello lists the sender's earlier starts. It is refused if the witnessed position belongs
+ *       to none of them, or is beyond the end of its start. This applies to every new connection.
+ *   L4  A hello also carries the position that the sender has witnessed for the receiver. A process
+ *       whose own count is lower was rolled back together with its memory.
+ *   L5  After a start, a node has no data links and no vote until each witness has accepted its
+ *       hello or proved unreachable, for at most DISK_ROLLBACK_ASK_MS. Otherwise it could form a
+ *       quorum with a node that has seen nothing, before a witness refuses it. Nor does it report a
+ *       position during that time: that node would store it, and hold it against the genuine disk.
  *
- *   L1  A position is told to the witnesses only when it is durable. No crash can take it away.
- *   L2  A witness keeps the last position that each node has told it, on disk.
- *   L3  A hello lists the sender's earlier starts. It is refused if the position that was seen is
- *       of none of them, or lies beyond that start's end. This holds for every new connection.
- *   L4  A hello also names the position that the sender has seen of the receiver. A process whose
- *       own count is lower has been set back together with its memory.
- *   L5  After a start a node has no link for data and no vote, until each witness has accepted its
- *       hello or could not be reached, for at most DISK_ROLLBACK_ASK_MS. Otherwise it could form a quorum
- *       with a node that has seen nothing, before a witness refuses it. Nor does it tell a position
- *       meanwhile: that node would keep it on disk, and hold it against the true disk.
- *
- * In doubt a node passes. A start that wrote no fact, such as one of 0.2.0, is neither seen nor
- * listed. A position from before the oldest start that is listed is not compared.
+ * When in doubt, a node is accepted. A start that wrote no fact, such as one of 0.2.0, is neither
+ * witnessed nor listed. A position older than the oldest listed start is not compared.
  *
  * Nobody is refused while the shared ring has fewer than three replicas, unless a bucket's own
- * partition has three. With two, every quorum has the other replica too; with one, no better copy
- * exists. A bucket with fewer replicas takes this guard from no other.
+ * partition has three. With two, every quorum includes the other replica; with one, no better copy
+ * exists. A bucket with fewer replicas does not disable the check for the others.
  */
 #ifndef QUOIT_CORE_DISK_ROLLBACK_H
 #define QUOIT_CORE_DISK_ROLLBACK_H

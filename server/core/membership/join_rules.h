@@ -1,4 +1,4 @@
-/* join_rules: who belongs to this cluster, and whether a node may join it. Pure.
+/* join_rules: the rules for who belongs to this cluster, and whether a node may join it. Pure.
  *
  * Every link between two nodes begins with a hello and its reply. Each side compares what the other
  * says with its own identity and ring, by the rules in this file. The edge acts on the result.
@@ -7,11 +7,15 @@
  * with the members and serves nothing. It becomes a *member* when an operator adds it to the ring
  * (server/core/placement/plan.h). How the first nodes agree on the first ring: form.h.
  *
- * The edge checks a hello in this order: with TLS, join_rules_check_certificate, before which
- * nothing of it is believed; join_rules_check_hello; join_rules_room, for a new candidate; that no
- * later state of the sender has been seen (disk_rollback.h, then directory_check_boot, which
- * remembers starts); join_rules_check_level. The level is last so that an old copy of a node still
- * learns that it is one.
+ * The edge checks a hello in this order:
+ *
+ *   1. With TLS, join_rules_check_certificate. Nothing in the hello is trusted before that.
+ *   2. join_rules_check_hello.
+ *   3. join_rules_room, for a new candidate.
+ *   4. That no later state of the sender has been seen: disk_rollback.h, then directory_check_boot,
+ *      which remembers starts.
+ *   5. join_rules_check_level. It comes last so that an old copy of a node still learns that it is
+ *      one.
  *
  * Errors here are positive err numbers, as a HELLO_REPLY carries them.
  */

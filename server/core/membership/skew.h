@@ -1,10 +1,10 @@
-/* skew: has one key, one partition or one member had far more than its share of the requests for
- * a minute? Status has a note for that. Pure.
+/* skew: detects that one key, partition or member has had far more than its share of the requests
+ * for a minute. The status then shows a warning. Pure.
  *
- * It is judged over the whole cluster, from the loads that members gossip: clients send a key's
- * requests to its holders, so the shares at one node say little. Seconds with skew add up, and
- * seconds without it take away faster. The note comes when the sum is full and goes when it is
- * empty, so it does not flap.
+ * Skew is evaluated over the whole cluster, from the loads that members gossip. Clients send a
+ * key's requests to its replicas, so the shares at a single node say little. Seconds with skew add
+ * to a score, and seconds without it subtract faster. The warning appears when the score is full
+ * and clears when it is empty, so it does not flap.
  */
 #ifndef QUOIT_CORE_SKEW_H
 #define QUOIT_CORE_SKEW_H

@@ -1,4 +1,5 @@
-/* trouble_index: a global index that lags, and builds that wait for space. See trouble.h. */
+/* trouble_index: status problems for a lagging global index, and for index builds that wait for
+ * disk space. See trouble.h. */
 #include "server/core/membership/trouble.h"
 
 #include "proto/base/chars.h"

@@ -1,4 +1,4 @@
-/* trouble_pause: the problem of a bucket whose pause does not end. See trouble.h. */
+/* trouble_pause: the status problem for a bucket that stays paused. See trouble.h. */
 #include "server/core/membership/trouble.h"
 
 #include "proto/base/chars.h"

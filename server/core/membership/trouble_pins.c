@@ -1,6 +1,7 @@
-/* trouble_pins: what is wrong with pins, and with partitions that were opened. See trouble.h.
+/* trouble_pins: status problems for violated pins, and for opened partitions that wait for a
+ * member. See trouble.h.
  *
- * Each kind is told once, by its first partition and a count of the others.
+ * Each kind is reported once, with its first partition and a count of the others.
  */
 #include "server/core/membership/trouble.h"
 

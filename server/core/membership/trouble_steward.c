@@ -1,6 +1,7 @@
-/* trouble_steward: what the steward cannot do by itself, and what an operator can. See trouble.h.
+/* trouble_steward: status problems that the steward cannot solve by itself, with advice for the
+ * operator. See trouble.h.
  *
- * Each kind is told once, for the first bucket or partition that has it.
+ * Each kind is reported once, for the first bucket or partition that has it.
  */
 #include "server/core/membership/trouble.h"
 

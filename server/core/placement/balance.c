@@ -1,23 +1,24 @@
-/* balance: see balance.h.
+/* balance: the greedy search behind balance.h.
  *
- * A *piece* is what a node can hand over: a role, or a slot. In one *pass* the nodes that are too
- * far above their shares go through their pieces of one kind, largest first, so that few suffice.
- * Each piece goes to the node that has least afterwards. Of the pieces that would do the rest
- * alone, the smallest goes.
+ * A *piece* is something that a node can hand over: a primary role, or a slot. In one *pass*, the
+ * nodes that are too far above their fair share go through their pieces of one kind, largest first,
+ * so that few moves are needed. Each piece goes to the node that has the least afterwards. If
+ * several pieces would each be enough on their own, the smallest is moved.
  *
- * A piece may lift its taker above the aim, if the taker stays clearly below where the giver was.
- * It then hands smaller pieces on in the next pass. Where a smaller piece might have done, that is
- * tried only after all else.
+ * A piece may put its receiver above the target, provided that the receiver stays clearly below
+ * where the donor was. The receiver then hands on smaller pieces in the next pass. If a smaller
+ * piece might have sufficed, this is tried last.
  *
- * That can end with a node that has only large slots, and no taker with room for one. Then all is
- * planned a second time, *boldly*: a taker is judged without its small slots, which it has to hand
- * on. It may be unable to, so that plan is taken only if it ends better.
+ * The search can end with a node that has only large slots, and no receiver with space for one.
+ * Everything is then planned a second time, *boldly*: a receiver is evaluated without its small
+ * slots, which it must hand on. It may be unable to, so that plan is used only if its result is
+ * better.
  *
- * A *giant* is a slot that is too much for any node. Moving it only moves the trouble, and emptying
- * its node would copy a whole disk for a small gain. So a node's largest giant stays, and only what
- * the node has besides is compared with its share.
+ * A *giant* is a slot that is too much for any node. Moving it only moves the problem, and emptying
+ * its node would copy a whole disk for little gain. So a node's largest giant stays, and only the
+ * rest of the node's load is compared with its share.
  *
- * Each role and each slot changes hands at most once, so the passes end.
+ * Each role and each slot moves at most once, so the passes terminate.
  */
 #include "server/core/placement/balance_impl.h"
 

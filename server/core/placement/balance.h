@@ -1,17 +1,18 @@
-/* balance: the fewest changes that bring the node with the most load, or bytes, near its share.
- * Pure. The shared ring and the buckets' own partitions count together.
+/* balance: finds a small set of changes that brings the node with the most load, or bytes, close to
+ * its fair share. The shared ring and the buckets' own partitions count together. Pure.
  *
- * A node's share goes by its weight. What only some nodes may hold is shared among those.
+ * A node's share is proportional to its weight. Data that only some nodes may hold is shared among
+ * those nodes.
  *
- * A write reaches all slots of its partition. A read at quorum asks two slots of three, the
- * primary's first, and the primary leads a strong partition. So what the primary's slot serves
- * beyond the mean of the others goes with the role, and the rest goes with the slot.
+ * A write reaches all slots of its partition. A quorum read asks two of three slots, the primary's
+ * first, and the primary leads a strong partition. So whatever the primary's slot serves above the
+ * mean of the others is attributed to the role, and the rest to the slot.
  *
- * Primaries change first, because that copies nothing. Slots move only if a node is then still
+ * Primaries are changed first, because that copies nothing. Slots move only if a node is then still
  * above BALANCE_NEAR_PERMILLE, and never to a worse zone, against a pin, or onto a full disk.
  *
- * plan.h makes a plan of the result, for the operator and for the steward. balance_marks.h
- * remembers it.
+ * plan.h turns the result into a plan, for the operator and for the steward. balance_marks.h
+ * records it in the ring.
  */
 #ifndef QUOIT_CORE_BALANCE_H
 #define QUOIT_CORE_BALANCE_H

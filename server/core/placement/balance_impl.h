@@ -1,4 +1,4 @@
-/* balance_impl: what the parts of balance share. Private to balance*.c. */
+/* balance_impl: declarations shared by balance*.c, and private to them. */
 #ifndef QUOIT_CORE_BALANCE_IMPL_H
 #define QUOIT_CORE_BALANCE_IMPL_H
 

@@ -1,13 +1,14 @@
-/* balance_marks: the ring's marks on what balances by load or size have placed. Pure.
+/* balance_marks: marks, in the ring, the slots and primaries that balancing by load or size has
+ * placed, so that other plans do not undo that. Pure.
  *
- * Everything else in this room evens out numbers of slots and primaries. It would hand the busy
- * node as many as a balance has taken from it. So a mark names the slot's *home*, the node that had
- * it before, and whoever evens out counts it there, and leaves its partition alone if it can.
+ * All other code in this folder evens out the number of slots and primaries, and would give the
+ * busy node back as many as balancing took from it. So a mark names the slot's *home*, the node
+ * that had it before. That code counts the slot there, and leaves its partition alone if it can.
  *
- * A mark *holds* while its slot is with the node that the balance has chosen. So a move that is
- * cancelled or undone, or a partition that is dropped, leaves none that holds. A mark belongs to a
- * row of the table: the left part keeps it at a split and at a merge, and the other parts of a
- * split are free, since they were cut off to be spread.
+ * A mark *holds* while its slot is on the node that balancing chose. So a cancelled or reverted
+ * move, or a dropped partition, leaves no mark that holds. A mark belongs to a row of the table:
+ * the left part keeps it in a split or a merge. The other parts of a split are unmarked, since they
+ * were split off in order to be spread.
  */
 #ifndef QUOIT_CORE_BALANCE_MARKS_H
 #define QUOIT_CORE_BALANCE_MARKS_H

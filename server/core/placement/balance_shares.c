@@ -1,9 +1,9 @@
-/* balance_shares: what each slot and each node has, what a node should have, and the verdict.
+/* balance_shares: computes the load of each slot and node, each node's fair share, and the verdict.
  *
- * Shares. The partitions with one tag are a *pool*. Each pool's amount is poured over the members
- * that fit it, like water: those with the least per weight get it. Pools may overlap, so each is
- * taken out and poured again, until the levels are at rest. Without pins a share is simply the
- * weight's part of all.
+ * Shares are computed by water-filling. The partitions with one tag form a *pool*. Each pool's load
+ * is distributed over the eligible members, to those with the least load per weight first. Pools
+ * may overlap, so each is removed and redistributed until the levels converge. Without pins, a
+ * share is simply proportional to the weight.
  */
 #include "server/core/placement/balance_impl.h"
 

@@ -1,9 +1,11 @@
-/* index_edit: the next ring when an index is created, dropped or rebuilt, and where the entries of
- * a global one lie. Pure; the functions work like those of partitions.h.
+/* index_edit: computes the next ring when an index is created, dropped or rebuilt, and decides
+ * where the entries of a global index are stored. Pure; the functions work like those of
+ * partitions.h.
  *
- * Entries hold keys. So the hidden bucket of a base with partitions of its own gets the tag that
- * all of those have, and follows them in a pin. Where they have no common tag, the operator must
- * say where entries may lie. The index keeps that answer, and is not asked about again.
+ * Index entries contain keys, so they must respect pins. If the indexed bucket has its own
+ * partitions, the hidden bucket gets the tag that all of them have, and follows when they are
+ * pinned. If they have no common tag, the operator must say where the entries may be stored. The
+ * index keeps that answer, so the operator is not asked again.
  */
 #ifndef QUOIT_CORE_INDEX_EDIT_H
 #define QUOIT_CORE_INDEX_EDIT_H

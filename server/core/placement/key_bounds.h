@@ -1,11 +1,13 @@
-/* key_bounds: turns what an operator has typed into order keys (proto/order_key.h). Pure.
+/* key_bounds: converts the keys that an operator typed into partition bounds (order keys,
+ * proto/order_key.h), and formats bounds for messages. Pure.
  *
- *     range   a bound is the key that was typed
- *     list    the first part V spans [V 0, V 1); its parts begin at V 0 and three bytes of hash
- *     hash    one span of hashes, cut in the same way
+ *     range   a bound is the key as typed
+ *     list    the key prefix V spans [V 0, V 1); its parts begin at V 0 plus three bytes of hash
+ *     hash    one span of hashes, divided in the same way
  *
- * A function that judges input returns 0, -ERR_NO_MEMORY, or -ERR_REFUSED with a sentence in `why`
- * that says what to type. Results lie in the arena, or are borrowed from the input.
+ * A function that validates input returns 0, -ERR_NO_MEMORY, or -ERR_REFUSED with a message in
+ * `why` that says what to type instead. Results are allocated in the arena, or borrowed from the
+ * input.
  */
 #ifndef QUOIT_CORE_KEY_BOUNDS_H
 #define QUOIT_CORE_KEY_BOUNDS_H

@@ -1,7 +1,7 @@
 /* partitions: see partitions.h.
  *
- * Create, drop and open each write a new map, in which KEY_BOUNDS_NEW stands for the partitions to
- * be born. take_map then makes the table agree with that map.
+ * Create, drop and open each write a new partition map, in which KEY_BOUNDS_NEW stands for the
+ * partitions to be created. take_map then makes the ring's table agree with that map.
  */
 #include "server/core/placement/partitions_impl.h"
 

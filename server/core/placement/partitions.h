@@ -1,15 +1,15 @@
-/* partitions: the next ring when a bucket's own partitions are made, split, merged, pinned,
- * dropped or opened. Pure.
+/* partitions: computes the next ring when a bucket's own partitions are created, split, merged,
+ * pinned, dropped or opened. Pure.
  *
- * Each function changes a plain ring, whose epoch the caller has raised, by giving it new arrays in
- * the arena; the old arrays stay as they are. Bytes are borrowed from the order. It returns 0,
- * -ERR_NO_MEMORY, or -ERR_REFUSED with a sentence in `why`; after an error the ring is of no use.
+ * Each function modifies a plain ring whose epoch the caller has raised. It allocates new arrays in
+ * the arena and leaves the old ones untouched. Bytes are borrowed from the request. It returns 0,
+ * -ERR_NO_MEMORY, or -ERR_REFUSED with a message in `why`; after an error the ring is unusable.
  *
  *     free --create--> serving --drop--> free --open--> waiting --partitions_end_wait--> serving
  *
- * A partition that is born gets a new area, so nothing old can show in it, and is READY at once on
- * members that fit (spread.h). The parts of a split or merge keep the area, and the records in it.
- * A row that is freed or used again gets a higher fence version.
+ * A newly created partition gets a new storage area, so no old data can appear in it, and is READY
+ * at once on eligible members (spread.h). The results of a split or merge keep the area and its
+ * records. A row of the table that is freed or reused gets a higher fence version.
  */
 #ifndef QUOIT_CORE_PARTITIONS_H
 #define QUOIT_CORE_PARTITIONS_H

@@ -1,4 +1,5 @@
-/* partitions_impl: the ring's table while its rows are changed. Private to this room. */
+/* partitions_impl: a working copy of the ring's partition table, while its rows are edited. Private
+ * to this folder. */
 #ifndef QUOIT_CORE_PARTITIONS_IMPL_H
 #define QUOIT_CORE_PARTITIONS_IMPL_H
 

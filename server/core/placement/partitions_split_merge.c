@@ -1,12 +1,12 @@
-/* partitions_split_merge: splits and merges. See partitions.h.
+/* partitions_split_merge: splits and merges partitions. See partitions.h.
  *
- * Neither copies a record: the same members hold the same records before and after, so the
- * majorities are the same (tests/spin/split.pml). That needs partitions whose slots are all READY,
- * and for which no job has a step. Their members may be down.
+ * Neither copies any record: the same members hold the same records before and after, so the
+ * majorities are the same (tests/spin/split.pml). This requires partitions whose slots are all
+ * READY, and for which no job has a step. Their members may be down.
  *
- * The old slots end, and new ones are born READY, under a fence version above those of all rows
- * concerned. So no message, fact or seal of an old slot fits a new one. The left part keeps the
- * row; the others get rows of its band, because the same worker must own them.
+ * The old slots end and the new ones start as READY, with a fence version above those of all rows
+ * involved. So no message, fact or seal of an old slot matches a new one. The left part keeps the
+ * row. The others get rows in the same band, because the same worker must own them.
  */
 #include "server/core/placement/partitions_impl.h"
 

@@ -1,7 +1,7 @@
-/* periods: the intervals of a time bucket, and what its policy asks for them. Pure.
+/* periods: the key ranges of a time bucket's periods, and what its policy requires for them. Pure.
  *
- * A period (proto/period.h) is one first part of a list bucket. All keys between two periods are
- * closed for ever. Results and sentences are as in key_bounds.h.
+ * A period (proto/period.h) is one key prefix of a list bucket. All keys between two periods are
+ * permanently closed. Results and error messages work as in key_bounds.h.
  */
 #ifndef QUOIT_CORE_PERIODS_H
 #define QUOIT_CORE_PERIODS_H

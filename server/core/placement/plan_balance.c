@@ -1,6 +1,8 @@
-/* plan_balance: a request for a balance by load or size, and for its settings.
+/* plan_balance: plans a request to balance by load or size, or to change the settings of automatic
+ * balancing.
  *
- * A balance is refused while a node is down or a job runs: the loads are not those that will last.
+ * Balancing is refused while a node is down or a job is running, because the loads are then not
+ * representative.
  */
 #include "server/core/placement/plan_impl.h"
 

@@ -1,10 +1,10 @@
-/* plan_balance_marks: how other plans keep what balances have placed on the shared ring
+/* plan_balance_marks: makes other plans preserve what load balancing has placed on the shared ring
  * (balance_marks.h).
  *
- * The claim sees every placed slot at its home. Where it moves a slot of a placed partition from
- * one member to another, the same move is made in a partition that is not placed, so the shares
- * come out the same. The placed partition changes only if no other is found, if a holder is
- * leaving, or if its zones would be worse than the claim's.
+ * The claim (claim.h) sees every marked slot at its home. Where it moves a slot of a marked
+ * partition from one member to another, the same move is made in an unmarked partition instead, so
+ * the shares come out the same. The marked partition changes only if no other is found, if one of
+ * its holders is leaving, or if its zones would be worse than the claim's.
  */
 #include "server/core/placement/plan_impl.h"
 

@@ -1,7 +1,7 @@
-/* plan_edits: carries out a request's tags, pins, open, drop, split or merge on the plan's members
- * and on its copy of the ring.
+/* plan_edits: applies a request's tags, pins, open, drop, split or merge to the plan's members and
+ * to its copy of the ring.
  *
- * Each of the last four stands alone in its request. The rest of the plan starts from the edited
+ * Each of the last four must be alone in its request. The rest of the plan starts from the edited
  * ring, because a pin may have split partitions.
  */
 #include "proto/base/chars.h"

@@ -1,17 +1,17 @@
-/* plan_partitions: the table's part for the partitions that belong to buckets.
+/* plan_partitions: plans the replicas of the partitions that belong to buckets, in these phases:
  *
- *   vacate   slots leave holders that are lost, are leaving, or do not fit the partition's pin
- *   grow     partitions get the replicas that they lack, as far as members fit
- *   balance  if the plan balances at all (spread.h)
- *   align    a partition that is to be merged gets the holders of the one before it
- *   seat     a holder that stays keeps its slot
+ *   vacate   move slots off holders that are lost, are leaving, or violate the partition's pin
+ *   grow     add missing replicas, as far as there are eligible members
+ *   balance  only if the plan rebalances at all (spread.h)
+ *   align    give a partition that is to be merged the holders of the one before it
+ *   seat     let a holder that stays keep its slot
  *
- * Every plan vacates and, in place of a job, grows. So it carries on the moves of a pin, whatever
- * it was made for: the pin stands in the ring, not in the job.
+ * Every plan vacates, and a plan that replaces a job also grows. So any plan continues the moves of
+ * a pin, whatever its purpose: the pin is stored in the ring, not in the job.
  *
- * A pin is never bent: if a slot must leave and no member fits, the plan is refused. But a slot
- * that did not fit before this plan either stays where it is, if its holder is down or no member
- * fits. Otherwise one pin that cannot be kept would block the plans that mend another.
+ * Pins are strict: if a slot must leave and no member is eligible, the plan is refused. But a slot
+ * that already violated its pin stays where it is if its holder is down or no member is eligible.
+ * Otherwise one unsatisfiable pin would block the plans that fix another.
  */
 #include "proto/base/number.h"
 #include "server/core/placement/plan_impl.h"

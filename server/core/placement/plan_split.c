@@ -1,9 +1,9 @@
-/* plan_split: finds the bounds for an operator's split.
+/* plan_split: finds the split points for an operator's split.
  *
- *     KEYS        both ends
- *     --at        what was typed
- *     --parts N   for each partition: equal runs of hashes if it has one first part; else where its
- *                 holders have proposed, by the sizes of its records
+ *     KEYS        both ends of the range
+ *     --at        the keys as typed
+ *     --parts N   for each partition: equal hash ranges if it has a single key prefix, otherwise
+ *                 the points that its holders proposed from the sizes of its records
  */
 #include "server/core/placement/plan_impl.h"
 

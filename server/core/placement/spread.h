@@ -1,17 +1,17 @@
-/* spread: which members hold the partitions that belong to buckets. Pure.
+/* spread: chooses the members that hold the replicas of buckets' own partitions. Pure.
  *
- * claim.h needs equal partitions that any member may hold. These are unequal, and may be pinned to
- * a tag. So their slots are placed one at a time. Of the members that may hold a partition, a slot
- * goes to one:
+ * claim.h needs equal partitions that any member may hold. These partitions are unequal and may be
+ * pinned to a tag, so their slots are placed one at a time. Among the eligible members, the
+ * preference is, in this order:
  *
  *   1. in a zone that has the fewest of the partition's replicas;
  *   2. that is up;
  *   3. with the fewest slots of the partition's bucket, by weight;
  *   4. with the fewest bytes of all such partitions, by weight, and then the fewest slots.
  *
- * Balancing counts slots and never bytes, so that a balanced table stays so while its data grows.
- * A slot that a balance by load or size has placed counts at its home (balance_marks.h), and its
- * partition is moved only for a better zone.
+ * Rebalancing counts slots and never bytes, so that a balanced table stays balanced as its data
+ * grows. A slot placed by load or size counts at its home (balance_marks.h), and its partition is
+ * moved only to reach a better zone.
  */
 #ifndef QUOIT_CORE_SPREAD_H
 #define QUOIT_CORE_SPREAD_H

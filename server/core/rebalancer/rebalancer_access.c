@@ -1,8 +1,9 @@
-/* rebalancer_access: the next ring for an order about users, roles, keys or join tokens.
+/* rebalancer_access: computes the next ring for a change to users, roles, revoked keys or join
+ * tokens.
  *
- * The order is judged against each newer ring. A proposal with an unknown outcome is found again by
- * the order's id (access_change.h). If too many changes have followed for that, the order is not
- * repeated, and its outcome stays unknown.
+ * The request is evaluated again against each newer ring. A proposal with an unknown outcome is
+ * recognized by the request's id (access_change.h). If too many changes have followed for that, the
+ * request is not retried, and its outcome stays unknown.
  */
 #include "server/core/rebalancer/rebalancer_impl.h"
 

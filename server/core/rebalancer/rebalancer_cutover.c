@@ -1,9 +1,10 @@
-/* rebalancer_cutover: what the orders of a switch (../ring/cutover.h) need beyond the buckets'
- * definitions: the members' states, and the grants.
+/* rebalancer_cutover: the parts of a cutover (../ring/cutover.h) that need more than the bucket
+ * definitions: the state of the members, and the grants.
  *
- * A RESUME after the exchange needs members to have confirmed that (C1). The node that holds the
- * order asks them itself, as the driver does (rebalancer_open.c). Which members are up decides only
- * whether the order waits for answers, or is refused at once. */
+ * A RESUME after the names were exchanged needs members to have confirmed the exchange (C1). The
+ * node that holds the request asks them itself, as the driver does (rebalancer_open.c). Which
+ * members are up only decides whether the request waits for replies or is refused at once.
+ */
 #include "server/core/rebalancer/rebalancer_impl.h"
 
 #include "proto/base/chars.h"

@@ -1,7 +1,8 @@
-/* rebalancer_open: ends the wait of partitions that were opened, and of paused buckets.
+/* rebalancer_open: a cluster-wide barrier: newly opened partitions and paused buckets wait until
+ * every node has their ring.
  *
  * A node that has not heard of an open answers that the keys are closed and empty, or even uses the
- * partitions that were dropped. So the new partitions take no write until every node has heard:
+ * dropped partitions. So the new partitions accept no write until every node has heard of it:
  *
  *   the driver                             each member of the ring, the driver included
  *    |-- REACH (the epoch waited for) ------>|   repeated until it has answered
@@ -10,11 +11,12 @@
  *    |
  *    '-- all have answered: proposes the served ring without the wait, and with the highest times
  *
- * The wait stands in the ring and the answers only in memory, so a new driver simply asks again. An
- * answer stays true, because a ring is on disk before a worker gets it.
+ * The wait is stored in the ring and the replies only in memory, so a new driver simply asks again.
+ * A reply stays true, because a ring is on disk before a worker gets it.
  *
- * A pause (../ring/cutover.h) waits in the same way. A worker has reached its epoch only once it
- * has answered the writes that it took before, so a member asks its workers again until they have.
+ * A pause (../ring/cutover.h) waits in the same way. A worker has reached the pause's epoch only
+ * once it has answered all writes that it accepted earlier, so a member polls its workers until
+ * they have.
  */
 #include "proto/base/number.h"
 #include "server/core/placement/partitions.h"

@@ -1,9 +1,10 @@
-/* rebalancer_steward: the driver runs the steward's rounds (../steward/steward.h).
+/* rebalancer_steward: runs the steward's rounds (../steward/steward.h) on the node that drives
+ * jobs.
  *
- *     every_ms --> ASK_SIZES --> SIZES --> steward_round --> a ring, or mostly none
+ *     every_ms --> ASK_SIZES --> SIZES --> steward_round --> a new ring, or usually none
  *
  * A ring is proposed once, or not at all if the register is busy. The next round starts from
- * whatever has been decided by then, so nothing is done twice, and nothing from stale figures.
+ * whatever has been decided by then, so nothing is done twice or from stale measurements.
  */
 #include "server/core/rebalancer/rebalancer_impl.h"
 

@@ -1,14 +1,15 @@
-/* intent: the record of a key that a transaction holds (../txn/README.md). Pure.
+/* intent: a write intent: the provisional record with which a transaction locks a key
+ * (../txn/README.md). Pure.
  *
- * It keeps the key's state before the transaction, and the state after it. Its origin names it, and
- * becomes the version of the new value. Its request id is that of the coordinator's pass.
+ * It holds the key's state before and after the transaction. Its origin identifies it, and becomes
+ * the version of the new value. Its request id is that of the coordinator's pass.
  *
- *      0  16   the transaction's id          56  u64  moment before
- *     16  u64  the attempt's mark            64  u64  moment after
+ *      0  16   the transaction id            56  u64  expiry time before
+ *     16  u64  the attempt's mark            64  u64  expiry time after
  *     24  u64  time_ms                       72  u32  length of the value before
  *     32  u64  origin before: hlc, actor     76  u8   place
  *     48  u64  request id before             77  u8   1 had a value, 2 changes, 4 deletes,
- *     78       value before; value after              8 keeps the value, which then stands once;
+ *     78       value before; value after              8 keeps the value, which is stored once;
  *                                                   bits 4, 5 the type before, 6, 7 after
  *
  * Numbers are little-endian.

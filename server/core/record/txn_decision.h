@@ -1,16 +1,19 @@
-/* txn_decision: the record that says whether a transaction is committed (../txn/README.md). Pure.
+/* txn_decision: the transaction record, which says whether a transaction has committed
+ * (../txn/README.md). Pure.
  *
- * It lies in BUCKET_DECISIONS. Its partition key is 12 bits of the transaction's id, so that
- * decisions can be listed without reading other data; its sort key is the id. Its value:
+ * It is stored in BUCKET_DECISIONS. Its partition key is 12 bits of the transaction id, so that
+ * decisions can be listed without reading other data. Its sort key is the id. Its value, where
+ * BARRED means aborted:
  *
  *     BARRED      u8 1, u64 bar, u64 forgotten
  *     COMMITTED   u8 2, u64 epoch, and for each intent:
  *                 u8 place, u32 bucket, u64 origin's hlc and actor, u16 two lengths, two strings
  *     CLOSED      u8 3
  *
- * The strings are partition key and sort key. A key of a bucket with partitions of its own may be
- * pinned, and must not reach other nodes' disks: there they are the bounds of its partition, which
- * stand in every ring anyway. Numbers are little-endian. Only COMMITTED has no moment.
+ * The strings are the partition key and the sort key. A key in a bucket with its own partitions may
+ * be pinned, and must not reach other nodes' disks. For such a key they are the bounds of its
+ * partition, which appear in every ring anyway. Numbers are little-endian. Only COMMITTED has no
+ * expiry time.
  */
 #ifndef QUOIT_CORE_TXN_DECISION_H
 #define QUOIT_CORE_TXN_DECISION_H

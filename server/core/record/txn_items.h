@@ -1,8 +1,8 @@
-/* txn_items: the items that a transaction has for one key, and what they make of its state. Pure.
+/* txn_items: a transaction's operations (*items*) on one key, and their effect on its state. Pure.
  *
- * They travel to the key's leader as bytes, which it walks to make the intent. The coordinator
- * walks the same bytes from the same state and time, and so gets each item's result without a
- * message.
+ * They are sent to the key's leader as bytes, from which it computes the intent. The coordinator
+ * evaluates the same bytes from the same state and time, and so gets each item's result without
+ * another message.
  *
  *     head   id (16), u64 the bucket's time to live, u8 place
  *     item   u8 index, kind, condition, flags; u64 amount, at_least, if_version's hlc and actor,

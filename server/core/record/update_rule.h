@@ -1,4 +1,4 @@
-/* update_rule: what an update makes of the value that a key has. Pure. */
+/* update_rule: computes the result of applying one update to a key's current value. Pure. */
 #ifndef QUOIT_CORE_UPDATE_RULE_H
 #define QUOIT_CORE_UPDATE_RULE_H
 

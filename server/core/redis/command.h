@@ -1,4 +1,4 @@
-/* command: finds a command of Redis in the table (table.h), and checks its words. Pure. */
+/* command: looks up a Redis command in the table (table.h), and validates its arguments. Pure. */
 #ifndef QUOIT_CORE_REDIS_COMMAND_H
 #define QUOIT_CORE_REDIS_COMMAND_H
 

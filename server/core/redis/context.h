@@ -1,8 +1,9 @@
-/* context: what the function of one command works with. Only this room includes it.
+/* context: the execution context of one Redis command, and helpers for the functions that implement
+ * commands. Private to this folder.
  *
- * A key's `next` is its state as the commands so far have left it, a tombstone if it is absent. A
- * command writes exactly one reply, and changes nothing before its last check has passed. Without
- * memory it sets the writer's error, which ends the whole run.
+ * A key's `next` is its state after the commands so far, or a tombstone if it is absent. A command
+ * writes exactly one reply, and changes nothing until its last check has passed. If it runs out of
+ * memory it sets the writer's error, which aborts the whole run.
  */
 #ifndef QUOIT_CORE_REDIS_CONTEXT_H
 #define QUOIT_CORE_REDIS_CONTEXT_H

@@ -1,7 +1,7 @@
-/* hashes: the commands on hashes, and on sets, which are hashes without values.
+/* hashes: the Redis commands on hashes and sets. A set is a hash without values.
  *
- * The text of both is sorted (proto/collection.h). So a change sorts its arguments and merges them
- * in, and no command walks the text more than three times, however many arguments it has.
+ * Both are stored as sorted text (proto/collection.h). A change sorts its arguments and merges them
+ * in, so no command scans the text more than three times, however many arguments it has.
  */
 #include "proto/base/err.h"
 #include "proto/collection.h"

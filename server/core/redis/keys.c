@@ -1,4 +1,4 @@
-/* keys: the commands that take a key of any type. */
+/* keys: the Redis commands that work on a key of any type. */
 #include "server/core/redis/context.h"
 #include "server/core/redis/scan_args.h"
 

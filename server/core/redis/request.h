@@ -1,10 +1,11 @@
-/* request: cuts the bytes of a Redis client into requests, and a request into its words. Pure.
+/* request: an incremental parser that splits a Redis client's bytes into requests, and a request
+ * into arguments (*words*). Pure.
  *
  *     *2\r\n$3\r\nGET\r\n$1\r\na\r\n     an array of strings; nothing nests
  *     SET a "b c\n"\r\n                  inline: a line of words, with the quotes of Redis
  *
- * Nothing is allocated. The reader remembers how far it has looked, so each byte is examined once
- * however the bytes arrive, and those of a string not at all.
+ * It allocates nothing. The parser remembers its position, so each byte is examined once however
+ * the input is fragmented, and the contents of a string not at all.
  */
 #ifndef QUOIT_CORE_REDIS_REQUEST_H
 #define QUOIT_CORE_REDIS_REQUEST_H

@@ -1,7 +1,7 @@
-/* resp: writes replies in RESP2 or RESP3, and reads the words and numbers of commands. Pure.
+/* resp: writes replies in RESP2 or RESP3, and parses the keywords and numbers in commands. Pure.
  *
- * A writer keeps its first failure and then writes nothing more, so the caller looks once, at the
- * end. What stands in the buffer behind its old length is then to be dropped.
+ * A writer remembers its first error and then writes nothing more, so the caller checks once, at
+ * the end. After an error, the caller must truncate the buffer to its old length.
  */
 #ifndef QUOIT_CORE_RESP_H
 #define QUOIT_CORE_RESP_H

@@ -1,13 +1,14 @@
-/* run: runs commands of Redis on the states of their keys. Pure.
+/* run: executes Redis commands on the states of their keys. Pure.
  *
- * The same function serves the connection (commands that only read), a key's leader (those that
- * write one key) and the coordinator of a transaction. Commands travel to the last two as bytes:
+ * The same function runs at the connection (for read-only commands), at a key's leader (for
+ * commands that write one key) and in a transaction's coordinator. Commands are sent to the last
+ * two in this format:
  *
  *     head     u8 RESP version, u64 seed for SPOP
  *     command  u32 number of words; for each word u32 length, bytes
  *
- * The error of a command (WRONGTYPE, syntax, a limit) is just its reply. That command changes
- * nothing, and the others run. The same input always gives the same output.
+ * A command's error (WRONGTYPE, syntax, a limit) is simply its reply: that command changes nothing,
+ * and the others still run. Execution is deterministic.
  */
 #ifndef QUOIT_CORE_REDIS_RUN_H
 #define QUOIT_CORE_REDIS_RUN_H

@@ -1,4 +1,4 @@
-/* scan_args: reads the cursor and the options of SCAN, HSCAN and SSCAN. Pure. */
+/* scan_args: parses the cursor and the options of SCAN, HSCAN and SSCAN. Pure. */
 #ifndef QUOIT_CORE_REDIS_SCAN_ARGS_H
 #define QUOIT_CORE_REDIS_SCAN_ARGS_H
 

@@ -1,5 +1,5 @@
-/* strings: the commands on strings, but for those of strings_set.c. An absent key has an empty
- * value here, which is what most of them take it for. */
+/* strings: the Redis commands on strings, except those in strings_set.c. An absent key has an empty
+ * value here, which is how most of them treat it. */
 #include "server/core/redis/context.h"
 
 static void write_string(struct redis_context *t, const struct redis_key *key)

@@ -1,4 +1,4 @@
-/* strings_set: SET with its older forms, and GETEX, which shares its options for times. */
+/* strings_set: SET and its legacy variants, and GETEX, which has the same expiry options. */
 #include "server/core/redis/context.h"
 
 enum when {

@@ -1,8 +1,8 @@
-/* table: the one table of the commands of Redis, those that quoit has and those that it lacks.
+/* table: the table of all Redis commands, supported or not.
  *
- * Dispatch, the checks of arity and keys, the answer to COMMAND and
- * docs/reference/redis-commands.md all follow from it. The numbers of the enum are never sent:
- * between nodes a command has its name.
+ * Dispatch, the checks of arity and keys, the reply to COMMAND and the manual's list of Redis
+ * commands are all derived from it. The enum's numbers are never sent: between nodes a command is
+ * identified by its name.
  */
 #ifndef QUOIT_CORE_REDIS_TABLE_H
 #define QUOIT_CORE_REDIS_TABLE_H

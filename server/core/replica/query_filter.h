@@ -1,12 +1,13 @@
-/* query_filter: which records of its page a slot proposes for a query (../request/scan_query.h).
- * Private to server/core.
+/* query_filter: filters a slot's page for a query: selects the records that the slot *proposes* to
+ * the coordinator (../request/scan_query.h). Private to server/core.
  *
- * Records that the user may not read go first, and reach neither the program nor a count. Of the
- * others the slot proposes those that match, expired or not: its clock decides nothing.
+ * Records that the user may not read are removed first, and reach neither the query program nor a
+ * count. Of the rest, the slot proposes those that match, expired or not: its clock decides
+ * nothing.
  *
- * In a strong bucket it also proposes every intent, and every record above a settled floor. A write
- * that is never chosen could otherwise hide the chosen match here, while another slot lags. Such a
- * record that does not match goes as a deletion with its version.
+ * In a strong bucket it also proposes every intent, and every record above the settled watermark.
+ * Otherwise a write that is never chosen could hide the chosen match here while another slot lags.
+ * If such a record does not match, it is sent as a deletion with its version.
  */
 #ifndef QUOIT_CORE_QUERY_FILTER_H
 #define QUOIT_CORE_QUERY_FILTER_H

@@ -1,8 +1,8 @@
-/* query_throttle: when a slot reads its page for a query. See query_filter.h.
+/* query_throttle: throttles the pages that slots read for queries. See query_filter.h.
  *
- * A worker does nothing else while it reads and filters a page. So while it also answers gets,
+ * A worker does nothing else while it reads and filters a page. So while it is also serving gets,
  * first pages are small, and all pages take turns at a fixed rate. A page is charged in full when
- * it begins, and gets back what it has not read: one that an index has thinned out costs little.
+ * it starts and refunded for what it did not read, so one that an index has narrowed costs little.
  */
 #include "proto/base/number.h"
 #include "server/core/replica/query_filter.h"

@@ -1,19 +1,20 @@
-/* recent_writes: remembers which writes the slots here held recently, even if newer ones have
+/* recent_writes: remembers which writes this worker's slots held recently, even if newer ones have
  * replaced them.
  *
  * "Superseded" tells a coordinator that a slot never had its write. But the slot may have had it
- * for a moment: a get wrote it back, or a reply was lost, and then a newer write came. A write that
- * a majority has ever held may have been read, and must not reappear under a newer version. So such
- * a slot replies "duplicate" instead (coordinator_put.c).
+ * briefly: a get wrote it back, or a reply was lost, and then a newer write arrived. A write that a
+ * majority has ever held may have been read, and must not reappear under a newer version. So such a
+ * slot replies "duplicate" instead (coordinator_put.c).
  *
- * A write is noted when a slot stores it. It may also have come by repair, so it is noted too when
- * the slot shows it to a get, or tells a write-back that it has it. Writes stored while the slot
- * was being filled are not noted: it may have lacked a newer one then. Only the latest writes are
- * remembered, and none over a restart. A slot that is born of a split or a merge remembers what the
- * ended one held, if it has the same number.
+ * A write is recorded when a slot stores it. It may also have arrived by repair, so it is also
+ * recorded when the slot returns it to a get, or tells a write-back that it has it. Writes stored
+ * while the slot was being filled are not recorded, because it may have lacked a newer one then.
+ * Only the latest writes are remembered, and none across a restart. A slot created by a split or
+ * merge remembers what the old slot held, if it has the same number.
  *
- * A delete with a stamp is never noted. It shares token and version with the deletes of other sort
- * keys, and its coordinator must hear of every newer record, so as not to rise above one.
+ * A delete with an explicit timestamp is never recorded. It shares its hash token and version with
+ * the deletes of other sort keys, and its coordinator must learn of every newer record, so that it
+ * does not restamp above one.
  */
 #ifndef QUOIT_CORE_RECENT_WRITES_H
 #define QUOIT_CORE_RECENT_WRITES_H

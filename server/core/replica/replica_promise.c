@@ -1,4 +1,4 @@
-/* replica_promise: a slot's promise to the leaders of its partition (../strong/README.md).
+/* replica_promise: a slot's Paxos promise to the leaders of its partition (../strong/README.md).
  *
  *   PROMISE(t)      is granted if t is above the promise, and answered when that is durable
  *   GET in term t   is served if t is the promise and that is durable; a higher t is promised
@@ -6,14 +6,14 @@
  *   PUT in term t   is merged unless t is below the promise; a higher t is promised first, in the
  *                   order of the log
  *
- * The promise lies in the slot's fact (../upkeep/floor.h), which stands in the log behind every put
- * that the slot has taken. So once it is durable, a read sees all that lower terms will ever write
- * here. An opened purge floor counts as a promise to nobody.
+ * The promise is stored in the slot's fact (../upkeep/floor.h), which follows in the log every put
+ * that the slot has accepted. So once it is durable, a read sees everything that lower terms will
+ * ever write here. An opened purge watermark acts as a promise to no leader.
  *
- * With the promise goes `high`, the latest stamp that the slot has taken. A new leader stamps above
- * that of a majority, so the stamps of a key grow whatever the clocks do. On disk it is a bound
- * that lies PROMISE_AHEAD_MS further, so that few puts need a fact before them. None waits for it:
- * fact and put share a sync.
+ * The promise comes with `high`, the latest timestamp that the slot has accepted. A new leader
+ * assigns timestamps above those of a majority, so a key's timestamps increase whatever the clocks
+ * do. On disk, `high` is a bound that is PROMISE_AHEAD_MS ahead, so that few puts need a fact
+ * written before them. No put waits for it: fact and put share a sync.
  */
 #include "server/core/replica/replica.h"
 

@@ -1,13 +1,14 @@
-/* replica_scan: a slot's page for a scan. It is one read of the store, which bounds its work.
+/* replica_scan: a slot's side of a scan: returns one page. That is a single read of the store,
+ * which bounds the work.
  *
- * The records of one partition key lie together, so the store reads just the range, in either
- * direction. So it does with the store keys that a select names. Otherwise it reads all records of
- * the partition. Those outside the range are dropped here. The reply's cursor says how far the
- * store has read, so a page without records still moves the scan on.
+ * The records of one partition key are contiguous, so the store reads just the range, in either
+ * direction. The same goes for the store keys that a select names. Otherwise it reads all records
+ * of the partition, and those outside the range are dropped here. The reply's cursor says how far
+ * the store has read, so even an empty page advances the scan.
  *
- * Only keys decide what is dropped. Tombstones and expired records are sent like any other: another
- * slot may have missed them, and its older value would win the merge. The exceptions are a catch-up
- * (../request/catch_up.h), which drops by the stamp too, and a match page (query_filter.h).
+ * Records are dropped by key only. Tombstones and expired records are sent like any other: another
+ * slot may have missed them, and its older value would win the merge. The exceptions are a feed's
+ * catch-up (../request/catch_up.h), which also filters by timestamp, and a query (query_filter.h).
  */
 #include "server/core/record/records.h"
 #include "server/core/replica/query_filter.h"

@@ -1,12 +1,12 @@
-/* gauge: what a worker knows of the requests to each of its rows, and of the row's size. Private to
- * server/core.
+/* gauge: a worker's request rate and last known size for each of its rows (buckets' own
+ * partitions). Private to server/core.
  *
- * A request is a get, put or scan that reaches the slot, from whichever coordinator or leader. The
- * rate is that of the last one to two *windows*, so it does not depend on who asks for it, or how
- * often. While it is at least half of the bucket's split_rate, the order keys of randomly chosen
- * requests are kept: about one sample (key_sample.h) in each window.
+ * A request is a get, put or scan that reaches the slot, from any coordinator or leader. The rate
+ * covers the last one to two *windows*, so it does not depend on who reads it, or how often. While
+ * it is at least half of the bucket's split_rate, the order keys of random requests are kept: about
+ * one sample (key_sample.h) per window.
  *
- * A gauge is made when it is first needed, and ends with the row's interval or with our slot.
+ * A gauge is created on first use, and discarded when the row's key range changes or our slot ends.
  */
 #ifndef QUOIT_CORE_GAUGE_H
 #define QUOIT_CORE_GAUGE_H

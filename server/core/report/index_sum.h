@@ -1,4 +1,4 @@
-/* index_sum: the state of an index, from what each member tells of its part. Pure. */
+/* index_sum: computes the overall state of an index from each member's report on its part. Pure. */
 #ifndef QUOIT_CORE_INDEX_SUM_H
 #define QUOIT_CORE_INDEX_SUM_H
 

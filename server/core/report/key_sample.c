@@ -1,7 +1,8 @@
 /* key_sample: see key_sample.h.
  *
- * The keys are sorted, and *gap* i lies below key i. A gap between equal keys has no bound. Of the
- * gaps near the wanted one, that with the plainest bound wins, because people read and type bounds.
+ * The keys are sorted, and *gap* i is the one below key i. A gap between equal keys has no bound.
+ * Among the gaps near the ideal one, the one with the simplest bound wins, because people read and
+ * type bounds.
  */
 #include "server/core/report/key_sample.h"
 

@@ -1,15 +1,15 @@
-/* key_sample: some order keys (proto/order_key.h) of one partition, and the bounds that they
- * suggest. Pure.
+/* key_sample: a sample of one partition's order keys (proto/order_key.h), from which split points
+ * are chosen. Pure.
  *
- * Each key stands for an equal share: of the partition's bytes, or of its recent requests. A bound
- * is the shortest well-formed order key between two neighbours of the sorted sample:
+ * Each key represents an equal share of the partition's bytes, or of its recent requests. A bound
+ * is the shortest well-formed order key between two neighbours in the sorted sample:
  *
- *     range   a prefix of the higher key, which does not end inside a UTF-8 character
- *     list    `part 0` if their first parts differ, else `part 0 hash`
+ *     range   a prefix of the higher key that does not end inside a UTF-8 character
+ *     list    `prefix 0` if their key prefixes differ, otherwise `prefix 0 hash`
  *     hash    `0 hash`
  *
- * So it lies strictly inside the partition, and never parts the records of one key. Bounds borrow
- * from the sample.
+ * So a bound is strictly inside the partition, and never separates the records of one key. Bounds
+ * borrow their bytes from the sample.
  */
 #ifndef QUOIT_CORE_KEY_SAMPLE_H
 #define QUOIT_CORE_KEY_SAMPLE_H

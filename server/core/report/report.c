@@ -1,7 +1,7 @@
 /* report: see report.h.
  *
- * The ring may change between two turns. A weighing of a whole row ends with the row's gauge; one
- * of named keys counts only under the fence version with which it began.
+ * The ring may change between two turns. The measurement of a whole row is discarded with the row's
+ * gauge. That of named keys is valid only under the fence version with which it started.
  */
 #include "server/core/report/report.h"
 

@@ -1,15 +1,16 @@
-/* report: what a node tells the steward, a plan or a map about the rows that it holds: their sizes,
- * their requests, and where to split them (Sizes and Size in peer.proto).
+/* report: a node's report on the rows (buckets' own partitions) that it holds: their sizes, request
+ * rates and split points (Sizes and Size in peer.proto). The steward, plans and partition maps use
+ * it.
  *
  *     report_init --> for each worker: report_begin, report_weigh ..., report_tell --> report_end
  *
- * A report goes from worker to worker. The caller gives each as many turns of report_weigh as it
- * has time for, and other work in between. A worker tells the last known size of the rows that it
- * has not reached, and goes on with them later. So each row gets its turn, however many there are,
- * and however large.
+ * A report is passed from worker to worker. The caller gives each as many turns of report_weigh as
+ * it has time for, with other work in between. For the rows that it did not reach, a worker reports
+ * the last known size, and continues with them later. So every row is measured eventually, however
+ * many there are and however large.
  *
- * A round of the steward weighs a row only if its size may have changed much. Other questions weigh
- * all that they ask about, and first what each row has of the keys that they name.
+ * A steward round measures a row only if its size may have changed significantly. Other requests
+ * measure everything that they ask about, starting with each row's part of the keys that they name.
  */
 #ifndef QUOIT_CORE_REPORT_H
 #define QUOIT_CORE_REPORT_H

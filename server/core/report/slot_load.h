@@ -1,11 +1,11 @@
-/* slot_load: the requests that each slot of a worker serves, on the shared ring too.
+/* slot_load: the request rate of each of a worker's slots, including those of the shared ring.
  *
  * A request costs one increment of w->n_served. About once a second these counts are added to
- * averages in which older seconds fade. That needs no windows, whose ends would differ from node to
- * node, and a load that has just begun weighs the same everywhere.
+ * decaying averages. That avoids windows, whose boundaries would differ between nodes, so a load
+ * that has just started has the same weight everywhere.
  *
- * The averages begin anew when any partition gets another holder, primary or interval. All nodes
- * see that ring, so a slot that has moved is never compared with one that remembers more.
+ * The averages are reset when any partition changes its holders, primary or key range. All nodes
+ * see that ring, so a slot that has moved is never compared with one that has a longer history.
  */
 #ifndef QUOIT_CORE_SLOT_LOAD_H
 #define QUOIT_CORE_SLOT_LOAD_H

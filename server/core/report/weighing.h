@@ -1,9 +1,10 @@
-/* weighing: counts the records and bytes of an interval, and finds where to cut it, in short turns.
+/* weighing: counts the records and bytes in a key range and finds split points, in short time
+ * slices.
  *
- * The first pass counts. If the interval is large enough to be cut, a second one notes the order
- * key at each KEY_SAMPLE_KEYS-th of its bytes. Each pass is exact for some work, and lets the store
- * estimate the rest. So small partitions have exact counts, and a large one costs a look at each of
- * its cells. Writes go on between the turns.
+ * The first pass counts. If the range is large enough to split, a second pass notes the order key
+ * at every KEY_SAMPLE_KEYS-th of its bytes. Each pass is exact up to a work limit, and lets the
+ * store estimate the rest. So small partitions have exact counts, and a large one costs one read
+ * per chunk summary. Writes continue between the slices.
  */
 #ifndef QUOIT_CORE_WEIGHING_H
 #define QUOIT_CORE_WEIGHING_H

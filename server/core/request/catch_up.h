@@ -1,11 +1,13 @@
-/* catch_up: what makes a scan the page of a catch-up (../feed/README.md). Private to server/core.
+/* catch_up: turns a scan into a page of a change feed's catch-up (../feed/README.md). Private to
+ * server/core.
  *
- * The slots leave out what was stamped at or below the reader's time. So a key that one page lacks
- * is not absent there, and only a record that all pages have in one version stands (scan_merge.h).
- * A get decides about any other key (scan_resolve.h).
+ * The slots omit records with a timestamp at or below the consumer's time. So a key that is missing
+ * from one page is not necessarily absent on that slot, and a record is accepted only if all pages
+ * have the same version of it (scan_merge.h). Any other key is resolved with a get
+ * (scan_resolve.h).
  *
- * The page prefers the slot that the reader follows, and names the slot that it has read as its
- * source. If that is another one, the reader knows that it has to catch up once more.
+ * The scan prefers the slot that the consumer follows, and reports the slot that it read as its
+ * source. If that is a different one, the consumer knows that it has to catch up once more.
  */
 #ifndef QUOIT_CORE_CATCH_UP_H
 #define QUOIT_CORE_CATCH_UP_H

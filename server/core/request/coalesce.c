@@ -1,6 +1,6 @@
-/* coalesce: see coalesce.h. Each cell of the worker's heat names the asker that it gathered last.
- * That entry is never cleared: the operation's generation and stage tell whether it can be
- * joined. */
+/* coalesce: see coalesce.h. Each cell of the worker's hot key table points to its most recent
+ * asker. That entry is never cleared: the operation's generation and stage show whether it can
+ * still be joined. */
 #include "server/core/request/coalesce.h"
 
 /* The cell's asker, if it has asked no slot yet; else NULL. */

@@ -1,19 +1,20 @@
-/* coalesce: gets of a hot key that arrive together ask the slots once. Private to server/core.
+/* coalesce: coalesces concurrent gets of a hot key, so that the slots are asked only once. Private
+ * to server/core.
  *
- * A get of a hot key (proto/hot_key_detector.h) is not begun at once, but by the last step of its
- * batch (seam/event.h). That delays nothing: no message leaves the node before then. Meanwhile
- * other gets join it. One of them, the asker, reads as any get does, and its reply goes to all
- * (op_reply).
+ * A get of a hot key (proto/hot_key_detector.h) does not start at once, but in the last step of its
+ * batch (seam/event.h). That adds no delay, because no message leaves the node before then. In the
+ * meantime other gets join it. One of them, the *asker*, does a normal read, and its result goes to
+ * all (op_reply).
  *
- * A get joins only
- *   - an asker of the same key and level,
- *   - that has asked no slot yet, not even this worker's. A slot that was asked earlier may have
- *     answered before a write that was acknowledged before this get began.
+ * A get joins only an asker with the same key and consistency level that has not asked any slot
+ * yet, not even this worker's. A slot that was asked earlier may have answered before a write that
+ * was acknowledged before this get began.
  *
- * Each get stays an operation of its own, in STAGE_NEW. So it is admitted by itself, ends at its
- * own deadline, and its reply carries its own tag, by which the edge applies the reader's rights.
- * The asker is the one with the latest deadline, so that nobody fails for another's hurry. If the
- * asker has to pass to a strong key's leader, each get does so by itself (op_to_leader).
+ * Each get remains a separate operation, in STAGE_NEW. So it is admitted separately and ends at its
+ * own deadline, and its reply carries its own tag, by which the edge applies the reader's
+ * permissions. The asker is the get with the latest deadline, so that none fails because of
+ * another's shorter timeout. If the asker has to go to a strong key's leader, each get does so
+ * separately (op_to_leader).
  */
 #ifndef QUOIT_CORE_COALESCE_H
 #define QUOIT_CORE_COALESCE_H

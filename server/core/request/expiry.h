@@ -1,9 +1,9 @@
-/* expiry: the moment that a put gets, and whether a record that was read has expired. Private to
- * server/core.
+/* expiry: computes a put's expiry time, and decides whether a record that was read has expired.
+ * Private to server/core.
  *
- * Only the coordinator judges, after it has merged the slots' records and written the newest one
- * back. A slot always answers with its record, expired or not. If it said "absent" by its own
- * clock, an older value without a moment would win, from a slot that had missed the newer write.
+ * Only the coordinator decides, after it has merged the slots' records and written the newest one
+ * back. A slot always returns its record, expired or not. If it answered "absent" by its own clock,
+ * an older value without an expiry time could win, from a slot that missed the newer write.
  */
 #ifndef QUOIT_CORE_EXPIRY_H
 #define QUOIT_CORE_EXPIRY_H

@@ -1,7 +1,7 @@
-/* feed_read: a get for the reader of a feed. Private to server/core.
+/* feed_read: a get on behalf of a change feed's consumer. Private to server/core.
  *
- * It is an ordinary get, but one slot must be among those that answer: the one that the reader
- * follows (../feed/README.md, F3). Its reply goes to a function instead of a client.
+ * It is an ordinary get, except that the slot that the consumer follows must be among those that
+ * reply (../feed/README.md, F3). The result goes to a callback instead of a client.
  */
 #ifndef QUOIT_CORE_FEED_READ_H
 #define QUOIT_CORE_FEED_READ_H

@@ -1,14 +1,14 @@
-/* global_index_entry: one entry of a global index (../index/README.md), and its writes. Private to
- * server/core.
+/* global_index_entry: the format of a global index entry (../index/README.md), and its put and
+ * delete. Private to server/core.
  *
- * An entry says that a record has had a value. It is a record of the index's hidden bucket:
+ * An entry says that a record has had a certain value. It is a record in the index's hidden bucket:
  *
  *     key        index_entry_key of the value. Keys of other lengths are no entries
  *     sort key   u64 token_of the record's key | u64 merge_key_hash: the key may be too long
  *     value      u16 length of the record's key | its key | its sort key
  *
- * It has no moment: a late put with an earlier one would end a valid entry. Puts have even actors
- * above 0, so that a delete can take a version between any two of them.
+ * It has no expiry time, because a late put with an earlier one would expire a valid entry. Puts
+ * use even actors above 0, so that a delete can take a version between any two of them.
  */
 #ifndef QUOIT_CORE_GLOBAL_INDEX_ENTRY_H
 #define QUOIT_CORE_GLOBAL_INDEX_ENTRY_H

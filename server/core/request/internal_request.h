@@ -1,7 +1,7 @@
-/* internal_request: a request that a worker makes for itself. Private to server/core.
+/* internal_request: a request that a worker issues for itself. Private to server/core.
  *
- * It is coordinated like that of a client, but may name a hidden bucket, is not held back by a
- * pause, and counts in no client's figures. Its reply goes to a function.
+ * It is coordinated like a client's request, but may name a hidden bucket, is not blocked by a
+ * pause, and is not counted in client metrics. The result goes to a callback.
  */
 #ifndef QUOIT_CORE_INTERNAL_REQUEST_H
 #define QUOIT_CORE_INTERNAL_REQUEST_H

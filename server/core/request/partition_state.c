@@ -1,8 +1,8 @@
 /* partition_state: see partition_state.h.
  *
- * A member's "closed" is never out of date, because an opened row waits for all members. But nobody
- * waits for a node that is no member, or that was removed while it was cut off. Such a node hears
- * no majority of the members that it knows of.
+ * A member's answer "closed" is never stale, because an opened partition waits for all members. But
+ * nobody waits for a node that is not a member, or that was removed while it was unreachable. Such
+ * a node does not hear from a majority of the members that it knows.
  */
 #include "server/core/request/partition_state.h"
 

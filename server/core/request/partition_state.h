@@ -1,20 +1,21 @@
-/* partition_state: what differs for a key of a bucket with partitions of its own
+/* partition_state: handles requests for keys in a bucket with its own partitions
  * (proto/order_key.h).
  *
- * Such a key's row may be missing, may not take writes yet, and may end while a request runs:
+ * Such a key's partition may not exist, may not accept writes yet, or may end during the request:
  *
- *   closed   The key has no row. It reads as absent and can be deleted, and no slot is asked. Other
- *            writes are refused.
- *   waiting  The row serves reads. It takes no write until all members know of it, because one
- *            that does not would still answer "absent".
- *   cut      The row was split or merged: other slots on the same nodes have the same records,
- *            under the same token. A read begins anew. A write is sent to them with the version
- *            that it has. No reply of an ended slot counts with theirs.
- *   moved    The row was dropped, and the key may have another one by now. A read begins anew. A
- *            write that was sent never follows: it may have been read and dropped, and would come
- *            back.
+ *   closed   No partition covers the key. It reads as absent and can be deleted, without asking
+ *            any slot. Other writes are refused.
+ *   waiting  The partition serves reads. It accepts no write until all members know of it,
+ *            because one that does not would still answer "absent".
+ *   cut      The partition was split or merged: new slots on the same nodes have the same
+ *            records, under the same hash token. A read restarts. A write is sent to them with
+ *            its existing version. Replies from the old slots never count together with theirs.
+ *   moved    The partition was dropped, and another may cover the key by now. A read restarts. A
+ *            write that was already sent never follows the key: it may have been read and then
+ *            dropped, and would reappear.
  *
- * Scans have rules of their own, and strong keys more (../strong/route.c). Private to server/core.
+ * Scans have their own rules, and strong keys have additional ones (../strong/route.c). Private to
+ * server/core.
  */
 #ifndef QUOIT_CORE_PARTITION_STATE_H
 #define QUOIT_CORE_PARTITION_STATE_H

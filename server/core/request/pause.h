@@ -1,12 +1,14 @@
-/* pause: which requests of clients a paused or retired bucket refuses (../ring/cutover.h).
+/* pause: decides which client requests a paused or retired bucket refuses during a cutover
+ * (../ring/cutover.h).
  *
- * Coordinators make the pause, not slots: so the steps of transactions, write-backs and repairs go
- * on, and reads can still finish what was begun. A refusal is NOT_YET, which every client retries.
+ * Coordinators enforce the pause, not slots. So transaction steps, write-backs and repairs
+ * continue, and reads can still finish what was started. A refusal is NOT_YET, which every client
+ * retries.
  *
  *   paused    No write, and no transaction that writes anywhere: its conditions would go stale.
- *   ending    No transaction at all, which might see the retired bucket beside a later write.
- *   retired   SWITCHED, unless the request says that it means this bucket itself. A read that was
- *             under way ends with NOT_YET, and its retry gets SWITCHED.
+ *   ending    No transaction at all, as it might see the retired bucket next to a later write.
+ *   retired   SWITCHED, unless the request explicitly means this bucket. A read in flight ends
+ *             with NOT_YET, and its retry gets SWITCHED.
  *
  * Only for a worker with has_switch. Private to server/core.
  */

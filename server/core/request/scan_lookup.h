@@ -1,12 +1,13 @@
-/* scan_lookup: what makes a scan a lookup in a global index. Private to server/core.
+/* scan_lookup: turns a scan into a lookup in a global index. Private to server/core.
  *
- * The request names the indexed bucket. It becomes an ordinary scan of one key of the hidden
- * bucket, whose records are the entries of the value (global_index_entry.h). Each entry gets a
- * place in the page, and a get of the record that it names fills it (scan_resolve.h). The record
- * decides, so a row is never wrong. An entry that the record no longer fits is deleted.
+ * The request names the indexed bucket. It becomes an ordinary scan of one key in the hidden
+ * bucket, whose records are the entries for the value (global_index_entry.h). Each entry gets a
+ * placeholder in the page, which a get of the indexed record fills in (scan_resolve.h). The record
+ * is authoritative, so a result row is never wrong. An entry that no longer matches its record is
+ * deleted.
  *
- * A pass that cleans (../index/clean.c) names the hidden bucket itself, and a partition of it. It
- * has no program, and gives no rows.
+ * A cleaning pass (../index/clean.c) names the hidden bucket itself, and one of its partitions. It
+ * has no program, and returns no rows.
  */
 #ifndef QUOIT_CORE_SCAN_LOOKUP_H
 #define QUOIT_CORE_SCAN_LOOKUP_H

@@ -1,20 +1,21 @@
-/* scan_merge: makes one page of a scan from the pages of several slots. Private to server/core.
+/* scan_merge: merges the pages of several slots into one page of a scan. Private to server/core.
  *
- * Each slot sends its records of the range in order, tombstones and expired ones included, and says
- * how far it has looked. That may be far beyond its last record, and a page may have no record at
- * all. Only up to the nearest of these places, the horizon, is every slot's answer known:
+ * Each slot sends its records in the range in order, including tombstones and expired records, and
+ * says how far it has read. That may be far beyond its last record, and a page may be empty. The
+ * answers of all slots are known only up to the nearest of these points, the *horizon*:
  *
  *     slot 0    a  b(deleted)     d        | looked up to f
  *     slot 1    a  b           c  |          looked up to c: the horizon
  *     page      a              c  |          and the next page begins after c
  *
- * The newest version of each key counts. Tombstones, expired records and other buckets are left out
+ * The newest version of each key wins. Tombstones, expired records and other buckets are removed
  * after that, and only then do the limits on records and bytes apply.
  *
- * In a strong bucket a record counts only if all pages have it and it has not expired. Any other
- * key gets a place in the page, of kind STATE_NONE, for the leader to fill (scan_resolve.h). So it
- * is in a catch-up of either kind of bucket, which also gives deletions (catch_up.h), and in a
- * match page (scan_query.h). In a lookup every entry gets a place (scan_lookup.h).
+ * In a strong bucket a record is accepted only if all pages have it and it has not expired. Any
+ * other key gets a placeholder (a *place*, of kind STATE_NONE) for the leader to fill in
+ * (scan_resolve.h). The same applies to a catch-up in either kind of bucket, which also returns
+ * deletions (catch_up.h), and to a query (scan_query.h). In an index lookup every entry gets a
+ * placeholder (scan_lookup.h).
  */
 #ifndef QUOIT_CORE_SCAN_MERGE_H
 #define QUOIT_CORE_SCAN_MERGE_H

@@ -1,16 +1,19 @@
-/* scan_query: what makes a scan the page of a query. Private to server/core.
+/* scan_query: the coordinator's side of a query: turns a scan into one page of query results.
+ * Private to server/core.
  *
- * Slots only *propose* records (../replica/query_filter.h). Where they agree, the proposal stands:
+ * Slots only *propose* matching records (../replica/query_filter.h). Proposals on which they agree
+ * are accepted:
  *
- *   1. One slot is asked, our own if we have one. It says how far it has looked: the *first* page.
- *   2. The other slots of the level read up to that place. One that has the same keys in the same
- *      versions says just that: it runs no program, and sends no record. Any other proposes too.
- *   3. A key that not all pages have in one version gets a place (scan_merge.h). A get fills it,
- *      and the condition is tested again (scan_resolve.h). So a stale match is dropped, and a newer
- *      one is found.
- *   4. Only this coordinator judges expiry, and makes rows or a fold of the records.
+ *   1. One slot is asked first, our own if we have one. Its page says how far it has read.
+ *   2. The other slots that the consistency level needs read up to that point. One that has the
+ *      same keys in the same versions just confirms that, without running the program or sending
+ *      records. Any other sends its own proposals.
+ *   3. A key that not all pages have in the same version gets a placeholder (scan_merge.h). A get
+ *      fills it in, and the condition is tested again (scan_resolve.h). So a stale match is
+ *      dropped, and a newer one is found.
+ *   4. Only this coordinator evaluates expiry, and turns the records into rows or an aggregate.
  *
- * A lookup in a global index has a program too, but finds its keys otherwise (scan_lookup.h).
+ * A lookup in a global index also runs a program, but finds its keys differently (scan_lookup.h).
  */
 #ifndef QUOIT_CORE_SCAN_QUERY_H
 #define QUOIT_CORE_SCAN_QUERY_H

@@ -1,9 +1,10 @@
-/* scan_resolve: completes a page of a strong bucket, a catch-up or a query. Private to server/core.
+/* scan_resolve: reads again the keys on which the slots' pages disagreed, to complete a page of a
+ * strong bucket, a catch-up or a query. Private to server/core.
  *
- * The merge has left a place for each key on which the slots differ (scan_merge.h). Each such key
- * is read through the leader; in a catch-up by a get that includes the page's source; in a query by
- * a get at its level, whose result must match again. Reading the page again instead would never end
- * while some key of it is always being written. If a read fails, or the values outgrow the page,
+ * The merge left a placeholder for each such key (scan_merge.h). In a strong bucket the key is read
+ * through the leader; in a catch-up by a get that includes the page's source; in a query by a get
+ * at its consistency level, whose result must match again. Reading the whole page again would never
+ * finish while any of its keys is being written. If a read fails, or the values overflow the page,
  * the page ends before that key.
  */
 #ifndef QUOIT_CORE_SCAN_RESOLVE_H

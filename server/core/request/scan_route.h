@@ -1,16 +1,16 @@
-/* scan_route: which partition a scan reads, in a bucket with partitions of its own.
+/* scan_route: chooses the partition that a scan reads, in a bucket with its own partitions.
  *
- * Such a scan names order keys (proto/order_key.h) and no partition. Its page comes from the first
- * partition that may hold keys which it wants and its user may read. Closed intervals are skipped.
- * At the end of that partition the cursor names the bound at which the next such one begins:
+ * Such a scan names order keys (proto/order_key.h) rather than a partition. Its page comes from the
+ * first partition that may hold keys that it wants and that its user may read. Closed ranges are
+ * skipped. At the end of that partition, the cursor is the lower bound of the next such partition:
  *
  *     bounds     |       g   closed   n          t         |
  *     wanted                [-------------------------)
  *     this page                       [----------)             and its last cursor is "t"
  *
- * So a scan ends only at the end of its interval, and no cursor depends on the map
- * (proto/cursor.h): it outlives splits and merges. A page that meets one is aimed again, and asks
- * the new slots. A bound in a cursor lies within a prefix that the user may read.
+ * So a scan ends only at the end of its range, and cursors do not depend on the partition map
+ * (proto/cursor.h): they survive splits and merges. A page that runs into one is routed again, and
+ * asks the new slots. A bound in a cursor is always within a prefix that the user may read.
  *
  * Private to server/core.
  */

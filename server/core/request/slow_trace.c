@@ -1,5 +1,5 @@
-/* slow_trace: see slow_trace.h. The time since `open_ms` is not booked yet: a later reply of the
- * same round may take it over. */
+/* slow_trace: see slow_trace.h. The time since `open_ms` is not attributed yet, because a later
+ * reply in the same round may claim it. */
 #include "server/core/request/slow_trace.h"
 #include "proto/base/number.h"
 #include <assert.h>

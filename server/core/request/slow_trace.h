@@ -1,13 +1,13 @@
-/* slow_trace: where the time of a slow request went.
+/* slow_trace: breaks down the latency of a slow request: queue, disk, a replica or the leader.
  *
  * A request is slow if it has spent worker.slow_ms on this node when it is answered. Its reply then
- * comes with an EFFECT_SLOW. A fast request pays only the comparisons in this file: an operation is
- * watched once it is older than a part of that time, and from then on each of its events charges
- * the time since the last one to whatever it was waiting for.
+ * comes with an EFFECT_SLOW. A fast request pays only for the comparisons in this file. An
+ * operation is traced once it is older than a fraction of the threshold, and from then on each of
+ * its events attributes the time since the previous one to whatever it was waiting for.
  *
- * Replicas are asked side by side, so the time of a round belongs to the one that ends it. A
+ * Replicas are asked in parallel, so a round's time is attributed to the one that completes it. A
  * replica that was asked late, in place of a silent one, is charged only from then on. Time in
- * which this thread did not listen (worker_stood_still) is no replica's fault, and counts as queue.
+ * which this thread was stalled (worker_stood_still) is no replica's fault, and counts as queueing.
  */
 #ifndef QUOIT_CORE_SLOW_TRACE_H
 #define QUOIT_CORE_SLOW_TRACE_H

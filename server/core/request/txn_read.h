@@ -1,5 +1,5 @@
-/* txn_read: a transaction's LOOK (../txn/step.h) begins as a get at quorum. If the slots agree on a
- * record, it needs no leader. Private to server/core.
+/* txn_read: serves a transaction's LOOK step (../txn/step.h) with a quorum get. If the slots agree
+ * on a record, the leader is not needed. Private to server/core.
  *
  * The leader is asked about an absent key, whose origin only it knows; about a value that may have
  * expired; about an intent, if the step waits; and after any error.

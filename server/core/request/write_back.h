@@ -1,4 +1,5 @@
-/* write_back: write-backs that no client waits for. Private to server/core. See write_back.c. */
+/* write_back: background read repair: write-backs that no client waits for. Private to server/core.
+ * See write_back.c. */
 #ifndef QUOIT_CORE_WRITE_BACK_H
 #define QUOIT_CORE_WRITE_BACK_H
 

@@ -1,9 +1,10 @@
-/* action_log: the ring's history of changes that are no jobs. Pure.
+/* action_log: the ring's history of changes that are not jobs: the steward's actions and operators'
+ * changes. Pure.
  *
- * One list holds the steward's actions and the operators' changes, because nodes of 0.3.0 keep that
- * list from clients, and would hand them a new field of the ring. An operator's entry has a verb of
- * its own, the request in `what` and the requester in `why`. It repeats the number before it, so
- * the last number always counts the steward's actions.
+ * Both share one list (`deeds` in the ring), because nodes of 0.3.0 hide that list from clients but
+ * would pass on a new field. An operator's entry has its own verb, with the request in `what` and
+ * the requester in `why`. It repeats the previous entry's number, so the last number always counts
+ * the steward's actions.
  */
 #ifndef QUOIT_CORE_ACTION_LOG_H
 #define QUOIT_CORE_ACTION_LOG_H

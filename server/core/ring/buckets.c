@@ -1,12 +1,12 @@
 /* buckets: see buckets.h.
  *
- * An id is in one of three states, and passes through them in this order only: not given out, a
- * bucket, dropped. Dropped ids are listed, and not just left out, because slots destroy their
- * records: a bucket that a recovered ring has never heard of must not pass for a dropped one. The
- * list holds their numbers (proto/order_key.h), so that buckets of different schemes share a range.
+ * A bucket id passes through three states, in this order only: unassigned, in use, dropped. Dropped
+ * ids are listed explicitly, because slots destroy their records: a bucket that a recovered ring
+ * has never heard of must not be mistaken for a dropped one. The list holds their numbers
+ * (proto/order_key.h), so that buckets of different schemes share a range.
  *
- * Orders say how a bucket is to be, not what to do to it, so each may be repeated after an unknown
- * outcome.
+ * Requests state the desired definition rather than an edit, so each can be retried after an
+ * unknown outcome.
  */
 #include "server/core/ring/buckets.h"
 

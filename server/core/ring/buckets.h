@@ -1,4 +1,4 @@
-/* buckets: the rules for a ring's buckets, and the changes that operators order. Pure. */
+/* buckets: validates the buckets in a ring, and applies operators' changes to them. Pure. */
 #ifndef QUOIT_CORE_BUCKETS_H
 #define QUOIT_CORE_BUCKETS_H
 

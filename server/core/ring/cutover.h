@@ -1,31 +1,34 @@
-/* cutover: how a copy takes the place of a bucket, as far as rings say it. Pure.
+/* cutover: the states in the ring by which a copy replaces a bucket. Pure.
  *
  *                 PAUSE           all members        SWITCH             all members
  *   OLD  serving -------> paused ------------> quiet -------> ending ---------------> retired
  *   NEW  serving -------------------------------------------> ending ---------------> serving
  *
- * A paused bucket takes no write from clients (../request/pause.h). Once it is quiet, every
- * acknowledged write is stored, and the copy can be completed. SWITCH exchanges the names, unless
- * the pause is another by then. NEW takes no write until all members know that, because one that
- * does not would still answer from OLD. RESUME ends a pause, and undoes no switch.
+ * A paused bucket accepts no client writes (../request/pause.h). Once it is quiet, every
+ * acknowledged write is stored, and the copy can be completed. SWITCH exchanges the names, unless a
+ * different pause is in effect by then. NEW accepts no write until all members know of the
+ * exchange, because one that does not would still answer from OLD. RESUME ends a pause, and never
+ * undoes a cutover.
  *
- * **Why no read at quorum misses a write to NEW** (tests/spin/cutover.pml). A member that has not
- * heard of the switch has the pause, so it can only read OLD. Three rules stop that:
+ * **Why no quorum read misses a write to NEW** (tests/spin/cutover.pml). A member that has not
+ * heard of the cutover still has the pause, so all it can do is read OLD. Three rules prevent that:
  *
  *   C1  After SWITCH, RESUME needs a majority of the replicas of each partition of OLD to have
- *       confirmed the switch. Closed keys have no replicas, so then it needs all members.
- *   C2  A replica that knows OLD as retired refuses a sender with an older ring (../replica/).
- *   C3  A worker that learns of the switch fails its reads of OLD that are under way, since their
- *       next requests would pass C2. So does a leader for the reads that were handed to it.
+ *       confirmed the cutover. Closed keys have no replicas, so if there are any it needs all
+ *       members.
+ *   C2  A replica that knows that OLD is retired refuses a sender with an older ring (../replica/).
+ *   C3  A worker that learns of the cutover fails its reads of OLD that are in flight, since their
+ *       next requests would pass C2. A leader does the same for reads that were forwarded to it.
  *
- * A read that begins after a write to NEW needs a quorum, which meets the majority of C1. That
- * replica refuses by C2, or the sender has learned of the switch, and C3 applies. The reader's ring
- * may have other replicas than the ring of C1. But a slot that has moved is sealed at its old
- * holder, a finished replacement has fenced the old quorums, and a split or merge keeps the nodes.
- * A majority of n + 1 replicas meets each majority of the n before a growth.
+ * A read that begins after a write to NEW needs a quorum, which intersects the majority of C1.
+ * Either that replica refuses by C2, or the sender has learned of the cutover and C3 applies. The
+ * reader's ring may list other replicas than the ring of C1. But a slot that has moved is sealed at
+ * its old holder, a finished replacement has fenced the old quorums, and a split or merge keeps the
+ * same nodes. When a replica is added, a majority of n + 1 intersects every majority of the
+ * previous n.
  *
- * Programs hold ids, so NEW lists OLD's id among its **formers**, also after OLD is dropped. A
- * request with such an id is refused with SWITCHED, which names NEW.
+ * Clients cache bucket ids, so NEW lists OLD's id among its **formers**, even after OLD is dropped.
+ * A request with such an id is refused with SWITCHED, which names NEW.
  */
 #ifndef QUOIT_CORE_CUTOVER_H
 #define QUOIT_CORE_CUTOVER_H

@@ -1,7 +1,7 @@
-/* indexes: the rules for the indexes in a ring, and for the hidden buckets of global ones. Pure.
+/* indexes: validates the indexes in a ring, and the hidden buckets of global indexes. Pure.
  *
- * An index belongs to its bucket's id. A global index and its hidden bucket name each other, and
- * are made and dropped in one ring. ../placement/index_edit.h carries out the orders.
+ * An index belongs to its bucket's id. A global index and its hidden bucket refer to each other,
+ * and are created and dropped in the same ring. ../placement/index_edit.h makes the changes.
  */
 #ifndef QUOIT_CORE_INDEXES_H
 #define QUOIT_CORE_INDEXES_H

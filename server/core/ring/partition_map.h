@@ -1,7 +1,7 @@
-/* partition_map: the rules for the partitions that belong to buckets (proto/order_key.h). Pure.
+/* partition_map: validates the partitions that belong to buckets (*rows*, proto/order_key.h). Pure.
  *
- * The *map* of such a bucket is its bounds in the ring. Only lower bounds are stored, and the first
- * is empty, so a map has neither hole nor overlap. A sound ring has:
+ * Such a bucket's *map* is its list of bounds in the ring. Only lower bounds are stored, and the
+ * first is empty, so a map has no gaps or overlaps. A valid ring has:
  *
  *   - rows, bounds and tags only from LEVEL_PARTITIONS on, and within their limits;
  *   - a map for each bucket whose id names a scheme, and for no other;

@@ -1,5 +1,5 @@
-/* policies: the rules for a bucket's policy (wire/steward_policy.h), and what orders make of it.
- * Pure. */
+/* policies: validates a bucket's policy (proto/wire/steward_policy.h), and applies operators'
+ * changes to it. Pure. */
 #ifndef QUOIT_CORE_POLICIES_H
 #define QUOIT_CORE_POLICIES_H
 

@@ -1,20 +1,22 @@
-/* ring_check: the rules of one ring. Private to ring.c. Pure.
+/* ring_check: validates a ring. Private to ring.c. Pure.
  *
  * Every count is compared with its limit before it is multiplied, so no size can overflow. Every
  * rule that the rest of the core relies on is checked by ring_new, once:
  *
  *   - The epoch, the ids and the numbers of partitions, slots, replicas, voters and buckets are in
- *     range. The shared ring has a power of two of partitions. Rows, bounds and tags: partition_map.h.
- *   - Members have distinct ids and names, and voters are distinct members. Buckets: buckets.h.
+ *     range. The number of shared partitions is a power of two. For rows, bounds and tags, see
+ *     partition_map.h.
+ *   - Members have distinct ids and names, and voters are distinct members. For buckets, see
+ *     buckets.h.
  *   - An entry has a fence version of at least 1, between one and n_replicas READY slots, each node
  *     at most once, distinct incarnations below next_incarnation, and a READY primary. A free row
- *     has its fence version and nothing else.
+ *     has only its fence version.
  *   - At most one step per partition has begun, and the entry agrees with it. For REPLACE and GROW,
  *     the slot is being filled with the step's incarnation. For MOVE, the slot is READY on its
  *     source, and the target holds no slot of the partition.
- *   - Job numbers ascend, and all jobs but the last have ended. Without a job, steps are MOVEs of
- *     rows.
- *   - An access value can be unpacked, and the ring has the level for it.
+ *   - Job numbers ascend, and all jobs but the last have ended. Without a job, all steps are MOVEs
+ *     of rows.
+ *   - The access value can be unpacked, and the ring's level allows it.
  */
 #ifndef QUOIT_CORE_RING_CHECK_H
 #define QUOIT_CORE_RING_CHECK_H

@@ -1,6 +1,7 @@
-/* store_indexes: the indexes that a ring asks of every node's store: the local indexes of its
- * buckets, and stamps where bucket_has_stamps. The code that passes a ring to the workers gives
- * them to the store. Nothing depends on when it does: a scan works without its index. */
+/* store_indexes: the indexes that a ring requires in every node's store: the local indexes of its
+ * buckets, and a timestamp index where bucket_has_stamps. The code that passes a ring to the
+ * workers also passes these to the store. The timing does not matter, because a scan works without
+ * its index. */
 #ifndef QUOIT_CORE_STORE_INDEXES_H
 #define QUOIT_CORE_STORE_INDEXES_H
 

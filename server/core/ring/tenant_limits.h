@@ -1,11 +1,11 @@
-/* tenant_limits: the limits for tenants that a ring holds, and how they change. Pure.
+/* tenant_limits: the rate limits and quotas stored in a ring, and changes to them. Pure.
  *
- * A limit has a *subject*: a user, a bucket, or one first part of a list bucket. A ring has at most
- * one limit for each, ascending by bucket, first part and user. So those of users come first, and
- * that of a bucket stands before those of its first parts.
+ * A limit has a *subject*: a user, a bucket, or one key prefix of a list bucket. A ring has at most
+ * one limit per subject, sorted by bucket, key prefix and user. So the limits of users come first,
+ * and a bucket's limit precedes those of its key prefixes.
  *
- * The id of a limit is the epoch of the ring that has made it. A recovery raises the epoch beyond
- * all that were lost, so no id comes twice.
+ * A limit's id is the epoch of the ring that created it. A recovery raises the epoch beyond all
+ * lost ones, so ids are never reused.
  */
 #ifndef QUOIT_CORE_TENANT_LIMITS_H
 #define QUOIT_CORE_TENANT_LIMITS_H

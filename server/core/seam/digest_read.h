@@ -1,7 +1,6 @@
-/* digest_read: the read behind EFFECT_SUM, which cuts or sums an interval of a row
- * (upkeep/range_digest.h). Whoever carries effects out calls digest_read; the core itself never
- * does.
- */
+/* digest_read: the store read behind EFFECT_SUM, which subdivides a key range or computes its
+ * digest (upkeep/range_digest.h). The code that executes effects calls digest_read; the core itself
+ * never does. */
 #ifndef QUOIT_CORE_DIGEST_READ_H
 #define QUOIT_CORE_DIGEST_READ_H
 

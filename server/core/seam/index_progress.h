@@ -1,4 +1,4 @@
-/* index_progress: how far the global indexes are, as workers tell it (../index/README.md). */
+/* index_progress: the progress of global indexes, as workers report it (../index/README.md). */
 #ifndef QUOIT_CORE_INDEX_PROGRESS_H
 #define QUOIT_CORE_INDEX_PROGRESS_H
 

@@ -1,10 +1,10 @@
-/* metrics_table: what a worker's core counts, one row each.
+/* metrics_table: the metrics of a worker's core, one row each.
  *
  *     X(field of struct worker_stats, counter or gauge, name of the metric, its help)
  *
- * A new counter is its row and `w->stats.field++`. The row makes the field, its copy for other
- * threads (edge/worker/meter.h) and the metric, which is the sum over the workers. A gauge is
- * measured in worker_stats(). The lists stand in different places of /metrics.
+ * To add a counter, add a row and `w->stats.field++`. The row generates the field, its copy for
+ * other threads (edge/worker/meter.h) and the metric, which is the sum over the workers. Gauges are
+ * measured in worker_stats(). The lists appear at different places in /metrics.
  */
 #ifndef QUOIT_CORE_METRICS_TABLE_H
 #define QUOIT_CORE_METRICS_TABLE_H

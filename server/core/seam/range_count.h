@@ -1,6 +1,5 @@
-/* range_count: the read behind EFFECT_INFO, which counts the records of a range. Whoever carries
- * effects out calls range_count_read; the core itself never does.
- */
+/* range_count: the store read behind EFFECT_INFO, which counts the records in a range. The code
+ * that executes effects calls range_count_read; the core itself never does. */
 #ifndef QUOIT_CORE_RANGE_COUNT_H
 #define QUOIT_CORE_RANGE_COUNT_H
 

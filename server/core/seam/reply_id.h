@@ -1,4 +1,5 @@
-/* reply_id: which part of a worker gets a reply or a done event.
+/* reply_id: the ids that route a peer's reply, or a store completion, to the right part of a
+ * worker.
  *
  * A worker gives each request to a peer an id, and each effect on the store a cookie. Both come
  * back unchanged, and both have one form:

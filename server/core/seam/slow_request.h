@@ -1,4 +1,4 @@
-/* slow_request: what the core tells of a request that was slow (../request/slow_trace.h). */
+/* slow_request: the core's description of a slow request (../request/slow_trace.h). */
 #ifndef QUOIT_CORE_SLOW_REQUEST_H
 #define QUOIT_CORE_SLOW_REQUEST_H
 

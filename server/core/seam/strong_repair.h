@@ -1,8 +1,9 @@
-/* strong_repair: upkeep's requests to the leaders of strong keys. Private to server/core.
+/* strong_repair: a queue of repair requests from background maintenance to the leaders of strong
+ * keys. Private to server/core.
  *
- * Upkeep may not store a strong record on its own judgement. It queues a wish here, and
- * strong/route.c takes it to the leader: choose a record of this version or above. The version that
- * is chosen comes back to the owner of the cookie.
+ * Repair may not store a strong record on its own. It queues a request (a *wish*) here, and
+ * strong/route.c takes it to the leader: choose a record of this version or higher. The chosen
+ * version is returned to the owner of the cookie.
  */
 #ifndef QUOIT_CORE_STRONG_REPAIR_H
 #define QUOIT_CORE_STRONG_REPAIR_H

@@ -1,22 +1,23 @@
-/* steward: what a cluster does by itself with its partitions. Pure.
+/* steward: automatic partition management: periods, splits, merges and balancing. Pure.
  *
- * The driver of jobs has a *round* every few seconds. It asks the members about their partitions,
- * and gives their report to steward_round, which makes one ring with all that is due, and mostly
- * none. Each bucket's policy (proto/wire/steward_policy.h) has the limits. In this order:
+ * The node that drives jobs runs a *round* every few seconds. It collects the members' reports on
+ * their partitions and passes them to steward_round, which produces one new ring with everything
+ * that is due, or usually none. Each bucket's policy (proto/wire/steward_policy.h) sets the
+ * thresholds. In this order:
  *
- *     periods   a time bucket's are opened ahead, pinned to cold nodes, dropped   steward_periods.c
- *     cuts      what is too large or too busy is split; what is small is merged   steward_split_merge.c
- *     balance   if it is on: a member that is long above its share is relieved    steward_balance.c
- *     moves     slots go to cold nodes, away from busy ones, and to even shares   steward_moves.c
+ *     steward_periods.c       open a time bucket's periods ahead, pin old ones to cold nodes, drop
+ *     steward_split_merge.c   split large or busy partitions, and merge small ones
+ *     steward_balance.c       if enabled, relieve a member that has long been above its share
+ *     steward_moves.c         move slots to cold nodes, off busy ones, and towards even shares
  *
- * Only the balance touches the shared ring. What it has placed, the others leave alone.
+ * Only balancing touches the shared ring. The other phases leave alone what it has placed.
  *
- * Each deed stands in the ring, with its reason. Moves are steps without a job: they are made only
- * while the ring has no step and no job, and any plan replaces them.
+ * Each action is recorded in the ring with its reason. Moves are steps without a job: they are made
+ * only while the ring has no step and no job, and any plan replaces them.
  *
- * The steward remembers only for how long a partition has been busy or small, a member above its
- * share, and the budget untouched. So a new driver needs nothing from the old one, and merely waits
- * a little longer.
+ * The steward's only state is how long a partition has been busy or small, a member above its
+ * share, and the budget unused. So a new driver needs nothing from the old one, and merely waits a
+ * little longer.
  */
 #ifndef QUOIT_CORE_STEWARD_H
 #define QUOIT_CORE_STEWARD_H

@@ -1,13 +1,14 @@
-/* steward_balance: relieves a member that has long had more load, or bytes, than its share.
+/* steward_balance: automatic balancing: relieves a member that has long had more than its share of
+ * load or bytes.
  *
  *     each round: balance_measure --> above its share for STEWARD_SKEW_ROUNDS --> balance_make
  *
- * It never goes back and forth, because the ring's marks (../placement/balance_marks.h) do not
- * expire: it changes the primary of a partition once, and moves the partition once. A pause after
- * each change would not do, since any pause is too short for a load that alternates more slowly.
+ * It cannot oscillate, because the marks in the ring (../placement/balance_marks.h) do not expire:
+ * it changes a partition's primary once, and moves the partition once. A cool-down after each
+ * change would not be enough, since a load can alternate more slowly than any cool-down.
  *
- * The ring has the bytes that were spent of the budget. They are free again when the driver has
- * seen no further ones for an hour, by its monotonic clock. So no hour has more than the budget,
+ * The ring records how many bytes of the budget were spent. The budget resets when the driver has
+ * seen no further spending for an hour, by its monotonic clock. So no hour exceeds the budget
  * whatever wall clocks do, and a new driver merely waits longer.
  */
 #include "server/core/steward/steward_impl.h"

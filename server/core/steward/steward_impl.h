@@ -1,4 +1,4 @@
-/* steward_impl: one round, as its parts share it. Private to steward*.c. */
+/* steward_impl: the state of one round. Private to steward*.c. */
 #ifndef QUOIT_CORE_STEWARD_IMPL_H
 #define QUOIT_CORE_STEWARD_IMPL_H
 

@@ -1,20 +1,20 @@
-/* steward_moves: the slots that move in a round. For each bucket, in this order:
+/* steward_moves: chooses the slots that move in a round. For each bucket, in this order:
  *
  *     cold    a period that is pinned to the cold tag leaves members without it
  *     hot     of two busy halves on the same members, the right one goes to members with less load
  *     align   small neighbours go to the same members, so that a later round can merge them
  *     even    a member with two slots of the bucket more than another, by weight, hands one over
  *
- * The last needs the bytes to agree: of two members with equal bytes, the one with more partitions
- * has merely been split first. And it moves a busy partition only if that evens out the requests
- * too, so it never undoes the second. Since it makes only moves that `balance` would make too, the
- * two do not work against each other.
+ * `even` also needs the byte counts to agree: of two members with equal bytes, the one with more
+ * partitions was merely split first. It moves a busy partition only if that evens out requests too,
+ * so it never undoes `hot`. It only makes moves that `balance` would also make, so the two do not
+ * conflict.
  *
- * Only the first moves what a balance has placed. While the steward balances by load, the second
- * and the last also count what members serve of the shared ring, and the last takes any partition
- * with requests for busy. So they make no move that the balance would have to take back.
+ * Only `cold` moves what balancing has placed. While the steward balances by load, `hot` and `even`
+ * also count members' load from the shared ring, and `even` treats any partition with requests as
+ * busy. So they make no move that balancing would have to revert.
  *
- * Only partitions whose members are all up move, and never to a worse zone.
+ * A partition moves only if all its members are up, and never to a worse zone.
  */
 #include "server/core/steward/steward_impl.h"
 

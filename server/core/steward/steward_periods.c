@@ -1,8 +1,9 @@
-/* steward_periods: opens, cools and drops the periods of a time bucket.
+/* steward_periods: opens the periods of a time bucket, moves old ones to cold nodes, and drops
+ * expired ones.
  *
- * All three go by the time on which the members agree, so one wrong clock changes nothing. An open
- * at a wrong time only wastes rows. A drop destroys values, and a move to cold nodes is never taken
- * back, so these two also need a clock that has been steady (../value/clock.h).
+ * All three use the time on which the members agree, so one wrong clock has no effect. Opening at
+ * the wrong time only wastes partitions. A drop destroys data, and a move to cold nodes is never
+ * reverted, so these two also require a clock that has been steady (../value/clock.h).
  */
 #include "server/core/steward/steward_impl.h"
 

@@ -1,10 +1,10 @@
 /* steward_split_merge: splits partitions that are too large or too busy, and merges small ones.
  *
- * A split by size happens at once. One by load waits STEWARD_HOT_ROUNDS, and needs a member that
- * could take a half: the split itself relieves nobody. Neighbours are merged only below a quarter
- * of both limits, so no merge calls for a split. Only the steward's own bounds go, and none while a
- * member is down: a cluster in trouble looks idle. A partition that a balance has placed is not
- * merged into its left neighbour, because that would undo the balance.
+ * A split by size happens at once. A split by load waits STEWARD_HOT_ROUNDS, and needs a member
+ * that could take one half, because the split alone relieves nobody. Neighbours are merged only
+ * below a quarter of both thresholds, so no merge triggers a split. Only bounds that the steward
+ * created are removed, and none while a member is down, because a cluster in trouble looks idle. A
+ * partition that balancing has placed is not merged into its left neighbour, which would undo that.
  */
 #include "server/core/steward/steward_impl.h"
 

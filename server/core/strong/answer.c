@@ -1,7 +1,7 @@
-/* answer: ends an operation, with a reply in the form that its asker needs.
+/* answer: finishes an operation, with a reply in the form that its requester needs.
  *
- * Every outcome is one of three. Done and refused are certain: a refusal is sent only when no slot
- * holds the write, now or later. All else is UNKNOWN_OUTCOME.
+ * There are three outcomes. Done and refused are certain: a refusal is sent only if no slot holds
+ * the write, now or later. Everything else is UNKNOWN_OUTCOME.
  */
 #include "server/core/strong/strong_impl.h"
 

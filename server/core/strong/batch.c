@@ -1,5 +1,6 @@
-/* batch: see batch.h. A batch ends before the first request that needs more than a verdict and this
- * round. That request is first in the queue later, where leader.c gets it what it lacks. */
+/* batch: see batch.h. A batch ends before the first request that needs more than an evaluation and
+ * this round. That request later reaches the head of the queue, where leader.c gets what it needs.
+ */
 #include "server/core/strong/batch.h"
 
 #include "server/core/strong/evaluate.h"

@@ -1,21 +1,21 @@
-/* batch: the requests that wait behind a write share its round.
+/* batch: group commit for one key: the requests queued behind a write share its replication round.
  *
- * Each is judged on the record that the write before it has made, and each write gets a version of
- * its own. Only the last record is sent to the slots, which cannot tell it from a single write:
+ * Each request is evaluated on the result of the write before it, and each write gets its own
+ * version. Only the last record is sent to the slots, which see a single write:
  *
  *   queue     add 1     add 1     get       put if absent   add 1     | write at `all`, ...
  *   makes     41 @ s1   42 @ s2                             43 @ s3   | waits
  *   answer    41 @ s1   42 @ s2   42 @ s2   no: 42 @ s2     43 @ s3       sent: 43 @ s3
  *
- * So a batch takes effect whole or not at all. Its requests stay at the front of the key's queue,
- * and op_strong.open names the record that carries them. They share its fate:
+ * So a batch is atomic. Its requests stay at the front of the key's queue, and op_strong.open names
+ * the record that carries them. Their outcome depends on that record:
  *
- *   it is chosen            each gets the answer that it keeps
- *   it never will be        each is judged anew
- *   a later write hides it  the writes end as unknown, the others are judged anew
+ *   it is chosen            each request gets its saved answer
+ *   it never will be        each is evaluated again
+ *   a later write hides it  the writes end as unknown, and the others are evaluated again
  *
- * A request whose deadline passes leaves alone, a write as unknown. The first request holds the
- * round, so its deadline ends that, as it would without a batch.
+ * A request whose deadline passes leaves the batch alone; if it is a write, its outcome is unknown.
+ * The first request owns the round, so its deadline ends the round, as it would without a batch.
  */
 #ifndef QUOIT_CORE_BATCH_H
 #define QUOIT_CORE_BATCH_H

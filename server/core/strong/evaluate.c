@@ -1,4 +1,4 @@
-/* evaluate: see evaluate.h. update_rule.h decides; this file brings it the time, and adds the
+/* evaluate: see evaluate.h. update_rule.h decides; this file supplies the time and assigns the
  * version. */
 #include "server/core/strong/evaluate.h"
 

@@ -1,8 +1,8 @@
-/* evaluate: what the leader makes of one request, given the record that comes before it.
+/* evaluate: the leader evaluates one request against the record that precedes it.
  *
- * That record is the chosen one, or the one that an earlier write of the same batch has made. A
- * verdict is found, which changes nothing; kept in the operation, which gives a write its version;
- * and answered. The caller decides when each of these is safe.
+ * That record is the chosen one, or the result of an earlier write in the same batch. There are
+ * three stages: the result is computed, which changes nothing; saved in the operation, which gives
+ * a write its version; and sent as the answer. The caller decides when each stage is safe.
  */
 #ifndef QUOIT_CORE_EVALUATE_H
 #define QUOIT_CORE_EVALUATE_H

@@ -1,9 +1,9 @@
-/* key_table: the leader's table of keys: for each, the requests that wait and the record that is
- * chosen.
+/* key_table: the leader's per-key state: the queue of waiting requests, and a cached copy of the
+ * chosen record.
  *
- * A key has an entry while requests wait for it. Afterwards the entry stays only if a write has had
- * to look at the key, as for a counter or a lock: the next such write then needs one round instead
- * of two. Those entries share a budget of bytes, and the one that has rested longest goes first.
+ * A key has an entry while requests wait for it. Afterwards the entry stays only if a write had to
+ * read the key, as for a counter or a lock: the next such write then needs one round instead of
+ * two. These entries share a memory budget, and the least recently used is evicted first.
  */
 #ifndef QUOIT_CORE_KEY_TABLE_H
 #define QUOIT_CORE_KEY_TABLE_H

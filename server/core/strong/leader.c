@@ -1,18 +1,18 @@
-/* leader: carries out the requests for one key, one after the other.
+/* leader: executes the requests for one strong key, in order.
  *
- * Each step looks at what the first request of the key's queue still lacks, and gets that:
+ * Each step checks what the first request in the key's queue still needs, and obtains it:
  *
- *   a term               term.c. For a repeat, one above the marks of the attempts in doubt
- *   the chosen record    quorum_read.c, unless it is known in this term or the request does not look
- *   a free key           lock_wait.c, while that record is an intent
+ *   a term               term.c. For a retry, one above the marks of the attempts in doubt
+ *   the chosen record    quorum_read.c, unless it is known in this term or the write is blind
+ *   an unlocked key      lock_wait.c, while that record is an intent
  *   a doubt resolved     the record is the write in doubt, or is older, or nobody can tell
- *   a deletion           if the value has expired: no answer says "absent" before that is chosen
+ *   a deletion           if the value has expired: no answer says "absent" until that is chosen
  *   its write            one round, shared with the requests behind it (batch.h); or, without one,
- *   a confirmation       of the term, by any round that began after the request came
+ *   a confirmation       of the term, by any round that began after the request arrived
  *
- * A write whose round fails may still become chosen, in this term or a later one. So the term ends.
- * The request stays first, and under the next term it finds out what has become of its write. It
- * does so for its whole batch; if it has ended meanwhile, the next request of the batch does.
+ * A write whose round fails may still become chosen, in this term or a later one, so the term ends.
+ * The request stays first, and in the next term it finds out what happened to its write. It does so
+ * for its whole batch; if it has ended in the meantime, the next request of the batch does.
  */
 #include "server/core/strong/strong_impl.h"
 

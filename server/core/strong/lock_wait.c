@@ -1,12 +1,13 @@
-/* lock_wait: the queue of a key that a transaction holds.
+/* lock_wait: manages the requests that wait for a key that a transaction has locked with an intent.
  *
- * The first request waits at the intent, and the others behind it, in the order of arrival. A
- * request that needs no end of the intent goes in front of them, one at a time. So the intent's
- * APPLY or UNDO gets through, and the request that has waited longest comes next.
+ * The first request waits on the intent, and the others behind it in arrival order. Requests that
+ * do not need the intent to end go ahead of them, one at a time. So the intent's APPLY or UNDO gets
+ * through, and the request that has waited longest is next.
  *
- * If the intent stays, the first request has its transaction barred. The clock only says when: a
- * second after the coordinator's last sign of life. That also goes for its TAKEs that still wait,
- * or each of a dead coordinator's would hold the key for another second.
+ * If the intent stays, the first request has its transaction aborted (*barred*). The clock only
+ * decides when: one second after the coordinator's last sign of life. The same deadline applies to
+ * that transaction's TAKEs that are still queued. Otherwise each TAKE of a dead coordinator would
+ * lock the key for another second.
  */
 #include "server/core/strong/strong_impl.h"
 

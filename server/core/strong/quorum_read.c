@@ -1,13 +1,15 @@
-/* quorum_read: the leader asks all slots what they hold of a key, while no write of it is open.
+/* quorum_read: the leader reads a key from all slots (a *question*), while no write to it is
+ * outstanding.
  *
- * Only slots that have promised its term, and no higher one, answer. So the answers of a majority
- * show that it still leads, and that no write of an earlier term can become chosen behind its back.
+ * Only slots that have promised its term, and no higher one, reply. So replies from a majority
+ * prove that it is still the leader, and that no write from an earlier term can become chosen
+ * without its knowledge.
  *
  *   a majority has the same version   that record is chosen
- *   no majority has                   the newest is written anew in this term, and is chosen then
+ *   no majority agrees                the newest is rewritten in this term, and is then chosen
  *
- * Only our own slot is asked for the value. If that is not the one needed, a second question asks
- * all for theirs; the answers of two questions are never counted together.
+ * Only our own slot is asked for the value. If that is not the version needed, a second read asks
+ * all slots for theirs. The replies to two reads are never counted together.
  */
 #include "server/core/strong/strong_impl.h"
 

@@ -1,7 +1,9 @@
-/* redis_commands: the verdict on an update of the kind UPDATE_COMMANDS. ../redis/run.h runs them.
+/* redis_commands: evaluates an update of kind UPDATE_COMMANDS, which carries Redis commands, at the
+ * key's leader. ../redis/run.h executes them.
  *
- * All of them name the update's key. The result's value has their replies. It is empty only for a
- * repeat that finds its write done, if the replies do not follow from the record.
+ * All the commands refer to the update's key. The result's value holds their replies. It is empty
+ * only for a retry that finds its write already done, if the replies cannot be derived from the
+ * record.
  */
 #ifndef QUOIT_CORE_STRONG_REDIS_COMMANDS_H
 #define QUOIT_CORE_STRONG_REDIS_COMMANDS_H

@@ -1,11 +1,11 @@
-/* round: sends one message of a leader to all READY slots, and counts their replies.
+/* round: sends one message from a leader to all READY slots, and counts their replies.
  *
- * An election, a question and a write are each one round, in one term and under one fence version.
- * Slots are counted, never nodes: a slot that has moved is asked again, and counts once. A new
- * fence version ends the round; nothing is sent again under it, nor in a term that has ended.
+ * An election, a quorum read and a write are each one round, in one term and under one fence
+ * version. Slots are counted, never nodes: a slot that has moved is asked again, and counts once. A
+ * new fence version ends the round. Nothing is resent under it, or in a term that has ended.
  *
- * For a write, op_slot.maybe says whether the slot may hold it. Only a refusal of the one message
- * that was sent clears that.
+ * For a write, op_slot.maybe says whether the slot may hold it. It is cleared only if the slot
+ * refused the only message that was sent.
  */
 #include "server/core/strong/strong_impl.h"
 

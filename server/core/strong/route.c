@@ -1,20 +1,20 @@
-/* route: takes an operation to the worker that is to lead its partition.
+/* route: forwards an operation to the worker that should lead its partition.
  *
- * That is the worker of the first READY slot, from the primary on, whose node is up and in good
- * health. Nodes that see the cluster alike so choose the same one, which is also the one that
- * clients ask first. Whoever gets a request takes a term if it has none. Where nodes choose
- * differently their leaders take turns, which is slow and safe.
+ * That is the worker of the first READY slot, starting at the primary, whose node is up and
+ * healthy. Nodes with the same view of the cluster therefore choose the same leader, which is also
+ * the one that clients try first. Whoever receives a request starts a term if it has none. If nodes
+ * choose differently, their leaders alternate, which is slow but safe.
  *
- * A write is handed on once. It goes to another node only after a refusal that says "not begun";
- * without an answer its outcome is unknown. A read, or a step of a transaction, may be sent any
- * number of times.
+ * A write is forwarded once. It goes to another node only after a refusal that says "not begun";
+ * without a reply its outcome is unknown. A read, or a transaction step, may be sent any number of
+ * times.
  *
- * No slot holds the write of an operation that is being routed. So it may follow its key into
- * another row (../request/partition_state.h).
+ * No slot holds the write of an operation that is being routed, so it may follow its key into
+ * another partition (../request/partition_state.h).
  *
- * After a split or a merge another node may be the one to lead a queued request. The request then
- * goes back, since two leaders would end each other's terms. If its write is open, the client
- * repeats it there. It stays only if a repeat could not tell what has become of that write.
+ * After a split or merge, a queued request may belong to another node's leader. It is then sent
+ * back, since two leaders would end each other's terms. If its write is outstanding, the client
+ * retries it there. It stays only if a retry could not determine the outcome of that write.
  */
 #include "server/core/strong/strong_impl.h"
 

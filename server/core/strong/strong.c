@@ -1,8 +1,8 @@
-/* strong: passes replies, timers and turns to the file that has an operation's stage.
+/* strong: dispatches replies, timers and wake-ups to the file that handles an operation's stage.
  *
- * An operation takes one step per unit of work. Whatever follows a round is not begun from the
- * reply that ends it: the operation is woken, and goes on from worker.runnable. So a unit's effects
- * are bounded, however long a key's queue is.
+ * An operation takes one step per unit of work. The reply that completes a round does not start
+ * what follows: it wakes the operation, which continues from worker.runnable. So the effects of one
+ * unit are bounded, however long a key's queue is.
  */
 #include "server/core/strong/strong_impl.h"
 

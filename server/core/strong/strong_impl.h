@@ -1,4 +1,4 @@
-/* strong_impl: what the files of this room share. */
+/* strong_impl: declarations shared by the files in this folder. */
 #ifndef QUOIT_CORE_STRONG_IMPL_H
 #define QUOIT_CORE_STRONG_IMPL_H
 

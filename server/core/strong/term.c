@@ -1,11 +1,11 @@
-/* term: takes, keeps and ends this worker's terms as the leader of a partition.
+/* term: leader election: starts, keeps and ends this worker's terms as the leader of a partition.
  *
- * A term is taken when a request needs one, by the first such operation, and is kept until a slot
- * refuses it, a write in it fails, or the fence version changes. A node leads when a majority of
- * the slots has promised its number, its own slot among them. A slot promises a number once, so a
- * term has one leader; and our own slot's disk remembers the numbers that earlier starts have won.
+ * A term is started on demand, by the first operation that needs one. It lasts until a slot refuses
+ * it, a write in it fails, or the fence version changes. A node is leader once a majority of the
+ * slots, including its own, has promised its term number. A slot promises each number once, so a
+ * term has one leader; and our own slot's disk remembers the numbers won before a restart.
  *
- * Clocks only suggest numbers and stamps. Any higher number is as safe.
+ * Clocks only suggest term numbers and timestamps. Any higher number is equally safe.
  */
 #include "proto/base/number.h"
 #include "server/core/strong/strong_impl.h"

@@ -1,9 +1,9 @@
-/* txn_steps: what the leader makes of a step of a transaction (../txn/step.h), given the chosen
- * record.
+/* txn_steps: the leader's side of a transaction step (../txn/step.h): evaluates it against the
+ * chosen record.
  *
- * A step has no doubts, and is never open. If its round fails, it is judged anew under the next
- * term, and finds its own write if that has become chosen. A write of it that comes up later is a
- * step that came late.
+ * A step is never in doubt or outstanding. If its round fails, it is evaluated again in the next
+ * term, and finds its own write if that was chosen. If that write surfaces later, it is equivalent
+ * to a step that arrived late.
  */
 #include "server/core/strong/strong_impl.h"
 

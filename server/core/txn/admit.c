@@ -1,4 +1,4 @@
-/* admit: refuses a transaction that cannot work before anything begins, and lays out the others. */
+/* admit: validates a transaction before anything starts, and sets up its state. */
 #include "server/core/txn/txn_impl.h"
 
 #include "proto/order_key.h"

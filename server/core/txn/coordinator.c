@@ -1,11 +1,13 @@
-/* coordinator: takes a transaction through its steps. It keeps nothing on disk.
+/* coordinator: the two-phase commit coordinator: drives a transaction through its steps. It keeps
+ * nothing on disk.
  *
- * Each stage begins some steps, and the last answer begins the next stage. A **pass** is rounds 1
- * and 2. The first is parallel, and takes only the keys that it writes. After a conflict comes a
- * careful one, which takes all keys one after the other and waits for each.
+ * Each stage starts some steps, and the last reply starts the next stage. A **pass** is rounds 1
+ * and 2. The first pass is optimistic: it runs in parallel and locks only the keys that it writes.
+ * After a conflict comes a pessimistic (*careful*) pass, which locks all keys one by one and waits
+ * for each.
  *
- * The client's deadline ends only its operation. The steps that are under way still answer, and the
- * keys are freed then.
+ * The client's deadline ends only its own operation. Steps in flight still complete, and the keys
+ * are then unlocked.
  */
 #include "server/core/txn/txn_impl.h"
 

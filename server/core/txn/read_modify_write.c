@@ -1,7 +1,7 @@
-/* read_modify_write: a transaction whose writes follow from what it has read (X9).
+/* read_modify_write: transactions whose writes depend on what they have read (X9 in README.md).
  *
- * Round 1 has only read and held the keys. The commands run here on what it has shown, and each key
- * that they change gets its new state by an AMEND, which is that key's round 2.
+ * Round 1 has only read and locked the keys. The Redis commands run here on its results, and each
+ * key that they change gets its new state from an AMEND step, which is that key's round 2.
  */
 #include "server/core/txn/txn_impl.h"
 

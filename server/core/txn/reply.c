@@ -1,4 +1,4 @@
-/* reply: gathers what a transaction's client is to hear, and answers it once. */
+/* reply: collects a transaction's results, and answers the client exactly once. */
 #include "server/core/txn/txn_impl.h"
 
 #include "proto/base/number.h"

@@ -1,5 +1,6 @@
-/* resolver: finishes an intent whose coordinator is silent, for the leader of its key. It bars the
- * attempt, and goes by the decision that is chosen then (X3, X4). */
+/* resolver: resolves an intent whose coordinator is silent, on behalf of the key's leader. It tries
+ * to abort (*bar*) the attempt, and follows the decision that is then chosen (X3 and X4 in
+ * README.md). */
 #include "server/core/record/intent.h"
 #include "server/core/record/txn_decision.h"
 #include "server/core/txn/step.h"

@@ -1,28 +1,29 @@
-/* step: one request of a transaction to the leader of one key. Private to server/core.
+/* step: one request from a transaction to the leader of one key. Private to server/core.
  *
- * Each step is linearizable, and harmless if it comes late or twice. So an error never says that it
- * had no effect. A step is a struct wire_lead, and these are the fields that it uses:
+ * Each step is linearizable, and harmless if it arrives late or twice. So an error never implies
+ * that it had no effect. A step is a struct wire_lead, and uses these fields:
  *
- *   LOOK    gives_old: with the value. waits. With attempt.id it is only a sign of life of
+ *   LOOK    reads. gives_old: with the value. waits. With attempt.id it is only a heartbeat of
  *           that pass, for which others then wait longer
- *           -> the key's state; or only `intent`: it is held
- *   TAKE    value: the items (record/txn_items.h). gives_old, waits. attempt: the pass's id, the mark
- *           -> done, `intent` and the state before. Else as LOOK: it is held, or an item is refused
+ *           -> the key's state; or only `intent`, if the key is locked
+ *   TAKE    locks. value: the items (../record/txn_items.h). gives_old, waits. attempt: the pass's
+ *           id and the mark
+ *           -> done, `intent` and the previous state. Else as LOOK: locked, or an item is refused
  *   AMEND   if_version: the intent's origin. attempt.id: of its pass. value: an intent, of which
- *           only the state after counts
- *           -> done, and `intent`: the one that has replaced it. Else it is gone
+ *           only the new state is used
+ *           -> done, and `intent`: its replacement. Else the intent is gone
  *   APPLY   if_version: the intent's origin
  *   UNDO    the same, or attempt.id: of its pass
  *           -> that intent is gone. done: it was still there
  *   COMMIT  value: the decision. attempt.mark
  *           -> done: that is the record. Else the record's value
- *   BAR     attempt.mark; with 0 it only reads.
+ *   BAR     aborts. attempt.mark; with 0 it only reads
  *           -> the record's value; none only after a read
  *   CLOSE   -> the record is no longer COMMITTED
  *
- * A mark that is far ahead gets CLOCK, unless it is_vouched.
- * A key's state is: existed, version, type, value, expires_ms, time_ms. ../strong/txn_steps.c is
- * the leader's side.
+ * A mark that is far in the future gets the error CLOCK, unless is_vouched is set. A key's state
+ * is: existed, version, type, value, expires_ms, time_ms. ../strong/txn_steps.c is the leader's
+ * side.
  */
 #ifndef QUOIT_CORE_STEP_H
 #define QUOIT_CORE_STEP_H

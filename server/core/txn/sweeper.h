@@ -1,21 +1,20 @@
-/* sweeper: finishes and closes the transactions that stayed COMMITTED. Private to server/core.
+/* sweeper: finishes and closes transactions that were left in the state COMMITTED. Private to
+ * server/core.
  *
- * A coordinator that stops after its commit leaves intents, and a decision that never expires. So
- * once per period (worker.outcome_ms) each list of decisions is read by one worker: the one
- * that has its partition on the first node that is up, from the primary on. Two do no harm.
+ * A coordinator that dies after its commit leaves intents, and a decision that never expires. So
+ * once per period (worker.outcome_ms), each list of decisions is read by one worker: the one that
+ * has its partition on the first node that is up, starting at the primary. Two sweepers do no harm.
  *
- *   LIST     read our own slot. A scan at quorum would make the leader write a tombstone for each
- *            receipt that has expired
- *   CHECK    a record without a moment may not be chosen: have the leader read it. If it is
- *            COMMITTED, hold it until the period ends
+ *   LIST     read our own slot. A quorum scan would make the leader write a tombstone for each
+ *            closed decision that has expired
+ *   CHECK    a record without an expiry time may not be chosen, so have the leader read it. If it
+ *            is COMMITTED, keep it until the period ends
  *   APPLY    each of its intents on the shared ring
- *   SCAN     of other intents it has only the bounds. A scan at quorum finishes every intent that
- *            it meets. One scan serves all decisions that are held, since they were committed
- *            before it
- *   CLOSE    if all of that has succeeded (rule X6). Otherwise the next period finds it again
+ *   SCAN     for other intents the decision has only bounds. A quorum scan resolves every intent
+ *            that it meets. One scan serves all kept decisions, as they were committed before it
+ *   CLOSE    if all of that succeeded (rule X6). Otherwise the next period finds it again
  *
- * One request is under way at a time. Until a transaction can have run, the sweeper has no
- * deadline.
+ * One request is in flight at a time. The sweeper sets no timer until a transaction can have run.
  */
 #ifndef QUOIT_CORE_SWEEPER_H
 #define QUOIT_CORE_SWEEPER_H

@@ -1,7 +1,7 @@
-/* txn_impl: a transaction at its coordinator.
+/* txn_impl: the state of a transaction at its coordinator.
  *
- * It lies in one blob with its keys, items, results and decision. The client's operation and each
- * of its steps hold a reference, so it outlives the answer for as long as steps are under way.
+ * It is allocated in one blob with its keys, items, results and decision. The client's operation
+ * and each step hold a reference, so it outlives the reply for as long as steps are in flight.
  */
 #ifndef QUOIT_CORE_TXN_IMPL_H
 #define QUOIT_CORE_TXN_IMPL_H

@@ -1,16 +1,18 @@
-/* antientropy_range: the descent of a comparison in a row, which has intervals in place of a tree
- * (range_digest.h).
+/* antientropy_range: anti-entropy for a bucket's own partition, which has range digests instead of
+ * a hash tree (range_digest.h).
  *
- *   SUM       read our digest of the whole row
- *   COMPARE   name an interval, at first the row. The other slot cuts it, and sends the bounds and
- *             digests of the parts
+ *   SUM       read our digest of the whole partition
+ *   COMPARE   name a key range, at first the whole partition. The other slot subdivides it, and
+ *             sends the bounds and digests of the parts
  *   SUM       read our digests of the same parts
  *
- * A part that differs is compared in turn. It is pulled at once if it cannot be cut, or if we have
- * nothing of it. For the pull the row is one leaf, narrowed to that part.
+ * A part that differs is compared recursively. It is fetched at once if it cannot be subdivided, or
+ * if we have none of it. For the fetch, the partition is treated as one leaf, narrowed to that
+ * part.
  *
- * Digests are compared in full. So a descent that reaches the end of the row proves that we have
- * all that the other slot had when it began. It ends only when what we have read is durable.
+ * Digests are compared in full. So a descent that reaches the end of the partition proves that we
+ * have everything that the other slot had when it began. It ends only once what we have read is
+ * durable.
  */
 #include "server/core/upkeep/antientropy.h"
 #include <assert.h>

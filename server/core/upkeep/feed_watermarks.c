@@ -1,32 +1,34 @@
-/* feed_watermarks: the two floors that feeds need, beside those of floor.c.
+/* feed_watermarks: the two watermarks (*floors*) that change feeds need, in addition to those of
+ * floor.c.
  *
- * The *settled* floor says what a closed one says, but forgets nothing: all slots held the same
- * records up to it, and none has come in since. A reader's token rises to it. It lies in memory
- * only, so that a settling round (purge.h) costs one sync. A restart lowers it to the closed floor,
- * until the next comparison. A born slot has none.
+ * The *settled* floor gives the same guarantee as a closed one, but removes nothing: all slots held
+ * the same records up to it, and none has arrived since. A consumer's resume token advances to it.
+ * It is kept only in memory, so that a settling round (purge.h) costs one sync. A restart lowers it
+ * to the closed floor until the next comparison. A slot created by a split or merge has none.
  *
- * In a bucket with a feed, a record is removed only if the *kept* floor covers it too. A token
- * below that floor is refused. So a kept floor that is too high loses no change, and a slot adopts
- * any that it hears of. It must not be too low: it is durable before it hides or removes anything,
- * and a slot that is filled takes it from every reply of a source.
+ * In a bucket with a feed, a record is removed only if the *kept* floor covers it too. A resume
+ * token below that floor is refused. So a kept floor that is too high loses no change, and a slot
+ * adopts any that it hears of. It must never be too low: it is durable before it hides or removes
+ * anything, and a slot that is being filled takes it from every reply of a source.
  *
- * The kept floor moves in steps, each with a round that closes:
+ * The kept floor advances in steps, one with each round that closes:
  *
- *   kept ............ next ............ the round's floor       at least the keep time above next
+ *   kept ............ next ............ the round's floor       at least the retention above next
  *                     kept ............ next                    afterwards
  *
- * So a token lasts for the keep time, also when a floor jumps after a long outage, and a tombstone
- * stays for up to twice that time. The longest keep time of the ring counts everywhere, because
- * buckets share slots and bands.
+ * So a resume token is valid for the retention, even when a floor jumps after a long outage, and a
+ * tombstone stays for up to twice as long. The longest retention in the ring applies everywhere,
+ * because buckets share slots and bands.
  *
- * A feed that is turned on reaches the slots one by one. One that lacks it would remove by the
- * closed floor, also above a token that another has given out. So a closing spreads only to slots
- * whose ring is as new as that of every slot when it froze: the driver waits for that ring, and a
- * slot adopts no closed floor from a message with a newer one. A round that froze a slot before it
- * knew of the feed covers only writes from before that slot's first reader. This holds at every
- * level, since a slot with an old ring cannot know the cluster's.
+ * Enabling a feed reaches the slots one by one. A slot that does not know of it would remove
+ * records by the closed floor, even above a resume token that another slot has issued. So a closing
+ * spreads only to slots whose ring is as new as that of every slot when it froze: the driver waits
+ * for that ring, and a slot adopts no closed floor from a message with a newer one. A round that
+ * froze a slot before it knew of the feed covers only writes from before that slot's first
+ * consumer. This applies at every cluster level, since a slot with an old ring cannot know the
+ * current one.
  *
- * Indexes need the settled floor too, where bucket_has_stamps says so. They keep nothing.
+ * Indexes also need the settled floor, where bucket_has_stamps says so. They need no retention.
  *
  * tests/spin/feed.pml checks these rules.
  */

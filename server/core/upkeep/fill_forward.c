@@ -1,12 +1,13 @@
-/* fill_forward: the source of a row's MOVE passes each write on to the target.
+/* fill_forward: while a bucket's own partition is being moved, the source forwards each write to
+ * the target.
  *
- * A row may be a thousand times larger than a shared partition. While it is copied, random writes
- * change all its parts, and would do so again during each further pass. So the source sends each
- * record that it has stored, once that is durable, and the target merges it as state.
+ * Such a partition may be a thousand times larger than a shared one. While it is copied, random
+ * writes change every part of it, and would do so again during each further pass. So the source
+ * forwards each record that it stores, once that is durable, and the target merges it as state.
  *
- * This proves nothing, and nothing waits for it: a record may be lost, refused or late. It only
- * keeps the difference small that the comparison after the seal has to find (fill.h). The target
- * still has nothing that its source lacks, so a record that lands after that comparison changes
+ * This is best effort and nothing waits for it: a record may be lost, refused or late. It only
+ * reduces the difference that the comparison after the seal has to find (fill.h). The target still
+ * has nothing that its source lacks, so a record that arrives after that comparison changes
  * nothing.
  */
 #include "server/core/record/records.h"

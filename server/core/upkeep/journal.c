@@ -1,5 +1,5 @@
-/* journal: see journal.h. Entries and keys are two rings that are filled in the same order. A key
- * is never cut at the end of its ring, but begins at the start again. */
+/* journal: see journal.h. Entries and keys are two ring buffers that are filled in the same order.
+ * A key is never split at the end of its buffer, but starts again at the beginning. */
 #include "server/core/upkeep/journal.h"
 
 #include "server/core/upkeep/floor.h"

@@ -1,16 +1,18 @@
-/* journal: what this worker's slots have stored lately in buckets with a feed, or with
- * indexes that need stamps (bucket_has_stamps).
+/* journal: an in-memory log of the keys that this worker's slots have recently stored, in buckets
+ * with a change feed or with indexes that need timestamps (bucket_has_stamps).
  *
- * It lists keys, not values, and between them each rise of a slot's settled floor (floor.h). It is
- * a ring in memory that overwrites its oldest entries, so a slow reader delays no write. It is made
- * when the first reader comes. ../feed/README.md and ../index/README.md say how it is read.
+ * It lists keys, not values, and between them each advance of a slot's settled watermark (floor.h).
+ * It is a ring buffer that overwrites its oldest entries, so a slow consumer delays no write. It is
+ * allocated when the first consumer arrives. ../feed/README.md and ../index/README.md describe how
+ * it is read.
  *
- * A *position* is a time of the journal: monotonic milliseconds << 16, plus a counter. So it tells
- * a reader no more about hidden writes than a version does. A reader at a position has dealt with
- * all entries up to it.
+ * A *position* is monotonic milliseconds << 16, plus a counter. So it reveals no more about writes
+ * that a consumer may not see than a version does. A consumer at a position has processed all
+ * entries up to it.
  *
- * A slot's *tenure* is the lowest position from which the journal has all that the slot has stored.
- * It rises with a new incarnation or fence version, after a gap, and as entries are overwritten.
+ * A slot's *tenure* is the lowest position from which the journal has everything that the slot has
+ * stored. It advances with a new incarnation or fence version, after a gap, and as entries are
+ * overwritten.
  *
  * Private to server/core.
  */

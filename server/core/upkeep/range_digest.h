@@ -1,14 +1,14 @@
-/* range_digest: the two tools with which replicas compare a row (proto/order_key.h), which has no
- * tree.
+/* range_digest: the two tools with which replicas compare a bucket's own partition
+ * (proto/order_key.h), which has no hash tree.
  *
- * The store gives the digest of any interval of store keys, and cuts an interval into parts of
- * about equal size. So replicas *descend*: they compare an interval, cut it if it differs, and
- * compare its parts, until a part is too small to cut. Each digest is read when it is needed. A
- * write in flight makes a large interval differ, but hardly the same small one a moment later. So
- * under constant writes a descent dies out, and does not read the whole row.
+ * The store computes the digest of any key range, and divides a range into parts of about equal
+ * size. So replicas *descend*: they compare a range, subdivide it if it differs, and compare its
+ * parts, until a part is too small to divide. Each digest is read on demand. A write in flight
+ * makes a large range differ, but rarely the same small one a moment later. So under constant
+ * writes a descent dies out, instead of reading the whole partition.
  *
- *   sums      the digests of adjacent parts, read in turns so that clients do not wait
- *   descent   the parts that are left, the lowest first
+ *   sums      the digests of adjacent parts, read in time slices so that clients do not wait
+ *   descent   the parts that are still to compare, lowest first
  *
  * Private to server/core.
  */

@@ -1,25 +1,26 @@
-/* split_handoff: what a worker does when a ring ends its slots in rows, and others are born in
- * their place.
+/* split_handoff: starts a worker's slots of the new partitions after a split or merge.
  *
- * A split or merge ends the slots of its partitions. The new ones are READY at once, on the same
- * nodes and with the same records. A node may skip rings, or crash at any point, so a born slot
- * never asks which slots it comes from. It looks at its band, which it shares with all of them:
+ * A split or merge ends the slots of its partitions. The new (*born*) slots are READY at once, on
+ * the same nodes and with the same records. A node may skip rings or crash at any point, so a new
+ * slot never asks which slots it replaces. It relies on its band (worker shard), which it shares
+ * with all of them:
  *
- *   - It starts from the band's legacy, and has no closed floor (floor.h).
- *   - The comparisons and heals of an ended slot stop with the ring. Its purge rounds and the
- *     requests that it has taken fail their next check.
- *   - What an ended slot has given to the store may still be on its way there. It must not land
- *     behind the back of a purge round or a leader of the born slot. So that slot answers NOT_YET
- *     until its first fact is durable, and all of those records have landed. The fact takes one
- *     sync, and keeps parked puts from waiting any longer. A fill's wipe waits for them too.
- *   - It compares itself with the other slots soon, because each has missed the writes of a moment.
+ *   - It inherits the band's highest watermarks and Paxos promise (the *legacy*), and has no closed
+ *     watermark (floor.h).
+ *   - The anti-entropy and healing of an old slot stop with the new ring. Its purge rounds, and the
+ *     requests that it has accepted, fail their next check.
+ *   - Writes that an old slot submitted to the store may still be in flight. They must not land
+ *     unnoticed by a purge round or a leader of the new slot. So the new slot answers NOT_YET until
+ *     its first fact is durable and all those writes have landed. The fact takes one sync, and
+ *     stops parked puts from waiting any longer. The wipe before a fill waits for them too.
+ *   - It runs anti-entropy soon, because each slot has missed the writes of a short interval.
  *
  *   TO_NOTE --fact--> NOTING --durable, or no space--> LANDING --> OVER
  *      ^---- error -----'
  *
- * A slot that finds no space for its fact serves without it, so that a full node can still be read
- * and emptied. The band's older facts hold the legacy, and the slot's first OPEN or promise is a
- * fact of its own. A slot that is born empty, in a new area, serves at once.
+ * A slot that has no disk space for its fact serves without it, so that a full node can still be
+ * read and emptied. The band's older facts hold the legacy, and the slot's first OPEN or promise
+ * writes a fact of its own. A slot that starts empty, in a new area, serves at once.
  *
  * Private to server/core.
  */

@@ -1,8 +1,9 @@
-/* tidy_partitions: sweeps the bands in which rows have left records behind. See tidy.h.
+/* tidy_partitions: deletes the records that buckets' own partitions leave behind when they move
+ * away or are dropped, by sweeping their bands. See tidy.h.
  *
- * A record is judged, and its wipe is ordered, in one step and by one ring. The store keeps that
- * order, so a wipe never takes what a later ring gives to this node. A wipe ends with the area of
- * its first record at the latest.
+ * A record is checked and its wipe is submitted in one step, against one ring. The store preserves
+ * that order, so a wipe never removes what a later ring assigns to this node. A wipe never extends
+ * beyond the area of its first record.
  */
 #include "server/core/upkeep/tidy.h"
 

@@ -1,4 +1,5 @@
-/* disk_watch: is a node running out of room for writes, and how soon? Pure. See disk_watch.c. */
+/* disk_watch: decides whether a node is running out of disk space for writes, and how soon. Pure.
+ * See disk_watch.c. */
 #ifndef QUOIT_CORE_DISK_WATCH_H
 #define QUOIT_CORE_DISK_WATCH_H
 

@@ -1,8 +1,8 @@
-/* loads: what the slots of a ring serve and hold, as all members have told it. A balance is
- * planned from these figures. Pure.
+/* loads: the request rate and size of every slot in a ring, as reported by all members. It is the
+ * input for balancing. Pure.
  *
- * A request is a get, put or scan that reaches a slot, from whichever coordinator or leader. All
- * members average over the same time (../report/slot_load.h), so their figures can be compared.
+ * A request is a get, put or scan that reaches a slot, from any coordinator or leader. All members
+ * average over the same period (../report/slot_load.h), so their rates are comparable.
  */
 #ifndef QUOIT_CORE_LOADS_H
 #define QUOIT_CORE_LOADS_H

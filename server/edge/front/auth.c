@@ -1,7 +1,7 @@
-/* auth: who is on a connection. See auth.h.
+/* auth: tracks the identity of a connection. See auth.h.
  *
- * A request costs two atomic loads and a comparison with the clock here. Users, revoked keys and
- * authorities are searched only after one of them has changed.
+ * A request costs two atomic loads and one comparison with the clock here. Users, revoked keys and
+ * CAs are searched only after one of them has changed.
  */
 #include "server/edge/front/auth_impl.h"
 

@@ -1,8 +1,8 @@
-/* auth: who is on a client's connection, and whether a request of it may pass.
+/* auth: authenticates a client's connection, and decides whether each of its requests is admitted.
  *
- * Every request goes through auth_admit once, before a worker or control sees anything of it. The
- * door compares with the users and roles that hold at that moment, so a change reaches open
- * connections with their next request.
+ * Every request goes through auth_admit once, before a worker or the control thread sees it. It is
+ * checked against the current users and roles, so a change applies to open connections from their
+ * next request on.
  *
  *                 plain text                 login with a password
  *          NEW -+------------> FREE ------------------+
@@ -12,10 +12,10 @@
  *               |                '--------------------|--- it was changed --'
  *               '------------> CERTIFICATE -----------'
  *
- * FREE may do everything: a node takes plain text only where everybody is trusted. No state leads
- * back to FREE or CERTIFICATE, so a failed login never leaves the rights of the one before.
+ * FREE is unrestricted: a node accepts plain text only where everybody is trusted. No state leads
+ * back to FREE or CERTIFICATE, so a failed login never keeps the permissions of the previous one.
  *
- * A request for records that has its rights is then held to the limits for tenants.
+ * A data request that is authorized is then checked against the tenant's rate limits and quotas.
  */
 #ifndef QUOIT_EDGE_AUTH_H
 #define QUOIT_EDGE_AUTH_H

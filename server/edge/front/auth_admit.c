@@ -1,8 +1,9 @@
-/* auth_admit: lets a request pass or refuses it, and screens its answer. See auth.h.
+/* auth_admit: authorizes a request, and redacts its response. See auth.h.
  *
- * A user with rights for some prefixes of a bucket may scan it. The core then leaves the other keys
- * out before it counts or cuts a page, and a cursor that names one of them is sealed. For the same
- * reason a scan may not begin at such a key: where it goes on would tell whether the key exists.
+ * A user with permissions on some prefixes of a bucket may scan it. The core then omits the other
+ * keys before it counts or ends a page, and a cursor that names one of them is encrypted. For the
+ * same reason a scan may not start at such a key: where it continues would reveal whether the key
+ * exists.
  */
 #include "server/edge/front/auth_impl.h"
 

@@ -1,4 +1,4 @@
-/* auth_impl: what the files of the door share. Private to them. */
+/* auth_impl: declarations shared by auth*.c, and private to them. */
 #ifndef QUOIT_EDGE_AUTH_IMPL_H
 #define QUOIT_EDGE_AUTH_IMPL_H
 

@@ -1,10 +1,10 @@
-/* auth_login: logins by password, and the proof of a machine that joins. See auth.h.
+/* auth_login: password logins, and the proof that a joining machine has a join token. See auth.h.
  *
  *     login --> passwords_check --+-- known at once ------------------> auth_login_checked
  *                                 '-- its thread --> LETTER_LOGIN ----'
  *
- * The verdict is about the password that the user had when the check began. The door keeps that
- * hash, and auth_refresh ends the login when the user's differs from it, then or at any later time.
+ * The result applies to the password that the user had when the check began. The connection keeps
+ * that hash, and auth_refresh ends the login as soon as the user's hash differs from it.
  */
 #include "server/edge/front/auth_impl.h"
 

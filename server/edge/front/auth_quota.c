@@ -1,7 +1,7 @@
-/* auth_quota: holds a write to the quotas that it falls under. See auth_impl.h.
+/* auth_quota: enforces the storage quotas that apply to a write. See auth_impl.h.
  *
- * A full quota is NO_SPACE, which programs of all releases report at once. A write that has to wait
- * for the next count is OVERLOADED, which they send again.
+ * A full quota is NO_SPACE, which clients of all releases report at once. A write that must wait
+ * for the next count is OVERLOADED, which they retry.
  */
 #include "server/edge/front/auth_impl.h"
 

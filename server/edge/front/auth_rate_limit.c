@@ -1,11 +1,11 @@
-/* auth_rate_limit: holds a request for records to the limits of its tenant. See auth.h.
+/* auth_rate_limit: enforces the rate limits of a data request's tenant. See auth.h.
  *
- * A request pays one token to each limit that it falls under, and the bytes of its keys and values
- * there. If one limit refuses, the others get back what was paid. The bytes of the answer are paid
- * when it comes; until then the door keeps a bill for each limit.
+ * Each limit that applies is charged one request, and the bytes of the keys and values that it
+ * covers. If one limit refuses, the others are refunded. The response's bytes are charged when it
+ * arrives; until then the connection keeps a *bill* for each limit.
  *
- * The holder of a lock may always renew and release it. Beyond the rate such a request is not told
- * the key's value, so it serves for nothing else.
+ * The holder of a lock may always renew and release it. Above the rate, such a request does not
+ * return the key's value, so it cannot be used for anything else.
  */
 #include "server/edge/front/auth_impl.h"
 

@@ -1,13 +1,13 @@
-/* cursor_encrypt: a scan's cursor in a form that a client cannot read.
+/* cursor_encrypt: encrypts a scan's cursor so that a client cannot read it.
  *
- * A cursor names the last record that a scan has looked at. That may be a record of another bucket,
- * or of a prefix that the user may not read. Such a cursor is sealed with a key that all nodes of
- * the cluster have, so any of them can go on from it:
+ * A cursor names the last record that a scan has examined, which may belong to another bucket, or
+ * to a prefix that the user may not read. Such a cursor is encrypted (*sealed*) with a key that all
+ * nodes of the cluster have, so any of them can continue from it:
  *
  *     nonce (12) | ff ff | AES-GCM of: length (2), cursor, zeros up to a multiple of 64 | tag (16)
  *
- * Where it has ff ff, an open cursor has the length of its key, which is 400 at most. The zeros
- * of a cursor of proto/cursor.h fill it up to the longest.
+ * In place of ff ff, a plain cursor has the length of its key, which is at most 400. A cursor of
+ * proto/cursor.h is padded with zeros to the maximum length.
  */
 #ifndef QUOIT_EDGE_CURSOR_ENCRYPT_H
 #define QUOIT_EDGE_CURSOR_ENCRYPT_H

@@ -1,4 +1,5 @@
-/* conn_handshake: a connection under a policy with TLS, until its handshake is complete.
+/* conn_handshake: the states of a connection whose policy allows TLS, until its handshake is
+ * complete.
  *
  *   accepted         first byte 16          a whole record
  *   -------> SILENT ---------------> HELLO ----------------> QUEUED
@@ -8,13 +9,14 @@
  *   and the policy decides                                                      |
  *                                                                               +-------> FAILED
  *
- * The loop reads and writes; the shaker computes. Until its turn a connection has no session, so
- * one that is silent or slow costs no more than in plain text. It is still read while it is queued:
- * if its client gives up, no work is spent on it. New handshakes begin only while the shaker has
- * little to do, so those under way finish first. Dialled ones wait for nothing.
+ * The loop does the I/O, and the handshake thread the computation. A connection has no TLS session
+ * until its turn, so a silent or slow one costs no more than in plain text. It is still read while
+ * queued, so no work is spent on it if its client gives up. New handshakes start only while the
+ * handshake thread has little to do, so that those in progress finish first. Outgoing connections
+ * never wait.
  *
- * An accepted connection is OPEN all the while. Frames that its owner appends wait for the end of
- * the handshake, even after conn_finish: so "too many connections" reaches a client through TLS.
+ * An accepted connection is OPEN throughout. Frames that its owner appends wait for the end of the
+ * handshake, even after conn_finish, so that "too many connections" reaches a client over TLS.
  */
 #include "proto/base/err.h"
 #include "server/edge/loop/conn_impl.h"

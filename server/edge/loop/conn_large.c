@@ -1,17 +1,19 @@
-/* conn_large: frames that are received into a buffer of their own.
+/* conn_large: receives large frames, each into its own buffer.
  *
- * Room is reserved for a frame's announced length, so that a frame once begun can finish. A
- * connection whose room is full, or has a queue, joins the end of that queue. While the queue is
- * not empty, frames in the room that would miss their time limit at their present pace are ended at
- * once. Links need no room: another node has already admitted their data.
+ * Memory is reserved for a frame's announced length (frame_budget.c), so that a frame that has
+ * started can finish. If its budget is full or has a queue, the connection joins the end of that
+ * queue. While the queue is not empty, frames in that budget that would miss their time limit at
+ * their current speed are aborted at once. Links between nodes need no reservation, because another
+ * node has already admitted their data.
  *
- * A waiting frame is refused (on_crowded) just before its client would give up; the rest of the
- * frame is then read and discarded. It is not refused earlier, because resending costs the network
- * more than waiting.
+ * A waiting frame is refused (on_crowded) just before its client would give up; the rest of it is
+ * then read and discarded. It is not refused earlier, because resending costs the network more than
+ * waiting.
  *
- * A frame whose end the handler finds announces only a least length. It reserves the largest size
- * of its room, and moves to a room for larger frames when that is too small. It keeps the smaller
- * buffer while it waits; nobody waits the other way, so no circle forms.
+ * A frame whose end is found by the handler announces only a minimum length. It reserves the
+ * largest size of its budget, and moves to a budget for larger frames if that is too small. It
+ * keeps the smaller buffer while it waits. Nobody waits in the other direction, so there is no
+ * deadlock.
  */
 #include "proto/base/err.h"
 #include "proto/base/limits.h"

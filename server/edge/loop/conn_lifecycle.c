@@ -1,9 +1,9 @@
-/* conn_lifecycle: a connection is accepted or dialled, may move to another loop, and is closed.
+/* conn_lifecycle: accepts or dials a connection, moves it to another loop, and closes it.
  *
  * A move hands over a duplicate of the descriptor, so that this loop can close its handle as usual.
  *
- * To dial again in plain text, the handle is closed while the state stays CONNECTING, and made anew
- * in the close callback. The owner sees one connection and one time limit.
+ * To redial in plain text, the handle is closed while the state stays CONNECTING, and recreated in
+ * the close callback. The owner sees one connection and one timeout.
  */
 #include "proto/base/err.h"
 #include "server/edge/loop/conn_impl.h"

@@ -1,16 +1,17 @@
-/* conn_zero_copy: large values that go out without a copy.
+/* conn_zero_copy: sends large values without copying them.
  *
  *     conn.out:  earlier frames, head | gap | tail        the value: in the store's map, or a blob
  *
- * The frame is encoded around its value (wire_zero_copy.h), and all is written at once instead of
- * in the flush. What the kernel does not take is copied into conn.out, and goes the usual way. So
- * nothing stays borrowed after the call: a slow reader pins no read of the store, and the bounds on
- * unsent bytes count all that it holds.
+ * The frame is encoded around its value (proto/wire/wire_zero_copy.h), and written immediately
+ * instead of in the flush. Whatever the kernel does not accept is copied to conn.out and sent as
+ * usual. So nothing stays borrowed after the call: a slow reader pins no snapshot of the store, and
+ * the limits on unsent bytes cover everything that it holds.
  *
- * A failed write counts as one that took nothing, and the flush meets the error again. If a page of
- * the map has gone, the copy then faults like any other read of it (storage/disk/fault_guard.c).
+ * A failed write is treated as one that sent nothing, and the flush meets the error again. If a
+ * page of the memory map has gone, the copy then faults like any other read of it
+ * (storage/disk/fault_guard.c).
  *
- * With TLS the value is encrypted from where it lies, a piece at a time.
+ * With TLS the value is encrypted directly from its source, piece by piece.
  */
 #include "proto/base/err.h"
 #include "server/edge/loop/conn_impl.h"

@@ -1,12 +1,13 @@
-/* frame_budget: memory for the large frames that clients have begun to send.
+/* frame_budget: memory budgets for the large frames that clients have started to send.
  *
  * A loop holds up to 96 MiB of incomplete large frames; further ones wait unread in the kernel. A
  * client may take 18 seconds for a frame of 8 MiB, so a dozen such clients could block all others.
- * Hence the memory is split into rooms by frame size, and a frame waits only for frames of about
- * its own size. Each room holds at least eight of its largest frames, or two if memory is short.
+ * The memory is therefore divided into budgets (*rooms*) by frame size, and a frame waits only for
+ * frames of about its own size. Each budget holds at least eight of its largest frames, or two if
+ * memory is short.
  *
- * The size limits lie between round numbers, so that a value of a round size falls into the same
- * room with and without its envelope.
+ * The size limits are not round numbers, so that a value of a round size falls into the same budget
+ * with and without its envelope.
  */
 #include "server/edge/loop/frame_budget.h"
 #include "proto/base/limits.h"

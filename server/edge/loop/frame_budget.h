@@ -1,4 +1,5 @@
-/* frame_budget: memory for the large frames that clients have begun to send. See frame_budget.c. */
+/* frame_budget: memory budgets for the large frames that clients have started to send. See
+ * frame_budget.c. */
 #ifndef QUOIT_EDGE_FRAME_BUDGET_H
 #define QUOIT_EDGE_FRAME_BUDGET_H
 

@@ -1,8 +1,9 @@
-/* handshake_limiter: which accepted TLS handshake of a loop begins next, and when.
+/* handshake_limiter: rate-limits the TLS handshakes that a loop accepts, with fair queueing by
+ * address.
  *
- * Handshakes that exceed the rate, or find too many under way, wait; none is refused here. They
- * wait in lanes by their address, and the lanes take turns: a flood from one machine delays another
- * machine's handshake by one of its own.
+ * Handshakes wait if they exceed the rate or too many are in progress; none is refused here. They
+ * queue in *lanes* by address, which are served round-robin. So a flood from one machine delays
+ * another machine's handshake by only one of its own.
  */
 #ifndef QUOIT_EDGE_HANDSHAKE_LIMITER_H
 #define QUOIT_EDGE_HANDSHAKE_LIMITER_H

@@ -1,11 +1,11 @@
 /* handshake_thread: a thread that computes the steps of TLS handshakes for one loop.
  *
- * A handshake costs about a millisecond, as much as a few hundred gets. On a thread of lower
- * priority, a crowd of newcomers neither delays the loop nor takes its core. Each loop has its own
- * shaker, so the peer address never waits behind the client address. The thread starts with the
- * first job: a node without TLS has none.
+ * A handshake costs about a millisecond, as much as a few hundred gets. On a low-priority thread, a
+ * burst of new connections neither delays the loop nor takes its core. Each loop has its own
+ * thread, so connections from peers never wait behind those from clients. The thread starts with
+ * the first job, so a node without TLS has none.
  *
- * All functions are for the loop's thread.
+ * Call all functions from the loop's thread.
  */
 #ifndef QUOIT_EDGE_HANDSHAKE_THREAD_H
 #define QUOIT_EDGE_HANDSHAKE_THREAD_H

@@ -1,9 +1,9 @@
-/* accept_queue: where a new connection to the HTTPS port waits.
+/* accept_queue: holds new connections to the HTTPS port until they can be served.
  *
  * libmicrohttpd serves either HTTPS or plain HTTP, so the first byte must be known before it gets a
  * socket. It computes handshakes on the control thread, which also has to answer gossip, so they
- * are rationed here. One address gets half of the ration at most, and its connections are the first
- * to be closed when the porch is full: a flood from one machine does not keep a health check out.
+ * are rate-limited here. One address gets at most half of the rate, and its connections are closed
+ * first when the queue is full. So a flood from one machine does not block a health check.
  */
 #include "server/edge/monitor/accept_queue.h"
 #include "proto/base/err.h"

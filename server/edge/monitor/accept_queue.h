@@ -1,5 +1,5 @@
-/* accept_queue: where a new connection to the HTTPS port waits, first for its first byte, and with
- * TLS then for its turn at a handshake. Control thread. See accept_queue.c. */
+/* accept_queue: holds a new connection to the HTTPS port until its first byte arrives and, with
+ * TLS, until it may start its handshake. Control thread. See accept_queue.c. */
 #ifndef QUOIT_EDGE_ACCEPT_QUEUE_H
 #define QUOIT_EDGE_ACCEPT_QUEUE_H
 

@@ -1,13 +1,13 @@
-/* console: the answers to a browser.
+/* console: the HTTP handlers of the web console.
  *
- *   /, /NAME                the files of console/
- *   /api/status             the viewer, the cluster's status, the newest job, the steward's deeds,
- *                           the limits for tenants
- *   /api/ring?bucket=ID     holders, bounds and moves of partitions; for each new epoch
+ *   /, /NAME                the files in console/
+ *   /api/status             the viewer, the cluster's status, the latest job, the steward's
+ *                           actions, and tenants' limits
+ *   /api/ring?bucket=ID     holders, bounds and moves of partitions; fetched for each new epoch
  *   /api/activity?parts=keys,slow&by=reads&limit=N&bucket=ID&hour=1      asks all members
  *
- * Nothing is kept for a browser: no session, no cookie, no answer. So each request is judged by the
- * users and rights of its moment.
+ * The server keeps no session, cookie or cached response for a browser, so each request is checked
+ * against the current users and permissions.
  */
 #include "server/edge/monitor/console.h"
 

@@ -1,5 +1,5 @@
-/* console: the answers to a browser: the files of the page, and the JSON that it fetches. Control
- * thread. See console.c. */
+/* console: serves the web console's files, and the JSON that it fetches. Control thread. See
+ * console.c. */
 #ifndef QUOIT_EDGE_CONSOLE_H
 #define QUOIT_EDGE_CONSOLE_H
 

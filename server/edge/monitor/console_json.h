@@ -1,6 +1,5 @@
-/* console_json: the cluster and its partitions as the page fetches them, without what the viewer
- * may not see. Pure. The names are the page's own affair, and may change with any version.
- */
+/* console_json: the cluster and its partitions as JSON for the web console, without what the viewer
+ * may not see. Pure. The field names are private to the console, and may change in any version. */
 #ifndef QUOIT_EDGE_CONSOLE_JSON_H
 #define QUOIT_EDGE_CONSOLE_JSON_H
 

@@ -1,8 +1,8 @@
-/* http_auth: who a request comes from, and whether that user has the right monitor.
+/* http_auth: authenticates an HTTP request, and checks that its user has the `monitor` permission.
  *
- * The user is that of the name and password, or else that of the certificate. Nothing is remembered
- * with a connection: each request is held against the users, roles and revoked keys of that moment.
- * Only refusals go to the audit log, since a monitor comes every few seconds.
+ * The user comes from the name and password, or else from the certificate. Nothing is cached per
+ * connection: each request is checked against the current users, roles and revoked keys. Only
+ * refusals go to the audit log, since a monitor polls every few seconds.
  */
 #include "server/edge/monitor/http_auth.h"
 #include "proto/base/err.h"

@@ -1,5 +1,5 @@
-/* http_auth: who a request comes from, and whether it may read the metrics or the figures of the
- * page. Control thread. See http_auth.c. */
+/* http_auth: authenticates an HTTP request, and decides whether it may read the metrics or the web
+ * console's data. Control thread. See http_auth.c. */
 #ifndef QUOIT_EDGE_HTTP_AUTH_H
 #define QUOIT_EDGE_HTTP_AUTH_H
 

@@ -1,11 +1,11 @@
-/* https: the node's certificates for GnuTLS, which libmicrohttpd uses.
+/* https: supplies the node's certificates to GnuTLS, which libmicrohttpd uses.
  *
- * The library takes its certificate once, at its start. So each session gets credentials of ours
- * in their place, and new files hold from the next connection on.
+ * The library loads its certificate only once, at startup. So we replace the credentials of each
+ * session with our own, and new files apply from the next connection on.
  *
- * GnuTLS is given no authorities. It asks for a certificate, and checks only that the client has
- * the key of the one that it shows. Whether that certificate is trusted is decided by
- * tls_files_verify, as on the other ports; a refusal can then be a sentence instead of an alert.
+ * GnuTLS is given no CAs. It requests a certificate, and checks only that the client has its key.
+ * tls_files_verify decides whether the certificate is trusted, as on the other ports, so a refusal
+ * can be a readable message instead of a TLS alert.
  */
 #include "server/edge/monitor/https.h"
 #include "proto/base/err.h"

@@ -1,5 +1,5 @@
-/* metrics_buckets: the part of /metrics that tells of buckets and of skew. No label names a key, a
- * partition or a user: those are users' data, and have no bound in number. */
+/* metrics_buckets: the metrics about buckets and skew. No label names a key, a partition or a user:
+ * those are user data, and their cardinality is unbounded. */
 #ifndef QUOIT_EDGE_METRICS_BUCKETS_H
 #define QUOIT_EDGE_METRICS_BUCKETS_H
 

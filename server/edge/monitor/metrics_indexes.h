@@ -1,4 +1,4 @@
-/* metrics_indexes: this node's part of each index. Control thread. */
+/* metrics_indexes: the metrics about this node's part of each index. Control thread. */
 #ifndef QUOIT_EDGE_METRICS_INDEXES_H
 #define QUOIT_EDGE_METRICS_INDEXES_H
 

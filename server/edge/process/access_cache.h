@@ -1,5 +1,5 @@
-/* access_cache: the users and roles that hold on this node now. Control puts them there with each
- * ring, and any thread takes a reference. */
+/* access_cache: the users and roles that currently apply on this node. The control thread updates
+ * them with each ring, and any thread can take a reference. */
 #ifndef QUOIT_EDGE_ACCESS_CACHE_H
 #define QUOIT_EDGE_ACCESS_CACHE_H
 

@@ -1,8 +1,9 @@
-/* file_owner: files that another user has left among a node's files.
+/* file_owner: diagnoses files in the data directory that belong to another user.
  *
- * A node makes its files readable by their owner only. So one start as root, to look at an error,
- * leaves files that the service's user cannot open. Which of them is met first is a matter of
- * chance, and the error seldom names the cause. These functions name it, and the cure.
+ * A node's files are readable only by their owner. So a single start as root, for instance to
+ * investigate an error, leaves files that the service's user cannot open. Which of them fails first
+ * is a matter of chance, and the error rarely shows the cause. These functions report the cause and
+ * the fix.
  */
 #ifndef QUOIT_EDGE_FILE_OWNER_H
 #define QUOIT_EDGE_FILE_OWNER_H

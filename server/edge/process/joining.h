@@ -1,18 +1,19 @@
-/* joining: --join-token, which makes a node of a new machine in one command.
+/* joining: --join-token, which turns a new machine into a node with one command.
  *
- *   1. joining_plan, among the options: reads the token, which stands in for the options that were
- *      not given: --tls (DATA/tls), --join, and the host of --listen and --peer-listen
- *   2. joining_run, before the node starts: checks the directory, trades the token for the node's
- *      certificates, and writes them
+ *   1. joining_plan, while the options are parsed: reads the join token, which supplies the options
+ *      that were not given: --tls (DATA/tls), --join, and the host of --listen and --peer-listen.
+ *   2. joining_run, before the node starts: checks the directory, exchanges the join token for the
+ *      node's certificates, and writes them.
  *
  *   DATA/join.by     during step 2: the random id under which this machine uses the token. The
  *                    cluster answers the same id again, so a crash does not lose the token
  *   DATA/join.json   written last: {"host": "10.0.0.2", "peers": "10.0.0.1:7401", "name": "n2",
  *                    "cluster": ID, "tls": PATH, "used": [the lock of each token so far]}
  *
- * With join.json a start takes the same defaults from there, and needs no token: the command line
- * of the first start keeps working, and so does `quoitd --data DIR` alone. But a token that is not
- * among the used ones goes through both steps again, and replaces the node's certificates.
+ * With join.json, a later start takes the same defaults from that file and needs no join token. So
+ * the first command line keeps working, and so does `quoitd --data DIR` alone. But a join token
+ * that is not among the used ones goes through both steps again, and replaces the node's
+ * certificates.
  */
 #ifndef QUOIT_EDGE_JOINING_H
 #define QUOIT_EDGE_JOINING_H

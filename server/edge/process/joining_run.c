@@ -1,7 +1,8 @@
-/* joining_run: trades a join token for this node's certificates. See joining.h.
+/* joining_run: exchanges a join token for this node's certificates. See joining.h.
  *
- * A token works once, so all that can be checked here is checked before a member sees it. No thread
- * runs yet, and SIGINT and SIGTERM end the process at any point: the next start goes on.
+ * A join token works only once, so everything that can be checked locally is checked before a
+ * member sees it. No thread is running yet, and SIGINT and SIGTERM may end the process at any
+ * point: the next start resumes.
  */
 #include "proto/base/err.h"
 #include "proto/os/clocks.h"

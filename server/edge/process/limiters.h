@@ -1,7 +1,8 @@
-/* limiters: what this node knows of the use of each limit for tenants. All threads share it.
+/* limiters: this node's rate and quota state for each tenant limit. Shared by all threads.
  *
- * A *gate* belongs to one limit and lives as long as that. With each ring, control makes a table of
- * the gates and puts it on the node's shelf, from which the doors of the workers take it.
+ * Each limit has one *limiter*, which lives as long as the limit. With each ring, the control
+ * thread builds a table of the limiters and publishes it in the node's limiter_cache, where the
+ * workers' connections pick it up.
  */
 #ifndef QUOIT_EDGE_LIMITERS_H
 #define QUOIT_EDGE_LIMITERS_H

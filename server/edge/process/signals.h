@@ -1,11 +1,12 @@
-/* signals: SIGHUP, SIGUSR1 and SIGUSR2, which end no node; SIGTERM and SIGINT during the start.
+/* signals: handles SIGHUP, SIGUSR1 and SIGUSR2, which never stop a node, and SIGTERM and SIGINT
+ * during startup.
  *
- * People and logrotate send them to make a daemon reopen its files, and by default they end a
- * process. A node has nothing to do for them: it notices changed certificates and a rotated audit
- * log by itself. It logs a line that says so.
+ * Operators and logrotate send the first three to make a daemon reopen its files, and by default
+ * they kill a process. A node needs none of them, because it detects changed certificates and a
+ * rotated audit log by itself. It logs a line that says so.
  *
- * The signals are blocked for the whole life of the process, and read from a descriptor. A handler
- * of libuv would leave the start and the stop uncovered, which may take many seconds.
+ * The signals are blocked for the life of the process, and read from a descriptor. A libuv handler
+ * would not cover startup and shutdown, which may take many seconds.
  */
 #ifndef QUOIT_EDGE_SIGNALS_H
 #define QUOIT_EDGE_SIGNALS_H

@@ -1,7 +1,8 @@
-/* slow_history: the last slow requests of this node. Workers add, control reads. Thread-safe.
+/* slow_history: this node's most recent slow requests. Workers add them, and the control thread
+ * reads them. Thread-safe.
  *
- * A worker holds the lock only to exchange a pointer, so one that hangs holds up no reader. Nothing
- * is kept over a restart.
+ * A worker holds the lock only to swap a pointer, so a stuck worker blocks no reader. Nothing
+ * survives a restart.
  */
 #ifndef QUOIT_EDGE_SLOW_HISTORY_H
 #define QUOIT_EDGE_SLOW_HISTORY_H

@@ -1,10 +1,10 @@
-/* user_cert_expiry: the certificates of users that are in use at this node and expire soon.
+/* user_cert_expiry: tracks user certificates that are in use on this node and expire soon.
  * Thread-safe.
  *
- * Only a node sees the certificate that a program really has, so it keeps, for each user, the one
- * that expires first, if that is within LOAD_EXPIRES_MS. Status, metrics and the log tell of these.
- * An entry is forgotten when its certificate has expired or is revoked, when its user is dropped,
- * and when it is no longer used. Nothing is kept over a restart.
+ * Only a node sees the certificate that a client actually uses. So for each user it keeps the one
+ * that expires first, if that is within LOAD_EXPIRES_MS. The status, the metrics and the log report
+ * them. An entry is removed when its certificate expires or is revoked, when its user is dropped,
+ * and when it is no longer used. Nothing survives a restart.
  */
 #ifndef QUOIT_EDGE_USER_CERT_EXPIRY_H
 #define QUOIT_EDGE_USER_CERT_EXPIRY_H

@@ -1,5 +1,6 @@
-/* bucket: see bucket.h. The order goes to control as an operator's does, and so into the audit log.
- * Nobody waits for its answer: the commands come again, and find the bucket in a later ring. */
+/* bucket: see bucket.h. The request to create the bucket goes to the control thread like an
+ * operator's, so it appears in the audit log. Nobody waits for its response: the commands are
+ * retried, and find the bucket in a later ring. */
 #include "server/edge/redis/bucket.h"
 
 #include "proto/base/err.h"

@@ -1,11 +1,11 @@
-/* bucket: the bucket in which Redis clients keep their data.
+/* bucket: finds or creates the bucket in which Redis clients keep their data.
  *
- * It is found by the name in --redis-bucket, once for each connection and ring. So a `bucket copy`
- * that passes the name on is followed. If no bucket has the name, the node orders one for itself,
- * whatever the rights of the user who has come first. That is also so after a drop.
+ * It is looked up by the name in --redis-bucket, once per connection and ring, so connections
+ * follow a `bucket copy` that passes the name on. If no bucket has the name, even after a drop, the
+ * node creates one, regardless of the permissions of the user who came first.
  *
- * Several workers and nodes may order it at once, and a node may order it because it does not know
- * the newest ring yet. The register makes one bucket of all these orders.
+ * Several workers and nodes may request it at once, and a node may request it because it does not
+ * have the latest ring yet. The register creates only one bucket for all these requests.
  */
 #ifndef QUOIT_EDGE_REDIS_BUCKET_H
 #define QUOIT_EDGE_REDIS_BUCKET_H

@@ -1,7 +1,9 @@
-/* conn_commands: the commands about a connection: who is on it, its protocol and its names.
+/* conn_commands: the Redis commands about the connection itself: its user, protocol version and
+ * names.
  *
- * A login is the request that other clients send, so guesses are slowed and audited alike. RESET
- * gives the connection a new door: it is then what a new connection with its certificate would be.
+ * A login uses the same request as other clients, so failed attempts are throttled and audited in
+ * the same way. RESET discards the connection's authentication state, leaving it like a new
+ * connection with the same certificate.
  */
 #include "server/edge/redis/conn_commands.h"
 #include "proto/base/chars.h"

@@ -1,12 +1,12 @@
-/* connection: the bytes of a Redis client become commands, which pipeline.c answers.
+/* connection: parses the bytes of a Redis client into commands, which pipeline.c answers.
  *
- * A command is handed on where it was read, without a copy. One that is too large, or that comes
- * before a login and is not small, is read past without taking memory, and then gets its error: a
- * client shows an error only after it has written its command.
+ * A command is passed on in place, without a copy. One that is too large, or that precedes the
+ * login and is not small, is skipped without allocating memory and only then gets its error,
+ * because a client shows an error only after it has written its whole command.
  *
- * Bytes that are no command end the connection. The commands before them are answered first, and
- * then an error tells why. A client takes every reply for that of its oldest command, so nothing is
- * sent out of turn, not even a goodbye.
+ * Bytes that are not a command end the connection. The commands before them are answered first, and
+ * then an error explains why. A client matches every reply to its oldest command, so nothing is
+ * ever sent unsolicited, not even a goodbye.
  */
 #include "proto/base/err.h"
 #include "server/edge/redis/conn_commands.h"

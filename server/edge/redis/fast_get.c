@@ -1,8 +1,8 @@
-/* fast_get: a read of one key on a connection that has nothing else under way. It needs no job.
+/* fast_get: the fast path for a single-key read on an otherwise idle connection. It needs no job.
  *
- * Its get is sent at once, and the worker often answers inside that call (../../core/fast_path.c).
+ * The get is sent at once, and the worker often answers within that call (../../core/fast_path.c).
  * The reply then goes straight to the connection. In every other case the command gets its job
- * afterwards, as if that had sent the get: so no request passes the door twice.
+ * afterwards, as if the job had sent the get, so no request is admitted twice.
  */
 #include "server/edge/redis/pipeline_impl.h"
 

@@ -1,8 +1,8 @@
-/* info_commands: the commands that describe the node, as a single Redis server that keeps all it
- * has.
+/* info_commands: the Redis commands that describe the server. They present the node as a single
+ * Redis server that evicts nothing.
  *
- * Every user may ask them, so they tell nothing for which `quoit status` needs a right: no counts
- * of keys, clients or bytes, and no other node.
+ * Any user may run them, so they reveal nothing for which `quoit status` needs a permission: no
+ * counts of keys, clients or bytes, and no other nodes.
  */
 #include "proto/base/chars.h"
 #include "proto/os/clocks.h"

@@ -1,4 +1,4 @@
-/* job: the memory of a job, and the words with which it fails. See job.h. */
+/* job: allocates jobs, and formats their errors. See job.h. */
 #include "proto/tls/secret.h"
 #include "server/edge/redis/pipeline_impl.h"
 #include <stdlib.h>

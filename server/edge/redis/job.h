@@ -1,11 +1,11 @@
-/* job: a command of a Redis client from its arrival to its reply, and the requests that it makes.
+/* job: one Redis command from its arrival to its reply, and the requests that it issues.
  *
- * A job is a chain of calls. The queue (pipeline.c) makes the first one at the job's turn. Each
- * call may write to the reply, make requests and fail the job; each request leads to one more call,
- * with its result. The job ends when a call returns and no request is left.
+ * A job is a chain of callbacks. The queue (pipeline.c) makes the first call when it is the job's
+ * turn. Each call may write to the reply, issue requests and fail the job, and each request leads
+ * to one more call with its result. The job ends when a call returns and no request is outstanding.
  *
- * Requests pass the door like those of any client, and are retried as the library retries them
- * (retry.c), so a call sees only the last word on a request.
+ * Requests are admitted like those of any client, and retried as the client library would
+ * (retry.c), so a callback sees only a request's final result.
  */
 #ifndef QUOIT_EDGE_REDIS_JOB_H
 #define QUOIT_EDGE_REDIS_JOB_H

@@ -1,11 +1,11 @@
-/* keys: takes commands on keys to the place where they run (server/core/redis/run.h).
+/* keys: dispatches Redis commands on keys to the place where they run (server/core/redis/run.h).
  *
  *   commands that         run                     request
  *   only read             here                    a get, or a transaction of gets
  *   write one key         at the key's leader     an update of kind UPDATE_COMMANDS
  *   write several keys    in the coordinator      a transaction with commands
  *
- * A write that looks at nothing goes as a plain put or delete, which needs no right to read.
+ * A blind write is sent as a plain put or delete, which needs no read permission.
  */
 #include "server/edge/redis/pipeline_impl.h"
 #include <stdlib.h>

@@ -1,18 +1,19 @@
 /* keyspace: see keyspace.h.
  *
- * A *lane* reads one partition page by page, and then takes the next one that no lane has begun.
- * Lanes run side by side, because most partitions of a small bucket are empty.
+ * A *lane* reads one partition page by page, and then takes the next one that no lane has started.
+ * Lanes run concurrently, because most partitions of a small bucket are empty.
  *
- * The store is in the order of tokens, on every node and in every ring. So a SCAN needs no state:
- * it goes on from a *position*, the upper bits of a token. Once it has seen enough, each lane stops
- * where it is. The lowest of these positions ends the call, and keys at or above it wait for the
- * next call, even if they were read. So keys that share a position are never torn apart.
+ * The store is sorted by hash token, on every node and in every ring. So a SCAN needs no state: it
+ * continues from a *position*, the upper bits of a hash token. Once it has seen enough, each lane
+ * stops where it is. The lowest of these positions ends the call, and keys at or above it are left
+ * for the next call even if they were read. So keys with the same position are always returned
+ * together.
  *
  *     from                     end
  *      |== lane 0 ==|== lane 1 ==>     |== lane 2 ==|== lane 0 ==>    | not begun
  *
- * A token depends on the bucket's id. The cursor therefore has a mark of that id below the
- * position, and a SCAN begins anew if the name has passed to another bucket.
+ * A hash token depends on the bucket's id. The cursor therefore carries a tag of that id below the
+ * position, and a SCAN restarts if the name has passed to another bucket.
  */
 #include "server/edge/redis/keyspace.h"
 

@@ -1,8 +1,9 @@
-/* keyspace: the commands that go through all keys: SCAN, KEYS, DBSIZE, FLUSHDB and FLUSHALL.
+/* keyspace: the Redis commands that iterate over all keys: SCAN, KEYS, DBSIZE, FLUSHDB and
+ * FLUSHALL.
  *
- * They are made of ordinary scans and deletes. So they pass over keys that have expired or that the
- * user may not read, they pay rates, and none of them is atomic. A record with a sort key is no key
- * of Redis: it is not shown, counted or deleted.
+ * They are built from ordinary scans and deletes. So they skip keys that have expired or that the
+ * user may not read, they count against rate limits, and none is atomic. A record with a sort key
+ * is not a Redis key: it is not shown, counted or deleted.
  */
 #ifndef QUOIT_EDGE_REDIS_KEYSPACE_H
 #define QUOIT_EDGE_REDIS_KEYSPACE_H

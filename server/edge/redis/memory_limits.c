@@ -1,9 +1,9 @@
-/* memory_limits: how much memory the commands of a connection may hold.
+/* memory_limits: limits the memory that the commands of one Redis connection may hold.
  *
- * The connection is not read while its queue is full. A job begins only if there is room for the
- * reply that it is expected to have. If that of a read turns out too large, it is dropped, and the
- * read is made again later. A write cannot be, so one that may answer with a value is expected to
- * answer with the largest.
+ * The connection is not read while its queue is full. A job starts only if there is memory for its
+ * expected reply. If a read's reply turns out too large, it is dropped and the read is repeated
+ * later. A write cannot be repeated, so one that may return a value is expected to return the
+ * largest possible.
  */
 #include "server/edge/redis/pipeline_impl.h"
 

@@ -1,15 +1,16 @@
 /* multi: MULTI, EXEC, DISCARD, WATCH and UNWATCH.
  *
- * An open MULTI keeps the jobs of its commands, unrun. EXEC makes one batch of those on keys
- * (keys.c). Those about the connection run here once the batch has succeeded, and their replies go
- * between the others.
+ * An open MULTI keeps the jobs of its commands without running them. EXEC sends those on keys as
+ * one batch (keys.c). Those about the connection run here once the batch has succeeded, and their
+ * replies are interleaved with the others.
  *
  * A client may leave its MULTI open until the connection is closed as idle. So a command is queued
- * only if its user may run it, and open MULTIs together get only a share of the worker's memory.
+ * only if its user may run it, and all open MULTIs together get only a share of the worker's
+ * memory.
  *
- * WATCH reads a token for each key, which EXEC gives to the batch as a condition. So a watch holds
- * nothing on any other node, and ending it sends nothing. The token of an absent key costs a write,
- * unless the user may only read it (T17 in server/core/strong/README.md).
+ * WATCH reads a version for each key, which EXEC passes to the batch as a condition. So a watch
+ * holds nothing on any other node, and ending it sends nothing. Watching an absent key costs a
+ * write, unless the user may only read it (T17 in server/core/strong/README.md).
  */
 #include "server/edge/redis/pipeline_impl.h"
 #include <stdlib.h>

@@ -1,9 +1,9 @@
-/* multi_key: MGET, EXISTS, DEL and UNLINK of several keys, and MSET.
+/* multi_key: MGET, EXISTS, DEL and UNLINK with several keys, and MSET.
  *
- * The keys go in parts of 100, one part after the other, each as a plain transaction. Items of one
- * key apply in order, so a key that is named twice counts as in Redis. A part whose values are too
- * large for a transaction goes key by key. So do deletes on a node that has no room for the intents
- * of a transaction: a plain delete needs none.
+ * The keys are sent in groups of 100, one group after another, each as a plain transaction. Items
+ * on the same key apply in order, so a key that is named twice counts as it does in Redis. A group
+ * whose values are too large for a transaction is sent key by key. So are deletes on a node that
+ * has no disk space for a transaction's intents, because a plain delete needs none.
  */
 #include "server/edge/redis/pipeline_impl.h"
 #include <stdio.h>

@@ -1,21 +1,22 @@
-/* pipeline: the queue of one connection's commands: which may begin, and when a reply goes out.
+/* pipeline: the command queue of one Redis connection: decides when a command starts, and when its
+ * reply is sent.
  *
  *                 its turn                no request is left          all before it have left
  *     WAITING -------------> RUNNING -------------------------> DONE -------------------------> out
  *        ^                      |
  *        '----------------------' a read whose reply finds no room
  *
- * Commands on different keys run side by side, so that the writes of a pipeline share syncs. One
- * waits for the command before it on the same key, or joins it (write_batch.c). A read also waits
- * for all writes before it, as its reply would anyway. A command with several keys or none is a
- * *barrier*: it begins when it is the first, and nothing behind it begins until it is done. Only
- * barriers change the user, the version of RESP or the state of MULTI, so each command looks at
- * these when it begins.
+ * Commands on different keys run concurrently, so that the writes of a pipeline share syncs. A
+ * command waits for the previous one on the same key, or is batched with it (write_batch.c). A read
+ * also waits for all earlier writes, as its reply would anyway. A command with several keys or none
+ * is a *barrier*: it starts when it is first in the queue, and nothing behind it starts until it is
+ * done. Only barriers change the user, the RESP version or the state of MULTI, so each command
+ * reads these when it starts.
  *
- * A job also waits for room for its reply (memory_limits.c).
+ * A job also waits for memory for its reply (memory_limits.c).
  *
- * Responses come inside a step of the core, where nothing may be sent. So they only end jobs and
- * append replies; run() begins jobs and sends requests.
+ * Responses arrive inside a step of the core, where nothing may be sent. So they only finish jobs
+ * and append replies; run() starts jobs and sends requests.
  */
 #include "server/edge/redis/keyspace.h"
 #include "server/edge/redis/pipeline_impl.h"

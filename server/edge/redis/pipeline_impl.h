@@ -1,4 +1,4 @@
-/* pipeline_impl: what the files behind pipeline.h share. */
+/* pipeline_impl: declarations shared by the files that implement pipeline.h. */
 #ifndef QUOIT_EDGE_REDIS_PIPELINE_IMPL_H
 #define QUOIT_EDGE_REDIS_PIPELINE_IMPL_H
 

@@ -1,12 +1,12 @@
-/* write_batch: the writes that wait behind a write on the same key go in its batch, and share its
- * sync.
+/* write_batch: batches pipelined writes to the same key, so that they share one sync.
  *
- * They stay WAITING in the queue meanwhile. So if the batch is refused, nothing is to be undone:
- * each command then goes alone, and gets an answer of its own. A full disk takes HDEL, though not
- * the HSET beside it. An outcome that is unknown, or an answer that is lost, is so for all.
+ * The batched commands stay WAITING in the queue. So if the batch is refused there is nothing to
+ * undo: each command is then sent alone and gets its own reply. For example, a full disk accepts an
+ * HDEL but not the HSET next to it. An unknown outcome or a lost response applies to the whole
+ * batch.
  *
- * A blind write never joins, because a batch needs the right to read. Nothing joins under a rate,
- * which would be paid once for a hundred commands.
+ * A blind write is never batched, because a batch needs the read permission. Nothing is batched
+ * under a rate limit, which would be charged once for a hundred commands.
  */
 #include "server/edge/redis/pipeline_impl.h"
 

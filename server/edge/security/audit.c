@@ -1,16 +1,17 @@
-/* audit: who came in, who was refused, and who changed what.
+/* audit: the audit log of logins, refusals and changes.
  *
  *   time=... level=info msg="quoitd: audit" kind=refusal who=ann from=10.0.0.7:41822 what=put
  *       outcome=denied bucket=3 key=order/17 why="..."
  *
- * An entry is a line of the node's log, whatever its level, or the same line as JSON in a file of
- * its own. Callers only put entries into a queue. A thread writes them, so a slow disk or reader
- * holds up no loop; unlike other lines of the log, an entry waits for a slow reader. While the file
- * cannot be written, entries go to the log.
+ * An entry is a line in the node's log, whatever the log level, or the same line as JSON in a
+ * separate file. Callers only enqueue entries. A thread writes them, so a slow disk or reader
+ * blocks no loop; unlike other log lines, an entry waits for a slow reader. While the file cannot
+ * be written, entries go to the log.
  *
- * Logins and refusals have quotas (audit_quota.h). When a window ends, an entry for each source
- * tells how many were left out. Changes have no quota and room of their own in the queue: one is
- * lost only if nothing at all can be written until that room is full or the node stops.
+ * Logins and refusals are rate-limited (audit_quota.h). At the end of a window, one entry per
+ * source says how many were suppressed. Changes are not limited, and have reserved space in the
+ * queue: one is lost only if nothing at all can be written until that space is full or the node
+ * stops.
  */
 #include "server/edge/security/audit.h"
 #include "proto/base/chars.h"

@@ -1,4 +1,4 @@
-/* audit: who came in, who was refused, and who changed what. Thread-safe. See audit.c. */
+/* audit: the audit log of logins, refusals and changes. Thread-safe. See audit.c. */
 #ifndef QUOIT_EDGE_AUDIT_H
 #define QUOIT_EDGE_AUDIT_H
 

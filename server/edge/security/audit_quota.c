@@ -1,7 +1,7 @@
-/* audit_quota: which logins and refusals of one window get an entry in the audit log.
+/* audit_quota: limits how many logins and refusals per window get an entry in the audit log.
  *
- * Every user has a quota of logins and one of refusals, which nobody else can use up. Strangers
- * have a quota by host, and one together. Changes have none.
+ * Every user has one quota for logins and one for refusals, which nobody else can use up.
+ * Unauthenticated clients have a quota per host, and a common one. Changes are not limited.
  */
 #include "server/edge/security/audit_quota.h"
 

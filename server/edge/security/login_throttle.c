@@ -1,13 +1,13 @@
-/* login_throttle: the wrong guesses of secrets that came from each address in the last minute.
+/* login_throttle: counts each address's wrong guesses of secrets in the last minute, to block
+ * brute-force attacks.
  *
  * Each guess counts for LOGIN_THROTTLE_WINDOW_MS from its own time, so no window holds more than
- * LOGIN_THROTTLE_MAX of them. An address belongs to one set of rows, and keeps its row while any of
- * its guesses counts. Nothing that counts is ever evicted: guesses from many addresses would
- * otherwise unblock one. When all rows of a set are taken, further guesses go to its shared row,
- * which counts against every address of the set. A full table therefore blocks too early, never too
- * late.
+ * LOGIN_THROTTLE_MAX of them. The table is set-associative, and an address keeps its row while any
+ * of its guesses counts. Live rows are never evicted, or guesses from many addresses could unblock
+ * one. When all rows of a set are taken, further guesses go to its shared row, which counts against
+ * every address in the set. So a full table blocks too early, never too late.
  *
- * An IPv6 network has a leaky bucket besides: each guess takes NETWORK_GUESS_MS to drain.
+ * An IPv6 network also has a leaky bucket: each guess takes NETWORK_GUESS_MS to drain.
  */
 #include "server/edge/security/login_throttle.h"
 

@@ -1,5 +1,5 @@
-/* login_throttle: the wrong guesses of secrets that came from each address in the last minute. It
- * reads no clock and takes no lock. See login_throttle.c. */
+/* login_throttle: counts each address's wrong guesses of secrets in the last minute. It reads no
+ * clock and takes no lock. See login_throttle.c. */
 #ifndef QUOIT_EDGE_LOGIN_THROTTLE_H
 #define QUOIT_EDGE_LOGIN_THROTTLE_H
 

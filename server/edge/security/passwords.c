@@ -1,19 +1,20 @@
-/* passwords: checks passwords for all loops of a node, on a thread of its own.
+/* passwords: verifies passwords for all loops of a node, on a dedicated thread.
  *
- * A check by scrypt takes about 50 ms, so its result is kept, as a digest: the HMAC of name, stored
- * hash and password under a key that only this process has. The digest of a right password is kept
- * for its user; a changed password has another stored hash and no longer matches. The digest of a
- * wrong one is kept with its address (login_throttle.h), so a job that repeats one old password
- * uses up one guess a minute and does not lock out its neighbours.
+ * An scrypt check takes about 50 ms, so its result is cached as a digest: the HMAC of name, stored
+ * hash and password under a key that only this process has. The digest of a correct password is
+ * cached for its user; a changed password has a different stored hash and no longer matches. The
+ * digest of a wrong one is cached with its address (login_throttle.h), so a job that keeps sending
+ * one old password uses one guess per minute and does not lock out its neighbours.
  *
- * Each IPv4 address and each IPv6 network has a line of checks, and the lines take turns: one
- * scrypt each. A check is judged only when it is the first of its line. That gives the rest:
+ * Each IPv4 address and each IPv6 network has a queue of checks, and the queues are served
+ * round-robin, one scrypt each. A check is evaluated only at the head of its queue. It follows
+ * that:
  *
- *   - Equal checks that wait together cost one scrypt, because the later ones find its result.
- *   - Guesses that are sent in parallel gain nothing: behind the tenth wrong one all are BLOCKED.
- *   - A kept password is no quicker oracle. A check is compared with it only when the check is sure
- *     to be counted if it is wrong: not while it waits behind others, and not if it finds no room.
- *   - Only wrong passwords count, so any number of right ones may come from one address.
+ *   - Identical checks that wait together cost one scrypt, because the later ones find its result.
+ *   - Sending guesses in parallel gains nothing: after the tenth wrong one, all are BLOCKED.
+ *   - The cache is not a faster oracle. A check is compared with it only when it is certain to be
+ *     counted if wrong: not while it waits behind others, and not if the queue has no space for it.
+ *   - Only wrong passwords count, so any number of correct ones may come from one address.
  */
 #include "server/edge/security/passwords.h"
 #include "proto/base/err.h"

@@ -1,5 +1,6 @@
-/* census_taker: a worker takes a census (core/limits/census.h) in the background when control asks
- * for one, in the slices of a stock count. It reads nothing if nothing has changed or expired. */
+/* census_taker: runs a worker's count of quota usage (core/limits/census.h) in the background when
+ * the control thread asks for one, in the same time slices as stock.h. It reads nothing if nothing
+ * has changed or expired. */
 #ifndef QUOIT_EDGE_CENSUS_TAKER_H
 #define QUOIT_EDGE_CENSUS_TAKER_H
 

@@ -1,7 +1,8 @@
-/* client_base: what a client's connection is in every protocol. See client.c.
+/* client_base: the protocol-independent part of a client connection. See client.c.
  *
- * A protocol embeds struct client, finds requests in the bytes, and words the responses. Everything
- * between the two is here: the limit of connections, the door, the way to the core and to control.
+ * A protocol embeds struct client, parses requests and encodes responses. Everything in between is
+ * here: the connection limit, authentication and admission, and dispatch to the core or the control
+ * thread.
  */
 #ifndef QUOIT_EDGE_CLIENT_BASE_H
 #define QUOIT_EDGE_CLIENT_BASE_H

@@ -1,16 +1,17 @@
-/* link_guard: which certificates a link between nodes takes, and keeps.
+/* link_guard: checks the certificates of links between nodes, when they open and while they stay
+ * open.
  *
- * The handshake proves that the other side has a node's certificate of a trusted authority. This
- * file adds what a handshake cannot know: whether the key is revoked, and whether the hello fits
- * the certificate (the rules are in server/core/membership/join_rules.c).
+ * The handshake proves that the peer has a node certificate from a trusted CA. This file adds what
+ * a handshake cannot know: whether the key is revoked, and whether the hello matches the
+ * certificate (the rules are in server/core/membership/join_rules.c).
  *
- * A member is dialled without telling the handshake its name or cluster. Both are checked here
+ * A member is dialled without passing its name or cluster to the handshake. Both are checked here
  * instead, before the link carries anything but hellos. The reason is that another node may answer
  * at a member's address, and that answer matters: it may have a newer ring, or be the member's
- * machine that has formed a cluster alone by mistake.
+ * machine that has formed its own cluster by mistake.
  *
- * An open link ends when its key is revoked or its authority is dropped. It outlives the expiry of
- * its certificate, so that a forgotten renewal does not stop a running cluster at once.
+ * An open link is closed when its key is revoked or its CA is removed. It survives the expiry of
+ * its certificate, so that a forgotten renewal does not immediately stop a running cluster.
  */
 #include "server/edge/worker/link_guard.h"
 

@@ -1,5 +1,5 @@
-/* link_guard: which certificates a link between nodes takes, and keeps. For the links of workers
- * and of control; each function runs on the thread of its connection. See link_guard.c. */
+/* link_guard: checks the certificates of links between nodes, for both workers and the control
+ * thread. Each function runs on the thread of its connection. See link_guard.c. */
 #ifndef QUOIT_EDGE_LINK_GUARD_H
 #define QUOIT_EDGE_LINK_GUARD_H
 

@@ -1,5 +1,6 @@
-/* slow_report: what a worker does with a slow request: counts it, adds who has sent it, puts it on
- * the node's shelf, and logs it. The log gets no key: its readers need no right to one. */
+/* slow_report: reports a slow request: counts it, adds its sender, stores it in the node's
+ * slow_history, and logs it. The log omits the key, because the log's readers need no permission on
+ * it. */
 #ifndef QUOIT_EDGE_SLOW_REPORT_H
 #define QUOIT_EDGE_SLOW_REPORT_H
 

@@ -1,5 +1,6 @@
-/* stock: a worker counts what it holds of each partition and each bucket, in the background, and
- * sends the result to control (control/usage/holdings.h). Nobody waits for it. See stock.c. */
+/* stock: a worker counts its records and bytes per partition and per bucket in the background, and
+ * sends the result to the control thread (control/usage/holdings.h). Nobody waits for it. See
+ * stock.c. */
 #ifndef QUOIT_EDGE_STOCK_H
 #define QUOIT_EDGE_STOCK_H
 

@@ -1,6 +1,6 @@
-/* tour: what control asks all workers about the partitions that belong to buckets. The question
- * travels like one for a status (counts.c), and each worker adds its part.
- */
+/* tour: collects information about buckets' own partitions from all workers, for the control
+ * thread. The request is passed from worker to worker like a status request (counts.c), and each
+ * adds its part. */
 #ifndef QUOIT_EDGE_TOUR_H
 #define QUOIT_EDGE_TOUR_H
 
