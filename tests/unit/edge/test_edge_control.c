@@ -246,8 +246,8 @@ static const struct http_seat *last_seat(const struct http *h)
     const struct http_seat *last = NULL;
 
     for (size_t i = 0; i < HTTP_SEATS; i++)
-        if (h->user_conns[i].conn)
-            last = &h->user_conns[i];
+        if (h->seats[i].conn)
+            last = &h->seats[i];
     return last;
 }
 
@@ -259,11 +259,11 @@ static void the_monitor_that_is_idle_for_longest_makes_room(void **state)
 
     for (size_t i = 0; i < HTTP_CONNECTIONS_MAX; i++) {
         idle[i] = call(&at);
-        while (!r->http.user_conns[i].conn)
+        while (!r->http.seats[i].conn)
             uv_run(&r->control.loop.uv, UV_RUN_ONCE);
-        r->http.user_conns[i].since_ms -= 2000 - i; /* the first for longest */
+        r->http.seats[i].since_ms -= 2000 - i; /* the first for longest */
     }
-    r->http.user_conns[0].answering = true; /* but that one takes a long answer */
+    r->http.seats[0].answering = true; /* but that one takes a long answer */
     fd = call(&at);
     say(fd, "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n");
     assert_true(hear(r, fd) > 0);
@@ -287,10 +287,10 @@ static void browsers_make_room_before_a_monitor_does(void **state)
 
     for (size_t i = 0; i < HTTP_CONNECTIONS_MAX; i++) {
         fds[i] = call(&at);
-        while (!r->http.user_conns[i].conn)
+        while (!r->http.seats[i].conn)
             uv_run(&r->control.loop.uv, UV_RUN_ONCE);
-        r->http.user_conns[i].since_ms -= 2000 - i; /* the monitors are idle for longest */
-        r->http.user_conns[i].is_browser = i >= HTTP_CONNECTIONS_MAX - HTTP_BROWSERS_MAX - 1;
+        r->http.seats[i].since_ms -= 2000 - i; /* the monitors are idle for longest */
+        r->http.seats[i].is_browser = i >= HTTP_CONNECTIONS_MAX - HTTP_BROWSERS_MAX - 1;
     }
     fds[HTTP_CONNECTIONS_MAX] = call(&at);
     assert_int_equal(hear(r, fds[HTTP_CONNECTIONS_MAX - HTTP_BROWSERS_MAX - 1]), 0);
@@ -313,7 +313,7 @@ static void browsers_that_had_their_share_wait_and_a_health_check_does_not(void 
     for (size_t i = 0; i < 2; i++) {
         browsers[i] = call(&at);
         say(browsers[i], "HEAD / HTTP/1.1\r\nHost: localhost\r\n\r\n");
-        while (!r->http.user_conns[i].is_suspended)
+        while (!r->http.seats[i].is_suspended)
             uv_run(&r->control.loop.uv, UV_RUN_ONCE);
     }
     monitor = call(&at);
