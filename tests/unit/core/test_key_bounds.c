@@ -141,7 +141,7 @@ static void a_wrong_layout_is_refused_with_what_to_type(void **state)
     } cases[] = {
         {{SCHEME_RANGE, LIST(at, S("g"), S(""))}, "is empty"},
         {{SCHEME_RANGE, LIST(at, S("g"), S("a"), S("g"))}, "`g` is named twice"},
-        {{SCHEME_RANGE, LIST(at, S("a\0\x1b"))}, "`a\\x00\\x1b` is no key"},
+        {{SCHEME_RANGE, LIST(at, S("a\0\x1b"))}, "`a\\x00\\x1b` is not a key"},
         {{SCHEME_RANGE, .parts = 2}, "--at g,n,t"},
         {{SCHEME_RANGE, LIST(listed, S("eu"))}, "--by list"},
         {{SCHEME_HASH, LIST(at, S("g"))}, "--parts N"},

@@ -325,7 +325,7 @@ static void busy_partitions_on_the_same_nodes_can_be_moved(void **state)
     load(900000);
     for (uint32_t i = 0; i < 3; i++)
         add_partition(Q + i, 290000 + 10000 * i);
-    assert_non_null(strstr(findings(), "holds 1.4 x its share of the requests; n4 could take "
+    assert_non_null(strstr(findings(), "serves 1.4 x its share of the requests; n4 could take "
                                        "partition 2050 of orders"));
     assert_non_null(strstr(text, " of them all: quoit admin balance --by load]"));
     assert_int_equal(r.n_findings, 1);
@@ -346,7 +346,7 @@ static void many_small_partitions_of_one_node_call_for_a_balance(void **state)
     }
     for (uint32_t m = 0; m < N; m++)
         hear(m, all / N);
-    assert_non_null(strstr(findings(), "[n1 holds 1."));
+    assert_non_null(strstr(findings(), "[n1 serves 1."));
     assert_non_null(strstr(text, "of the shared ring: quoit admin balance --by load]"));
 }
 
