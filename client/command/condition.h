@@ -1,4 +1,4 @@
-/* condition: the options that make a write look at its key first, and their values. Pure. */
+/* condition: parses the options of conditional writes, and their values. Pure. */
 #ifndef QUOIT_CLIENT_CONDITION_H
 #define QUOIT_CLIENT_CONDITION_H
 

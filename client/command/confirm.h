@@ -1,4 +1,4 @@
-/* confirm: asks the user for confirmation before an action that is hard to undo. */
+/* confirm: prompts the user for confirmation before an action that is hard to undo. */
 #ifndef QUOIT_CLIENT_CONFIRM_H
 #define QUOIT_CLIENT_CONFIRM_H
 

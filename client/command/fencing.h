@@ -1,8 +1,10 @@
-/* fencing: when a restore or a cutover can keep the fencing tokens of a strong bucket growing.
+/* fencing: decides whether a restore or a cutover can keep a strong bucket's fencing tokens
+ * monotonic. Pure.
  *
- * A token is a version, and both give each record a new version, taken from the cluster's clock. So
- * both wait until that clock has passed all old versions. A clock that was once far ahead leaves
- * versions for which nobody can wait; only --reset-fencing-tokens goes on without them. Pure.
+ * A fencing token is a record version, and both operations give each record a new version from the
+ * cluster's clock. So both wait until that clock has passed all old versions. A clock that was once
+ * far ahead leaves versions that are too far in the future to wait for; only --reset-fencing-tokens
+ * proceeds then.
  */
 #ifndef QUOIT_CLIENT_FENCING_H
 #define QUOIT_CLIENT_FENCING_H

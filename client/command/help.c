@@ -1,6 +1,5 @@
-/* help: what is printed from the tables of verbs and options: the help, and the dump from which man
- * page and completions are generated.
- */
+/* help: prints the help from the tables of subcommands and options, and dumps the tables for
+ * generating the man page and shell completions. */
 #include <stdio.h>
 #include <string.h>
 

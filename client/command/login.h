@@ -1,8 +1,9 @@
-/* login: --tls, --user and the source of its password, for every handle that the command makes; and
- * what the user may do.
+/* login: applies --tls, --user and the password source to every handle that the command creates,
+ * and looks up the user's permissions.
  *
- * The password is read when the first handle is made: after the command line has been checked, and
- * not at all by a verb that asks no node. It stays in cli->password for further handles.
+ * The password is read when the first handle is created: after the command line has been validated,
+ * and never for a subcommand that contacts no node. It is kept in cli->password for further
+ * handles.
  */
 #ifndef QUOIT_CLIENT_LOGIN_H
 #define QUOIT_CLIENT_LOGIN_H

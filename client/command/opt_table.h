@@ -1,8 +1,8 @@
-/* opt_table: all options of the command, one row each, in the order of the help.
+/* opt_table: all options of the command, one per row, in the order of the help.
  *
- * A row makes a name of `enum opt_id` and its `struct opt` (opt.h). A verb takes the
- * option once its `struct verb` lists that name. The table is one for all verbs, since an option
- * may stand before the verb, and the parser must know whether a value follows it.
+ * Each row generates a name in `enum opt_id` and its `struct opt` (opt.h). A subcommand accepts the
+ * option if its `struct verb` lists that name. All subcommands share one table, because an option
+ * may come before the subcommand, and the parser must know whether it takes a value.
  *
  *     X(id, letter, name, placeholder of its value, environment variable, help)
  */

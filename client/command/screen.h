@@ -1,13 +1,11 @@
-/* screen: text for people in at most 80 columns: tables, and sentences behind a label.
+/* screen: formats terminal output in at most 80 columns: tables, and wrapped sentences after a
+ * label.
  *
  *     struct table t = {.columns = {{"NODE", COLUMN_GROWS}, {"SIZE", COLUMN_RIGHT, 10}}};
  *
- *     table_row(&t, "%s\t%s", name, text_bytes(n_bytes).s);
- *     table_print(&t);
- *
- * Widths are those on a terminal, and a tab ends a cell: what may hold other bytes than printable
- * ASCII goes through text_shown first. A table keeps its rows until it is printed, so the records
- * of a scan, which have no end, are shown by range/rows.c instead.
+ * Widths are terminal columns, and a tab ends a cell, so anything that may contain more than
+ * printable ASCII must go through text_shown first. A table buffers its rows until it is printed;
+ * the records of a scan are unbounded, so range/rows.c prints those instead.
  */
 #ifndef QUOIT_CLIENT_SCREEN_H
 #define QUOIT_CLIENT_SCREEN_H

@@ -1,7 +1,7 @@
-/* tenant_args: the key prefixes that an admin subcommand names, one in each argument.
+/* tenant_args: parses the tenants (key prefixes) given to an admin subcommand, one per argument.
  *
- * A name may contain a comma or a *, but `de,fr` and `eu-*` are more often meant as a list and a
- * pattern. So the bucket is asked which tenants it knows: those with a bound, a limit or a record.
+ * A name may contain a comma or a *, but `de,fr` and `eu-*` are more likely meant as a list and a
+ * pattern. So the bucket is queried for its known tenants: those with a bound, a limit or a record.
  *
  *     de,fr is known                 that name; with a warning if de and fr are known too
  *     de and fr are known            a list; but drop and open refuse it
@@ -9,7 +9,7 @@
  *     none is known                  that name, with a warning
  *     eu-* is known, or is not       that name, with a warning; refused
  *
- * Behind `--` and with --hex, a name is taken as it is.
+ * After `--`, and with --hex, a name is taken literally.
  */
 #ifndef QUOIT_CLIENT_TENANT_ARGS_H
 #define QUOIT_CLIENT_TENANT_ARGS_H

@@ -1,9 +1,8 @@
-/* verbs: what a verb is, and how one is found.
+/* verbs: defines and looks up subcommands, which the code calls *verbs*.
  *
- * Each verb is a `const struct verb verb_NAME` at the end of the file that runs it. The list of
- * verbs in meson.build names both, and gives the order of the help. Parser, help, shell, man page
- * and completions read these structs and nothing else. Their texts are wrapped by hand at 80
- * columns.
+ * Each is a `const struct verb verb_NAME` at the end of the file that implements it. The list in
+ * meson.build names both, and sets the order of the help. The parser, help, shell, man page and
+ * completions are driven by these structs alone. Their texts are wrapped by hand at 80 columns.
  */
 #ifndef QUOIT_CLIENT_VERBS_H
 #define QUOIT_CLIENT_VERBS_H

@@ -1,6 +1,5 @@
-/* activity: what `admin hot`, `admin slow` and `admin clients` share: asking, and the notes on what
- * an answer lacks.
- */
+/* activity: shared by `admin hot`, `admin slow` and `admin clients`: sends the activity request,
+ * and prints notes about what the response is missing. */
 #ifndef QUOIT_CLIENT_ADMIN_ACTIVITY_H
 #define QUOIT_CLIENT_ADMIN_ACTIVITY_H
 

@@ -1,6 +1,5 @@
-/* activity_view: what is hot or slow, in words, for `admin hot`, `admin slow`, `admin clients` and
- * `top`. Users' bytes come out escaped. Pure.
- */
+/* activity_view: formats hot keys and slow requests for `admin hot`, `admin slow`, `admin clients`
+ * and `top`. User data is escaped. Pure. */
 #ifndef QUOIT_CLIENT_ACTIVITY_VIEW_H
 #define QUOIT_CLIENT_ACTIVITY_VIEW_H
 

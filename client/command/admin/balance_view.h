@@ -1,5 +1,5 @@
-/* balance_view: what a plan says about a balance by load or size, and the automatic balance in
- * words. */
+/* balance_view: prints the expected effect of rebalancing by load or size, and describes the
+ * automatic rebalancing setting. */
 #ifndef QUOIT_CLIENT_BALANCE_VIEW_H
 #define QUOIT_CLIENT_BALANCE_VIEW_H
 

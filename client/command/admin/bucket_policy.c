@@ -1,4 +1,4 @@
-/* bucket_policy: see bucket_policy.h. The node judges the tags, and whether the fields fit the
+/* bucket_policy: see bucket_policy.h. The node validates the tags, and that the fields apply to the
  * bucket. */
 #include "client/command/admin/bucket_policy.h"
 

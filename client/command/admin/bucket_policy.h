@@ -1,4 +1,5 @@
-/* bucket_policy: what the steward does with a bucket, as options and in words. */
+/* bucket_policy: parses and prints a bucket's policy: the settings by which the steward splits,
+ * merges, places and expires its partitions. */
 #ifndef QUOIT_CLIENT_BUCKET_POLICY_H
 #define QUOIT_CLIENT_BUCKET_POLICY_H
 

@@ -1,11 +1,11 @@
-/* change: the course of every verb that makes a plan.
+/* change: the common flow of every subcommand that plans a change to the cluster.
  *
- *     ask for the plan -> show it -> ask the operator -> commit it -> follow the job to its end
+ *     request the plan -> show it -> confirm -> commit it -> follow the job until it ends
  *
- * A plan is committed with the epoch that it was made for. If another plan was committed since, the
- * commit is refused and changes nothing. A running job goes on while the operator reads the plan,
- * and the commit replaces it; if its progress has changed the plan's figures, the new ones are
- * printed. A plan that moves nothing may take effect at once, without a job.
+ * A plan is committed with the epoch it was computed for. If another plan was committed in the
+ * meantime, the commit is rejected and changes nothing. A running job continues while the operator
+ * reads the plan, and the commit replaces it; if its progress has changed the plan's numbers, the
+ * new ones are printed. A plan that moves no data may take effect immediately, without a job.
  */
 #ifndef QUOIT_CLIENT_CHANGE_H
 #define QUOIT_CLIENT_CHANGE_H

@@ -1,5 +1,5 @@
-/* cmd_balance: `quoit admin balance`. Without an option it evens out the numbers of slots; --by,
- * --auto and --forget are one change each. */
+/* cmd_balance: `quoit admin balance`. Without options it evens out the number of slots per node;
+ * --by, --auto and --forget each request one change. */
 #include "client/command/admin/change.h"
 #include "proto/json/status_json.h"
 

@@ -1,8 +1,8 @@
 /* cmd_bucket: `quoit admin bucket` creates, lists, shows, sets, resumes and drops buckets.
  *
- * A drop names the id of the bucket that it has asked about. So a bucket that somebody makes under
- * the same name while the question is open stays. A set names the id too, since the right admin
- * for one bucket is given by id.
+ * A drop sends the id of the bucket that the user confirmed, so a bucket created under the same
+ * name while the prompt is open is not dropped. A set sends the id too, because the admin
+ * permission on a single bucket is granted by id.
  */
 #include "client/command/admin/partition_options.h"
 #include "client/command/confirm.h"

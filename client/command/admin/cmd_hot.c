@@ -1,6 +1,6 @@
-/* cmd_hot: `quoit admin hot` shows the keys, partitions, buckets and users that get most requests.
+/* cmd_hot: `quoit admin hot` shows the keys, partitions, buckets and users with the most requests.
  *
- * The nodes rank, and find the causes of skew; this only lays them out.
+ * The nodes do the ranking and diagnose skew; this file only formats the result.
  */
 #include "client/command/admin/activity.h"
 #include "client/command/admin/request_recorder.h"

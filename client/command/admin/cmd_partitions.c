@@ -1,8 +1,8 @@
 /* cmd_partitions: `quoit admin partitions` shows and changes the partitions of buckets.
  *
- * A change names its bucket by the id, so it never touches a later bucket of the same name. Whether
- * the keys fit the bucket's bounds is judged by the node. Several KEYS are pinned by one plan; the
- * other changes stand alone in theirs, so each of the KEYS gets one.
+ * A change identifies its bucket by id, so it never affects a later bucket of the same name. The
+ * node checks that the keys fit the bucket's bounds. Several KEYS are pinned in one plan; any other
+ * change must be alone in its plan, so each of the KEYS gets its own.
  */
 #include "client/command/admin/change.h"
 #include "client/command/admin/partition_options.h"

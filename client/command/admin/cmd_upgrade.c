@@ -1,10 +1,10 @@
-/* cmd_upgrade: `quoit admin upgrade` shows which levels the nodes know and what to do next, and
+/* cmd_upgrade: `quoit admin upgrade` shows which levels the nodes support and what to do next, and
  * raises the cluster's level.
  *
- *     ask for the levels -> show them, and what follows -> ask the operator -> raise
+ *     request the levels -> show them and the consequences -> confirm -> raise
  *
- * A raise that is certain to fail is refused here, before the operator is asked. Otherwise the
- * nodes decide, since they may know more than the one that answered. The JSON names are in
+ * A raise that is certain to fail is rejected here, before the prompt. Otherwise the nodes decide,
+ * since they may know more than the one that responded. The JSON names are in
  * docs/reference/json.md.
  */
 #include <stdio.h>

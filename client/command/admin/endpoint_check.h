@@ -1,8 +1,9 @@
-/* endpoint_check: finds an endpoint that belongs to another cluster than a status.
+/* endpoint_check: finds a configured endpoint that belongs to a different cluster than a given
+ * status.
  *
- * A handle stays with the first cluster that answers, so with nodes of two clusters among the
- * endpoints each command may meet another. The cluster's id does not tell them apart: two that were
- * formed with the same certificates share it. The ids of their nodes do.
+ * A handle stays with the first cluster that responds, so if the endpoints include nodes of two
+ * clusters, successive commands may reach different ones. The cluster id cannot distinguish them,
+ * because clusters formed with the same certificates share it. Node ids can.
  */
 #ifndef QUOIT_CLIENT_ENDPOINT_CHECK_H
 #define QUOIT_CLIENT_ENDPOINT_CHECK_H

@@ -1,6 +1,6 @@
-/* member_view: a member of the cluster in words, for `admin status` and `top`. Pure.
+/* member_view: formats a cluster member for `admin status` and `top`. Pure.
  *
- * `job` is the job that has not ended, or NULL.
+ * `job` is the unfinished job, or NULL.
  */
 #ifndef QUOIT_CLIENT_MEMBER_VIEW_H
 #define QUOIT_CLIENT_MEMBER_VIEW_H

@@ -1,5 +1,5 @@
-/* partition_options: reads --by and the options that go with it. The node judges the bounds and the
- * tag. */
+/* partition_options: parses --by and the related options that choose how a bucket is partitioned.
+ * The node validates the bounds and the tag. */
 #ifndef QUOIT_CLIENT_PARTITION_OPTIONS_H
 #define QUOIT_CLIENT_PARTITION_OPTIONS_H
 

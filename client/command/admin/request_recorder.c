@@ -1,7 +1,7 @@
 /* request_recorder: see request_recorder.h.
  *
- * The nodes are asked several times a second, and each answer is written at once. So the file is
- * whole at any moment; a write that fails is cut back to its last whole line.
+ * The nodes are polled several times a second, and each response is written immediately, so the
+ * file is always valid. After a failed write it is truncated to the last complete line.
  */
 #include "client/command/admin/request_recorder.h"
 #include "client/command/text/shell_quote.h"

@@ -1,4 +1,4 @@
-/* archive: see archive.h. This file has the folder and its files. */
+/* archive: see archive.h. This file reads the directory and its files. */
 #include "client/command/backup/archive.h"
 
 #include <dirent.h>

@@ -1,18 +1,18 @@
-/* archive: reads the folder of a backup: its runs, and which of them make up a bucket.
+/* archive: reads a backup directory. Each invocation of `quoit backup` adds one *run* to it; this
+ * module lists the runs, and finds the ones needed to restore a bucket.
  *
  *     DIR/run-000007/manifest.json, 001-orders.jsonl.zst, 001-orders.token, users.json
- *     DIR/run-000008.unfinished/     being written (staging.h); never counts
+ *     DIR/run-000008.unfinished/     still being written (staging.h); always ignored
  *
- * A finished run never changes and is never removed by the command, so readers take no lock.
- * Entries with other names are passed over. Manifests are read when they are first needed, so a
- * damaged run harms only what needs it.
+ * The command never changes or removes a finished run, so readers take no lock. Entries with other
+ * names are ignored. Manifests are loaded lazily, so a damaged run affects only what depends on it.
  *
- * The backup *as of* run N has the buckets of the last run of all buckets up to N, and those of
- * the runs of single buckets from there to N; each from the last of these runs that holds it. Runs
- * before a run of another cluster do not count.
+ * The backup *as of* run N contains the buckets of the last all-buckets run up to N, plus those of
+ * the single-bucket runs from there to N. Each bucket comes from the last of these runs that has
+ * it. Runs that precede a run from another cluster are ignored.
  *
- * A function that returns false or NULL leaves a sentence in archive->why, without a full stop.
- * All pointers to manifests and parts are valid until archive_close.
+ * A function that returns false or NULL leaves a message in archive->why, without a full stop.
+ * Pointers to manifests and parts are valid until archive_close.
  */
 #ifndef QUOIT_CLIENT_BACKUP_ARCHIVE_H
 #define QUOIT_CLIENT_BACKUP_ARCHIVE_H

@@ -1,4 +1,5 @@
-/* archive_chain: see archive.h. This file finds the parts that belong together. */
+/* archive_chain: see archive.h. This file resolves the chain from an incremental backup back to its
+ * full backup. */
 #include "client/command/backup/archive.h"
 
 #include <inttypes.h>

@@ -1,5 +1,5 @@
-/* backup_args: the folder and the bucket that a line of `backup` or `restore` names. Neither may be
- * taken otherwise than it was meant, since the mistake would show only when the data is needed. */
+/* backup_args: validates the directory and bucket arguments of `backup` and `restore`. It guards
+ * against ambiguous ones, because a misunderstanding would only show when the data is needed. */
 #ifndef QUOIT_CLIENT_BACKUP_BACKUP_ARGS_H
 #define QUOIT_CLIENT_BACKUP_BACKUP_ARGS_H
 

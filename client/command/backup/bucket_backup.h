@@ -1,8 +1,8 @@
-/* bucket_backup: one bucket's share of a run. Decides whether its part is full or builds on an
- * earlier run, and begins it anew if the token is refused, or the name gets another bucket
- * meanwhile.
+/* bucket_backup: backs up one bucket within a run. It chooses between a full and an incremental
+ * backup, and starts over if the resume token is rejected or the name passes to another bucket in
+ * the meantime.
  *
- * Functions return CLI_OK, or an exit code after a message.
+ * Functions return CLI_OK, or an exit code after printing a message.
  */
 #ifndef QUOIT_CLIENT_BACKUP_BUCKET_BACKUP_H
 #define QUOIT_CLIENT_BACKUP_BUCKET_BACKUP_H

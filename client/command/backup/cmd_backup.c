@@ -1,9 +1,10 @@
-/* cmd_backup: `quoit backup` writes one run: users first, then one bucket after the other.
+/* cmd_backup: `quoit backup` writes one run: first the users, then each bucket in turn.
  *
- * With --exact, rounds follow. A round looks at all buckets, and then writes them again, both from
- * the tokens that the last writing has left. If the two passes agree, no key has changed between
- * its two readings, so the files hold the state of the instant between the passes. A bucket with a
- * feed gives only its changes in a round, so writers need not pause for the first, long pass.
+ * With --exact, it then repeats rounds of two passes over all buckets. The first pass only computes
+ * a digest, and the second writes; both start from the resume tokens of the previous write. If the
+ * passes agree, no key changed between its two reads, so the files hold the state at the instant
+ * between the passes. A bucket with a change feed returns only its changes in a round, so writers
+ * need not pause during the long initial pass.
  */
 #include <inttypes.h>
 #include <signal.h>

@@ -1,5 +1,5 @@
-/* compressor: writes lines to a file as one frame of zstd, and counts and sums what it writes. A
- * file may get several frames, one after the other. Functions return 0, or -1 with errno set. */
+/* compressor: writes lines to a file as one zstd frame, and keeps a count and a checksum of the
+ * output. Several frames may be appended to one file. Functions return 0, or -1 with errno set. */
 #ifndef QUOIT_CLIENT_BACKUP_COMPRESSOR_H
 #define QUOIT_CLIENT_BACKUP_COMPRESSOR_H
 

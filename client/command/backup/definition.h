@@ -1,4 +1,5 @@
-/* definition: all that a bucket is but its records, as JSON that outlives its cluster.
+/* definition: a bucket's definition (everything except its records) as JSON that can be restored
+ * into any cluster.
  *
  *     {"name": "sales", "kind": "lww", "scheme": "range", "ttl_ms": 0, "feed_ms": 172800000,
  *      "policy": {"steward": true, "split_bytes": 536870912, ...},
@@ -6,9 +7,10 @@
  *      "indexes": [{"name": "by_mail", "path": ".email", "global": true, "tag": "eu"}],
  *      "limits": [{"first_part": "", "quota_bytes": 1000000, "rate": 0, "byte_rate": 0}]}
  *
- * A bucket on the shared ring has neither policy nor intervals. A definition names no node and no
- * id. Bounds by hash hold in any cluster: another secret only sends other keys between them. An
- * interval has no `replicas` if none were given for it, and so follows another cluster's.
+ * A bucket on the shared ring has neither policy nor intervals. A definition contains no node names
+ * or ids. Hash bounds are valid in any cluster: a different hash secret only maps other keys
+ * between them. An interval has no `replicas` unless they were set explicitly, so it inherits the
+ * replication factor of the cluster it is restored into.
  */
 #ifndef QUOIT_CLIENT_BACKUP_DEFINITION_H
 #define QUOIT_CLIENT_BACKUP_DEFINITION_H

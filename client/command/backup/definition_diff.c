@@ -1,4 +1,5 @@
-/* definition_diff: see definition_diff.h. Two values differ if their uncut descriptions do. */
+/* definition_diff: see definition_diff.h. Two values differ if their untruncated descriptions
+ * differ. */
 #include "client/command/backup/definition_diff.h"
 
 #include "client/command/text/ttl.h"

@@ -1,8 +1,8 @@
-/* definition_diff: how two definitions of a bucket differ, one property at a time, in words. Pure.
+/* definition_diff: compares two bucket definitions, and describes each property that differs. Pure.
  *
- * Whatever puts the records of one bucket into another tells its user these differences first. So a
- * new member of a definition needs a property here. Limits are none: a switch and a restore pass
- * them on by rules of their own.
+ * Any command that puts one bucket's records into another reports these differences first, so a new
+ * field of a definition needs a property here. Limits are not compared: cutover and restore carry
+ * them over by their own rules.
  */
 #ifndef QUOIT_CLIENT_BACKUP_DEFINITION_DIFF_H
 #define QUOIT_CLIENT_BACKUP_DEFINITION_DIFF_H

@@ -1,6 +1,6 @@
-/* dump: reads one bucket once: by a watch that ends after its catch-up, or without a feed by an
- * iterator, which nodes of earlier releases serve too. It writes the lines of a part, or only
- * computes the digest by which --exact compares two passes. */
+/* dump: makes one pass over a bucket. With a change feed it uses a watch that ends once it has
+ * caught up; otherwise an iterator, which nodes of earlier releases also support. It either writes
+ * the records to the backup, or only computes the digest with which --exact compares two passes. */
 #ifndef QUOIT_CLIENT_BACKUP_DUMP_H
 #define QUOIT_CLIENT_BACKUP_DUMP_H
 

@@ -1,5 +1,5 @@
-/* inspect: see inspect.h. A typed --bucket narrows --list and --verify. An implied one does not: a
- * check of one bucket would pass for a check of all. */
+/* inspect: see inspect.h. An explicit --bucket restricts --list and --verify. An implied one does
+ * not, because a check of one bucket could be mistaken for a check of all. */
 #include "client/command/backup/inspect.h"
 
 #include <inttypes.h>

@@ -1,5 +1,5 @@
-/* inspect: what `quoit backup` tells of runs. It reads only files. Functions return the exit code.
- */
+/* inspect: prints the result of `quoit backup`, and implements --list and --verify. It only reads
+ * files. Functions return the exit code. */
 #ifndef QUOIT_CLIENT_BACKUP_INSPECT_H
 #define QUOIT_CLIENT_BACKUP_INSPECT_H
 

@@ -1,5 +1,5 @@
-/* json_members: reads the members of a JSON object that proto/json/fields.h has written. Pure. The
- * object may be NULL, or no object: it then has no members. */
+/* json_members: typed getters for the members of a JSON object written with proto/json/fields.h.
+ * Pure. NULL, or a value that is not an object, is treated as an empty object. */
 #ifndef QUOIT_CLIENT_BACKUP_JSON_MEMBERS_H
 #define QUOIT_CLIENT_BACKUP_JSON_MEMBERS_H
 

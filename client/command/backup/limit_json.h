@@ -1,4 +1,5 @@
-/* limit_json: a limit for a tenant, as JSON within the definition of its bucket or within its user.
+/* limit_json: a tenant's limit as JSON, stored in a backup with its bucket's definition or its
+ * user.
  *
  *     {"first_part": "acme", "quota_bytes": 10737418240, "rate": 500, "byte_rate": 0}
  */

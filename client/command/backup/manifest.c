@@ -1,5 +1,5 @@
-/* manifest: see manifest.h. Members that this version does not know are passed over: what a reader
- * must not pass over gets a higher format. */
+/* manifest: see manifest.h. Unknown JSON members are ignored, so a change that readers must not
+ * ignore needs a higher format number. */
 #include "client/command/backup/manifest.h"
 
 #include <stdlib.h>

@@ -1,8 +1,9 @@
-/* replay: reads the lines of a chain of parts (archive_chain) in order, as puts and deletes. Lines
- * that a later drop voids are left out, so whoever applies the rest to an empty bucket has the
- * bucket as of the chain's last run. Memory is bounded by the longest line.
+/* replay: replays a full backup and its incremental backups (archive_chain) in order, as puts and
+ * deletes. Lines that a later drop invalidates are skipped, so applying the rest to an empty bucket
+ * gives its state as of the chain's last run. Memory is bounded by the longest line.
  *
- * A file is known to be sound only at its end: check all with archive_read before storing any.
+ * A file's checksum can only be verified at its end, so check all files with archive_read before
+ * storing any record.
  */
 #ifndef QUOIT_CLIENT_BACKUP_REPLAY_H
 #define QUOIT_CLIENT_BACKUP_REPLAY_H

@@ -1,9 +1,10 @@
-/* restore_check: what would make a restore of the newest backup refuse a new, empty cluster.
- * `backup` and `--verify` report it, so that nobody learns of it on the day of the disaster.
+/* restore_check: finds problems that would prevent restoring the newest backup into a new, empty
+ * cluster. `backup` and `--verify` report them, so that they are not first discovered during
+ * disaster recovery.
  *
- * It reads only manifests and users. Each refusal in ../restore/ that follows from the backup has
- * its counterpart here. Those that follow from what a cluster holds already are left to
- * `restore --dry-run`.
+ * It reads only manifests and users. Every check in ../restore/ that depends on the backup alone
+ * has a counterpart here. Checks that depend on the cluster's contents are left to `restore
+ * --dry-run`.
  */
 #ifndef QUOIT_CLIENT_BACKUP_RESTORE_CHECK_H
 #define QUOIT_CLIENT_BACKUP_RESTORE_CHECK_H

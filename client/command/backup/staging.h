@@ -1,11 +1,11 @@
-/* staging: the folder of the run that is being written.
+/* staging: the staging directory of the backup run that is being written.
  *
- * It is called run-N.unfinished until all its files, the manifest last, are synced. One rename then
- * makes it a run. So a crash leaves a whole run or none, and a run that has lost its manifest is
- * not mistaken for an unfinished one. The next stage removes what a crash has left.
+ * It is named run-N.unfinished until all its files are synced, the manifest last. A single rename
+ * then publishes it. So a crash leaves either a complete run or none, and a run that has lost its
+ * manifest is not mistaken for an unfinished one. The next backup removes what a crash left behind.
  *
- * A lock on a file in the archive keeps out a second backup; it ends with the process. Functions
- * return CLI_OK, or an exit code after a message.
+ * A file lock in the backup directory excludes a concurrent backup; it is released when the process
+ * exits. Functions return CLI_OK, or an exit code after printing a message.
  */
 #ifndef QUOIT_CLIENT_BACKUP_STAGING_H
 #define QUOIT_CLIENT_BACKUP_STAGING_H

@@ -1,5 +1,5 @@
-/* users: the users of a cluster with the hashes of their passwords, its roles and its revoked keys,
- * as the text of a file. Whoever stores that text gives it the mode 0600.
+/* users: serializes a cluster's users with their password hashes, its roles and its revoked keys as
+ * JSON. The caller must store the text with mode 0600.
  *
  *     {"users": [{"user": "ann", "roles": ["shop"], "connections": 0, "password": true,
  *                 "scrypt": {"cost": 14, "salt": "9c..", "hash": "e1.."}, "limit": {...}}],
@@ -7,9 +7,9 @@
  *                 "grants": [{"rights": "read", "bucket": "orders", "prefix": ""}]}],
  *      "revoked": [{"fingerprint": "5b..", "of": "user bob", "expires_ms": 1830000000000}]}
  *
- * Grants name their buckets, because ids differ between clusters. What is built in is left out, and
- * so are join tokens. A cluster that tells no hashes still gives the rest: its revoked keys must
- * not come back to life.
+ * Grants refer to buckets by name, because ids differ between clusters. Built-in users and roles
+ * are omitted, and so are join tokens. If the cluster does not return hashes, the rest is still
+ * saved: revoked keys must stay revoked after a restore.
  */
 #ifndef QUOIT_CLIENT_BACKUP_USERS_H
 #define QUOIT_CLIENT_BACKUP_USERS_H

@@ -1,4 +1,5 @@
-/* bench_sum: the sum of all accounts, which transfers must leave as it was. */
+/* bench_sum: sums all account balances, to check that the transfer benchmark preserves the total.
+ */
 #ifndef QUOIT_CLIENT_BENCH_SUM_H
 #define QUOIT_CLIENT_BENCH_SUM_H
 

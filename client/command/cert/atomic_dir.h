@@ -1,10 +1,11 @@
-/* atomic_dir: replaces a folder of keys and certificates as a whole.
+/* atomic_dir: atomically replaces a directory of keys and certificates.
  *
- * The new files are written and synced in a hidden folder beside the old one, and then the two
- * change places in one rename. So a crash or a full disk leaves the old files or the new ones, and
- * never a key with another key's certificate. The caller holds the lock of ca.h.
+ * The new files are written and synced in a hidden directory next to the old one, and the two are
+ * then swapped with one rename. So a crash or a full disk leaves either the old files or the new
+ * ones, never a key with the wrong certificate. The caller holds the lock from ca.h.
  *
- * What is replaced keeps its owner, group and mode, but a key gives no rights to others.
+ * Replaced files keep their owner, group and mode, except that a key never has permissions for
+ * others.
  */
 #ifndef QUOIT_CLIENT_CERT_ATOMIC_DIR_H
 #define QUOIT_CLIENT_CERT_ATOMIC_DIR_H

@@ -1,16 +1,16 @@
-/* ca: the folder of --dir, in which the operator keeps the authority and what it has made.
+/* ca: manages the directory given by --dir, which holds the CA and the certificates it has issued.
  *
- *     authority/ca.crt     the authorities that are trusted: two during a change
- *     authority/ca.key     the key that signs
- *     authority/old.key    during a change: the key that signed before
+ *     authority/ca.crt     the trusted CA certificates: two during a CA rotation
+ *     authority/ca.key     the signing key
+ *     authority/old.key    during a rotation: the previous signing key
  *     authority/ca.crl     the revoked certificates, once `quoit cert crl` has run
- *     authority/cluster    the cluster's id
- *     nodes/NAME/          a folder for `quoitd --tls`
- *     users/NAME/          a folder for `quoit --tls`
- *     issued/              every certificate that was made, numbered; no keys
+ *     authority/cluster    the cluster id
+ *     nodes/NAME/          a directory for `quoitd --tls`
+ *     users/NAME/          a directory for `quoit --tls`
+ *     issued/              every certificate ever issued, numbered; no keys
  *
- * A certificate is in issued/ before its key is written anywhere, so each key can be revoked.
- * Functions that return an int return CLI_OK, or an exit code after a message.
+ * A certificate is recorded in issued/ before its key is written anywhere, so every key can be
+ * revoked. Functions that return an int return CLI_OK, or an exit code after printing a message.
  */
 #ifndef QUOIT_CLIENT_CERT_CA_H
 #define QUOIT_CLIENT_CERT_CA_H

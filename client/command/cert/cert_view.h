@@ -1,4 +1,4 @@
-/* cert_view: certificates as text and as JSON, and commands that a person can copy. */
+/* cert_view: prints certificates as text and as JSON, and suggests commands to copy and paste. */
 #ifndef QUOIT_CLIENT_CERT_VIEW_H
 #define QUOIT_CLIENT_CERT_VIEW_H
 

@@ -1,4 +1,4 @@
-/* certificate: reads certificates, and tells what they say. It does not check their signatures. */
+/* certificate: parses certificates and extracts their fields. It does not verify signatures. */
 #ifndef QUOIT_CLIENT_CERT_CERTIFICATE_H
 #define QUOIT_CLIENT_CERT_CERTIFICATE_H
 

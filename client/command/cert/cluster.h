@@ -1,5 +1,5 @@
-/* cluster: what the verbs for certificates ask of a running cluster. Functions that return an int
- * return CLI_OK, or an exit code after a message. */
+/* cluster: the requests that the `cert` subcommands send to a running cluster. Functions that
+ * return an int return CLI_OK, or an exit code after printing a message. */
 #ifndef QUOIT_CLIENT_CERT_CLUSTER_H
 #define QUOIT_CLIENT_CERT_CLUSTER_H
 

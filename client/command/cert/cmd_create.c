@@ -1,5 +1,5 @@
-/* cmd_create: `quoit cert init`, `authority`, `node` and `user`. They work without a cluster. Each
- * tells what it has made, where and until when, and what to type next. */
+/* cmd_create: `quoit cert init`, `authority`, `node` and `user`. They need no cluster. Each prints
+ * what it created, where it is stored, when it expires, and what to run next. */
 #include "client/command/cert/atomic_dir.h"
 #include "client/command/cert/cert_view.h"
 #include "client/command/cert/issue.h"

@@ -1,7 +1,7 @@
 /* cmd_crl: `quoit cert crl` writes the cluster's revoked keys into ca.crl.
  *
- * The cluster knows keys, and a list names certificates: issued/ leads from one to the other. What
- * the last list had stays, also if this cluster has never heard of it.
+ * The cluster revokes keys, whereas a CRL lists certificates; issued/ maps one to the other.
+ * Entries of the previous CRL are kept, even if this cluster does not know them.
  */
 #include "client/command/cert/cert_view.h"
 #include "client/command/cert/cluster.h"

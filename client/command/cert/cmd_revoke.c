@@ -1,9 +1,9 @@
-/* cmd_revoke: `quoit cert revoke` has the cluster refuse keys: those that issued/ has for a user or
- * node, or that of one certificate.
+/* cmd_revoke: `quoit cert revoke` makes the cluster reject keys: all that issued/ lists for a user
+ * or node, or the key of one certificate.
  *
- * It refuses to lock out the one who runs it, root, or a running node, unless --force is given: a
- * stolen key must be revocable whatever that costs. Which key a node runs with is asked of the
- * node, because a renewed folder may not have been copied to it yet.
+ * It refuses to lock out the caller, root, or a running node, unless --force is given: a stolen key
+ * must be revocable at any cost. It asks the node which key it is using, because a renewed
+ * certificate may not have been deployed to it yet.
  */
 #include <sys/stat.h>
 

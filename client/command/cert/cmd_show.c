@@ -1,5 +1,5 @@
-/* cmd_show: `quoit cert show` tells what a file, a holder's folder or an authority's folder has.
- * It asks no cluster, so it does not know what is revoked. */
+/* cmd_show: `quoit cert show` prints the certificates in a file, in a node's or user's directory,
+ * or in the CA directory. It contacts no cluster, so it does not know which are revoked. */
 #include <sys/stat.h>
 
 #include "client/command/cert/atomic_dir.h"

@@ -1,10 +1,10 @@
-/* cmd_token: `quoit cert token` makes a node's certificates, and leaves them with the cluster as a
- * sealed parcel; the token fetches and opens it (join_token.h). The node's key is written nowhere
- * on this machine.
+/* cmd_token: `quoit cert token` issues a node's certificate, and stores it in the cluster as an
+ * encrypted *parcel*, which the join token fetches and decrypts (join_token.h). The node's key is
+ * never written on this machine.
  *
- * The certificate goes into issued/ when the cluster has the parcel, and before anybody has the
- * token. A parcel whose token was never shown can be opened by nobody, and needs no record: if
- * the token's file cannot be written, parcel and record are taken back.
+ * The certificate is recorded in issued/ after the cluster has the parcel, and before the join
+ * token is revealed. A parcel whose token was never shown cannot be decrypted, and needs no record:
+ * if the token file cannot be written, both parcel and record are rolled back.
  */
 #include <errno.h>
 #include <sys/stat.h>

@@ -1,9 +1,9 @@
-/* crl: makes and reads the revocation lists of ca.crl.
+/* crl: creates and reads the certificate revocation lists in ca.crl.
  *
- * The cluster refuses a revoked key by itself. A client knows nothing of that, and takes whoever
- * has a node's key for that node; so does a new cluster under the same authority. The lists tell
- * them. A list holds as long as its authority, since nothing renews it. Functions that return an
- * int return CLI_OK, or CLI_ERROR after a message.
+ * The cluster rejects a revoked key without a CRL. But clients do not know about that revocation,
+ * and accept anyone with a node's key as that node; so does a new cluster under the same CA. The
+ * CRL informs them. It is valid for as long as its CA, since nothing renews it. Functions that
+ * return an int return CLI_OK, or CLI_ERROR after printing a message.
  */
 #ifndef QUOIT_CLIENT_CERT_CRL_H
 #define QUOIT_CLIENT_CERT_CRL_H

@@ -1,5 +1,5 @@
-/* issue: makes the certificates of nodes and users, and keeps the record of them in issued/.
- * Functions that return an int return CLI_OK, or an exit code after a message. */
+/* issue: issues certificates for nodes and users, and records them in issued/. Functions that
+ * return an int return CLI_OK, or an exit code after printing a message. */
 #ifndef QUOIT_CLIENT_CERT_ISSUE_H
 #define QUOIT_CLIENT_CERT_ISSUE_H
 

@@ -1,9 +1,9 @@
-/* signer: makes keys and certificates.
+/* signer: generates keys and signs certificates.
  *
- * Keys are P-256. An authority may sign holders but no further authorities. A holder is named by
- * the URI of cert_identity.h; a node may serve and dial, a user only dial. The certificates keep to
- * RFC 5280 as `openssl verify -x509_strict` reads it. All functions return CLI_OK, or CLI_ERROR
- * after a message.
+ * Keys are P-256. A CA may sign leaf certificates but no intermediate CAs. The subject is
+ * identified by the URI in cert_identity.h; a node may act as TLS server and client, a user only as
+ * client. The certificates conform to RFC 5280 as checked by `openssl verify -x509_strict`. All
+ * functions return CLI_OK, or CLI_ERROR after printing a message.
  */
 #ifndef QUOIT_CLIENT_CERT_SIGNER_H
 #define QUOIT_CLIENT_CERT_SIGNER_H

@@ -1,5 +1,6 @@
-/* cmd_copy: `quoit admin bucket copy`: checks what was asked for, asks, makes the target, runs the
- * steps, and says how it has ended. ../admin/cmd_bucket.c has its help, and reads its options. */
+/* cmd_copy: `quoit admin bucket copy`: validates the request, prompts for confirmation, creates the
+ * target, runs the steps, and reports the outcome. Its help and option parsing are in
+ * ../admin/cmd_bucket.c. */
 #include <stdlib.h>
 
 #include "client/command/confirm.h"

@@ -1,13 +1,15 @@
-/* compare: finds the keys that differ between the buckets, in fixed memory, while clients write.
+/* compare: finds the keys that differ between source and target, in constant memory, while clients
+ * keep writing.
  *
- * The buckets give their keys in different orders. So a key belongs to one of COMPARE_CELLS cells,
- * by its hash, and the digests of both buckets' records are folded into their cells by XOR. Equal
- * records cancel out. If cells are left that are not zero, both buckets are read again, and the
- * keys of these cells are mended.
+ * The buckets return their keys in different orders. So each key is hashed to one of COMPARE_CELLS
+ * cells, and the digests of both buckets' records are XORed into their cells, where equal records
+ * cancel out. If any cells remain non-zero, both buckets are read again, and the keys in those
+ * cells are synced (key_sync.c).
  *
- * A key that differs and is not written meanwhile leaves its cell unequal, so it is mended. One
- * that is written may do so too, which only costs reads: the feed names it in any case. Mending
- * also deletes what an earlier copy has left in the target, and what the source has dropped.
+ * A key that differs and is not written in the meantime leaves its cell non-zero, so it is synced.
+ * A key that is written may do so too, which only costs reads: the change feed reports it anyway.
+ * Syncing also deletes records that an earlier copy left in the target, or that the source has
+ * dropped.
  */
 #include <stdlib.h>
 

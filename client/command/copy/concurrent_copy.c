@@ -1,12 +1,12 @@
-/* concurrent_copy: keeps two copies out of one bucket, where each would overwrite what the other
- * compared.
+/* concurrent_copy: prevents two concurrent copies into one bucket, where each would overwrite what
+ * the other has compared.
  *
- * A copy names its connections after its target, and then looks for that name among the clients of
- * all nodes. Of two copies at least the later one sees the other. The claim ends with the
- * connections, so a command that is killed leaves nothing behind.
+ * A copy names its connections after its target, and then searches the client lists of all nodes
+ * for that name. Of two copies, at least the later one sees the other. The claim ends with the
+ * connections, so a killed command leaves nothing behind.
  *
- * It is a guard against a mistake, and no lock. It misses a copy by version 0.3, and one that is
- * connected only to nodes that do not answer.
+ * This is a safeguard against operator error, not a lock. It misses a copy run by version 0.3, and
+ * one that is connected only to nodes that do not respond.
  */
 #include <inttypes.h>
 #include <poll.h>

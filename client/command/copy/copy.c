@@ -1,4 +1,4 @@
-/* copy: what all steps of a copy share: when to stop, messages, and repeated checks. */
+/* copy: helpers for all steps of a copy: cancellation, messages, and recurring checks. */
 #include "client/command/copy/copy.h"
 
 #include "client/command/fencing.h"

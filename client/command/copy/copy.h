@@ -1,7 +1,9 @@
-/* copy: the state of one `quoit admin bucket copy`, and its steps. README.md has the argument.
+/* copy: the state and steps of one `quoit admin bucket copy`. README.md explains why no write is
+ * lost.
  *
- * A step returns CLI_OK, or an exit code after a message. CLI_INTERRUPTED has no message yet. While
- * deadline_ms is set, a step may also return COPY_LATE, and loses no change by that.
+ * A step returns CLI_OK, or an exit code after printing a message; for CLI_INTERRUPTED nothing has
+ * been printed yet. While deadline_ms is set, a step may also return COPY_LATE, which loses no
+ * change.
  */
 #ifndef QUOIT_CLIENT_COPY_H
 #define QUOIT_CLIENT_COPY_H

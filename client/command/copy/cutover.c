@@ -1,11 +1,12 @@
-/* cutover: gives the source's name to the target, in a short pause of the source's writes.
+/* cutover: transfers the source's name to the target, during a short pause of writes to the source.
  *
  *     compare --> follow until a round is short --> pause --> follow once more --> exchange
  *        ^                                                           |
  *        '------------------- resume <---- too late, or a drop ------'
  *
- * Whatever ends a pause otherwise, a failure or a signal, resumes too. So nothing is printed in a
- * pause but a failure, and an order to the cluster is never stopped half way.
+ * If the pause ends in any other way, by a failure or a signal, writes are resumed too. For that
+ * reason only failures are printed during a pause, and a request to the cluster is never
+ * interrupted.
  */
 #include <poll.h>
 

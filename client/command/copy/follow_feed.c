@@ -1,9 +1,9 @@
-/* follow_feed: reads the source's feed.
+/* follow_feed: consumes the source bucket's change feed.
  *
- * The listing is one watch, whose events are put as they come. Before a switch there is a watch for
- * each replica. A watch tells at once what its replica stores, but a write that this replica has
- * missed only after its repair. Together they tell every write that any replica has, and bringing
- * them up to date costs no more for a large bucket than for a small one.
+ * The initial copy is a single watch, whose events are written as they arrive. Before a cutover
+ * there is one watch per replica. A watch reports immediately what its replica stores, but reports
+ * a write that the replica missed only after repair. Together the watches report every write that
+ * any replica has, and catching them up costs no more for a large bucket than for a small one.
  */
 #include "client/command/copy/copy.h"
 #include "proto/base/number.h"

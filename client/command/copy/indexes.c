@@ -1,8 +1,8 @@
-/* indexes: gives the target the indexes of the source.
+/* indexes: creates the source's indexes on the target.
  *
- * They are made before the first record is copied, so that a refusal comes before hours of work.
- * The nodes then fill them as the records arrive. That is several times faster than a build, so the
- * first record also waits for the build of the empty bucket.
+ * They are created before the first record is copied, so that a rejection comes before hours of
+ * work. The nodes then update them as records arrive. That is several times faster than a later
+ * build, so the copy also waits for the initial build on the empty bucket.
  */
 #include "client/command/copy/copy.h"
 #include "client/command/index/build.h"

@@ -1,11 +1,13 @@
-/* key_sync: all writes to the target.
+/* key_sync: performs all writes to the target of a copy.
  *
- * Several watches and the comparison name keys, in no common order. So what they have seen of a key
- * is never written. The key is read again, from both buckets, and written if they differ. A batch
- * has each key once, and begins when all earlier writes have ended, so no key goes back.
+ * Several watches and the comparison report keys, in no common order, so the value that they saw is
+ * never written. Instead the key is read again from both buckets, and written if the two differ. A
+ * batch contains each key once, and starts only after all earlier writes have finished, so no key
+ * reverts to an older value.
  *
- * The library repeats a write whose answer is lost, and sees to it that the lost attempt cannot win
- * later. If it gives up, nothing rules that out. The copy then ends, and asks for a new target.
+ * The library retries a write whose response is lost, and ensures that the lost attempt cannot win
+ * later. If it gives up, that is no longer guaranteed; the copy then stops, and tells the user to
+ * start over with a new target.
  */
 #include <stdlib.h>
 #include <xxhash.h>

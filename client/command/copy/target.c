@@ -1,8 +1,8 @@
-/* target: the planned definition of a copy's target, and how it differs from the source's.
+/* target: computes the definition of a copy's target bucket, and how it differs from the source's.
  *
- * A target that exists keeps its definition. A new one inherits that of the source, and the options
- * change only what they name. --by makes new partitions, which can inherit a pin or a number of
- * replicas only if all of the old ones have the same; otherwise an option must decide.
+ * An existing target keeps its definition. A new one inherits the source's, and options override
+ * only what they specify. --by creates new partitions, which inherit a pin or a replication factor
+ * only if all old partitions agree on it; otherwise an option must specify it.
  */
 #include "client/command/admin/bucket_policy.h"
 #include "client/command/backup/definition_diff.h"

@@ -1,8 +1,8 @@
-/* columns: which cells of a row are the key, the sort key and the value. Pure.
+/* columns: maps the columns of a table to key, sort key and value. Pure.
  *
  * The separator and the header are detected from the first rows. Columns named key and value need
- * no option. Otherwise the user must name the columns: a wrong guess would store records under keys
- * that nobody finds.
+ * no option. Otherwise the user must name the columns, because a wrong guess would store records
+ * under keys where nobody looks for them.
  */
 #ifndef QUOIT_CLIENT_COLUMNS_H
 #define QUOIT_CLIENT_COLUMNS_H

@@ -1,4 +1,4 @@
-/* date: see date.h. strptime would need a format for each combination, and takes 24 for a year. */
+/* date: see date.h. strptime would need one format per combination, and accepts 24 as a year. */
 #include "client/command/import/date.h"
 
 #include <ctype.h>

@@ -1,8 +1,8 @@
-/* decompress: decompresses gzip and zstd piece by piece, so that memory stays bounded for files of
- * any size. Pure; uses zlib and libzstd.
+/* decompress: streaming gzip and zstd decompression, in bounded memory for files of any size. Pure;
+ * uses zlib and libzstd.
  *
- * A file may have several parts one after the other, as `cat a.gz b.gz` makes it. zstd keeps a
- * window of the text in memory: a few MiB, or as much as `zstd --long` has chosen, up to 2 GiB.
+ * A file may consist of several concatenated parts, as produced by `cat a.gz b.gz`. zstd keeps a
+ * window of the text in memory: a few MiB, or whatever `zstd --long` chose, up to 2 GiB.
  */
 #ifndef QUOIT_CLIENT_DECOMPRESS_H
 #define QUOIT_CLIENT_DECOMPRESS_H

@@ -1,8 +1,8 @@
-/* duplicates: counts the records of an import that have the key and sort key of an earlier one, and
- * so replace it. Pure.
+/* duplicates: counts the records in an import that have the same key and sort key as an earlier
+ * one, and therefore overwrite it. Pure.
  *
- * A table of fixed size holds a hash of each key. It has room for DUPLICATES_EXACT_KEYS. Beyond
- * that, new keys push out old ones at random, and the count is a lower bound.
+ * A fixed-size table holds a hash of each key, and has room for DUPLICATES_EXACT_KEYS. Beyond that,
+ * new keys evict old ones at random, and the count is a lower bound.
  */
 #ifndef QUOIT_CLIENT_DUPLICATES_H
 #define QUOIT_CLIENT_DUPLICATES_H

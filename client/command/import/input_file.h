@@ -1,8 +1,9 @@
-/* input_file: the file of `import` or `simulate`, from its options to text of a known format.
+/* input_file: opens the input file of `import` or `simulate`: applies the format options, detects
+ * the format, and returns the text.
  *
  *     open --> begin --> precheck --> read, until is_end
  *
- * Functions with an int return CLI_OK, or an exit code after a message.
+ * Functions that return an int return CLI_OK, or an exit code after printing a message.
  */
 #ifndef QUOIT_CLIENT_INPUT_FILE_H
 #define QUOIT_CLIENT_INPUT_FILE_H

@@ -1,12 +1,13 @@
-/* json_record: makes a record of a JSON object. Pure.
+/* json_record: converts a JSON object to a record. Pure.
  *
- * By default the members are those of `quoit export --jsonl`: key, value and sort_key, or key_b64
- * and so on, expires_ms and type. With json_names, any members can be the key and the sort key, and
- * another member or the whole object the value; such a record is a string without a moment. The
- * name `_id.$oid` means member $oid of member _id, unless a member has exactly that name.
+ * By default the members are those of `quoit export --jsonl`: key, value and sort_key (or key_b64
+ * and so on), expires_ms and type. With json_names, any members can be the key and the sort key,
+ * and another member or the whole object can be the value; such a record is a string without an
+ * expiry time. The name `_id.$oid` means member $oid of member _id, unless a member has exactly
+ * that name.
  *
- * A string gives its characters. Any other value gives its text as written in the file, so that no
- * number is changed by the import.
+ * A JSON string is stored as its characters. Any other value is stored exactly as written in the
+ * file, so the import never alters a number.
  */
 #ifndef QUOIT_CLIENT_JSON_RECORD_H
 #define QUOIT_CLIENT_JSON_RECORD_H

@@ -1,4 +1,5 @@
-/* number_format: a number as people and spreadsheets write it, such as +007 or 1.234,5. Pure. */
+/* number_format: parses numbers as people and spreadsheets write them, such as +007 or 1.234,5.
+ * Pure. */
 #ifndef QUOIT_CLIENT_NUMBER_FORMAT_H
 #define QUOIT_CLIENT_NUMBER_FORMAT_H
 

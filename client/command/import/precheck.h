@@ -1,8 +1,8 @@
 /* precheck: checks the start of a file before anything is stored. Pure.
  *
- * It detects the format and parses the first records as a trial. A file with no readable record is
- * refused, with one sentence of reason. Where the file could be read in two ways, a note tells the
- * user which way was taken.
+ * It detects the format and trial-parses the first records. A file with no readable record is
+ * rejected, with a one-sentence reason. If the file could be read in two ways, a note says which
+ * was chosen.
  */
 #ifndef QUOIT_CLIENT_PRECHECK_H
 #define QUOIT_CLIENT_PRECHECK_H

@@ -1,8 +1,8 @@
-/* reader: turns text of a known format into records, piece by piece. Pure.
+/* reader: incrementally parses text of a known format into records. Pure.
  *
- * Text that cannot be parsed is a *mistake*: it is reported with its line number, and reading goes
- * on after it. If the start of the next record cannot be found, as after a quote that is never
- * closed, reading ends and the reader is *lost*.
+ * Text that cannot be parsed is a *mistake*: it is reported with its line number, and parsing
+ * continues after it. If the start of the next record cannot be found, as after an unclosed quote,
+ * parsing stops and the reader is *lost*.
  */
 #ifndef QUOIT_CLIENT_READER_H
 #define QUOIT_CLIENT_READER_H

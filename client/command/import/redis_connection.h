@@ -1,7 +1,7 @@
-/* redis_connection: the connection to a Redis that `import` copies. hiredis speaks the protocol.
+/* redis_connection: the connection to the Redis that `import` copies from, using hiredis.
  *
- * A link keeps its first failure, which it has reported, and then does nothing more. No message
- * repeats the URL, the user or the answer to a login, since each may hold the password.
+ * A connection reports its first failure, remembers it, and then does nothing more. No message
+ * includes the URL, the user or the reply to a login, since any of them may contain the password.
  */
 #ifndef QUOIT_CLIENT_REDIS_CONNECTION_H
 #define QUOIT_CLIENT_REDIS_CONNECTION_H

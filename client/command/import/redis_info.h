@@ -1,4 +1,4 @@
-/* redis_info: what `import` needs from the answer of a Redis or Valkey to INFO. Pure. */
+/* redis_info: parses the fields that `import` needs from a Redis or Valkey INFO reply. Pure. */
 #ifndef QUOIT_CLIENT_REDIS_INFO_H
 #define QUOIT_CLIENT_REDIS_INFO_H
 

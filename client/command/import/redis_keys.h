@@ -1,13 +1,13 @@
 /* redis_keys: reads the keys of a running Redis as records, for `import`.
  *
- * Each batch of SCAN passes through steps, and each step is one pipeline:
+ * Each SCAN batch goes through these steps, with one pipeline per step:
  *
  *     TYPE --> STRLEN, HLEN or SCARD --> MEMORY USAGE --> the value and PTTL --> HPTTL
  *
- * A key leaves at the step which shows that it cannot be taken, so a huge value is never loaded. A
- * key that has changed its type begins again. One that is gone is no mistake. HPTTL is asked only
- * if a hash may have fields that expire. Pipelines and batches are sized by the free memory of
- * Redis (redis_info.h), so that reading a full cache does not make it evict keys.
+ * A key drops out at the first step that shows it cannot be imported, so a huge value is never
+ * loaded. A key whose type has changed starts over. One that has disappeared is not an error. HPTTL
+ * is sent only if a hash may have expiring fields. Pipelines and batches are sized to the free
+ * memory of Redis (redis_info.h), so that reading a full cache does not cause evictions.
  */
 #ifndef QUOIT_CLIENT_REDIS_KEYS_H
 #define QUOIT_CLIENT_REDIS_KEYS_H

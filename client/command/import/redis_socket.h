@@ -1,7 +1,7 @@
-/* redis_socket: moves bytes over the non-blocking socket of a Redis, plain or in TLS.
+/* redis_socket: non-blocking socket I/O to a Redis server, in plain text or over TLS.
  *
- * hiredis has no TLS before 1.0, and proto/tls accepts only the certificates of quoit's nodes. This
- * checks a server as a browser does: by its authority and its host name.
+ * hiredis has no TLS before 1.0, and proto/tls accepts only the certificates of quoit nodes. This
+ * module verifies a server as a browser does: by its CA and its host name.
  */
 #ifndef QUOIT_CLIENT_REDIS_SOCKET_H
 #define QUOIT_CLIENT_REDIS_SOCKET_H

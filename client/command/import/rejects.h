@@ -1,4 +1,5 @@
 /* rejects: collects the lines that an import could not store, for the summary and for --rejects.
+ * The code calls one such line a *mistake*.
  *
  * The first max_named are kept with their reason and printed at the end; the rest are only counted.
  * A record is *refused* if no node stored it. If any attempt may have stored it, its outcome is

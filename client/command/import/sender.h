@@ -1,29 +1,29 @@
-/* sender: stores the records of an import, with many puts in flight at once.
+/* sender: writes the records of an import, with many puts in flight.
  *
- * A *flight* is one record from sender_add until its outcome is known.
+ * A *flight* is one record, from sender_add until its outcome is known.
  *
  *   add --> under way --> stored | refused | unknown | left
  *    |          ^
  *    '-> held --'         behind an earlier record of the same key
  *
- * Two records with the same key are never under way together, so the one added last wins. The later
- * record is held until the earlier has its outcome; records with other keys overtake it.
+ * Two records with the same key are never in flight together, so the one added last wins. The later
+ * record is held until the earlier one completes; records with other keys overtake it.
  *
- * A *window* limits the records under way, since the cluster or the network may not handle them all
- * within the time-out. When a put times out, the window is halved, and the put is retried as long
- * as other records get stored. The window grows by one after each full window of stored records. A
- * put that found too few replicas up is retried too; the library has already paused between its
- * attempts.
+ * A congestion *window* limits the records in flight, since the cluster or the network may not
+ * handle them all within the timeout. When a put times out, the window is halved, and the put is
+ * retried as long as other records are being stored. The window grows by one after each full window
+ * of stored records. A put that found too few replicas up is also retried; the library has already
+ * backed off between its attempts.
  *
- * When nothing has been stored for one time-out, the sender stops: going on would leave gaps that
- * nobody could list. The remaining records are *left*, and the first line among them is noted. A
- * record that a full node refuses is an ordinary mistake, because other nodes may have room; if
- * none has, the sender stops as well.
+ * When nothing has been stored for one timeout, the sender stops, because continuing would leave
+ * gaps that nobody could list. The remaining records are *left*, and the first of their line
+ * numbers is noted. A record that a full node refuses is an ordinary reject, because other nodes
+ * may have space; if none has, the sender stops as well.
  *
- * A record with a moment of expiry is stored with exactly that moment, also if it has passed. Other
- * records get `life`. A hash or set is stored as one.
+ * A record with an expiry time is stored with exactly that time, even if it has passed. Other
+ * records get the TTL in `life`. Hashes and sets keep their type.
  *
- * Memory: the library's limits on bytes and requests bound the records under way; SENDER_HELD_MAX
+ * Memory: the library's limits on bytes and requests bound the records in flight; SENDER_HELD_MAX
  * and SENDER_HELD_BYTES_MAX bound the held ones.
  */
 #ifndef QUOIT_CLIENT_SENDER_H

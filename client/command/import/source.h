@@ -1,10 +1,10 @@
 /* source: reads a file as text, decompressing it and converting its encoding as needed.
  *
- *   read --> raw --> unpack (gz, zst) --> plain --> decode (UTF-16, ...) --> text
+ *   read --> raw --> decompress (gz, zst) --> plain --> decode (UTF-16, ...) --> text
  *
- * The first bytes select the steps, but only if the step then works: an export whose first key
- * happens to begin like a compressed file is still text. Data passes through in pieces and is read
- * only once, so the input may be a pipe. Archives and other packings (file_magic.h) are refused.
+ * The first bytes select the steps, but only if the step then succeeds: an export whose first key
+ * happens to look like a compression header is still text. Data is streamed and read only once, so
+ * the input may be a pipe. Archives and other compression formats (file_magic.h) are rejected.
  */
 #ifndef QUOIT_CLIENT_SOURCE_H
 #define QUOIT_CLIENT_SOURCE_H

@@ -1,5 +1,5 @@
-/* text_file: reads a short text from a file or standard input to its end, as UTF-8 with LF as the
- * end of a line. It takes what source.h takes. */
+/* text_file: reads a short file, or standard input, completely into memory, as UTF-8 with LF line
+ * endings. It accepts the same inputs as source.h. */
 #ifndef QUOIT_CLIENT_TEXT_FILE_H
 #define QUOIT_CLIENT_TEXT_FILE_H
 

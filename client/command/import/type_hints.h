@@ -1,7 +1,8 @@
-/* type_hints: names the option that stores a column as it is probably meant, from the counts of
- * types.h. Pure.
+/* type_hints: suggests the option that would store a column with its likely intended type, based on
+ * the counts in types.h. Pure.
  *
- * Each function returns the words that follow "the column NAME", or "" if all is well.
+ * Each function returns the text that follows "the column NAME", or "" if there is nothing to
+ * suggest.
  */
 #ifndef QUOIT_CLIENT_TYPE_HINTS_H
 #define QUOIT_CLIENT_TYPE_HINTS_H

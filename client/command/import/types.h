@@ -1,10 +1,10 @@
-/* types: what the cells of a row become in its JSON, by --types and --null; and counts of that.
- * Pure.
+/* types: converts the cells of a row to JSON values according to --types and --null, and counts the
+ * results per column. Pure.
  *
- * `auto` judges each cell alone (text/type_inference.h), so a row is stored alike whichever rows
- * come with it. It guesses nothing that could change a value: 1,5 and 3/4/2024 stay text, unless
- * the option names the file's style. It counts such cells, so that type_hints.h can name the
- * option. A named type makes a cell that does not fit a mistake.
+ * `auto` infers the type of each cell on its own (text/type_inference.h), so how a row is stored
+ * does not depend on the other rows. It makes no guess that could change a value: 1,5 and 3/4/2024
+ * stay text, unless the option specifies the file's style. It counts such cells, so that
+ * type_hints.h can suggest the option. With an explicit type, a cell that does not fit is rejected.
  */
 #ifndef QUOIT_CLIENT_TYPES_H
 #define QUOIT_CLIENT_TYPES_H

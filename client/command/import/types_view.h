@@ -1,4 +1,4 @@
-/* types_view: tells what --types has made of the columns, for the summary of an import. */
+/* types_view: prints the types that --types gave the columns, for the summary of an import. */
 #ifndef QUOIT_CLIENT_TYPES_VIEW_H
 #define QUOIT_CLIENT_TYPES_VIEW_H
 

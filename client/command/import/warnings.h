@@ -1,7 +1,8 @@
-/* warnings: counts what an import has left out, or may have misread, without refusing a line. Pure.
+/* warnings: counts data that an import skipped or may have misread without rejecting the line.
+ * Pure.
  *
- * Each kind has a count, its first line, and the names of what it concerns. Unlike the notes of
- * precheck.h, remarks cover the whole file, so the summary tells them.
+ * Each kind of warning has a count, its first line number, and the names it applies to. Unlike the
+ * notes from precheck.h, warnings cover the whole file, so they are printed in the summary.
  */
 #ifndef QUOIT_CLIENT_WARNINGS_H
 #define QUOIT_CLIENT_WARNINGS_H

@@ -1,8 +1,8 @@
-/* build: follows the build of a bucket's indexes to its end, with a progress line.
+/* build: waits for a bucket's index builds to finish, and shows a progress line.
  *
- * A build that nothing hinders is awaited for as long as it takes. One that has not advanced for
- * BUILD_PATIENCE time-outs while a node is silent or short of space is given up: it goes on when
- * that is mended, which may take a person.
+ * It waits indefinitely for a healthy build. It gives up on one that has made no progress for
+ * BUILD_PATIENCE timeouts while a node is unresponsive or low on space: the build continues once
+ * that is fixed, which may need an operator.
  */
 #ifndef QUOIT_CLIENT_INDEX_BUILD_H
 #define QUOIT_CLIENT_INDEX_BUILD_H

@@ -1,7 +1,7 @@
 /* cmd_index: `quoit admin index` creates, lists, shows, rebuilds and drops indexes.
  *
- * A drop and a rebuild name the id of the index that they have asked about. So one that somebody
- * makes under the same name while the question is open stays as it is.
+ * A drop or rebuild sends the id of the index that the user confirmed, so an index created under
+ * the same name while the prompt is open is not affected.
  */
 #include "client/command/confirm.h"
 #include "client/command/index/build.h"

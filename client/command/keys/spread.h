@@ -1,5 +1,5 @@
-/* spread: what --spread changes for the verbs of one key. Records need only the library's flag;
- * this is the counter, and the hint at a split. */
+/* spread: implements --spread for the single-key subcommands. Ordinary records need only the
+ * library's flag; this file has the spread counter, and the hint that suggests a split. */
 #ifndef QUOIT_CLIENT_KEYS_SPREAD_H
 #define QUOIT_CLIENT_KEYS_SPREAD_H
 

@@ -1,8 +1,8 @@
-/* update: one write that looks at its key first, in a strong bucket: put and del with a condition
- * or --get, and the verbs add, expire and persist.
+/* update: conditional and read-modify-write updates of one key in a strong bucket: put and del with
+ * a condition or --get, and the subcommands add, expire and persist.
  *
- * Its outcome is done (exit 0), refused (4 for a condition, 3 for a missing key, other codes for
- * other reasons) or unknown (6).
+ * The outcome is done (exit 0), refused (4 for a failed condition, 3 for a missing key, other codes
+ * for other reasons) or unknown (6).
  */
 #ifndef QUOIT_CLIENT_UPDATE_H
 #define QUOIT_CLIENT_UPDATE_H

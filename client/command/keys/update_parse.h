@@ -1,5 +1,6 @@
-/* update_parse: reads what a command line asks of a key in a strong bucket: the value, amount or
- * time, and the condition. A verb and the same line in a transaction are read here alike. */
+/* update_parse: parses an update of a key in a strong bucket from a command line: the value, amount
+ * or time, and the condition. Standalone subcommands and the lines of a transaction share this
+ * parser. */
 #ifndef QUOIT_CLIENT_UPDATE_PARSE_H
 #define QUOIT_CLIENT_UPDATE_PARSE_H
 

@@ -1,6 +1,6 @@
 /* cmd_lock: `quoit lock NAME -- COMMAND` waits for the lock, renews it while the command runs, and
- * releases it. Requests block here; supervisor.h says who stops the command meanwhile.
- */
+ * releases it. Requests block this process, so a separate one stops the command if the lock expires
+ * (supervisor.h). */
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>

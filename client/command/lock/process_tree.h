@@ -1,8 +1,8 @@
-/* process_tree: sends a signal to all descendants of this process, as /proc lists them, and tells
- * which signals a process was sent.
+/* process_tree: sends a signal to all descendants of this process, as listed in /proc, and finds
+ * out which signals a process has been sent.
  *
- * A process group would be simpler, but a command in a group of its own loses the terminal. The
- * caller is a subreaper, so that orphans stay its descendants.
+ * A process group would be simpler, but a command in its own group loses the terminal. The caller
+ * is a subreaper, so orphans remain its descendants.
  */
 #ifndef QUOIT_CLIENT_PROCESS_TREE_H
 #define QUOIT_CLIENT_PROCESS_TREE_H

@@ -1,5 +1,5 @@
-/* supervisor: see supervisor.h. The keeper blocks all signals; orders come as packets on a
- * socket. */
+/* supervisor: see supervisor.h. The supervisor blocks all signals, and receives its instructions as
+ * packets on a socket. */
 #include "client/command/lock/supervisor.h"
 
 #include <errno.h>

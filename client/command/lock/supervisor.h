@@ -1,22 +1,24 @@
-/* supervisor: a process between `quoit lock` and its command, which ends the command in time.
+/* supervisor: a process between `quoit lock` and its command, which stops the command before the
+ * lock expires.
  *
- * `quoit` talks to the cluster, so it may hang, be stopped or be killed. The keeper only waits: for
- * the command, for orders, and for the moments that it was last told. At the first moment it sends
- * TERM to the command and all its descendants, at the second KILL. If `quoit` dies it sends KILL at
- * once, and if the keeper dies the kernel kills the command.
+ * `quoit` talks to the cluster, so it may hang, be stopped or be killed. The supervisor only waits:
+ * for the command, for instructions, and for the two deadlines it was last given. At the first
+ * deadline it sends TERM to the command and all its descendants, and at the second KILL. If `quoit`
+ * dies, it sends KILL immediately; if the supervisor dies, the kernel kills the command.
  *
- * A command that ends after HUP, INT, QUIT or TERM, or is killed by any signal, may leave a step of
- * its work running. Its descendants then get TERM and CONT, and it counts as running until they
- * have gone.
+ * A command that exits after HUP, INT, QUIT or TERM, or is killed by any signal, may leave child
+ * processes running. Its descendants then get TERM and CONT, and it counts as running until they
+ * have exited.
  *
- * All three stay in one process group, so the command has the terminal and gets its signals. A
- * signal to that group must not be passed on as well. The kernel does not say whom a signal was
- * for, so the keeper concludes it, with the help of an idle twin in another group, the witness:
+ * All three processes share one process group, so the command has the terminal and receives its
+ * signals. A signal sent to that group must not be forwarded as well. The kernel does not say whom
+ * a signal was addressed to, so the supervisor infers it with the help of an idle clone in another
+ * group, the witness:
  *
- *   sent to                                   quoit  keeper  witness    passed on
- *   quoit                                       x                       yes
- *   the group                                   x      x                no
- *   all of that name (pkill -f, pidof)          x      x        x       yes
+ *   sent to                                   quoit  supervisor  witness    forwarded
+ *   quoit                                       x                           yes
+ *   the group                                   x        x                  no
+ *   all of that name (pkill -f, pidof)          x        x          x       yes
  */
 #ifndef QUOIT_CLIENT_SUPERVISOR_H
 #define QUOIT_CLIENT_SUPERVISOR_H

@@ -1,9 +1,9 @@
-/* batch: collects records and hands them to the library, up to BATCH_RECORDS_MAX in one call.
- * Outcomes are told in the order in which the records were added.
+/* batch: collects records and passes them to the library, up to BATCH_RECORDS_MAX per call.
+ * Outcomes are reported in the order in which the records were added.
  *
- * A batch *gives up* when no node can be reached, when the bucket is gone or --ttl is refused, or
- * when the cluster has failed every key of two calls or more, for a whole time-out.
- * Otherwise a long list would take one time-out for every few hundred keys.
+ * A batch *gives up* when no node is reachable, when the bucket is gone or --ttl is rejected, or
+ * when every key has failed in two or more calls for a whole timeout. Otherwise a long list would
+ * take one timeout for every few hundred keys.
  */
 #ifndef QUOIT_CLIENT_BATCH_H
 #define QUOIT_CLIENT_BATCH_H

@@ -1,8 +1,8 @@
-/* cmd_many: get, put and del of many keys, from the arguments or from standard input.
+/* cmd_many: get, put and del of many keys, taken from the arguments or from standard input.
  *
  * Standard input is sent as it arrives, so memory is bounded by one line and one batch, and a slow
- * pipe holds nothing back. When the command ends early, each key up to a named line or argument has
- * had its outcome, and no later one was written.
+ * pipe delays nothing. If the command ends early, it names a line or argument: every key up to
+ * there has been reported, and no later one was written.
  */
 #include <stdlib.h>
 #include <unistd.h>

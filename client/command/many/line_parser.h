@@ -1,11 +1,13 @@
-/* line_parser: the lines that `put -` and `del -` read, as records. Pure.
+/* line_parser: parses the input lines of `put -` and `del -` into records. Pure.
  *
  * A line is a key, or for put a key, a TAB and a value, with the escapes of an export (lines.h).
- * Lines end with LF or CR LF; empty lines are skipped. Any other line is a *mistake*, and so is a
- * last line without its end: it may have been cut off, and user:1 is another key than user:12.
+ * Lines end with LF or CR LF; empty lines are skipped. Any other line is an error (a *mistake*). So
+ * is an unterminated last line: it may have been truncated, and user:1 is a different key from
+ * user:12.
  *
- * A byte order mark is the start of a file from Windows if its line ends with CR LF. With LF alone
- * it may as well be the start of a key, which 0.1.0 imported from such a file: a mistake too.
+ * A byte order mark is taken as the start of a Windows file if its line ends with CR LF. With LF
+ * alone it could also be the start of a key that 0.1.0 imported from such a file, so that is an
+ * error too.
  */
 #ifndef QUOIT_CLIENT_LINE_PARSER_H
 #define QUOIT_CLIENT_LINE_PARSER_H

@@ -1,10 +1,11 @@
-/* outcomes: prints what became of each key, and sums it up in a sentence and an exit code.
+/* outcomes: prints the outcome for each key, then a one-sentence summary, and chooses the exit
+ * code.
  *
- * As JSON, each key is one line on stdout, whatever its outcome. Otherwise stdout gets the records
- * that a get has found. stderr names up to OUTCOMES_NAMED_MAX keys each that failed, that have an
- * unknown outcome, and that were not found.
+ * With JSON, each key is one line on stdout, whatever its outcome. Otherwise stdout has the records
+ * that a get found, and stderr lists up to OUTCOMES_NAMED_MAX keys in each of three groups: failed,
+ * outcome unknown, and not found.
  *
- * A key's *place* is the number of its line on standard input, or of its argument; both from 1.
+ * A key's *place* is its line number on standard input, or its argument number; both start at 1.
  */
 #ifndef QUOIT_CLIENT_OUTCOMES_H
 #define QUOIT_CLIENT_OUTCOMES_H

@@ -1,4 +1,4 @@
-/* cmd_query: `quoit query` asks a question in SQL, and prints the rows or the plan. */
+/* cmd_query: `quoit query` runs an SQL query, and prints the rows or the query plan. */
 #include <poll.h>
 #include <unistd.h>
 

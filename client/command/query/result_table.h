@@ -1,8 +1,8 @@
-/* result_table: the rows of a query as a table for people. Pure.
+/* result_table: prints the rows of a query as an aligned table. Pure.
  *
- * A result may have no end, so only its first rows are held, and decide the widths of the columns.
- * A later cell that is wider pushes the rest of its row aside. A column whose first rows have only
- * numbers and NULL stands at the right. Cells are escaped as by text_shown, which cuts very long
+ * A result may be unbounded, so only its first rows are buffered to determine the column widths. A
+ * later cell that is wider shifts the rest of its row. A column whose first rows contain only
+ * numbers and NULL is right-aligned. Cells are escaped as by text_shown, which truncates very long
  * ones.
  */
 #ifndef QUOIT_CLIENT_RESULT_TABLE_H

@@ -1,8 +1,8 @@
-/* sql_text: the text of a query and its parameters, as the command line gives them.
+/* sql_text: reads the text of a query and its parameters from the command line.
  *
- * The text is the first argument, standard input for `-`, or a file for @FILE. EXPLAIN in front of
- * it means --explain. A parameter has the type that text/type_inference.h reads from it; what
- * follows the prefix `text:` is a string in any case.
+ * The text is the first argument, standard input for `-`, or a file for @FILE. A leading EXPLAIN
+ * means --explain. A parameter's type is inferred by text/type_inference.h; the prefix `text:`
+ * forces a string.
  */
 #ifndef QUOIT_CLIENT_SQL_TEXT_H
 #define QUOIT_CLIENT_SQL_TEXT_H

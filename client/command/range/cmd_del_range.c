@@ -1,10 +1,10 @@
-/* cmd_del_range: `quoit del --prefix P` deletes the records of all keys that have a prefix, and
- * `quoit del --start A --end B` those of the keys between two bounds. `quoit del KEY` with bounds
- * or --all deletes the records of one key.
+/* cmd_del_range: `quoit del --prefix P` deletes the records of all keys with a prefix, and `quoit
+ * del --start A --end B` those of the keys between two bounds. `quoit del KEY` with bounds or --all
+ * deletes the records of one key.
  *
- * Without a KEY it counts and asks. It asks after a count of 0 too: a count at quorum reads two of
- * three replicas, and the delete also finds records that only the third holds. With --yes nothing
- * is counted, which would read all these keys once more.
+ * Without a KEY it counts the records and prompts for confirmation. It prompts even if the count is
+ * 0: a quorum count reads two of three replicas, and the delete also finds records that only the
+ * third has. With --yes the count is skipped, to avoid reading all the keys twice.
  */
 #include "client/command/confirm.h"
 #include "client/command/login.h"

@@ -1,5 +1,5 @@
-/* scan_progress: the progress line of a query. It appears only when the query has run for a
- * while. */
+/* scan_progress: the progress line of a scan or query. It appears only after the query has run for
+ * a while. */
 #ifndef QUOIT_CLIENT_SCAN_PROGRESS_H
 #define QUOIT_CLIENT_SCAN_PROGRESS_H
 

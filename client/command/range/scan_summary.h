@@ -1,8 +1,8 @@
-/* scan_summary: how a query ended: what is missing and why, the token for the rest, and the exit
- * code.
+/* scan_summary: reports how a scan or query ended: what is missing and why, the page token for the
+ * rest, and the exit code.
  *
- * A query that has failed is *partial* if it gave a record or read a partition to its end. Its exit
- * code is 10 then, and otherwise that of the failure, as with one key.
+ * A failed query is *partial* if it returned a record or finished a partition. Its exit code is
+ * then 10; otherwise it is that of the failure, as for a single key.
  */
 #ifndef QUOIT_CLIENT_SCAN_SUMMARY_H
 #define QUOIT_CLIENT_SCAN_SUMMARY_H

@@ -1,7 +1,8 @@
-/* selection: the records that a command line names, as a query of the library.
+/* selection: converts the key, prefix and bounds on a command line into a query for the library.
  *
- * The library reads an empty key as "all keys", and an empty prefix or bound as "none". An unset
- * shell variable gives just these, so an empty KEY is refused, and for del any empty part is.
+ * The library treats an empty key as "all keys", and an empty prefix or bound as "none". An unset
+ * shell variable produces exactly these, so an empty KEY is rejected, and for del so is any empty
+ * part.
  */
 #ifndef QUOIT_CLIENT_SELECTION_H
 #define QUOIT_CLIENT_SELECTION_H

@@ -1,7 +1,8 @@
 /* stream: see stream.h.
  *
- * The iterator may wait for minutes without giving a record, as when few keys have the prefix. So
- * Ctrl-C ends the process at once while it waits; the output ends with a whole line (rows.h).
+ * The iterator may block for minutes without returning a record, for example when few keys have the
+ * prefix. So Ctrl-C exits immediately while it waits; the output still ends with a complete line
+ * (rows.h).
  */
 #include "client/command/range/stream.h"
 

@@ -1,5 +1,5 @@
-/* stream: prints the records of a query as the library's iterator gives them, with a progress line,
- * and then says how the query has ended. */
+/* stream: prints the records of a query as the library's iterator returns them, with a progress
+ * line, and then reports how the query ended. */
 #ifndef QUOIT_CLIENT_STREAM_H
 #define QUOIT_CLIENT_STREAM_H
 

@@ -1,7 +1,7 @@
-/* cmd_restore: `quoit restore` puts a backup into a cluster.
+/* cmd_restore: `quoit restore` restores a backup into a cluster.
  *
- * The cluster is asked before the checksums are compared, which may take long. All buckets are made
- * before the first is filled, so that a refusal comes early too.
+ * The cluster is checked before the checksums are verified, which may take a long time. All buckets
+ * are created before the first is loaded, so that a rejection also comes early.
  */
 #include <inttypes.h>
 #include <stdlib.h>

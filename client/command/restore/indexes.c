@@ -1,8 +1,8 @@
-/* indexes: the indexes of the buckets of a restore.
+/* indexes: creates the indexes of restored buckets.
  *
- * A local index of an empty bucket is made first: entries that are written with their records cost
- * less than a build, which is paced. A global one is made last. It would halve the rate of the
- * puts, and be called ready while it lacks most records.
+ * A local index on an empty bucket is created first, because writing entries along with their
+ * records is cheaper than a throttled build. A global index is created last: otherwise it would
+ * halve the write rate, and be reported as ready while most records are missing.
  */
 #include "client/command/index/build.h"
 #include "client/command/index/view.h"

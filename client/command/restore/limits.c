@@ -1,7 +1,7 @@
-/* limits: the limits for tenants of a restore.
+/* limits: restores tenant limits.
  *
- * They are set last of all, so that they refuse none of the records: a tenant may have been above
- * its quota. A bucket keeps the limits that it has, as it keeps its definition.
+ * They are set last, so that they reject none of the records: a tenant may have been over its
+ * quota. An existing bucket keeps its limits, just as it keeps its definition.
  */
 #include "client/command/backup/limit_json.h"
 #include "client/command/limit/view.h"

@@ -1,8 +1,8 @@
-/* load: makes the buckets of a restore, and stores their records.
+/* load: creates the buckets of a restore, and loads their records.
  *
- * A record is put with the moment that it had, also if that has passed: the put then deletes what
- * an earlier run has stored under its key. The feed comes last, because it slows puts down, and
- * nobody can have a token of it yet.
+ * A record is written with its original expiry time, even if that has passed: the put then deletes
+ * what an earlier run stored under its key. The change feed is enabled last, because it slows down
+ * puts, and no consumer can have a resume token for it yet.
  */
 #include <inttypes.h>
 #include <poll.h>

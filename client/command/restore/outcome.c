@@ -1,4 +1,4 @@
-/* outcome: what a restore tells. */
+/* outcome: prints the blockers, notes and result of a restore. */
 #include <inttypes.h>
 #include <stdarg.h>
 

@@ -1,7 +1,7 @@
-/* preflight: what the cluster lacks for the buckets of a restore.
+/* preflight: checks that the cluster has everything that the buckets of a restore require.
  *
- * The nodes judge each order again. These checks repeat their rules only to tell all lacks at once,
- * and before the first bucket is made.
+ * The nodes validate each request again. These checks duplicate their rules only to report all
+ * problems at once, before the first bucket is created.
  */
 #include <inttypes.h>
 

@@ -1,6 +1,7 @@
-/* restore: what the stages of `quoit restore` share. Functions that return int return CLI_OK, or an
- * exit code after a message. A *lack* is none of their failures: it is noted, and the search goes
- * on, so that the operator learns of all lacks at once. */
+/* restore: the state shared by the stages of `quoit restore`. Functions that return int return
+ * CLI_OK, or an exit code after printing a message. A *blocker* (something the cluster lacks for
+ * the restore) is not such a failure: it is recorded and checking continues, so that the operator
+ * sees all blockers at once. */
 #ifndef QUOIT_CLIENT_RESTORE_H
 #define QUOIT_CLIENT_RESTORE_H
 

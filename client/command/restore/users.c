@@ -1,11 +1,13 @@
 /* users: restores revoked keys, roles and users.
  *
- * Revoked keys come before the records, so that none of them can read those. Users come last, so
- * that programs do not meet half a bucket. ADD succeeds for what exists as it was, and is refused
- * for anything else of that name; only then, and with --overwrite, is it changed. A change takes
- * away before it gives, so nobody has more in between than before or afterwards.
+ * Revoked keys are restored before the records, so that none of those keys can read them. Users are
+ * restored last, so that applications do not see a half-loaded bucket. ADD succeeds if an identical
+ * user or role exists, and is refused if a different one has the name; only then, and only with
+ * --overwrite, is it changed. A change revokes before it grants, so nobody ever has more
+ * permissions than before or afterwards.
  *
- * The user who restores, and its roles, are never changed: it may have to run the command again.
+ * The user running the restore, and that user's roles, are never changed: the command may have to
+ * be run again.
  */
 #include "client/command/cert/cluster.h"
 #include "client/command/restore/restore.h"

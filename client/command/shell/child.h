@@ -1,6 +1,5 @@
-/* child: runs a verb in a process of its own. So a verb behaves exactly as it does outside the
- * shell, and Ctrl-C ends the verb and not the shell.
- */
+/* child: runs a subcommand in a child process. It therefore behaves exactly as it does outside the
+ * shell, and Ctrl-C ends the subcommand rather than the shell. */
 #ifndef QUOIT_CLIENT_CHILD_H
 #define QUOIT_CLIENT_CHILD_H
 

@@ -1,6 +1,5 @@
-/* complete: see complete.h. opt_parse is of no use here, since it gives up at the first mistake
- * and a line that is being typed is full of them.
- */
+/* complete: see complete.h. opt_parse cannot be used here: it stops at the first error, and a
+ * half-typed line is full of them. */
 #include "client/command/shell/complete.h"
 
 #include <ctype.h>

@@ -1,4 +1,5 @@
-/* complete: the words that may stand at the cursor, from the tables of verbs and options. Pure. */
+/* complete: tab completion: the candidates at the cursor, from the tables of subcommands and
+ * options. Pure. */
 #ifndef QUOIT_CLIENT_COMPLETE_H
 #define QUOIT_CLIENT_COMPLETE_H
 

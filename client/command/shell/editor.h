@@ -1,6 +1,5 @@
-/* editor: reads a line from the terminal, with editing, the arrow keys and Tab. The only user of
- * libedit. Between two calls the terminal is as verbs expect it.
- */
+/* editor: reads a line from the terminal, with line editing, history keys and Tab. It is the only
+ * user of libedit. Between calls the terminal is in the mode that subcommands expect. */
 #ifndef QUOIT_CLIENT_EDITOR_H
 #define QUOIT_CLIENT_EDITOR_H
 

@@ -1,9 +1,9 @@
-/* history: the file in which lines outlive the shell, one line of text for each.
+/* history: the shell's history file, with one entry per line.
  *
- * Each line is appended when it is entered, under a lock, so shells can share the file and a killed
- * one loses nothing. A file that is full loses its older half. The file has mode 0600; one that
- * belongs to somebody else, or is no regular file, is left alone. Whether a line may be written at
- * all is for history_filter.h to say.
+ * Each line is appended under a lock as it is entered, so several shells can share the file and a
+ * killed shell loses nothing. When the file is full, its older half is dropped. It has mode 0600; a
+ * file that belongs to another user, or is not a regular file, is left alone. history_filter.h
+ * decides whether a line may be saved at all.
  */
 #ifndef QUOIT_CLIENT_HISTORY_H
 #define QUOIT_CLIENT_HISTORY_H

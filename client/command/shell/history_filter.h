@@ -1,9 +1,9 @@
-/* history_filter: decides whether a line may be written to the history file. Pure.
+/* history_filter: keeps lines that may contain secrets out of the history file. Pure.
  *
- * A line is written only if it is understood in full and has no place for a secret. A place is
- * known by its name in the help: VALUE, PASSWORD, SECRET or COMMAND in the usage of a verb, or in
- * the name or placeholder of an option. So a later verb is covered as soon as its help names its
- * password.
+ * A line is saved only if it parses completely and has no argument that could hold a secret. Such
+ * arguments are recognized by their names in the help: VALUE, PASSWORD, SECRET or COMMAND in a
+ * subcommand's usage, or in an option's name or placeholder. So a new subcommand is covered as soon
+ * as its help names its password.
  */
 #ifndef QUOIT_CLIENT_HISTORY_FILTER_H
 #define QUOIT_CLIENT_HISTORY_FILTER_H

@@ -1,8 +1,8 @@
-/* input: what reaches the shell from outside: bytes from the terminal, and signals.
+/* input: reads the shell's input: bytes from the terminal, and signals.
  *
- * The signals are blocked and read from a descriptor, so none can slip in between a check and a
- * wait. Bytes are read ahead: the lines of a paste wait here, where the verb of an earlier line
- * cannot swallow them or take one of them for a yes.
+ * Signals are blocked and read from a descriptor, so none can arrive between a check and a wait.
+ * Bytes are read ahead: pasted lines wait here, where an earlier line's subcommand cannot consume
+ * them or mistake one for a confirmation.
  */
 #ifndef QUOIT_CLIENT_INPUT_H
 #define QUOIT_CLIENT_INPUT_H

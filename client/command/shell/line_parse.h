@@ -1,9 +1,9 @@
-/* line_parse: turns the words of a line into the options and arguments that a verb reads. Pure, but
- * for the environment that opt_parse reads.
+/* line_parse: parses the words of a shell line into a subcommand's options and arguments. Pure,
+ * except that opt_parse reads the environment.
  *
- * Verbs take C strings, which cannot hold the byte 0. So a line with that byte in a key is handed
- * over as if it had been typed with --hex, and one with that byte in a value with --hex-value.
- * Anywhere else the byte is refused.
+ * Subcommands take C strings, which cannot contain a zero byte. So a line with a zero byte in a key
+ * is passed on as if it had been typed with --hex, and one with a zero byte in a value as if with
+ * --hex-value. Anywhere else a zero byte is rejected.
  */
 #ifndef QUOIT_CLIENT_LINE_PARSE_H
 #define QUOIT_CLIENT_LINE_PARSE_H

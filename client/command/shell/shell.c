@@ -1,6 +1,5 @@
-/* shell: `quoit` without a verb, on a terminal. Reads commands and runs them: the few words of the
- * shell itself here, and every verb through the dispatch of main.
- */
+/* shell: the interactive shell: `quoit` on a terminal, without a subcommand. It reads and runs
+ * commands. The few built-ins are implemented here, and subcommands go through main's dispatch. */
 #include <stdlib.h>
 
 #include "client/command/shell/child.h"

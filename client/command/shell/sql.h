@@ -1,6 +1,6 @@
-/* sql: what the shell must know of a query that is typed without the verb `query`. Pure.
+/* sql: recognizes SQL that is typed in the shell without the `query` subcommand. Pure.
  *
- * It knows quotes, comments and keywords, and no grammar: the library parses the text.
+ * It understands quotes, comments and keywords, but no grammar: the library parses the text.
  */
 #ifndef QUOIT_CLIENT_SQL_H
 #define QUOIT_CLIENT_SQL_H

@@ -1,8 +1,9 @@
-/* txn_buffer: the transaction that is being typed, between `txn` and `commit` or `discard`.
+/* txn_buffer: buffers the lines of a transaction that is being typed, from `txn` until `commit` or
+ * `discard`.
  *
- * It only keeps text; the verb txn parses and sends it. A line that is refused spoils the draft:
- * later lines are still collected, so that none runs alone, and `commit` sends nothing. So a paste
- * with a mistake never commits the rest of its lines.
+ * It only stores text; the `txn` subcommand parses and sends it. A rejected line invalidates the
+ * buffer: later lines are still collected, so that none runs on its own, and `commit` sends
+ * nothing. So a pasted transaction with an error never commits its remaining lines.
  */
 #ifndef QUOIT_CLIENT_TXN_BUFFER_H
 #define QUOIT_CLIENT_TXN_BUFFER_H

@@ -1,9 +1,9 @@
-/* wide_chars: bytes as the wide characters that libedit edits, and back, without loss. Pure.
+/* wide_chars: converts losslessly between bytes and the wide characters that libedit edits. Pure.
  *
- * Text is UTF-8, whatever the locale says. A byte that is no part of a character becomes one of the
- * code points U+DC00 to U+DCFF, which UTF-8 cannot hold. So do the byte 0 and the bytes of C1
- * controls, which libedit would take for keys, and those of invisible characters, which it would
- * hand to the terminal.
+ * Text is UTF-8, regardless of the locale. A byte that is not part of a valid character maps to one
+ * of the code points U+DC00 to U+DCFF, which UTF-8 cannot encode. So do the zero byte and the bytes
+ * of C1 controls, which libedit would interpret as keystrokes, and the bytes of invisible
+ * characters, which it would pass to the terminal.
  */
 #ifndef QUOIT_CLIENT_WIDE_CHARS_H
 #define QUOIT_CLIENT_WIDE_CHARS_H

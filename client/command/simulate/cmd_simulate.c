@@ -1,7 +1,8 @@
-/* cmd_simulate: `quoit simulate` tries schemes on keys or recorded requests, without a cluster.
+/* cmd_simulate: `quoit simulate` evaluates partitioning schemes on a set of keys or recorded
+ * requests, without a cluster.
  *
- * A scheme is one argument with the words of `admin bucket create`, and is read by that verb's own
- * code. All schemes are judged before the file is read, which may take minutes.
+ * A scheme is one argument containing the options of `admin bucket create`, and is parsed by that
+ * subcommand's code. All schemes are validated before the file is read, which may take minutes.
  */
 #include <stdlib.h>
 

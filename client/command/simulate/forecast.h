@@ -1,10 +1,10 @@
-/* forecast: what one scheme would do with some keys and requests. Pure.
+/* forecast: predicts how one partitioning scheme would distribute a set of keys and requests. Pure.
  *
- * A cluster draws the secret of its hash and the ids of its nodes at random. So a forecast models
- * several clusters (model.h), and gives each figure's mean, lowest and highest value.
+ * A cluster chooses its hash secret and node ids at random. So a forecast models several clusters
+ * (model.h), and reports the mean, minimum and maximum of each metric.
  *
- * A node's *load* is the requests that its replicas serve. A write goes to all replicas. A read
- * goes to the primary, and to further ones at random until the consistency level is met.
+ * A node's *load* is the number of requests that its replicas serve. A write goes to all replicas.
+ * A read goes to the primary, and to other replicas at random until the consistency level is met.
  */
 #ifndef QUOIT_CLIENT_FORECAST_H
 #define QUOIT_CLIENT_FORECAST_H

@@ -1,8 +1,9 @@
-/* key_stats: the bytes and requests of each distinct key, in bounded memory. Pure.
+/* key_stats: counts the bytes and requests of each distinct key, in bounded memory. Pure.
  *
- * It is exact until it is full. Then it is *thinned*: each entry stays with a chance that follows
- * its share of the bytes and of the requests, and its figures are divided by that chance. So heavy
- * keys stay as they are, and the sum over any set of keys is right on average.
+ * It is exact until it is full. Then it is *thinned* by weighted sampling: each entry is kept with
+ * a probability based on its share of the bytes and of the requests, and its counts are divided by
+ * that probability. So heavy keys stay exact, and the sum over any set of keys is an unbiased
+ * estimate.
  */
 #ifndef QUOIT_CLIENT_KEY_STATS_H
 #define QUOIT_CLIENT_KEY_STATS_H

@@ -1,8 +1,8 @@
-/* model: the ring of a cluster that does not exist, with one bucket of a scheme. Pure.
+/* model: builds the ring of a hypothetical cluster with one bucket of a given scheme. Pure.
  *
- * The nodes' own code forms the ring, creates the bucket, opens its periods, runs the steward, and
- * plans for one more node. This only stands in for what nodes would tell and do: it weighs the
- * partitions by a census, and finishes each move at once.
+ * The server's own code forms the ring, creates the bucket, opens its periods, runs the steward,
+ * and plans the addition of a node. This module only replaces what real nodes would report and do:
+ * it sizes the partitions from key_stats.h, and completes each move instantly.
  */
 #ifndef QUOIT_CLIENT_MODEL_H
 #define QUOIT_CLIENT_MODEL_H

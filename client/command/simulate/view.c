@@ -1,4 +1,4 @@
-/* view: see view.h. Warnings are made once, as JSON, and the screen prints their texts. */
+/* view: see view.h. Warnings are built once, as JSON, and the text output prints their messages. */
 #include "client/command/simulate/view.h"
 
 #include <langinfo.h>

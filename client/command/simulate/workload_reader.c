@@ -1,8 +1,8 @@
 /* workload_reader: see workload_reader.h.
  *
- * A file is a sample if it begins with the mark of one; a list of keys is taken line by line;
- * any other goes through the readers of `import`. A record that repeats an earlier key and sort
- * key adds requests, but no bytes.
+ * A file is a request sample if it begins with a sample's header. A list of keys is read line by
+ * line. Anything else goes through the parsers of `import`. A record with the same key and sort key
+ * as an earlier one adds requests, but no bytes.
  */
 #include "client/command/simulate/workload_reader.h"
 

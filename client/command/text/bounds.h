@@ -1,4 +1,4 @@
-/* bounds: the bounds of partitions, as they are typed and as they are shown. Pure. */
+/* bounds: parses and formats partition bounds. Pure. */
 #ifndef QUOIT_CLIENT_BOUNDS_H
 #define QUOIT_CLIENT_BOUNDS_H
 

@@ -1,7 +1,8 @@
-/* file_magic: knows archives, packed files and other stores' dumps by their first bytes. Pure.
+/* file_magic: recognizes archives, compressed files and dumps of other databases by their magic
+ * bytes. Pure.
  *
- * Read as lines, such a file would give some records that nobody meant. Each signature is long
- * enough that no key begins with it by chance.
+ * Parsed as lines, such a file would produce garbage records. Each signature is long enough that no
+ * key starts with it by chance.
  */
 #ifndef QUOIT_CLIENT_FILE_MAGIC_H
 #define QUOIT_CLIENT_FILE_MAGIC_H

@@ -1,11 +1,13 @@
-/* request_sample: the file of `quoit admin hot --record`, which `quoit simulate` reads. Pure.
+/* request_sample: the file format that `quoit admin hot --record` writes and `quoit simulate`
+ * reads. Pure.
  *
  *     {"quoit_sample":1}
  *     {"op":"read","bucket":"users","key":"eu:ada","bytes":120,"count":31}
  *     {"op":"scan","bucket":"orders","prefix":"hal:","start":"hal:2026","count":1}
  *
- * `count` is the number of requests that a line stands for, and `bytes` those of its values. Bytes
- * that are not UTF-8 stand under NAME_b64, as in an export. Each line is whole by itself.
+ * `count` is the number of requests that a line represents, and `bytes` is the size of their
+ * values. Bytes that are not UTF-8 appear as NAME_b64, as in an export. Each line is
+ * self-contained.
  */
 #ifndef QUOIT_CLIENT_REQUEST_SAMPLE_H
 #define QUOIT_CLIENT_REQUEST_SAMPLE_H

@@ -1,4 +1,5 @@
-/* shell_quote: words for commands that a message suggests, and that a person may paste. Pure. */
+/* shell_quote: quotes arguments for the shell, in commands that a message suggests for pasting.
+ * Pure. */
 #ifndef QUOIT_CLIENT_SHELL_QUOTE_H
 #define QUOIT_CLIENT_SHELL_QUOTE_H
 

@@ -1,6 +1,6 @@
-/* smart_quotes: what a word processor or a chat makes of the dashes, quotes and blanks of a
- * command. Such characters are also ordinary data, so callers refuse them only where they stand as
- * syntax would. Pure. */
+/* smart_quotes: detects the typographic dashes, quotes and spaces that word processors and chat
+ * tools substitute into a pasted command. They are also valid data, so callers reject them only
+ * where syntax is expected. Pure. */
 #ifndef QUOIT_CLIENT_SMART_QUOTES_H
 #define QUOIT_CLIENT_SMART_QUOTES_H
 

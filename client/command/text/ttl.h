@@ -1,4 +1,4 @@
-/* ttl: a time to live as people write it, and as it is shown to them. Pure. */
+/* ttl: parses and formats a time to live. Pure. */
 #ifndef QUOIT_CLIENT_TTL_H
 #define QUOIT_CLIENT_TTL_H
 

@@ -1,9 +1,9 @@
-/* type_inference: tells whether a text without a type, as a word of a command line or a cell of a
- * table, is a number or a boolean. Pure.
+/* type_inference: infers whether untyped text, such as a command-line argument or a CSV cell, is a
+ * number or a boolean. Pure.
  *
- * A text is a number only if nothing is lost by that: it is written as JSON writes numbers, and is
- * an integer of 64 bits or a fraction that a double keeps. So 007, +49, 1,5 and a number of 30
- * digits are text. So is 12E3, which is more often a code: an exponent needs a point or a sign.
+ * Text is a number only if the conversion is lossless: it has JSON's number syntax, and is a 64-bit
+ * integer or a fraction that a double preserves. So 007, +49, 1,5 and a 30-digit number are text.
+ * So is 12E3, which is more often a code: an exponent needs a decimal point or a sign.
  */
 #ifndef QUOIT_CLIENT_TYPE_INFERENCE_H
 #define QUOIT_CLIENT_TYPE_INFERENCE_H

@@ -1,7 +1,7 @@
-/* cmd_top: `quoit top`: one loop that waits for keys, signals and answers at once.
+/* cmd_top: `quoit top`: a single loop that waits for keystrokes, signals and responses.
  *
- * The terminal sends Ctrl-C and Ctrl-Z as keys. So the screen is given back before a stop reaches
- * the other processes of the job, such as quoit's own shell.
+ * The terminal delivers Ctrl-C and Ctrl-Z as keystrokes. So the screen is restored before a stop
+ * signal reaches the job's other processes, such as quoit's own shell.
  */
 #include <poll.h>
 #include <stdlib.h>

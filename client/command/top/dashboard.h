@@ -1,9 +1,9 @@
-/* dashboard: what the user looks at, and how keys change that. It draws the whole screen:
+/* dashboard: the UI state of `quoit top`, and its key bindings. It draws the whole screen:
  *
- *     the verdict, or that there is no answer; why figures are missing
- *     a view: the overview or a list; or over it a sheet: details, all that is wrong, the help
+ *     the cluster's health, or that it does not respond; why metrics are missing
+ *     a view: the overview or a list; or a pane on top of it: details, all problems, the help
  *     the names of the views
- *     the keys that work here
+ *     the available keys
  */
 #ifndef QUOIT_CLIENT_DASHBOARD_H
 #define QUOIT_CLIENT_DASHBOARD_H

@@ -1,7 +1,7 @@
-/* list: a table on the screen that can be sorted and scrolled, with one row chosen.
+/* list: a sortable, scrollable table with one selected row.
  *
- * A `struct list_kind` says what the rows are; a `struct list` is what the user has done with them.
- * The rows are made anew for each picture. The choice follows its row when the order changes.
+ * A `struct list_kind` defines the rows; a `struct list` holds the UI state. The rows are rebuilt
+ * for each frame. The selection follows its row when the order changes.
  */
 #ifndef QUOIT_CLIENT_LIST_H
 #define QUOIT_CLIENT_LIST_H

@@ -1,7 +1,8 @@
-/* overview: the first view: what is wrong, the job, charts, nodes, hot keys and why they are hot.
+/* overview: the first view: problems, the current job, charts, nodes, and hot keys with their
+ * causes.
  *
- * Sentences get their lines first, up to a share of the screen. Charts, nodes and keys divide the
- * rest. Nodes that do not all fit are shown by their rates, behind those in trouble.
+ * Messages get their lines first, up to a share of the screen. Charts, nodes and keys divide the
+ * rest. If not all nodes fit, unhealthy ones come first, and the others follow by request rate.
  */
 #ifndef QUOIT_CLIENT_OVERVIEW_H
 #define QUOIT_CLIENT_OVERVIEW_H

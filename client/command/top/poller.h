@@ -1,6 +1,5 @@
-/* poller: asks the cluster for its status, job and activity again and again, and keeps the last
- * good answer of each. It never waits, and has at most one request of each kind under way.
- */
+/* poller: polls the cluster for its status, job and activity, and keeps the last successful
+ * response of each kind. It never blocks, and has at most one request of each kind in flight. */
 #ifndef QUOIT_CLIENT_POLLER_H
 #define QUOIT_CLIENT_POLLER_H
 

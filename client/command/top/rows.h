@@ -1,4 +1,4 @@
-/* rows: the kinds of lists, and the cells and lines that several of them have. */
+/* rows: declares the kinds of lists, and the cells and detail lines that they share. */
 #ifndef QUOIT_CLIENT_ROWS_H
 #define QUOIT_CLIENT_ROWS_H
 

@@ -1,6 +1,6 @@
-/* rows_nodes: the list of nodes. The status gives the rows. The activity gives their rates; without
- * it, those of the status stand in, which are some seconds old.
- */
+/* rows_nodes: the list of nodes. The rows come from the status, and their rates from the activity.
+ * Without an activity response it falls back to the rates in the status, which are a few seconds
+ * old. */
 #include "client/command/admin/member_view.h"
 #include "client/command/top/rows.h"
 #include "proto/json/status_json.h"

@@ -1,8 +1,8 @@
-/* terminal: the screen and the keyboard. The only file that knows ncurses.
+/* terminal: screen output and keyboard input. The only file that uses ncurses.
  *
- * Every text is escaped here, so that no key or name can act on the terminal. Widths are columns of
- * the terminal: a character may take two. Without UTF-8 in the locale only ASCII is written.
- * What lies outside the screen is left out, so callers need not check its size.
+ * All text is escaped here, so no key or name can inject control sequences. Widths are terminal
+ * columns: a character may take two. Without a UTF-8 locale only ASCII is written. Output is
+ * clipped to the screen, so callers need not check its size.
  */
 #ifndef QUOIT_CLIENT_TERMINAL_H
 #define QUOIT_CLIENT_TERMINAL_H

@@ -1,7 +1,7 @@
-/* text_pane: a text of labelled lines that fills the screen: the details of a row, or the help.
+/* text_pane: a full-screen pane of labelled lines: the details of a row, or the help.
  *
- * It is a `struct buf` of labels and texts in turn, each ended by a zero byte. So it outlasts the
- * answer that it was made from.
+ * It is a `struct buf` of alternating labels and texts, each NUL-terminated, so it outlives the
+ * response that it was built from.
  */
 #ifndef QUOIT_CLIENT_TEXT_PANE_H
 #define QUOIT_CLIENT_TEXT_PANE_H

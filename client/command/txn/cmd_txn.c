@@ -1,4 +1,4 @@
-/* cmd_txn: the verb txn. All lines are read and parsed before anything is sent. */
+/* cmd_txn: `quoit txn`. All lines are read and parsed before anything is sent. */
 #include "client/command/progress.h"
 #include "client/command/txn/script_file.h"
 #include "client/command/txn/txn_view.h"

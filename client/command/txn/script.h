@@ -1,8 +1,8 @@
-/* script: the lines of a transaction as its items. Asks no node.
+/* script: parses the lines of a transaction into its items. It contacts no node.
  *
- * A line is a command of the shell with one of txn_subcommands, and gives an item for each of its
- * keys. Blank lines and comments give none. As in the shell, the lines may stand between `txn` and
- * `commit`; after `txn`, a text that lacks `commit` was cut off, and is refused.
+ * A line is a shell command using one of txn_subcommands, and yields one item per key. Blank lines
+ * and comments yield none. As in the shell, the lines may be enclosed in `txn` and `commit`; a text
+ * that has `txn` but no `commit` is considered truncated, and is rejected.
  */
 #ifndef QUOIT_CLIENT_SCRIPT_H
 #define QUOIT_CLIENT_SCRIPT_H

@@ -1,5 +1,5 @@
-/* txn_subcommands: the verbs of a transaction's lines. Each takes the options of the command of
- * that name that are about its record; get and check take a condition too. */
+/* txn_subcommands: the subcommands allowed in a transaction. Each takes those options of the
+ * standalone subcommand that apply to its record; get and check also take a condition. */
 #include "client/command/verbs.h"
 
 #define OPTS_OF_LINE OPT_BUCKET, OPT_SORT, OPT_HEX, OPT_HEX_VALUE, OPTS_OF_CONDITION

@@ -1,4 +1,4 @@
-/* txn_view: tells the outcome of a transaction: results on stdout, the rest on stderr. */
+/* txn_view: prints the outcome of a transaction: results on stdout, everything else on stderr. */
 #ifndef QUOIT_CLIENT_TXN_VIEW_H
 #define QUOIT_CLIENT_TXN_VIEW_H
 

@@ -1,6 +1,6 @@
-/* access_cmd: what `admin user` and `admin role` share. Both read `admin KIND ACTION NAME MORE...`,
- * and give one order of quoit_access. Functions that return int return CLI_OK, or an exit code
- * after a message. */
+/* access_cmd: the code shared by `admin user` and `admin role`. Both parse `admin KIND ACTION NAME
+ * MORE...`, and send one quoit_access request. Functions that return int return CLI_OK, or an exit
+ * code after printing a message. */
 #ifndef QUOIT_CLIENT_ACCESS_CMD_H
 #define QUOIT_CLIENT_ACCESS_CMD_H
 

@@ -1,7 +1,8 @@
-/* cmd_role: `quoit admin role` lists, adds and drops roles, and grants and revokes their rights.
+/* cmd_role: `quoit admin role` lists, adds and drops roles, and grants and revokes their
+ * permissions.
  *
- * A grant without --bucket is for all buckets. Where QUOIT_BUCKET or the shell has chosen a bucket,
- * the user may mean that one or all, so the command line must say which.
+ * A grant without --bucket applies to all buckets. If QUOIT_BUCKET or the shell has selected a
+ * bucket, the user could mean either that one or all, so the command line must say which.
  */
 #include "client/command/users/access_cmd.h"
 #include "client/command/users/permissions.h"

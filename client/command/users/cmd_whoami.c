@@ -1,4 +1,4 @@
-/* cmd_whoami: `quoit whoami` tells who is logged in, how, and with which rights. */
+/* cmd_whoami: `quoit whoami` shows who is logged in, how, and with which permissions. */
 #include "client/command/limit/view.h"
 #include "client/command/users/view.h"
 #include "proto/text/text.h"

@@ -1,4 +1,5 @@
-/* permissions: a set of enum quoit_right as text, "read,write". Pure. */
+/* permissions: parses and formats a set of permissions (enum quoit_right), such as "read,write".
+ * Pure. */
 #ifndef QUOIT_CLIENT_PERMISSIONS_H
 #define QUOIT_CLIENT_PERMISSIONS_H
 

@@ -1,7 +1,8 @@
-/* cmd_watch: `quoit watch` prints the changes of a bucket's records as they come.
+/* cmd_watch: `quoit watch` prints a bucket's change feed as events arrive.
  *
- * Lines are collected while more events are at hand. The token of --state is taken after stdout has
- * taken all lines, so whenever the command ends, the file covers nothing that was not printed.
+ * Lines are buffered while more events are available. The resume token for --state is saved only
+ * after all lines have been written to stdout, so however the command ends, the saved position
+ * never skips an event that was not printed.
  */
 #include <poll.h>
 #include <unistd.h>

@@ -1,11 +1,12 @@
-/* event_line: an event of a watch as a line. Pure. Raw lines have TABs, and a scan's escapes:
+/* event_line: formats a change feed event as a line. Pure. Raw lines are TAB-separated, and escaped
+ * as in a scan:
  *
  *     put    key    sort key    value         without the value if none was asked for
  *     del    key    sort key                  without the sort key if it has none
  *     drop   start  end         key | first-part
  *
- * The bound just behind a first part or key has one more byte, 1 or 0. Scripts compare with it; a
- * terminal gets "after eu" as a start, and "through eu" as an end.
+ * The bound immediately after a key prefix or key has one extra byte, 1 or 0. Scripts compare
+ * against that; a terminal shows "after eu" for a start, and "through eu" for an end.
  */
 #ifndef QUOIT_CLIENT_EVENT_LINE_H
 #define QUOIT_CLIENT_EVENT_LINE_H

@@ -1,7 +1,8 @@
-/* state_file: the file in which `quoit watch --state` keeps its token, as one line.
+/* state_file: the file in which `quoit watch --state` saves its resume token, as one line.
  *
- * The file is replaced by rename, so a lock on it would not last. The lock is on FILE.lock, which
- * is removed at the end; one that a killed watch has left is harmless. */
+ * The file is replaced by rename, so a lock on it would be lost. The lock is therefore on
+ * FILE.lock, which is removed on exit; one left behind by a killed watch is harmless.
+ */
 #ifndef QUOIT_CLIENT_STATE_FILE_H
 #define QUOIT_CLIENT_STATE_FILE_H
 
