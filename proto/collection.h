@@ -1,14 +1,14 @@
-/* collection: the value of a hash or a set. Pure.
+/* collection: the stored encoding of a hash or a set. Pure.
  *
- * It is text, a row of netstrings: for a hash a field and its value by turns, for a set its
- * members.
+ * It is a sequence of netstrings: alternating fields and values for a hash, and the members for a
+ * set.
  *
  *     3:age,2:36,4:name,3:ada,
  *
- * The form is canonical, so equal collections are equal bytes: names ascend as slice_compare orders
- * them, none stands twice, no length has a leading zero, and there is at least one entry.
+ * The encoding is canonical, so equal collections have equal bytes: names are in slice_compare
+ * order, none appears twice, no length has a leading zero, and there is at least one entry.
  *
- * `has_values` is true for a hash. Every function is safe on any bytes.
+ * `has_values` is true for a hash. Every function is safe on arbitrary bytes.
  */
 #ifndef QUOIT_PROTO_COLLECTION_H
 #define QUOIT_PROTO_COLLECTION_H

@@ -1,7 +1,8 @@
-/* cursor: the cursor that a client gets in a bucket with partitions of its own. Pure.
+/* cursor: the scan cursor that clients get in a bucket with its own partitions. Pure.
  *
- * It names a record or a bound, but no partition, so it stays good however the bucket is cut later.
- * It is laid out like a store key of the shared ring, and so is no longer. Numbers are big-endian:
+ * It identifies a record or a bound, but no partition, so it stays valid across splits and merges.
+ * It has the layout of a store key on the shared ring, and so is never longer than one. Numbers are
+ * big-endian:
  *
  *     u64 kind | u32 bucket | u16 length of the key or bound | key or bound | sort key
  */

@@ -1,11 +1,11 @@
-/* hot_key_detector: tells which keys are hot, for the library and for coordinators. Pure.
+/* hot_key_detector: detects frequently read keys, for the library and for coordinators. Pure.
  *
- * The reader keeps HOT_DETECTOR_CELLS cells, and a key belongs to the one that its token names. A
- * cell holds one key and its lead in votes: a read of that key adds one, a read of another takes
- * one away, and at zero the next key takes the cell. (Boyer and Moore, "MJRTY: a fast majority vote
- * algorithm", 1981.) So a key becomes hot if it has most reads of its cell: about one in
- * HOT_DETECTOR_CELLS of all reads, or more. No clock takes part, because many slow readers make a
- * key hot too.
+ * The caller keeps HOT_DETECTOR_CELLS cells, and a key's hash (its ring token) selects one. A cell
+ * holds one key and its lead in votes: a read of that key adds one, a read of another subtracts
+ * one, and at zero the next key takes over the cell. (Boyer and Moore, "MJRTY: a fast majority vote
+ * algorithm", 1981.) So a key becomes hot if it has the majority of its cell's reads: about one in
+ * HOT_DETECTOR_CELLS of all reads, or more. Time plays no part, because many slow readers also make
+ * a key hot.
  */
 #ifndef QUOIT_PROTO_HOT_KEY_DETECTOR_H
 #define QUOIT_PROTO_HOT_KEY_DETECTOR_H

@@ -1,6 +1,6 @@
-/* lock_holder: the value of a lock's key, "ann@laptop pid 4711 00c0ffee00c0ffee". The library
- * writes it, and by its form a node knows the renewal or release of a lock, which no rate refuses.
- * Pure. */
+/* lock_holder: the format of a lock key's value, "ann@laptop pid 4711 00c0ffee00c0ffee". The
+ * library writes it. A node uses the format to recognize the renewal or release of a lock, which is
+ * exempt from rate limits. Pure. */
 #ifndef QUOIT_PROTO_LOCK_HOLDER_H
 #define QUOIT_PROTO_LOCK_HOLDER_H
 

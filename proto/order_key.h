@@ -1,23 +1,24 @@
-/* order_key: how a bucket with partitions of its own is cut, and where its records lie. Pure.
+/* order_key: how a bucket with its own partitions is partitioned, and where its records are stored.
+ * Pure.
  *
- * The id of such a bucket tells its scheme, so a key says by itself how it is stored:
+ * The id of such a bucket encodes its scheme, so a key alone determines how it is stored:
  *
  *     id      1 | scheme (2 bits) | number (29)
  *
- * The bucket is cut at bounds, which are compared with the *order key* of each record:
+ * The bucket is split at bounds, which are compared with each record's *order key*:
  *
  *     range   the key
- *     list    first part | 0 | hash (3 bytes)     the first part ends at the first ':'
+ *     list    key prefix | 0 | hash (3 bytes)     the key prefix ends at the first ':'
  *     hash    0 | hash (3 bytes)
  *
- * Each partition lies in an *area*, a number that is never used twice, and each area in a *band*, a
- * 64th of the token space. The token of a record holds both:
+ * Each partition belongs to an *area*, a number that is never reused, and each area to a *band*,
+ * one 64th of the ring's token space. A record's ring token contains both:
  *
  *     token   band (6 bits) | 1111 | area (30) | hash (24)
  *
- * So token and key name a record as they do on the shared ring, and the token gives the owner
- * worker. But such a token tells neither the partition nor the order of records. The hash is the
- * low 24 bits of token_of (token.h).
+ * So token and key identify a record just as on the shared ring, and the token determines the
+ * worker that owns it. But such a token reveals neither the partition nor the order of records. The
+ * hash is the low 24 bits of token_of (token.h).
  */
 #ifndef QUOIT_PROTO_ORDER_KEY_H
 #define QUOIT_PROTO_ORDER_KEY_H

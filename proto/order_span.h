@@ -1,7 +1,8 @@
-/* order_span: an interval of order keys (order_key.h), and the one in which wanted keys lie. Pure.
+/* order_span: an interval of order keys (order_key.h), and the interval that covers a scan's keys.
+ * Pure.
  *
- * Clients and nodes both prune a scan with these functions. In a range bucket a span holds exactly
- * the wanted keys; in a list or hash bucket it may hold others too.
+ * Clients and nodes both prune scans with these functions. In a range bucket a span contains
+ * exactly the requested keys; in a list or hash bucket it may contain others too.
  */
 #ifndef QUOIT_PROTO_ORDER_SPAN_H
 #define QUOIT_PROTO_ORDER_SPAN_H

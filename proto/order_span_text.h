@@ -1,12 +1,11 @@
-/* order_span_text: an interval of order keys (order_key.h) as operators read it, in tables and
- * sentences.
+/* order_span_text: formats an interval of order keys (order_key.h) for tables and messages. Pure.
  *
  *     range   .. g      g .. n      t ..      all keys      "van d" .. "van e"
  *     list    eu        eu 2/4      .. eu     after eu .. us
  *     hash    3/64
  *
- * What stands behind the dots is not in the interval. "2/4" is the second of four equal parts of
- * the hashes. A bound that is more than one plain word stands in quotes. Pure.
+ * The upper bound is exclusive. "2/4" is the second of four equal parts of the hash space. A bound
+ * that is not a single plain word is quoted.
  */
 #ifndef QUOIT_PROTO_ORDER_SPAN_TEXT_H
 #define QUOIT_PROTO_ORDER_SPAN_TEXT_H

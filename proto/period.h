@@ -1,9 +1,9 @@
-/* period: the hours, days, months or years that the first parts of a time bucket name. Pure.
+/* period: the hours, days, months or years that are the key prefixes of a time bucket. Pure.
  *
  *     hour 2026-12-29T13     day 2026-12-29     month 2026-12     year 2026
  *
- * Periods are UTC, and their names sort as their times do. A period's *number* counts from the one
- * that begins with 1970. No name exists for a time after the year 9999.
+ * Periods are in UTC, and their names sort chronologically. A period's *number* counts from the one
+ * that starts in 1970. Times after the year 9999 have no name.
  */
 #ifndef QUOIT_PROTO_PERIOD_H
 #define QUOIT_PROTO_PERIOD_H

@@ -1,12 +1,14 @@
-/* spread_key: the keys under which a key that spreads is stored. Pure.
+/* spread_key: derives the keys under which a spread key is stored, to divide a hot key's load.
+ * Pure.
  *
  *     derived key   KEY ":~" index "of" N        likes:~03of16
  *     index         two digits, from 00 to N - 1. For a record: the first 64 bits of
  *                   murmur3_x64_128(seed 0; sort key), modulo N
  *
- * The ':' keeps the first part of a key that has none. All derived keys of one key and N have the
- * same length, and the suffix can be read from the end, so no two keys or numbers share one.
- * Programs in other languages follow this rule (docs/operate/hot-spots.md): it must never change.
+ * The ':' preserves the key prefix of a key that contains none. All derived keys of one key and N
+ * have the same length, and the suffix can be parsed from the end, so different keys or values of N
+ * never share a derived key. Programs in other languages follow this rule
+ * (docs/operate/hot-spots.md), so it must never change.
  */
 #ifndef QUOIT_PROTO_SPREAD_KEY_H
 #define QUOIT_PROTO_SPREAD_KEY_H

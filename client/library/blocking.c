@@ -1,9 +1,9 @@
 /* blocking: the blocking functions of quoit.h.
  *
- * A blocking call is an asynchronous request, and turns of the edge until the request has ended.
- * Its callback copies the result into the handle, so that the result outlives the turn; a large
- * value stays in the buffer that it was read into, which the handle takes. Inside a callback the
- * request is refused when it is submitted, so a handle has one such call at a time.
+ * A blocking call submits an asynchronous request, and runs the event loop until it completes. Its
+ * callback copies the result into the handle, so that the result outlives the loop iteration; a
+ * large value stays in its receive buffer, which the handle takes over. A blocking call from inside
+ * a callback is rejected on submission, so a handle has at most one at a time.
  */
 #include "client/library/handle.h"
 #include "client/library/spread.h"

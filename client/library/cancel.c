@@ -1,7 +1,8 @@
-/* cancel: how a program ends a call early: quoit_stop_when and quoit_cancel.
+/* cancel: lets an application end a call early: quoit_stop_when and quoit_cancel.
  *
- * The program is asked by the clock, not after signals: libuv goes on waiting when one arrives, and
- * it may arrive in another thread. Without a callback, a call reads no clock for this.
+ * The callback is polled on a timer rather than after signals: libuv keeps waiting when a signal
+ * arrives, and it may be delivered to another thread. Without a callback, a call does not read the
+ * clock for this.
  */
 #include "client/library/handle.h"
 

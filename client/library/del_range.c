@@ -1,10 +1,10 @@
-/* del_range: quoit_del_range. del_range_rules.h has its rules.
+/* del_range: implements quoit_del_range. Its rules are in del_range_rules.h.
  *
- * It is two walks of one reader. The first probes each partition for the stamp; a partition that
- * fails there is a gap of the second, since the stamp may lie below its records. The second lists
- * the keys that any replica holds, and each gets a delete of its own. The listing waits while
- * DEL_RANGE_WINDOW deletes are in flight. For a key that spreads, each of the two is repeated for
- * one derived key after the other, until one fails.
+ * It makes two passes with one reader. The first probes each partition's clock to choose the delete
+ * timestamp; a partition that fails here is reported as a gap in the second pass, since the
+ * timestamp may be lower than its records. The second lists the keys that any replica has, and
+ * sends one delete for each. Listing pauses while DEL_RANGE_WINDOW deletes are in flight. For a
+ * spread key, each pass is repeated for one derived key after another, until one fails.
  */
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
-/* error_codes: names and sentences of what the functions of quoit.h return.
+/* error_codes: the names and messages of the return codes in quoit.h.
  *
- * Calls return errors negated, so 1 is the outcome of a get and not an internal error. The other
- * positive numbers of errors are taken for those errors.
+ * Calls return errors negated, so 1 means the outcome of a get, not an internal error. Any other
+ * positive error number is treated as that error.
  */
 #include "proto/api/quoit.h"
 #include "proto/base/err.h"

@@ -1,4 +1,5 @@
-/* explain: quoit_explain. It prunes the bucket's map as a node prunes a select. */
+/* explain: implements quoit_explain. It prunes the bucket's partition map the same way a node
+ * prunes a select. */
 #include "client/library/handle.h"
 #include "client/library/scan/query.h"
 #include "proto/results/sized.h"

@@ -1,4 +1,4 @@
-/* handle: makes and frees a handle, and runs the turns of its edge (client_uv.c). */
+/* handle: creates and frees a handle, and runs its event loop (client_uv.c). */
 #include "client/library/handle.h"
 
 #include <assert.h>

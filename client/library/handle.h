@@ -1,4 +1,4 @@
-/* handle: what a `struct quoit` holds. Shared by the files that implement quoit.h. */
+/* handle: the definition of `struct quoit`, shared by the files that implement quoit.h. */
 #ifndef QUOIT_CLIENT_HANDLE_H
 #define QUOIT_CLIENT_HANDLE_H
 

@@ -1,5 +1,5 @@
-/* indexes: see indexes.h. Programs have paths as text, and nodes have them packed. Whether a name,
- * a path or a tag fits the bucket is judged by the node. */
+/* indexes: see indexes.h. Callers give paths as text, and nodes store them packed. The node
+ * validates names, paths and tags against the bucket. */
 #include "client/library/indexes.h"
 
 #include <assert.h>

@@ -1,8 +1,8 @@
-/* iter: the iterator of quoit.h, and quoit_count. Both are one walk of a reader, or for a key that
- * spreads a merge of several.
+/* iter: the iterator of quoit.h, and quoit_count. Each is a single scan (scan_reader.h), or for a
+ * spread key a merge of several.
  *
- * Within a page, quoit_iter_next makes no system call and allocates nothing. Before it gives the
- * first record of a page, it sends the requests for the following ones.
+ * Within a page, quoit_iter_next makes no system call and no allocation. Before it returns the
+ * first record of a page, it prefetches the following pages.
  */
 #include "client/library/spread_merge.h"
 #include "proto/results/sized.h"

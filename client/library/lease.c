@@ -1,7 +1,7 @@
-/* lease: taking, renewing and releasing the key of a lock. See lease.h.
+/* lease: acquires, renews and releases a lock. See lease.h.
  *
- * The key's value names the holder and is unique. Renewal and release are conditional on it, so
- * they never touch the lock of another, however late they arrive.
+ * The key's value identifies the holder and is unique. Renewal and release are conditional on it,
+ * so they never affect another holder's lock, however late they arrive.
  */
 #include "client/library/lease.h"
 

@@ -1,9 +1,9 @@
-/* lease: what a `struct quoit_lease` holds. quoit_api/leases.h tells what it is for.
+/* lease: the definition of `struct quoit_lease`. quoit_api/leases.h explains its use.
  *
  *     NEW --take--> HELD --release--> RELEASED          NEW --release--> RELEASED
  *
- * A lease that is HELD can be lost, for good: by time, which whoever looks at it first notes, or
- * because the cluster says that the key is not ours. The latter is called *broken*.
+ * A HELD lease can be lost permanently: by expiry, which is recorded by whoever checks it first, or
+ * because the cluster reports that the key is not ours. The latter is called *broken*.
  */
 #ifndef QUOIT_CLIENT_LEASE_H
 #define QUOIT_CLIENT_LEASE_H

@@ -1,11 +1,11 @@
-/* lease_keepalive: the thread that renews a lease. See lease.h.
+/* lease_keepalive: the background thread that renews a lease. See lease.h.
  *
- * It borrows the lease's handle, which knows the ring and has connections that are logged in. A
- * handle of its own would have to find the cluster anew, perhaps during an outage.
+ * It borrows the lease's handle, which already has the ring and authenticated connections. A
+ * separate handle would have to discover the cluster again, possibly during an outage.
  *
- * exit() cleans up OpenSSL while other threads still run, and a renewal with TLS would crash then.
- * So an exit handler first ends the renewals of the whole process. It is set after a handle has
- * set up OpenSSL, and therefore runs before OpenSSL's own.
+ * exit() cleans up OpenSSL while other threads are still running, which would crash a renewal over
+ * TLS. So an exit handler first stops all renewals in the process. It is registered after a handle
+ * has initialized OpenSSL, and therefore runs before OpenSSL's own.
  */
 #include <poll.h>
 #include <signal.h>

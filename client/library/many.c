@@ -1,17 +1,17 @@
-/* many: the functions of quoit.h that get, put or delete many keys in one call.
+/* many: the batch functions of quoit.h, which get, put or delete many keys in one call.
  *
- * Each key is an ordinary request, so it is routed and retried like any other, and nodes need no
- * operation for this. The requests of one turn to one connection leave in one write.
+ * Each key is an ordinary request, routed and retried like any other, so nodes need no batch
+ * operation. Requests to the same connection in one loop iteration are sent in a single write.
  *
- * A *window* limits the requests in flight, in number and in bytes, because each request's time-out
- * runs from the moment at which it is queued. The size of values is not known before the first
- * reply, so gets begin with a small window. That costs a second round trip, which is saved if the
- * handle's last gets of many keys, in the same bucket, found small values on a node nearby.
+ * A *window* limits the number and bytes of requests in flight, because each request's timeout
+ * starts when it is queued. Value sizes are unknown before the first reply, so gets start with a
+ * small window. That costs a second round trip, which is avoided if the handle's last batch gets in
+ * the same bucket found small values on a nearby node.
  *
- * A call *stops* when going on is useless: no node can be reached or lets the handle in, nothing
- * has succeeded for a whole time-out, or no more values fit into the results. Requests in flight
- * then run to their end, and the remaining keys fail without being sent. If the program stops the
- * call, those in flight end at once.
+ * A call *stops* when continuing is pointless: no node is reachable or accepts the login, nothing
+ * has succeeded for a whole timeout, or no more values fit in the results. Requests in flight then
+ * complete, and the remaining keys fail without being sent. If the caller stops the call, requests
+ * in flight end immediately.
  */
 #include <stdlib.h>
 

@@ -1,10 +1,11 @@
-/* scan_reader: runs a query on a handle. Sends the requests that its walk asks for, and polls.
+/* scan_reader: runs a scan or query on a handle: sends the requests that its walk (scan/walk.h)
+ * asks for, and polls.
  *
- * The query of a bucket first needs the ring, for the number of partitions; that of a key does not.
- * In a bucket with partitions of its own it fetches the map instead, if that is worth the wait.
- * Requests are submitted only in reader_poll, never in a callback, so a reader is idle between the
- * program's calls. Reading ahead stops at half of the handle's max_requests: the other half stays
- * free for the program, and for the pages that other readers are waiting for.
+ * A query over a bucket first needs the ring, for the number of partitions; a query for one key
+ * does not. In a bucket with its own partitions it fetches the partition map instead, if that is
+ * worth the wait. Requests are submitted only in reader_poll, never in a callback, so a reader is
+ * idle between the application's calls. Prefetching stops at half of the handle's max_requests: the
+ * other half stays free for the application, and for pages that other readers are waiting for.
  */
 #ifndef QUOIT_CLIENT_SCAN_READER_H
 #define QUOIT_CLIENT_SCAN_READER_H

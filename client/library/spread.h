@@ -1,7 +1,8 @@
-/* spread: single requests for a key that spreads (quoit_api/spread.h).
+/* spread: single requests for a spread key: a hot key that is stored under several derived keys
+ * (quoit_api/spread.h).
  *
- * Such a request becomes one for a derived key, or a transaction over all of them, before the
- * session sees it. So its attempts keep their key, and follow the usual rules.
+ * Such a request is rewritten into one for a derived key, or into a transaction over all of them,
+ * before the session sees it. So its retries keep the same key, and follow the usual rules.
  */
 #ifndef QUOIT_CLIENT_SPREAD_H
 #define QUOIT_CLIENT_SPREAD_H

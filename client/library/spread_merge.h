@@ -1,13 +1,13 @@
-/* spread_merge: reads the derived keys of a key that spreads side by side, and gives their records
- * in the order of the sort keys.
+/* spread_merge: scans the derived keys of a spread key in parallel, and merges their records in
+ * sort key order.
  *
- * Each derived key has a reader of its own, a *part*. The program's reader, the *whole*, sends
- * nothing: its walk is told of each record that is given and of the end, so limit, progress and
- * token are those of a plain scan. A sort key lies under one derived key only, so the last one that
- * was given is the position in all of them.
+ * Each derived key has its own reader, a *part*. The caller's reader, the *whole*, sends nothing:
+ * its walk is notified of each record returned and of the end, so limit, progress and page token
+ * work as in a plain scan. A sort key is stored under only one derived key, so the last one
+ * returned is the position in all of them.
  *
- * A record is given only when each part has one, or is finished. So the first part that fails ends
- * the query, and the token leads to all that is left.
+ * A record is returned only when every part has one or is finished. So the first part that fails
+ * ends the query, and the page token covers everything that remains.
  */
 #ifndef QUOIT_CLIENT_SPREAD_MERGE_H
 #define QUOIT_CLIENT_SPREAD_MERGE_H

@@ -1,4 +1,4 @@
-/* tenants: the limits for tenants, between the wire and quoit.h. */
+/* tenants: converts tenant limits between wire messages and the public structs. */
 #ifndef QUOIT_CLIENT_TENANTS_H
 #define QUOIT_CLIENT_TENANTS_H
 

@@ -1,12 +1,14 @@
-/* transact: quoit_transact, which runs a program's body until it commits on unchanged reads.
+/* transact: implements quoit_transact, an optimistic transaction: it reruns the application's body
+ * until it commits with its reads unchanged.
  *
- * A run reads with plain gets and holds no key. Its commit is one transaction: a check for each key
- * that it has read, then its updates. A failed check voids the run. Where it can, a key's first
- * update carries the check as its condition, so that the key is one item.
+ * A run reads with plain gets and locks no key. Its commit is one transaction: a check for each key
+ * that it read, followed by its updates. A failed check invalidates the run. Where possible, a
+ * key's first update carries the check as its condition, so that the key takes only one item.
  *
- * Every other end that the reads may have caused is believed only after the checks alone have
- * passed: an abort, a failed call of the body, and a refused update. For the last, it is not enough
- * that the checks stood in front, since a node looks at all keys at once and names any that fails.
+ * Any other outcome that stale reads could have caused is trusted only after the checks alone have
+ * passed: an abort, a failed call in the body, or a refused update. For a refused update it is not
+ * enough that the checks came first, since a node examines all keys at once and may report any one
+ * that fails.
  */
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
-/* txn: checks a program's transaction and queues it, and tells the program what its answer means.
- * session_strong.c has the rules of its attempts. */
+/* txn: validates and submits a transaction, and converts the response into the caller's result. The
+ * retry rules are in session_strong.c. */
 #ifndef QUOIT_CLIENT_TXN_H
 #define QUOIT_CLIENT_TXN_H
 

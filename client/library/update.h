@@ -1,4 +1,4 @@
-/* update: checks a program's struct quoit_update, and says what the answer to one means. Pure. */
+/* update: validates a struct quoit_update, and interprets the response to it. Pure. */
 #ifndef QUOIT_CLIENT_UPDATE_H
 #define QUOIT_CLIENT_UPDATE_H
 

@@ -1,5 +1,5 @@
-/* users: converts users, roles and their orders between the structs of quoit_access.h and the
- * wire's. */
+/* users: converts users, roles and the requests that change them between the structs of
+ * quoit_access.h and wire messages. */
 #ifndef QUOIT_CLIENT_USERS_H
 #define QUOIT_CLIENT_USERS_H
 

@@ -1,8 +1,9 @@
-/* watch: the watches of quoit.h. Runs a watcher on a handle: sends what it asks for, and polls.
+/* watch: the change feed functions of quoit.h. It runs a watcher on a handle: sends its requests,
+ * and polls.
  *
- * As in scan_reader.c, requests are submitted only in the program's calls, never in a callback. A
- * watch takes at most half of the handle's max_requests. Within a page, quoit_watch_next makes no
- * system call; before it gives the first event of one, it sends the next requests.
+ * As in scan_reader.c, requests are submitted only during the application's calls, never in a
+ * callback. A watch uses at most half of the handle's max_requests. Within a page, quoit_watch_next
+ * makes no system call; before it returns the first event of a page, it sends the next requests.
  */
 #include <stdlib.h>
 

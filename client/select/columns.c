@@ -1,4 +1,4 @@
-/* columns: what follows SELECT, GROUP BY and ORDER BY. See parser.h. */
+/* columns: parses the select list, GROUP BY and ORDER BY. See parser.h. */
 #include "client/select/parser.h"
 #include "client/select/unsupported.h"
 #include "proto/base/chars.h"

@@ -1,7 +1,7 @@
-/* condition: what follows WHERE, as postfix instructions. See parser.h.
+/* condition: compiles the WHERE clause to postfix instructions. See parser.h.
  *
- * Operators wait on a stack until one that binds less closely comes (Dijkstra's shunting yard), so
- * nothing recurses.
+ * Operators wait on a stack until one of lower precedence arrives (Dijkstra's shunting yard), so
+ * there is no recursion.
  */
 #include "client/select/parser.h"
 #include "client/select/unsupported.h"

@@ -1,8 +1,7 @@
-/* diagnostics: what the pages of a select have counted, and the sentences that follow from it.
- * Pure.
+/* diagnostics: sums the counters in a query's pages, and derives warnings from them. Pure.
  *
- * Values have no schema, so a misspelt field or a number that is stored as text is no error: the
- * query just matches too little. Remarks name such causes.
+ * Values have no schema, so a misspelt field, or a number stored as text, is not an error: the
+ * query just matches too few records. The warnings point out such causes.
  */
 #ifndef QUOIT_CLIENT_SELECT_DIAGNOSTICS_H
 #define QUOIT_CLIENT_SELECT_DIAGNOSTICS_H

@@ -1,4 +1,4 @@
-/* explain_progress: what a select tells beside its rows: its progress, its gaps and its plan. */
+/* explain_progress: reports a query's plan (EXPLAIN), its progress and its gaps. */
 #include "client/select/select_state.h"
 #include "proto/base/chars.h"
 #include "proto/results/sized.h"

@@ -1,9 +1,10 @@
-/* join: gets the records that rows name, and keeps their columns. See select_state.h.
+/* join: the lookup join: fetches the records that rows refer to, and caches their columns. See
+ * select_state.h.
  *
- * A row stays in its page or fold until its partner is known, so a page token never passes a row
- * that was not given. When the next row's key is not in the cache, one batch gets it and the
- * missing keys of the rows behind it. A get ahead that fails, or does not fit, is made again when
- * its row is the next. A full cache is emptied, and the batches shrink to what fits.
+ * A row stays in its page or fold until its joined record is known, so a page token never skips a
+ * row that was not returned. When the next row's key is not cached, one batch fetches it along with
+ * the missing keys of the following rows. A prefetch that fails, or does not fit, is retried when
+ * its row comes up. A full cache is cleared, and the batches shrink to what fits.
  */
 #include <stdio.h>
 

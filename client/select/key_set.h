@@ -1,6 +1,7 @@
-/* key_set: byte strings, each with room for a row. Pure.
+/* key_set: a set of byte strings, each with space for a row. Pure.
  *
- * Those who write records choose the strings, so this is a balanced tree and no hash table.
+ * The strings are chosen by whoever writes the records, so this is a balanced tree rather than a
+ * hash table.
  */
 #ifndef QUOIT_CLIENT_SELECT_KEY_SET_H
 #define QUOIT_CLIENT_SELECT_KEY_SET_H

@@ -1,12 +1,12 @@
-/* lexer: cuts the text of a select into tokens, and words the parser's mistakes. Pure.
+/* lexer: splits SQL text into tokens, and formats the parser's syntax errors. Pure.
  *
  * No word is reserved. A keyword is a path of one bare name, so `order.id`, `.order` and `"order"`
- * are never one, and the parser takes `order` for a field wherever no keyword may stand.
+ * are never keywords, and the parser treats `order` as a field wherever no keyword is allowed.
  *
- * Each lexer_take notes what it has looked for in vain at the present token. A syntax error lists
- * these, so it says what may stand there without a second grammar.
+ * Each lexer_take records what it expected but did not find at the current token. A syntax error
+ * lists these, so it can say what is allowed there without a second grammar.
  *
- * The first mistake stays. After it, the present token is the end.
+ * Only the first error is kept. After it, the current token is the end of input.
  */
 #ifndef QUOIT_CLIENT_SELECT_LEXER_H
 #define QUOIT_CLIENT_SELECT_LEXER_H

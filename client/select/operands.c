@@ -1,4 +1,4 @@
-/* operands: the paths, constants and names of a select. See parser.h. */
+/* operands: parses the paths, constants and names in a query. See parser.h. */
 #include <math.h>
 
 #include "client/select/parser.h"

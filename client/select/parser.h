@@ -1,4 +1,4 @@
-/* parser: what the files that make a statement share. Functions return false after a mistake. */
+/* parser: shared by the files of the SQL parser. Functions return false after an error. */
 #ifndef QUOIT_CLIENT_SELECT_PARSER_H
 #define QUOIT_CLIENT_SELECT_PARSER_H
 

@@ -1,8 +1,8 @@
-/* prepare: from the names in a statement to a plan and its reader. See select_state.h.
+/* prepare: resolves the names in a statement, and creates its plan and reader. See select_state.h.
  *
- * A handle whose ring is fresh asks nothing. Before a name counts as unknown, the ring is fetched,
- * and for a bucket a node is asked to find it: it may just have been made through another node. A
- * plan that an old ring has misled fails at its first pages, and is made anew.
+ * A handle with a fresh ring sends no request. Before a name is reported as unknown, the ring is
+ * fetched, and for a bucket a node is asked to look it up, since it may just have been created
+ * through another node. A plan based on a stale ring fails on its first pages, and is then rebuilt.
  */
 #include "client/select/select_state.h"
 #include "proto/level.h"

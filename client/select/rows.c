@@ -1,7 +1,8 @@
-/* rows: runs a prepared select, and makes the program's rows. See select_state.h.
+/* rows: executes a prepared query, and builds the result rows. See select_state.h.
  *
- * The walk shows each page once, however often it was asked for, and that is when its fold and its
- * counts are merged. Records wait in the walk's pages until the program takes their rows.
+ * The walk delivers each page exactly once, however often it was requested, and that is when its
+ * partial aggregates (its fold) and counters are merged. Records stay in the walk's pages until the
+ * application consumes their rows.
  */
 #include <stdarg.h>
 #include <stdio.h>

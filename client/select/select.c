@@ -1,4 +1,4 @@
-/* select: the quoit_select functions: their checks, and their waiting. See select_state.h. */
+/* select: the quoit_select functions: argument checks and blocking. See select_state.h. */
 #include <stdlib.h>
 
 #include "client/select/select_state.h"

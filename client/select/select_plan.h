@@ -1,7 +1,9 @@
-/* select_plan: which records of a bucket a statement asks for, and through which index. Pure.
+/* select_plan: the query planner: chooses which records of a bucket to read, and through which
+ * index. Pure.
  *
- * A plan only narrows what is read: nodes run the whole condition on all of it. So it is right as
- * long as it leaves out no match, and it looks only at terms (proto/query/program_terms.h).
+ * A plan only narrows what is read; nodes evaluate the whole condition on all of it. So a plan is
+ * correct as long as it excludes no match, and it considers only the top-level conjuncts, or
+ * *terms* (proto/query/program_terms.h).
  *
  *     term                          reads
  *     _key = or IN                  those keys, each as a partition of the walk
@@ -10,10 +12,11 @@
  *     any of these on _sort         those sort keys
  *     = or IN, a named global index the entries of those values, each as a partition of the walk
  *
- * A local index is the one named, else the first with an equality, else the first with a range.
+ * The local index is the one named in the query, else the first with an equality, else the first
+ * with a range.
  *
- * If an index has a field below a member with the bucket's name, no path is qualified: the records
- * have that member, and the index must go on serving it.
+ * If an index has a field below a member with the bucket's name, no path is treated as qualified by
+ * that name: the records have such a member, and the index must keep serving it.
  */
 #ifndef QUOIT_CLIENT_SELECT_SELECT_PLAN_H
 #define QUOIT_CLIENT_SELECT_SELECT_PLAN_H

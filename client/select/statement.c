@@ -1,4 +1,4 @@
-/* statement: see statement.h. This file has the clauses, and writes the programs. */
+/* statement: see statement.h. This file parses the clauses, and generates the programs. */
 #include <stdlib.h>
 
 #include "client/select/parser.h"

@@ -1,11 +1,11 @@
-/* statement: the text of a select, parsed. Pure; it knows nothing of the cluster.
+/* statement: a parsed SELECT statement. Pure; it knows nothing about the cluster.
  *
  *     SELECT items FROM bucket [[AS] a] [USE INDEX ([name])]
  *       [LEFT [OUTER] JOIN bucket [[AS] b] ON b._key = path]
  *       [WHERE condition] [GROUP BY paths] [ORDER BY item [ASC | DESC], ...] [LIMIT n] [;]
  *
- * All that nodes do is in `program`. Its items are the columns of the bucket's own records, and
- * those that are only sorted or joined by.
+ * Everything that nodes execute is in `program`. Its items are the columns from the bucket's own
+ * records, plus those used only for sorting or joining.
  */
 #ifndef QUOIT_CLIENT_SELECT_STATEMENT_H
 #define QUOIT_CLIENT_SELECT_STATEMENT_H

@@ -1,4 +1,4 @@
-/* unsupported: the SQL that selects do not have, and what to do instead. Pure. */
+/* unsupported: error messages for unsupported SQL features, with what to do instead. Pure. */
 #ifndef QUOIT_CLIENT_SELECT_UNSUPPORTED_H
 #define QUOIT_CLIENT_SELECT_UNSUPPORTED_H
 

@@ -1,4 +1,4 @@
-/* chars: text that ends with a NUL, in buffers of the caller. Pure. */
+/* chars: helpers for NUL-terminated strings in caller-provided buffers. Pure. */
 #ifndef QUOIT_PROTO_BASE_CHARS_H
 #define QUOIT_PROTO_BASE_CHARS_H
 

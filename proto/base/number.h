@@ -1,4 +1,4 @@
-/* number: small functions of unsigned numbers, for all rooms. Pure. */
+/* number: small helpers for unsigned integers. Pure. */
 #ifndef QUOIT_PROTO_BASE_NUMBER_H
 #define QUOIT_PROTO_BASE_NUMBER_H
 

@@ -1,4 +1,5 @@
-/* unit: reads a number and its unit, which must make up the whole text. Pure. */
+/* unit: parses a number with a unit, such as a size or a duration. The whole text must match. Pure.
+ */
 #ifndef QUOIT_PROTO_BASE_UNIT_H
 #define QUOIT_PROTO_BASE_UNIT_H
 

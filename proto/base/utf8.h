@@ -1,6 +1,6 @@
-/* utf8: reads and writes characters, whatever the locale is. Pure.
+/* utf8: decodes and encodes UTF-8, regardless of the locale. Pure.
  *
- * Only what JSON may carry is well-formed: no surrogates, nothing overlong, nothing above U+10FFFF.
+ * Only what JSON allows is well-formed: no surrogates, no overlong forms, nothing above U+10FFFF.
  */
 #ifndef QUOIT_PROTO_BASE_UTF8_H
 #define QUOIT_PROTO_BASE_UTF8_H

@@ -1,8 +1,8 @@
-/* activity_json: what is hot, slow and connected as JSON, with the names of docs/reference/json.md.
- * Also the words that the JSON and the screens share. Pure.
+/* activity_json: hot keys, slow requests and connections as JSON, with the names in
+ * docs/reference/json.md. Also the wording that JSON and text output share. Pure.
  *
- * Users' bytes come twice: exactly, as `key` or `key_b64`, and as `shown`, the text that a terminal
- * gets, in which invisible characters and invalid bytes are escaped.
+ * User data appears twice: exactly, as `key` or `key_b64`, and as `shown`, the text for a terminal,
+ * in which invisible characters and invalid bytes are escaped.
  */
 #ifndef QUOIT_PROTO_JSON_ACTIVITY_JSON_H
 #define QUOIT_PROTO_JSON_ACTIVITY_JSON_H

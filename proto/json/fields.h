@@ -1,4 +1,4 @@
-/* fields: a JSON object as a table, with one row for each member.
+/* fields: builds a JSON object declaratively, from a table with one row per member.
  *
  *     json_t *object = FIELDS({
  *         field_text("node", m->name),
@@ -6,9 +6,9 @@
  *         FIELD_IF(is_verbose, field_json("steps", steps_json(job))),
  *     });
  *
- * The members keep the order of the rows. A row owns its value and hands it to the object. A row
- * without a value is left out: that is also what becomes of a text that is not UTF-8, and of a
- * value for which there is no memory.
+ * Members keep the order of the rows. A row owns its value and transfers it to the object. A row
+ * without a value is omitted; so is a text that is not UTF-8, and a value that could not be
+ * allocated.
  */
 #ifndef QUOIT_PROTO_JSON_FIELDS_H
 #define QUOIT_PROTO_JSON_FIELDS_H

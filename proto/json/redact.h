@@ -1,7 +1,8 @@
-/* redact: the sentences of problems and jobs, as the page and `quoit top` show them. Pure.
+/* redact: redacts the descriptions of problems and jobs for the web console and `quoit top`. Pure.
  *
- * A sentence is made long before anybody looks, and some have bounds in them, which are pieces of
- * keys. Those are shown as they are only to a viewer who may read all buckets: reads_all.
+ * A description is built long before anyone views it, and some contain partition bounds, which are
+ * fragments of keys. These are shown unredacted only to a viewer who may read all buckets
+ * (reads_all).
  */
 #ifndef QUOIT_PROTO_JSON_REDACT_H
 #define QUOIT_PROTO_JSON_REDACT_H

@@ -1,6 +1,7 @@
-/* aggregate: the state of one count, sum, avg, min or max in one group; a part of fold.h. Pure.
+/* aggregate: the running state of one count, sum, avg, min or max in one group. Used by fold.h.
+ * Pure.
  *
- * A state of zeros has seen nothing. Functions that return int return 0 or -ERR_NO_MEMORY.
+ * A zeroed state has seen no input. Functions that return int return 0 or -ERR_NO_MEMORY.
  */
 #ifndef QUOIT_PROTO_QUERY_AGGREGATE_H
 #define QUOIT_PROTO_QUERY_AGGREGATE_H

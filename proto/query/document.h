@@ -1,16 +1,16 @@
-/* document: the JSON reader. One pass checks a whole value and finds all wanted fields, without
- * recursion or allocation. Pure.
+/* document: the JSON parser for queries and indexes. A single pass validates a whole value and
+ * finds all requested fields, without recursion or allocation. Pure.
  *
- * Indexes on disk depend on its verdicts, so they must never change:
+ * Indexes on disk depend on how it interprets a value, so these rules must never change:
  *
- *   - A document is one value of RFC 8259, of any type, in UTF-8. A byte order mark before it is
- *     skipped. Bytes that are not UTF-8, or more than DOCUMENT_DEPTH_MAX open brackets, make the
- *     whole value "not JSON".
- *   - An escaped surrogate without its partner, which JavaScript writes for a cut string, reads as
- *     U+FFFD. \u0000 is a character like any other.
- *   - Names are compared after unescaping. Of two members with one name only the last exists, so
- *     {"a":{"b":1},"a":{}} has no a.b.
- *   - Numbers may have any length, and are read as decimal.h says.
+ *   - A document is one RFC 8259 value, of any type, in UTF-8. A leading byte order mark is
+ *     skipped. Invalid UTF-8, or more than DOCUMENT_DEPTH_MAX open brackets, makes the whole value
+ *     "not JSON".
+ *   - An escaped lone surrogate, which JavaScript writes for a truncated string, reads as U+FFFD.
+ *     \u0000 is a character like any other.
+ *   - Names are compared after unescaping. Of two members with the same name only the last exists,
+ *     so {"a":{"b":1},"a":{}} has no a.b.
+ *   - Numbers may have any length, and are parsed as described in decimal.h.
  *   - A value that is not JSON has no fields. As a whole, `_value`, it is the string of its bytes.
  */
 #ifndef QUOIT_PROTO_QUERY_DOCUMENT_H

@@ -1,8 +1,8 @@
-/* fold: groups, or a ranking of rows; see fold.h, and README.md for the packed form.
+/* fold: computes groups or top-N rows; see fold.h, and README.md for the packed form.
  *
- * A program with groups or aggregates fills the groups. At the end each becomes an entry of the
- * ranking, with its values to break ties. Any other program fills the ranking at once, and the key
- * and sort key break ties.
+ * A program with groups or aggregates fills the group table. At the end each group becomes an entry
+ * in the top-N list, with its values as tie-breakers. Any other program fills the top-N list
+ * directly, with key and sort key as tie-breakers.
  */
 #include "proto/query/fold.h"
 

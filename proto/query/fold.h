@@ -1,14 +1,16 @@
-/* fold: the aggregates, groups or first rows of the records that have matched so far. Pure.
+/* fold: a *fold* is a mergeable partial result: the aggregates, groups or top-N rows of the records
+ * that have matched so far. Pure.
  *
  *     node:     new, add for each match of a page, pack
  *     library:  new, merge for each page, finish, row
  *
- * The rows do not depend on how records were divided into pages, or on the order of the pages. Only
- * a sum of reals may: it is kept with about 106 bits, and rounded to 53 at the end.
+ * The result does not depend on how records were divided into pages, or on the order of the pages.
+ * The only exception is a sum of reals: it is kept with about 106 bits, and rounded to 53 at the
+ * end.
  *
- * Rows come in the program's order. Ties, and groups without an order, go by the values of the
- * groups, or by the key and sort key. 1 and 1.0 are one group, which shows as 1. Aggregates without
- * groups give one row, also of no records.
+ * Rows are in the program's order. Ties, and groups without an order, are sorted by the group
+ * values, or by key and sort key. 1 and 1.0 are the same group, shown as 1. Aggregates without
+ * groups produce one row, even for no records.
  *
  * After any failure, a fold can only be freed.
  */

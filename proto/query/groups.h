@@ -1,7 +1,8 @@
-/* groups: a hash table from the packed values of a group to its aggregates; a part of fold.h. Pure.
+/* groups: the hash table for GROUP BY, from a group's packed values to its aggregates. Used by
+ * fold.h. Pure.
  *
- * Users choose the values, so the hash has a key. The groups are also in a list, newest first,
- * whose order does not depend on that key.
+ * Users control the values, so the hash is keyed. The groups are also linked in a list, newest
+ * first, whose order does not depend on the hash key.
  */
 #ifndef QUOIT_PROTO_QUERY_GROUPS_H
 #define QUOIT_PROTO_QUERY_GROUPS_H

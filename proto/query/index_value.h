@@ -1,14 +1,14 @@
-/* index_value: a field as the entries of indexes have it (README.md). Pure; stored on disks, so it
- * must never change.
+/* index_value: encodes a field for use in index entries (README.md). Pure. The encoding is stored
+ * on disk, so it must never change.
  *
- * Booleans, numbers and strings have entries. Null, arrays and objects have none: the functions
- * return 0 for them, and else the length of what they wrote.
+ * Booleans, numbers and strings are indexed. Null, arrays and objects are not: the functions return
+ * 0 for them, and otherwise the length written.
  *
- * LOCAL indexes have encoded values. Their bytes never reverse the order of two data, and none is
- * the beginning of another. Different data may have the same one, so the filter decides.
+ * LOCAL indexes use an order-preserving encoding, in which no value is a prefix of another.
+ * Different values may have the same encoding, so the filter has the last word.
  *
- * GLOBAL indexes have hashed values: the same for equal data, and of all of a long string. Long
- * integers are rounded first, so here too the filter decides.
+ * GLOBAL indexes use a hash, which is the same for equal values and covers all of a long string.
+ * Long integers are rounded first, so here too the filter has the last word.
  */
 #ifndef QUOIT_PROTO_QUERY_INDEX_VALUE_H
 #define QUOIT_PROTO_QUERY_INDEX_VALUE_H

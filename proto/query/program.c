@@ -1,7 +1,7 @@
-/* program: judges and projects records; see program.h.
+/* program: evaluates a program's condition and projection on records; see program.h.
  *
- * Truths are ordered, false < unknown < true. AND is then the lower of two, OR the higher, and NOT
- * the mirror image.
+ * Truth values are ordered, false < unknown < true. AND is then the minimum, OR the maximum, and
+ * NOT the mirror image.
  */
 #include "proto/query/program.h"
 

@@ -1,12 +1,12 @@
-/* program: what a query asks of each record: a condition, the items of a row, groups and an order.
- * Pure.
+/* program: a compiled query, which nodes run on each record: a condition, the columns of a row,
+ * groups and an order. Pure.
  *
- * The library builds one (program_build.h) and sends its bytes (README.md). Both ends read them
- * with program_read, which is the only check that a program gets.
+ * The library builds a program (program_build.h) and sends its bytes (README.md). Both ends decode
+ * them with program_read, which is the only validation that a program gets.
  *
- * The condition is postfix, without jumps, in the three-valued logic of SQL. A comparison with
- * null, or with a datum of another class, is unknown; only a record for which the whole is true
- * matches.
+ * The condition is postfix, has no jumps, and uses SQL's three-valued logic. A comparison with
+ * null, or with a value of another class, is unknown; a record matches only if the whole condition
+ * is true.
  */
 #ifndef QUOIT_PROTO_QUERY_PROGRAM_H
 #define QUOIT_PROTO_QUERY_PROGRAM_H

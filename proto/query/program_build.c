@@ -1,6 +1,7 @@
-/* program_build: collects the parts of a program, and writes them; see program_build.h.
+/* program_build: collects the parts of a program, and serializes them; see program_build.h.
  *
- * It has sentences for what a user can get wrong. For all else it asks program_read.
+ * It has error messages for mistakes that a user can make, and relies on program_read for all other
+ * checks.
  */
 #include "proto/query/program_build.h"
 

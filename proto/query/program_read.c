@@ -1,7 +1,8 @@
-/* program_read: checks the bytes of a program, and notes where its parts are; README.md draws them.
+/* program_read: validates the bytes of a program, and records where its parts are. README.md has
+ * the format.
  *
- * What passes here is run without a further check: every index is within its list, each test has
- * the constants that it needs, and the condition leaves exactly one truth.
+ * A program that passes is run without further checks: every index is within its list, each test
+ * has the constants it needs, and the condition leaves exactly one truth value.
  */
 #include "proto/base/bytes.h"
 #include "proto/query/program.h"

@@ -1,8 +1,9 @@
-/* program_terms: what all matches of a program have in common, for pruning and indexes. Pure.
+/* program_terms: extracts the top-level conjuncts of a program's condition, for pruning and index
+ * selection. Pure.
  *
- * A term is a test that only AND joins to the whole condition: nothing under OR or NOT. So each
- * term is true of each match. A qualified path has none, since each record decides which
- * field it is.
+ * A *term* is a test joined to the whole condition by AND alone, not under OR or NOT. So every term
+ * is true for every match. A qualified path has no terms, since the field it refers to varies by
+ * record.
  */
 #ifndef QUOIT_PROTO_QUERY_PROGRAM_TERMS_H
 #define QUOIT_PROTO_QUERY_PROGRAM_TERMS_H

@@ -1,4 +1,4 @@
-/* row: data as bytes. A row is packed data, one behind the other (README.md). Pure. */
+/* row: serializes query values. A row is a sequence of packed values (README.md). Pure. */
 #ifndef QUOIT_PROTO_QUERY_ROW_H
 #define QUOIT_PROTO_QUERY_ROW_H
 

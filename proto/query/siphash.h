@@ -1,6 +1,6 @@
-/* siphash: SipHash-2-4 with 128 bits of output (Aumasson and Bernstein), fed in pieces. Pure.
+/* siphash: incremental SipHash-2-4 with 128-bit output (Aumasson and Bernstein). Pure.
  *
- * Without the key, nobody can choose inputs whose hashes agree. That is not so with the hash of
+ * Without the key, nobody can construct colliding inputs. That is not true of the hash for ring
  * tokens, which also needs its input in one piece.
  */
 #ifndef QUOIT_PROTO_QUERY_SIPHASH_H

@@ -1,4 +1,4 @@
-/* top_n: a top n; see top_n.h. */
+/* top_n: see top_n.h. */
 #include "proto/query/top_n.h"
 
 #include "proto/base/array.h"

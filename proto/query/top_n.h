@@ -1,6 +1,7 @@
-/* top_n: the first rows in the order of a program, up to its limit; a part of fold.h. Pure.
+/* top_n: keeps the first rows in a program's order, up to its limit (ORDER BY ... LIMIT). Used by
+ * fold.h. Pure.
  *
- * An entry is packed data: some that break ties, and then a row.
+ * An entry is a sequence of packed values: the tie-breakers, and then a row.
  */
 #ifndef QUOIT_PROTO_QUERY_TOP_N_H
 #define QUOIT_PROTO_QUERY_TOP_N_H

@@ -1,7 +1,7 @@
 /* activity: see activity.h.
  *
- * Rates per minute become rates per second, ids of buckets get their names, and an entry points to
- * the finding that is about it. No index or length that a node sends is trusted.
+ * Per-minute rates are converted to per-second rates, bucket ids are resolved to names, and each
+ * entry is linked to the finding about it. No index or length from a node is trusted.
  */
 #include "proto/results/activity.h"
 

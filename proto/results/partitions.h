@@ -1,5 +1,5 @@
-/* partitions: converts layouts, policies, edits and maps between the structs of quoit.h and the
- * wire's. What a bound, a tag or a number may be is judged by the node. */
+/* partitions: converts layouts, policies, edits and partition maps between the public structs and
+ * wire messages. The node validates bounds, tags and numbers. */
 #ifndef QUOIT_PROTO_RESULTS_PARTITIONS_H
 #define QUOIT_PROTO_RESULTS_PARTITIONS_H
 

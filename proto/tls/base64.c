@@ -1,5 +1,5 @@
-/* base64: see base64.h. OpenSSL's decoder lets blanks, padding and spare bits pass. So what it has
- * read is written again, and must be the same text. */
+/* base64: see base64.h. OpenSSL's decoder accepts white space, padding and stray bits. So the
+ * decoded bytes are encoded again, and must match the input. */
 #include "proto/tls/base64.h"
 
 #include "proto/base/number.h"

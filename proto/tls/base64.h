@@ -1,4 +1,5 @@
-/* base64: RFC 4648, by OpenSSL. Reading is stricter than there: bytes have one text only. */
+/* base64: RFC 4648 base64, using OpenSSL. Decoding is stricter than OpenSSL's: only the canonical
+ * encoding is accepted. */
 #ifndef QUOIT_PROTO_TLS_BASE64_H
 #define QUOIT_PROTO_TLS_BASE64_H
 

@@ -1,20 +1,20 @@
-/* join_token: what lets a new machine join a cluster, as a line of text; and the parcel that the
- * cluster keeps for that machine.
+/* join_token: the join token, a line of text that lets a new machine join a cluster; and the
+ * encrypted *parcel* that the cluster holds for that machine.
  *
  *     secret --HMAC "proof"--> proof --SHA-256--> lock     the cluster keeps the lock
  *            --HMAC "parcel"-> key of the parcel           no node can derive it from the proof
  *
- * The parcel is the new node's folder of certificates, sealed. The machine shows the proof to a
- * member, gets the parcel once, and opens it. The rest of the token is not secret: it says whom to
- * ask, and whom to believe.
+ * The parcel contains the new node's certificate directory. The machine presents the proof to a
+ * member, receives the parcel once, and decrypts it. The rest of the token is not secret: it says
+ * which nodes to contact, and which CAs to trust.
  *
- * The text is "quoit-join-1." and then, in base64url without padding:
+ * The text is "quoit-join-1." followed by unpadded base64url of:
  *
  *     cluster (16)  made_ms (8)  n (1), n fingerprints  name  host  n (1), n x (client, peer)
  *     secret (32)  the first 4 bytes of the SHA-256 of all before
  *
- * Numbers are big endian, and a text has two bytes of length before it. The secret stands at the
- * end, so that a message that quotes the beginning of a misplaced token does not show it.
+ * Numbers are big-endian, and a string is preceded by a two-byte length. The secret comes last, so
+ * that an error message that quotes the start of a misplaced token does not reveal it.
  */
 #ifndef QUOIT_PROTO_TLS_JOIN_TOKEN_H
 #define QUOIT_PROTO_TLS_JOIN_TOKEN_H

@@ -1,4 +1,5 @@
-/* secret: random bytes, hashes of passwords, and sealed bytes, all by OpenSSL. Any thread. */
+/* secret: random bytes, password hashing and authenticated encryption, using OpenSSL. Thread-safe.
+ */
 #ifndef QUOIT_PROTO_TLS_SECRET_H
 #define QUOIT_PROTO_TLS_SECRET_H
 

@@ -1,5 +1,5 @@
-/* secret_file: see secret_file.h. Modes are set after creation, because a umask may take away even
- * the owner's rights. */
+/* secret_file: see secret_file.h. Modes are set after creation, because a umask may remove even the
+ * owner's permissions. */
 #include "proto/tls/secret_file.h"
 
 #include "proto/tls/secret.h"

@@ -1,15 +1,15 @@
-/* tls_alerts: the sentence for a session that has failed.
+/* tls_alerts: maps between certificate problems and TLS alerts, and explains why a session failed.
  *
- * The side that refuses a certificate knows why (tls_check.c). The other side gets only an alert, a
- * number. So each fault has an alert of its own, as far as TLS has enough of them:
+ * The side that rejects a certificate knows the reason (tls_check.c). The other side receives only
+ * an alert number. So each problem has its own alert, as far as TLS has enough of them:
  *
- *     authority    unknown_ca               no node    unsupported_certificate
+ *     CA           unknown_ca               no node    unsupported_certificate
  *     time         certificate_expired      cluster    handshake_failure
  *     revoked      certificate_revoked      host       bad_certificate
  *     name, other  certificate_unknown
  *
- * Only a dialler checks name and host. Alerts during a handshake are not authenticated: they choose
- * a sentence and nothing else.
+ * Only the connecting side checks name and host. Alerts during a handshake are not authenticated,
+ * so they select an error message and nothing else.
  */
 #include "proto/tls/tls_impl.h"
 

@@ -1,8 +1,10 @@
-/* tls_blocking: one blocking connection with TLS to a node's client port, for programs that have no
- * loop yet: a machine that uses its join token, and the command that looks which key a node shows.
+/* tls_blocking: a blocking TLS connection to a node's client port, for callers without an event
+ * loop: a machine that redeems its join token, and the command when it checks which key a node
+ * presents.
  *
- * All waiting ends at one deadline; only the system's resolver keeps its own. Functions return 0,
- * or with a sentence in `why`: -ERR_TLS if one side refuses the other, else -ERR_UNREACHABLE.
+ * All waiting ends at one deadline; only the system's resolver has its own. Functions return 0, or
+ * set a message in `why` and return -ERR_TLS if either side rejects the other, else
+ * -ERR_UNREACHABLE.
  */
 #ifndef QUOIT_PROTO_TLS_BLOCKING_H
 #define QUOIT_PROTO_TLS_BLOCKING_H

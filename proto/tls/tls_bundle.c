@@ -1,8 +1,8 @@
-/* tls_bundle: the files of a folder at one moment, parsed and checked.
+/* tls_bundle: a parsed and validated snapshot of the files in a certificate directory.
  *
- * A set never changes. A session keeps the set with which it began, so new files disturb no
- * connection. A node's own chain must pass the check that other nodes will make. A client's need
- * not: nodes may trust an authority for users that the client's ca.crt lacks.
+ * A bundle is immutable. A session keeps the bundle that it started with, so new files do not
+ * disturb open connections. A node's own chain must pass the check that other nodes will apply. A
+ * client's need not: nodes may trust a CA for users that is missing from the client's ca.crt.
  */
 #include "proto/tls/tls_impl.h"
 

@@ -1,13 +1,13 @@
-/* tls_check: whether a chain of certificates is accepted, and the sentence if it is not.
+/* tls_check: verifies a certificate chain, and explains a rejection.
  *
- * OpenSSL verifies signatures, times and purposes; then come revocation and what the caller demands
- * of the holder. Any certificate in ca.crt ends a chain, self-signed or not.
+ * OpenSSL verifies signatures, validity periods and purposes; then come revocation and the caller's
+ * requirements on the subject. Any certificate in ca.crt is a trust anchor, self-signed or not.
  *
- * Revocation lists are applied by tls_bundle.c and not by OpenSSL, which would refuse everybody
- * whose issuer has no list, or an overdue one. A list counts however old it is.
+ * CRLs are applied by tls_bundle.c rather than by OpenSSL, which would reject every certificate
+ * whose issuer has no CRL, or an overdue one. A CRL applies however old it is.
  *
- * A sentence names the certificate that is at fault: to make the holder's again does not mend an
- * authority's.
+ * A message names the certificate that is at fault, because reissuing the leaf does not fix a
+ * problem with a CA certificate.
  */
 #include "proto/tls/tls_impl.h"
 

@@ -1,9 +1,10 @@
-/* tls_files: reads a folder of certificates, and replaces the set in force when it has changed.
+/* tls_files: loads a directory of certificates, and replaces the active bundle when the files
+ * change.
  *
- * A change is told by content, not by times or inodes, and the path is resolved anew each time: so
- * it does not matter whether files are rewritten, renamed, or swapped by a symbolic link as
- * Kubernetes does. Changed files are read until two readings agree, so that a swap in the middle of
- * one does not mix old files with new ones.
+ * Changes are detected by content, not by timestamps or inodes, and the path is resolved again each
+ * time. So it does not matter whether files are rewritten, renamed, or swapped through a symbolic
+ * link as Kubernetes does. Changed files are read until two reads agree, so that a swap during a
+ * read does not mix old and new files.
  */
 #include "proto/tls/tls_impl.h"
 

@@ -1,13 +1,13 @@
-/* tls_files: a folder of certificates, as a node or a client uses it. Any thread.
+/* tls_files: the certificate directory of a node or a client, with hot reloading. Thread-safe.
  *
- *     ca.crt     the authorities that are trusted: one or more certificates
- *     tls.crt    the holder's certificate, then any that lie between it and an authority
+ *     ca.crt     the trusted CAs: one or more certificates
+ *     tls.crt    the node's or user's certificate, followed by any intermediates
  *     tls.key    its private key
- *     ca.crl     optional: revocation lists of the authorities
+ *     ca.crl     optional: the CAs' revocation lists
  *
- * All are PEM, and have the names that Kubernetes gives them. A client that logs in by password
- * needs ca.crt alone. tls_files_look reads the files again when they have changed; what it cannot
- * use leaves the old ones in force.
+ * All are PEM, and have the names that Kubernetes uses. A client that logs in by password needs
+ * only ca.crt. tls_files_look reloads the files when they have changed; if the new ones are
+ * unusable, the old ones stay in effect.
  */
 #ifndef QUOIT_PROTO_TLS_FILES_H
 #define QUOIT_PROTO_TLS_FILES_H

@@ -1,14 +1,15 @@
-/* tls_session: OpenSSL on one connection, fed from the caller's bytes.
+/* tls_session: runs OpenSSL for one connection, on bytes supplied by the caller.
  *
- * OpenSSL reads from the caller's slice and writes to the caller's buffer through a BIO of ours, so
- * nothing is queued in between. It frees its own two record buffers whenever they are empty: that
- * costs a malloc per record, and saves an idle connection 34 KiB.
+ * OpenSSL reads from the caller's slice and writes to the caller's buffer through a custom BIO, so
+ * nothing is queued in between. It frees its own two record buffers whenever they are empty, which
+ * costs a malloc per record and saves 34 KiB per idle connection.
  *
- * Reading and writing leave OpenSSL's error queue alone unless they fail: clearing it before each
- * call, as SSL_get_error needs, would cost as much as encrypting a small request.
+ * Reads and writes leave OpenSSL's error queue alone unless they fail: clearing it before each
+ * call, as SSL_get_error requires, would cost as much as encrypting a small request.
  *
- * A node does not send its authority's certificate, which the dialler has. One that has only the
- * fingerprint asks for it by offering the protocol name ASKS_AUTHORITY, which is never selected.
+ * A node does not send its CA certificate, which the connecting side already has. A peer that has
+ * only the fingerprint requests it by offering the protocol name ASKS_AUTHORITY, which is never
+ * selected.
  */
 #include "proto/tls/tls_impl.h"
 

@@ -1,4 +1,4 @@
-/* cert_identity: the URI that names the holder of a certificate. See cert_identity.h. */
+/* cert_identity: the URI that identifies a certificate's subject. See cert_identity.h. */
 #include "proto/wire/cert_identity.h"
 
 #include "proto/base/chars.h"

@@ -1,12 +1,12 @@
-/* cert_identity: what a certificate says of its holder, once its chain has been checked.
+/* cert_identity: the node or user that a certificate identifies, once its chain has been verified.
  *
- * A certificate names its holder by one URI among its subject alternative names:
+ * The subject is identified by one URI among the subject alternative names:
  *
  *     quoit://node/CLUSTER/NAME     CLUSTER: the cluster's id, 32 hexadecimal digits
  *     quoit://user/NAME
  *
- * NAME is percent-encoded where a URI needs it. The common name is for people and is never read:
- * an authority that serves other systems too must not make users of quoit by accident.
+ * NAME is percent-encoded where a URI requires it. The common name is informational and is never
+ * read: a CA that also serves other systems must not create quoit users by accident.
  */
 #ifndef QUOIT_PROTO_WIRE_CERT_IDENTITY_H
 #define QUOIT_PROTO_WIRE_CERT_IDENTITY_H

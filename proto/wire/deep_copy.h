@@ -1,8 +1,9 @@
-/* deep_copy: copies all that a struct points to into one block of memory, and points it there.
+/* deep_copy: copies everything that a struct points to into one block of memory, and updates the
+ * pointers.
  *
- * The same walk over the struct runs twice. With `at` NULL it changes nothing, and adds up `len`.
- * The caller then gets that many bytes, aligned like those of malloc, and walks again with `at` set
- * and `len` 0. So a copy takes one allocation at most, and the walk cannot fail.
+ * The struct is traversed twice. With `at` NULL, the traversal changes nothing and sums `len`. The
+ * caller then allocates that many bytes, with malloc's alignment, and traverses again with `at` set
+ * and `len` 0. So a copy takes at most one allocation, and the traversal cannot fail.
  */
 #ifndef QUOIT_PROTO_WIRE_DEEP_COPY_H
 #define QUOIT_PROTO_WIRE_DEEP_COPY_H

@@ -1,10 +1,10 @@
-/* op_table: the one table of operations that clients ask for.
+/* op_table: the single table of client operations.
  *
- * Metrics, the door, the audit log and the library's session all follow from an operation's row. A
- * new operation needs its message (quoit.proto), its row here, its handler, its right
- * (permissions.c) and its public call. The numbers of the enums are not sent: the schema has its
- * own. There a put with a time, a delete with a stamp, and a scan of a range or of another bucket
- * than the default are operations of their own, so that an older node refuses them.
+ * Metrics, admission control, the audit log and the library's session are all driven by an
+ * operation's row. A new operation needs a message (quoit.proto), a row here, a handler, a
+ * permission (server/core/access) and a public call. The enum values are never sent; the schema has
+ * its own. In the schema, a put with an expiry time, a delete with a timestamp, and a scan of a
+ * range or of a non-default bucket are separate operations, so that an older node rejects them.
  */
 #ifndef QUOIT_PROTO_WIRE_OP_TABLE_H
 #define QUOIT_PROTO_WIRE_OP_TABLE_H

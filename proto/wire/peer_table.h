@@ -1,8 +1,8 @@
-/* peer_table: the one table of messages between nodes.
+/* peer_table: the single table of messages between nodes.
  *
- * A line says which thread handles a message, whether it is a request or a reply, and which reply
- * answers it. A new message needs its line here, its form (peer.proto, wire_peer.c) and its
- * handler. The numbers of the enum are not sent: the schema has its own.
+ * A row says which thread handles a message, whether it is a request or a reply, and which reply
+ * answers it. A new message needs a row here, an encoding (peer.proto, wire_peer.c) and a handler.
+ * The enum values are never sent; the schema has its own.
  */
 #ifndef QUOIT_PROTO_WIRE_PEER_TABLE_H
 #define QUOIT_PROTO_WIRE_PEER_TABLE_H

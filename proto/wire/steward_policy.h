@@ -1,5 +1,5 @@
-/* steward_policy: what the steward does with a bucket's partitions (ring.proto), and its
- * defaults. */
+/* steward_policy: defaults and limits of a bucket's policy (ring.proto), by which the steward
+ * manages its partitions. */
 #ifndef QUOIT_PROTO_WIRE_STEWARD_POLICY_H
 #define QUOIT_PROTO_WIRE_STEWARD_POLICY_H
 

@@ -1,10 +1,11 @@
-/* wire_access: the access value, and the users, roles, keys and tokens in it.
+/* wire_access: validates the ring's access control data: users, roles, revoked keys and join
+ * tokens.
  *
- * Salts, hashes, locks and parcels are marked @secret in the schema, so no message of a result
- * carries them. Only ACCESS_LIST_HASHES tells salts and hashes, in a field of its own.
+ * Salts, hashes, locks and parcels are marked @secret in the schema, so no response carries them.
+ * Only ACCESS_LIST_HASHES returns salts and hashes, in a separate field.
  *
- * What a node reads, a stored value or an order, is checked strictly. What a client reads may come
- * from a later version: there only lengths and names are checked.
+ * What a node reads, whether stored or in a request, is validated strictly. What a client reads may
+ * come from a later version, so only lengths and names are checked.
  */
 #include "proto/wire/wire_pb.h"
 

@@ -1,5 +1,5 @@
-/* wire_access: limits of users and roles, and the access value alone. quoit.proto has their
- * messages. */
+/* wire_access: limits on users and roles, and the encoding of the access control data on its own.
+ * The messages are in quoit.proto. */
 #ifndef QUOIT_PROTO_WIRE_ACCESS_H
 #define QUOIT_PROTO_WIRE_ACCESS_H
 

@@ -1,8 +1,8 @@
-/* wire_access_request: the requests login, access and join.
+/* wire_access_request: validates the login, access and join requests.
  *
- * An order must not be carried out otherwise than it was meant. So a field that its order does not
- * take is a BAD_REQUEST, and an unknown order or field, which a newer client may send to narrow a
- * grant, is UNSUPPORTED. No text of an error repeats anything of the request.
+ * A request must never be executed differently from how it was meant. So a field that its action
+ * does not take is a BAD_REQUEST, and an unknown action or field, which a newer client may send to
+ * narrow a grant, is UNSUPPORTED. Error messages never echo any part of the request.
  */
 #include "proto/wire/wire_pb.h"
 

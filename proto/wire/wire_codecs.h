@@ -1,11 +1,12 @@
-/* wire_codecs: the two ways between a client's frames and the plain structs. wire.h tries the
- * direct one first; only tests and fuzzers choose a way, to compare the two.
+/* wire_codecs: the two codecs between client frames and plain structs: a fast direct one, and
+ * protobuf-c. wire.h tries the direct codec first; only tests and fuzzers pick one, to compare
+ * them.
  *
- * The direct way is generated for the messages with the mark @direct: gets, puts, deletes, updates
- * and their results. It allocates nothing, and looks only at the fields of the one operation. It
- * declines whatever is unusual: another operation, an error, an unknown field, a message in two
- * pieces, a number with needless bytes, a failed check. Then protobuf-c's way decides, so every
- * refusal has one source. Where the direct way accepts, both give the same structs and bytes.
+ * The direct codec is generated for messages marked @direct: gets, puts, deletes, updates and their
+ * results. It allocates nothing, and examines only the fields of that one operation. It declines
+ * anything unusual: another operation, an error, an unknown field, a message split in two, a padded
+ * varint, or a failed check. protobuf-c then decides, so every rejection has a single source.
+ * Whenever the direct codec accepts, both produce the same structs and bytes.
  */
 #ifndef QUOIT_PROTO_WIRE_CODECS_H
 #define QUOIT_PROTO_WIRE_CODECS_H

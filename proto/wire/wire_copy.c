@@ -1,4 +1,4 @@
-/* wire_copy: the parts of a deep copy that no schema has. */
+/* wire_copy: the parts of a deep copy that cannot be generated from a schema. */
 #include "proto/wire/wire_copy.h"
 
 void wire_request_copy(struct deep_copy *c, struct wire_request *req)

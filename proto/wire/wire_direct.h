@@ -1,11 +1,11 @@
-/* wire_direct: protobuf's encoding of single fields. Private to the code that gen/emit_direct.py
- * writes; wire_codecs.h says what that is for.
+/* wire_direct: encodes and decodes single protobuf fields. Private to the code that
+ * gen/emit_direct.py generates; wire_codecs.h explains its purpose.
  *
  * A tag is the one or two bytes before a field, read as a little-endian number. The generator
  * passes it as a constant.
  *
- * No function that takes bytes returns an error. It gives up instead: the reader gets an error, the
- * input ends, and the value is zero.
+ * Functions that consume bytes do not return errors. On bad input they set the reader's error, end
+ * the input, and return zero.
  */
 #ifndef QUOIT_PROTO_WIRE_DIRECT_H
 #define QUOIT_PROTO_WIRE_DIRECT_H

@@ -1,5 +1,5 @@
-/* wire_fixed: what the messages of fixed layout share: the numbers of their forms, their head, keys
- * and numbers. Private to proto/; wire_replica.c draws the layout. */
+/* wire_fixed: shared by the messages with a fixed layout: their form numbers, and the encoding of
+ * their header, keys and integers. Private to proto/; wire_replica.c shows the layout. */
 #ifndef QUOIT_PROTO_WIRE_FIXED_H
 #define QUOIT_PROTO_WIRE_FIXED_H
 

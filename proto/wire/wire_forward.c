@@ -1,7 +1,8 @@
-/* wire_forward: a request that is handed to the leader of its partition, and the leader's answer.
+/* wire_forward: encodes a request that is forwarded to its partition's leader (LEAD), and the
+ * leader's reply.
  *
- * Every write to a strong bucket that reaches another node than the leader causes these two, so
- * they have a fixed layout. The head and the key are those of wire_replica.c.
+ * Every write to a strong bucket that arrives at a node other than the leader causes these two
+ * messages, so they have a fixed layout. The header and the key are as in wire_replica.c.
  *
  * LEAD                                         LEAD_REPLY
  *     2  u8   1 gives_old, 2 keeps_life,           2  u8   1 done, 2 existed, 4 failed,

@@ -1,4 +1,4 @@
-/* wire_limit: what a limit for a tenant must be, in a ring and in a request. */
+/* wire_limit: validates a tenant's limit, in a ring and in a request. */
 #include "proto/wire/wire_pb.h"
 
 const char *wire_limit_fault(const struct wire_limit *limit)

@@ -1,5 +1,5 @@
-/* wire_parts: the parts of plain messages that are no message of a schema. The structs that are
- * generated from ring.proto and quoit.proto hold them. */
+/* wire_parts: the parts of the message structs that are not themselves messages in a schema. The
+ * structs generated from ring.proto and quoit.proto embed them. */
 #ifndef QUOIT_PROTO_WIRE_PARTS_H
 #define QUOIT_PROTO_WIRE_PARTS_H
 

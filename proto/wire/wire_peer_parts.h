@@ -1,5 +1,5 @@
-/* wire_peer_parts: the parts of struct wire_peer that are no message of peer.proto. Most are the
- * messages of fixed layout: wire_replica.c, wire_forward.c. */
+/* wire_peer_parts: the parts of struct wire_peer that are not messages in peer.proto. Most are the
+ * fixed-layout messages of wire_replica.c and wire_forward.c. */
 #ifndef QUOIT_PROTO_WIRE_PEER_PARTS_H
 #define QUOIT_PROTO_WIRE_PEER_PARTS_H
 

@@ -1,8 +1,8 @@
-/* wire_replica: gets and puts between nodes, and their replies.
+/* wire_replica: encodes gets and puts between nodes, and their replies.
  *
- * Each request causes one of these per replica, and as protobuf they take nearly half of the
+ * Each client request causes one of these per replica, and as protobuf they take nearly half of the
  * instructions of a get on three nodes. So they have a fixed layout: little-endian numbers at fixed
- * offsets, then bytes.
+ * offsets, followed by bytes.
  *
  *     0  u8   0: no protobuf message begins so
  *     1  u8   which of them: enum form
@@ -23,10 +23,10 @@
  *             LEAD, LEAD_REPLY             wire_forward.c
  *    key      u32 bucket; u16 length of the partition key, of the sort key; both
  *
- * The timed forms belong to level 2, and are sent only if there is a moment: the record's, or for
- * an absent key that of the floor. The strong forms belong to level 3, and are sent only for a term
- * or a strong state. Intents and types belong to level 5, and are malformed to an older node. A
- * brief reply has no value, except an intent's head.
+ * The timed forms belong to level 2, and are sent only if there is an expiry time (`moment` above):
+ * the record's, or for an absent key that of the purge watermark (`floor`). The strong forms belong
+ * to level 3, and are sent only for a term or a strong state. Intents and types belong to level 5,
+ * and are malformed to an older node. A brief reply has no value, except for an intent's header.
  *
  * A value takes the rest of the frame, so no field can be appended. A later version must define
  * another form, and send it only at a cluster level that includes it. An unknown form reads as

@@ -1,4 +1,4 @@
-/* wire_ring: the plain ring of ring.proto, and what is asked of it. wire.h packs it. */
+/* wire_ring: the ring of ring.proto as a plain struct, and its accessors. wire.h packs it. */
 #ifndef QUOIT_PROTO_WIRE_RING_H
 #define QUOIT_PROTO_WIRE_RING_H
 

@@ -1,7 +1,7 @@
-/* wire_update: the checks of puts with a time, of updates of strong keys, and of transactions.
+/* wire_update: validates puts with an expiry time, updates of strong keys, and transactions.
  *
- * A field that does not go with the update's kind or condition is refused, not ignored: a client
- * that sets if_version and forgets the condition would otherwise overwrite what it wanted to
+ * A field that does not apply to the update's kind or condition is rejected, not ignored: a client
+ * that sets if_version but forgets the condition would otherwise overwrite the value it meant to
  * protect.
  */
 #include "proto/collection.h"

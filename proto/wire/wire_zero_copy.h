@@ -1,6 +1,7 @@
-/* wire_zero_copy: frames that are packed around their value, so that the sender need not copy it.
+/* wire_zero_copy: packs a frame with a *gap* in place of its value, so that the sender need not
+ * copy the value.
  *
- * With the value put into the gap, a frame has the very bytes that wire.h packs.
+ * With the value inserted into the gap, the frame is byte for byte what wire.h packs.
  */
 #ifndef QUOIT_PROTO_WIRE_ZERO_COPY_H
 #define QUOIT_PROTO_WIRE_ZERO_COPY_H

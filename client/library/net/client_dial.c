@@ -1,9 +1,10 @@
-/* client_dial: makes the connections of the edge. See client_link.h.
+/* client_dial: establishes the library's connections. See client_link.h.
  *
- * A host name may have several addresses. They are tried in the resolver's order, each with a new
- * handle. An address that is silent for ADDRESS_MS, connected or not, is left for the next. If any
- * address was silent, it may only be slow, so the round starts again with twice the time. This ends
- * when the session gives up the connection, or when every address of a round has failed.
+ * A host name may resolve to several addresses. They are tried in the resolver's order, each with a
+ * new libuv handle. An address that is silent for ADDRESS_MS, connected or not, is abandoned for
+ * the next. A silent address may just be slow, so if there was one, the round restarts with twice
+ * the timeout. This ends when the session gives up on the connection, or when every address in a
+ * round has failed.
  */
 #include "client/library/net/client_link.h"
 #include "proto/os/file.h"

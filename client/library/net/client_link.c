@@ -1,8 +1,8 @@
-/* client_link: reads, writes and closes the sockets of the edge. See client_link.h.
+/* client_link: reads, writes and closes the library's sockets. See client_link.h.
  *
- * Bytes to send gather in `out` and go with one uv_try_write at the end of a turn. What the kernel
- * does not take goes to uv_write. Meanwhile `out` fills again, and at OUT_BYTES_HIGH the session
- * holds requests back.
+ * Outgoing bytes accumulate in `out`, and are sent with one uv_try_write at the end of a loop
+ * iteration. Whatever the kernel does not accept goes to uv_write. Meanwhile `out` fills again, and
+ * at OUT_BYTES_HIGH the session applies backpressure.
  */
 #include "client/library/net/client_link.h"
 

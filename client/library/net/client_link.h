@@ -1,9 +1,9 @@
-/* client_link: the sockets of the edge, and the functions that its files share. Private to those
- * files.
+/* client_link: the library's sockets, and the functions shared by the files of this folder. Private
+ * to them.
  *
- * A link is one attempt at a connection, with its socket and buffers. It is freed only in the close
- * callback of its handle; it leaves `links` earlier, so that a new link can take its place at once.
- * `in` and `out` hold frames as plain text, also with TLS.
+ * A *link* is one connection attempt, with its socket and buffers. It is freed only in the close
+ * callback of its libuv handle, but is removed from `links` earlier, so that a new link can replace
+ * it immediately. `in` and `out` hold plaintext frames, even with TLS.
  */
 #ifndef QUOIT_CLIENT_CLIENT_LINK_H
 #define QUOIT_CLIENT_CLIENT_LINK_H

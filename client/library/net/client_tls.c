@@ -1,10 +1,11 @@
-/* client_tls: TLS on the links of the edge. See client_link.h.
+/* client_tls: TLS on the library's connections. See client_link.h.
  *
- * All bytes that a socket gives are decrypted at once, into the link's `in`. So none wait where the
- * descriptor of the handle would not signal them, and all links share one buffer for reading.
+ * All bytes read from a socket are decrypted immediately into the link's `in`. So no data is
+ * buffered where the handle's descriptor would not signal it, and all links can share one read
+ * buffer.
  *
- * The Hello waits in `out` until the handshake is complete. In TLS 1.3 a node's refusal of our
- * certificate comes later still, in the place of the Hello's answer.
+ * The Hello waits in `out` until the handshake completes. In TLS 1.3 a node's rejection of our
+ * certificate arrives even later, in place of the reply to the Hello.
  */
 #include <stdio.h>
 #include <stdlib.h>

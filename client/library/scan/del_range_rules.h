@@ -1,13 +1,14 @@
-/* del_range_rules: the rules of a range delete: its stamp, the fate of each record, when to give
- * up. Pure.
+/* del_range_rules: the rules of a range delete: its timestamp, which records it deletes, and when
+ * it gives up. Pure.
  *
- * The *stamp* divides the records that go from those that stay. Each partition is probed first.
- * Its coordinator adopts the clocks of the replicas, so the highest clock of all answers lies above
- * every write that was acknowledged before. The stamp is that clock minus one.
+ * The timestamp, or *stamp*, separates the records that are deleted from those that stay. Each
+ * partition is probed first. Its coordinator adopts the replicas' clocks, so the highest clock in
+ * all responses is above every write that was acknowledged earlier. The stamp is that clock minus
+ * one.
  *
- * A node's clock may be far ahead without the node knowing it yet. Its answers are left out if they
- * are more than DEL_RULES_AHEAD_MS ahead of the median node. Of two nodes the earlier one is
- * believed: a stamp that is too low deletes too little, which a repeat mends.
+ * A node's clock may be far ahead without the node knowing it yet. Its responses are ignored if
+ * they are more than DEL_RULES_AHEAD_MS ahead of the median node. With two nodes the earlier one is
+ * trusted: a stamp that is too low deletes too little, which running the delete again fixes.
  */
 #ifndef QUOIT_CLIENT_DEL_RANGE_RULES_H
 #define QUOIT_CLIENT_DEL_RANGE_RULES_H

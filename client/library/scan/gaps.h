@@ -1,7 +1,7 @@
-/* gaps: the partitions that a query could not read to their end. Pure.
+/* gaps: tracks the partitions that a query could not read completely. Pure.
  *
- * They are kept twice: by reason for the program, and by position for the page token. Neighbours
- * that failed with the same code are one gap, which has the text of the first.
+ * They are stored twice: by reason for the caller, and by position for the page token. Adjacent
+ * partitions that failed with the same code form one gap, which has the message of the first.
  */
 #ifndef QUOIT_CLIENT_GAPS_H
 #define QUOIT_CLIENT_GAPS_H

@@ -1,6 +1,7 @@
-/* page: one answer of a scan, kept until the program has taken its records. Pure.
+/* page: one page of scan results, kept until the caller has consumed its records. Pure.
  *
- * A page is one allocation: each record is a head followed by its bytes, and the cursor comes last.
+ * A page is a single allocation: each record is a header followed by its bytes, and the cursor
+ * comes last.
  */
 #ifndef QUOIT_CLIENT_PAGE_H
 #define QUOIT_CLIENT_PAGE_H

@@ -1,19 +1,19 @@
-/* page_retry: what a query does when the request for a page has failed. Pure.
+/* page_retry: the retry policy of a query whose request for a page has failed. Pure.
  *
- * The session has retried the request already, but NO_QUORUM for a quarter of a second only. That
- * does not outlast a restart at level all. And a query has a thousand requests, which must not
- * wait for a time-out each. The rules, in this order:
+ * The session has already retried the request, but retries NO_QUORUM for only a quarter of a
+ * second, which is shorter than a node restart at consistency `all`. And a query sends a thousand
+ * requests, which must not each wait for a timeout. The rules, in order:
  *
- *   - A request that was sent ahead may have run out of time while the program was not calling the
- *     library. It is sent again.
- *   - NO_QUORUM, UNREACHABLE, SHUTTING_DOWN and NOT_READY begin an *outage*. A query that has had
- *     an answer asks again, for one time-out in all. The outage ends when such a request succeeds.
- *     Otherwise requests become *hasty*: a partition without a quorum is a gap at once, and all
- *     others are still read.
- *   - A failure that concerns every partition ends the query.
- *   - So do PAGE_RETRY_SLOW_MAX slow failures in a row, or PAGE_RETRY_SLOW_TIMEOUTS time-outs of
- *     them.
- *   - Otherwise the partition becomes a gap.
+ *   - A prefetch may have timed out while the application was not calling the library. It is sent
+ *     again.
+ *   - NO_QUORUM, UNREACHABLE, SHUTTING_DOWN and NOT_READY start an *outage*. A query that has had a
+ *     response keeps retrying, for one timeout in total. The outage ends when such a retry
+ *     succeeds. Otherwise requests become *hasty* (fail-fast): a partition without a quorum becomes
+ *     a gap immediately, and all others are still read.
+ *   - A failure that affects every partition ends the query.
+ *   - So do PAGE_RETRY_SLOW_MAX consecutive slow failures, or slow failures for
+ *     PAGE_RETRY_SLOW_TIMEOUTS timeouts.
+ *   - Otherwise the partition becomes a gap (gaps.h).
  */
 #ifndef QUOIT_CLIENT_PAGE_RETRY_H
 #define QUOIT_CLIENT_PAGE_RETRY_H

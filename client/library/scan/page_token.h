@@ -1,6 +1,6 @@
-/* page_token: the text with which a query goes on, in any process. Pure.
+/* page_token: encodes the position of a query as text, so that any process can continue it. Pure.
  *
- * It is base64url without padding of these bytes. Numbers are big-endian:
+ * A page token is unpadded base64url of these bytes. Numbers are big-endian:
  *
  *     1  format, PAGE_TOKEN_FORMAT; so the text begins with 'A', and never looks like an option
  *     4  hash of the bucket and the range
@@ -11,17 +11,17 @@
  *        2  length of the position; if it is not 0:  2  length of its key, then its bytes
  *     4  checksum of all bytes before
  *
- * A query across keys in a bucket with partitions of its own has format PAGE_TOKEN_SUBRANGES. It
- * names no partition, so it outlives changes of the map. After the two hashes it has:
+ * A query across keys in a bucket with its own partitions uses format PAGE_TOKEN_SUBRANGES. It
+ * refers to no partition, so it survives changes to the partition map. After the two hashes it has:
  *
- *     2  pieces that are finished
- *     for each piece that is left:
+ *     2  number of finished subranges
+ *     for each remaining subrange:
  *        2  length of its low bound, then its bytes; the same for its high bound
  *        its position, as above
  *     4  checksum of all bytes before
  *
- * A token is untrusted input. The checksum finds damage, not forgery: a forged token that passes
- * the checks is a position like any other in the records that its query may read anyway.
+ * A page token is untrusted input. The checksum detects corruption, not forgery: a forged token
+ * that passes the checks is just another position among the records that its query may read anyway.
  */
 #ifndef QUOIT_CLIENT_PAGE_TOKEN_H
 #define QUOIT_CLIENT_PAGE_TOKEN_H

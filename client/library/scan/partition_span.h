@@ -1,8 +1,8 @@
-/* partition_span: what is left of a query, as runs of partitions. Pure.
+/* partition_span: what a query has yet to read, as spans of consecutive partitions. Pure.
  *
- * The first partition of a span may have been read in part; its position says up to where. The
- * other partitions are unread. The spans of a list ascend and do not overlap. The query of one key
- * counts as the one partition 0.
+ * The first partition of a span may be partly read; the span's position says how far. The others
+ * are unread. The spans in a list are ascending and disjoint. A query for one key counts as the
+ * single partition 0.
  */
 #ifndef QUOIT_CLIENT_PARTITION_SPAN_H
 #define QUOIT_CLIENT_PARTITION_SPAN_H

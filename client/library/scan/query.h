@@ -1,7 +1,7 @@
-/* query: a program's struct quoit_query, checked and copied. Pure.
+/* query: a validated copy of the caller's struct quoit_query. Pure.
  *
- * The prefix of sort keys becomes a pair of bounds here, so nodes see only `from` and `to`.
- * The query of a key that spreads becomes that of its first derived key, without the counter.
+ * A sort key prefix is converted to a pair of bounds here, so nodes see only `from` and `to`. A
+ * query for a spread key becomes a query for its first derived key, without the counter.
  */
 #ifndef QUOIT_CLIENT_QUERY_H
 #define QUOIT_CLIENT_QUERY_H

@@ -1,8 +1,9 @@
-/* subranges: what is left of a query in a bucket with partitions of its own, as intervals. Pure.
+/* subranges: the key intervals that a query has yet to read, in a bucket with its own partitions.
+ * Pure.
  *
- * A walk takes each piece for a partition, and reads it with selects until a page has no cursor.
- * That is right however the bucket is cut. So a map only serves to cut the pieces such that several
- * nodes can work at a time, and may be stale or missing.
+ * A walk treats each subrange as a partition, and reads it with selects until a page has no cursor.
+ * That is correct however the bucket is partitioned. So the partition map is used only to split the
+ * subranges for parallel reads on several nodes, and may be stale or missing.
  */
 #ifndef QUOIT_CLIENT_SUBRANGES_H
 #define QUOIT_CLIENT_SUBRANGES_H

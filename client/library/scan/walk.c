@@ -1,4 +1,4 @@
-/* walk: see walk.h. This file moves the window and gives records; walk_requests.c has the
+/* walk: see walk.h. This file advances the window and returns records; walk_requests.c handles
  * requests. */
 #include "client/library/scan/walk.h"
 

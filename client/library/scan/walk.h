@@ -1,25 +1,26 @@
-/* walk: one pass of a query over its partitions. Says which page to ask for next, keeps the
- * answers, and gives their records in the order of the partitions. Pure: the time is an argument.
+/* walk: the state machine of one scan over a query's partitions. It chooses the next page to
+ * request, buffers the responses, and returns their records in partition order. Pure: the time is
+ * an argument.
  *
  *     done, or gaps          window: one lane for each partition            not begun
  *     . . . . x x . . [ head | lane | lane | ... ] . . . . . . . . . . . . . . . . . .
  *
- * Each lane has at most one request in flight, and a queue of pages:
+ * A *lane* reads one partition. It has at most one request in flight, and a queue of pages:
  *
  *              +-- a page with a cursor; a failure that is retried --+
  *              v                                                     |
  *     open -> IDLE -------------------- sent ---------------------> ASKED -- last page --> DONE
  *              +------------- stop ------------> FAILED <-- failure, stop --+
  *
- * Records are taken from the head alone. It leaves the window when it is DONE or FAILED and its
- * pages are used up; a FAILED one becomes a gap then. So what is left of the query is always the
- * gaps, the head from its last record on, and the partitions behind it.
+ * Records are taken only from the head lane. It leaves the window when it is DONE or FAILED and its
+ * pages are consumed; a FAILED lane then becomes a gap. So the remainder of the query is always the
+ * gaps, the head from its last record on, and the partitions after it.
  *
- * In a bucket with partitions of its own, the walk's partitions are pieces (subranges.h). A select
- * that names keys, or values of a global index, has one partition for each.
+ * In a bucket with its own partitions, the walk's partitions are subranges (subranges.h). A select
+ * that lists keys, or values of a global index, has one partition for each.
  *
- * Memory: pages take at most bytes_max, plus the head's present and next page. The size of a page
- * is not known before it comes, so one that does not fit is dropped and asked for again later.
+ * Memory: pages take at most bytes_max, plus the head's current and next page. A page's size is
+ * unknown until it arrives, so one that does not fit is dropped and requested again later.
  */
 #ifndef QUOIT_CLIENT_WALK_H
 #define QUOIT_CLIENT_WALK_H

@@ -1,4 +1,5 @@
-/* walk_requests: which page a walk asks for next, and what it does with the answer. See walk.h. */
+/* walk_requests: chooses the next page that a walk requests, and handles the response. See walk.h.
+ */
 #include <stdio.h>
 
 #include "client/library/scan/walk.h"

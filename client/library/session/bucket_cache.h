@@ -1,8 +1,9 @@
-/* bucket_cache: which buckets a handle knows to be strong, and which to be switched. Pure.
+/* bucket_cache: a handle's cache of which buckets are strong, and which have been replaced in a
+ * cutover. Pure.
  *
- * Rings and the answers to bucket orders both list all buckets; the list of the highest epoch is
- * kept. A bucket's kind never changes and its id is never used again, so an old list may lack a
- * bucket, but is never wrong. Where an id leads may be out of date; nodes then answer SWITCHED.
+ * Rings and responses to bucket requests both list all buckets; the list with the highest epoch is
+ * kept. A bucket's kind never changes and its id is never reused, so an old list may be missing a
+ * bucket, but is never wrong. A cached redirect may be stale; nodes then respond with SWITCHED.
  */
 #ifndef QUOIT_CLIENT_BUCKET_CACHE_H
 #define QUOIT_CLIENT_BUCKET_CACHE_H

@@ -1,8 +1,8 @@
-/* buffer_pool: large buffers that a busy handle uses again. Pure.
+/* buffer_pool: a pool of large buffers for reuse by a busy handle. Pure.
  *
- * malloc returns large blocks to the kernel, and the page faults of a new one cost more than the
- * copy that fills it. So a large buffer that has become empty waits here for the next large value.
- * The handle frees all spares when it has no request left.
+ * malloc returns large blocks to the kernel, and the page faults on a fresh one cost more than the
+ * copy that fills it. So an emptied large buffer is kept here for the next large value. The handle
+ * frees the pool when it has no requests left.
  */
 #ifndef QUOIT_CLIENT_BUFFER_POOL_H
 #define QUOIT_CLIENT_BUFFER_POOL_H

@@ -1,14 +1,16 @@
-/* hlc_estimate: a handle's guess of the cluster's present hlc, which each attempt of a strong write
- * carries. Pure.
+/* hlc_estimate: estimates the cluster's current hybrid logical clock (HLC). Each attempt of a
+ * strong write carries the estimate as its *mark* (proto/wire/attempt.h). Pure.
  *
- * Any mark is safe, but a bad one has a price. One below the leader's term, or far ahead of its
- * clock, is refused and costs a round trip. One below the key's last write makes that write look
- * like somebody's later one, so that a lost answer cannot be recovered.
+ * Any mark is safe, but a bad one has a cost. A mark below the leader's term, or far ahead of its
+ * clock, is rejected and costs a round trip. A mark below the key's last write makes that write
+ * look like a later one by someone else, so the outcome cannot be recovered if the response is
+ * lost.
  *
- * The guess is the clock of the node that gets the request: its last reading plus the time since.
- * If that is far from the median of the nodes' clocks, the median counts instead. Of an even number
- * of clocks the earlier half decides, unless a leader has named a mark. Last, the guess is raised
- * to the highest version that the handle was told, if a right clock can have made that version.
+ * The estimate is the clock of the node that receives the request: its last reading plus the time
+ * elapsed. If that is far from the median of the nodes' clocks, the median is used instead. With an
+ * even number of clocks the earlier half decides, unless a leader has specified a mark. Finally,
+ * the estimate is raised to the highest version that the handle has seen, if a correct clock could
+ * have produced that version.
  */
 #ifndef QUOIT_CLIENT_HLC_ESTIMATE_H
 #define QUOIT_CLIENT_HLC_ESTIMATE_H

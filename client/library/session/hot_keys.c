@@ -1,5 +1,5 @@
-/* hot_keys: see hot_keys.h. Only the key that holds a cell has its writes noted. So a key that
- * takes a cell counts as written at that moment. */
+/* hot_keys: see hot_keys.h. Writes are tracked only for the key that occupies a cell, so a key
+ * counts as just written when it takes over a cell. */
 #include "client/library/session/hot_keys.h"
 
 bool hot_keys_note_read(struct hot_keys *h, uint64_t token, uint64_t now_ms)

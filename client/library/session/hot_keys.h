@@ -1,11 +1,13 @@
-/* hot_keys: which keys a handle reads most, and whose turn it is among their owners. Pure.
+/* hot_keys: detects the keys that a handle reads most, and balances those reads across replicas.
+ * Pure.
  *
- * Gets of a hot key (proto/hot_key_detector.h) go to its owners in turn, so that the primary does
- * not serve them alone. Other keys stay with their primary, whose memory has them.
+ * Gets of a hot key (proto/hot_key_detector.h) go to its replicas round-robin, so that the primary
+ * does not serve them alone. Other keys stay on their primary, which has them cached.
  *
- * The primary is the first to have the handle's own writes, and leads a strong key. So the handle's
- * writes of a hot key are noted too: shortly after one, a get at `one` would find the old value
- * elsewhere, and a get of a strong key would be handed to the leader.
+ * The primary is the first to receive the handle's own writes, and is the leader of a strong key.
+ * So the handle's writes to a hot key are tracked too: shortly after one, a get at consistency
+ * `one` would find the old value on another replica, and a get of a strong key would be forwarded
+ * to the leader.
  */
 #ifndef QUOIT_CLIENT_HOT_KEYS_H
 #define QUOIT_CLIENT_HOT_KEYS_H

@@ -1,8 +1,8 @@
-/* login: the user and password with which a handle's connections log in. Pure.
+/* login: the user and password with which a handle's connections authenticate. Pure.
  *
- * A handle may change its own password. Between sending that order and its answer, and for good if
- * the answer is lost, either password may be the right one. So the new one is kept as `next`, and
- * is taken as soon as a node refuses the old one.
+ * A handle may change its own password. Between that request and its response, or indefinitely if
+ * the response is lost, either password may be the valid one. So the new one is kept as `next`, and
+ * is adopted as soon as a node rejects the old one.
  */
 #ifndef QUOIT_CLIENT_LOGIN_H
 #define QUOIT_CLIENT_LOGIN_H

@@ -1,7 +1,7 @@
-/* map_cache: the maps of buckets with partitions of their own, as they were fetched last. Pure.
+/* map_cache: caches the partition maps of buckets that have their own partitions. Pure.
  *
- * Like a route, a map is only a hint: a stale one costs one hop. It may lack the intervals that the
- * handle's user may not read. Its holders are named by their index in the route's ring.
+ * Like a route, a map is only a hint: a stale one costs one extra hop. It may omit intervals that
+ * the handle's user is not allowed to read. It refers to nodes by their index in the route's ring.
  */
 #ifndef QUOIT_CLIENT_MAP_CACHE_H
 #define QUOIT_CLIENT_MAP_CACHE_H

@@ -1,4 +1,4 @@
-/* session_copy: copies a request into its slot. */
+/* session_copy: copies a request into the session's storage for it (session_slot.h). */
 #include "client/library/session/session_slot.h"
 #include "proto/wire/wire_copy.h"
 

@@ -1,11 +1,13 @@
-/* session_cutover: a program's id follows its bucket's name over a switch.
+/* session_cutover: keeps an application's bucket id working after a cutover, by redirecting it to
+ * the bucket that now has the name.
  *
- * A node refuses a request for a retired bucket with SWITCHED, and names the successor. The handle
- * remembers that (bucket_cache.h), and sends this and later requests there, as if they were new.
- * Not so:
- *   - a write in doubt. It may lie in the retired bucket, and so in the copy, where nobody could
- *     tell it from another write;
- *   - a page of a scan or a feed, and a step of a range delete. They belong to one bucket;
+ * A node rejects a request for a retired bucket with SWITCHED, and names the successor. The handle
+ * caches that (bucket_cache.h), and sends this and later requests there as if they were new. The
+ * exceptions:
+ *
+ *   - a write in doubt. It may be stored in the retired bucket, and therefore in the copy, where it
+ *     cannot be distinguished from another write;
+ *   - a page of a scan or change feed, and a step of a range delete. They belong to one bucket;
  *   - an id with BUCKET_ITSELF, which is sent as the plain id and as Request.retired.
  */
 #include "client/library/session/session_slot.h"

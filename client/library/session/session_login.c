@@ -1,18 +1,18 @@
-/* session_login: what a connection must pass before it takes requests (its "entry"), and what
- * follows when a node refuses it.
+/* session_login: authenticates a connection before it carries requests (its "entry"), and handles
+ * rejections.
  *
- * A refusal of a handshake or login belongs to the target, not to a request: no request has been
- * written yet. Requests go to other nodes, and session_choose.c fails them with the refusal when
- * none is left. A *final* refusal (certificate, password) makes them fail at once; after any other
- * (the node is starting or busy) they wait.
+ * A rejected handshake or login is attributed to the target node, not to a request, since none has
+ * been written yet. Requests go to other nodes, and session_choose.c fails them with the rejection
+ * when no node is left. A *final* rejection (certificate, password) fails them immediately; after
+ * any other (the node is starting or busy) they wait.
  *
- * Nodes count wrong passwords and then block the address. So a target's connections log in one at a
- * time until one has succeeded, and a refused password is tried again only after growing pauses.
+ * Nodes count wrong passwords and eventually block the address. So the connections to a target log
+ * in one at a time until one succeeds, and a rejected password is retried only with backoff.
  *
- * LOGIN as the answer to a request means that the connection's password or certificate does not
- * hold any more, or that the node does not know the user yet. If a new connection may fare better,
- * this one is drained and made anew. Otherwise the target is *shut* for the requests under way,
- * which try the other nodes once.
+ * LOGIN in response to a request means that the connection's password or certificate is no longer
+ * valid, or that the node does not know the user yet. If a new connection might succeed, this one
+ * is drained and reopened. Otherwise the target is *shut* to the requests in flight, which try the
+ * other nodes once.
  */
 #include <stdio.h>
 

@@ -1,4 +1,4 @@
-/* session_pack: makes the frame of each attempt of a request, and of a connection's Hello. */
+/* session_pack: encodes the frame for each attempt of a request, and for a connection's Hello. */
 #include "client/library/session/session_slot.h"
 
 #define PACK_HEAD_BYTES 1024u /* more than a frame takes beside its key and values */

@@ -1,20 +1,21 @@
-/* session_strong: requests to strong buckets: how a write is sent again without being done twice,
- * and when a silent node is given up. proto/wire/attempt.h has the at-most-once rule.
+/* session_strong: requests to strong buckets: retries a write without applying it twice, and
+ * decides when to give up on an unresponsive node. The at-most-once rule is in
+ * proto/wire/attempt.h.
  *
- * A late reply to an attempt that was given up is ignored: even if it says that nothing was
- * written, the next attempt may have been.
+ * A late reply to an abandoned attempt is ignored: even if it says that nothing was written, the
+ * next attempt may have written.
  *
- * A repeat makes the leader take a new term, and fails if others have written the key meanwhile. So
- * a node is left only if it is silent, not if it is slow. When nothing has arrived for half of
- * SESSION_SILENT_MS, the connection is *probed* with a ping. The node is silent if nothing arrives
- * in the other half either.
+ * A retry makes the leader start a new term, and fails if others have written the key in the
+ * meantime. So a node is abandoned only if it is silent, not if it is slow. When nothing has
+ * arrived for half of SESSION_SILENT_MS, the connection is *probed* with a ping. The node is silent
+ * if nothing arrives in the second half either.
  *
- * A transaction follows the same rules, with an id of 128 bits. One that only reads is never in
- * doubt, nor is the question for an outcome, but both carry a mark.
+ * A transaction follows the same rules, with a 128-bit id. A read-only transaction is never in
+ * doubt, nor is a query for an outcome, but both carry a mark.
  *
- * A handle that routes may write to a bucket before its ring has told the bucket's kind. Such a
- * write carries an attempt too, which other buckets ignore, and follows these rules as soon as the
- * bucket turns out to be strong.
+ * A routing handle may write to a bucket before it has learned the bucket's kind from the ring.
+ * Such a write also carries an attempt, which other kinds of bucket ignore, and follows these rules
+ * as soon as the bucket turns out to be strong.
  */
 #include <stdio.h>
 

@@ -1,17 +1,20 @@
-/* txn_id: the id of a transaction and the marks of its attempts in doubt, as text. Pure.
+/* txn_id: encodes a transaction id, with the marks of its attempts in doubt, as text. The public
+ * API calls this text a `ticket`. Pure.
  *
  *     16  id
  *      8  doubt_first, big-endian
  *      8  doubt_last
- *      3  hash of the user's name
- *      2  hash of the cluster's id
- *      3  hash of these bytes, against typing mistakes
+ *      3  hash of the user name
+ *      2  hash of the cluster id
+ *      3  hash of these bytes, to detect typos
  *
- * A node looks for the transaction among those of the asking user in its own cluster, and would
- * tell anybody else that it was not done. So the library lets only the sender ask.
+ * A node looks the transaction up among those of the requesting user in its own cluster, and would
+ * tell anyone else that it was not committed. So the library lets only the original sender query
+ * it.
  *
- * The text has five bits in each character: digits and small letters but i, l, o and u. So a shell
- * takes it as one word, and it never looks like an option. Capital letters are read too.
+ * Each character encodes five bits, using digits and lowercase letters except i, l, o and u. So a
+ * shell treats the text as one word, and it never looks like an option. Uppercase letters are
+ * accepted too.
  */
 #ifndef QUOIT_CLIENT_TXN_ID_H
 #define QUOIT_CLIENT_TXN_ID_H

@@ -1,7 +1,8 @@
-/* dedup: the last events that a watcher has given, so that it can drop their repeats. Pure.
+/* dedup: remembers the most recent events that a watcher has delivered, so that it can drop
+ * duplicates. Pure.
  *
- * An event is known by a hash of 128 bits. The oldest one makes room when the limit is reached or
- * memory is short, since forgetting only lets a repeat through.
+ * An event is identified by a 128-bit hash. The oldest is evicted when the limit is reached or
+ * memory is short, since forgetting one only lets a duplicate through.
  */
 #ifndef QUOIT_CLIENT_DEDUP_H
 #define QUOIT_CLIENT_DEDUP_H

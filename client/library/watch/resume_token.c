@@ -1,21 +1,22 @@
-/* resume_token: the text with which a watch goes on, in any process. Pure.
+/* resume_token: encodes a consumer's position in the change feed as text, so that any process can
+ * resume from it. Pure.
  *
- * Like a page token it is base64url of bytes and their checksum, and is untrusted input. Numbers of
- * a fixed size are big-endian; `v` is a number in groups of 7 bits, the lowest first:
+ * Like a page token, it is base64url of some bytes and their checksum, and is untrusted input.
+ * Fixed-size numbers are big-endian; `v` is a varint, 7 bits per byte, lowest first:
  *
  *     1   format, FORMAT; so the text begins with 'W'
- *     16  the cluster's id
+ *     16  the cluster id
  *     v   bucket        v  feed        v  hash of the query        v  epoch
- *     v   number of runs. A run is neighbouring stretches with the same mark. For each:
- *         v   its flags, and above them the difference of its time to the last run's, in ms: twice
- *             a rise, or twice a fall less 1
+ *     v   number of runs. A run is adjacent spans with the same checkpoint. For each:
+ *         v   its flags, and above them its time minus that of the previous run, in ms: twice an
+ *             increase, or twice a decrease less 1
  *         v   with HAS_COUNTER: the counter of its time
- *         v   with HAS_LENGTH: the number of its partitions, on the shared ring; else that is 1
- *         v   in a bucket with partitions of its own: its area; and, but for the last run,
+ *         v   with HAS_LENGTH: the number of its partitions, on the shared ring; otherwise 1
+ *         v   in a bucket with its own partitions: its area; and, except for the last run,
  *         v   the length of its high bound, then the bytes
- *     16  for each event that the next watch could meet again, oldest first: its hash (dedup.h)
+ *     16  for each event that the next watch could see again, oldest first: its hash (dedup.h)
  *
- * It holds no position in a journal: a watch catches up when it is opened, and gets new ones then.
+ * It contains no journal positions: a watch catches up when it is opened, and gets new ones then.
  */
 #include "client/library/scan/page_token.h"
 #include "client/library/watch/watcher_state.h"

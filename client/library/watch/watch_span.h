@@ -1,8 +1,8 @@
-/* watch_span: a part of the keys that a watcher reads, and the list of all of them. Pure.
+/* watch_span: a span of keys that a watcher tracks as a unit, and the list of all spans. Pure.
  *
- * On the shared ring a stretch is a partition, and the query of one key has a single one. Otherwise
- * it is an interval of order keys, which the watcher cuts until it lies within one partition or
- * within none. The stretches of a list ascend, and leave no hole.
+ * On the shared ring a span is a partition, and a watch on one key has a single span. Otherwise it
+ * is an interval of order keys, which the watcher splits until it falls within one partition or
+ * within none. The spans in a list are ascending and contiguous.
  *
  *                 +--> CLOSED --- a newer ring ---> PROBE
  *                 +--> DROPPED -- its event ------> PROBE

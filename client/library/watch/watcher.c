@@ -1,4 +1,5 @@
-/* watcher: see watcher.h. This file has its life, its failures, and the events that wait. */
+/* watcher: see watcher.h. This file has the life cycle, failure handling, and the queue of events.
+ */
 #include <stdlib.h>
 
 #include "client/library/watch/watcher_state.h"

@@ -1,21 +1,23 @@
-/* watcher: one reader of a bucket's feed. Says which request to send, takes answers and failures,
- * gives events, and knows its token. Pure: the time is an argument.
+/* watcher: the state machine of one change feed consumer. It chooses which request to send, takes
+ * responses and failures, returns events, and maintains the resume token. Pure: the time is an
+ * argument.
  *
- * The wanted keys are cut into *stretches*: partitions of the shared ring, or intervals of order
- * keys. Each has a time, up to which the program has all its writes, and goes through these steps:
+ * The watched keys are divided into *spans* (watch_span.h): partitions of the shared ring, or
+ * intervals of order keys. Each has a time up to which the application has received all its writes,
+ * and goes through these steps:
  *
- *     PROBE --> CATCH UP, by pages --> FOLLOW, with one `changes` for all stretches of a journal
+ *     PROBE --> CATCH UP, by pages --> FOLLOW, with one `changes` for all spans of a journal
  *       ^            |                    |
  *       +------------+--------------------+   another replica, a lost position, a silent node
  *
- * At most one request in flight concerns a stretch, and answers are given in the order in which
- * they came. So the events of a key never go back. A time rises only when the program has taken
- * the events before it, so the token covers nothing else.
+ * At most one request is in flight per span, and responses are delivered in arrival order, so the
+ * events of a key never go back in time. A span's time advances only after the application has
+ * consumed the events before it, so the resume token covers only delivered events.
  *
- * Failures are tried again without end, with growing pauses, and hold up no other stretch.
+ * Failures are retried indefinitely with backoff, and do not block other spans.
  *
- * Memory: answers that wait for the program take about bytes_max. Each remembered event takes 36
- * bytes.
+ * Memory: responses waiting for the application take about bytes_max. Each event remembered for
+ * deduplication takes 36 bytes.
  */
 #ifndef QUOIT_CLIENT_WATCHER_H
 #define QUOIT_CLIENT_WATCHER_H

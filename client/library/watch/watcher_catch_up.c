@@ -1,8 +1,8 @@
-/* watcher_catch_up: a watcher's probes and pages. See watcher.h.
+/* watcher_catch_up: a watcher's catch-up phase: probes and pages. See watcher.h.
  *
- * A probe tells where a stretch lies and which replica can be followed there, with that replica's
- * position and settled floor. Both are from before the pages. So whatever the pages miss is in the
- * journal behind the position, and above the floor.
+ * A probe reports where a span is stored and which replica can be followed there, with that
+ * replica's journal position and settled watermark. Both predate the pages. So any write that the
+ * pages miss is in the journal after that position, and above that watermark.
  */
 #include "client/library/scan/walk.h"
 #include "client/library/watch/watcher_state.h"

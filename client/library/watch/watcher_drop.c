@@ -1,10 +1,12 @@
-/* watcher_drop: what a watcher does about stretches that have lost their area. See watcher.h.
+/* watcher_drop: handles spans whose partition was dropped, which shows as a changed area
+ * (proto/order_key.h). See watcher.h.
  *
- * A program cannot tell a key's hash, so a DROP names whole first parts, or a whole hash bucket.
- * The program then forgets more than was dropped, and so does the watcher: it lists all that anew.
+ * An application cannot compute a key's hash, so a DROP event names whole key prefixes, or a whole
+ * hash bucket. The application then discards more than was dropped, and so does the watcher: it
+ * lists all of that again.
  *
- * While a DROP is due, nothing but probes is asked for. It is given once the program has taken all
- * answers, so no event of a dropped key can follow it.
+ * While a DROP is pending, only probes are sent. It is delivered once the application has consumed
+ * all responses, so no event for a dropped key can follow it.
  */
 #include "client/library/watch/watcher_state.h"
 

@@ -1,7 +1,8 @@
-/* watcher_follow: a watcher's requests `changes`, one for each journal. See watcher.h.
+/* watcher_follow: tails the journals, with one `changes` request for each. See watcher.h.
  *
- * A stretch that has caught up joins its journal. If that has a request in flight, the stretch
- * waits for the next one: either the present one ends soon, or it is withdrawn. */
+ * A span that has caught up joins its journal. If the journal has a request in flight, the span
+ * waits for the next one: the current request either completes soon, or is cancelled.
+ */
 #include <stdlib.h>
 
 #include "client/library/watch/watcher_state.h"

@@ -1,4 +1,4 @@
-/* watcher_state: what a watcher holds, and the functions that its files share. Private to them. */
+/* watcher_state: a watcher's state, and the functions that its files share. Private to them. */
 #ifndef QUOIT_CLIENT_WATCHER_STATE_H
 #define QUOIT_CLIENT_WATCHER_STATE_H
 

@@ -1,4 +1,5 @@
-/* activity: what is hot, slow and connected, as the tuples that ../quoit/_activity.py reads. */
+/* activity: converts hot keys, slow requests and connections to the tuples that
+ * ../quoit/_activity.py reads. */
 #include "client/python/native/native.h"
 
 #define BYTES(b) (const char *)(b).data, (Py_ssize_t)(b).len

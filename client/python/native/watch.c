@@ -1,7 +1,7 @@
-/* watch: the handle's watch, which is all that such a handle does.
+/* watch: the change feed. A handle with a watch is used for nothing else.
  *
- * Only opening blocks. Events are taken without waiting and under the interpreter's lock, and
- * Python waits for the handle's descriptor. So the token can be read at any time.
+ * Only opening blocks. Events are fetched without waiting and with the GIL held, and Python waits
+ * on the handle's descriptor. So the resume token can be read at any time.
  */
 #include "client/python/native/native.h"
 
