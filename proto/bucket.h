@@ -68,7 +68,7 @@ const struct bucket *bucket_successor(const struct bucket *list, size_t n, uint3
 
 bool bucket_has_global_index(const struct bucket *b);
 /* True if its records are looked up by their stamps, above a settled floor: for a feed, for the
- * feeders of a global index, or to find the strong records that a local index must not hide. */
+ * indexers of a global index, or to find the strong records that a local index must not hide. */
 bool bucket_has_stamps(const struct bucket *b);
 
 bool bucket_ids_have(struct bucket_ids ids, uint32_t id);

@@ -255,7 +255,7 @@ static inline uint64_t store_earlier_end(uint64_t a_ms, uint64_t b_ms)
     return a_ms && (!b_ms || a_ms < b_ms) ? a_ms : b_ms;
 }
 
-/* Most records that a `glance` looks up on disk: some tens of microseconds. */
+/* Most records that an `estimate` looks up on disk: some tens of microseconds. */
 #define STORE_ESTIMATE_LOOKUPS 32u
 
 struct store_item {

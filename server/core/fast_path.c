@@ -41,7 +41,8 @@ static bool is_open(const struct worker *w)
     return w->ring && !w->stopping && !w->slow_path_only && !w->nodes[w->node].was_suspect;
 }
 
-/* The index of this worker's slot in the entry, or -1 if it has none that may go the short way. */
+/* The index of this worker's slot in the entry, or -1 if it has none that may take the fast
+ * path. */
 static int own_slot(const struct worker *w, uint32_t partition, const struct ring_entry *entry)
 {
     int own = -1;
@@ -59,7 +60,7 @@ static int own_slot(const struct worker *w, uint32_t partition, const struct rin
 
 /* ---- a read, before the store is asked ----------------------------------------------------- */
 
-/* Finds this worker's slot of the key. False: there is none that may answer the short way. */
+/* Finds this worker's slot of the key. False: there is none that may answer on the fast path. */
 static bool find_slot(const struct worker *w, const struct key *key, struct fast_read *ret)
 {
     struct ring_place place = ring_locate(w->ring, key);

@@ -9,7 +9,8 @@
  * bounds. */
 #define STORE_LOG_TABLES_BYTES_MIN (32ull << 20)
 #define STORE_LOG_TABLES_BYTES_MAX (512ull << 20)
-/* Most entries of the memtables that a glance counts: more than a zone's share of the largest. */
+/* Most entries of the memtables that an estimate counts: more than a zone's share of the
+ * largest. */
 #define STORE_LOG_ESTIMATE_ENTRIES 8192u
 /* Largest size of the log: this factor times the tables' budget (a lone small put takes a whole log
  * block), but at least STORE_LOG_BYTES_MIN. */

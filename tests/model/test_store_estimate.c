@@ -1,5 +1,5 @@
-/* test_store_estimate: a glance at a zone is exact while few of its records are in memory, and near
- * the truth when many are. */
+/* test_store_estimate: an estimate at a zone is exact while few of its records are in memory, and
+ * near the truth when many are. */
 #include "tests/model/store_rig.h"
 
 #include <stdio.h>

@@ -27,8 +27,8 @@
 
 struct copies {
     struct copies_node {
-        struct disk_rollback lineage;
-        uint32_t ring;       /* that the lineage has: 1 + its index in world.rings */
+        struct disk_rollback rollback;
+        uint32_t ring;       /* that the rollback state has: 1 + its index in world.rings */
         uint64_t since_boot; /* the loss of what earlier boots wrote is accepted */
     } nodes[SIM_NODES_MAX];
     struct node *copy;                  /* runs on an image; NULL: nobody */
@@ -38,7 +38,7 @@ struct copies {
 
 static struct disk_rollback *lineage_of(struct world *w, const struct node *n)
 {
-    return &w->copies->nodes[n->index].lineage;
+    return &w->copies->nodes[n->index].rollback;
 }
 
 void copies_init(struct world *w)
@@ -172,9 +172,9 @@ static void tick(struct world *w, struct node *n)
     struct copies_node *c = &w->copies->nodes[n->index];
 
     if (c->ring != 1 + n->ring)
-        disk_rollback_set_ring(&c->lineage, w->rings[n->ring], &n->id, node_mono_ms(w, n));
+        disk_rollback_set_ring(&c->rollback, w->rings[n->ring], &n->id, node_mono_ms(w, n));
     c->ring = 1 + n->ring;
-    disk_rollback_tick(&c->lineage, node_mono_ms(w, n));
+    disk_rollback_tick(&c->rollback, node_mono_ms(w, n));
     write_fact(w, n);
     sim_push(w, w->now_us + DISK_ROLLBACK_TICK_MS * MS,
              (struct item){.type = ITEM_LINEAGE, .node = (uint16_t)n->index});
@@ -202,14 +202,14 @@ void copies_start(struct world *w, struct node *n)
     buf_init(&fact);
     if (s->ops->meta_get(s, n->n_workers, slice_str(DISK_ROLLBACK_FACT), &fact) < 0)
         abort();
-    disk_rollback_init(&c->lineage, buf_slice(&fact), n->boot, prng_next(&w->prng), c->since_boot);
+    disk_rollback_init(&c->rollback, buf_slice(&fact), n->boot, prng_next(&w->prng), c->since_boot);
     buf_deinit(&fact);
     if (n == w->copies->copy && w->copies->memory)
-        c->lineage = *w->copies->memory;
+        c->rollback = *w->copies->memory;
     c->ring = 0;
     tick(w, n);
     for (uint32_t i = 0; i < w->n_nodes; i++)
-        if (disk_rollback_is_witness(&c->lineage, &w->nodes[i].id))
+        if (disk_rollback_is_witness(&c->rollback, &w->nodes[i].id))
             sim_push(w, w->now_us + sim_delay(w, 100 * MS),
                      (struct item){.type = ITEM_ASK, .node = (uint16_t)n->index, .a = i});
 }

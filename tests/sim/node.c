@@ -151,8 +151,8 @@ static void arm_tick(struct world *w, struct node *n, uint32_t worker)
             .type = ITEM_TICK, .node = (uint16_t)n->index, .worker = (uint16_t)worker, .a = at_us});
 }
 
-/* Half of the runs go the long way only. The others take the short way and make batches as an edge
- * does, but not always: an edge does not while its reads wait for the disk. */
+/* Half of the runs take the slow path only. The others take the fast path and make batches as an
+ * edge does, but not always: an edge does not while its reads wait for the disk. */
 static bool is_long_way_only(const struct world *w)
 {
     return w->options.seed % 4 < 2;

@@ -17,7 +17,7 @@
 #include "tests/sim/queries.h"
 #include "tests/sim/strong.h"
 
-/* Time for a feeder's longest pause, a comparison, and a pass. */
+/* Time for an indexer's longest pause, a comparison, and a pass. */
 #define SETTLE_US (30 * SECOND)
 /* Time for a request when nothing goes wrong; for all that follows a start. */
 #define CALL_US (300 * MS)

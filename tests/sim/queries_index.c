@@ -70,7 +70,7 @@ static bool decide(struct world *w, const struct wire_index_request *order)
     return changes && !w->failed;
 }
 
-/* Without rounds no token rises, and nothing repairs a feeder's slot. */
+/* Without rounds no checkpoint rises, and nothing repairs an indexer's slot. */
 static void give_order(struct world *w)
 {
     struct queries *all = w->queries;

@@ -281,7 +281,7 @@ enum item_type {
     ITEM_REQUEST,  /* a = call; bytes */
     ITEM_LOOK,     /* control judges the wall clock */
     ITEM_VERDICT,  /* a = offset, b = see verdict.c */
-    ITEM_LINEAGE,  /* control's timer for the lineage: see copies.c */
+    ITEM_LINEAGE,  /* control's timer for the rollback state: see copies.c */
     ITEM_ASK,      /* a = the witness that is dialled */
     ITEM_POSITION, /* a = count, b = link id << 8 | sending node */
     ITEM_STOPPED,  /* look whether it has become idle */

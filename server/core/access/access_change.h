@@ -24,8 +24,8 @@ struct access_order {
     /* Checked as by wire_request_unpack, and no list. If is_join: only token.lock and used_by. */
     struct wire_access_request request;
     bool is_join;
-    /* The user that gives the order; empty: nobody is logged in. The door has checked its rights,
-     * but perhaps by an older ring. Not used if is_join. */
+    /* The user that gives the order; empty: nobody is logged in. The auth layer has checked its
+     * rights, but perhaps by an older ring. Not used if is_join. */
     struct slice asker;
     struct access_proof proof;               /* of the asker */
     uint8_t cursor_key[ACCESS_SECRET_BYTES]; /* random; used if the value has none yet */

@@ -40,7 +40,7 @@
 struct turn {
     struct span *span; /* NULL: the turn is free from `ms` on */
     uint64_t ms;       /* otherwise: when it began */
-    uint64_t time;     /* of the token that it stores */
+    uint64_t time;     /* of the checkpoint that it stores */
     uint32_t limit;    /* of the records in its page */
     uint32_t n_puts;
     int error;
@@ -85,7 +85,7 @@ void turns_free(struct turns *t)
 
 /* ---- queues -------------------------------------------------------------------------------- */
 
-/* A higher time is worth a write only if it spares the next feeder records, or a listing. */
+/* A higher time is worth a write only if it spares the next indexer records, or a listing. */
 static bool wants_storing(const struct span *s)
 {
     return s->is_whole &&
@@ -151,7 +151,7 @@ static uint64_t cookie_of(const struct worker *w, const struct turn *turn)
     return (uint64_t)(turn - w->indexers->turns->list);
 }
 
-/* ---- a token ------------------------------------------------------------------------------- */
+/* ---- a checkpoint -------------------------------------------------------------------------- */
 
 static void recv_stored(struct worker *w, uint64_t cookie, const struct wire_response *res,
                         struct effects *out)
@@ -351,7 +351,7 @@ static int read_page(struct worker *w, struct turn *turn, const struct extent *e
 
 /* ---- what is due --------------------------------------------------------------------------- */
 
-/* A span's token and pages alternate, so that neither waits for the other to succeed. */
+/* A span's checkpoint and pages alternate, so that neither waits for the other to succeed. */
 static void begin_turn(struct worker *w, struct turn *turn, struct span *s)
 {
     struct extent extent = {0};

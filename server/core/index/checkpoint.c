@@ -108,7 +108,7 @@ void checkpoint_free_all(struct checkpoint *list)
     }
 }
 
-/* ---- tokens and a ring --------------------------------------------------------------------- */
+/* ---- checkpoints and a ring ---------------------------------------------------------------- */
 
 bool checkpoint_is_present(const struct checkpoint *t, const struct ring *ring, uint32_t bucket)
 {
@@ -125,7 +125,7 @@ bool checkpoint_is_past(const struct checkpoint *t, const struct ring *ring, uin
            !checkpoint_is_present(t, ring, bucket);
 }
 
-/* Goes from the low bound on, each time to the end of the best token that holds the place. */
+/* Goes from the low bound on, each time to the end of the best checkpoint that holds the place. */
 bool checkpoint_cover(const struct checkpoint *list, uint32_t index, const struct extent *extent,
                       uint64_t *ret_time)
 {

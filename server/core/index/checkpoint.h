@@ -51,16 +51,17 @@ bool extent_of(const struct ring *ring, uint32_t bucket, uint32_t partition, str
  * mark's. */
 struct slice checkpoint_sort_key(uint32_t index, const struct extent *extent, uint8_t *out);
 struct slice checkpoint_value(const struct extent *extent, uint64_t time, uint8_t *out);
-/* Puts a copy in front of the list. 0, -ERR_NO_MEMORY, or -ERR_CORRUPT: it is no token or mark. */
+/* Puts a copy in front of the list. 0, -ERR_NO_MEMORY, or -ERR_CORRUPT: it is no checkpoint or
+ * mark. */
 int checkpoint_add(struct checkpoint **list, struct slice sort, struct slice value);
 void checkpoint_free_all(struct checkpoint *list);
 
-/* True if the token was written for its partition as the ring has it. */
+/* True if the checkpoint was written for its partition as the ring has it. */
 bool checkpoint_is_present(const struct checkpoint *t, const struct ring *ring, uint32_t bucket);
 /* True if it was written for a partition that has ended before this ring. */
 bool checkpoint_is_past(const struct checkpoint *t, const struct ring *ring, uint32_t bucket);
-/* The highest time up to which the list's tokens of the index cover the whole extent. False: they
- * leave some of it out. */
+/* The highest time up to which the list's checkpoints of the index cover the whole extent. False:
+ * they leave some of it out. */
 bool checkpoint_cover(const struct checkpoint *list, uint32_t index, const struct extent *extent,
                       uint64_t *ret_time);
 

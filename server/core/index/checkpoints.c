@@ -19,7 +19,7 @@
 
 /* Lookups that wait for a read, of all indexes together. */
 #define CHECKPOINTS_ASKERS_MAX 4096u
-/* Tokens that one read keeps. Those beyond are passed over, which only repeats work. */
+/* Checkpoints that one read keeps. Those beyond are passed over, which only repeats work. */
 #define CHECKPOINTS_KEPT_MAX (4u * LIMIT_PARTITIONS_MAX)
 
 struct asker {
@@ -83,9 +83,9 @@ int checkpoints_ask(struct worker *w, uint32_t bucket, uint32_t index, checkpoin
     return 0;
 }
 
-/* ---- what the tokens say ------------------------------------------------------------------- */
+/* ---- what the checkpoints say -------------------------------------------------------------- */
 
-/* Takes the present tokens of the index out of its list, into a table by partition. */
+/* Takes the present checkpoints of the index out of its list, into a table by partition. */
 static struct checkpoint **take_present(const struct worker *w, struct indexer *f)
 {
     struct checkpoint **table =
@@ -128,8 +128,8 @@ static void recv_deleted(struct worker *w, uint64_t cookie, const struct wire_re
         f->n_vain = 0; /* the next read shows what is left */
 }
 
-/* Deletes some of the tokens that are left in the list: those from before a rebuild, and those of
- * ended partitions once no present one has to start from them. */
+/* Deletes some of the checkpoints that are left in the list: those from before a rebuild, and those
+ * of ended partitions once no present one has to start from them. */
 static void tidy(struct worker *w, struct indexer *f, bool are_all_present)
 {
     uint32_t n_left = indexer_window(w) / 2 + 1;
@@ -246,7 +246,7 @@ static void ask_page(struct worker *w, struct indexer *f, struct slice cursor)
     ask(w, f, &req, recv_page);
 }
 
-/* A record that is no token counts as absent. */
+/* A record that is no checkpoint counts as absent. */
 static int keep_page(struct indexer *f, const struct wire_scan_result *page)
 {
     for (size_t i = 0; i < page->n_records; i++, f->n_tokens++)

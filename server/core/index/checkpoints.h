@@ -10,7 +10,7 @@
 
 #define CHECKPOINTS_KEY "tokens"
 
-/* error: why the tokens could not be read, or 0. The call has a unit of work to itself. */
+/* error: why the checkpoints could not be read, or 0. The call has a unit of work to itself. */
 typedef void checkpoints_result_fn(struct worker *w, uint64_t cookie, int error, bool is_built,
                                    struct effects *out);
 

@@ -102,7 +102,7 @@ static void review_span(struct worker *w, struct indexer *f, uint32_t p,
         review_tenure(w, f->spans[p]);
 }
 
-/* ---- feeders ------------------------------------------------------------------------------- */
+/* ---- indexers ------------------------------------------------------------------------------ */
 
 struct indexer *indexer_of(const struct worker *w, uint32_t id)
 {

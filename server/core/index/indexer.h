@@ -26,8 +26,8 @@
 #define INDEXER_CROWDED_MS 20u
 /* Time between two looks at what we drive. No event tells of our own clock or a suspect store. */
 #define INDEXER_REVIEW_MS 5000u
-/* The lag of a span that was taken over counts from its token only after this time: the token of
- * an idle partition may be months old. */
+/* The lag of a span that was taken over counts from its checkpoint only after this time: the
+ * checkpoint of an idle partition may be months old. */
 #define INDEXER_GRACE_MS 10000u
 /* Following takes one part in this many of the writes that the worker admits; so do passes. */
 #define INDEXER_PARTS 8u
@@ -36,9 +36,9 @@ struct span {
     struct indexer *indexer; /* NULL: the span has ended, and only waits for its `n_users` */
     uint32_t partition, n_users;
     uint64_t cut, incarnation, tenure;
-    bool is_read;          /* the stored tokens have given `time` */
+    bool is_read;          /* the stored checkpoints have given `time` */
     bool is_whole;         /* all writes up to `time` have their entries */
-    bool is_stored;        /* it has a token of its own, with `stored` */
+    bool is_stored;        /* it has a checkpoint of its own, with `stored` */
     uint64_t time, stored; /* hlcs */
     uint64_t high;         /* an hlc: a catch-up from here on would find nothing that we have fed */
     uint64_t owed_ms;      /* monotonic: writes since then wait for a pass; UINT64_MAX: none does */
@@ -49,7 +49,7 @@ struct span {
     uint32_t n_before; /* those among them that lie before the floor `rise`, at `rise_at` */
     uint64_t rise, rise_at;
     /* backfill.c */
-    struct list link; /* in feeders.queues or feeders.resting */
+    struct list link; /* in indexers.queues or indexers.resting */
     bool owes_pass, is_passing, has_passed;
     bool has_turn, has_just_stored;
     uint32_t n_failures;
@@ -68,7 +68,7 @@ struct indexer {
     uint32_t page_bytes; /* of its next page */
     /* checkpoints.c */
     bool is_built, is_reading;
-    bool is_untidy; /* there may be tokens that nobody needs */
+    bool is_untidy; /* there may be checkpoints that nobody needs */
     uint32_t n_vain;
     uint64_t read_ms;
     struct checkpoint *tokens; /* that the read under way has found */
@@ -88,7 +88,7 @@ struct indexers {
     struct turns *turns;
     struct list told; /* askers that have their answer */
     uint32_t n_askers;
-    uint64_t read_ms; /* no read of tokens is due before */
+    uint64_t read_ms; /* no read of checkpoints is due before */
 };
 
 static inline uint64_t indexer_pause_ms(uint32_t n_failures)
@@ -127,7 +127,8 @@ struct follow *follow_new(const struct worker *w);
 void follow_free(struct follow *f);
 uint64_t follow_deadline_ms(const struct worker *w);
 void follow_go_on(struct worker *w);
-/* When the oldest key that the feeder may not have finished was stored; UINT64_MAX: it has none. */
+/* When the oldest key that the indexer may not have finished was stored; UINT64_MAX: it has
+ * none. */
 uint64_t follow_oldest_ms(const struct worker *w, const struct indexer *indexer);
 
 /* ---- backfill.c
@@ -135,7 +136,7 @@ uint64_t follow_oldest_ms(const struct worker *w, const struct indexer *indexer)
 
 struct turns *turns_new(void);
 void turns_free(struct turns *t);
-/* Call when the span may need a page read or its token stored. */
+/* Call when the span may need a page read or its checkpoint stored. */
 void turns_want(struct worker *w, struct span *s);
 uint64_t turns_deadline_ms(const struct worker *w);
 void turns_go_on(struct worker *w);
@@ -143,13 +144,13 @@ void turns_go_on(struct worker *w);
 /* ---- checkpoints.c
  * ------------------------------------------------------------------------------ */
 
-/* The feeder may need to read its tokens: it does so without a pause. */
+/* The indexer may need to read its checkpoints: it does so without a pause. */
 void checkpoints_hurry(struct worker *w, struct indexer *f);
 uint64_t checkpoints_deadline_ms(const struct worker *w);
 void checkpoints_go_on(struct worker *w, struct effects *out);
-/* The feeder ends. Its askers are refused. */
+/* The indexer ends. Its askers are refused. */
 void checkpoints_end(struct indexers *all, struct indexer *f);
-/* After all feeders have ended. Tells nobody. */
+/* After all indexers have ended. Tells nobody. */
 void checkpoints_deinit(struct indexers *all);
 
 #endif

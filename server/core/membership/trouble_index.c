@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 
-/* A feeder that is well lags by a fraction of a second, and by some seconds after a restart. */
+/* An indexer that is well lags by a fraction of a second, and by some seconds after a restart. */
 #define TROUBLE_LAG_S 60u
 
 struct words {

@@ -63,7 +63,7 @@ struct redis_input {
  * replies would pass LIMIT_COMMANDS_BYTES, or the values REDIS_OWNED_BYTES_MAX), -ERR_NO_MEMORY.
  * After a failure no key has changed or owns anything, and `replies` has its old length. */
 int redis_run(struct slice commands, const struct redis_input *in, struct buf *replies);
-/* The same for one call that is not encoded and has no SPOP: the short way of a read. */
+/* The same for one call that is not encoded and has no SPOP: the fast path of a read. */
 int redis_run_call(const struct redis_call *call, uint8_t resp_version,
                    const struct redis_input *in, struct buf *replies);
 

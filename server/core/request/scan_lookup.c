@@ -28,7 +28,7 @@ const struct wire_request *scan_lookup_request(const struct worker *w,
     room->request.key.bucket = scan->question->entries;
     index_entry_key(scan->question->sought, &ring_wire(w->ring)->space, room->key);
     scan->range.key = slice_of(room->key, sizeof room->key);
-    scan->is_screened = false; /* the door has seen that the user may read all of the base */
+    scan->is_screened = false; /* the auth layer has seen that the user may read all of the base */
     if (after.partition.len > 0) {
         scan->after_key = scan->range.key;
         scan->after_sort = entry_sort_key(w, &after, room->sort);

@@ -81,7 +81,7 @@ const struct wire_sieve *scan_query_filter(struct worker *w, const struct op *op
 
 int scan_query_refusal(const struct op *op, const struct wire_scan_reply *reply)
 {
-    if (!reply->sieved) /* a node that does not know the sieve has sent all records */
+    if (!reply->sieved) /* a node that does not know filters has sent all records */
         return ERR_UNSUPPORTED;
     return reply->sieved->is_same && !op->scan.match->first.blob ? ERR_BAD_REQUEST : 0;
 }

@@ -56,7 +56,7 @@ const char *scan_query_wrong(const struct wire_question *question);
 void scan_query_take(struct op *op, const struct wire_scan_request *scan, uint8_t **at);
 /* Call before slots are asked: a new round has no first page. */
 void scan_query_review(struct worker *w, struct op *op);
-/* Adds the sieve to a request for a slot's page. NULL: no memory. It lasts until the next step. */
+/* Adds the filter to a request for a slot's page. NULL: no memory. It lasts until the next step. */
 const struct wire_sieve *scan_query_filter(struct worker *w, const struct op *op);
 /* 0, or why a slot's reply does not count. */
 int scan_query_refusal(const struct op *op, const struct wire_scan_reply *reply);

@@ -113,7 +113,7 @@ static inline bool update_needs_types(const struct wire_update *update)
 
 /* 0, or STEP_MORE: carry the effects out and call again with EVENT_MORE. */
 int worker_step(struct worker *w, const struct event *in, struct effects *out);
-/* The short way of a plain read, which a caller may try before worker_step (fast_path.c). True: the
+/* The fast path of a plain read, which a caller may try before worker_step (fast_path.c). True: the
  * caller reads ret->key if that takes no wait for the disk, and calls worker_step_fast at once. */
 bool worker_wants_fast_read(const struct worker *w, const struct event *in, struct fast_read *ret);
 /* True: the effects answer the event, and borrow the record's bytes. False: there are none, and

@@ -10,7 +10,7 @@
  * until none has tombstones or expired records that are worth a round.
  *
  * Settling rounds have no turns. Once a minute a pass goes over all partitions, and begins one
- * where it is needed. Each ring begins a pass too, since it may bring a feed, a birth or the end of
+ * where it is needed. Each ring begins a pass too, since it may bring a feed, a split or the end of
  * a move.
  */
 #include "server/core/upkeep/floor.h"

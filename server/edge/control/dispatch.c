@@ -27,7 +27,7 @@ void dispatch_message(struct control *c, struct conn *conn, uint32_t node,
     case PEER_REGISTER_ACCEPT:
     case PEER_REGISTER_ACCEPT_REPLY:
         if (from &&
-            !disk_rollback_is_asking(&c->node->directory->lineage)) /* it may be an old copy */
+            !disk_rollback_is_asking(&c->node->directory->rollback)) /* it may be an old copy */
             register_driver_recv(&c->cluster.ring_register, &from->id, msg);
         break;
     case PEER_POSITION:

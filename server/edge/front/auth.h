@@ -31,19 +31,19 @@
 /* The sentence about a rate: a first part, a name and a figure. */
 #define AUTH_RATE_WHY_BYTES (LIMIT_FIRST_PART_BYTES + LIMIT_NAME_BYTES + 192)
 
-/* What the doors of one worker share. */
+/* What the connections of one worker share. */
 struct doorway {
     struct node *node;
     struct access *access; /* NULL: the node has not read its ring yet */
     uint64_t access_generation, tls_generation;
     uint64_t look;             /* grows when either generation does; from 1 */
     struct limiters *limiters; /* NULL: the worker's ring has no limits */
-    const uint64_t *rate_told; /* the figure of a limit in `gates` that rate_why is about */
+    const uint64_t *rate_told; /* the figure of a limit in `limiters` that rate_why is about */
     char rate_why[AUTH_RATE_WHY_BYTES];
     /* Set with the refusal for a limit, and cleared by doorway_error. */
     uint32_t retry_after_ms;
     uint64_t limit, actual;
-    /* These six hold until the next call of any door. */
+    /* These six hold until the next call of any auth function. */
     char why[LIMIT_ERROR_TEXT_BYTES]; /* the sentence of a refusal */
     uint32_t item;                  /* 1 + the index of the refused item of a transaction; else 0 */
     const struct bucket *successor; /* with SWITCHED: of the refused bucket, in the ring */
@@ -83,7 +83,7 @@ struct auth {
     enum auth_fault fault;
     uint64_t look;                  /* of the doorway, when `fault` and `user` were found out */
     const struct access_user *user; /* NULL if there is a fault */
-    struct seat *seat;              /* NULL: not counted as a connection of its user */
+    struct user_conn_count *seat;   /* NULL: not counted as a connection of its user */
     uint64_t note_ms;               /* when its certificate is next noted as in use */
     struct auth_bill *bills;        /* of unanswered requests that are under a limit */
     size_t n_bills, bills_cap;
@@ -151,9 +151,9 @@ const struct wire_response *auth_settle(struct auth *d, const struct wire_respon
 #define AUTH_LATER 1
 
 /* Takes a login that has passed auth_admit, and wipes its password. 0: *ret is the answer, valid
- * until the next call of any door. A negative error, with the sentence in way->why. AUTH_LATER: a
- * LETTER_LOGIN with this id and tag will come to the connection's loop; handle no request of the
- * connection until then. */
+ * until the next call of any auth function. A negative error, with the sentence in way->why.
+ * AUTH_LATER: a LETTER_LOGIN with this id and tag will come to the connection's loop; handle no
+ * request of the connection until then. */
 int auth_login(struct auth *d, const struct wire_request *req, uint64_t tag,
                const struct ring *ring, struct wire_login_result *ret);
 /* Takes the verdict of a LETTER_LOGIN. 0 or negative, as above. */

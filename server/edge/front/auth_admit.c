@@ -279,7 +279,7 @@ static int refuse_switched(struct auth *d, const struct wire_request *req, struc
     return auth_refuse(d, ERR_SWITCHED, "%s", err_text(ERR_SWITCHED));
 }
 
-/* Hidden buckets are refused here, because the nodes' own requests for them pass no door. */
+/* Hidden buckets are refused here, because the nodes' own requests for them bypass this check. */
 static int check_shown(struct auth *d, const struct wire_request *req, const struct ring *ring)
 {
     uint32_t bucket = req->op == OP_CHANGES ? req->u.changes->bucket : req->key.bucket, item = 0;

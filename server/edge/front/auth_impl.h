@@ -7,10 +7,10 @@
 
 /* ---- auth.c */
 
-/* Brings the door up to date with the node's users, its authorities and the clock. */
+/* Brings the connection up to date with the node's users, its CAs and the clock. */
 void auth_refresh(struct auth *d);
-/* After auth_refresh. 0: the door has a user, and a seat of that user. Otherwise a negative error,
- * with its sentence in way->why. */
+/* After auth_refresh. 0: the connection has a user, and counts among its connections. Otherwise a
+ * negative error, with its sentence in way->why. */
 int auth_enter(struct auth *d);
 /* Ends the login that the connection has had. */
 void auth_leave(struct auth *d, enum auth_state state, enum auth_fault fault);
@@ -35,7 +35,7 @@ static inline bool auth_is_behind(const struct wire_request *req, const struct r
 struct auth_bill {
     uint64_t request; /* its id */
     uint64_t limit;   /* its id; 0: none is paid, because the request is a lock's */
-    uint32_t index;   /* of the limit, in the table of gates that admitted the request */
+    uint32_t index;   /* of the limit, in the table of limiters that admitted the request */
     struct rate_cost cost;
     uint8_t items[(LIMIT_TXN_ITEMS + 7) / 8]; /* bits: those of a transaction under the limit */
 };
@@ -45,7 +45,7 @@ struct bills {
     struct auth_bill list[BILLS_OF_REQUEST_MAX];
 };
 
-/* Needs way->gates. 0: the request is within its limits, and has paid. Else as auth_enter. */
+/* Needs way->limiters. 0: the request is within its limits, and has paid. Else as auth_enter. */
 int auth_limit(struct auth *d, const struct wire_request *req);
 
 /* ---- auth_quota.c */

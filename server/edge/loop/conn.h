@@ -77,7 +77,7 @@ enum conn_hold {
     HOLD_LARGE = 4,      /* struct frame_budget */
     HOLD_TURN = 8,       /* CONN_TURN_NS; until the next flush */
     HOLD_LOGIN = 16,     /* a password is being checked */
-    HOLD_HANDSHAKE = 32, /* the shaker computes a step of the TLS handshake */
+    HOLD_HANDSHAKE = 32, /* the handshake thread computes a step of the TLS handshake */
     HOLD_QUEUE = 64,     /* the queue of requests of its owner is full */
     HOLD_END = 128       /* the owner will finish it when its requests are answered */
 };

@@ -23,14 +23,14 @@
 #include <assert.h>
 #include <stdlib.h>
 
-/* New handshakes begin only while the shaker has fewer jobs: enough to keep it busy until the
- * loop's next wake-up. */
+/* New handshakes begin only while the handshake thread has fewer jobs: enough to keep it busy until
+ * the loop's next wake-up. */
 #define JOBS_AHEAD 8u
 /* Steps of one handshake. A real one has a dozen at most, if each record arrives by itself. */
 #define STEPS_MAX 32u
 /* Bytes that a connection may send before it is answered: its hello, which is one record. */
 #define HELLO_BYTES_MAX (2 * (size_t)TLS_RECORD_BYTES_MAX)
-/* Interval at which the turnstile is tried again while handshakes wait. */
+/* Interval at which the limiter is tried again while handshakes wait. */
 #define TURN_AGAIN_MS 10u
 #define RECORD_TYPE_FIRST 20u
 #define RECORD_TYPE_LAST 23u

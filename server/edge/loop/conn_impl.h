@@ -21,7 +21,7 @@ enum conn_stage {
     STAGE_SILENT = 1, /* no byte has arrived, so it may still be plain text */
     STAGE_HELLO,      /* its first record is arriving */
     STAGE_QUEUED,     /* waits for its turn to begin */
-    STAGE_COMPUTING,  /* the shaker has its session and its input */
+    STAGE_COMPUTING,  /* the handshake thread has its session and its input */
     STAGE_LISTENING,  /* waits for the other side's next record */
     STAGE_RECORDS,    /* the handshake is complete */
     STAGE_FAILED      /* nothing but an alert is sent any more */
@@ -38,7 +38,7 @@ struct conn_tls {
     /* For the handshake only. */
     struct conn *conn;
     struct conn_policy policy;
-    struct list turn; /* in a lane of the turnstile, or among its handshakes under way */
+    struct list turn; /* in a lane of the limiter, or among its handshakes under way */
     struct handshake_thread_job *job;
     uint64_t arrived_ms, begun_ms; /* when it was accepted; when its turn came */
     uint32_t n_steps;
@@ -138,7 +138,7 @@ void conn_handshake_connected(struct conn *c);
 /* Call these two while conn_is_shaking. */
 void conn_handshake_received(struct conn *c, struct slice bytes);
 void conn_handshake_eof(struct conn *c);
-/* Gives up its place in the turnstile and its job at the shaker, if it has any. */
+/* Gives up its place in the limiter and its job at the handshake thread, if it has any. */
 void conn_handshake_leave(struct conn *c);
 /* Ends a connection in plain text with ERR_TLS and a sentence that is never freed. */
 void conn_handshake_refuse(struct conn *c, const char *why);

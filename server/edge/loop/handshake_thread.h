@@ -32,7 +32,7 @@ struct handshake_thread_job {
 };
 
 struct handshake_thread {
-    void (*on_done)(void *ctx); /* called on the shaker's thread; NULL: not initialised */
+    void (*on_done)(void *ctx); /* called on the handshake thread; NULL: not initialised */
     void *ctx;
     uint32_t n_jobs; /* given and not yet taken back */
     bool runs;
@@ -44,7 +44,7 @@ struct handshake_thread {
 };
 
 void handshake_thread_init(struct handshake_thread *s, void (*on_done)(void *ctx), void *ctx);
-/* Waits for the step under way, and frees all jobs. Accepts a zeroed shaker. */
+/* Waits for the step under way, and frees all jobs. Accepts a zeroed handshake thread. */
 void handshake_thread_deinit(struct handshake_thread *s);
 /* is_urgent: before the jobs that wait. 0, or -ERR_NO_MEMORY: the job is still the caller's. */
 int handshake_thread_give(struct handshake_thread *s, struct handshake_thread_job *job,

@@ -111,7 +111,7 @@ struct loop {
 
     struct handshake_thread handshake_thread;
     struct handshake_limiter handshake_limiter;
-    uv_timer_t turn; /* runs while handshakes wait for the turnstile */
+    uv_timer_t turn; /* runs while handshakes wait for the limiter */
     struct loop_shakes shakes;
 
     struct list conns;  /* all */

@@ -20,7 +20,7 @@ struct accept_queue_entry {
     int fd;
     struct sockaddr_storage from;
     uint64_t since_ms;
-    bool is_tls; /* false in the porch: it has sent nothing yet */
+    bool is_tls; /* false in the accept queue: it has sent nothing yet */
 };
 
 struct accept_queue {

@@ -19,10 +19,10 @@
  * requests wait in line while they have had their share of the thread.
  *
  * On a node with TLS the port is guarded, unless it listens on loopback only. A connection then
- * passes the porch (accept_queue.h), which gives it to a second instance of the library if it
- * speaks TLS, and /metrics and /api/ ask the guard (http_auth.h). Plain HTTP is served as before
+ * passes the accept queue (accept_queue.h), which gives it to a second instance of the library if
+ * it speaks TLS, and /metrics and /api/ ask the guard (http_auth.h). Plain HTTP is served as before
  * until --plain-until, and then only told to use HTTPS. A refusal ends its connection, so a
- * stranger gets no more checks of certificates than the porch allows handshakes.
+ * stranger gets no more checks of certificates than the accept queue allows handshakes.
  */
 #include "server/edge/monitor/http.h"
 #include "proto/base/err.h"
@@ -40,7 +40,7 @@
 
 /* Longest time between two runs of the library. */
 #define HTTP_RUN_MS 1000u
-/* The same while a connection waits in the porch, or is suspended. */
+/* The same while a connection waits in the accept queue, or is suspended. */
 #define HTTP_RUN_SOON_MS 20u
 /* Shortest time-out that is granted for HTTPS. While a handshake waits for the client's bytes, the
  * library (0.9.75) asks to be run again at once, and the loop would do nothing else. */
@@ -173,7 +173,7 @@ const char *http_not_ready(const struct control *c)
         if (meter_get(&m->clock_off))
             return "not ready: the clock is off, writes are refused\n";
     }
-    if (lacks_quorum(c) || disk_rollback_is_asking(&c->node->directory->lineage))
+    if (lacks_quorum(c) || disk_rollback_is_asking(&c->node->directory->rollback))
         return "not ready: too few other nodes are reached, most keys have no quorum here\n";
     return NULL;
 }

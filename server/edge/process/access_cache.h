@@ -12,7 +12,7 @@ struct access_cache {
     struct access *access;
     atomic_uint_fast64_t generation;
     /* Control sets it while this node has been without a majority of the voters for longer than
-     * cut-off-time. What is on the shelf may then be out of date. */
+     * cut-off-time. What is cached may then be out of date. */
     atomic_bool is_cut_off;
 };
 

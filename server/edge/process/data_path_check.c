@@ -16,7 +16,7 @@ static void drop(struct data_path *a)
     struct stat st;
 
     if (stat(a->path, &st) < 0)
-        return; /* no file: this anchor is never checked */
+        return; /* no file: this path is never checked */
     a->device = st.st_dev;
     a->inode = st.st_ino;
 }

@@ -22,7 +22,7 @@ struct data_paths {
     } list[DATA_PATH_FILES];
 };
 
-/* Records the anchors; the store must be open. log_dir "": inside the store's directory. */
+/* Records the paths; the store must be open. log_dir "": inside the store's directory. */
 void data_paths_record(struct data_paths *a, const struct disk *disk, const char *log_dir);
 /* The first path that no longer leads to its file, or NULL. */
 const char *data_paths_lost(const struct data_paths *a);

@@ -10,7 +10,7 @@
  * kept in memory only: after a restart it is learnt again from the links of nodes that are up.
  *
  * A copy that has the next boot number, or one that comes after this process has restarted, is
- * caught by the lineage (server/core/membership/disk_rollback.h), which is kept on disk.
+ * caught by the rollback state (server/core/membership/disk_rollback.h), which is kept on disk.
  */
 #include "server/edge/process/directory.h"
 #include "proto/base/err.h"
@@ -22,7 +22,7 @@ void directory_init(struct directory *d, const struct wire_id *own_id, uint64_t 
 {
     pthread_mutex_init(&d->lock, NULL);
     d->n = 1;
-    disk_rollback_init(&d->lineage, (struct slice){0}, own_boot, own_start, own_boot);
+    disk_rollback_init(&d->rollback, (struct slice){0}, own_boot, own_start, own_boot);
     d->nodes[0] = (struct directory_node){.id = *own_id, .boot = own_boot, .start = own_start};
 }
 
@@ -89,10 +89,10 @@ int directory_check_boot(struct directory *d, uint32_t node, uint64_t boot, uint
     return rc;
 }
 
-struct disk_rollback *directory_lock_lineage(struct directory *d)
+struct disk_rollback *directory_lock_rollback(struct directory *d)
 {
     pthread_mutex_lock(&d->lock);
-    return &d->lineage;
+    return &d->rollback;
 }
 
 void directory_unlock(struct directory *d)
@@ -100,10 +100,10 @@ void directory_unlock(struct directory *d)
     pthread_mutex_unlock(&d->lock);
 }
 
-void directory_say_lineage(struct directory *d, uint32_t node, struct wire_hello *hello)
+void directory_say_rollback(struct directory *d, uint32_t node, struct wire_hello *hello)
 {
     pthread_mutex_lock(&d->lock);
-    disk_rollback_say(&d->lineage, node < d->n ? &d->nodes[node].id : NULL, hello);
+    disk_rollback_say(&d->rollback, node < d->n ? &d->nodes[node].id : NULL, hello);
     pthread_mutex_unlock(&d->lock);
 }
 

@@ -29,7 +29,7 @@ struct directory {
         struct address address; /* the peer address that it announced; host "": unknown */
         struct directory_speech speech;
     } nodes[DIRECTORY_NODES_MAX];
-    struct disk_rollback lineage; /* changed by control alone */
+    struct disk_rollback rollback; /* changed by control alone */
 };
 
 /* This node gets handle 0. */
@@ -53,10 +53,10 @@ uint32_t directory_n(struct directory *d);
  * before, or the same boot with another start. */
 int directory_check_boot(struct directory *d, uint32_t node, uint64_t boot, uint64_t start);
 
-/* The lineage, for use until directory_unlock. */
-struct disk_rollback *directory_lock_lineage(struct directory *d);
+/* The rollback state, for use until directory_unlock. */
+struct disk_rollback *directory_lock_rollback(struct directory *d);
 void directory_unlock(struct directory *d);
-/* Adds the lineage to a hello for that node; DIRECTORY_NONE: it is not known who gets it. */
-void directory_say_lineage(struct directory *d, uint32_t node, struct wire_hello *hello);
+/* Adds the rollback state to a hello for that node; DIRECTORY_NONE: it is not known who gets it. */
+void directory_say_rollback(struct directory *d, uint32_t node, struct wire_hello *hello);
 
 #endif

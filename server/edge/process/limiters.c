@@ -57,7 +57,7 @@ void limiters_unref(struct limiters *g)
     free(g);
 }
 
-/* The limit's gate in the old table, or a new one. NULL: no memory. */
+/* The limit's limiter in the old table, or a new one. NULL: no memory. */
 static struct limiter *gate_for(const struct limiters *old, const struct wire_limit *limit,
                                 size_t n_nodes)
 {

@@ -51,7 +51,7 @@ struct limiters {
 struct limiter_cache {
     pthread_mutex_t lock;
     struct limiters *limiters; /* NULL: the ring has no limits. Control reads it without the lock */
-    atomic_bool is_urgent;     /* a gate wants the keeper asked at once; control has been woken */
+    atomic_bool is_urgent; /* a limiter wants the keeper asked at once; control has been woken */
 };
 
 void limiter_cache_init(struct limiter_cache *s);
@@ -62,7 +62,7 @@ int limiter_cache_put(struct limiter_cache *s, struct ring *ring);
 struct limiters *limiter_cache_take(struct limiter_cache *s);
 void limiters_unref(struct limiters *g); /* accepts NULL */
 
-/* The gate of the limit with this id, or NULL. g may be NULL. */
+/* The limiter of the limit with this id, or NULL. g may be NULL. */
 struct limiter *limiters_find(const struct limiters *g, uint64_t id);
 struct limiter_use limiter_use(struct limiter *limiter);
 

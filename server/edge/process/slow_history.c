@@ -18,7 +18,7 @@ void slow_history_deinit(struct slow_history *s)
     pthread_mutex_destroy(&s->lock);
 }
 
-/* Bytes that copy_entry needs. The names of the node and the operation outlive the shelf. */
+/* Bytes that copy_entry needs. The names of the node and the operation outlive the history. */
 static size_t entry_bytes(const struct wire_slow *e)
 {
     return e->key.len + e->sort_key.len + e->user.len + e->client.len + e->waited_for.len;

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-struct seat {
+struct user_conn_count {
     struct list link;
     uint32_t n_connections;
     char user[LIMIT_NAME_BYTES + 1];
@@ -24,17 +24,18 @@ void user_conns_deinit(struct user_conns *s)
     pthread_mutex_destroy(&s->lock);
 }
 
-static struct seat *find(const struct user_conns *s, const char *user)
+static struct user_conn_count *find(const struct user_conns *s, const char *user)
 {
     for (struct list *at = s->taken.next; at != &s->taken; at = at->next)
-        if (strcmp(list_entry(at, struct seat, link)->user, user) == 0)
-            return list_entry(at, struct seat, link);
+        if (strcmp(list_entry(at, struct user_conn_count, link)->user, user) == 0)
+            return list_entry(at, struct user_conn_count, link);
     return NULL;
 }
 
-static int take(struct user_conns *s, const char *user, uint32_t limit, struct seat **ret)
+static int take(struct user_conns *s, const char *user, uint32_t limit,
+                struct user_conn_count **ret)
 {
-    struct seat *seat = find(s, user);
+    struct user_conn_count *seat = find(s, user);
 
     if ((seat ? seat->n_connections : 0) >= limit)
         return -ERR_TOO_MANY_CONNECTIONS;
@@ -50,7 +51,8 @@ static int take(struct user_conns *s, const char *user, uint32_t limit, struct s
     return 0;
 }
 
-int user_conns_take(struct user_conns *s, const char *user, uint32_t limit, struct seat **ret)
+int user_conns_take(struct user_conns *s, const char *user, uint32_t limit,
+                    struct user_conn_count **ret)
 {
     pthread_mutex_lock(&s->lock);
     int rc = take(s, user, limit, ret);
@@ -58,7 +60,7 @@ int user_conns_take(struct user_conns *s, const char *user, uint32_t limit, stru
     return rc;
 }
 
-void user_conns_leave(struct user_conns *s, struct seat *seat)
+void user_conns_leave(struct user_conns *s, struct user_conn_count *seat)
 {
     if (!seat)
         return;

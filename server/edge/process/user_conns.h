@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 /* The connections of one user. Exists while there is one. */
-struct seat;
+struct user_conn_count;
 
 struct user_conns {
     pthread_mutex_t lock;
@@ -20,7 +20,8 @@ void user_conns_init(struct user_conns *s);
 void user_conns_deinit(struct user_conns *s);
 /* Counts one more connection of the user. 0, -ERR_NO_MEMORY, or -ERR_TOO_MANY_CONNECTIONS: it has
  * `limit` already. */
-int user_conns_take(struct user_conns *s, const char *user, uint32_t limit, struct seat **ret);
-void user_conns_leave(struct user_conns *s, struct seat *seat); /* accepts NULL */
+int user_conns_take(struct user_conns *s, const char *user, uint32_t limit,
+                    struct user_conn_count **ret);
+void user_conns_leave(struct user_conns *s, struct user_conn_count *seat); /* accepts NULL */
 
 #endif

@@ -19,11 +19,11 @@ struct redis_bucket {
     uint64_t ttl_ms; /* time to live of a write that names none; 0: for ever */
 };
 
-/* Brings *bucket up to date with the worker's ring. door: of the connection that wants data.
+/* Brings *bucket up to date with the worker's ring. auth: of the connection that wants data.
  *
- * 0, or the negative code of *ret, whose sentence holds until the next call of any door. If
- * ret->retryable, as while the bucket is created, call again after a pause, and tell the sentence
- * only at the deadline. Call again too after UNKNOWN_BUCKET and SWITCHED. */
+ * 0, or the negative code of *ret, whose sentence holds until the next call of any auth function.
+ * If ret->retryable, as while the bucket is created, call again after a pause, and tell the
+ * sentence only at the deadline. Call again too after UNKNOWN_BUCKET and SWITCHED. */
 int redis_bucket_find(struct redis_bucket *bucket, struct worker_loop *wl, struct auth *auth,
                       struct wire_error *ret);
 

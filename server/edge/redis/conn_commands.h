@@ -20,7 +20,7 @@
 void conn_commands_forget(struct redis_conn *rc);
 /* Takes the response with CONN_COMMANDS_LOGIN_ID. */
 void conn_commands_logged_in(struct redis_conn *rc, const struct wire_error *error);
-/* How the error begins with which the door has refused a user. of_login: for ERR_LOGIN. */
+/* How the error begins with which the auth layer has refused a user. of_login: for ERR_LOGIN. */
 const char *conn_commands_prefix(int error, const char *of_login);
 
 struct subcommand {

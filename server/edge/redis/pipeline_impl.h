@@ -52,7 +52,7 @@ static inline bool memory_limits_is_memory_short(const struct redis_conn *rc)
 
 /* False: the command needs a job from the start. */
 bool fast_get_takes(struct redis_conn *rc, const struct redis_call *call);
-/* For a response while ask.glance is set. False: it is for the job that the read has now. */
+/* For a response while pipeline.fast_get is set. False: it is for the job that the read has now. */
 bool fast_get_answered(struct redis_conn *rc, const struct wire_response *res);
 
 /* ---- job.c ----------------------------------------------------------------------------------- */
@@ -112,7 +112,7 @@ void keys_begin(struct redis_job *job);
 /* True if plain puts or deletes do it, which need no right to read. */
 bool keys_is_blind(const struct redis_call *call);
 /* True if the user has these rights (enum access_right) for a key of the port's bucket. Only to
- * choose a request: the door still judges that. */
+ * choose a request: the auth layer still judges that. */
 bool keys_permits(struct redis_conn *rc, uint32_t rights, struct slice key);
 /* Appends the reply of a read of one key. 0, or the error of redis_run_call. */
 int keys_reply_read(const struct redis_call *call, uint8_t resp_version,

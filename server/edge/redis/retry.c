@@ -251,7 +251,7 @@ static void mark(struct redis_request *r, struct worker_loop *wl)
 static void send_attempt(struct redis_conn *rc, struct redis_request *r, uint64_t now_ms)
 {
     struct worker_loop *wl = rc->client.wl;
-    struct wire_request sent; /* the door changes it */
+    struct wire_request sent; /* auth changes it */
     struct wire_error error;
 
     if (r->job->has_failed) {

@@ -1,8 +1,9 @@
 /* client: a client's connection, in any protocol: the way of its requests, and its place among the
  * connections of the node. The protocols are client_frames.c and ../redis/.
  *
- * Every request passes the door (front/auth.h) before the core or control sees it. A connection on
- * which nobody is logged in gets no memory for large frames, and is the first to make room.
+ * Every request passes the auth layer (front/auth.h) before the core or control sees it. A
+ * connection on which nobody is logged in gets no memory for large frames, and is the first to make
+ * room.
  */
 #include "proto/base/err.h"
 #include "proto/base/number.h"
@@ -52,7 +53,7 @@ void client_goodbye(struct conn *c)
 
 /* ---- logins -------------------------------------------------------------------------------- */
 
-/* Answers a login that is counted as owed. rc: the door's. */
+/* Answers a login that is counted as owed. rc: from auth. */
 static void answer_login(struct client *cl, uint64_t id, uint64_t tag, int rc,
                          const struct wire_login_result *who)
 {
@@ -121,7 +122,7 @@ struct slice client_user(const struct conn *c)
 
 /* ---- requests ------------------------------------------------------------------------------ */
 
-/* A request that has passed the door goes to whoever answers it. */
+/* A request that has passed the auth layer goes to whoever answers it. */
 static void hand_on(struct client *cl, const struct wire_request *req, struct slice body,
                     bool is_blind)
 {

@@ -17,7 +17,8 @@ struct worker_loop;
  * flood from one machine cannot keep the others out. */
 #define CLIENT_CROWD 4u
 
-/* Set in the tag of a request that has passed the door as AUTH_BLIND. Meters do not use the bit. */
+/* Set in the tag of a request that has passed the auth layer as AUTH_BLIND. Meters do not use the
+ * bit. */
 #define CLIENT_TAG_BLIND (1ull << 63)
 
 /* A connection as `admin clients` tells it. The texts of `wire` lie in the other members. */

@@ -30,7 +30,7 @@ struct client {
     struct list waking; /* in a list of wl->wakes */
     uint64_t wake_ms;
     uint64_t begun_ms;
-    uint64_t n_requests;                            /* that have passed the door */
+    uint64_t n_requests;                            /* that have been admitted */
     uint32_t move_to;                               /* with CONN_MOVE_WITH: the worker asked for */
     bool counted;                                   /* in node.n_clients */
     bool refused;                                   /* in wl->n_refused */
@@ -46,10 +46,11 @@ void client_move_in(struct worker_loop *wl, const struct client_protocol *protoc
                     struct letter *letter);
 void client_closed(struct conn *c);
 
-/* Passes a request through the door, and on to whoever answers it. Exactly one response with its id
- * follows, perhaps inside this call, unless the connection closes first. The request is borrowed
- * for the call, may be changed, and must be one that wire_request_unpack would accept. body: the
- * packed request, or empty. Not from inside a step of the core. False: the door has refused it. */
+/* Passes a request through the auth layer, and on to whoever answers it. Exactly one response with
+ * its id follows, perhaps inside this call, unless the connection closes first. The request is
+ * borrowed for the call, may be changed, and must be one that wire_request_unpack would accept.
+ * body: the packed request, or empty. Not from inside a step of the core. False: the auth layer has
+ * refused it. */
 bool client_ask(struct client *cl, struct wire_request *req, struct slice body);
 
 /* As client_send_error, with a whole error or a sentence. The code may have either sign. */

@@ -57,7 +57,7 @@ static void send_hello(struct link *link, enum wire_peer_type type, uint32_t wor
     struct wire_peer msg = {.type = type};
 
     node_hello(wl->node, wl->ring ? ring_wire(wl->ring) : NULL, &msg.u.hello);
-    directory_say_lineage(wl->node->directory, link->node, &msg.u.hello);
+    directory_say_rollback(wl->node->directory, link->node, &msg.u.hello);
     msg.u.hello.link = LINK_WORKER;
     msg.u.hello.worker_from = wl->index;
     msg.u.hello.worker_to = worker_to;

@@ -172,7 +172,7 @@ static void on_looked_up(void *ctx, uint32_t node, uint32_t worker, const struct
  * then. */
 static bool must_wait(struct directory *d)
 {
-    bool is_asking = disk_rollback_is_asking(directory_lock_lineage(d));
+    bool is_asking = disk_rollback_is_asking(directory_lock_rollback(d));
 
     directory_unlock(d);
     return is_asking;
@@ -260,7 +260,7 @@ static int check_reply(const struct peer *peer, const struct wire_peer *msg)
 
     if (error)
         return error;
-    enum disk_rollback_verdict verdict = disk_rollback_check(directory_lock_lineage(d), hello);
+    enum disk_rollback_verdict verdict = disk_rollback_check(directory_lock_rollback(d), hello);
 
     directory_unlock(d);
     if (verdict == DISK_ROLLBACK_SENDER_IS_COPY || verdict == DISK_ROLLBACK_WE_ARE_COPY)

@@ -37,7 +37,7 @@
 
 /* ---- the core ------------------------------------------------------------------------------ */
 
-/* The short way of a plain read. False: the event has to go the long way. */
+/* The fast path of a plain read. False: the event has to take the slow path. */
 static bool step_fast(struct worker_loop *wl, const struct event *event)
 {
     struct store *s = wl->node->store;

@@ -67,7 +67,7 @@ struct cluster_options {
     size_t journal_bytes;
     bool slow_path_only;
     bool never_compares; /* spares the processor where repair plays no part */
-    bool glances;        /* reads try the short way */
+    bool glances;        /* reads try the fast path */
 };
 
 struct cluster {
@@ -83,7 +83,7 @@ struct cluster {
     uint32_t at, n, n_held;
     uint64_t n_sent[CLUSTER_TYPES], n_bytes, n_lost;
     int refusals[CLUSTER_TYPES];                /* the first error of each type of answer */
-    uint64_t n_short;                           /* reads that went the short way */
+    uint64_t n_short;                           /* reads that took the fast path */
     uint64_t n_purges;                          /* carried out by a store */
     struct wire_filling filling[CLUSTER_NODES]; /* as a worker told last */
     uint64_t pause_us[CLUSTER_NODES];

@@ -133,7 +133,7 @@ static inline int resume(struct scene *s)
 }
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-/* With one replica, requests try the short way. */
+/* With one replica, requests try the fast path. */
 #define TEST_ALONE(f)                                                                              \
     {                                                                                              \
 #f "_alone", f, setup_alone, teardown, NULL                                                \

@@ -19,7 +19,7 @@ struct disk {
 
 struct process {
     struct wire_id id;
-    struct disk_rollback lineage;
+    struct disk_rollback rollback;
     struct disk disk;
     uint64_t lsn;
 };
@@ -53,28 +53,28 @@ static void make_ring(struct fixture *f, size_t n_members, uint32_t replicas)
 /* Up to the wait for its witnesses. */
 static void begin(struct fixture *f, struct process *p)
 {
-    disk_rollback_init(&p->lineage, slice_of(p->disk.fact, p->disk.len), ++p->disk.boot,
+    disk_rollback_init(&p->rollback, slice_of(p->disk.fact, p->disk.len), ++p->disk.boot,
                        ++f->n_starts, p->disk.since_boot);
-    disk_rollback_set_ring(&p->lineage, f->ring, &p->id, 0);
+    disk_rollback_set_ring(&p->rollback, f->ring, &p->id, 0);
     p->lsn = 0;
 }
 
 /* True: there is a new position to tell. */
 static bool tick(struct process *p)
 {
-    size_t len = disk_rollback_write(&p->lineage, p->lsn, p->disk.fact);
+    size_t len = disk_rollback_write(&p->rollback, p->lsn, p->disk.fact);
 
     if (len == 0)
         return false;
     p->disk.len = len;
-    disk_rollback_submitted(&p->lineage, ++p->lsn);
-    return disk_rollback_written(&p->lineage, 0);
+    disk_rollback_submitted(&p->rollback, ++p->lsn);
+    return disk_rollback_written(&p->rollback, 0);
 }
 
 static void start(struct fixture *f, struct process *p)
 {
     begin(f, p);
-    disk_rollback_tick(&p->lineage, DISK_ROLLBACK_ASK_MS);
+    disk_rollback_tick(&p->rollback, DISK_ROLLBACK_ASK_MS);
     assert_true(tick(p));
 }
 
@@ -88,16 +88,16 @@ static void work(struct process *p, int n_ticks)
 
 static void tell(struct fixture *f)
 {
-    (void)disk_rollback_hear(&f->witness.lineage, &f->node.id, &f->node.lineage.durable);
+    (void)disk_rollback_hear(&f->witness.rollback, &f->node.id, &f->node.rollback.durable);
     (void)tick(&f->witness);
 }
 
 static struct wire_hello hello_of(const struct process *from, const struct process *to)
 {
     struct wire_hello hello = {
-        .node_id = from->id, .boot = from->lineage.own.boot, .start = from->lineage.own.start};
+        .node_id = from->id, .boot = from->rollback.own.boot, .start = from->rollback.own.start};
 
-    disk_rollback_say(&from->lineage, &to->id, &hello);
+    disk_rollback_say(&from->rollback, &to->id, &hello);
     return hello;
 }
 
@@ -105,7 +105,7 @@ static enum disk_rollback_verdict verdict_on(const struct process *from, const s
 {
     struct wire_hello hello = hello_of(from, to);
 
-    return disk_rollback_check(&to->lineage, &hello);
+    return disk_rollback_check(&to->rollback, &hello);
 }
 
 /* Starts the node, and returns what the witness makes of its hello. */
@@ -212,7 +212,7 @@ static void with_fewer_than_three_replicas_a_copy_is_tolerated(void **state)
     start(f, &f->witness);
     set_back(f, 0);
     begin(f, &f->node);
-    assert_false(disk_rollback_is_asking(&f->node.lineage));
+    assert_false(disk_rollback_is_asking(&f->node.rollback));
     assert_int_equal(verdict_on(&f->node, &f->witness), DISK_ROLLBACK_TOLERATED);
 }
 
@@ -222,7 +222,7 @@ static void a_bucket_with_one_replica_or_a_free_row_leaves_copies_refused(void *
 
     own_ring_create(&f->ring, (struct own_bucket){.name = "cache", .at = "m", .replicas = 1});
     own_ring_drop(&f->ring, LIMIT_PARTITIONS_DEFAULT);
-    disk_rollback_set_ring(&f->witness.lineage, f->ring, &f->witness.id, 0);
+    disk_rollback_set_ring(&f->witness.rollback, f->ring, &f->witness.id, 0);
     set_back(f, 2);
     assert_int_equal(restart(f), DISK_ROLLBACK_SENDER_IS_COPY);
 }
@@ -233,7 +233,7 @@ static void a_bucket_with_three_replicas_has_copies_refused_where_others_have_on
 
     make_ring(f, 3, 1);
     own_ring_create(&f->ring, (struct own_bucket){.name = "money", .replicas = 3});
-    disk_rollback_set_ring(&f->witness.lineage, f->ring, &f->witness.id, 0);
+    disk_rollback_set_ring(&f->witness.rollback, f->ring, &f->witness.id, 0);
     set_back(f, 2);
     assert_int_equal(restart(f), DISK_ROLLBACK_SENDER_IS_COPY);
 }
@@ -257,7 +257,7 @@ static void an_accepted_loss_is_forgiven_for_good_and_the_next_one_is_not(void *
 static void a_position_is_told_only_when_it_is_durable(void **state)
 {
     struct fixture *f = *state;
-    struct disk_rollback *l = &f->node.lineage;
+    struct disk_rollback *l = &f->node.rollback;
     uint8_t lost[DISK_ROLLBACK_FACT_BYTES];
 
     assert_true(disk_rollback_write(l, 9, lost) > 0);
@@ -284,7 +284,7 @@ static void starts_of_an_earlier_version_and_failed_ones_pass(void **state)
     struct fixture *f = *state;
     struct wire_hello earlier = {.node_id = f->node.id, .boot = 2, .start = 77};
 
-    assert_int_equal(disk_rollback_check(&f->witness.lineage, &earlier), DISK_ROLLBACK_FITS);
+    assert_int_equal(disk_rollback_check(&f->witness.rollback, &earlier), DISK_ROLLBACK_FITS);
     f->node.disk.boot += 500;
     assert_int_equal(restart(f), DISK_ROLLBACK_FITS);
 }
@@ -307,7 +307,7 @@ static void a_hello_that_a_later_position_has_overtaken_passes(void **state)
 
     work(&f->node, 3);
     tell(f);
-    assert_int_equal(disk_rollback_check(&f->witness.lineage, &late), DISK_ROLLBACK_FITS);
+    assert_int_equal(disk_rollback_check(&f->witness.rollback, &late), DISK_ROLLBACK_FITS);
 }
 
 static void a_fact_or_a_list_that_is_cut_short_accuses_nobody(void **state)
@@ -323,7 +323,7 @@ static void a_fact_or_a_list_that_is_cut_short_accuses_nobody(void **state)
     struct wire_hello hello = hello_of(&f->node, &f->witness);
 
     hello.starts.len--;
-    assert_int_equal(disk_rollback_check(&f->witness.lineage, &hello), DISK_ROLLBACK_FITS);
+    assert_int_equal(disk_rollback_check(&f->witness.rollback, &hello), DISK_ROLLBACK_FITS);
 }
 
 /* ---- costs and limits ------------------------------------------------------------------------ */
@@ -334,10 +334,10 @@ static void idle_nodes_do_not_keep_each_other_writing(void **state)
     uint8_t fact[DISK_ROLLBACK_FACT_BYTES];
 
     work(&f->node, 1);
-    assert_false(disk_rollback_hear(&f->witness.lineage, &f->node.id, &f->node.lineage.durable));
+    assert_false(disk_rollback_hear(&f->witness.rollback, &f->node.id, &f->node.rollback.durable));
     assert_false(tick(&f->witness));
-    assert_int_equal(disk_rollback_write(&f->witness.lineage, f->witness.lsn, fact), 0);
-    assert_int_equal(disk_rollback_write(&f->node.lineage, f->node.lsn, fact), 0);
+    assert_int_equal(disk_rollback_write(&f->witness.rollback, f->witness.lsn, fact), 0);
+    assert_int_equal(disk_rollback_write(&f->node.rollback, f->node.lsn, fact), 0);
 }
 
 static void a_write_that_slips_in_before_the_fact_raises_the_count(void **state)
@@ -346,18 +346,18 @@ static void a_write_that_slips_in_before_the_fact_raises_the_count(void **state)
     struct process *p = &f->witness;
 
     work(&f->node, 1);
-    (void)disk_rollback_hear(&p->lineage, &f->node.id, &f->node.lineage.durable);
-    assert_true(disk_rollback_write(&p->lineage, p->lsn, p->disk.fact) > 0);
+    (void)disk_rollback_hear(&p->rollback, &f->node.id, &f->node.rollback.durable);
+    assert_true(disk_rollback_write(&p->rollback, p->lsn, p->disk.fact) > 0);
     p->lsn += 2;
-    disk_rollback_submitted(&p->lineage, p->lsn);
-    assert_false(disk_rollback_written(&p->lineage, 0));
+    disk_rollback_submitted(&p->rollback, p->lsn);
+    assert_false(disk_rollback_written(&p->rollback, 0));
     assert_true(tick(p));
 }
 
 static void a_start_waits_for_each_witness_but_not_for_ever(void **state)
 {
     struct fixture *f = *state;
-    struct disk_rollback *l = &f->node.lineage;
+    struct disk_rollback *l = &f->node.rollback;
 
     begin(f, &f->node);
     disk_rollback_asked(l, &ID(2));
@@ -379,7 +379,7 @@ static void a_start_waits_for_each_witness_but_not_for_ever(void **state)
 static void the_witnesses_are_the_next_members_and_a_candidate_has_none(void **state)
 {
     struct fixture *f = *state;
-    struct disk_rollback *l = &f->node.lineage;
+    struct disk_rollback *l = &f->node.rollback;
 
     make_ring(f, MEMBERS_MAX, 3);
     disk_rollback_set_ring(l, f->ring, &ID(10), 0);
@@ -396,11 +396,11 @@ static void a_witness_forgets_the_node_that_was_silent_longest(void **state)
 
     set_back(f, 0);
     for (uint32_t i = 1; i < DISK_ROLLBACK_SEEN_MAX; i++)
-        assert_true(disk_rollback_hear(&f->witness.lineage, &ID(100 + i), &at));
+        assert_true(disk_rollback_hear(&f->witness.rollback, &ID(100 + i), &at));
     (void)tick(&f->witness);
     start(f, &f->witness);
     assert_int_equal(restart(f), DISK_ROLLBACK_SENDER_IS_COPY);
-    assert_true(disk_rollback_hear(&f->witness.lineage, &ID(100), &at));
+    assert_true(disk_rollback_hear(&f->witness.rollback, &ID(100), &at));
     assert_int_equal(restart(f), DISK_ROLLBACK_FITS);
 }
 

@@ -1,4 +1,4 @@
-/* test_fast_path: two clusters get the same requests and faults. One may take the short way and the
+/* test_fast_path: two clusters get the same requests and faults. One may take the fast path and the
  * other may not, and all their answers must be the same bytes. */
 #include "server/base/prng.h"
 #include "server/core/seam/core.h"
@@ -139,8 +139,8 @@ static void play_round(struct twin *t, uint32_t round)
     struct key key = draw_key(t);
     uint32_t what = draw(t, 40);
 
-    /* The long way draws lots for the slots that it asks. Both twins are to draw the same,
-     * and to find no key hot: only the long way counts its gets. */
+    /* The slow path draws lots for the slots that it asks. Both twins are to draw the same,
+     * and to find no key hot: only the slow path counts its gets. */
     cluster_pass(t->c, 1);
     for (uint32_t i = 0; i < CLUSTER_NODES; i++) {
         prng_init(&t->c->workers[i]->prng, round);
@@ -192,7 +192,7 @@ static void test_both_ways_give_the_same_answers(void **state)
 
 /* ---- slots that may not take it ------------------------------------------------------------ */
 
-/* True if a get at `one` would go the short way on the node. */
+/* True if a get at `one` would take the fast path on the node. */
 static bool is_short(struct cluster *c, uint32_t node)
 {
     struct wire_request r = {.op = OP_GET, .level = LEVEL_ONE, .key = key_of(c, 0)};

@@ -365,7 +365,7 @@ static void splits_and_merges_go_on_from_the_old_tokens_and_remove_them(void **s
     let_settle();
     s.n_entry_puts = 0;
     for (uint32_t i = 0; i < 2; i++) {
-        put(100 + i, 100 + i); /* its feeder ends before it has read the key */
+        put(100 + i, 100 + i); /* its indexer ends before it has read the key */
         if (i == 0)
             own_ring_split(&s.c->ring, s.bucket, "k010");
         else

@@ -416,7 +416,7 @@ static void the_highest_figures_of_the_newest_fence_version_are_kept(void **stat
 }
 
 #define CASE(f) cmocka_unit_test_setup_teardown(f, setup, end)
-/* With one replica, requests go the short way. */
+/* With one replica, requests take the fast path. */
 #define CASE_ALONE(f) ((struct CMUnitTest){#f "_alone", f, setup_alone, end, NULL})
 
 int main(void)

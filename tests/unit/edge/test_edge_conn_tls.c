@@ -156,7 +156,7 @@ static void turn(void)
                               {uv_backend_fd(&loops[1].uv), POLLIN}};
 
     if (loops[0].handshake_thread.n_jobs + loops[1].handshake_thread.n_jobs > 0)
-        poll(ready, 2, 1); /* leaves the core to the shaker */
+        poll(ready, 2, 1); /* leaves the core to the handshake thread */
     uv_run(&loops[0].uv, UV_RUN_NOWAIT);
     uv_run(&loops[1].uv, UV_RUN_NOWAIT);
 }

@@ -1,4 +1,4 @@
-/* The parts of the door that need no connection: sealed cursors, the seats of users, and
+/* The parts of the auth layer that need no connection: sealed cursors, the seats of users, and
  * their certificates that expire. */
 #include "server/edge/front/cursor_encrypt.h"
 #include "server/edge/process/user_cert_expiry.h"
@@ -59,7 +59,7 @@ static void a_seal_that_was_touched_does_not_open(void **state)
 
 static void each_user_has_its_own_seats(void **state)
 {
-    struct seat *ann[2], *anne, *none = NULL;
+    struct user_conn_count *ann[2], *anne, *none = NULL;
     struct user_conns user_conns;
 
     user_conns_init(&user_conns);

@@ -53,7 +53,7 @@ void cluster_say_hello(const struct cluster *c, struct conn *conn, uint32_t node
     struct wire_peer msg = {.type = type, .error = error};
 
     node_hello(c->node, c->ring ? ring_wire(c->ring) : NULL, &msg.u.hello);
-    directory_say_lineage(c->node->directory, node, &msg.u.hello);
+    directory_say_rollback(c->node->directory, node, &msg.u.hello);
     msg.u.hello.link = LINK_CONTROL;
     msg.u.hello.cluster_id = c->node->disk.cluster_id;
     msg.u.hello.candidate = c->node->disk.candidate;

@@ -17,7 +17,8 @@ struct disk_rollback_driver {
     bool is_running;
 };
 
-/* Reads the lineage from the store. Call before any thread exchanges a hello. 0 or negative. */
+/* Reads the rollback state from the store. Call before any thread exchanges a hello. 0 or
+ * negative. */
 int disk_rollback_driver_load(struct cluster *c);
 /* Call with each ring, before the workers get it. */
 void disk_rollback_driver_set_ring(struct disk_rollback_driver *d, struct cluster *c);

@@ -15,7 +15,7 @@ struct cluster;
 struct letter;
 struct usage_tracker;
 
-/* How often new figures reach the gates. */
+/* How often new figures reach the limiters. */
 #define QUOTAS_TICK_MS 100u
 /* Least time between two censuses, and between two messages that are sent without one. */
 #define QUOTAS_REST_MIN_MS 500u
@@ -42,7 +42,7 @@ struct quotas {
     uv_timer_t timer;
 };
 
-/* Call when c->ring and the gates have changed. */
+/* Call when c->ring and the limiters have changed. */
 void quotas_set_ring(struct usage_tracker *u);
 /* A LETTER_CENSUS is back. */
 void quotas_counted(struct usage_tracker *u, const struct letter *letter);

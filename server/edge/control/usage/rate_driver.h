@@ -19,9 +19,9 @@ struct rate_driver {
     struct rate_leader keeper;
 };
 
-/* Call after the node's gates have got a new ring. */
+/* Call after the node's limiters have got a new ring. */
 void rate_driver_set_ring(struct usage_tracker *u);
-/* Call when control is woken: asks at once for the gates that hurry. */
+/* Call when control is woken: asks at once for the limiters that hurry. */
 void rate_driver_woken(struct usage_tracker *u);
 /* PEER_RATES and PEER_RATES_REPLY. */
 void rate_driver_recv(struct usage_tracker *u, uint32_t node, const struct wire_peer *msg);
