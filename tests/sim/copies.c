@@ -1,8 +1,8 @@
 /* copies: a node's disk goes back to an earlier state, in runs with --copies.
  *
- * Each node keeps a lineage (server/core/membership/disk_rollback.h) as its control thread would,
- * through all faults of the run. A link comes up only if both hellos pass. To refuse a node that
- * has its true disk is a failure.
+ * Each node keeps a rollback state (server/core/membership/disk_rollback.h) as its control thread
+ * would, through all faults of the run. A link comes up only if both hellos pass. To refuse a node
+ * that has its true disk is a failure.
  *
  * When all is healed, an image is taken of a node that holds a strong key. A minority of the key's
  * replicas (the *absent*) misses some writes, which the node and the *present* acknowledge. Then
