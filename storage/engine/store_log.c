@@ -32,8 +32,8 @@
 #define LOG_DIR_NAME "log"
 #define TABLES_PART_OF_FILE 4u
 #define TABLES_PART_OF_MEMORY 16u
-/* The read indexes of all owners take at most this part of the node's memory, and at most this many
- * bytes: enough for 16 million records. */
+/* The address caches of all owners take at most this part of the node's memory, and at most this
+ * many bytes: enough for 16 million records. */
 #define INDEX_PART_OF_MEMORY 64u
 #define INDEX_BYTES_MAX (256ull << 20)
 

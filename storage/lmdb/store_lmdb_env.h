@@ -69,7 +69,7 @@ struct lmdb_env {
     _Atomic uint64_t file_bytes, newest;
     /* Number of the last commit that changes records, set before it; 0: none since open. */
     _Atomic uint64_t edition;
-    uint32_t n_indexes;             /* the first queues, which have a read index */
+    uint32_t n_indexes;             /* the first queues, which have a address cache */
     uint32_t page_bytes;            /* set with n_indexes */
     _Atomic uint64_t others_oldest; /* oldest commit that another process reads; 0: none */
     struct token_space space;       /* valid once knows_tokens is set; never changes after that */

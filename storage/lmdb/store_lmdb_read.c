@@ -6,7 +6,7 @@
  * LMDB shows a transaction to readers only after its meta page is on disk, so whatever is read is
  * durable.
  *
- * A get asks the queue's read index for the record's address, and else searches from the root.
+ * A get asks the queue's address cache for the record's address, and else searches from the root.
  * Sorting a wake-up's gets for one cursor is 4 to 13 % slower: keys are hashed, so two gets rarely
  * share a leaf.
  *

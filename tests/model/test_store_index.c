@@ -1,4 +1,4 @@
-/* test_store_index: the read index spares searches, and never changes what a get answers.
+/* test_store_index: the address cache spares searches, and never changes what a get answers.
  *
  * Each way in which records change has a case: a record is read until its address is known, changed
  * in the data file, and read again. The old page is intact then, so a stale address would show.

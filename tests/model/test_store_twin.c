@@ -283,7 +283,7 @@ static void compare_key(struct twins *t, unsigned i)
     assert_same_state(&a, &b);
 }
 
-/* This also leaves the address of every record on disk in the read index. */
+/* This also leaves the address of every record on disk in the address cache. */
 static void compare_keys(struct twins *t)
 {
     for (unsigned i = 0; i < t->n_keys; i++)

@@ -42,8 +42,8 @@
 /* Long enough for a sweeper to give up a scan. */
 #define JAM_US (14 * SECOND)
 
-void __real_keys_rest(struct worker *worker, struct key_table *keys, struct strong_key *key);
-void __wrap_keys_rest(struct worker *worker, struct key_table *keys, struct strong_key *key);
+void __real_key_table_rest(struct worker *worker, struct key_table *keys, struct strong_key *key);
+void __wrap_key_table_rest(struct worker *worker, struct key_table *keys, struct strong_key *key);
 
 static bool forgets; /* of the run; the core has no place for it */
 
@@ -128,10 +128,10 @@ void txn_configure(const struct world *w, struct worker_config *config)
 /* ---- ambushes ---------------------------------------------------------------------------- */
 
 /* The linker passes each key through here whose last request has ended. */
-void __wrap_keys_rest(struct worker *worker, struct key_table *keys, struct strong_key *key)
+void __wrap_key_table_rest(struct worker *worker, struct key_table *keys, struct strong_key *key)
 {
     key->stays &= !forgets;
-    __real_keys_rest(worker, keys, key);
+    __real_key_table_rest(worker, keys, key);
 }
 
 void txn_ambush_commit(struct world *w, const struct task *t)
