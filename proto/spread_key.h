@@ -8,7 +8,7 @@
  * The ':' preserves the key prefix of a key that contains none. All derived keys of one key and N
  * have the same length, and the suffix can be parsed from the end, so different keys or values of N
  * never share a derived key. Programs in other languages follow this rule
- * (docs/operate/hot-spots.md), so it must never change.
+ * (docs/reference/partitions.md), so it must never change.
  */
 #ifndef QUOIT_PROTO_SPREAD_KEY_H
 #define QUOIT_PROTO_SPREAD_KEY_H

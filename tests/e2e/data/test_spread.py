@@ -36,7 +36,7 @@ class Site(rig.Cluster):
 
 
 def derived(key, sort, n):
-    """The rule of docs/operate/hot-spots.md."""
+    """The rule of docs/reference/partitions.md."""
     return b"%s:~%02dof%d" % (key, murmur3.x64_128(sort, 0)[0] % n, n)
 
 

@@ -15,11 +15,11 @@ def the_cluster_of_the_tour_starts(reader):
 
 
 def a_key_spreads(reader):
-    reader.follow(PAGE, "Keys that spread")
+    reader.follow(PAGE, "Spread a hot key")
 
 
 def schemes_are_tried(reader):
-    reader.follow(PAGE, "Try a scheme first")
+    reader.follow(PAGE, "Simulate a scheme")
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 /* The rule of derived keys, which other clients follow. The vectors are those of
- * docs/operate/hot-spots.md, and come from tests/e2e/common/murmur3.py. */
+ * docs/reference/partitions.md, and come from tests/e2e/common/murmur3.py. */
 #include "proto/spread_key.h"
 #include "tests/unit/test.h"
 
