@@ -150,13 +150,13 @@ STRONG_MUTANTS = [
      "    op->state = *old;\n", "    op->state = *old;\n    op->state.request_id = 0;\n", 3),
     # The client's side of that rule
     ("an attempt without an answer is not in doubt", "proto",
-     "    add_doubt(a, a->mark);\n", "", 1),
+     "    add_doubt(a, a->mark);\n", "", 4),
     ("an attempt with an unknown outcome had no effect", "proto",
      "if (!writes)\n            return ATTEMPT_NO_EFFECT;", "return ATTEMPT_NO_EFFECT;", 1),
     ("doubt_first follows the latest attempt", "proto",
-     "a->doubt_first ? min_u64(a->doubt_first, first) : first", "first", 1),
+     "a->doubt_first ? min_u64(a->doubt_first, first) : first", "first", 13),
     ("a new mark clears the doubts", "proto", "return ATTEMPT_NEW_MARK;",
-     "a->doubt_first = a->doubt_last = 0;\nreturn ATTEMPT_NEW_MARK;", 1),
+     "a->doubt_first = a->doubt_last = 0;\nreturn ATTEMPT_NEW_MARK;", 3),
     # T12: expiry
     ("a leader says absent before the deletion is written", STRONG,
      UNWRITTEN, UNWRITTEN.replace("verdict.has_expired ||", ""), 24),

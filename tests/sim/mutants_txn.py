@@ -97,7 +97,7 @@ TXN_MUTANTS = {
          "attempt->doubt_last && (txn->writes || txn->n_keys == 0);",
          "attempt->doubt_last && txn->n_keys == 0;", 2),
         ("a transaction in doubt is retried with a new id", "proto",
-         "!attempt_is_in_doubt(a) && !new_mark", "!new_mark", 1),
+         "!attempt_is_in_doubt(a) && !new_mark", "!new_mark", 2),
         ("a forgotten outcome is told as not done", TXN,
          " || decision_may_have_expired(decision, first_mark))", ")", 24),
         # X8: who holds intents waits only in key order
