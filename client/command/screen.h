@@ -3,6 +3,9 @@
  *
  *     struct table t = {.columns = {{"NODE", COLUMN_GROWS}, {"SIZE", COLUMN_RIGHT, 10}}};
  *
+ *     table_row(&t, "%s\t%s", name, text_bytes(n_bytes).s);
+ *     table_print(&t);
+ *
  * Widths are terminal columns, and a tab ends a cell, so anything that may contain more than
  * printable ASCII must go through text_shown first. A table buffers its rows until it is printed;
  * the records of a scan are unbounded, so range/rows.c prints those instead.

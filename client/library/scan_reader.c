@@ -118,7 +118,7 @@ static bool is_brisk(const struct reader *r)
             (!config->match && !order_span_is_all(r->query.span)));
 }
 
-/* The pieces are cut once, so that both walks of a range delete have the same. */
+/* The subranges are cut once, so that both walks of a range delete have the same. */
 static int begin_subranges(struct reader *r)
 {
     const struct map *map = map_cache_find(&r->q->session.maps, r->query.bucket);
@@ -374,7 +374,7 @@ void reader_progress(struct reader *r, struct quoit_progress *ret)
     }
 }
 
-/* Turns the spans of a token into pieces. Before the walk has begun, all are left. */
+/* Turns the spans of a token into subranges. Before the walk has begun, all are left. */
 static int name_subranges(const struct reader *r, struct page_token *token)
 {
     const struct page_token *given = &r->query.token;

@@ -10,7 +10,7 @@
 #define COUNT_BYTES sizeof("18,446,744,073,709,551,615")
 #define RECORDS_BYTES (COUNT_BYTES + sizeof(" records"))
 #define NAMED_PATH_BYTES 256u
-#define WARNING_BYTES (2 * NAMED_PATH_BYTES + 256u) /* a remark names its path twice at most */
+#define WARNING_BYTES (2 * NAMED_PATH_BYTES + 256u) /* a warning names its path twice at most */
 #define INCLUDE "Compare it with that type too, or include them all with OR "
 #define IMPORT_TYPES "If they were imported from CSV, `quoit import --types auto` gives them types"
 
@@ -63,7 +63,7 @@ void diagnostics_summarize(struct diagnostics *f, const struct statement *s, con
     const char *between = "; ";
 
     f->summary[0] = '\0';
-    /* No record was seen, so no remark can name a likely mistake. */
+    /* No record was seen, so no warning can name a likely mistake. */
     if (t->n_read == 0 && t->is_sifted)
         chars_append(f->summary, sizeof(f->summary),
                      "0 records read through the index %s; with USE INDEX () a query reads all, "
@@ -96,7 +96,7 @@ void diagnostics_summarize(struct diagnostics *f, const struct statement *s, con
     }
 }
 
-/* ---- remarks ------------------------------------------------------------------------------- */
+/* ---- warnings ------------------------------------------------------------------------------ */
 
 __attribute__((format(printf, 2, 3))) static void add_warning(struct diagnostics *f,
                                                               const char *format, ...)
@@ -118,7 +118,7 @@ static const char *records_text(uint64_t n, char ret[RECORDS_BYTES])
     return ret;
 }
 
-/* What follows the name of a path in its remark, or NULL. */
+/* What follows the name of a path in its warning, or NULL. */
 static const char *warn_about(const struct diagnostics *f, const struct statement *s, size_t i)
 {
     const struct program *p = &s->program;

@@ -23,7 +23,7 @@
 #include "proto/wire/wire_access.h"
 
 #define JOIN_TOKEN_PREFIX "quoit-join-"
-#define JOIN_TOKEN_AUTHORITIES_MAX 4u /* two chains of two, during a change of the authority */
+#define JOIN_TOKEN_AUTHORITIES_MAX 4u /* two chains of two, during a change of the CA */
 #define JOIN_TOKEN_MEMBERS_MAX 3u     /* that were up when it was made; one is enough */
 #define JOIN_TOKEN_TEXT_BYTES 4096u   /* room for the longest one and its NUL */
 

@@ -170,7 +170,7 @@ static int read_crls(const struct load *l)
     return rc;
 }
 
-/* ---- authorities --------------------------------------------------------------------------- */
+/* ---- CAs ----------------------------------------------------------------------------------- */
 
 static int load_authorities(const struct load *l)
 {
@@ -211,7 +211,7 @@ static X509 *find_issuer(STACK_OF(X509) * list, X509 *cert)
     return NULL;
 }
 
-/* A chain ends at the first authority that ca.crt has, so what lies above that one is looked at
+/* A chain ends at the first CA that ca.crt has, so what lies above that one is looked at
  * here, as far as ca.crt and tls.crt have it. The count of steps ends a circle of issuers. */
 static bool is_authority_revoked(const struct tls_bundle *set, X509 *cert)
 {
@@ -291,7 +291,7 @@ static int load_holder(const struct load *l, enum tls_holder holder)
     return rc;
 }
 
-/* Of several certificates for the authority's key, takes the one that lasts longest. */
+/* Of several certificates for the CA's key, takes the one that lasts longest. */
 static void find_root(struct tls_bundle *set)
 {
     for (int i = 0; i < sk_X509_num(set->authorities); i++) {

@@ -15,7 +15,7 @@
 
 /* "the certificate of user NAME" */
 #define WHOSE_BYTES (LIMIT_NAME_BYTES + 40u)
-/* Of an authority's name: what leaves room for the advice. */
+/* Of a CA's name: what leaves room for the advice. */
 #define SUBJECT_BYTES 65u
 #define BLAME_BYTES (WHOSE_BYTES + SUBJECT_BYTES + 24u)
 
@@ -27,7 +27,7 @@ struct check {
     char blamed[BLAME_BYTES];
     STACK_OF(X509) * path; /* once it is verified */
     char *why;
-    bool has_namesake; /* an authority has the name of an issuer, and has not signed */
+    bool has_namesake; /* a CA has the name of an issuer, and has not signed */
 };
 
 static void name_holder(struct check *k)
@@ -207,7 +207,7 @@ static enum tls_fault verify(struct check *k, STACK_OF(X509) * chain, STACK_OF(X
     return fault;
 }
 
-/* Of authorities with one name, OpenSSL tries only the first unless the certificate has a key
+/* Of CAs with one name, OpenSSL tries only the first unless the certificate has a key
  * identifier. So after a wrong signature it gets the list again, without its first entry. */
 static enum tls_fault check_chain(struct check *k, STACK_OF(X509) * chain)
 {

@@ -32,7 +32,7 @@ struct tls_files;
  * -ERR_CLOCK, if a node's certificate is not valid yet. */
 int tls_files_open(const char *dir, enum tls_holder holder, struct tls_files **ret,
                    char why[TLS_WHY_BYTES]);
-/* For a machine that has no files yet: dials without a certificate, and trusts only the authority
+/* For a machine that has no files yet: dials without a certificate, and trusts only the CA
  * with this key, which it asks the node to show. 0 or -ERR_NO_MEMORY. */
 int tls_files_pin(const struct fingerprint *authority, struct tls_files **ret);
 /* Its sessions may live on. Accepts NULL. */
@@ -52,8 +52,8 @@ uint64_t tls_files_generation(const struct tls_files *f);
 
 struct tls_state {
     struct identity self;          /* IDENTITY_NONE: a client without a certificate */
-    uint64_t authority_expires_ms; /* of the authority in which its own chain ends */
-    bool ends_with_authority;      /* self.expires_ms is the end of an authority in that chain */
+    uint64_t authority_expires_ms; /* of the CA in which its own chain ends */
+    bool ends_with_authority;      /* self.expires_ms is the end of a CA in that chain */
     bool needs_1_3;                /* this machine's settings of OpenSSL allow no TLS 1.2 */
     bool is_stale;                 /* the files on disk could not be used */
 };

@@ -40,7 +40,7 @@ struct tls_bundle {
     STACK_OF(X509_CRL) * crls;
     EVP_PKEY *key;
     X509 *root;               /* the one of `authorities` in which its chain ends, or NULL */
-    struct buf trusted;       /* fingerprints of the authorities */
+    struct buf trusted;       /* fingerprints of the CAs */
     STACK_OF(X509) * revoked; /* those of `authorities` that `crls` list, or list an issuer of */
     bool is_pinned;           /* `trusted` has one key, whose certificate the other side supplies */
     struct tls_state state;
@@ -53,13 +53,13 @@ int tls_bundle_load(const struct tls_texts *texts, enum tls_holder holder, struc
 int tls_bundle_pin(const struct fingerprint *authority, struct tls_bundle **ret);
 void tls_bundle_unref(struct tls_bundle *set); /* accepts NULL */
 bool tls_bundle_trusts(const struct tls_bundle *set, const struct fingerprint *authority);
-/* path: verified, from a holder to its authority, perhaps by an earlier set. Returns the index of a
+/* path: verified, from a holder to its CA, perhaps by an earlier bundle. Returns the index of a
  * certificate in it that ca.crl revokes, or -1. */
 int tls_bundle_find_revoked(const struct tls_bundle *set, STACK_OF(X509) * path);
 
 /* ---- tls_files.c */
 
-/* A reference to the set in force. */
+/* A reference to the active bundle. */
 struct tls_bundle *tls_files_set(struct tls_files *f);
 
 /* ---- tls_check.c: whether a chain of certificates is accepted */
@@ -90,7 +90,7 @@ enum tls_fault {
 /* True if the certificate names this host, a name of DNS or an IP address. */
 bool tls_check_host(X509 *cert, const char *host);
 /* chain: the holder's certificate first. Sets *ret, or else `why`. Unless ret_path is NULL, success
- * frees *ret_path and puts there the certificates from the holder's to the trusted authority's. */
+ * frees *ret_path and puts there the certificates from the holder's to the trusted CA's. */
 enum tls_fault tls_check(const struct tls_bundle *set, STACK_OF(X509) * chain,
                          const struct tls_demand *demand, struct identity *ret,
                          STACK_OF(X509) * *ret_path, char why[TLS_WHY_BYTES]);
@@ -104,7 +104,7 @@ struct tls_session {
     struct buf *out;        /* during a call: where OpenSSL writes */
     struct tls_demand demand;
     struct identity other;
-    STACK_OF(X509) * path; /* from the other side's certificate to its authority; NULL: none */
+    STACK_OF(X509) * path; /* from the other side's certificate to its CA; NULL: none */
     uint32_t n_records;    /* written with the present key */
     uint32_t n_own;        /* messages of TLS itself since the last read began */
     int error;             /* once it has failed */

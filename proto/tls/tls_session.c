@@ -98,7 +98,7 @@ static int on_chain(X509_STORE_CTX *ctx, void *arg)
     X509_STORE_CTX_set_error(ctx, tls_alert_for(fault));
     s->is_checked = !fault;
     if (!fault)
-        s->why[0] = '\0'; /* of an attempt with another authority */
+        s->why[0] = '\0'; /* of an attempt with another CA */
     return !fault;
 }
 

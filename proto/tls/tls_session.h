@@ -54,7 +54,7 @@ void tls_session_end(struct tls_session *s, struct buf *out);
 /* Valid after the handshake, for the life of the session. */
 const struct identity *tls_session_other(const struct tls_session *s);
 /* Of a session whose other side has shown a certificate. False: by the files that are in force now,
- * its authority is dropped, or ca.crl revokes it or an authority of it. */
+ * its CA is dropped, or ca.crl revokes it or a CA of it. */
 bool tls_session_is_trusted(const struct tls_session *s, struct tls_files *f);
 /* After -ERR_TLS: the cause and what to do, in a sentence of printable ASCII. That covers the other
  * side's alerts, which in TLS 1.3 reach a dialler only with its first read. */

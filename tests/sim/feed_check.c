@@ -399,8 +399,8 @@ int feed_find_unequal(const struct world *w, const struct reader *r)
 
 /* ---- times and positions ------------------------------------------------------------------ */
 
-static const struct watch_span *find_stretch(const struct world *w, const struct reader *r,
-                                             uint32_t key)
+static const struct watch_span *find_watch_span(const struct world *w, const struct reader *r,
+                                                uint32_t key)
 {
     const struct watcher *watcher = r->watcher;
     uint8_t bytes[ORDER_KEY_BYTES];
@@ -420,20 +420,21 @@ void feed_note_resumed(const struct world *w, struct reader *r)
         struct entry *e = &r->copy[key];
 
         e->last = (struct version){0};
-        if (e->is_live && watcher_has_areas(r->watcher) && find_stretch(w, r, key)->mark.is_begun)
-            e->is_unnamed |= find_stretch(w, r, key)->mark.area == 0;
+        if (e->is_live && watcher_has_areas(r->watcher) &&
+            find_watch_span(w, r, key)->mark.is_begun)
+            e->is_unnamed |= find_watch_span(w, r, key)->mark.area == 0;
     }
 }
 
-/* The stretch of the key's present area, if the program has all its records; else NULL. */
-static const struct watch_span *stretch_of(const struct world *w, const struct reader *r,
-                                           uint32_t key)
+/* The span of the key's present area, if the program has all its records; else NULL. */
+static const struct watch_span *watch_span_of(const struct world *w, const struct reader *r,
+                                              uint32_t key)
 {
     const struct watch_span *s;
 
     if (!is_judged(w, r, key) || parts_is_closed(w, key))
         return NULL;
-    s = find_stretch(w, r, key);
+    s = find_watch_span(w, r, key);
     if (s->mark.lists ||
         (watcher_has_areas(r->watcher) && s->mark.area != order_area(check_token(w, key))))
         return NULL;
@@ -504,7 +505,7 @@ void feed_note_synced(struct world *w, const struct node *n)
 void feed_check_progress(struct world *w, const struct reader *r)
 {
     for (uint32_t key = 0; r->is_open && key < w->n_keys; key++) {
-        const struct watch_span *s = stretch_of(w, r, key);
+        const struct watch_span *s = watch_span_of(w, r, key);
 
         if (s)
             check_time(w, r, key, s->mark.time);
@@ -519,7 +520,7 @@ void feed_check_progress(struct world *w, const struct reader *r)
 int feed_find_unsettled(const struct world *w, const struct reader *r, uint64_t hlc)
 {
     for (uint32_t key = 0; key < w->n_keys; key++) {
-        const struct watch_span *watch_span = stretch_of(w, r, key);
+        const struct watch_span *watch_span = watch_span_of(w, r, key);
         struct state s = newest_stored(w, key);
         uint64_t stamp = has_wrong_clocks(w) ? 0
                                              : minus_u64(state_stamp(&s),

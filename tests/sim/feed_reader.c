@@ -6,7 +6,7 @@
  *
  * The copy outlives every stop, and the token only if it was saved. So after a crash the token is
  * older than the copy. A program that is told TOO_OLD forgets both. Like quoit_watch_open, it takes
- * no event and no token before every stretch has answered.
+ * no event and no token before every span has answered.
  */
 #include "tests/sim/feed.h"
 

@@ -9,7 +9,7 @@
 
 #include "client/command/backup/dump.h"
 
-/* What the shares of a run have in common. */
+/* What the buckets of a run have in common. */
 struct backup {
     struct cli *cli;
     struct archive archive;
@@ -20,7 +20,7 @@ struct backup {
 
 struct bucket_backup {
     struct backup *backup;
-    unsigned place;        /* among the shares, from 1 */
+    unsigned place;        /* among the buckets, from 1 */
     struct part part;      /* `bucket` is set by the caller */
     struct summer *summer; /* of its lines; NULL: none were written */
     uint32_t request_id;   /* these two of the bucket that had the name when it was last found */

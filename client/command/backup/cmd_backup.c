@@ -111,7 +111,7 @@ static int connect_to_cluster(struct backup *b)
         code = cli_greet(cli);
     if (code != CLI_OK)
         return code;
-    signal(SIGXFSZ, SIG_IGN); /* the write fails instead, and the stage is removed */
+    signal(SIGXFSZ, SIG_IGN); /* the write fails instead, and the staging directory is removed */
     interrupt_catch();
     interrupt_catch_hangup();
     quoit_stop_when(cli->q, interrupt_stops, NULL);
@@ -129,7 +129,7 @@ static int check_last_run(struct backup *b)
         return report_exit(CLI_SAFETY, "backup: refused: %s.", a->why.s);
     if (last && !manifest_same_cluster(last, &b->manifest))
         report("backup: run %" PRIu32 " in %s is from another cluster. From now on a restore takes "
-                                      "this cluster's records, unless --run %" PRIu32 " is given.",
+               "this cluster's records, unless --run %" PRIu32 " is given.",
                last->run, a->path, last->run);
     return CLI_OK;
 }

@@ -1,9 +1,9 @@
 /* manifest: the manifest of one backup run, and its JSON encoding. Pure.
  *
  * A *part* is one bucket's data in a run: either all records (full), or the changes since the part
- * in its *parent* run (incremental). The manual describes the JSON members. The last member is the
- * checksum of all bytes before it. A part also records its parent's checksum, so a run from another
- * directory cannot be substituted for the parent.
+ * in its *parent* run (incremental). docs/operate/backup.md describes the JSON members. The last
+ * member is the checksum of all bytes before it. A part also records its parent's checksum, so a
+ * run from another directory cannot be substituted for the parent.
  */
 #ifndef QUOIT_CLIENT_BACKUP_MANIFEST_H
 #define QUOIT_CLIENT_BACKUP_MANIFEST_H

@@ -25,12 +25,12 @@ struct staging {
 
 /* Makes the folder `path` if need be, locks it, and opens *archive with the runs that it has. */
 int staging_begin(struct staging *s, struct archive *archive, const char *path);
-/* Writes the manifest, and makes the stage a run. */
+/* Writes the manifest, and makes the staging directory a run. */
 int staging_finish(struct staging *s, const struct archive *archive, struct manifest *m);
-/* Removes the stage unless it is finished, and gives up the lock. */
+/* Removes the staging directory unless it is finished, and gives up the lock. */
 void staging_deinit(struct staging *s);
 
-/* Opens a file of the stage for writing: at its end, or emptied. */
+/* Opens a file of the staging directory for writing: at its end, or emptied. */
 int staging_open(const struct staging *s, const char *name, bool appends, int *ret_fd);
 /* Writes and syncs a small file, whose name is set, and sets its size and checksum. */
 int staging_put(const struct staging *s, struct stored *file, struct slice bytes);

@@ -12,7 +12,7 @@
 #include "client/command/cli.h"
 #include "proto/tls/tls_x509.h"
 
-/* Room for a bundle of all public authorities, which has about 200 KiB. */
+/* Room for a bundle of all public CAs, which has about 200 KiB. */
 #define FILE_BYTES_MAX (1u << 20)
 
 bool atomic_dir_has(const char *path, const char *name)

@@ -252,7 +252,7 @@ static int spread(const struct ca *a, struct atomic_dir_file file)
     return spread_below(a, "users", file, spread_below(a, "nodes", file, CLI_OK));
 }
 
-/* During a change, the old authority lists its own certificates. */
+/* During a change, the old CA lists its own certificates. */
 static int append_old_crl(const struct ca *a, const struct certificates *revoked, struct buf *out)
 {
     char file[FILE_PATH_BYTES];
@@ -299,7 +299,7 @@ int ca_copy_crl(const struct ca *a, const char *folder)
     return code == CLI_OK ? atomic_dir_put(folder, TLS_FILE_REVOKED, buf_slice(&pem)) : code;
 }
 
-/* The authority's own folder changes last: after a failure the command can be run again. */
+/* The CA's own folder changes last: after a failure the command can be run again. */
 static int change(struct ca *a, struct slice pem, const struct atomic_dir_file *files, size_t n)
 {
     int code = spread(a, (struct atomic_dir_file){TLS_FILE_AUTHORITY, pem});

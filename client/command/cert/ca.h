@@ -49,21 +49,21 @@ int ca_read(struct ca *a);
 /* Locks, reads, and opens the signer. */
 int ca_open(struct ca *a);
 
-/* Makes the authority, or adopts one that was brought. It is open afterwards. */
+/* Makes the CA, or adopts one that was brought. It is open afterwards. */
 int ca_create(struct ca *a, const struct wire_id *cluster, uint64_t expires_ms);
-/* Of an open authority: makes a second one, which signs from now on. */
+/* Of an open CA: makes a second one, which signs from now on. */
 int ca_next(struct ca *a, uint64_t expires_ms);
-/* Of an open authority: drops all that the signer does not depend on. */
+/* Of an open CA: drops all that the signer does not depend on. */
 int ca_retire(struct ca *a);
 bool ca_is_changing(const struct ca *a);
 
-/* Of an open authority: writes ca.crl into its own folder, and those of all nodes and users.
+/* Of an open CA: writes ca.crl into its own folder, and those of all nodes and users.
  * CLI_PARTIAL: some have a ca.crl from elsewhere; these are left alone, and have been named. */
 int ca_write_crl(const struct ca *a, const struct certificates *revoked);
 /* Copies that ca.crl into a holder's folder, unless there is none or the folder has another's. */
 int ca_copy_crl(const struct ca *a, const char *folder);
 
-/* Appends the trusted authorities as PEM. */
+/* Appends the trusted CAs as PEM. */
 int ca_pem(const struct ca *a, struct buf *out);
 /* DIR/nodes/NAME or DIR/users/NAME. */
 void ca_folder_of(const struct ca *a, const struct identity *who, char ret[FILE_PATH_BYTES]);

@@ -7,7 +7,7 @@
 #include "proto/wire/cert_identity.h"
 
 #define NAME_ENCODED_BYTES (3u * LIMIT_NAME_BYTES + 1u)
-/* The common name of an authority that `quoit cert` makes begins with this. */
+/* The common name of a CA that `quoit cert` makes begins with this. */
 #define AUTHORITY_NAME_PREFIX "quoit authority "
 
 struct certificate {
@@ -38,11 +38,11 @@ bool certificate_pem(const struct certificate *c, struct buf *out);
 void certificate_hosts(const struct certificate *c, struct hosts *ret);
 /* True if `issuer` has signed `c`. */
 bool certificate_is_from(const struct certificate *c, const struct certificate *issuer);
-/* True if its issuer has the name of an authority that `quoit cert` made. */
+/* True if its issuer has the name of a CA that `quoit cert` made. */
 bool certificate_is_from_quoit(const struct certificate *c);
 /* "node", "user", "authority" or "other". */
 const char *certificate_kind(const struct certificate *c);
-/* "node n1", "user ann", "authority", "no holder of quoit" */
+/* "node n1", "user ann", "authority", "not a quoit node or user" */
 struct text certificate_holder(const struct certificate *c);
 bool certificate_same_holder(const struct identity *a, const struct identity *b);
 

@@ -15,8 +15,8 @@ struct cluster {
     char root[FILE_PATH_BYTES];        /* stands in for --tls */
 };
 
-/* Connects, and lists. Without --tls and --user it logs in with root's folder in the authority's
- * DIR, if there is one. Refuses a cluster that is not the authority's, if that has been read.
+/* Connects, and lists. Without --tls and --user it logs in with root's folder in the CA's
+ * DIR, if there is one. Refuses a cluster that is not the CA's, if that has been read.
  * cluster_close must follow, also after a failure; it accepts a struct that is all zero. */
 int cluster_open(struct cluster *c, struct cli *cli, const struct ca *a);
 void cluster_close(struct cluster *c);

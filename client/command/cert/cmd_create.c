@@ -50,7 +50,7 @@ static void tell(struct task *t, const char *what, const struct certificate *c, 
     cert_view_details(c, path, cluster);
 }
 
-/* ---- the authority ------------------------------------------------------------------------ */
+/* ---- the CA ------------------------------------------------------------------------------- */
 
 static int refuse_second(const struct task *t)
 {
@@ -61,7 +61,7 @@ static int refuse_second(const struct task *t)
     return CLI_SAFETY;
 }
 
-/* The lock is held, and there is no authority that is ready. */
+/* The lock is held, and there is no CA that is ready. */
 static int create(struct task *t, uint64_t expires_ms)
 {
     bool is_brought = ca_state(&t->a) == CA_BROUGHT;
@@ -131,7 +131,7 @@ static int make_next(struct task *t, uint64_t expires_ms)
     return CLI_OK;
 }
 
-/* Refuses while the last certificate of a holder is valid and from an old authority. */
+/* Refuses while the last certificate of a holder is valid and from an old CA. */
 static int check_renewed(const struct task *t)
 {
     const struct ca *a = &t->a;

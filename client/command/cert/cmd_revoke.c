@@ -166,7 +166,7 @@ static void check_node(struct task *t)
     }
 }
 
-/* `chain` is a holder's certificate, and then the authorities above it. */
+/* `chain` is a holder's certificate, and then the CAs above it. */
 static bool leads_to(const struct certificates *chain, const struct certificates *trusted)
 {
     for (size_t i = 0; i < chain->n; i++) {
@@ -180,7 +180,7 @@ static bool leads_to(const struct certificates *chain, const struct certificates
     return false;
 }
 
-/* A user's certificate names no cluster. Only a warning: the nodes may trust more authorities than
+/* A user's certificate names no cluster. Only a warning: the nodes may trust more CAs than
  * this client does. */
 static void check_authority_of_user(const struct task *t, const struct certificates *chain)
 {

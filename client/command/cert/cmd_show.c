@@ -103,7 +103,7 @@ static void list_one(const struct ca *a, const struct certificate *c, json_t *li
         cert_view_row(t, c, note_on(a, c));
 }
 
-/* The authorities, and the last certificate of each holder. */
+/* The CAs, and the last certificate of each holder. */
 static int show_authority(const struct cli *cli, const char *dir, json_t *list)
 {
     struct ca a;

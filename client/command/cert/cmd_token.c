@@ -80,7 +80,7 @@ static int choose_members(struct task *t)
     return CLI_SAFETY;
 }
 
-/* The signer first. During a change the members may still show the other authority. */
+/* The signer first. During a change the members may still show the other CA. */
 static void choose_authorities(struct task *t)
 {
     struct join_token *token = &t->token;

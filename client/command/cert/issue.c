@@ -149,7 +149,7 @@ int issue_record(struct ca *a, const struct pair *pair)
 
 /* ---- making ------------------------------------------------------------------------------- */
 
-/* No certificate outlives an authority that it depends on. */
+/* No certificate outlives a CA that it depends on. */
 static int limit_expiry(const struct cli *cli, const struct ca *a, uint64_t *expires_ms)
 {
     uint64_t end_ms = UINT64_MAX;
@@ -190,7 +190,7 @@ int issue_make(const struct cli *cli, const struct ca *a, const struct wish *wis
                          w.who.name);
             return CLI_USAGE;
         }
-        /* All who trust a company's authority would take the node for their own localhost. */
+        /* All who trust a company's CA would take the node for their own localhost. */
         if (certificate_is_from_quoit(a->signer.certificate))
             hosts_add_loopback(&w.hosts);
         else if (wish->hosts.n == 0 && last && certificate_is_from_quoit(last))

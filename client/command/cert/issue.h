@@ -7,7 +7,7 @@
 #include "client/command/cli.h"
 
 #define ISSUE_YEAR_MS (365ull * 86400000u)
-/* A change of the authority touches every machine, so it should be rare. */
+/* A change of the CA touches every machine, so it should be rare. */
 #define ISSUE_AUTHORITY_MS (10u * ISSUE_YEAR_MS)
 /* Nothing renews by itself. A yearly renewal is frequent enough that a team still knows how, and
  * that a forgotten key ends. */
@@ -31,7 +31,7 @@ int issue_read_record(struct ca *a);
 /* The holder's last certificate in a->issued, or NULL. */
 const struct certificate *issue_newest(const struct ca *a, const struct identity *who);
 
-/* Makes a pair with an open authority whose record has been read. Writes nothing. */
+/* Makes a pair with an open CA whose record has been read. Writes nothing. */
 int issue_make(const struct cli *cli, const struct ca *a, const struct wish *wish,
                struct pair *ret);
 /* Adds the pair's certificate to issued/. */

@@ -11,9 +11,9 @@
 #include "proto/tls/tls_x509.h"
 
 #define SERIAL_BITS 127 /* random; positive in 16 bytes */
-#define CHAIN_MAX 8u    /* authorities above a holder; also ends a circle of cross-signatures */
+#define CHAIN_MAX 8u    /* CAs above a holder; also ends a circle of cross-signatures */
 
-/* ---- the authority's key ------------------------------------------------------------------ */
+/* ---- the CA's key ------------------------------------------------------------------------- */
 
 static int ask_pass_phrase(char *to, int size, int is_writing, void *ret_was_asked)
 {
@@ -67,7 +67,7 @@ void signer_close(struct signer *s)
     *s = (struct signer){0};
 }
 
-/* The trusted authority that has signed `c`; NULL for a root, or if there is none. */
+/* The trusted CA that has signed `c`; NULL for a root, or if there is none. */
 static const struct certificate *above(const struct signer *s, const struct certificate *c)
 {
     for (size_t i = 0; i < s->trusted->n && !certificate_is_from(c, c); i++) {
@@ -194,7 +194,7 @@ static int finish(bool ok, X509 *x, EVP_PKEY *key)
     return ok ? CLI_OK : CLI_ERROR;
 }
 
-/* Two authorities must differ in name, because some libraries find an issuer by name alone. */
+/* Two CAs must differ in name, because some libraries find an issuer by name alone. */
 static bool name_authority(X509 *x)
 {
     const ASN1_INTEGER *serial = X509_get0_serialNumber(x);

@@ -21,11 +21,11 @@ struct signer {
 
 /* A new key with its certificate. All zero is empty. */
 struct pair {
-    struct certificates chain; /* its own first, then the authorities between it and a root */
+    struct certificates chain; /* its own first, then the CAs between it and a root */
     struct buf chain_pem, key_pem;
 };
 
-/* Reads an authority's key; asks for its pass phrase if it has one. Borrows `trusted`. */
+/* Reads a CA's key; asks for its pass phrase if it has one. Borrows `trusted`. */
 int signer_open(struct signer *s, const char *key_file, const struct certificates *trusted);
 void signer_close(struct signer *s);
 /* True for the signer's certificate, and for the trusted ones from there up to a root. */

@@ -24,7 +24,7 @@ struct comparison {
     struct copy *copy;
     uint64_t *cells;
     uint64_t n_unequal; /* cells that are not zero */
-    uint32_t pass;      /* 0, 1: fold source and target; 2, 3: mend their keys */
+    uint32_t pass;      /* 0, 1: fold source and target; 2, 3: sync their keys */
 };
 
 static bool folds(const struct comparison *m)

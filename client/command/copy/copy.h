@@ -109,7 +109,7 @@ uint64_t key_sync_digest(const struct line_record *record);
 bool key_sync_is_overtaken(const struct copy *c);
 /* Begins to put a record. */
 int key_sync_put(struct copy *c, const struct line_record *record);
-/* Notes a key that may differ. There must be room; a batch that is full now is mended. */
+/* Notes a key that may differ. There must be room; a batch that is full now is synced. */
 int key_sync_suspect(struct copy *c, const struct line_record *record);
 /* Gives each noted key the state that it has in the source, and waits for all writes. */
 int key_sync_all(struct copy *c);
@@ -128,7 +128,7 @@ void follow_end(struct copy *c);
 
 /* ---- compare.c ---- */
 
-/* Reads both buckets, and mends the keys that differ. */
+/* Reads both buckets, and syncs the keys that differ. */
 int compare_buckets(struct copy *c);
 
 /* ---- indexes.c ---- */

@@ -183,7 +183,7 @@ static size_t count_answered(const struct quoit_many *got)
     return n;
 }
 
-/* Mends the first suspects, as many as their values allow, and takes them from the batch. */
+/* Syncs the first suspects, as many as their values allow, and takes them from the batch. */
 static int key_sync_first(struct copy *c)
 {
     struct quoit_many got = {.size = sizeof(got)};

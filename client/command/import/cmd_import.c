@@ -1,6 +1,6 @@
 /* cmd_import: `quoit import` stores the records of a file.
  *
- *   source --> text --> look (once) --> reader --> sender --> summary
+ *   source --> text --> precheck (once) --> reader --> sender --> summary
  *
  * A running Redis takes the place of the stages before the sender (redis_keys.h).
  *

@@ -42,7 +42,7 @@ int input_file_open(struct input_file *in, const char *arg);
 void input_file_deinit(struct input_file *in);
 /* Reads enough to tell the format, and sets has_begun, unless `wait` ends it. */
 int input_file_begin(struct input_file *in);
-/* Finds look.format and prints the notes, or refuses the file. `after` ends that message. */
+/* Finds precheck.format and prints the notes, or refuses the file. `after` ends that message. */
 int input_file_precheck(struct input_file *in, const char *after);
 /* Reads the next piece of text. False if reading is to end; a read error is reported in *code. */
 bool input_file_read(struct input_file *in, int *code);

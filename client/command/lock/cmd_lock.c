@@ -60,7 +60,7 @@ static void catch_signals(void)
     }
 }
 
-/* Sleeps until the moment, a signal or NAP_MS_MAX. True if the keeper has ended. */
+/* Sleeps until the moment, a signal or NAP_MS_MAX. True if the supervisor has ended. */
 static bool nap(const struct lock *l, uint64_t until_ms)
 {
     struct pollfd supervisor = {.fd = l->supervisor.socket, .events = POLLIN};

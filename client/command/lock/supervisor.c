@@ -36,15 +36,16 @@ struct watch {
     int socket, signals, timer;
     pid_t command; /* 0 once it has ended */
     pid_t witness;
-    uint64_t got_ms[NSIG]; /* when the keeper itself got each signal; 0 once quoit has told of it */
-    bool got_term;         /* the keeper itself, and no later request to end was for quoit alone */
-    bool is_ending;        /* a signal ends the command, so its descendants are waited for */
-    uint64_t tell_ms;      /* when to say that they are waited for; 0: not due */
+    uint64_t
+        got_ms[NSIG]; /* when this process got each signal; 0 once quoit reported it */
+    bool got_term;    /* this process, and no later request to end was for quoit alone */
+    bool is_ending;   /* a signal ends the command, so its descendants are waited for */
+    uint64_t tell_ms; /* when to say that they are waited for; 0: not due */
     struct lease_moments moments;
     struct supervisor_end end;
 };
 
-/* What the command inherits instead of the keeper's own state. */
+/* What the command inherits instead of the supervisor's own state. */
 struct heritage {
     const char *name;
     char *const *argv;
@@ -91,7 +92,7 @@ static _Noreturn void become_command(const struct heritage *h, const struct quoi
     _exit(reason == ENOENT ? EXIT_NO_COMMAND : EXIT_CANNOT_RUN);
 }
 
-/* ---- in the keeper's process --------------------------------------------------------------- */
+/* ---- in the supervisor's process ----------------------------------------------------------- */
 
 static bool asks_to_end(int number)
 {
@@ -191,7 +192,7 @@ static uint64_t enforce(struct watch *w)
 }
 
 /* Says once that descendants are waited for, and returns the next moment to act. A child writes
- * the message: standard error may block, and the keeper must not. */
+ * the message: standard error may block, and the supervisor must not. */
 static uint64_t tell_of_wait(struct watch *w, uint64_t next_ms)
 {
     pid_t quoit = getppid();
@@ -244,8 +245,8 @@ static bool prepare(struct watch *w)
     return w->signals >= 0 && w->timer >= 0 && prctl(PR_SET_CHILD_SUBREAPER, 1) == 0;
 }
 
-/* A signal to the group just before the fork has reached only quoit and the keeper. quoit tells of
- * it, unless it is a Ctrl-C. */
+/* A signal to the group just before the fork has reached only quoit and the supervisor. quoit tells
+ * of it, unless it is a Ctrl-C. */
 static void pass_missed_signals(struct watch *w)
 {
     struct signalfd_siginfo info;
@@ -286,8 +287,8 @@ static _Noreturn void keep(int socket, pid_t witness, const struct heritage *h)
 /* ---- in the process of quoit --------------------------------------------------------------- */
 
 /* The witness does nothing, so the signals that it is sent stay pending. It is forked before the
- * keeper: whoever goes through the processes by id, up or down, reaches it before the last of the
- * other two. -1 if there is none; every signal is passed on then. */
+ * supervisor: whoever goes through the processes by id, up or down, reaches it before the last of
+ * the other two. -1 if there is none; every signal is passed on then. */
 static pid_t fork_witness(const int ends[2])
 {
     pid_t parent = getpid(), pid = fork();
@@ -356,7 +357,7 @@ void supervisor_deinit(struct supervisor *k)
     *k = (struct supervisor){.socket = -1};
 }
 
-/* An order that is lost leaves the keeper with earlier moments. */
+/* An order that is lost leaves the supervisor with earlier moments. */
 static void give(const struct supervisor *k, const struct order *order)
 {
     send(k->socket, order, sizeof(*order), MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -383,11 +384,11 @@ struct supervisor_end supervisor_wait(const struct supervisor *k)
     struct supervisor_end end;
     ssize_t n;
 
-    /* A keeper that ends with unread orders causes one ECONNRESET, before its last packet. */
+    /* A supervisor that ends with unread orders causes one ECONNRESET, before its last packet. */
     do
         n = recv(k->socket, &end, sizeof(end), 0);
     while (n < 0 && (errno == EINTR || errno == ECONNRESET));
-    if (n != sizeof(end)) /* the keeper was killed, and the command with it */
+    if (n != sizeof(end)) /* the supervisor was killed, and the command with it */
         end = (struct supervisor_end){.exit_code = 128 + SIGKILL};
     return end;
 }

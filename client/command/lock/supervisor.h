@@ -52,11 +52,11 @@ struct supervisor_end {
 /* The signals that are passed on, without those that this process ignores, as under nohup. */
 void supervisor_passed_signals(sigset_t *ret);
 
-/* Forks the keeper, which waits for supervisor_start. Call it before a handle is made or a signal
- * is caught: the command inherits this process as it is now. `name` and `argv` (ended by NULL) are
- * for the command. 0, or -errno. */
+/* Forks the supervisor, which waits for supervisor_start. Call it before a handle is made or a
+ * signal is caught: the command inherits this process as it is now. `name` and `argv` (ended by
+ * NULL) are for the command. 0, or -errno. */
 int supervisor_init(struct supervisor *k, const char *name, char *const *argv);
-/* Ends the keeper, and a command that still runs. */
+/* Ends the supervisor, and a command that still runs. */
 void supervisor_deinit(struct supervisor *k);
 
 void supervisor_start(const struct supervisor *k, const struct quoit_version *version,

@@ -18,7 +18,7 @@
 /* Longest line. A byte takes three characters at most: two hexadecimal digits and a blank. */
 #define LINE_PARSER_LINE_BYTES_MAX (3 * ((size_t)QUOIT_KEY_BYTES_MAX + QUOIT_VALUE_BYTES_MAX) + 2)
 
-/* All zero is a listing of keys, at its start. */
+/* All zero is a parser of keys, at the start of its input. */
 struct line_parser {
     bool has_values, hex_keys, hex_values;
     bool had_mark;   /* a byte order mark was removed from the front of the text */

@@ -12,7 +12,7 @@ struct scan_progress {
 };
 
 void scan_progress_init(struct scan_progress *m, const struct cli *cli, const char *what);
-/* A quoit_progress_callback, whose ctx is the meter. False after Ctrl-C. */
+/* A quoit_progress_callback, whose ctx is a struct scan_progress. False after Ctrl-C. */
 bool scan_progress_update(const struct quoit_progress *p, void *ctx);
 
 #endif

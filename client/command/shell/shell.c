@@ -89,7 +89,7 @@ static bool use(struct shell *s, const struct words *w, size_t first)
     return true;
 }
 
-/* `draft` is NULL, or has the lines for the verb txn. Returns the exit code. */
+/* `txn_buffer` is NULL, or has the lines for the verb txn. Returns the exit code. */
 static int run_line(struct shell *s, const struct line *l, const struct txn_buffer *txn_buffer,
                     bool commits)
 {
@@ -104,7 +104,7 @@ static int run_line(struct shell *s, const struct line *l, const struct txn_buff
     return child_run(&s->input, s->dispatch, &cli, &s->signal);
 }
 
-/* Has the verb txn parse the lines so far. A mistake spoils the draft. */
+/* Has the verb txn parse the lines so far. A mistake invalidates the buffer. */
 static void check_txn_buffer(struct shell *s)
 {
     if (run_line(s, &s->txn_buffer.begin, &s->txn_buffer, false) != CLI_OK)

@@ -45,7 +45,7 @@ struct forecast {
     uint32_t n_empty_nodes;
     bool is_growing; /* the newest keys lie together, apart from the older ones */
     uint64_t n_refused;
-    struct slice refused; /* the first such key, in the census */
+    struct slice refused; /* the first such key, in the key_stats */
     const char *refusal;  /* why */
     struct text why;      /* the scheme is refused */
 };

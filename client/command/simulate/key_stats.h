@@ -11,7 +11,7 @@
 #include "proto/base/slice.h"
 #include "server/base/prng.h"
 
-/* Room for the name of an entry, on average. Longer names fill a census sooner. */
+/* Room for the name of an entry, on average. Longer names fill the table sooner. */
 #define KEY_STATS_NAME_BYTES 64u
 
 struct key_stats_entry {

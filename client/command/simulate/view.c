@@ -38,7 +38,7 @@ static void warn(json_t *list, const char *kind, struct slice key, struct text t
                       field_text("text", text.s)}));
 }
 
-/* What no scheme mends. */
+/* What no scheme fixes. */
 static json_t *key_warnings(const struct comparison *c)
 {
     const struct workload *w = &c->workload;

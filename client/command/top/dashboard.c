@@ -8,7 +8,7 @@
 #define FOOT_LINES 2
 #define FOOT_HEIGHT_MIN 8 /* a lower screen has no foot */
 #define HEAD_LINES_MAX 3  /* of a sentence above the view */
-#define FAR 1000000       /* rows or lines: more than any list or sheet has */
+#define FAR 1000000       /* rows or lines: more than any list or pane has */
 
 static const struct {
     const char *name;
@@ -63,7 +63,7 @@ void dashboard_deinit(struct dashboard *d)
     buf_deinit(&d->pane);
 }
 
-/* The key of a sheet also puts it away. */
+/* The key of a pane also puts it away. */
 static void turn_to(struct dashboard *d, int view, enum dashboard_pane over)
 {
     d->view = (view + DASHBOARD_VIEWS) % DASHBOARD_VIEWS;
@@ -263,7 +263,7 @@ static void draw_hints(const struct dashboard *d, int y, bool is_cut)
 
 /* ---- the whole ----------------------------------------------------------------------------- */
 
-/* True if the sheet is longer than the screen. */
+/* True if the pane is longer than the screen. */
 static bool draw_pane(struct dashboard *d, struct pen *pen)
 {
     struct pen measure = {0};

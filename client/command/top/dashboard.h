@@ -27,12 +27,12 @@ struct dashboard {
     bool is_on_nodes;                   /* the choice is there */
     enum dashboard_pane over;
     struct buf pane;
-    int scroll; /* lines of the sheet above the screen */
+    int scroll; /* lines of the pane above the screen */
 };
 
 void dashboard_init(struct dashboard *d, struct poller *poller);
 void dashboard_deinit(struct dashboard *d);
-/* Obeys a key (enum press), and tells the feed what is needed now. Other keys do nothing. */
+/* Obeys a key (enum press), and tells the poller what is needed now. Other keys do nothing. */
 void dashboard_press(struct dashboard *d, int key);
 void dashboard_draw(struct dashboard *d);
 

@@ -40,7 +40,7 @@ struct list_kind {
     int first_sort; /* a column */
     size_t (*count)(const struct poller *f);
     void (*fill)(const struct poller *f, size_t i, struct list_row *row);
-    /* Adds the details of row i with sheet_line. */
+    /* Adds the details of row i with text_pane_line. */
     void (*describe)(const struct poller *f, size_t i, struct buf *pane);
     uint32_t part;     /* of the activity, that has the rows; 0: the status has them */
     const char *empty; /* stands in the place of no rows */
@@ -68,7 +68,7 @@ void list_draw(struct list *l, const struct poller *f, struct pen *pen, bool sho
 bool list_move(struct list *l, const struct poller *f, int n);
 /* Sorts by the next column on the screen to the right (1) or left (-1). */
 void list_sort_next(struct list *l, int step);
-/* Replaces the sheet by the details of the row `id`. False: it is gone, and the sheet is kept. */
+/* Replaces the pane by the details of the row `id`. False: it is gone, and the pane is kept. */
 bool list_describe(const struct list *l, const struct poller *f, struct buf *pane);
 
 #endif

@@ -98,7 +98,7 @@ void client_link_free(struct link *l);
 int client_link_read(struct link *l);
 /* Makes room in `in` for the frame that has begun. Returns the room; 0: out of memory. */
 size_t client_link_make_room(struct link *l);
-/* Empties a buffer of bytes to send. A large one becomes a spare. */
+/* Empties a buffer of bytes to send. A large one goes to the buffer pool. */
 void client_link_empty(struct link *l, struct buf *bytes);
 /* Tells the session whether the link takes more requests. */
 void client_link_note_room(struct link *l);

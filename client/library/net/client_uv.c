@@ -26,7 +26,7 @@
 #include "proto/os/file.h"
 #include "proto/wire/frame.h"
 
-#define READ_BYTES_KEEP (256u << 10) /* a larger read buffer becomes a spare when empty */
+#define READ_BYTES_KEEP (256u << 10) /* a larger read buffer goes to the buffer pool when empty */
 #define ACTIONS_PER_TURN 16384u      /* actions before the sockets are polled again */
 #define PAUSE_NS 1000000u            /* after this time without a poll, poll before sending */
 #define LOOKS_MAX 4                  /* polls to read the last replies and the end of the stream */

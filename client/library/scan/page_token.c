@@ -7,7 +7,7 @@
 #include "proto/tls/base64.h"
 
 #define HEAD_BYTES 11u
-#define SPAN_BYTES 8u /* of a span or a piece, without the bytes of its position and bounds */
+#define SPAN_BYTES 8u /* of a span or a subrange, without the bytes of its position and bounds */
 #define CHECKSUM_BYTES 4u
 
 static uint32_t hash_number(uint32_t hash, size_t number)

@@ -48,7 +48,8 @@ static inline uint32_t query_n_points(const struct query *query)
     return query->match ? query->match->n_points : query->range.key.len > 0;
 }
 
-/* True if it goes across keys in a bucket with partitions of its own: its token then has pieces. */
+/* True if it goes across keys in a bucket with partitions of its own: its token then has
+ * subranges. */
 static inline bool query_has_subranges(const struct query *query)
 {
     return bucket_is_own(query->bucket) && query_n_points(query) == 0;

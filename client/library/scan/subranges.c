@@ -59,7 +59,7 @@ static struct slice *exit_of(struct order_span *span, bool reverse)
 }
 
 /* Cuts where the second and each later partition begins. So a closed interval belongs to some
- * piece, and is asked for: it may have been opened since. */
+ * subrange, and is asked for: it may have been opened since. */
 static int cut_span(struct order_span rest, const struct map *map, bool reverse, size_t n_max,
                     struct subranges *ret)
 {
@@ -83,7 +83,7 @@ static int cut_span(struct order_span rest, const struct map *map, bool reverse,
     return subranges_add(ret, rest, NULL);
 }
 
-/* A piece that is begun stays whole: only a node can tell where its position lies. */
+/* A subrange that is begun stays whole: only a node can tell where its position lies. */
 int subranges_cut(const struct subranges *p, const struct map *map, bool reverse,
                   struct subranges *ret)
 {

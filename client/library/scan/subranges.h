@@ -11,12 +11,13 @@
 #include "client/library/scan/partition_span.h"
 #include "client/library/session/map_cache.h"
 
-/* Pieces of one query: a gap for each partition, and a piece between any two. */
+/* Subranges of one query: a gap for each partition, and a subrange between any two. */
 #define SUBRANGES_MAX (2u * LIMIT_PARTITIONS_MAX)
 
 struct subrange {
     struct order_span span;
-    struct slice at; /* the bytes of a position (partition_span.h); empty: the piece is not begun */
+    struct slice
+        at; /* the bytes of a position (partition_span.h); empty: not begun */
     uint16_t key_len; /* of that position */
     uint8_t *bytes;   /* holds all three slices */
 };
@@ -34,12 +35,12 @@ struct position subrange_position(const struct subrange *subrange);
 
 /* The rest append to an empty list, which is the caller's also after -ERR_NO_MEMORY. */
 
-/* Cuts the pieces that are not begun between the partitions of the map, which may be NULL. */
+/* Cuts the subranges that are not begun between the partitions of the map, which may be NULL. */
 int subranges_cut(const struct subranges *p, const struct map *map, bool reverse,
                   struct subranges *ret);
-/* The pieces as the spans of a walk, in which the first has the number `first`. */
+/* The subranges as the spans of a walk, in which the first has the number `first`. */
 int subranges_to_spans(const struct subranges *p, uint32_t first, struct spans *ret);
-/* The pieces that such spans leave. Neighbours that are not begun become one again. */
+/* The subranges that such spans leave. Neighbours that are not begun become one again. */
 int subranges_left(const struct subranges *p, uint32_t first, const struct spans *left,
                    bool reverse, struct subranges *ret);
 

@@ -40,9 +40,10 @@
 #define WALK_TOO_LATE "the deadline of the query has passed"
 
 struct walk_config {
-    struct range range;                /* borrowed */
-    struct order_span keys;            /* start and end; borrowed */
-    const struct subranges *subranges; /* its last partitions; borrowed. NULL: it reads no pieces */
+    struct range range;     /* borrowed */
+    struct order_span keys; /* start and end; borrowed */
+    const struct subranges
+        *subranges; /* its last partitions; borrowed. NULL: none */
     enum scheme scheme;
     enum wire_gives gives;
     bool every_replica;
@@ -144,8 +145,8 @@ void walk_discount(struct walk *w);
 /* Shows the records that have come and are not taken, in their order, while `see` returns true. */
 void walk_look_ahead(const struct walk *w,
                      bool (*see)(void *ctx, const struct quoit_record *record), void *ctx);
-/* For the walk of one key that asks for nothing, since its records come from elsewhere (merge.h):
- * the record that `from` took last has been given, or there are no more. */
+/* For the walk of one key that asks for nothing, since its records come from elsewhere
+ * (spread_merge.h): the record that `from` took last has been given, or there are no more. */
 void walk_note_given(struct walk *w, const struct walk *from);
 void walk_note_end(struct walk *w);
 /* Asks for nothing more. The pages that are there are still given; the rest becomes gaps. */

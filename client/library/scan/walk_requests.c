@@ -162,7 +162,7 @@ static void note_failure(struct lane *lane, int code, struct slice text)
     snprintf(lane->text, sizeof(lane->text), "%.*s", (int)text.len, (const char *)text.data);
 }
 
-/* The number of a piece tells a user nothing, so its text ends with its keys, as far as they
+/* The number of a subrange tells a user nothing, so its text ends with its keys, as far as they
  * fit. */
 static void name_keys(const struct walk *w, struct lane *lane)
 {
@@ -201,7 +201,7 @@ static void keep_page(struct walk *w, struct lane *lane, struct page *page)
     if (page->n_left < lane->limit && !ends_partition(page))
         lane->limit_least = SHORT_PAGE_FACTOR * lane->limit;
     position_at_cursor(&lane->next, page->cursor);
-    /* a piece may hold several partitions, and the cursor of a probe leads to the next */
+    /* a subrange may hold several partitions, and the cursor of a probe leads to the next */
     if (page->cursor.len == 0 || (w->config.probes && !w->config.subranges))
         lane->state = LANE_DONE;
 }

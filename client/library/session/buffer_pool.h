@@ -19,7 +19,7 @@ struct buffer_pool {
     size_t bytes;
 };
 
-/* As buf_reserve. If a spare fits, b's bytes move there. */
+/* As buf_reserve. If a pooled buffer fits, b's bytes move there. */
 int buffer_pool_reserve(struct buffer_pool *s, struct buf *b, size_t more);
 /* As buf_deinit, but keeps a large buffer while there is room for it. */
 void buffer_pool_release(struct buffer_pool *s, struct buf *b);

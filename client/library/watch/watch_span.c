@@ -6,7 +6,7 @@
 #include "proto/base/array.h"
 #include "proto/base/chars.h"
 
-/* The span may borrow from the stretch. 0 or -ERR_NO_MEMORY. */
+/* The bounds may borrow from the watch_span. 0 or -ERR_NO_MEMORY. */
 static int set_span(struct watch_span *s, struct order_span span)
 {
     uint8_t *bounds = malloc(span.low.len + span.high.len + 1), *at = bounds;

@@ -27,7 +27,7 @@ enum watch_span_step {
     WATCH_SPAN_DROPPED
 };
 
-/* What the program has of a stretch. Tokens hold it. */
+/* What the program has of a span. Tokens hold it. */
 struct watch_span_checkpoint {
     bool is_begun; /* false: it has nothing, and the next probe sets area and time */
     bool lists;    /* it still lacks records from before `time` */
@@ -35,7 +35,7 @@ struct watch_span_checkpoint {
     uint64_t time; /* an hlc: it has the outcome of all writes up to it */
 };
 
-/* The replica that a stretch follows. */
+/* The replica that a span follows. */
 struct watch_span_source {
     struct wire_id node;
     uint64_t journal; /* 0: none */
@@ -60,7 +60,7 @@ struct watch_span {
     char *text;          /* the same; may be NULL */
     uint64_t failing_ms; /* time of the first of them */
     uint64_t again_ms;   /* end of its pause */
-    struct watch_span *next; /* in a line */
+    struct watch_span *next; /* in a queue */
 };
 
 /* Zeroed: empty. */
@@ -81,19 +81,19 @@ int watch_spans_cut(struct watch_spans *all, size_t i, struct slice bound);
 /* Extends the i-th to the end of the last-th, and frees those behind it. Fails as the cut. */
 int watch_spans_join(struct watch_spans *all, size_t i, size_t last);
 
-/* True if the bound lies in the stretch, and is not its first key. An empty bound never does. */
+/* True if the bound lies in the span, and is not its first key. An empty bound never does. */
 bool watch_span_is_cut_by(const struct watch_span *s, struct slice bound);
 void watch_span_note_failure(struct watch_span *s, uint64_t now_ms, int code, struct slice text);
 void watch_span_note_success(struct watch_span *s);
 
-/* Stretches that wait for their turn. Zeroed: empty. A stretch stands in one line at most. */
+/* Spans that wait for their turn. Zeroed: empty. A span stands in one queue at most. */
 struct watch_span_queue {
     struct watch_span *first, *last;
 };
 
 void watch_span_queue_append(struct watch_span_queue *line, struct watch_span *s);
 void watch_span_queue_prepend(struct watch_span_queue *line, struct watch_span *s);
-/* The line is not empty. */
+/* The queue is not empty. */
 struct watch_span *watch_span_queue_take(struct watch_span_queue *line);
 
 #endif

@@ -62,7 +62,7 @@ enum watcher_step {
     WATCHER_EVENT,
     WATCHER_WAIT, /* for an answer, or for watcher_wake_ms */
     WATCHER_END,  /* of `once` */
-    /* Stretches have failed for a whole time-out. Comes once in a time-out; the watcher goes on. */
+    /* Spans have failed for a whole time-out. Comes once in a time-out; the watcher goes on. */
     WATCHER_TROUBLE,
     WATCHER_FAILED /* for good */
 };
@@ -91,7 +91,7 @@ uint64_t watcher_wake_ms(const struct watcher *w, uint64_t now_ms);
 
 /* ---- events ---- */
 /* True once all writes that begin from now on will be given; no event comes before. With a token or
- * `initial`, each stretch has been probed once by then. Else each has caught up without events. */
+ * `initial`, each span has been probed once by then. Else each has caught up without events. */
 bool watcher_is_open(const struct watcher *w);
 /* With WATCHER_EVENT it fills *ret, whose bytes are valid until the next watcher_next. */
 enum watcher_step watcher_next(struct watcher *w, uint64_t now_ms, struct quoit_event *ret);
@@ -100,7 +100,7 @@ bool watcher_is_in_page(const struct watcher *w);
 /* As quoit_watch_sync. */
 void watcher_sync(struct watcher *w);
 bool watcher_has_failed(const struct watcher *w); /* for good */
-/* After WATCHER_FAILED: why. Else the failure of the first stretch that fails at present, or 0.
+/* After WATCHER_FAILED: why. Else the failure of the first span that fails at present, or 0.
  * The text is valid until the next call. */
 int watcher_failure(struct watcher *w, const char **ret_text);
 /* Fills all but `page`. What it points to is valid until the next call. 0 or -ERR_NO_MEMORY. */

@@ -8,7 +8,7 @@
 #include "client/library/watch/watcher_state.h"
 #include "proto/base/number.h"
 
-/* Failures in a row after which a stretch no longer asks for the replica that it has followed. */
+/* Failures in a row after which a span no longer asks for the replica that it has followed. */
 #define FAITHFUL_FAILURES 2u
 
 /* ---- asking -------------------------------------------------------------------------------- */
@@ -181,7 +181,7 @@ void catching_abandon(struct watch_span *s)
 
 /* ---- answers to probes --------------------------------------------------------------------- */
 
-/* True if the answer is from the replica that the stretch follows, and its position holds. */
+/* True if the answer is from the replica that the span follows, and its position holds. */
 static bool is_from_source(const struct watch_span *s, const struct wire_source *source)
 {
     return s->source.journal != 0 && source->journal == s->source.journal &&
@@ -250,7 +250,7 @@ static void note_open(struct watcher *w, struct watch_span *s, const struct wire
     watch_span_queue_append(&w->windows[WATCHER_PAGES].line, s);
 }
 
-/* Cuts the stretch if the bound lies within it. *ret_rest is the part behind the bound, or NULL. */
+/* Cuts the span if the bound lies within it. *ret_rest is the part behind the bound, or NULL. */
 static bool cut(struct watcher *w, struct watch_span *s, struct slice bound,
                 struct watch_span **ret_rest)
 {

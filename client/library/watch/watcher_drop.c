@@ -58,7 +58,7 @@ static struct order_span widen(struct watcher *w, struct order_span span)
                                first_part_above(span.high, end)};
 }
 
-/* Makes the bound that of a stretch, unless it lies outside of all. 0 or -ERR_NO_MEMORY. */
+/* Makes the bound that of a span, unless it lies outside of all. 0 or -ERR_NO_MEMORY. */
 static int cut_at(struct watcher *w, struct slice bound)
 {
     size_t i = watch_spans_find(&w->watch_spans, bound);
@@ -78,7 +78,7 @@ static bool overlaps(const struct watch_span *s, struct order_span span)
     return !order_span_is_empty(order_span_common(s->span, span));
 }
 
-/* Makes one stretch that is yet to be listed of the i-th and all that lie in `named`. */
+/* Makes one span that is yet to be listed of the i-th and all that lie in `named`. */
 static int forget(struct watcher *w, size_t i, struct order_span named)
 {
     struct watch_spans *all = &w->watch_spans;

@@ -111,7 +111,7 @@ static int compare_partitions(const void *a, const void *b)
     return slice_compare(x->span.low, y->span.low);
 }
 
-/* True if stretches are on their way to a journal, or others wait for a request to spare. */
+/* True if spans are on their way to a journal, or others wait for a request to spare. */
 static bool is_stirring(const struct watcher *w)
 {
     for (enum watcher_lane lane = WATCHER_PROBES; lane <= WATCHER_PAGES; lane++) {
@@ -293,7 +293,7 @@ void following_answer(struct watcher *w, uint64_t now_ms, struct watcher_journal
         prune(w, j);
 }
 
-/* The stretches keep their positions: a probe tells whether these still hold. */
+/* The spans keep their positions: a probe tells whether these still hold. */
 void following_failed(struct watcher *w, uint64_t now_ms, struct watcher_journal *j, int code,
                       struct slice text)
 {

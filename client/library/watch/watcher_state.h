@@ -14,10 +14,10 @@
 #define WATCHER_PAUSE_FIRST_MS 20u /* after a failure; doubles with each one in a row */
 #define WATCHER_PAUSE_MAX_MS 1000u
 #define WATCHER_WAIT_MS 5000u /* of a `changes`, for news */
-/* The same while more stretches are about to join it. A node keeps a withdrawn request until its
+/* The same while more spans are about to join it. A node keeps a withdrawn request until its
  * wait ends, so one journal's are withdrawn at most once in this time, too. */
 #define WATCHER_BRISK_MS 100u
-#define WATCHER_CLOSED_MS 1000u /* between probes of closed stretches, if no `changes` waits */
+#define WATCHER_CLOSED_MS 1000u /* between probes of closed spans, if no `changes` waits */
 #define WATCHER_TEXT_BYTES 640u
 
 enum watcher_lane {
@@ -40,7 +40,7 @@ struct watcher_window {
     uint32_t n_flights;
 };
 
-/* The stretches that follow one journal. */
+/* The spans that follow one journal. */
 struct watcher_journal {
     struct wire_id node;
     uint64_t id;
@@ -64,7 +64,7 @@ struct watcher_batch {
     struct page *page;
     uint64_t settled;        /* no catch-up meets records up to this hlc again */
     bool is_fresh;           /* the program has none of its records */
-    struct watch_span *ends; /* it is the last page of this stretch; or NULL */
+    struct watch_span *ends; /* it is the last page of this span; or NULL */
     size_t n_rises;
     struct watcher_rise rises[];
 };
@@ -91,12 +91,11 @@ struct watcher {
     uint64_t begun; /* an hlc: the cluster's time at the first answer */
     bool has_dropped;
     bool has_told_ready;
-    bool is_syncing; /* the next READY is that of watcher_sync */
-    uint64_t closed_epoch,
-        closed_ms;       /* closed stretches are probed after this ring; at this time */
-    bool has_trouble;    /* that it has not told yet */
-    uint64_t trouble_ms; /* it tells of no more before this time */
-    int code;            /* why it has failed for good */
+    bool is_syncing;                  /* the next READY is that of watcher_sync */
+    uint64_t closed_epoch, closed_ms; /* closed spans are probed after this ring; at this time */
+    bool has_trouble;                 /* that it has not told yet */
+    uint64_t trouble_ms;              /* it tells of no more before this time */
+    int code;                         /* why it has failed for good */
     char text[WATCHER_TEXT_BYTES];
     struct gaps gaps;
     /* What the last request and the last DROP borrow. */
@@ -107,7 +106,7 @@ struct watcher {
     uint8_t drop_start[LIMIT_KEY_BYTES], drop_end[LIMIT_KEY_BYTES + 1];
 };
 
-/* True if the stretches have areas, and so can be closed or dropped. */
+/* True if the spans have areas, and so can be closed or dropped. */
 static inline bool watcher_has_areas(const struct watcher *w)
 {
     return bucket_is_own(w->config.bucket);
@@ -126,10 +125,10 @@ void watcher_fail(struct watcher *w, int code, struct slice text);
  * failed. */
 struct watcher_batch *watcher_queue(struct watcher *w, const struct wire_record *records,
                                     size_t n_records, size_t n_rises);
-/* A request about the stretch has failed: pauses it. Its step is PROBE or PAGES. */
+/* A request about the span has failed: pauses it. Its step is PROBE or PAGES. */
 void watcher_retry(struct watcher *w, struct watch_span *s, uint64_t now_ms, int code,
                    struct slice text);
-/* The stretch has lost its source: probes it. If that happens again before it has been followed,
+/* The span has lost its source: probes it. If that happens again before it has been followed,
  * it pauses, and catches up whatever the probe says. */
 void watcher_lose(struct watcher *w, struct watch_span *s, uint64_t now_ms);
 void watcher_note_caught_up(struct watcher *w, struct watch_span *s);
@@ -140,13 +139,13 @@ bool catching_ask(struct watcher *w, uint64_t now_ms, struct watcher_ask *ret);
 bool catching_land(struct watcher *w, uint64_t id, struct watcher_flight *ret);
 void catching_answer(struct watcher *w, uint64_t now_ms, const struct watcher_flight *flight,
                      const struct wire_response *res);
-/* The program has taken the stretch's last page. */
+/* The program has taken the span's last page. */
 void catching_end(struct watcher *w, struct watch_span *s, uint64_t now_ms);
-/* Gives up the catch-up or the following of a stretch: its step is PROBE then, in no line. */
+/* Gives up the catch-up or the following of a span: its step is PROBE then, in no queue. */
 void catching_abandon(struct watch_span *s);
-/* Withdraws all probes and pages, and puts the stretches that need one into their lines anew. */
+/* Withdraws all probes and pages, and puts the spans that need one into their queues anew. */
 void catching_line_up(struct watcher *w);
-/* Probes the closed stretches, if that is due. */
+/* Probes the closed spans, if that is due. */
 void catching_check_closed(struct watcher *w, uint64_t now_ms);
 
 /* ---- watcher_follow.c: journals ---- */
@@ -172,7 +171,7 @@ uint64_t following_wake_ms(const struct watcher *w, uint64_t now_ms);
 bool watcher_take_drop(struct watcher *w, struct quoit_event *ret);
 
 /* ---- resume_token.c ---- */
-/* Fills the stretches, the epoch and the remembered events. span: the query's. As watcher_new. */
+/* Fills the spans, the epoch and the remembered events. span: the query's. As watcher_new. */
 int resume_token_read(struct watcher *w, const char *text, struct order_span span,
                       const char **ret_why);
 

@@ -161,5 +161,5 @@ int main(void)
         TEST(ids_follow_a_switch_back_and_older_news_is_ignored),
     };
 
-    return cmocka_run_group_tests_name("client_switch", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("client_cutover", tests, NULL, NULL);
 }

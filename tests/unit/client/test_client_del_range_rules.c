@@ -139,5 +139,5 @@ int main(void)
         cmocka_unit_test(a_refusal_of_the_user_does_not_hide_a_delete_in_doubt),
         cmocka_unit_test(each_unheard_node_is_named_once),
     };
-    return cmocka_run_group_tests_name("client_sweep", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("client_del_range_rules", tests, NULL, NULL);
 }

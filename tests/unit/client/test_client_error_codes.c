@@ -71,5 +71,5 @@ int main(void)
         cmocka_unit_test(outcomes_that_are_no_errors_have_theirs),
         cmocka_unit_test(the_sign_matters_only_for_one),
     };
-    return cmocka_run_group_tests_name("client_codes", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("client_error_codes", tests, NULL, NULL);
 }

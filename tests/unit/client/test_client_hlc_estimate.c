@@ -98,5 +98,5 @@ int main(void)
         cmocka_unit_test(a_version_counts_unless_a_wrong_clock_made_it),
     };
 
-    return cmocka_run_group_tests_name("client_mark", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("client_hlc_estimate", tests, NULL, NULL);
 }

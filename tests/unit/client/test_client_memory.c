@@ -355,7 +355,7 @@ static void spares_are_bounded_and_keep_the_bytes_that_move_in(void **state)
     assert_int_equal(buf_append(&b, "head", 4), 0);
     assert_int_equal(buffer_pool_reserve(&s, &b, LARGE), 0);
     assert_int_equal(n_large, 0);
-    assert_int_equal(buffer_pool_reserve(&s, &b, b.cap), 0); /* more than any spare has */
+    assert_int_equal(buffer_pool_reserve(&s, &b, b.cap), 0); /* more than any pooled buffer has */
     assert_int_equal(n_large, 1);
     assert_true(slice_equal(buf_slice(&b), slice_str("head")));
     buf_deinit(&b);

@@ -1,8 +1,8 @@
-/* test_client_subranges: what the library does with a bucket's map: pieces, their tokens, and
+/* test_client_subranges: what the library does with a bucket's map: subranges, their tokens, and
  * routing.
  *
  * The map is that of a range bucket: `.. g` is on node a, `g .. n` closed, `n .. t` on b, `t ..` on
- * c. Pieces are written as "low-high", with a star if they are begun.
+ * c. Subranges are written as "low-high", with a star if they are begun.
  */
 #include "client/library/scan/page_token.h"
 #include "proto/cursor.h"
@@ -31,7 +31,7 @@ static struct wire_map_result map_at(uint64_t epoch)
                                     .n_intervals = ARRAY_LEN(intervals)};
 }
 
-/* ---- pieces -------------------------------------------------------------------------------- */
+/* ---- subranges ----------------------------------------------------------------------------- */
 
 /* Frees them. */
 static const char *text_of(struct subranges *p)

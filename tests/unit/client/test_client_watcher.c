@@ -60,7 +60,7 @@ static void a_watch_that_begins_now_never_gives_what_was_before(void **state)
     EXPECT("ready");
 }
 
-static void a_lost_stretch_catches_up_without_repeats(void **state)
+static void a_lost_span_catches_up_without_repeats(void **state)
 {
     follow(SCHEME_SHARED);
     put("a:0");
@@ -551,7 +551,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_listing_is_followed_by_ready_and_changes),
         cmocka_unit_test(a_watch_that_begins_now_never_gives_what_was_before),
-        cmocka_unit_test(a_lost_stretch_catches_up_without_repeats),
+        cmocka_unit_test(a_lost_span_catches_up_without_repeats),
         cmocka_unit_test(a_failed_request_costs_no_catch_up_while_the_position_holds),
         cmocka_unit_test(a_page_from_another_replica_makes_a_second_catch_up),
         cmocka_unit_test(failing_partitions_pause_and_hold_up_no_other),

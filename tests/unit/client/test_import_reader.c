@@ -81,8 +81,8 @@ static void check(const struct format_wish *wish, const char *text, const char *
     precheck_deinit(&l);
 }
 
-/* The last check has made this remark, and no other. */
-static void check_remark(enum warning_kind kind, uint64_t n, uint64_t line, const char *names)
+/* The last check has made this warning, and no other. */
+static void check_warning(enum warning_kind kind, uint64_t n, uint64_t line, const char *names)
 {
     for (size_t i = 0; i < WARNING_KINDS; i++)
         assert_int_equal(warnings.of[i].n, i == kind ? n : 0);
@@ -382,7 +382,7 @@ static void test_a_row_of_totals_is_named(void **state)
 
     (void)state;
     check(&file, "k,n\nTOTAL,1\n", "TOTAL={\"k\":\"TOTAL\",\"n\":\"1\"} ");
-    check_remark(WARNING_TOTAL, 1, 2, "TOTAL");
+    check_warning(WARNING_TOTAL, 1, 2, "TOTAL");
 }
 
 static void test_a_sort_key_comes_from_a_column(void **state)
@@ -417,16 +417,16 @@ static void test_a_stray_quote_swallows_no_row_silently(void **state)
           "2: text after a closing quote: put the cell in quotes, and double those in it b=2 ");
     check(&file, "key,value,unused\na,1,\"x\" y\n", "a=1 ");
     check(&file, "key,value\na,\"1\nb,2\nc,3\"\n", "a=1\nb,2\nc,3 "); /* valid, and suspect */
-    check_remark(WARNING_SWALLOWED, 1, 2, "");
+    check_warning(WARNING_SWALLOWED, 1, 2, "");
     check(&file, "key,value\na,\"two\nlines\"\n", "a=two\nlines ");
-    check_remark(WARNING_SWALLOWED, 0, 0, "");
+    check_warning(WARNING_SWALLOWED, 0, 0, "");
     check(&file, "key,value\n1,\"x\n\n2,C\n4,27\"\n5,D\n", "1=x\n\n2,C\n4,27 5=D ");
-    check_remark(WARNING_SWALLOWED, 1, 2, "");
+    check_warning(WARNING_SWALLOWED, 1, 2, "");
     check(&file, "key,value,n\n1,\"x,1\n2,C\n3,M,1\n4,27\",2\n", "1=x,1\n2,C\n3,M,1\n4,27 ");
-    check_remark(WARNING_SWALLOWED, 1, 2, "");
+    check_warning(WARNING_SWALLOWED, 1, 2, "");
     check(&file, "value,key\n\"two\nlines\",a\n\"Ada,\nso, long\nand\nthanks\",b\n",
           "a=two\nlines b=Ada,\nso, long\nand\nthanks ");
-    check_remark(WARNING_SWALLOWED, 0, 0, "");
+    check_warning(WARNING_SWALLOWED, 0, 0, "");
 }
 
 static void test_a_short_row_over_several_lines_is_refused(void **state)
@@ -449,7 +449,7 @@ static void test_blanks_behind_separators_are_dropped_if_the_header_has_them(voi
     check(&file, "value, key\n1, a\n2,  \" b, c\"\n", "a=1  b, c=2 ");
     check(&file, "\"value\", \"key\"\n\"1\", \"a\"\n", "a=1 ");
     check(&file, "value,key\n 1, a\n2,b \n", " a= 1 b =2 ");
-    check_remark(WARNING_BLANK, 2, 2, "");
+    check_warning(WARNING_BLANK, 2, 2, "");
     check(&file, "id,value, key\n0, 1,a\n", "a= 1 ");
     file.columns.separator = ',';
     check(&file, "value, key\n1, a\n", " a=1 ");
@@ -463,7 +463,7 @@ static void test_a_row_may_leave_out_its_last_cells(void **state)
     check(&file, "a,b,c\n1,2\n(1 row)\n3,4",
           "1={\"a\":\"1\",\"b\":\"2\",\"c\":\"\"} 3: too few cells "
           "4: too few cells, and no newline at its end: cut off? ");
-    check_remark(WARNING_SHORT, 1, 2, "");
+    check_warning(WARNING_SHORT, 1, 2, "");
     file.columns.value = "c";
     check(&file, "a,b,c\n1,2\n", "1= ");
     file.columns.key = "c";
@@ -476,11 +476,11 @@ static void test_rows_and_cells_that_are_not_stored_are_named(void **state)
 
     (void)state;
     check(&file, "sep=,\nReport\n\nof May,\nkey,value\na,1\n", "a=1 ");
-    check_remark(WARNING_TITLE, 2, 2, "Report, of May");
+    check_warning(WARNING_TITLE, 2, 2, "Report, of May");
     check(&file, "a,1\nb,2,5\nc,3,5\n", "a=1 b=2 c=3 ");
-    check_remark(WARNING_LEFT_OUT, 2, 2, "column 3");
+    check_warning(WARNING_LEFT_OUT, 2, 2, "column 3");
     check(&file, "key,value,\na,1,\nb,2,5\n", "a=1 b=2 ");
-    check_remark(WARNING_LEFT_OUT, 1, 3, "column 3");
+    check_warning(WARNING_LEFT_OUT, 1, 3, "column 3");
     check(&file, "key,value\na,1\nkey,value\nb,2\n", "a=1 3: the header again b=2 ");
 }
 
@@ -559,14 +559,14 @@ static void test_members_that_are_not_stored_are_named(void **state)
           "{\"key\":\"b\",\"value\":2,\"values\":3}\n{\"key\":\"c\",\"value\":3,\"ttl\":1,"
           "\"values\":3}",
           "a/s=1 b=2 c=3 ");
-    check_remark(WARNING_LEFT_OUT, 2, 2, "values, ttl");
+    check_warning(WARNING_LEFT_OUT, 2, 2, "values, ttl");
     file.columns =
         (struct columns_wish){.key = "Item.id.S", .sort = "Item.at.N", .value = "Item.v"};
     check(&file, items, "a/1=2 ");
-    check_remark(WARNING_LEFT_OUT, 1, 1, "Item.w");
+    check_warning(WARNING_LEFT_OUT, 1, 1, "Item.w");
     file.columns.value = "Item";
     check(&file, items, "a/1={\"id\":{\"S\":\"a\"},\"at\":{\"N\":1},\"v\":2,\"w\":3} ");
-    check_remark(WARNING_LEFT_OUT, 0, 0, "");
+    check_warning(WARNING_LEFT_OUT, 0, 0, "");
     file.columns.sort = "at";
     check(&file, items, "refused: none of its records can be read (line 1: it lacks the member of");
 }
@@ -592,7 +592,7 @@ static void test_records_are_found_in_an_array_inside_an_object(void **state)
 
     (void)state;
     check(&file, page, "1=2 3: no such key ");
-    check_remark(WARNING_OUTER, 2, 1, "\"links\", \"n\"");
+    check_warning(WARNING_OUTER, 2, 1, "\"links\", \"n\"");
     check(&file, "{\"r\":[{\"id\":1,\"v\":2}]}\n{\"r\":[], }\n{\"r\":[{\"id\":3,\"v\":4}]}\n",
           "1=2 3=4 ");
     check(&file, "{\"r\":[{\"id\":1,\"v\":2}]", "1=2 1: the file ends within it: cut off? ");
@@ -629,7 +629,7 @@ static void test_exports_of_consul_and_etcd_are_decoded(void **state)
 
     (void)state;
     check(&file, consul, "a=on b/= ");
-    check_remark(WARNING_LEFT_OUT, 2, 1, "flags");
+    check_warning(WARNING_LEFT_OUT, 2, 1, "flags");
     check(&file, "[{\"key\":\"a\",\"flags\":0,\"value\":\"no base64!\"}]", "a=no base64! ");
     check(&pipe,
           "{\"header\":{},\"kvs\":[{\"key\":\"YQ==\",\"create_revision\":2,\"mod_revision\":2},"
@@ -637,7 +637,7 @@ static void test_exports_of_consul_and_etcd_are_decoded(void **state)
           "a= b=on ");
     check(&pipe, "{\"key_b64\":\"YQ==\",\"value_b64\":null}\n{\"key_b64\":null,\"value\":1}\n",
           "a= 2: no key ");
-    check_remark(WARNING_NO_VALUE, 1, 1, "");
+    check_warning(WARNING_NO_VALUE, 1, 1, "");
     file.columns.value = "value";
     check(&file, consul, "a=b24= b/= ");
 }

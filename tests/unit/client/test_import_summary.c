@@ -155,7 +155,7 @@ static void test_beyond_its_memory_the_count_of_repeats_is_a_lower_bound(void **
     end();
 }
 
-static void test_remarks_are_told_with_their_names_and_first_line(void **state)
+static void test_warnings_are_reported_with_their_names_and_first_line(void **state)
 {
     (void)state;
     begin();
@@ -209,7 +209,7 @@ int main(void)
         cmocka_unit_test(test_rejects_are_imported_if_they_are_all_that_is_missing),
         cmocka_unit_test(test_rows_that_replace_others_are_counted_with_the_cure),
         cmocka_unit_test(test_beyond_its_memory_the_count_of_repeats_is_a_lower_bound),
-        cmocka_unit_test(test_remarks_are_told_with_their_names_and_first_line),
+        cmocka_unit_test(test_warnings_are_reported_with_their_names_and_first_line),
         cmocka_unit_test(test_possible_loss_is_told_with_quiet_too),
         cmocka_unit_test(test_a_trial_says_how_far_it_came),
     };

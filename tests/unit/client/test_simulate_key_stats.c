@@ -1,4 +1,4 @@
-/* A census is exact while it has room, and fair when it has not. */
+/* A key_stats table is exact while it has room, and fair when it has not. */
 #include "tests/unit/test.h"
 
 #include "client/command/simulate/key_stats.h"
