@@ -72,7 +72,10 @@ class Watch(BaseWatch[Out]):
     its own until `close`, the end of its `with` block, or its own end.
 
     Ctrl-C and cancelling lose no event, and the watch stays usable. In a forked child it goes on
-    from its token, as a new watch would."""
+    from its token, as a new watch would.
+
+    With three nodes it takes about eight descriptors, and no thread and no place in the pool.
+    """
 
     def __init__(self, pool: Pool, task: Task) -> None:
         super().__init__(pool, task)
@@ -141,7 +144,11 @@ class Lease(BaseLease):
 class Transaction(_txn.BaseTransaction[Out, In]):
     """Items that take effect at one instant, or not at all. Bucket.transaction gives one. Its
     methods only collect the items, up to 100 with 4 MiB of values; `commit` sends them. The items
-    of one key apply in order."""
+    of one key apply in order.
+
+    If adding an item raises, as for an argument of the wrong type, the transaction is spoiled:
+    its commit raises Invalid and writes nothing. The same holds for a Tx.
+    """
 
     _bucket: "Bucket[Out, In]"
 
@@ -164,7 +171,11 @@ class Transaction(_txn.BaseTransaction[Out, In]):
 
 class Tx(_txn.BaseTx[Out, In]):
     """What the body of Bucket.transact gets; valid until the body ends. Only `get` sends a request.
-    Writes are collected, and sent together afterwards."""
+    Writes are collected, and sent together afterwards.
+
+    Using it afterwards raises Invalid. Calls on the bucket itself are not part of the
+    transaction. In asyncio, await the reads but not the writes.
+    """
 
     _bucket: "Bucket[Out, In]"
 
@@ -516,7 +527,19 @@ class Bucket(BaseBucket[Out, In]):
 
 class Client(Bucket[bytes, Data]):
     """A cluster, and its bucket "default". `connect` gives one. Keep it for the life of the
-    program: threads may share it, and a forked child may go on using it."""
+    program: threads may share it, and a forked child may go on using it.
+
+    Calls release the GIL while they wait. A scan or a watch belongs to one thread at a time.
+    Ctrl-C interrupts a call of the main thread within about 0.1 s, and the client stays usable.
+    A write that any signal handler has interrupted has an unknown outcome.
+
+    `timeout` limits each request, and each key of a call with many keys. Two waits may precede
+    it, each with the same limit and ending with Unavailable: for a turn while other threads or
+    tasks keep the client busy, and for the lookup of a bucket that the connection has not used.
+
+    Under gevent or eventlet a call blocks all greenlets of its thread. Take locks only with
+    wait=0 there, since a waiter would keep the holder from releasing the lock.
+    """
 
     def __enter__(self) -> "Client":
         return self

@@ -11,7 +11,12 @@ V = TypeVar("V")
 
 
 class Codec(Protocol[V]):
-    """Any object with these two functions; modules such as orjson and msgpack are codecs."""
+    """Any object with these two functions; modules such as orjson and msgpack are codecs.
+
+    A codec raises its own exceptions, also for the record of a Conflict and for the old value of
+    `swap` or `pop`, which have then already written. With "json", `get` returns None for a
+    stored null too; `get_record` tells the two apart. Queries ignore codecs.
+    """
 
     def dumps(self, value: V, /) -> Data:
         """Returns what is stored for the value."""

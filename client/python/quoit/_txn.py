@@ -242,7 +242,11 @@ def asking_about(ticket: str) -> Iterator[None]:
 def ticket_of(error: BaseException) -> str | None:
     """Returns the ticket of the transaction that this exception has left in doubt, or None. It may
     be an OutcomeUnknown, a KeyboardInterrupt, what a signal handler has raised, a CancelledError,
-    or the TimeoutError that asyncio has made of one."""
+    or the TimeoutError that asyncio has made of one.
+
+    None means that nothing was sent, or that the exception came just after the call had ended.
+    Where that matters, let the transaction write an id of its own.
+    """
     if isinstance(error, TimeoutError) and error.__context__ and "quoit_ticket" not in vars(error):
         error = error.__context__
     return error.ticket if isinstance(error, OutcomeUnknown) else vars(error).get("quoit_ticket")

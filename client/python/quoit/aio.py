@@ -7,6 +7,13 @@
 
 Any number of tasks may share a client, in any number of event loops. Cancelling a task stops its
 call: a write that has not left is not sent any more, and one that has may still be done.
+
+Concurrent requests are sent together. Beyond 4,096 requests or 32 MiB in flight they wait for
+their turn, so limit the tasks of a bulk load, or use put_many. Calls with many keys, scans,
+queries, range deletes and locks run on the client's threads.
+
+uvloop works. Under `python -X dev`, Debian's uvloop changes the allocator of the libuv that it
+shares with python3-quoit: create the loop before the client, or the process can crash.
 """
 
 import asyncio

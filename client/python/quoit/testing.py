@@ -67,6 +67,9 @@ class TemporaryNode:
 
     Raises FileNotFoundError if there is no quoitd, and RuntimeError with quoitd's own words if it
     does not start.
+
+    It takes buckets of every scheme, with one replica of each partition. It has no tag, so leave
+    out `on` and `replicas`.
     """
 
     endpoints: str

@@ -7,7 +7,22 @@
 
 /* A bucket is a named key space. Requests name it by its id, in struct quoit_options. No id is used
  * twice: after a drop, requests with the id fail with -QUOIT_ERR_UNKNOWN_BUCKET, also if a new
- * bucket has the name. After a switch, an id follows the name: requests go to the copy. */
+ * bucket has the name. After a switch, an id follows the name: requests go to the copy.
+ *
+ * After such a cutover, gets, writes, transactions, leases and calls with many keys go to the
+ * copy in every handle, whatever its scheme and kind. So does an iterator, count or range delete
+ * that has not met a record yet. One that has, or that has a page token of the retired bucket,
+ * ends with -QUOIT_ERR_SWITCHED: restart it with the same id. quoit_scan fails with that code
+ * until the name is looked up again. Writes wait during the pause, and fail with
+ * -QUOIT_ERR_NOT_YET if it outlasts their timeout. A write or transaction whose earlier attempt
+ * may have been stored is never sent to the copy: it ends with -QUOIT_ERR_UNKNOWN_OUTCOME, even
+ * with QUOIT_REPEAT.
+ *
+ * To use the retired bucket itself, look up its new name. That gives its request_id (struct
+ * quoit_bucket_state), which a program that reads all buckets of a list must use too. A
+ * transaction may name one retired bucket. After a cutover back, that request_id gets
+ * -QUOIT_ERR_SWITCHED. An id that was looked up for the copy before the cutover stays with the
+ * copy; so may one from the two seconds after it, if the handle has made no request since. */
 enum quoit_bucket_kind {
     QUOIT_BUCKET_LWW = 0,   /* of two writes to a key, the later one wins */
     QUOIT_BUCKET_STRONG = 1 /* each key is linearizable, and takes quoit_update */
@@ -143,7 +158,12 @@ QUOIT_API int quoit_bucket_switch(struct quoit *q, enum quoit_switch_step step,
  * that nobody can tell. Any other failure means that nothing was written. This holds for all puts
  * and deletes too, if the handle knows the bucket's kind: from its ring, quoit_bucket_id or
  * quoit_buckets. With QUOIT_REPEAT these are begun anew when nobody can tell; an update never is.
- * A request leaves a node that has answered nothing, not even a ping, for 0.9 s. */
+ * A request leaves a node that has answered nothing, not even a ping, for 0.9 s.
+ *
+ * That is 0.45 s before the ping and 0.45 s after it, or a sixth of the timeout each if that is
+ * less. The request keeps waiting for a node that is slow but answers pings or other requests.
+ * It is resent at once after a lost connection or a change of leader, which `attempts` counts. A
+ * `direct` handle that got the bucket's id elsewhere does not know the bucket's kind. */
 
 enum quoit_update_kind {
     QUOIT_UPDATE_PUT = 0,

@@ -25,7 +25,8 @@ enum quoit_error {
     QUOIT_ERR_FRAME_TOO_LARGE = 7,
     QUOIT_ERR_UNKNOWN_BUCKET = 8, /* there is no such bucket, or it was dropped */
     /* If the result has a `limit`, the node is fine, but the tenant has reached that limit. The
-     * text names it, and `actual` has the milliseconds to wait. */
+     * text names it, and `actual` has the milliseconds to wait. The text ends with
+     * "; retry after N ms", also for a scan, a select or a watch. */
     QUOIT_ERR_OVERLOADED = 9,
     QUOIT_ERR_TOO_MANY_CONNECTIONS = 10,
     QUOIT_ERR_DEADLINE = 11,        /* no reply in time; nothing was written */

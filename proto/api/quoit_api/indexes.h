@@ -67,7 +67,11 @@ QUOIT_API int quoit_index_list(struct quoit *q, uint32_t bucket, bool details,
  * bucket need a tag; the text says what to do.
  * -QUOIT_ERR_UNKNOWN_OUTCOME: it is safe to repeat the call.
  * -QUOIT_ERR_BAD_REQUEST: the name or path is not valid, or a size was not set.
- * -QUOIT_ERR_UNKNOWN_BUCKET, -QUOIT_ERR_LEVEL_LOW, -QUOIT_ERR_UNSUPPORTED: as for quoit_buckets. */
+ * -QUOIT_ERR_UNKNOWN_BUCKET, -QUOIT_ERR_LEVEL_LOW, -QUOIT_ERR_UNSUPPORTED: as for quoit_buckets.
+ *
+ * To wait for the build, list with details until the state is QUOIT_INDEX_READY in an answer
+ * whose epoch is at least that of the change: a lagging node still reports the index from before
+ * a rebuild. */
 QUOIT_API int quoit_index_create_async(struct quoit *q, const struct quoit_index *index,
                                        struct quoit_indexes *told,
                                        const struct quoit_options *options, quoit_callback callback,

@@ -17,7 +17,22 @@ struct quoit_security {
 };
 
 /* Like quoit_new, which it equals if `security` is NULL. Reads the folder, and copies user and
- * password; quoit_free wipes the copy. After a failure, `why` (may be NULL) says what is wrong. */
+ * password; quoit_free wipes the copy. After a failure, `why` (may be NULL) says what is wrong.
+ *
+ * A node's certificate must name the host of an endpoint as it is written in the configuration,
+ * or, for an address learned from the ring, the member's name. All nodes must belong to one
+ * cluster.
+ *
+ * Renewing a certificate needs no new handle. The library checks the files before it connects,
+ * at most once a second, and replaces a connection whose certificate has expired or was revoked.
+ * If the new files are unusable, the old ones stay in force.
+ *
+ * After -QUOIT_ERR_TLS the library tries the other nodes and then fails at once, but it waits
+ * for a node that is only slow or was reachable before. A node that has refused the password is
+ * asked again after 1 s, 4 s, 16 s and then every 30 s; calls in between get the same refusal.
+ * Nodes count wrong passwords by address, so several handles with a wrong password can get their
+ * machine blocked. Calls then retry until their timeout, and end with -QUOIT_ERR_OVERLOADED.
+ * -QUOIT_ERR_DENIED ends a scan or range delete; in a call with many keys, only that key fails. */
 QUOIT_API int quoit_new_secure(const struct quoit_config *config,
                                const struct quoit_security *security, char why[QUOIT_WHY_BYTES],
                                struct quoit **ret);

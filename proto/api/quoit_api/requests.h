@@ -126,7 +126,10 @@ QUOIT_API int quoit_expiry(const struct quoit *q, struct quoit_expiry *ret);
  *
  * Scans and watches give these values as they give strings, and tell the type. A put without
  * QUOIT_AS_HASH or QUOIT_AS_SET makes the key a string. A get, an add, a condition on the value and
- * gives_old end with -QUOIT_ERR_WRONG_TYPE on a hash or set. */
+ * gives_old end with -QUOIT_ERR_WRONG_TYPE on a hash or set.
+ *
+ * Deletes, counts and QUOIT_UPDATE_EXPIRE work on any type. Updates and transactions refuse
+ * QUOIT_AS_HASH and QUOIT_AS_SET. A program that copies records must copy their types too. */
 enum quoit_type {
     QUOIT_TYPE_STRING = 0,
     QUOIT_TYPE_HASH = 1,

@@ -68,7 +68,8 @@ struct quoit_progress {
     /* Token for all that has not been given, gaps included; NULL: nothing is left. It is printable
      * ASCII, does not expire, and works in any process for the same cluster, bucket and records
      * (key, prefix, start, end, from, to, reverse), also after the bucket's partitions have
-     * changed. What it leads to may be empty. */
+     * changed. What it leads to may be empty. It is not encrypted, and contains the keys of the
+     * last record, or of a deleted one near it. */
     const char *page;
     uint64_t n_newer;    /* quoit_del_range: records that stay, as they came after its start */
     uint64_t n_failed;   /* quoit_del_range: records whose delete failed, or may have */
@@ -96,7 +97,18 @@ QUOIT_API const char *quoit_query_fault(const struct quoit_query *query, uint32_
  * out to be of another cluster.
  *
  * Requests for pages count in quoit_pending. Reading ahead leaves half of max_requests free, and
- * holds up to 16 MiB, or max_bytes if that is less, besides the present page and the next. */
+ * holds up to 16 MiB, or max_bytes if that is less, besides the present page and the next.
+ *
+ * A scan across keys reads 16 partitions at a time, and normally fetches the bucket's map first.
+ * In a range bucket, an iterator with a limit of up to 4096 needs neither the ring nor the map,
+ * and takes one round trip per partition; if one of those fails, all the rest is a gap.
+ *
+ * Once the query has had an answer, NO_QUORUM, UNREACHABLE, SHUTTING_DOWN and NOT_READY are
+ * retried for one timeout in all, so a node's restart leaves no gap, even at QUOIT_ALL.
+ * Otherwise the partition becomes a gap at once. All remaining partitions become a gap after
+ * UNREACHABLE that is not retried, UNKNOWN_BUCKET or UNSUPPORTED, after 16 consecutive pages
+ * have timed out, or when all pages have timed out for three timeouts. A prefetched page that
+ * times out while the program is not calling the library is requested again. */
 QUOIT_API int quoit_iter_next(struct quoit_iter *it, struct quoit_record *ret);
 
 /* Tells the expiry time of the record that was given last; 0: it never expires. */

@@ -7,7 +7,14 @@
 
 /* A select asks a question of the JSON values of a bucket; `man quoit` has the language. Nodes
  * filter, count and group, and only the result comes to the program. A select sees what a scan at
- * its consistency would see, and is no snapshot. It needs cluster level 5. */
+ * its consistency would see, and is no snapshot. It needs cluster level 5.
+ *
+ * A handle that has had an answer in the last two seconds sends only the requests for pages, so
+ * one row by key or by global index takes one round trip. Otherwise it fetches the ring first.
+ *
+ * Besides an iterator's pages, a select holds up to 64 MiB of groups or sorted rows, and 16 MiB
+ * of a join's columns. An IN on a global index also remembers up to 64 MiB of returned keys, so
+ * that a record whose value changes during the select is returned only once. */
 enum quoit_value_kind {
     QUOIT_VALUE_NULL = 0, /* also a field that is missing */
     QUOIT_VALUE_BOOL = 1, /* `integer` is 0 or 1 */

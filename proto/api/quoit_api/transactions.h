@@ -11,7 +11,12 @@
  *
  * It always runs at quorum, whatever the handle's consistency is; options that ask for QUOIT_ONE or
  * QUOIT_ALL are refused. The library sends it again by itself after a lost answer or a lost race
- * with another transaction, and it takes effect once at most. */
+ * with another transaction, and it takes effect once at most.
+ *
+ * It goes to the leader of its first written key, and keeps waiting for a slow node that answers
+ * pings, since it may be queued behind another transaction. Unlike with a single write, the
+ * writes of others never hide its outcome. Its `ticket` is the transaction id: 64 letters and
+ * digits. */
 
 #define QUOIT_TXN_ITEMS_MAX 100u
 #define QUOIT_TXN_BYTES_MAX (4u << 20) /* values and if_values sent; and again the values read */
@@ -116,7 +121,11 @@ typedef int (*quoit_tx_body)(struct quoit_tx *tx, void *ctx);
  * What the body has returned: it has aborted, on reads that fit together. Nothing was written.
  * QUOIT_CONFLICT: the condition of the body's own update told->item does not hold.
  * -QUOIT_ERR_DEADLINE: others kept changing the keys. Nothing was written.
- * -QUOIT_ERR_UNKNOWN_OUTCOME: with the ticket of the last run. Other failures as of quoit_txn. */
+ * -QUOIT_ERR_UNKNOWN_OUTCOME: with the ticket of the last run. Other failures as of quoit_txn.
+ *
+ * The body locks no key. The pause between runs is random, with a bound that doubles from 4 to
+ * 128 ms. Bodies that contend for a key invalidate each other's runs in no fair order, whereas
+ * calls of quoit_txn take turns. A single read needs no check. */
 QUOIT_API int quoit_transact(struct quoit *q, quoit_tx_body body, void *ctx, struct quoit_txn *told,
                              const struct quoit_options *options, struct quoit_result *ret);
 

@@ -8,7 +8,13 @@
 /* A watch tells the present state of each key that has changed, in a bucket that has a feed. It is
  * no log of writes: values in between may be skipped, and an event may come again with the same
  * version. No change is lost, and the events of one key never go back. Keys have no order among
- * each other. Expiry makes no event by itself. */
+ * each other. Expiry makes no event by itself.
+ *
+ * A watch reads 16 partitions at a time, and about 16 MiB ahead (max_bytes if that is less).
+ * Once it has caught up, it keeps one request waiting at each worker of each node. Other calls
+ * and watches can share its handle. It leaves a node that is silent for 0.9 s, and retries a
+ * failing partition at least once a second. Each event remembered for n_remembered takes 36
+ * bytes. */
 enum quoit_event_kind {
     QUOIT_EVENT_PUT = 0,
     QUOIT_EVENT_DEL = 1,
@@ -90,7 +96,11 @@ QUOIT_API void quoit_watch_sync(struct quoit_watch *watch);
 
 /* A token for all that quoit_watch_next has not returned yet. It is printable ASCII, works in any
  * process, and is valid until the next call with this watch. Store it after the events are dealt
- * with, and also while none come: it ages. NULL: no memory. */
+ * with, and also while none come: it ages. NULL: no memory.
+ *
+ * For 1024 partitions a resume token has up to 6 KB, plus 22 bytes for each recent event that it
+ * carries (see n_remembered). It is not encrypted, and contains partition bounds. A resumed
+ * initial listing starts over in the partitions that it had not finished, normally 16 at most. */
 QUOIT_API const char *quoit_watch_token(struct quoit_watch *watch);
 
 /* How far the catch-up has got: n_records, n_partitions, n_done, and the gaps of the partitions

@@ -19,14 +19,14 @@
 #define REDIS_TABLE(X)                                                                             \
     X(APPEND, "append", 3, ONE, REDIS_STORES, RUN, strings_append, "")                             \
     X(AUTH, "auth", -2, NONE, REDIS_BEFORE_AUTH | REDIS_NO_MULTI, CONNECTION, NULL,                \
-      "Users and passwords are those of quoit.")                                                   \
+      "Uses quoit's users and passwords.")                                                         \
     X(CLIENT, "client", -2, NONE, 0, CONNECTION, NULL,                                             \
-      "Has only GETNAME, ID, INFO, SETINFO and SETNAME.")                                          \
+      "Supports only GETNAME, ID, INFO, SETINFO and SETNAME.")                                     \
     X(COMMAND, "command", -1, NONE, 0, CONNECTION, NULL, "Lists the commands of this page.")       \
     X(CONFIG, "config", -2, NONE, 0, CONNECTION, NULL,                                             \
-      "Has only GET, for the few settings that clients ask for.")                                  \
+      "Supports only GET, for the few settings that clients ask for.")                             \
     X(DBSIZE, "dbsize", 1, NONE, REDIS_READS | REDIS_NO_MULTI, WALK, NULL,                         \
-      "Counts by reading all keys, and is no snapshot.")                                           \
+      "Reads all keys, and is not a snapshot.")                                                    \
     X(DECR, "decr", 2, ONE, REDIS_STORES, RUN, strings_incr, "")                                   \
     X(DECRBY, "decrby", 3, ONE, REDIS_STORES, RUN, strings_incr, "")                               \
     X(DEL, "del", -2, ALL, REDIS_WRITES, RUN, keys_del, REDIS_DELETES)                             \
@@ -41,7 +41,7 @@
     X(EXPIREAT, "expireat", -3, ONE, REDIS_WRITES | REDIS_CLOCK, RUN, keys_expire, REDIS_LATEST)   \
     X(EXPIRETIME, "expiretime", 2, ONE, REDIS_READS, RUN, keys_ttl, "")                            \
     X(FLUSHALL, "flushall", -1, NONE, REDIS_WRITES | REDIS_NO_MULTI, WALK, NULL,                   \
-      "The same as FLUSHDB: other buckets stay.")                                                  \
+      "The same as FLUSHDB: other buckets are kept.")                                              \
     X(FLUSHDB, "flushdb", -1, NONE, REDIS_WRITES | REDIS_NO_MULTI, WALK, NULL,                     \
       "Is not atomic. After a refused SELECT, it is refused until a SELECT succeeds.")             \
     X(GET, "get", 2, ONE, REDIS_READS, RUN, strings_get, "")                                       \
@@ -67,9 +67,9 @@
     X(INCR, "incr", 2, ONE, REDIS_STORES, RUN, strings_incr, "")                                   \
     X(INCRBY, "incrby", 3, ONE, REDIS_STORES, RUN, strings_incr, "")                               \
     X(INCRBYFLOAT, "incrbyfloat", 3, ONE, REDIS_STORES, RUN, strings_incrbyfloat, "")              \
-    X(INFO, "info", -1, NONE, 0, CONNECTION, NULL, "Has only the fields that clients ask for.")    \
+    X(INFO, "info", -1, NONE, 0, CONNECTION, NULL, "Reports only the fields that clients ask for.")\
     X(KEYS, "keys", 2, NONE, REDIS_READS | REDIS_NO_MULTI, WALK, NULL,                             \
-      "Gives up to 16 MiB of keys, and is no snapshot.")                                           \
+      "Returns up to 16 MiB, and is not a snapshot.")                                              \
     X(MGET, "mget", -2, ALL, REDIS_READS, RUN, strings_mget,                                       \
       "Takes any number of keys, and is atomic up to 100 keys and 4 MiB.")                         \
     X(MSET, "mset", -3, PAIRS, REDIS_STORES, RUN, strings_mset, REDIS_ONE_TXN)                     \
@@ -94,7 +94,7 @@
     X(SCARD, "scard", 2, ONE, REDIS_READS, RUN, hashes_count, "")                                  \
     X(SELECT, "select", 2, NONE, 0, CONNECTION, NULL, "There is only database 0.")                 \
     X(SET, "set", -3, ONE, REDIS_STORES | REDIS_CLOCK, RUN, setting_set,                           \
-      "Also has IFEQ, as in Valkey 8.1. " REDIS_LATEST)                                            \
+      "Supports IFEQ, as in Valkey 8.1. " REDIS_LATEST)                                            \
     X(SETEX, "setex", 4, ONE, REDIS_STORES | REDIS_CLOCK, RUN, setting_set, REDIS_LATEST)          \
     X(SETNX, "setnx", 3, ONE, REDIS_STORES, RUN, setting_set, "")                                  \
     X(SETRANGE, "setrange", 4, ONE, REDIS_STORES, RUN, strings_setrange, "")                       \
@@ -111,7 +111,7 @@
     X(UNLINK, "unlink", -2, ALL, REDIS_WRITES, RUN, keys_del, REDIS_DELETES)                       \
     X(UNWATCH, "unwatch", 1, NONE, 0, MULTI, NULL, "")                                             \
     X(WAIT, "wait", 3, NONE, 0, CONNECTION, NULL,                                                  \
-      "Never waits: a majority of replicas has every write that was answered.")                    \
+      "Never waits: a majority of replicas has every acknowledged write.")                         \
     X(WATCH, "watch", -2, ALL, 0, MULTI, NULL,                                                     \
       "Takes up to 100 keys. Watching an absent key costs a write, and lasts for the purge age.")
 
@@ -119,8 +119,8 @@
 #define REDIS_DELETES "Takes any number of keys, and is atomic up to 100 unless a node is full."
 #define REDIS_ONE_TXN "Takes up to 100 keys and 4 MiB. Values that it replaces are limited too."
 #define REDIS_MOVES "Takes a value of up to 4 MiB."
-#define REDIS_LATEST "A time beyond the limit, in the year 10889, is stored as the limit."
-#define REDIS_AT_ONCE "Gives everything in one reply, whatever the cursor and COUNT."
+#define REDIS_LATEST "Expiry is capped at the year 10889."
+#define REDIS_AT_ONCE "Returns everything in one reply, whatever the cursor and COUNT."
 
 /* X(what, names, advice): the error says that quoit has no `what`, and gives the advice. */
 #define REDIS_ABSENT_TABLE(X)                                                                      \

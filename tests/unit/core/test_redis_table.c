@@ -166,29 +166,29 @@ static void say_the_same(void)
 
 static void make_page(void)
 {
-    say("# The commands of Redis\n\n"
-        "What each command does on the port of `--redis-listen`, compared with Redis 7.0.\n\n"
+    say("# Redis commands\n\n"
+        "This page compares the commands on the `--redis-listen` port with Redis 7.0.\n\n"
         "<!-- Made from server/core/redis/table.h by tests/unit/core/test_redis_table.c. -->\n\n"
         "## For all commands\n\n"
         "- A key has 1 to %u bytes, and a string up to %u MiB.\n"
         "- A hash or set has up to %u MiB. Each field, value or member counts with its length and "
         "3 to 9 bytes more.\n"
-        "- Fields and members come in the order of their bytes.\n"
-        "- If the bucket has a time to live, a command that makes or replaces a key without naming "
-        "a time gives it that one.\n\n"
-        "## The same as in Redis\n\n",
+        "- Fields and members are returned in byte order.\n"
+        "- If the bucket has a time to live, it applies to keys that are created or replaced "
+        "without one.\n\n"
+        "## Identical to Redis\n\n",
         LIMIT_KEY_BYTES, LIMIT_VALUE_BYTES >> 20, LIMIT_COLLECTION_BYTES >> 20);
     say_the_same();
-    say("\n\n## Different\n\n| command | how |\n| --- | --- |\n");
+    say("\n\n## Different\n\n| command | difference |\n| --- | --- |\n");
     for (size_t i = 0; i < REDIS_N_COMMANDS; i++) {
         if (is_the_same(i))
             continue;
         say("| ");
         say_names(redis_commands[i].name);
         say(" |%s%s%s |\n", differences[i][0] ? " " : "", differences[i],
-            redis_commands[i].flags & REDIS_NO_MULTI ? " Is refused inside MULTI." : "");
+            redis_commands[i].flags & REDIS_NO_MULTI ? " Not allowed in MULTI." : "");
     }
-    say("\n## Absent\n\nThe error of each of these says what is absent, and what to use.\n\n"
+    say("\n## Unsupported\n\nThese commands return an error that suggests an alternative.\n\n"
         "| quoit has no | commands | instead |\n| --- | --- | --- |\n");
     for (size_t i = 0; i < ARRAY_LEN(absents); i++) {
         say("| %s | ", absents[i].what);
