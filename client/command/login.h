@@ -5,8 +5,8 @@
  * and never for a subcommand that contacts no node. It is kept in cli->password for further
  * handles.
  */
-#ifndef QUOIT_CLIENT_LOGIN_H
-#define QUOIT_CLIENT_LOGIN_H
+#ifndef QUOIT_COMMAND_LOGIN_H
+#define QUOIT_COMMAND_LOGIN_H
 
 #include "client/command/cli.h"
 

@@ -31,7 +31,7 @@ void spread_hint_split(const struct cli *cli, struct slice key)
         n += !order_span_is_empty(order_span_common(span, has));
     }
     if (part.len > 0 && !bucket_name_is_valid(part)) /* it may be unsafe in a shell */
-        part = slice_str("FIRST-PART");
+        part = slice_str("PREFIX");
     if (n == 1)
         report("the %u keys of %s are stored in one partition, so they spread no load yet:\n"
                "quoit admin partitions split %s%s%s --parts %u",

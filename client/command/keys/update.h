@@ -4,8 +4,8 @@
  * The outcome is done (exit 0), refused (4 for a failed condition, 3 for a missing key, other codes
  * for other reasons) or unknown (6).
  */
-#ifndef QUOIT_CLIENT_UPDATE_H
-#define QUOIT_CLIENT_UPDATE_H
+#ifndef QUOIT_COMMAND_UPDATE_H
+#define QUOIT_COMMAND_UPDATE_H
 
 #include "client/command/cli.h"
 

@@ -82,7 +82,7 @@ static void draw_finding(const struct quoit_activity *a, struct pen *pen)
     if (a->n_findings == 0)
         return;
     draw_sentence(pen, STYLE_WARNING, "HOT", rows_show_finding(a->findings[0]).s);
-    draw_sentence(pen, STYLE_WARNING, "CURE", a->findings[0]->advice);
+    draw_sentence(pen, STYLE_WARNING, "FIX", a->findings[0]->advice);
 }
 
 void overview_draw(const struct poller *f, struct list *nodes, struct list *keys, bool is_on_nodes,

@@ -1,6 +1,6 @@
 /* rows: declares the kinds of lists, and the cells and detail lines that they share. */
-#ifndef QUOIT_CLIENT_ROWS_H
-#define QUOIT_CLIENT_ROWS_H
+#ifndef QUOIT_TOP_ROWS_H
+#define QUOIT_TOP_ROWS_H
 
 #include "client/command/admin/activity_view.h"
 #include "client/command/top/list.h"

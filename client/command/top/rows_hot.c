@@ -73,7 +73,7 @@ void rows_describe_finding(const struct quoit_finding *finding, struct buf *pane
         return;
     text_pane_gap(pane);
     text_pane_line(pane, "HOT", "%s", rows_show_finding(finding).s);
-    text_pane_line(pane, "CURE", "%s", finding->advice);
+    text_pane_line(pane, "FIX", "%s", finding->advice);
 }
 
 void rows_describe_key(struct quoit_bytes key, bool is_hidden, struct buf *pane)

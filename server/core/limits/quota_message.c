@@ -40,6 +40,6 @@ void quota_tell_cure(const struct wire_ring *ring, const struct wire_limit *limi
     if (bucket_name_is_valid(limit->first_part))
         chars_append(ret, size, "%s ", key_bounds_show(limit->first_part).s);
     else if (limit->first_part.len > 0) /* it may be unsafe in a shell */
-        chars_append(ret, size, "FIRST-PART ");
+        chars_append(ret, size, "PREFIX ");
     chars_append(ret, size, "--quota SIZE");
 }

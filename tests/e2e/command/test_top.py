@@ -164,7 +164,7 @@ def the_overview_has_it_all_in_80_by_24():
             t.shows(r"\ADEGRADED +as played", r"^WRONG +n1 is down", r"^TO DO +start n1",
                     r"^JOB 12 +add n9", r"\] 75 %", r"^OPS/S 100 .*P99 2.0 ms", "[▁-█]{30}",
                     r"NODE.*\n  n1 +DOWN 5 s", r"^  n2 +up +12 .*300 us +2.0 ms .* 20 %",
-                    r"^> a .* 90 +90 %", r"^HOT +a: one key has most", r"^CURE +cache it",
+                    r"^> a .* 90 +90 %", r"^HOT +a: one key has most", r"^FIX +cache it",
                     "q quit")
 
 
@@ -216,7 +216,7 @@ def keys_sort_choose_and_look_closer():
     with Played() as node, top(node.address) as t:
         t.shows("^> a ")
         t.press("Enter")
-        t.shows(r"^key +a$", r"^partition +7", r"^holders +n2 n0", r"^CURE +cache it")
+        t.shows(r"^key +a$", r"^partition +7", r"^holders +n2 n0", r"^FIX +cache it")
         t.press("Escape")
         t.shows("^> a ")
         t.press("3", "s", "s", "s")
@@ -298,7 +298,7 @@ def odd_keys_stay_text_and_keep_their_columns():
 
 def a_plain_terminal_gets_ascii_and_no_colour():
     def has_colour(t):
-        t.shows("HEALTHY", "CURE")
+        t.shows("HEALTHY", "FIX")
         return bool(re.search(r"\033\[(\d+;)*3[1-7][;m]", t.screen("-e")))
     with Played(keys=ODD[2:3]) as node:
         with top(node.address) as t:
