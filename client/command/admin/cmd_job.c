@@ -452,7 +452,7 @@ const struct verb verb_admin_job = {
     .outputs = "table|json|jsonl",
     .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),
     .exits = "0 shown, or done; 3 no such job, 5 no node reachable, 6 outcome unknown,\n"
-             "      10 watched, and it was cancelled or replaced, 130 Ctrl-C: the job continues",
+             "      10 the watched job was cancelled or replaced, 130 Ctrl-C: it continues",
     .see_also = "quoit admin jobs, quoit admin add",
     .max_args = 3,
     .run = cmd_admin_job,

@@ -395,7 +395,7 @@ const struct verb verb_cert_init = {
     .name = "cert init",
     .usage = "NAME HOST...",
     .summary = "Create a CA and the certificates for a first node.",
-    .about = "Creates a certificate CA (CA), a certificate for the node NAME, and one\n"
+    .about = "Creates a certificate authority (CA), a certificate for the node NAME, and one\n"
              "for the user root, who has all permissions. Then prints how to start the node.\n"
              "--valid applies to the node and root; the CA is valid for ten years.\n" HOSTS_ABOUT
              "\n" ABOUT_CLUSTER,
@@ -414,7 +414,7 @@ const struct verb verb_cert_init = {
 const struct verb verb_cert_authority = {
     .name = "cert authority",
     .usage = "",
-    .summary = "Create or rotate the certificate CA (CA).",
+    .summary = "Create or rotate the certificate authority (CA).",
     .about = "The CA's key is in DIR/authority. Keep it to yourself: no node needs it. An\n"
              "existing CA is never overwritten. To use your own CA, put its ca.crt and ca.key\n"
              "there before you run this command.\n" ABOUT_CLUSTER

@@ -368,19 +368,18 @@ const struct verb verb_del = {
              "`quoit admin partitions drop`.\n\n"
              "In a strong bucket, del reports whether the key existed (on a terminal, with -v,\n"
              "or in JSON), and accepts the --if options and --get, like `quoit put`.",
-    .examples =
-        "  quoit del user:42\n"
-        "  quoit del user:43 user:44\n"
-        "  quoit del room:7 --sort 10:00       one of the records of a key\n"
-        "  quoit del room:7 --from 2026-01 --to 2026-06      January to May\n"
-        "  quoit del room:7 --all              all records of the key\n"
-        "  quoit del --prefix tmp:             count, then confirm; scripts use --yes\n"
-        "  quoit del -b orders --start h --end p             from h up to, not including p\n"
-        "  quoit ls user: | grep -a :old$ | quoit del -\n"
-        "                                      only for records without sort keys\n"
-        "  quoit del -b seats 14C --if-value Ada             only if it is Ada's\n"
-        "  quoit del -- -                      the key that is a dash\n"
-        "  quoit del --hex 00ff10              a key that is not text\n",
+    .examples = "  quoit del user:42\n"
+                "  quoit del user:43 user:44\n"
+                "  quoit del room:7 --sort 10:00       one of the records of a key\n"
+                "  quoit del room:7 --from 2026-01 --to 2026-06      January to May\n"
+                "  quoit del room:7 --all              all records of the key\n"
+                "  quoit del --prefix tmp:             count, then confirm; scripts use --yes\n"
+                "  quoit del -b orders --start h --end p             from h to p, exclusive\n"
+                "  quoit ls user: | grep -a :old$ | quoit del -\n"
+                "                                      only for records without sort keys\n"
+                "  quoit del -b seats 14C --if-value Ada             only if it is Ada's\n"
+                "  quoit del -- -                      the key that is a dash\n"
+                "  quoit del --hex 00ff10              a key that is not text\n",
     .outputs = "raw|json|jsonl",
     .options =
         OPTIONS(OPT_SORT, OPT_SPREAD, OPT_FROM, OPT_TO, OPT_PREFIX, OPT_START_KEY, OPT_END_KEY,

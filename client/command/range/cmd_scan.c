@@ -80,7 +80,7 @@ const struct verb verb_ls = {
              "only the keys with that key prefix. In other buckets, ls reads all keys whatever\n"
              "the PREFIX, and prints them unordered. --explain reads nothing, and shows the\n"
              "partitions that would be read, with their bounds, nodes and sizes.\n\n"
-             "PREFIX is literal: there are not wildcards. --start is the inclusive lower bound\n"
+             "PREFIX is literal: there are no wildcards. --start is the inclusive lower bound\n"
              "and --end the exclusive upper bound, even with --reverse. Keys are compared byte\n"
              "by byte. --from and --to bound the sort keys, not the keys.\n\n"
              "Prints one line per record: the key, then TAB and the sort key if there is one,\n"
@@ -91,14 +91,13 @@ const struct verb verb_ls = {
              "starts from the beginning.\n\n"
              "Without -o jsonl, this output is not valid input for `quoit import` or\n"
              "`quoit put -`. To copy records, use `quoit export --jsonl`.",
-    .examples =
-        "  quoit ls user: --limit 20\n"
-        "  quoit ls user: | sort\n"
-        "  quoit ls -b orders --start h --end p              from h up to, not including p\n"
-        "  quoit ls -b orders ann: --reverse --limit 10      the last ten of ann:\n"
-        "  quoit ls -b orders --start h --explain            what that would read\n"
-        "  quoit ls room: | cut -f1 | sort -u  each key once\n"
-        "  quoit ls user: --values -o jsonl    in the format that import reads\n",
+    .examples = "  quoit ls user: --limit 20\n"
+                "  quoit ls user: | sort\n"
+                "  quoit ls -b orders --start h --end p              from h to p, exclusive\n"
+                "  quoit ls -b orders ann: --reverse --limit 10      the last ten of ann:\n"
+                "  quoit ls -b orders --start h --explain            what that would read\n"
+                "  quoit ls room: | cut -f1 | sort -u  each key once\n"
+                "  quoit ls user: --values -o jsonl    in the format that import reads\n",
     .outputs = "raw|json|jsonl|table",
     .options = OPTIONS(OPT_START_KEY, OPT_END_KEY, OPT_FROM, OPT_TO, OPT_REVERSE, OPT_LIMIT,
                        OPT_VALUES, OPT_EXPLAIN, OPT_PAGE, OPT_DEADLINE, OPT_HEX),
