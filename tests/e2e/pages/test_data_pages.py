@@ -5,6 +5,7 @@
 """
 
 import rig  # noqa: F401
+from harness import equal
 from reader import main, no_example_was_left_out
 
 BUCKETS = "docs/develop/keys-and-buckets.md"
@@ -17,21 +18,25 @@ def the_cluster_of_the_tour_starts(reader):
 
 
 def buckets_are_made_used_and_dropped(reader):
-    reader.follow(BUCKETS, "Buckets", "Values that expire", "Drop a bucket")
+    reader.follow(BUCKETS, "Buckets", "Time to live", "Drop a bucket")
+    reader.output("quoit admin bucket drop cache --yes")
 
 
 def records_are_scanned_listed_and_deleted_in_ranges(reader):
-    reader.follow(MODELLING, "Scan one key", "List and count keys", "Keys in order",
-                  "Delete a range")
+    reader.follow(BUCKETS, "Scan a key", "List keys", "Delete a range")
 
 
 def the_models_of_data_answer_their_questions(reader):
-    reader.follow(MODELLING, "Time series", "Chat", "Invoices of a customer", "Sort keys that sort")
+    reader.follow(MODELLING, "Time series", "Chat messages", "One-to-many relationships",
+                  "Encode sort keys")
+    reader.output("quoit put -b readings boiler:2026-12-22 --sort 09:59:30 61.0")
+    equal(reader.output("quoit scan -b readings boiler:2026-12-22 --from 10 --to 11 --count"),
+          "2\n")
 
 
 def strong_buckets_compare_count_and_lock(reader):
-    reader.follow(STRONG, "Conditions", "Read, change, write", "Counters", "A new time to live",
-                  "Sessions", "Locks")
+    reader.follow(STRONG, "Conditional writes", "Read-modify-write", "Counters", "Sessions",
+                  "Locks")
 
 
 if __name__ == "__main__":

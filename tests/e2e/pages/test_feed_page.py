@@ -70,6 +70,7 @@ def renew_feed(db, name):
 def a_feed_is_turned_on_and_watched(reader):
     reader.start_node()
     reader.follow(PAGE)
+    reader.output("quoit admin bucket set orders --feed 2d")
 
 
 def the_cache_comes_to_equal_its_bucket(reader):
@@ -85,7 +86,7 @@ def the_cache_comes_to_equal_its_bucket(reader):
         prices = db.create_bucket("prices", by="list", listed=["eu", "us"], feed=DAY_S)
         prices.put_many({(f"{part}:{i}", sort): "1" for part in ("eu", "us") for i in range(20)
                          for sort in ("", "net")})
-        with contextlib.closing(Program(reader, "A cache")) as cache:
+        with contextlib.closing(Program(reader, "Maintain a cache")) as cache:
             cache.wait("the first records", is_equal)
             with cache.frozen():
                 for price in range(10):
@@ -126,7 +127,7 @@ def the_relay_delivers_each_message(reader):
         send(5)
         bank.put("outbox", "late", sort="expired", ttl=0.001)
         bank.put("outbox2", "no message")
-        with contextlib.closing(Program(reader, "An outbox")) as relay:
+        with contextlib.closing(Program(reader, "Relay an outbox")) as relay:
             wait_delivered("messages from before its start")
             send(60)
             with relay.dead():

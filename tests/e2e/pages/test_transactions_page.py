@@ -17,23 +17,33 @@ def the_cluster_of_the_tour_starts(reader):
 
 
 def a_bank_moves_money_whole_or_not_at_all(reader):
-    reader.follow(PAGE, "A bank")
+    reader.follow(PAGE, "Transfer between keys")
 
 
 def a_name_is_given_once(reader):
-    reader.follow(PAGE, "A unique name")
+    reader.follow(PAGE, "Unique constraints")
+    reader.output("""quoit txn -b people <<'END'
+put name:lovelace 1 --if-absent
+del name:ada --if-value 1
+put user:1 {"name": "lovelace"} --if-value {"name": "ada"}
+END""")
+    equal(reader.output("echo 'get name:ada name:lovelace user:2' | quoit txn -b people"),
+          "name:ada\nname:lovelace\t1\nuser:2\n")
 
 
 def an_outbox_is_filled_and_emptied(reader):
-    reader.follow(PAGE, "An outbox")
+    reader.follow(PAGE, "Transactional outbox")
+    equal(reader.output("quoit scan -b bank outbox"), "7f3a\tann paid bob 20\n")
+    reader.output("quoit del -b bank outbox --sort 7f3a")
+    equal(reader.output("quoit scan -b bank outbox --count"), "0\n")
 
 
 def a_step_of_a_saga_runs_once(reader):
-    reader.follow(PAGE, "A saga")
+    reader.follow(PAGE, "Sagas")
 
 
 def c_pays_what_the_account_has(reader):
-    function, = take(SOURCE / PAGE, "c", "Read, decide, write")
+    function, = take(SOURCE / PAGE, "c", "Read-modify-write")
     (reader.root / "pay.c").write_text(function + reader.localized("""
 int main(void)
 {
@@ -54,7 +64,7 @@ int main(void)
 
 
 def python_closes_an_account(reader):
-    program = reader.save(PAGE, "python", "Read, decide, write", "close.py")
+    program = reader.save(PAGE, "python", "Read-modify-write", "close.py")
     equal(reader.python("close.py"), program.rpartition("# ")[2].strip())
 
 
