@@ -97,11 +97,11 @@ struct wire_scan_request queries_first_page(const struct querier *q)
     p->question = match->question;
     p->selection =
         (struct wire_selection){.key_start = p->query.keys.low, .key_end = p->query.keys.high};
-    if (query_has_pieces(&p->query)) {
+    if (query_has_subranges(&p->query)) {
         p->selection.low = p->query.span.low;
         p->selection.high = p->query.span.high;
     }
-    if (query_has_pieces(&p->query) || !order_span_is_all(p->query.keys))
+    if (query_has_subranges(&p->query) || !order_span_is_all(p->query.keys))
         page.select = &p->selection;
     if (match->question.entries) {
         p->question.sought = match->points[q->part];
