@@ -141,6 +141,7 @@ ROOMS = {
     "server": ("server/edge", "server/edge/process"),
 
     "client": ("proto/api",),
+    "client/examples": (),
     "client/library/session": ("proto/api", "proto/tls"),
     "client/library/net": ("client/library/session", "proto/tls"),
     "client/library/scan": ("client/library/session/map_cache.h", "proto/api",

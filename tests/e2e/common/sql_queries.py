@@ -1,7 +1,7 @@
 """sql_queries: Unicode's characters as JSON documents, generated queries, and SQLite's answers.
 
 A query is written twice. SQLite reads the same documents with json_extract, and its text differs
-only where docs/develop/queries.md says that the two do:
+only where docs/reference/sql.md says that the two do:
 
     a comparison of two types is unknown, and a boolean is no number     guarded()
     sum and avg skip strings                                             aggregate()

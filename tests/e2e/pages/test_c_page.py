@@ -1,14 +1,23 @@
 #!/usr/bin/python3
-"""The programs of the guide to the C library compile, and print what the page says.
+"""The programs of the C guide and of client/examples compile, and print what their pages say.
 
     test_c_page.py QUOITD QUOIT SOURCE       prints TAP
 """
 
 import rig  # noqa: F401
 from harness import equal
-from reader import main, no_example_was_left_out
+from pages import blocks
+from reader import SOURCE, main, no_example_was_left_out
 
 PAGE = "docs/develop/c.md"
+EXAMPLES = "client/examples/README.md"
+
+
+def run_example(reader, name):
+    """Compiles and runs a program of client/examples, as its README says."""
+    reader.output(f"cp client/examples/{name} .")
+    heading, = (h for h in blocks(SOURCE / EXAMPLES, "console") if h.startswith(name))
+    reader.follow(EXAMPLES, heading)
 
 
 def the_cluster_of_the_tour_starts(reader):
@@ -16,45 +25,39 @@ def the_cluster_of_the_tour_starts(reader):
 
 
 def the_program_of_the_library_compiles_and_runs(reader):
-    reader.save(PAGE, "c", "A program to copy", "hello.c")
+    reader.save(PAGE, "c", "Your first program", "hello.c")
     # In the place of an installed library.
     (reader.root / "libquoit.pc").write_text(
         "Name: libquoit\nDescription: not installed\nVersion: 0\n"
         "Cflags: -Iclient -Wall -Wextra -Werror\n"
         "Libs: -Lbuild/client -lquoit -Wl,-rpath,build/client\n")
     reader.output("export PKG_CONFIG_PATH=$PWD")
-    reader.follow(PAGE, "A program to copy")
+    reader.follow(PAGE, "Your first program")
     equal(reader.output("build/client/quoit get greeting").strip(), "hello, world")
 
 
 def the_iterator_of_the_library_goes_on_from_its_token(reader):
-    reader.save(PAGE, "c", "Scans and range deletes", "last.c")
-    reader.follow(PAGE, "Scans and range deletes")
+    run_example(reader, "last.c")
 
 
 def the_select_of_the_library_counts(reader):
-    reader.save(PAGE, "c", "Selects", "cities.c")
-    reader.follow(PAGE, "Selects")
+    run_example(reader, "cities.c")
 
 
 def the_watch_of_the_library_goes_on_from_its_token(reader):
-    reader.save(PAGE, "c", "Watches", "news.c")
-    reader.follow(PAGE, "Watches")
+    run_example(reader, "news.c")
 
 
 def the_loop_of_the_library_loses_no_word(reader):
-    reader.save(PAGE, "c", "Strong buckets", "append.c")
-    reader.follow(PAGE, "Strong buckets")
+    run_example(reader, "append.c")
 
 
 def the_lock_of_the_library_is_taken(reader):
-    reader.save(PAGE, "c", "Locks", "nightly.c")
-    reader.follow(PAGE, "Locks")
+    run_example(reader, "nightly.c")
 
 
 def the_transfer_of_the_library_is_paid_once(reader):
-    reader.save(PAGE, "c", "Transactions", "pay.c")
-    reader.follow(PAGE, "Transactions")
+    run_example(reader, "pay.c")
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@
 """
 
 import rig  # noqa: F401
+from pages import Example
 from reader import main, no_example_was_left_out
 
 QUERIES = "docs/develop/queries.md"
@@ -17,12 +18,24 @@ def a_node_starts(reader):
 
 def indexes_are_created_used_and_dropped(reader):
     reader.follow(INDEXES)
+    reader.run(Example("quoit admin index drop by_age -b people --yes -q", []))
+    reader.run(Example("quoit admin bucket drop people --yes -q", []))
 
 
 def questions_are_asked_of_a_table(reader):
     reader.follow(QUERIES)
 
 
+def what_the_guide_says_in_words_holds(reader):
+    mistake = "SELECT name FROM users WHERE age >> 30"
+    reader.run(Example(f'quoit query "{mistake}" || echo "exit $?"',
+                       ["quoit: query: ...", "...", mistake, "^", "exit 2"]))
+    reader.run(Example('quoit query -q "SELECT name FROM users WHERE age > 30 OR NOT age > 30 '
+                       'ORDER BY name"', ["Ann", "Bo", "Cy", "Dee"]))
+    reader.run(Example("quoit query \"SELECT count(*) FROM users WHERE age != '31' OR "
+                       'age >= -1e999"', ["4", "quoit: query: 5 records read."]))
+
+
 if __name__ == "__main__":
     main([a_node_starts, indexes_are_created_used_and_dropped, questions_are_asked_of_a_table,
-          no_example_was_left_out])
+          what_the_guide_says_in_words_holds, no_example_was_left_out])
