@@ -160,7 +160,7 @@ static int check_first_part(const struct task *t, struct slice part)
     if (part.len == 0 || part.len > LIMIT_FIRST_PART_BYTES ||
         memchr(part.data, ORDER_PART_END, part.len) || memchr(part.data, 0, part.len))
         return report_usage(t->cli,
-                            "%s: a KEY-PREFIX is what comes before the ':' of its keys, like eu "
+                            "%s: a PREFIX is what comes before the ':' of its keys, like eu "
                             "for eu:ada: 1 to 64 bytes, without ':' and zero bytes",
                             t->what.s);
     if (bucket_scheme(t->limit.bucket) != SCHEME_LIST)
@@ -280,7 +280,7 @@ static int cmd_admin_limit(struct cli *cli)
 
 const struct verb verb_admin_limit = {
     .name = "admin limit",
-    .usage = "[list|set|remove] [BUCKET [KEY-PREFIX...]]",
+    .usage = "[list|set|remove] [BUCKET [PREFIX...]]",
     .summary = "Set quotas and rate limits for a bucket, tenant or user.",
     .about = "A limit applies to a bucket, to one key prefix (tenant) of a list bucket, or\n"
              "with --of-user to a user. Limits are cluster-wide, and a request is subject to\n"
@@ -301,7 +301,7 @@ const struct verb verb_admin_limit = {
     .options = OPTIONS(OPT_OF_USER, OPT_QUOTA, OPT_RATE, OPT_BYTE_RATE, OPT_HEX),
     .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),
     .wordings = WORDINGS({OPT_RATE, "N|none", "maximum requests per second"},
-                         {OPT_HEX, NULL, "KEY-PREFIX is hexadecimal"}),
+                         {OPT_HEX, NULL, "PREFIX is hexadecimal"}),
     .exits = "0 done, 3 no such bucket or limit, 5 no node reachable, 6 outcome unknown\n"
              "      (run it again), 7 permission denied, 8 no quorum, 9 refused,\n"
              "      10 only some key prefixes are done",

@@ -82,7 +82,7 @@ int access_cmd_run(struct cli *cli, const char *kind, const struct access_cmd_ac
         code = o.action->run(&o);
     if (code == CLI_OK && !cli->opt.of[OPT_TLS] && !cli->quiet) {
         fflush(stdout);
-        report("this node takes plain text, so nobody has to log in there. Users and permissions "
+        report("this node accepts plain text, so nobody has to log in there. Users and permissions "
                "protect a cluster once its nodes run with --tls, and without --plain-until.");
     }
     return code;

@@ -138,10 +138,10 @@ static void advise_spread(struct search *f, const struct wire_hot_key *k)
         ring_bucket_is_strong(f->sum->ring, k->bucket) ? "is a counter or " : "",
         fitting_spread(f, k));
     if (needs_split(f, k))
-        chars_append(
-            f->advice, sizeof(f->advice), ", after quoit admin partitions split %s%s --parts %u",
-            bucket_name(f, k->bucket).s,
-            bucket_scheme(k->bucket) == SCHEME_LIST ? " FIRST_PART" : "", SPREAD_SPLIT_PARTS);
+        chars_append(f->advice, sizeof(f->advice),
+                     ", after quoit admin partitions split %s%s --parts %u",
+                     bucket_name(f, k->bucket).s,
+                     bucket_scheme(k->bucket) == SCHEME_LIST ? " PREFIX" : "", SPREAD_SPLIT_PARTS);
     chars_append(f->advice, sizeof(f->advice), "; otherwise write it less often");
 }
 

@@ -359,7 +359,7 @@ static int key_bounds_of_pieces(const struct wire_layout *l, uint32_t bucket, st
         if (!piece_is_sound(l, i, bucket))
             return key_bounds_refuse(
                 why,
-                "`%s` is no bound of piece %zu: the first is empty, and the others "
+                "`%s` is not a bound of piece %zu: the first is empty, and the others "
                 "are ascending order keys",
                 key_bounds_show(p->low).s, i + 1);
         key_bounds_add(&map, (struct wire_bound){.bucket = bucket,

@@ -117,8 +117,7 @@ int periods_check_map(enum period every, struct key_bounds map, char why[CUTS_WH
 
         if (map.bounds[i].partition &&
             (!key_bounds_is_one_part(cut) || periods_of_bound(every, &map.bounds[i]) == UINT32_MAX))
-            return key_bounds_refuse(why,
-                                     "the partition %s of a time bucket does not lie within one %s",
+            return key_bounds_refuse(why, "the partition %s of a time bucket is not within one %s",
                                      key_bounds_show_words(cut).s, period_word(every));
     }
     return 0;

@@ -123,7 +123,7 @@ static void word_interval(const struct bucket *bucket, struct slice keys, char *
     else if (bucket_scheme(bucket->id) == SCHEME_HASH)
         keys = slice_str("");
     else if (!bucket_name_is_valid(keys))
-        keys = slice_str("FIRST_PART");
+        keys = slice_str("PREFIX");
     chars_append(
         text, LIMIT_ERROR_TEXT_BYTES,
         "the key is in a closed range of the bucket, which accepts no writes. `quoit admin "

@@ -82,7 +82,7 @@ int redis_bucket_find(struct redis_bucket *bucket, struct worker_loop *wl, struc
     int rc;
 
     if (!wl->ring)
-        return refuse(wl, ret, ERR_NOT_READY, "%s. `quoit admin status` tells more",
+        return refuse(wl, ret, ERR_NOT_READY, "%s. `quoit admin status` shows details",
                       err_text(ERR_NOT_READY));
     if (bucket->epoch == ring_epoch(wl->ring))
         return 0;

@@ -167,7 +167,7 @@ static bool on_large(struct conn *c, struct slice head)
         return true;
     drop(rc, error == ERR_LOGIN ? NO_LOGIN
              : error
-                 ? "ERR the node cannot let this connection in now: PING tells why"
+                 ? "ERR the node cannot let this connection in now: PING gives the reason"
                  : "ERR a command may have 9 MiB, and a value 8 MiB: split it over several keys");
     return false;
 }

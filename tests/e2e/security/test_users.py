@@ -362,7 +362,7 @@ def a_node_without_tls_says_that_nobody_has_to_log_in(_):
         has(quoit(plain, "whoami", who=False).stdout, "Nobody is logged in")
         has(quoit(plain, "admin", "user", "add", "ann", "--role", "reader", "--new-password-file",
                   file_with(PASSWORD), who=False).stderr,
-            "takes plain text, so nobody has to log in there")
+            "accepts plain text, so nobody has to log in there")
         quoit(plain, "put", "k", "v", *login("ann"), who=False, ok=DENIED)
         quoit(plain, "put", "k", "v", "--tls", Authority(SCRATCH.name).user("root"), who=False,
               ok=DENIED)

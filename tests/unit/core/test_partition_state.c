@@ -146,7 +146,7 @@ static void the_refusal_names_a_first_part_only_if_it_is_a_plain_word(void **sta
     ask(s, 0, (struct wire_request){.op = OP_PUT, .key = key_of(users, "eu:ada")});
     assert_non_null(strstr(s->why, "open users eu`"));
     ask(s, 0, (struct wire_request){.op = OP_PUT, .key = key_of(users, "e;\033u:ada")});
-    assert_non_null(strstr(s->why, "open users FIRST_PART`"));
+    assert_non_null(strstr(s->why, "open users PREFIX`"));
 }
 
 static void a_time_bucket_says_what_form_a_key_has_or_how_to_open_its_period(void **state)

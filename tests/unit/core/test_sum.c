@@ -295,7 +295,7 @@ static void a_first_part_in_one_partition_is_to_be_split_before_a_key_spreads(vo
 
     assert_string_equal(advice_for(users, Q + 3, "eu", (struct wire_traffic){.writes = 1000000}),
                         "if it is a counter or has many sort keys, write and read it with --spread "
-                        "16, after quoit admin partitions split users FIRST_PART --parts 8; "
+                        "16, after quoit admin partitions split users PREFIX --parts 8; "
                         "otherwise write it less often]");
 }
 
