@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A node's data directory goes back to an earlier state (docs/operate/backup.md).
+"""A node's data directory goes back to an earlier state (docs/reference/backup.md).
 
     test_copies.py QUOITD QUOIT PROTO_DIR        prints TAP
 

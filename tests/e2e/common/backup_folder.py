@@ -1,5 +1,5 @@
-"""backup_folder: reads the folder of a backup as docs/operate/backup.md describes it, without the
-command; and runs the command step by step."""
+"""backup_folder: reads the folder of a backup as docs/reference/file-formats.md describes it,
+without the command; and runs the command step by step."""
 
 import base64
 import hashlib

@@ -1,6 +1,6 @@
 """rights_table: every request of the client protocol, and who may make it.
 
-It is written by hand from the rules in docs/operate/security.md, not derived from the server's
+It is written by hand from the rules in docs/reference/security.md, not derived from the server's
 table. test_rights.py sends each row as each user, and demands that the rows use every operation,
 field and order of the schemas.
 """

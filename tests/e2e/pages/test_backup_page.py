@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The examples of the guide to backups print what the page says.
+"""The examples of the pages on backups, import and export print what the pages say.
 
     test_backup_page.py QUOITD QUOIT SOURCE       prints TAP
 """
@@ -9,6 +9,8 @@ from harness import equal
 from reader import main, no_example_was_left_out
 
 PAGE = "docs/operate/backup.md"
+IMPORT = "docs/develop/import.md"
+FORMATS = "docs/reference/file-formats.md"
 
 
 def the_cluster_of_the_tour_starts(reader):
@@ -19,21 +21,26 @@ def the_cluster_of_the_tour_starts(reader):
 
 def an_export_is_restored_whole(reader):
     reader.output(r"printf '\0\377\t\n' | quoit put --hex ff00 -")
-    reader.follow(PAGE, "Export")
-    backup = (reader.root / "tmp/quoit-backup.jsonl").read_text()
+    reader.follow(IMPORT, "Export a bucket")
+    backup = (reader.root / "tmp/quoit-export.jsonl").read_text()
     equal(len(backup.splitlines()), 6, f"records in\n{backup}")
-    reader.follow(PAGE, "Restore an export, and test it")
+    reader.follow(IMPORT, "Test an export")
+
+
+def a_table_is_imported(reader):
+    reader.follow(IMPORT, "Import CSV or JSON")
 
 
 def a_backup_is_made_checked_and_restored(reader):
-    reader.follow(PAGE, "Back up", "Check it, and delete old runs", "Restore", "The files")
+    reader.follow(PAGE, "Back up", "Verify and prune backups", "Restore a backup")
+    reader.follow(FORMATS, "Backup format")
 
 
 def a_snapshot_brings_back_its_moment(reader):
     nodes = "n1", "n2", "n3"
     before = reader.output("quoit export --jsonl -q")
     reader.stop(*nodes)
-    reader.follow(PAGE, "Snapshot")
+    reader.follow(PAGE, "Take a snapshot")
     reader.start(*nodes)
     reader.output("quoit del user:42 && quoit put later 1")
     reader.stop(*nodes)
@@ -43,6 +50,6 @@ def a_snapshot_brings_back_its_moment(reader):
 
 
 if __name__ == "__main__":
-    main([the_cluster_of_the_tour_starts, an_export_is_restored_whole,
+    main([the_cluster_of_the_tour_starts, an_export_is_restored_whole, a_table_is_imported,
           a_backup_is_made_checked_and_restored, a_snapshot_brings_back_its_moment,
           no_example_was_left_out])

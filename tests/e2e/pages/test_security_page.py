@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The examples of docs/operate/security.md work, and print what the page says (see pages.py).
+"""The examples of the security guide and reference print what the pages say (see pages.py).
 
 The machines 10.0.0.1 to 10.0.0.3 are network namespaces, and the reader stands in a fourth.
 
@@ -25,7 +25,8 @@ NO_NETWORK = enter_namespace()
 from network import PREFIX, Network  # noqa: E402  in reach since the line above
 
 PAGE = SOURCE / "docs/operate/security.md"
-SWITCH = "Switching a running cluster to TLS"
+REFERENCE = SOURCE / "docs/reference/security.md"
+SWITCH = "Enable TLS on a running cluster"
 HOSTS = [f"10.0.0.{i}" for i in (1, 2, 3)]
 LINK_GUARD_S = 1  # a node looks at its links' certificates every 250 ms
 
@@ -45,8 +46,8 @@ class Reader(Shell):
             return f"{shlex.join(self.network.inside(int(machine[1]) - 1))} {text}"
         return text
 
-    def follow(self, heading):
-        for example in examples(PAGE, heading):
+    def follow(self, page, heading):
+        for example in examples(page, heading):
             self.pause_before(example.command)
             self.run(example)
 
@@ -106,12 +107,12 @@ def new_reader():
 def three_machines_are_secured_and_kept_so():
     with new_reader() as reader:
         for heading in blocks(PAGE, "console"):
-            if heading == "Changing the authority":
-                reader.output("cp -r quoit-certs/users/root old-root")
-            if heading == "Your own authority":
-                reader.output("cat trust/ca.crt >> old-root/ca.crt")
             if heading != SWITCH:
-                reader.follow(heading)
+                reader.follow(PAGE, heading)
+        reader.output("cp -r quoit-certs/users/root old-root")
+        reader.follow(REFERENCE, "Rotate the CA")
+        reader.output("cat trust/ca.crt >> old-root/ca.crt")
+        reader.follow(REFERENCE, "Use your own CA")
         for host in HOSTS:
             reader.wait_for(f"quoit admin status --check -q -e {host}:7400")
             reader.wait_for(f"quoit --tls old-root whoami -e {host}:7400; [ $? = 7 ]")
