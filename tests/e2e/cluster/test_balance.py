@@ -109,9 +109,9 @@ def status_tells_whether_the_cluster_balances_itself(c):
     c.run("admin balance --auto on --by size --budget 3MiB")
     wait_until("status has it", lambda: c.status(0)["auto_balance"])
     equal(c.status(0)["auto_balance"], {"by": "size", "budget_bytes": 3 << 20})
-    has(c.run("admin status"), "balances itself by size, and copies at most 3 MiB an hour")
+    has(c.run("admin status"), "rebalances itself by size, and copies at most 3 MiB an hour")
     c.run("admin balance --auto off")
-    wait_until("status has it no more", lambda: "balances itself" not in c.run("admin status"))
+    wait_until("status has it no more", lambda: "rebalances itself" not in c.run("admin status"))
     equal(c.told("admin balance --auto on")["auto_balance"],
           {"by": "load", "budget_bytes": 3 << 20})
 

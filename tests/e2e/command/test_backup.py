@@ -334,8 +334,8 @@ def a_second_backup_is_refused_and_readers_are_not(c, _):
             said.append(c.backup(ok=CONFLICT).stderr + c.backup("--verify").stdout)
     ended(stepped(c.line(), again), 0)
     has(said[0], "another backup is writing to")
-    has(said[0], "sound: 1 run")
-    has(c.backup("--verify").stdout, "sound: 2 runs")
+    has(said[0], "intact: 1 run")
+    has(c.backup("--verify").stdout, "intact: 2 runs")
 
 
 @case
@@ -605,8 +605,8 @@ def the_bucket_of_the_shell_does_not_pass_for_all(c, folder):
         terminal.until(PROMPT)
         terminal.enter("use b")
         has(terminal.enter(f"backup {folder}"), "only the bucket b, which the shell is in")
-        has(terminal.enter(f"backup {folder} --verify"), "sound: 2 runs")
-        has(terminal.enter(f"backup {folder} --verify -b b"), "sound: 1 run")
+        has(terminal.enter(f"backup {folder} --verify"), "intact: 2 runs")
+        has(terminal.enter(f"backup {folder} --verify -b b"), "intact: 1 run")
         has(terminal.enter(f"restore {folder} --dry-run"), "only the bucket b is restored")
 
 

@@ -148,7 +148,7 @@ def a_wrong_command_line_or_no_line_is_refused(c):
                                   (["-c", "all"], "get k", "always runs at quorum"),
                                   (["-o", "xml"], "get k", "txn has raw|json|jsonl Usage"),
                                   ([], "txn -o json\nget k\ncommit", "takes only -b"),
-                                  (["--outcome", "x"], "", "ticket"),
+                                  (["--outcome", "x"], "", "not a transaction id"),
                                   (["--outcome", "x", "file"], "", "not both"),
                                   ([], "#" * (9 << 20), "quoit import")]:
         has(txn(c, lines, *args, code=USAGE)[1], sentence)

@@ -143,7 +143,8 @@ PROPERTIES = {
                        r"limits\s+are\s+not\s+copied",
                        lambda s: picked(s.bucket.get("limits", []),
                                         "first_part quota_bytes rate byte_rate")),
-    "grants": Property("Grant.rights Grant.prefix", r"Rights\s+and\s+limits\s+are\s+not|its former",
+    "grants": Property("Grant.rights Grant.prefix",
+                       r"Permissions\s+and\s+limits\s+are\s+not|its former",
                        lambda s: picked(s.grants, "rights prefix")),
     "redis": Property("--redis-bucket", "Redis clients use", lambda s: s.by_redis),
 }
