@@ -241,7 +241,7 @@ def the_peer_address_takes_only_nodes_of_its_cluster():
         (strange / "ca.crt").write_text(AUTHORITY.root_pem)
         for folder, words in [(c.folder_of("root"), "user"),
                               (c.folder_of(None), "no certificate"),
-                              (strange, "authority"),
+                              (strange, "not signed by a CA"),
                               (AUTHORITY.node("n5", life_s=-3600), "expired"),
                               (AUTHORITY.node("n5", cluster=OTHER_CLUSTER), "ababab")]:
             has(handshake_fails(c.peers[0], context(folder)), "ALERT")
