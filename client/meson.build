@@ -2,12 +2,13 @@
 
 libquoit_sources = files(
   'library/admin.c', 'library/blocking.c', 'library/client.c', 'library/error_codes.c',
-  'library/del_range.c', 'library/explain.c', 'library/handle.c', 'library/indexes.c',
-  'library/iter.c', 'library/lease.c', 'library/lease_keepalive.c', 'library/many.c',
+  'library/del_range.c', 'library/explain_partitions.c', 'library/handle.c', 'library/indexes.c',
+  'library/iter.c', 'library/lease.c', 'library/lease_keepalive.c', 'library/multi_key.c',
   'library/spread_merge.c',
-  'library/scan_reader.c', 'library/spread.c', 'library/cancel.c', 'library/tenants.c',
-  'library/trace.c',
-  'library/transact.c', 'library/txn.c', 'library/update.c', 'library/users.c', 'library/watch.c',
+  'library/scan_reader.c', 'library/spread.c', 'library/cancel.c', 'library/tenant_limits.c',
+  'library/traceparent.c',
+  'library/txn_optimistic.c', 'library/txn.c', 'library/strong_update.c', 'library/users.c',
+  'library/watch.c',
   'library/session/hot_keys.c', 'library/session/bucket_cache.c', 'library/session/login.c',
   'library/session/map_cache.c', 'library/session/hlc_estimate.c', 'library/session/pool.c',
   'library/session/route.c', 'library/session/session.c', 'library/session/session_answer.c',
@@ -17,8 +18,8 @@ libquoit_sources = files(
   'library/session/buffer_pool.c', 'library/session/txn_id.c',
   'library/net/client_dial.c', 'library/net/client_link.c', 'library/net/client_tls.c',
   'library/net/client_uv.c',
-  'library/scan/gaps.c', 'library/scan/page.c', 'library/scan/page_token.c',
-  'library/scan/page_retry.c', 'library/scan/subranges.c', 'library/scan/query.c',
+  'library/scan/unread_partitions.c', 'library/scan/page.c', 'library/scan/page_token.c',
+  'library/scan/page_retry.c', 'library/scan/unread_key_ranges.c', 'library/scan/query_args.c',
   'library/scan/partition_span.c',
   'library/scan/del_range_rules.c', 'library/scan/walk.c', 'library/scan/walk_requests.c',
   'library/watch/dedup.c', 'library/watch/watch_span.c', 'library/watch/resume_token.c',
@@ -26,7 +27,7 @@ libquoit_sources = files(
   'library/watch/watcher_follow.c',
   'select/columns.c', 'select/condition.c', 'select/diagnostics.c', 'select/explain_progress.c',
   'select/join.c', 'select/key_set.c', 'select/lexer.c', 'select/operands.c', 'select/prepare.c',
-  'select/rows.c', 'select/select.c', 'select/select_plan.c', 'select/statement.c',
+  'select/execute.c', 'select/select.c', 'select/select_plan.c', 'select/statement.c',
   'select/unsupported.c')
 # Everything, hidden symbols included: for the command and for unit tests.
 client_lib = static_library('quoitclient', libquoit_sources, pic: true,

@@ -1,7 +1,7 @@
 /* order_span: see order_span.h. */
 #include "proto/order_span.h"
 
-#include "proto/range.h"
+#include "proto/scan_bounds.h"
 
 struct order_span order_span_common(struct order_span a, struct order_span b)
 {

@@ -44,8 +44,8 @@ struct state {
     /* STATE_STRONG only: a transaction holds the key. The value is a head of STATE_INTENT_BYTES and
      * the key's old and new value (server/core/record/intent.h). It has no moment. */
     bool intent;
-    /* enum value_type; proto/collection.h has the form of a hash or set. A hollow record keeps its
-     * type. A tombstone and an intent are TYPE_STRING. */
+    /* enum value_type; proto/redis_collection.h has the form of a hash or set. A hollow record
+     * keeps its type. A tombstone and an intent are TYPE_STRING. */
     uint8_t type;
     struct version version;
     uint64_t expires_ms; /* its moment: from then on it is absent. Since 1970; 0: never */

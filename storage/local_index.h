@@ -22,8 +22,8 @@
 #ifndef QUOIT_STORAGE_LOCAL_INDEX_H
 #define QUOIT_STORAGE_LOCAL_INDEX_H
 
+#include "proto/query/field_path.h"
 #include "proto/query/index_value.h"
-#include "proto/query/path.h"
 #include "storage/store.h"
 
 #define LOCAL_INDEX_SERIAL_BYTES 4u

@@ -270,7 +270,7 @@ struct store_item {
 struct store_index {
     uint32_t bucket;
     uint32_t id;       /* 0: the bucket's stamps */
-    struct slice path; /* packed (proto/query/path.h); empty for stamps */
+    struct slice path; /* packed (proto/query/field_path.h); empty for stamps */
 };
 
 #define STORE_INDEXES_MAX (LIMIT_BUCKETS_MAX * (LIMIT_INDEXES_MAX + 1u))

@@ -14,7 +14,7 @@
 #include "client/command/text/shell_quote.h"
 #include "client/command/text/ttl.h"
 #include "proto/base/limits.h"
-#include "proto/bucket.h"
+#include "proto/bucket_definition.h"
 #include "proto/text/text.h"
 
 const struct quoit_options cli_at_once = {.flags = QUOIT_FAIL_FAST};

@@ -7,11 +7,11 @@
 #define QUOIT_CLIENT_CLI_H
 
 #include "client/command/password.h"
-#include "client/command/screen.h"
+#include "client/command/text_layout.h"
 #include "client/command/verbs.h"
 #include "proto/api/quoit.h"
 #include "proto/base/slice.h"
-#include "proto/json/fields.h"
+#include "proto/json/object_builder.h"
 #include "proto/text/text.h"
 
 /* Exit codes. Each has the same meaning for all verbs. */

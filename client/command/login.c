@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "proto/bucket.h"
+#include "proto/bucket_definition.h"
 #include "proto/text/text.h"
 #include "proto/wire/wire.h"
 

@@ -69,15 +69,16 @@ quoit_sources = files(
   'backup/backup_args.c',
   'confirm.c', 'bench/bench_run.c', 'bench/bench_sum.c', 'help.c', 'lock/process_tree.c',
   'lock/supervisor.c', 'many/cmd_many.c', 'quoit.c', 'range/cmd_del_range.c',
-  'range/scan_summary.c', 'range/explain.c', 'range/scan_progress.c', 'range/rows.c',
-  'range/selection.c',
+  'range/scan_summary.c', 'range/explain_partitions.c', 'range/scan_progress.c',
+  'range/record_printer.c',
+  'range/query_options.c',
   'range/stream.c', 'users/access_cmd.c', 'verbs.c',
   'query/result_table.c', 'query/printer.c', 'query/sql_text.c',
   'simulate/workload_reader.c', 'simulate/view.c',
   'watch/event_line.c', 'watch/state_file.c',
   'copy/cmd_copy.c', 'copy/compare.c', 'copy/copy.c', 'copy/follow_feed.c', 'copy/cutover.c',
-  'copy/concurrent_copy.c', 'copy/target.c',
-  'copy/indexes.c', 'copy/key_sync.c', 'index/build.c', 'index/view.c', 'restore/indexes.c',
+  'copy/concurrent_copy.c', 'copy/target_definition.c',
+  'copy/indexes.c', 'copy/key_sync.c', 'index/build_wait.c', 'index/view.c', 'restore/indexes.c',
   'limit/view.c', 'restore/limits.c',
   'restore/load.c', 'restore/preflight.c', 'restore/outcome.c', 'restore/users.c',
   'keys/spread.c',
@@ -98,8 +99,9 @@ cli_lib = static_library('quoitcli', [
     'admin/job_view.c', 'bench/bench_assert.c', 'bench/bench_keys.c', 'cli.c',
     'condition.c', 'histogram.c', 'partition_view.c',
     'keys/kv_view.c', 'login.c', 'opt.c', 'password.c',
-    'progress.c', 'report.c', 'screen.c', 'text/ttl.c', 'text/lines.c', 'text/file_magic.c',
-    'admin/activity_view.c', 'text/bounds.c', 'text/request_sample.c', 'text/type_inference.c',
+    'progress.c', 'report.c', 'text_layout.c', 'text/ttl.c', 'text/lines.c', 'text/file_magic.c',
+    'admin/activity_view.c', 'text/partition_bounds.c', 'text/request_sample.c',
+    'text/type_inference.c',
     'text/shell_quote.c', 'text/smart_quotes.c', 'tenant_args.c'],
   dependencies: [json_dep, tls_dep, math_dep], include_directories: root_inc)
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: [json_dep, tls_dep, math_dep],
@@ -111,9 +113,10 @@ hiredis_dep = dependency('hiredis') # only the command links it
 import_lib = static_library('quoitimport', [
     'import/columns.c', 'import/csv.c', 'import/format.c', 'import/json_record.c',
     'import/input_file.c', 'import/json_text.c', 'import/precheck.c', 'import/rejects.c',
-    'import/reader.c', 'import/redis_info.c', 'import/redis_keys.c', 'import/redis_connection.c',
+    'import/record_parser.c', 'import/redis_info.c', 'import/redis_keys.c',
+    'import/redis_connection.c',
     'import/redis_socket.c',
-    'import/warnings.c', 'import/duplicates.c', 'import/sender.c', 'import/source.c',
+    'import/warnings.c', 'import/duplicates.c', 'import/sender.c', 'import/text_decoder.c',
     'import/summary.c', 'import/decompress.c', 'import/text_file.c',
     'import/type_hints.c', 'import/date.c', 'import/number_format.c', 'import/types.c',
     'import/types_view.c'],
@@ -123,7 +126,7 @@ import_dep = declare_dependency(link_with: import_lib, dependencies: [cli_dep, z
 
 # The pure part of the verb simulate. It runs the nodes' placement, which libquoit never links.
 simulate_lib = static_library('quoitsimulate', [
-    'simulate/key_stats.c', 'simulate/forecast.c', 'simulate/model.c'],
+    'simulate/key_stats.c', 'simulate/forecast.c', 'simulate/model_ring.c'],
   dependencies: [import_dep, core_dep], include_directories: root_inc)
 simulate_dep = declare_dependency(link_with: simulate_lib, dependencies: [import_dep, core_dep])
 
@@ -146,7 +149,7 @@ shell_lib = static_library('quoitshell', [
     'shell/child.c', 'shell/complete.c', 'shell/txn_buffer.c', 'shell/editor.c', 'shell/history.c',
     'shell/input.c', 'shell/line_parse.c', 'shell/history_filter.c', 'shell/shell.c',
     'shell/wide_chars.c',
-    'shell/sql.c', 'shell/words.c'],
+    'shell/sql_detect.c', 'shell/words.c'],
   dependencies: [cli_dep, dependency('libedit')], include_directories: root_inc)
 shell_dep = declare_dependency(link_with: shell_lib, dependencies: cli_dep)
 
@@ -161,7 +164,7 @@ top_dep = declare_dependency(link_with: top_lib, dependencies: cli_dep)
 # What the verbs for certificates are made of.
 cert_lib = static_library('quoitcert', [
     'cert/ca.c', 'cert/cert_view.c', 'cert/certificate.c', 'cert/cluster.c', 'cert/crl.c',
-    'cert/atomic_dir.c', 'cert/hosts.c', 'cert/issue.c', 'cert/signer.c'],
+    'cert/atomic_dir.c', 'cert/subject_alt_names.c', 'cert/issue.c', 'cert/signer.c'],
   dependencies: [cli_dep, tls_dep], include_directories: root_inc)
 cert_dep = declare_dependency(link_with: cert_lib, dependencies: [cli_dep, tls_dep])
 

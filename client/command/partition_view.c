@@ -3,8 +3,8 @@
 
 #include <stdlib.h>
 
-#include "client/command/text/bounds.h"
-#include "proto/bucket.h"
+#include "client/command/text/partition_bounds.h"
+#include "proto/bucket_definition.h"
 #include "proto/json/status_json.h"
 #include "proto/order_key.h"
 

@@ -11,7 +11,7 @@
 #include "proto/results/partitions.h"
 #include "proto/results/sized.h"
 #include "proto/results/status.h"
-#include "proto/tls/secret.h"
+#include "proto/tls/crypto.h"
 
 static_assert((int)QUOIT_CHANGE_REPLACE == CHANGE_REPLACE && (int)QUOIT_STEP_GROW == STEP_GROW &&
                   (int)QUOIT_JOB_SLOTS == JOB_SLOTS &&

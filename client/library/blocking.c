@@ -7,7 +7,7 @@
  */
 #include "client/library/handle.h"
 #include "client/library/spread.h"
-#include "client/library/update.h"
+#include "client/library/strong_update.h"
 #include "proto/base/chars.h"
 #include "proto/level.h"
 #include "proto/results/status.h"

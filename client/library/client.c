@@ -11,9 +11,9 @@
 #include "client/library/handle.h"
 #include "client/library/indexes.h"
 #include "client/library/spread.h"
-#include "client/library/tenants.h"
+#include "client/library/strong_update.h"
+#include "client/library/tenant_limits.h"
 #include "client/library/txn.h"
-#include "client/library/update.h"
 #include "client/library/users.h"
 #include "proto/base/chars.h"
 #include "proto/results/activity.h"
@@ -21,7 +21,7 @@
 #include "proto/results/partitions.h"
 #include "proto/results/sized.h"
 #include "proto/results/status.h"
-#include "proto/tls/secret.h"
+#include "proto/tls/crypto.h"
 
 #define AS_FLAGS (QUOIT_AS_HASH | QUOIT_AS_SET)
 #define TYPE_FLAGS (AS_FLAGS | QUOIT_ANY_TYPE)

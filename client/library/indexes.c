@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "client/library/handle.h"
-#include "proto/query/path.h"
+#include "proto/query/field_path.h"
 #include "proto/results/sized.h"
 #include "proto/results/status.h"
 

@@ -11,7 +11,7 @@
 #define QUOIT_CLIENT_SCAN_READER_H
 
 #include "client/library/handle.h"
-#include "client/library/scan/query.h"
+#include "client/library/scan/query_args.h"
 #include "client/library/scan/walk.h"
 
 #define READER_TELL_MS 100u /* between calls of a program's quoit_progress_callback */

@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/library/scan/query.h"
+#include "client/library/scan/query_args.h"
+#include "client/library/strong_update.h"
 #include "client/library/txn.h"
-#include "client/library/update.h"
 #include "proto/base/chars.h"
 #include "proto/spread_key.h"
 

@@ -4,11 +4,11 @@
 #include <assert.h>
 
 #include "client/library/session/txn_id.h"
-#include "client/library/update.h"
+#include "client/library/strong_update.h"
 #include "proto/base/chars.h"
 #include "proto/base/number.h"
 #include "proto/results/sized.h"
-#include "proto/wire/attempt.h"
+#include "proto/wire/write_retry_rule.h"
 
 /* equal by value, which is the point: NOLINTBEGIN(misc-redundant-expression) */
 static_assert(QUOIT_TXN_ITEMS_MAX == LIMIT_TXN_ITEMS && QUOIT_TXN_BYTES_MAX == LIMIT_TXN_BYTES &&

@@ -5,7 +5,7 @@
 
 #include "proto/results/sized.h"
 #include "proto/results/status.h"
-#include "proto/tls/secret.h"
+#include "proto/tls/crypto.h"
 
 #define NAME_RULE "1 to 64 letters, digits, '-', '_', '.' and '@', a letter or digit first"
 #define PASSWORD_RULE "a password has 1 to 1024 bytes"

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "client/library/handle.h"
-#include "client/library/scan/query.h"
+#include "client/library/scan/query_args.h"
 #include "client/library/watch/watcher.h"
 #include "proto/base/array.h"
 #include "proto/base/chars.h"

@@ -7,7 +7,7 @@
 #include "client/select/unsupported.h"
 #include "proto/base/chars.h"
 #include "proto/query/decimal.h"
-#include "proto/query/path.h"
+#include "proto/query/field_path.h"
 
 static bool is_among(uint8_t c, const char *set)
 {

@@ -21,7 +21,7 @@
 #ifndef QUOIT_CLIENT_SELECT_SELECT_PLAN_H
 #define QUOIT_CLIENT_SELECT_SELECT_PLAN_H
 
-#include "client/library/scan/query.h"
+#include "client/library/scan/query_args.h"
 #include "client/select/statement.h"
 #include "proto/query/index_value.h"
 

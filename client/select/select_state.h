@@ -16,7 +16,7 @@
 #include "client/select/key_set.h"
 #include "client/select/select_plan.h"
 #include "proto/query/decimal.h"
-#include "proto/query/fold.h"
+#include "proto/query/partial_result.h"
 
 #define SELECT_FOLD_BYTES_MAX ((size_t)64 << 20)  /* of groups or sorted rows */
 #define SELECT_CACHE_BYTES_MAX ((size_t)16 << 20) /* of the columns of joined records */
@@ -98,7 +98,7 @@ static inline bool select_is_empty(const struct quoit_select *s)
     return !s->reader || s->reader->query.is_empty;
 }
 
-/* ---- rows.c ---- */
+/* ---- execute.c ---- */
 /* Ends the select without a result. Returns `code`. */
 __attribute__((format(printf, 3, 4))) int select_fail(struct quoit_select *s, int code,
                                                       const char *format, ...);

@@ -5,7 +5,7 @@
 #include "client/select/unsupported.h"
 #include "proto/base/chars.h"
 #include "proto/base/err.h"
-#include "proto/bucket.h"
+#include "proto/bucket_definition.h"
 
 /* Words that may follow a bucket's name, here or in other SQL, and so are no alias without AS. */
 #define CLAUSES                                                                                    \

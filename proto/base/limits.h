@@ -44,8 +44,8 @@
 /* A stored key (storage/record.h): 14 bytes in front of the key on the shared ring, up to 22 in a
  * bucket with partitions of its own. Between nodes it is also the cursor of a scan. */
 #define LIMIT_STORE_KEY_BYTES (22u + LIMIT_KEY_BYTES)
-/* The cursor that a client gets: a stored key of the shared ring, or as in cursor.h; sealed if the
- * client may not read it. Released clients refuse a longer one. */
+/* The cursor that a client gets: a stored key of the shared ring, or as in scan_cursor.h; sealed if
+ * the client may not read it. Released clients refuse a longer one. */
 #define LIMIT_OPEN_CURSOR_BYTES (14u + LIMIT_KEY_BYTES)
 #define LIMIT_CURSOR_BYTES (LIMIT_OPEN_CURSOR_BYTES + 32u)
 

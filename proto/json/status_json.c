@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "proto/order_key.h"
-#include "proto/period.h"
+#include "proto/time_period.h"
 
 static const char *const problem_words[] = {
     "other",     "down",        "stopped",      "never_came",  "no_space",  "clock",

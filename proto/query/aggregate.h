@@ -1,5 +1,5 @@
-/* aggregate: the running state of one count, sum, avg, min or max in one group. Used by fold.h.
- * Pure.
+/* aggregate: the running state of one count, sum, avg, min or max in one group. Used by
+ * partial_result.h. Pure.
  *
  * A zeroed state has seen no input. Functions that return int return 0 or -ERR_NO_MEMORY.
  */

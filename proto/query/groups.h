@@ -1,5 +1,5 @@
 /* groups: the hash table for GROUP BY, from a group's packed values to its aggregates. Used by
- * fold.h. Pure.
+ * partial_result.h. Pure.
  *
  * Users control the values, so the hash is keyed. The groups are also linked in a list, newest
  * first, whose order does not depend on the hash key.

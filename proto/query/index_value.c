@@ -3,7 +3,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/number.h"
-#include "proto/query/document.h"
+#include "proto/query/json_parser.h"
 #include "proto/query/row.h"
 #include "proto/query/siphash.h"
 

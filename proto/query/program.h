@@ -11,7 +11,7 @@
 #ifndef QUOIT_PROTO_QUERY_PROGRAM_H
 #define QUOIT_PROTO_QUERY_PROGRAM_H
 
-#include "proto/query/document.h"
+#include "proto/query/json_parser.h"
 #include "proto/state.h"
 
 /* These bound the work for one record. */
@@ -106,11 +106,11 @@ bool program_read(struct slice bytes, struct program *ret);
 bool program_read_question(struct slice bytes, struct slice exact, uint32_t qualified,
                            struct program *ret);
 
-/* False: all functions here and in fold.h may be given empty values. */
+/* False: all functions here and in partial_result.h may be given empty values. */
 bool program_needs_values(const struct program *p);
 
-/* True: matches go into a fold (fold.h). False: each is a row, or is wanted as it is if the program
- * has no items. */
+/* True: matches go into a fold (partial_result.h). False: each is a row, or is wanted as it is if
+ * the program has no items. */
 static inline bool program_folds(const struct program *p)
 {
     return p->is_grouped || p->n_orders > 0;

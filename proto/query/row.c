@@ -5,7 +5,7 @@
  */
 #include "proto/query/row.h"
 
-#include "proto/query/document.h"
+#include "proto/query/json_parser.h"
 
 enum tag {
     TAG_NULL = 0x00,

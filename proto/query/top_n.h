@@ -1,5 +1,5 @@
 /* top_n: keeps the first rows in a program's order, up to its limit (ORDER BY ... LIMIT). Used by
- * fold.h. Pure.
+ * partial_result.h. Pure.
  *
  * An entry is a sequence of packed values: the tie-breakers, and then a row.
  */

@@ -3,7 +3,7 @@
 #include "proto/tls/base64.h"
 
 #include "proto/base/number.h"
-#include "proto/tls/secret.h"
+#include "proto/tls/crypto.h"
 #include <openssl/evp.h>
 
 /* Digits that are read at a time, on the stack. A multiple of 4. */

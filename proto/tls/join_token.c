@@ -4,7 +4,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/err.h"
 #include "proto/tls/base64.h"
-#include "proto/tls/secret.h"
+#include "proto/tls/crypto.h"
 #include <assert.h>
 
 #define BEGINNING JOIN_TOKEN_PREFIX "1."

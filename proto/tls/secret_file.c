@@ -2,7 +2,7 @@
  * owner's permissions. */
 #include "proto/tls/secret_file.h"
 
-#include "proto/tls/secret.h"
+#include "proto/tls/crypto.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>

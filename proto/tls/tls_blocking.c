@@ -3,7 +3,7 @@
 
 #include "proto/base/err.h"
 #include "proto/os/clocks.h"
-#include "proto/tls/secret.h"
+#include "proto/tls/crypto.h"
 #include "proto/wire/frame.h"
 #include <errno.h>
 #include <netdb.h>

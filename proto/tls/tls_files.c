@@ -9,7 +9,7 @@
 #include "proto/tls/tls_impl.h"
 
 #include "proto/base/err.h"
-#include "proto/tls/secret.h"
+#include "proto/tls/crypto.h"
 #include "proto/tls/tls_x509.h"
 #include <errno.h>
 #include <fcntl.h>

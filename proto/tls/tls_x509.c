@@ -2,7 +2,7 @@
 #include "proto/tls/tls_x509.h"
 
 #include "proto/base/err.h"
-#include "proto/tls/secret.h"
+#include "proto/tls/crypto.h"
 #include <openssl/x509v3.h>
 #include <time.h>
 

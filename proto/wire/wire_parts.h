@@ -3,9 +3,9 @@
 #ifndef QUOIT_PROTO_WIRE_PARTS_H
 #define QUOIT_PROTO_WIRE_PARTS_H
 
-#include "proto/bucket.h"
+#include "proto/bucket_definition.h"
 #include "proto/enums.wire.h"
-#include "proto/range.h"
+#include "proto/scan_bounds.h"
 #include "proto/token.h"
 
 #define WIRE_ID_BYTES 16
@@ -125,7 +125,7 @@ struct wire_scan_request {
     const struct wire_selection *select;  /* of a SelectRequest; else NULL */
     const struct wire_since *since;       /* of a CatchUpRequest; else NULL */
     const struct wire_question *question; /* of a MatchRequest; else NULL */
-    struct slice only; /* not sent: prefixes (range.h) of the keys that may be given; empty: all */
+    struct slice only; /* not sent: the allowed key prefixes (scan_bounds.h); empty: all */
 };
 
 static inline bool wire_scan_is_plain_range(const struct wire_scan_request *scan)

@@ -4,7 +4,7 @@
  * that sets if_version but forgets the condition would otherwise overwrite the value it meant to
  * protect.
  */
-#include "proto/collection.h"
+#include "proto/redis_collection.h"
 #include "proto/wire/wire_pb.h"
 
 #define WRONG_LIVES WIRE_MALFORMED "set at most one of ttl_ms, expires_ms and forever"

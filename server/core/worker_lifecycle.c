@@ -13,10 +13,10 @@
 #include "server/core/strong/strong.h"
 #include "server/core/txn/sweeper.h"
 #include "server/core/upkeep/antientropy.h"
+#include "server/core/upkeep/feed_journal.h"
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
-#include "server/core/upkeep/journal.h"
 #include "server/core/upkeep/purge.h"
 #include "server/core/upkeep/tidy.h"
 #include <stdlib.h>

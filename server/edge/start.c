@@ -15,7 +15,7 @@
  */
 #include "server/edge/start.h"
 #include "proto/base/err.h"
-#include "server/core/access/excerpt.h"
+#include "server/core/access/non_member_access.h"
 #include "server/core/ring/ring.h"
 #include "server/edge/control/control.h"
 #include "server/edge/monitor/http.h"

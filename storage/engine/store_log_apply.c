@@ -4,7 +4,7 @@
  *   owner --apply_give_load> loads ---------+--> pass: slices in key order, over all tables given
  *   scrub --apply_give_remake> remake ------+
  *   anyone --store_log_purge-> purge -------+    (a slice at a time, between the others)
- *   define ------> store_log_index_build.c -------+    (likewise)
+ *   define ------> store_log_local_index_build.c -------+    (likewise)
  *   tick (1 s): idle tables, a full log ----+         |
  *                                                     +--> last slice: facts, "applied up to"
  *   log_release <-- owner told: may drop the table <--+

@@ -4,14 +4,14 @@
  *   store_log_submit.c   submit, reap, wipe, load; freezing and dropping tables (owner's thread)
  *   store_log_load.c     copies the items of a load
  *   store_log_read.c     get, scan, sums (owner's thread)
- *   store_log_interval.c counts, sums and cuts of intervals of own records (owner's thread)
+ *   store_log_range_stats.c counts, sums and cuts of intervals of own records (owner's thread)
  *   store_log_cold.c     reads that would wait for the disk
  *   store_log_facts.c    small facts and the clock bound (any thread)
  *   store_log_apply.c    the apply thread: tables and loads into LMDB
  *   store_log_slice.c    one transaction of the apply thread
  *   store_log_purge.c    removes what a floor forgets, and dropped buckets
  *   store_log_scrub.c    the scrub thread: records on disk against their summaries
- *   store_log_index.h    indexes: three more files
+ *   store_log_local_index.h    indexes: three more files
  *   store_log_mark.c     the format for which the directory is marked (any thread)
  *   store_log_recover.c  replays the log of the previous process
  *
@@ -32,7 +32,7 @@
 #include "storage/engine/pass_place.h"
 #include "storage/engine/reader_pool.h"
 #include "storage/engine/store_log.h"
-#include "storage/engine/store_log_index.h"
+#include "storage/engine/store_log_local_index.h"
 #include "storage/lmdb/store_lmdb_env.h"
 #include "storage/log/log.h"
 #include "storage/log/log_record.h"
@@ -620,7 +620,7 @@ int store_log_leaves(struct store *store, uint32_t queue, struct store_range ran
 int store_log_estimate(struct store *store, uint32_t queue, uint32_t zone, struct store_info *ret,
                        struct store_buckets *ret_buckets);
 
-/* ---- store_log_interval.c */
+/* ---- store_log_range_stats.c */
 int store_log_weigh(struct store *store, uint32_t queue, struct store_range range, size_t *budget,
                     struct store_weight *weight);
 int store_log_cut(struct store *store, uint32_t queue, struct store_range range,

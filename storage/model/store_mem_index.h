@@ -4,7 +4,7 @@
 #ifndef QUOIT_STORAGE_STORE_MEM_INDEX_H
 #define QUOIT_STORAGE_STORE_MEM_INDEX_H
 
-#include "storage/index_set.h"
+#include "storage/index_definitions.h"
 #include "storage/model/store_mem_scan.h"
 
 /* Zeroed: there are none. */

@@ -2,7 +2,7 @@
  * lowest two bits of the first byte choose: encoded commands, the stored value of a hash and a set,
  * or commands as text (redis_rig.h). The third bit chooses RESP3.
  */
-#include "proto/collection.h"
+#include "proto/redis_collection.h"
 #include "server/core/redis/glob.h"
 #include "tests/fuzz/fuzz_check.h"
 #include "tests/unit/core/redis_rig.h"

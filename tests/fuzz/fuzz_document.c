@@ -2,8 +2,8 @@
  * A path prints as text that gives it again. A field is the same whichever other paths are sought,
  * and after packing and after printing.
  */
-#include "proto/query/document.h"
 #include "proto/query/index_value.h"
+#include "proto/query/json_parser.h"
 #include "proto/query/row.h"
 #include "tests/fuzz/fuzz_check.h"
 

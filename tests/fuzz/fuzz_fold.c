@@ -1,7 +1,7 @@
 /* Packed folds, as the library gets them from nodes. The first byte chooses the program. What is
  * merged packs to a fold that is accepted too, and has rows that are sound and in order.
  */
-#include "proto/query/fold.h"
+#include "proto/query/partial_result.h"
 #include "proto/query/program_build.h"
 #include "proto/query/row.h"
 #include "tests/fuzz/fuzz_check.h"

@@ -3,8 +3,8 @@
  * records and mistakes. Finding a format, cells, and the ends of JSON values is code of our own.
  */
 #include "client/command/import/precheck.h"
-#include "client/command/import/reader.h"
-#include "proto/query/document.h"
+#include "client/command/import/record_parser.h"
+#include "proto/query/json_parser.h"
 #include "tests/fuzz/fuzz_check.h"
 
 struct told {

@@ -2,7 +2,7 @@
  * end, a program, and that value. What program_read accepts is run: a match lies within the
  * program's ranges, and gives a row, or a fold that can be merged.
  */
-#include "proto/query/fold.h"
+#include "proto/query/partial_result.h"
 #include "proto/query/program_terms.h"
 #include "proto/query/row.h"
 #include "proto/wire/wire.h"

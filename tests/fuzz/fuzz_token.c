@@ -5,9 +5,9 @@
  */
 #include "client/library/scan/page_token.h"
 #include "client/library/watch/watcher_state.h"
-#include "proto/cursor.h"
+#include "proto/scan_cursor.h"
+#include "proto/tls/crypto.h"
 #include "proto/tls/join_token.h"
-#include "proto/tls/secret.h"
 #include "tests/fuzz/fuzz_check.h"
 
 #include <openssl/evp.h>

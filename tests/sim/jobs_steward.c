@@ -20,10 +20,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "proto/period.h"
+#include "proto/time_period.h"
 #include "server/core/placement/balance_marks.h"
+#include "server/core/placement/choose_replicas.h"
 #include "server/core/placement/partitions.h"
-#include "server/core/placement/spread.h"
 
 #define BEGIN_MS 1700000000000u
 #define HOUR_MS 3600000ull

@@ -157,7 +157,7 @@ FEED_STORY_MUTANTS = {
         ("a strong record counts by its origin", CORE,
          STAMP, "state_shown_version(&records[i].state).hlc <= wish->since"),
     ],
-    "unit/test_pause": [
+    "unit/test_cutover_pause": [
         ("the short way serves a node that has missed the cutover", CORE,
          "    if (w->has_switch && msg->ring_epoch < ring_epoch(w->ring))\n", "    if (false)\n"),
         ("a leader serves a node that has missed the cutover", CORE,

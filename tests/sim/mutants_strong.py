@@ -217,7 +217,7 @@ STRONG_STORY_MUTANTS = {
          "    key->confirmed = op->strong.covers;\n}",
          "    key->confirmed = w->strong->n_arrived;\n}"),
     ],
-    "unit/test_strong_batch": [
+    "unit/test_strong_group_commit": [
         ("a write in a batch is stamped above the mark of the first only", STRONG,
          "    op->entry = first->entry;\n",
          "    op->entry = first->entry;\n    if (op->strong.attempt.mark > term_now(w))\n"

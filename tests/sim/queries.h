@@ -9,7 +9,7 @@
 #ifndef QUOIT_SIM_QUERIES_H
 #define QUOIT_SIM_QUERIES_H
 
-#include "proto/query/fold.h"
+#include "proto/query/partial_result.h"
 #include "tests/sim/queries_values.h"
 
 /* One more, the last, asks only what queries_end.c gives it. */

@@ -11,8 +11,8 @@
  */
 #include "proto/base/bytes.h"
 #include "proto/base/number.h"
+#include "server/core/index/build_complete_check.h"
 #include "server/core/index/checkpoint.h"
-#include "server/core/index/checkpoints.h"
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/job.h"
 #include "server/core/request/global_index_entry.h"

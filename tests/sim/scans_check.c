@@ -21,7 +21,7 @@
  */
 #include "tests/sim/scans.h"
 
-#include "proto/cursor.h"
+#include "proto/scan_cursor.h"
 #include "tests/sim/queries.h"
 
 #include <stdlib.h>

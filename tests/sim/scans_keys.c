@@ -3,7 +3,7 @@
  * Five partition keys have many sort keys each. Four of them lie in one partition, in several
  * buckets, and two of these differ in their bucket alone. Keys are numbered in store order, so a
  * range of a scan is a range of numbers. Order and ranges are worked out here, and not by
- * proto/range.c or the stores: mistakes are planted there.
+ * proto/scan_bounds.c or the stores: mistakes are planted there.
  *
  * With --partitions there are a dozen partition keys with few sort keys each, at and around the
  * bounds. They are numbered by bucket, and then in the order of a select.

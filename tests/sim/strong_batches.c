@@ -6,7 +6,7 @@
  */
 #include "tests/sim/strong.h"
 
-#include "server/core/strong/batch.h"
+#include "server/core/strong/group_commit.h"
 #include "server/core/strong/strong_impl.h"
 
 struct blob *__real_batch_fill(struct worker *worker, struct op *first);

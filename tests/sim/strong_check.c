@@ -15,7 +15,7 @@
 #include "tests/sim/txn.h"
 
 #include "proto/base/err.h"
-#include "proto/cursor.h"
+#include "proto/scan_cursor.h"
 
 #include <inttypes.h>
 

@@ -1,7 +1,8 @@
 /* strong_client: the clients of the strong bucket. See strong.h.
  *
- * A task is one operation. Most writes have attempts, and proto/wire/attempt.c decides what their
- * answers mean, as it does for real clients. A task retries on any node, and may give up early.
+ * A task is one operation. Most writes have attempts, and proto/wire/write_retry_rule.c decides
+ * what their answers mean, as it does for real clients. A task retries on any node, and may give up
+ * early.
  *
  * Any mark must be safe, so marks are also old, ahead, or absurd. Hasty clients give an attempt up
  * after some milliseconds, and some of those attempts reach their node seconds later.
@@ -9,7 +10,7 @@
 #include "tests/sim/txn.h"
 
 #include "proto/base/err.h"
-#include "proto/wire/attempt.h"
+#include "proto/wire/write_retry_rule.h"
 #include "tests/sim/queries.h"
 
 #include <inttypes.h>

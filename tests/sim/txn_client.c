@@ -12,7 +12,7 @@
 #include "tests/sim/txn.h"
 
 #include "proto/base/bytes.h"
-#include "proto/wire/attempt.h"
+#include "proto/wire/write_retry_rule.h"
 #include "server/core/record/txn_decision.h"
 
 #include <inttypes.h>

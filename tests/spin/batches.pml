@@ -1,5 +1,5 @@
 /* batches: the requests that wait for a strong key share one write, and each gets a true answer
- * (server/core/strong/batch.h).
+ * (server/core/strong/group_commit.h).
  *
  * One key, a leader with a queue, and a rival. The slots are left out: strong.pml shows that they
  * act as the register here. A record that was sent may become chosen at any time, until another

@@ -136,7 +136,8 @@ ROOMS = {
                             "server/core/activity/redact.h", "server/core/placement/key_bounds.h"),
     # start.c and recover.c
     "server/edge": ("server/edge/*", "server/core/membership", "server/core/register",
-                    "server/core/access/excerpt.h", *VALUES, "storage/disk", "storage/engine"),
+                    "server/core/access/non_member_access.h", *VALUES, "storage/disk",
+                    "storage/engine"),
     # main.c
     "server": ("server/edge", "server/edge/process"),
 
@@ -145,8 +146,7 @@ ROOMS = {
     "client/library/session": ("proto/api", "proto/tls"),
     "client/library/net": ("client/library/session", "proto/tls"),
     "client/library/scan": ("client/library/session/map_cache.h", "proto/api",
-    "proto/results/sized.h",
-                            "proto/tls/base64.h"),
+                            "proto/results/sized.h", "proto/tls/base64.h"),
     "client/library/watch": ("client/library/scan", "proto/api"),
     "client/library": ("client/library/*", "proto/api", "proto/results", "proto/tls"),
     "client/select": ("proto/api", "proto/results", "client/library/*"),
@@ -190,7 +190,7 @@ ROOMS = {
         "client/command/import/text_file.h", "client/command/keys/update_parse.h",
         "client/command/shell/line_parse.h"),
     "client/command/users": COMMAND + ("client/command/limit/view.h",),
-    "client/command/watch": COMMAND + ("client/command/range/selection.h",
+    "client/command/watch": COMMAND + ("client/command/range/query_options.h",
                                        "proto/tls/secret_file.h"),
 
     "tests/unit": (),
@@ -254,8 +254,8 @@ IMPURE = re.compile(
     r"(pthread|threads|time|sys/time|sys/socket|sys/stat|sys/mman|unistd|fcntl|poll|signal|syslog"
     r"|netinet/.*|arpa/.*|netdb|sys/random)\.h")
 # address.c needs inet_pton, a function of its arguments.
-# period.c takes the calendar from time.h, and reads no clock.
-IMPURE_ALLOWED = re.compile(r"proto/(base/address\.c|period\.c)")
+# time_period.c takes the calendar from time.h, and reads no clock.
+IMPURE_ALLOWED = re.compile(r"proto/(base/address\.c|time_period\.c)")
 
 
 def allows(room, target):
@@ -419,8 +419,8 @@ PLANTED_BAD = [
     ("server/edge/monitor/x.c", '#include "server/edge/start.h"'),
     ("server/edge/x.c", '#include "proto/api/quoit.h"'),
     ("server/edge/monitor/x.c", '#include "client/library/admin.h"'),
-    ("server/edge/monitor/x.c", '#include "client/command/text/bounds.h"'),
-    ("proto/json/x.c", '#include "client/command/text/bounds.h"'),
+    ("server/edge/monitor/x.c", '#include "client/command/text/partition_bounds.h"'),
+    ("proto/json/x.c", '#include "client/command/text/partition_bounds.h"'),
     ("server/edge/x.c", "#include <lmdb.h>"),
     ("server/main.c", "#include <lmdb.h>"),
     ("client/library/x.c", '#include "storage/store.h"'),

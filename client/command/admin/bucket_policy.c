@@ -4,7 +4,7 @@
 
 #include "client/command/confirm.h"
 #include "client/command/text/ttl.h"
-#include "proto/period.h"
+#include "proto/time_period.h"
 #include "proto/wire/steward_policy.h"
 
 #define LABEL_COLUMNS 9

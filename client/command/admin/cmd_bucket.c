@@ -11,12 +11,12 @@
 #include "client/command/login.h"
 #include "client/command/text/ttl.h"
 #include "proto/base/number.h"
-#include "proto/bucket.h"
+#include "proto/bucket_definition.h"
 #include "proto/json/status_json.h"
 #include "proto/order_key.h"
 #include "proto/os/clocks.h"
-#include "proto/period.h"
 #include "proto/text/text.h"
+#include "proto/time_period.h"
 #include "proto/wire/wire.h"
 
 #define OPTS_OF_COPY                                                                               \

@@ -12,7 +12,7 @@
 
 #include "client/command/admin/job.h"
 #include "client/command/cli.h"
-#include "client/command/text/bounds.h"
+#include "client/command/text/partition_bounds.h"
 
 #define LABEL_COLUMNS 11
 #define WHEN_COLUMNS 18

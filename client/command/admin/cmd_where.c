@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "client/command/cli.h"
-#include "client/command/text/bounds.h"
+#include "client/command/text/partition_bounds.h"
 #include "proto/order_key.h"
 
 static json_t *owner_json(const struct quoit_owner *o)

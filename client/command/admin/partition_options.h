@@ -4,7 +4,7 @@
 #define QUOIT_CLIENT_PARTITION_OPTIONS_H
 
 #include "client/command/admin/bucket_policy.h"
-#include "client/command/text/bounds.h"
+#include "client/command/text/partition_bounds.h"
 
 #define OPTS_OF_LAYOUT                                                                             \
     OPT_BY, OPT_AT, OPT_LISTED, OPT_ONLY_LISTED, OPT_HEX, OPT_EVERY, OPTS_OF_POLICY

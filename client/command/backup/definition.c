@@ -10,7 +10,7 @@
 #include "proto/level.h"
 #include "proto/order_key.h"
 #include "proto/order_span_text.h"
-#include "proto/period.h"
+#include "proto/time_period.h"
 
 /* The largest map, with each bound in base64, takes less than half of it. */
 #define DEFINITION_BYTES_MAX (32u << 20)

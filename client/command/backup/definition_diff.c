@@ -5,7 +5,7 @@
 #include "client/command/text/ttl.h"
 #include "proto/json/status_json.h"
 #include "proto/order_span_text.h"
-#include "proto/period.h"
+#include "proto/time_period.h"
 #include "proto/wire/steward_policy.h"
 
 #define DEFINITION_DIFF_SHOWN_BYTES 140u /* of each value: two lines of a screen */

@@ -7,7 +7,7 @@
 #include "client/command/backup/json_members.h"
 #include "proto/base/chars.h"
 #include "proto/base/err.h"
-#include "proto/bucket.h"
+#include "proto/bucket_definition.h"
 
 /* The end of the file, around its checksum. */
 #define SUM_HEAD ",\n  \"sha256\": \""

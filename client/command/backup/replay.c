@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 #include "client/command/import/decompress.h"
-#include "client/command/import/reader.h"
+#include "client/command/import/record_parser.h"
 #include "proto/base/err.h"
 
 struct player {

@@ -3,7 +3,7 @@
 
 #include "client/command/backup/definition.h"
 #include "client/command/backup/users.h"
-#include "client/command/fencing.h"
+#include "client/command/fencing_token_check.h"
 #include "proto/tls/secret_file.h"
 
 /* What the buckets take of a cluster. */

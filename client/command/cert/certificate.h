@@ -2,7 +2,7 @@
 #ifndef QUOIT_CLIENT_CERT_CERTIFICATE_H
 #define QUOIT_CLIENT_CERT_CERTIFICATE_H
 
-#include "client/command/cert/hosts.h"
+#include "client/command/cert/subject_alt_names.h"
 #include "proto/text/text.h"
 #include "proto/wire/cert_identity.h"
 

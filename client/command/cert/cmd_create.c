@@ -3,7 +3,7 @@
 #include "client/command/cert/atomic_dir.h"
 #include "client/command/cert/cert_view.h"
 #include "client/command/cert/issue.h"
-#include "proto/tls/secret.h"
+#include "proto/tls/crypto.h"
 #include "proto/tls/tls_files.h"
 
 #define CLIENT_PORT 7400u

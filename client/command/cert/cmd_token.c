@@ -15,8 +15,8 @@
 #include "client/command/cert/issue.h"
 #include "proto/base/err.h"
 #include "proto/text/text.h"
+#include "proto/tls/crypto.h"
 #include "proto/tls/join_token.h"
-#include "proto/tls/secret.h"
 
 struct task {
     struct cli *cli;

@@ -6,7 +6,7 @@
 #include "client/command/confirm.h"
 #include "client/command/copy/copy.h"
 #include "client/command/limit/view.h"
-#include "proto/bucket.h"
+#include "proto/bucket_definition.h"
 #include "proto/order_key.h"
 
 /* Without --timeout. A write that stays unanswered ends the copy, so a node may restart in this. */

@@ -1,7 +1,7 @@
 /* copy: helpers for all steps of a copy: cancellation, messages, and recurring checks. */
 #include "client/command/copy/copy.h"
 
-#include "client/command/fencing.h"
+#include "client/command/fencing_token_check.h"
 #include "client/command/login.h"
 #include "proto/version.h"
 

@@ -87,7 +87,7 @@ int concurrent_copy_claim(struct copy *c);
 /* Refuses while another copy has claimed the target. */
 int concurrent_copy_check(const struct copy *c);
 
-/* ---- target.c ---- */
+/* ---- target_definition.c ---- */
 
 /* Sets c->original, c->planned and c->differences, or refuses a copy that would lose what no option
  * has given up. Changes nothing in the cluster. */

@@ -11,7 +11,7 @@
 #include <poll.h>
 
 #include "client/command/copy/copy.h"
-#include "client/command/fencing.h"
+#include "client/command/fencing_token_check.h"
 #include "proto/base/limits.h"
 #include "proto/base/number.h"
 #include "proto/version.h"

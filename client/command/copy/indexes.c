@@ -5,7 +5,7 @@
  * build, so the copy also waits for the initial build on the empty bucket.
  */
 #include "client/command/copy/copy.h"
-#include "client/command/index/build.h"
+#include "client/command/index/build_wait.h"
 #include "client/command/index/view.h"
 #include "proto/order_key.h"
 

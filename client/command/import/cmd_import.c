@@ -16,13 +16,13 @@
 #include <unistd.h>
 
 #include "client/command/import/input_file.h"
-#include "client/command/import/reader.h"
+#include "client/command/import/record_parser.h"
 #include "client/command/import/redis_keys.h"
 #include "client/command/import/summary.h"
 #include "client/command/login.h"
 #include "client/command/progress.h"
 #include "proto/base/number.h"
-#include "proto/bucket.h"
+#include "proto/bucket_definition.h"
 #include "proto/text/text.h"
 
 #define IMPORT_ERRORS_DEFAULT 20u

@@ -10,7 +10,7 @@
 
 #include "client/command/cli.h"
 #include "client/command/import/precheck.h"
-#include "client/command/import/source.h"
+#include "client/command/import/text_decoder.h"
 #include "client/command/progress.h"
 
 /* The options that say how a file is read; OPT_JSONL does too. */

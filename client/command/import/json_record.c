@@ -8,7 +8,7 @@
 #include "client/command/import/json_text.h"
 #include "proto/api/quoit.h"
 #include "proto/base/err.h"
-#include "proto/collection.h"
+#include "proto/redis_collection.h"
 #include "proto/text/text.h"
 
 /* JSON_DECODE_INT_AS_REAL: numbers of more than 64 bits are JSON, too, and we take their text. */

@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "client/command/import/duplicates.h"
-#include "client/command/import/reader.h"
+#include "client/command/import/record_parser.h"
 #include "client/command/import/type_hints.h"
 #include "proto/base/err.h"
 #include "proto/text/text.h"

@@ -7,7 +7,7 @@
 #include "client/command/import/rejects.h"
 #include "proto/base/err.h"
 #include "proto/base/number.h"
-#include "proto/collection.h"
+#include "proto/redis_collection.h"
 
 #define SCAN_COUNT_MAX 1000u
 #define SCAN_KEY_BYTES 128u /* a generous mean, to size a batch by */

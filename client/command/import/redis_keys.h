@@ -12,7 +12,7 @@
 #ifndef QUOIT_CLIENT_REDIS_KEYS_H
 #define QUOIT_CLIENT_REDIS_KEYS_H
 
-#include "client/command/import/reader.h"
+#include "client/command/import/record_parser.h"
 #include "client/command/import/redis_connection.h"
 #include "client/command/import/redis_info.h"
 

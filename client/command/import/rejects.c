@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "client/command/screen.h"
+#include "client/command/text_layout.h"
 #include "proto/base/err.h"
 #include "proto/text/text.h"
 

@@ -3,7 +3,7 @@
 
 #include <unistd.h>
 
-#include "client/command/import/source.h"
+#include "client/command/import/text_decoder.h"
 #include "client/command/progress.h"
 
 /* A terminal drops the bytes of a line beyond this length, and says nothing. */

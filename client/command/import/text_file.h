@@ -1,5 +1,5 @@
 /* text_file: reads a short file, or standard input, completely into memory, as UTF-8 with LF line
- * endings. It accepts the same inputs as source.h. */
+ * endings. It accepts the same inputs as text_decoder.h. */
 #ifndef QUOIT_CLIENT_TEXT_FILE_H
 #define QUOIT_CLIENT_TEXT_FILE_H
 

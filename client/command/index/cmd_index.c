@@ -4,10 +4,10 @@
  * the same name while the prompt is open is not affected.
  */
 #include "client/command/confirm.h"
-#include "client/command/index/build.h"
+#include "client/command/index/build_wait.h"
 #include "client/command/index/view.h"
 #include "client/command/partition_view.h"
-#include "proto/bucket.h"
+#include "proto/bucket_definition.h"
 
 struct task {
     struct cli *cli;

@@ -1,7 +1,7 @@
 /* view: see view.h. */
 #include "client/command/index/view.h"
 
-#include "proto/bucket.h"
+#include "proto/bucket_definition.h"
 
 #define LABEL_COLUMNS 9
 #define PATH_COLUMNS 32 /* in the table; `show` has a longer one whole */

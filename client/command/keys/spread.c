@@ -4,7 +4,7 @@
 #include "client/command/condition.h"
 #include "client/command/keys/kv_view.h"
 #include "client/command/progress.h"
-#include "proto/bucket.h"
+#include "proto/bucket_definition.h"
 #include "proto/order_span.h"
 #include "proto/spread_key.h"
 

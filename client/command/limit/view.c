@@ -2,7 +2,7 @@
 #include "client/command/limit/view.h"
 
 #include "client/command/partition_view.h"
-#include "proto/bucket.h"
+#include "proto/bucket_definition.h"
 
 struct quoit_limits limit_fetch(const struct cli *cli, const struct quoit_limit *of)
 {

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "client/command/import/source.h"
+#include "client/command/import/text_decoder.h"
 #include "client/command/many/batch.h"
 #include "client/command/many/line_parser.h"
 #include "client/command/progress.h"

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "client/command/screen.h"
+#include "client/command/text_layout.h"
 #include "proto/base/err.h"
 
 #define RESULT_TABLE_HELD_BYTES (256u << 10) /* thousands of usual rows */

@@ -1,7 +1,7 @@
 /* cmd_count: `quoit count` and `quoit scan --count` print the number of records. */
 #include <inttypes.h>
 
-#include "client/command/range/explain.h"
+#include "client/command/range/explain_partitions.h"
 #include "client/command/range/scan_progress.h"
 #include "client/command/range/scan_summary.h"
 

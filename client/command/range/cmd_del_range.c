@@ -8,7 +8,7 @@
  */
 #include "client/command/confirm.h"
 #include "client/command/login.h"
-#include "client/command/range/explain.h"
+#include "client/command/range/explain_partitions.h"
 #include "client/command/range/scan_progress.h"
 #include "client/command/range/scan_summary.h"
 #include "proto/text/text.h"

@@ -14,7 +14,7 @@
 
 #include "client/command/login.h"
 #include "client/command/progress.h"
-#include "client/command/range/explain.h"
+#include "client/command/range/explain_partitions.h"
 #include "client/command/range/stream.h"
 #include "proto/text/text.h"
 

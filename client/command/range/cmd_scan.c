@@ -1,6 +1,6 @@
 /* cmd_scan: `quoit scan` prints the records of one key in order, `quoit ls` those of all keys that
  * have a prefix or lie between two bounds. */
-#include "client/command/range/explain.h"
+#include "client/command/range/explain_partitions.h"
 #include "client/command/range/scan_summary.h"
 #include "client/command/range/stream.h"
 

@@ -2,7 +2,7 @@
  *
  * The iterator may block for minutes without returning a record, for example when few keys have the
  * prefix. So Ctrl-C exits immediately while it waits; the output still ends with a complete line
- * (rows.h).
+ * (record_printer.h).
  */
 #include "client/command/range/stream.h"
 

@@ -3,8 +3,8 @@
 #ifndef QUOIT_CLIENT_STREAM_H
 #define QUOIT_CLIENT_STREAM_H
 
-#include "client/command/range/rows.h"
-#include "client/command/range/selection.h"
+#include "client/command/range/query_options.h"
+#include "client/command/range/record_printer.h"
 
 /* Returns the exit code. */
 int stream_print(const struct selection *selection, struct rows *rows);

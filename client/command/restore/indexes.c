@@ -4,7 +4,7 @@
  * records is cheaper than a throttled build. A global index is created last: otherwise it would
  * halve the write rate, and be reported as ready while most records are missing.
  */
-#include "client/command/index/build.h"
+#include "client/command/index/build_wait.h"
 #include "client/command/index/view.h"
 #include "client/command/restore/restore.h"
 

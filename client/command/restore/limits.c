@@ -6,7 +6,7 @@
 #include "client/command/backup/limit_json.h"
 #include "client/command/limit/view.h"
 #include "client/command/restore/restore.h"
-#include "proto/bucket.h"
+#include "proto/bucket_definition.h"
 
 void limits_compare(struct restore *r, struct target *t, const struct definition *there)
 {

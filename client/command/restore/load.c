@@ -8,7 +8,7 @@
 #include <poll.h>
 
 #include "client/command/backup/replay.h"
-#include "client/command/fencing.h"
+#include "client/command/fencing_token_check.h"
 #include "client/command/import/sender.h"
 #include "client/command/restore/restore.h"
 #include "proto/base/number.h"

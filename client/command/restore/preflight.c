@@ -6,12 +6,12 @@
 #include <inttypes.h>
 
 #include "client/command/backup/definition_diff.h"
-#include "client/command/fencing.h"
+#include "client/command/fencing_token_check.h"
 #include "client/command/login.h"
 #include "client/command/restore/restore.h"
 #include "proto/base/limits.h"
 #include "proto/base/number.h"
-#include "proto/bucket.h"
+#include "proto/bucket_definition.h"
 #include "proto/level.h"
 
 bool preflight_has_permission(const struct restore *r, enum quoit_right right, uint32_t bucket)

@@ -5,7 +5,7 @@
 #include <ctype.h>
 
 #include "client/command/shell/line_parse.h"
-#include "client/command/shell/sql.h"
+#include "client/command/shell/sql_detect.h"
 
 #define ARGS_MAX 4 /* `help admin bucket`, and one more to know that there are more */
 

@@ -6,9 +6,9 @@
 #include "client/command/shell/editor.h"
 #include "client/command/shell/history.h"
 #include "client/command/shell/history_filter.h"
-#include "client/command/shell/sql.h"
+#include "client/command/shell/sql_detect.h"
 #include "client/command/shell/txn_buffer.h"
-#include "proto/bucket.h"
+#include "proto/bucket_definition.h"
 #include "proto/text/text.h"
 
 struct shell {

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "client/command/shell/sql.h"
+#include "client/command/shell/sql_detect.h"
 #include "client/command/text/smart_quotes.h"
 
 struct splitter {

@@ -7,8 +7,8 @@
  *   {...} [...]    JSON is one word, and every byte stands for itself; also behind --option=
  *   # ...          a comment, if the # begins a word
  *
- * A text that begins with SELECT or EXPLAIN SELECT is SQL (sql.h). It gives two words: the verb
- * `query`, and the text.
+ * A text that begins with SELECT or EXPLAIN SELECT is SQL (sql_detect.h). It gives two words: the
+ * verb `query`, and the text.
  *
  * Nothing is expanded: $, * and ~ are data. A word may hold any byte, also 0.
  *

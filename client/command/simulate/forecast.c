@@ -4,11 +4,11 @@
 #include <math.h>
 #include <stdlib.h>
 
-#include "client/command/simulate/model.h"
-#include "client/command/text/bounds.h"
+#include "client/command/simulate/model_ring.h"
+#include "client/command/text/partition_bounds.h"
 #include "proto/base/number.h"
 #include "proto/order_span.h"
-#include "proto/range.h"
+#include "proto/scan_bounds.h"
 
 /* Clusters that are modelled. Many keys take longer, and leave less to chance. */
 #define CLUSTERS_MAX 9u

@@ -1,7 +1,7 @@
 /* forecast: predicts how one partitioning scheme would distribute a set of keys and requests. Pure.
  *
  * A cluster chooses its hash secret and node ids at random. So a forecast models several clusters
- * (model.h), and reports the mean, minimum and maximum of each metric.
+ * (model_ring.h), and reports the mean, minimum and maximum of each metric.
  *
  * A node's *load* is the number of requests that its replicas serve. A write goes to all replicas.
  * A read goes to the primary, and to other replicas at random until the consistency level is met.
@@ -17,7 +17,7 @@
 /* What all schemes are tried on. */
 struct workload {
     struct key_stats keys;
-    struct key_stats scans; /* each name is a list (proto/range.h) of prefix, start and end */
+    struct key_stats scans; /* each name is a list (proto/scan_bounds.h) of prefix, start and end */
     bool scans_are_load;    /* they were recorded, and not made up */
     uint32_t n_nodes, n_replicas;
     enum quoit_level level;

@@ -12,12 +12,12 @@
 
 #include "client/command/import/duplicates.h"
 #include "client/command/import/input_file.h"
-#include "client/command/import/reader.h"
+#include "client/command/import/record_parser.h"
 #include "client/command/import/rejects.h"
 #include "client/command/text/request_sample.h"
 #include "proto/base/err.h"
 #include "proto/base/number.h"
-#include "proto/range.h"
+#include "proto/scan_bounds.h"
 
 /* Entries of the censuses: 60 MB. A sum over a tenth of the keys is then off by under 1 %. */
 #define WORKLOAD_READER_KEYS (1u << 19)

@@ -6,7 +6,7 @@
 
 #include "client/command/text/lines.h"
 #include "proto/base/chars.h"
-#include "proto/bucket.h"
+#include "proto/bucket_definition.h"
 #include "proto/text/text.h"
 
 static const char *const ops[] = {"", "read", "write", "scan"};

@@ -8,7 +8,7 @@
 
 #include <stdlib.h>
 
-#include "proto/tls/secret.h"
+#include "proto/tls/crypto.h"
 #include "proto/wire/frame.h"
 
 #define READ_BYTES_FIRST (16u << 10) /* first size of a connection's read buffer */

@@ -26,8 +26,8 @@
 #ifndef QUOIT_CLIENT_PAGE_TOKEN_H
 #define QUOIT_CLIENT_PAGE_TOKEN_H
 
-#include "client/library/scan/subranges.h"
-#include "proto/range.h"
+#include "client/library/scan/unread_key_ranges.h"
+#include "proto/scan_bounds.h"
 
 #define PAGE_TOKEN_FORMAT 1u
 #define PAGE_TOKEN_SUBRANGES 2u

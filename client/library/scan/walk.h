@@ -16,8 +16,8 @@
  * pages are consumed; a FAILED lane then becomes a gap. So the remainder of the query is always the
  * gaps, the head from its last record on, and the partitions after it.
  *
- * In a bucket with its own partitions, the walk's partitions are subranges (subranges.h). A select
- * that lists keys, or values of a global index, has one partition for each.
+ * In a bucket with its own partitions, the walk's partitions are subranges (unread_key_ranges.h). A
+ * select that lists keys, or values of a global index, has one partition for each.
  *
  * Memory: pages take at most bytes_max, plus the head's current and next page. A page's size is
  * unknown until it arrives, so one that does not fit is dropped and requested again later.
@@ -25,11 +25,11 @@
 #ifndef QUOIT_CLIENT_WALK_H
 #define QUOIT_CLIENT_WALK_H
 
-#include "client/library/scan/gaps.h"
 #include "client/library/scan/page.h"
 #include "client/library/scan/page_retry.h"
-#include "client/library/scan/query.h"
-#include "client/library/scan/subranges.h"
+#include "client/library/scan/query_args.h"
+#include "client/library/scan/unread_key_ranges.h"
+#include "client/library/scan/unread_partitions.h"
 
 #define WALK_WINDOW 16u                    /* partitions that are read at a time, by default */
 #define WALK_BYTES_MAX ((size_t)16 << 20)  /* of pages that were read ahead */
@@ -40,10 +40,9 @@
 #define WALK_TOO_LATE "the deadline of the query has passed"
 
 struct walk_config {
-    struct range range;     /* borrowed */
-    struct order_span keys; /* start and end; borrowed */
-    const struct subranges
-        *subranges; /* its last partitions; borrowed. NULL: none */
+    struct range range;                /* borrowed */
+    struct order_span keys;            /* start and end; borrowed */
+    const struct subranges *subranges; /* its last partitions; borrowed. NULL: none */
     enum scheme scheme;
     enum wire_gives gives;
     bool every_replica;

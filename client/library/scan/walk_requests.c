@@ -5,8 +5,8 @@
 #include "client/library/scan/walk.h"
 #include "proto/base/chars.h"
 #include "proto/base/number.h"
-#include "proto/cursor.h"
 #include "proto/order_span_text.h"
+#include "proto/scan_cursor.h"
 
 /* Factor by which the limit of a request grows after a short page: a node counts deleted records
  * against the limit too, and a long run of them must not take a round trip for every few. */

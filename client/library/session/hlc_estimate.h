@@ -1,5 +1,5 @@
 /* hlc_estimate: estimates the cluster's current hybrid logical clock (HLC). Each attempt of a
- * strong write carries the estimate as its *mark* (proto/wire/attempt.h). Pure.
+ * strong write carries the estimate as its *mark* (proto/wire/write_retry_rule.h). Pure.
  *
  * Any mark is safe, but a bad one has a cost. A mark below the leader's term, or far ahead of its
  * clock, is rejected and costs a round trip. A mark below the key's last write makes that write

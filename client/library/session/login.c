@@ -3,7 +3,7 @@
 
 #include <assert.h>
 
-#include "proto/tls/secret.h"
+#include "proto/tls/crypto.h"
 
 static struct slice bytes_of(const struct login_password *p)
 {

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "proto/base/array.h"
-#include "proto/cursor.h"
+#include "proto/scan_cursor.h"
 
 /* ---- the list ------------------------------------------------------------------------------ */
 

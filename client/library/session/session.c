@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "client/library/session/session_slot.h"
-#include "proto/tls/secret.h"
+#include "proto/tls/crypto.h"
 
 /* ---- lists of slots ---------------------------------------------------------------------- */
 

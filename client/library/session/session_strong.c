@@ -1,6 +1,6 @@
 /* session_strong: requests to strong buckets: retries a write without applying it twice, and
  * decides when to give up on an unresponsive node. The at-most-once rule is in
- * proto/wire/attempt.h.
+ * proto/wire/write_retry_rule.h.
  *
  * A late reply to an abandoned attempt is ignored: even if it says that nothing was written, the
  * next attempt may have written.
@@ -23,7 +23,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/chars.h"
 #include "proto/base/number.h"
-#include "proto/wire/attempt.h"
+#include "proto/wire/write_retry_rule.h"
 
 static uint32_t target_of(const struct session *s, const struct session_slot *r)
 {

@@ -1,8 +1,10 @@
-/* watcher_catch_up: a watcher's catch-up phase: probes and pages. See watcher.h.
+/* watcher_catch_up: reads the changes that a change feed consumer has missed, by scanning a key
+ * range page by page, before it starts to follow new writes. See watcher.h.
  *
- * A probe reports where a span is stored and which replica can be followed there, with that
- * replica's journal position and settled watermark. Both predate the pages. So any write that the
- * pages miss is in the journal after that position, and above that watermark.
+ * The first request, a *probe*, asks where the range is stored and which replica to follow. The
+ * response has that replica's position in its journal (its in-memory log of recent writes), and its
+ * settled watermark (the time up to which it has all writes). Both predate the pages. So any write
+ * that the pages miss is in the journal after that position, and above that watermark.
  */
 #include "client/library/scan/walk.h"
 #include "client/library/watch/watcher_state.h"

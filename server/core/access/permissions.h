@@ -36,9 +36,9 @@ uint32_t permissions_lacking(const struct access_user *u, const struct need *nee
 const char *permissions_name(enum access_right right);
 
 /* For NEED_SOME_KEYS that the user does not lack: appends the prefixes of the keys that it may
- * read, as a list of range.h. Appends nothing if it may read all that the need names; in a bucket
- * with partitions of its own only if it may read the whole bucket, since a scan there takes an
- * empty list to mean that no record is hidden. 0 or -ERR_NO_MEMORY. */
+ * read, as a list of scan_bounds.h. Appends nothing if it may read all that the need names; in a
+ * bucket with partitions of its own only if it may read the whole bucket, since a scan there takes
+ * an empty list to mean that no record is hidden. 0 or -ERR_NO_MEMORY. */
 int permissions_readable(const struct access_user *u, const struct need *need, struct buf *out);
 
 enum limit_sight {

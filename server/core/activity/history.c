@@ -3,7 +3,7 @@
 #include "proto/base/err.h"
 #include "proto/base/number.h"
 #include "proto/order_key.h"
-#include "server/core/activity/recent.h"
+#include "server/core/activity/recent_rates.h"
 #include <stdlib.h>
 
 #define HEAT_COUNTS ((size_t)HISTORY_SCALES * HISTORY_COLUMNS * USAGE_KINDS)

@@ -11,7 +11,7 @@
 #ifndef QUOIT_CORE_HISTORY_H
 #define QUOIT_CORE_HISTORY_H
 
-#include "server/core/activity/tally.h"
+#include "server/core/activity/request_counts.h"
 
 enum history_scale {
     HISTORY_MINUTES,

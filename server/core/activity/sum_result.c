@@ -4,7 +4,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/number.h"
-#include "server/core/activity/findings.h"
+#include "server/core/activity/imbalance_diagnosis.h"
 #include "server/core/activity/recorder.h"
 #include "server/core/placement/key_bounds.h"
 

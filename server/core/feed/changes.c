@@ -1,7 +1,7 @@
 /* changes: serves a client's `changes` request. Any worker can, whichever worker's journal the
  * consumer follows.
  *
- *   asking    ask the followed worker for the next keys in its journal (listen.c)
+ *   asking    ask the followed worker for the next keys in its journal (long_poll.c)
  *   queued    read each key with a get that includes the followed slot (../request/feed_read.h)
  *   reading   the last of those gets are in flight
  *
@@ -11,8 +11,8 @@
  */
 #include "proto/base/number.h"
 #include "server/core/feed/feed.h"
+#include "server/core/request/cutover_pause.h"
 #include "server/core/request/feed_read.h"
-#include "server/core/request/pause.h"
 
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-/* feed: the state that changes.c and listen.c share, and the scheduling of their work. */
+/* feed: the state that changes.c and long_poll.c share, and the scheduling of their work. */
 #include "server/core/feed/feed.h"
 
 #include "proto/wire/wire_copy.h"

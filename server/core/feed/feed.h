@@ -22,7 +22,7 @@ struct feed {
     struct list queued; /* they have keys to read, oldest first */
     uint32_t n_reads;
     bool may_read; /* the first of `queued` may get further */
-    /* listen.c: the requests that wait for this worker's journal. */
+    /* long_poll.c: the requests that wait for this worker's journal. */
     struct list listeners;
     uint32_t n_listeners;
     size_t listener_bytes;
@@ -51,7 +51,7 @@ static inline uint32_t feed_n_waiting(const struct worker *w)
 void changes_recv_request(struct worker *w, uint64_t conn, const struct wire_request *req,
                           uint64_t waited_ms, struct effects *out);
 void changes_recv_reply(struct worker *w, const struct wire_peer *msg, struct effects *out);
-/* listen.c. The request has passed replica_admits. */
+/* long_poll.c. The request has passed replica_admits. */
 void listen_recv(struct worker *w, struct addr from, const struct wire_peer *msg,
                  struct effects *out);
 

@@ -1,9 +1,11 @@
-/* backfill: builds global indexes, or catches them up, by scanning a partition; also writes the
- * checkpoints.
+/* backfill: scans a partition and writes the global index entries for its records. This builds a
+ * new index, or catches one up that has missed writes. It also saves the progress in checkpoints.
  *
- * A *pass* notes the journal's position (F2 in ../feed/README.md) and our slot's settled watermark
- * (F1). It then reads the records newer than the span's time, page by page, from our slot and a
- * majority (F3). The first pass of an index, from time 0, is its build.
+ * The work is divided into *spans*, one for each pair of partition and index (indexer.h). Each has
+ * a time up to which all writes are indexed, which is 0 for a new index. A scan (*pass*) first
+ * notes the position in the journal of recent writes, and the time up to which our replica has all
+ * writes (the settled watermark). It then reads the records newer than the span's time, page by
+ * page, from our replica and a majority. Rules F1 to F3 in ../feed/README.md explain why.
  *
  * Spans take *turns*. A turn is one page with the puts of its entries, or the put of a checkpoint.
  * Pages are short and each turn is followed by a pause, so that client requests get through. A span
@@ -14,13 +16,13 @@
  * throttled (*gentle*): its pages are shorter and further apart. Catch-ups are not throttled,
  * because readers see their lag.
  */
-#include "server/core/index/checkpoints.h"
+#include "server/core/index/build_complete_check.h"
 #include "server/core/index/indexer.h"
 #include "server/core/request/global_index_entry.h"
 #include "server/core/request/internal_request.h"
 #include "server/core/request/scan_merge.h"
+#include "server/core/upkeep/feed_journal.h"
 #include "server/core/upkeep/floor.h"
-#include "server/core/upkeep/journal.h"
 
 #include <stdlib.h>
 

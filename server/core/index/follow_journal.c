@@ -8,7 +8,7 @@
 #include "server/core/index/indexer.h"
 #include "server/core/request/feed_read.h"
 #include "server/core/request/global_index_entry.h"
-#include "server/core/upkeep/journal.h"
+#include "server/core/upkeep/feed_journal.h"
 #include "storage/merge.h"
 
 #include <stdlib.h>

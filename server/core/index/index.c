@@ -2,7 +2,7 @@
 #include "server/core/index/index.h"
 
 #include "proto/base/number.h"
-#include "server/core/index/clean.h"
+#include "server/core/index/delete_stale_entries.h"
 #include "server/core/index/indexer.h"
 
 void index_recv_ring(struct worker *w)

@@ -9,7 +9,7 @@
 
 #include "server/core/ring/indexes.h"
 #include "server/core/seam/index_progress.h"
-#include "server/core/upkeep/journal.h"
+#include "server/core/upkeep/feed_journal.h"
 #include "server/core/upkeep/purge.h"
 
 #include <stdlib.h>

@@ -66,7 +66,7 @@ struct indexer {
     uint32_t n_partitions, n_spans, n_unread, n_stored;
     uint64_t shape;      /* digest of the bucket's partitions */
     uint32_t page_bytes; /* of its next page */
-    /* checkpoints.c */
+    /* build_complete_check.c */
     bool is_built, is_reading;
     bool is_untidy; /* there may be checkpoints that nobody needs */
     uint32_t n_vain;
@@ -141,7 +141,7 @@ void turns_want(struct worker *w, struct span *s);
 uint64_t turns_deadline_ms(const struct worker *w);
 void turns_go_on(struct worker *w);
 
-/* ---- checkpoints.c
+/* ---- build_complete_check.c
  * ------------------------------------------------------------------------------ */
 
 /* The indexer may need to read its checkpoints: it does so without a pause. */

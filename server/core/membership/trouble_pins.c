@@ -8,9 +8,9 @@
 #include "proto/base/chars.h"
 #include "proto/base/number.h"
 #include "server/core/membership/verdict.h"
+#include "server/core/placement/choose_replicas.h"
 #include "server/core/placement/key_bounds.h"
 #include "server/core/placement/partitions.h"
-#include "server/core/placement/spread.h"
 
 #include <stdio.h>
 

@@ -3,7 +3,7 @@
 
 #include "proto/base/chars.h"
 #include "proto/base/number.h"
-#include "server/core/placement/spread.h"
+#include "server/core/placement/choose_replicas.h"
 #include "server/core/value/quorum.h"
 
 /* Any of these flags on any member makes the cluster DEGRADED. */

@@ -5,7 +5,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/err.h"
 #include "proto/base/number.h"
-#include "server/core/placement/spread.h"
+#include "server/core/placement/choose_replicas.h"
 
 static uint32_t hash_of(const struct wire_id *id)
 {

@@ -3,8 +3,8 @@
 
 #include "proto/base/number.h"
 #include "proto/level.h"
-#include "proto/query/path.h"
-#include "server/core/placement/spread.h"
+#include "proto/query/field_path.h"
+#include "server/core/placement/choose_replicas.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
 

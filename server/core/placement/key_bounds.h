@@ -47,7 +47,7 @@ int key_bounds_of_layout(const struct wire_layout *layout, uint32_t bucket, stru
 int key_bounds_of_keys(const struct wire_ring *ring, const struct wire_keys *keys,
                        struct arena *arena, struct cut *ret, char why[CUTS_WHY_BYTES]);
 
-/* The intervals in which the keys with a list of prefixes (proto/range.h) lie: ascending, and
+/* The intervals in which the keys with a list of prefixes (proto/scan_bounds.h) lie: ascending, and
  * apart. 0 or -ERR_NO_MEMORY. */
 int key_bounds_of_prefixes(uint32_t bucket, struct slice prefixes, struct arena *arena,
                            struct cut **ret, size_t *ret_n);

@@ -6,9 +6,9 @@
 #include "server/core/placement/partitions_impl.h"
 
 #include "proto/base/number.h"
+#include "server/core/placement/choose_replicas.h"
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/periods.h"
-#include "server/core/placement/spread.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/cutover.h"
 

@@ -8,8 +8,8 @@
  *     free --create--> serving --drop--> free --open--> waiting --partitions_end_wait--> serving
  *
  * A newly created partition gets a new storage area, so no old data can appear in it, and is READY
- * at once on eligible members (spread.h). The results of a split or merge keep the area and its
- * records. A row of the table that is freed or reused gets a higher fence version.
+ * at once on eligible members (choose_replicas.h). The results of a split or merge keep the area
+ * and its records. A row of the table that is freed or reused gets a higher fence version.
  */
 #ifndef QUOIT_CORE_PARTITIONS_H
 #define QUOIT_CORE_PARTITIONS_H

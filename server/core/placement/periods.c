@@ -2,7 +2,7 @@
 #include "server/core/placement/periods.h"
 
 #include "proto/base/number.h"
-#include "server/core/placement/spread.h"
+#include "server/core/placement/choose_replicas.h"
 #include "server/core/ring/policies.h"
 
 #include <inttypes.h>

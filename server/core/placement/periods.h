@@ -1,12 +1,12 @@
 /* periods: the key ranges of a time bucket's periods, and what its policy requires for them. Pure.
  *
- * A period (proto/period.h) is one key prefix of a list bucket. All keys between two periods are
- * permanently closed. Results and error messages work as in key_bounds.h.
+ * A period (proto/time_period.h) is one key prefix of a list bucket. All keys between two periods
+ * are permanently closed. Results and error messages work as in key_bounds.h.
  */
 #ifndef QUOIT_CORE_PERIODS_H
 #define QUOIT_CORE_PERIODS_H
 
-#include "proto/period.h"
+#include "proto/time_period.h"
 #include "server/core/placement/key_bounds.h"
 
 /* Most periods of one bucket that are dropped without an operator. More fall due at once only after

@@ -3,10 +3,10 @@
 #ifndef QUOIT_CORE_PLAN_IMPL_H
 #define QUOIT_CORE_PLAN_IMPL_H
 
+#include "server/core/placement/choose_replicas.h"
 #include "server/core/placement/claim.h"
 #include "server/core/placement/partitions.h"
 #include "server/core/placement/plan.h"
-#include "server/core/placement/spread.h"
 
 struct plan_work {
     const struct plan_input *in;
@@ -49,7 +49,7 @@ int plan_target(struct plan_work *w);
 /* Carries out the edits on the plan's members and on plan.edited. Returns as plan_target. */
 int plan_edits(struct plan_work *w);
 
-/* plan_split.c: carries out a CHANGE_SPLIT of the interval. Returns as in partitions.h. */
+/* plan_split_points.c: carries out a CHANGE_SPLIT of the interval. Returns as in partitions.h. */
 int plan_split(struct partitions_edit *e, struct cut cut, const struct wire_change *change,
                const struct plan_input *in);
 

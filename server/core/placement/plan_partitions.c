@@ -2,7 +2,7 @@
  *
  *   vacate   move slots off holders that are lost, are leaving, or violate the partition's pin
  *   grow     add missing replicas, as far as there are eligible members
- *   balance  only if the plan rebalances at all (spread.h)
+ *   balance  only if the plan rebalances at all (choose_replicas.h)
  *   align    give a partition that is to be merged the holders of the one before it
  *   seat     let a holder that stays keep its slot
  *

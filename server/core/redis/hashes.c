@@ -1,10 +1,11 @@
 /* hashes: the Redis commands on hashes and sets. A set is a hash without values.
  *
- * Both are stored as sorted text (proto/collection.h). A change sorts its arguments and merges them
- * in, so no command scans the text more than three times, however many arguments it has.
+ * Both are stored as sorted text (proto/redis_collection.h). A change sorts its arguments and
+ * merges them in, so no command scans the text more than three times, however many arguments it
+ * has.
  */
 #include "proto/base/err.h"
-#include "proto/collection.h"
+#include "proto/redis_collection.h"
 #include "server/base/prng.h"
 #include "server/core/redis/context.h"
 #include "server/core/redis/glob.h"

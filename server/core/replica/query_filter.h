@@ -1,13 +1,15 @@
-/* query_filter: filters a slot's page for a query: selects the records that the slot *proposes* to
- * the coordinator (../request/scan_query.h). Private to server/core.
+/* query_filter: applies a query's WHERE condition on a replica, so that only matching records are
+ * sent to the coordinator. Private to server/core.
  *
- * Records that the user may not read are removed first, and reach neither the query program nor a
- * count. Of the rest, the slot proposes those that match, expired or not: its clock decides
- * nothing.
+ * The replica only *proposes* records. The coordinator compares the proposals of several replicas,
+ * and decides (../request/scan_query.h). Records that the user may not read are removed first, so
+ * they are neither tested nor counted. Expired records are proposed too, because only the
+ * coordinator's clock decides expiry.
  *
- * In a strong bucket it also proposes every intent, and every record above the settled watermark.
- * Otherwise a write that is never chosen could hide the chosen match here while another slot lags.
- * If such a record does not match, it is sent as a deletion with its version.
+ * In a strong bucket the replica also proposes every record that may not be final: transaction
+ * locks (intents), and records newer than the settled watermark. Otherwise a write that never
+ * commits could hide the committed match here, while another replica lags. If such a record does
+ * not match, it is sent as a deletion with its version.
  */
 #ifndef QUOIT_CORE_QUERY_FILTER_H
 #define QUOIT_CORE_QUERY_FILTER_H

@@ -40,10 +40,10 @@
 #include "server/core/report/gauge.h"
 #include "server/core/ring/cutover.h"
 #include "server/core/upkeep/antientropy.h"
+#include "server/core/upkeep/feed_journal.h"
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
-#include "server/core/upkeep/journal.h"
 #include <assert.h>
 
 /* ---- pending table ------------------------------------------------------------------------- */

@@ -8,16 +8,17 @@
  *
  * Records are dropped by key only. Tombstones and expired records are sent like any other: another
  * slot may have missed them, and its older value would win the merge. The exceptions are a feed's
- * catch-up (../request/catch_up.h), which also filters by timestamp, and a query (query_filter.h).
+ * catch-up (../request/feed_catch_up.h), which also filters by timestamp, and a query
+ * (query_filter.h).
  */
 #include "server/core/record/records.h"
 #include "server/core/replica/query_filter.h"
 #include "server/core/replica/replica.h"
 #include "server/core/report/gauge.h"
 #include "server/core/upkeep/antientropy.h"
+#include "server/core/upkeep/feed_journal.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
-#include "server/core/upkeep/journal.h"
 
 #include <assert.h>
 

@@ -24,8 +24,8 @@
  */
 #include "server/core/request/coordinator.h"
 #include "server/core/request/coalesce.h"
+#include "server/core/request/cutover_pause.h"
 #include "server/core/request/partition_state.h"
-#include "server/core/request/pause.h"
 #include "server/core/request/scan_lookup.h"
 #include "server/core/request/slow_trace.h"
 

@@ -13,7 +13,7 @@
  * Why the write-back comes before the reply: once W slots hold a value, no later quorum read can
  * return an older one, even if the write itself was never acknowledged. The state is written back
  * under its own version, so merging it anywhere is harmless. Slots beyond W get it too, but the
- * client does not wait for them (write_back.c).
+ * client does not wait for them (background_read_repair.c).
  *
  * A strong key is never written back. If W slots have the same version, that is the answer. If they
  * differ, the value looks expired, or it is an intent, the get passes to the leader (../strong/).
@@ -25,11 +25,11 @@
  * fetch (get_review_fetch).
  */
 #include "server/core/record/intent.h"
+#include "server/core/request/background_read_repair.h"
 #include "server/core/request/expiry.h"
 #include "server/core/request/feed_read.h"
 #include "server/core/request/hedge.h"
 #include "server/core/request/txn_read.h"
-#include "server/core/request/write_back.h"
 
 static void get_decide(struct worker *w, struct op *op, struct effects *out);
 

@@ -13,7 +13,7 @@
  * A scan for a range delete (every_replica) asks all slots. It needs W of them too, waits for the
  * others for half of its time, and names the nodes of those that have not answered.
  *
- * The page of a feed's catch-up is a scan too (catch_up.h), and so is that of a query
+ * The page of a feed's catch-up is a scan too (feed_catch_up.h), and so is that of a query
  * (scan_query.h).
  *
  * In a bucket with partitions of its own, scan_route.h chooses the partition. In a list or hash
@@ -22,9 +22,9 @@
  * rounds, or a quarter of its time, may it end at such a key, which the edge seals.
  */
 #include "server/core/record/records.h"
-#include "server/core/request/catch_up.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/request/expiry.h"
+#include "server/core/request/feed_catch_up.h"
 #include "server/core/request/partition_state.h"
 #include "server/core/request/scan_lookup.h"
 #include "server/core/request/scan_query.h"

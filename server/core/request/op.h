@@ -111,7 +111,7 @@ struct scan_answer {
 struct scan_route;
 struct op_match;
 
-/* What the page of a catch-up has besides (catch_up.h). It lies in op.bytes. */
+/* What the page of a catch-up has besides (feed_catch_up.h). It lies in op.bytes. */
 struct op_catch_up {
     struct wire_since since;
     struct wire_place places[LIMIT_SLOTS_MAX]; /* of the slots that are DONE */

@@ -8,8 +8,8 @@
 
 #include "proto/base/chars.h"
 #include "proto/base/number.h"
-#include "proto/bucket.h"
-#include "proto/period.h"
+#include "proto/bucket_definition.h"
+#include "proto/time_period.h"
 #include "proto/wire/steward_policy.h"
 #include "server/core/ring/buckets.h"
 

@@ -6,8 +6,8 @@
  * is authoritative, so a result row is never wrong. An entry that no longer matches its record is
  * deleted.
  *
- * A cleaning pass (../index/clean.c) names the hidden bucket itself, and one of its partitions. It
- * has no program, and returns no rows.
+ * A cleaning pass (../index/delete_stale_entries.c) names the hidden bucket itself, and one of its
+ * partitions. It has no program, and returns no rows.
  */
 #ifndef QUOIT_CORE_SCAN_LOOKUP_H
 #define QUOIT_CORE_SCAN_LOOKUP_H

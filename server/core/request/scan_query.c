@@ -1,7 +1,7 @@
 /* scan_query: see scan_query.h. */
 #include "server/core/request/scan_query.h"
 
-#include "proto/query/fold.h"
+#include "proto/query/partial_result.h"
 #include "server/core/request/scan_lookup.h"
 #include "server/core/request/scan_merge.h"
 #include "server/core/request/scan_route.h"

@@ -9,16 +9,16 @@
  *     this page                       [----------)             and its last cursor is "t"
  *
  * So a scan ends only at the end of its range, and cursors do not depend on the partition map
- * (proto/cursor.h): they survive splits and merges. A page that runs into one is routed again, and
- * asks the new slots. A bound in a cursor is always within a prefix that the user may read.
+ * (proto/scan_cursor.h): they survive splits and merges. A page that runs into one is routed again,
+ * and asks the new slots. A bound in a cursor is always within a prefix that the user may read.
  *
  * Private to server/core.
  */
 #ifndef QUOIT_CORE_SCAN_ROUTE_H
 #define QUOIT_CORE_SCAN_ROUTE_H
 
-#include "proto/cursor.h"
 #include "proto/order_span.h"
+#include "proto/scan_cursor.h"
 #include "server/core/request/op.h"
 
 /* It lies in op.bytes. */

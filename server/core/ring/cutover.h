@@ -4,7 +4,7 @@
  *   OLD  serving -------> paused ------------> quiet -------> ending ---------------> retired
  *   NEW  serving -------------------------------------------> ending ---------------> serving
  *
- * A paused bucket accepts no client writes (../request/pause.h). Once it is quiet, every
+ * A paused bucket accepts no client writes (../request/cutover_pause.h). Once it is quiet, every
  * acknowledged write is stored, and the copy can be completed. SWITCH exchanges the names, unless a
  * different pause is in effect by then. NEW accepts no write until all members know of the
  * exchange, because one that does not would still answer from OLD. RESUME ends a pause, and never

@@ -2,7 +2,7 @@
 #include "server/core/ring/policies.h"
 
 #include "proto/base/number.h"
-#include "proto/period.h"
+#include "proto/time_period.h"
 
 /* What the administrator of a bucket may ask for. The longest retention of any feed holds for the
  * tombstones of all buckets with a feed; a week covers a reader's outage over a holiday. */

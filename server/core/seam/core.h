@@ -38,7 +38,7 @@
 #define WORKER_GRAVES_MAX 1024u
 
 /* Limits of one worker on write-backs in flight that no client waits for: their number and their
- * bytes (write_back.c). Both are small beside the limits on clients' requests. */
+ * bytes (background_read_repair.c). Both are small beside the limits on clients' requests. */
 #define WRITE_BACKS_MAX 32u
 #define WRITE_BACK_BYTES_MAX (4u << 20)
 

@@ -19,7 +19,7 @@
 enum id_owner {
     OWNER_NONE,
     OWNER_OP,         /* request/op.c: a client's request */
-    OWNER_WRITE_BACK, /* request/write_back.c */
+    OWNER_WRITE_BACK, /* request/background_read_repair.c */
     OWNER_CLOCK,      /* the store effect that raises the durable bound of the clock */
     OWNER_PENDING,    /* replica/replica.c: a peer's request that waits for the store */
     OWNER_RELAY,      /* replica/replica.c: a peer's request that waits for a sibling worker */

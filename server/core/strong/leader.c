@@ -2,12 +2,12 @@
  *
  * Each step checks what the first request in the key's queue still needs, and obtains it:
  *
- *   a term               term.c. For a retry, one above the marks of the attempts in doubt
+ *   a term               leader_election.c. A retry needs one above its attempts' marks
  *   the chosen record    quorum_read.c, unless it is known in this term or the write is blind
  *   an unlocked key      lock_wait.c, while that record is an intent
  *   a doubt resolved     the record is the write in doubt, or is older, or nobody can tell
  *   a deletion           if the value has expired: no answer says "absent" until that is chosen
- *   its write            one round, shared with the requests behind it (batch.h); or, without one,
+ *   its write            one round, shared with later requests (group_commit.h); or, without one,
  *   a confirmation       of the term, by any round that began after the request arrived
  *
  * A write whose round fails may still become chosen, in this term or a later one, so the term ends.
@@ -17,7 +17,7 @@
 #include "server/core/strong/strong_impl.h"
 
 #include "server/core/request/partition_state.h"
-#include "server/core/strong/batch.h"
+#include "server/core/strong/group_commit.h"
 #include "server/core/strong/redis_commands.h"
 
 #include <assert.h>

@@ -127,7 +127,7 @@ void route_pass(struct worker *w, struct op *op, int err, struct effects *out);
 /* Begins an operation for the oldest wish in worker.settles. */
 void route_settle(struct worker *w, struct effects *out);
 
-/* ---- term.c ---- */
+/* ---- leader_election.c ---- */
 
 /* The entry of a partition for which an operation has been queued. */
 struct term *term_of(const struct worker *w, uint32_t partition);

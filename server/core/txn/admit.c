@@ -3,7 +3,7 @@
 
 #include "proto/order_key.h"
 #include "server/core/request/coordinator.h"
-#include "server/core/request/pause.h"
+#include "server/core/request/cutover_pause.h"
 
 #define TEXT_NO_ATTEMPT WIRE_MALFORMED "a transaction needs an attempt"
 #define TEXT_NO_ITEMS WIRE_MALFORMED "a transaction needs items, or attempts in doubt"

@@ -26,10 +26,10 @@
 #include "server/core/record/records.h"
 #include "server/core/seam/strong_repair.h"
 #include "server/core/upkeep/antientropy.h"
+#include "server/core/upkeep/feed_journal.h"
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
-#include "server/core/upkeep/journal.h"
 #include "storage/merge.h"
 #include <assert.h>
 

@@ -32,9 +32,9 @@
  *
  * tests/spin/feed.pml checks these rules.
  */
+#include "server/core/upkeep/feed_journal.h"
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
-#include "server/core/upkeep/journal.h"
 
 /* ---- which partitions have a feed ---------------------------------------------------------- */
 

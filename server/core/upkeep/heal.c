@@ -31,8 +31,8 @@
 #include "proto/base/number.h"
 #include "server/core/seam/strong_repair.h"
 #include "server/core/upkeep/antientropy.h"
+#include "server/core/upkeep/feed_journal.h"
 #include "server/core/upkeep/floor.h"
-#include "server/core/upkeep/journal.h"
 #include "storage/merge.h"
 #include <assert.h>
 #include <stdlib.h>

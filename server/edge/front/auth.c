@@ -5,7 +5,7 @@
  */
 #include "server/edge/front/auth_impl.h"
 
-#include "proto/tls/secret.h"
+#include "proto/tls/crypto.h"
 #include "server/edge/security/audit.h"
 #include <stdarg.h>
 #include <stdio.h>

@@ -7,8 +7,8 @@
  */
 #include "server/edge/front/auth_impl.h"
 
-#include "proto/cursor.h"
-#include "proto/tls/secret.h"
+#include "proto/scan_cursor.h"
+#include "proto/tls/crypto.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/cutover.h"
 #include "server/core/ring/indexes.h"

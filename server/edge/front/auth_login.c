@@ -8,7 +8,7 @@
  */
 #include "server/edge/front/auth_impl.h"
 
-#include "proto/tls/secret.h"
+#include "proto/tls/crypto.h"
 #include "server/edge/security/passwords.h"
 #include <stdio.h>
 

@@ -2,8 +2,8 @@
  * the shared ring, and wholly in a bucket with partitions of its own. */
 #include "server/edge/front/cursor_encrypt.h"
 
-#include "proto/cursor.h"
-#include "proto/tls/secret.h"
+#include "proto/scan_cursor.h"
+#include "proto/tls/crypto.h"
 #include <assert.h>
 
 #define MARK_BYTES 2u

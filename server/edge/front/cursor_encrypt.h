@@ -7,7 +7,7 @@
  *     nonce (12) | ff ff | AES-GCM of: length (2), cursor, zeros up to a multiple of 64 | tag (16)
  *
  * In place of ff ff, a plain cursor has the length of its key, which is at most 400. A cursor of
- * proto/cursor.h is padded with zeros to the maximum length.
+ * proto/scan_cursor.h is padded with zeros to the maximum length.
  */
 #ifndef QUOIT_EDGE_CURSOR_ENCRYPT_H
 #define QUOIT_EDGE_CURSOR_ENCRYPT_H

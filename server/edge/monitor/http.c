@@ -27,7 +27,7 @@
 #include "server/edge/monitor/http.h"
 #include "proto/base/err.h"
 #include "proto/os/clocks.h"
-#include "proto/tls/secret.h"
+#include "proto/tls/crypto.h"
 #include "server/edge/control/admin/status.h"
 #include "server/edge/control/control.h"
 #include "server/edge/monitor/metrics.h"

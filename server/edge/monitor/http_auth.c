@@ -6,7 +6,7 @@
  */
 #include "server/edge/monitor/http_auth.h"
 #include "proto/base/err.h"
-#include "proto/tls/secret.h"
+#include "proto/tls/crypto.h"
 #include "server/edge/security/audit.h"
 #include "server/edge/security/passwords.h"
 #include <assert.h>

@@ -9,7 +9,7 @@
  */
 #include "server/edge/monitor/https.h"
 #include "proto/base/err.h"
-#include "proto/tls/secret.h"
+#include "proto/tls/crypto.h"
 #include <gnutls/abstract.h>
 #include <gnutls/gnutls.h>
 #include <gnutls/x509.h>

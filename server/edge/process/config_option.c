@@ -4,7 +4,7 @@
  */
 #include "proto/base/chars.h"
 #include "proto/base/err.h"
-#include "proto/bucket.h"
+#include "proto/bucket_definition.h"
 #include "server/edge/process/config.h"
 #include "server/edge/process/joining.h"
 #include "storage/lmdb/store_lmdb.h"

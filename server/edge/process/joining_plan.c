@@ -1,7 +1,7 @@
 /* joining_plan: the options that follow from a join token. See joining.h. */
 #include "proto/base/chars.h"
 #include "proto/base/err.h"
-#include "proto/tls/secret.h"
+#include "proto/tls/crypto.h"
 #include "proto/tls/secret_file.h"
 #include "server/edge/process/disk.h"
 #include "server/edge/process/joining.h"

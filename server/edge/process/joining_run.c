@@ -7,7 +7,7 @@
 #include "proto/base/err.h"
 #include "proto/os/clocks.h"
 #include "proto/os/file.h"
-#include "proto/tls/secret.h"
+#include "proto/tls/crypto.h"
 #include "proto/tls/secret_file.h"
 #include "proto/tls/tls_blocking.h"
 #include "server/edge/process/disk.h"

@@ -1,5 +1,5 @@
 /* job: allocates jobs, and formats their errors. See job.h. */
-#include "proto/tls/secret.h"
+#include "proto/tls/crypto.h"
 #include "server/edge/redis/pipeline_impl.h"
 #include <stdlib.h>
 

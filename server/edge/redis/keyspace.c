@@ -21,7 +21,7 @@
 #include "server/core/redis/glob.h"
 #include "server/core/redis/scan_args.h"
 #include "server/edge/front/cursor_encrypt.h"
-#include "server/edge/redis/bucket.h"
+#include "server/edge/redis/bucket_lookup.h"
 #include "server/edge/redis/connection.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -58,7 +58,7 @@ struct lane {
     bool from_token;  /* the cursor is a token */
     size_t cursor_len;
     uint8_t cursor[LIMIT_CURSOR_BYTES];
-    struct buf keys; /* FLUSHDB: of its page, as a list of proto/range.h */
+    struct buf keys; /* FLUSHDB: of its page, as a list of proto/scan_bounds.h */
     struct slice undeleted;
     uint32_t n_deleting;
 };
@@ -73,7 +73,7 @@ struct walk {
     uint32_t n_lanes, n_busy;
     bool is_switched; /* the lanes end, and the walk begins anew */
     uint64_t n_seen, n_deleted;
-    struct buf found; /* a list of proto/range.h */
+    struct buf found; /* a list of proto/scan_bounds.h */
     struct lane lanes[LANES];
 };
 

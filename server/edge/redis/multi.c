@@ -1,8 +1,8 @@
 /* multi: MULTI, EXEC, DISCARD, WATCH and UNWATCH.
  *
  * An open MULTI keeps the jobs of its commands without running them. EXEC sends those on keys as
- * one batch (keys.c). Those about the connection run here once the batch has succeeded, and their
- * replies are interleaved with the others.
+ * one batch (key_dispatch.c). Those about the connection run here once the batch has succeeded, and
+ * their replies are interleaved with the others.
  *
  * A client may leave its MULTI open until the connection is closed as idle. So a command is queued
  * only if its user may run it, and all open MULTIs together get only a share of the worker's

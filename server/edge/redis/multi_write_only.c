@@ -1,9 +1,9 @@
 /* multi_write_only: MULTI for a user who may write its keys, but not read them all.
  *
- * A batch of commands reads its keys (keys.c). If a MULTI has only blind writes, it can be sent as
- * a transaction of plain puts and deletes instead, with one item for each key of each command. The
- * auth layer then redacts what the user may not see. Other users keep the batch, which on a single
- * key costs one sync instead of three.
+ * A batch of commands reads its keys (key_dispatch.c). If a MULTI has only blind writes, it can be
+ * sent as a transaction of plain puts and deletes instead, with one item for each key of each
+ * command. The auth layer then redacts what the user may not see. Other users keep the batch, which
+ * on a single key costs one sync instead of three.
  */
 #include "server/edge/redis/pipeline_impl.h"
 

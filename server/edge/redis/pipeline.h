@@ -4,7 +4,7 @@
 
 #include "proto/wire/wire.h"
 #include "server/base/list.h"
-#include "server/edge/redis/bucket.h"
+#include "server/edge/redis/bucket_lookup.h"
 
 struct redis_call;
 struct redis_conn;

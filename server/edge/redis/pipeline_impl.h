@@ -94,7 +94,7 @@ void retry_note_sent(struct redis_job *job);
 void retry_note_served(struct redis_conn *rc);
 void retry_deinit(struct pipeline_requests *requests);
 
-/* ---- keys.c, multi_key.c
+/* ---- key_dispatch.c, multi_key.c
  * -------------------------------------------------------------------------- */
 
 /* Commands that take effect at one instant. */

@@ -1,13 +1,13 @@
 /* retry: sends the requests of jobs, and retries them until they have an outcome.
  *
- * Writes follow the rule of wire/attempt.h, so none is applied twice. The worker is in this thread
- * and answers every attempt, so one is in doubt only if the answer says so. Each attempt carries
- * the deadline as `until`, so one that waits in a paused node does not start after its command was
- * answered.
+ * Writes follow the rule of wire/write_retry_rule.h, so none is applied twice. The worker is in
+ * this thread and answers every attempt, so one is in doubt only if the answer says so. Each
+ * attempt carries the deadline as `until`, so one that waits in a paused node does not start after
+ * its command was answered.
  */
 #include "proto/base/bytes.h"
 #include "proto/base/chars.h"
-#include "proto/wire/attempt.h"
+#include "proto/wire/write_retry_rule.h"
 #include "server/edge/loop/backoff.h"
 #include "server/edge/redis/pipeline_impl.h"
 #include <stdio.h>

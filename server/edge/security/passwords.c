@@ -20,7 +20,7 @@
 #include "proto/base/err.h"
 #include "proto/os/clocks.h"
 #include "proto/os/thread.h"
-#include "proto/tls/secret.h"
+#include "proto/tls/crypto.h"
 #include "server/base/list.h"
 #include "server/edge/security/login_throttle.h"
 #include <assert.h>

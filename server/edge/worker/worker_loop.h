@@ -3,7 +3,7 @@
 #ifndef QUOIT_EDGE_WORKER_LOOP_H
 #define QUOIT_EDGE_WORKER_LOOP_H
 
-#include "server/core/activity/recent.h"
+#include "server/core/activity/recent_rates.h"
 #include "server/core/activity/recorder.h"
 #include "server/core/seam/worker.h"
 #include "server/edge/front/auth.h"

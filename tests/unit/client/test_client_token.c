@@ -1,7 +1,7 @@
 /* Queries and their page tokens: what is accepted, and what is refused. */
 #include "tests/unit/test.h"
 
-#include "client/library/scan/query.h"
+#include "client/library/scan/query_args.h"
 #include "proto/base/err.h"
 
 #define BYTES(text) slice_of(text, sizeof(text) - 1)

@@ -4,7 +4,7 @@
 #include <signal.h>
 
 #include "client/command/import/precheck.h"
-#include "client/command/import/reader.h"
+#include "client/command/import/record_parser.h"
 #include "client/command/import/summary.h"
 #include "client/command/progress.h"
 

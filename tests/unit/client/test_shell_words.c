@@ -1,7 +1,7 @@
 /* The shell's words, and the wide characters in which they are edited. */
 #include "tests/unit/test.h"
 
-#include "client/command/shell/sql.h"
+#include "client/command/shell/sql_detect.h"
 #include "client/command/shell/wide_chars.h"
 #include "client/command/shell/words.h"
 

@@ -8,9 +8,9 @@
 #include "proto/base/number.h"
 #include "proto/level.h"
 #include "server/core/placement/balance_marks.h"
+#include "server/core/placement/choose_replicas.h"
 #include "server/core/placement/job.h"
 #include "server/core/placement/partitions.h"
-#include "server/core/placement/spread.h"
 #include "server/core/value/loads.h"
 
 static struct {

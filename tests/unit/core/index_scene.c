@@ -2,8 +2,8 @@
 #include "tests/unit/core/index_scene.h"
 
 #include "proto/level.h"
+#include "proto/query/field_path.h"
 #include "proto/query/index_value.h"
-#include "proto/query/path.h"
 #include "server/core/index/checkpoint.h"
 #include "server/core/request/global_index_entry.h"
 #include "server/core/ring/buckets.h"

@@ -6,7 +6,7 @@
 #ifndef QUOIT_TESTS_INDEX_SCENE_H
 #define QUOIT_TESTS_INDEX_SCENE_H
 
-#include "server/core/index/checkpoints.h"
+#include "server/core/index/build_complete_check.h"
 #include "server/core/seam/index_progress.h"
 #include "tests/unit/core/cluster.h"
 #include "tests/unit/core/own_ring.h"

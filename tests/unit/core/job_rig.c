@@ -1,7 +1,7 @@
 #include "job_rig.h"
 
 #include "proto/level.h"
-#include "server/core/placement/spread.h"
+#include "server/core/placement/choose_replicas.h"
 #include "server/core/register/register_recover.h"
 
 /* The level of the node whose step is under way; the rig itself reads all rings. */

@@ -4,7 +4,7 @@
 #define QUOIT_TESTS_UNIT_REDIS_SCENE_H
 
 #include "proto/base/err.h"
-#include "proto/collection.h"
+#include "proto/redis_collection.h"
 #include "tests/unit/core/redis_rig.h"
 #include "tests/unit/test.h"
 

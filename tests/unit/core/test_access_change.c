@@ -5,7 +5,7 @@
 #include "proto/level.h"
 #include "server/core/access/access.h"
 #include "server/core/access/access_change.h"
-#include "server/core/access/excerpt.h"
+#include "server/core/access/non_member_access.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/ring.h"
 

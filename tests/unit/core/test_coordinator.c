@@ -1,7 +1,7 @@
 /* test_coordinator: stories of single requests, told by their effects (story.h). */
+#include "server/core/request/background_read_repair.h"
 #include "server/core/request/hedge.h"
 #include "server/core/request/op.h"
-#include "server/core/request/write_back.h"
 #include "tests/unit/core/story.h"
 #include "tests/unit/test.h"
 

@@ -5,8 +5,8 @@
  * the node `followed`; `other` and `third` have the other slots.
  */
 #include "server/core/feed/feed.h"
+#include "server/core/upkeep/feed_journal.h"
 #include "server/core/upkeep/floor.h"
-#include "server/core/upkeep/journal.h"
 #include "tests/unit/core/cluster.h"
 #include "tests/unit/core/own_ring.h"
 

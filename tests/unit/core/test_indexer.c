@@ -3,8 +3,8 @@
 #include "proto/query/program_build.h"
 #include "server/core/index/indexer.h"
 #include "server/core/request/scan_merge.h"
+#include "server/core/upkeep/feed_journal.h"
 #include "server/core/upkeep/floor.h"
-#include "server/core/upkeep/journal.h"
 #include "server/core/upkeep/purge.h"
 #include "tests/unit/core/index_scene.h"
 

@@ -1,6 +1,6 @@
 /* test_partition_state: gets, puts and updates in buckets with partitions of their own, while these
  * are closed, wait, or are dropped under a request. */
-#include "proto/period.h"
+#include "proto/time_period.h"
 #include "tests/unit/core/own_scene.h"
 
 static void drop(struct scene *s, uint32_t bucket)

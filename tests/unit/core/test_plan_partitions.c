@@ -2,8 +2,8 @@
  * The rig checks in each ring that no slot is born, or begins to move, where it does not fit. */
 #include "placing.h"
 
-#include "server/core/membership/capacity.h"
-#include "server/core/placement/spread.h"
+#include "server/core/membership/cluster_limit_usage.h"
+#include "server/core/placement/choose_replicas.h"
 
 static struct wire_change pin(uint32_t bucket, const char *to, uint32_t replicas)
 {

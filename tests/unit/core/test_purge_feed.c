@@ -2,8 +2,8 @@
  * how both floors reach other slots. The stage is round.h; the default bucket has the feed.
  */
 #include "server/core/seam/range_count.h"
+#include "server/core/upkeep/feed_journal.h"
 #include "server/core/upkeep/floor.h"
-#include "server/core/upkeep/journal.h"
 #include "server/core/upkeep/purge.h"
 #include "tests/unit/core/fill_scene.h"
 #include "tests/unit/core/round.h"

@@ -4,7 +4,7 @@
  * written as "a c", the sort keys; then "..." if it has a cursor. Node 0 coordinates, and node 2 is
  * down, so nodes 0 and 1 are the slots that are read.
  */
-#include "proto/query/fold.h"
+#include "proto/query/partial_result.h"
 #include "proto/query/program_build.h"
 #include "proto/query/row.h"
 #include "tests/unit/core/cluster.h"

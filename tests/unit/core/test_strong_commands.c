@@ -6,7 +6,7 @@
 #include "tests/unit/core/txn_scene.h"
 
 #include "server/core/redis/run.h"
-#include "server/core/strong/batch.h"
+#include "server/core/strong/group_commit.h"
 
 #include <stdlib.h>
 

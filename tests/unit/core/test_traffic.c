@@ -4,7 +4,7 @@
 #include "cluster.h"
 #include "own_ring.h"
 #include "proto/base/number.h"
-#include "server/core/activity/recent.h"
+#include "server/core/activity/recent_rates.h"
 
 #define WORKERS 3u
 #define Q 64u

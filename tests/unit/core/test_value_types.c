@@ -1,7 +1,7 @@
 /* test_value_types: hashes and sets keep their type on every way through three nodes, and what
  * needs a string refuses them. The core never looks at their text, so "5" serves, which would pass
  * for a number. */
-#include "proto/query/document.h"
+#include "proto/query/json_parser.h"
 #include "tests/unit/core/txn_scene.h"
 
 #define MEND_MS (6u * CLUSTER_COMPARE_MS)

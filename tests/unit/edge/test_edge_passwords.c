@@ -1,7 +1,7 @@
 /* test_edge_passwords: verdicts, what they cost, and how many guesses an address gets. */
 #include "server/edge/security/passwords.h"
 
-#include "proto/tls/secret.h"
+#include "proto/tls/crypto.h"
 #include "server/edge/security/login_throttle.h"
 #include "tests/unit/test.h"
 

@@ -2,8 +2,8 @@
 #include "tests/unit/test.h"
 
 #include "proto/base/err.h"
+#include "proto/tls/crypto.h"
 #include "proto/tls/join_token.h"
-#include "proto/tls/secret.h"
 #include <stdio.h>
 
 static struct join_token sample(void)

@@ -1,6 +1,6 @@
 /* test_select: spans of order keys, cursors of own buckets, and selects on the wire. */
-#include "proto/cursor.h"
 #include "proto/order_span.h"
+#include "proto/scan_cursor.h"
 #include "proto/wire/wire.h"
 #include "tests/unit/test.h"
 

@@ -16,7 +16,7 @@
 #include "server/edge/control/admin/access_requests.h"
 
 #include "proto/level.h"
-#include "proto/tls/secret.h"
+#include "proto/tls/crypto.h"
 #include "server/edge/control/admin/admin.h"
 #include "server/edge/control/admin/answers.h"
 #include "server/edge/control/admin/change_audit.h"

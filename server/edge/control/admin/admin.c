@@ -19,7 +19,7 @@
  * step reaches the register first, the plan is made again from the newer ring, until the deadline.
  *
  * If buckets have partitions of their own, a plan, and a map with details, first wait for their
- * sizes (sizes.c). So does a list of indexes with details.
+ * sizes (partition_stats.c). So does a list of indexes with details.
  *
  * A plan that adds a node which is not known here yet waits up to ADMIN_NEWCOMER_MS for it:
  * operators add a node right after starting it.

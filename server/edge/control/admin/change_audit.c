@@ -4,9 +4,9 @@
 #include "server/edge/control/admin/change_audit.h"
 
 #include "proto/base/chars.h"
-#include "proto/period.h"
-#include "proto/query/path.h"
-#include "proto/tls/secret.h"
+#include "proto/query/field_path.h"
+#include "proto/time_period.h"
+#include "proto/tls/crypto.h"
 #include "proto/wire/steward_policy.h"
 #include "server/core/access/access_change.h"
 #include "server/core/access/permissions.h"

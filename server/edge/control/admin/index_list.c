@@ -6,7 +6,7 @@
 #include "server/core/ring/indexes.h"
 #include "server/edge/control/admin/answers.h"
 #include "server/edge/control/cluster/cluster.h"
-#include "server/edge/control/usage/sizes.h"
+#include "server/edge/control/usage/partition_stats.h"
 
 #include <stdio.h>
 

@@ -8,7 +8,7 @@
 #ifndef QUOIT_EDGE_PARTITION_LIST_H
 #define QUOIT_EDGE_PARTITION_LIST_H
 
-#include "server/edge/control/usage/sizes.h"
+#include "server/edge/control/usage/partition_stats.h"
 
 struct cluster;
 

@@ -8,9 +8,9 @@
  * here; plan_make finds all other faults. Making a plan changes nothing, so anybody may ask for one
  * at any time.
  *
- * The holders of a bucket's own partition tell its size (sizes.h). That of a shared one is an
- * estimate: the other bytes of the members that are up, divided evenly over their slots. Members
- * that are down are left out: their load may be unknown, or their slots replaced.
+ * The holders of a bucket's own partition tell its size (partition_stats.h). That of a shared one
+ * is an estimate: the other bytes of the members that are up, divided evenly over their slots.
+ * Members that are down are left out: their load may be unknown, or their slots replaced.
  */
 #include "server/edge/control/admin/planner.h"
 

@@ -3,7 +3,7 @@
  *     rings served, states of members --> +------------+ --> reports, to other nodes
  *     reports of other nodes -----------> | rebalancer | --> rings, to the register
  *     the workers' progress in filling -> |            | --> permits, to the workers
- *     the members' sizes (sizes.c) -----> |            | --> questions for sizes, to sizes.c
+ *     sizes (partition_stats.c) --------> |            | --> requests for sizes
  *     orders of operators (admin.c) ----> +------------+ --> outcomes of orders, to on_done
  *
  * The machine starts once a ring names this node. It is told only of members, and of each one as
@@ -21,7 +21,7 @@
 #include "server/core/register/register_recover.h"
 #include "server/core/ring/ring.h"
 #include "server/edge/control/cluster/cluster.h"
-#include "server/edge/control/usage/sizes.h"
+#include "server/edge/control/usage/partition_stats.h"
 #include "server/edge/worker/worker_loop.h"
 
 #include <inttypes.h>

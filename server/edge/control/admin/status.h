@@ -2,7 +2,7 @@
 #ifndef QUOIT_EDGE_STATUS_H
 #define QUOIT_EDGE_STATUS_H
 
-#include "server/core/membership/capacity.h"
+#include "server/core/membership/cluster_limit_usage.h"
 #include "server/core/membership/verdict.h"
 
 struct admin;

@@ -15,7 +15,7 @@
 #include "server/edge/control/cluster/form_driver_impl.h"
 
 #include "proto/base/err.h"
-#include "server/core/access/excerpt.h"
+#include "server/core/access/non_member_access.h"
 #include "server/edge/control/cluster/levels.h"
 #include "server/edge/loop/loop_resolve.h"
 #include "server/edge/process/test_env.h"

@@ -21,7 +21,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/err.h"
-#include "server/core/access/excerpt.h"
+#include "server/core/access/non_member_access.h"
 #include "server/core/membership/form.h"
 #include "server/core/register/register_facts.h"
 #include "server/core/ring/ring.h"

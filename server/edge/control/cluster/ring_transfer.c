@@ -1,7 +1,7 @@
 /* ring_transfer: see ring_transfer.h. Patches are made from the rings in ring_shelf.c. */
 #include "server/edge/control/cluster/ring_transfer.h"
 
-#include "server/core/access/excerpt.h"
+#include "server/core/access/non_member_access.h"
 #include "server/core/membership/verdict.h"
 #include "server/edge/control/cluster/cluster.h"
 

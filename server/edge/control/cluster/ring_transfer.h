@@ -30,7 +30,7 @@ void ring_transfer_announce(struct cluster *c);
 /* Asks a node for its ring. whole: a patch is not accepted. */
 void ring_transfer_ask(struct cluster *c, uint32_t node, bool whole);
 /* Replies with a patch, with the ring, or with `error` if that is not 0. A node that the ring does
- * not name is not told the users: see server/core/access/excerpt.h. */
+ * not name is not told the users: see server/core/access/non_member_access.h. */
 void ring_transfer_reply(struct cluster *c, const struct ring_request *request, int error);
 
 #endif

@@ -1,6 +1,6 @@
 /* index_stats: this node's build progress, lag and size for each secondary index. Nothing here
- * blocks: the store knows the local indexes, and sizes.c has already collected the workers'
- * progress on global ones. Control thread. */
+ * blocks: the store knows the local indexes, and partition_stats.c has already collected the
+ * workers' progress on global ones. Control thread. */
 #ifndef QUOIT_EDGE_INDEX_STATS_H
 #define QUOIT_EDGE_INDEX_STATS_H
 

@@ -2,7 +2,7 @@
 #ifndef QUOIT_EDGE_LOAD_H
 #define QUOIT_EDGE_LOAD_H
 
-#include "server/core/membership/skew.h"
+#include "server/core/membership/load_skew.h"
 #include "server/core/value/disk_watch.h"
 #include "server/edge/control/usage/latency_snapshot.h"
 #include "server/edge/control/usage/pauses.h"

@@ -4,7 +4,7 @@
 #define QUOIT_EDGE_TRAFFIC_H
 
 #include "server/core/activity/history.h"
-#include "server/core/activity/recent.h"
+#include "server/core/activity/recent_rates.h"
 #include "server/edge/control/usage/latency_snapshot.h"
 
 struct usage_tracker;

@@ -7,10 +7,10 @@
 #include "server/edge/control/usage/holdings.h"
 #include "server/edge/control/usage/limit_usage.h"
 #include "server/edge/control/usage/load.h"
+#include "server/edge/control/usage/partition_stats.h"
 #include "server/edge/control/usage/peer_health.h"
 #include "server/edge/control/usage/quotas.h"
 #include "server/edge/control/usage/rate_driver.h"
-#include "server/edge/control/usage/sizes.h"
 #include "server/edge/control/usage/traffic.h"
 
 struct usage_tracker {

@@ -1,0 +1,38 @@
+/* record_printer: prints the records of a scan, one line each: raw, as JSON, or as a table.
+ *
+ *   raw of scan     sort key TAB value; or the sort key alone
+ *   raw of ls       key, and TAB sort key if there is one; with values: key TAB sort key TAB value
+ *   raw of export   key TAB value; a record with a sort key, a hash and a set are left out
+ *
+ * In scan and ls, the value of a hash or set is followed by TAB and its type.
+ *
+ * Lines are collected, and written out together. So stdout ends with a whole line whenever no
+ * function of this file is running, and the process may end at any such time.
+ */
+#ifndef QUOIT_CLIENT_RECORD_PRINTER_H
+#define QUOIT_CLIENT_RECORD_PRINTER_H
+
+#include "client/command/cli.h"
+#include "client/command/text/lines.h"
+
+struct rows {
+    const struct cli *cli;
+    bool has_keys; /* the records are of many keys */
+    bool has_values;
+    bool is_export;
+    uint64_t n_rows;
+    uint64_t n_left_out; /* of a raw export: records with a sort key */
+    uint64_t n_typed;    /* of a raw export: the other hashes and sets, which are left out too */
+    uint64_t n_moments_lost; /* of a raw export: records printed without their expiry time */
+    struct buf lines;        /* not written yet */
+};
+
+void rows_deinit(struct rows *rows);
+
+/* Both return 0, -QUOIT_ERR_NO_MEMORY, or -QUOIT_ERR_IO if stdout takes no more. */
+int rows_add(struct rows *rows, const struct line_record *record);
+int rows_flush(struct rows *rows);
+/* Appends the record's line of an export to `out`, for a caller that orders the lines itself. */
+int rows_export_line(struct rows *rows, const struct line_record *record, struct buf *out);
+
+#endif

@@ -1,0 +1,149 @@
+/* unread_key_ranges: see unread_key_ranges.h. */
+#include "client/library/scan/unread_key_ranges.h"
+
+#include <stdlib.h>
+
+#include "proto/base/array.h"
+
+void subranges_deinit(struct subranges *p)
+{
+    for (size_t i = 0; i < p->n; i++)
+        free(p->list[i].bytes);
+    free(p->list);
+    *p = (struct subranges){0};
+}
+
+int subranges_add(struct subranges *p, struct order_span span, const struct position *position)
+{
+    struct slice at = position ? slice_of(position->bytes, position->len) : (struct slice){0};
+    struct subrange *grown = array_grow(p->list, &p->cap, p->n + 1, sizeof(*grown));
+    uint8_t *low, *high, *rest;
+
+    if (!grown)
+        return -ERR_NO_MEMORY;
+    p->list = grown;
+    low = malloc(span.low.len + span.high.len + at.len + 1);
+    if (!low)
+        return -ERR_NO_MEMORY;
+    high = slice_put(low, span.low);
+    rest = slice_put(high, span.high);
+    slice_put(rest, at);
+    p->list[p->n++] =
+        (struct subrange){.span = {slice_of(low, span.low.len), slice_of(high, span.high.len)},
+                          .at = slice_of(rest, at.len),
+                          .key_len = position ? position->key_len : 0,
+                          .bytes = low};
+    return 0;
+}
+
+struct position subrange_position(const struct subrange *subrange)
+{
+    struct position position = {0};
+
+    position_at_cursor(&position, subrange->at);
+    position.key_len = subrange->key_len;
+    return position;
+}
+
+/* ---- cutting ------------------------------------------------------------------------------- */
+
+/* The bound of a span at which a query enters it, and the one at which it leaves. */
+static struct slice *entry_of(struct order_span *span, bool reverse)
+{
+    return reverse ? &span->high : &span->low;
+}
+
+static struct slice *exit_of(struct order_span *span, bool reverse)
+{
+    return entry_of(span, !reverse);
+}
+
+/* Cuts where the second and each later partition begins. So a closed interval belongs to some
+ * subrange, and is asked for: it may have been opened since. */
+static int cut_span(struct order_span rest, const struct map *map, bool reverse, size_t n_max,
+                    struct subranges *ret)
+{
+    uint32_t partition = 0;
+
+    for (size_t i = 0; i < map->n_intervals && ret->n + 1 < n_max; i++) {
+        const struct map_interval *in = &map->intervals[reverse ? map->n_intervals - 1 - i : i];
+        struct order_span common = order_span_common(rest, in->span), before = rest;
+
+        if (!in->partition || order_span_is_empty(common))
+            continue;
+        *exit_of(&before, reverse) = *entry_of(&common, reverse);
+        if (partition && partition != in->partition &&
+            !slice_equal(*entry_of(&rest, reverse), *entry_of(&common, reverse))) {
+            if (subranges_add(ret, before, NULL) < 0)
+                return -ERR_NO_MEMORY;
+            *entry_of(&rest, reverse) = *entry_of(&common, reverse);
+        }
+        partition = in->partition;
+    }
+    return subranges_add(ret, rest, NULL);
+}
+
+/* A subrange that is begun stays whole: only a node can tell where its position lies. */
+int subranges_cut(const struct subranges *p, const struct map *map, bool reverse,
+                  struct subranges *ret)
+{
+    int r = 0;
+
+    for (size_t i = 0; i < p->n && r == 0; i++) {
+        struct position position = subrange_position(&p->list[i]);
+
+        if (!map || position.len > 0)
+            r = subranges_add(ret, p->list[i].span, &position);
+        else
+            r = cut_span(p->list[i].span, map, reverse, SUBRANGES_MAX - (p->n - 1 - i), ret);
+    }
+    return r;
+}
+
+/* ---- as spans ------------------------------------------------------------------------------ */
+
+int subranges_to_spans(const struct subranges *p, uint32_t first, struct spans *ret)
+{
+    int r = 0;
+
+    for (uint32_t i = 0; i < p->n && r == 0; i++) {
+        struct position position = subrange_position(&p->list[i]);
+
+        r = spans_add(ret, first + i, first + i, &position);
+    }
+    return r;
+}
+
+static int add_span(const struct subrange *list, size_t n, const struct position *position,
+                    bool reverse, struct subranges *ret)
+{
+    int r = 0;
+
+    for (size_t i = 0; i < n && r == 0; position = NULL) {
+        struct order_span joined = list[i++].span;
+
+        for (; i < n && !(position && position->len > 0); i++) {
+            struct order_span next = list[i].span;
+
+            if (!slice_equal(*exit_of(&joined, reverse), *entry_of(&next, reverse)))
+                break;
+            *exit_of(&joined, reverse) = *exit_of(&next, reverse);
+        }
+        r = subranges_add(ret, joined, position);
+    }
+    return r;
+}
+
+int subranges_left(const struct subranges *p, uint32_t first, const struct spans *left,
+                   bool reverse, struct subranges *ret)
+{
+    int r = 0;
+
+    for (size_t i = 0; i < left->n && r == 0; i++) {
+        const struct span *span = &left->list[i];
+
+        r = add_span(&p->list[span->first - first], span->last - span->first + 1, &span->position,
+                     reverse, ret);
+    }
+    return r;
+}

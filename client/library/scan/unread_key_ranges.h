@@ -1,0 +1,46 @@
+/* unread_key_ranges: the key intervals that a query has yet to read, in a bucket with its own
+ * partitions. Pure.
+ *
+ * A walk treats each subrange as a partition, and reads it with selects until a page has no cursor.
+ * That is correct however the bucket is partitioned. So the partition map is used only to split the
+ * subranges for parallel reads on several nodes, and may be stale or missing.
+ */
+#ifndef QUOIT_CLIENT_UNREAD_KEY_RANGES_H
+#define QUOIT_CLIENT_UNREAD_KEY_RANGES_H
+
+#include "client/library/scan/partition_span.h"
+#include "client/library/session/map_cache.h"
+
+/* Subranges of one query: a gap for each partition, and a subrange between any two. */
+#define SUBRANGES_MAX (2u * LIMIT_PARTITIONS_MAX)
+
+struct subrange {
+    struct order_span span;
+    struct slice at;  /* the bytes of a position (partition_span.h); empty: not begun */
+    uint16_t key_len; /* of that position */
+    uint8_t *bytes;   /* holds all three slices */
+};
+
+/* In the direction of the query. Zeroed: none. */
+struct subranges {
+    struct subrange *list;
+    size_t n, cap;
+};
+
+void subranges_deinit(struct subranges *p);
+/* Appends a copy. `position` may be NULL. 0, or -ERR_NO_MEMORY with the list unchanged. */
+int subranges_add(struct subranges *p, struct order_span span, const struct position *position);
+struct position subrange_position(const struct subrange *subrange);
+
+/* The rest append to an empty list, which is the caller's also after -ERR_NO_MEMORY. */
+
+/* Cuts the subranges that are not begun between the partitions of the map, which may be NULL. */
+int subranges_cut(const struct subranges *p, const struct map *map, bool reverse,
+                  struct subranges *ret);
+/* The subranges as the spans of a walk, in which the first has the number `first`. */
+int subranges_to_spans(const struct subranges *p, uint32_t first, struct spans *ret);
+/* The subranges that such spans leave. Neighbours that are not begun become one again. */
+int subranges_left(const struct subranges *p, uint32_t first, const struct spans *left,
+                   bool reverse, struct subranges *ret);
+
+#endif

@@ -1,0 +1,317 @@
+/* execute: executes a prepared query, and builds the result rows. See select_state.h.
+ *
+ * The walk delivers each page exactly once, however often it was requested, and that is when its
+ * partial aggregates (its fold) and counters are merged. Records stay in the walk's pages until the
+ * application consumes their rows.
+ */
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "client/select/select_state.h"
+#include "proto/base/bytes.h"
+#include "proto/base/chars.h"
+#include "proto/base/number.h"
+#include "proto/query/row.h"
+
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+
+int select_fail(struct quoit_select *s, int code, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(s->text, sizeof(s->text), format, args);
+    va_end(args);
+    s->code = code;
+    s->phase = SELECT_ENDED;
+    s->has_failed = true;
+    if (s->reader)
+        walk_stop(&s->reader->walk, code, slice_str(s->text));
+    return code;
+}
+
+int select_submit(struct quoit_select *s, struct session_request *req)
+{
+    req->wire.level = (enum wire_level)s->options.level;
+    req->wire.trace_id = s->trace_id;
+    req->timeout_ms = s->options.timeout_ms;
+    req->lane = s->options.lane;
+    req->flags = s->options.flags | SESSION_BULK;
+    req->told = s;
+    return session_submit(&s->q->session, client_uv_clock(), req);
+}
+
+void select_interrupt(struct quoit_select *s, int code, const char *text)
+{
+    if (s->phase == SELECT_ENDED)
+        return;
+    session_withdraw(&s->q->session, s);
+    if (s->phase != SELECT_READING) {
+        select_fail(s, code, "%s", text);
+        return;
+    }
+    walk_abandon(&s->reader->walk, code, slice_str(text));
+    s->code = s->join.code = code;
+    if (text != s->join.text)
+        chars_copy(s->join.text, sizeof(s->join.text), slice_str(text));
+}
+
+/* ---- values -------------------------------------------------------------------------------- */
+
+static struct quoit_value text_value(enum quoit_value_kind kind, struct slice text)
+{
+    return (struct quoit_value){
+        .kind = kind, .text = text.len ? (const char *)text.data : "", .text_len = text.len};
+}
+
+static struct quoit_value value_of(const struct datum *d, char digits[DECIMAL_TEXT_BYTES])
+{
+    struct quoit_value v;
+
+    switch (d->type) {
+    case DATUM_NULL:
+        return text_value(QUOIT_VALUE_NULL, slice_str("null"));
+    case DATUM_BOOLEAN:
+        v = text_value(QUOIT_VALUE_BOOL, slice_str(d->boolean ? "true" : "false"));
+        v.integer = d->boolean;
+        return v;
+    case DATUM_STRING:
+        return text_value(QUOIT_VALUE_STRING, d->bytes);
+    case DATUM_ARRAY:
+    case DATUM_OBJECT:
+        return text_value(QUOIT_VALUE_JSON, d->bytes);
+    default:
+        v = text_value(d->type == DATUM_INTEGER ? QUOIT_VALUE_INTEGER
+                       : d->type == DATUM_REAL  ? QUOIT_VALUE_DOUBLE
+                                                : QUOIT_VALUE_BIG,
+                       slice_of(digits, decimal_print(d, digits)));
+        v.integer = d->type == DATUM_INTEGER ? d->integer : 0;
+        v.number = datum_double(d);
+        return v;
+    }
+}
+
+static struct quoit_value stored_value(struct slice value)
+{
+    struct datum whole;
+
+    if (!document_get(value, path_of_root(PATH_VALUE), &whole))
+        return text_value(QUOIT_VALUE_BYTES, value);
+    slice_take_text(&value, BYTE_ORDER_MARK);
+    return text_value(QUOIT_VALUE_JSON, value);
+}
+
+/* Fills the row from the items of a record or group. Returns as select_join. */
+static int make_row(struct quoit_select *s, const struct datum *own)
+{
+    const struct statement *st = &s->statement;
+    struct datum joined[PROGRAM_ITEMS_MAX];
+    int e = st->other[0] ? select_join(s, &own[st->join_item], joined) : 0;
+
+    if (e < 0)
+        select_interrupt(s, e, s->join.text);
+    for (size_t i = 0; e == 0 && i < st->n_columns; i++) {
+        const struct statement_column *column = &st->columns[i];
+        const struct datum *d = column->is_joined ? &joined[column->item] : &own[column->item];
+
+        s->row[i] = column->is_stored && d->type == DATUM_STRING ? stored_value(d->bytes)
+                                                                 : value_of(d, s->numbers[i]);
+    }
+    return e;
+}
+
+/* ---- reading ------------------------------------------------------------------------------- */
+
+static void check_folded(struct quoit_select *s, int e)
+{
+    if (e == -ERR_FULL)
+        select_fail(s, -ERR_REFUSED,
+                    s->statement.program.is_grouped
+                        ? "the groups take more than %zu MiB: narrow the condition, or group by "
+                          "fields that have fewer values"
+                        : "the sorted rows take more than %zu MiB: add a LIMIT, narrow the "
+                          "condition, or leave out ORDER BY",
+                    SELECT_FOLD_BYTES_MAX >> 20);
+    else if (e == -ERR_BAD_REQUEST)
+        select_fail(s, -ERR_INTERNAL, SELECT_UNREADABLE);
+    else if (e < 0)
+        select_fail(s, e, "%s", err_text(e));
+}
+
+static void take_page(void *ctx, const struct wire_scan_result *page)
+{
+    struct quoit_select *s = ctx;
+
+    s->has_page = true;
+    diagnostics_add(&s->diagnostics, page);
+    if (s->fold && page->folded.len > 0)
+        check_folded(s, fold_merge(s->fold, page->folded));
+}
+
+/* The tally does not show this: a newer node may have answered the repeated request. */
+static void note_simplified(void *ctx, const struct session_done *done, uint64_t sent_ms)
+{
+    struct quoit_select *s = ctx;
+
+    s->diagnostics.has_old_page |= done->is_simplified;
+}
+
+static void end_reading(struct quoit_select *s)
+{
+    int code = s->reader ? reader_outcome(s->reader) : 0;
+    struct quoit_progress progress;
+
+    if (s->code == 0 && code < 0 && select_plans_anew(s, code))
+        return;
+    if (code < 0) {
+        reader_progress(s->reader, &progress);
+        if (progress.n_gaps == 0 || (!s->has_page && code != -ERR_CLOSED &&
+                                     (page_retry_is_final(code) || code == -ERR_REFUSED))) {
+            select_fail(s, code, "%s", progress.n_gaps ? progress.gaps[0].text : progress.text);
+            return;
+        }
+        select_describe_gaps(s);
+    }
+    s->code = code < 0 && s->code < 0 ? s->code : code;
+    s->phase = s->fold && (s->has_page || code == 0) ? SELECT_GIVING : SELECT_ENDED;
+    diagnostics_warn(&s->diagnostics, &s->statement);
+    if (s->phase == SELECT_GIVING)
+        check_folded(s, fold_finish(s->fold, &s->n_folded_rows));
+}
+
+static void begin_reading(struct quoit_select *s)
+{
+    const struct program *p = &s->plan.program;
+    struct walk_config config;
+    uint32_t n_all, n_needed;
+
+    select_reach(s, &n_all, &n_needed);
+    if (s->max_partitions && n_needed > s->max_partitions) {
+        select_fail(s, -ERR_REFUSED,
+                    "the query would ask %u partitions, and at most %u are allowed: narrow it by "
+                    "_key or a global index, or allow more",
+                    n_needed, s->max_partitions);
+        return;
+    }
+    s->phase = SELECT_READING;
+    if (program_folds(p) &&
+        !(s->fold = fold_new(p, mix_u64(s->q->session.config.seed), SELECT_FOLD_BYTES_MAX))) {
+        check_folded(s, -ERR_NO_MEMORY);
+    } else if (!s->reader) {
+        end_reading(s);
+    } else {
+        config = reader_config(s->reader);
+        config.deadline_ms = s->deadline_ms;
+        config.window = s->parallel;
+        config.on_kept = take_page;
+        config.ctx = s->reader->ctx = s;
+        s->reader->on_page = note_simplified;
+        check_folded(s, reader_start(s->reader, &config));
+    }
+}
+
+static bool see_first(void *ctx, const struct quoit_record *record)
+{
+    *(struct quoit_record *)ctx = *record;
+    return false;
+}
+
+/* The keys of a record as one string. */
+static struct slice name_of(const struct key *key, uint8_t room[2 + 2 * LIMIT_KEY_BYTES])
+{
+    bytes_put_be(room, key->partition.len, 2);
+    return slice_of(room,
+                    (size_t)(slice_put(slice_put(room + 2, key->partition), key->sort) - room));
+}
+
+/* Returns 0 with a row, SELECT_WAIT, or QUOIT_END if it has given no row. */
+static int use_record(struct quoit_select *s, const struct key *key, struct slice value)
+{
+    const struct program *p = &s->plan.program;
+    struct datum own[PROGRAM_ITEMS_MAX];
+
+    if (s->fold) {
+        diagnostics_add_match(&s->diagnostics, p, key, value);
+        check_folded(s, s->plan.may_repeat ? fold_add(s->fold, key, value) : -ERR_BAD_REQUEST);
+        return QUOIT_END;
+    }
+    if (p->n_items == 0) {
+        own[0] = datum_string(key->partition);
+        own[1] = datum_string(key->sort);
+        own[2] = datum_string(value);
+    } else if (!row_unpack(value, p->n_items, own)) {
+        return select_fail(s, -ERR_INTERNAL, SELECT_UNREADABLE);
+    }
+    return make_row(s, own);
+}
+
+/* The walk has a record. It is taken only once it has been used. */
+static int take_record(struct quoit_select *s)
+{
+    struct walk *w = &s->reader->walk;
+    uint8_t room[2 + 2 * LIMIT_KEY_BYTES];
+    struct quoit_record record = {0};
+    struct key key;
+    bool is_repeat;
+    int e;
+
+    walk_look_ahead(w, see_first, &record);
+    key = (struct key){.partition = slice_of(record.key, record.key_len),
+                       .sort = slice_of(record.sort_key, record.sort_key_len)};
+    is_repeat = s->plan.may_repeat && key_set_find(&s->seen, name_of(&key, room));
+    e = is_repeat ? QUOIT_END : use_record(s, &key, slice_of(record.value, record.value_len));
+    if (e < 0 || e == SELECT_WAIT)
+        return e;
+    walk_take(w, &record);
+    if (is_repeat)
+        walk_discount(w);
+    else if (s->plan.may_repeat && s->seen.bytes < SELECT_SEEN_BYTES_MAX)
+        key_set_add(&s->seen, name_of(&key, room));
+    return e;
+}
+
+static int read_on(struct quoit_select *s)
+{
+    enum walk_step step = reader_advance(s->reader);
+
+    if (step == WALK_WAIT)
+        return SELECT_WAIT;
+    if (step == WALK_END) {
+        end_reading(s);
+        return QUOIT_END;
+    }
+    if (s->reader->walk.taken.key_len == 0) /* the nodes work while the program does */
+        reader_poll(s->reader, 0);
+    return s->phase == SELECT_READING ? take_record(s) : QUOIT_END;
+}
+
+static int give_folded(struct quoit_select *s)
+{
+    struct datum own[PROGRAM_ITEMS_MAX];
+
+    if (s->n_rows >= s->n_folded_rows || s->n_rows >= s->statement.limit) {
+        s->phase = SELECT_ENDED;
+        return QUOIT_END;
+    }
+    if (!row_unpack(fold_row(s->fold, s->n_rows), s->statement.program.n_items, own))
+        return select_fail(s, -ERR_INTERNAL, SELECT_UNREADABLE);
+    return make_row(s, own);
+}
+
+int select_next_row(struct quoit_select *s)
+{
+    while (s->phase != SELECT_ENDED) {
+        int e = select_prepare(s);
+
+        if (e == 0 && s->phase == SELECT_PREPARING) {
+            begin_reading(s);
+            continue;
+        }
+        if (e == 0)
+            e = s->phase == SELECT_READING ? read_on(s) : give_folded(s);
+        s->n_rows += e == 0;
+        if (e == 0 || e == SELECT_WAIT)
+            return e;
+    }
+    return QUOIT_END;
+}

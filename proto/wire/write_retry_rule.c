@@ -1,0 +1,46 @@
+/* write_retry_rule: see write_retry_rule.h. */
+#include "proto/wire/write_retry_rule.h"
+
+#include "proto/base/number.h"
+
+/* If the latest attempt was applied, its version is above `first`. Raising doubt_last is always
+ * safe: it only makes the leader take a higher term. */
+static void add_doubt(struct wire_attempt *a, uint64_t first)
+{
+    a->doubt_first = a->doubt_first ? min_u64(a->doubt_first, first) : first;
+    a->doubt_last = max_u64(max_u64(a->doubt_last, a->mark), a->doubt_first);
+}
+
+void attempt_unanswered(struct wire_attempt *a)
+{
+    add_doubt(a, a->mark);
+}
+
+enum attempt_verdict attempt_answered(struct wire_attempt *a, enum wire_op op, bool writes,
+                                      const struct wire_error *e)
+{
+    switch (e->code) {
+    case ERR_TERM:
+        return ATTEMPT_NEW_MARK;
+    case ERR_UNKNOWN_OUTCOME:
+    case ERR_INTERNAL:
+        if (!writes)
+            return ATTEMPT_NO_EFFECT;
+        add_doubt(a, e->retryable && e->limit && op != OP_TXN ? e->limit : a->mark);
+        return e->retryable && e->code != ERR_INTERNAL ? ATTEMPT_IN_DOUBT : ATTEMPT_UNKNOWN;
+    case ERR_NOT_NUMBER: /* these three come from a leader that has ruled out earlier attempts */
+    case ERR_OVERFLOW:
+    case ERR_WRONG_TYPE:
+    case ERR_NOT_STRONG: /* a bucket's kind never changes */
+        return op == OP_UPDATE || op == OP_TXN ? ATTEMPT_REFUSED : ATTEMPT_NO_EFFECT;
+    default:
+        return ATTEMPT_NO_EFFECT;
+    }
+}
+
+/* The id selects the partition of the decision record, which may be down, so a new id is better.
+ * But attempts in doubt are found by their id, and a new mark is valid for that partition only. */
+bool attempt_needs_txn_id(const struct wire_attempt *a, uint64_t new_mark)
+{
+    return !attempt_is_in_doubt(a) && !new_mark;
+}

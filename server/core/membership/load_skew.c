@@ -1,0 +1,186 @@
+/* load_skew: see load_skew.h. */
+#include "server/core/membership/load_skew.h"
+
+#include "proto/base/number.h"
+#include "proto/wire/steward_policy.h"
+#include "server/core/placement/key_bounds.h"
+#include "server/core/ring/buckets.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+/* The most that one look counts for: nothing is known of a time in which this node stood still. */
+#define LOOK_MS_MAX 2000u
+
+#define ADVICE "quoit admin hot says why, and whether quoit admin balance --by load helps"
+
+struct scene {
+    const struct ring *ring;
+    const struct skew_member *members, *end;
+    uint64_t total;   /* requests per second */
+    uint32_t percent; /* of each threshold: lower while there is a note */
+};
+
+static bool reaches(const struct scene *s, uint64_t value, uint64_t threshold)
+{
+    return value * 100 >= threshold * s->percent;
+}
+
+/* Rates from other nodes are capped, so that no product overflows. */
+static uint64_t rate_of(const struct skew_member *m, uint32_t permille)
+{
+    return m->is_up ? min_u64(m->ops_per_s, UINT32_MAX) * min_u64(permille, 1000) / 1000 : 0;
+}
+
+/* The partitions among which this one's requests could be spread; 0 if the ring has no such
+ * partition. A time bucket is written in one period only. */
+static uint64_t n_siblings(const struct ring *ring, uint32_t partition, struct slice *ret_bucket)
+{
+    const struct wire_ring *wire = ring_wire(ring);
+    const struct wire_bound *bound;
+    struct bucket bucket;
+    size_t first, end;
+
+    *ret_bucket = (struct slice){0};
+    if (partition < wire_ring_n_shared(wire))
+        return wire_ring_n_shared(wire);
+    bound = partition < wire->n_partitions ? ring_bound(ring, partition) : NULL;
+    if (!bound)
+        return 0;
+    bucket = wire_ring_bucket(wire, (size_t)buckets_find(wire, bound->bucket));
+    *ret_bucket = bucket.name;
+    if (policy_of(&bucket)->every)
+        return max_u64(policy_of(&bucket)->parts, 1);
+    end = key_bounds_find(wire, (struct cut){.bucket = bound->bucket}, &first);
+    return end - first;
+}
+
+/* ---- a key or a partition ------------------------------------------------------------------ */
+
+struct hot {
+    uint32_t partition;
+    uint64_t rate, key_rate;
+};
+
+static struct hot find_hottest(const struct scene *s)
+{
+    struct hot hottest = {0};
+
+    for (const struct skew_member *m = s->members; m < s->end; m++) {
+        struct hot h = {.partition = m->hot_partition};
+
+        for (const struct skew_member *other = m; m->hot_permille && other < s->end; other++) {
+            if (other->hot_partition != h.partition)
+                continue;
+            h.rate += rate_of(other, other->hot_permille);
+            h.key_rate += rate_of(other, other->hot_key_permille);
+        }
+        if (h.rate > hottest.rate)
+            hottest = h;
+    }
+    return hottest;
+}
+
+static bool is_hot(const struct scene *s, uint64_t rate)
+{
+    return reaches(s, rate, SKEW_RATE_MIN) && reaches(s, rate * 1000, s->total * SKEW_PERMILLE);
+}
+
+static bool can_spread(const struct ring *ring, uint32_t partition)
+{
+    const struct wire_bound *bound =
+        partition < wire_ring_n_shared(ring_wire(ring)) ? NULL : ring_bound(ring, partition);
+
+    return !bound ||
+           (bucket_scheme(bound->bucket) != SCHEME_RANGE && !ring_hides(ring, bound->bucket));
+}
+
+static bool tell_hot(const struct scene *s, struct skew *ret)
+{
+    struct hot h = find_hottest(s);
+    struct slice bucket;
+    uint64_t n = n_siblings(s->ring, h.partition, &bucket), rate;
+    bool is_key = is_hot(s, h.key_rate);
+
+    if (n == 0 ||
+        !(is_key || (is_hot(s, h.rate) && reaches(s, h.rate * n, s->total * SKEW_FACTOR))))
+        return false;
+    rate = is_key ? h.key_rate : h.rate;
+    snprintf(ret->text, sizeof(ret->text),
+             "requests have been uneven for over a minute: %spartition %u%s%s gets %" PRIu64
+             " %% of all, %" PRIu64 " a second",
+             is_key ? "one key in " : "", h.partition, bucket.len ? " of " : "",
+             key_bounds_show(bucket).s, rate * 100 / max_u64(s->total, 1), rate);
+    ret->advice = ADVICE;
+    if (is_key)
+        ret->advice =
+            can_spread(s->ring, h.partition)
+                ? "quoit admin hot names the key, and suggests a fix: for writes, --spread"
+                : "quoit admin hot names the key, and suggests a fix";
+    return true;
+}
+
+/* ---- a member ------------------------------------------------------------------------------ */
+
+/* A bucket with few partitions cannot keep all members equally busy. */
+static bool serves_few_partitions(const struct scene *s, const struct skew_member *m)
+{
+    struct slice bucket;
+
+    return m->hot_permille &&
+           n_siblings(s->ring, m->hot_partition, &bucket) <
+               2 * (uint64_t)ring_wire(s->ring)->n_members &&
+           bucket.len > 0;
+}
+
+static bool tell_member(const struct scene *s, struct skew *ret)
+{
+    const struct wire_ring *wire = ring_wire(s->ring);
+    uint64_t weights = 0;
+
+    for (size_t i = 0; i < wire->n_members; i++)
+        weights += s->members[i].is_up ? wire->members[i].weight : 0;
+    for (size_t i = 0; i < wire->n_members; i++) {
+        uint64_t rate = rate_of(&s->members[i], 1000), weight = wire->members[i].weight;
+
+        if (!reaches(s, rate, SKEW_RATE_MIN) || weight == 0 || weight == weights ||
+            !reaches(s, rate, (s->total - rate) * weight * SKEW_FACTOR / (weights - weight)) ||
+            serves_few_partitions(s, &s->members[i]))
+            continue;
+        snprintf(ret->text, sizeof(ret->text),
+                 "requests have been uneven for over a minute: clients send %" PRIu64
+                 " %% of all to %s, %" PRIu64 " a second",
+                 rate * 100 / max_u64(s->total, 1), key_bounds_show(wire->members[i].name).s, rate);
+        ret->advice = ADVICE;
+        return true;
+    }
+    return false;
+}
+
+/* ---- how long ------------------------------------------------------------------------------ */
+
+void skew_look(struct skew *s, const struct ring *ring, const struct skew_member *members,
+               uint64_t now_ms)
+{
+    struct scene scene = {ring, members, members + ring_wire(ring)->n_members, 0,
+                          s->is_noted ? 75 : 100};
+    uint64_t passed_ms = s->looked_ms ? min_u64(minus_u64(now_ms, s->looked_ms), LOOK_MS_MAX) : 0;
+
+    for (const struct skew_member *m = members; m < scene.end; m++)
+        scene.total += rate_of(m, 1000);
+    s->looked_ms = now_ms;
+    if (tell_hot(&scene, s) || tell_member(&scene, s))
+        s->sum_ms = min_u64(s->sum_ms + passed_ms, SKEW_LASTING_MS);
+    else
+        s->sum_ms = minus_u64(s->sum_ms, SKEW_FADE * passed_ms);
+    s->is_noted = s->sum_ms == SKEW_LASTING_MS || (s->is_noted && s->sum_ms > 0);
+}
+
+/* Of no member: a command that does not know this note then finds each member sound. */
+bool skew_note(const struct skew *s, struct wire_problem *ret)
+{
+    if (s->is_noted)
+        *ret = (struct wire_problem){
+            .kind = PROBLEM_SKEW, .text = slice_str(s->text), .advice = slice_str(s->advice)};
+    return s->is_noted;
+}

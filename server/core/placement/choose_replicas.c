@@ -1,0 +1,391 @@
+/* choose_replicas: see choose_replicas.h.
+ *
+ * A move is made only if it lowers, in this order: the replicas of a partition that share a zone;
+ * the sum of n (n + 1) / weight over the members, with n their slots of one bucket; the same sum
+ * for the slots of all buckets. So balancing ends, and a second run moves nothing.
+ */
+#include "server/core/placement/choose_replicas.h"
+
+#include "proto/base/array.h"
+#include "proto/base/number.h"
+#include "server/core/placement/balance_marks.h"
+
+/* A pass moves at most one slot of each partition, so LIMIT_SLOTS_MAX passes do nearly all that can
+ * be done. The bound keeps the largest plan short. */
+#define PASSES_MAX (4u * LIMIT_SLOTS_MAX)
+
+bool spread_fits(const struct wire_member *member, struct slice tag)
+{
+    return tag.len ? wire_member_has_tag(member, tag) : !member->is_only;
+}
+
+uint32_t spread_n_fit(const struct wire_member *members, size_t n_members, struct slice tag)
+{
+    uint32_t n = 0;
+
+    for (size_t i = 0; i < n_members; i++)
+        n += members[i].weight > 0 && spread_fits(&members[i], tag);
+    return n;
+}
+
+uint32_t spread_n_needed(const struct wire_member *members, size_t n_members, uint32_t n_replicas)
+{
+    uint32_t n = 0;
+
+    for (size_t i = 0; i < n_members; i++)
+        n += members[i].weight > 0;
+    return min_u32(n, n_replicas);
+}
+
+uint32_t spread_n_pairs(const struct wire_member *members, const uint32_t *row, uint32_t n_slots)
+{
+    uint32_t n = 0;
+
+    for (uint32_t a = 0; a < n_slots; a++)
+        for (uint32_t b = 0; b < a && row[a] != SPREAD_NONE; b++)
+            n += row[b] != SPREAD_NONE && slice_equal(members[row[a]].zone, members[row[b]].zone);
+    return n;
+}
+
+bool spread_has_twice(const uint32_t *row, uint32_t n_slots)
+{
+    for (uint32_t slot = 0; slot < n_slots; slot++)
+        if (row[slot] != SPREAD_NONE && array_has_u32(row, slot, row[slot]))
+            return true;
+    return false;
+}
+
+bool spread_suits(const struct wire_member *members, const uint32_t *row, uint32_t n_slots,
+                  uint32_t slot, uint32_t member)
+{
+    int n_more = 0;
+
+    for (uint32_t k = 0; k < n_slots; k++) {
+        if (row[k] == member)
+            return false;
+        if (k != slot && row[k] != SPREAD_NONE)
+            n_more += slice_equal(members[row[k]].zone, members[member].zone) -
+                      slice_equal(members[row[k]].zone, members[row[slot]].zone);
+    }
+    return n_more <= 0;
+}
+
+/* ---- counting ------------------------------------------------------------------------------ */
+
+static uint32_t *row_of(const struct spread *s, const struct wire_bound *bound)
+{
+    return &s->table[(size_t)bound->partition * s->n_slots];
+}
+
+static struct slice tag_of(const struct spread *s, const struct wire_bound *bound)
+{
+    return wire_own_row(s->ring, bound->partition)->tag;
+}
+
+static bool is_up(const struct spread *s, uint32_t member)
+{
+    return !s->up || s->up[member];
+}
+
+/* The bucket's first bound; *ret_end lies behind its last. */
+static const struct wire_bound *bounds_of(const struct spread *s, uint32_t bucket,
+                                          const struct wire_bound **ret_end)
+{
+    const struct wire_bound *all = s->ring->bounds, *end = all + s->ring->n_bounds;
+    const struct wire_bound *first =
+        all + wire_bounds_find(all, s->ring->n_bounds, bucket, (struct slice){0});
+
+    for (*ret_end = first; *ret_end < end && (*ret_end)->bucket == bucket;)
+        ++*ret_end;
+    return first;
+}
+
+/* Where the slot counts. It has a holder. */
+static struct spread_load *home_of(struct spread *s, uint32_t partition, uint32_t slot)
+{
+    return &s->loads[balance_marks_home(s->ring, s->members, s->n_members, partition, slot,
+                                        s->table[(size_t)partition * s->n_slots + slot])];
+}
+
+static void count_bucket(struct spread *s, uint32_t bucket)
+{
+    const struct wire_bound *end;
+
+    if (s->bucket == bucket)
+        return;
+    s->bucket = bucket;
+    for (size_t i = 0; i < s->n_members; i++)
+        s->loads[i].n_in_bucket = 0;
+    for (const struct wire_bound *b = bounds_of(s, bucket, &end); b < end; b++)
+        for (uint32_t slot = 0; b->partition && slot < s->n_slots; slot++)
+            if (row_of(s, b)[slot] != SPREAD_NONE)
+                home_of(s, b->partition, slot)->n_in_bucket++;
+}
+
+void spread_begin(struct spread *s)
+{
+    s->bucket = 0;
+    for (uint32_t i = 0; i < s->n_members; i++) {
+        s->loads[i] = (struct spread_load){0};
+        while (!slice_equal(s->members[s->loads[i].zone].zone, s->members[i].zone))
+            s->loads[i].zone++;
+    }
+    for (size_t k = (size_t)wire_ring_n_shared(s->ring) * s->n_slots;
+         k < (size_t)s->ring->n_partitions * s->n_slots; k++) {
+        if (s->table[k] == SPREAD_NONE)
+            continue;
+        home_of(s, (uint32_t)(k / s->n_slots), (uint32_t)(k % s->n_slots))->n_in_all++;
+        s->loads[s->table[k]].bytes += s->bytes ? s->bytes[k / s->n_slots] : 0;
+    }
+}
+
+void spread_set(struct spread *s, const struct wire_bound *bound, uint32_t slot, uint32_t member)
+{
+    uint64_t bytes = s->bytes ? s->bytes[bound->partition] : 0;
+    uint32_t *holder = &row_of(s, bound)[slot];
+
+    count_bucket(s, bound->bucket);
+    if (*holder != SPREAD_NONE) {
+        home_of(s, bound->partition, slot)->n_in_bucket--;
+        home_of(s, bound->partition, slot)->n_in_all--;
+        s->loads[*holder].bytes -= bytes;
+    }
+    *holder = member;
+    if (member != SPREAD_NONE) {
+        home_of(s, bound->partition, slot)->n_in_bucket++;
+        home_of(s, bound->partition, slot)->n_in_all++;
+        s->loads[member].bytes += bytes;
+    }
+}
+
+/* ---- choosing ------------------------------------------------------------------------------ */
+
+static int compare(unsigned __int128 a, unsigned __int128 b)
+{
+    return (a > b) - (a < b);
+}
+
+/* Compares x / the weight of member a with y / that of member b. */
+static int by_weight(const struct spread *s, uint32_t a, uint64_t x, uint32_t b, uint64_t y)
+{
+    return compare((unsigned __int128)x * s->members[b].weight,
+                   (unsigned __int128)y * s->members[a].weight);
+}
+
+static uint32_t n_in_zone(const struct spread *s, const uint32_t *row, uint32_t member)
+{
+    uint32_t n = 0;
+
+    for (uint32_t slot = 0; slot < s->n_slots; slot++)
+        n += row[slot] != SPREAD_NONE && s->loads[row[slot]].zone == s->loads[member].zone;
+    return n;
+}
+
+/* Negative: member a suits a further slot of the row better than b. Neither has a slot of it. */
+static int compare_members(const struct spread *s, const uint32_t *row, uint32_t a, uint32_t b,
+                           bool weighs_bytes)
+{
+    const struct spread_load *x = &s->loads[a], *y = &s->loads[b];
+    int order = compare(n_in_zone(s, row, a), n_in_zone(s, row, b));
+
+    if (order == 0)
+        order = compare(is_up(s, b), is_up(s, a));
+    if (order == 0)
+        order = by_weight(s, a, x->n_in_bucket + 1, b, y->n_in_bucket + 1);
+    if (order == 0 && weighs_bytes)
+        order = by_weight(s, a, x->bytes, b, y->bytes);
+    return order ? order : by_weight(s, a, x->n_in_all + 1, b, y->n_in_all + 1);
+}
+
+/* The search begins at a member that depends on the partition. Otherwise ties would put the same
+ * members together again and again, and the loss of one would burden only a few. */
+static uint32_t pick(const struct spread *s, const struct wire_bound *bound, bool weighs_bytes)
+{
+    const uint32_t *row = row_of(s, bound);
+    uint64_t start = mix_u64(bound->partition) >> 1;
+    struct slice tag = tag_of(s, bound);
+    uint32_t best = SPREAD_NONE;
+
+    for (size_t k = 0; k < s->n_members; k++) {
+        uint32_t i = (uint32_t)((start + k) % s->n_members);
+
+        if (s->members[i].weight > 0 && spread_fits(&s->members[i], tag) &&
+            !array_has_u32(row, s->n_slots, i) &&
+            (best == SPREAD_NONE || compare_members(s, row, i, best, weighs_bytes) < 0))
+            best = i;
+    }
+    return best;
+}
+
+uint32_t spread_pick(struct spread *s, const struct wire_bound *bound)
+{
+    count_bucket(s, bound->bucket);
+    return pick(s, bound, true);
+}
+
+/* ---- balancing ----------------------------------------------------------------------------- */
+
+static bool may_move(const struct spread *s, const struct wire_bound *bound)
+{
+    const uint32_t *row = row_of(s, bound);
+
+    for (uint32_t slot = 0; slot < s->n_slots; slot++)
+        if (row[slot] != SPREAD_NONE && (!is_up(s, row[slot]) || !s->members[row[slot]].weight ||
+                                         !spread_fits(&s->members[row[slot]], tag_of(s, bound))))
+            return false;
+    return true;
+}
+
+/* The slot whose holder shares its zone with the most others, and then has the most slots. */
+static uint32_t worst_slot(const struct spread *s, const uint32_t *row)
+{
+    uint32_t worst = SPREAD_NONE;
+
+    for (uint32_t slot = 0; slot < s->n_slots; slot++) {
+        uint32_t a = row[slot], b = worst == SPREAD_NONE ? a : row[worst];
+        int order;
+
+        if (a == SPREAD_NONE)
+            continue;
+        order = compare(n_in_zone(s, row, a), n_in_zone(s, row, b));
+        if (order == 0)
+            order = by_weight(s, a, s->loads[a].n_in_bucket, b, s->loads[b].n_in_bucket);
+        if (order == 0)
+            order = by_weight(s, a, s->loads[a].n_in_all, b, s->loads[b].n_in_all);
+        if (order > 0 || worst == SPREAD_NONE)
+            worst = slot;
+    }
+    return worst;
+}
+
+/* Moves the slot if another member suits it better than its holder. */
+static bool try_slot(struct spread *s, const struct wire_bound *bound, uint32_t slot)
+{
+    const uint32_t *row = row_of(s, bound);
+    uint32_t from = row[slot], to;
+    bool is_better;
+
+    if (from == SPREAD_NONE)
+        return false;
+    spread_set(s, bound, slot, SPREAD_NONE);
+    to = pick(s, bound, false);
+    is_better = is_up(s, to) && compare_members(s, row, to, from, false) < 0 &&
+                (n_in_zone(s, row, to) < n_in_zone(s, row, from) ||
+                 !balance_marks_has(s->ring, bound->partition));
+    spread_set(s, bound, slot, is_better ? to : from);
+    return is_better;
+}
+
+static bool improve(struct spread *s, const struct wire_bound *bound)
+{
+    uint32_t first;
+
+    if (bound->partition == 0 || !may_move(s, bound))
+        return false;
+    count_bucket(s, bound->bucket);
+    first = worst_slot(s, row_of(s, bound));
+    for (uint32_t k = 0; k < s->n_slots; k++)
+        if (try_slot(s, bound, (first + k) % s->n_slots))
+            return true;
+    return false;
+}
+
+void spread_balance(struct spread *s)
+{
+    bool has_moved = true;
+
+    for (uint32_t pass = 0; has_moved && pass < PASSES_MAX; pass++) {
+        has_moved = false;
+        for (size_t i = 0; i < s->ring->n_bounds; i++)
+            has_moved |= improve(s, &s->ring->bounds[i]);
+    }
+}
+
+bool spread_may_take(const struct spread *s, const struct wire_bound *bound, uint32_t slot,
+                     uint32_t member)
+{
+    return is_up(s, member) && s->members[member].weight > 0 &&
+           spread_fits(&s->members[member], tag_of(s, bound)) &&
+           spread_suits(s->members, row_of(s, bound), s->n_slots, slot, member);
+}
+
+static bool has_fewer(const struct spread *s, uint32_t a, uint32_t n_more, uint32_t b)
+{
+    return by_weight(s, a, s->loads[a].n_in_bucket + 1, b, s->loads[b].n_in_bucket + n_more) < 0;
+}
+
+/* The member to which one more slot of the bucket matters least; SPREAD_NONE: none is usable. */
+static uint32_t emptiest(const struct spread *s)
+{
+    uint32_t best = SPREAD_NONE;
+
+    for (uint32_t i = 0; i < s->n_members; i++)
+        if (s->members[i].weight > 0 && is_up(s, i) &&
+            (best == SPREAD_NONE || has_fewer(s, i, 1, best)))
+            best = i;
+    return best;
+}
+
+/* The holder may be unable to take slots, and yet give one. `least` spares most searches. */
+static bool even_slot(struct spread *s, const struct wire_bound *bound, uint32_t slot,
+                      uint32_t least, struct spread_holds holds)
+{
+    uint32_t from = row_of(s, bound)[slot], best = SPREAD_NONE;
+    uint64_t bytes = s->bytes[bound->partition], busy = holds.busy[bound->partition];
+
+    if (from == SPREAD_NONE || !s->members[from].weight || !has_fewer(s, least, 0, from) ||
+        !spread_fits(&s->members[from], tag_of(s, bound)) ||
+        balance_marks_has(s->ring, bound->partition))
+        return false;
+    for (uint32_t i = 0; i < s->n_members; i++)
+        if (has_fewer(s, i, 0, from) &&
+            by_weight(s, i, s->loads[i].bytes + bytes, from, s->loads[from].bytes) <= 0 &&
+            (!busy || holds.requests[i] + busy + busy / 2 < holds.requests[from]) &&
+            (best == SPREAD_NONE || has_fewer(s, i, 1, best)) && spread_may_take(s, bound, slot, i))
+            best = i;
+    if (best == SPREAD_NONE)
+        return false;
+    holds.requests[from] -= busy;
+    holds.requests[best] += busy;
+    spread_set(s, bound, slot, best);
+    return true;
+}
+
+uint32_t spread_even(struct spread *s, uint32_t bucket, struct spread_holds holds, uint32_t n_max)
+{
+    const struct wire_bound *end, *b = bounds_of(s, bucket, &end);
+    uint32_t n = 0, least;
+
+    count_bucket(s, bucket);
+    for (least = emptiest(s); b < end && n < n_max && least != SPREAD_NONE; b++)
+        for (uint32_t slot = 0; b->partition && !holds.stays[b->partition] && slot < s->n_slots;
+             slot++)
+            if (even_slot(s, b, slot, least, holds)) {
+                least = emptiest(s);
+                n++;
+            }
+    return n;
+}
+
+void spread_primaries(const struct spread *s, uint32_t bucket, uint32_t first_area,
+                      uint32_t *primary)
+{
+    uint32_t n_led[LIMIT_MEMBERS_MAX] = {0};
+    const struct wire_bound *end, *first = bounds_of(s, bucket, &end);
+
+    for (const struct wire_bound *b = first; b < end; b++)
+        if (b->partition)
+            n_led[row_of(s, b)[primary[b->partition]]]++;
+    for (const struct wire_bound *b = first; b < end; b++) {
+        const uint32_t *row = row_of(s, b);
+        uint32_t *best = &primary[b->partition];
+
+        if (b->partition == 0 || wire_own_row(s->ring, b->partition)->area < first_area)
+            continue;
+        n_led[row[*best]]--;
+        for (uint32_t slot = 0; slot < s->n_slots; slot++)
+            if (row[slot] != SPREAD_NONE && n_led[row[slot]] < n_led[row[*best]])
+                *best = slot;
+        n_led[row[*best]]++;
+    }
+}

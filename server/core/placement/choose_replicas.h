@@ -1,0 +1,86 @@
+/* choose_replicas: chooses the members that hold the replicas of buckets' own partitions. Pure.
+ *
+ * claim.h needs equal partitions that any member may hold. These partitions are unequal and may be
+ * pinned to a tag, so their slots are placed one at a time. Among the eligible members, the
+ * preference is, in this order:
+ *
+ *   1. in a zone that has the fewest of the partition's replicas;
+ *   2. that is up;
+ *   3. with the fewest slots of the partition's bucket, by weight;
+ *   4. with the fewest bytes of all such partitions, by weight, and then the fewest slots.
+ *
+ * Rebalancing counts slots and never bytes, so that a balanced table stays balanced as its data
+ * grows. A slot placed by load or size counts at its home (balance_marks.h), and its partition is
+ * moved only to reach a better zone.
+ */
+#ifndef QUOIT_CORE_CHOOSE_REPLICAS_H
+#define QUOIT_CORE_CHOOSE_REPLICAS_H
+
+#include "proto/wire/wire.h"
+
+#define SPREAD_NONE UINT32_MAX
+
+/* The caller sets the fields down to `bytes`, and calls spread_begin. */
+struct spread {
+    const struct wire_ring *ring; /* for its bounds and rows */
+    const struct wire_member *members;
+    size_t n_members;
+    const bool *up;  /* per member; NULL: all are */
+    uint32_t *table; /* [n_partitions * n_slots]: members, or SPREAD_NONE */
+    uint32_t n_slots;
+    const uint64_t *bytes; /* per partition; NULL: not known */
+
+    uint32_t bucket; /* that n_in_bucket counts */
+    struct spread_load {
+        uint32_t zone; /* the first member that is in the same zone */
+        uint32_t n_in_bucket, n_in_all;
+        uint64_t bytes;
+    } loads[LIMIT_MEMBERS_MAX];
+};
+
+/* True if the member may hold a partition that is pinned to `tag`; empty: one that is not pinned.
+ * Its weight is not looked at. */
+bool spread_fits(const struct wire_member *member, struct slice tag);
+/* The number of members that fit, and are not leaving. */
+uint32_t spread_n_fit(const struct wire_member *members, size_t n_members, struct slice tag);
+/* The number of such members that a new pin needs: one for each replica, as far as the cluster has
+ * members. */
+uint32_t spread_n_needed(const struct wire_member *members, size_t n_members, uint32_t n_replicas);
+
+/* Of a row of members and SPREAD_NONE: the pairs of holders that share a zone; whether a member has
+ * two slots; and whether `member` has none, and would make no more such pairs in `slot`. */
+uint32_t spread_n_pairs(const struct wire_member *members, const uint32_t *row, uint32_t n_slots);
+bool spread_has_twice(const uint32_t *row, uint32_t n_slots);
+bool spread_suits(const struct wire_member *members, const uint32_t *row, uint32_t n_slots,
+                  uint32_t slot, uint32_t member);
+
+void spread_begin(struct spread *s);
+/* Gives a slot of the bound's partition to `member`, or empties it with SPREAD_NONE. */
+void spread_set(struct spread *s, const struct wire_bound *bound, uint32_t slot, uint32_t member);
+/* The best member for a further slot of the bound's partition; SPREAD_NONE: none is left. */
+uint32_t spread_pick(struct spread *s, const struct wire_bound *bound);
+/* Moves slots until no single move improves zones or shares. Partitions with a holder that is down
+ * or does not fit are left as they are. */
+void spread_balance(struct spread *s);
+/* True if the member could have the slot in place of its holder: it is up, fits, has no slot of the
+ * partition, and shares its zone with no more of them. */
+bool spread_may_take(const struct spread *s, const struct wire_bound *bound, uint32_t slot,
+                     uint32_t member);
+
+/* What keeps spread_even from moving a partition. */
+struct spread_holds {
+    const bool *stays;    /* per partition */
+    const uint64_t *busy; /* per partition: its requests per second if they matter, else 0 */
+    uint64_t *requests;   /* per member; follows the moves */
+};
+
+/* Makes those moves of spread_balance that even out one bucket's slots, and do not leave the taker
+ * with more bytes by weight than the giver had. A busy partition must leave it with clearly fewer
+ * requests too, so that no move for load undoes this one. Returns their number. */
+uint32_t spread_even(struct spread *s, uint32_t bucket, struct spread_holds holds, uint32_t n_max);
+/* Evens out a bucket's primaries, by changing those of the partitions whose area is first_area or
+ * higher. primary: per partition a slot that has a member. It needs no spread_begin. */
+void spread_primaries(const struct spread *s, uint32_t bucket, uint32_t first_area,
+                      uint32_t *primary);
+
+#endif

@@ -1,0 +1,158 @@
+/* feed_catch_up: see feed_catch_up.h. */
+#include "server/core/request/feed_catch_up.h"
+
+#include "proto/base/number.h"
+#include "server/core/request/feed_read.h"
+#include "server/core/request/scan_route.h"
+
+#define TEXT_FORGOTTEN                                                                             \
+    "the resume token is too old: deletes since then have been purged. Start over"
+
+static bool may_be_source(const struct worker *w, const struct op *op, int slot)
+{
+    return slot >= 0 && op->entry.slots[slot].state == SLOT_READY &&
+           op_slot_reachable(w, op, (uint32_t)slot) &&
+           !w->nodes[op->entry.slots[slot].node].suspect;
+}
+
+/* The incarnation of the n-th READY slot, from 0 and counted round; 0: there is none. */
+static uint64_t nth_ready(const struct ring_entry *entry, uint32_t n)
+{
+    for (uint32_t i = 0, k = 0; i < entry->n_slots; i++)
+        if (entry->slots[i].state == SLOT_READY && k++ == n % entry->n_ready)
+            return entry->slots[i].incarnation;
+    return 0;
+}
+
+void catch_up_choose(const struct worker *w, struct op *op)
+{
+    uint32_t replica = op->scan.catch_up->since.replica;
+    int member = ring_member_of(w->ring, &op->scan.catch_up->since.node);
+    int slot =
+        member < 0 ? -1 : ring_entry_slot(&op->entry, ring_member_node(w->ring, (uint32_t)member));
+
+    if (!may_be_source(w, op, slot))
+        slot = (int)op->entry.primary;
+    op->required = replica                      ? nth_ready(&op->entry, replica - 1)
+                   : may_be_source(w, op, slot) ? op->entry.slots[slot].incarnation
+                                                : 0;
+}
+
+static uint32_t area_of(const struct op *op)
+{
+    return op->scan.aim ? order_area(op->token) : 0;
+}
+
+bool catch_up_probes(const struct op *op)
+{
+    return op->scan.catch_up->since.probes || op->scan.catch_up->since.area != area_of(op);
+}
+
+bool catch_up_tells_bounds(struct worker *w, struct op *op, struct effects *out)
+{
+    struct op_catch_up *c = op->scan.catch_up;
+    const struct scan_route *aim = op->scan.aim;
+    struct wire_response res = {.type = RESULT_SCAN, .u.scan.source = &c->source};
+
+    if (!c->since.probes || aim->beyond.kind == CURSOR_NONE)
+        return false;
+    c->source = (struct wire_source){.partition = op->partition,
+                                     .area = area_of(op),
+                                     .low = aim->part.low,
+                                     .high = aim->part.high};
+    op_reply(w, op, &res, out);
+    return true;
+}
+
+void catch_up_ask(const struct op *op, struct wire_scan *scan)
+{
+    const struct wire_since *since = &op->scan.catch_up->since;
+
+    scan->feed = since->feed;
+    scan->since = since->lists ? 0 : since->time;
+    scan->probes = catch_up_probes(op);
+}
+
+bool catch_up_waits(const struct worker *w, const struct op *op)
+{
+    int slot = feed_read_slot(op);
+
+    if (slot < 0 || op->slots[slot].phase != PHASE_ASKED ||
+        !op_slot_reachable(w, op, (uint32_t)slot))
+        return false;
+    return op->scan.catch_up->since.replica ||
+           (op->slots[slot].tries == 1 && w->now_ms < read_silent_ms(w, op, (uint32_t)slot));
+}
+
+/* The chosen slot if it has answered, else the first that has, from the primary on. */
+static uint32_t source_slot(const struct op *op)
+{
+    int chosen = feed_read_slot(op);
+    uint32_t slot = op->entry.primary;
+
+    if (chosen >= 0 && op->slots[chosen].phase == PHASE_DONE)
+        return (uint32_t)chosen;
+    while (op->slots[slot].phase != PHASE_DONE)
+        slot = (slot + 1) % op->entry.n_slots;
+    return slot;
+}
+
+/* The highest kept floor of the slots that have answered. */
+static uint64_t kept_of(const struct op *op)
+{
+    uint64_t kept = 0;
+
+    for (uint32_t i = 0; i < op->entry.n_slots; i++)
+        if (op->slots[i].phase == PHASE_DONE)
+            kept = max_u64(kept, op->scan.catch_up->places[i].kept);
+    return kept;
+}
+
+static void take_source(const struct worker *w, struct op *op)
+{
+    struct op_catch_up *c = op->scan.catch_up;
+    uint32_t slot = source_slot(op);
+    const struct wire_place *place = &c->places[slot];
+    const struct wire_ring *ring = ring_wire(w->ring);
+
+    op->required = op->entry.slots[slot].incarnation;
+    c->source = (struct wire_source){.partition = op->partition,
+                                     .area = area_of(op),
+                                     .journal = place->journal,
+                                     .position = place->position,
+                                     .tenure = place->tenure,
+                                     .settled = place->settled,
+                                     .kept = kept_of(op)};
+    for (uint32_t i = 0; i < ring->n_members; i++) /* op.entry may be of an older ring */
+        if (ring_member_node(w->ring, i) == op->entry.slots[slot].node)
+            c->source.node = ring->members[i].id;
+    if (op->scan.aim) {
+        c->source.low = op->scan.aim->part.low;
+        c->source.high = op->scan.aim->part.high;
+    }
+}
+
+bool catch_up_goes_on(struct worker *w, struct op *op, struct effects *out)
+{
+    struct op_catch_up *c = op->scan.catch_up;
+    struct wire_response res = {0};
+
+    if (c->since.replica && op->entry.slots[source_slot(op)].incarnation != op->required) {
+        op_reply_error(w, op, ERR_NOT_YET, out);
+        return false;
+    }
+    take_source(w, op);
+    if (c->since.deletes && c->since.area == c->source.area && c->source.kept > c->since.time) {
+        res.error = (struct wire_error){.code = ERR_TOO_OLD,
+                                        .text = slice_str(TEXT_FORGOTTEN),
+                                        .limit = version_wall_ms(c->source.kept),
+                                        .actual = version_wall_ms(c->since.time)};
+    } else if (catch_up_probes(op)) {
+        res.type = RESULT_SCAN;
+        res.u.scan.source = &c->source;
+    } else {
+        return true;
+    }
+    op_reply(w, op, &res, out);
+    return false;
+}

@@ -1,0 +1,32 @@
+/* feed_catch_up: turns a scan into a page of a change feed's catch-up (../feed/README.md). Private
+ * to server/core.
+ *
+ * The slots omit records with a timestamp at or below the consumer's time. So a key that is missing
+ * from one page is not necessarily absent on that slot, and a record is accepted only if all pages
+ * have the same version of it (scan_merge.h). Any other key is resolved with a get
+ * (scan_resolve.h).
+ *
+ * The scan prefers the slot that the consumer follows, and reports the slot that it read as its
+ * source. If that is a different one, the consumer knows that it has to catch up once more.
+ */
+#ifndef QUOIT_CORE_FEED_CATCH_UP_H
+#define QUOIT_CORE_FEED_CATCH_UP_H
+
+#include "server/core/request/op.h"
+
+/* Sets op.required to the slot that is to be the source, or to 0. Call when op.entry is new. */
+void catch_up_choose(const struct worker *w, struct op *op);
+/* True if only the source is wanted, or the reader knows the partition's keys from another area. */
+bool catch_up_probes(const struct op *op);
+/* Answers a probe whose keys go on in another partition with the bounds of the first, and asks no
+ * slot: a partition without a quorum must not hide the next. False: it is no such probe. */
+bool catch_up_tells_bounds(struct worker *w, struct op *op, struct effects *out);
+/* Adds the feed and the filter to a request for a slot's page. */
+void catch_up_ask(const struct op *op, struct wire_scan *scan);
+/* True while the chosen slot is worth waiting for, although enough others have answered. */
+bool catch_up_waits(const struct worker *w, const struct op *op);
+/* Call with enough pages, before they are merged. Sets the source, and op.required to its slot.
+ * False: the operation has ended, as a probe or with an error. */
+bool catch_up_goes_on(struct worker *w, struct op *op, struct effects *out);
+
+#endif

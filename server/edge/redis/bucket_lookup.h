@@ -1,0 +1,30 @@
+/* bucket_lookup: finds or creates the bucket in which Redis clients keep their data.
+ *
+ * It is looked up by the name in --redis-bucket, once per connection and ring, so connections
+ * follow a `bucket copy` that passes the name on. If no bucket has the name, even after a drop, the
+ * node creates one, regardless of the permissions of the user who came first.
+ *
+ * Several workers and nodes may request it at once, and a node may request it because it does not
+ * have the latest ring yet. The register creates only one bucket for all these requests.
+ */
+#ifndef QUOIT_EDGE_REDIS_BUCKET_LOOKUP_H
+#define QUOIT_EDGE_REDIS_BUCKET_LOOKUP_H
+
+#include "server/edge/worker/worker_loop.h"
+
+/* What a connection knows of the bucket. Zeroed: nothing. */
+struct redis_bucket {
+    uint64_t epoch; /* of the ring that gave the rest */
+    uint32_t id;
+    uint64_t ttl_ms; /* time to live of a write that names none; 0: for ever */
+};
+
+/* Brings *bucket up to date with the worker's ring. auth: of the connection that wants data.
+ *
+ * 0, or the negative code of *ret, whose sentence holds until the next call of any auth function.
+ * If ret->retryable, as while the bucket is created, call again after a pause, and tell the
+ * sentence only at the deadline. Call again too after UNKNOWN_BUCKET and SWITCHED. */
+int redis_bucket_find(struct redis_bucket *bucket, struct worker_loop *wl, struct auth *auth,
+                      struct wire_error *ret);
+
+#endif

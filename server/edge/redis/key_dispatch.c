@@ -1,0 +1,299 @@
+/* key_dispatch: dispatches Redis commands on keys to the place where they run
+ * (server/core/redis/run.h).
+ *
+ *   commands that         run                     request
+ *   only read             here                    a get, or a transaction of gets
+ *   write one key         at the key's leader     an update of kind UPDATE_COMMANDS
+ *   write several keys    in the coordinator      a transaction with commands
+ *
+ * A blind write is sent as a plain put or delete, which needs no read permission.
+ */
+#include "server/edge/redis/pipeline_impl.h"
+#include <stdlib.h>
+
+/* Gives a result to a run. It tells the time only as what is left of its value's life. */
+static void add_key(struct redis_input *in, struct slice name, const struct state *found,
+                    uint64_t ttl_ms)
+{
+    uint64_t time_ms = found ? minus_u64(found->expires_ms, ttl_ms) : 0;
+
+    in->keys[in->n_keys++] = (struct redis_key){.name = name, .present = found};
+    if (time_ms && (!in->time_ms || time_ms < in->time_ms))
+        in->time_ms = time_ms;
+}
+
+static struct state state_of(struct slice value, uint8_t type, uint64_t expires_ms)
+{
+    return (struct state){
+        .kind = STATE_STRONG, .type = type, .expires_ms = expires_ms, .value = value};
+}
+
+/* Until the bucket is found, only the rights for all buckets count. */
+bool keys_permits(struct redis_conn *rc, uint32_t rights, struct slice key)
+{
+    struct client *cl = &rc->client;
+    struct wire_error error;
+
+    (void)redis_bucket_find(&rc->pipeline.bucket, cl->wl, &cl->auth, &error);
+    return auth_permits(&cl->auth, rights,
+                        &(struct key){.bucket = rc->pipeline.bucket.id, .partition = key},
+                        cl->wl->ring);
+}
+
+/* ---- batches ------------------------------------------------------------------------------- */
+
+static void take_replies(struct redis_job *job, const struct slice *replies)
+{
+    pipeline_job_replies(job);
+    resp_raw(&job->out, *replies); /* it has no condition */
+}
+
+struct redis_batch *keys_batch_new(struct redis_job *job, size_t n_keys, size_t call_bytes)
+{
+    struct redis_batch *batch =
+        malloc(sizeof(*batch) + n_keys * sizeof(batch->items[0]) + REDIS_HEAD_BYTES + call_bytes);
+    uint8_t *commands;
+
+    if (!batch) {
+        job_fail_with(job, ERR_NO_MEMORY);
+        return NULL;
+    }
+    commands = (uint8_t *)&batch->items[n_keys];
+    redis_write_head(job->out.version, prng_next(&job->rc->client.wl->loop.prng), commands);
+    *batch = (struct redis_batch){.rc = job->rc,
+                                  .on_replies = take_replies,
+                                  .commands = slice_of(commands, REDIS_HEAD_BYTES)};
+    job->state = batch;
+    return batch;
+}
+
+struct wire_txn_item *keys_batch_item(struct redis_batch *batch, struct slice key)
+{
+    struct wire_txn_item *item = batch->items;
+
+    while (item < batch->items + batch->n_items && !slice_equal(item->key.partition, key))
+        item++;
+    if (item == batch->items + batch->n_items)
+        batch->items[batch->n_items++] = (struct wire_txn_item){
+            .key.partition = key, .update = {.kind = UPDATE_CHECK, .any_type = true}};
+    return item;
+}
+
+void keys_batch_add(struct redis_batch *batch, const struct redis_call *call)
+{
+    uint8_t *commands = (uint8_t *)(uintptr_t)batch->commands.data;
+
+    batch->commands.len =
+        (size_t)(redis_write_call(call, commands + batch->commands.len) - commands);
+    for (size_t i = 0; i < redis_count_keys(call); i++) {
+        struct wire_update *update = &keys_batch_item(batch, redis_key_at(call, i))->update;
+
+        if (update->kind != UPDATE_COMMANDS)
+            update->kind = call->command->flags & REDIS_WRITES ? UPDATE_COMMANDS : UPDATE_GET;
+    }
+}
+
+static bool has_condition(const struct redis_batch *batch)
+{
+    return batch->items[0].update.condition != IF_ANY; /* watched keys come first */
+}
+
+void keys_batch_fail(struct redis_job *job, const struct wire_error *error)
+{
+    struct redis_batch *batch = job->state;
+    bool is_too_large = error->code == ERR_VALUE_TOO_LARGE || error->code == ERR_FRAME_TOO_LARGE;
+
+    if (error->code == ERR_SWITCHED && has_condition(batch))
+        batch->on_replies(job, NULL);
+    else if (is_too_large && job->call.command->id == REDIS_EXEC)
+        multi_refuse_size(job);
+    else if (is_too_large && batch->n_items > 1)
+        redis_job_refuse(job,
+                         "ERR the values of a command on several keys may have 4 MiB together; "
+                         "nothing was written. Use GET, SET and DEL for larger ones");
+    else
+        redis_job_fail(job, error, NULL);
+}
+
+/* Runs commands that only read, on the result of a get or of a transaction. */
+static void run_batch(struct redis_job *job, const struct wire_response *res)
+{
+    struct redis_batch *batch = job->state;
+    struct state states[LIMIT_TXN_ITEMS];
+    struct redis_key keys[LIMIT_TXN_ITEMS];
+    struct redis_input in = {.keys = keys};
+    struct buf replies = {0};
+    int rc;
+
+    if (res->type == RESULT_GET) {
+        const struct wire_get_result *got = &res->u.get;
+
+        states[0] = state_of(got->value, got->type, got->expires_ms);
+        add_key(&in, batch->items[0].key.partition, got->found ? states : NULL, got->ttl_ms);
+    }
+    for (size_t i = 0; res->type == RESULT_TXN && i < batch->n_items; i++) {
+        const struct wire_update_result *got = &res->u.txn.results[i];
+
+        states[i] = state_of(got->value, got->type, got->expires_ms);
+        add_key(&in, batch->items[i].key.partition, got->existed ? &states[i] : NULL, got->ttl_ms);
+    }
+    rc = batch->commands.len > REDIS_HEAD_BYTES ? redis_run(batch->commands, &in, &replies) : 0;
+    if (rc < 0)
+        keys_batch_fail(job, &(struct wire_error){.code = -rc});
+    else
+        batch->on_replies(job, &(struct slice){replies.data, replies.len});
+    buf_deinit(&replies);
+}
+
+static void on_batch(struct redis_job *job, size_t tag, const struct wire_response *res)
+{
+    struct redis_batch *batch = job->state;
+    bool is_update = res->type == RESULT_UPDATE;
+    const struct slice *replies = is_update ? &res->u.update.value : &res->u.txn.replies;
+
+    if (res->error.code)
+        keys_batch_fail(job, &res->error);
+    else if (is_update ? !res->u.update.done
+                       : res->type == RESULT_TXN && res->u.txn.outcome == TXN_REFUSED)
+        batch->on_replies(job, NULL);
+    else if (!job->has_writes)
+        run_batch(job, res);
+    else if (replies->len == 0)
+        job_lose_reply(job);
+    else
+        batch->on_replies(job, replies);
+}
+
+void keys_batch_send(struct redis_job *job)
+{
+    struct redis_batch *batch = job->state;
+    struct wire_txn_request txn = {.items = batch->items, .n_items = batch->n_items};
+    struct wire_request req = {.key = batch->items[0].key, .level = LEVEL_QUORUM};
+    bool writes = wire_txn_writes(&txn);
+
+    if (batch->n_items == 1 && writes) {
+        req.op = OP_UPDATE;
+        req.u.update = batch->items[0].update;
+        req.value = batch->commands;
+    } else if (batch->n_items == 1 && !has_condition(batch)) {
+        req.op = OP_GET;
+        req.any_type = true;
+    } else {
+        req = (struct wire_request){.op = OP_TXN, .u.txn = txn};
+        if (writes)
+            req.u.txn.commands = batch->commands;
+    }
+    job->has_writes = writes;
+    redis_job_ask(job, &req, on_batch, 0);
+}
+
+static void begin_batch(struct redis_job *job)
+{
+    size_t n_keys = redis_count_keys(&job->call), bytes = redis_call_bytes(&job->call);
+    struct redis_batch *batch;
+
+    if (REDIS_HEAD_BYTES + bytes > LIMIT_COMMANDS_BYTES) {
+        job_fail_with(job, ERR_FRAME_TOO_LARGE);
+    } else if ((batch = keys_batch_new(job, n_keys, bytes))) {
+        keys_batch_add(batch, &job->call);
+        keys_batch_send(job);
+    }
+}
+
+/* ---- one key ------------------------------------------------------------------------------- */
+
+int keys_reply_read(const struct redis_call *call, uint8_t resp_version,
+                    const struct wire_get_result *got, struct buf *out)
+{
+    struct state state = state_of(got->value, got->type, got->expires_ms);
+    struct redis_key key;
+    struct redis_input in = {.keys = &key};
+
+    add_key(&in, call->args[1], got->found ? &state : NULL, got->ttl_ms);
+    return redis_run_call(call, resp_version, &in, out);
+}
+
+static void on_plain(struct redis_job *job, size_t op, const struct wire_response *res)
+{
+    pipeline_job_replies(job);
+    if (res->error.code)
+        redis_job_fail(job, &res->error, NULL);
+    else if (op == OP_GET)
+        job->out.error = keys_reply_read(&job->call, job->out.version, &res->u.get, job->out.buf);
+    else if (op == OP_PUT)
+        resp_status(&job->out, "OK");
+    else
+        resp_integer(&job->out, res->u.write.existed == EXISTED_YES);
+}
+
+static bool deletes(const struct redis_command *command)
+{
+    return command->id == REDIS_DEL || command->id == REDIS_UNLINK;
+}
+
+bool keys_is_blind(const struct redis_call *call)
+{
+    struct wire_life life;
+    struct slice value;
+
+    return deletes(call->command) || redis_is_put(call, &value, &life) ||
+           (call->command->id == REDIS_MSET && call->n_args % 2 == 1);
+}
+
+static void begin_one(struct redis_job *job)
+{
+    const struct redis_command *command = job->call.command;
+    struct wire_request req = {.key.partition = job->call.args[1], .level = LEVEL_QUORUM};
+
+    if (command->flags & REDIS_READS) {
+        req.op = OP_GET;
+        req.any_type = true;
+    } else if (deletes(command)) {
+        req.op = OP_DELETE;
+    } else if (redis_is_put(&job->call, &req.value, &req.u.life)) {
+        req.op = OP_PUT;
+    } else {
+        if (!job->follower || !write_batch_begins(job))
+            begin_batch(job);
+        return;
+    }
+    redis_job_ask(job, &req, on_plain, req.op);
+}
+
+/* ---- dispatch ------------------------------------------------------------------------------ */
+
+/* False, and the error is written: MSET or MSETNX cannot be one transaction. */
+static bool check_pairs(struct redis_job *job)
+{
+    const struct redis_call *call = &job->call;
+    size_t n_pairs = call->n_args / 2, bytes = 0;
+
+    for (size_t i = 2; i < call->n_args; i += 2)
+        bytes += call->args[i].len;
+    if (call->n_args % 2 == 0)
+        redis_refuse_arity(&job->out, call->command->name);
+    else if (n_pairs > LIMIT_TXN_ITEMS || bytes > LIMIT_TXN_BYTES)
+        resp_error(&job->out,
+                   "ERR '%s' takes up to %u keys and 4 MiB, as one transaction; nothing was "
+                   "written. Send several, or a pipeline of SET",
+                   call->command->name, LIMIT_TXN_ITEMS);
+    else
+        return true;
+    return false;
+}
+
+void keys_begin(struct redis_job *job)
+{
+    const struct redis_command *command = job->call.command;
+
+    if (command->keys == REDIS_KEYS_PAIRS && !check_pairs(job))
+        return;
+    if (command->id == REDIS_MSET)
+        multi_key_begin_mset(job);
+    else if (!job->is_barrier)
+        begin_one(job);
+    else if (command->flags & REDIS_GROWS) /* MSETNX, RENAME, RENAMENX */
+        begin_batch(job);
+    else
+        multi_key_begin(job);
+}
