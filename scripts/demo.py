@@ -638,12 +638,12 @@ Talk to it:
   quoit admin status
   quoit admin history
   quoit bench --reads 90 --duration 5s
-Stop it and remove its data: scripts/demo --stop            Next: README, "Tour\"""")
+Stop it and remove its data: scripts/demo --stop            Next: docs/start/tour.md""")
 
 
 def print_ending():
     print("""Nodes stopped; data removed. Your results depend on this machine's disk.
-Keep a cluster to play with: scripts/demo --keep       Next: README, "Tour\"""")
+Keep a cluster to play with: scripts/demo --keep       Next: docs/start/tour.md""")
 
 
 def require_space():

@@ -232,7 +232,7 @@ def parse_args():
                         help="the same for the cases that only read: /dev/shm, if the machine "
                              "drops the pages of files while they are in use")
     parser.add_argument("-o", "--output", choices=["table", "json"], default="table")
-    parser.add_argument("--svg", metavar="FILE", type=pathlib.Path, help="draw the goals")
+    parser.add_argument("--svg", metavar="FILE", type=pathlib.Path, help="draw the comparisons")
     parser.add_argument("--from", dest="saved", metavar="FILE", type=pathlib.Path,
                         help="measure nothing: show the run that -o json wrote")
     args = parser.parse_args()

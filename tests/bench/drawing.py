@@ -1,6 +1,6 @@
-"""drawing: the goals of a run of compare.py as one SVG, in the look of docs/drawings.
+"""drawing: the results of a run of compare.py as one SVG, in the look of docs/drawings.
 
-Each goal has a panel: bars from zero, a mark where quoit's bar has to end, and the verdict.
+Each comparison has a panel, with bars from zero and the ratio.
 """
 from html import escape
 
@@ -21,9 +21,6 @@ STYLE = """
     .box { fill: #ffffff; stroke: #b6bec8 }
     .hot { fill: #0b5cad }
     .other { fill: #8c959f }
-    .goal { stroke: #1f2328; stroke-width: 2 }
-    .met { fill: #116329; font-weight: bold }
-    .missed { fill: #b3261e; font-weight: bold }
 """
 
 
@@ -39,11 +36,8 @@ def shown(verdict):
 
 def bars(verdict, x, y):
     goal, arms = verdict.goal, verdict.arms
-    # The mark lies as far from the end of the bar as the ratio does from its bound.
-    mark = arms[goal.arm][goal.figure] * goal.bound / verdict.value()
     figures = {name: arms[name][goal.figure] for name in shown(verdict)}
-    scale = BAR / (1 if goal.figure == "busiest" else max(mark, *figures.values()))
-    yield f'<path d="M{x + NAMES + mark * scale:.1f} {y - 3} v{LINE}" class="goal"/>'
+    scale = BAR / max(figures.values())
     for name, figure in figures.items():
         yield text(x + NAMES - 8, y + 12, arms[name]["label"], "right")
         yield (f'<rect x="{x + NAMES}" y="{y}" width="{figure * scale:.1f}" height="14" '
@@ -55,24 +49,19 @@ def bars(verdict, x, y):
 def panel(verdict, x, y, height):
     goal = verdict.goal
     better = "more" if goal.figure == goals.BETTER_IF_HIGHER else "less"
-    words, look = ("met", "met") if verdict.is_met() else ("not met", "missed")
-    beside = f" {verdict.arms[goal.beside]['label']}" if goal.beside else ""
-    mark, *rest = bars(verdict, x, y + HEAD)
+    ratio = f"{verdict.measured()} {verdict.arms[goal.beside]['label']}"
     return [f'<rect x="{x}" y="{y}" width="{PANEL}" height="{height}" rx="6" class="box"/>',
             text(x + 12, y + 21, goal.what, "head"),
-            text(x + PANEL - 12, y + 21, words, f"{look} right"),
             text(x + 12, y + 39, f"{goals.FIGURES[goal.figure][0]}; {better} is better", "note"),
-            *rest, mark,
-            text(x + 12, y + height - 12, f"{verdict.measured()}{beside}; goal: {verdict.wanted()}",
-                 look)]
+            *bars(verdict, x, y + HEAD),
+            text(x + 12, y + height - 12, ratio)]
 
 
 def svg(run):
-    verdicts = goals.verdicts(run)
-    title = f"{sum(v.is_met() for v in verdicts)} of {len(verdicts)} goals for speed are met"
+    verdicts = [verdict for verdict in goals.verdicts(run) if verdict.goal.beside]
+    title = "quoit compared with other stores"
     parts = [text(MARGIN + 2, 27, title, "head"),
-             text(WIDTH - MARGIN - 2, 27, "one run on one machine; the black mark is the goal",
-                  "note right")]
+             text(WIDTH - MARGIN - 2, 27, "one run on one machine", "note right")]
     y = 40
     verdicts.sort(key=lambda verdict: -len(shown(verdict)))  # neighbours are equally high
     for first in range(0, len(verdicts), COLUMNS):

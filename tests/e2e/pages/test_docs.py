@@ -23,14 +23,9 @@ def other_output_than_that_of_the_page_is_noticed(_):
 
 
 def five_commands_lead_from_a_clone_to_a_value(reader):
-    equal(len(examples(SOURCE / README, "First commands")), 5, "commands")
-    reader.follow(README, "First commands")
-
-
-def the_first_screen_shows_python(reader):
-    reader.save(README, "python", "First commands", "first.py")
-    equal(reader.python("first.py"), "b'Ada'")
-    reader.output("build/client/quoit del session:7")
+    equal(len(examples(SOURCE / README, "Try it")), 5, "commands")
+    reader.follow(README, "Try it")
+    reader.stop("unnamed")
 
 
 def the_tour_makes_a_healthy_cluster_of_three(reader):
@@ -43,11 +38,16 @@ def the_tour_makes_a_healthy_cluster_of_three(reader):
     equal(reader.output("quoit get user:42").strip(), "Ada")
 
 
+def the_tour_shows_python(reader):
+    reader.save(TOUR, "python", "Read and write", "first.py")
+    equal(reader.python("first.py"), "b'Ada'")
+
+
 def a_node_is_added_and_taken_away(reader):
     reader.wait_healthy()
     reader.follow(SCALING, "Add nodes")
     reader.wait_healthy()
-    reader.follow(SCALING, "Take a node away")
+    reader.follow(SCALING, "Decommission a node")
     reader.output(f"wait {reader.pids['n4']}")
 
 
@@ -61,7 +61,7 @@ def a_lost_machine_is_replaced(reader):
 
 if __name__ == "__main__":
     main([other_output_than_that_of_the_page_is_noticed,
-          five_commands_lead_from_a_clone_to_a_value, the_first_screen_shows_python,
-          the_tour_makes_a_healthy_cluster_of_three, a_node_is_added_and_taken_away,
+          five_commands_lead_from_a_clone_to_a_value, the_tour_makes_a_healthy_cluster_of_three,
+          the_tour_shows_python, a_node_is_added_and_taken_away,
           a_lost_machine_is_replaced, no_example_was_left_out],
-         needing_python=[the_first_screen_shows_python])
+         needing_python=[the_tour_shows_python])
