@@ -1,6 +1,6 @@
 /* Page tokens, which programs take from their users, and join tokens. The input is read as a text,
  * and as the bytes of a token that gets a right checksum here. What is accepted is written back as
- * a token that says the same, and a page token has spans or pieces that a walk can rely on. The
+ * a token that says the same, and a page token has spans or subranges that a walk can rely on. The
  * input is read as a cursor too, and as what follows the head in the token of a watch.
  */
 #include "client/library/scan/page_token.h"
@@ -23,15 +23,16 @@ static void check_span(const struct page_token *token, size_t i)
     FUZZ_CHECK(at->len <= (at->key_len ? LIMIT_KEY_BYTES : LIMIT_CURSOR_BYTES));
 }
 
-static void check_piece(const struct piece *piece, const struct piece *again)
+static void check_subrange(const struct subrange *subrange, const struct subrange *again)
 {
-    FUZZ_CHECK(!order_span_is_empty(piece->span));
-    FUZZ_CHECK(piece->span.low.len <= LIMIT_KEY_BYTES && piece->span.high.len <= LIMIT_KEY_BYTES);
-    FUZZ_CHECK(piece->key_len <= piece->at.len && piece->key_len == again->key_len);
-    FUZZ_CHECK(piece->at.len <= (piece->key_len ? LIMIT_KEY_BYTES : LIMIT_CURSOR_BYTES));
-    FUZZ_CHECK(slice_equal(piece->span.low, again->span.low) &&
-               slice_equal(piece->span.high, again->span.high) &&
-               slice_equal(piece->at, again->at));
+    FUZZ_CHECK(!order_span_is_empty(subrange->span));
+    FUZZ_CHECK(subrange->span.low.len <= LIMIT_KEY_BYTES &&
+               subrange->span.high.len <= LIMIT_KEY_BYTES);
+    FUZZ_CHECK(subrange->key_len <= subrange->at.len && subrange->key_len == again->key_len);
+    FUZZ_CHECK(subrange->at.len <= (subrange->key_len ? LIMIT_KEY_BYTES : LIMIT_CURSOR_BYTES));
+    FUZZ_CHECK(slice_equal(subrange->span.low, again->span.low) &&
+               slice_equal(subrange->span.high, again->span.high) &&
+               slice_equal(subrange->at, again->at));
 }
 
 static void check_cursor(struct slice bytes)
@@ -57,15 +58,16 @@ static void check_text(const char *text)
     FUZZ_CHECK(spans_n_partitions(&again.spans) == spans_n_partitions(&token.spans));
     for (size_t i = 0; i < token.spans.n; i++)
         check_span(&token, i);
-    FUZZ_CHECK(again.pieces.n == token.pieces.n && (token.pieces.n == 0 || token.spans.n == 0));
-    for (size_t i = 0; i < token.pieces.n; i++)
-        check_piece(&token.pieces.list[i], &again.pieces.list[i]);
+    FUZZ_CHECK(again.subranges.n == token.subranges.n &&
+               (token.subranges.n == 0 || token.spans.n == 0));
+    for (size_t i = 0; i < token.subranges.n; i++)
+        check_subrange(&token.subranges.list[i], &again.subranges.list[i]);
     page_token_deinit(&token);
     page_token_deinit(&again);
     buf_deinit(&written);
 }
 
-/* An accepted token has ascending stretches without a hole, and is written back as one that says
+/* An accepted token has ascending spans without a hole, and is written back as one that says
  * the same. */
 static void check_watch_text(const struct watcher_config *config, const char *text)
 {
@@ -75,11 +77,11 @@ static void check_watch_text(const struct watcher_config *config, const char *te
 
     if (watcher_new(config, text, &w, &why) < 0)
         return;
-    for (size_t i = 0; i < w->stretches.n; i++) {
-        struct order_span span = w->stretches.list[i]->span;
+    for (size_t i = 0; i < w->watch_spans.n; i++) {
+        struct order_span span = w->watch_spans.list[i]->span;
 
         FUZZ_CHECK(!order_span_is_empty(span) && span.high.len <= LIMIT_KEY_BYTES);
-        FUZZ_CHECK(i == 0 || slice_equal(span.low, w->stretches.list[i - 1]->span.high));
+        FUZZ_CHECK(i == 0 || slice_equal(span.low, w->watch_spans.list[i - 1]->span.high));
     }
     FUZZ_CHECK(watcher_token(w, &first) == 0);
     FUZZ_CHECK(watcher_new(config, (const char *)first.data, &again, &why) == 0);
