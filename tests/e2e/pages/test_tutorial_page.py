@@ -1,22 +1,51 @@
 #!/usr/bin/python3
-"""The examples of the tutorial print what the page says.
+"""The examples of the tutorial print what the page says, and its claims between them hold.
 
     test_tutorial_page.py QUOITD QUOIT SOURCE       prints TAP
 """
 
 import rig  # noqa: F401
+from harness import check, equal, wait_until
 from reader import main, no_example_was_left_out
 
 PAGE = "docs/start/multi-tenant-service.md"
+CONDITION_FAILED, REFUSED = 4, 9
 
 
 def the_cluster_of_the_tour_starts(reader):
     reader.start_tour_cluster()
 
 
-def the_service_is_built(reader):
-    reader.follow(PAGE)
+def tenants_are_pinned_to_their_regions(reader):
+    reader.follow(PAGE, "Set up two regions", "Create the bucket", "Onboard a tenant")
+    equal(reader.type("quoit put blot:name typo")[0], REFUSED, "a prefix that is not listed")
+
+
+def tenants_get_limits(reader):
+    reader.follow(PAGE, "Set a quota and a rate limit")
+
+
+def an_order_is_taken_once(reader):
+    reader.follow(PAGE, "Take orders")
+    reader.output("quoit put bolt:stock:lamp 9")
+    again = "add bolt:stock:lamp -2 --if-at-least 2\nput bolt:order:2 again --if-absent"
+    equal(reader.type(f"quoit txn <<'END'\n{again}\nEND")[0], CONDITION_FAILED)
+    equal(reader.output("quoit get bolt:stock:lamp").strip(), "9")
+
+
+def a_query_reads_one_tenant(reader):
+    reader.follow(PAGE, "Query the orders")
+    plan = reader.output("quoit query --explain "
+                         "\"SELECT count(*) FROM shop WHERE _key LIKE 'bolt:order:%'\"")
+    check("1 of 2 partitions" in plan, plan)
+
+
+def a_tenant_gets_a_user_and_is_offboarded(reader):
+    reader.follow(PAGE, "Restrict access", "Offboard a tenant")
+    wait_until("the keys are closed", lambda: reader.type("quoit put bolt:name x")[0] == REFUSED)
 
 
 if __name__ == "__main__":
-    main([the_cluster_of_the_tour_starts, the_service_is_built, no_example_was_left_out])
+    main([the_cluster_of_the_tour_starts, tenants_are_pinned_to_their_regions, tenants_get_limits,
+          an_order_is_taken_once, a_query_reads_one_tenant, a_tenant_gets_a_user_and_is_offboarded,
+          no_example_was_left_out])
