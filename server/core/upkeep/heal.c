@@ -12,7 +12,7 @@
  * all requests that this slot has answered for the token. A coordinator counts nothing after its
  * deadline, so every ack of such a quorum precedes the heal's requests. The deadlines of an earlier
  * start, or of the node that had the slot before, are not known. They are taken to be
- * LIMIT_DEADLINE_DEFAULT_MS. docs/concepts/guarantees.md lists the cases that this does not cover.
+ * LIMIT_DEADLINE_DEFAULT_MS. docs/reference/failures.md lists the cases that this does not cover.
  *
  * If none of those slots has the key, nothing was acknowledged at quorum, or the key is deleted and
  * purged. A tombstone replaces the record, with their closed floor or the lowest possible version.

@@ -29,7 +29,7 @@ void link_guard_start(struct link_guard *g, struct loop *l, struct node *n);
 void link_guard_look(struct node *n, struct conn *conn);
 
 struct conn_policy link_guard_policy(const struct node *n);
-/* As conn_dial, under this node's policy. host: of an address that a person typed, which the
+/* As conn_dial_node, under this node's policy. host: of an address that a person typed, which the
  * certificate must name; NULL for an address from the ring or from gossip. */
 int link_guard_dial(const struct node *n, struct conn *conn, struct loop *l,
                     const struct conn_handler *handler, const struct sockaddr *to, const char *host,
