@@ -56,7 +56,7 @@
     X(LEVEL, 36, false, "this version of quoit does not know the cluster's level")                 \
     X(LEVEL_LOW, 37, false, "the cluster's level is too low for this request")                     \
     X(NOT_STRONG, 38, false, "this needs a strong bucket; nothing was written")                    \
-    X(NOT_NUMBER, 39, false, "the value is not a 64-bit integer; nothing was written")             \
+    X(NOT_NUMBER, 39, false, "the value is not a whole number of 64 bits; nothing was written")    \
     X(OVERFLOW, 40, false, "the sum does not fit 64 bits; nothing was written")                    \
     X(TERM, 41, true, "the partition's leader has begun a new term; nothing was written")          \
     X(LOGIN, 42, false, "not logged in, or the login was refused")                                 \

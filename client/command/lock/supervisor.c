@@ -36,11 +36,10 @@ struct watch {
     int socket, signals, timer;
     pid_t command; /* 0 once it has ended */
     pid_t witness;
-    uint64_t
-        got_ms[NSIG]; /* when this process got each signal; 0 once quoit reported it */
-    bool got_term;    /* this process, and no later request to end was for quoit alone */
-    bool is_ending;   /* a signal ends the command, so its descendants are waited for */
-    uint64_t tell_ms; /* when to say that they are waited for; 0: not due */
+    uint64_t got_ms[NSIG]; /* when this process got each signal; 0 once quoit reported it */
+    bool got_term;         /* this process, and no later request to end was for quoit alone */
+    bool is_ending;        /* a signal ends the command, so its descendants are waited for */
+    uint64_t tell_ms;      /* when to say that they are waited for; 0: not due */
     struct lease_moments moments;
     struct supervisor_end end;
 };

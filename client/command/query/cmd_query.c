@@ -17,8 +17,7 @@ struct run {
     struct quoit_select_plan plan;
     struct quoit_select_progress progress;
     struct quoit_result result;
-    struct selection
-        selection; /* for `scan_summary`: the subcommand's name, and the bucket */
+    struct selection selection; /* for `scan_summary`: the subcommand's name, and the bucket */
     struct scan_summary scan_summary;
     struct printer printer;
     struct scan_progress progress_line;

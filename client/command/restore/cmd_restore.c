@@ -104,7 +104,7 @@ static void note_choice(struct restore *r)
     if (foreign)
         outcome_note(r,
                      "run %" PRIu32 " is from another cluster than the newest, and is not used; "
-                                    "for that cluster's records give --run %" PRIu32,
+                     "for that cluster's records give --run %" PRIu32,
                      foreign, foreign);
 }
 

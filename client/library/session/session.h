@@ -207,7 +207,7 @@ struct session_done {
 };
 
 enum session_action_type {
-    SESSION_CONNECT, /* conn, address: report with session_connected or session_lost */
+    SESSION_CONNECT, /* conn, address: report with session_hello or session_lost */
     SESSION_CLOSE,   /* conn: close it and report nothing; the session has forgotten it */
     SESSION_SEND,    /* conn, slot: call session_pack at once */
     SESSION_PROBE,   /* conn: call session_probe at once */

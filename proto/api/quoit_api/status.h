@@ -42,7 +42,7 @@ struct quoit_member {
 };
 
 struct quoit_problem {
-    uint32_t kind;                     /* as in proto/README.md; 0: a kind of a newer version */
+    uint32_t kind;                     /* as in proto/quoit.proto; 0: a kind of a newer version */
     const struct quoit_member *member; /* NULL: the problem is not one member's */
     const char *text, *advice;
 };

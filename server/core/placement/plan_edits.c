@@ -57,7 +57,7 @@ static int tag(struct edits *x, const struct wire_change *change)
         if (is_meant(change, m))
             return tag_member(x, m, change);
     return key_bounds_refuse(
-        x->e.why, "%s is not a member of the cluster: `quoit admin status` lists the members",
+        x->e.why, "%s is no member of the cluster: `quoit admin status` lists the members",
         key_bounds_show(change->node).s);
 }
 

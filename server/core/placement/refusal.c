@@ -41,7 +41,7 @@ static struct sentence about_node(enum plan_reason reason)
     switch ((int)reason) {
     case PLAN_UNKNOWN_MEMBER:
         return (struct sentence){
-            .front = " is not a member of the cluster: `quoit admin status` lists the members"};
+            .front = " is no member of the cluster: `quoit admin status` lists the members"};
     case PLAN_ALREADY_MEMBER:
         return (struct sentence){.front = " is a member already: there is nothing to add"};
     case PLAN_NAME_TAKEN:

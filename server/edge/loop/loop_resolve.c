@@ -1,6 +1,6 @@
 /* loop_resolve: an address becomes a socket address without blocking the loop.
  *
- * proto/lookup asks the system's resolver in a thread, once for all who want the same name. An
+ * os/lookup.h asks the system's resolver in a thread, once for all who want the same name. An
  * async handle brings the answers to the loop, and exists only while somebody waits. The loops have
  * no other async handles, so uv_walk finds it. A requester may be gone when its answer comes, so it
  * is identified by two numbers, not by a pointer.

@@ -139,9 +139,9 @@ def what_makes_no_sense_is_refused():
                 equal((e.code, e.text), (REFUSED, plan.refusals[0].decode()))
                 return e.text
             check(False, "it is refused")
-        has(refused(("add", "nobody")), "nobody was not found: start it with --join")
+        has(refused(("add", "nobody")), "nobody is not there: start it with --join")
         has(refused(("add", "n0")), "n0 is a member already")
-        has(refused(("drain", "n7")), "n7 is not a member of the cluster")
+        has(refused(("drain", "n7")), "n7 is no member of the cluster")
         has(refused(("drain", "n0")), "only 0 nodes would be left")
         has(refused(("weight", "n0")), "n0 would have the weight 0")
         try:

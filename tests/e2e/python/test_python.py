@@ -154,7 +154,7 @@ def counters_count_and_keep_their_expiry(c, db, k):
     raises(quoit.Invalid, "amount", bank.add, k, 2**63)
     raises(TypeError, "amount", bank.add, k, 0.5)
     bank.put(k, "seven")
-    equal(raises(quoit.Invalid, "64-bit integer", bank.add, k).code, "NOT_NUMBER")
+    equal(raises(quoit.Invalid, "number", bank.add, k).code, "NOT_NUMBER")
 
 
 @both

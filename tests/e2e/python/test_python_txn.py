@@ -109,7 +109,7 @@ def a_refusal_names_its_item_and_writes_nothing(db, bank, other):
             (quoit.Conflict, version, ("check", "ann", {"if_absent": True})),
             (quoit.Conflict, version, ("delete", "ann", {"if_value": "9"})),
             (quoit.Conflict, "is absent", ("expire", "nobody", 60)),
-            (quoit.Invalid, "64-bit integer", ("add", "word", 1)),
+            (quoit.Invalid, "number", ("add", "word", 1)),
             (quoit.Invalid, "empty", ("put", "", "x"))]:
         error = pickle.loads(pickle.dumps(raises(kind, part, commit, bank, ("add", "bob"), item)))
         equal((error.index, error.item), (1, quoit.Item(item[0], bank.name, item[1].encode(), b"")))

@@ -1,4 +1,4 @@
-/* room: what a store may still be given, on disks of any size, full and emptied again. */
+/* headroom: what a store may still be given, on disks of any size, full and emptied again. */
 #include "tests/unit/test.h"
 
 #include "storage/disk/headroom.h"

@@ -1,4 +1,4 @@
-/* map_line: whose mapping is it? Lines as the kernel writes them. */
+/* proc_maps: whose mapping is it? Lines as the kernel writes them. */
 #include "tests/unit/test.h"
 
 #include "storage/disk/proc_maps.h"

@@ -149,7 +149,7 @@ static int refuse_missing(struct work *w, struct slice name)
 {
     w->out->n_missing++;
     return refuse_name(w, name,
-                       "was not found: start it with --join and the peer address of a member");
+                       "is not there: start it with --join and the peer address of a member");
 }
 
 /* Finds the candidate to add. lost: the member that it replaces, whose name it may have; or NULL. 0
@@ -224,9 +224,8 @@ static int take_change(struct work *w, const struct wire_change *change)
     if (change->kind != CHANGE_ADD) {
         member = find_member(w, change->node);
         if (!member) {
-            rc = refuse_name(
-                w, change->node,
-                "is not a member of the cluster: `quoit admin status` lists the members");
+            rc = refuse_name(w, change->node,
+                             "is no member of the cluster: `quoit admin status` lists the members");
             return rc < 0 ? rc : 1;
         }
         to->id = member->id;
