@@ -246,7 +246,7 @@ static int take_names(struct columns *c, const struct csv *row)
         c->headings[i] = calloc(cell.len + 1, 1);
         if (!c->headings[i])
             return -ERR_NO_MEMORY;
-        slice_put(c->headings[i], cell);
+        slice_put((uint8_t *)c->headings[i], cell);
         c->names[i] = strdup(c->headings[i]);
         if (!c->names[i])
             return -ERR_NO_MEMORY;
