@@ -170,7 +170,7 @@ FEED_STORY_MUTANTS = {
          "return r->order.order == ORDER_BUCKET && r->order.bucket.order == BUCKET_RESUME &&",
          "return false &&"),
         ("a cutover resumes while closed keys can be read", CORE,
-         "        if (p == 0 || wire_ring_row(ring, p)->waits_for ||",
+         "        if (p == 0 || wire_own_row(ring, p)->waits_for ||",
          "        if (p == 0)\n            continue;\n        if ("),
     ],
     "unit/test_purge_feed": [

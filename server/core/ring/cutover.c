@@ -292,7 +292,7 @@ static bool is_fenced(const struct wire_ring *ring, uint32_t bucket, const bool 
 
         if (ring->bounds[i].bucket != bucket)
             continue;
-        if (p == 0 || wire_ring_row(ring, p)->waits_for || !has_quorum(ring, p, has_confirmed))
+        if (p == 0 || wire_own_row(ring, p)->waits_for || !has_quorum(ring, p, has_confirmed))
             return false;
     }
     return true;
