@@ -73,7 +73,7 @@ quoit_sources = files(
   'range/record_printer.c',
   'range/query_options.c',
   'range/stream.c', 'users/access_cmd.c', 'verbs.c',
-  'query/result_table.c', 'query/printer.c', 'query/sql_text.c',
+  'query/result_table.c', 'query/printer.c', 'query/query_input.c',
   'simulate/workload_reader.c', 'simulate/view.c',
   'watch/event_line.c', 'watch/state_file.c',
   'copy/cmd_copy.c', 'copy/compare.c', 'copy/copy.c', 'copy/follow_feed.c', 'copy/cutover.c',

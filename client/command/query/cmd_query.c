@@ -3,7 +3,7 @@
 #include <unistd.h>
 
 #include "client/command/query/printer.h"
-#include "client/command/query/sql_text.h"
+#include "client/command/query/query_input.h"
 #include "client/command/range/scan_progress.h"
 #include "client/command/range/scan_summary.h"
 

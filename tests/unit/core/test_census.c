@@ -3,7 +3,7 @@
  * Three members hold everything. This node is member 0, and its store stands for all three. */
 #include "server/core/limits/census.h"
 
-#include "server/core/limits/quota_usage.h"
+#include "server/core/limits/usage_estimate.h"
 #include "server/core/ring/tenant_limits.h"
 #include "storage/model/store_mem.h"
 #include "tests/unit/core/own_ring.h"

@@ -1,5 +1,5 @@
 /* quotas: keeps the usage of each storage quota current. It has the workers count their bytes (a
- * census), exchanges the counts with all members, adds them up with core/limits/quota_usage.h, and
+ * census), exchanges the counts with all members, adds them up with core/limits/usage_estimate.h, and
  * publishes the totals to the workers, which enforce the quotas. It is idle while the ring has no
  * quota. Control thread.
  *
@@ -8,7 +8,7 @@
 #ifndef QUOIT_EDGE_QUOTAS_H
 #define QUOIT_EDGE_QUOTAS_H
 
-#include "server/core/limits/quota_usage.h"
+#include "server/core/limits/usage_estimate.h"
 #include <uv.h>
 
 struct cluster;

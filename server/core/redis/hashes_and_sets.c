@@ -1,4 +1,4 @@
-/* hashes: the Redis commands on hashes and sets. A set is a hash without values.
+/* hashes_and_sets: the Redis commands on hashes and sets. A set is a hash without values.
  *
  * Both are stored as sorted text (proto/redis_collection.h). A change sorts its arguments and
  * merges them in, so no command scans the text more than three times, however many arguments it

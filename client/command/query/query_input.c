@@ -1,5 +1,5 @@
-/* sql_text: see sql_text.h. */
-#include "client/command/query/sql_text.h"
+/* query_input: see query_input.h. */
+#include "client/command/query/query_input.h"
 
 #include <ctype.h>
 #include <errno.h>

@@ -1,5 +1,5 @@
-/* quota_usage: see quota_usage.h. */
-#include "server/core/limits/quota_usage.h"
+/* usage_estimate: see usage_estimate.h. */
+#include "server/core/limits/usage_estimate.h"
 
 #include "proto/base/number.h"
 

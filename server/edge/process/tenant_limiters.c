@@ -1,5 +1,5 @@
-/* limiters: see limiters.h. */
-#include "server/edge/process/limiters.h"
+/* tenant_limiters: see tenant_limiters.h. */
+#include "server/edge/process/tenant_limiters.h"
 
 #include "proto/base/number.h"
 

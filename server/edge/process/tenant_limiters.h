@@ -1,11 +1,11 @@
-/* limiters: this node's rate and quota state for each tenant limit. Shared by all threads.
+/* tenant_limiters: this node's rate and quota state for each tenant limit. Shared by all threads.
  *
  * Each limit has one *limiter*, which lives as long as the limit. With each ring, the control
  * thread builds a table of the limiters and publishes it in the node's limiter_cache, where the
  * workers' connections pick it up.
  */
-#ifndef QUOIT_EDGE_LIMITERS_H
-#define QUOIT_EDGE_LIMITERS_H
+#ifndef QUOIT_EDGE_TENANT_LIMITERS_H
+#define QUOIT_EDGE_TENANT_LIMITERS_H
 
 #include "server/core/limits/quota.h"
 #include "server/core/limits/rate.h"

@@ -1,11 +1,11 @@
-/* sql_text: reads the text of a query and its parameters from the command line.
+/* query_input: reads the text of a query and its parameters from the command line.
  *
  * The text is the first argument, standard input for `-`, or a file for @FILE. A leading EXPLAIN
  * means --explain. A parameter's type is inferred by text/type_inference.h; the prefix `text:`
  * forces a string.
  */
-#ifndef QUOIT_CLIENT_SQL_TEXT_H
-#define QUOIT_CLIENT_SQL_TEXT_H
+#ifndef QUOIT_CLIENT_QUERY_INPUT_H
+#define QUOIT_CLIENT_QUERY_INPUT_H
 
 #include "client/command/cli.h"
 

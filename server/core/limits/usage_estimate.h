@@ -1,4 +1,4 @@
-/* quota_usage: the cluster-wide usage of each quota, from the sizes that members report for their
+/* usage_estimate: the cluster-wide usage of each quota, from the sizes that members report for their
  * replicas. Pure.
  *
  * A node keeps one size for each slot of each piece (quota_map.h). A piece's size is the median
@@ -10,8 +10,8 @@
  * incomplete, and their usage cannot fall (quota.h). The pieces of a split or merge start with the
  * bytes of those that they replace, in case their holders go down before they have counted.
  */
-#ifndef QUOIT_CORE_QUOTA_USAGE_H
-#define QUOIT_CORE_QUOTA_USAGE_H
+#ifndef QUOIT_CORE_USAGE_ESTIMATE_H
+#define QUOIT_CORE_USAGE_ESTIMATE_H
 
 #include "server/core/limits/quota.h"
 #include "server/core/limits/quota_map.h"
