@@ -477,7 +477,7 @@ static void tags_are_kept_in_order_and_once(void **state)
     commit_sound(plan_of((struct wire_change){.kind = CHANGE_UNTAG, .node = change.node}));
     assert_int_equal(ring_wire(rig.ring)->members[0].tags.len, 0);
     assert_null(last_job(&rig));
-    assert_has(refusal_of(plan_of(tag(CHANGE_TAG, 4))), "n4 is not a member");
+    assert_has(refusal_of(plan_of(tag(CHANGE_TAG, 4))), "n4 is no member");
 }
 
 /* ---- at random ----------------------------------------------------------------------------- */

@@ -210,8 +210,8 @@ def a_new_field_is_one_line_of_the_schema():
         subprocess.run(["protoc", f"--proto_path={out}", f"--c_out={out}", *schemas], check=True)
         sources = [*out.glob("*.c"), *ROOT.glob("proto/wire/wire*.c"),
                    *(ROOT / f"proto/{name}.c" for name in
-                     ("base/err", "base/slice", "bucket", "collection", "level", "range", "state",
-                      "wire/frame", "wire/tables"))]
+                     ("base/err", "base/slice", "bucket_definition", "redis_collection",
+                      "level", "scan_bounds", "state", "wire/frame", "wire/tables"))]
         subprocess.run([*shlex.split(os.environ.get("CC", "cc")), "-D_GNU_SOURCE", "-I", folder,
                         "-I", ROOT, "-isystem", out, *sources, "-lprotobuf-c", "-o", out / "main"],
                        check=True)
