@@ -1,5 +1,5 @@
-/* usage_estimate: the cluster-wide usage of each quota, from the sizes that members report for their
- * replicas. Pure.
+/* usage_estimate: the cluster-wide usage of each quota, from the sizes that members report for
+ * their replicas. Pure.
  *
  * A node keeps one size for each slot of each piece (quota_map.h). A piece's size is the median
  * over its holders that are up, or the higher of two. So a replica that missed writes or deletes is

@@ -180,7 +180,7 @@ static int read_list(const struct config_option *o, const char *text, void *ret,
 
     do {
         size_t len = strcspn(text, ",");
-        struct address a;
+        struct address a = {0};
 
         if (len >= sizeof(one))
             return config_refuse(why, "an address is too long");

@@ -119,7 +119,8 @@ PROPERTIES = {
     # The periods of a time bucket that are not open are closed too.
     "closed": Property("Bound.partition", listed("closed keys") + "|time, every",
                        lambda s: s.closed),
-    "pins": Property("Row.tag Policy.tag", listed("pins") + "|Pin +ends|their pins|the tag eu",
+    "pins": Property("Row.tag Policy.tag",
+                     listed("pins") + "|Pin +is removed|their pins|the tag eu",
                      lambda s: placement(s, "tag")),
     "replicas": Property("Row.n_replicas Policy.replicas", listed("replicas") + "|--replicas N",
                          lambda s: placement(s, "replicas")),

@@ -1,7 +1,7 @@
 /* quotas: keeps the usage of each storage quota current. It has the workers count their bytes (a
- * census), exchanges the counts with all members, adds them up with core/limits/usage_estimate.h, and
- * publishes the totals to the workers, which enforce the quotas. It is idle while the ring has no
- * quota. Control thread.
+ * census), exchanges the counts with all members, adds them up with core/limits/usage_estimate.h,
+ * and publishes the totals to the workers, which enforce the quotas. It is idle while the ring has
+ * no quota. Control thread.
  *
  *     rest --> LETTER_CENSUS to each worker --> all are back --> CENSUS to all members --> rest
  */
