@@ -26,7 +26,7 @@ import promise_data as data
 import promise_level5 as level5
 import promise_secure as secure
 from client import partition_of
-from harness import START_S, Skip, check, chosen, equal, free_port, run_all
+from harness import START_S, Skip, check, chosen, equal, free_port, run_all, wait_until
 from promise_buckets import an_upgraded_cluster_gets_buckets_and_expiry
 from promise_intents import open_transactions_end_atomically_after_the_upgrade_and_the_way_back
 from promise_names import (declarations, fixed_structs, layout, lost_in_json, lost_in_tables,
@@ -585,6 +585,8 @@ def figures_for_monitors_are_there(p):
             for page in "healthz", "readyz":
                 with urllib.request.urlopen(f"http://127.0.0.1:{node.ports[2]}/{page}") as r:
                     equal(r.status, 200, page)
+            if "quoit_bucket_records" in figures(node)[0]:  # it has no series until the first count
+                wait_until("counted buckets", lambda: "quoit_bucket_records" in figures(node)[1])
             told.append(figures(node))
     (types, labels), (new_types, new_labels) = told
     check(len(types) > 20, "few figures")
