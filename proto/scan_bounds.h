@@ -1,9 +1,9 @@
-/* scan_bounds: which records of a bucket a scan wants, and in which direction.
+/* scan_bounds: the range of records that a scan reads from a bucket, and the scan's direction.
  *
- * A range names one partition key, or all keys with a prefix. Of these it takes the records whose
- * sort key is at or above `from` and below `to`. Bytes compare as unsigned, shorter first, and a
- * record without a sort key has the empty one. Only the records of one partition key, and the keys
- * of a range bucket, have an order that means something, so only they can be read in reverse.
+ * A range selects one partition key, or all keys with a prefix. Within those, it includes the
+ * records whose sort key is in [from, to). Keys compare as unsigned bytes, with a prefix sorting
+ * first, and a missing sort key counts as empty. Only the records of one partition key, and the
+ * keys of a range bucket, have a meaningful order, so only they can be scanned in reverse.
  */
 #ifndef QUOIT_PROTO_SCAN_BOUNDS_H
 #define QUOIT_PROTO_SCAN_BOUNDS_H

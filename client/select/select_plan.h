@@ -15,8 +15,9 @@
  * The local index is the one named in the query, else the first with an equality, else the first
  * with a range.
  *
- * If an index has a field below a member with the bucket's name, no path is treated as qualified by
- * that name: the records have such a member, and the index must keep serving it.
+ * In a query of the bucket `users`, `users.age` usually means the field `age`. But if the bucket
+ * has an index on a field below `users`, its records do have such a member, so paths are taken
+ * literally.
  */
 #ifndef QUOIT_CLIENT_SELECT_SELECT_PLAN_H
 #define QUOIT_CLIENT_SELECT_SELECT_PLAN_H

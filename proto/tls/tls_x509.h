@@ -1,4 +1,5 @@
-/* tls_x509: what quoit reads from one certificate, for code that uses OpenSSL. Any thread. */
+/* tls_x509: reads the key fingerprint, identity and times of an X.509 certificate, and handles PEM
+ * text. For code that uses OpenSSL. May be called from any thread. */
 #ifndef QUOIT_PROTO_TLS_X509_H
 #define QUOIT_PROTO_TLS_X509_H
 

@@ -1,4 +1,5 @@
-/* tables: the lines of op_table.h and peer_table.h as arrays. */
+/* tables: expands the X-macro tables of client operations (op_table.h) and of messages between
+ * nodes (peer_table.h) into lookup arrays. Also says whether a request changes the cluster. */
 #include "proto/level.h"
 #include "proto/wire/wire.h"
 

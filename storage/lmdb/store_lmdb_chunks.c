@@ -1,8 +1,10 @@
-/* store_lmdb_chunks: finds, writes and deletes chunks (storage/chunk_summary.h).
+/* store_lmdb_chunks: finds, writes and deletes chunk summaries (storage/chunk_summary.h).
  *
- * Chunks lie in the database "zones", behind the summaries, whose keys are lower. A search may be
- * misled by a damaged key, so only *sound* entries count as bounds: it steps back to one at or
- * below its key, and on to one above. Whatever damage lies between the two belongs to the piece.
+ * They are stored in the LMDB database "zones", after the zone summaries, whose keys are lower. A
+ * corrupt key can mislead a search, so only *sound* entries serve as bounds: intact chunks of the
+ * band being searched, and entries that do not belong to that band. A search steps back to a sound
+ * entry at or below its key, then forward to one above it. The key range between the two is a
+ * *piece*, and includes any corrupt entries that lie there.
  */
 #include "storage/lmdb/store_lmdb_impl.h"
 

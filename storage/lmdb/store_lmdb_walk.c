@@ -1,20 +1,22 @@
-/* store_lmdb_walk: the records of a span, in key order or its reverse.
+/* store_lmdb_walk: iterates over the records of a key span, forwards or in reverse.
  *
- * The keys that a walk returns lie in its span and move strictly in its direction, whatever the
- * pages hold, so no caller loops. A key with flipped bits may claim any place, and is met where the
- * true key stood. It must not make the walk miss intact records in silence:
+ * Even if pages are corrupt, the returned keys are inside the span and strictly monotonic, so no
+ * caller can loop forever. A key with flipped bits can have any value, but is still found at its
+ * original position. It must not cause intact records to be skipped without an error:
  *
- *   at the start   It may mislead the search. So the walk steps back until two keys in a row lie
- *                  before the start, and passes on from there to the first key of the span.
- *   at the end     A key past the end stops the walk only if its token or its checksum vouches for
- *                  it. A damaged one is passed.
- *   in between     A damaged record is named if its key is in order with both neighbours.
+ *   at the start   It may mislead the seek. So the walk steps back until two consecutive keys are
+ *                  before the start, and then advances to the first key of the span.
+ *   at the end     A key past the end stops the walk only if its hash token or its checksum
+ *                  confirms it. A corrupt one is skipped.
+ *   in between     A corrupt record is reported with its key if that key is in order with both
+ *                  neighbours.
  *
- * A key that is out of order and stands in the span, or directly before it, is -ERR_CORRUPT without
- * a name: whoever went on after that name would skip records. A stray is passed wherever it stands.
+ * An out-of-order key inside the span, or directly before it, yields -ERR_CORRUPT without a key,
+ * because a caller that resumed after that key would skip records. A *stray*, a corrupt record
+ * whose key is invalid or does not match its hash token, is skipped wherever it is.
  *
- * Keys are fetched apart from their records, because a record whose overflow pages do not exist
- * makes the snapshot unusable, and that must not fail a span which it lies outside of.
+ * Keys are fetched separately from their values. Reading a value whose overflow pages do not exist
+ * makes the snapshot unusable, and a record outside the span must not fail the walk in that way.
  */
 #include "storage/lmdb/store_lmdb_impl.h"
 

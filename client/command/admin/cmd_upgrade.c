@@ -1,10 +1,11 @@
 /* cmd_upgrade: `quoit admin upgrade` shows which levels the nodes support and what to do next, and
- * raises the cluster's level.
+ * raises the cluster's level. The level is the cluster version: it determines which message and
+ * file formats are used.
  *
  *     request the levels -> show them and the consequences -> confirm -> raise
  *
  * A raise that is certain to fail is rejected here, before the prompt. Otherwise the nodes decide,
- * since they may know more than the one that responded. The JSON names are in
+ * since they may know more than the one that responded. The JSON field names are in
  * docs/reference/json.md.
  */
 #include <stdio.h>

@@ -1,4 +1,5 @@
-/* kv_view: the result of a get, put or del of one key, as JSON, as a table and as it is. */
+/* kv_view: formats the result of a single-key get, put or del as JSON, as a table, or as the raw
+ * value. */
 #ifndef QUOIT_CLIENT_KV_VIEW_H
 #define QUOIT_CLIENT_KV_VIEW_H
 

@@ -1,5 +1,9 @@
-/* spread: implements --spread for the single-key subcommands. Ordinary records need only the
- * library's flag; this file has the spread counter, and the hint that suggests a split. */
+/* spread: implements --spread, which shards a hot key over several derived keys, for the single-key
+ * subcommands.
+ *
+ * Records with a sort key need only the library's flag. This file implements add, get and del for
+ * a sharded counter, and suggests a split if all derived keys fall into one partition.
+ */
 #ifndef QUOIT_CLIENT_KEYS_SPREAD_H
 #define QUOIT_CLIENT_KEYS_SPREAD_H
 

@@ -1,13 +1,15 @@
 /* record_printer: prints the records of a scan, one line each: raw, as JSON, or as a table.
  *
- *   raw of scan     sort key TAB value; or the sort key alone
- *   raw of ls       key, and TAB sort key if there is one; with values: key TAB sort key TAB value
- *   raw of export   key TAB value; a record with a sort key, a hash and a set are left out
+ * The raw format depends on the subcommand:
+ *
+ *   scan     sort key TAB value; without values, only the sort key
+ *   ls       key, then TAB sort key if there is one; with values, key TAB sort key TAB value
+ *   export   key TAB value; hashes, sets and records that have a sort key are skipped
  *
  * In scan and ls, the value of a hash or set is followed by TAB and its type.
  *
- * Lines are collected, and written out together. So stdout ends with a whole line whenever no
- * function of this file is running, and the process may end at any such time.
+ * Output is buffered and flushed in whole lines. So the process may exit between any two calls to
+ * this module without leaving a partial line on stdout.
  */
 #ifndef QUOIT_CLIENT_RECORD_PRINTER_H
 #define QUOIT_CLIENT_RECORD_PRINTER_H

@@ -1,9 +1,10 @@
-/* libuv_data: lets Debian's static libuv go into a shared object.
+/* libuv_data: a linker shim that allows Debian's static libuv to be linked into a shared object.
  *
- * That archive is compiled for programs. It addresses three variables of libc as if they lay
- * beside its code, which the linker arranges only in a program. With --wrap (../meson.build) it
- * gets these copies. They serve child processes, UDP and printing handles; libquoit uses none of
- * that.
+ * That archive is compiled for executables. It addresses three libc variables (environ, stderr and
+ * in6addr_any) as if they were in the same binary, which the linker arranges only for an
+ * executable. The linker's --wrap option (../meson.build) redirects those references to the copies
+ * defined here. libuv needs them for child processes, UDP and printing handles, none of which
+ * libquoit uses.
  */
 #include <netinet/in.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* many: many keys in one call. */
+/* many: Python bindings for the batch calls, which get, put or delete many keys at once. */
 #include "client/python/native/native.h"
 
 /* The bytes at this place of the item; none if the item is shorter. */

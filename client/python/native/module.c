@@ -1,4 +1,5 @@
-/* module: the names of quoit._native. */
+/* module: defines the extension module quoit._native: its constants, its functions, and the Handle
+ * type with its method table. */
 #include "client/python/native/native.h"
 
 #define OP(name)                                                                                   \

@@ -1,8 +1,10 @@
-/* long_poll: the followed worker's side of `changes`: a long poll for the next keys in its journal.
+/* long_poll: answers a long poll for the next keys in this worker's journal, its in-memory log of
+ * changed keys. The poll comes from the worker that serves a client's `changes` request.
  *
- * A request that finds nothing waits as a listener. After each write all listeners advance over the
- * new entries, so even one that is unaffected never falls behind the journal's tail. A reply has
- * either lost spans or entries.
+ * A request that finds nothing waits as a *listener*. After each write all listeners advance over
+ * the new entries, so even one that wants none of them never falls behind the oldest entry kept.
+ * A reply has either journal entries, or the key ranges (*spans*) that this journal cannot serve
+ * from the requested position, which are called *lost*.
  */
 #include "proto/base/number.h"
 #include "proto/order_span.h"

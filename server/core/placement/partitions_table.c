@@ -1,4 +1,5 @@
-/* partitions_table: see partitions_impl.h. */
+/* partitions_table: edits a working copy of the ring's partition table: allocates and frees its
+ * rows, and checks its size limits. Declared in partitions_impl.h. */
 #include "server/core/placement/partitions_impl.h"
 
 #include "server/core/placement/balance_marks.h"

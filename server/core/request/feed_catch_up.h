@@ -1,7 +1,8 @@
-/* feed_catch_up: turns a scan into a page of a change feed's catch-up (../feed/README.md). Private
- * to server/core.
+/* feed_catch_up: lists the records that changed since a given time, one page of a scan at a time,
+ * for a change feed's consumer that is too far behind for the in-memory journal
+ * (../feed/README.md). Private to server/core.
  *
- * The slots omit records with a timestamp at or below the consumer's time. So a key that is missing
+ * The replicas omit records with a timestamp at or below the consumer's time. So a key that is missing
  * from one page is not necessarily absent on that slot, and a record is accepted only if all pages
  * have the same version of it (scan_merge.h). Any other key is resolved with a get
  * (scan_resolve.h).

@@ -1,8 +1,9 @@
-/* txn_read: serves a transaction's LOOK step (../txn/step.h) with a quorum get. If the slots agree
- * on a record, the leader is not needed. Private to server/core.
+/* txn_read: serves a transaction's read step (LOOK in ../txn/step.h) with a quorum get. If the
+ * replicas agree on a record, the leader is not needed. Private to server/core.
  *
- * The leader is asked about an absent key, whose origin only it knows; about a value that may have
- * expired; about an intent, if the step waits; and after any error.
+ * The step still goes to the leader if the key is absent, because only the leader knows its
+ * origin (its purge watermark); if the value may have expired; if the key is locked by an intent
+ * and the step waits for locks; and after any error.
  */
 #ifndef QUOIT_CORE_TXN_READ_H
 #define QUOIT_CORE_TXN_READ_H

@@ -1,9 +1,10 @@
 /* strong_repair: a queue of repair requests from background maintenance to the leaders of strong
  * keys. Private to server/core.
  *
- * Repair may not store a strong record on its own. It queues a request (a *wish*) here, and
- * strong/route.c takes it to the leader: choose a record of this version or higher. The chosen
- * version is returned to the owner of the cookie.
+ * Repair may not write a record of a strong bucket directly. It queues a request (a *wish*) here,
+ * and strong/route.c forwards it to the key's leader, which must commit a record of the given
+ * version or higher. The committed version is returned to the requester, which the request's
+ * cookie identifies.
  */
 #ifndef QUOIT_CORE_STRONG_REPAIR_H
 #define QUOIT_CORE_STRONG_REPAIR_H

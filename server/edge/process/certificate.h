@@ -1,5 +1,5 @@
-/* certificate: this node's own certificate, compared with its directory and its addresses. Only for
- * a node with TLS. */
+/* certificate: checks that this node's own TLS certificate matches the cluster of its data
+ * directory, its name in the stored ring, and its advertised hosts. Only for a node with TLS. */
 #ifndef QUOIT_EDGE_CERTIFICATE_H
 #define QUOIT_EDGE_CERTIFICATE_H
 
