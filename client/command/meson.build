@@ -60,28 +60,28 @@ verbs = {
 # All of the command that is neither a verb's file nor in one of the libraries below.
 quoit_sources = files(
   'admin/activity.c', 'admin/request_recorder.c',
-  'admin/change.c', 'admin/endpoint_check.c', 'admin/job.c', 'admin/partition_options.c',
+  'admin/change.c', 'admin/cluster_mismatch.c', 'admin/job.c', 'admin/partition_options.c',
   'admin/plan_view.c',
   'admin/balance_view.c',
   'admin/member_view.c', 'admin/bucket_policy.c',
   'backup/inspect.c', 'backup/compressor.c', 'backup/dump.c', 'backup/bucket_backup.c',
   'backup/staging.c',
   'backup/backup_args.c',
-  'confirm.c', 'bench/bench_run.c', 'bench/bench_sum.c', 'help.c', 'lock/process_tree.c',
+  'confirm.c', 'bench/bench_run.c', 'bench/bench_account_total.c', 'help.c', 'lock/process_tree.c',
   'lock/supervisor.c', 'many/cmd_many.c', 'quoit.c', 'range/cmd_del_range.c',
   'range/scan_summary.c', 'range/explain_partitions.c', 'range/scan_progress.c',
   'range/record_printer.c',
-  'range/query_options.c',
+  'range/key_range_args.c',
   'range/stream.c', 'users/access_cmd.c', 'verbs.c',
   'query/result_table.c', 'query/printer.c', 'query/query_input.c',
   'simulate/workload_reader.c', 'simulate/view.c',
   'watch/event_line.c', 'watch/state_file.c',
   'copy/cmd_copy.c', 'copy/compare.c', 'copy/copy.c', 'copy/follow_feed.c', 'copy/cutover.c',
-  'copy/concurrent_copy.c', 'copy/target_definition.c',
+  'copy/concurrent_copy_guard.c', 'copy/target_definition.c',
   'copy/indexes.c', 'copy/key_sync.c', 'index/build_wait.c', 'index/view.c', 'restore/indexes.c',
   'limit/view.c', 'restore/limits.c',
   'restore/load.c', 'restore/preflight.c', 'restore/outcome.c', 'restore/users.c',
-  'keys/spread.c',
+  'keys/spread_counter.c',
   'keys/update_parse.c', 'txn/script.c', 'txn/script_file.c', 'txn/txn_subcommands.c',
   'txn/txn_view.c')
 
@@ -112,7 +112,7 @@ zlib_dep = dependency('zlib')
 hiredis_dep = dependency('hiredis') # only the command links it
 import_lib = static_library('quoitimport', [
     'import/columns.c', 'import/csv.c', 'import/format.c', 'import/json_record.c',
-    'import/input_file.c', 'import/json_text.c', 'import/precheck.c', 'import/rejects.c',
+    'import/input_file.c', 'import/json_scanner.c', 'import/precheck.c', 'import/rejects.c',
     'import/record_parser.c', 'import/redis_info.c', 'import/redis_keys.c',
     'import/redis_connection.c',
     'import/redis_socket.c',
@@ -134,7 +134,7 @@ simulate_dep = declare_dependency(link_with: simulate_lib, dependencies: [import
 backup_lib = static_library('quoitbackup', [
     'backup/archive.c', 'backup/archive_chain.c', 'backup/checksum.c', 'backup/manifest.c',
     'backup/definition.c', 'backup/limit_json.c', 'backup/json_members.c', 'backup/users.c',
-    'backup/definition_diff.c', 'backup/restore_check.c', 'backup/replay.c'],
+    'backup/definition_diff.c', 'backup/restorability.c', 'backup/replay.c'],
   dependencies: import_dep, include_directories: root_inc)
 backup_dep = declare_dependency(link_with: backup_lib, dependencies: import_dep)
 
@@ -163,8 +163,8 @@ top_dep = declare_dependency(link_with: top_lib, dependencies: cli_dep)
 
 # What the verbs for certificates are made of.
 cert_lib = static_library('quoitcert', [
-    'cert/ca.c', 'cert/cert_view.c', 'cert/certificate.c', 'cert/cluster.c', 'cert/crl.c',
-    'cert/atomic_dir.c', 'cert/subject_alt_names.c', 'cert/issue.c', 'cert/signer.c'],
+    'cert/ca_dir.c', 'cert/cert_view.c', 'cert/certificate.c', 'cert/cluster_requests.c',
+    'cert/crl.c', 'cert/atomic_dir.c', 'cert/subject_alt_names.c', 'cert/issue.c', 'cert/signer.c'],
   dependencies: [cli_dep, tls_dep], include_directories: root_inc)
 cert_dep = declare_dependency(link_with: cert_lib, dependencies: [cli_dep, tls_dep])
 

@@ -2,7 +2,7 @@
 #include "client/command/opt.h"
 
 #include "client/command/text/smart_quotes.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 
 #include <stdio.h>
 #include <stdlib.h>

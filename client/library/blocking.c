@@ -7,8 +7,8 @@
  */
 #include "client/library/handle.h"
 #include "client/library/spread.h"
-#include "client/library/strong_update.h"
-#include "proto/base/chars.h"
+#include "client/library/update_convert.h"
+#include "proto/base/c_string.h"
 #include "proto/level.h"
 #include "proto/results/status.h"
 

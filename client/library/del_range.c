@@ -10,8 +10,8 @@
 #include <stdio.h>
 
 #include "client/library/scan/del_range_rules.h"
-#include "client/library/scan_reader.h"
-#include "proto/base/chars.h"
+#include "client/library/scan_executor.h"
+#include "proto/base/c_string.h"
 #include "proto/results/sized.h"
 
 #define DEL_RANGE_WINDOW 256u

@@ -8,10 +8,10 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "client/library/scan_reader.h"
+#include "client/library/scan_executor.h"
 #include "client/library/users.h"
 #include "proto/base/address.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 
 #define CLIENT_ENDPOINTS_DEFAULT "127.0.0.1:7400"
 #define CLIENT_REQUESTS_DEFAULT 4096u

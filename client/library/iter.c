@@ -1,4 +1,4 @@
-/* iter: the iterator of quoit.h, and quoit_count. Each is a single scan (scan_reader.h), or for a
+/* iter: the iterator of quoit.h, and quoit_count. Each is a single scan (scan_executor.h), or for a
  * spread key a merge of several.
  *
  * Within a page, quoit_iter_next makes no system call and no allocation. Before it returns the

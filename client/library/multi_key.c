@@ -16,7 +16,7 @@
 #include <stdlib.h>
 
 #include "client/library/handle.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/results/sized.h"
 
 #define MANY_WINDOW 256u      /* requests; a larger window gains no rate */

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 
 #include "client/library/scan/query_args.h"
-#include "client/library/strong_update.h"
 #include "client/library/txn.h"
-#include "proto/base/chars.h"
+#include "client/library/update_convert.h"
+#include "proto/base/c_string.h"
 #include "proto/spread_key.h"
 
 /* NOLINTNEXTLINE(misc-redundant-expression): equal by value, which is the point */

@@ -12,7 +12,7 @@
 #ifndef QUOIT_CLIENT_SPREAD_MERGE_H
 #define QUOIT_CLIENT_SPREAD_MERGE_H
 
-#include "client/library/scan_reader.h"
+#include "client/library/scan_executor.h"
 
 /* Records that a part asks for beyond its even share of the limit: chance gives some more. */
 #define SPREAD_MERGE_SPARE_RECORDS 16u

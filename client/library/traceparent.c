@@ -4,7 +4,7 @@
  *     version, trace id, parent id, flags; a later version may add fields
  */
 #include "client/library/handle.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 
 #define PARENT_ID_BYTES 8u
 #define VERSION_INVALID 0xffu

@@ -3,9 +3,9 @@
 
 #include <assert.h>
 
-#include "client/library/session/txn_id.h"
-#include "client/library/strong_update.h"
-#include "proto/base/chars.h"
+#include "client/library/session/txn_id_text.h"
+#include "client/library/update_convert.h"
+#include "proto/base/c_string.h"
 #include "proto/base/number.h"
 #include "proto/results/sized.h"
 #include "proto/wire/write_retry_rule.h"

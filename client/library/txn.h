@@ -1,5 +1,5 @@
 /* txn: validates and submits a transaction, and converts the response into the caller's result. The
- * retry rules are in session_strong.c. */
+ * retry rules are in session_strong_retry.c. */
 #ifndef QUOIT_CLIENT_TXN_H
 #define QUOIT_CLIENT_TXN_H
 

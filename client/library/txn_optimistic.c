@@ -14,10 +14,10 @@
 #include <stdlib.h>
 
 #include "client/library/spread.h"
-#include "client/library/strong_update.h"
 #include "client/library/txn.h"
+#include "client/library/update_convert.h"
 #include "proto/base/backoff.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/number.h"
 #include "proto/results/sized.h"
 

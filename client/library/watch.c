@@ -1,7 +1,7 @@
 /* watch: the change feed functions of quoit.h. It runs a watcher on a handle: sends its requests,
  * and polls.
  *
- * As in scan_reader.c, requests are submitted only during the application's calls, never in a
+ * As in scan_executor.c, requests are submitted only during the application's calls, never in a
  * callback. A watch uses at most half of the handle's max_requests. Within a page, quoit_watch_next
  * makes no system call; before it returns the first event of a page, it sends the next requests.
  */
@@ -11,7 +11,7 @@
 #include "client/library/scan/query_args.h"
 #include "client/library/watch/watcher.h"
 #include "proto/base/array.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/number.h"
 #include "proto/level.h"
 #include "proto/results/sized.h"

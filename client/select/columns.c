@@ -1,8 +1,8 @@
 /* columns: parses the select list, GROUP BY and ORDER BY. See parser.h. */
 #include "client/select/parser.h"
 #include "client/select/unsupported.h"
-#include "proto/base/chars.h"
-#include "proto/query/decimal.h"
+#include "proto/base/c_string.h"
+#include "proto/query/number_text.h"
 
 #define TOO_MANY_COLUMNS "a query has at most %u columns: select _value, or an object as a whole"
 

@@ -9,9 +9,9 @@
 
 #include "client/select/select_state.h"
 #include "proto/base/bytes.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/number.h"
-#include "proto/query/row.h"
+#include "proto/query/row_codec.h"
 
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
 

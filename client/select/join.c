@@ -9,8 +9,8 @@
 #include <stdio.h>
 
 #include "client/select/select_state.h"
-#include "proto/base/chars.h"
-#include "proto/query/row.h"
+#include "proto/base/c_string.h"
+#include "proto/query/row_codec.h"
 
 /* The first batch may meet values of any size. */
 #define BATCH_FIRST 16u

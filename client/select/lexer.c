@@ -5,9 +5,9 @@
 #include <stdio.h>
 
 #include "client/select/unsupported.h"
-#include "proto/base/chars.h"
-#include "proto/query/decimal.h"
+#include "proto/base/c_string.h"
 #include "proto/query/field_path.h"
+#include "proto/query/number_text.h"
 
 static bool is_among(uint8_t c, const char *set)
 {

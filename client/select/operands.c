@@ -4,7 +4,7 @@
 #include "client/select/parser.h"
 #include "client/select/unsupported.h"
 #include "proto/base/err.h"
-#include "proto/query/decimal.h"
+#include "proto/query/number_text.h"
 
 bool parser_fail_memory(struct parser *p)
 {

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "client/select/select_state.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/number.h"
 #include "proto/results/sized.h"
 

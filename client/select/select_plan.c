@@ -1,7 +1,7 @@
 /* select_plan: see select_plan.h. */
 #include "client/select/select_plan.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/query/program_terms.h"
 
 #define SAY(plan, ...) chars_append((plan)->why, sizeof((plan)->why), __VA_ARGS__)

@@ -11,11 +11,11 @@
 #ifndef QUOIT_CLIENT_SELECT_SELECT_STATE_H
 #define QUOIT_CLIENT_SELECT_SELECT_STATE_H
 
-#include "client/library/scan_reader.h"
-#include "client/select/diagnostics.h"
+#include "client/library/scan_executor.h"
 #include "client/select/key_set.h"
+#include "client/select/query_warnings.h"
 #include "client/select/select_plan.h"
-#include "proto/query/decimal.h"
+#include "proto/query/number_text.h"
 #include "proto/query/partial_result.h"
 
 #define SELECT_FOLD_BYTES_MAX ((size_t)64 << 20)  /* of groups or sorted rows */
@@ -124,7 +124,7 @@ void select_reach(const struct quoit_select *s, uint32_t *ret_all, uint32_t *ret
  * 0, SELECT_WAIT, or a failure with its sentence in join.text. */
 int select_join(struct quoit_select *s, const struct datum *by, struct datum *ret);
 
-/* ---- explain_progress.c ---- */
+/* ---- explain_and_progress.c ---- */
 /* Writes `text` for a walk that has gaps. */
 void select_describe_gaps(struct quoit_select *s);
 /* Fills `explained`, once the select is prepared. */

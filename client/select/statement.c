@@ -3,7 +3,7 @@
 
 #include "client/select/parser.h"
 #include "client/select/unsupported.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/err.h"
 #include "proto/bucket_definition.h"
 

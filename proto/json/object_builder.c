@@ -1,7 +1,7 @@
 /* object_builder: see object_builder.h. */
 #include "proto/json/object_builder.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/text/text.h"
 
 #define ID_BYTES 16

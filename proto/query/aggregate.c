@@ -8,7 +8,7 @@
 #include "proto/query/aggregate.h"
 
 #include "proto/base/err.h"
-#include "proto/query/row.h"
+#include "proto/query/row_codec.h"
 
 #include <stdlib.h>
 

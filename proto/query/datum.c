@@ -6,7 +6,7 @@
 
 #include "proto/base/number.h"
 #include "proto/base/utf8.h"
-#include "proto/query/decimal.h"
+#include "proto/query/number_text.h"
 
 #include <stdio.h>
 

@@ -4,7 +4,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/number.h"
 #include "proto/query/json_parser.h"
-#include "proto/query/row.h"
+#include "proto/query/row_codec.h"
 #include "proto/query/siphash.h"
 
 /* The first byte. The first three ascend as the classes of data do. */

@@ -12,7 +12,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/utf8.h"
-#include "proto/query/decimal.h"
+#include "proto/query/number_text.h"
 
 #define EACH_BYTE(byte) (0x0101010101010101u * (byte))
 #define for_each_path(i, mask)                                                                     \

@@ -9,7 +9,7 @@
 
 #include "proto/base/err.h"
 #include "proto/query/groups.h"
-#include "proto/query/row.h"
+#include "proto/query/row_codec.h"
 #include "proto/query/top_n.h"
 
 #include <stdlib.h>

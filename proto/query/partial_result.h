@@ -42,7 +42,7 @@ int fold_merge(struct fold *f, struct slice packed);
 /* Makes the rows, up to the program's limit; nothing can be added or packed afterwards. 0 or
  * -ERR_NO_MEMORY. */
 int fold_finish(struct fold *f, size_t *ret_n_rows);
-/* A packed row (row.h) with one datum for each item. It lives as long as the fold. */
+/* A packed row (row_codec.h) with one datum for each item. It lives as long as the fold. */
 struct slice fold_row(const struct fold *f, size_t i);
 
 #endif

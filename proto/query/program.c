@@ -6,7 +6,7 @@
 #include "proto/query/program.h"
 
 #include "proto/base/number.h"
-#include "proto/query/row.h"
+#include "proto/query/row_codec.h"
 #include "proto/wire/wire.h"
 
 enum truth {

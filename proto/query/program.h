@@ -125,7 +125,7 @@ bool program_matches(const struct program *p, const struct key *key, struct slic
 /* Adds what a tally has of skipped records to another one. */
 void program_add_skipped(struct wire_tally *sum, const struct wire_tally *more);
 
-/* Appends the row (row.h) of a record, for a program without aggregates or groups. 0,
+/* Appends the row (row_codec.h) of a record, for a program without aggregates or groups. 0,
  * -ERR_NO_MEMORY, or -ERR_VALUE_TOO_LARGE if the row would exceed LIMIT_VALUE_BYTES, or for a
  * program that folds PROGRAM_FOLDED_ROW_BYTES_MAX. */
 int program_project(const struct program *p, const struct key *key, struct slice value,

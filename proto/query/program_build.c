@@ -7,7 +7,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/err.h"
-#include "proto/query/row.h"
+#include "proto/query/row_codec.h"
 
 #include <stdlib.h>
 

@@ -6,7 +6,7 @@
  */
 #include "proto/base/bytes.h"
 #include "proto/query/program.h"
-#include "proto/query/row.h"
+#include "proto/query/row_codec.h"
 
 _Static_assert(14 + LIMIT_PROGRAM_PATHS * (3 + LIMIT_PATH_BYTES) + 4 * PROGRAM_INSTRUCTIONS_MAX +
                            PROGRAM_CONSTANT_BYTES_MAX +

@@ -3,7 +3,7 @@
 
 #include "proto/base/array.h"
 #include "proto/base/err.h"
-#include "proto/query/row.h"
+#include "proto/query/row_codec.h"
 
 /* Its place in an array that doubles, and what malloc takes besides. */
 #define ENTRY_OVERHEAD_BYTES (sizeof(struct top_n_entry) + 32u)

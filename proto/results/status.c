@@ -4,7 +4,7 @@
 #include "proto/order_key.h"
 #include "proto/wire/steward_policy.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 
 const char *status_text(struct arena *arena, struct slice from, bool *ok)
 {

@@ -10,7 +10,7 @@
 
 #include "proto/base/err.h"
 #include "proto/tls/crypto.h"
-#include "proto/tls/tls_x509.h"
+#include "proto/tls/tls_x509_parse.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>

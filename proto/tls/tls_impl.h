@@ -3,7 +3,7 @@
 #define QUOIT_PROTO_TLS_IMPL_H
 
 #include "proto/tls/tls_session.h"
-#include "proto/tls/tls_x509.h"
+#include "proto/tls/tls_x509_parse.h"
 #include <openssl/ssl.h>
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 /* cert_identity: the URI that identifies a certificate's subject. See cert_identity.h. */
 #include "proto/wire/cert_identity.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 
 #include <stdio.h>
 

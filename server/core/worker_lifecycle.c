@@ -9,7 +9,7 @@
 #include "server/core/request/hedge.h"
 #include "server/core/request/op.h"
 #include "server/core/request/slow_trace.h"
-#include "server/core/seam/strong_repair.h"
+#include "server/core/seam/strong_repair_queue.h"
 #include "server/core/strong/strong.h"
 #include "server/core/txn/sweeper.h"
 #include "server/core/upkeep/antientropy.h"

@@ -1,6 +1,6 @@
 # The only folder of the server with libuv, threads, sockets, files and a clock.
 yaml_dep = dependency('yaml-0.1')
-# It speaks HTTPS through GnuTLS, to which monitor/https.c gives the certificates.
+# It speaks HTTPS through GnuTLS, to which monitor/https_credentials.c gives the certificates.
 microhttpd_dep = [dependency('libmicrohttpd'), dependency('gnutls')]
 
 subdir('monitor/console')
@@ -9,7 +9,7 @@ console_table = custom_target(input: console_files, output: 'console_files.c',
 
 edge_lib = static_library('edge', [
   'accept_loss.c', 'recover.c', 'start.c',
-  'control/bucket_log.c', 'control/control.c', 'control/dispatch.c', 'control/scrub.c',
+  'control/schema_change_log.c', 'control/control.c', 'control/dispatch.c', 'control/scrub.c',
   'control/tls_watch.c',
   'control/admin/access_requests.c', 'control/admin/activity.c', 'control/admin/admin.c',
   'control/admin/answers.c', 'control/admin/answers_send.c', 'control/admin/change_audit.c',
@@ -27,7 +27,7 @@ edge_lib = static_library('edge', [
   'control/cluster/stale_access_driver.c',
   'control/usage/holdings.c', 'control/usage/index_stats.c', 'control/usage/latency_snapshot.c',
   'control/usage/limit_usage.c', 'control/usage/load.c', 'control/usage/pauses.c',
-  'control/usage/peer_health.c', 'control/usage/quotas.c', 'control/usage/rate_driver.c',
+  'control/usage/peer_disk_clock_flags.c', 'control/usage/quotas.c', 'control/usage/rate_driver.c',
   'control/usage/partition_stats.c', 'control/usage/slot_loads.c', 'control/usage/traffic.c',
   'monitor/metrics_indexes.c',
   'front/cursor_encrypt.c', 'front/auth.c', 'front/auth_admit.c', 'front/auth_login.c',
@@ -35,14 +35,15 @@ edge_lib = static_library('edge', [
   'loop/conn.c', 'loop/conn_zero_copy.c', 'loop/conn_large.c', 'loop/conn_lifecycle.c',
   'loop/conn_handshake.c', 'loop/conn_tls.c', 'loop/frame_budget.c', 'loop/listener.c',
   'loop/loop.c', 'loop/loop_resolve.c', 'loop/mailbox.c', 'loop/handshake_thread.c',
-  'loop/handshake_limiter.c', 'monitor/http_auth.c', 'monitor/http.c', 'monitor/https.c',
+  'loop/handshake_limiter.c', 'monitor/http_auth.c', 'monitor/http.c',
+  'monitor/https_credentials.c',
   'monitor/metrics.c', 'monitor/accept_queue.c', 'monitor/metrics_buckets.c', 'monitor/console.c',
   'monitor/console_json.c', 'monitor/prometheus.c',
   console_table,
-  'process/access_cache.c', 'process/data_path_check.c', 'process/certificate.c',
+  'process/access_cache.c', 'process/data_path_check.c', 'process/node_cert_check.c',
   'process/cgroup.c', 'process/config.c', 'process/config_check.c', 'process/config_file.c',
   'process/config_option.c', 'process/config_value.c', 'process/directory.c', 'process/disk.c',
-  'process/joining_plan.c', 'process/joining_run.c', 'process/log.c', 'process/log_json.c',
+  'process/joining_options.c', 'process/joining_run.c', 'process/log.c', 'process/log_json.c',
   'process/machine.c', 'process/file_owner.c', 'process/user_conns.c', 'process/slow_history.c',
   'process/user_cert_expiry.c', 'process/signals.c', 'process/sockaddr.c', 'process/test_env.c',
   'redis/multi_write_only.c', 'redis/connection.c', 'redis/conn_commands.c',
@@ -52,7 +53,8 @@ edge_lib = static_library('edge', [
   'redis/multi_key.c', 'redis/multi.c', 'redis/retry.c', 'security/audit.c',
   'security/audit_file.c', 'security/audit_quota.c', 'security/login_throttle.c',
   'security/passwords.c',
-  'worker/client.c', 'worker/counts.c', 'worker/dones.c', 'worker/link.c', 'worker/link_guard.c',
+  'worker/client.c', 'worker/counts.c', 'worker/dones.c', 'worker/link.c',
+  'worker/link_cert_check.c',
   'worker/meter.c', 'worker/parked.c', 'worker/peers.c', 'worker/question.c', 'worker/tour.c',
   'worker/slow_report.c', 'worker/worker_effects.c', 'worker/worker_loop.c',
   'worker/stock.c', 'worker/client_frames.c',

@@ -2,7 +2,7 @@
  * transactions. Only the files named store_lmdb* know lmdb.h:
  *
  *   store_lmdb_env.c    open, close, formats, counts
- *   store_lmdb_order.c  compares keys
+ *   store_lmdb_comparator.c  compares keys
  *   store_lmdb_read.c   snapshots, get, facts: on the callers' threads
  *   store_lmdb_walk.c   walks in key order or its reverse: on the callers' threads
  *   store_lmdb_external_readers.c snapshots of other processes: on the apply thread
@@ -11,7 +11,7 @@
  *   store_lmdb_chunks.c  finds, writes and deletes chunks
  *   store_lmdb_local_index.c the entries and marks of indexes, with a header of its own
  *   store_lmdb_punch_holes.c  gives unused pages back to the file system: on the apply thread
- *   store_lmdb_layout.c what gets, sifts and holes know of LMDB's pages
+ *   store_lmdb_page_layout.c what gets, sifts and holes know of LMDB's pages
  *   store_lmdb_txn.c    one write transaction: on the apply thread
  *
  * Databases: "kv" (store key -> record), "meta" (name -> fact), "zones" (number -> summary,

@@ -54,7 +54,7 @@ void lmdb_note_file(struct lmdb_env *e);
 int lmdb_readers_init(struct lmdb_env *e);
 void lmdb_readers_deinit(struct lmdb_env *e);
 
-/* ---- store_lmdb_layout.c ---- */
+/* ---- store_lmdb_page_layout.c ---- */
 
 #define LMDB_PAGE_HEADER_BYTES 16u
 #define LMDB_ENTRY_HEADER_BYTES 8u /* before a key in a leaf page */

@@ -34,7 +34,7 @@
 
 /* Most damaged entries in a row that the look-ahead passes to find an intact one: a few pages. */
 #define SIFT_RUN_MAX 1024u
-/* The page number that stands in for an overflow value in LMDB 0.9 (store_lmdb_layout.c). */
+/* The page number that stands in for an overflow value in LMDB 0.9 (store_lmdb_page_layout.c). */
 #define PAGE_NUMBER_BYTES 8u
 
 static void sift_init(struct lmdb_sift *w, struct store_range range, struct slice after)

@@ -6,7 +6,7 @@
  * Only the figures are made up. The ring, the plan, the verdict, the sum of the nodes' activity and
  * the JSON come from the node's own code.
  */
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/number.h"
 #include "proto/json/activity_json.h"
 #include "proto/os/clocks.h"

@@ -4,7 +4,7 @@
  */
 #include "proto/query/index_value.h"
 #include "proto/query/json_parser.h"
-#include "proto/query/row.h"
+#include "proto/query/row_codec.h"
 #include "tests/fuzz/fuzz_check.h"
 
 static void check_path(struct slice path, bool has_dot)

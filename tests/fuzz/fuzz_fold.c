@@ -3,7 +3,7 @@
  */
 #include "proto/query/partial_result.h"
 #include "proto/query/program_build.h"
-#include "proto/query/row.h"
+#include "proto/query/row_codec.h"
 #include "tests/fuzz/fuzz_check.h"
 
 #define BYTES_MAX (32u << 10) /* an input can pass it */

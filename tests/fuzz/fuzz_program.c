@@ -4,7 +4,7 @@
  */
 #include "proto/query/partial_result.h"
 #include "proto/query/program_terms.h"
-#include "proto/query/row.h"
+#include "proto/query/row_codec.h"
 #include "proto/wire/wire.h"
 #include "tests/fuzz/fuzz_check.h"
 

@@ -6,8 +6,8 @@
  * give its bytes again. Each call gets a copy of exactly its bytes, so ASan sees any over-read.
  */
 #include "proto/base/number.h"
-#include "server/core/redis/request.h"
-#include "server/core/redis/resp.h"
+#include "server/core/redis/request_parser.h"
+#include "server/core/redis/resp_writer.h"
 #include "tests/fuzz/fuzz_check.h"
 
 /* The length of the first request; 0: it is incomplete. */

@@ -5,7 +5,7 @@
  * bytes: the flight that it changes, a position in two, and a mask (0: the flight is cut there).
  */
 #include "proto/base/err.h"
-#include "proto/tls/tls_x509.h"
+#include "proto/tls/tls_x509_parse.h"
 #include "tests/fuzz/fuzz_check.h"
 #include "tests/unit/proto/tls_rig.h"
 

@@ -13,10 +13,10 @@
 #include "tests/sim/sim.h"
 
 #include "proto/level.h"
-#include "server/core/placement/balance_marks.h"
+#include "server/core/placement/balance_overrides.h"
 #include "server/core/placement/job.h"
 #include "server/core/report/slot_load.h"
-#include "server/core/value/loads.h"
+#include "server/core/value/cluster_load.h"
 
 #include <stdio.h>
 #include <stdlib.h>

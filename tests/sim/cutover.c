@@ -1,5 +1,5 @@
 /* cutover: the mode `sim --cutover`. The strong bucket is switched to a copy, and back, again and
- * again (server/core/ring/cutover.h).
+ * again (server/core/ring/bucket_cutover.h).
  *
  *     PAUSE --> all have reached it --> SWITCH --> RESUME, as early as the nodes allow --> a rest
  *
@@ -16,8 +16,8 @@
 
 #include "proto/level.h"
 #include "server/core/placement/job.h"
+#include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/buckets.h"
-#include "server/core/ring/cutover.h"
 
 #include <stdlib.h>
 

@@ -10,8 +10,8 @@
 #include "tests/sim/feed.h"
 
 #include "server/core/placement/job.h"
+#include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/buckets.h"
-#include "server/core/ring/cutover.h"
 #include "tests/sim/txn.h"
 
 #include <stdlib.h>

@@ -21,7 +21,7 @@
 #include <stdlib.h>
 
 #include "proto/time_period.h"
-#include "server/core/placement/balance_marks.h"
+#include "server/core/placement/balance_overrides.h"
 #include "server/core/placement/choose_replicas.h"
 #include "server/core/placement/partitions.h"
 

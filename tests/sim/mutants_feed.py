@@ -96,7 +96,7 @@ FEED_MUTANTS = {
         ("REACH is answered with a transaction in flight", CORE,
          "for (size_t i = 0; txn && i < txn->n_items; i++)", "for (size_t i = 0; false; i++)", 8),
     ],
-    # The rules of a cutover: server/core/ring/cutover.h
+    # The rules of a cutover: server/core/ring/bucket_cutover.h
     "sim --cutover": [
         ("a cutover resumes without the nodes that are cut off", CORE,
          "i < n_defined(ring) && !have_all; i++", "false; i++", 1),

@@ -18,7 +18,7 @@
  * A key that is dropped or opened during a query has only the rules of parts_check.c.
  */
 #include "proto/base/number.h"
-#include "proto/query/row.h"
+#include "proto/query/row_codec.h"
 #include "tests/sim/queries.h"
 #include "tests/sim/txn.h"
 

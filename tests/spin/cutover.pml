@@ -1,5 +1,5 @@
 /* cutover: a copy takes the place of a bucket while members are cut off
- * (server/core/ring/cutover.h). No read at quorum misses a write to the copy.
+ * (server/core/ring/bucket_cutover.h). No read at quorum misses a write to the copy.
  *
  * One key of the old bucket, on nodes 0, 1 and 2. Node 3 holds no replica. A node takes a ring at
  * any time or never, and may skip one. Any message may be lost or late, so every partition of the
@@ -16,7 +16,7 @@
  *
  * What holds: no read that began after RESUMED was decided is answered from the old bucket.
  *
- * Not covered: replicas that change meanwhile (cutover.h has the argument, and `sim --cutover`
+ * Not covered: replicas that change meanwhile (bucket_cutover.h has the argument, and `sim --cutover`
  * runs it), and a node that is removed while it is cut off.
  *
  * Mistakes:

@@ -115,7 +115,8 @@ ROOMS = {
                                     "server/edge/process", "server/edge/worker", "storage/store.h"),
     "server/edge/control/usage": ("server/edge/control/cluster", "server/core/activity",
                                   "server/core/limits", "server/core/membership",
-                                  "server/core/placement", "server/core/report/index_sum.h",
+                                  "server/core/placement",
+                                  "server/core/report/index_state_summary.h",
                                   "server/core/seam", *VALUES, "server/edge/process",
                                   "server/edge/worker", "storage/store.h"),
     "server/edge/control/admin": ("server/edge/control/cluster", "server/edge/control/usage",
@@ -145,7 +146,7 @@ ROOMS = {
     "client/examples": (),
     "client/library/session": ("proto/api", "proto/tls"),
     "client/library/net": ("client/library/session", "proto/tls"),
-    "client/library/scan": ("client/library/session/map_cache.h", "proto/api",
+    "client/library/scan": ("client/library/session/partition_map_cache.h", "proto/api",
                             "proto/results/sized.h", "proto/tls/base64.h"),
     "client/library/watch": ("client/library/scan", "proto/api"),
     "client/library": ("client/library/*", "proto/api", "proto/results", "proto/tls"),
@@ -174,8 +175,8 @@ ROOMS = {
     "client/command/range": COMMAND,
     "client/command/restore": COMMAND + (
         "client/command/index", "client/command/limit/view.h",
-        "client/command/backup", "client/command/cert/cluster.h", "client/command/import/sender.h",
-        "proto/tls/secret_file.h"),
+        "client/command/backup", "client/command/cert/cluster_requests.h",
+        "client/command/import/sender.h", "proto/tls/secret_file.h"),
     "client/command/shell": COMMAND,
     # The one room of the client that runs pure code of the nodes. libquoit never links that.
     "client/command/simulate": COMMAND + (
@@ -190,7 +191,7 @@ ROOMS = {
         "client/command/import/text_file.h", "client/command/keys/update_parse.h",
         "client/command/shell/line_parse.h"),
     "client/command/users": COMMAND + ("client/command/limit/view.h",),
-    "client/command/watch": COMMAND + ("client/command/range/query_options.h",
+    "client/command/watch": COMMAND + ("client/command/range/key_range_args.h",
                                        "proto/tls/secret_file.h"),
 
     "tests/unit": (),
@@ -235,7 +236,7 @@ THIRD_PARTY = {
     "microhttpd.h": r"server/edge/monitor/http\.c",
     "openssl/": r"(proto/tls/.*|client/command/(cert/.*|backup/checksum\.c|import/redis_socket\.c)"
                 r"|tests/.*)",
-    "gnutls/": r"server/edge/monitor/https\.c",
+    "gnutls/": r"server/edge/monitor/https_credentials\.c",
     "argp.h": r"(server/edge/.*|server/main\.c|client/.*|tests/.*)",
     "jansson.h": r"(proto/json/.*|server/edge/.*|client/.*|tests/.*)",
     "Python.h": r"client/python/native/native\.h",

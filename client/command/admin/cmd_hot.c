@@ -4,7 +4,7 @@
  */
 #include "client/command/admin/activity.h"
 #include "client/command/admin/request_recorder.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/limits.h"
 
 #define OVERVIEW_ROWS 5 /* of each list: all of them and a finding fill about one screen */

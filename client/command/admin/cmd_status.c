@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "client/command/admin/balance_view.h"
-#include "client/command/admin/endpoint_check.h"
+#include "client/command/admin/cluster_mismatch.h"
 #include "client/command/admin/job.h"
 #include "client/command/admin/member_view.h"
 #include "client/command/cli.h"

@@ -11,7 +11,7 @@
 
 #include "client/command/progress.h"
 #include "proto/base/array.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/err.h"
 #include "proto/os/file.h"
 

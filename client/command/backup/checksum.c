@@ -4,7 +4,7 @@
 #include <openssl/evp.h>
 #include <stdlib.h>
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 
 struct summer {
     EVP_MD_CTX *digest;

@@ -14,7 +14,7 @@
 #include "client/command/backup/bucket_backup.h"
 #include "client/command/backup/inspect.h"
 #include "client/command/backup/users.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/tls/secret_file.h"
 
 #define USERS_NAME "users.json"

@@ -5,7 +5,7 @@
 #include "client/command/backup/limit_json.h"
 #include "client/command/login.h"
 #include "client/command/text/ttl.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/json/status_json.h"
 #include "proto/level.h"
 #include "proto/order_key.h"

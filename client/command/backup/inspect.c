@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "client/command/backup/backup_args.h"
-#include "client/command/backup/restore_check.h"
+#include "client/command/backup/restorability.h"
 #include "client/command/progress.h"
 
 static const char *bucket_of(const struct cli *cli)

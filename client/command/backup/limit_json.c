@@ -2,7 +2,7 @@
 #include "client/command/backup/limit_json.h"
 
 #include "client/command/backup/json_members.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 
 int limit_json_fetch(struct quoit *q, const struct quoit_limit *of, struct quoit_limits *ret,
                      struct quoit_result *ret_result)

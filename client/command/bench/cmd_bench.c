@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "client/command/bench/bench.h"
+#include "client/command/bench/bench_account_total.h"
 #include "client/command/bench/bench_assert.h"
-#include "client/command/bench/bench_sum.h"
 #include "client/command/progress.h"
 #include "proto/os/clocks.h"
 #include "proto/text/text.h"

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "client/command/cli.h"
-#include "proto/tls/tls_x509.h"
+#include "proto/tls/tls_x509_parse.h"
 
 /* Room for a bundle of all public CAs, which has about 200 KiB. */
 #define FILE_BYTES_MAX (1u << 20)

@@ -2,7 +2,7 @@
  *
  * The new files are written and synced in a hidden directory next to the old one, and the two are
  * then swapped with one rename. So a crash or a full disk leaves either the old files or the new
- * ones, never a key with the wrong certificate. The caller holds the lock from ca.h.
+ * ones, never a key with the wrong certificate. The caller holds the lock from ca_dir.h.
  *
  * Replaced files keep their owner, group and mode, except that a key never has permissions for
  * others.

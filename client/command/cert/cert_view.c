@@ -3,7 +3,7 @@
 
 #include <stdarg.h>
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/text/text.h"
 
 #define DETAIL_INDENT 11

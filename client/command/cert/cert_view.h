@@ -2,7 +2,7 @@
 #ifndef QUOIT_CLIENT_CERT_VIEW_H
 #define QUOIT_CLIENT_CERT_VIEW_H
 
-#include "client/command/cert/ca.h"
+#include "client/command/cert/ca_dir.h"
 #include "client/command/cli.h"
 #include "client/command/text/shell_quote.h"
 

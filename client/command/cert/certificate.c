@@ -10,7 +10,7 @@
 #include "client/command/cert/atomic_dir.h"
 #include "client/command/cli.h"
 #include "proto/text/text.h"
-#include "proto/tls/tls_x509.h"
+#include "proto/tls/tls_x509_parse.h"
 
 uint64_t certificate_now_ms(void)
 {

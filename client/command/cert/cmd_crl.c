@@ -4,7 +4,7 @@
  * Entries of the previous CRL are kept, even if this cluster does not know them.
  */
 #include "client/command/cert/cert_view.h"
-#include "client/command/cert/cluster.h"
+#include "client/command/cert/cluster_requests.h"
 #include "client/command/cert/crl.h"
 #include "client/command/cert/issue.h"
 #include "proto/text/text.h"

@@ -9,7 +9,7 @@
 
 #include "client/command/cert/atomic_dir.h"
 #include "client/command/cert/cert_view.h"
-#include "client/command/cert/cluster.h"
+#include "client/command/cert/cluster_requests.h"
 #include "client/command/cert/issue.h"
 #include "client/command/confirm.h"
 #include "proto/text/text.h"

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "client/command/cert/cert_view.h"
-#include "client/command/cert/cluster.h"
+#include "client/command/cert/cluster_requests.h"
 #include "client/command/cert/issue.h"
 #include "proto/base/err.h"
 #include "proto/text/text.h"

@@ -8,7 +8,7 @@
 #include "client/command/cert/atomic_dir.h"
 #include "client/command/cli.h"
 #include "proto/tls/tls_files.h"
-#include "proto/tls/tls_x509.h"
+#include "proto/tls/tls_x509_parse.h"
 
 /* ---- reading ------------------------------------------------------------------------------ */
 

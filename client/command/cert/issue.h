@@ -3,7 +3,7 @@
 #ifndef QUOIT_CLIENT_CERT_ISSUE_H
 #define QUOIT_CLIENT_CERT_ISSUE_H
 
-#include "client/command/cert/ca.h"
+#include "client/command/cert/ca_dir.h"
 #include "client/command/cli.h"
 
 #define ISSUE_YEAR_MS (365ull * 86400000u)

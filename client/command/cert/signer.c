@@ -8,7 +8,7 @@
 
 #include "client/command/cert/atomic_dir.h"
 #include "client/command/cli.h"
-#include "proto/tls/tls_x509.h"
+#include "proto/tls/tls_x509_parse.h"
 
 #define SERIAL_BITS 127 /* random; positive in 16 bytes */
 #define CHAIN_MAX 8u    /* CAs above a holder; also ends a circle of cross-signatures */

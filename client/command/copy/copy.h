@@ -80,7 +80,7 @@ int copy_check_members(struct copy *c);
 /* Refuses a user to whom records of either bucket are hidden. */
 int copy_check_rights(struct copy *c);
 
-/* ---- concurrent_copy.c ---- */
+/* ---- concurrent_copy_guard.c ---- */
 
 /* Before the command connects: names its connections after the target. */
 int concurrent_copy_claim(struct copy *c);

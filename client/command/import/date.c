@@ -7,7 +7,7 @@
 #include <time.h>
 
 #include "client/command/import/number_format.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 
 #define TEXT_BYTES_MAX 63u    /* a longer text is no date */
 #define FRACTION_DIGITS_MAX 9 /* nanoseconds */

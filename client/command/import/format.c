@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "client/command/import/json_text.h"
+#include "client/command/import/json_scanner.h"
 #include "client/command/text/file_magic.h"
 #include "proto/api/quoit.h"
 #include "proto/base/err.h"

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/command/import/json_text.h"
+#include "client/command/import/json_scanner.h"
 #include "proto/api/quoit.h"
 #include "proto/base/err.h"
 #include "proto/redis_collection.h"

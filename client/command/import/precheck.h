@@ -8,7 +8,7 @@
 #define QUOIT_CLIENT_PRECHECK_H
 
 #include "client/command/import/format.h"
-#include "client/command/import/json_text.h"
+#include "client/command/import/json_scanner.h"
 
 #define PRECHECK_BYTES (1u << 20) /* bytes at the start of a file that are checked */
 #define PRECHECK_NOTES_MAX 10u

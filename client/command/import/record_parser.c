@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "client/command/import/json_text.h"
+#include "client/command/import/json_scanner.h"
 #include "proto/base/err.h"
 
 void reader_init(struct reader *r, const struct format *format, const struct reader_to *to)

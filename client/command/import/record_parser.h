@@ -8,7 +8,7 @@
 #define QUOIT_CLIENT_RECORD_PARSER_H
 
 #include "client/command/import/format.h"
-#include "client/command/import/json_text.h"
+#include "client/command/import/json_scanner.h"
 #include "proto/api/quoit.h"
 
 /* Longest text of one record. JSON may take six characters for one byte of a value. */

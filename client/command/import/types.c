@@ -8,7 +8,7 @@
 #include "client/command/import/csv.h"
 #include "client/command/import/number_format.h"
 #include "client/command/text/type_inference.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/err.h"
 #include "proto/query/datum.h"
 

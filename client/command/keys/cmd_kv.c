@@ -6,7 +6,7 @@
 
 #include "client/command/condition.h"
 #include "client/command/keys/kv_view.h"
-#include "client/command/keys/spread.h"
+#include "client/command/keys/spread_counter.h"
 #include "client/command/keys/update.h"
 #include "client/command/keys/update_parse.h"
 #include "client/command/login.h"

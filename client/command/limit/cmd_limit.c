@@ -2,7 +2,7 @@
 #include "client/command/limit/view.h"
 #include "client/command/login.h"
 #include "client/command/tenant_args.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/order_key.h"
 
 struct task {

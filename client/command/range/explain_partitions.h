@@ -3,7 +3,7 @@
 #ifndef QUOIT_CLIENT_EXPLAIN_PARTITIONS_H
 #define QUOIT_CLIENT_EXPLAIN_PARTITIONS_H
 
-#include "client/command/range/query_options.h"
+#include "client/command/range/key_range_args.h"
 
 /* Returns the exit code. */
 int explain(const struct cli *cli, const struct selection *selection);

@@ -1,7 +1,7 @@
 /* record_printer: see record_printer.h. */
 #include "client/command/range/record_printer.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/text/text.h"
 
 #define ROWS_FLUSH_BYTES (64u << 10)

@@ -7,7 +7,7 @@
 #ifndef QUOIT_CLIENT_SCAN_SUMMARY_H
 #define QUOIT_CLIENT_SCAN_SUMMARY_H
 
-#include "client/command/range/query_options.h"
+#include "client/command/range/key_range_args.h"
 
 struct scan_summary {
     const struct cli *cli;

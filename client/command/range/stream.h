@@ -3,7 +3,7 @@
 #ifndef QUOIT_CLIENT_STREAM_H
 #define QUOIT_CLIENT_STREAM_H
 
-#include "client/command/range/query_options.h"
+#include "client/command/range/key_range_args.h"
 #include "client/command/range/record_printer.h"
 
 /* Returns the exit code. */

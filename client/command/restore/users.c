@@ -9,7 +9,7 @@
  * The user running the restore, and that user's roles, are never changed: the command may have to
  * be run again.
  */
-#include "client/command/cert/cluster.h"
+#include "client/command/cert/cluster_requests.h"
 #include "client/command/restore/restore.h"
 
 static int order(struct restore *r, enum quoit_access_order what, struct quoit_access_change change,

@@ -1,7 +1,7 @@
 /* txn_buffer: see txn_buffer.h. */
 #include "client/command/shell/txn_buffer.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 
 bool txn_buffer_is_begun_by(const struct line *l)
 {

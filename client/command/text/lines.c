@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "client/command/text/file_magic.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/err.h"
 #include "proto/text/text.h"
 

@@ -5,7 +5,7 @@
 #include <jansson.h>
 
 #include "client/command/text/lines.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/bucket_definition.h"
 #include "proto/text/text.h"
 

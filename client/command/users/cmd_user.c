@@ -6,7 +6,7 @@
 #include "client/command/login.h"
 #include "client/command/users/access_cmd.h"
 #include "client/command/users/view.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/text/text.h"
 #include "proto/wire/wire.h"
 

@@ -13,7 +13,7 @@
  *   - A failure that affects every partition ends the query.
  *   - So do PAGE_RETRY_SLOW_MAX consecutive slow failures, or slow failures for
  *     PAGE_RETRY_SLOW_TIMEOUTS timeouts.
- *   - Otherwise the partition becomes a gap (unread_partitions.h).
+ *   - Otherwise the partition becomes a gap (failed_partitions.h).
  */
 #ifndef QUOIT_CLIENT_PAGE_RETRY_H
 #define QUOIT_CLIENT_PAGE_RETRY_H

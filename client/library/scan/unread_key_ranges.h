@@ -8,15 +8,15 @@
 #ifndef QUOIT_CLIENT_UNREAD_KEY_RANGES_H
 #define QUOIT_CLIENT_UNREAD_KEY_RANGES_H
 
-#include "client/library/scan/partition_span.h"
-#include "client/library/session/map_cache.h"
+#include "client/library/scan/unread_spans.h"
+#include "client/library/session/partition_map_cache.h"
 
 /* Subranges of one query: a gap for each partition, and a subrange between any two. */
 #define SUBRANGES_MAX (2u * LIMIT_PARTITIONS_MAX)
 
 struct subrange {
     struct order_span span;
-    struct slice at;  /* the bytes of a position (partition_span.h); empty: not begun */
+    struct slice at;  /* the bytes of a position (unread_spans.h); empty: not begun */
     uint16_t key_len; /* of that position */
     uint8_t *bytes;   /* holds all three slices */
 };

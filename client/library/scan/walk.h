@@ -25,11 +25,11 @@
 #ifndef QUOIT_CLIENT_WALK_H
 #define QUOIT_CLIENT_WALK_H
 
-#include "client/library/scan/page.h"
+#include "client/library/scan/failed_partitions.h"
+#include "client/library/scan/page_buffer.h"
 #include "client/library/scan/page_retry.h"
 #include "client/library/scan/query_args.h"
 #include "client/library/scan/unread_key_ranges.h"
-#include "client/library/scan/unread_partitions.h"
 
 #define WALK_WINDOW 16u                    /* partitions that are read at a time, by default */
 #define WALK_BYTES_MAX ((size_t)16 << 20)  /* of pages that were read ahead */

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "client/library/scan/walk.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/number.h"
 #include "proto/order_span_text.h"
 #include "proto/scan_cursor.h"

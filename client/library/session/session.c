@@ -1,5 +1,5 @@
 /* session: see session.h. This file has the life of a request; session_choose.c chooses its
- * connection, session_pack.c makes its frame, and session_answer.c handles replies. */
+ * connection, session_encode.c makes its frame, and session_answer.c handles replies. */
 #include "client/library/session/session.h"
 
 #include <assert.h>

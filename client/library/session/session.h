@@ -27,7 +27,7 @@
  * the node may stamp it with (`until`). The next attempt waits until that time has passed, and
  * succeeds only with a higher version. proto/README.md has the full argument.
  *
- * A write to a strong bucket is always retried, by other rules: session_strong.c has them.
+ * A write to a strong bucket is always retried, by other rules: session_strong_retry.c has them.
  *
  * After a bucket's switch, a request goes to the successor: session_cutover.c.
  *
@@ -46,11 +46,11 @@
 #include "client/library/session/buffer_pool.h"
 #include "client/library/session/hlc_estimate.h"
 #include "client/library/session/hot_keys.h"
-#include "client/library/session/login.h"
-#include "client/library/session/map_cache.h"
+#include "client/library/session/login_credentials.h"
+#include "client/library/session/partition_map_cache.h"
 #include "client/library/session/pool.h"
 #include "client/library/session/route.h"
-#include "client/library/session/txn_id.h"
+#include "client/library/session/txn_id_text.h"
 #include "proto/api/quoit.h"
 #include "proto/wire/wire.h"
 
@@ -293,7 +293,7 @@ bool session_expect(const struct session *s, uint32_t conn, struct session_expec
 void session_tls_failed(struct session *s, uint64_t now_ms, uint32_t conn, const char *why);
 /* The files of TLS have changed. */
 void session_note_files(struct session *s);
-/* Logs in with another password from now on. It must be valid (login.h). */
+/* Logs in with another password from now on. It must be valid (login_credentials.h). */
 void session_use_password(struct session *s, uint64_t now_ms, struct slice password);
 /* Connecting failed, or the other side closed or broke the connection. */
 void session_lost(struct session *s, uint64_t now_ms, uint32_t conn, const char *reason);

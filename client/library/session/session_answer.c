@@ -6,7 +6,7 @@
 
 #include "client/library/session/session_slot.h"
 #include "proto/base/backoff.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/number.h"
 #include "proto/level.h"
 

@@ -23,7 +23,7 @@ struct session_slot {
     bool has_token;
     bool change;    /* it may change the cluster */
     bool wide;      /* has waited too long for a connection: try all nodes */
-    bool is_strong; /* the rules of session_strong.c apply; decided when it is packed */
+    bool is_strong; /* the rules of session_strong_retry.c apply; decided when it is packed */
     bool is_anew;   /* strong write: begun again with a new id */
     /* As in struct session_done. */
     bool is_simplified;
@@ -93,8 +93,8 @@ static inline bool slot_may_move(const struct session_slot *r)
     return slot_may_repeat(r) && (!slot_is_write(r) || r->is_strong || r->until);
 }
 
-/* True if pings tell whether its node is silent (session_strong.c). A `changes` waits for news, so
- * the time that it takes tells nothing. */
+/* True if pings tell whether its node is silent (session_strong_retry.c). A `changes` waits for
+ * news, so the time that it takes tells nothing. */
 static inline bool slot_is_watched(const struct session_slot *r)
 {
     return r->is_strong || r->wire.op == OP_CHANGES;
@@ -211,7 +211,7 @@ void entry_request_refused(struct session *s, uint64_t now_ms, struct session_sl
 /* The request with SESSION_OWN_PASSWORD ends with this positive error number, or 0. */
 void entry_change_ended(struct session *s, uint64_t now_ms, int code);
 
-/* ---- session_strong.c: strong buckets ---- */
+/* ---- session_strong_retry.c: strong buckets ---- */
 
 /* Before a request is packed: sets is_strong, `attempt`, and with an attempt `until`. */
 void strong_prepare(struct session *s, struct session_slot *r, uint64_t now_ms);

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "proto/base/array.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 
 /* The bounds may borrow from the watch_span. 0 or -ERR_NO_MEMORY. */
 static int set_span(struct watch_span *s, struct order_span span)

@@ -4,7 +4,7 @@
 
 #include "client/library/watch/watcher_state.h"
 #include "proto/base/backoff.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/number.h"
 
 #define BYTES_MAX ((size_t)16 << 20) /* that are read ahead, whatever the program allows */

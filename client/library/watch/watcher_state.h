@@ -2,8 +2,8 @@
 #ifndef QUOIT_CLIENT_WATCHER_STATE_H
 #define QUOIT_CLIENT_WATCHER_STATE_H
 
-#include "client/library/scan/page.h"
-#include "client/library/scan/unread_partitions.h"
+#include "client/library/scan/failed_partitions.h"
+#include "client/library/scan/page_buffer.h"
 #include "client/library/watch/dedup.h"
 #include "client/library/watch/watch_span.h"
 #include "client/library/watch/watcher.h"

@@ -2,7 +2,7 @@
 if for_wheel
   # libquoit, libuv, protobuf-c and murmurhash go into the extension, which exports none of their
   # names: the process may have other copies of them. OpenSSL stays the system's, with its updates.
-  python_link = declare_dependency(sources: files('libuv_data.c'), dependencies: client_dep,
+  python_link = declare_dependency(sources: files('libuv_link_shim.c'), dependencies: client_dep,
     link_args: ['-Wl,--exclude-libs,ALL,-z,nodelete',
       '-Wl,--wrap=environ,--wrap=stderr,--wrap=in6addr_any'])
 else

@@ -36,8 +36,8 @@ __attribute__((format(printf, 3, 4))) int access_edit_refuse(struct access_edit 
 /* The arguments for "%.*s". */
 #define ACCESS_NAME(name) (int)(name).len, (const char *)(name).data
 
-/* access_change_users.c, access_change_roles.c, access_change_keys.c. Each carries out its orders
- * on e->next, and returns as access_change. */
+/* access_change_users.c, access_change_roles.c, access_change_certs_tokens.c. Each carries out its
+ * orders on e->next, and returns as access_change. */
 int access_change_user(struct access_edit *e, enum wire_access_order order,
                        const struct wire_user *user);
 int access_change_role(struct access_edit *e, enum wire_access_order order,

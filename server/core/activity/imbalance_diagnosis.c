@@ -2,7 +2,7 @@
 #include "server/core/activity/imbalance_diagnosis.h"
 
 #include "proto/base/array.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/number.h"
 #include "proto/order_span.h"
 #include "proto/spread_key.h"

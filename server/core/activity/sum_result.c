@@ -5,7 +5,7 @@
 #include "proto/base/err.h"
 #include "proto/base/number.h"
 #include "server/core/activity/imbalance_diagnosis.h"
-#include "server/core/activity/recorder.h"
+#include "server/core/activity/request_sampler.h"
 #include "server/core/placement/key_bounds.h"
 
 #include <stddef.h>

@@ -2,8 +2,8 @@
  * server/core.
  *
  * A *pass* reads all entries in the partitions that this worker drives, as a lookup does
- * (../request/scan_lookup.h). A pass starts when a quarter of the entries are new, and once a day.
- * It keeps no state on disk: an interrupted pass leaves stale entries, which affect no result.
+ * (../request/scan_global_index.h). A pass starts when a quarter of the entries are new, and once a
+ * day. It keeps no state on disk: an interrupted pass leaves stale entries, which affect no result.
  */
 #ifndef QUOIT_CORE_DELETE_STALE_ENTRIES_H
 #define QUOIT_CORE_DELETE_STALE_ENTRIES_H

@@ -1,7 +1,7 @@
 /* quota_message: the error and status texts for a full quota. See quota.h. */
 #include "server/core/limits/quota.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "server/core/placement/key_bounds.h"
 #include "server/core/ring/tenant_limits.h"
 #include "server/core/value/format_units.h"

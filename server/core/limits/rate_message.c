@@ -1,7 +1,7 @@
 /* rate_message: the error text for an exceeded rate limit. See rate.h. */
 #include "server/core/limits/rate.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "server/core/placement/key_bounds.h"
 #include "server/core/ring/tenant_limits.h"
 #include "server/core/value/format_units.h"

@@ -1,7 +1,7 @@
 /* cluster_limit_usage: see cluster_limit_usage.h. */
 #include "server/core/membership/cluster_limit_usage.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/wire/wire_access.h"
 #include "server/core/membership/trouble.h"
 

@@ -6,7 +6,7 @@
  */
 #include "server/core/membership/form_peers.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/level.h"
 
 #include <stdarg.h>

@@ -3,7 +3,7 @@
  * what might have caused it. */
 #include "server/core/membership/trouble.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/ring/voters.h"
 #include "server/core/value/format_units.h"

@@ -2,7 +2,7 @@
  * disk space. See trouble.h. */
 #include "server/core/membership/trouble.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/ring/indexes.h"
 

@@ -1,7 +1,7 @@
 /* trouble_pause: the status problem for a bucket that stays paused. See trouble.h. */
 #include "server/core/membership/trouble.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/number.h"
 
 #include <stdio.h>

@@ -5,7 +5,7 @@
  */
 #include "server/core/membership/trouble.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/number.h"
 #include "server/core/placement/periods.h"
 #include "server/core/ring/indexes.h"

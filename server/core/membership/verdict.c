@@ -1,7 +1,7 @@
 /* verdict: see verdict.h. */
 #include "server/core/membership/verdict.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/number.h"
 #include "server/core/placement/choose_replicas.h"
 #include "server/core/value/quorum.h"

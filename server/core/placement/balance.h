@@ -11,7 +11,7 @@
  * Primaries are changed first, because that copies nothing. Slots move only if a node is then still
  * above BALANCE_NEAR_PERMILLE, and never to a worse zone, against a pin, or onto a full disk.
  *
- * plan.h turns the result into a plan, for the operator and for the steward. balance_marks.h
+ * plan.h turns the result into a plan, for the operator and for the steward. balance_overrides.h
  * records it in the ring.
  */
 #ifndef QUOIT_CORE_BALANCE_H

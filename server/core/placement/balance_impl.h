@@ -4,7 +4,7 @@
 
 #include "server/core/placement/balance.h"
 #include "server/core/placement/choose_replicas.h"
-#include "server/core/value/loads.h"
+#include "server/core/value/cluster_load.h"
 
 /* Amounts are bytes, or requests per minute. */
 struct balance_work {

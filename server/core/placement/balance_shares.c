@@ -7,7 +7,7 @@
  */
 #include "server/core/placement/balance_impl.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/err.h"
 #include "proto/base/number.h"
 #include "server/core/placement/partitions_impl.h"

@@ -8,7 +8,7 @@
 
 #include "proto/base/array.h"
 #include "proto/base/number.h"
-#include "server/core/placement/balance_marks.h"
+#include "server/core/placement/balance_overrides.h"
 
 /* A pass moves at most one slot of each partition, so LIMIT_SLOTS_MAX passes do nearly all that can
  * be done. The bound keeps the largest plan short. */

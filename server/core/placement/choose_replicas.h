@@ -10,8 +10,8 @@
  *   4. with the fewest bytes of all such partitions, by weight, and then the fewest slots.
  *
  * Rebalancing counts slots and never bytes, so that a balanced table stays balanced as its data
- * grows. A slot placed by load or size counts at its home (balance_marks.h), and its partition is
- * moved only to reach a better zone.
+ * grows. A slot placed by load or size counts at its home (balance_overrides.h), and its partition
+ * is moved only to reach a better zone.
  */
 #ifndef QUOIT_CORE_CHOOSE_REPLICAS_H
 #define QUOIT_CORE_CHOOSE_REPLICAS_H

@@ -14,7 +14,7 @@
  */
 #include "server/core/placement/job.h"
 
-#include "server/core/placement/balance_marks.h"
+#include "server/core/placement/balance_overrides.h"
 #include "server/core/placement/choose_replicas.h"
 #include "server/core/placement/claim.h"
 #include "server/core/placement/partitions.h"

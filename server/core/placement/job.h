@@ -82,7 +82,7 @@ uint32_t job_drop_leavers(struct job_edit *e);
  * primaries, unless the job is a balance by load or size. */
 void job_end(struct job_edit *e, uint64_t wall_ms);
 
-/* ---- job_weights.c: weights from before a job ---------------------------------------------- */
+/* ---- job_restore_weights.c: weights from before a job ---------------------------------------- */
 
 /* Builds the job's list of earlier weights: one entry for each member whose weight in the edit
  * differs from its weight before the job. before: the list of the job being replaced. Returns 0 or

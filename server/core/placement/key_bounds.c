@@ -2,7 +2,7 @@
 #include "server/core/placement/key_bounds.h"
 
 #include "proto/base/bytes.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/order_span.h"
 #include "proto/order_span_text.h"
 #include "server/core/placement/periods.h"

@@ -9,8 +9,8 @@
 #include "server/core/placement/choose_replicas.h"
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/periods.h"
+#include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/buckets.h"
-#include "server/core/ring/cutover.h"
 
 #include <stdio.h>
 

@@ -25,7 +25,7 @@ uint32_t table_take_row(struct wire_ring *w, struct table *t, uint32_t band,
                         size_t n_passed[ORDER_BANDS]);
 void table_free_row(struct wire_ring *w, struct table *t, uint32_t partition);
 /* Removes the steps of the rows that are free, or that this ring has cut, and the marks
- * (balance_marks.h) that no longer hold. */
+ * (balance_overrides.h) that no longer hold. */
 int table_end_steps(struct partitions_edit *e);
 /* Refuses a map that is too large, or n_new rows more. */
 int table_check_limits(struct partitions_edit *e, struct key_bounds map, size_t n_new);

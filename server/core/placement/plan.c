@@ -3,8 +3,8 @@
  *   target   the new members, and the table that they should have       plan_target.c
  *   edits    tags and pins; open and drop                                plan_edits.c
  *   balance  in place of all else: by load or size                       plan_balance.c
- *   placed   what such balances have placed is kept                      plan_balance_marks.c
- *   rows     the table's part for the partitions that belong to buckets  plan_partitions.c
+ *   placed   what such balances have placed is kept                      plan_balance_overrides.c
+ *   rows     the table's part for the partitions that belong to buckets  plan_partition_replicas.c
  *   settle   which steps of a job under way are kept                    plan_settle.c
  *   steps    which slots change, in which order, and whether they can   plan_steps.c
  *   checks   voters, zones and disks, for the plan as a whole           here
@@ -13,7 +13,7 @@
  * incoming bytes on top of its current data. Most plans have the fewest steps that their shares
  * allow. Then no node both gives and takes slots, so this estimate is exact, in any order of steps.
  */
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "server/core/placement/partitions.h"
 #include "server/core/placement/plan_impl.h"
 

@@ -6,11 +6,11 @@
  */
 #include "server/core/placement/plan_impl.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/number.h"
 #include "proto/level.h"
-#include "server/core/placement/balance_marks.h"
-#include "server/core/value/loads.h"
+#include "server/core/placement/balance_overrides.h"
+#include "server/core/value/cluster_load.h"
 
 /* A commit may copy this much more than was shown, besides a quarter: small partitions grow. */
 #define SHOWN_SLACK_BYTES (1u << 20)

@@ -4,7 +4,7 @@
  * Each of the last four must be alone in its request. The rest of the plan starts from the edited
  * ring, because a pin may have split partitions.
  */
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/number.h"
 #include "proto/level.h"
 #include "server/core/placement/index_edit.h"

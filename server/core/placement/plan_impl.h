@@ -20,7 +20,7 @@ struct plan_work {
     /* [n_partitions * n_slots]: the slot holds no copy, because the step that was to rebuild it has
      * been given up. */
     bool *hollow;
-    bool *is_placed; /* per partition: by a balance (balance_marks.h) */
+    bool *is_placed; /* per partition: by a balance (balance_overrides.h) */
     /* Tables with plan.n_slots columns of members or PLAN_NONE: the current table, the final one,
      * and the one after the steps checked up to now. */
     uint32_t *before, *after, *now;
@@ -58,7 +58,7 @@ int plan_split(struct partitions_edit *e, struct cut cut, const struct wire_chan
 /* Carries out an edit of kind CHANGE_BALANCE or above. Returns as plan_target. */
 int plan_balance(struct plan_work *w, const struct wire_change *change);
 
-/* ---- plan_balance_marks.c: what balances have placed
+/* ---- plan_balance_overrides.c: what balances have placed
  * ---------------------------------------------- */
 
 /* Fills is_placed, and passes the marks of replaced members on. 0 or -ERR_NO_MEMORY. */
@@ -68,7 +68,7 @@ void plan_balance_marks_keep(struct plan_work *w, uint32_t *real, uint32_t *home
 /* Sets plan.undoes. 0 or -ERR_NO_MEMORY. */
 int plan_balance_marks_warn(struct plan_work *w, uint32_t *real);
 
-/* ---- plan_partitions.c: the partitions that belong to buckets
+/* ---- plan_partition_replicas.c: the partitions that belong to buckets
  * ----------------------------------- */
 
 /* The columns that the table needs for them. */

@@ -8,7 +8,7 @@
  */
 #include "server/core/placement/plan_impl.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 
 #include <stdlib.h>
 

@@ -9,10 +9,10 @@
  * machine wants as little as possible to happen. The plan reports the imbalance that remains. With
  * any other change, or with no change at all, the replacements are entered first and the table is
  * then claimed anew (claim.h). That holds for the shared ring, which members with `is_only` stay
- * out of; plan_partitions.c places the other partitions.
+ * out of; plan_partition_replicas.c places the other partitions.
  */
 #include "proto/base/number.h"
-#include "server/core/placement/balance_marks.h"
+#include "server/core/placement/balance_overrides.h"
 #include "server/core/placement/plan_impl.h"
 
 #include <assert.h>

@@ -1,5 +1,5 @@
-/* rebalancer_cutover: the parts of a cutover (../ring/cutover.h) that need more than the bucket
- * definitions: the state of the members, and the grants.
+/* rebalancer_cutover: the parts of a cutover (../ring/bucket_cutover.h) that need more than the
+ * bucket definitions: the state of the members, and the grants.
  *
  * A RESUME after the names were exchanged needs members to have confirmed the exchange (C1). The
  * node that holds the request asks them itself, as the driver does (rebalancer_open.c). Which
@@ -7,8 +7,8 @@
  */
 #include "server/core/rebalancer/rebalancer_impl.h"
 
-#include "proto/base/chars.h"
-#include "server/core/ring/cutover.h"
+#include "proto/base/c_string.h"
+#include "server/core/ring/bucket_cutover.h"
 
 #include <stdio.h>
 

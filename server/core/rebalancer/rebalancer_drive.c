@@ -17,7 +17,7 @@
  */
 #include "server/core/rebalancer/rebalancer_impl.h"
 
-#include "server/core/placement/balance_marks.h"
+#include "server/core/placement/balance_overrides.h"
 #include "server/core/placement/key_bounds.h"
 
 #include <assert.h>

@@ -18,7 +18,7 @@
  * A mark is never removed, so a reply stays true. A raise that fails half way does no harm: the
  * marked members cannot go back to an older program, and the next order continues the raise.
  */
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "server/core/rebalancer/rebalancer_impl.h"
 
 #include "proto/level.h"

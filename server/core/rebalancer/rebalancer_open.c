@@ -14,14 +14,14 @@
  * The wait is stored in the ring and the replies only in memory, so a new driver simply asks again.
  * A reply stays true, because a ring is on disk before a worker gets it.
  *
- * A pause (../ring/cutover.h) waits in the same way. A worker has reached the pause's epoch only
- * once it has answered all writes that it accepted earlier, so a member polls its workers until
- * they have.
+ * A pause (../ring/bucket_cutover.h) waits in the same way. A worker has reached the pause's epoch
+ * only once it has answered all writes that it accepted earlier, so a member polls its workers
+ * until they have.
  */
 #include "proto/base/number.h"
 #include "server/core/placement/partitions.h"
 #include "server/core/rebalancer/rebalancer_impl.h"
-#include "server/core/ring/cutover.h"
+#include "server/core/ring/bucket_cutover.h"
 
 /* ---- the driver ---------------------------------------------------------------------------- */
 

@@ -36,7 +36,7 @@
  */
 #include "server/core/rebalancer/rebalancer_impl.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/wire/wire_copy.h"
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/partitions.h"

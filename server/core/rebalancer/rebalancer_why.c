@@ -6,7 +6,7 @@
  * voters come to no decision.
  */
 #include "proto/base/array.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "server/core/rebalancer/rebalancer_impl.h"
 
 #include <stdio.h>

@@ -2,7 +2,7 @@
 #ifndef QUOIT_CORE_REDIS_COMMAND_H
 #define QUOIT_CORE_REDIS_COMMAND_H
 
-#include "server/core/redis/resp.h"
+#include "server/core/redis/resp_writer.h"
 #include "server/core/redis/table.h"
 
 enum redis_id {

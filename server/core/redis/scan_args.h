@@ -2,7 +2,7 @@
 #ifndef QUOIT_CORE_REDIS_SCAN_ARGS_H
 #define QUOIT_CORE_REDIS_SCAN_ARGS_H
 
-#include "server/core/redis/resp.h"
+#include "server/core/redis/resp_writer.h"
 
 #define SCAN_ARGS_SLOW "the pattern takes too long to match: use a shorter one, or none"
 

@@ -30,7 +30,8 @@
  *
  * A dropped bucket is refused, also after the read: its records may be gone here already, and a
  * coordinator with an older ring must not take that for an answer. A retired bucket is refused to a
- * sender with an older ring, which may take it for the bucket in use (../ring/cutover.h, C2).
+ * sender with an older ring, which may take it for the bucket in use (../ring/bucket_cutover.h,
+ * C2).
  *
  * A first-hand put (stamped by a coordinator for a client) is refused if its clock is too far ahead
  * of ours. A record that arrives as state is merged whatever its time, and moves no clock.
@@ -38,7 +39,7 @@
 #include "server/core/replica/replica.h"
 #include "server/core/replica/recent_writes.h"
 #include "server/core/report/gauge.h"
-#include "server/core/ring/cutover.h"
+#include "server/core/ring/bucket_cutover.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/feed_journal.h"
 #include "server/core/upkeep/fill.h"

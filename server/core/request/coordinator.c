@@ -26,7 +26,7 @@
 #include "server/core/request/coalesce.h"
 #include "server/core/request/cutover_pause.h"
 #include "server/core/request/partition_state.h"
-#include "server/core/request/scan_lookup.h"
+#include "server/core/request/scan_global_index.h"
 #include "server/core/request/slow_trace.h"
 
 /* ---- requests ------------------------------------------------------------------------------ */

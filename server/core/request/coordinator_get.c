@@ -29,7 +29,7 @@
 #include "server/core/request/expiry.h"
 #include "server/core/request/feed_read.h"
 #include "server/core/request/hedge.h"
-#include "server/core/request/txn_read.h"
+#include "server/core/request/txn_quorum_read.h"
 
 static void get_decide(struct worker *w, struct op *op, struct effects *out);
 

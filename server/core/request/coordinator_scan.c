@@ -26,9 +26,9 @@
 #include "server/core/request/expiry.h"
 #include "server/core/request/feed_catch_up.h"
 #include "server/core/request/partition_state.h"
-#include "server/core/request/scan_lookup.h"
+#include "server/core/request/scan_global_index.h"
 #include "server/core/request/scan_query.h"
-#include "server/core/request/scan_resolve.h"
+#include "server/core/request/scan_reread_keys.h"
 #include "server/core/request/scan_route.h"
 
 /* Rounds of one page: 8 MiB of each slot, and too few for op.round to wrap. */

@@ -2,7 +2,7 @@
 #include "server/core/request/cutover_pause.h"
 
 #include "proto/base/number.h"
-#include "server/core/ring/cutover.h"
+#include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/indexes.h"
 
 #define TEXT_PAUSED                                                                                \

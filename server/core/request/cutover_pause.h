@@ -1,5 +1,5 @@
 /* cutover_pause: decides which client requests a paused or retired bucket refuses during a cutover
- * (../ring/cutover.h).
+ * (../ring/bucket_cutover.h).
  *
  * Coordinators enforce the pause, not slots. So transaction steps, write-backs and repairs
  * continue, and reads can still finish what was started. A refusal is NOT_YET, which every client

@@ -2,10 +2,10 @@
  * for a change feed's consumer that is too far behind for the in-memory journal
  * (../feed/README.md). Private to server/core.
  *
- * The replicas omit records with a timestamp at or below the consumer's time. So a key that is missing
- * from one page is not necessarily absent on that slot, and a record is accepted only if all pages
- * have the same version of it (scan_merge.h). Any other key is resolved with a get
- * (scan_resolve.h).
+ * The replicas omit records with a timestamp at or below the consumer's time. So a key that is
+ * missing from one page is not necessarily absent on that slot, and a record is accepted only if
+ * all pages have the same version of it (scan_merge.h). Any other key is resolved with a get
+ * (scan_reread_keys.h).
  *
  * The scan prefers the slot that the consumer follows, and reports the slot that it read as its
  * source. If that is a different one, the consumer knows that it has to catch up once more.

@@ -5,10 +5,10 @@
  * worker's wheel, armed for its next retry or its deadline, whichever comes first.
  */
 #include "server/core/request/op.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "server/core/request/hedge.h"
 #include "server/core/request/scan_query.h"
-#include "server/core/request/scan_resolve.h"
+#include "server/core/request/scan_reread_keys.h"
 #include "server/core/request/slow_trace.h"
 #include <assert.h>
 #include <stdio.h>
@@ -498,7 +498,7 @@ void op_reply(struct worker *w, struct op *op, struct wire_response *res, struct
         if (op->kind == OP_SCAN)
             tell_page(w, op, res, out);
         else
-            op_to_leader(w, op); /* txn_read.h */
+            op_to_leader(w, op); /* txn_quorum_read.h */
         return;
     }
     if (op->is_inside)

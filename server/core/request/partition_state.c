@@ -6,7 +6,7 @@
  */
 #include "server/core/request/partition_state.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/number.h"
 #include "proto/bucket_definition.h"
 #include "proto/time_period.h"

@@ -13,9 +13,9 @@
  *
  * In a strong bucket a record is accepted only if all pages have it and it has not expired. Any
  * other key gets a placeholder (a *place*, of kind STATE_NONE) for the leader to fill in
- * (scan_resolve.h). The same applies to a catch-up in either kind of bucket, which also returns
+ * (scan_reread_keys.h). The same applies to a catch-up in either kind of bucket, which also returns
  * deletions (feed_catch_up.h), and to a query (scan_query.h). In an index lookup every entry gets a
- * placeholder (scan_lookup.h).
+ * placeholder (scan_global_index.h).
  */
 #ifndef QUOIT_CORE_SCAN_MERGE_H
 #define QUOIT_CORE_SCAN_MERGE_H

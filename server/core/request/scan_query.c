@@ -2,7 +2,7 @@
 #include "server/core/request/scan_query.h"
 
 #include "proto/query/partial_result.h"
-#include "server/core/request/scan_lookup.h"
+#include "server/core/request/scan_global_index.h"
 #include "server/core/request/scan_merge.h"
 #include "server/core/request/scan_route.h"
 

@@ -9,11 +9,12 @@
  *      same keys in the same versions just confirms that, without running the program or sending
  *      records. Any other sends its own proposals.
  *   3. A key that not all pages have in the same version gets a placeholder (scan_merge.h). A get
- *      fills it in, and the condition is tested again (scan_resolve.h). So a stale match is
+ *      fills it in, and the condition is tested again (scan_reread_keys.h). So a stale match is
  *      dropped, and a newer one is found.
  *   4. Only this coordinator evaluates expiry, and turns the records into rows or an aggregate.
  *
- * A lookup in a global index also runs a program, but finds its keys differently (scan_lookup.h).
+ * A lookup in a global index also runs a program, but finds its keys differently
+ * (scan_global_index.h).
  */
 #ifndef QUOIT_CORE_SCAN_QUERY_H
 #define QUOIT_CORE_SCAN_QUERY_H

@@ -12,7 +12,7 @@
 
 #include "proto/base/array.h"
 #include "proto/level.h"
-#include "server/core/ring/cutover.h"
+#include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/indexes.h"
 #include "server/core/ring/policies.h"
 #include "server/core/ring/tenant_limits.h"

@@ -1,10 +1,10 @@
 /* indexes: see indexes.h. */
 #include "server/core/ring/indexes.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/level.h"
+#include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/buckets.h"
-#include "server/core/ring/cutover.h"
 
 #include <stdio.h>
 

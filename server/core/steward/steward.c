@@ -1,7 +1,7 @@
 /* steward: one round. See steward.h. */
 #include "server/core/steward/steward_impl.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "server/core/ring/action_log.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/voters.h"

@@ -23,7 +23,7 @@
 #define QUOIT_CORE_STEWARD_H
 
 #include "server/core/ring/ring.h"
-#include "server/core/value/loads.h"
+#include "server/core/value/cluster_load.h"
 
 #define STEWARD_EVERY_MS 10000u
 /* Rounds in a row for which a partition is above its rate before it is split: a minute. */

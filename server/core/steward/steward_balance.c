@@ -3,9 +3,9 @@
  *
  *     each round: balance_measure --> above its share for STEWARD_SKEW_ROUNDS --> balance_make
  *
- * It cannot oscillate, because the marks in the ring (../placement/balance_marks.h) do not expire:
- * it changes a partition's primary once, and moves the partition once. A cool-down after each
- * change would not be enough, since a load can alternate more slowly than any cool-down.
+ * It cannot oscillate, because the marks in the ring (../placement/balance_overrides.h) do not
+ * expire: it changes a partition's primary once, and moves the partition once. A cool-down after
+ * each change would not be enough, since a load can alternate more slowly than any cool-down.
  *
  * The ring records how many bytes of the budget were spent. The budget resets when the driver has
  * seen no further spending for an hour, by its monotonic clock. So no hour exceeds the budget
@@ -13,7 +13,7 @@
  */
 #include "server/core/steward/steward_impl.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "server/core/placement/balance.h"
 
 #define HOUR_MS 3600000u

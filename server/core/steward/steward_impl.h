@@ -3,7 +3,7 @@
 #define QUOIT_CORE_STEWARD_IMPL_H
 
 #include "proto/base/number.h"
-#include "server/core/placement/balance_marks.h"
+#include "server/core/placement/balance_overrides.h"
 #include "server/core/placement/partitions.h"
 #include "server/core/steward/steward.h"
 #include "server/core/value/format_units.h"

@@ -19,7 +19,7 @@
 #include "server/core/steward/steward_impl.h"
 
 #include "proto/base/array.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/number.h"
 #include "server/core/placement/choose_replicas.h"
 

@@ -7,7 +7,7 @@
  */
 #include "server/core/steward/steward_impl.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "server/core/placement/periods.h"
 
 /* "2026-12-30", or "2026-12-30 through 2027-01-01". */

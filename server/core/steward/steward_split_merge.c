@@ -8,7 +8,7 @@
  */
 #include "server/core/steward/steward_impl.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/number.h"
 
 /* Rows that are left to operators and to periods; and the same for the bytes of bounds. */

@@ -5,8 +5,8 @@
  */
 #include "server/core/strong/strong_impl.h"
 
-#include "server/core/request/scan_resolve.h"
-#include "server/core/seam/strong_repair.h"
+#include "server/core/request/scan_reread_keys.h"
+#include "server/core/seam/strong_repair_queue.h"
 #include "server/core/upkeep/antientropy.h"
 
 static void word_result(const struct op *op, const struct wire_update_result *r,

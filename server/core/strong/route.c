@@ -21,7 +21,7 @@
 #include "server/core/record/update_rule.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/request/partition_state.h"
-#include "server/core/seam/strong_repair.h"
+#include "server/core/seam/strong_repair_queue.h"
 
 /* A node that refuses for a temporary reason is asked again until the pauses add up to this time,
  * which outlasts the seal of a move. Then the next one is asked. */

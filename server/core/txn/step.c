@@ -24,7 +24,7 @@ bool step_begin(struct worker *w, const struct wire_lead *step, struct blob *byt
     op->strong.attempt = step->attempt;
     if (step->update.kind == UPDATE_LOOK && !step->attempt.id)
         list_append(&w->runnable,
-                    &op->strong.link); /* the slots may agree: ../request/txn_read.h */
+                    &op->strong.link); /* the slots may agree: ../request/txn_quorum_read.h */
     else
         op_to_leader(w, op);
     return true;

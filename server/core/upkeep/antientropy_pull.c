@@ -24,7 +24,7 @@
  * fetched from a sealed source go through the log, which is quicker for them.
  */
 #include "server/core/record/records.h"
-#include "server/core/seam/strong_repair.h"
+#include "server/core/seam/strong_repair_queue.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/feed_journal.h"
 #include "server/core/upkeep/fill.h"

@@ -29,7 +29,7 @@
  */
 #include "server/core/upkeep/heal.h"
 #include "proto/base/number.h"
-#include "server/core/seam/strong_repair.h"
+#include "server/core/seam/strong_repair_queue.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/feed_journal.h"
 #include "server/core/upkeep/floor.h"

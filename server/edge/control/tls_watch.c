@@ -1,7 +1,7 @@
 /* tls_watch: see tls_watch.h. */
 #include "server/edge/control/tls_watch.h"
 
-#include "server/edge/process/certificate.h"
+#include "server/edge/process/node_cert_check.h"
 
 static void look_at_files(struct node *n)
 {

@@ -9,8 +9,8 @@
 
 #include "proto/scan_cursor.h"
 #include "proto/tls/crypto.h"
+#include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/buckets.h"
-#include "server/core/ring/cutover.h"
 #include "server/core/ring/indexes.h"
 #include "server/core/ring/policies.h"
 #include "server/edge/front/cursor_encrypt.h"

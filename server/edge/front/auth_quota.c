@@ -5,7 +5,7 @@
  */
 #include "server/edge/front/auth_impl.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "server/core/value/format_units.h"
 
 /* The bytes that the request may add under this bill's quota; 0: none, or it has no quota. Sets

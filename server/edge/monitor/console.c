@@ -11,7 +11,7 @@
  */
 #include "server/edge/monitor/console.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/err.h"
 #include "proto/base/number.h"
 #include "proto/json/activity_json.h"

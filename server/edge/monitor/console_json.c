@@ -1,7 +1,7 @@
 /* console_json: see console_json.h. */
 #include "server/edge/monitor/console_json.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/json/redact.h"
 #include "proto/json/status_json.h"
 #include "proto/order_span_text.h"

@@ -7,7 +7,7 @@
 #include "server/edge/monitor/accept_queue.h"
 #include "server/edge/monitor/console.h"
 #include "server/edge/monitor/http_auth.h"
-#include "server/edge/monitor/https.h"
+#include "server/edge/monitor/https_credentials.h"
 
 struct MHD_Connection;
 struct MHD_Daemon;

@@ -13,7 +13,7 @@
  * An unquoted null, ~ or empty value leaves the option at its default. Errors are reported with
  * line and column. A second document is an error, because it would be ignored.
  */
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 #include "server/edge/process/config.h"

@@ -2,7 +2,7 @@
  * config_table.h. Defaults, the file and the command line all go through it, so a text means the
  * same in each. A reader that refuses a text says what is needed, and leaves the field as it was.
  */
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/err.h"
 #include "proto/bucket_definition.h"
 #include "server/edge/process/config.h"

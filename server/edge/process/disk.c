@@ -22,7 +22,7 @@
  * ends.
  */
 #include "server/edge/process/disk.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/err.h"
 #include "proto/os/file.h"
 #include "server/edge/process/test_env.h"

@@ -15,7 +15,7 @@
  * Deliberately not done: files, rotation, syslog. stderr is what service managers collect.
  */
 #include "server/edge/process/log.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/err.h"
 #include "proto/os/clocks.h"
 #include "server/edge/process/log_json.h"

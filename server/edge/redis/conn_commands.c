@@ -6,7 +6,7 @@
  * connection with the same certificate.
  */
 #include "server/edge/redis/conn_commands.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/err.h"
 #include <inttypes.h>
 #include <stdio.h>

@@ -2,8 +2,8 @@
 #ifndef QUOIT_EDGE_REDIS_CONNECTION_H
 #define QUOIT_EDGE_REDIS_CONNECTION_H
 
-#include "server/core/redis/request.h"
-#include "server/core/redis/resp.h"
+#include "server/core/redis/request_parser.h"
+#include "server/core/redis/resp_writer.h"
 #include "server/edge/redis/pipeline.h"
 #include "server/edge/worker/client_base.h"
 

@@ -4,7 +4,7 @@
  * Any user may run them, so they reveal nothing for which `quoit status` needs a permission: no
  * counts of keys, clients or bytes, and no other nodes.
  */
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/os/clocks.h"
 #include "server/core/redis/glob.h"
 #include "server/edge/redis/conn_commands.h"

@@ -6,7 +6,7 @@
  * its command was answered.
  */
 #include "proto/base/bytes.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/wire/write_retry_rule.h"
 #include "server/edge/loop/backoff.h"
 #include "server/edge/redis/pipeline_impl.h"

@@ -14,7 +14,7 @@
  * stops.
  */
 #include "server/edge/security/audit.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/err.h"
 #include "proto/os/clocks.h"
 #include "proto/os/thread.h"

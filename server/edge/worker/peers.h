@@ -7,7 +7,7 @@
 #include "server/edge/process/directory.h"
 #include "server/edge/process/sockaddr.h"
 #include "server/edge/worker/link.h"
-#include "server/edge/worker/link_guard.h"
+#include "server/edge/worker/link_cert_check.h"
 #include "server/edge/worker/meter.h"
 
 struct worker_loop;

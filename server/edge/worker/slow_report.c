@@ -1,7 +1,7 @@
 /* slow_report: see slow_report.h. */
 #include "server/edge/worker/slow_report.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/err.h"
 #include "server/core/ring/buckets.h"
 #include "server/edge/worker/client.h"

@@ -4,7 +4,7 @@
 #define QUOIT_EDGE_WORKER_LOOP_H
 
 #include "server/core/activity/recent_rates.h"
-#include "server/core/activity/recorder.h"
+#include "server/core/activity/request_sampler.h"
 #include "server/core/seam/worker.h"
 #include "server/edge/front/auth.h"
 #include "server/edge/loop/listener.h"

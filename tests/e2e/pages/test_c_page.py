@@ -37,23 +37,23 @@ def the_program_of_the_library_compiles_and_runs(reader):
 
 
 def the_iterator_of_the_library_goes_on_from_its_token(reader):
-    run_example(reader, "last.c")
+    run_example(reader, "reverse_scan.c")
 
 
 def the_select_of_the_library_counts(reader):
-    run_example(reader, "cities.c")
+    run_example(reader, "sql_group_by.c")
 
 
 def the_watch_of_the_library_goes_on_from_its_token(reader):
-    run_example(reader, "news.c")
+    run_example(reader, "follow_changes.c")
 
 
 def the_loop_of_the_library_loses_no_word(reader):
-    run_example(reader, "append.c")
+    run_example(reader, "compare_and_set.c")
 
 
 def the_lock_of_the_library_is_taken(reader):
-    run_example(reader, "nightly.c")
+    run_example(reader, "lease_lock.c")
 
 
 def the_transfer_of_the_library_is_paid_once(reader):

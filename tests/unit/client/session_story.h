@@ -12,7 +12,7 @@
 #include <stdio.h>
 
 #include "client/library/session/session_slot.h"
-#include "client/library/strong_update.h"
+#include "client/library/update_convert.h"
 #include "proto/level.h"
 
 #define TRACE_MAX 8192

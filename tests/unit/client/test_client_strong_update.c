@@ -3,7 +3,7 @@
 
 #include <unistd.h>
 
-#include "client/library/strong_update.h"
+#include "client/library/update_convert.h"
 #include "tests/unit/client/nobody.h"
 
 static const struct quoit_life minute = {.size = sizeof(minute), .ttl_ms = 60000};

@@ -2,7 +2,7 @@
  * tickets. */
 #include "tests/unit/client/strong_story.h"
 
-#include "client/library/session/txn_id.h"
+#include "client/library/session/txn_id_text.h"
 
 static const struct wire_update_result two_results[2];
 static const struct txn_id a_ticket = {

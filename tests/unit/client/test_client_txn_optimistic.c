@@ -2,9 +2,9 @@
  * asked: "get k", or the items of a transaction in brackets, such as "[version k, put k]". */
 #include "tests/unit/client/forked_node.h"
 
-#include "client/library/session/txn_id.h"
+#include "client/library/session/txn_id_text.h"
 #include "proto/base/array.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 
 #define BUCKET 7u
 #define PATIENT_MS 60000u

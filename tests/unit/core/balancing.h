@@ -7,11 +7,11 @@
 
 #include "proto/base/number.h"
 #include "proto/level.h"
-#include "server/core/placement/balance_marks.h"
+#include "server/core/placement/balance_overrides.h"
 #include "server/core/placement/choose_replicas.h"
 #include "server/core/placement/job.h"
 #include "server/core/placement/partitions.h"
-#include "server/core/value/loads.h"
+#include "server/core/value/cluster_load.h"
 
 static struct {
     struct arena arena;

@@ -4,7 +4,7 @@
 
 #include "placing.h"
 
-#include "server/core/ring/cutover.h"
+#include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/indexes.h"
 
 #define AGE slice_of("\0\1\3age", 6)

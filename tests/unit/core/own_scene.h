@@ -4,7 +4,7 @@
 #ifndef QUOIT_TESTS_OWN_SCENE_H
 #define QUOIT_TESTS_OWN_SCENE_H
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "tests/unit/core/cluster.h"
 #include "tests/unit/core/own_ring.h"
 

@@ -2,7 +2,7 @@
  * reached the pause. The bucket of the keys a, b and c is switched to that of d. */
 #include "tests/unit/core/txn_scene.h"
 
-#include "server/core/ring/cutover.h"
+#include "server/core/ring/bucket_cutover.h"
 
 /* Makes the next ring, and gives it to nobody. order LIST: all members have reached the last. */
 static void next_ring(struct txn_scene *s, enum wire_bucket_order order, uint32_t from, uint32_t to)

@@ -1,7 +1,7 @@
 /* The state of an index from its members' shares, and what status says of it. */
 #include "indexing.h"
 
-#include "server/core/report/index_sum.h"
+#include "server/core/report/index_state_summary.h"
 
 /* Of three members, the first n_heard have answered, and the first n have these shares. */
 static struct wire_index_status state_of(const char *name, uint32_t n_heard,

@@ -6,7 +6,7 @@
 #include "server/core/access/access.h"
 #include "server/core/membership/trouble.h"
 #include "server/core/placement/partitions.h"
-#include "server/core/ring/cutover.h"
+#include "server/core/ring/bucket_cutover.h"
 
 #define DAY_MS 86400000u
 

@@ -1,5 +1,5 @@
 /* A recording is fair and bounded, and its weights add up to the requests. */
-#include "server/core/activity/recorder.h"
+#include "server/core/activity/request_sampler.h"
 #include "tests/unit/test.h"
 
 static struct recorder recorder;

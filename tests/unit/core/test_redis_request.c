@@ -1,7 +1,7 @@
 /* The reader of Redis requests: the same words however the bytes are cut, and each flaw. */
 #include "tests/unit/test.h"
 
-#include "server/core/redis/request.h"
+#include "server/core/redis/request_parser.h"
 
 #define TEXT_BYTES 256u
 

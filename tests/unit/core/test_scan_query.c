@@ -6,7 +6,7 @@
  */
 #include "proto/query/partial_result.h"
 #include "proto/query/program_build.h"
-#include "proto/query/row.h"
+#include "proto/query/row_codec.h"
 #include "tests/unit/core/cluster.h"
 #include "tests/unit/core/own_ring.h"
 

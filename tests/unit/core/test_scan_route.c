@@ -2,7 +2,7 @@
  *
  * The range bucket is cut at g, n and t. Its keys have no sort key and no value.
  */
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/scan_cursor.h"
 #include "tests/unit/core/own_ring.h"
 #include "tests/unit/core/scan_scene.h"

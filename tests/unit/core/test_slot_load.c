@@ -1,6 +1,6 @@
 /* test_slot_load: what the slots of three nodes serve, as they tell it and as it is added up. */
 #include "server/core/report/slot_load.h"
-#include "server/core/value/loads.h"
+#include "server/core/value/cluster_load.h"
 #include "tests/unit/core/own_scene.h"
 
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #include "rounds.h"
 
 #include "server/core/placement/balance.h"
-#include "server/core/placement/balance_marks.h"
+#include "server/core/placement/balance_overrides.h"
 
 #include <stdlib.h>
 

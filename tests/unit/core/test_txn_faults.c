@@ -1,5 +1,5 @@
 /* test_txn_faults: transactions on dropped buckets, full disks, and busy or stopping workers. */
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "tests/unit/core/txn_scene.h"
 
 #define BOTH "add a 1; add b 1"

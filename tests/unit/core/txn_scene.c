@@ -1,7 +1,7 @@
 /* txn_scene: see txn_scene.h. */
 #include "tests/unit/core/txn_scene.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "server/core/record/intent.h"
 #include "server/core/redis/run.h"
 #include "server/core/upkeep/purge.h"

@@ -1,8 +1,8 @@
 /* Frames whose end the handler finds: they take, wait for and give back room like the others. */
 #include "tests/unit/test.h"
 
-#include "server/core/redis/request.h"
-#include "server/core/redis/resp.h"
+#include "server/core/redis/request_parser.h"
+#include "server/core/redis/resp_writer.h"
 #include "server/edge/loop/conn_impl.h"
 #include <sys/socket.h>
 #include <unistd.h>

@@ -1,7 +1,7 @@
 /* query_rig: see query_rig.h. */
 #include "tests/unit/proto/query_rig.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 
 #define KEPT_MAX 512u
 

@@ -8,7 +8,7 @@
 
 #include "proto/base/err.h"
 #include "proto/query/program_build.h"
-#include "proto/query/row.h"
+#include "proto/query/row_codec.h"
 
 struct slice rig_path(const char *text);
 /* Of JSON. It borrows from the text. */

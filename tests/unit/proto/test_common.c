@@ -1,7 +1,7 @@
 /* The small functions that rooms share: text, bytes, numbers, arrays, files and waiting. */
 #include "proto/base/array.h"
 #include "proto/base/bytes.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/err.h"
 #include "proto/base/number.h"
 #include "proto/base/unit.h"

@@ -1,9 +1,9 @@
 /* Paths, numbers, the order of data, rows, and the values of indexes. */
 #include "tests/unit/proto/query_rig.h"
 
-#include "proto/base/chars.h"
-#include "proto/query/decimal.h"
+#include "proto/base/c_string.h"
 #include "proto/query/index_value.h"
+#include "proto/query/number_text.h"
 #include "proto/query/siphash.h"
 
 #include <inttypes.h>

@@ -2,7 +2,7 @@
 #include "tests/unit/test.h"
 
 #include "proto/base/err.h"
-#include "proto/tls/tls_x509.h"
+#include "proto/tls/tls_x509_parse.h"
 #include "tests/unit/proto/tls_rig.h"
 #include <sys/stat.h>
 #include <unistd.h>

@@ -3,7 +3,7 @@
  * password hash or the secret of a join token. */
 #include "server/edge/control/admin/change_audit.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/query/field_path.h"
 #include "proto/time_period.h"
 #include "proto/tls/crypto.h"
@@ -11,7 +11,7 @@
 #include "server/core/access/access_change.h"
 #include "server/core/access/permissions.h"
 #include "server/core/placement/key_bounds.h"
-#include "server/core/ring/cutover.h"
+#include "server/core/ring/bucket_cutover.h"
 #include "server/edge/control/cluster/cluster.h"
 #include "server/edge/security/audit.h"
 

@@ -1,7 +1,7 @@
 /* index_list: see index_list.h. */
 #include "server/edge/control/admin/index_list.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "server/core/access/permissions.h"
 #include "server/core/ring/indexes.h"
 #include "server/edge/control/admin/answers.h"

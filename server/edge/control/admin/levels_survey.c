@@ -1,6 +1,6 @@
 /* levels_survey: see levels_survey.h. */
 #include "server/edge/control/admin/levels_survey.h"
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 
 #include "proto/base/err.h"
 #include "proto/level.h"

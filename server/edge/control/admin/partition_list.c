@@ -3,8 +3,8 @@
 
 #include "server/core/access/permissions.h"
 #include "server/core/placement/key_bounds.h"
+#include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/buckets.h"
-#include "server/core/ring/cutover.h"
 #include "server/core/ring/indexes.h"
 #include "server/edge/control/admin/answers.h"
 #include "server/edge/control/cluster/cluster.h"

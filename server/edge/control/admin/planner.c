@@ -14,13 +14,13 @@
  */
 #include "server/edge/control/admin/planner.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/err.h"
 #include "proto/base/number.h"
 #include "proto/level.h"
 #include "proto/wire/wire_copy.h"
 #include "server/core/membership/verdict.h"
-#include "server/core/placement/balance_marks.h"
+#include "server/core/placement/balance_overrides.h"
 #include "server/core/placement/key_bounds.h"
 #include "server/core/placement/refusal.h"
 #include "server/core/ring/buckets.h"

@@ -17,7 +17,7 @@
 #include "server/edge/control/cluster/ring_shelf.h"
 #include "server/edge/control/cluster/stale_access_driver.h"
 #include "server/edge/process/node.h"
-#include "server/edge/worker/link_guard.h"
+#include "server/edge/worker/link_cert_check.h"
 
 /* A node that is up counts as unreachable once a worker has had no link to it for this long. After
  * a restart or a broken link, one or two attempts make new links (peers.h). */

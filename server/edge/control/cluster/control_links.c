@@ -10,7 +10,7 @@
  *      +-- back-off ------+-------------+------ closed ----------+
  *
  * A node is dialled at the address that it gossips; until it has, at the ring's address. With TLS
- * the node that answers must prove the name that we know for its id: see link_guard.c.
+ * the node that answers must prove the name that we know for its id: see link_cert_check.c.
  */
 #include "server/edge/control/cluster/control_links.h"
 

@@ -2,7 +2,7 @@
 #include "server/edge/control/usage/index_stats.h"
 
 #include "proto/base/number.h"
-#include "server/core/report/index_sum.h"
+#include "server/core/report/index_state_summary.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
 #include "server/edge/control/usage/usage_tracker.h"

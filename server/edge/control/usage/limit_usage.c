@@ -1,7 +1,7 @@
 /* limit_usage: see limit_usage.h. */
 #include "server/edge/control/usage/limit_usage.h"
 
-#include "proto/base/chars.h"
+#include "proto/base/c_string.h"
 #include "proto/base/number.h"
 #include "server/core/membership/trouble.h"
 #include "server/edge/control/usage/usage_tracker.h"

@@ -5,10 +5,10 @@
 #define QUOIT_EDGE_PARTITION_STATS_H
 
 #include "server/core/placement/key_bounds.h"
-#include "server/core/report/index_sum.h"
+#include "server/core/report/index_state_summary.h"
 #include "server/core/ring/ring.h"
 #include "server/core/seam/index_progress.h"
-#include "server/core/value/loads.h"
+#include "server/core/value/cluster_load.h"
 #include "server/edge/worker/counts.h"
 
 struct letter;

@@ -8,7 +8,7 @@
 #include "server/edge/control/usage/limit_usage.h"
 #include "server/edge/control/usage/load.h"
 #include "server/edge/control/usage/partition_stats.h"
-#include "server/edge/control/usage/peer_health.h"
+#include "server/edge/control/usage/peer_disk_clock_flags.h"
 #include "server/edge/control/usage/quotas.h"
 #include "server/edge/control/usage/rate_driver.h"
 #include "server/edge/control/usage/traffic.h"

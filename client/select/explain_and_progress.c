@@ -1,0 +1,160 @@
+/* explain_and_progress: reports a query's plan (EXPLAIN), its progress and its gaps. */
+#include "client/select/select_state.h"
+#include "proto/base/c_string.h"
+#include "proto/results/sized.h"
+
+#define NAMED_BYTES_MAX 32 /* of a key or value that a sentence names */
+
+#define SAY(s, ...) chars_append((s)->explanation, sizeof((s)->explanation), __VA_ARGS__)
+
+/* ---- progress ------------------------------------------------------------------------------ */
+
+static void name_point(struct quoit_select *s, uint32_t point, bool is_first)
+{
+    struct datum d =
+        program_constant(&s->statement.program, s->plan.named_by, s->plan.constants[point]);
+    struct buf name = {0};
+
+    if (datum_print(&d, &name) == 0)
+        chars_append(s->text, sizeof(s->text), "%s%.*s%s", is_first ? "" : ", ",
+                     name.len < NAMED_BYTES_MAX ? (int)name.len : NAMED_BYTES_MAX,
+                     (const char *)name.data, name.len > NAMED_BYTES_MAX ? "..." : "");
+    buf_deinit(&name);
+}
+
+void select_describe_gaps(struct quoit_select *s)
+{
+    const struct walk *w = &s->reader->walk;
+    uint32_t n_missing = spans_n_partitions(&w->gaps.spans), n_named = 0;
+
+    s->text[0] = '\0';
+    if (s->plan.match.n_points <= 1) {
+        gaps_describe(&w->gaps, w->n_partitions, s->text, sizeof(s->text));
+        return;
+    }
+    chars_append(s->text, sizeof(s->text), "%u of %u %s %s not read completely (", n_missing,
+                 w->n_partitions, s->plan.match.question.entries ? "values" : "keys",
+                 n_missing == 1 ? "was" : "were");
+    for (uint32_t i = 0; i < w->n_partitions && n_named < GAPS_NAMED_MAX; i++) {
+        if (gaps_find(&w->gaps, i))
+            name_point(s, i, n_named++ == 0);
+    }
+    chars_append(s->text, sizeof(s->text), "%s): %s", n_missing > n_named ? ", ..." : "",
+                 w->gaps.list[0].text);
+}
+
+int quoit_select_progress(struct quoit_select *select, struct quoit_select_progress *ret)
+{
+    struct quoit_select *s = select;
+    struct quoit_progress walked = {.page = s->page};
+    bool has_walked = s->reader && s->phase != SELECT_PREPARING && !s->has_failed;
+    struct quoit_select_progress ours;
+
+    if (!ret || !sized_valid(ret))
+        return -ERR_BAD_REQUEST;
+    if (has_walked) {
+        reader_progress(s->reader, &walked);
+        if (s->phase == SELECT_READING && walked.n_gaps > 0)
+            select_describe_gaps(s);
+        if (!s->fold && reader_token(s->reader, &walked) < 0)
+            return -ERR_NO_MEMORY;
+    }
+    diagnostics_summarize(&s->diagnostics, &s->statement, s->plan.index);
+    ours = (struct quoit_select_progress){.n_rows = s->n_rows,
+                                          .n_partitions = walked.n_partitions,
+                                          .n_done = walked.n_done,
+                                          .gaps = walked.gaps,
+                                          .n_gaps = walked.n_gaps,
+                                          .text = s->text,
+                                          .page = walked.page,
+                                          .n_read = s->diagnostics.tally.n_read,
+                                          .n_not_json = diagnostics_n_not_json(&s->diagnostics),
+                                          .summary = s->diagnostics.summary,
+                                          .remarks = s->diagnostics.remarks,
+                                          .n_remarks = s->diagnostics.n_remarks};
+    sized_write(ret, &ours, sizeof(ours));
+    return 0;
+}
+
+/* ---- the plan ------------------------------------------------------------------------------ */
+
+static void say_reach(struct quoit_select *s, const struct quoit_select_plan *told)
+{
+    static const char *const levels[] = {
+        [QUOIT_ONE] = "one", [QUOIT_QUORUM] = "quorum", [QUOIT_ALL] = "all"};
+    uint32_t n_points = s->plan.match.n_points, n = n_points ? n_points : told->n_needed;
+
+    if (told->is_global)
+        SAY(s, "Looks up %u %s", n, n == 1 ? "value" : "values");
+    else if (n_points > 0)
+        SAY(s, "Reads %u %s", n, n == 1 ? "key" : "keys");
+    else if (n < told->n_partitions)
+        SAY(s, "Asks %u of %u partitions", n, told->n_partitions);
+    else
+        SAY(s, "Asks %u %s", n, n == 1 ? "partition" : "partitions");
+    if (n > s->parallel)
+        SAY(s, ", %u at a time", s->parallel);
+    SAY(s, "%s at %s.", n > s->parallel ? "," : "", levels[told->level]);
+}
+
+/* What becomes of the matches, as a verb; NULL: they are rows. */
+static const char *folding_verb(const struct program *p)
+{
+    if (!p->is_grouped)
+        return p->n_orders > 0 ? "sort" : NULL;
+    if (p->n_groups > 0)
+        return "group";
+    for (size_t i = 0; i < p->n_items; i++) {
+        if (p->items[i].kind != ITEM_COUNT && p->items[i].kind != ITEM_COUNT_ALL)
+            return "aggregate";
+    }
+    return "count";
+}
+
+static void say_work(struct quoit_select *s)
+{
+    const struct program *p = &s->statement.program;
+    const char *verb = folding_verb(p);
+
+    if (verb && s->plan.may_repeat)
+        SAY(s, " Nodes filter, and the client %ss.", verb);
+    else
+        SAY(s, " Nodes %s%s.", p->n_instructions > 0 ? "filter and " : "",
+            verb             ? verb
+            : p->n_items > 0 ? "send the fields"
+                             : "send the records");
+    if (s->statement.joined.n_items > 0)
+        SAY(s, " The client gets the joined records of %s in batches.", s->statement.other);
+}
+
+void select_explain(struct quoit_select *s)
+{
+    struct quoit_select_plan *told = &s->explained;
+
+    *told = (struct quoit_select_plan){.text = s->explanation,
+                                       .bucket = s->statement.bucket,
+                                       .parallel = s->parallel,
+                                       .level = s->options.level,
+                                       .index = s->plan.index,
+                                       .is_global = s->plan.match.question.entries != 0,
+                                       .why_no_index = s->plan.why,
+                                       .streams = !program_folds(&s->statement.program),
+                                       .limit = s->statement.limit,
+                                       .joined = s->statement.other};
+    select_reach(s, &told->n_partitions, &told->n_needed);
+    if (told->n_needed == 0) {
+        SAY(s, "Asks no partition: %s.",
+            told->limit == 0     ? "the limit is 0"
+            : select_is_empty(s) ? "no record can meet the condition"
+                                 : "the bucket has none for these keys, or you may not read them");
+        return;
+    }
+    say_reach(s, told);
+    if (told->is_global)
+        SAY(s, " Uses the global index %s, which may lack recent writes.", told->index);
+    else if (told->index[0])
+        SAY(s, " Uses the local index %s.", told->index);
+    else if (told->why_no_index[0])
+        SAY(s, " Uses no index: %s.", told->why_no_index);
+    say_work(s);
+}

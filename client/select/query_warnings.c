@@ -1,0 +1,232 @@
+/* query_warnings: see query_warnings.h. */
+#include "client/select/query_warnings.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "proto/base/c_string.h"
+
+#define COUNT_BYTES sizeof("18,446,744,073,709,551,615")
+#define RECORDS_BYTES (COUNT_BYTES + sizeof(" records"))
+#define NAMED_PATH_BYTES 256u
+#define WARNING_BYTES (2 * NAMED_PATH_BYTES + 256u) /* a warning names its path twice at most */
+#define INCLUDE "Compare it with that type too, or include them all with OR "
+#define IMPORT_TYPES "If they were imported from CSV, `quoit import --types auto` gives them types"
+
+void diagnostics_add(struct diagnostics *f, const struct wire_scan_result *page)
+{
+    const struct wire_tally *t = page->tally;
+
+    f->n_matches += page->n_records + page->count;
+    for (size_t i = 0; i < page->n_records; i++)
+        f->n_typed += page->records[i].state.type != TYPE_STRING;
+    if (!t)
+        return;
+    f->tally.n_read += t->n_read;
+    f->tally.n_not_json += t->n_not_json;
+    f->tally.is_sifted |= t->is_sifted;
+    for (size_t i = 0; i < LIMIT_PROGRAM_PATHS; i++) {
+        f->tally.lacking[i] += i < t->n_lacking ? t->lacking[i] : 0;
+        f->tally.numbers[i] += i < t->n_numbers ? t->numbers[i] : 0;
+        f->tally.texts[i] += i < t->n_texts ? t->texts[i] : 0;
+    }
+    program_add_skipped(&f->tally, t);
+    f->has_old_page |= t->n_skipped < t->n_lacking;
+}
+
+void diagnostics_add_match(struct diagnostics *f, const struct program *p, const struct key *key,
+                           struct slice value)
+{
+    struct wire_tally tally = {0};
+
+    if (p->summed_paths && program_matches(p, key, value, &tally))
+        program_add_skipped(&f->tally, &tally);
+}
+
+static const char *count_text(uint64_t n, char ret[COUNT_BYTES])
+{
+    uint64_t unit = 1;
+
+    while (n / unit >= 1000)
+        unit *= 1000;
+    snprintf(ret, COUNT_BYTES, "%" PRIu64, n / unit);
+    while ((unit /= 1000) > 0)
+        chars_append(ret, COUNT_BYTES, ",%03u", (unsigned)(n / unit % 1000));
+    return ret;
+}
+
+void diagnostics_summarize(struct diagnostics *f, const struct statement *s, const char *index)
+{
+    const struct wire_tally *t = &f->tally;
+    char count[COUNT_BYTES], path[PATH_TEXT_BYTES];
+    const char *between = "; ";
+
+    f->summary[0] = '\0';
+    /* No record was seen, so no warning can name a likely mistake. */
+    if (t->n_read == 0 && t->is_sifted)
+        chars_append(f->summary, sizeof(f->summary),
+                     "0 records read through the index %s; with USE INDEX () a query reads all, "
+                     "and reports a wrong name or type",
+                     index);
+    if (t->n_read == 0)
+        return;
+    chars_append(f->summary, sizeof(f->summary), "%s %s read", count_text(t->n_read, count),
+                 t->n_read == 1 ? "record" : "records");
+    if (f->n_typed > 0)
+        chars_append(f->summary, sizeof(f->summary), " (%s %s, read as text)",
+                     count_text(f->n_typed, count),
+                     f->n_typed == 1 ? "is a hash or set" : "are hashes or sets");
+    if (t->is_sifted) {
+        chars_append(f->summary, sizeof(f->summary), " through the index %s", index);
+        return;
+    }
+    if (t->n_not_json > 0) {
+        chars_append(f->summary, sizeof(f->summary), "; %s %s not JSON",
+                     count_text(t->n_not_json, count), t->n_not_json == 1 ? "is" : "are");
+        between = ", ";
+    }
+    for (size_t i = 0; i < s->program.n_paths; i++) {
+        if (t->lacking[i] == 0)
+            continue;
+        chars_append(f->summary, sizeof(f->summary), "%s%s %s %s", between,
+                     count_text(t->lacking[i], count), t->lacking[i] == 1 ? "lacks" : "lack",
+                     path_print(s->program.paths[i], false, path));
+        between = ", ";
+    }
+}
+
+/* ---- warnings ------------------------------------------------------------------------------ */
+
+__attribute__((format(printf, 2, 3))) static void add_warning(struct diagnostics *f,
+                                                              const char *format, ...)
+{
+    char text[WARNING_BYTES];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    f->remarks[f->n_remarks] = chars_keep(&f->arena, slice_str(text));
+    f->n_remarks += f->remarks[f->n_remarks] != NULL;
+}
+
+static const char *records_text(uint64_t n, char ret[RECORDS_BYTES])
+{
+    count_text(n, ret);
+    chars_append(ret, RECORDS_BYTES, " %s", n == 1 ? "record" : "records");
+    return ret;
+}
+
+/* What follows the name of a path in its warning, or NULL. */
+static const char *warn_about(const struct diagnostics *f, const struct statement *s, size_t i)
+{
+    const struct program *p = &s->program;
+    const struct wire_tally *t = &f->tally;
+    unsigned classes = p->classes[i];
+    /* Unless the condition needs the value, only matches are looked at. */
+    uint64_t n_seen = p->tested_paths & p->value_paths ? t->n_read : f->n_matches;
+    uint64_t n_absent = t->lacking[i] + t->n_not_json;
+    bool is_text = t->texts[i] > 0 && t->numbers[i] == 0;
+    bool is_unknown = p->paths[i].len > 1 && n_absent >= n_seen && t->texts[i] + t->numbers[i] == 0;
+
+    if (classes == 1u << DATUM_NULL)
+        return "was compared with NULL, which is never true: write IS NULL or IS NOT NULL";
+    if (path_root(p->paths[i]) != PATH_VALUE)
+        return classes && !(classes & 1u << DATUM_STRING)
+                   ? "is a string, and was compared with none: put the value in single quotes"
+                   : NULL;
+    if (f->has_old_page && p->qualified_paths >> i & 1 && (n_absent > 0 || t->is_sifted))
+        return "is a nested field to a node of version 0.3. If its first name is meant as the "
+               "bucket, leave that out";
+    if (t->is_sifted || n_seen == 0)
+        return NULL;
+    if (is_unknown && path_has_qualifier(p->paths[i]) &&
+        slice_equal(path_first_name(p->paths[i]), slice_str(s->bucket)))
+        return "is a field that none of the records read has. Case counts in its name. If its "
+               "first name is meant as the bucket, leave that out";
+    if (is_unknown)
+        return s->quoted_paths >> i & 1
+                   ? "is a field that none of the records read has. Double quotes name a field; a "
+                     "string goes in single quotes"
+                   : "is a field that none of the records read has. Case counts in its name";
+    if (classes & 1u << DATUM_STRING)
+        return t->texts[i] == 0 && t->numbers[i] > 0 && !(classes & 1u << DATUM_REAL)
+                   ? "was compared with a string, but the records have only numbers there: write "
+                     "the number without quotes"
+                   : NULL;
+    if (is_text && classes & 1u << DATUM_REAL)
+        return "was compared with a number, but the records have only strings there. " IMPORT_TYPES;
+    if (is_text && classes & 1u << DATUM_BOOLEAN && t->texts[i] + n_absent >= n_seen)
+        return "was compared with a boolean, but the records have only strings "
+               "there. " IMPORT_TYPES;
+    if (is_text && p->summed_paths >> i & 1)
+        return "was summed, but the records have only strings there. " IMPORT_TYPES;
+    return NULL;
+}
+
+/* Names all types that the condition has skipped at a path, and has advice for the first. */
+static void warn_about_skipped(struct diagnostics *f, size_t i, const char *path)
+{
+    static const struct {
+        enum datum_type class;
+        const char *name, *before_path, *after_path;
+    } types[] = {
+        {DATUM_ARRAY, "an array", "Compare its elements one by one, as in ", "[0]"},
+        {DATUM_OBJECT, "an object", "Compare one of its members, as in ", ".name"},
+        {DATUM_REAL, "a number", INCLUDE, " >= -1e999"},
+        {DATUM_STRING, "a string", INCLUDE, " >= ''"},
+        {DATUM_BOOLEAN, "a boolean", INCLUDE, " IN (TRUE, FALSE)"},
+    };
+    char names[WARNING_BYTES] = "", records[RECORDS_BYTES];
+    size_t first = 0;
+
+    for (size_t k = 0; k < sizeof(types) / sizeof(types[0]); k++) {
+        if (!(f->tally.skipped_types[i] >> types[k].class & 1))
+            continue;
+        first = names[0] ? first : k;
+        chars_append(names, sizeof(names), "%s%s", names[0] ? " or " : "", types[k].name);
+    }
+    add_warning(f,
+                "the condition skipped %s where %s is %s: a comparison with another type is never "
+                "true, even with != or NOT. %s%s%s",
+                records_text(f->tally.skipped[i], records), path, names, types[first].before_path,
+                path, types[first].after_path);
+}
+
+static void warn_about_path(struct diagnostics *f, const struct statement *s, size_t i)
+{
+    const struct wire_tally *t = &f->tally;
+    const char *remark = warn_about(f, s, i);
+    char path[PATH_TEXT_BYTES], records[RECORDS_BYTES];
+
+    path_print(s->program.paths[i], false, path);
+    path[NAMED_PATH_BYTES] = '\0';
+    if (remark && t->skipped[i] + t->unsummed[i] > 0)
+        add_warning(f, "%s %s (%s skipped)", path, remark,
+                    records_text(t->skipped[i] + t->unsummed[i], records));
+    else if (remark)
+        add_warning(f, "%s %s", path, remark);
+    if (!remark && t->skipped[i] > 0)
+        warn_about_skipped(f, i, path);
+    if (!remark && t->unsummed[i] > 0)
+        add_warning(f,
+                    "sum and avg skipped %s where %s is not a number. GROUP BY %s shows its values",
+                    records_text(t->unsummed[i], records), path, path);
+}
+
+void diagnostics_warn(struct diagnostics *f, const struct statement *s)
+{
+    arena_reset(&f->arena, SIZE_MAX);
+    f->n_remarks = 0;
+    for (size_t i = 0; i < s->program.n_paths; i++)
+        warn_about_path(f, s, i);
+    if (s->has_inexact_integer)
+        add_warning(f, "an integer was rounded to a double, so other numbers may equal it. If it "
+                       "has more than 38 digits, store such values as strings; otherwise shorten "
+                       "the list of values");
+    if (f->has_old_page && s->rounded_program.len > 0)
+        add_warning(f,
+                    "a node of version 0.3 has rounded integers beyond 64 bits, so other numbers "
+                    "may equal them. Upgrade every node");
+}

@@ -1,0 +1,40 @@
+/* query_warnings: sums the counters in a query's pages, and derives warnings from them. Pure.
+ *
+ * Values have no schema, so a misspelt field, or a number stored as text, is not an error: the
+ * query just matches too few records. The warnings point out such causes.
+ */
+#ifndef QUOIT_CLIENT_SELECT_QUERY_WARNINGS_H
+#define QUOIT_CLIENT_SELECT_QUERY_WARNINGS_H
+
+#include "client/select/statement.h"
+#include "proto/wire/wire.h"
+
+#define DIAGNOSTICS_SUMMARY_BYTES 512u
+
+/* Zeroed at first. The owner deinits the arena. */
+struct diagnostics {
+    struct wire_tally tally; /* the sum of all pages */
+    uint64_t n_matches;
+    uint64_t n_typed;  /* rows that are made of a hash or set */
+    bool has_old_page; /* records were judged by the rules of 0.3 */
+    char summary[DIAGNOSTICS_SUMMARY_BYTES];
+    const char *remarks[2 * LIMIT_PROGRAM_PATHS + 2]; /* two for a path, two for the constants */
+    size_t n_remarks;
+    struct arena arena;
+};
+
+void diagnostics_add(struct diagnostics *f, const struct wire_scan_result *page);
+/* For a match that the client folds itself: counts what its aggregates skip. */
+void diagnostics_add_match(struct diagnostics *f, const struct program *p, const struct key *key,
+                           struct slice value);
+/* Writes `summary`. index: the name of the one in use, or "". */
+void diagnostics_summarize(struct diagnostics *f, const struct statement *s, const char *index);
+/* Sets `remarks`, after the last page. Without memory, one is left out. */
+void diagnostics_warn(struct diagnostics *f, const struct statement *s);
+
+static inline uint64_t diagnostics_n_not_json(const struct diagnostics *f)
+{
+    return f->tally.is_sifted ? 0 : f->tally.n_not_json;
+}
+
+#endif

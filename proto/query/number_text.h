@@ -1,0 +1,20 @@
+/* number_text: numbers from text and to text, whatever the locale is. Pure. */
+#ifndef QUOIT_PROTO_QUERY_NUMBER_TEXT_H
+#define QUOIT_PROTO_QUERY_NUMBER_TEXT_H
+
+#include "proto/query/datum.h"
+
+/* A sign, the 39 digits of 2^127, and a NUL. */
+#define DECIMAL_TEXT_BYTES 41u
+
+/* Reads the number with which text begins, and returns its length; 0: there is none. Besides those
+ * of JSON it takes `+1`, `007`, `.5` and `5.`. Digits alone, below 2^127, are an
+ * integer. All else is the nearest double, with ties to even; that of 1e999 is infinite. */
+size_t decimal_read(struct slice text, struct datum *ret);
+
+/* Writes a number as JSON that reads as the same value, and returns the length. A real has 15
+ * digits or fewer if that is enough, and a point or an exponent: 47.1, 3.0, 1e+21. Infinity is
+ * 1e999. */
+size_t decimal_print(const struct datum *number, char ret[DECIMAL_TEXT_BYTES]);
+
+#endif

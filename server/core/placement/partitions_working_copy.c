@@ -1,0 +1,133 @@
+/* partitions_working_copy: edits a working copy of the ring's partition table: allocates and frees
+ * its rows, and checks its size limits. Declared in partitions_impl.h. */
+#include "server/core/placement/partitions_impl.h"
+
+#include "server/core/placement/balance_overrides.h"
+
+void *table_zeroed(struct arena *arena, size_t n, size_t size)
+{
+    void *array = arena_alloc(arena, (n + 1) * size);
+
+    return array ? memset(array, 0, n * size) : NULL;
+}
+
+struct wire_row *table_own_rows(struct partitions_edit *e, size_t n_more)
+{
+    struct wire_row *rows = table_zeroed(e->arena, e->ring->n_rows + n_more, sizeof(*rows));
+
+    for (size_t i = 0; rows && i < e->ring->n_rows; i++)
+        rows[i] = e->ring->rows[i];
+    if (rows)
+        e->ring->rows = rows;
+    return rows;
+}
+
+int table_own(struct partitions_edit *e, size_t n_more, uint32_t n_slots, struct table *t)
+{
+    struct wire_ring *w = e->ring, old = *w;
+    size_t n = old.n_partitions + n_more;
+
+    w->n_slots = n_slots > old.n_slots ? n_slots : old.n_slots;
+    t->rows = table_own_rows(e, n_more);
+    w->fence = t->fence = table_zeroed(e->arena, n, sizeof(uint32_t));
+    w->primary = t->primary = table_zeroed(e->arena, n, sizeof(uint32_t));
+    w->slot_member = t->member = table_zeroed(e->arena, n * w->n_slots, sizeof(uint32_t));
+    w->slot_state = t->state = table_zeroed(e->arena, n * w->n_slots, sizeof(uint32_t));
+    w->slot_incarnation = t->incarnation = table_zeroed(e->arena, n * w->n_slots, sizeof(uint64_t));
+    if (!t->rows || !t->fence || !t->primary || !t->member || !t->state || !t->incarnation)
+        return -ERR_NO_MEMORY;
+    memcpy(t->fence, old.fence, old.n_partitions * sizeof(uint32_t));
+    memcpy(t->primary, old.primary, old.n_partitions * sizeof(uint32_t));
+    for (size_t k = 0; k < (size_t)old.n_partitions * old.n_slots; k++) {
+        size_t at = k / old.n_slots * w->n_slots + k % old.n_slots;
+
+        t->member[at] = old.slot_member[k];
+        t->state[at] = old.slot_state[k];
+        t->incarnation[at] = old.slot_incarnation[k];
+    }
+    return 0;
+}
+
+int table_end_steps(struct partitions_edit *e)
+{
+    struct wire_ring *w = e->ring;
+    struct wire_step *steps = table_zeroed(e->arena, w->n_steps, sizeof(*steps));
+    size_t n = 0;
+
+    if (!steps)
+        return -ERR_NO_MEMORY;
+    for (size_t i = 0; i < w->n_steps; i++) {
+        const struct wire_row *row = wire_ring_row(w, w->steps[i].partition);
+
+        if (!row || (row->area && row->cut_epoch != w->epoch))
+            steps[n++] = w->steps[i];
+    }
+    w->steps = steps;
+    w->n_steps = n;
+    return balance_marks_prune(w, e->arena);
+}
+
+uint32_t table_take_row(struct wire_ring *w, struct table *t, uint32_t band,
+                        size_t n_passed[ORDER_BANDS])
+{
+    size_t *i = &n_passed[band];
+
+    while (*i < w->n_rows && (t->rows[*i].area || t->rows[*i].band != band))
+        ++*i;
+    if (*i == w->n_rows && w->n_partitions == LIMIT_PARTITIONS_MAX)
+        return 0;
+    if (*i == w->n_rows) {
+        t->rows[w->n_rows++].band = band;
+        w->n_partitions++;
+    }
+    return wire_ring_n_shared(w) + (uint32_t)(*i)++;
+}
+
+void table_free_row(struct wire_ring *w, struct table *t, uint32_t partition)
+{
+    struct wire_row *row = &t->rows[partition - wire_ring_n_shared(w)];
+
+    *row = (struct wire_row){.band = row->band};
+    t->fence[partition]++;
+    t->primary[partition] = 0;
+    for (size_t at = (size_t)partition * w->n_slots; at < (partition + 1ull) * w->n_slots; at++) {
+        t->member[at] = 0;
+        t->state[at] = SLOT_NONE;
+        t->incarnation[at] = 0;
+    }
+}
+
+int table_check_limits(struct partitions_edit *e, struct key_bounds map, size_t n_new)
+{
+    const struct wire_ring *w = e->ring;
+    size_t n_left = LIMIT_PARTITIONS_MAX - w->n_partitions, n_bytes = 0;
+
+    for (size_t i = 0; i < w->n_rows; i++)
+        n_left += w->rows[i].area == 0;
+    for (size_t i = 0; i < map.n; i++)
+        n_bytes += map.bounds[i].low.len;
+    if (n_new > n_left)
+        return key_bounds_refuse(
+            e->why,
+            "this needs %zu more of a cluster's %u partitions, and %zu are left: "
+            "ask for fewer, or drop some first",
+            n_new, LIMIT_PARTITIONS_MAX, n_left);
+    if (n_bytes > LIMIT_BOUNDS_BYTES || map.n > LIMIT_BOUNDS_MAX)
+        return key_bounds_refuse(
+            e->why,
+            "the bounds of all buckets would have more than %u bytes: use fewer or "
+            "shorter ones",
+            LIMIT_BOUNDS_BYTES);
+    if (w->next_area + n_new >= 1u << ORDER_AREA_BITS)
+        return key_bounds_refuse(e->why, "the cluster has used up its numbers for new partitions");
+    return 0;
+}
+
+uint32_t table_count_slots(const struct wire_ring *ring, uint32_t partition)
+{
+    uint32_t n = 0;
+
+    for (uint32_t slot = 0; slot < ring->n_slots; slot++)
+        n += ring->slot_state[(size_t)partition * ring->n_slots + slot] != SLOT_NONE;
+    return n;
+}

@@ -1,0 +1,186 @@
+/* resp_writer: see resp_writer.h. */
+#include "server/core/redis/resp_writer.h"
+
+#include "proto/base/err.h"
+#include "proto/base/limits.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+/* Lengthens the buffer, and returns the new bytes. NULL: the writer has failed. */
+static uint8_t *extend(struct resp *out, size_t len)
+{
+    struct buf *b = out->buf;
+
+    if (!out->error && out->len_max && b->len + len > out->len_max)
+        out->error = -ERR_FRAME_TOO_LARGE;
+    if (!out->error)
+        out->error = buf_reserve(b, len);
+    if (out->error)
+        return NULL;
+    b->len += len;
+    return b->data + b->len - len;
+}
+
+void resp_raw(struct resp *out, struct slice bytes)
+{
+    uint8_t *to = bytes.len ? extend(out, bytes.len) : NULL;
+
+    if (to)
+        slice_put(to, bytes);
+}
+
+static inline void write_line(struct resp *out, const char *head, struct slice text)
+{
+    uint8_t *to = extend(out, strlen(head) + text.len + 2);
+
+    if (to)
+        slice_put(slice_put(slice_put(to, slice_str(head)), text), slice_str("\r\n"));
+}
+
+static inline void write_number(struct resp *out, const char *head, int64_t number)
+{
+    uint8_t room[RESP_NUMBER_BYTES];
+
+    write_line(out, head, resp_decimal(number, room));
+}
+
+void resp_status(struct resp *out, const char *text)
+{
+    write_line(out, "+", slice_str(text));
+}
+
+void resp_error(struct resp *out, const char *format, ...)
+{
+    char text[LIMIT_ERROR_TEXT_BYTES + 1];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    for (size_t len = strlen(text); len > 0 && strchr("\r\n", text[len - 1]); len--)
+        text[len - 1] = 0;
+    for (char *c = strpbrk(text, "\r\n"); c; c = strpbrk(c, "\r\n"))
+        *c = ' ';
+    write_line(out, "-", slice_str(text));
+}
+
+void resp_integer(struct resp *out, int64_t number)
+{
+    write_number(out, ":", number);
+}
+
+void resp_bulk(struct resp *out, struct slice bytes)
+{
+    write_number(out, "$", (int64_t)bytes.len);
+    write_line(out, "", bytes);
+}
+
+void resp_text(struct resp *out, struct slice text)
+{
+    const char *format = out->version == 3 ? "txt:" : "";
+
+    write_number(out, out->version == 3 ? "=" : "$", (int64_t)(strlen(format) + text.len));
+    write_line(out, format, text);
+}
+
+void resp_null(struct resp *out)
+{
+    resp_raw(out, slice_str(out->version == 3 ? "_\r\n" : "$-1\r\n"));
+}
+
+void resp_null_array(struct resp *out)
+{
+    resp_raw(out, slice_str(out->version == 3 ? "_\r\n" : "*-1\r\n"));
+}
+
+void resp_array(struct resp *out, size_t n)
+{
+    write_number(out, "*", (int64_t)n);
+}
+
+void resp_set(struct resp *out, size_t n)
+{
+    write_number(out, out->version == 3 ? "~" : "*", (int64_t)n);
+}
+
+void resp_map(struct resp *out, size_t n_pairs)
+{
+    if (out->version == 3)
+        write_number(out, "%", (int64_t)n_pairs);
+    else
+        resp_array(out, 2 * n_pairs);
+}
+
+/* Takes one line, and the bytes of a string. Adds the elements of an aggregate to *n_due. */
+static bool skip_element(struct slice *rest, size_t *n_due)
+{
+    const uint8_t *end = rest->len ? memchr(rest->data, '\r', rest->len) : NULL;
+    struct slice line, bytes;
+    uint8_t type;
+    int64_t n;
+
+    if (!end || end == rest->data || !slice_take(rest, (size_t)(end - rest->data), &line) ||
+        !slice_take_text(rest, "\r\n"))
+        return false;
+    type = line.data[0];
+    if (type == '+' || type == '-' || type == ':' || type == '_')
+        return true;
+    if (!resp_read_integer(slice_from(line, 1), &n) || n < -1 || n > (int64_t)rest->len)
+        return false;
+    if (type == '$' || type == '=')
+        return n < 0 || (slice_take(rest, (size_t)n, &bytes) && slice_take_text(rest, "\r\n"));
+    if (n > 0)
+        *n_due += (size_t)(type == '%' ? 2 * n : n);
+    return type == '*' || type == '~' || type == '%';
+}
+
+size_t resp_reply_bytes(struct slice replies)
+{
+    struct slice rest = replies;
+
+    for (size_t n_due = 1; n_due > 0; n_due--)
+        if (!skip_element(&rest, &n_due))
+            return 0;
+    return replies.len - rest.len;
+}
+
+bool resp_is_word(struct slice arg, const char *word)
+{
+    for (size_t i = 0; i < arg.len; i++)
+        if (!word[i] || resp_lower(arg.data[i]) != (uint8_t)word[i])
+            return false;
+    return !word[arg.len];
+}
+
+bool resp_read_integer(struct slice text, int64_t *ret)
+{
+    bool is_negative = text.len > 0 && text.data[0] == '-';
+    int64_t n = 0;
+
+    if (text.len == (size_t)is_negative || (text.len > 1 && text.data[is_negative] == '0'))
+        return false;
+    for (size_t i = is_negative; i < text.len; i++) {
+        int digit = text.data[i] - '0';
+
+        if (digit < 0 || digit > 9 || __builtin_mul_overflow(n, 10, &n) ||
+            __builtin_add_overflow(n, is_negative ? -digit : digit, &n))
+            return false;
+    }
+    *ret = n;
+    return true;
+}
+
+struct slice resp_decimal(int64_t number, uint8_t room[RESP_NUMBER_BYTES])
+{
+    uint64_t rest = number < 0 ? 0 - (uint64_t)number : (uint64_t)number;
+    size_t at = RESP_NUMBER_BYTES;
+
+    do {
+        room[--at] = (uint8_t)('0' + rest % 10);
+        rest /= 10;
+    } while (rest > 0);
+    if (number < 0)
+        room[--at] = '-';
+    return slice_of(room + at, RESP_NUMBER_BYTES - at);
+}
