@@ -18,7 +18,7 @@ def the_cluster_of_the_tour_starts(reader):
 
 
 def buckets_are_made_used_and_dropped(reader):
-    reader.follow(BUCKETS, "Buckets", "Time to live", "Drop a bucket")
+    reader.follow(BUCKETS, "Buckets", "Time to live (TTL)", "Drop a bucket")
     reader.output("quoit admin bucket drop cache --yes")
 
 
