@@ -84,14 +84,16 @@ class Site(rig.Cluster):
         self.wait_for_indexes()
 
 
-def compare_one(handle, query, rng, seen):
+def compare_one(handle, query, rng, seen, is_lookup):
     limit = query.limit
+    # Records are loaded at `all`, but a global index is written at `quorum`: `one` may miss some.
+    levels = [0, 0, 0 if is_lookup else 1, 3]
     if query.streams and limit and len(query.expected()) < 8 * limit and rng.random() < 0.5:
         seen["paged"] += 1
         return query.check(handle.pages(query.sql, limit, *query.parameters), None)
     answer = handle.ends("END", query.sql + ("" if limit is None else f" LIMIT {limit}"),
                          *query.parameters, polls=rng.random() < 0.2, explain=rng.random() < 0.2,
-                         parallel=rng.choice([0, 0, 0, 2, 64]), level=rng.choice([0, 0, 1, 3]))
+                         parallel=rng.choice([0, 0, 0, 2, 64]), level=rng.choice(levels))
     seen["sifted"] += answer["n_read"] > 0 and "through the index by_" in answer["summary"]
     return query.check(answer["rows"], limit)
 
@@ -103,7 +105,7 @@ def compare(handle, twin, buckets, n, seed):
         index = rng.choice(["", None, None, rng.choice(list(GLOBAL))])
         query = Query(rng, twin, buckets[i % len(buckets)], index)
         try:
-            n_rows = compare_one(handle, query, rng, seen)
+            n_rows = compare_one(handle, query, rng, seen, bool(index))
         except AssertionError as e:
             raise AssertionError(f"query {i} of seed {seed}, limit {query.limit}:\n  {query.sql}\n"
                                  f"  {query.parameters}\n  {query.twin_sql}\n{e}") from None
