@@ -30,6 +30,10 @@
 #define LEVEL_LIMITS LEVEL_PARTITIONS
 /* And Redis: hashes and sets, and commands for leaders and in transactions. */
 #define LEVEL_TYPES LEVEL_PARTITIONS
+/* Adds self-healing, and what lets a cluster carry on while a node is down. */
+#define LEVEL_HEALING 6u
+/* The same level adds a time limit to the pause of a bucket. */
+#define LEVEL_TIMED_PAUSE LEVEL_HEALING
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

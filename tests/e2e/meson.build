@@ -97,9 +97,9 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     e2e_tests += {'periods': [2, [quoitd, quoit_exe]]}
   endif
   # A daemon that knows one level more than ours, as the next version will: one file is compiled
-  # anew. All of such a version: meson setup build-next -Dc_args=-DLEVEL_MAX=6
+  # anew. All of such a version: meson setup build-next -Dc_args=-DLEVEL_MAX=7
   exe = executable('quoitd-next', '../../server/main.c', '../../proto/level.c',
-    c_args: '-DLEVEL_MAX=6', dependencies: edge_dep, kwargs: for_tests)
+    c_args: '-DLEVEL_MAX=7', dependencies: edge_dep, kwargs: for_tests)
   quoitd_next = custom_target(input: exe, kwargs: as_link)
   test_targets += quoitd_next
   # And one that forms a cluster of level 4.
