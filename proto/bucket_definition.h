@@ -23,6 +23,7 @@ struct bucket_pause {
     uint32_t copy;  /* 0: the names have been exchanged */
     bool is_reached;
     uint64_t since_ms;
+    uint32_t limit_ms; /* it ends by itself after this time; 0: never */
 };
 
 /* As Index in ring.proto. Its slices are borrowed. */

@@ -188,6 +188,7 @@ int admin_fill_plan(const struct wire_plan_result *from, struct arena *arena,
         .is_at_once = from->at_once,
         .balance = keep_balance(from, arena, &ok),
         .n_placed = from->n_placed,
+        .n_pending = from->n_pending,
         .auto_balance = status_auto_balance(&from->auto_balance)};
     if (!ok)
         return -ERR_NO_MEMORY;

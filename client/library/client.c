@@ -595,11 +595,18 @@ int quoit_bucket_switch_async(struct quoit *q, enum quoit_switch_step step,
                               struct quoit_buckets *told, const struct quoit_options *options,
                               quoit_callback callback, void *ctx)
 {
-    static const enum wire_bucket_order orders[] = {BUCKET_PAUSE, BUCKET_SWITCH, BUCKET_RESUME};
+    static const enum wire_bucket_order orders[] = {BUCKET_PAUSE, BUCKET_SWITCH, BUCKET_RESUME,
+                                                    BUCKET_PAUSE};
     struct wire_bucket_request asked = {.copy = bucket_plain_id(copy), .pause = pause};
 
-    if ((unsigned int)step > QUOIT_SWITCH_RESUME)
+    if ((unsigned int)step > QUOIT_SWITCH_PAUSE_FOR)
         return wrong(q, WIRE_MALFORMED "a cutover has no such step");
+    if (step == QUOIT_SWITCH_PAUSE_FOR) {
+        if (pause == 0 || pause > UINT32_MAX)
+            return wrong(q, WIRE_MALFORMED "the time limit of a pause is from 1 ms to 49 days");
+        asked.pause_limit_ms = (uint32_t)pause;
+        asked.pause = 0;
+    }
     asked.order = orders[step];
     return submit_bucket(q, asked, bucket, told, options, callback, ctx);
 }

@@ -82,7 +82,8 @@ const struct quoit_bucket_state *status_state(struct arena *arena, const struct 
                                           .is_quiet = from->pause.is_reached,
                                           .successor = successor ? successor->id : 0,
                                           .request_id = status_request_id(from->id, successor),
-                                          .is_successor = from->n_formers > 0};
+                                          .is_successor = from->n_formers > 0,
+                                          .pause_limit_ms = from->pause.limit_ms};
     return to;
 }
 
@@ -317,6 +318,8 @@ int status_fill(const struct wire_status_result *from, struct arena *arena,
         return -ERR_NO_MEMORY;
     fill_numbers(from, to);
     to->text = status_text(arena, from->text, &ok);
+    to->pending = status_texts(arena, from->pending, from->n_pending, &ok);
+    to->n_pending = from->n_pending;
     for (size_t i = 0; i < from->n_members; i++)
         fill_member(&from->members[i], arena, &ok, &members[i]);
     for (size_t i = 0; i < from->n_candidates; i++) {

@@ -69,7 +69,8 @@ struct quoit_bucket_state {
     /* What quoit_bucket_id gives for its name. That is its id, unless it is retired: requests with
      * that id then go to the successor. */
     uint32_t request_id;
-    bool is_successor; /* a switch has given it the name of another bucket */
+    bool is_successor;       /* a switch has given it the name of another bucket */
+    uint32_t pause_limit_ms; /* since 0.4.0: the pause ends after this time; 0: it has no limit */
 };
 
 struct quoit_buckets {
@@ -129,7 +130,12 @@ enum quoit_switch_step {
     /* Ends the bucket's pause, also while a node is down; unless `pause` is 0, only that one.
      * `copy` is not used. After the exchange it fails with -QUOIT_ERR_REFUSED while nodes that have
      * not confirmed the exchange could answer reads at quorum from the old bucket. */
-    QUOIT_SWITCH_RESUME = 2
+    QUOIT_SWITCH_RESUME = 2,
+    /* Since 0.4.0: like QUOIT_SWITCH_PAUSE, but `pause` is a time limit in milliseconds, from 1 to
+     * UINT32_MAX. After it the cluster resumes the bucket, so a program that dies blocks no writes.
+     * The limit starts again with the exchange. Below level 6 it is ignored, and the state's
+     * pause_limit_ms is 0. */
+    QUOIT_SWITCH_PAUSE_FOR = 3
 };
 
 /* One step of a switch from `bucket`, which needs its id and a name, to the bucket with the id

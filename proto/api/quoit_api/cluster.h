@@ -115,6 +115,9 @@ struct quoit_plan {
     const struct quoit_balance *balance; /* of QUOIT_CHANGE_BALANCE; else NULL */
     uint32_t n_placed; /* partitions that balances have placed, before this plan */
     struct quoit_auto_balance auto_balance; /* after this plan */
+    /* Since 0.4.0: steps of a pin that wait for a member that is down. The job cannot end until
+     * that member is back, or is replaced. */
+    uint32_t n_pending;
 };
 
 /* With commit_epoch 0, returns the plan for the changes and changes nothing. With the epoch of that

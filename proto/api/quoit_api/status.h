@@ -147,6 +147,9 @@ struct quoit_status {
     const enum quoit_wait *waits;
     const struct quoit_bucket_state *const *states; /* [n_buckets] */
     struct quoit_auto_balance auto_balance;
+    /* Since 0.4.0: sentences about the work that waits for members that are down. */
+    const char *const *pending;
+    size_t n_pending;
 };
 
 /* Asks any endpoint. With `partitions`, the reply lists each partition's replicas too (some hundred

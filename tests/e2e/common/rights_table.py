@@ -301,7 +301,7 @@ def of_a_switch(order):
     def make(root):
         old, copy = (root.bucket("CREATE", name)[name] for name in (new_name(), new_name()))
         give_to_bucket_admin(root, old)
-        asked = {"bucket": {"id": old, "name": b"old"}, "copy": copy}
+        asked = {"bucket": {"id": old, "name": b"old"}, "copy": copy, "pause_limit_ms": 3_600_000}
 
         def pause():
             return next(b.pause for b in root.call(bucket={}).buckets if b.id == old)
@@ -633,7 +633,8 @@ LEFT_OUT = {
     "ScanRequest.cursor": "the cases on scans follow and forge cursors",
     **{name: "no order reads it" for name in (
         "Bucket.feed", "Bucket.pause", "Bucket.formers", "Bucket.switched", "Pause.epoch",
-        "Pause.copy", "Pause.is_reached", "Pause.since_ms", "Bucket.indexes", "Bucket.base_bucket",
+        "Pause.copy", "Pause.is_reached", "Pause.since_ms", "Pause.limit_ms",
+        "Bucket.indexes", "Bucket.base_bucket",
         "Index.id", "Index.name", "Index.path", "Index.entries", "Index.on", "Limit.id")},
     "JoinToken.expires_ms": "no request may have it",
     "JoinToken.used_by": "no request may have it",

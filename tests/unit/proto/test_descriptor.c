@@ -104,7 +104,7 @@ static void repeated_fields_are_the_known_ones(void **state)
     assert_int_equal(count_repeated(&quoit__upgrade_result__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__peer__report__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__scan_result__descriptor), 1);
-    assert_int_equal(count_repeated(&quoit__status_result__descriptor), 8);
+    assert_int_equal(count_repeated(&quoit__status_result__descriptor), 9);
     assert_int_equal(count_repeated(&quoit__bucket_result__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__bucket_request__descriptor), 0);
     assert_int_equal(count_repeated(&quoit__bucket__descriptor), 2);
@@ -238,7 +238,7 @@ static void field_numbers_never_change(void **state)
                    {"job", 11}, {"step_kind", 12}, {"step_partition", 13}, {"step_slot", 14},
                    {"step_from", 15}, {"step_to", 16}, {"replaces", 17}, {"replaces_moved", 18},
                    {"left_moves", 19}, {"intervals", 20}, {"warnings", 21}, {"at_once", 22},
-                   {"balance", 23}, {"n_placed", 24}, {"auto_balance", 25});
+                   {"balance", 23}, {"n_placed", 24}, {"auto_balance", 25}, {"n_pending", 26});
     ASSERT_NUMBERS(quoit__plan_share__descriptor, {"member", 1}, {"joins", 2}, {"up", 3},
                    {"slots_before", 4}, {"slots_after", 5}, {"bytes_before", 6}, {"bytes_after", 7},
                    {"n_in", 8}, {"n_out", 9}, {"disk_bytes", 10}, {"disk_used_bytes", 11},
@@ -328,7 +328,7 @@ static void field_numbers_never_change(void **state)
                    {"members", 12}, {"problems", 13}, {"ring", 14}, {"vnode_records", 15},
                    {"vnode_tombstones", 16}, {"vnode_digests", 17}, {"candidates", 18},
                    {"level", 19}, {"level_possible", 20}, {"buckets", 21}, {"n_counted", 22},
-                   {"n_own_partitions", 23}, {"auto_balance", 24});
+                   {"n_own_partitions", 23}, {"auto_balance", 24}, {"pending", 25});
     ASSERT_NUMBERS(quoit__member_status__descriptor, {"member", 1}, {"state", 2}, {"state_ms", 3},
                    {"heard_ms", 4}, {"voter", 5}, {"n_slots", 6}, {"n_joining", 7}, {"boot", 8},
                    {"software", 9}, {"load", 10});
@@ -347,9 +347,9 @@ static void field_numbers_of_buckets_and_moments_never_change(void **state)
                    {"policy", 5}, {"feed", 6}, {"feed_ms", 7}, {"pause", 8}, {"formers", 9},
                    {"switched", 10}, {"indexes", 11}, {"base_bucket", 12});
     ASSERT_NUMBERS(quoit__pause__descriptor, {"epoch", 1}, {"copy", 2}, {"is_reached", 3},
-                   {"since_ms", 4});
+                   {"since_ms", 4}, {"limit_ms", 5});
     ASSERT_NUMBERS(quoit__bucket_request__descriptor, {"order", 1}, {"bucket", 2}, {"layout", 3},
-                   {"sets", 4}, {"copy", 5}, {"pause", 6});
+                   {"sets", 4}, {"copy", 5}, {"pause", 6}, {"pause_limit_ms", 7});
     ASSERT_NUMBERS(quoit__bucket_result__descriptor, {"epoch", 1}, {"buckets", 2}, {"warning", 3},
                    {"redis_bucket", 4});
     ASSERT_NUMBERS(quoit__bucket_status__descriptor, {"bucket", 1}, {"n_records", 2},
